@@ -73,6 +73,7 @@ check: node_modules/.installed ## Check types, formatting, lint, API compatibili
 	tsc -p .
 	tsc -p console
 	biome ci --error-on-warnings .
+	oxlint
 	cd proto && buf lint && buf format --diff --exit-code && buf breaking --against released.binpb
 	test/check-generated
 	node test/docs/reference/main.ts --check
@@ -80,7 +81,11 @@ check: node_modules/.installed ## Check types, formatting, lint, API compatibili
 	node test/docs/check-links.ts
 
 fmt: node_modules/.installed ## Fix formatting and lint errors
+# Oxlint's rules depend on the line breaks, and the braces that it adds need formatting.
+	biome format --write .
+	-oxlint --fix --silent
 	biome check --write .
+	oxlint --fix
 	cd proto && buf format -w
 
 gen: node_modules/.installed ## Generate shared/src/gen from proto/, then the reference pages

@@ -26,6 +26,7 @@ const styles = [
   'node_modules/@xterm/xterm/css/xterm.css',
   ...globSync('console/style/*.css', { cwd: ROOT }).sort(),
 ]
+
 const files = new Map<string, string | Buffer>([
   ...output.map(
     (one) => [one.fileName, one.type === 'chunk' ? one.code : Buffer.from(one.source)] as const,
@@ -34,6 +35,7 @@ const files = new Map<string, string | Buffer>([
   ['style.css', styles.map((path) => read(path).toString()).join('\n')],
   ['novnc-license.txt', read('node_modules/@novnc/novnc/LICENSE.txt')],
 ])
+
 const directory = hash(
   'sha256',
   Buffer.concat([...files.values()].map((one) => Buffer.from(one))),
@@ -42,8 +44,10 @@ const directory = hash(
 mkdirSync(join(TARGET, directory), { recursive: true })
 for (const [name, content] of files) put(join(directory, name), content)
 put('index.html', read('console/index.html').toString().replaceAll('{files}', `/${directory}`))
-for (const old of globSync('*', { cwd: TARGET, exclude: [directory, 'index.html'] }))
+
+for (const old of globSync('*', { cwd: TARGET, exclude: [directory, 'index.html'] })) {
   rmSync(join(TARGET, old), { recursive: true, force: true })
+}
 
 function put(path: string, content: string | Buffer): void {
   const part = `${TARGET}.${process.pid}`

@@ -27,6 +27,7 @@ beforeAll(async () => {
       checkProfileFile(parse(await readFile(new URL(file, DIRECTORY), 'utf8')), file),
     ),
   )
+
   library = new Map(read.map((profile) => [profile.name, profile]))
   profiles = read.map(({ name }) => resolveProfile(name, (one) => library.get(one)?.spec))
 })
@@ -49,6 +50,7 @@ describe('the profiles of the library', () => {
     const file = new URL('schema.json', DIRECTORY)
     // How it is written is the formatter's business: make fmt.
     if (process.env.UPDATE_GOLDEN) await writeFile(file, JSON.stringify(FILE_SCHEMA))
+
     expect(JSON.parse(await readFile(file, 'utf8'))).toEqual(FILE_SCHEMA)
   })
 })

@@ -56,6 +56,7 @@ function play(seed: number) {
   let moment = 0
   let arrivals = 0
   const pick = <T>(all: readonly T[]): T => all[Math.floor(rng.next() * all.length)]!
+
   const attempt = (act: () => unknown) => {
     try {
       act()
@@ -63,21 +64,25 @@ function play(seed: number) {
       if ((error as { code?: string }).code === undefined) throw error
     }
   }
+
   const capabilities = ['file', 'kvm', 'machine', 'machine-move']
   const hosts = ['n1', 'n2', 'n3'].map((name): Host => {
     world.run('RecordHello', name, { hello: helloOf(name, { capabilities }), address: '' })
     const nothing = { item: undefined, domain: undefined, trip: undefined, fate: undefined }
     return { ...nothing, name, notes: {}, quietSince: 0 }
   })
+
   const rules = { ...NO_RULES, nodes: hosts.map(({ name }) => name) }
   const spec = vmSpec({ rules })
   world.run('CreateVirtualMachine', 'web', { name: 'web', labels: {}, spec, volumeUids: [] })
 
   const isOn = ({ domain }: Host) => domain?.power.is === 'Running'
+
   const start = (host: Host, from: number) => {
     expect(from, 'the moment from which the guest goes on').toBe(moment)
     host.domain = { power: { is: 'Running' }, moment }
   }
+
   const orderOf = ({ item }: Host) => specField('machine', item?.spec ?? {}, 'move')
   const isComing = (host: Host) =>
     hosts.some(({ trip }) => trip?.to === host && ['Copies', 'Speaks'].includes(trip.stage)) ||
@@ -103,23 +108,32 @@ function play(seed: number) {
   /** An agent looks, plans and acts once. */
   function act(host: Host): void {
     if (!host.item) return
+
     const plan = planFor(host)
     host.fate = plan
+
     const { intent, spec } = host.item
     const step = plan?.step
     if (step?.type === 'Depart' && host.trip?.is !== 'UnderWay') {
       const to = hosts.find(({ name }) => name === step.peer.node)!
       host.trip = { to, id: step.id, stage: host.domain ? 'Asks' : 'Speaks', is: 'UnderWay' }
-    } else if (step?.type === 'TakeOver' || step?.type === 'Resume')
+    } else if (step?.type === 'TakeOver' || step?.type === 'Resume') {
       start(host, host.domain!.moment)
-    else if (step?.type === 'SwitchOff') host.domain = undefined
-    else if (step) host.notes = {}
+    } else if (step?.type === 'SwitchOff') {
+      host.domain = undefined
+    } else if (step) {
+      host.notes = {}
+    }
+
     if (plan) return
+
     const isWanted = intent === 'Present' && decodeItem('machine', 'spec', spec).isRunning
     if (isWanted && !isOn(host)) start(host, moment)
+
     // It may be killed before it has written that down.
     if (isWanted && rng.next() < 0.9) host.notes = {}
     if (!isWanted) Object.assign(host, { domain: undefined, notes: {} })
+
     const running = { phase: 'Ready', state: 'Running', message: '' } as const
     host.fate = isWanted ? running : { ...running, phase: 'Absent', state: 'Stopped' }
     if (intent === 'Present' && !isWanted) host.fate = { ...running, state: 'Stopped' }
@@ -129,15 +143,18 @@ function play(seed: number) {
   function travel(host: Host, mayFail: boolean): void {
     const { trip } = host
     if (trip?.is !== 'UnderWay') return
+
     const { to } = trip
     const order = orderOf(to)
     const isLetIn = order?.role === 'Arrives' && order.peer.node === host.name
     const end = (is: OutgoingMigrationState['is']) => Object.assign(trip, { stage: 'Over', is })
     const own = orderOf(host)
     const isCalledBack = own?.role !== 'Leaves' || own.id !== trip.id
-    if (isCalledBack && trip.stage === 'Asks') end('GivenUp')
-    else if (trip.stage === 'Asks') {
+    if (isCalledBack && trip.stage === 'Asks') {
+      end('GivenUp')
+    } else if (trip.stage === 'Asks') {
       if (!isLetIn || to.notes.arrival?.takenAt !== undefined) return
+
       Object.assign(to, { domain: undefined, notes: { arrival: { from: host.name } } })
       host.notes = { leaving: { node: to.name, uid: '', address: '' } }
       trip.stage = 'Copies'
@@ -145,22 +162,30 @@ function play(seed: number) {
       const outcome = mayFail ? pick(['whole', 'whole', 'broken', 'unheard'] as const) : 'whole'
       to.quietSince = world.now()
       if (!isOn(host)) return void end('GivenUp')
-      if (outcome !== 'broken' && to.notes.arrival && !to.domain)
+
+      if (outcome !== 'broken' && to.notes.arrival && !to.domain) {
         to.domain = { power: { is: 'Paused', by: 'Person' }, moment }
+      }
+
       // The other side had it whole, and its answer was lost: the guest goes on where it was.
       if (outcome !== 'whole' || !to.domain) return void end('GivenUp')
+
       host.domain = undefined
       trip.stage = 'Speaks'
-    } else if (!own || world.now() > to.quietSince + SILENCE_MS) end('Lost')
-    else if (isLetIn || isComing(to)) {
+    } else if (!own || world.now() > to.quietSince + SILENCE_MS) {
+      end('Lost')
+    } else if (isLetIn || isComing(to)) {
       const { arrival } = to.notes
       if (!arrival || arrival.from !== host.name) return void end('Lost')
+
       if (arrival.takenAt === undefined) {
         if (to.domain?.power.is !== 'Paused') return void end('Lost')
+
         to.notes = { arrival: { ...arrival, takenAt: world.now() } }
         start(to, to.domain.moment)
         arrivals++
       }
+
       end('Arrived')
     }
   }
@@ -168,6 +193,7 @@ function play(seed: number) {
   function report(host: Host): void {
     const { fate, item } = host
     if (!item || !fate || fate.step) return
+
     const { gaveUp, message, movedTo, phase, state: fares } = fate
     const status = { state: fares, ...(movedTo && { movedTo }), ...(gaveUp && { gaveUp }) }
     const told: ObservedItem = { kind: 'machine', uid: item.uid, phase, message, status }
@@ -184,6 +210,7 @@ function play(seed: number) {
       const item = items.find(({ kind }) => kind === 'machine')
       // What it said of another order is not said again.
       if (!sameData(item, host.item)) host.fate = undefined
+
       host.item = item
     },
     act,
@@ -192,6 +219,7 @@ function play(seed: number) {
     },
     report,
   }
+
   const faults = {
     move: (host: Host) =>
       attempt(() => world.run('MoveVirtualMachine', 'web', { name: 'web', toNode: host.name })),
@@ -212,20 +240,26 @@ function play(seed: number) {
     const isFault = rng.next() < 0.08
     const all = Object.entries(isFault ? faults : steps)
     const [name, does] = pick<[string, (host: Host) => unknown]>(all)
+
     // Often all hosts are about equally quick, and sometimes one is left behind.
     const some = isFault || rng.next() < 0.5 ? [pick(hosts)] : hosts
     for (const host of some) {
       story.push(`${name} ${host.name}`)
       does(host)
     }
+
     world.advance(1_000)
+
     const on = hosts.filter(isOn)
     expect(on.length, `guests after ${story.slice(-30).join(', ')}`).toBeLessThan(2)
     if (on[0]) on[0].domain!.moment = ++moment
   }
+
   for (let count = 0; count < STEPS; count++) step()
+
   for (let round = 0; round < 60; round++) {
     steps.tell()
+
     for (const host of hosts) {
       steps.hear(host)
       act(host)
@@ -235,6 +269,7 @@ function play(seed: number) {
       world.advance(20_000)
     }
   }
+
   const { node, phase } = state.virtualMachines.get('web')!.status
   const where = hosts.filter(isOn).map(({ name }) => name)
   return { node, phase, where, arrivals }
@@ -252,6 +287,7 @@ it('runs on one host at most, and on one in the end', () => {
       phase: 'Running',
     })
   }
+
   // Else nothing has been tried.
   expect(arrivals).toBeGreaterThan(SEEDS / 2)
 })

@@ -17,6 +17,7 @@ it('has at most five shared lists of kinds, and CONTRIBUTING.md names them', () 
     .filter(({ kind, path }) => kind === 'product' && /\/src\/.*\.tsx?$/.test(path))
     .filter(({ path, text }) => !NETWORKING.test(path) && KINDS.every((name) => name.test(text)))
     .map(({ path }) => path)
+
   const guide = readFileSync(`${ROOT}/CONTRIBUTING.md`, 'utf8')
   expect(lists).toContain('coordinator/src/kinds/registry.ts')
   expect(lists.filter((path) => !guide.includes(path))).toEqual([])

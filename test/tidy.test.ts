@@ -1,7 +1,6 @@
 /**
- * The house rules that no compiler checks: directions of imports, cycles, pure modules, sizes, doc
- * comments. A failure names file and line; a rule that is wrong is changed in test/tidy, with a
- * reason, not worked around.
+ * Project rules that the compiler and the linters do not check, such as import directions, cycles
+ * and pure modules. If a rule is wrong, change it in test/tidy and give the reason.
  */
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
@@ -36,6 +35,7 @@ describe('imports', () => {
       const why = wrongDirection(one)
       return why === undefined ? [] : `${one.from.path} imports ${one.specifier}: ${why}`
     })
+
     expect(imports.length).toBeGreaterThan(500)
     expect(wrong).toEqual([])
   })
@@ -45,6 +45,7 @@ describe('imports', () => {
     const missing = imports.filter(
       ({ target }) => target !== undefined && !target.includes('/gen/') && !paths.has(target),
     )
+
     expect(missing.map(({ from, specifier }) => `${from.path} imports ${specifier}`)).toEqual([])
   })
 
@@ -62,10 +63,12 @@ describe('every directory of a module', () => {
         .filter(({ module }) => module !== '')
         .map(({ path }) => path.slice(0, path.lastIndexOf('/'))),
     )
+
     const doors = new Set(code.map(({ path }) => path))
     const closed = [...directories].filter(
       (path) => !doors.has(`${path}/index.ts`) && !doors.has(`${path}/main.ts`),
     )
+
     expect(closed).toEqual([])
   })
 })
@@ -85,14 +88,13 @@ describe('the rules themselves', () => {
     ['no literal', decide, 'const x = [\n  ...([a, b] as const),\n]'],
     ['no literal', 'console/src/x.tsx', "<p>It's <Row {...{ a, b }} /></p>"],
     ['an index.ts', 'coordinator/src/kinds/index.ts', "export * from './x.ts'"],
-    ['every exported', decide, 'export const x = 1'],
-    ['every exported', decide, '/** Doc. */\n\nexport const x = 1'],
     ['a spec or status', decide, 'const { state } = item.status as Seen'],
     ['a markdown', 'docs/x.md', 'no title'],
     ['a markdown', 'docs/x.md', '# One\n\n# Two\n'],
     ['what is left', decide, `// TO${'DO'}: later`],
     ['no file names', 'Makefile', `cd /wo${'rk'}/main`],
   ]
+
   it.each(offences)('"%s…" sees an offence in %s', (name, path, text) => {
     const rule = RULES.find((one) => one.name.startsWith(name))!
     const source = sourceOf(path, text)
@@ -109,11 +111,10 @@ describe('the rules themselves', () => {
     ['no literal', decide, 'const f = (...[a, b]) => a + b'],
     ['no file names', 'Makefile', 'make work/of/art'],
     ['a line', decide, `const x = '${'x'.repeat(100)}'`],
-    ['every exported', decide, '/** Doc. */\nexport const x = 1\nexport { y }'],
-    ['every exported', decide, '/** Doc. */\nexport function f(): 1\nexport function f() {}'],
     ['a markdown', 'docs/x.md', '# One\n\n```sh\n# a comment\n```\n'],
     ['what is left', decide, `// TO${'DO'}(ada): later`],
   ]
+
   it.each(fine)('"%s…" sees none in %s', (name, path, text) => {
     const rule = RULES.find((one) => one.name.startsWith(name))!
     const source = sourceOf(path, text)
@@ -148,6 +149,7 @@ describe('the rules themselves', () => {
     ['coordinator/src/main.ts', './server/terms.ts', false],
     ['test/sim/main.ts', '@keelson/coordinator/state', false],
   ]
+
   it.each(directions)('%s importing %s is wrong: %s', (from, specifier, wrong) => {
     const [found] = importsOf(sourceOf(from, `import type { X } from '${specifier}'`))
     expect(found?.specifier).toBe(specifier)
@@ -164,6 +166,7 @@ describe('the rules themselves', () => {
       "// import './f.ts'",
       'const g = "import \'./g.ts\'"',
     ].join('\n')
+
     const found = importsOf(sourceOf('shared/src/x/y.ts', text)).map(({ specifier }) => specifier)
     expect(found).toEqual(['./a.ts', './b.ts', './c.ts', './d.ts', './e.ts'])
   })
@@ -175,6 +178,7 @@ describe('the rules themselves', () => {
       ['c', new Set(['a'])],
       ['d', new Set<string>()],
     ])
+
     expect(cyclesOf(edges)).toEqual(['a → b → c → a'])
   })
 
@@ -187,6 +191,7 @@ describe('the rules themselves', () => {
       ['a / b / c', 'a / b / c'],
       ["'it\\'s' + x", "'     ' + x"],
     ]
+
     for (const [text, expected] of cases) expect(codeOf(text)).toBe(expected)
   })
 })

@@ -19,6 +19,7 @@ async function start(): Promise<void> {
 /** Runs the command; what a command does not need is not loaded. */
 async function main(invocation: Invocation): Promise<number> {
   const print = (text: string) => process.stdout.write(text)
+
   switch (invocation.command) {
     case 'help':
       print((await import('./config/index.ts')).HELP)

@@ -22,5 +22,6 @@ function exitAfterOutput(code: number): void {
   const timer = setInterval(() => {
     if (process.stdout.writableLength + process.stderr.writableLength === 0) process.exit()
   }, EXIT_CHECK_MS)
+
   timer.unref()
 }

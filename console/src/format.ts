@@ -11,6 +11,7 @@ export function bytes(value: number): string {
     size /= 1024
     unit += 1
   }
+
   const digits = size >= 100 || unit === 0 ? 0 : size >= 10 ? 1 : 2
   return `${count(Number(size.toFixed(digits)))} ${UNITS[unit]}`
 }
@@ -21,6 +22,7 @@ export function duration(ms: number): string {
   if (total < 90) return `${total} s`
   if (total < 5_400) return `${Math.round(total / 60)} min`
   if (total >= 172_800) return `${Math.round(total / 86_400)} d`
+
   const minutes = Math.round((total % 3_600) / 60)
   return `${Math.floor(total / 3_600)} h${minutes > 0 ? ` ${minutes} min` : ''}`
 }

@@ -8,7 +8,6 @@ export interface HashRoute {
   readonly query: URLSearchParams
 }
 
-/** The current route. */
 export function currentRoute(): HashRoute {
   const [path = '', query] = location.hash.replace(/^#\/?/, '').split('?')
   return { path: path.split('/').map(decoded), query: new URLSearchParams(query) }
@@ -35,15 +34,18 @@ export function useRoute(): HashRoute {
     addEventListener('hashchange', redraw)
     return () => removeEventListener('hashchange', redraw)
   }, [redraw])
+
   return currentRoute()
 }
 
 /** Changes parameters without a new entry in the history, for what is typed or switched. */
 export function setQuery(changes: Readonly<Record<string, string | undefined>>): void {
   const { path, query } = currentRoute()
-  for (const [key, value] of Object.entries(changes))
+  for (const [key, value] of Object.entries(changes)) {
     if (value) query.set(key, value)
     else query.delete(key)
+  }
+
   history.replaceState(null, '', `${routeHref(...path)}${query.size > 0 ? `?${query}` : ''}`)
   dispatchEvent(new Event('hashchange'))
 }

@@ -82,7 +82,9 @@ export function subjectHref(subject: string): string | undefined {
   const [kind = '', name = '', ...rest] = subject.split('/')
   // "app/tenant-shop/Postgres/db"
   if (kind === 'app') return routeHref('apps', [name, ...rest].join('/'))
+
   const page = SUBJECT_PAGES.get(kind)
+
   // "pool/n1/local" is shown with its node; "vm/shop/web" has its own page.
   const id = page === 'hosts' ? name : [name, ...rest].join('/')
   return page && id ? routeHref(page, id) : undefined

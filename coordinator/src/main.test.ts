@@ -37,12 +37,15 @@ describe('restoring a backup', () => {
     backup = join(root, 'backup')
     await mkdir(data)
     execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${8 * MIB}`, 'none', data])
+
     const store = createMemoryStore()
-    for (let index = 0; index < 12; index++)
+    for (let index = 0; index < 12; index++) {
       await store.commit({
         guards: [],
         operations: [{ type: 'put', key: `k/${index}`, value: 'x'.repeat(MIB) }],
       })
+    }
+
     await writeBackup(store, backup, systemClock)
     await store.close()
   })
@@ -54,16 +57,20 @@ describe('restoring a backup', () => {
   it('on a disk too small fails, says where the store before is, and can be done again', async () => {
     const before = await openLmdbStore({ directory: join(data, 'store') })
     await before.close()
+
     const failed = await run('restore', '--data', data, backup)
     expect(failed.stderr).toMatch(/^error: .*disk is full, \d+ bytes are free/)
     expect(failed.code).toBe(1)
+
     const aside = /^the previous store is kept at (.*)\n$/.exec(failed.stdout)?.[1]
     expect(await readdir(aside ?? '')).toContain('data.mdb')
 
     execFileSync('mount', ['-o', `remount,size=${64 * MIB}`, data])
+
     const done = await run('restore', '--data', data, backup)
     expect(done).toMatchObject({ code: 0, stderr: '' })
     expect(done.stdout).toContain('restored 12 records of revision 12\n')
+
     const restored = await openLmdbStore({ directory: join(data, 'store'), create: false })
     expect((await restored.get('k/11'))?.value.length).toBe(MIB)
     await restored.close()

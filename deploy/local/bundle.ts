@@ -32,6 +32,7 @@ const sourceLocations: Plugin = {
 async function writeBundle(entry: string, directory: string): Promise<void> {
   const partial = join(dirname(directory), '.partial')
   rmSync(partial, { recursive: true, force: true })
+
   const { input, output } = entry.endsWith(CLI_SOURCE) ? CLI_OPTIONS : DAEMON_OPTIONS
   await build({
     ...input,
@@ -41,6 +42,7 @@ async function writeBundle(entry: string, directory: string): Promise<void> {
     plugins: [input.plugins, sourceLocations],
     output: { ...output, dir: partial, comments: false },
   })
+
   const type = output.format === 'cjs' ? 'commonjs' : 'module'
   writeFileSync(join(partial, 'package.json'), JSON.stringify({ type }))
   renameSync(partial, directory)
@@ -52,8 +54,10 @@ function removeUnusedBundles(parent: string): void {
   const newestFirst = globSync('*/main.js', { cwd: parent })
     .map((path) => join(parent, path))
     .sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs)
+
   for (const main of newestFirst.slice(KEPT_BUNDLES)) {
     if (commandLines.includes(dirname(main))) continue
+
     rmSync(main)
     rmSync(dirname(main), { recursive: true, force: true })
   }
@@ -70,5 +74,6 @@ function readCommandLine(processDirectory: string): string {
 
 const [entry, directory] = process.argv.slice(2)
 if (!entry || !directory) throw new Error('usage: bundle.ts ENTRY DIRECTORY')
+
 await writeBundle(entry, directory)
 removeUnusedBundles(dirname(directory))

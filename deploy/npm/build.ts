@@ -65,16 +65,22 @@ function locate(file: string): string {
   const path = relative(ROOT, file)
   if (!path.endsWith('.ts')) {
     const isPacked = PACKED.some((one) => path === one || path.startsWith(`${one}/`))
-    if (!isPacked)
+    if (!isPacked) {
       throw new Error(`${path} is read at run time, and not among files of package.json`)
+    }
+
     return `../../${path}${file.endsWith('/') ? '/' : ''}`
   }
+
   for (const [files, kind] of [
     [MODULES, 'js'],
     [AGENT, 'cjs'],
-  ] as const)
-    for (const [name, source] of Object.entries(files))
+  ] as const) {
+    for (const [name, source] of Object.entries(files)) {
       if (source === path) return `./${name}.${kind}`
+    }
+  }
+
   throw new Error(`${path} is started as a thread, and is not in build.ts`)
 }
 
@@ -83,11 +89,12 @@ const bundled = new Set<string>()
 const notes: Plugin = {
   name: 'notes',
   generateBundle(_, bundle) {
-    for (const chunk of Object.values(bundle))
+    for (const chunk of Object.values(bundle)) {
       for (const id of chunk.type === 'chunk' ? chunk.moduleIds : []) {
         const [directory] = /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(id) ?? []
         if (directory) bundled.add(directory)
       }
+    }
   },
 }
 
@@ -108,8 +115,9 @@ const withoutMakers: Plugin = {
       code.replace(/^ {2}(fromJSON|fromPartial|create)\b.*\n[\s\S]*?^ {2}\},\n/gm, ''),
   },
   renderChunk(code) {
-    if (/\.from(JSON|Partial)\(/.test(code))
+    if (/\.from(JSON|Partial)\(/.test(code)) {
       this.error('fromJSON or fromPartial is used, and left out')
+    }
   },
 }
 
@@ -137,6 +145,7 @@ function clientEntry(): string {
     sources.flatMap((path) =>
       [...readFileSync(join(ROOT, path), 'utf8').matchAll(pattern)].map(([, name]) => name),
     )
+
   const api = "from '../../shared/src/api/index.ts'"
   return [
     "export * from '../../cli/src/library/index.ts'",
@@ -186,6 +195,7 @@ async function buildPackage(): Promise<void> {
   mkdirSync(PACKAGE, { recursive: true })
   writeFileSync(client, clientEntry())
   await buildPrograms(PACKAGE, { ...MODULES, client })
+
   // Checking types works without it.
   const { dts }: { dts(options: object): Plugin } = await import('rolldown-plugin-dts' as string)
   const external = (id: string, _: unknown, isResolved: boolean) => isResolved && !TYPED.test(id)
@@ -206,6 +216,7 @@ function licences(): string {
       const { name, version, license } = JSON.parse(
         readFileSync(join(directory, 'package.json'), 'utf8'),
       )
+
       const files = globSync('{LICEN[CS]E,NOTICE,COPYING}*', { cwd: directory }).sort()
       const texts = files.map((file) => readFileSync(join(directory, file), 'utf8').trim())
       return [`${name} ${version} (${license})`, ...texts].join('\n\n')

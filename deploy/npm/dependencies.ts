@@ -7,10 +7,12 @@ function take(directory: string): void {
   const { dependencies, optionalDependencies } = JSON.parse(
     readFileSync(`${directory}/package.json`, 'utf8'),
   )
+
   for (const name of Object.keys({ ...dependencies, ...optionalDependencies })) {
     const path = `node_modules/${name}`
     // Of native code only what fits this machine is there.
     if (found.has(path) || !existsSync(path)) continue
+
     found.add(path)
     take(path)
   }

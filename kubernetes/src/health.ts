@@ -13,6 +13,7 @@ export async function serveHealth(port: number, isReady: () => boolean): Promise
     else if (url === '/healthz' || isReady()) response.end('ok\n')
     else response.writeHead(503).end('waiting for the coordinator\n')
   })
+
   await once(server.listen(port).unref(), 'listening').catch((cause: unknown) => {
     throw new KeelsonError('FAILED_PRECONDITION', `cannot listen on --health-port ${port}`, {
       cause,

@@ -28,7 +28,6 @@ import {
 } from './kinds/index.ts'
 import { createMirror, type Mirror } from './mirror/index.ts'
 
-/** What it needs. */
 export interface LayerOptions {
   /** The built-in apps. */
   readonly apps: readonly App[]
@@ -55,6 +54,7 @@ export async function startLayer(options: LayerOptions): Promise<void> {
   const api = createApiServer(connection, systemRng, (kind, key) =>
     mirrors.get(collectionPath(kind))?.expect(key),
   )
+
   const world: ControllerContext = {
     api,
     cluster,
@@ -68,8 +68,9 @@ export async function startLayer(options: LayerOptions): Promise<void> {
           ...common,
           keyOf,
           async *watch(from, until) {
-            for await (const step of api.watch<T>(kind, from, until))
+            for await (const step of api.watch<T>(kind, from, until)) {
               yield { ...step, item: step.item && (pick?.(step.item) ?? step.item) }
+            }
           },
           onInterruption(err) {
             // A kind is not there before its definition was installed.
@@ -77,6 +78,7 @@ export async function startLayer(options: LayerOptions): Promise<void> {
             log[isMissing ? 'info' : 'warn']({ err }, `will go on watching ${kind.plural}`)
           },
         })
+
       mirrors.set(name, mirror)
       return mirror as Mirror<T>
     },
@@ -90,6 +92,7 @@ export async function startLayer(options: LayerOptions): Promise<void> {
           log[level]({ controller, err: error, failures, item: key }, 'will try again')
         },
       })
+
       return () => end.abort()
     },
     tell(happening) {
@@ -97,6 +100,7 @@ export async function startLayer(options: LayerOptions): Promise<void> {
       api.apply(EVENTS, event).catch((err) => log.debug({ err }, 'an event is lost'))
     },
   }
+
   const catalogue = new Map(options.apps.map((app) => [app.plural, app]))
   world.run(createAllControllers(world, version, catalogue))
   void serveAppRequests(createAppRequestHandlers(world, catalogue), {
@@ -104,6 +108,7 @@ export async function startLayer(options: LayerOptions): Promise<void> {
     channel,
     onInterruption: (err) => log.info({ err }, 'will call the coordinator again for questions'),
   })
+
   if (schedulerPort !== undefined) await serveScheduler(schedulerPort, pictureOf(world), signal)
 }
 

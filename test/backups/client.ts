@@ -99,11 +99,13 @@ export interface BackupClient {
 /** A client for one node and target. */
 export function createClient(node: TestNode, target: BackupTargetAccess): BackupClient {
   const run: BackupClient['run'] = (task, kill) => node.run({ target, task }, kill)
+
   async function ok(task: BackupTask): Promise<JobReport['status']> {
     const { message, phase, status } = await run(task)
     if (phase !== 'Ready') throw new Error(`${task.type} failed: ${message}`)
     return status
   }
+
   return {
     run,
     ok,
@@ -117,11 +119,13 @@ export function createClient(node: TestNode, target: BackupTargetAccess): Backup
     async list() {
       const uids: string[] = []
       let after: string | undefined
+
       do {
         const { found = [], next } = await ok(tasks.scan(after))
         uids.push(...found.map(({ manifest }) => manifest.uid))
         after = next
       } while (after !== undefined)
+
       return uids
     },
     async restore(uid, sizeBytes) {
@@ -139,8 +143,9 @@ export async function seedTarget(
   put: (path: string, data: Buffer) => Promise<void>,
   source: string = STORED_TARGET,
 ): Promise<void> {
-  for (const path of globSync(['*/config', '*/keys/*'], { cwd: source }))
+  for (const path of globSync(['*/config', '*/keys/*'], { cwd: source })) {
     await put(path, await readFile(join(source, path)))
+  }
 }
 
 /** `seedTarget` for a directory. */

@@ -32,13 +32,16 @@ async function flipBit(path: string): Promise<void> {
 
 function damagesOf(location: string, olderCopy: string): [string, () => Promise<void>][] {
   const repository = join(location, REPOSITORY.name)
+
   /** restic's file names are random, so the seed chooses by age. */
   function pick(pattern: string, minBytes = 0, maxBytes = Infinity): string {
     const files = globSync(join(repository, pattern))
       .filter((path) => statSync(path).size >= minBytes && statSync(path).size < maxBytes)
       .sort((a, b) => statSync(a).mtimeMs - statSync(b).mtimeMs)
+
     return files[below(files.length)]!
   }
+
   return Object.entries({
     'lost data pack': () => rm(pick('data/*/*', 65_536)),
     'corrupt data pack': () => flipBit(pick('data/*/*', 65_536)),
@@ -63,10 +66,13 @@ it('restores every Ready backup after damage, whether a scan or a backup meets i
   const location = join(directory.path, 'target')
   const olderCopy = join(directory.path, 'older')
   await seedDirectory(location, FAST_KEYS)
+
   const xfs = await mountTestFilesystem('xfs')
   onTestFinished(() => xfs.unmount())
+
   const node = await createTestNode(await createFileHarness(xfs.directory, 'FILE_THIN'))
   onTestFinished(() => node.close())
+
   const store = createRealStore(node, location)
   await using cluster = await startBackupCluster(store)
   const table = cluster.state.table('dataBackup')
@@ -87,9 +93,11 @@ it('restores every Ready backup after damage, whether a scan or a backup meets i
 
   async function checkAndRestore(step: string): Promise<void> {
     await run('ScanBackupTarget', { name: 'nas', readData: true })
+
     for (const { meta, status } of table.values()) {
       expect(status.phase, `${step}: ${status.message}`).toBe('Ready')
       if (status.damaged) continue
+
       const restored = createClient(node, { location }).restore(meta.uid, SIZE)
       await expect(restored, step).resolves.toBe(checksums.get(meta.uid))
     }
@@ -102,18 +110,24 @@ it('restores every Ready backup after damage, whether a scan or a backup meets i
   })
   await backUp('first backup')
   await cp(join(location, REPOSITORY.name), olderCopy, { recursive: true })
+
   const damages = damagesOf(location, olderCopy)
   for (let round = 0; round < ROUNDS; round++) {
     const [kind, damage] = damages[(SEED - 1 + round) % damages.length]!
     const step = `seed ${SEED}, round ${round}, ${kind}`
     await damage()
     if (below(2) === 0) await checkAndRestore(step)
+
     await backUp(step)
     await checkAndRestore(step)
+
     const all = [...table.values()].sort((a, b) => b.meta.createdAt - a.meta.createdAt)
     expect(all[0]!.status.damaged, step).toBe(false)
-    for (const { meta, status } of all)
+
+    for (const { meta, status } of all) {
       if (status.damaged && below(4) > 0) await run('DeleteBackup', { name: meta.name })
+    }
   }
+
   expect(cluster.problems).toEqual([])
 })

@@ -83,6 +83,7 @@ describe('a target', () => {
     await runTool('mount', '-o', 'remount,size=2m', location)
     await node.write(0, SIZE, 'second')
     await node.snapshot('second')
+
     const report = await client.run(tasks.upload('second', SIZE, first))
     expect(report).toMatchObject({ phase: 'Failed', status: { failure: 'Full' } })
     expect(report.message).not.toContain(location)
@@ -99,9 +100,11 @@ describe('a target', () => {
       'ENOSPC',
     )
     expect((await writer.ok(tasks.check())).writeError).toContain('is full')
+
     const { status } = await createClient(node, { location, writer: 'two' }).run(
       tasks.delete('first'),
     )
+
     expect(status).toEqual({ failure: 'Denied', otherWriter: 'one' })
     await writer.ok(tasks.delete('first'))
     expect(files('data/*/*')).toEqual([])
@@ -111,8 +114,9 @@ describe('a target', () => {
     vi.stubEnv('KEELSON_CONTAINER', '1')
     onTestFinished(() => void vi.unstubAllEnvs())
     const created = await createClient(node, { location: join(location, 'new') }).run(tasks.check())
-    for (const { message } of [created, await client.run(tasks.upload('first', SIZE))])
+    for (const { message } of [created, await client.run(tasks.upload('first', SIZE))]) {
       expect(message).toContain("inside the agent's container")
+    }
   })
 
   it('that is read-only restores', async () => {
@@ -123,6 +127,7 @@ describe('a target', () => {
   it('that is not mounted is neither written nor reported as damaged', async () => {
     const empty = join(location, 'mount-point')
     await mkdir(empty)
+
     for (const task of [
       tasks.upload('first', SIZE),
       tasks.verify('first'),
@@ -132,6 +137,7 @@ describe('a target', () => {
       const { status } = await node.run({ target: { location: empty }, task })
       expect(status.failure).toBe('Unreachable')
     }
+
     expect(await readdir(empty)).toEqual([])
   })
 
@@ -147,14 +153,18 @@ describe('a target', () => {
 
   it('that another process has locked restores, but deletes nothing', async () => {
     const release = Promise.withResolvers<Buffer>()
+
     async function* slowInput(): AsyncGenerator<Buffer> {
       yield await release.promise
     }
+
     const other = openRepository({ location }, REPOSITORY).store('foreign', slowInput())
     await expect.poll(() => files(`locks/${'?'.repeat(64)}`)).toHaveLength(1)
+
     const report = await client.run(tasks.delete('first'))
     const restored = await client.restore('first', SIZE)
     release.resolve(Buffer.from('data'))
+
     const id = await other
     expect(report).toMatchObject({ status: { failure: 'Locked' } })
     expect(restored).toBe(checksum)
@@ -166,10 +176,13 @@ describe('a target', () => {
     await client.ok(
       tasks.commit({ ...first, snapshotUid: 'big' }, { userData: 'x'.repeat(300_000) }),
     )
+
     const { found, next } = await client.ok(tasks.scan())
     expect(found).toMatchObject([{ manifest: { uid: 'big' } }])
-    for (const task of [tasks.scan(next), { ...tasks.scan(), known: ['big'] }])
+
+    for (const task of [tasks.scan(next), { ...tasks.scan(), known: ['big'] }]) {
       expect((await client.ok(task)).found).toMatchObject([{ manifest: { uid: 'first' } }])
+    }
   })
 })
 
@@ -177,11 +190,15 @@ describe('damage', () => {
   it('in a pack fails only the backups that need it, and the next backup repairs it', async () => {
     await node.write(0, 2 * MiB, 'second')
     await client.backUp('second', SIZE, first)
+
     const pack = files('data/*/*').sort((a, b) => statSync(b).size - statSync(a).size)[0]!
     await flipBit(pack)
     await node.ensureVolume('new', SIZE)
-    for (const task of [tasks.verify('second'), tasks.restore('second', 'new')])
+
+    for (const task of [tasks.verify('second'), tasks.restore('second', 'new')]) {
       expect(await client.run(task)).toMatchObject({ status: { failure: 'Damaged' } })
+    }
+
     expect(await client.restore('first', SIZE)).toBe(checksum)
 
     await client.backUp('third', SIZE)
@@ -200,8 +217,11 @@ describe('damage', () => {
 
   it('by a lost layer unlists the backup and starts a new chain', async () => {
     await rm(files(`snapshots/${first.layers[0]!.id}`)[0]!)
-    for (const task of [tasks.verify('first'), tasks.commit(first)])
+
+    for (const task of [tasks.verify('first'), tasks.commit(first)]) {
       expect((await client.run(task)).status.failure).toBe('Damaged')
+    }
+
     expect((await client.backUp('second', SIZE, first)).layers).toHaveLength(1)
     expect(await client.list()).toEqual(['second'])
   })
@@ -217,12 +237,14 @@ describe('damage', () => {
   })
 
   it('by a truncated manifest does not list a backup or hide one', async () => {
-    for (const uid of ['first', 'partial'])
+    for (const uid of ['first', 'partial']) {
       await openRepository({ location }, REPOSITORY).store(
         'manifest.json',
         [Buffer.from('{"ver')],
         [`backup=${uid}`],
       )
+    }
+
     expect(await client.list()).toEqual(['first'])
   })
 })
@@ -231,15 +253,21 @@ describe('an upload', () => {
   it('skips preallocated space, and is full after a long chain or a shrink', async () => {
     expect(first.layers[0]!.lengthBytes).toBeLessThan(1.5 * MiB)
     const long = { ...first, layers: Array(MAX_LAYERS).fill(first.layers[0]) }
-    for (const task of [tasks.upload('first', SIZE, long), tasks.upload('first', SIZE / 2, first)])
+    for (const task of [
+      tasks.upload('first', SIZE, long),
+      tasks.upload('first', SIZE / 2, first),
+    ]) {
       expect((await client.ok(task)).layers).toHaveLength(1)
+    }
   })
 
   it('is always full in a pool without reflinks', async () => {
     const ext4 = await mountTestFilesystem('ext4')
     onTestFinished(() => ext4.unmount())
+
     const plain = await createTestNode(await createFileHarness(ext4.directory, 'FILE_THIN'))
     onTestFinished(() => plain.close())
+
     const other = createClient(plain, { location })
     await other.ok(tasks.restore('first', SOURCE))
     await plain.snapshot('first')
@@ -254,6 +282,7 @@ describe('an upload', () => {
       yield Buffer.alloc(SIZE)
       throw new Error('disk failed')
     }
+
     await expect(openRepository({ location }, REPOSITORY).store('cut', failing())).rejects.toThrow(
       'disk failed',
     )
@@ -263,13 +292,16 @@ describe('an upload', () => {
   it('with a bandwidth limit holds up the queue until it is cancelled', async () => {
     await node.write(0, SIZE, 'slow')
     await node.snapshot('slow')
+
     const slow = {
       target: { location, bandwidthBytesPerSecond: 4096 },
       task: tasks.upload('slow', SIZE),
     }
+
     const queued = { target: { location, maxJobs: 1 }, task: tasks.verify('first') }
     await using runner = startJobRunner(harness.createDriver(), node.paths)
     runner.offer({ slow, queued })
+
     const { status } = await runner.until('slow', ({ message }) => message === 'uploading')
     expect(status.totalBytes).toBeGreaterThan(SIZE)
     await expect.poll(() => files('data/*/*-tmp-*')).not.toEqual([])
@@ -290,10 +322,12 @@ describe('a restore', () => {
       runner.offer({ job: { target: { location }, task: tasks.restore('first', SOURCE) } })
       expect((await runner.until('job')).phase).toBe('Ready')
     }
+
     await node.write(0, SIZE, 'old data')
     await runAgent()
     expect(await node.checksum(SOURCE, SIZE)).toBe(checksum)
     await node.write(0, SIZE, 'in use')
+
     const inUse = await node.checksum(SOURCE, SIZE)
     await runAgent()
     expect(await node.checksum(SOURCE, SIZE)).toBe(inUse)
@@ -315,8 +349,10 @@ describe('a restore', () => {
     const volume = await harness
       .createDriver()
       .ensureVolume(harness.pool, { uid: 'small', name: 'small', sizeBytes: MiB })
+
     const task = tasks.restore('first', 'small')
     expect((await client.run(task)).message).toBe('the new volume is smaller than disk "data"')
+
     const release = await harness.hold(volume)
     const report = await client.run(task)
     await release()

@@ -44,12 +44,15 @@ export function startJobRunner(
     }),
     writableDevice: (uid) => join(deviceDirectory, uid),
   }
+
   const events = new EventEmitter()
   const warnings: string[] = []
+
   function warn(fields: unknown): void {
     const { err } = fields as { err?: Error & { details?: string[] } }
     if (err) warnings.push(`${errorChain(err)} ${err.details}`)
   }
+
   const runner = startRunner(
     [(context) => createBackupDriver(join(stateDirectory, 'backups'), context)],
     {
@@ -60,6 +63,7 @@ export function startJobRunner(
       onChange: () => events.emit('change'),
     },
   )
+
   return {
     warnings,
     offer(jobs) {
@@ -71,12 +75,14 @@ export function startJobRunner(
           spec: spec ?? {},
         }),
       )
+
       runner.offer(items)
     },
     async until(uid, matches = ({ phase }) => phase !== 'Pending') {
       for (;;) {
         const report = runner.observed().find((item) => item.uid === uid)
         if (report && matches(report)) return report
+
         await once(events, 'change')
       }
     },

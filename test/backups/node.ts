@@ -46,11 +46,13 @@ export async function createTestNode(harness: StorageHarness): Promise<TestNode>
   const { pool } = harness
   const driver = harness.createDriver()
   await driver.preparePool(pool)
+
   const { devicePath } = await driver.ensureVolume(pool, {
     uid: SOURCE,
     name: SOURCE,
     sizeBytes: 4 * 2 ** 20,
   })
+
   const deviceDirectory = dirname(devicePath)
   const paths = { pool, deviceDirectory, stateDirectory: join(deviceDirectory, '../state') }
   const warnings: string[] = []
@@ -100,15 +102,19 @@ export async function createTestNode(harness: StorageHarness): Promise<TestNode>
         join(deviceDirectory, uid),
         `${sizeBytes}`,
       )
+
       return output.slice(0, 64)
     },
     async run(spec, kill) {
       const uid = randomUUID()
       if (kill?.victim === 'agent' && (await killAgent({ paths, uid, spec }, kill))) kills++
+
       await using runner = startJobRunner(driver, paths)
       runner.offer({ [uid]: spec })
+
       const ended = runner.until(uid)
       if (kill?.victim === 'restic' && (await killRestic(kill, ended))) kills++
+
       const report = await ended
       warnings.push(...runner.warnings)
       return report
@@ -155,6 +161,7 @@ async function waitForRestic(
   const read = (path: string): Promise<string> => readFile(path, 'utf8').catch(() => '')
   const seen = new Set<string>()
   let dueAt: number | undefined
+
   do {
     for (const pid of (await read(`/proc/${parent}/task/${parent}/children`)).split(' ')) {
       if ((await read(`/proc/${pid}/comm`)) !== 'restic\n') continue
@@ -162,5 +169,6 @@ async function waitForRestic(
       if (dueAt !== undefined && Date.now() >= dueAt) return Number(pid)
     }
   } while (await Promise.race([delay(10, true), ended.then(() => false)]))
+
   return undefined
 }

@@ -23,6 +23,7 @@ export function createRealStore(node: TestNode, location: string): RealStore {
   function withSeededKeys(task: JobSpec['task']): JobSpec['task'] {
     if (task.type === 'Check') return tasks.check(undefined, false)
     if (task.type === 'Scan') return { ...task, dataKey: tasks.scan().dataKey }
+
     clusterName = task.repository.name
     return { ...task, repository: REPOSITORY }
   }
@@ -31,8 +32,10 @@ export function createRealStore(node: TestNode, location: string): RealStore {
     ...createBackupStore(),
     run(_, { items = [] }) {
       const jobs = items.filter(({ intent, kind }) => kind === 'backupJob' && intent === 'Present')
-      for (const { spec, uid } of jobs)
+      for (const { spec, uid } of jobs) {
         if (!reports.has(uid)) waiting.set(uid, decodeItem('backupJob', 'spec', spec))
+      }
+
       return jobs.some(({ uid }) => unreported.delete(uid))
     },
     report: ({ items = [] }) =>
@@ -45,18 +48,22 @@ export function createRealStore(node: TestNode, location: string): RealStore {
     async runJobs() {
       const jobs = [...waiting]
       waiting.clear()
+
       for (const [uid, { target, task }] of jobs) {
         if (task.type === 'Upload') await node.snapshot(task.snapshotUid)
+
         const report = await node.run({
           target: { ...target, location },
           task: withSeededKeys(task),
         })
+
         reports.set(
           uid,
           JSON.parse(JSON.stringify(report).replaceAll(REPOSITORY.name, clusterName)),
         )
         unreported.add(uid)
       }
+
       return jobs.length > 0
     },
   }

@@ -52,12 +52,14 @@ it('initializes a target after an interrupted initialization', async () => {
 it('names its writer, and sets a corrupt pack aside before the next backup', async () => {
   const target = { ...s3.target('repair'), writer: 'one' }
   await seedTarget((path, data) => s3.put(`repair/${path}`, data))
+
   const client = createClient(node, target)
   expect(await client.ok(tasks.check())).toEqual({ repositories: 1 })
   expect(await listTarget(target, 'keelson')).toContain('writer-one')
   await node.write(0, 2 ** 20, 'data')
   await node.snapshot('partial')
   await client.ok(tasks.upload('partial', 2 ** 20))
+
   const packs = await listFiles(target, `${REPOSITORY.name}/data`)
   const [id, sizeBytes] = [...packs].sort((a, b) => b[1] - a[1])[0]!
   await s3.put(`repair/${REPOSITORY.name}/data/${id.slice(0, 2)}/${id}`, Buffer.alloc(sizeBytes))
@@ -79,6 +81,7 @@ it.each(['accessKeyId', 'secretAccessKey'])(
       target: { ...s3.target('new'), [field]: 'mistyped' },
       task: tasks.check(),
     })
+
     expect(report).toMatchObject({ phase: 'Failed', status: { failure: 'Denied' } })
     expect(report.message).not.toContain('mistyped')
   },

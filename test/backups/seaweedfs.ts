@@ -31,11 +31,13 @@ export async function startSeaweedFs(): Promise<S3Server> {
     env,
     stdio: ['ignore', 'ignore', 'pipe'],
   })
+
   const closed = once(server, 'close')
   let log = ''
   server.stderr.on('data', (text) => {
     log = `${log}${text}`.slice(-4_000)
   })
+
   const client = new AwsClient({ ...KEYS, service: 's3', region: 'us-east-1', retries: 0 })
 
   async function put(path: string, data: Buffer): Promise<void> {
@@ -44,10 +46,13 @@ export async function startSeaweedFs(): Promise<S3Server> {
       const response = await client
         .fetch(`http://127.0.0.1:${port}/backups/${path}`, request)
         .catch(() => undefined)
+
       await response?.arrayBuffer()
       if (response?.ok || response?.status === 409) return
+
       await delay(200)
     }
+
     throw new Error(`SeaweedFS exited:\n${log}`)
   }
 
@@ -71,6 +76,7 @@ async function configure(directory: string, port: number): Promise<string[]> {
   const credentials = [{ accessKey: KEYS.accessKeyId, secretKey: KEYS.secretAccessKey }]
   const identities = [{ name: 'test', credentials, actions: ['Admin', 'Read', 'Write', 'List'] }]
   await writeFile(join(directory, 's3.json'), JSON.stringify({ identities }))
+
   const args = [
     'server',
     `-dir=${directory}`,
@@ -85,9 +91,11 @@ async function configure(directory: string, port: number): Promise<string[]> {
     `-s3.localSocket=${directory}/s3.sock`,
     '-s3.port.iceberg=0',
   ]
+
   for (const service of ['master', 'volume', 'filer', 's3']) {
     args.push(`-${service}.port=${service === 's3' ? port : await freePort()}`)
     args.push(`-${service}.port.grpc=${await freePort()}`)
   }
+
   return args
 }

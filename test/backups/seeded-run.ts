@@ -47,14 +47,17 @@ export async function expectSeededRunToRestore(
 
   async function runWithKills(task: BackupTask, runs: number): Promise<JobReport['status']> {
     if (rng.next() < 0.6) return client.ok(task)
+
     const victim = options.victims[below(options.victims.length)]!
     const afterMs = rng.next() < 0.2 ? 0 : below(options.resticMs)
     const report = await client.run(task, { victim, run: 1 + below(runs), afterMs })
     if (report.phase === 'Ready') return report.status
+
     expect(report).toMatchObject({
       message: expect.stringContaining('SIGKILL'),
       status: { failure: 'Other' },
     })
+
     return client.ok(task)
   }
 
@@ -62,12 +65,15 @@ export async function expectSeededRunToRestore(
     const checksum = await node.checksum(SOURCE, sizeBytes)
     await node.snapshot(uid)
     await node.write(0, BLOCK_BYTES, `after ${uid}`)
+
     const { layers = [] } = await runWithKills(tasks.upload(uid, sizeBytes, base), 1)
     if (isIncremental) {
       expect(layers.slice(0, -1), String((await node.history()).warnings)).toEqual(base?.layers)
       expect(layers.at(-1)!.lengthBytes).toBeLessThan(3 * MiB)
     }
+
     if (base) await node.removeSnapshot(base.snapshotUid)
+
     base = { snapshotUid: uid, sizeBytes, layers }
     await runWithKills(tasks.commit(base), 1)
     expected.set(uid, { sizeBytes, checksum })
@@ -75,23 +81,30 @@ export async function expectSeededRunToRestore(
 
   await resize()
   await node.write(0, 6 * MiB, rng.hex(8))
+
   for (let round = 0; round < Number(process.env.ROUNDS || options.rounds); round++) {
     const rollsBack = round % 8 === 5
     const losesBase = round % 8 === 7
     if (round % 8 === 3) await node.snapshot(`rollback-${round + 2}`)
+
     if (rollsBack) {
       await node.removeVolume(SOURCE)
       await node.ensureVolume(SOURCE, sizeBytes + MiB, `rollback-${round}`)
     }
+
     if (losesBase) await node.removeSnapshot(base!.snapshotUid)
+
     if (round % 4 === 2) {
       sizeBytes += (1 + below(500)) * BLOCK_BYTES
       await resize()
     }
+
     await changeVolume()
+
     const hasBase = base !== undefined && expected.has(base.snapshotUid)
     await backUp(`backup-${round}`, hasBase && !rollsBack && !losesBase)
     if (round % 3 !== 2) continue
+
     const uid = [...expected.keys()][below(expected.size)]!
     await runWithKills(tasks.delete(uid), 4)
     expected.delete(uid)
@@ -100,12 +113,14 @@ export async function expectSeededRunToRestore(
   await node.snapshot('partial')
   await client.ok(tasks.upload('partial', sizeBytes, base))
   expect(await client.list()).toEqual([...expected.keys()].sort())
+
   for (const [uid, backup] of expected) {
     await node.ensureVolume(uid, backup.sizeBytes)
     await runWithKills(tasks.restore(uid, uid), 4)
     expect(await node.checksum(uid, backup.sizeBytes), uid).toBe(backup.checksum)
     await node.removeVolume(uid)
   }
+
   expect((await node.history()).kills).toBeGreaterThan(0)
   await runWithKills(tasks.delete('partial', ...expected.keys()), 4)
 }

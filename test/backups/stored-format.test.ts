@@ -41,8 +41,10 @@ it('lists and restores the backups of manifest version 1', async () => {
 it("restores a grown and trimmed volume with the manual's restic and qemu-img commands", async () => {
   const location = join(directory, 'my target')
   await seedDirectory(location)
+
   const client = createClient(node, { location })
   await node.write(0, 2 * MiB, 'monday')
+
   const monday = await client.backUp('monday', 4 * MiB)
   await node.ensureVolume(SOURCE, 6 * MiB)
   await node.discard(4096, MiB)
@@ -52,6 +54,7 @@ it("restores a grown and trimmed volume with the manual's restic and qemu-img co
   const [, list, , download] = codeBlocks(
     readText('docs/how-to/recovery/restore-without-keelson.md'),
   )
+
   const { stdout } = await createLocalRunner().run({
     file: 'bash',
     args: ['-eu', '-o', 'pipefail', '-c', `cd\n${list}${download}sha256sum disk.raw`],
@@ -65,6 +68,7 @@ it("restores a grown and trimmed volume with the manual's restic and qemu-img co
     },
     timeoutMs: 600_000,
   })
+
   expect(stdout).toContain('name=monday')
   expect(stdout).toContain('1.qcow2: OK')
   expect(stdout).toContain(`${await node.checksum(SOURCE, 6 * MiB)}  disk.raw`)

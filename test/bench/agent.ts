@@ -24,10 +24,13 @@ export async function benchAgent(note: Note): Promise<void> {
       (response) => response.status,
       () => undefined,
     )
+
   const packed = execFileSync(join(ROOT, 'deploy/pack-agent'), { encoding: 'utf8' }).trim()
+
   // As after a boot: of a file that has just been written the kernel maps far more than is used.
   execFileSync('sync', [packed])
   execFileSync('dd', [`if=${packed}`, 'iflag=nocache', 'count=0', 'status=none'])
+
   const run = (node: string) =>
     start(packed, [
       'run',
@@ -42,11 +45,13 @@ export async function benchAgent(note: Note): Promise<void> {
       '--log-level',
       'warn',
     ])
+
   const hardwareOf = (node: string) => () =>
     client.call(NodeServiceService.getNodeHardware, { node, sections: [] }).then(
       ({ hardware }) => ((hardware?.sections.length ?? 0) >= SECTIONS ? true : undefined),
       () => undefined,
     )
+
   const [startsMs, loadsMs]: [number[], number[]] = [[], []]
   for (let round = 0; round < STARTS; round++) {
     const began = performance.now()
@@ -56,19 +61,25 @@ export async function benchAgent(note: Note): Promise<void> {
     await early.stop()
     loadsMs.push(await timed(() => execFileSync(packed, ['--version'])))
   }
+
   const agent = run('bench')
   await until('the first report', hardwareOf('bench'))
+
   const less = { better: 'lower' } as const
   const name = 'agent start to full hardware report'
   note({ name, value: median(startsMs), unit: 'ms', goal: 400, ...less })
   note({ name: 'of that, to load Node and the code', value: median(loadsMs), unit: 'ms', ...less })
+
   // V8 tidies up after a start, for up to 17 s.
   await new Promise((resolve) => setTimeout(resolve, 20_000))
+
   // That the early ones have left is written down, too, and is none of this agent's doing.
   const haveLeft = async () => Number((await status())?.counts['nodes.offline']) === STARTS
   await until('the early ones to be offline', async () => (await haveLeft()) || undefined)
+
   const [cpu, revision] = [await agent.cpuSeconds(), (await status())!.revision]
   await new Promise((resolve) => setTimeout(resolve, REST_MS))
+
   const percent = (((await agent.cpuSeconds()) - cpu) * 100_000) / REST_MS
   const residentMib = (await agent.residentBytes()) / 2 ** 20
   const caused = Number((await status())!.revision - revision)

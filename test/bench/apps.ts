@@ -19,6 +19,7 @@ export async function benchApps(note: Note): Promise<void> {
     unit: 'ms',
     ...LESS,
   })
+
   const times = apps.map((app) => [app.kind, cpuMsOf(app)] as const)
   const [kind, slowest] = times.reduce((a, b) => (a[1] > b[1] ? a : b))
   note({
@@ -33,12 +34,16 @@ export async function benchApps(note: Note): Promise<void> {
 /** Processor time of a render, once the code is warm: others on the machine hardly change it. */
 function cpuMsOf(app: App): number {
   const instance = { name: 'a', namespace: 'tenant-a', spec: app.example, live: {}, passwords: {} }
+
   const render = () => {
     for (let round = 0; round < ROUNDS; round++) app.render(instance)
   }
+
   render()
+
   const before = process.threadCpuUsage()
   render()
+
   const { system, user } = process.threadCpuUsage(before)
   return (user + system) / 1_000 / ROUNDS
 }

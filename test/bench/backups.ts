@@ -31,6 +31,7 @@ const NODE_OPTIONS = [
   '--no-maglev',
   '--no-turbofan',
 ]
+
 const PLAIN_BACKUP = 'dd if="$0" iflag=direct bs=2M | restic --no-cache backup --stdin'
 const PLAIN_RESTORE =
   'restic --no-cache dump latest /stdin | dd of="$0" iflag=fullblock oflag=direct bs=2M conv=fsync'
@@ -52,12 +53,14 @@ interface Volume extends AsyncDisposable {
 /** Needs free disk space of the largest volume size plus 3 GiB. */
 export async function benchBackups(note: Note): Promise<void> {
   installTools(['test/bench/backups'])
+
   for (const gib of (process.env.BENCH_GIB ?? '1,10').split(',').map(Number)) {
     const bench: Bench = {
       sizeBytes: gib * GiB,
       location: await mkdtemp(join(tmpdir(), 'keelson-bench-backups-')),
       note: (measured) => note({ ...measured, name: `backups, ${gib} GiB: ${measured.name}` }),
     }
+
     try {
       await measureBackups(bench)
       await measureRestore(bench)
@@ -70,16 +73,19 @@ export async function benchBackups(note: Note): Promise<void> {
 /** Both volumes hold 1 GiB, in 64 evenly spaced extents. */
 export async function benchSparseRestore(note: Note): Promise<void> {
   installTools(['test/bench/backups'])
+
   async function restore(sizeBytes: number): Promise<Usage> {
     await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-bench-backups-'))
     const bench: Bench = { sizeBytes, location: directory.path, note }
     await seedDirectory(bench.location)
+
     await using volume = await createVolume(bench)
     await writeExtents(bench, volume)
     await backUp(bench, volume, 'full')
     await volume.node.ensureVolume('new', sizeBytes)
     return await runJob(bench, volume, { ...tasks.restore('full', 'new'), isZeroed: true })
   }
+
   const full = await restore(GiB)
   const sparse = await restore(1024 * GiB)
   const name = 'backups: restore of 1 GiB in a 1 TiB volume'
@@ -91,8 +97,11 @@ export async function benchSparseRestore(note: Note): Promise<void> {
 async function writeExtents({ sizeBytes }: Bench, { device }: Volume): Promise<void> {
   const extent = Buffer.alloc(GiB / EXTENTS, 'x')
   await using file = await open(device, 'r+')
-  for (let offset = 0; offset < sizeBytes; offset += sizeBytes / EXTENTS)
+
+  for (let offset = 0; offset < sizeBytes; offset += sizeBytes / EXTENTS) {
     await file.write(randomFillSync(extent, 0, extent.length / 2), 0, extent.length, offset)
+  }
+
   await file.sync()
 }
 
@@ -101,16 +110,20 @@ async function measureBackups(bench: Bench): Promise<void> {
   await using volume = await createVolume(bench)
   await runJob(bench, volume, tasks.check())
   await openRepository({ location }, REPOSITORY).ensure()
+
   // Both sides get the same scrypt cost and chunk boundaries.
   await cp(join(location, REPOSITORY.name), join(location, 'plain'), { recursive: true })
+
   const startup = await runPlain(bench, volume, 'restic --no-cache snapshots')
   note({ name: 'restic startup, CPU time', value: startup.cpuSeconds, unit: 's', better: 'lower' })
 
   await writePieces(bench, volume, 1)
+
   const full = await backUp(bench, volume, 'full')
   compare(bench, 'full backup', full, await runPlain(bench, volume, PLAIN_BACKUP))
 
   await writePieces(bench, volume, 100)
+
   const before = await volume.readBytes()
   const { cpuSeconds } = await backUp(bench, volume, 'incremental', full.backup)
   const percent = (100 * ((await volume.readBytes()) - before)) / sizeBytes
@@ -131,9 +144,11 @@ async function measureRestore(bench: Bench): Promise<void> {
     await using volume = await createVolume(bench)
     return await restore(volume)
   }
+
   const own = await onNewVolume((volume) =>
     runJob(bench, volume, tasks.restore('incremental', SOURCE)),
   )
+
   compare(
     bench,
     'restore',
@@ -168,6 +183,7 @@ async function backUp(
     sizeBytes: bench.sizeBytes,
     layers: upload.report.status.layers!,
   }
+
   const commit = await runJob(bench, volume, tasks.commit(backup))
   return {
     ...upload,
@@ -205,8 +221,11 @@ async function writePieces(
   const piece = Buffer.alloc(PIECE_BYTES, 'x')
   const randomLength = Math.floor(PIECE_BYTES * Math.min(0.5, RANDOM_BYTES / sizeBytes))
   await using file = await open(device, 'r+')
-  for (let offset = 0; offset < sizeBytes; offset += stride * PIECE_BYTES)
+
+  for (let offset = 0; offset < sizeBytes; offset += stride * PIECE_BYTES) {
     await file.write(randomFillSync(piece, 0, randomLength), 0, PIECE_BYTES, offset)
+  }
+
   await file.sync()
 }
 

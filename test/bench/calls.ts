@@ -18,6 +18,7 @@ export async function benchCalls(note: Note): Promise<void> {
       note({ name: `${name}, bare grpc-js`, value: bare.perSecond, ...more })
       note({ name, value: own.perSecond, peer: bare.perSecond, ...more })
     }
+
     for (const concurrency of CONCURRENCY) {
       const [bare, own] = await costs([peer!, ours!], concurrency)
       note({ ...costOf(concurrency, own!), peer: bare! })
@@ -39,10 +40,14 @@ export async function compareCalls(
   const found = scripts.flat().map((): Measured[] => [])
   await withServers(scripts.flat(), async (servers) => {
     await costs(servers, 16)
-    for (const concurrency of CONCURRENCY)
-      for (const [index, cost] of (await costs(servers, concurrency)).entries())
+
+    for (const concurrency of CONCURRENCY) {
+      for (const [index, cost] of (await costs(servers, concurrency)).entries()) {
         found[index]!.push(costOf(concurrency, cost))
+      }
+    }
   })
+
   return trees.map((_, at) => found.filter((_, index) => index % trees.length === at))
 }
 
@@ -52,11 +57,13 @@ async function costs(
   concurrency: number,
 ): Promise<readonly number[]> {
   const found = servers.map((): number[] => [])
-  for (let batch = 0; batch < BATCHES; batch++)
+  for (let batch = 0; batch < BATCHES; batch++) {
     for (const turn of servers.keys()) {
       const index = (turn + batch) % servers.length
       found[index]!.push(await servers[index]!.cpuMicroseconds(concurrency))
     }
+  }
+
   return found.map(median)
 }
 

@@ -31,6 +31,7 @@ export async function benchCli(note: Note): Promise<void> {
       commandMs.push(await run(KEELSON, args))
       nodeMs.push(await run(process.execPath, ['-e', '0']))
     }
+
     note({
       name: `CLI: ${name}`,
       value: median(commandMs),
@@ -54,6 +55,7 @@ async function benchDeadCoordinator(
 ): Promise<void> {
   const silent = createServer((socket) => socket.on('error', () => {}).resume())
   await once(silent.listen(0, '127.0.0.1'), 'listening')
+
   const dead = `127.0.0.1:${(silent.address() as AddressInfo).port}`
 
   const withDeadMs: number[] = []
@@ -62,6 +64,7 @@ async function benchDeadCoordinator(
     withDeadMs.push(await timeCommand(`${dead},${leader}`))
     directMs.push(await timeCommand(leader))
   }
+
   silent.close()
 
   note({

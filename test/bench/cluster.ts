@@ -53,6 +53,7 @@ export function createVolume(name: string): CreateVolumeRequest {
 
 /** Asking costs the coordinator, too. */
 const ASK_MS = 50
+
 /** Starts a coordinator and `hosts` simulated hosts with a pool each. */
 export async function startCluster(
   hosts: number,
@@ -67,6 +68,7 @@ export async function startCluster(
     environment: pauses.environment,
     checksInvariants: false,
   })
+
   const contextFile = cluster.config
   let coordinator = cluster.startCoordinator()
   const { server, authority, token } = await access(contextFile)
@@ -76,7 +78,9 @@ export async function startCluster(
       ({ status }) => status,
       () => undefined,
     )
+
   await cluster.untilServing()
+
   const sim = cluster.startSimulatedNodes(hosts, '--racks=25', '--pool-size=100TiB', '--ephemeral')
   await until(
     `${hosts} hosts online`,
@@ -123,12 +127,15 @@ export async function startCluster(
           ListVolumesRequest.fromPartial({ pageSize: 500 }),
         ),
       )
+
       const [list, again] = ['volume list, page of 500', 'restart after kill -9 to serving']
       const less = { better: 'lower' } as const
       note({ name: list, value: pages.p50Ms, unit: 'ms', goal: 50, ...less })
+
       // After the restart hosts are busy coming back.
       await idle(coordinator, sim, note)
       await coordinator.stop('SIGKILL')
+
       const began = performance.now()
       coordinator = cluster.startCoordinator()
       await until('the coordinator to serve again', answers)
@@ -145,11 +152,13 @@ export async function startCluster(
 
 async function createPools(client: PlainClient): Promise<void> {
   let pageToken = ''
+
   do {
     const page = await client.call(
       NodeServiceService.listNodes,
       ListNodesRequest.fromPartial({ pageSize: 1000, pageToken }),
     )
+
     await Promise.all(
       page.nodes.map((node) =>
         client.call(StoragePoolServiceService.createStoragePool, {
@@ -186,6 +195,7 @@ async function fill(
     await client.call(VolumeServiceService.batchCreateVolumes, { requests })
     count += size
   }
+
   await quiet()
 }
 
@@ -194,6 +204,7 @@ async function idle(coordinator: Program, sim: Program, note: Note): Promise<voi
   await new Promise((resolve) => setTimeout(resolve, 10_000))
   const [before, simBefore] = [await coordinator.cpuSeconds(), await sim.cpuSeconds()]
   await new Promise((resolve) => setTimeout(resolve, 15_000))
+
   const percent = ((await coordinator.cpuSeconds()) - before) * (100 / 15)
   const simPercent = ((await sim.cpuSeconds()) - simBefore) * (100 / 15)
   const residentMib = (await coordinator.residentBytes()) / 2 ** 20

@@ -27,6 +27,7 @@ import { largeCluster } from './scale/state.ts'
 const SIZES = (process.env.BENCH_CONSOLE ?? '200x25,10000x10')
   .split(',')
   .map((size) => size.split('x').map(Number) as [hosts: number, volumesPerHost: number])
+
 const ROUNDS = 20
 const REST_MS = Number(process.env.BENCH_REST_MS ?? 20_000)
 /** Records written together. */
@@ -43,9 +44,12 @@ function startupBytes(): number {
   for (const file of files) {
     const code = readFileSync(file, 'utf8')
     total += gzipSync(code, { level: 9 }).length
-    for (const [, name] of code.matchAll(/(?:from|import)"\.\/([^"]+)"/g))
+
+    for (const [, name] of code.matchAll(/(?:from|import)"\.\/([^"]+)"/g)) {
       files.add(file.replace(/[^/]+$/, name!))
+    }
   }
+
   return total
 }
 
@@ -60,6 +64,7 @@ export async function benchConsole(note: Note): Promise<void> {
     better: 'lower',
     goal: 80,
   })
+
   await using browser = await startBrowser()
   const small = new Map<string, number>()
   for (const size of SIZES) {
@@ -77,6 +82,7 @@ export async function benchConsole(note: Note): Promise<void> {
         goal: 1_000,
       })
     }
+
     for (const address of PAGES) {
       const times = await pageTimes(page, address)
       const p95 = times.toSorted((a, b) => a - b)[Math.ceil(times.length * 0.95) - 1]!
@@ -85,6 +91,7 @@ export async function benchConsole(note: Note): Promise<void> {
       note({ name: `${name}, ${address}, p95`, value: p95, unit: 'ms', better: 'lower', ...held })
       if (peer === undefined) small.set(address, p95)
     }
+
     const frameMs = await scroll(page)
     note({
       name: `${name}, frame while scrolling, p95`,
@@ -93,10 +100,12 @@ export async function benchConsole(note: Note): Promise<void> {
       better: 'lower',
       goal: 50,
     })
+
     if (size === SIZES[0]) {
       await measureRest(note, name, page, cluster)
       await measureMemory(note, name, page, cluster)
     }
+
     await page.context().close()
   }
 }
@@ -118,13 +127,17 @@ async function startLargeCluster(hosts: number, volumesPerHost: number): Promise
     clusterId: systemRng.uuid(),
     token: { id, secretSha256: secretHash },
   }
+
   const path = join(cluster.dataOf(0), 'store')
   await mkdir(path, { mode: 0o700, recursive: true })
+
   const store = await openLmdbStore({ directory: path, create: true })
   const operations: { type: 'put'; key: string; value: string }[] = []
   const flush = () => store.commit({ guards: [], operations: operations.splice(0) })
-  for (const [key, value] of largeCluster(hosts, founders, volumesPerHost))
+  for (const [key, value] of largeCluster(hosts, founders, volumesPerHost)) {
     if (operations.push({ type: 'put', key, value }) === BATCH) await flush()
+  }
+
   await flush()
   await store.close()
 
@@ -133,6 +146,7 @@ async function startLargeCluster(hosts: number, volumesPerHost: number): Promise
   const client = connect(server, authority.certificatePem, text)
   const status = () =>
     client.call(ClusterServiceService.getClusterStatus, {}).catch(() => undefined)
+
   await until('the coordinator', status, 300_000)
   return {
     client,
@@ -165,6 +179,7 @@ async function pageTimes(page: Page, address: string): Promise<readonly number[]
     await page.getByRole('navigation', { name: 'Pages' }).waitFor()
     times.push(await page.evaluate(timeOf(address)))
   }
+
   return times
 }
 
@@ -211,10 +226,13 @@ async function measureRest(note: Note, name: string, page: Page, cluster: Cluste
     await delay(REST_MS)
     return ((await cluster.coordinator.cpuSeconds()) - before) / (REST_MS / 1_000)
   }
+
   await page.goto(new URL('/#/overview', page.url()).href)
   await answered(page)
+
   const open = await spent()
   await page.goto('about:blank')
+
   const percent = Math.max(0, open - (await spent())) * 100
   note({
     name: `${name}, an open one costs`,
@@ -234,15 +252,18 @@ async function measureMemory(
   cluster: Cluster,
 ): Promise<void> {
   const session = await page.context().newCDPSession(page)
+
   const heapMib = async () => {
     await session.send('HeapProfiler.collectGarbage')
     const { usedSize } = await session.send('Runtime.getHeapUsage')
     return usedSize / 2 ** 20
   }
+
   let change = 0
+
   const changeUntil = async (end: number) => {
     const worker = async () => {
-      while (change < end)
+      while (change < end) {
         await cluster.client.call(
           ResourceServiceService.updateLabels,
           UpdateLabelsRequest.fromPartial({
@@ -251,14 +272,20 @@ async function measureMemory(
             setLabels: { change: String(change++) },
           }),
         )
+      }
     }
+
     await Promise.all(Array.from({ length: CALLERS }, worker))
   }
+
   await answered(page)
+
   // Lists of bounded length, such as that of events, are full by then.
   await changeUntil(CHANGES / 20)
+
   const before = await heapMib()
   await changeUntil(CHANGES)
+
   const after = await heapMib()
   note({
     name: `${name}, memory after ${CHANGES} changes`,

@@ -34,11 +34,15 @@ export async function benchCoordinators(note: Note): Promise<void> {
       node: '',
     }),
   )
+
   note({ name: 'etcd: join tokens, 128 at once', value: tokens.perSecond, ...MORE })
+
   const [one, some] = [await measureCreates(cluster, 1), await measureCreates(cluster, 16)]
   note({ name: 'etcd: a single create, p50', value: one.p50Ms, ...SOONER })
+
   const name = 'etcd: creates, 16 at once, p99, beside that of etcd'
   note({ name, value: some.p99Ms, peer: alone.p99Ms, goal: 3, ...SOONER })
+
   const { coordinatorsUs, etcdUs, perSecond } = await measureCreates(cluster, 128)
   note({
     name: 'etcd: creates, 128 at once, beside etcd with the same bytes',
@@ -62,6 +66,7 @@ export async function benchCoordinators(note: Note): Promise<void> {
     unit: 'µs',
     better: 'lower',
   })
+
   const failoversMs = await measureFailovers(cluster)
   const killed = 'etcd: kill -9 of the leader to the next write'
   note({ name: `${killed}, median`, value: median(failoversMs), goal: 3_000, ...SOONER })
@@ -102,6 +107,7 @@ async function measureCalls(
     await call(index)
     made++
   })
+
   const after = await cluster.cpuSeconds()
   const eachUs = (name: 'coordinators' | 'etcd') => ((after[name] - before[name]) * 1e6) / made
   return { ...calls, coordinatorsUs: eachUs('coordinators'), etcdUs: eachUs('etcd') }
@@ -113,14 +119,17 @@ async function measureFailovers(cluster: ChaosCluster): Promise<readonly number[
     const restart = await (await cluster.leader())!.kill()
     const began = performance.now()
     const request = createVolume(`f${round}`)
+
     // The first try may still go to the one that is dead.
     await until('the next write', () =>
       callUnary(cluster.channel, VolumeServiceService.createVolume, request).catch(() => undefined),
     )
     tookMs.push(performance.now() - began)
     restart()
+
     // The next one to take over is up, and stands by, before this one goes.
     await delay(3_000)
   }
+
   return tookMs
 }

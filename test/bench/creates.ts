@@ -31,16 +31,20 @@ export async function benchCreates(note: Note): Promise<void> {
         single = await createEach(cluster, `s${round}`, MANY)
         await cluster.quiet()
       })
+
       const second = await usedSeconds(cluster)
       const batched = await createInBatches(cluster, `b${round}`)
       await cluster.quiet()
+
       const third = await usedSeconds(cluster)
+
       // What the coordinator spends on a volume in a batch it spends on a single one, too.
       const own = third.coordinator - second.coordinator
       const bound = (second.all - first.all - own) / (third.all - second.all - own)
       if (round > 0) found.push({ emptyUs, createUs, single, batched, bound })
     }
   })
+
   const of = (key: keyof Round) => median(found.map((round) => round[key]))
   note({
     name: 'a create until its host has made it, deciding thread, beside an empty call',
@@ -72,20 +76,24 @@ export async function benchAudit(note: Note): Promise<void> {
   await using audited = await startCluster(100)
   await using plain = await startCluster(100, ['--audit-days', '0'])
   const [rounds, count] = [8, 1_000]
+
   async function cpuSecondsOf(cluster: BenchCluster, round: number): Promise<number> {
     const before = await cluster.cpuSeconds()
     await createEach(cluster, `a${round}`, count)
     await cluster.quiet()
     return (await cluster.cpuSeconds()).coordinator - before.coordinator
   }
+
   let [auditedSeconds, plainSeconds] = [0, 0]
   for (let round = 0; round <= rounds; round++) {
     const seconds = await Promise.all([cpuSecondsOf(audited, round), cpuSecondsOf(plain, round)])
     // The first round warms both.
     if (round === 0) continue
+
     auditedSeconds += seconds[0]
     plainSeconds += seconds[1]
   }
+
   note({
     name: 'coordinator CPU time per create, with the audit log and without',
     value: (auditedSeconds * 1e6) / (rounds * count),
@@ -111,6 +119,7 @@ async function createInBatches({ client }: BenchCluster, prefix: string): Promis
       requests: names.map(createVolume),
     })
   })
+
   return batches * BATCH
 }
 
@@ -119,15 +128,18 @@ export async function benchManyVolumes(note: Note): Promise<void> {
   await using empty = await startCluster(30)
   await using full = await startCluster(30)
   await full.fill(BESIDE)
+
   const [emptyMs, fullMs]: [number[], number[]] = [[], []]
   const since = Date.now()
   for (let round = -ROUNDS; round < ROUNDS; round++) {
     const tookMs = await readyAfterMs(empty)
     // Filling has warmed the other one.
     if (round < 0) continue
+
     emptyMs.push(tookMs)
     fullMs.push(await readyAfterMs(full))
   }
+
   note({
     name: `1,000 new volumes ready, beside ${BESIDE.toLocaleString('en-US')} and beside none`,
     value: median(fullMs),
@@ -143,6 +155,7 @@ async function readyAfterMs(cluster: BenchCluster): Promise<number> {
   const began = performance.now()
   await createEach(cluster, 'new', NEW)
   await cluster.quiet()
+
   const tookMs = performance.now() - began
   await repeat(NEW, CALLERS, (index) =>
     cluster.client.call(VolumeServiceService.deleteVolume, { name: `new-${index}`, dryRun: false }),
@@ -165,9 +178,11 @@ function createEach({ client }: BenchCluster, prefix: string, count: number): Pr
 async function repeat(count: number, callers: number, call: (index: number) => Promise<unknown>) {
   const began = performance.now()
   let next = 0
+
   const caller = async () => {
     while (next < count) await call(next++)
   }
+
   await Promise.all(Array.from({ length: callers }, caller))
   return (count * 1_000) / (performance.now() - began)
 }

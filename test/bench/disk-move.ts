@@ -24,8 +24,10 @@ export async function benchDiskMove(note: Note): Promise<void> {
   )
   await ask(`volume create data --size ${GIB}GiB --pool main`)
   await fill(join(deviceDirectory, 'data'))
+
   const { virtualMachine } = await ask('vm create web --cpu 1 --memory 16MiB --volume data')
   await untilPhase(ask, 'web', 'RUNNING')
+
   const target = join(deviceDirectory, 'plain')
   const copy = [
     '-c',
@@ -36,6 +38,7 @@ export async function benchDiskMove(note: Note): Promise<void> {
     target,
     ...COPY_FLAGS,
   ]
+
   const own: number[] = []
   const byHand: number[] = []
 
@@ -51,6 +54,7 @@ export async function benchDiskMove(note: Note): Promise<void> {
     await ask('volume delete plain')
     own.push(await timed(() => ask(`volume migrate data --pool ${pool}`)))
   }
+
   const name = `machines: move a disk of ${GIB} GiB`
   note({ name, value: median(own), unit: 'ms', peer: median(byHand), better: 'lower', goal: 1.1 })
 }

@@ -21,9 +21,11 @@ server.addService(
       callback(null, Buffer.alloc(0)),
   },
 )
+
 const credentials = grpc.ServerCredentials.createSsl(null, [
   { cert_chain: readFileSync(certificateFile!), private_key: readFileSync(keyFile!) },
 ])
+
 server.bindAsync(`127.0.0.1:${port}`, credentials, (error) => {
   if (error) throw error
 })

@@ -15,7 +15,6 @@ export const OURS = 'test/bench/own-empty-server.ts'
 /** A multiple of every number of callers. */
 const BATCH = 256
 
-/** A running server. */
 export interface EmptyServer {
   rate(concurrency: number): Promise<Rate>
   /** For each call, of a small batch: on a busy machine only turns as short as that are fair. */
@@ -39,6 +38,7 @@ export async function withServers(
     const client = connect(`localhost:${port}`, authority)
     return { call: () => client.call(EMPTY, Buffer.alloc(0)), client, port, program }
   })
+
   try {
     // A client that calls too early waits longer and longer before it tries again.
     for (const { port } of running) await until('the empty server', () => isOpen(port))
@@ -49,9 +49,11 @@ export async function withServers(
         rate: (concurrency) => rate(concurrency, RUN_MS, call),
         async cpuMicroseconds(concurrency) {
           const before = await cpuMicrosecondsOf(program.pid)
+
           const worker = async () => {
             for (let done = 0; done < BATCH / concurrency; done++) await call()
           }
+
           await Promise.all(Array.from({ length: concurrency }, worker))
           return ((await cpuMicrosecondsOf(program.pid)) - before) / BATCH
         },
@@ -71,6 +73,7 @@ function isOpen(port: number): Promise<true | undefined> {
       socket.destroy()
       resolve(true)
     })
+
     socket.on('error', () => resolve(undefined))
   })
 }
@@ -82,12 +85,14 @@ async function credentials(directory: string) {
     await createAuthority({ ...options, name: 'bench authority' }),
     options,
   )
+
   const pair = await issueServerCertificate(authority, {
     commonName: 'bench',
     dnsNames: ['localhost'],
     ipAddresses: ['127.0.0.1'],
     validForMs: 3_600_000,
   })
+
   const files = ['cert.pem', 'key.pem', 'ca.pem'].map((name) => join(directory, name))
   const texts = [pair.certificatePem, pair.privateKeyPem, authority.certificatePem]
   for (const [index, file] of files.entries()) await writeFile(file, texts[index]!, { mode: 0o600 })

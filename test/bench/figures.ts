@@ -65,8 +65,10 @@ export function printFigures(figures: readonly Figure[]): void {
       name!.padEnd(width),
       `${value!.padStart(14)} ${peer!.padStart(14)} ${ratio!.padStart(8)}  ${goal!.padEnd(12)} ${met}`,
     )
+
   row('', 'value', 'peer', 'ratio', 'goal', '')
-  for (const { goal, met, name, peer, ratio, unit, value } of figures)
+
+  for (const { goal, met, name, peer, ratio, unit, value } of figures) {
     row(
       name,
       `${short(value)} ${unit}`,
@@ -75,4 +77,5 @@ export function printFigures(figures: readonly Figure[]): void {
       goal ?? '',
       goal === null ? '' : met === null ? 'unclear' : met ? 'met' : 'MISSED',
     )
+  }
 }

@@ -30,14 +30,17 @@ export async function benchOrders(note: Note): Promise<void> {
   const { ask, kubectl } = kubernetes
   await installCrds(kubernetes, 'postgresql.cnpg.io')
   await kubectl('create', 'namespace', SPACE)
+
   const layer = await startLayer(cluster, kubernetes, port)
   try {
     await until('the kind', async () => (await ask('GET', PATH)).status === 200 || undefined)
+
     // The layer looks at them in the order of their names: the last one ends a round.
     const names = Array.from({ length: APPS }, (_, at) => `a${String(at).padStart(5, '0')}`)
     const ordered = performance.now()
     await inParallel(names.slice(0, AT_ONCE), (name) => order(ask, name))
     await until('the first', () => areMade(ask, AT_ONCE), LONGEST_MS)
+
     const settled = (performance.now() - ordered) / 1_000
     note({
       name: `${AT_ONCE} apps ordered at once, to all made`,
@@ -49,14 +52,18 @@ export async function benchOrders(note: Note): Promise<void> {
     await until('all', () => areMade(ask, APPS), LONGEST_MS)
 
     await layer.current.stop('SIGKILL')
+
     const last = `${PATH}/${names.at(-1)}`
     await ask('PATCH', last, { spec: { replicas: 3 } })
+
     const began = performance.now()
     layer.current = layer.run()
     await until('the last', async () => isSeen((await ask('GET', last)).body) || undefined, 600_000)
+
     const seconds = (performance.now() - began) / 1_000
     const name = `layer with ${APPS} apps`
     note({ name: `${name}, kill -9 to all seen`, value: seconds, unit: 's', goal: 20, ...LESS })
+
     const cpuSeconds = await layer.current.cpuSeconds()
     note({ name: `${name}, its processor time for that`, value: cpuSeconds, unit: 's', ...LESS })
   } finally {
@@ -70,6 +77,7 @@ async function order(ask: Ask, name: string): Promise<void> {
     users: { ann: {} },
     databases: { shop: { roles: { admin: ['ann'] } } },
   }
+
   const object = { apiVersion: 'apps.cozystack.io/v1alpha1', kind: 'Postgres', metadata: { name } }
   const { body, status } = await ask('POST', PATH, { ...object, spec })
   if (status !== 201) throw new Error(`${name} is refused: ${JSON.stringify(body)}`)

@@ -24,6 +24,7 @@ export async function startLayer(
   const { authority, server, token } = cluster.access
   await writeFile(path('ca.pem'), authority)
   await writeFile(path('layer-token'), token, { mode: 0o600 })
+
   const kubeconfig = await applyShippedRbac(kubernetes)
   const run = () =>
     start('deploy/bin/keelson-kubernetes', [
@@ -41,6 +42,7 @@ export async function startLayer(
       '--scheduler-port',
       String(port),
     ])
+
   const layer = { current: run(), run }
   await until('the layer', () => isServing(port))
   return layer
@@ -60,6 +62,7 @@ export async function question(port: number, nodes: readonly string[]): Promise<
     ...podOf('bench', [{ name: 'bench-0', mib: 16 }]),
     metadata: { name: 'b', namespace: 'default' },
   }
+
   const body = JSON.stringify({ Pod: pod, NodeNames: nodes })
   const answer = await fetch(`http://127.0.0.1:${port}/prioritize`, { method: 'POST', body })
   return answer.json()
@@ -68,8 +71,10 @@ export async function question(port: number, nodes: readonly string[]): Promise<
 /** Works on a few at a time. */
 export async function inParallel<T>(items: readonly T[], work: (item: T) => Promise<unknown>) {
   const rest = items[Symbol.iterator]()
+
   const worker = async () => {
     for (const item of rest) await work(item)
   }
+
   await Promise.all(Array.from({ length: 16 }, worker))
 }

@@ -41,23 +41,30 @@ export async function benchRestart(note: Note): Promise<void> {
       await until(namespace, async () => (await isThere(ask, namespace)) || undefined, 3_600_000)
       await make(ask, machineOf(name))
     })
-    for (const one of [tenantOf(last), machineOf(last)])
+
+    for (const one of [tenantOf(last), machineOf(last)]) {
       await until(`${one.kind} ${last}`, () => isSeen(ask, one), 600_000)
+    }
 
     await layer.current.stop('SIGKILL')
+
     const changes = [
       { ...tenantOf(last), spec: { resourceQuotas: { pods: 50 } } },
       { ...machineOf(last), spec: { runStrategy: 'Halted' } },
     ]
+
     for (const { spec, ...one } of changes) await ask('PATCH', pathOf(one), { spec })
     const began = performance.now()
     layer.current = layer.run()
     await Promise.all(changes.map((one) => until(one.kind, () => isSeen(ask, one), 600_000)))
+
     const seconds = (performance.now() - began) / 1_000
     const name = `layer with ${OBJECTS} tenants and machines`
     note({ name: `${name}, kill -9 to all seen`, value: seconds, unit: 's', goal: 30, ...LESS })
+
     const cpuSeconds = await layer.current.cpuSeconds()
     note({ name: `${name}, its processor time for that`, value: cpuSeconds, unit: 's', ...LESS })
+
     const memoryMib = (await layer.current.residentBytes()) / 2 ** 20
     note({ name: `${name}, memory`, value: memoryMib, unit: 'MiB', goal: 300, ...LESS })
   } finally {

@@ -67,6 +67,7 @@ async function scheduling({ ask, kubernetes, note }: Bench, port: number): Promi
       metadata: { name, annotations },
     }),
   )
+
   const file = join(kubernetes.directory, 'scheduler.yaml')
   const withAdvice = JSON.parse(await readFile(file, 'utf8'))
   const seconds: [number[], number[]] = [[], []]
@@ -74,6 +75,7 @@ async function scheduling({ ask, kubernetes, note }: Bench, port: number): Promi
     const isAdvised = turn % 2
     const begin = await kubernetes.kill('kube-scheduler')
     await writeFile(file, JSON.stringify({ ...withAdvice, ...(!isAdvised && { extenders: [] }) }))
+
     const names = Array.from({ length: TURN }, (_, index) => `pod-${turn}-${index}`)
     await inParallel(names, (name) =>
       ask('POST', '/api/v1/namespaces/default/pods', podOf(name, [])),
@@ -81,9 +83,11 @@ async function scheduling({ ask, kubernetes, note }: Bench, port: number): Promi
     begin()
     seconds[isAdvised]!.push(await timeBetween(() => countScheduled(ask, `pod-${turn}-`)))
   }
+
   const [peer, value] = seconds.map((all) => TURN / median(all))
   const name = `pods scheduled on ${HOSTS} nodes`
   note({ name, value: value!, peer: peer!, unit: '/s', better: 'higher', goal: 1 })
+
   const { p99Ms } = await rate(1, 3_000, () => question(port, nodes))
   note({ name: `advice on ${HOSTS} nodes, p99`, value: p99Ms, unit: 'ms', goal: 10, ...LESS })
 }
@@ -118,6 +122,7 @@ async function claims({ ask, kubernetes, note }: Bench): Promise<void> {
       spec: { drivers },
     },
   )
+
   const path = (name: string) => join(kubernetes.directory, name)
   const log = createLogger({ process: 'kubernetes', level: 'error' })
   const idle = await servePlugin({
@@ -128,6 +133,7 @@ async function claims({ ask, kubernetes, note }: Bench): Promise<void> {
     service: ControllerService,
     handlers: IDLE,
   })
+
   const seconds: [number[], number[]] = [[], []]
   for (let turn = 0; turn < 2 * TURNS; turn++) {
     const isReal = turn % 2
@@ -141,6 +147,7 @@ async function claims({ ask, kubernetes, note }: Bench): Promise<void> {
       environment: {},
       log: path('provisioner.log'),
     })
+
     const names = Array.from({ length: TURN }, (_, index) => `claim-${turn}-${index}`)
     const began = performance.now()
     await inParallel(names, (name) =>
@@ -154,7 +161,9 @@ async function claims({ ask, kubernetes, note }: Bench): Promise<void> {
     seconds[isReal]!.push((performance.now() - began) / 1_000)
     await provisioner.stop()
   }
+
   await idle.close(0)
+
   const [peer, value] = seconds.map(median)
   const what = `${TURN} claims until all are bound`
   note({ name: what, value: value!, peer: peer!, unit: 's', goal: 2, ...LESS })
@@ -189,14 +198,18 @@ async function countBound(ask: Ask, prefix: string): Promise<number> {
 async function restart({ cluster, note }: Bench, layer: Layer, port: number): Promise<void> {
   await cluster.fill(VOLUMES)
   await layer.current.stop('SIGKILL')
+
   const began = performance.now()
   layer.current = layer.run()
   await until('the layer to serve again', () => isServing(port))
+
   const value = performance.now() - began
   const name = `layer with ${VOLUMES} volumes`
   note({ name: `${name}, kill -9 to serving`, value, unit: 'ms', goal: 20_000, ...LESS })
+
   // Until its objects are compared, too.
   await new Promise((resolve) => setTimeout(resolve, 20_000))
+
   const memoryMib = (await layer.current.residentBytes()) / 2 ** 20
   note({ name: `${name}, memory`, value: memoryMib, unit: 'MiB', goal: 300, ...LESS })
 }

@@ -29,6 +29,7 @@ const SPEC = {
   interfaces: [],
   stopSeconds: 0,
 } as const
+
 const READ = 'if=$(disk load) of=/dev/null iflag=direct'
 const WRITE = 'if=$(disk boot) of=$(disk load) oflag=direct'
 
@@ -77,6 +78,7 @@ async function limitDisk(host: TestNode, limits: DiskLimits): Promise<void> {
     { name: 'boot', volume: 'boot', bus: 'Virtio', isReadOnly: true },
     { name: 'load', volume: 'load', bus: 'Virtio', isReadOnly: false, limits },
   ]
+
   host.want({ kind: 'machine', uid: UID, intent: 'Present', spec: { ...SPEC, disks } })
   await until('the limit is set', async () => host.told(UID)?.phase === 'Ready' || undefined)
 }
@@ -96,8 +98,10 @@ async function benchInterface(note: Note): Promise<void> {
     const host = world.hosts[0]!
     const port = tenant.port(11, host, { limitKbps: megabits * 1_000 })
     await world.want(() => [tenant.network(host), port, tenant.port(12, host)])
+
     const [limited, peer] = await Promise.all([tenant.plug(11, host), tenant.plug(12, host)])
     await until('the guests connect', async () => (await peer.ask('10.1.0.11')) || undefined)
+
     const bytes = (megabits * 1e6 * SECONDS) / 8
     noteRate(note, 'TCP sent', megabits, 'Mbit/s', await timeTcp(limited, peer, '10.1.0.12', bytes))
     noteRate(
@@ -118,10 +122,12 @@ async function timeTcp(from: Guest, to: Guest, address: string, bytes: number): 
     'the listener',
     async () => (await to.run('ss', '-Hltn', 'sport = 5001')) || undefined,
   )
+
   const began = performance.now()
   await Promise.all([
     received,
     from.run('bash', '-c', `head -c ${bytes} /dev/zero >/dev/tcp/${address}/5001`),
   ])
+
   return (performance.now() - began) / 1_000
 }

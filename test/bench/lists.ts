@@ -24,22 +24,30 @@ export async function benchLists(note: Note): Promise<void> {
   const { ask, report, state } = await startCluster()
   await ask('CreateVolume', { name: 'model', spec: { sizeBytes: String(GIB), replicas: 2 } })
   await report()
+
   const model = state.volumes.get('model')!
+
   const put = (...volumes: readonly Volume[]) => {
     const writes = volumes.map((value) => ({ kind: 'volume', id: value.meta.name, value }) as const)
+
     ;(state as ClusterState).apply(writes, state.revision + 1)
   }
+
   for (let index = 0; index < VOLUMES; index++) put(volumeLike(model, index))
+
   for (const [name, request] of Object.entries(LISTS)) {
     const times: number[] = []
     for (let round = 0; round < ROUNDS; round++) {
-      for (let change = 0; change < CHANGES; change++)
+      for (let change = 0; change < CHANGES; change++) {
         put(volumeLike(model, (round * CHANGES + change) * 37))
+      }
+
       put(volumeLike(model, VOLUMES + times.length, `${name.length}-${round}`))
       const before = threadMs()
       await ask('ListVolumes', { pageSize: 100, countTotal: true, ...request })
       times.push(threadMs() - before)
     }
+
     const what = `${VOLUMES} volumes, ${name}`
     note({ name: what, value: median(times), goal: 50, unit: 'ms', better: 'lower' })
     note({ name: `${what}, the first time`, value: times[0]!, unit: 'ms', better: 'lower' })

@@ -55,6 +55,7 @@ export async function benchMachines(note: Note): Promise<void> {
     // Agents run long before machines come.
     for (const host of two.hosts) host.want(GONE)
     for (const host of two.hosts) await isGone(host)
+
     for (let round = 0; round < ROUNDS; round++) {
       own.push(await timed(() => startByAgent(two)))
       const [from] = two.hosts
@@ -62,6 +63,7 @@ export async function benchMachines(note: Note): Promise<void> {
         .virsh('dumpxml', '--inactive', UID)
         .replaceAll(UID, BY_HAND)
         .replace(/<metadata>.*<\/metadata>/s, '')
+
       from.want(GONE)
       await isGone(from)
       byHand.push(await timed(() => startByHand(two, xml)))
@@ -71,6 +73,7 @@ export async function benchMachines(note: Note): Promise<void> {
   } finally {
     await two.stop()
   }
+
   const name = 'machines: start to the first line of the guest'
   note({ name, value: median(own), unit: 'ms', peer: median(byHand), better: 'lower', goal: 1.2 })
 }

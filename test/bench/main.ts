@@ -44,6 +44,7 @@ const USUAL = [
   'console',
   'cli',
 ]
+
 const { BASE = '', BENCH_ONLY, OUT = '' } = process.env
 const SUITES = BENCH_ONLY?.split(',') ?? USUAL
 const ROUNDS = Number(process.env.BENCH_ROUNDS ?? 3)
@@ -63,17 +64,22 @@ const LESS = {
 const say = (line: string) => process.stderr.write(`${line}\n`)
 
 for (const [name, value = ''] of Object.entries(process.env)) {
-  if (!/^BENCH_(GIB|HOSTS|MS|REST_MS|ROUNDS|VOLUMES|OBJECTS|APPS|TENANTS|FAILOVERS)$/.test(name))
+  if (!/^BENCH_(GIB|HOSTS|MS|REST_MS|ROUNDS|VOLUMES|OBJECTS|APPS|TENANTS|FAILOVERS)$/.test(name)) {
     continue
+  }
+
   const numbers = /HOSTS|GIB/.test(name) ? value.split(',') : [value]
   if (numbers.every((number) => Number(number) > 0)) continue
+
   say(`error: ${name} has to be a number above 0, not "${value}"`)
   process.exit(2)
 }
+
 if (BASE !== '' && !isCommit(BASE)) {
   say(`error: BASE has to be a commit of this repository, not "${BASE}"`)
   process.exit(2)
 }
+
 print('machine', `${cpus()[0]?.model} × ${cpus().length}, ${Math.round(totalmem() / 2 ** 30)} GiB`)
 print('node', process.version)
 const figures = BASE === '' ? await measureToday() : await measureBeside(BASE)
@@ -88,15 +94,18 @@ async function measureToday(): Promise<readonly Figure[]> {
   for (const suite of SUITES) {
     say(suite)
     const began = performance.now()
+
     // One that fails does not cost the half hour of all others.
     const measured = await runSuite(ROOT, suite).catch((error: Error) => {
       say(`error: ${error.message}`)
       process.exitCode = 1
       return []
     })
+
     found.push(...measured.map(figureOf))
     say(`  took ${Math.round((performance.now() - began) / 1_000)} s`)
   }
+
   printFigures(found)
   return found
 }
@@ -107,14 +116,18 @@ async function measureBeside(commit: string): Promise<readonly Figure[]> {
     { name: 'today', tree: ROOT, rounds: new Map() as Rounds },
     { name: commit, tree: other.path, rounds: new Map() as Rounds },
   ] as const
+
   for (const suite of SUITES) {
     if (suite === 'calls') {
       say(`calls, ${ROUNDS} processes of each version`)
       const found = await compareCalls([ROOT, other.path], ROUNDS)
-      for (const [at, { rounds }] of versions.entries())
+      for (const [at, { rounds }] of versions.entries()) {
         for (const figures of found[at]!) addRound(rounds, figures)
+      }
+
       continue
     }
+
     const until = performance.now() + PATIENCE_MS
     const unclear = () => compare(versions[0].rounds, versions[1].rounds).unclear.length
     const ofEarlierSuites = unclear()
@@ -124,6 +137,7 @@ async function measureBeside(commit: string): Promise<readonly Figure[]> {
       // Whoever comes second finds a warmer machine: they take turns at that, too.
       for (const { name, rounds, tree } of round % 2 === 0 ? versions : versions.toReversed()) {
         say(`${suite}, round ${round + 1}${round < ROUNDS ? ` of ${ROUNDS}` : ''}, ${name}`)
+
         try {
           found.set(rounds, await runSuite(tree, suite, LESS))
         } catch (error) {
@@ -131,11 +145,14 @@ async function measureBeside(commit: string): Promise<readonly Figure[]> {
           if (tree === ROOT) process.exitCode = 1
         }
       }
+
       // Rounds are judged in pairs: half a pair would shift all later ones.
-      if (found.size === versions.length)
+      if (found.size === versions.length) {
         for (const [rounds, measured] of found) addRound(rounds, measured)
+      }
     }
   }
+
   const { figures, leftOut, spreads } = compare(versions[0].rounds, versions[1].rounds)
   printFigures(figures)
   for (const name of leftOut) say(`left out, for only one version has it: ${name}`)

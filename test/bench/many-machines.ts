@@ -32,6 +32,7 @@ async function benchDrain(note: Note): Promise<void> {
   await ask(`vm create web ${SMALL} --count ${DRAINED}`)
   await untilRunning(ask, DRAINED)
   await ask('node uncordon n2')
+
   // The first has no moves to go by.
   for (const [node, which] of [
     ['n1', 'first'],
@@ -40,8 +41,10 @@ async function benchDrain(note: Note): Promise<void> {
     const { durationMs, planId, steps } = await ask(`node drain ${node} --dry-run`)
     const began = performance.now()
     await ask(`node drain ${node} --plan ${planId} --timeout 20m`)
+
     const [value, peer] = [performance.now() - began, Number(durationMs)]
     await ask(`node restore ${node}`)
+
     const name = `machines: ${which} drain of ${DRAINED}`
     note({ name: `${name}, beside its dry run`, value, peer, unit: 'ms', goal: 2, ...LESS })
     note({
@@ -52,12 +55,14 @@ async function benchDrain(note: Note): Promise<void> {
       goal: 2,
       ...LESS,
     })
+
     const { operations } = await ask('operation list --all')
     const begun = (operations as { kind: string; subject: string; meta: { createdAt: string } }[])
       .filter(({ kind }) => kind === 'OPERATION_KIND_VIRTUAL_MACHINE_MOVE')
       .map(({ meta, subject }) => [subject, Date.parse(meta.createdAt)] as const)
       .toSorted(([, a], [, b]) => a - b)
       .slice(-DRAINED)
+
     const begins = new Map(begun)
     const times = (steps as { subject: string }[]).map(({ subject }) => begins.get(subject) ?? NaN)
     const inOrder = times.filter((time, index) => time >= (times[index - 1] ?? 0)).length
@@ -78,12 +83,15 @@ async function benchRest(note: Note): Promise<void> {
   const policy = join(temporary.path, 'policy')
   writeFileSync(policy, 'cpuOvercommitPercent: 100000\n')
   await ask(`placement policy set --file ${policy}`)
+
   const without = await atRest(cluster.agent)
   const began = performance.now()
   await ask(`vm create web ${SMALL} --count ${AT_REST}`)
   await untilRunning(ask, AT_REST)
+
   const value = performance.now() - began
   note({ name: `machines: ${AT_REST} started at once`, value, unit: 'ms', ...LESS })
+
   const { percent, residentMib } = await atRest(cluster.agent)
   const name = `machines: agent at rest with ${AT_REST}`
   note({ name: `${name}, CPU`, value: percent, unit: '%', goal: 0.5, ...LESS })
@@ -117,18 +125,21 @@ function untilRunning(ask: Ask, count: number): Promise<unknown> {
     const { virtualMachines = [] } = await ask('vm list --where status.phase=Running')
     return virtualMachines.length === count || delay(1_000)
   }
+
   return until(`${count} machines`, look, 900_000)
 }
 
 /** This machine as a root that says it has 256 GiB: placement counts more than guests use. */
 function withMoreMemory(directory: string): string {
   const root = join(directory, 'root')
-  for (const from of ['/', '/proc'])
+  for (const from of ['/', '/proc']) {
     for (const name of readdirSync(from)) {
       const path = join(from, name)
       mkdirSync(dirname(join(root, path)), { recursive: true })
       if (path !== '/proc' && path !== '/proc/meminfo') symlinkSync(path, join(root, path))
     }
+  }
+
   const memory = readFileSync('/proc/meminfo', 'utf8').replace(/\d+/, String(2 ** 28))
   writeFileSync(join(root, 'proc/meminfo'), memory)
   return root

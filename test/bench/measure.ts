@@ -19,6 +19,7 @@ export async function rate(
   call: (index: number) => Promise<unknown>,
 ): Promise<Rate> {
   let index = 0
+
   const run = async (untilMs: number, delays: number[]) => {
     const worker = async () => {
       while (performance.now() < untilMs) {
@@ -27,16 +28,22 @@ export async function rate(
         delays.push(performance.now() - began)
       }
     }
+
     await Promise.all(Array.from({ length: concurrency }, worker))
   }
+
   await run(performance.now() + durationMs / 5, [])
+
   const delays: number[] = []
   const began = performance.now()
   await run(began + durationMs, delays)
+
   const seconds = (performance.now() - began) / 1000
   delays.sort((a, b) => a - b)
+
   const at = (share: number) =>
     delays[Math.min(delays.length - 1, Math.floor(delays.length * share))]
+
   return { perSecond: delays.length / seconds, p50Ms: at(0.5) ?? 0, p99Ms: at(0.99) ?? 0 }
 }
 

@@ -34,6 +34,7 @@ head -c 16777216 /dev/urandom >/fill/0
 for i in $(seq 63); do cp /fill/0 /fill/$i; done
 echo filled | dd of=$(disk data) bs=4096 seek=1 conv=fsync
 `
+
 const FILL_TIMEOUT_MS = 900_000
 const TICKS_PER_SECOND = 100
 /** Lets the work that follows a migration finish before the next is measured. */
@@ -64,16 +65,19 @@ export async function benchMigration(note: Note): Promise<void> {
     async () => direct.push(await migrateWithAgents(own, false)),
     async () => virsh.push(await migrateWithVirsh(peer)),
   ]
+
   for (let round = 0; round < ROUNDS; round++) {
     for (const turn of round % 2 === 0 ? turns : turns.toReversed()) await turn()
     relayed.push(await migrateWithAgents(own, true))
   }
+
   const rows = [
     ['total time', 'totalMs', 'ms', 1.05],
     ['CPU time per GiB', 'cpuSeconds', 's', 1.05],
     ['downtime', 'downtimeMs', 'ms', 1.2],
     ["agents' share of the CPU time", 'agentPercent', '%', 2],
   ] as const
+
   for (const [name, field, unit, goal] of rows) {
     const of = (samples: readonly Sample[]): number => median(samples.map((one) => one[field]))
     const common = { unit, better: 'lower', ...(unit !== '%' && { peer: of(virsh) }) } as const
@@ -102,6 +106,7 @@ async function startPair(): Promise<Pair> {
       () => readFileSync(data).includes('filled') || undefined,
       FILL_TIMEOUT_MS,
     )
+
     return { ...two, uid, [Symbol.asyncDispose]: two.stop }
   } catch (error) {
     await two.stop()
@@ -124,17 +129,21 @@ async function migrateWithAgents(pair: Pair, isRelayed: boolean): Promise<Sample
   const [from, to] = sourceAndTarget(pair)
   const firewall = ['dport', '49152-49215', 'prohibit']
   if (isRelayed) from.libvirt.run('ip', 'rule', 'add', ...firewall)
+
   const sample = await measure(pair, async () => {
     const move = { role: 'Arrives', peer: from.place, address: to.place.address }
     to.want(vmItem(uid, { isRunning: false, move }))
+
     // As with a coordinator, the source starts when the target knows of the VM.
     await until('the target expects the guest', () => to.told())
     from.want(vmItem(uid, { move: { role: 'Leaves', peer: to.place, id: crypto.randomUUID() } }))
     await until('the guest arrives', () => statusOf(from).movedTo)
   })
+
   const { relayReason } = statusOf(from)
   assert.equal(relayReason !== undefined, isRelayed, relayReason)
   if (isRelayed) from.libvirt.run('ip', 'rule', 'delete', ...firewall)
+
   from.want({ kind: 'machine', uid, intent: 'Absent', spec: {} })
   await until('the source forgets the VM', () => from.told()?.phase === 'Absent' || undefined)
   to.want(vmItem(uid))
@@ -148,8 +157,10 @@ async function migrateWithVirsh(pair: Pair): Promise<Sample> {
   for (const [{ libvirt }, role] of [
     [from, 'client'],
     [to, 'server'],
-  ] as const)
+  ] as const) {
     await openTlsDirectory(`/proc/${libvirt.pid}/root`).lease().install(role, credentials[role])
+  }
+
   const args = [
     [
       '-q',
@@ -163,6 +174,7 @@ async function migrateWithVirsh(pair: Pair): Promise<Sample> {
     ['--live', '--persistent', '--undefinesource'],
     ['--parallel', '--tls', '--tls-destination', MIGRATION_SERVER_NAME],
   ]
+
   return measure(pair, () => promisify(execFile)('virsh', args.flat()))
 }
 
@@ -170,8 +182,10 @@ async function measure(pair: Pair, migrate: () => Promise<unknown>): Promise<Sam
   const agentTicks = (): number => treeTicks(pair.hosts.flatMap((host) => host.agentPid() ?? []))
   const otherTicks = (): number =>
     treeTicks(pair.hosts.map(({ libvirt }) => libvirt.pid)) + readTicks(process.pid).reaped
+
   await delay(SETTLE_MS)
   pair.longestGapMs()
+
   const before = { agents: agentTicks(), others: otherTicks() }
   const totalMs = await timed(migrate)
   const agents = agentTicks() - before.agents
@@ -200,6 +214,7 @@ function readTicks(pid: number): { own: number; reaped: number } {
     .replace(/^.*\) /, '')
     .split(' ')
     .map(Number)
+
   const [utime = 0, stime = 0, cutime = 0, cstime = 0] = fields.slice(11)
   return { own: utime + stime, reaped: cutime + cstime }
 }

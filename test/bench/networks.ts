@@ -39,6 +39,7 @@ async function benchThroughput(note: Note): Promise<void> {
   const found: readonly Found[] = WAYS.map(() => ({ own: [], plain: [] }))
   // Open vSwitch serves ports in the order in which they came, which tells in the speed.
   for (const isFirst of [true, false]) await measureThroughput(found, isFirst)
+
   for (const [index, { what }] of WAYS.entries()) {
     const { own, plain } = found[index]!
     // The machine gets faster and slower meanwhile: what counts is each speed beside the next one.
@@ -74,12 +75,13 @@ async function measureThroughput(found: readonly Found[], isFirst: boolean): Pro
     const early = isFirst ? await plugOwn() : undefined
     const plain = await Promise.all(homes.map((host, index) => plugPlain(host, 11 + index)))
     const own = early ?? (await plugOwn())
-    for (const [index, { to }] of WAYS.entries())
+    for (const [index, { to }] of WAYS.entries()) {
       for (let round = 0; round < THROUGHPUT_ROUNDS; round++) {
         const last = 11 + to
         found[index]!.own.push(await gigabits(own[0]!, own[to]!, `10.1.0.${last}`))
         found[index]!.plain.push(await gigabits(plain[0]!, plain[to]!, `10.9.0.${last}`))
       }
+    }
   } finally {
     await world.stop()
   }
@@ -121,11 +123,13 @@ function plugPlain(host: TestNode, number: number): Promise<Guest> {
 
 async function gigabits(from: Guest, to: Guest, address: string): Promise<number> {
   const server = to.run('iperf3', '--server', '--one-off')
+
   // It may not listen yet; iperf3 says so in its answer.
   const call = async () => {
     const told = await from.run('iperf3', '-J', '-t', String(RUN_SECONDS), '-c', address)
     return JSON.parse(told).end.sum_received?.bits_per_second as number | undefined
   }
+
   const bits = await until(`an answer of ${address}`, call)
   await server
   return bits / 1e9
@@ -140,6 +144,7 @@ async function benchManyHosts(note: Note): Promise<void> {
     const items = [tenant.network(host), tenant.port(11, host)]
     host.want([...items, ...others.slice(0, OTHERS)])
     await host.settled()
+
     const delays: number[] = []
     for (let round = 1; round <= ROUNDS; round++) {
       const began = performance.now()
@@ -151,6 +156,7 @@ async function benchManyHosts(note: Note): Promise<void> {
       })
       delays.push(performance.now() - began)
     }
+
     const name = `networks: ${OTHERS} hosts in one`
     const less = { better: 'lower' } as const
     note({
@@ -160,6 +166,7 @@ async function benchManyHosts(note: Note): Promise<void> {
       goal: 2_000,
       ...less,
     })
+
     const bytes = [...host.daemons().values()].map(residentBytes)
     const value = bytes.reduce((sum, one) => sum + one, 0) / 2 ** 20
     note({ name: `${name}, daemons of a host`, value, unit: 'MiB', goal: 300, ...less })
@@ -190,5 +197,6 @@ async function countsOf({ runDirectory }: TestNode) {
 function residentBytes(pid: string): number {
   const [, kibibytes = '0'] =
     /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? []
+
   return Number(kibibytes) * 1024
 }

@@ -68,6 +68,7 @@ async function createTenant({ access, client }: BenchCluster, name: string): Pro
     TenantServiceService.createTenant,
     CreateTenantRequest.fromPartial({ name, spec: { quota: {} } }),
   )
+
   const { token } = await client.call(
     ClusterServiceService.createUserToken,
     CreateUserTokenRequest.fromJSON({ user: name, role: 'ROLE_ADMIN', tenant: name }),
@@ -77,6 +78,7 @@ async function createTenant({ access, client }: BenchCluster, name: string): Pro
   for (let index = 0; index < VOLUMES; index++) {
     await own.call(VolumeServiceService.createVolume, createVolume(`v${index}`))
   }
+
   return own
 }
 
@@ -100,6 +102,7 @@ async function whileAtLimit(
   const measured = atLimit.promise.then(measure).finally(() => {
     isOver = true
   })
+
   await Promise.all([measured, ...Array.from({ length: NOISY_CLIENTS }, send)])
   return measured
 }
@@ -110,5 +113,6 @@ async function p99Ms(client: PlainClient): Promise<number> {
   for (const end = performance.now() + RUN_MS; performance.now() < end; await delay(PAUSE_MS)) {
     latencies.push(await timed(() => relabel(client)))
   }
+
   return latencies.sort((a, b) => a - b)[Math.floor(latencies.length * 0.99)]!
 }

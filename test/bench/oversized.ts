@@ -46,8 +46,10 @@ export async function benchOversized(note: Note): Promise<void> {
 
   costs.sort((a, b) => b.ms - a.ms)
   process.stderr.write(`  the slowest of ${costs.length} requests:\n`)
-  for (const { ms, what } of costs.slice(0, 10))
+
+  for (const { ms, what } of costs.slice(0, 10)) {
     process.stderr.write(`    ${ms.toFixed(1)} ms: ${what}\n`)
+  }
 
   const cpu = { unit: 'ms', better: 'lower' } as const
   note({
@@ -68,6 +70,7 @@ function* overFieldLimits(): Generator<Oversized> {
     for (const limit of limits) {
       const isNewType = !seen.has(typeOfLimit(limit))
       if (limit !== first && !isNewType) continue
+
       seen.add(typeOfLimit(limit))
 
       const json = requestOfSize(limit, isNewType ? largestSize(limit) : limit.max + 65_536)
@@ -80,6 +83,7 @@ function* overFieldLimits(): Generator<Oversized> {
 
 function largestSize({ fields, option }: LimitCase): number {
   if (option === 'maxItems') return MANY
+
   // Bytes grow by a third in JSON.
   return fields.at(-1)!.scalar === ScalarType.BYTES ? FULL * 0.75 : FULL
 }
@@ -106,6 +110,7 @@ function* overRequestLimits(): Generator<Oversized> {
     yield [batch, what, toProtobuf(batch.input, json)]
     yield [batch, what, JSON.stringify(json)]
   }
+
   yield [batch, 'unknown fields', Buffer.alloc(FULL, '7800', 'hex')]
   yield [batch, 'unknown fields', `{"x":[${fill('{},')}1]}`]
   yield [batch, 'duplicate fields', `{${fill('"requests":[],')}"x":1}`]

@@ -7,9 +7,11 @@ import { EMPTY } from './empty-call.ts'
 
 const [, , certificateFile, keyFile, authorityFile, port] = process.argv
 const read = (file: string | undefined) => readFileSync(file!, 'utf8')
+
 const refuse = () => {
   throw new KeelsonError('UNAUTHENTICATED', 'nobody is known')
 }
+
 // Versions that `BASE=` names may have no thread for the port.
 const ports = await import('@keelson/shared/port').catch(() => undefined)
 const server = createServer({
@@ -23,5 +25,6 @@ const server = createServer({
   log: { error: () => undefined },
   rng: systemRng,
 })
+
 server.serve({ empty: EMPTY }, { empty: async (request) => request })
 await server.listen()

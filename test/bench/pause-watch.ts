@@ -22,6 +22,7 @@ if (isMainThread || workerData?.line) {
   new PerformanceObserver((list) => {
     for (const { duration } of list.getEntries()) write(`${file}.garbage`, duration)
   }).observe({ entryTypes: ['gc'] })
+
   let before = usedMs()
   setInterval(() => {
     write(file, usedMs() - before)

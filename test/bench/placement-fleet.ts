@@ -40,6 +40,7 @@ export type StreamKind = 'easy' | 'hard'
 /** Pseudo-random numbers in [0, 1). */
 export function createChance(seed: number): () => number {
   let state = seed >>> 0
+
   return () => {
     state = (state + 0x9e3779b9) >>> 0
     let mixed = Math.imul(state ^ (state >>> 16), 0x21f0aaad)
@@ -60,11 +61,13 @@ export function createBenchFleet(nodeCount: number, seed: number): Fleet {
       capacity: { memory: (memoryGib - SYSTEM_GIB) * 2 ** 30, cpu: cores * CPU_RATIO * 1000 },
     }
   })
+
   const pools = profiles.map(({ disk, diskGib }, node) => ({
     name: disk,
     node,
     capacityBytes: diskGib * 2 ** 30,
   }))
+
   return createFleet({ nodes, pools, standbyColumns: ['memory'], lossLabel: '' })
 }
 
@@ -74,6 +77,7 @@ function pick<T extends { readonly share: number }>(from: readonly T[], chance: 
     left -= item.share
     if (left < 0) return item
   }
+
   return from.at(-1)!
 }
 
@@ -120,11 +124,14 @@ export function createStream(fleet: Fleet, options: StreamOptions): () => VmRequ
     rack: { domains: fleet.domainsOf('rack'), mode: 'Different', maximumPerDomain: 1 },
     zone: { domains: fleet.domainsOf('zone'), mode: 'Different', maximumPerDomain: 1 },
   }
+
   const wishes = DISKS.map(({ classes, ...wish }) => ({
     ...wish,
     pools: Uint8Array.from(fleet.pools, ({ name }) => Number(classes.includes(name as DiskClass))),
   }))
+
   let last = 0
+
   return () => {
     const name = `machine-${++last}`
     const cpus = SIZES[options.kind][Math.floor(chance() * SIZES[options.kind].length)]!

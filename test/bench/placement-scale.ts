@@ -87,8 +87,10 @@ export async function benchDecisions(note: Note): Promise<void> {
     const rounds = Array.from({ length: 5 }, () => measureSpeed(workload, 5_000, 15_000))
     return { value: median(rounds.map(({ perSecond }) => perSecond)), unit: '/s' }
   }
+
   const name = 'joint decisions, 5,000 hosts, 48 shapes, one thread'
   note({ name, ...rateOf(48), better: 'higher', goal: 100_000 })
+
   // What is left when no host has to be priced for other shapes: to search, and to write down.
   note({ name: 'joint decisions, their bound: one shape', ...rateOf(1), better: 'higher' })
 }
@@ -101,13 +103,19 @@ export function benchPlacementScale({ decisions, hostCounts }: PlacementScaleOpt
       const speed = measureSpeed(workload, nodes, decisions)
       print(`${workload.name}, ${nodes} hosts`, formatSpeed(speed))
       if (last) printGrowth(last, { nodes, speed })
+
       last = { nodes, speed }
     }
   }
+
   for (const hosts of hostCounts) print(`memory, ${hosts} hosts`, measureMemory(hosts))
-  for (const kind of ['easy', 'hard'] as const)
-    for (const seed of [1, 2])
+
+  for (const kind of ['easy', 'hard'] as const) {
+    for (const seed of [1, 2]) {
       print(`how full, ${kind}, 1000 hosts, seed ${seed}`, fill(kind, seed))
+    }
+  }
+
   for (const hosts of hostCounts.slice(0, 1)) churn(hosts)
 }
 
@@ -125,6 +133,7 @@ function measureSpeed(workload: Workload, nodeCount: number, decisions: number):
     const named = volumes.map((one, index) => ({ ...one, name: request.volumes[index]!.name }))
     return { ...shape, name: request.name, seed: request.seed, volumes: named }
   })
+
   const warm = requests.splice(0, Math.floor(count / 5))
   for (const request of warm) place(fleet, chooser, request)
   const delaysUs: number[] = []
@@ -133,10 +142,13 @@ function measureSpeed(workload: Workload, nodeCount: number, decisions: number):
   for (const request of requests) {
     const began = performance.now()
     if (place(fleet, chooser, request)) placed++
+
     delaysUs.push((performance.now() - began) * 1000)
   }
+
   const { system, user } = process.cpuUsage(cpu)
   delaysUs.sort((a, b) => a - b)
+
   const at = (share: number) => delaysUs[Math.floor((delaysUs.length - 1) * share)]!
   return {
     perSecond: (requests.length * 1e6) / (user + system),
@@ -174,21 +186,27 @@ function printGrowth(
 function measureMemory(nodeCount: number): string {
   setFlagsFromString('--expose-gc')
   const collect = runInNewContext('gc') as () => void
+
   const held = () => {
     collect()
     const { arrayBuffers, heapUsed } = process.memoryUsage()
     return heapUsed + arrayBuffers
   }
+
   const before = held()
   const fleet = createBenchFleet(nodeCount, 1)
   const chooser = createChooser(fleet)
   const next = createStream(fleet, { kind: 'easy', standby: 'Replica', volumes: 1, seed: 2 })
   const empty = held()
   let placed = 0
-  for (let i = 0; i < nodeCount * 10; i++) if (place(fleet, chooser, small(next()))) placed++
+  for (let i = 0; i < nodeCount * 10; i++) {
+    if (place(fleet, chooser, small(next()))) placed++
+  }
+
   const full = held()
   // Asked once more, so that neither is collected before it was counted.
   if (place(fleet, chooser, small(next()))) placed++
+
   const mib = (bytes: number) => `${(bytes / 2 ** 20).toFixed(0)} MiB`
   return `${mib(full - before)} with ${placed} machines, ${mib(empty - before)} without`
 }
@@ -218,9 +236,11 @@ function fill(kind: StreamKind, seed: number): string {
   while (asked < 500 || refused * 100 < asked) {
     asked++
     if (place(fleet, chooser, next())) continue
+
     refused++
     first ||= asked
   }
+
   const share = (memoryShare(fleet) * 100).toFixed(1)
   return `${share} % of memory at 1 % refused (${asked} asked, first refused ${first})`
 }
@@ -235,22 +255,27 @@ function churn(nodeCount: number): void {
   const next = createStream(fleet, { kind: 'hard', seed: 6, standby: 'None', volumes: 1 })
   const requests = new Map<string, VmRequest>()
   const counts = { asked: 0, refused: 0, lost: 0, moved: 0 }
+
   const add = (request: VmRequest) => {
     counts.asked++
     if (place(fleet, chooser, request)) requests.set(request.name, request)
     else counts.refused++
   }
+
   for (let day = 0; day <= DAYS; day++) {
     while (memoryShare(fleet) < 0.75) add(next())
+
     if (day % 10 === 0) {
       print(`churn, ${nodeCount} hosts, day ${day}`, describeFleet(fleet, counts))
       if (day > 0) failRack(fleet, chooser, requests, Math.floor(chance() * 25), counts)
     }
-    for (const [name, request] of requests)
+
+    for (const [name, request] of requests) {
       if (chance() < 0.1) {
         remove(fleet, request)
         requests.delete(name)
       }
+    }
   }
 }
 
@@ -270,19 +295,27 @@ function failRack(
   const domains = fleet.domainsOf('rack')
   const rows = [...domains.keys()].filter((row) => domains[row] === rack)
   const gone = fleet.vms.values().filter(({ node }) => domains[node] === rack)
-  for (const row of rows) for (const column of [0, 1]) fleet.setCapacity(row, column, 0)
+  for (const row of rows) {
+    for (const column of [0, 1]) fleet.setCapacity(row, column, 0)
+  }
+
   for (const { name } of gone) {
     const request = requests.get(name)!
     remove(fleet, request)
-    if (place(fleet, chooser, request)) counts.moved++
-    else {
+
+    if (place(fleet, chooser, request)) {
+      counts.moved++
+    } else {
       counts.lost++
       requests.delete(name)
     }
   }
-  for (const row of rows)
-    for (const [column, name] of ['memory', 'cpu'].entries())
+
+  for (const row of rows) {
+    for (const [column, name] of ['memory', 'cpu'].entries()) {
       fleet.setCapacity(row, column, fleet.nodes[row]!.capacity[name]!)
+    }
+  }
 }
 
 function describeFleet(
@@ -293,6 +326,7 @@ function describeFleet(
   const free = capacity.map((bytes, row) => bytes - used[row]!)
   const holes = (gib: number) =>
     free.reduce((sum, one) => sum + Math.floor(one / (gib * 2 ** 30)), 0)
+
   const part = ((refused / asked) * 100).toFixed(2)
   return (
     `room for ${holes(256)} of 256 GiB, ${holes(64)} of 64 GiB; ` +
@@ -300,8 +334,9 @@ function describeFleet(
   )
 }
 
-if (import.meta.main)
+if (import.meta.main) {
   benchPlacementScale({
     hostCounts: (process.env.BENCH_PLACEMENT_HOSTS ?? '1000,5000,10000').split(',').map(Number),
     decisions: Number(process.env.BENCH_PLACEMENT_DECISIONS ?? 15_000),
   })
+}

@@ -46,6 +46,7 @@ if (!Object.hasOwn(SUITES, name)) {
   process.stderr.write(`error: there is no suite "${name}"; there are ${known}\n`)
   process.exit(2)
 }
+
 const measure = await SUITES[name]!()
 await measure((measured) => {
   found.push(measured)

@@ -17,6 +17,7 @@ const DEEPEST = 'deep-er-est'
 /** Processor time of the coordinator for a create, until its host has made the volume. */
 export async function benchQuotas(note: Note): Promise<void> {
   await using cluster = await startCluster(HOSTS)
+
   const quota = (name: string) => {
     const resources = { storageBytes: 2n ** 50n, volumes: 1_000_000, virtualMachines: 10 }
     return cluster.client.call(
@@ -24,13 +25,20 @@ export async function benchQuotas(note: Note): Promise<void> {
       CreateTenantRequest.fromPartial({ name, spec: { quota: resources } }),
     )
   }
+
   for (const name of ['deep', 'deep-er', DEEPEST]) await quota(name)
-  for (let i = 0; i < TENANTS; i += 50)
+
+  for (let i = 0; i < TENANTS; i += 50) {
     await Promise.all(Array.from({ length: 50 }, (_, at) => quota(`t${i + at}`)))
+  }
+
   const costs: Readonly<Record<string, number[]>> = { '': [], [DEEPEST]: [] }
-  for (let turn = 0; turn < TURNS; turn++)
-    for (const tenant of turn % 2 === 0 ? ['', DEEPEST] : [DEEPEST, ''])
+  for (let turn = 0; turn < TURNS; turn++) {
+    for (const tenant of turn % 2 === 0 ? ['', DEEPEST] : [DEEPEST, '']) {
       costs[tenant]!.push(await costOfCreate(cluster, tenant, turn))
+    }
+  }
+
   const [peer, value] = ['', DEEPEST].map((tenant) => median(costs[tenant]!))
   note({
     name: `CPU of a create under 3 quotas, ${TENANTS} tenants`,
@@ -55,6 +63,7 @@ async function costOfCreate(
     return client.call(VolumeServiceService.createVolume, { ...volume, tenant })
   })
   await quiet()
+
   const after = await cpuSeconds()
   return ((after.coordinator - before.coordinator) * 1e6) / created
 }

@@ -28,6 +28,7 @@ export async function runSuite(
     env: { ...environment, ...process.env },
     stdio: ['ignore', 'pipe', 'inherit'],
   })
+
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, 'exit')])
   if (code !== 0) throw new Error(`the suite "${suite}" ended with ${code}`)
   return JSON.parse(output) as Measured[]
@@ -46,26 +47,35 @@ export function isCommit(name: string): boolean {
 export async function checkOut(commit: string): Promise<TemporaryDirectory> {
   const git = (...args: readonly string[]) =>
     execFileSync('git', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] }).trim()
+
   const id = git('-C', ROOT, 'rev-parse', '--verify', `${commit}^{commit}`)
   const directory = await temporaryDirectory()
   git('clone', '--quiet', '--shared', '--no-checkout', ROOT, directory.path)
   git('-C', directory.path, 'checkout', '--quiet', '--detach', id)
-  if (!existsSync(join(directory.path, 'test/bench/suite.ts')))
+
+  if (!existsSync(join(directory.path, 'test/bench/suite.ts'))) {
     for (const folder of ['test/bench', 'test/lab/bench', 'test/programs']) {
       await rm(join(directory.path, folder), { recursive: true, force: true })
       await cp(join(ROOT, folder), join(directory.path, folder), { recursive: true })
     }
+  }
+
   const [from, to] = [ROOT, directory.path].map((tree) => join(tree, 'node_modules')) as [
     string,
     string,
   ]
+
   await mkdir(to)
+
   // Its own packages are links to the rooms beside them; caches are not shared.
-  for (const name of await readdir(from))
-    if (name === '@keelson')
+  for (const name of await readdir(from)) {
+    if (name === '@keelson') {
       await cp(join(from, name), join(to, name), { recursive: true, verbatimSymlinks: true })
-    else if (name === '.bin' || name === '.package-lock.json' || !name.startsWith('.'))
+    } else if (name === '.bin' || name === '.package-lock.json' || !name.startsWith('.')) {
       await symlink(join(from, name), join(to, name))
+    }
+  }
+
   return directory
 }
 
@@ -95,20 +105,25 @@ export function compare(today: Rounds, other: Rounds): Comparison {
   for (const [name, rounds] of today) {
     const peers = other.get(name)
     if (!peers) continue
+
     const { better, unit } = rounds[0]!
     const most = 1 + LEAST_DIFFERENCE
     const [value, peer] = [medianOf(rounds), medianOf(peers)]
+
     // What was nothing has no ratio, and is the goal itself.
     const held = peer > 0 ? { peer, goal: better === 'higher' ? 1 / most : most } : { goal: peer }
     const figure = figureOf({ name, value, unit, better, ...held })
     const isClear = figure.met || isWorseBeyondNoise(rounds, peers)
     if (!isClear) unclear.push(name)
+
     figures.push(isClear ? figure : { ...figure, met: null })
     spreads.set(name, Math.max(spreadOf(rounds), spreadOf(peers)))
   }
+
   const leftOut = [...new Set([...today.keys(), ...other.keys()])].filter(
     (name) => !(today.has(name) && other.has(name)),
   )
+
   return { figures, spreads, unclear, leftOut }
 }
 
@@ -117,6 +132,7 @@ function isWorseBeyondNoise(rounds: readonly Measured[], peers: readonly Measure
   const losses = rounds
     .slice(0, peers.length)
     .map(({ better, value }, at) => (value - peers[at]!.value) * (better === 'lower' ? 1 : -1))
+
   const count = losses.length
   const mean = losses.reduce((sum, loss) => sum + loss, 0) / count
   const squares = losses.reduce((sum, loss) => sum + (loss - mean) ** 2, 0)

@@ -28,8 +28,10 @@ export async function benchStore(note: Note): Promise<void> {
         ],
       }),
     )
+
     note({ name: `durable transactions, ${concurrency} at once`, value: perSecond, ...MORE })
   }
+
   await store.close()
 }
 
@@ -40,6 +42,7 @@ export async function benchVolumes(note: Note): Promise<void> {
   const less = { better: 'lower' } as const
   const memoryMib = await cluster.memoryMib()
   note({ name: `coordinator with ${HOSTS} hosts`, value: memoryMib, unit: 'MiB', ...less })
+
   for (const concurrency of CONCURRENCY) {
     const before = await cluster.cpuSeconds()
     let created = 0
@@ -48,13 +51,16 @@ export async function benchVolumes(note: Note): Promise<void> {
       const request = createVolume(`u${concurrency}-${index}`)
       return client.call(VolumeServiceService.createVolume, request)
     })
+
     const name = `volume creates, ${concurrency} at once`
     note({ name, value: perSecond, ...MORE })
     note({ name: `${name}, p99`, value: p99Ms, unit: 'ms', ...less })
     await cluster.quiet()
+
     const after = await cluster.cpuSeconds()
     const each = ((after.coordinator - before.coordinator) * 1e6) / created
     note({ name: `${name}, CPU of the coordinator`, value: each, unit: 'µs', ...less })
   }
+
   if (VOLUMES > 0) await cluster.report(VOLUMES, note)
 }

@@ -37,7 +37,6 @@ export interface CpuSeconds {
   readonly hosts: number
 }
 
-/** The running cluster. */
 export interface ChaosCluster extends AsyncDisposable {
   /** Calls whoever leads. */
   readonly channel: Channel
@@ -73,9 +72,11 @@ export async function startChaosCluster(
   const disks = canMount
     ? await Promise.all(COUNT.map((index) => mountDisk(join(directory, `disk-${index}`))))
     : []
+
   const clocks = breakable
     ? await Promise.all(COUNT.map((index) => createWallClock(join(directory, `clock-${index}`))))
     : []
+
   const startMember = (index: number) => {
     const url = `http://127.0.0.1:${clientPort(index)}`
     const data = join(disks[index]?.path ?? directory, `etcd-${index}`)
@@ -100,9 +101,11 @@ export async function startChaosCluster(
       'error',
     ])
   }
+
   const links: Link[][] = []
-  for (const index of COUNT)
+  for (const index of COUNT) {
     links[index] = await Promise.all(COUNT.map((member) => openLink(clientPort(member))))
+  }
 
   const endpoints = COUNT.map((index) => `127.0.0.1:${clientPort(index)}`)
   const cluster = await createCluster({
@@ -113,6 +116,7 @@ export async function startChaosCluster(
     environment: (index) => clocks[index]?.environment ?? {},
     checksInvariants: false,
   })
+
   const startCoordinator = (index: number): Program => {
     // Each reaches etcd through links of its own, which can be cut.
     const store = links[index]!.map(({ port }) => `127.0.0.1:${port}`).join()
@@ -126,6 +130,7 @@ export async function startChaosCluster(
       name,
       async kill() {
         await program.stop('SIGKILL')
+
         return () => {
           program = begin()
           programs[slot] = program
@@ -143,8 +148,10 @@ export async function startChaosCluster(
       ...member,
       async fillDisk() {
         const empty = await disk.fill()
+
         return async () => {
           await empty()
+
           // It ends when it cannot write, or is stuck.
           const restart = await member.kill()
           restart()
@@ -152,6 +159,7 @@ export async function startChaosCluster(
       },
     }
   })
+
   const coordinators: Victim[] = []
   for (const index of COUNT) {
     const name = `coordinator ${index}`
@@ -163,9 +171,11 @@ export async function startChaosCluster(
       },
       ...(clock && { setClock: clock.set }),
     })
+
     // The first one leads first, and writes the context.
     if (index === 0) await cluster.untilServing()
   }
+
   const { authority, token } = await access(cluster.config)
   const channel = createChannel({
     servers: cluster.servers,
@@ -173,6 +183,7 @@ export async function startChaosCluster(
     token,
     connectTimeoutMs: 1_000,
   })
+
   const etcd = await createEtcdClient({ endpoints })
   const hosts = await startHosts(cluster, channel)
   programs.push(hosts)
@@ -184,6 +195,7 @@ export async function startChaosCluster(
     async cpuSeconds() {
       const sum = async (some: readonly Program[]) =>
         (await Promise.all(some.map((program) => program.cpuSeconds()))).reduce((a, b) => a + b)
+
       return {
         etcd: await sum(programs.slice(0, COUNT.length)),
         coordinators: await sum(programs.slice(COUNT.length, 2 * COUNT.length)),
@@ -208,7 +220,7 @@ export async function startChaosCluster(
 async function startHosts(cluster: Cluster, channel: Channel): Promise<Program> {
   const program = cluster.startSimulatedNodes(HOSTS, '--ephemeral', '--log-level=error')
   const page = ListStoragePoolsRequest.fromPartial({})
-  for (const node of await cluster.untilOnline(HOSTS))
+  for (const node of await cluster.untilOnline(HOSTS)) {
     await callUnary(channel, StoragePoolServiceService.createStoragePool, {
       name: 'p',
       labels: {},
@@ -223,13 +235,17 @@ async function startHosts(cluster: Cluster, channel: Channel): Promise<Program> 
         cordoned: false,
       },
     })
+  }
+
   await until('the pools', async () => {
     const { listStoragePools } = StoragePoolServiceService
     const { storagePools } = await callUnary(channel, listStoragePools, page)
     const isReady = storagePools.every(
       ({ status }) => status?.phase === StoragePoolPhase.STORAGE_POOL_PHASE_READY,
     )
+
     return isReady ? true : undefined
   })
+
   return program
 }

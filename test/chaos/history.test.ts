@@ -10,6 +10,7 @@ const at = (sizeBytes: number, version = 1, leaving = false) => ({
 it('a read has to show what was acknowledged before it began', () => {
   const history = createHistory()
   history.asks('v', 1n)
+
   const early = history.expect('v')
   history.acknowledges('v', 1n)
   early.check(undefined)
@@ -33,6 +34,7 @@ it('what is being removed may be there or not, and what was removed may not', ()
   const history = createHistory()
   history.asks('v', 1n)
   history.acknowledges('v', 1n)
+
   const during = history.expect('v')
   history.asksToRemove('v')
   during.check(undefined)

@@ -51,6 +51,7 @@ export interface History {
 export function createHistory(): History {
   const volumes = new Map<string, Known>()
   const violations: string[] = []
+
   const of = (name: string): Known => {
     const known = volumes.get(name) ?? {
       acknowledgedBytes: 0n,
@@ -60,9 +61,11 @@ export function createHistory(): History {
       gone: false,
       seenVersion: 0n,
     }
+
     volumes.set(name, known)
     return known
   }
+
   return {
     violations,
     asks(name, sizeBytes) {
@@ -86,20 +89,30 @@ export function createHistory(): History {
         check(found) {
           const broken = (rule: string) => violations.push(`${name}: ${rule}`)
           if (found === undefined) {
-            if (before.acknowledgedBytes > 0n && !known.removing)
+            if (before.acknowledgedBytes > 0n && !known.removing) {
               broken('was acknowledged, and is not there')
+            }
+
             if (before.removed) known.gone = true
             return
           }
+
           const { leaving, sizeBytes, version } = found
           if (before.gone) broken('was gone, and is there')
           if (before.removed && !leaving) broken('was removed, and does not know it')
-          if (sizeBytes < before.acknowledgedBytes)
+
+          if (sizeBytes < before.acknowledgedBytes) {
             broken(`has ${sizeBytes} bytes, and ${before.acknowledgedBytes} were acknowledged`)
-          if (sizeBytes > known.askedBytes)
+          }
+
+          if (sizeBytes > known.askedBytes) {
             broken(`has ${sizeBytes} bytes, and nobody asked for more than ${known.askedBytes}`)
-          if (version < before.seenVersion)
+          }
+
+          if (version < before.seenVersion) {
             broken(`is at version ${version}, and was shown at ${before.seenVersion}`)
+          }
+
           if (version > known.seenVersion) known.seenVersion = version
         },
       }

@@ -29,18 +29,23 @@ export async function openLink(target: number, pass?: () => Passage): Promise<Li
     const far = connect(target, '127.0.0.1')
     const pair = [near, far] as const
     pairs.add(pair)
+
     for (const [from, to] of [pair, [far, near]] as const) {
       // Pieces stay in their order.
       let before: Promise<unknown> = Promise.resolve()
       from.on('data', (data) => {
         if (cut === 'both' || cut === (from === near ? 'there' : 'back')) return
         if (pass === undefined) return void to.write(data)
+
         const { breaks, delayMs } = pass()
         before = before
           .then(() => delay(delayMs))
           .then(() => {
-            if (breaks) for (const socket of pair) socket.destroy()
-            else if (!to.destroyed) to.write(data)
+            if (breaks) {
+              for (const socket of pair) socket.destroy()
+            } else if (!to.destroyed) {
+              to.write(data)
+            }
           })
       })
       from.on('error', () => undefined)
@@ -50,19 +55,29 @@ export async function openLink(target: number, pass?: () => Passage): Promise<Li
       })
     }
   })
+
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
+
   const address = server.address()
   return {
     port: typeof address === 'object' && address ? address.port : 0,
     setCut(now) {
       cut = now
+
       // What was lost on the way cannot be made up for: those connections are broken.
-      if (!cut) for (const pair of pairs) for (const socket of pair) socket.destroy()
+      if (!cut) {
+        for (const pair of pairs) {
+          for (const socket of pair) socket.destroy()
+        }
+      }
     },
     close() {
       server.close()
-      for (const pair of pairs) for (const socket of pair) socket.destroy()
+
+      for (const pair of pairs) {
+        for (const socket of pair) socket.destroy()
+      }
     },
   }
 }

@@ -26,6 +26,7 @@ const { values } = parseArgs({
     seed: { type: 'string', default: String(Math.floor(Math.random() * 2 ** 31)) },
   },
 })
+
 const seed = Number(values.seed)
 const WORKERS = 4
 /** What may happen to everybody, and to those whose way to etcd can be cut, also one way only. */
@@ -42,15 +43,20 @@ if (!existsSync(ETCD)) {
   process.stderr.write('error: etcd is missing (Debian: apt-get install etcd-server)\n')
   process.exit(1)
 }
+
 process.stdout.write(`chaos: ${values.minutes} minutes, seed ${seed}\n`)
 await using directory = await temporaryDirectory()
 await using cluster = await startChaosCluster(directory.path, {
   breakable: true,
   spread: seed % 2 === 0,
 })
-if (!cluster.coordinators[0]?.setClock)
+
+if (!cluster.coordinators[0]?.setClock) {
   process.stdout.write('  no clock is set: that needs libfaketime (Debian: faketime)\n')
+}
+
 if (!cluster.members[0]?.fillDisk) process.stdout.write('  no disk is filled: that needs root\n')
+
 const history = createHistory()
 let [operations, faults, slowestMs] = [0, 0, 0]
 /** When the last fault hit whoever led; undefined once a change was acknowledged after it. */
@@ -61,6 +67,7 @@ const work = Array.from({ length: WORKERS }, (_, index) =>
   // Nothing that is asked here may be refused. A client that was refused asks no more.
   workUntil(endAt, index).catch(accuse),
 )
+
 await makeFaults(endAt)
 await Promise.all(work)
 await checkAll().catch(accuse)
@@ -84,15 +91,18 @@ async function workUntil(end: number, worker: number): Promise<void> {
     const all = history.names()
     const mine = own[Math.floor(rng.next() * own.length)]
     const any = all[Math.floor(rng.next() * all.length)]
-    if (dice < 0.5 && any !== undefined) await read(any)
-    else if (dice < 0.6 && mine !== undefined) await grow(mine)
-    else if (dice < 0.75 && mine !== undefined) {
+    if (dice < 0.5 && any !== undefined) {
+      await read(any)
+    } else if (dice < 0.6 && mine !== undefined) {
+      await grow(mine)
+    } else if (dice < 0.75 && mine !== undefined) {
       own.splice(own.indexOf(mine), 1)
       await remove(mine)
     } else {
       own.push(`w${worker}-${number}`)
       await create(own.at(-1)!)
     }
+
     operations++
   }
 }
@@ -101,6 +111,7 @@ async function create(name: string): Promise<void> {
   history.asks(name, MIB)
   const spec = { sizeBytes: MIB, pool: 'p', replicas: 2 }
   const request = CreateVolumeRequest.fromPartial({ name, spec })
+
   // Made by an earlier try whose answer was lost.
   await insist(VolumeServiceService.createVolume, request, 'ALREADY_EXISTS')
   history.acknowledges(name, MIB)
@@ -125,6 +136,7 @@ async function read(name: string): Promise<void> {
   const answer = await insist(VolumeServiceService.getVolume, { name }, 'NOT_FOUND')
   const { meta, spec } = answer?.volume ?? {}
   if (!meta || !spec) return expectation.check(undefined)
+
   const leaving = meta.deletionRequestedAt !== undefined
   expectation.check({ sizeBytes: spec.sizeBytes, version: meta.resourceVersion, leaving })
 }
@@ -144,6 +156,7 @@ async function insist<Req, Res>(
       const { code, message } = KeelsonError.from(error)
       if (code === fine) return undefined
       if (!UNKNOWN.has(code)) throw new Error(`${method.path} was refused, ${code}: ${message}`)
+
       await delay(20)
     }
   }
@@ -152,6 +165,7 @@ async function insist<Req, Res>(
 /** A change that was acknowledged ends the time without a leader. */
 function noteAnswer(method: { readonly path: string }): void {
   if (headlessSince === undefined || !/Create|Resize/.test(method.path)) return
+
   slowestMs = Math.max(slowestMs, Date.now() - headlessSince)
   headlessSince = undefined
 }
@@ -165,6 +179,7 @@ async function makeFaults(end: number): Promise<void> {
     const leader = await cluster.leader()
     const victim =
       rng.next() < 0.6 && leader ? leader : pick([...cluster.coordinators, ...cluster.members])
+
     const kind = pick<Fault>([
       ...STOPS,
       ...(victim.setCut ? CUTS : []),
@@ -172,12 +187,15 @@ async function makeFaults(end: number): Promise<void> {
       ...(victim.setClock ? Array(2).fill('set the clock of') : []),
       ...(victim.fillDisk ? Array(2).fill('fill the disk of') : []),
     ])
+
     const jumpMs = pick(CLOCK_JUMPS_MS)
     const lastsMs = 500 + rng.next() * 5_000
     const by = kind === 'set the clock of' ? ` by ${jumpMs / 1_000} s` : ''
     process.stdout.write(`  ${kind} ${victim.name}${by} for ${(lastsMs / 1_000).toFixed(1)} s\n`)
     if (victim === leader) headlessSince ??= Date.now()
+
     faults++
+
     const mend = await strike(victim, kind, jumpMs)
     await delay(lastsMs)
     await mend()
@@ -192,14 +210,17 @@ async function strike(
 ): Promise<() => Promise<void> | void> {
   if (kind === 'kill') return victim.kill()
   if (kind === 'fill the disk of') return victim.fillDisk!()
+
   if (kind === 'set the clock of') {
     await victim.setClock!(jumpMs)
     return () => victim.setClock!(0)
   }
+
   if (kind === 'pause') {
     victim.setPaused(true)
     return () => victim.setPaused(false)
   }
+
   const cut = { cut: 'both', deafen: 'back', mute: 'there' } as const
   victim.setCut?.(cut[kind])
   return () => victim.setCut?.(undefined)
@@ -211,6 +232,8 @@ async function checkAll(): Promise<void> {
   const { violations } = await until('the cluster to verify', () =>
     insist(ClusterServiceService.verifyCluster, {}),
   )
-  for (const { message, rule, subject } of violations)
+
+  for (const { message, rule, subject } of violations) {
     history.accuse(`${rule} ${subject}: ${message}`)
+  }
 }

@@ -14,12 +14,15 @@ export interface WallClock {
 export async function createWallClock(file: string): Promise<WallClock | undefined> {
   const library = globSync('/usr/lib/*/faketime/libfaketime.so.1')[0]
   if (library === undefined) return undefined
+
   const set = async (aheadMs: number) => {
     // It is read each time the process asks, and must not be found half-written.
     await writeFile(`${file}.new`, `${aheadMs < 0 ? '' : '+'}${aheadMs / 1_000}s\n`)
     await rename(`${file}.new`, file)
   }
+
   await set(0)
+
   const environment = {
     LD_PRELOAD: library,
     FAKETIME_TIMESTAMP_FILE: file,
@@ -28,5 +31,6 @@ export async function createWallClock(file: string): Promise<WallClock | undefin
     // File times name the coordinator's bundle; shifted ones would rebuild it at every start.
     NO_FAKE_STAT: '1',
   }
+
   return { environment, set }
 }

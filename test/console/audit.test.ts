@@ -13,7 +13,9 @@ it('lists, filters and pages entries', async () => {
   const { token } = JSON.parse(
     await cluster.ok('cluster token create --user eve --role viewer -o json'),
   )
+
   await expect(cluster.ok('node cordon missing')).rejects.toThrow()
+
   const user = await signIn(browser, url, token)
   expect(await cluster.ok('audit list --actor eve --since 1h')).toMatch(
     /^TIME.*\n.* user\/eve .* 127\.0\.0\.1 +SignIn .* Succeeded\s*$/,

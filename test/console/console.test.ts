@@ -61,12 +61,15 @@ afterAll(async () => {
 async function enter(visitor: BrowserContext, token?: string): Promise<Page> {
   const opened = await visitor.newPage()
   opened.on('pageerror', (error) => faults.push(String(error)))
+
   const link = await linkFor(demo.config)
   await opened.goto(token === undefined ? link : new URL('/', link).href)
+
   if (token !== undefined) {
     await opened.getByLabel('Or a token').fill(token)
     await opened.getByRole('button', { name: 'Sign in' }).click()
   }
+
   await opened.getByRole('navigation', { name: 'Pages' }).waitFor()
   return opened
 }
@@ -105,9 +108,12 @@ async function reasonsEverywhere(): Promise<string[]> {
   expect(await shown('.consequence')).toEqual(
     causes.flatMap(({ consequences }) => consequences.map(({ summary }) => summary)),
   )
+
   const metrics = await (await fetch(`http://${demo.metrics}/metrics`)).text()
-  for (const { count, reason } of findings)
+  for (const { count, reason } of findings) {
     expect(metrics).toMatch(new RegExp(`^keelson_findings\\{.*"${reason}".*\\} ${count}$`, 'm'))
+  }
+
   return causes.map(({ cause }) => cause.reason)
 }
 
@@ -125,6 +131,7 @@ describe('an operator asks', () => {
     const needs = part('Needs attention')
     await reads('sim-b-02 is offline', needs)
     await reads(/sim-c-03/, needs)
+
     const copies = await needs.getByRole('button').evaluateAll((all) => all.map((one) => one.title))
     expect(copies).toContain('keelson node show sim-b-02')
   })
@@ -132,22 +139,27 @@ describe('an operator asks', () => {
   it('and is told the same wherever they look', async () => {
     await demo.simulate('one-switch sim-a-03')
     await reads('sim-a-03 has no switch redundancy')
+
     // What follows from a lost host is still coming in.
     const reasons = await vi.waitFor(reasonsEverywhere, { timeout: 300_000, interval: 500 })
     expect(reasons).toEqual(expect.arrayContaining(['HostOffline', 'OneSwitch']))
+
     await using prometheus = await startPrometheus(demo.metrics)
+
     // A finding may be resolved before Prometheus first scrapes it.
     const missingAlerts = async () => {
       const wanted = (await reasonsEverywhere()).map((one) => ALERTS[one] ?? 'KeelsonNeedsPerson')
       const firing = await prometheus.alerts()
       return wanted.filter((alert) => !firing.has(alert))
     }
+
     await expect.poll(missingAlerts, { interval: 1_000 }).toEqual([])
   })
 
   it('which cables make a host hang on one switch, or on one link?', async () => {
     await demo.simulate('one-switch sim-a-03')
     await open('fabric')
+
     const wrong = page.getByRole('complementary', { name: 'Link problems' })
     await reads('both links connect to tor-a-1', wrong)
     await demo.simulate('unplug sim-c-05')
@@ -189,11 +201,14 @@ describe('an operator asks', () => {
     await open('networks/atlas-lan')
     const plugged = part('Attached VMs')
     await reads('10.1.0.2', plugged)
+
     // Hosts tell it once a minute, and the page asks as often.
     const counted = plugged.getByTitle(/packets since the port was attached/)
     await counted.first().waitFor()
+
     const { name, node } = await running()
     await plugged.getByRole('link', { name }).click()
+
     const interfaces = part('Interfaces')
     await interfaces.getByRole('link', { name: 'atlas-lan' }).click()
     await demo.simulate(`stop ${node}`)
@@ -215,19 +230,24 @@ describe('an operator asks', () => {
   it('what will this plan do, and what is being copied?', async () => {
     await open('plans/drain?node=sim-a-01')
     const approve = page.getByRole('button', { name: /^(Approve|Cordon)/ })
+
     const isOpen = async () => {
       const { node } = JSON.parse(await demo.keelson('node show sim-a-01 -o json'))
       return node.spec.schedulable ?? false
     }
+
     const refusals = () => page.locator('.problem').allInnerTexts()
+
     // Hosts of earlier questions are still coming back. A plan that they overtake is refused, and
     // the page shows a new one.
     const outcome = async () => {
       if (!(await isOpen())) return true
+
       const refused = await refusals()
       if (refused.length > 0) await approve.click()
       return refused
     }
+
     await approve.click()
     await expect.poll(outcome).toBe(true)
     await page.waitForURL(/hosts\/sim-a-01$/)
@@ -267,10 +287,12 @@ describe('somebody sits down at a machine', () => {
     await reads('Press Enter for a login prompt', dialog())
     await demo.keelson(`vm console ${name} --timeout 1s`)
     await reads('Another client has taken over this console.', dialog())
+
     // It has the focus.
     await page.keyboard.press('Enter')
     await reads('Press Enter for a login prompt', dialog())
     await demo.keelson(`vm move ${name}`)
+
     const { virtualMachine } = JSON.parse(await demo.keelson(`vm show ${name} -o json`))
     await prints(`as its node ${virtualMachine.status.node}`)
     await demo.keelson(`vm stop ${name}`)
@@ -348,6 +370,7 @@ describe('somebody else', () => {
     const theirs = await enter(await newVisitor(browser), token)
     await theirs.goto(new URL('/#/plans/drain?node=sim-a-02', theirs.url()).href)
     await reads('eve has the role viewer, which does not permit this action', theirs)
+
     const { name } = await running()
     await theirs.goto(new URL(`/#/machines/${name}`, theirs.url()).href)
     await reads('Metrics', theirs)
@@ -362,6 +385,7 @@ describe('somebody else', () => {
     expect(await pages.getByRole('link').allInnerTexts()).not.toContain('Racks')
     await theirs.goto(new URL('/#/volumes', theirs.url()).href)
     await reads('atlas-db-1-data', theirs)
+
     const { name } = await running()
     await theirs.goto(new URL(`/#/machines/${name}`, theirs.url()).href)
     await theirs.getByRole('img', { name: `Screenshot of ${name}` }).waitFor()
@@ -389,6 +413,7 @@ describe('for everybody', () => {
       await answered(page)
       found.push(...(await offences(address)))
     }
+
     expect(found).toEqual([])
   })
 

@@ -24,6 +24,7 @@ async function submit(): Promise<string> {
 beforeAll(async () => {
   execFileSync(process.execPath, ['console/build.ts'])
   cluster = resources.use(await startCluster())
+
   for (const line of [
     ...[...'abc'].map(
       (rack) => `pool create main --node sim-${rack}-01 --kind FILE_THIN --path /pool`,
@@ -41,11 +42,13 @@ beforeAll(async () => {
   const { token } = JSON.parse(
     await cluster.ok('cluster token create --user ada --role admin -o json'),
   )
+
   user = await signIn(resources.use(await startBrowser()), url, token)
 })
 
 afterEach(async () => {
   if ((await user.dialog.count()) > 0) await user.cancel()
+
   expect(user.errors).toEqual([])
 })
 
@@ -59,12 +62,14 @@ it('finds a VM by address, label and tenant, and a node by address', async () =>
 
   await field.fill(address)
   await shows(/sim-a-01\s+node/, user.dialog)
+
   for (const text of [ipAddresses[0], macAddress.toUpperCase(), 'env=prod', 'tenant:shop']) {
     await field.fill('env=test')
     await shows('No matches', user.dialog)
     await field.fill(text)
     await shows(/^web\s+VM · shop/, user.dialog)
   }
+
   await user.audit('search')
 
   await user.page.keyboard.press('Enter')
@@ -144,10 +149,12 @@ it('creates, edits and deletes a bridge', async () => {
 it('guides through a disk replacement, across a reload', async () => {
   const { page } = user
   await cluster.ok('volume create data --size 1GiB --replicas 2')
+
   const busy = (await cluster.show('vm', 'web')).status.node
   const { node } = (await cluster.show('volume', 'data')).status.replicas.find(
     (one: { node: string; pool?: string }) => one.pool && one.node !== busy,
   )
+
   const { disks } = JSON.parse(await cluster.ok(`disk list --node ${node} -o json`))
   const old = disks.find((one: { pool?: string }) => one.pool).disk
   await page.route('**/ListStoragePools', async (route) => {
@@ -159,15 +166,18 @@ it('guides through a disk replacement, across a reload', async () => {
   await user.visit(`hosts/${node}?disk=${old.kernelName}`)
   await page.getByRole('button', { name: 'Replace disk' }).click()
   await user.audit('replace-disk')
+
   for (const step of ['Drain', 'Delete pool']) {
     await user.open(step)
     await submit()
   }
+
   await shows('Swap the disk', page.locator('[aria-current=step]'))
   expect(await cluster.ok('pool list')).not.toContain(node)
 
   const fresh = { node, disk: { ...old, uid: 'new', kernelName: 'sdz', usage: 'DISK_USAGE_FREE' } }
   await page.route('**/ListDisks', (route) => route.fulfill({ json: { disks: [fresh] } }))
+
   let created: unknown
   await page.route('**/CreateStoragePool', (route) => {
     created = route.request().postDataJSON()
@@ -190,6 +200,7 @@ it("keeps a long form's buttons in view above a phone's keyboard", async () => {
   await user.open('New VM', { Name: 'long' })
 
   expect(await user.dialog.evaluate((one) => one.scrollHeight > one.clientHeight)).toBe(true)
+
   const button = (await user.dialog.locator('[type=submit]').boundingBox())!
   expect(button.y + button.height).toBeLessThan(height)
   await user.cancel()
@@ -215,6 +226,7 @@ it('fits every page on a phone, and signs out there', async () => {
     await expect.poll(() => page.title()).toContain(`${title} · Keelson`)
     await expectToFit()
   }
+
   for (const address of ['hosts/sim-a-01', 'machines/web', 'placement/vm/web']) {
     await user.visit(address)
     await expectToFit()

@@ -36,6 +36,7 @@ export async function startDemo(): Promise<Demo> {
   const env = { ...process.env, KEELSON_CONFIG: config }
   const call = async (program: string, args: readonly string[]) =>
     (await promisify(execFile)(join(ROOT, program), args, { env })).stdout
+
   const keelson: Demo['keelson'] = (line, ...more) => call('keelson', [...line.split(' '), ...more])
   const running = start('deploy/local/run', [directory.path, String(port), '--sim'])
   await until(
@@ -46,10 +47,12 @@ export async function startDemo(): Promise<Demo> {
     },
     START_MS,
   )
+
   for (const tenant of ['atlas', 'borealis']) {
     await keelson(`tenant create ${tenant}`)
     await keelson(`network create ${tenant}-lan --subnet 10.1.0.0/24 --tenant ${tenant}`)
   }
+
   await keelson(
     'vm create atlas-db --count 3 --cpu 16 --memory 64GiB --disk 100GiB,name=data,replicas=3 --tenant atlas --spread atlas-db:rack:1 --network atlas-lan',
   )

@@ -36,6 +36,7 @@ beforeAll(async () => {
 
 afterEach(async () => {
   if ((await user.dialog.count()) > 0) await user.cancel()
+
   expect(user.errors).toEqual([])
 })
 
@@ -51,9 +52,11 @@ async function submit(confirmation?: string): Promise<void> {
     encoding: 'utf8',
     input: '',
   }).split('\0')
+
   const check = (command: string) => cluster.ok(command, manifest, token)
   await check(`${manifest ? 'apply' : line} --dry-run`)
   await user.submit(confirmation)
+
   // `diff` fails if the manifest differs from what the form has stored.
   if (manifest) await check('diff')
 }
@@ -65,6 +68,7 @@ async function act(action: string, input?: Input, within?: Locator): Promise<voi
 
 const shows = (text: string | RegExp, within: Locator = user.page.locator('main')) =>
   expect.poll(() => visibleText(within)).toMatch(text)
+
 const specOf = async (noun: string, name: string) => (await cluster.show(noun, name)).spec
 const row = (text: string): Locator => user.page.locator('tr', { hasText: text })
 
@@ -73,6 +77,7 @@ async function expectSmallDownload(page: Page): Promise<void> {
   const entries = await page.evaluate<{ name: string; encodedBodySize?: number }[]>(
     'document.fonts.ready.then(() => performance.getEntries().map((entry) => entry.toJSON()))',
   )
+
   const files = entries.filter(({ name }) => !name.includes('/keelson.v1.'))
   const sizeBytes = files.reduce((sum, { encodedBodySize = 0 }) => sum + encodedBodySize, 0)
   expect(sizeBytes).toBeGreaterThan(10_000)
@@ -112,8 +117,11 @@ it('guides the administrator of an empty cluster', async () => {
   await shows('Create a pool', step)
   await shows('There are no volumes yet.')
   await user.audit('first-steps')
-  for (const node of ['sim-a-01', 'sim-b-01', 'sim-c-01'])
+
+  for (const node of ['sim-a-01', 'sim-b-01', 'sim-c-01']) {
     await act('New pool', { Name: 'main', Node: node, Type: 'FILE_THIN', Path: '/pool' })
+  }
+
   await shows('Add an image', step)
   await act('New network', {
     Name: 'public',
@@ -372,7 +380,9 @@ it('lists the floating IP of a new VM in the CLI, and deletes it', async () => {
 it("reassigns and releases a router's own floating IP", async () => {
   const assigned = async () =>
     (await cluster.show('router', 'shop/edge')).status.floatingAddresses ?? []
+
   await cluster.ok('router update shop/edge --floating-ip web')
+
   const [{ address }] = await assigned()
 
   await act('Reassign', { VM: 'db' })

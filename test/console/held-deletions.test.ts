@@ -17,6 +17,7 @@ it('lists held deletions, and carries out only those that are confirmed', async 
     expect(code, `${line}: ${stderr}`).toBe(0)
     return stdout
   }
+
   const held = (): Promise<string> => ok('cluster deletions list -o name')
   const volumes = (): Promise<string> => ok('volume list -o name')
 
@@ -38,6 +39,7 @@ it('lists held deletions, and carries out only those that are confirmed', async 
 
   expect(await ok('cluster deletions confirm volume/a --dry-run')).toContain('nothing was changed')
   expect(await ok('cluster deletions list')).toMatch(/volume\/a +sim-a-01 +delete the replica/)
+
   const mistake = await cluster.keelson('cluster', 'deletions', 'confirm', 'a')
   expect(mistake.stderr).toContain('keelson cluster deletions list')
 

@@ -14,18 +14,22 @@ beforeAll(async () => {
   execFileSync(process.execPath, ['console/build.ts'])
   cluster = await startCluster()
   browser = await startBrowser()
+
   for (const line of [
     'network create public --subnet 192.0.2.0/24 --physical public --bridge bond0 --share',
     'tenant create shop --snapshots 0',
     'network create lan --subnet 10.1.0.0/24 --tenant shop',
     'router create edge --network lan --external-network public --tenant shop',
     'vm create web --cpu 1 --memory 1GiB --network lan --tenant shop',
-  ])
+  ]) {
     await cluster.ok(line)
+  }
+
   const { url } = JSON.parse(await cluster.ok('console -o json'))
   const { token } = JSON.parse(
     await cluster.ok('cluster token create --user ada --role admin -o json'),
   )
+
   admin = await signIn(browser, url, token)
 })
 
@@ -36,6 +40,7 @@ afterAll(async () => {
 
 const shows = (text: string): Promise<void> =>
   expect.poll(() => visibleText(admin.page.locator('main'))).toContain(text)
+
 const phaseOfVm = async (): Promise<string> => (await cluster.show('vm', 'web')).status.phase
 
 it('reserves and assigns a floating IP', async () => {

@@ -12,8 +12,10 @@ async function pressUntilDone(
   for (let presses = 0; presses < MAX_PRESSES; presses++) {
     const key = await nextKey()
     if (key === undefined) return
+
     await target.page().keyboard.press(key)
   }
+
   throw new Error(`${target} cannot be reached by keyboard`)
 }
 
@@ -24,8 +26,10 @@ async function tabTo(control: Locator): Promise<void> {
     // `evaluateAll` takes half the round trips of `evaluate`.
     control.evaluateAll(([element]) => {
       if (!element) return 'Tab'
+
       const focused = element.ownerDocument.activeElement
       if (focused === element) return undefined
+
       const isPast = element.compareDocumentPosition(focused) & element.DOCUMENT_POSITION_FOLLOWING
       return isPast ? 'Shift+Tab' : 'Tab'
     }),
@@ -44,9 +48,11 @@ export async function enter(control: Locator, value: string | boolean): Promise<
     if ((await control.isChecked()) !== value) await press(control, 'Space')
     return
   }
+
   const type = await control.evaluate((element) => element.type)
   if (type === 'select-one') return chooseOption(control, value)
   if (type === 'file') return chooseFile(control, value)
+
   const { keyboard } = control.page()
   await press(control, 'Control+a')
   await (value === '' ? keyboard.press('Backspace') : keyboard.type(value))

@@ -17,6 +17,7 @@ let page: Page
 
 beforeAll(async () => {
   ;[demo, browser] = await Promise.all([startDemo(), startBrowser()])
+
   const visitor = await newVisitor(browser, { viewport: { width: 1440, height: 900 } })
   page = await visitor.newPage()
   await page.goto(await linkFor(demo.config))
@@ -33,6 +34,7 @@ const open = (address: string): Promise<void> => navigate(page, address)
 /** The row of a thing. */
 const row = (name: string): Locator =>
   page.getByRole('row').filter({ has: page.getByText(name, { exact: true }) })
+
 const total = () => page.locator('.title .sub').textContent()
 const dialog = () => page.getByRole('dialog')
 
@@ -100,6 +102,7 @@ describe('an action', () => {
     await dialog()
       .getByText(/is used by 1 VM: atlas\/atlas-db-1/)
       .waitFor()
+
     const button = dialog().getByRole('button', { name: 'Delete' })
     expect(await button.getAttribute('aria-disabled')).toBe('true')
     await page.keyboard.press('Escape')
@@ -113,6 +116,7 @@ describe('an action', () => {
     const tray = page.getByRole('region', { name: 'Selected' })
     await tray.getByText('2 volumes').waitFor()
     await tray.getByRole('button', { name: 'Delete…' }).click()
+
     const button = dialog().getByRole('button', { name: 'Delete 2 volumes' })
     expect(await button.getAttribute('aria-disabled')).toBe('true')
     await dialog().getByRole('textbox').fill('2')
@@ -149,6 +153,7 @@ describe('an action', () => {
 it('make demo-data adds its examples once, and cluster status counts them', async () => {
   const addExamples = () =>
     promisify(execFile)('make', ['demo-data', `DATA=${dirname(demo.config)}`])
+
   const counts = async () => JSON.parse(await demo.keelson('cluster status -o json')).status.counts
   expect(await counts()).toMatchObject({ vms: '7', networks: '2', tenants: '3' })
   await addExamples()

@@ -10,6 +10,7 @@ const { positionals, values } = parseArgs({
   allowPositionals: true,
   options: { dark: { type: 'boolean' }, size: { type: 'string', default: '1440x900' } },
 })
+
 const [directory = '.', ...pages] = positionals
 const [width, height] = values.size.split('x').map(Number) as [number, number]
 const theme = values.dark ? 'dark' : 'light'
@@ -19,13 +20,17 @@ const page = await visitor.newPage()
 page.on('pageerror', (error) => process.stderr.write(`${error.stack}\n`))
 await page.goto(await linkFor(process.env.KEELSON_CONFIG ?? ''))
 await page.waitForSelector('#side nav a')
+
 for (const address of pages) {
   await page.goto(new URL(`/#/${address}`, page.url()).href)
   await answered(page)
+
   // What has come is drawn with the next frames.
   await page.waitForTimeout(300)
+
   const path = join(directory, `${address.replace(/\W+/g, '-')}-${theme}-${width}.png`)
   await page.screenshot({ path })
   process.stdout.write(`${path}\n`)
 }
+
 await browser.close()

@@ -15,6 +15,7 @@ it("keeps a chat URL secret, and does not send it to the target's next service",
   const { token } = JSON.parse(
     await cluster.ok('cluster token create --user root --role admin -o json'),
   )
+
   const user = await signIn(browser, url, token)
 
   /** Submits the open form, and returns the path that a test message then takes. */

@@ -18,10 +18,15 @@ const more = {
   'borealis-search':
     '--count 5 --cpu 8 --memory 48GiB --disk 80GiB,name=index,replicas=2 --tenant borealis',
 }
+
 for (const [name, flags] of Object.entries(more)) await demo.keelson(`vm create ${name} ${flags}`)
-for (const trouble of ['stop sim-c-06', 'wear sim-b-08', 'ecc sim-c-03', 'one-switch sim-b-02'])
+
+for (const trouble of ['stop sim-c-06', 'wear sim-b-08', 'ecc sim-c-03', 'one-switch sim-b-02']) {
   await demo.simulate(trouble)
+}
+
 await using browser = await startBrowser()
+
 for (const { address, colorScheme, name } of PICTURES) {
   const viewport = { width: 1440, height: 900 }
   const page = await (await newVisitor(browser, { colorScheme, viewport })).newPage()
@@ -30,6 +35,7 @@ for (const { address, colorScheme, name } of PICTURES) {
   await page.goto(new URL(`/#/${address}`, page.url()).href)
   await answered(page)
   if (name === 'vm') await page.getByRole('img', { name: /^Screenshot/ }).waitFor()
+
   // What has come is drawn with the next frames.
   await page.waitForTimeout(500)
   await page.screenshot({ path: `${TARGET}${name}.png` })

@@ -14,18 +14,21 @@ beforeAll(async () => {
   execFileSync(process.execPath, ['console/build.ts'])
   cluster = await startCluster()
   browser = await startBrowser()
+
   for (const line of [
     'network create public --subnet 192.0.2.0/24 --subnet 2001:db8::/64 --physical public --bridge bond0',
     'network create lan --subnet 10.1.0.0/24',
     'router create edge --network lan --external-network public',
     'vm create vpn --cpu 1 --memory 1GiB --network lan',
-  ])
+  ]) {
     await cluster.ok(line)
+  }
 
   const { url } = JSON.parse(await cluster.ok('console -o json'))
   const { token } = JSON.parse(
     await cluster.ok('cluster token create --user ada --role admin -o json'),
   )
+
   admin = await signIn(browser, url, token)
 })
 

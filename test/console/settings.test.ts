@@ -13,9 +13,11 @@ it('changes a setting, follows the CLI, and shuts the cluster down and starts it
   const { token } = JSON.parse(
     await cluster.ok('cluster token create --user eve --role admin -o json'),
   )
+
   const user = await signIn(browser, url, token)
   await user.visit('settings')
   await user.audit('settings')
+
   const row = user.page.locator('main tr', { hasText: 'replication.heal-after' })
   await user.open('Change', { Value: '5s' }, row)
   await expect.poll(() => visibleText(user.dialog)).toContain('must be a duration')

@@ -27,6 +27,7 @@ async function open(url: string): Promise<Page> {
     ({ origin }) => origin !== programs.origin && origin !== provider.issuer,
     (route) => route.abort(),
   )
+
   const page = await visitor.newPage()
   await page.goto(url)
   return page
@@ -47,6 +48,7 @@ it('returns to the requested page, and signs in again after a revocation', async
   await using page = await open(`${programs.origin}/#/tokens`)
   await press(page, 'Continue with single sign-on')
   await authenticate(page, 'ada')
+
   const session = page.getByRole('row', { name: 'single sign-on session' }).locator('code')
   const id = (await session.textContent())!
   await page.getByText(provider.issuer).waitFor()

@@ -10,6 +10,7 @@ it('moves a disk to another pool, and then with its VM to another node', async (
   await using cluster = await startCluster()
   const browser = await startBrowser()
   onTestFinished(() => browser.close())
+
   for (const line of [
     'pool create slow --node sim-a-01 --kind FILE_THIN --path /srv/slow',
     'pool create fast --node sim-a-01 --kind FILE_THIN --path /srv/fast',
@@ -17,12 +18,15 @@ it('moves a disk to another pool, and then with its VM to another node', async (
     'volume create data --size 1GiB --replicas 1 --pool slow',
     'snapshot create saved --volume data',
     'vm create web --cpu 1 --memory 1GiB --volume data',
-  ])
+  ]) {
     await cluster.ok(line)
+  }
+
   const { url } = JSON.parse(await cluster.ok('console -o json'))
   const { token } = JSON.parse(
     await cluster.ok('cluster token create --user ada --role admin -o json'),
   )
+
   const admin = await signIn(browser, url, token)
 
   async function submitAndExpect(node: string): Promise<void> {

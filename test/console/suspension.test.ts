@@ -11,10 +11,12 @@ it('shows the reason and disables actions, until the tenant is resumed', async (
   await using browser = await startBrowser()
   await cluster.ok('tenant create shop')
   await cluster.ok('vm create web --tenant shop --cpu 1 --memory 1GiB')
+
   const { url } = JSON.parse(await cluster.ok('console -o json'))
   const { token } = JSON.parse(
     await cluster.ok('cluster token create --user ada --role admin --tenant shop -o json'),
   )
+
   const user = await signIn(browser, url, token)
   const main = user.page.getByRole('main')
   const deletion = main.getByRole('button', { name: 'Delete…' }).first()

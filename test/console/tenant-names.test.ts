@@ -20,13 +20,17 @@ it('two tenants each create web, lan and data, and the administrator tells them 
   await using cluster = await startCluster()
   await using browser = await startBrowser()
   const { url } = JSON.parse(await cluster.ok('console -o json'))
+
   async function signInWith(flags: string): Promise<User> {
     const { token } = JSON.parse(
       await cluster.ok(`cluster token create --role admin -o json ${flags}`),
     )
+
     return signIn(browser, url, token)
   }
+
   await cluster.ok('pool create local --node sim-a-01 --kind FILE_THIN --path /pool')
+
   for (const tenant of ['shop', 'bank']) {
     await cluster.ok(`tenant create ${tenant}`)
     const user = await signInWith(`--user ada --tenant ${tenant}`)
@@ -53,6 +57,7 @@ it('two tenants each create web, lan and data, and the administrator tells them 
   const { page, visit } = await signInWith('--user root')
   await visit('machines')
   await page.getByRole('row').getByText('bank/web', { exact: true }).click()
+
   for (const name of ['bank/data', 'bank/web', 'bank/lan']) {
     await page.getByRole('main').getByRole('link', { name, exact: true }).first().click()
     await page.getByRole('heading', { name, exact: true }).waitFor()

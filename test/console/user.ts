@@ -46,6 +46,7 @@ export async function signIn(browser: Browser, url: string, token: string): Prom
   const page = await (
     await newVisitor(browser, { viewport: DESKTOP, reducedMotion: 'reduce' })
   ).newPage()
+
   const errors: string[] = []
   page.on('pageerror', (error) => errors.push(String(error)))
   page.on('console', (message) => {
@@ -56,6 +57,7 @@ export async function signIn(browser: Browser, url: string, token: string): Prom
   await page.keyboard.press('Enter')
   await page.getByRole('navigation', { name: 'Pages' }).waitFor()
   await answered(page)
+
   const dialog = page.locator('dialog')
   const user: User = {
     page,
@@ -72,8 +74,9 @@ export async function signIn(browser: Browser, url: string, token: string): Prom
       await user.fill(input)
     },
     async fill(input, within = dialog) {
-      for (const [label, value] of Object.entries(input))
+      for (const [label, value] of Object.entries(input)) {
         await enter(within.getByLabel(label, { exact: true }).last(), value)
+      }
     },
     async command() {
       await expect.poll(() => visibleText(dialog)).toMatch(/^possible$/m)
@@ -82,9 +85,12 @@ export async function signIn(browser: Browser, url: string, token: string): Prom
     async submit(confirmation) {
       await user.command()
       if (confirmation) await enter(dialog.locator('.confirm input'), confirmation)
+
       await press(dialog.locator('[type=submit]'))
+
       const close = dialog.locator('button:text-is("Close")')
       await close.waitFor()
+
       const result = await visibleText(dialog)
       expect(result).not.toMatch(/^refused$/m)
       await press(close)
@@ -96,6 +102,7 @@ export async function signIn(browser: Browser, url: string, token: string): Prom
     },
     async audit(name) {
       if (await page.evaluate('!window.axe')) await page.evaluate(AXE)
+
       const directory = process.env.CONSOLE_PICTURES
       for (const colorScheme of directory ? (['dark', 'light'] as const) : (['light'] as const)) {
         await page.emulateMedia({ colorScheme })
@@ -111,6 +118,7 @@ export async function signIn(browser: Browser, url: string, token: string): Prom
       }
     },
   }
+
   return user
 }
 

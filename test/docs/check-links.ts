@@ -13,9 +13,11 @@ const mentions = readSources(ROOT)
       to,
     })),
   )
+
 const linked = new Set(
   links.filter(({ from, to }) => !to.startsWith(from)).map(({ to }) => to.split('#')[0]),
 )
+
 const problems = [
   ...[...links, ...mentions]
     .filter(({ to }) => !isAlive(to))
@@ -24,5 +26,6 @@ const problems = [
     .filter((path) => path.startsWith('docs/') && !linked.has(path))
     .map((path) => `${path}: no page links to it; add it to docs/README.md`),
 ]
+
 for (const problem of problems) process.stderr.write(`error: ${problem}\n`)
 if (problems.length > 0) process.exitCode = 1

@@ -30,6 +30,7 @@ export async function helpExamples(): Promise<string[]> {
   const commands = await Promise.all(
     nouns.map(async ({ load, name }) => listedCommands(name, await load())),
   )
+
   return [
     ...Object.keys(EVERYDAY_COMMANDS),
     ...commands.flat().flatMap(([, verb]) => verb.examples),
@@ -52,6 +53,7 @@ export async function parseCommand(words: readonly string[]): Promise<ParsedComm
     if (isGroup(verb)) {
       return { ...verb, verbs: verb.verbs.map((one) => intercept(`${path} ${one.name}`, one)) }
     }
+
     return {
       ...verb,
       async run({ args, flags }) {
@@ -69,5 +71,6 @@ export async function parseCommand(words: readonly string[]): Promise<ParsedComm
     stdout: { write: () => true },
     openSession: ({ format }) => ({ format, progress: { warn() {} } }) as unknown as Session,
   })
+
   return parsed
 }

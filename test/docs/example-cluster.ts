@@ -48,7 +48,6 @@ const SETUP = [
 /** The cluster, and the local stand-ins for the hosts that examples name. */
 export interface ExampleCluster extends Surroundings, AsyncDisposable {}
 
-/** Starts the cluster. */
 export async function startExampleCluster(): Promise<ExampleCluster> {
   await using resources = new AsyncDisposableStack()
   const { config } = resources.use(await startCluster())
@@ -58,7 +57,9 @@ export async function startExampleCluster(): Promise<ExampleCluster> {
   const receiver = resources.use(
     createServer((request, response) => request.resume().on('end', () => response.end())),
   )
+
   await once(receiver.listen(0, '127.0.0.1'), 'listening')
+
   const receiverHost = `127.0.0.1:${(receiver.address() as AddressInfo).port}`
 
   const replacements: readonly (readonly [RegExp, string])[] = [
@@ -99,6 +100,7 @@ export async function startExampleCluster(): Promise<ExampleCluster> {
       undo.defer(() => prepare(cluster, `notification-target delete ${name} --yes`))
     },
   }
+
   for (const line of SETUP) await prepare(cluster, line)
 
   const started = resources.move()

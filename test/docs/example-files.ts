@@ -8,6 +8,7 @@ const PUBLIC_KEY = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)}`
 const MANIFEST = 'volume: { meta: { name: data }, spec: { sizeBytes: 20GiB } }'
 const POSTGRES =
   'apiVersion: apps.cozystack.io/v1alpha1\nkind: Postgres\nmetadata: { name: db, namespace: tenant-shop }\nspec: { size: 20Gi }'
+
 const PROFILE = blockOn('docs/how-to/operate/hardware-profiles.md', 'name: rack-a')
 const DISK = '\0'.repeat(4096)
 

@@ -31,6 +31,7 @@ it('takes only a free port on loopback for a stand-in', () => {
 it('refuses a connection to another address', async () => {
   await using server = createServer((socket) => socket.end())
   await once(server.listen(0, '127.0.0.1'), 'listening')
+
   const { port } = server.address() as AddressInfo
 
   // Without the guard, this address would lead to the same server.

@@ -58,6 +58,7 @@ export function confineConnections(routes: Readonly<Record<string, number>> = {}
     const [first, second] = args.flat()
     const options: { host?: string; path?: string; port?: unknown } =
       typeof first === 'object' ? first! : { port: first, host: String(second) }
+
     const endpoint = `${options.host ?? 'localhost'}:${options.port}`
 
     const port = routes[endpoint]

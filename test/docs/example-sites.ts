@@ -52,6 +52,7 @@ async function groupExamples(): Promise<ReadonlyMap<Site, readonly string[]>> {
   const manual = [...readPages().values()]
     .filter((text) => !text.startsWith(GENERATED_MARK))
     .flatMap(examplesOn)
+
   const sites = new Map<string, Site>()
 
   for (const line of new Set([...(await helpExamples()), ...manual])) {

@@ -88,6 +88,7 @@ it('runs the imports from a hypervisor', async () => {
     const problem = /--(map-)?network/.test(line)
       ? /^Problems\n.*its nodes are simulated.*\n(?! )/m
       : /--map-network vmbr0=NETWORK/
+
     expect.soft(stdout, `${line}\n${stderr}`).toMatch(problem)
   }
 })
@@ -122,9 +123,11 @@ it('runs the examples that need the launcher', async () => {
         env: { ...env, HOME: directory, PATH: process.env.PATH },
         stdio: ['ignore', 'ignore', 'pipe'],
       })
+
       child.stderr.on('data', (data) => stderr.write(String(data)))
       return (await once(child, 'close'))[0]
     }
+
     await expectSuccess({ ...cluster, site: 'launcher', files }, [line], launch)
   }
 })

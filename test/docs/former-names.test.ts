@@ -10,6 +10,7 @@ import { readPages } from './markdown.ts'
 const commands = await Promise.all(
   nouns.map(async ({ load, name }) => listedCommands(name, await load())),
 )
+
 const listed = commands.flat().map(([path]) => path)
 
 // A former command can be a group now, as "vm rescue" is in "vm rescue enable".

@@ -22,16 +22,19 @@ export async function startLocalCluster(target: 'run' | 'demo'): Promise<LocalCl
   await using cleanup = new AsyncDisposableStack()
   const { path } = cleanup.use(await temporaryDirectory())
   const port = await freePort(PORT_COUNT)
-  for (const name of ['keelson', 'keelson-sim-agent', 'proto', 'docs'])
+  for (const name of ['keelson', 'keelson-sim-agent', 'proto', 'docs']) {
     await symlink(join(ROOT, name), join(path, name))
+  }
 
   function shell(command: string): Promise<Ran> {
     const redirected = command
       .replace(/\/(var\/tmp|mnt)\//g, `${path}/`)
       .replaceAll('127.0.0.1:7443', `127.0.0.1:${port}`)
+
     const script = `set -ae; cd '${path}'; touch vars; . ./vars\n${redirected}\nexport -p >vars`
     return execute('/bin/bash', ['-c', script], {})
   }
+
   cleanup.defer(async () => {
     await shell('umount /mnt/tutorial')
     await detachLoops(path)
@@ -43,11 +46,13 @@ export async function startLocalCluster(target: 'run' | 'demo'): Promise<LocalCl
     env: { PATH: process.env.PATH, HOME: process.env.HOME },
     stdio: ['ignore', 'ignore', 'pipe'],
   })
+
   const exited = once(make, 'exit')
   cleanup.defer(async () => {
     make.kill()
     await exited
   })
+
   let log = ''
   make.stderr.on('data', (chunk) => {
     log += chunk
@@ -56,6 +61,7 @@ export async function startLocalCluster(target: 'run' | 'demo'): Promise<LocalCl
     if (make.exitCode !== null) throw new Error(`make ${target} failed:\n${log}`)
     return log.includes('./keelson node list') || undefined
   })
+
   const running = cleanup.move()
   return { shell, [Symbol.asyncDispose]: () => running.disposeAsync() }
 }

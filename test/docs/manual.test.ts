@@ -14,6 +14,7 @@ async function usageErrorOf(words: readonly string[]): Promise<string | undefine
   } catch (error) {
     const isOnlyNamed =
       !words.some((word) => word.startsWith('-')) && /required/.test(String(error))
+
     return isOnlyNamed ? undefined : String(error)
   }
 }
@@ -23,11 +24,13 @@ describe('commands in the manual', () => {
     const commands = written.flatMap(([path, text]) =>
       commandsOf(text).map((words) => ({ path, words })),
     )
+
     const rejected: string[] = []
     for (const { path, words } of commands) {
       const error = await usageErrorOf(words)
       if (error) rejected.push(`${path}: keelson ${words.join(' ')}: ${error}`)
     }
+
     expect(commands.length).toBeGreaterThan(200)
     expect(rejected).toEqual([])
   })

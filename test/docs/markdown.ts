@@ -55,14 +55,18 @@ export function linksOf(path: string, text: string): string[] {
   const links = prose(text)
     .replace(CODE_SPAN, '')
     .matchAll(/\]\((?![a-z]+:)([^)\s]+)[^)]*\)/g)
+
   return [...links].map(([, to = '']) => (to.startsWith('#') ? path + to : join(dirname(path), to)))
 }
 
 /** Returns a check of whether a link, as `linksOf` gives it, reaches a file and heading. */
 export function createLinkCheck(pages: Pages): (link: string) => boolean {
   const targets = new Set(pages.keys())
-  for (const [path, text] of pages)
-    for (const [, heading = ''] of prose(text).matchAll(/^#+ (.+)$/gm))
+  for (const [path, text] of pages) {
+    for (const [, heading = ''] of prose(text).matchAll(/^#+ (.+)$/gm)) {
       targets.add(`${path}#${anchorOf(heading)}`)
+    }
+  }
+
   return (link) => targets.has(link) || existsSync(join(ROOT, link))
 }

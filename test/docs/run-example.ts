@@ -56,6 +56,7 @@ async function runIn(
     // Nobody is there to approve a sign-in.
     onOutput: ({ stderr }, interrupt) => stderr.includes(SIGN_IN_PROMPT) && interrupt(),
   })
+
   async function* keys(): AsyncGenerator<Uint8Array> {
     yield Uint8Array.of(CTRL_BRACKET)
   }
@@ -65,6 +66,7 @@ async function runIn(
   // Earlier releases open some files relative to the process's directory.
   const previous = process.cwd()
   if (run !== runCli) process.chdir(directory)
+
   try {
     const code = await run(words, { ...terminal, keys })
     expect(confinement.refused, `connections of "${words.join(' ')}"`).toEqual([])

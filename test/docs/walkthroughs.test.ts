@@ -12,6 +12,7 @@ async function expectStep({ shell }: LocalCluster, command: string, sample: stri
   const output = stdout + stderr
   const context = `${command}\n${output}`
   expect(code !== 0, context).toBe(sample.startsWith('error:'))
+
   if (/^[A-Z]+ {2}/.test(sample)) {
     const words = sample.split(/\s+/).filter((word) => STABLE_WORD.test(word))
     expect(output.split(/\s+/), context).toEqual(expect.arrayContaining(words))
@@ -62,15 +63,20 @@ describe('after make run', () => {
 it('the demo tutorial prints the output that it shows', async () => {
   const [start, ...blocks] = codeBlocks(readText('docs/tutorial/first-hour.md'))
   expect(start).toBe('make demo\n')
+
   const steps = blocks.flatMap((block) => block.split(/^\$ /m).slice(1))
   expect(steps.length).toBeGreaterThan(30)
+
   await using cluster = await startLocalCluster('demo')
+
   for (const step of steps) {
     const [command = '', ...sample] = step.split('\n')
     const attempt = (): Promise<void> => expectStep(cluster, command, sample.join('\n'))
     // Where the tutorial tells readers to wait, they repeat a list command.
-    if (/^\.\/keelson \w+ list/.test(command))
+    if (/^\.\/keelson \w+ list/.test(command)) {
       await vi.waitFor(attempt, { interval: 2_000, timeout: 300_000 })
-    else await attempt()
+    } else {
+      await attempt()
+    }
   }
 })

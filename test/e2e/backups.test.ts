@@ -19,6 +19,7 @@ it('survives a killed coordinator, and restores from the target and its key alon
     stdout: '',
     stderr: 'no VMs or volumes\n',
   })
+
   const data = randomBytes(4 * 2 ** 20)
   const created = await ask('volume create data --size 4MiB')
   await writeFile(created.volume.status.replicas[0].devicePath, data, { flag: 'r+', flush: true })
@@ -32,6 +33,7 @@ it('survives a killed coordinator, and restores from the target and its key alon
   await ask('backup-target delete nas')
 
   await ask(`${connect} --key-file ${key} --read-only`)
+
   const { volume } = await ask('backup restore --all')
   expect(data.equals(await readFile(volume.status.replicas[0].devicePath))).toBe(true)
 })
@@ -56,6 +58,7 @@ it('overwrites the grown disk of a stopped VM, and its snapshot undoes that', as
   await writeFile(await device(), tuesday, { flag: 'r+', flush: true })
 
   await ask('backup restore monday --in-place')
+
   const withZeros = Buffer.concat([monday], tuesday.length)
   expect(withZeros.equals(await readFile(await device()))).toBe(true)
 

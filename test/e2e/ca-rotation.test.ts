@@ -34,16 +34,20 @@ function unlessUnavailable<T>(call: Promise<T>): Promise<T | undefined> {
 function startLoad({ storageClasses }: Services, prefix: string) {
   const acknowledged: string[] = []
   let isStopped = false
+
   const create = async () => {
     for (let index = 0; !isStopped; index++) {
       const name = `${prefix}-${index}`
       const call = storageClasses.createStorageClass({ name, spec: { replicas: 1 } })
       if (await unlessUnavailable(call)) acknowledged.push(name)
+
       await sleep(systemClock, 50)
     }
   }
+
   const ended = create()
   ended.catch(() => undefined)
+
   /** Waits for one more success, and returns the acknowledged names. */
   return async (): Promise<readonly string[]> => {
     const { length } = acknowledged
@@ -66,6 +70,7 @@ it('rotates the CA under load, with no change lost and no node offline', async (
   const contexts = ['config.yaml', '1.yaml', '2.yaml']
   const serve = (index: number, context = contexts[index]!): Program =>
     cluster.startCoordinator(index, `--cli-context=${path(context)}`)
+
   const coordinators = [serve(0)]
   await cluster.untilServing()
   coordinators.push(serve(1), serve(2))
@@ -73,6 +78,7 @@ it('rotates the CA under load, with no change lost and no node offline', async (
   for (const copy of ['user.yaml', 'stale.yaml']) await copyFile(config, path(copy))
   const keelson = (...args: string[]) =>
     execute('keelson', [...args, '--timeout', '2m'], { KEELSON_CONFIG: path('user.yaml') })
+
   const trustedBy = async (context: string) =>
     bundleFingerprints((await access(path(context))).authority)
 
@@ -83,19 +89,23 @@ it('rotates the CA under load, with no change lost and no node offline', async (
       const { nodes = [] } = (await unlessUnavailable(api.nodes.listNodes())) ?? {}
       return nodes.filter(({ status }) => Number(status?.lastSeenAt) > since)[NODES - 1]
     })
+
   const leaderIndex = async () =>
     servers.indexOf((await api.cluster.getClusterStatus()).status!.leader)
+
   await allNodesSeen()
 
   // This client knows only the old CA. The agents pause so that the kill falls in the first stage.
   const stopOldLoad = startLoad(api, 'old')
   const first = await leaderIndex()
   agents.setPaused(true)
+
   const started = (await api.cluster.rotateCa()).status!
   await coordinators[first]!.stop('SIGKILL')
   agents.setPaused(false)
   expect(started.stage).toBe(CaStage.CA_STAGE_TRUSTING)
   expect(started.pendingNodes).toHaveLength(NODES)
+
   const fingerprint = started.next!.fingerprint
   coordinators[first] = serve(first)
   await allNodesSeen()
@@ -105,13 +115,17 @@ it('rotates the CA under load, with no change lost and no node offline', async (
   expect(status.pendingNodes ?? []).toEqual([])
   expect(await trustedBy('user.yaml')).toEqual([started.current!.fingerprint, fingerprint])
   api = await connect(servers, path('user.yaml'))
+
   const stopNewLoad = startLoad(api, 'new')
   const acknowledged = [...(await stopOldLoad())]
 
   expect(await keelson('cluster', 'backup', path('backup'))).toMatchObject({ code: 0 })
   expect(await keelson('cluster', 'ca', 'retire')).toMatchObject({ code: 0 })
-  for (const context of ['user.yaml', ...contexts])
+
+  for (const context of ['user.yaml', ...contexts]) {
     await expect.poll(() => trustedBy(context)).toEqual([fingerprint])
+  }
+
   const second = await leaderIndex()
   const stale = await connect([servers[second]!], path('stale.yaml'))
   await expect(stale.cluster.getClusterStatus()).rejects.toMatchObject({ code: 'UNAUTHENTICATED' })

@@ -22,6 +22,7 @@ beforeAll(async () => {
     '--path',
     path,
   )
+
   expect(made.stderr).toBe('')
   expect(made.code).toBe(0)
 })
@@ -37,10 +38,12 @@ describe('the tour', () => {
   it('lists the host, with its hardware, gaps named and nothing made up', async () => {
     const list = await cluster.keelson('node', 'list', '-o', 'name')
     expect(list.stdout).toBe(`node/${cluster.node}\n`)
+
     const hardware = (await cluster.keelson('node', 'hardware', cluster.node, '-o', 'json')).json()
     const names = hardware.hardware.sections.map(
       (section: { meta: { name: string } }) => section.meta.name,
     )
+
     // Health and the management controller follow when their tools have answered.
     const first = ['cpu', 'disks', 'memory', 'nics', 'numa', 'os', 'pci', 'system']
     expect(names).toEqual(expect.arrayContaining(first))
@@ -49,17 +52,21 @@ describe('the tour', () => {
   it('makes a block device that keeps its data over resize, snapshot and restore', async () => {
     const made = await cluster.keelson('volume', 'create', 'data', '--size', '64MiB', '-o', 'json')
     expect(made.stderr).toBe('')
+
     const device = await devicePath('data')
     const bytes = Buffer.alloc(MIB, 'keelson ')
     await writeFile(device, bytes, { flag: 'r+', flush: true })
     expect((await cluster.keelson('snapshot', 'create', 'before', '--volume', 'data')).code).toBe(0)
     await writeFile(device, Buffer.alloc(MIB, 'x'), { flag: 'r+', flush: true })
     expect((await cluster.keelson('volume', 'resize', 'data', '--size', '96MiB')).code).toBe(0)
+
     const restored = await cluster.keelson('snapshot', 'restore', 'before', '--to', 'old')
     expect(restored.stderr).toBe('')
+
     const old = await readFile(await devicePath('old'))
     expect(old.length).toBe(64 * MIB)
     expect(old.subarray(0, MIB).equals(bytes)).toBe(true)
+
     const grown = await readFile(await devicePath('data'))
     expect(grown.length).toBe(96 * MIB)
     expect(grown[0]).toBe('x'.charCodeAt(0))
@@ -70,20 +77,25 @@ describe('the tour', () => {
     const held = await cluster.keelson('volume', 'delete', 'data')
     expect(held.code).toBe(6)
     expect(held.stderr).toContain('has 1 snapshot: before')
+
     for (const args of [
       ['snapshot', 'delete', 'before'],
       ['volume', 'delete', 'old'],
       ['volume', 'delete', 'data'],
-    ])
+    ]) {
       expect((await cluster.keelson(...args)).code).toBe(0)
+    }
+
     expect((await cluster.keelson('volume', 'list', '-o', 'name')).stdout).toBe('')
   })
 
   it('tells what happened', async () => {
     const { events } = (await cluster.keelson('event', 'list', '-o', 'json')).json()
     const reasons = events.map((event: { reason: string }) => event.reason)
-    for (const reason of ['NodeEnrolled', 'PoolReady', 'VolumeCreated', 'VolumeDeleted'])
+    for (const reason of ['NodeEnrolled', 'PoolReady', 'VolumeCreated', 'VolumeDeleted']) {
       expect(reasons).toContain(reason)
+    }
+
     const { operations } = (await cluster.keelson('operation', 'list', '-o', 'json')).json()
     expect(operations.map((operation: { phase: string }) => operation.phase)).toEqual([
       'OPERATION_PHASE_SUCCEEDED',
@@ -100,16 +112,21 @@ describe('the tour', () => {
     expect((await cluster.run('/sbin/mkfs.ext4', ['-q', await devicePath('old')])).code).toBe(0)
     expect((await cluster.keelson('snapshot', 'create', 'empty', '--volume', 'old')).code).toBe(0)
     expect((await cluster.run('/bin/mount', [await devicePath('old'), place])).code).toBe(0)
-    for (const command of ['snapshot rollback empty', 'volume delete old'])
+
+    for (const command of ['snapshot rollback empty', 'volume delete old']) {
       for (const more of [['--dry-run'], []]) {
         const refused = await cluster.keelson(...command.split(' '), ...more)
         const where = `"old" is in use on ${cluster.node}: mounted at ${place}`
         expect([refused.code, refused.stderr]).toEqual([6, expect.stringContaining(where)])
       }
+    }
+
     expect((await cluster.run('/bin/umount', [place])).code).toBe(0)
     expect((await cluster.keelson('snapshot', 'rollback', 'empty')).stderr).toBe('')
-    for (const gone of ['snapshot delete empty', 'volume delete old'])
+
+    for (const gone of ['snapshot delete empty', 'volume delete old']) {
       expect((await cluster.keelson(...gone.split(' '))).code).toBe(0)
+    }
   })
 })
 
@@ -158,10 +175,13 @@ describe('bad input ends in a clear error with the right exit code', () => {
     const args = create('same', '--size', '8MiB')
     const uid = async () =>
       (await cluster.keelson('volume', 'show', 'same', '-o', 'json')).json().volume.meta.uid
+
     expect((await cluster.keelson(...args)).code).toBe(0)
+
     const first = await uid()
     expect((await cluster.keelson(...args)).code).toBe(0)
     expect(await uid()).toBe(first)
+
     const other = await cluster.keelson(...create('same', '--size', '16MiB'))
     expect(other.code).toBe(6)
     expect(other.stderr).toContain('exists with other parameters')
@@ -171,6 +191,7 @@ describe('bad input ends in a clear error with the right exit code', () => {
   it('a token may do what its role says, and a wrong one nothing', async () => {
     const wrong = await cluster.keelson('volume', 'list', '--token', 'kut.00000000.11')
     expect(wrong.code).toBe(8)
+
     const codes = async (role: string) => {
       const token = ['cluster', 'token', 'create', '--user', 'vera', '--role', role, '-o', 'json']
       const made = (await cluster.keelson(...token)).json().token
@@ -179,9 +200,11 @@ describe('bad input ends in a clear error with the right exit code', () => {
         create('v', '--size', '8MiB', '--dry-run'),
         ['node', 'cordon', 'nobody'],
       ]
+
       const ran = tried.map((args) => cluster.keelson(...args, '--token', made))
       return (await Promise.all(ran)).map(({ code }) => code)
     }
+
     expect(await codes('viewer')).toEqual([0, 8, 8])
     expect(await codes('kubernetes')).toEqual([0, 0, 8])
     expect(await codes('admin')).toEqual([0, 0, 7])
@@ -203,6 +226,7 @@ describe('bad input ends in a clear error with the right exit code', () => {
       '--timeout',
       '3s',
     )
+
     expect(ran.code).toBe(9)
   })
 })
@@ -216,6 +240,7 @@ describe('faults', () => {
       '--listen',
       '127.0.0.1:0',
     ])
+
     expect(second.code).toBe(1)
     expect(second.stderr).toContain('error: ')
     expect(second.stderr).toContain('coordinator/lock')
@@ -230,13 +255,16 @@ describe('faults', () => {
     await cluster.agent.stop('SIGKILL')
     await cluster.coordinator.stop('SIGKILL')
     expect(await cluster.detachLoops(cluster.directory)).toBe(1)
+
     // A reboot takes the links, too; others may get the loop device now.
     await rm(device)
     cluster.agent = cluster.startAgent()
+
     const back = await until('the device', async () => {
       const content = await readFile(device).catch(() => Buffer.alloc(0))
       return content.length > 0 ? content : undefined
     })
+
     expect(back.subarray(0, MIB).equals(bytes)).toBe(true)
     cluster.coordinator = cluster.startCoordinator()
     await untilSlowly('the volume to be ready again', async () => {
@@ -251,6 +279,7 @@ describe('faults', () => {
     const path = await poolDirectory(cluster, 'fragile')
     const flags = ['--node', cluster.node, '--kind', 'FILE_THIN', '--path', path]
     expect((await cluster.keelson('pool', 'create', 'fragile', ...flags)).code).toBe(0)
+
     const made = await cluster.keelson(
       'volume',
       'create',
@@ -260,13 +289,16 @@ describe('faults', () => {
       '--pool',
       'fragile',
     )
+
     expect(made.code).toBe(0)
     await cluster.agent.stop('SIGKILL')
     await cluster.detachLoops(path)
     await rename(path, `${path}-gone`)
     cluster.agent = cluster.startAgent()
+
     const phase = async () =>
       (await cluster.keelson('pool', 'show', 'fragile', '-o', 'json')).json().storagePool.status
+
     await untilSlowly('the pool to fail', async () =>
       (await phase()).phase === 'STORAGE_POOL_PHASE_FAILED' ? true : undefined,
     )
@@ -275,6 +307,7 @@ describe('faults', () => {
       return shown.json().volume.status.phase === 'VOLUME_PHASE_FAILED' ? true : undefined
     })
     await expect(readFile(path)).rejects.toThrow('ENOENT')
+
     const refused = await cluster.keelson(
       'volume',
       'create',
@@ -284,6 +317,7 @@ describe('faults', () => {
       '--pool',
       'fragile',
     )
+
     expect(refused.code).toBe(3)
     await rename(`${path}-gone`, path)
     await untilSlowly('the pool to come back', async () =>
@@ -299,17 +333,20 @@ describe('faults', () => {
     expect((await cluster.keelson('volume', 'create', 'loser', '--size', '8MiB')).code).toBe(0)
     const taken = await cluster.keelson('snapshot', 'create', 'lost', '--volume', 'loser')
     expect(taken.code).toBe(0)
+
     const snapshots = join(cluster.directory, 'pool', 'snapshots')
     const [file = ''] = await readdir(snapshots)
     expect(file).toMatch(/^lost\./)
     await cluster.agent.stop('SIGKILL')
     await rm(join(snapshots, file))
     cluster.agent = cluster.startAgent()
+
     const failed = await untilSlowly('the snapshot to fail', async () => {
       const shown = await cluster.keelson('snapshot', 'show', 'lost', '-o', 'json')
       const { phase, replicas } = shown.json().snapshot.status
       return phase === 'SNAPSHOT_PHASE_FAILED' ? replicas[0].message : undefined
     })
+
     expect(failed).toBe('its data is gone from pool local; it is not taken again')
     expect(await readdir(snapshots)).toEqual([])
     expect((await cluster.keelson('snapshot', 'delete', 'lost')).code).toBe(0)
@@ -320,12 +357,14 @@ describe('faults', () => {
     const backup = join(cluster.directory, 'backup')
     expect((await cluster.keelson('cluster', 'backup', backup)).code).toBe(0)
     await cluster.coordinator.stop('SIGKILL')
+
     const store = join(cluster.directory, 'coordinator', 'store', 'data.mdb')
     const bytes = await readFile(store)
     await writeFile(
       store,
       Buffer.concat([bytes.subarray(0, 5000), Buffer.alloc(bytes.length - 5000)]),
     )
+
     const damaged = await cluster.run('keelson-coordinator', [
       'run',
       '--data',
@@ -333,8 +372,10 @@ describe('faults', () => {
       '--listen',
       '127.0.0.1:0',
     ])
+
     expect(damaged.code).toBe(1)
     expect(damaged.stderr).toMatch(/error: .*damaged/)
+
     const restored = await cluster.run('keelson', [
       'cluster',
       'restore',
@@ -342,6 +383,7 @@ describe('faults', () => {
       join(cluster.directory, 'coordinator'),
       backup,
     ])
+
     expect(restored.stderr).toBe('')
     cluster.coordinator = cluster.startCoordinator()
     await untilSlowly('the volume to be there', async () => {

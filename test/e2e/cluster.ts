@@ -40,11 +40,13 @@ export async function startEndToEnd(
   await using starting = new AsyncDisposableStack()
   const { path: directory } = starting.use(await temporaryDirectory())
   starting.defer(async () => void (await detachLoops(directory)))
+
   const cluster = starting.use(await startCluster({ directory, programs }))
 
   const node = 'e2e'
   const startAgent = (): Program =>
     cluster.startAgent(node, '--label=topology.kubernetes.io/rack=r1', ...agentFlags)
+
   const agent = startAgent()
   await cluster.untilOnline(1)
 
@@ -69,15 +71,17 @@ export async function detachLoops(directory: string): Promise<number> {
   let count = 0
   for (const name of await readdir('/sys/block')) {
     if (!name.startsWith('loop')) continue
+
     const file = await readFile(`/sys/block/${name}/loop/backing_file`, 'utf8').catch(() => '')
     if (!file.startsWith(`${directory}/`)) continue
+
     await execute('/usr/sbin/losetup', ['-d', `/dev/${name}`], {})
     count++
   }
+
   return count
 }
 
-/** Makes a directory for a pool. */
 export async function poolDirectory(cluster: EndToEnd, name: string): Promise<string> {
   const path = join(cluster.directory, name)
   await mkdir(path, { recursive: true })

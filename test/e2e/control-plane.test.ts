@@ -30,6 +30,7 @@ const keelson = (line: string): Promise<Ran> => cluster.keelson(...line.split(' 
 const output = (line: string) => async (): Promise<string> => (await keelson(line)).stdout
 const learned = (file: string) => async (): Promise<readonly string[]> =>
   (await readFile(path(file), 'utf8')).trim().split('\n')
+
 const owned = (program: Program): Program => stack.adopt(program, () => program.stop('SIGKILL'))
 const storeFlag = (members: readonly TestEtcd[]): string =>
   `--store=etcd://${members.map(({ endpoint }) => endpoint)}`
@@ -77,8 +78,11 @@ it('announces new coordinators to connected clients', async () => {
     .toContain('node/sim-a-01: no coordinator would be left')
   startCoordinator(1)
   startCoordinator(2)
-  for (const file of ['coordinators', ...NODES.map((node) => `sim/${node}/coordinators`)])
+
+  for (const file of ['coordinators', ...NODES.map((node) => `sim/${node}/coordinators`)]) {
     await expect.poll(learned(file)).toEqual(addresses.slice(1))
+  }
+
   await expect.poll(output('cluster status'), SLOWLY).toContain('Control plane: yes')
   await expect
     .poll(() => keelson(`node can-reboot sim-b-01 --server ${addresses[2]}`), SLOWLY)
@@ -95,10 +99,12 @@ it('keeps its clients, and protects the quorum, after the first server fails', a
   await expect
     .poll(output('cluster status'), SLOWLY)
     .toContain(`Coordinator ${addresses[0]} is down`)
+
   // A pool becomes Ready only through its agent.
   expect(await keelson('pool create p --node sim-b-01 --kind FILE_THIN --path /p')).toMatchObject({
     code: 0,
   })
+
   const { code, stderr, stdout } = await keelson('node can-reboot sim-b-01')
   expect(code).toBe(4)
   expect(stdout + stderr).toMatch(/etcd would lose quorum, with \d of 3 members left; bring /)
@@ -117,6 +123,7 @@ it('forgets a coordinator until it starts again', async () => {
 it("hands leadership over when the leader's node enters maintenance mode", async () => {
   const leader = async (): Promise<string> =>
     (await keelson('cluster status -o json')).json().status.leader
+
   const before = await leader()
   const node = NODES[addresses.indexOf(before)]
   expect(await keelson(`node drain ${node} --keep-replicas`)).toMatchObject({ code: 0 })

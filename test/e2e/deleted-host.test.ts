@@ -23,12 +23,14 @@ it('the certificate of a deleted host ends with its record', async () => {
         signal,
         machineKey: machineKey.repeat(64),
       })
+
     const renewed = (identity: Identity) =>
       renew(identity, { isExpired: false, machineKey: 'b'.repeat(64), servers: [server], signal })
 
     const first = await join('a')
     const deletion = { name: 'n1', dryRun: false, lost: false, acceptDataLoss: false }
     await admin.call(NodeServiceService.deleteNode, deletion)
+
     const second = await join('b')
     await expect(renewed(first)).rejects.toMatchObject({
       code: 'PERMISSION_DENIED',

@@ -20,6 +20,7 @@ function openDisplay(directory: string) {
     'vm1',
     (message) => {
       if (message.type !== 'console') return
+
       agent.take(message, async (output) => {
         relayedBytes += output.data.length
         coordinator.said(link, output)
@@ -27,6 +28,7 @@ function openDisplay(directory: string) {
     },
     'display',
   )
+
   return {
     display,
     output: display.output(new AbortController().signal),
@@ -39,8 +41,10 @@ it('loses no byte of a large frame when the client is slow', async () => {
   const frame = randomBytes(4 << 20)
   await using qemu = createServer((socket) => socket.write(frame))
   await once(qemu.listen(join(directory.path, 'vm1.vnc')), 'listening')
+
   const { output, relayed } = openDisplay(directory.path)
   await expect.poll(relayed).toBeGreaterThanOrEqual(512 << 10)
+
   const chunks = []
   let read = 0
   for await (const chunk of output) {
@@ -48,8 +52,10 @@ it('loses no byte of a large frame when the client is slow', async () => {
     chunks.push(chunk)
     read += chunk.length
     if (read === frame.length) break
+
     await new Promise(setImmediate)
   }
+
   expect(hash('sha256', Buffer.concat(chunks))).toBe(hash('sha256', frame))
 })
 
@@ -72,6 +78,7 @@ it('ends a session whose input the VM does not read', async () => {
   await using directory = await temporaryDirectory()
   await using qemu = createServer((socket) => socket.destroy())
   await once(qemu.listen(join(directory.path, 'vm1.vnc')), 'listening')
+
   const { display, output } = openDisplay(directory.path)
   display.write(new Uint8Array(17 << 20))
   await expect(buffer(output)).rejects.toThrow('16 MiB of input unread')

@@ -33,8 +33,9 @@ beforeAll(async () => {
   cluster = await startCluster()
   cluster.startSimulatedNodes(6, '--ephemeral')
   const nodes = await cluster.untilOnline(6)
-  for (const node of nodes)
+  for (const node of nodes) {
     await keelson(`pool create sim --node ${node} --kind FILE_THIN --path /pool`)
+  }
 })
 
 afterAll(() => cluster?.[Symbol.asyncDispose]())
@@ -43,6 +44,7 @@ describe('a drain', () => {
   it('empties every node that has a snapshot, which still restores and rolls back', async () => {
     await keelson('volume create db --size 1GiB --replicas 3')
     await keelson('snapshot create nightly --volume db')
+
     const original = await nodesOf('volume', 'db')
     for (const node of original) {
       await keelson(`node drain ${node}`)
@@ -52,6 +54,7 @@ describe('a drain', () => {
       expect(await nodesOf('volume', 'again')).toHaveLength(3)
       await keelson('volume delete again')
     }
+
     await keelson('snapshot rollback nightly')
     for (const node of original) await keelson(`node restore ${node}`)
   })
@@ -63,14 +66,17 @@ describe('a drain', () => {
     await keelson(
       'vm create web --cpu 1 --memory 1GiB --disk 10GiB,image=os,replicas=1 --disk 1GiB,replicas=1',
     )
+
     const { disks, node } = await untilVm('web', 'RUNNING')
     await untilSlowly(
       'the root disk',
       async () => !(await run('operation list')).stdout.includes('Running') || undefined,
     )
+
     const reboot = await run(`node can-reboot ${node}`)
     expect(reboot.stdout + reboot.stderr).toContain(disks[0].volume)
     expect(reboot.stdout + reboot.stderr).not.toContain('image-')
+
     // With DRBD 9, the running VM could also take its disks along.
     const plan = await run(`node drain ${node} --dry-run`)
     expect(plan).toMatchObject({ code: 0, stdout: expect.stringContaining('vm/web') })

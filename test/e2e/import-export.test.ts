@@ -53,6 +53,7 @@ beforeAll(async () => {
   // The VMs stay halted. With this engine and label, placement needs neither libvirt nor KVM.
   cluster = await startEndToEnd(undefined, ['--label', 'machine.keelson.io/emulation=true'])
   await ok('cluster vm-engine set KubeVirt', ADMIN)
+
   const pool = await poolDirectory(cluster, 'pool')
   await ok(`pool create main --node ${cluster.node} --kind FILE_THIN --path ${pool}`, ADMIN)
   await ok('tenant create shop --storage 100MiB', ADMIN)
@@ -88,8 +89,11 @@ it.each<[string, () => unknown]>([
   const { code, stderr } = await run('vm import bad --from bad.ova')
   expect(stderr).toContain(message)
   expect(code).not.toBe(0)
-  for (const noun of ['vm', 'volume', 'image'])
+
+  for (const noun of ['vm', 'volume', 'image']) {
     expect(await ok(`${noun} list -o name`, ADMIN)).toBe('')
+  }
+
   expect(uploadedFiles()).toEqual([])
   expect(globSync(path('agent/images/*')).filter((file) => !file.endsWith('.json'))).toEqual([])
 })
@@ -126,6 +130,7 @@ it('makes an image from a volume, which outlives the volume', async () => {
   writeFileSync(path('image.yaml'), 'image: { meta: { name: base }, spec: { volume: erp-root } }')
   await ok('apply -f image.yaml')
   await ok('image create base --from-volume erp-root')
+
   // The temporary snapshot is deleted in the background.
   await expect.poll(() => run('vm delete erp')).toMatchObject({ code: 0 })
   await expect.poll(() => ok('volume list -o name')).toBe('')
@@ -147,14 +152,17 @@ it('names the missing package when libvirt is to run a VM', async () => {
 it('tells a tenant what a dry run would do, and imports a CD read-only', async () => {
   const iso = Buffer.alloc(2 ** 16)
   iso.write('\x01CD001\x01', 2 ** 15)
+
   const drive = item({ ResourceType: 15, HostResource: 'ovf:/file/cd' })
   const ovf = descriptor(16, `${drive}<File ovf:id="cd" ovf:href="setup.iso"/>`)
   packOva(path('cd.ova'), { 'vm.ovf': ovf.replace('ovf:fileRef="file1"', ''), 'setup.iso': iso })
   await ok('cluster vm-engine set KubeVirt', ADMIN)
   await ok('tenant quota shop --storage 1GiB', ADMIN)
   expect(await ok('vm import setup --from cd.ova --dry-run')).toContain('would be created')
+
   const { virtualMachine } = JSON.parse(await ok('vm import setup --from cd.ova -o json'))
   expect(virtualMachine.spec.disks[2]).toMatchObject({ bus: 'DISK_BUS_SATA', readOnly: true })
+
   const { volume } = JSON.parse(await ok('volume show setup-cd -o json'))
   const data = readFileSync(volume.status.replicas[0].devicePath)
   expect(data.subarray(0, iso.length).equals(iso)).toBe(true)

@@ -68,9 +68,11 @@ beforeAll(async () => {
   execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=2G', 'tmpfs', pool])
   await ok(`pool create main --node ${cluster.node} --kind FILE_THIN --path ${pool}`, ADMIN)
   await ok('tenant create shop --storage 132MiB', ADMIN)
+
   const token = 'cluster token create --user ada --role admin --tenant shop -o json'
   shop = JSON.parse(await ok(token, ADMIN)).token
   pve.write(ODD_NAME, Buffer.alloc(1536, 7))
+
   // The guest has written a qcow2 header to its raw disk.
   shell(`mkdir local lvm
     qemu-img create -q -f qcow2 local/base.qcow2 130M
@@ -83,16 +85,19 @@ beforeAll(async () => {
     `name: Web.example\nmemory: 64\nnet0: virtio=BC:24:11:00:00:01,bridge=vmbr0,tag=20
     scsi0: local:web.qcow2\nscsi1: lvm:vm-100-disk-1\nsata0: ${pve.path(ODD_NAME)}\n[before]`,
   )
+
   const probe = 'vm create probe --cpu 1 --memory 64MiB --dry-run'
   await until("the node's inventory", async () => (await run(probe)).code === 0 || undefined)
 })
 afterAll(async () => {
   await pve?.[Symbol.asyncDispose]()
+
   if (pool) {
     await cluster.agent.stop()
     await cluster.detachLoops(pool)
     execFileSync('umount', ['--lazy', pool])
   }
+
   await cluster?.[Symbol.asyncDispose]()
 })
 
@@ -114,6 +119,7 @@ it('sends only data, needs no extra quota, and leaves the source as it was', asy
   const modifiedAt = (): number => statSync(pve.path('local/web.qcow2')).mtimeMs
   const before = modifiedAt()
   pve.write('99.conf', 'scsi0: local:missing.raw')
+
   const line = 'vm import --all --map-network vmbr0.20=none -o json'
   const [web, broken] = JSON.parse((await run(line)).stdout).imports
   expect(web).toMatchObject({ name: 'web-example', result: 'imported', problems: [] })
@@ -145,6 +151,7 @@ it('reports a full pool, and resumes once it has space', async () => {
   await importHalf('full')
   const { bfree, blocks, bsize } = statfsSync(pool)
   shell(`mount -o remount,size=${(blocks - bfree) * bsize + MIB / 4} ${pool}`)
+
   const { stderr } = await run('vm import full --source 200')
   shell(`mount -o remount,size=2G ${pool}`)
   expect(stderr).toMatch(/cannot write volume "full-virtio0".*free space.*repeat the command/s)
@@ -155,8 +162,10 @@ it('reports a full pool, and resumes once it has space', async () => {
 it('notices a source that changes during the copy, and erases what it no longer has', async () => {
   defineSource(':')
   const discard = 'fallocate --punch-hole --length 2M "$PVE/local/data.raw"'
+
   // The second map of a disk starts its verification.
   pve.write('hook', `[ $1 != map ] || mkdir "$PVE/mapped" 2>/dev/null || ${discard}`)
+
   const line = 'vm import changed --source 200'
   expect((await run(line)).stderr).toContain('disk virtio0 has changed on the source')
   expect((await run(line)).stderr).toContain('starts over')
@@ -178,6 +187,7 @@ it('refuses a VM that cannot boot, and keeps the UUID and sector size if told to
     `memory: 64\nboot: order=hostpci0\nhostpci0: 04:00\nsmbios1: uuid=${smbiosUuid}
     virtio0: ${pve.path(ODD_NAME)}\nargs: -set device.virtio0.logical_block_size=4096`,
   )
+
   const line = 'vm import desk --source 300'
 
   const { code, stdout } = await run(`${line} --dry-run`)

@@ -67,9 +67,11 @@ describe.each(KINDS)('%s', (kind, name, make) => {
   it('is selected, sorted and shown like all others', async () => {
     await writeFile(path('all.yaml'), await answer(`${kind} list -l tier=gold -o yaml`))
     expect(await answer('diff -f all.yaml')).toBe('')
+
     const names = await answer(`${kind} list -o name --sort-by meta.createdAt`)
     expect(names.trimEnd().split('\n').at(-1)).toBe(`${kind}/${name}`)
     expect(await answer(`${kind} show -l tier=gold -o name`)).toBe(`${kind}/${name}\n`)
+
     const tried = await answer(`${kind} delete -l tier=gold --dry-run`)
     expect(tried).toBe(`${kind}/${name} would be deleted\n`)
   })
@@ -88,8 +90,10 @@ it('a machine comes back with the volumes that were made with it, whatever the o
   await writeFile(path('box.yaml'), await answer('vm show box -o yaml'))
   await writeFile(path('volumes.yaml'), await answer('volume list -o yaml'))
   await answer('vm delete box')
+
   // The node removes the volumes after the VM is gone.
   await expect.poll(() => answer('volume list -o name')).not.toContain('box-root')
+
   const files = '-f volumes.yaml -f box.yaml'
   expect(await keelson(`diff ${files}`)).toMatchObject({ code: 10 })
   expect(await answer(`apply ${files}`)).toContain('volume/box-root is created with vm/box\n')
@@ -109,6 +113,7 @@ it('nothing is done if something is refused', async () => {
     { meta: { name: 'one-more' }, spec: { sizeBytes: 2 ** 30 } },
     { meta: { name: 'base' }, spec: { sizeBytes: 2 ** 20 } },
   ]
+
   await writeFile(path('smaller.json'), JSON.stringify({ volumes }))
   const { code, stderr } = await keelson('apply -f smaller.json')
   expect([code, stderr]).toEqual([2, expect.stringContaining('it cannot shrink')])

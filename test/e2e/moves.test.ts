@@ -29,6 +29,7 @@ function startSecond(): Program {
     'libvirt-uri': NO_LIBVIRT,
     'log-level': 'warn',
   }
+
   return start('keelson-agent', [
     'run',
     ...Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`),
@@ -64,6 +65,7 @@ async function filesOn(node: string): Promise<Record<string, number>> {
     const [, name] = /(?:volumes|snapshots)\/([^.]+)\./.exec(path) ?? []
     if (name) files[name] = (await stat(join(pool, path))).blocks * 512
   }
+
   return files
 }
 
@@ -71,6 +73,7 @@ async function untilOperation(name: string, pattern: RegExp): Promise<void> {
   await until(`${name} to say ${pattern}`, async () => {
     const { message, phase } = (await keelson(`operation show ${name}`)).operation
     if (pattern.test(message)) return true
+
     expect(phase, message).toBe('OPERATION_PHASE_RUNNING')
     return undefined
   })
@@ -120,8 +123,11 @@ describe('an unreplicated volume with snapshots', () => {
   it("is copied to the node of its VM's clone", async () => {
     // These agents have no libvirt, and the VMs never start.
     await keelson('cluster vm-engine set kubevirt')
-    for (const node of ['e2e', 'second'])
+
+    for (const node of ['e2e', 'second']) {
       await keelson(`node label ${node} machine.keelson.io/emulation=true`)
+    }
+
     await keelson('vm create web --cpu 1 --memory 128MiB --volume data --halted')
     await keelson('vm clone web --to copy --node second')
     expect((await replicaOf('copy-data')).node).toBe('second')
@@ -134,6 +140,7 @@ describe('an unreplicated volume with snapshots', () => {
     await keelson('node drain e2e')
     expect(await filesOn('e2e')).toEqual({})
     expect(await checksum('data')).toBe(sums.current)
+
     const files = await filesOn('second')
     expect(files.monday).toBeLessThan(6 * MIB)
     expect(files.tuesday).toBeLessThan(2 * MIB)
@@ -152,12 +159,14 @@ describe('an unreplicated volume with snapshots', () => {
     const { devicePath } = await replicaOf('large')
     const { operation } = await keelson('volume move large --from second --to e2e --no-wait')
     process.kill(cluster.agent.pid, 'SIGSTOP')
+
     try {
       await until('the device path to go', () => !existsSync(devicePath) || undefined)
       await keelson(`operation cancel ${operation}`)
     } finally {
       process.kill(cluster.agent.pid, 'SIGCONT')
     }
+
     expect(await replicaOf('large')).toMatchObject({ node: 'second', devicePath })
     await until('the device path to return', () => existsSync(devicePath) || undefined)
     expect(await filesOn('e2e')).toEqual({})

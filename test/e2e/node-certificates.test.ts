@@ -90,13 +90,16 @@ async function startAgent(node: string, token?: string, directory = node) {
     joinToken: async () => token,
     heldCluster: () => '',
   })
+
   const transport = createGrpcTransport({ credentials, node, servers })
   const stopped = new AbortController()
+
   async function stop(): Promise<void> {
     stopped.abort()
     await credentials.stop()
     transport.close()
   }
+
   cleanup.defer(stop)
   return {
     stop,
@@ -176,9 +179,11 @@ it('renews an expired certificate only with its key and the machine key', async 
     machineKey,
     signature: signRenewal(csrPem, privateKeyPem),
   }
+
   const channel = open({ servers, authorityPem })
   const renew = (change: object) =>
     callUnary(channel, EnrollmentServiceService.renewExpiredCertificate, { ...valid, ...change })
+
   await expect(renew({ signature: signRenewal(csrPem, otherKey) })).rejects.toThrow('not signed')
   await expect(renew({ signature: Buffer.alloc(0) })).rejects.toThrow('not signed')
   await expect(renew({ certificatePem: 'text' })).rejects.toThrow('cannot be read')
@@ -214,10 +219,12 @@ it('names what has not followed, and takes back a node that was left behind', as
   await expect(cluster.retireCa()).rejects.toThrow('no CA rotation is in progress')
   expect((await cluster.rotateCa({ dryRun: true })).status!.next).toBeUndefined()
   await visit('n1', await joinToken())
+
   const { token, userToken } = await cluster.createUserToken({
     user: 'ada',
     role: Role.ROLE_VIEWER,
   })
+
   const outdated = await client(token)
   await rotate(['n1'])
   await outdated.getCaBundle()

@@ -20,6 +20,7 @@ export async function startReceivers() {
     ipAddresses: ['127.0.0.1'],
     validForMs: 86_400_000,
   })
+
   const tls = { cert: issued.certificatePem, key: issued.privateKeyPem }
   const mails: string[] = []
   const posts: { path: string; headers: Record<string, string>; body: string }[] = []
@@ -39,14 +40,18 @@ export async function startReceivers() {
       done()
     },
   })
+
   // A client that distrusts the certificate closes the connection.
   smtp.on('error', () => undefined)
+
   const webhook = createServer(tls, async (request, response) => {
     if (request.url === '/moved') return response.writeHead(307, { location: '/' }).end()
+
     const headers = request.headers as Record<string, string>
     posts.push({ path: request.url!, headers, body: await text(request) })
     return response.writeHead(204).end()
   })
+
   const [smtpPort, webhookPort] = [await freePort(), await freePort()]
   await once(smtp.listen(smtpPort, '127.0.0.1'), 'listening')
   await once(webhook.listen(webhookPort, '127.0.0.1'), 'listening')

@@ -33,6 +33,7 @@ async function nextMessages() {
   const { mails, posts } = receivers
   await until('both messages', async () => (mails.length > 0 && posts.length > 0) || undefined)
   expect([mails.length, posts.length]).toEqual([1, 1])
+
   const post = posts.pop()!
   expect(post.path).toBe('/hook?token=hunter2')
   new Webhook((await readFile(path('key'), 'utf8')).trim()).verify(post.body, post.headers)
@@ -47,9 +48,12 @@ beforeAll(async () => {
   const environment = { NODE_EXTRA_CA_CERTS: path('ca.pem'), NO_PROXY: '*' }
   cluster = await startCluster({ directory: directory.path, environment })
   cluster.startSimulatedNodes(6)
+
   const nodes = await cluster.untilOnline(6)
-  for (const node of nodes)
+  for (const node of nodes) {
     await keelson(`pool create sim --node ${node} --kind FILE_THIN --path /pool`)
+  }
+
   await keelson('volume create db --size 1GiB --replicas 3')
 })
 
@@ -64,6 +68,7 @@ it('explains why a test fails, without the secrets', async () => {
   const login = `--username keelson --password-file ${path('password')}`
   const addresses = '--from keelson@example.com --to ops@example.com,gone@example.com'
   await keelson(`notification-target create mail --url ${receivers.smtpUrl} ${addresses} ${login}`)
+
   const failure = async (name: string) => (await run(`notification-target test ${name}`)).stderr
   expect(await failure('mail')).toMatch(
     /authentication failed; check the user name and password\n$/,
@@ -89,31 +94,39 @@ it('delivers a test message, and never shows a secret', async () => {
   const { mail, payload } = await nextMessages()
   expect(mail).toMatch(/^Subject: \[Keelson \w{8}\] Test notification\r$/m)
   expect(payload.type).toBe('cluster.test')
-  for (const line of ['notification-target list', 'audit list', 'event list'])
+
+  for (const line of ['notification-target list', 'audit list', 'event list']) {
     expect(JSON.stringify(await keelson(line))).not.toMatch(/hunter2|whsec_|horse/)
+  }
 })
 
 it('sends each receiver one message for a lost rack, and one when it is back', async () => {
   // The interval is shortened only once the cluster has settled, so no timing decides the grouping.
   async function afterBurst(action: 'start' | 'stop', problems: string[]) {
     const group = async (interval: string) => {
-      for (const name of ['hook', 'mail'])
+      for (const name of ['hook', 'mail']) {
         await keelson(`notification-target update ${name} --group ${interval}`)
+      }
     }
+
     await group('1h')
     await powerRack(action)
+
     const open = async () => {
       const { findings = [] } = (await run('cluster status -o json')).json().status
       return findings.map(({ count, reason }: Record<string, string>) => `${count} ${reason}`)
     }
+
     await expect.poll(open, { interval: 1_000 }).toEqual(problems)
     await group('1s')
     return nextMessages()
   }
+
   const problems = [
     { reason: 'HostOffline', subjects: ['node/sim-a-01', 'node/sim-a-02'] },
     { reason: 'VolumeDegraded', subjects: ['volume/db'] },
   ]
+
   const lost = await afterBurst('stop', ['2 HostOffline', '1 VolumeDegraded'])
   expect(lost.payload.data).toMatchObject({ opened: problems, resolved: [] })
   expect(lost.mail).toMatch(/^Subject: .* 2 nodes are offline\r$/m)
@@ -136,6 +149,7 @@ it('pages through PagerDuty, and changes the target to other formats', async () 
     await keelson('notification-target test pager')
     return receivers.posts.splice(0)[0]!
   }
+
   expect((await testAfter('--no-warnings')).body).toContain('"routing_key":"hunter3"')
 
   const ntfy = await testAfter(`--format ntfy --access-token-file ${path('token')}`)

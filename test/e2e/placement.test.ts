@@ -31,8 +31,10 @@ beforeAll(async () => {
   cluster = await startCluster()
   cluster.startSimulatedNodes(HOSTS.length, '--ephemeral')
   await cluster.untilOnline(HOSTS.length)
-  for (const host of HOSTS)
+
+  for (const host of HOSTS) {
     await answer(`pool create sim --node ${host} --kind FILE_THIN --path /pool`)
+  }
 })
 
 afterAll(() => cluster?.[Symbol.asyncDispose]())
@@ -68,13 +70,17 @@ describe('machines', () => {
     const ran = await keelson(
       ...'vm create api --cpu 2 --memory 4GiB --count 4 --spread api:rack:1'.split(' '),
     )
+
     expect(ran.code).toBe(3)
     expect(ran.stderr).toContain('error: 1 of 4 VMs were not created')
+
     const { virtualMachines } = await answer('vm list --match api-')
     const racks = virtualMachines.map(({ status }: { status: { node: string } }) =>
       rackOf(status.node),
     )
+
     expect(racks.sort()).toEqual(RACKS)
+
     // None of them could start again in a rack that has one already.
     for (const name of ['api-1', 'api-2', 'api-3', 'api-4']) await keelson('vm', 'delete', name)
   })
@@ -83,13 +89,17 @@ describe('machines', () => {
     const ran = await keelson(
       ...'vm create huge --cpu 8 --memory 4TiB --disk 1GiB,replicas=2 -o json'.split(' '),
     )
+
     expect([ran.code, ran.stdout]).toEqual([3, ''])
+
     const { code, reason, report } = JSON.parse(ran.stderr)
     expect([code, reason]).toEqual(['RESOURCE_EXHAUSTED', 'not-placeable'])
     expect(report.nodes).toHaveLength(9)
     expect(report.closestMiss).toMatch(/^sim-\S+ lacks \S+ TiB of memory$/)
-    for (const noun of ['vm show huge', 'volume show huge-root'])
+
+    for (const noun of ['vm show huge', 'volume show huge-root']) {
       expect((await keelson(...noun.split(' '))).code).toBe(7)
+    }
   })
 })
 
@@ -97,6 +107,7 @@ describe('explanations', () => {
   it('tell why not, filter by filter', async () => {
     const other = HOSTS.find((host) => host !== 'sim-a-01')!
     await answer(`node taint ${other} dedicated=db:NoSchedule`)
+
     const { whyNot } = await answer(`placement explain volume 10GiB,r2 --why-not ${other}`)
     const failed = whyNot.filters.filter(({ passed }: { passed?: boolean }) => !passed)
     expect(failed).toMatchObject([{ filter: 'taint' }])
@@ -122,9 +133,11 @@ describe('guarantees', () => {
       path('policy.yaml'),
       'scope: cluster\nguarantees:\n  - {failureDomain: rack, mode: enforce}\n',
     )
+
     const { policy } = await answer(`placement policy set --file ${path('policy.yaml')}`)
     expect(policy).toMatchObject({ version: '1', guarantees: [{ failureDomain: RACK_LABEL }] })
     expect((await keelson('placement', 'verify')).code).toBe(0)
+
     const stale = await keelson('placement', 'policy', 'set', '--file', path('policy.yaml'))
     expect(stale.code).toBe(6)
 
@@ -133,8 +146,10 @@ describe('guarantees', () => {
     await writeFile(path('policy.yaml'), 'scope: cluster\nversion: "1"\n')
     await answer(`placement policy set --file ${path('policy.yaml')}`)
     expect((await keelson(...bound.split(' '))).code).toBe(0)
+
     const broken = await keelson(...'placement verify --domain rack -o json'.split(' '))
     expect(broken.code).toBe(4)
+
     const checks: { holds?: boolean; domains: string[] }[] = broken.json().checks
     expect(checks.filter(({ holds }) => !holds).map(({ domains }) => domains)).toEqual([['rack-b']])
     await answer('vm delete bound')
@@ -143,6 +158,7 @@ describe('guarantees', () => {
   it('a play changes nothing', async () => {
     const everything = async () =>
       Promise.all(['vm list', 'volume list', 'node list', 'event list'].map(listing))
+
     const listing = async (line: string) => (await keelson(...line.split(' '), '-o', 'name')).stdout
     const before = await everything()
     const rack = rackOf(await hostOf('web'))
@@ -150,6 +166,7 @@ describe('guarantees', () => {
       `placement what-if fail rack=rack-${rack} then add nodes like=sim-b-01 count=2 rack=rack-d ` +
         'then place 4cpu,16GiB,100GiB,r2 count=5',
     )
+
     expect(results).toHaveLength(3)
     expect(results[0].impacts.length).toBeGreaterThan(0)
     expect(await everything()).toEqual(before)
@@ -163,6 +180,7 @@ describe('moves', () => {
     const from = before[0]!
     const to = HOSTS.find((host) => rackOf(host) === rackOf(from) && host !== from)!
     await answer(`volume move trio --from ${from} --to ${to}`)
+
     const after = await replicasOf('trio')
     expect(after.sort()).toEqual([...before.slice(1), to].sort())
   })
@@ -170,11 +188,15 @@ describe('moves', () => {
   it('a rebalance ends although the coordinator is killed, and nothing is lost', async () => {
     const closed = HOSTS.filter((host) => !host.endsWith('-01'))
     for (const host of closed) await answer(`node taint ${host} closed:NoSchedule`)
-    for (const name of ['l1', 'l2', 'l3', 'l4', 'l5'])
+
+    for (const name of ['l1', 'l2', 'l3', 'l4', 'l5']) {
       await answer(`volume create ${name} --size 60GiB --replicas 3`)
+    }
+
     for (const host of closed) await answer(`node taint ${host} closed-`)
     const { plan } = await answer('placement rebalance plan')
     expect(plan.moves.length).toBeGreaterThan(2)
+
     const { rebalance } = await answer(`placement rebalance apply ${plan.id} --no-wait`)
     await cluster.coordinators[0]!.stop('SIGKILL')
     cluster.startCoordinator()
@@ -184,23 +206,29 @@ describe('moves', () => {
         ? true
         : undefined
     })
+
     const done = await until('the rebalance to end', async () => {
       const shown = await answer(`placement rebalance show ${rebalance.operation}`)
       return shown.rebalance.phase === 'REBALANCE_PHASE_DONE' ? shown.rebalance : undefined
     })
+
     expect(done.moves).toHaveLength(plan.moves.length)
+
     // What breaks a rule or gains nothing by now is skipped, with its reason; nothing fails.
     const made = done.moves.filter(({ phase }: Ended) => phase === 'MOVE_PHASE_DONE')
     const skipped = done.moves.filter(
       ({ message, phase }: Ended) => phase === 'MOVE_PHASE_SKIPPED' && message !== '',
     )
+
     expect(made.length).toBeGreaterThan(2)
     expect(made.length + skipped.length, JSON.stringify(done.moves)).toBe(plan.moves.length)
+
     // Tie-breakers follow the replicas after the rebalance has ended.
     const phases = async (): Promise<string[]> =>
       (await answer('volume list')).volumes.map(
         ({ status }: { status: { phase: string } }) => status.phase,
       )
+
     await expect.poll(phases).toEqual(Array(7).fill('VOLUME_PHASE_READY'))
     expect((await answer('vm list')).virtualMachines).toHaveLength(1)
   })

@@ -46,14 +46,17 @@ const FILES = {
 /** Starts it on loopback, with its files in `directory`. */
 export async function startProxmox(directory: string): Promise<SimulatedProxmox> {
   const path = (name: string): string => join(directory, name)
+
   function write(name: string, content: string | Buffer): void {
     mkdirSync(dirname(path(name)), { recursive: true })
     writeFileSync(path(name), content, { mode: 0o755 })
   }
+
   for (const [name, content] of Object.entries(FILES)) write(name, content)
   const { address, fingerprint, keyFile, stop } = await startSshServer(
     `SetEnv HOME=${directory} PVE=${directory} PERL5LIB=${directory} PATH=${path('bin')}:/usr/bin:/bin`,
   )
+
   const login = `--identity-file ${keyFile} --host-key ${fingerprint}`
   const flags = `--from ssh://root@127.0.0.1:${address.port} ${login}`
   return { flags, path, write, [Symbol.asyncDispose]: stop }

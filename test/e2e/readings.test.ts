@@ -39,6 +39,7 @@ it('are drawn after a failover, and after a restart of all coordinators', async 
   const first = cluster.startCoordinator(0)
   await cluster.untilServing()
   cluster.startSimulatedNodes(1)
+
   const { name, uid } = await until('the host', async () => {
     const { code, json } = await keelson('node', 'list', '-o', 'json')
     return code === 0 ? json().nodes[0]?.meta : undefined
@@ -46,29 +47,35 @@ it('are drawn after a failover, and after a restart of all coordinators', async 
 
   // What it would have written, had it run last week.
   await first.stop()
+
   const history = createMetricsHistory(readingsOf(0), systemRng)
+
   // This day stays within the last seven even if midnight passes during the test.
   const begin = Math.floor(Date.now() / DAY_MS) * DAY_MS - 5 * DAY_MS
   const told = Array.from({ length: 96 }, (_, quarter) => quarter / 4)
-  for (const [quarter, value] of told.entries())
+  for (const [quarter, value] of told.entries()) {
     await history.record(begin + quarter * QUARTER_MS, () => [
       { of: `node/${uid}`, names: ['load.oneMinute'], numbers: [value] },
     ])
+  }
 
   const lastWeek = async () => {
     const ran = await keelson('node', 'readings', name, '--since', '7d', '-o', 'json')
     if (ran.code !== 0) return undefined
+
     const series = ran.json().series.find((one: { name: string }) => one.name === 'load.oneMinute')
     return series?.points
       .filter(({ time }: { time: string }) => Date.parse(time) < begin + DAY_MS)
       .map(({ value = 0 }: { value?: number }) => value)
   }
+
   const again = cluster.startCoordinator(0)
   await untilThere(1)
   expect(await lastWeek()).toEqual(told)
 
   const second = cluster.startCoordinator(1)
   await untilThere(2)
+
   // Minutes of last week are nobody's any more.
   const files = (await history.files()).filter(({ name: file }) => file.includes('-15m-'))
   expect(files).not.toEqual([])
@@ -80,6 +87,7 @@ it('are drawn after a failover, and after a restart of all coordinators', async 
         return isThere && (await stat(join(readingsOf(1), file.name))).size === file.sizeBytes
       }),
     )
+
     return sizes.every(Boolean) ? true : undefined
   })
   await again.stop('SIGKILL')

@@ -25,10 +25,12 @@ it('rejoins under its name, leaves the empty mount point alone, and then serves 
   await mount()
   await keelson('pool', 'create', 'data', '--node', node, '--kind', 'FILE_THIN', '--path', pool)
   await keelson('volume', 'create', 'only', '--size', '8MiB')
+
   async function device(): Promise<string> {
     const { volume } = (await keelson('volume', 'show', 'only', '-o', 'json')).json()
     return volume.status.replicas[0].devicePath
   }
+
   await writeFile(await device(), 'precious', { flag: 'r+', flush: true })
 
   await cluster.agent.stop()
@@ -36,6 +38,7 @@ it('rejoins under its name, leaves the empty mount point alone, and then serves 
   await run('/usr/bin/umount', '--lazy', pool)
   await rm(join(directory, 'agent'), { recursive: true })
   await keelson('node', 'revoke', node)
+
   const created = await keelson('cluster', 'join-token', 'create', '--node', node, '-o', 'json')
   await writeFile(join(directory, 'token'), created.json().token)
   cluster.agent = cluster.startAgent()
@@ -46,7 +49,9 @@ it('rejoins under its name, leaves the empty mount point alone, and then serves 
   expect(await readdir(pool)).toEqual([])
 
   await mount()
+
   const contents = async (): Promise<string> =>
     (await readFile(await device())).toString('utf8', 0, 8)
+
   await expect.poll(contents, { interval: 2_000 }).toBe('precious')
 })

@@ -8,18 +8,22 @@ import { poolDirectory, startEndToEnd } from './cluster.ts'
 it('backs up a volume, tests its restore, and restores the cluster state from the target', async () => {
   await using cluster = await startEndToEnd()
   const path = (name: string): string => join(cluster.directory, name)
+
   async function ok(line: string): Promise<string> {
     const { code, stderr, stdout } = await cluster.keelson(...line.split(' '))
     expect(code, `${line}\n${stderr}`).toBe(0)
     return stdout
   }
+
   await ok(
     `pool create local --node e2e --kind FILE_THIN --path ${await poolDirectory(cluster, 'pool')}`,
   )
+
   const { volume } = JSON.parse(await ok('volume create data --size 4MiB -o json'))
   await writeFile(volume.status.replicas[0].devicePath, randomBytes(2 ** 20), { flush: true })
   await ok(`backup-target create nas --location ${path('nas')} --save-key ${path('nas.key')}`)
   expect(await ok('backup status --at-risk')).toMatch(/volume\/data +- +Missing/)
+
   for (const action of ['backup', 'restore-test', 'cluster-backup']) {
     const keep = action === 'restore-test' ? 0 : 1
     await ok(
@@ -30,6 +34,7 @@ it('backs up a volume, tests its restore, and restores the cluster state from th
 
   await cluster.coordinator.stop()
   await rm(path('coordinator'), { recursive: true })
+
   const restore = `restore --data ${path('coordinator')} --from ${path('nas')} --key-file ${path('nas.key')} latest`
   expect(await cluster.run('keelson-coordinator', restore.split(' '))).toMatchObject({
     code: 0,

@@ -32,6 +32,7 @@ it('take nobody in whose data directory belongs to another cluster', async () =>
   const data = cluster.path('foreign')
   await mkdir(data)
   await writeFile(join(data, 'cluster-id'), 'another\n')
+
   const listen = `127.0.0.1:${await freePort()}`
   const store = `etcd://${etcd.endpoint}`
   const args = ['run', '--data', data, '--listen', listen, '--store', store]
@@ -46,6 +47,7 @@ it('do not stand for election when a newer version has written the records', asy
   const value = '{"v":99,"r":{"clusterId":"c"}}'
   await records.commit({ guards: [], operations: [{ type: 'put', key: 'cluster/info', value }] })
   client.close()
+
   const args = ['run', '--data', cluster.path('older'), '--listen', '127.0.0.1:0']
   const store = ['--store', `etcd://${etcd.endpoint}/newer`]
   const { code, stderr } = await execute('keelson-coordinator', [...args, ...store], {})
@@ -59,11 +61,14 @@ it("copy a tenant's image file to the standby", async () => {
   const { path } = cluster
   const node = cluster.startSimulatedNodes(1, '--ephemeral')
   onTestFinished(async () => void (await node.stop('SIGKILL')))
+
   const disk = Buffer.alloc(1_500_000, 'keelson')
   await writeFile(path('disk'), disk)
   await keelson('tenant', 'create', 'shop')
+
   const create = () => keelson('image', 'create', 'shop/os', '--from', path('disk'))
   await expect.poll(create, { interval: 1_000 }).toMatchObject({ code: 0 })
+
   const pattern = join(cluster.dataOf(1), `images/tenants/*/${'?'.repeat(64)}`)
   const copy = await until('the copy', async () => globSync(pattern)[0])
   expect((await readFile(copy)).equals(disk)).toBe(true)
@@ -71,26 +76,33 @@ it("copy a tenant's image file to the standby", async () => {
 
 it('show what they last knew when none of them can lead, to those who ask for it', async () => {
   expect((await keelson('class', 'create', 'gold', '--replicas', '3')).stderr).toBe('')
+
   // A standby that is up to date has the class.
   await until('a standby', async () => {
     const { coordinators, revision } = (await keelson('cluster', 'status', '-o', 'json')).json()
       .status
+
     return coordinators.length === 2 &&
       coordinators.every((one: { revision: string }) => one.revision === revision)
       ? true
       : undefined
   })
   etcd.signal('SIGSTOP')
+
   const refused = await until('the end of the lease', async () => {
     const ran = await keelson('class', 'list', '--timeout', '3s')
     return ran.code === 9 ? ran : undefined
   })
+
   expect(refused.stderr).toContain('--last-known')
+
   const shown = await keelson('class', 'list', '--last-known', '-o', 'name')
   expect(shown.stdout).toBe('class/gold\n')
   expect(shown.stderr).toMatch(/^warning: the cluster has no leader; .* revision \d+$/m)
+
   const written = await keelson('class', 'create', 'more', '--replicas', '1', '--last-known')
   expect(written.code).toBe(9)
+
   // Somebody would switch a host off because of the answer.
   expect((await keelson('node', 'can-reboot', 'n1', '--last-known')).code).toBe(9)
   etcd.signal('SIGCONT')

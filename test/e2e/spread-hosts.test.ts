@@ -23,6 +23,7 @@ async function startWithMetrics(cluster: Cluster, index: number): Promise<Coordi
         (response) => response.text(),
         () => '',
       )
+
       const [, value] = new RegExp(`^keelson_${name} (\\d+)$`, 'm').exec(text) ?? []
       return value === undefined ? undefined : Number(value)
     },
@@ -40,10 +41,12 @@ it('hosts go to the leader when their standby hangs, and none is judged offline'
 
   const leader = await startWithMetrics(cluster, 0)
   await cluster.untilServing()
+
   const standby = await startWithMetrics(cluster, 1)
   await until('the standby', () => standby.gauge('forwarded_sessions'))
 
   cluster.startSimulatedNodes(HOSTS, '--ephemeral')
+
   const areAllIn = async () => (await leader.gauge('agent_sessions')) === HOSTS || undefined
   await until('all hosts', areAllIn)
   expect(await standby.gauge('forwarded_sessions')).toBeGreaterThan(0)
@@ -56,12 +59,15 @@ it('hosts go to the leader when their standby hangs, and none is judged offline'
       return nodes.every(({ status }: Node) => Date.parse(status.lastSeenAt) > dueAt) || undefined
     })
   }
+
   standby.program.setPaused(true)
+
   // Longer than a host may be silent.
   await untilAllAreSeenIn(9_000)
   await standby.program.stop('SIGKILL')
   await untilAllAreSeenIn(1_000)
   await until('all hosts', areAllIn)
+
   const { stdout } = await keelson('event', 'list', '-o', 'json')
   expect(stdout).toContain('NodeOnline')
   expect(stdout).not.toContain('NodeOffline')

@@ -11,6 +11,7 @@ it('the Go example creates and resizes a VM, reports errors and passes go vet', 
   const env = { ...process.env, ...(await exampleEnvironment(cluster.config)) }
   const shell = (script: string): Promise<{ stdout: string }> =>
     promisify(execFile)('test/go/with-go', ['sh', '-ec', script], { cwd: ROOT, env })
+
   const blocks = codeBlocks(readText('docs/how-to/automation/api-clients.md'))
   const commands = blocks.find((block) => block.includes('go run'))!
 

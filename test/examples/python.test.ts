@@ -18,12 +18,15 @@ it('the mirror follows changes, including a deletion before a coordinator restar
   const env = await exampleEnvironment(join(cluster.directory, 'config.yaml'))
   const python = spawn('/usr/bin/python3', ['docs/examples/mirror_volumes.py'], { cwd: ROOT, env })
   onTestFinished(() => void python.kill('SIGKILL'))
+
   const lines = createInterface(python.stdout)[Symbol.asyncIterator]()
+
   async function expectLine(wanted: string): Promise<void> {
     let line = await lines.next()
     while (!line.done && line.value !== wanted) line = await lines.next()
     expect(line.value, String(python.stderr.read())).toBe(wanted)
   }
+
   await expectLine('["/a"]')
   await ask('volume create b --size 4MiB')
   await expectLine('["/a", "/b"]')
@@ -33,6 +36,7 @@ it('the mirror follows changes, including a deletion before a coordinator restar
     cluster.coordinator = cluster.startCoordinator()
     await expect.poll(() => ask('volume list'), { interval: 1_000 }).toBeDefined()
   }
+
   // The first restart ends the watch, and the second expires the version to resume from.
   python.kill('SIGSTOP')
   await restartCoordinator()

@@ -24,6 +24,7 @@ export async function startFencer(
   const tokenFile = join(directory, 'fencer-token')
   await writeFile(caFile, authority)
   await writeFile(tokenFile, token)
+
   const config = await writeConfig(directory, nodes)
   const files = ['--data', directory, '--config', config, '--ca', caFile, '--token-file', tokenFile]
   return start('deploy/bin/keelson-fencer', ['run', '--name', 'f1', '--server', server, ...files])

@@ -43,6 +43,7 @@ case "$*" in
 'set power 1') ${powerOn} ;;
 esac
 `
+
   const lan = `name "bmc"
 set_working_mc 0x20
 startlan 1
@@ -53,6 +54,7 @@ endlan
 chassis_control "${file('chassis')}"
 user 2 true "fencer" "${IPMI_PASSWORD}" operator 10 md5
 `
+
   const fru = fruBytes()
   const commands = `mc_setbmc 0x20
 mc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02
@@ -60,16 +62,19 @@ mc_set_guid 0x20 ${guid}
 mc_add_fru_data 0x20 0 ${fru.length} data ${fru.join(' ')}
 mc_enable 0x20
 `
+
   await mkdir(directory, { recursive: true })
   await writeFile(file('chassis'), script, { mode: 0o755 })
   await writeFile(file('lan.conf'), lan)
   await writeFile(file('commands'), commands)
+
   const args = ['-n', '-c', file('lan.conf'), '-f', file('commands'), '-s', directory]
   const program = start('/usr/bin/ipmi_sim', args)
   const socket = `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`
   await until('ipmi_sim to listen', async () =>
     (await readFile('/proc/net/udp', 'utf8')).includes(socket) ? true : undefined,
   )
+
   return {
     address: `ipmi://127.0.0.1:${port}`,
     program,
@@ -83,9 +88,11 @@ function fruBytes(): number[] {
     ...bytes,
     -bytes.reduce((sum, byte) => sum + byte) & 0xff,
   ]
+
   const fields = ['Acme', '', '', '', IPMI_SERIAL, '', ''].flatMap((text) => [
     0xc0 + text.length,
     ...Buffer.from(text),
   ])
+
   return [...withChecksum([1, 0, 0, 0, 1, 0, 0]), ...withChecksum([1, 3, 0, ...fields, 0xc1, 0])]
 }

@@ -24,6 +24,7 @@ const keep = (program: Program): Program => started.adopt(program, () => program
 const keelson = (line: string): Promise<Ran> => cluster.keelson(...line.split(' '))
 const metrics = async (): Promise<string> =>
   (await fetch(`http://${metricsAddress}/metrics`)).text()
+
 const untilMetric = async (sample: string): Promise<void> =>
   await expect.poll(metrics, { interval: 500 }).toContain(`\nkeelson_${sample}\n`)
 
@@ -39,15 +40,19 @@ it('shows the BMC once its fencer has connected', async () => {
   await untilMetric('fencer_sessions 0')
   cluster.startSimulatedNodes(1, '--ephemeral')
   await untilMetric(`node_online{node="${NODE}"} 1`)
+
   const readUuid = async (): Promise<string | undefined> => {
     const { stdout } = await keelson(`node hardware ${NODE} --section system -o json`)
     return /"uuid": *"(.*?)"/.exec(stdout)?.[1]
   }
+
   await expect.poll(readUuid, { interval: 1_000 }).toBeDefined()
+
   const { address } = started.use(await startIpmiSim(path('bmc'), (await readUuid())!))
   const created = await keelson('cluster token create --user fencer --role fencer -o json')
   const { token, userToken } = created.json()
   tokenId = userToken.id
+
   const nodes = { [NODE]: { address, password: IPMI_PASSWORD } }
   keep(await startFencer(cluster.directory, { ...admin, token }, nodes))
 
@@ -58,10 +63,12 @@ it('shows the BMC once its fencer has connected', async () => {
 it('cuts the power of an online node only with --force', async () => {
   expect((await keelson(`node power off ${NODE}`)).stderr).toContain('use --force')
   expect(existsSync(path('bmc/off'))).toBe(false)
+
   const forced = await keelson(`node power off ${NODE} --force`)
   expect(forced).toMatchObject({ code: 0, stdout: `node/${NODE} powered off\n` })
   expect(existsSync(path('bmc/off'))).toBe(true)
   await untilMetric(`node_powered_on{node="${NODE}"} 0`)
+
   const { node } = (await keelson(`node power on ${NODE} -o json`)).json()
   expect(node.status.power.state).toBe('NODE_POWER_STATE_ON')
   expect(existsSync(path('bmc/off'))).toBe(false)
@@ -103,6 +110,7 @@ it("shows the problem on the node's page in the web console", async () => {
   await page.goto(await linkFor(path('config.yaml')))
   await answered(page)
   await page.goto(new URL(`/#/hosts/${NODE}`, page.url()).href)
+
   const section = page.locator('section', { hasText: 'Power and fencing' })
   expect(await section.textContent()).toMatch(/Power unknown.*ipmi:.*no fencer is connected/)
 })

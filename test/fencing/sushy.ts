@@ -29,14 +29,18 @@ export async function startSushy(directory: string, uuids: readonly string[]): P
     execFileSync('/usr/bin/python3', ['-m', 'venv', VENV])
     execFileSync(join(VENV, 'bin/pip'), ['install', '--quiet', `sushy-tools==${VERSION}`])
   }
+
   const port = await freePort()
   const file = (name: string): string => join(directory, name)
   const certificate =
     'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=bmc ' +
     '-addext subjectAltName=IP:127.0.0.1 -keyout bmc.key -out bmc.pem'
+
   execFileSync('openssl', certificate.split(' '), { cwd: directory, stdio: 'pipe' })
+
   const hash = execFileSync(join(VENV, 'bin/python'), ['-c', BCRYPT], { input: REDFISH_PASSWORD })
   writeFileSync(file('htpasswd'), `fencer:${hash}`)
+
   const settings = {
     LISTEN_IP: '127.0.0.1',
     LISTEN_PORT: port,
@@ -46,15 +50,19 @@ export async function startSushy(directory: string, uuids: readonly string[]): P
     STATE_DIR: file('state'),
     FAKE_SYSTEMS: uuids.map((uuid) => ({ uuid, name: uuid, power_state: 'On', nics: [] })),
   }
+
   const lines = Object.entries(settings).map(
     ([key, value]) => `SUSHY_EMULATOR_${key} = ${JSON.stringify(value)}\n`,
   )
+
   writeFileSync(file('sushy.conf'), lines.join(''))
+
   const program = start(EMULATOR, ['--fake', '--config', file('sushy.conf')], { TMPDIR: directory })
   const listener = `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')} 00000000:0000 0A`
   await until('sushy-emulator to listen', async () =>
     (await readFile('/proc/net/tcp', 'utf8')).includes(listener) ? true : undefined,
   )
+
   return {
     caFile: file('bmc.pem'),
     program,

@@ -22,12 +22,14 @@ beforeAll(async () => {
     const { status } = await kubernetes.ask('GET', '/apis/helm.toolkit.fluxcd.io/v2/helmreleases')
     return status === 200 || undefined
   })
+
   const release = (name: string, values: object) => ({
     apiVersion: 'helm.toolkit.fluxcd.io/v2',
     kind: 'HelmRelease',
     metadata: { name, namespace: 'tenant-root' },
     spec: { interval: '5m', values },
   })
+
   await kubernetes.apply(
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'tenant-root' } },
     release('tenant-shop', { host: '', resourceQuotas: { storage: '1Ti' } }),
@@ -54,9 +56,11 @@ it('tells what there is, and writes what takes the tenants over', async () => {
     /^Tenant +tenant-root +shop +taken over +with its quota: storage 1Ti/m,
   )
   expect(told.stdout).toMatch(/^VMDisk +tenant-root +web +copy +unknown size, no volume yet/m)
+
   const directory = join(kubernetes.directory, 'switch-over')
   expect((await adopt('--to', directory)).code).toBe(0)
   expect(await readFile(join(directory, 'tenants.yaml'), 'utf8')).toContain('kind: Tenant')
+
   const suspended = async (file: string) => {
     const ran = await execute('/bin/sh', [join(directory, file)], await environment())
     expect([ran.code, ran.stderr]).toEqual([0, ''])
@@ -64,6 +68,7 @@ it('tells what there is, and writes what takes the tenants over', async () => {
     const where = ['--namespace', 'tenant-root', '--output', jsonpath]
     return kubernetes.kubectl('get', 'helmrelease', 'tenant-shop', ...where)
   }
+
   expect(await suspended('suspend.sh')).toBe('true 5m')
   expect(await suspended('back.sh')).toBe('false 5m')
 })
@@ -100,5 +105,6 @@ it('runs the examples that name a kubeconfig', async () => {
         .replace(/(?<=--kubeconfig )\S+/, kubeconfig)
         .replace('registry.example', new URL(server).host),
   }
+
   await expectSuccess(surroundings, await examplesAt('kubernetes'))
 })

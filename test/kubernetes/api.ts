@@ -38,6 +38,7 @@ export function createAsk({ authority, server, token }: Access): Ask {
           reject(error)
         }
       })
+
       call.once('error', (error: NodeJS.ErrnoException) => {
         // The server closes a connection that was idle for 90 s, maybe while it is taken again.
         if (call.reusedSocket && error.code === 'ECONNRESET') resolve(ask(method, path, body))
@@ -45,5 +46,6 @@ export function createAsk({ authority, server, token }: Access): Ask {
       })
       call.end(body && JSON.stringify(body))
     })
+
   return ask
 }

@@ -23,9 +23,11 @@ export async function clientOf(
   const asked = ['--user', user, '--role', role, ...limit, '-o', 'json']
   const made = await keelson('cluster', 'token', 'create', ...asked)
   if (made.code !== 0) throw new Error(made.stderr)
+
   const { authority, server } = await access(join(directory, 'config.yaml'))
   const { token } = made.json()
   const channel = createChannel({ servers: [server], authorityPem: authority, token })
+
   return async (name, fields) => {
     const method = METHODS[`${name.charAt(0).toLowerCase()}${name.slice(1)}`]!
     const { request, response } = messagesOf(method)

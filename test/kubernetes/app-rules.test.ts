@@ -20,9 +20,11 @@ let ask: Ask
 
 const pathOf = (kind: string, name = '') =>
   `/apis/${GROUP}/namespaces/${SPACE}/${APPS.find((app) => app.kind === kind)!.plural}/${name}`
+
 const codeOf = async (path: string, as = ask) => (await as('GET', path)).status
 const untilExists = (path: string) =>
   vi.waitUntil(async () => (await codeOf(path)) === 200, { ...POLL, timeout: 800_000 })
+
 const manifest = (kind: string, name: string, spec: unknown) => ({
   apiVersion: GROUP,
   kind,
@@ -70,25 +72,31 @@ beforeAll(async () => {
   driver = await startDriver()
   await giveDisk(driver.kubernetes, driver.keelson.node)
   ask = driver.kubernetes.ask
+
   const kinds = new Map(
     everything().map(({ object }) => [`${object.apiVersion} ${object.kind}`, object]),
   )
+
   for (const [key, { apiVersion, kind }] of kinds) {
     const known = (await discover(apiVersion)).find((one) => one.kind === kind)
     // operators.test.ts checks these objects against their operators' schemas.
     const definition = schemalessDefinition(apiVersion, kind)
     if (!known) await create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', definition)
+
     const root = apiVersion === 'v1' ? '/api/v1' : `/apis/${apiVersion}`
     const scope = known?.namespaced === false ? '' : `/namespaces/${SPACE}`
     collections.set(key, `${root}${scope}/${known?.name ?? definition.spec.names.plural}`)
   }
+
   const tenants = `/apis/${GROUP}/namespaces/tenant-root/tenants`
   await untilExists(`${tenants}/root`)
+
   for (const name of ['shop', 'other']) {
     await create(tenants, manifest('Tenant', name, {}))
     const account = `/api/v1/namespaces/tenant-${name}/serviceaccounts/tenant-${name}`
     await untilExists(account)
   }
+
   for (const { kind } of APPS) await untilExists(pathOf(kind))
 })
 
@@ -118,16 +126,21 @@ it("accepts the objects of each example and of each field's limits from the laye
         manifest(app.kind, 'a', value),
       )
       if (answer.status === 422 && path !== 'example' && !/cost/.test(answer.body.message)) continue
+
       expect(answer.status, `${app.kind} ${path}: ${answer.body.message}`).toBe(201)
       accepted++
+
       // Of objects that differ only in a number, the last has the longest name.
       const objects = objectsUnlessRefused(app, answer.body.spec).map(
         (one) => [`${one.kind} ${one.metadata.name.replaceAll(/\d/g, '')}`, one] as const,
       )
+
       for (const object of new Map(objects).values()) {
         const text = JSON.stringify(object)
         if (checked.has(text)) continue
+
         checked.add(text)
+
         const collection = collections.get(`${object.apiVersion} ${object.kind}`)
         const { body, status } = await layer(
           'POST',
@@ -137,8 +150,10 @@ it("accepts the objects of each example and of each field's limits from the laye
         if (status !== 201) problems.add(`${app.kind} ${path}: ${object.kind}: ${body.message}`)
       }
     }
+
     expect(accepted, app.kind).toBeGreaterThan(variants.length / 3)
   }
+
   expect([...problems]).toEqual([])
 })
 
@@ -157,14 +172,17 @@ it("lets a tenant and its ancestors read an app's credentials, and no other Secr
   expect(await codeOf(urls, await accountOf('tenant-other', 'tenant-other'))).toBe(403)
   expect(await codeOf(`${CORE}/secrets/vpn-office.passwords`, tenant)).toBe(403)
   expect(await codeOf(`${CORE}/secrets`, tenant)).toBe(403)
+
   const readAs = (level: string) =>
     driver.kubernetes.kubectl('get', '--raw', urls, '--as=ann', `--as-group=${SPACE}-${level}`)
+
   await readAs('use')
   await expect(readAs('view')).rejects.toThrow(/Forbidden/)
 })
 
 it('is not ready while old pods serve, and names the quota that refuses new ones', async () => {
   await create(`${CORE}/resourcequotas`, { metadata: { name: 'few' }, spec: { hard: { pods: 1 } } })
+
   // The API server enforces a quota only after its controller has written the status.
   await expect
     .poll(() => ask('GET', `${CORE}/resourcequotas/few`), POLL)
@@ -194,12 +212,16 @@ it('replaces an object with an immutable field, and goes on after a refusal', as
     const schema = path
       .split('.')
       .reduceRight<object>((inner, key) => ({ ...open, properties: { [key]: inner } }), field)
+
     await driver.kubernetes.apply(schemalessDefinition(`${group}/v1alpha1`, kind, schema))
   }
+
   const get = async (kind: string) =>
     (await ask('GET', `${collections.get(`${group}/v1alpha1 ${kind}`)}/mariadb-db`)).body
+
   await order('MariaDB', 'db', { backup: { enabled: true, s3Bucket: 's3.example.org/old' } })
   await expectState('MariaDB', 'db').toMatch(/^Waiting/)
+
   const [backup, cluster] = [await get('Backup'), await get('MariaDB')]
   const spec = { version: 'v11.4', backup: { s3Bucket: 's3.example.org/new' } }
   await ask('PATCH', pathOf('MariaDB', 'db'), { spec })
@@ -217,12 +239,15 @@ it('deletes claims without an owner by label, unless the app is deleted with orp
       'apps.cozystack.io/application.kind': 'Etcd',
       'apps.cozystack.io/application.name': name,
     }
+
     const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } }
     await create(claims, { metadata: { labels, name }, spec })
     await expectState('Etcd', name).not.toBe('')
   }
+
   await ask('DELETE', pathOf('Etcd', 'deleted'))
   await ask('DELETE', `${pathOf('Etcd', 'orphaned')}?propagationPolicy=Orphan`)
+
   // What orphaning leaves while the garbage collector does not watch the operator's kind yet.
   const orphan = { metadata: { ownerReferences: null } }
   expect((await ask('PATCH', `${CORE}/secrets/partly-root`, orphan)).status).toBe(200)
@@ -238,9 +263,11 @@ it('refuses the changes that an operator cannot make', async () => {
   const topics = (change: object) => ({
     topics: [{ name: 't', partitions: 2, replicas: 2, ...change }],
   })
+
   await order('Kafka', 'fixed', topics({}))
   await order('Redis', 'fixed', {})
   await order('MariaDB', 'fixed', { replicas: 1, users: { root: { password: 'a' } } })
+
   const users = { root: { password: 'b' } }
   for (const [kind, spec, expected] of [
     ['Kafka', topics({ replicas: 3 }), /replicas: .* cannot change/],
@@ -272,6 +299,7 @@ it("makes a demoted MariaDB admin's Grant revocable", async () => {
     ask('PATCH', pathOf('MariaDB', 'fixed'), {
       spec: { databases: { shop: { roles: { admin } } } },
     })
+
   await setAdmins('ann')
   await expectState('MariaDB', 'fixed').not.toBe('')
   await ask('PATCH', grant, { metadata: { finalizers: ['grant.k8s.mariadb.com/finalizer'] } })
@@ -288,8 +316,10 @@ it("lets only a tenant's admins upload disks", async () => {
     const { body } = await ask('POST', '/apis/authorization.k8s.io/v1/subjectaccessreviews', {
       spec,
     })
+
     return body.status.allowed
   }
+
   const upload = ['create', 'upload.cdi.kubevirt.io', 'uploadtokenrequests'] as const
   expect(await may(`${SPACE}-admin`, 'get', 'cdi.kubevirt.io', 'datavolumes')).toBe(true)
   expect(await may(`${SPACE}-admin`, ...upload)).toBe(true)

@@ -23,13 +23,17 @@ beforeAll(async () => {
   driver = await startDriver()
   admin = await clientOf(driver.keelson, 'lee', 'admin')
   await driver.kubernetes.kubectl('create', 'namespace', SPACE)
-  for (const tenant of ['shop', 'bank'])
+
+  for (const tenant of ['shop', 'bank']) {
     expect((await driver.keelson.keelson('tenant', 'create', tenant)).code).toBe(0)
+  }
+
   const asked = () =>
     admin('ListApps', {}).then(
       () => true,
       () => undefined,
     )
+
   await until('the layer, and all kinds', asked)
 })
 
@@ -42,6 +46,7 @@ it('tells what can be ordered, with its fields', async () => {
     forTenants: true,
     description: 'A replicated PostgreSQL database with backups.',
   })
+
   const { appKind } = await admin('GetAppKind', { kind: 'Postgres' })
   expect(JSON.parse(appKind.schema).properties.size.description).toBe('Volume size per replica.')
   await expect(admin('GetAppKind', { kind: 'Postgers' })).rejects.toMatchObject({
@@ -57,12 +62,15 @@ it('orders what the API server takes, after it was asked what it thinks', async 
     const answer = await admin('ApplyApp', { ...order, dryRun: true })
     return answer.warnings ? answer : undefined
   })
+
   expect(warnings).toEqual(['spec.replicsa is not known; did you mean "replicas"?'])
   await expect(admin('GetApp', DB)).rejects.toThrow(`there is no Postgres ${SPACE}/db`)
+
   const small = { ...DB, spec: '{"replicas":0}', dryRun: true }
   await expect(admin('ApplyApp', small)).rejects.toThrow(/greater than or equal to 1/)
 
   await admin('ApplyApp', order)
+
   const shown = await driver.kubernetes.kubectl('get', 'postgres', 'db', '-n', SPACE, '-o', 'json')
   expect(JSON.parse(shown).spec).toMatchObject({ replicas: 3, users: { ann: {} } })
   await expect(admin('ApplyApp', order)).rejects.toThrow(/already exists/)
@@ -73,8 +81,10 @@ it('brings back how it fares', async () => {
     const { apps } = await admin('ListApps', { where: ['status.phase=Blocked'] })
     return apps?.[0]
   })
+
   expect(app.meta).toMatchObject({ name: 'db', tenant: 'shop' })
   expect(app.status.conditions[0].message).toMatch(/install its operator$/)
+
   const { app: whole } = await admin('GetApp', DB)
   expect(whole.spec).toBeUndefined()
   expect(whole.status.objects).toContainEqual({
@@ -86,12 +96,15 @@ it('brings back how it fares', async () => {
 
 it('changes what was read, and nothing newer', async () => {
   const { app } = await admin('GetApp', { ...DB, withSpec: true })
+
   const change = (replicas: number) => {
     const spec = JSON.stringify({ ...JSON.parse(app.spec), replicas })
     return admin('ApplyApp', { ...DB, spec, expectedGeneration: app.meta.generation })
   }
+
   await change(2)
   await expect(change(4)).rejects.toThrow('Postgres db was modified concurrently')
+
   const { app: changed } = await admin('GetApp', { ...DB, withSpec: true })
   expect(JSON.parse(changed.spec).replicas).toBe(2)
 })
@@ -100,12 +113,15 @@ it('shows secrets to those who may, and tells who looked', async () => {
   const question = { ...DB, secret: 'postgres-db-credentials' }
   const { entries } = await admin('GetAppSecret', question)
   expect(entries).toEqual([{ key: 'ann', value: expect.stringMatching(/^\w{20}$/) }])
+
   const { events } = await admin('ListEvents', { subject: `app/${SPACE}/Postgres/db` })
   const last = events.at(-1)
   expect([last.reason, last.actor]).toEqual(['AppSecretRead', 'user/lee'])
+
   const viewer = await clientOf(driver.keelson, 'eve', 'viewer')
   await expect(viewer('GetAppSecret', question)).rejects.toThrow(/may not call GetAppSecret/)
   await expect(viewer('GetApp', { ...DB, withSpec: true })).rejects.toThrow(/may not call GetApp/)
+
   const other = { ...DB, secret: 'postgres-db.passwords' }
   await expect(admin('GetAppSecret', other)).rejects.toThrow(/has no Secret/)
 })
@@ -115,11 +131,13 @@ it('gives the token of a tenant its own', async () => {
     clientOf(driver.keelson, 'ann', 'admin', 'shop'),
     clientOf(driver.keelson, 'bob', 'admin', 'bank'),
   ])
+
   expect((await shop('ListApps', {})).apps).toHaveLength(1)
   expect((await shop('GetApp', { ...DB, namespace: '' })).app.meta.name).toBe('db')
   expect((await bank('ListApps', {})).apps ?? []).toEqual([])
   await expect(bank('GetApp', DB)).rejects.toThrow(/does not exist/)
   await expect(bank('DeleteApp', DB)).rejects.toThrow(/does not exist/)
+
   const monitoring = { ...DB, kind: 'Monitoring', spec: '{}', dryRun: true }
   await expect(shop('ApplyApp', monitoring)).rejects.toThrow(/only cluster administrators/)
 })
@@ -128,13 +146,17 @@ it('lists components of bundles with the first cause', async () => {
   expect((await admin('ListBundleComponents', {})).components ?? []).toEqual([])
   const { apply, kubectl } = driver.kubernetes
   await apply(RELEASES)
+
   // Waiting for a condition fails at once while a CRD has none.
-  for (const state of ['jsonpath={.status.conditions[0].type}', 'condition=Established'])
+  for (const state of ['jsonpath={.status.conditions[0].type}', 'condition=Established']) {
     await kubectl('wait', `--for=${state}`, 'crd', RELEASES.metadata.name, '--timeout=5m')
+  }
+
   const labels = { 'keelson.io/bundle': 'paas-full' }
   const metadata = { name: 'cert-manager', namespace: 'default', labels }
   const release = { apiVersion: 'helm.toolkit.fluxcd.io/v2', kind: 'HelmRelease', metadata }
   await apply({ ...release, spec: { suspend: true } })
+
   const { components } = await admin('ListBundleComponents', {})
   expect(components).toMatchObject([{ name: 'cert-manager', state: 'COMPONENT_STATE_SUSPENDED' }])
 })
@@ -156,6 +178,7 @@ it('runs the examples of the app commands', async () => {
     await examplesAt('apps'),
     (line) => /^app (create|wait) /.exec(line)?.[1] ?? 'other',
   )
+
   await expectSuccess(surroundings, create!)
 
   await prepare(surroundings, `app create ${SPACE}/Postgres/db --set users.ann={} --no-wait`)
@@ -163,8 +186,9 @@ it('runs the examples of the app commands', async () => {
   await expectSuccess(surroundings, other!)
 
   // Without its operator, the database never becomes ready.
-  for (const line of wait!)
+  for (const line of wait!) {
     expect((await runExample(surroundings, line))?.code, line).toBe(EXIT_CODES.timedOut)
+  }
 
   await prepare(surroundings, `app delete ${SPACE}/Postgres/db`)
 })
@@ -174,11 +198,13 @@ const cli = (line: string) => driver.keelson.keelson(...line.split(' '))
 it("issues a new tenant's kubeconfig, which works only in its namespace and until revoked", async () => {
   const { directory, kubectl, server } = driver.kubernetes
   await cli('tenant create fresh --memory 1GiB')
+
   const issued = await cli(`tenant kubeconfig fresh --api-server ${server}`)
   expect(issued.code, issued.stderr).toBe(0)
 
   const file = join(directory, 'fresh.conf')
   await writeFile(file, issued.stdout)
+
   const asTenant = (...args: string[]) => kubectl('--kubeconfig', file, ...args)
   expect(await asTenant('get', 'resourcequota')).toContain('tenant-quota')
   expect(await asTenant('auth', 'can-i', 'create', 'postgreses')).toBe('yes\n')
@@ -233,6 +259,7 @@ it('creates an app from the CLI, waits for it, shows its credentials, changes an
   const app = 'tenant-bank/NATS/bus'
   const file = join(driver.kubernetes.directory, 'bus.yaml')
   await writeFile(file, '\ufeffreplicas: 1\r\njetstream: { enabled: false }\r\n')
+
   const created = await cli(`app create ${app} -f ${file} --set users.ann={} -o json --timeout 3m`)
   expect(created.code, created.stdout + created.stderr).toBe(0)
   expect(created.json().app.status.phase).toBe('APP_PHASE_READY')
@@ -244,6 +271,7 @@ it('creates an app from the CLI, waits for it, shows its credentials, changes an
   expect(await cli(`app update ${app} --set users.ann=null --set users.bob={}`)).toMatchObject({
     code: 0,
   })
+
   const { secrets } = (await cli(`app credentials ${app} -o json`)).json()
   expect(Object.values(secrets)).toEqual([{ bob: expect.stringMatching(/^\w{20}$/) }])
 
@@ -269,7 +297,9 @@ it("gives a database an address for only its own tenant's routers", async () => 
   const slowly = { interval: 500, timeout: 60_000 }
   const specOf = async (object: string) =>
     JSON.parse(await kubectl('get', object, '-n', SPACE, '-o', 'json')).spec
+
   const ranges = async () => (await specOf('service/vms')).loadBalancerSourceRanges
+
   async function succeed(line: string): Promise<string> {
     const { code, stderr, stdout } = await cli(line)
     expect(code, stderr).toBe(0)
@@ -298,12 +328,14 @@ it("gives a database an address for only its own tenant's routers", async () => 
   await succeed(
     'network create public --physical public --bridge br-public --subnet 192.0.2.0/24 --share',
   )
+
   for (const tenant of ['bank', 'shop']) {
     await succeed(`network create ${tenant}-lan --subnet 10.1.0.0/24 --tenant ${tenant}`)
     await succeed(
       `router create ${tenant} --network ${tenant}-lan --external-network public --tenant ${tenant}`,
     )
   }
+
   const [address] = /192\.0\.2\.\d+/.exec(await succeed('router show shop --tenant shop'))!
   await expect.poll(ranges, slowly).toEqual([`${address}/32`])
 

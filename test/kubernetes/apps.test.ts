@@ -49,6 +49,7 @@ async function shows(expected: RegExp, ...args: readonly string[]): Promise<stri
     const text = await kubectl(...args).catch(({ message }) => message as string)
     return expected.test(text) ? text : undefined
   }
+
   return until(`${args.join(' ')} to show ${expected}`, look)
 }
 
@@ -61,6 +62,7 @@ it('has a kind for every file, with a description of each field', async () => {
     const plural = /^plural: (\w+)$/m.exec(text)?.[1]
     await shows(new RegExp(`^${plural}.${APPS}$`, 'm'), 'api-resources', '-o', 'name')
   }
+
   await shows(/Volume size per replica/, 'explain', 'postgres.spec.size')
 })
 
@@ -71,24 +73,30 @@ it('makes objects that the API server takes', async () => {
   const paths = new Map<string, string>()
   for (const version of [...own, 'rbac.authorization.k8s.io/v1']) {
     const group = version === 'v1' ? '/api/v1' : `/apis/${version}`
-    for (const { kind, name, namespaced } of (await ask('GET', group)).body.resources)
-      if (!name.includes('/'))
+    for (const { kind, name, namespaced } of (await ask('GET', group)).body.resources) {
+      if (!name.includes('/')) {
         paths.set(
           `${version} ${kind}`,
           `${group}/${namespaced ? `namespaces/${SPACE}/` : ''}${name}`,
         )
+      }
+    }
   }
+
   const problems: string[] = []
   let judged = 0
   for (const { by, object } of made) {
     const path = paths.get(`${object.apiVersion} ${object.kind}`)
     if (!path) continue
+
     judged++
+
     const namespace = path.includes('/namespaces/') ? SPACE : undefined
     const whole = { ...object, metadata: { ...object.metadata, namespace } }
     const { body, status } = await ask('POST', `${path}?dryRun=All&fieldValidation=Strict`, whole)
     if (status !== 201) problems.push(`${by}: ${body.message}`)
   }
+
   expect(problems).toEqual([])
   expect(judged).toBeGreaterThan(made.length / 2)
 })
@@ -98,24 +106,30 @@ it('warns of fields that change nothing, and refuses none', async () => {
     const file = join(driver.kubernetes.directory, 'order.json')
     const metadata = { name: 'odd', namespace: SPACE }
     await writeFile(file, JSON.stringify({ apiVersion: `${APPS}/v1alpha1`, kind, metadata, spec }))
+
     const dry = ['apply', '--dry-run=server', '-f', file]
     expect(await kubectl(...dry)).toContain('created')
     return kubectl(...dry, '--warnings-as-errors').catch(({ message }) => message as string)
   }
+
   const users = { ann: { pasword: 'x', "it's\n": 1 } }
   const odd = { replicsa: 3, tls: { enabled: true }, users }
   const warning = await until('a warning', async () => {
     const text = await told('Postgres', odd)
     return text.includes('Warning') ? text : undefined
   })
+
   for (const note of [
     'spec.replicsa is not known; did you mean "replicas"?',
     'spec.tls does nothing',
     'spec.users.ann.pasword is not known; did you mean "password"?',
     "spec.users.ann.it's  is not known",
-  ])
+  ]) {
     expect(warning).toContain(note)
+  }
+
   expect(await told('Postgres', { users: { ann: { password: 'x' } } })).not.toContain('Warning')
+
   const many = Array.from({ length: 200 }, (_, at) => [`user${at}`, { paswd: 'x' }])
   expect(await told('Postgres', { users: Object.fromEntries(many) })).toMatch(
     /user\d+\.paswd is not known.*…/,
@@ -130,6 +144,7 @@ itWithPostgres('says which operator is missing, and goes on when it is there', a
   await installCrds(driver.kubernetes, POSTGRES_GROUP)
   await shows(/^postgres-db /m, 'get', 'clusters.postgresql.cnpg.io', ...IN)
   await shows(/0 of 2 servers are ready/, 'get', 'postgres', 'db', ...IN)
+
   const ready = { type: 'Ready', status: 'True', reason: 'ClusterIsReady', message: 'is ready' }
   const found = [{ ...ready, lastTransitionTime: '2026-01-01T00:00:00Z' }]
   const image = 'ghcr.io/cloudnative-pg/postgresql:18.1'
@@ -137,10 +152,12 @@ itWithPostgres('says which operator is missing, and goes on when it is there', a
   const patch = ['--subresource', 'status', '--type', 'merge', '--patch', status]
   await kubectl('patch', 'clusters.postgresql.cnpg.io', 'postgres-db', ...IN, ...patch)
   await shows(/^db +False .* database shop: being created/m, 'get', 'postgres', 'db', ...IN)
+
   const { ask } = driver.kubernetes
   const operator = `/apis/postgresql.cnpg.io/v1/namespaces/${SPACE}`
   await ask('PATCH', `${operator}/databases/postgres-db-shop/status`, { status: { applied: true } })
   await shows(/^db +False .* user ann is being updated/m, 'get', 'postgres', 'db', ...IN)
+
   const secret = await ask('GET', `/api/v1/namespaces/${SPACE}/secrets/postgres-db-user-ann`)
   const passwordStatus = { ann: { resourceVersion: secret.body.metadata.resourceVersion } }
   await ask('PATCH', `${operator}/clusters/postgres-db/status`, {
@@ -153,6 +170,7 @@ itWithPostgres('says which operator is missing, and goes on when it is there', a
 itWithPostgres('keeps the passwords that it made, whatever is deleted', async () => {
   const read = () =>
     kubectl('get', 'secret', 'postgres-db-credentials', ...IN, '-o', 'jsonpath={.data.ann}')
+
   const before = await read()
   expect(before).not.toBe('')
   await kubectl('delete', 'secret', 'postgres-db-credentials', ...IN)
@@ -170,6 +188,7 @@ function groupOf(name: string, attached: string, spec: object = {}) {
   const kind = { apiVersion: `${SDN}/v1alpha1`, kind: 'SecurityGroup' }
   return { ...kind, metadata, spec: { attachments, ...spec } }
 }
+
 const INGRESS = [
   {
     fromApp: [{ kind: 'Kubernetes', name: 'web' }],
@@ -184,6 +203,7 @@ itWithPostgres('limits the pods of an app to the rules of its security group', a
     'GET',
     `/apis/postgresql.cnpg.io/v1/namespaces/${SPACE}/clusters/postgres-db`,
   )
+
   const { apiVersion, kind, metadata } = cluster.body
   const owner = { apiVersion, kind, name: metadata.name, uid: metadata.uid, controller: true }
   const containers = [{ name: 'app', image: 'app' }]
@@ -193,15 +213,19 @@ itWithPostgres('limits the pods of an app to the rules of its security group', a
     spec: { containers },
     metadata: { name, namespace: SPACE, ...more },
   })
+
   await apply(podOf('postgres-db-1', { ownerReferences: [owner] }), podOf('stranger', {}))
   await apply(groupOf('sg-e2e', 'db', { ingress: INGRESS }))
   await shows(/namespace tenant-shop has no tenant/, 'get', 'sg', ...IN)
   await kubectl('label', 'namespace', SPACE, `tenant.cozystack.io/${SPACE}=`)
+
   const tenant = { apiVersion: `${APPS}/v1alpha1`, kind: 'Tenant' }
   await apply({ ...tenant, metadata: { name: 'shop', namespace: 'tenant-root' } })
+
   const limited = /"keelson.io\/limited-ingress":"".*"securitygroup.sdn.cozystack.io\/sg-e2e":""/
   await shows(limited, 'get', 'pod', 'postgres-db-1', ...IN, ...LABELS)
   await shows(/^sg-e2e +True +1 +limits ingress, has 1 pod/m, 'get', 'sg', ...IN)
+
   const told = await shows(/Resolved/, 'get', 'sg', 'sg-e2e', ...IN, ...conditions)
   expect(told).toContain('there is no Kubernetes web, no SecurityGroup sg-frontend-e2e')
   expect(await kubectl('get', 'pod', 'stranger', ...IN, ...LABELS)).toBe('')
@@ -213,16 +237,20 @@ itWithPostgres('switches to Cilium policies when Cilium is installed', async () 
   await shows(/securitygroup-sg-e2e/, 'get', 'netpol', ...IN)
   await installNetworkKind(driver.kubernetes, 'CiliumNetworkPolicy')
   await shows(/^ciliumnetworkpolicies/m, 'api-resources', '--api-group', 'cilium.io', '-o', 'name')
+
   const other = { endpointSelector: { matchLabels: { app: 'untouched' } }, ingress: [{}] }
   const theirs = { apiVersion: 'cilium.io/v2', kind: 'CiliumNetworkPolicy', spec: other }
+
   // Before its group: that might else be the first to take the name.
   await apply({ ...theirs, metadata: { name: 'plain-cnp-e2e', namespace: SPACE } })
+
   const egress = [{ toFQDNs: [{ matchPattern: '*.example.org' }], toCIDR: ['10.0.0.0/8'] }]
   await apply(
     groupOf('sg-e2e', 'db', { ingress: INGRESS, egress }),
     groupOf('sg-frontend-e2e', 'db'),
     groupOf('plain-cnp-e2e', 'db', { ingress: INGRESS }),
   )
+
   const selector = ['-o', 'jsonpath={.spec.endpointSelector.matchLabels}'] as const
   const own = /^{"securitygroup.sdn.cozystack.io\/sg-e2e":""}$/
   await shows(own, 'get', 'cnp', 'sg-e2e', ...IN, ...selector)
@@ -238,6 +266,7 @@ itWithPostgres('switches to Cilium policies when Cilium is installed', async () 
 it('refuses rules that no network could carry out', async () => {
   const refuses = (rule: object, why: RegExp) =>
     expect(driver.kubernetes.apply(groupOf('no', 'db', { ingress: [rule] }))).rejects.toThrow(why)
+
   await refuses({ fromCIDR: ['10.0.0.0/33'] }, /must be a CIDR or an IP address/)
   await refuses({ toPorts: [{ ports: [{ port: '70000' }] }] }, /the port must be at most 65535/)
   await refuses({ fromApp: [{ name: 'x' }] }, /kind: Required/)
@@ -248,6 +277,7 @@ itWithPostgres('refuses what cannot be, and takes away what is no longer wanted'
   await expect(order('db', { size: '1Gi' })).rejects.toThrow(/can only grow/)
   await expect(order('no', { size: 'big' })).rejects.toThrow(/must be a quantity/)
   await shows(/postgres-db-shop/, 'get', 'databases.postgresql.cnpg.io', ...IN)
+
   const none = JSON.stringify({ spec: { databases: null } })
   await kubectl('patch', 'postgres', 'db', ...IN, '--type', 'merge', '--patch', none)
   await shows(/No resources found|^$/, 'get', 'databases.postgresql.cnpg.io', ...IN)
@@ -288,11 +318,13 @@ it('takes an app that a file makes known', async () => {
       metadata: { name: 'caches' },
       spec: { file },
     })
+
   await shows(/managedapps/, 'api-resources', '--api-group', 'keelson.io', '-o', 'name')
   await managed(CACHE.replace('in spec.users:', 'in spec.usres:'))
   await shows(/No such key: usres/, 'get', 'managedapp', 'caches', ...conditions)
   await managed(CACHE)
   await shows(/Cache apps can be created/, 'get', 'managedapp', 'caches', ...conditions)
+
   const metadata = { name: 'web', namespace: SPACE }
   const ordered = { apiVersion: `${APPS}/v1alpha1`, kind: 'Cache', metadata }
   const spec = { users: { ann: 'secret' }, disks: 2 }
@@ -308,8 +340,10 @@ it('takes an app that a file makes known', async () => {
 
 it('keeps a disk that the app does not name any more, until somebody deletes it', async () => {
   await shows(/cache-web-1/, 'get', 'pvc', ...IN)
+
   // ClickHouse's operator copies the annotations of another object to its claims.
   await kubectl('annotate', '--overwrite', 'pvc', 'cache-web-1', ...IN, `${OBJECT_ID}=users`)
+
   const fewer = JSON.stringify({ spec: { disks: 1 } })
   await kubectl('patch', 'cache', 'web', ...IN, '--type', 'merge', '--patch', fewer)
   await shows(/no server uses cache-web-1 now/, 'get', 'cache', 'web', ...IN, ...conditions)
@@ -337,6 +371,7 @@ itWithCosi('refuses to delete a SeaweedFS until its own buckets are gone', async
 
   await installCrds(driver.kubernetes, COSI_GROUP)
   await shows(/^$/, 'get', `buckets.${COSI_GROUP}`, '-o=name')
+
   const metadata = { name: 'seaweedfs', namespace: SPACE }
   await apply({ apiVersion: `${APPS}/v1alpha1`, kind: 'SeaweedFS', metadata, spec: {} })
   await apply(bucket('letters', `${SPACE}-dev`), bucket('photos', SPACE))

@@ -30,6 +30,7 @@ beforeAll(async () => {
     },
   ])
   own = join(kubernetes.directory, 'own.yaml')
+
   const address = 'https://charts.example.org'
   const flux = { address, chart: 'flux', version: '1.0.0', namespace: 'flux', first: true }
   const metallb = { namespace: 'metallb', privileged: true, dependsOn: ['flux'] }
@@ -52,13 +53,16 @@ async function bundle(verb: string, ...args: readonly string[]) {
 it('brings Flux to a bare cluster, and gives it the rest', async () => {
   const planned = await bundle('plan', own)
   expect(planned.stdout).toMatch(/^flux +1.0.0 +install +with Helm, since Flux needs it$/m)
+
   const applied = await bundle('apply', own, '--mirror', charts.address, '--no-wait')
   expect([applied.code, applied.stderr]).toEqual([
     0,
     expect.stringContaining('the Keelson CSI driver'),
   ])
+
   const releases = await kubernetes.kubectl('get', 'helmreleases', '-A', '-o', 'name')
   expect(releases.split('\n').filter(Boolean)).toHaveLength(2)
+
   const secrets = await kubernetes.kubectl('get', 'secrets', '-n', 'flux', '-o', 'name')
   expect(secrets).toContain('sh.helm.release.v1.flux.v1')
 })
@@ -70,6 +74,7 @@ it('changes nothing the second time, and keeps the answers', async () => {
   const [source] = JSON.parse(
     await kubernetes.kubectl('get', 'helmrepositories', '-A', '-o', 'json'),
   ).items
+
   expect(source.spec.url).toBe(`${charts.address}/charts.example.org`)
 })
 
@@ -80,10 +85,13 @@ it('tells why a component fails, and waits until it works', async () => {
     const merge = ['--subresource', 'status', '--type', 'merge', '--patch', patch]
     await kubernetes.kubectl('patch', 'helmrelease', name, '-n', name, ...merge)
   }
+
   await say('flux', 'False', 'no such chart')
+
   const told = await bundle('status')
   expect(told.stdout).toMatch(/^flux +1.0.0 +failed +no such chart$/m)
   expect(told.stdout).toMatch(/^metallb +0.16.1 +waiting +for flux$/m)
+
   const waiting = bundle('apply', own)
   await say('flux', 'True', '')
   await say('metallb', 'True', '')

@@ -16,11 +16,13 @@ const MANIFEST = 'application/vnd.oci.image.manifest.v1+json'
 export function createRegistry(): Registry {
   const blobs = new Map<string, Buffer>()
   const tags = new Map<string, string>()
+
   const addBlob = (content: Buffer, mediaType: string) => {
     const digest = `sha256:${hash('sha256', content)}`
     blobs.set(digest, content)
     return { mediaType, digest, size: content.length }
   }
+
   const addJson = (value: object, type: string) => addBlob(Buffer.from(JSON.stringify(value)), type)
   return {
     add(name, version, archive) {
@@ -31,10 +33,12 @@ export function createRegistry(): Registry {
     },
     serve(path, response) {
       if (path === '/v2/') return void response.end('{}')
+
       const [name, section, reference = ''] = path.split('/').slice(-3)
       const digest = tags.get(`${name}:${reference}`) ?? reference
       const content = blobs.get(digest)
       if (!content) return void response.writeHead(404).end()
+
       response.writeHead(200, {
         'Content-Type': section === 'manifests' ? MANIFEST : 'application/octet-stream',
         'Content-Length': content.length,

@@ -10,7 +10,6 @@ import { temporaryDirectory } from '../programs/index.ts'
 import { createRegistry, type Registry } from './chart-registry.ts'
 import { kubernetesProgram } from './programs.ts'
 
-/** A running repository. */
 export interface ChartRepository extends AsyncDisposable {
   /** For `--mirror`. */
   readonly address: string
@@ -32,12 +31,15 @@ export async function startChartRepository(
       const metadata = { apiVersion: 'v2', name: chart.name, version: '1.0.0' }
       await mkdir(join(directory, 'crds'), { recursive: true })
       await mkdir(join(directory, 'templates'), { recursive: true })
+
       for (const [path, text] of Object.entries({
         'Chart.yaml': stringify(metadata),
         ...chart.files,
-      }))
+      })) {
         await writeFile(join(directory, path), text)
+      }
     }
+
     const { code, stderr } = await execute(
       helm,
       ['package', directory, '--destination', packed],
@@ -45,16 +47,22 @@ export async function startChartRepository(
     )
     if (code !== 0) throw new Error(stderr)
   }
+
   const { code, stderr } = await execute(helm, ['repo', 'index', packed], environment)
   if (code !== 0) throw new Error(stderr)
+
   const registry = createRegistry()
   const { entries } = parse(await readFile(join(packed, 'index.yaml'), 'utf8'))
-  for (const name of Object.keys(entries))
-    for (const { urls, version } of entries[name])
+  for (const name of Object.keys(entries)) {
+    for (const { urls, version } of entries[name]) {
       registry.add(name, version, await readFile(join(packed, urls[0])))
+    }
+  }
+
   const server = createServer((request, response) => {
     if (request.url?.startsWith('/v2/')) return registry.serve(request.url, response)
     if (git && request.url?.includes('.git/')) return serveGit(git, request, response)
+
     // Every address of a bundle has the same charts below it.
     const file = request.url?.split('/').at(-1) ?? ''
     readFile(join(packed, file)).then(
@@ -62,7 +70,9 @@ export async function startChartRepository(
       () => response.writeHead(404).end(),
     )
   })
+
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+
   const { port } = server.address() as AddressInfo
   return {
     address: `http://127.0.0.1:${port}`,
@@ -81,6 +91,7 @@ function serveGit(repository: string, request: IncomingMessage, response: Server
   const type = isListing ? 'advertisement' : 'result'
   response.setHeader('Content-Type', `application/x-git-upload-pack-${type}`)
   if (isListing) response.write('001e# service=git-upload-pack\n0000')
+
   const args = ['upload-pack', '--stateless-rpc', ...(isListing ? ['--advertise-refs'] : [])]
   const git = spawn('git', [...args, repository], { stdio: ['pipe', 'pipe', 'inherit'] })
   request.pipe(git.stdin).on('error', () => response.destroy())

@@ -18,6 +18,7 @@ async function printed(program: string, args: readonly string[]): Promise<Object
     ...args,
     '--kubeconfig=/dev/null',
   ])
+
   const objects = parseAllDocuments(text).map((document) => document.toJS())
   return Object.fromEntries(
     objects.map((one) => [[one.kind, one.metadata.namespace, one.metadata.name].join('/'), one]),
@@ -34,20 +35,25 @@ it.each(['', 'prometheus', 'victoria-metrics'])(
   async (monitoring) => {
     await using directory = await temporaryDirectory()
     await cp(CHART, join(directory.path, 'keelson'), { recursive: true })
+
     const names = ['keelson-coordinator', 'keelson-agent']
     const kustomization = {
       resources: ['keelson', 'keelson/csi'],
       components: monitoring ? [`keelson/monitoring/${monitoring}`] : [],
       images: names.map((name) => ({ name, newName: `r.example/${name}` })),
     }
+
     await writeFile(join(directory.path, 'kustomization.yaml'), JSON.stringify(kustomization))
+
     const chart = await render(`monitoring=${monitoring}`)
     const pod = chart['StatefulSet/keelson/keelson-coordinator'].spec.template.spec
     for (const list of [pod.containers, pod.volumes]) expect(list.pop().name).toBe('bootstrap')
     const manifests = await printed('kubectl', ['kustomize', directory.path])
     expect(chart).toMatchObject(manifests)
-    for (const key of Object.keys(chart).filter((one) => !(one in manifests)))
+
+    for (const key of Object.keys(chart).filter((one) => !(one in manifests))) {
       expect(key).toMatch(/^Secret\/|\/keelson-bootstrap$/)
+    }
   },
 )
 
@@ -60,20 +66,28 @@ it('applies its values', async () => {
     'layer.extraArgs={--log-pretty}',
     'settings.text=a: "b"\n---,settings.number=7',
   )
+
   expect(JSON.stringify(chart)).not.toMatch(/\/var\/lib\/kubelet|registry\.k8s\.io/)
+
   const coordinators = chart['StatefulSet/keelson/keelson-coordinator'].spec
   expect(coordinators.replicas).toBe(5)
-  for (const port of [2379, 2380, 7443])
+
+  for (const port of [2379, 2380, 7443]) {
     expect(JSON.stringify(coordinators)).toContain(`-4.keelson-coordinator.keelson.svc:${port}`)
+  }
+
   expect(JSON.stringify(chart['PersistentVolume//keelson-coordinator-5'])).toContain('["e"]')
+
   const agent = chart['DaemonSet/keelson-agent/keelson-agent'].spec.template.spec
   expect([agent.volumes.at(-1), agent.containers[0].volumeMounts.at(-1)]).toMatchObject([
     { name: 'backups-0', hostPath: { path: '/mnt/backups' } },
     { name: 'backups-0', mountPath: '/mnt/backups' },
   ])
+
   const layer = chart['Deployment/keelson-csi/keelson-kubernetes'].spec.template.spec
   expect(layer.imagePullSecrets).toEqual([{ name: 'login' }])
   expect(layer.containers[0].args).toContain('--log-pretty')
+
   const { data } = chart['ConfigMap/keelson-csi/keelson-apps']
   expect(data).toEqual({ number: '7', text: 'a: "b"\n---' })
 })

@@ -12,7 +12,6 @@ export interface Command {
   readonly log: string
 }
 
-/** A running container. */
 export interface Container {
   /** `kill -9`; a moment later it runs again. */
   kill(): Promise<void>
@@ -23,25 +22,28 @@ export interface Container {
 /** Long enough for others to notice that it was away. */
 const PAUSE_MS = 200
 
-/** Starts a container. */
 export function startContainer({ args, environment, log, program }: Command): Container {
   const output = openSync(log, 'a')
   const env = { PATH: process.env.PATH, ...environment }
   let pause: NodeJS.Timeout | undefined
   let isStopped = false
   let child: ChildProcess
+
   function begin(): void {
     child = spawn(program, args, { env, stdio: ['ignore', output, output] })
     child.once('exit', () => {
       if (!isStopped) pause = setTimeout(begin, PAUSE_MS)
     })
   }
+
   async function end(signal: NodeJS.Signals): Promise<void> {
     if (child.exitCode !== null || child.signalCode !== null) return
+
     const ended = once(child, 'exit')
     child.kill(signal)
     await ended
   }
+
   begin()
   process.once('exit', () => child.kill('SIGKILL'))
   return {

@@ -20,6 +20,7 @@ export async function writeControlPlaneFiles(
       typeof content === 'string' ? content : JSON.stringify(content),
       { mode: 0o600 },
     )
+
   const environment = { clock: systemClock, rng: systemRng }
   const pair = await createAuthority({ ...environment, name: 'kubernetes' })
   const certificate = await issueServerCertificate(await loadAuthority(pair, environment), {
@@ -29,14 +30,17 @@ export async function writeControlPlaneFiles(
     ipAddresses: ['127.0.0.1', '10.0.2.2'],
     validForMs: DAY_MS,
   })
+
   await write('ca.crt', pair.certificatePem)
   await write('server.crt', certificate.certificatePem)
   await write('server.key', certificate.privateKeyPem)
 
   const accounts = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   await write('accounts.key', accounts.privateKey.export({ format: 'pem', type: 'sec1' }) as string)
+
   const token = randomBytes(16).toString('hex')
   await write('tokens.csv', `${token},admin,admin,system:masters\n`)
+
   const authority = Buffer.from(pair.certificatePem).toString('base64')
   await write('kubeconfig', {
     apiVersion: 'v1',
@@ -46,6 +50,7 @@ export async function writeControlPlaneFiles(
     clusters: [{ name: 'test', cluster: { server, 'certificate-authority-data': authority } }],
     users: [{ name: 'admin', user: { token } }],
   })
+
   // As the manual says: names of nodes instead of whole ones, and nobody waits for an absent layer.
   const extender = {
     filterVerb: 'filter',
@@ -54,6 +59,7 @@ export async function writeControlPlaneFiles(
     nodeCacheCapable: true,
     ignorable: true,
   }
+
   await write('scheduler.yaml', {
     apiVersion: 'kubescheduler.config.k8s.io/v1',
     kind: 'KubeSchedulerConfiguration',
@@ -61,5 +67,6 @@ export async function writeControlPlaneFiles(
     leaderElection: { leaderElect: false },
     extenders: schedulerExtender ? [{ ...extender, urlPrefix: schedulerExtender }] : [],
   })
+
   return { authority: pair.certificatePem, server, token }
 }

@@ -22,7 +22,6 @@ export interface ControlPlaneOptions {
   readonly schedulerExtender?: string
 }
 
-/** A running control plane. */
 export interface ControlPlane extends AsyncDisposable {
   /** Goes with the control plane; in `<part>.log` is what a part has said. */
   readonly directory: string
@@ -52,14 +51,18 @@ export async function startControlPlane({
   const ask = createAsk(await writeControlPlaneFiles(directory, server, schedulerExtender))
   const kubectlCache = join(directory, 'kubectl')
   await mkdir(kubectlCache)
+
   const kubeconfig = join(directory, 'kubeconfig')
   const kubectlProgram = await kubernetesProgram('kubectl')
   const flags = flagsOf(directory, etcdPort, port)
   const running = new Map<Part, Program>()
+
   /** Parts that are started again when they end by themselves: some give up without a server. */
   const kept = new Map<Part, () => void>()
   const keeper = setInterval(() => {
-    for (const [part, restart] of kept) if (!running.get(part)?.running) restart()
+    for (const [part, restart] of kept) {
+      if (!running.get(part)?.running) restart()
+    }
   }, 1_000)
 
   async function prepare(part: Part): Promise<() => void> {
@@ -93,6 +96,7 @@ export async function startControlPlane({
       const restart = await prepare(part)
       kept.delete(part)
       await running.get(part)?.stop('SIGKILL')
+
       return () => {
         restart()
         kept.set(part, restart)
@@ -110,10 +114,12 @@ export async function startControlPlane({
     const startPart = await prepare(part)
     startPart()
     if (part === 'etcd') return
+
     await until(part, async () => {
       const answer = await ask('GET', path).catch(() => undefined)
       if (answer?.status === 200) return true
       if (running.get(part)?.running) return undefined
+
       const log = await readFile(join(directory, `${part}.log`), 'utf8')
       throw new Error(`${part} has ended: ${log.slice(-2_000)}`)
     })
@@ -122,6 +128,7 @@ export async function startControlPlane({
   try {
     await begin('etcd')
     await begin('kube-apiserver')
+
     // Without an account there are no pods.
     const account = '/api/v1/namespaces/default/serviceaccounts/default'
     await begin('kube-controller-manager', account)

@@ -36,9 +36,11 @@ beforeAll(async () => {
   csiSanity = await kubernetesProgram('csi-sanity')
   directory = await temporaryDirectory()
   cluster = await startEndToEnd(undefined, ['--csi-socket', path('node.sock')])
+
   const pool = await poolDirectory(cluster, 'pool')
   const place = ['--node', cluster.node, '--kind', 'FILE_THIN', '--path', pool]
   expect(await cluster.keelson('pool', 'create', 'local', ...place)).toMatchObject({ code: 0 })
+
   const { authority, server, token } = await access(join(cluster.directory, 'config.yaml'))
   await writeFile(path('ca.pem'), authority)
   await writeFile(path('token'), `${token}\n`, { mode: 0o600 })
@@ -53,8 +55,10 @@ beforeAll(async () => {
     '--csi-socket',
     path('controller.sock'),
   ])
+
   const sockets = async () =>
     (await cluster.run('/bin/ls', [path('node.sock'), path('controller.sock')])).code === 0
+
   await until('both sockets', async () => (await sockets()) || undefined)
   for (const name of ['node', 'controller']) await slowDoor(`${name}.sock`, `slow-${name}.sock`)
 })
@@ -69,6 +73,7 @@ async function slowDoor(socket: string, slow: string): Promise<void> {
     for (const end of [client, server]) end.on('error', () => end.destroy())
     client.pipe(server).pipe(client)
   }
+
   const door = createServer((client) => void setTimeout(pass, 1_000, client))
   doors.push(door.listen(path(slow)))
   await once(door, 'listening')
@@ -76,6 +81,7 @@ async function slowDoor(socket: string, slow: string): Promise<void> {
 
 afterAll(async () => {
   for (const door of doors) door.close()
+
   // A test that failed may have left some.
   for (const place of (await mountsHere()).reverse()) await cluster.run('/bin/umount', [place])
   await layer?.stop()
@@ -105,17 +111,23 @@ it.each(['mount', 'block'])(
       path(`${use}.json`),
       '--ginkgo.no-color',
     ])
+
     const specs = await readSpecs(path(`${use}.json`))
     const failed = specs.filter(({ state }) => !['passed', 'skipped', 'pending'].includes(state))
     expect(failed, ran.stdout.slice(-5_000)).toEqual([])
+
     const lacking = specs.filter(
       ({ state, why }) => state === 'skipped' && !NOT_OFFERED.some((reason) => reason.test(why)),
     )
+
     expect(lacking).toEqual([])
     expect(specs.filter(({ state }) => state === 'passed').length).toBeGreaterThan(70)
     expect(ran.code).toBe(0)
-    for (const kind of ['volume', 'snapshot'])
+
+    for (const kind of ['volume', 'snapshot']) {
       expect((await cluster.keelson(kind, 'list', '-o', 'name')).stdout).toBe('')
+    }
+
     expect(await mountsHere()).toEqual([])
     expect((await cluster.keelson('cluster', 'verify')).code).toBe(0)
   },
@@ -124,6 +136,7 @@ it.each(['mount', 'block'])(
 /** Calls a half of the driver as Kubernetes does; what a request leaves out is empty. */
 function callerOf(socket: string) {
   const client = new csi.NodeClient(`unix:${path(socket)}`, credentials.createInsecure())
+
   // biome-ignore lint/suspicious/noExplicitAny: the tests read what they need of any answer.
   const call = (name: keyof typeof METHODS, request: object): Promise<any> => {
     const method = METHODS[name] as UnaryMethod<object, object>
@@ -140,6 +153,7 @@ function callerOf(socket: string) {
       ),
     )
   }
+
   return { call, close: () => client.close() }
 }
 
@@ -159,6 +173,7 @@ it.each(COPIES)(
       accessMode: { mode: 1 },
       accessType: { $case: 'mount', value: { fsType, mountFlags: ['noatime'] } },
     }
+
     const controller = callerOf('controller.sock')
     const host = callerOf('node.sock')
     const pods: (readonly [volume: string, pod: string])[] = []
@@ -172,23 +187,28 @@ it.each(COPIES)(
         volumeContentSource,
         volumeCapabilities: [volumeCapability],
       }
+
       const { volume } = await controller.call('createVolume', request)
       made.push(volume.volumeId)
+
       const use = { volumeId: volume.volumeId, nodeId: cluster.node, volumeCapability }
       await controller.call('controllerPublishVolume', use)
       return volume.volumeId as string
     }
+
     const staging = async (volumeId: string) => {
       const stagingTargetPath = path(`staging-${volumeId}`)
       await mkdir(stagingTargetPath, { recursive: true })
       return { stagingTargetPath, volumeCapability, volumeId }
     }
+
     async function showTo(pod: string, volumeId: string) {
       await host.call('nodePublishVolume', { ...(await staging(volumeId)), targetPath: path(pod) })
       pods.push([volumeId, pod])
     }
 
     const data = await create('data', 320)
+
     // After a power cut nothing is mounted yet: a pod would write to the host's own disk.
     await expect(showTo('early', data)).rejects.toThrow('volume "data" is not staged at')
     expect(await readdir(directory.path)).not.toContain('early')
@@ -211,20 +231,26 @@ it.each(COPIES)(
     const copy = await create('copy', copyMib, {
       type: { $case: 'snapshot', value: { snapshotId } },
     })
+
     await host.call('nodeStageVolume', await staging(copy))
     await showTo('third', copy)
     expect(await readFile(path('third/kept'), 'utf8')).toBe(fsType)
+
     const { blocks, bsize } = await statfs(path('third'))
     expect(blocks * bsize).toBeGreaterThan(copyMib * 0.85 * MIB)
 
-    for (const [volumeId, pod] of pods)
+    for (const [volumeId, pod] of pods) {
       await host.call('nodeUnpublishVolume', { volumeId, targetPath: path(pod) })
+    }
+
     await controller.call('deleteSnapshot', { snapshotId })
+
     for (const volumeId of made) {
       await host.call('nodeUnstageVolume', await staging(volumeId))
       await controller.call('controllerUnpublishVolume', { volumeId, nodeId: cluster.node })
       await controller.call('deleteVolume', { volumeId })
     }
+
     expect((await cluster.keelson('volume', 'list', '-o', 'name')).stdout).toBe('')
     controller.close()
     host.close()

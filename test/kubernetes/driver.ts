@@ -40,10 +40,12 @@ export async function startDriver(): Promise<Driver> {
   const place = ['--node', keelson.node, '--kind', 'FILE_THIN', '--path', pool]
   const { code, stderr } = await keelson.keelson('pool', 'create', 'local', ...place)
   if (code !== 0) throw new Error(stderr)
+
   await register(kubernetes, keelson.node)
 
   await applySnapshotKinds(kubernetes)
   await kubernetes.kubectl('apply', '--kustomize', join(ROOT, 'deploy/kubernetes/csi'))
+
   const containers = await startPod(kubernetes, keelson)
   for (const container of containers.values()) started.defer(() => container.stop())
   const all = started.move()
@@ -57,6 +59,7 @@ export async function applySnapshotKinds({
 }: Pick<ControlPlane, 'kubectl'>): Promise<void> {
   const kinds = join(dirname(await kubernetesProgram('snapshot-controller')), 'snapshots.yaml')
   await kubectl('apply', '--filename', kinds)
+
   // kubectl fails when it waits for a condition of a CRD that has none yet.
   await kubectl(
     'wait',
@@ -74,6 +77,7 @@ export async function register({ apply }: ControlPlane, name: string): Promise<v
     'kwok.x-k8s.io/node': 'fake',
     'volumes.kubernetes.io/controller-managed-attach-detach': 'true',
   }
+
   const labels = { [NODE_SEGMENT]: name }
   await apply(
     { apiVersion: 'v1', kind: 'Node', metadata: { name, annotations, labels } },
@@ -106,6 +110,7 @@ export async function startPod(
   const { token } = (await keelson.keelson('cluster', 'token', 'create', ...user)).json()
   await writeFile(path('ca.pem'), authority)
   await writeFile(path('token'), token, { mode: 0o600 })
+
   const environment = { KEELSON_SERVER: server, NAMESPACE }
 
   const deployment = await readFile(join(ROOT, 'deploy/kubernetes/csi/deployment.yaml'), 'utf8')
@@ -117,11 +122,13 @@ export async function startPod(
       .replace('/run/csi', directory)
       .replace('/etc/keelson', directory)
       .replace('--in-cluster', `--kubeconfig=${account}`)
+
   // Those who test have less patience than those who run clusters.
   const patience = ['--retry-interval-max=2s']
   const started = new Map<string, Container>()
   for (const { args, command, image, name } of containers as Spec[]) {
     if (only && !only.includes(name)) continue
+
     const [, program = ''] = /([^/]+):/.exec(image) ?? []
     const own = command?.[0]?.replace('/opt/keelson/', ROOT)
     const given = own ? [] : [`--kubeconfig=${account}`, ...patience]
@@ -131,14 +138,18 @@ export async function startPod(
       environment,
       log: path(`${name}.log`),
     })
+
     started.set(name, container)
   }
+
   if (only) return started
+
   const controller = startContainer({
     program: await kubernetesProgram('snapshot-controller'),
     args: [`--kubeconfig=${kubeconfig}`, ...patience],
     environment,
     log: path('snapshot-controller.log'),
   })
+
   return started.set('snapshot-controller', controller)
 }

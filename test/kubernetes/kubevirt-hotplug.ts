@@ -32,7 +32,9 @@ export async function serveHotplug({
     const { body, status } = await answer(ask, request)
     response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body))
   })
+
   await once(server.listen(0, '127.0.0.1'), 'listening')
+
   const metadata = { name: 'virt-api', namespace: 'default' }
   const service = { ...metadata, port: (server.address() as AddressInfo).port }
   await apply(
@@ -66,11 +68,14 @@ async function answer(
 ): Promise<Pick<Answer, 'body' | 'status'>> {
   const [url = ''] = request.url!.split('?')
   if (url === `/apis/${GROUP}/v1`) return { status: 200, body: DISCOVERY }
+
   const [, path, verb] = /^(.*)\/(add|remove)volume$/.exec(url.replace(GROUP, 'kubevirt.io')) ?? []
   if (!path) return { status: 404, body: {} }
+
   const { disk, name, volumeSource }: Json = await json(request)
   const found = await ask('GET', path)
   if (found.status !== 200) return found
+
   const { metadata, spec, status } = found.body
   const others = (list: Json[] = []): Json[] => list.filter((one) => one.name !== name)
   const disks = others(spec.domain.devices.disks)
@@ -86,6 +91,7 @@ async function answer(
     })
     volumeStatus.push({ ...recorded.status, name, target: '', persistentVolumeClaimInfo: claim })
   }
+
   return ask('PATCH', path, {
     metadata: { resourceVersion: metadata.resourceVersion },
     spec: { domain: { devices: { disks } }, volumes },

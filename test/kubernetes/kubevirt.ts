@@ -30,9 +30,11 @@ export async function installKubeVirt({ kubectl }: ControlPlane): Promise<void> 
   const directory = (await promisify(execFile)(get)).stdout.trim()
   const files = ['kubevirt', 'cdi'].flatMap((name) => ['-f', join(directory, `${name}.yaml`)])
   await kubectl('apply', '--server-side', ...files)
+
   // Waiting for a condition fails at once while a CRD has none.
-  for (const state of ['jsonpath={.status.conditions[0].type}', 'condition=Established'])
+  for (const state of ['jsonpath={.status.conditions[0].type}', 'condition=Established']) {
     await kubectl('wait', `--for=${state}`, 'crd', '--all', '--timeout=5m')
+  }
 }
 
 /** `virtctl start` and `stop` of a VM that is Halted or Always (virt-api/rest/lifecycle.go). */
@@ -48,6 +50,7 @@ export async function virtctl(
     { op: 'test', path, value: from },
     { op: 'replace', path, value: to },
   ])
+
   const vm = `virtualmachines.kubevirt.io/${name}`
   await kubectl('patch', vm, '-n', namespace, '--type=json', '--patch', patch)
 }
@@ -84,6 +87,7 @@ async function refuseWhere(
     matchConstraints: { resourceRules: [{ ...rule, operations: ['CREATE', 'UPDATE'] }] },
     validations: [{ expression: `!(${expression})`, message }],
   }
+
   const binding = { policyName: plural, validationActions: ['Deny'] }
   await apply(
     { ...common, kind: 'ValidatingAdmissionPolicy', spec: policy },
@@ -98,6 +102,7 @@ function requiresRestart(template: Any, running: Any): boolean {
     domain.cpu?.cores,
     domain.firmware,
   ]
+
   return !isDeepStrictEqual(fixed(template), fixed(running))
 }
 
@@ -106,6 +111,7 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
   const list = async (path: string): Promise<Any[]> => (await ask('GET', path)).body.items ?? []
   const pathOf = ({ metadata: { name, namespace } }: Any, plural: string, base = KUBEVIRT) =>
     `${base}/namespaces/${namespace}/${plural}/${name}`
+
   const change = (path: string, body: object) => ask('PATCH', path, body)
 
   async function play(): Promise<void> {
@@ -115,50 +121,67 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
         one,
       ]),
     )
+
     for (const machine of await list(`${KUBEVIRT}/virtualmachines`)) {
       const { name, namespace } = machine.metadata
       await playMachine(machine, instances.get(`${namespace}/${name}`))
     }
+
     for (const migration of await list(`${KUBEVIRT}/virtualmachineinstancemigrations`)) {
       const instance = instances.get(`${migration.metadata.namespace}/${migration.spec.vmiName}`)
       if (instance && !migration.status?.phase) await playMigration(migration, instance)
     }
-    for (const filling of await list('/apis/cdi.kubevirt.io/v1beta1/datavolumes'))
+
+    for (const filling of await list('/apis/cdi.kubevirt.io/v1beta1/datavolumes')) {
       if (!filling.status?.phase) await playFilling(filling)
+    }
   }
 
   async function playMachine(machine: Any, instance: Any): Promise<void> {
     const { metadata, spec } = machine
+
     async function say(printableStatus: string, conditions: readonly object[] = []): Promise<void> {
       const status = { printableStatus, conditions }
-      if (!isDeepStrictEqual(machine.status, status))
+      if (!isDeepStrictEqual(machine.status, status)) {
         await change(`${pathOf(machine, 'virtualmachines')}/status`, { status })
+      }
     }
+
     if (spec.runStrategy === 'Halted' || metadata.deletionTimestamp) {
       if (instance) await ask('DELETE', pathOf(instance, 'virtualmachineinstances'))
+
       await say('Stopped')
       return
     }
+
     const { affinity } = spec.template.spec
     if (instance && requiresRestart(spec.template.spec, instance.spec)) {
       // This suspends all live updates, including those of the affinity.
       return say('Running', [recording('restart-required')])
     }
+
     if (instance) {
       await say('Running')
+
       // As with vmRolloutStrategy LiveUpdate.
-      if (JSON.stringify(instance.spec.affinity) !== JSON.stringify(affinity))
+      if (JSON.stringify(instance.spec.affinity) !== JSON.stringify(affinity)) {
         await change(pathOf(instance, 'virtualmachineinstances'), { spec: { affinity } })
+      }
+
       return
     }
+
     for (const { persistentVolumeClaim: used } of spec.template.spec.volumes ?? []) {
       if (!used) continue
+
       const path = `/api/v1/namespaces/${metadata.namespace}/persistentvolumeclaims`
       const claim = (await ask('GET', `${path}/${used.claimName}`)).body
       if (claim.status?.phase !== 'Bound') return void (await say('ErrorPvcNotFound'))
     }
+
     const [nodeName] = affinity ? await admittedNodes(affinity) : ['sim-a-01']
     if (!nodeName) return say('ErrorUnschedulable')
+
     const owner = { apiVersion: 'kubevirt.io/v1', kind: 'VirtualMachine', controller: true }
     await ask('POST', `${KUBEVIRT}/namespaces/${metadata.namespace}/virtualmachineinstances`, {
       apiVersion: 'kubevirt.io/v1',
@@ -184,6 +207,7 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
     const nodes = (await list('/api/v1/nodes')).map(({ metadata }) => metadata)
     const labelled = (key: string): string[] =>
       nodes.filter(({ labels = {} }) => key in labels).map(({ name }) => name)
+
     return nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms.flatMap(
       (term: Any) => term.matchFields?.[0].values ?? labelled(term.matchExpressions[0].key),
     )
@@ -193,15 +217,19 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
     const targetNode = migration.spec.addedNodeSelector?.['kubernetes.io/hostname']
     // Without a target, it waits as if its pod could not be scheduled.
     if (!targetNode || !(await admitsTargetPod(instance))) return
+
     // The target pod has the instance's affinity (virt-controller/watch/migration/migration.go).
     const { affinity } = instance.spec
     if (affinity && !(await admittedNodes(affinity)).includes(targetNode)) return
+
     const startTimestamp = now()
     const path = pathOf(instance, 'virtualmachineinstances')
     const state = { startTimestamp, sourceNode: instance.status.nodeName, targetNode }
     await change(path, { status: { migrationState: state } })
+
     const migrationState = { ...state, completed: true, endTimestamp: startTimestamp }
     await change(path, { status: { nodeName: targetNode, migrationState } })
+
     const done = `${pathOf(migration, 'virtualmachineinstancemigrations')}/status`
     await change(done, { status: { phase: 'Succeeded' } })
   }
@@ -211,6 +239,7 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
     const pods = `/api/v1/namespaces/${metadata.namespace}/pods`
     const source = await ask('GET', `${pods}/virt-launcher-${metadata.name}`)
     if (source.status === 404) return true
+
     const target = { metadata: { name: 'target' }, spec: source.body.spec }
     return (await ask('POST', `${pods}?dryRun=All`, target)).status === 201
   }
@@ -222,6 +251,7 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
       metadata: { name, labels, ownerReferences: [{ ...owner, controller: true }] },
       spec: filling.spec.pvc,
     })
+
     const path = pathOf(filling, 'datavolumes', '/apis/cdi.kubevirt.io/v1beta1')
     await change(`${path}/status`, { status: recording('imported') })
   }
@@ -233,6 +263,7 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))
     }
   })()
+
   return {
     async [Symbol.asyncDispose]() {
       isStopped = true

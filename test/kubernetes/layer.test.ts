@@ -23,14 +23,17 @@ beforeAll(async () => {
     startControlPlane({ kwok: true, schedulerExtender: `http://127.0.0.1:${port}` }),
   ])
   pool = await poolDirectory(cluster, 'pool')
+
   const place = ['--node', cluster.node, '--kind', 'FILE_THIN', '--path', pool]
   expect(await cluster.keelson('pool', 'create', 'fast', ...place)).toMatchObject({ code: 0 })
+
   const { authority, server } = await access(join(cluster.directory, 'config.yaml'))
   const create = ['cluster', 'token', 'create', '--user', 'kubernetes', '--role', 'kubernetes']
   const { token } = (await cluster.keelson(...create, '-o', 'json')).json()
   const path = (name: string) => join(cluster.directory, name)
   await writeFile(path('ca.pem'), authority)
   await writeFile(path('layer-token'), token, { mode: 0o600 })
+
   const kubeconfig = await applyShippedRbac(kubernetes)
   startLayer = () =>
     start('deploy/bin/keelson-kubernetes', [
@@ -54,6 +57,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await layer?.stop()
   await kubernetes?.[Symbol.asyncDispose]()
+
   // What the tests made and kept.
   await cluster?.agent.stop()
   await cluster?.detachLoops(pool)
@@ -91,6 +95,7 @@ async function shows(expected: RegExp, ...args: readonly string[]): Promise<stri
 it('shows hosts, pools and volumes as long as they exist', async () => {
   await shows(/^e2e +Online +Enabled +r1 +\d+ +[\d.]+Gi +\d+s/m, 'get', 'hosts')
   await shows(/^e2e\.fast +e2e +FILE_THIN +Ready /m, 'get', 'pools')
+
   const create = ['volume', 'create', 'db', '--size', '32MiB', '--label', 'tier=gold']
   expect(await cluster.keelson(...create)).toMatchObject({ code: 0 })
   await shows(/^db +32Mi +Ready +e2e /m, 'get', 'volumes', '--selector', 'tier=gold')
@@ -136,6 +141,7 @@ it('labels the node of a host, whatever it is called', async () => {
     metadata: { name: NODE },
     spec: { drivers },
   })
+
   const columns = ['--label-columns', 'keelson.io/host,topology.kubernetes.io/rack']
   await shows(/^ip-10-0-0-1 .* e2e +r1$/m, 'get', 'nodes', ...columns)
 })
@@ -143,6 +149,7 @@ it('labels the node of a host, whatever it is called', async () => {
 it('lets pods run where their volumes can be mounted, and says why nowhere else', async () => {
   await kubernetes.apply(fakeNode('stranger'))
   await cluster.keelson('volume', 'create', 'web', '--size', '32MiB')
+
   const storage = { accessModes: ['ReadWriteOnce'], storageClassName: '' }
   const csi = { driver: 'csi.keelson.io', volumeHandle: 'web' }
   await kubernetes.apply(
@@ -171,6 +178,7 @@ it('lets pods run where their volumes can be mounted, and says why nowhere else'
 it('gives a claim its volume back after the API server has lost the object', async () => {
   await shows(/^web .* default\/web /m, 'get', 'volumes')
   await layer.stop()
+
   // As after a restore from a backup: nobody has seen a deletion.
   const finalizers = JSON.stringify({ metadata: { finalizers: null } })
   const gone = kubernetes.kubectl('delete', 'persistentvolume', 'web')
@@ -212,13 +220,16 @@ it('evicts the pods of a host that is drained, and lets new ones in after its re
   const containers = [{ name: 'app', image: 'app', resources }]
   const spec = { containers, nodeName: NODE }
   await kubernetes.apply({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'idle' }, spec })
+
   // Until then machines of Keelson leave its room free.
   await until('the room of the pod to be known', async () => {
     const shown = (await cluster.keelson('node', 'show', cluster.node, '-o', 'json')).json()
     return shown.node.status.podUse?.cpuMillis === '500' || undefined
   })
+
   const drained = cluster.keelson('node', 'drain', cluster.node, '--timeout', '5m')
   await shows(/NotFound/, 'get', 'pod', 'idle')
+
   const isClosed = ['get', 'node', NODE, '--output', 'jsonpath={.spec.unschedulable}']
   expect(await kubernetes.kubectl(...isClosed)).toBe('true')
   await drained
@@ -231,8 +242,10 @@ it('gives up the pods of a lost host as soon as somebody says that it is off', a
   const { spec, ...pod } = podWith('web', 'again')
   await kubernetes.apply({ ...pod, spec: { ...spec, nodeName: NODE } })
   await cluster.agent.stop('SIGKILL')
+
   // Its kubelet is silent, too; Kubernetes itself would see that after most of a minute.
   await kubernetes.kill('kwok')
+
   const conditions = [{ type: 'Ready', status: 'Unknown' }]
   const silent = ['--subresource', 'status', '--patch', JSON.stringify({ status: { conditions } })]
   await kubernetes.kubectl('patch', 'node', NODE, ...silent)

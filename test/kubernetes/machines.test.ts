@@ -65,6 +65,7 @@ const statusOf = (name: string, path: string): string[] => [
   ...IN,
   `-o=jsonpath={.status.${path}}`,
 ]
+
 const READY = 'conditions[?(@.type=="Ready")]'
 
 /** Stops and starts a KubeVirt VM as virtctl does, and checks that its record follows. */
@@ -102,21 +103,29 @@ it('refuses what no machine can be, and says why', async () => {
     ],
     ['VMInstance', { disks: [{ name: 'a' }, { name: 'a' }] }, /Duplicate value/],
     ['VirtualMachine', { instanceType: '' }, /the size is missing/],
-  ] as const)
+  ] as const) {
     await expect(applied(kind, 'wrong', spec), JSON.stringify(spec)).rejects.toThrow(why)
+  }
+
   for (const [kind, most] of [
     ['VMDisk', 55],
     ['VMInstance', 51],
-  ] as const)
-    for (const name of ['a.b', 'x'.repeat(most + 1)])
+  ] as const) {
+    for (const name of ['a.b', 'x'.repeat(most + 1)]) {
       await expect(applied(kind, name, {})).rejects.toThrow(`label of at most ${most} characters`)
+    }
+  }
+
   await applied('VMDisk', 'frozen', { storage: '1Gi' })
+
   for (const [spec, why] of [
     [{ storage: '512Mi' }, /storage is 1Gi and can only grow, not to 512Mi/],
     [{ storage: '1Gi', storageClass: 'local' }, /storageClass is immutable/],
     [{ storage: '1Gi', source: { upload: {} } }, /source is immutable/],
-  ] as const)
+  ] as const) {
     await expect(applied('VMDisk', 'frozen', spec)).rejects.toThrow(why)
+  }
+
   await kubectl('delete', 'vmdisk', 'frozen', ...IN)
 })
 
@@ -126,11 +135,13 @@ it('places a machine with its disks, and says that nobody can start it', async (
     cloudInit: '#cloud-config\nhostname: web\n',
     disks: [{ name: 'root' }, { name: 'data' }],
   })
+
   const told = ['get', 'vminstance', 'web', ...IN, '-o', 'jsonpath={.status.conditions}']
   await shows(/it waits for VMDisk \\"root\\", \\"data\\" of namespace tenant-test/, ...told)
   await applied('VMDisk', 'root', { storage: '1Gi' })
   await applied('VMDisk', 'data', { storage: '2Gi' })
   await shows(/the VM cannot start: this cluster has no KubeVirt/, ...told)
+
   const { virtualMachines } = (await keelson('vm', 'list', '-o', 'json')).json()
   expect(virtualMachines).toMatchObject([
     {
@@ -138,6 +149,7 @@ it('places a machine with its disks, and says that nobody can start it', async (
       spec: { compute: { vcpus: 1, memoryBytes: `${2 ** 31}` } },
     },
   ])
+
   // One decision: a copy of each disk is where the machine is.
   const { disks, node } = virtualMachines[0].status
   expect(HOSTS).toContain(node)
@@ -149,9 +161,11 @@ it('lets KubeVirt run it as soon as there is one', async () => {
   fakes.use(playKubeVirt(driver.kubernetes))
   fakes.use(await serveHotplug(driver.kubernetes))
   await installWebhooks(driver.kubernetes, 'vm-instance-picky')
+
   const host = await shows(/^sim-/, ...statusOf('web', 'host'))
   await shows(/^web +Running +True +sim-\S+ +10\.0\.0\.7 /m, 'get', 'vminstances', ...IN)
   await shows(/^vm-disk-(data|root) +Bound /m, 'get', 'persistentvolumeclaims', ...IN)
+
   const instance = [
     'get',
     'virtualmachineinstances',
@@ -160,6 +174,7 @@ it('lets KubeVirt run it as soon as there is one', async () => {
     '-o',
     'jsonpath={.status.nodeName}',
   ]
+
   expect(await kubectl(...instance)).toBe(host)
 })
 
@@ -178,6 +193,7 @@ it('takes what is written for Cozystack, in the old words, too', async () => {
     cloudInitSeed: '',
     somethingNew: { kept: true },
   }
+
   await applied('VMDisk', 'fetched', {
     source: { http: { url: 'https://images.example/noble.img' } },
     optical: false,
@@ -185,15 +201,19 @@ it('takes what is written for Cozystack, in the old words, too', async () => {
     storageClass: 'replicated',
   })
   await applied('VMInstance', 'new', { ...common, disks: [{ name: 'fetched' }] })
+
   const systemDisk = { image: 'ubuntu', storage: '5Gi', storageClass: 'replicated' }
   await applied('VirtualMachine', 'old', { ...common, resources: {}, systemDisk })
   await shows(/^new +Running +True /m, 'get', 'vminstances', ...IN)
   await shows(/^old +Running +True /m, 'get', `virtualmachines.${APPS}`, ...IN)
+
   const kept = ['get', 'vminstance', 'new', ...IN, '-o', 'jsonpath={.spec.somethingNew}']
   expect(await kubectl(...kept)).toBe('{"kept":true}')
+
   const made = await kubectl('get', 'secrets,services', ...IN, '-o', 'name')
-  for (const name of ['secret/vm-instance-new-cloud-init', 'service/vm-instance-new'])
+  for (const name of ['secret/vm-instance-new-cloud-init', 'service/vm-instance-new']) {
     expect(made).toContain(name)
+  }
 })
 
 it('refers to types and preferences that KubeVirt has', async () => {
@@ -214,11 +234,14 @@ it('refers to types and preferences that KubeVirt has', async () => {
   )
   await applied('VMInstance', 'typed', { instanceType: 'own.small', instanceProfile: 'own' })
   await shows(/^typed +Running /m, 'get', 'vminstances', ...IN)
+
   const path = '{.spec.instancetype.name} {.spec.preference.name} {.spec.template.spec.domain.cpu}'
   const machine = ['get', 'virtualmachines.kubevirt.io', 'vm-instance-typed', ...IN]
   expect(await kubectl(...machine, '-o', `jsonpath=${path}`)).toBe('own.small own ')
+
   // A name within the cluster becomes an address outside.
   await applied('VMInstance', 'typed', { instanceType: 'own.small', external: true })
+
   const service = ['get', 'service', 'vm-instance-typed', ...IN, '-o', 'jsonpath={.spec.type}']
   await shows(/^LoadBalancer$/, ...service)
 })
@@ -235,11 +258,13 @@ it("shows KubeVirt's refusals and a paused guest in the VMInstance", async () =>
   )
   await applied('VMInstance', 'picky', { instanceType: 'u1.micro' })
   await shows(/^Running$/, ...statusOf('picky', 'phase'))
+
   const record = await kubectl(...statusOf('picky', 'machine'))
   expect((await keelson('vm', 'move', record)).stderr).toMatch(/refuses the migration: Cannot/)
   await applied('VMInstance', 'picky', { instanceType: 'u1.nano' })
   await shows(/refuses the change.*"status":"True"/, ...statusOf('picky', READY))
   await stopAndStart('vm-instance-picky', record)
+
   const conditions = [recording('io-error')]
   const patch = ['--type=merge', '--patch', JSON.stringify({ status: { conditions } })]
   await kubectl('patch', 'virtualmachineinstance/vm-instance-picky', ...IN, ...patch)
@@ -268,15 +293,19 @@ it('keeps room for machines that others make in KubeVirt', async () => {
     metadata: { name: 'node-1', namespace: SPACE },
     spec: { runStrategy: 'Always', template: { spec: { domain } } },
   })
+
   const records = async () => (await keelson('vm', 'list', '-o', 'json')).json().virtualMachines
+
   const find = async () => {
     const all: { meta: { name: string }; status: { phase: string } }[] = await records()
     return all.find(({ meta }) => meta.name.startsWith('test-node-1-'))
   }
+
   const found = await until('its record', async () => {
     const one = await find()
     return one?.status.phase === 'VIRTUAL_MACHINE_PHASE_RUNNING' ? one : undefined
   })
+
   expect(found).toMatchObject({ spec: { compute: { vcpus: 2 } }, status: { node: 'sim-a-01' } })
   await kubectl('delete', 'virtualmachines.kubevirt.io', 'node-1', ...IN)
   await until('its record to go', async () => (await find()) === undefined || undefined)
@@ -294,11 +323,13 @@ it('copies a disk, and says which image is missing', async () => {
 it('hotplugs the copy of a Keelson volume, and unplugs it', async () => {
   await askerOf(keelson)('volume create old --tenant test --size 1GiB --replicas 2')
   await applied('VMDisk', 'extra', { source: { volume: { name: 'old' } }, storage: '1Gi' })
+
   const hotplugged = 'volumes[?(@.persistentVolumeClaim.hotpluggable)].name'
   const vm = ['get', 'virtualmachines.kubevirt.io/vm-instance-web', ...IN]
   for (const added of [['extra'], []]) {
     const spec = { disks: ['root', 'data', ...added].map((name) => ({ name })) }
     await kubectl('patch', 'vminstance/web', ...IN, '--type=merge', '-p', JSON.stringify({ spec }))
+
     const expected = added[0] ? /^disk-extra$/ : /^$/
     await shows(expected, ...vm, `-o=jsonpath={.spec.template.spec.${hotplugged}}`)
     await shows(
@@ -310,7 +341,9 @@ it('hotplugs the copy of a Keelson volume, and unplugs it', async () => {
     )
     await shows(/^$/, ...statusOf('web', `${READY}.message`))
   }
+
   expect(await keelson('volume', 'delete', 'old')).toMatchObject({ code: 0 })
+
   // Its tiebreaker has no other node to go to, and could block the drain below.
   await kubectl('delete', 'vmdisk/extra', ...IN)
 })
@@ -319,14 +352,17 @@ it('runs machines that were made without Kubernetes, too', async () => {
   const size = ['--cpu', '1', '--memory', '1GiB', '--disk', '1GiB,replicas=2']
   const made = await keelson('vm', 'create', 'plain', '--tenant', 'test', ...size)
   expect(made).toMatchObject({ code: 0 })
+
   const running = () =>
     until('the machine to run', async () => {
       const { status } = (await keelson('vm', 'show', 'plain', '-o', 'json')).json().virtualMachine
       return status.phase === 'VIRTUAL_MACHINE_PHASE_RUNNING' ? (status.node as string) : undefined
     })
+
   const host = await running()
   const hostname = ['-o', 'jsonpath={.spec.template.spec.hostname}']
   await shows(/^plain$/, 'get', 'virtualmachines.kubevirt.io', 'test--plain', ...IN, ...hostname)
+
   // One that cannot be migrated live is stopped, and started on the other host.
   const { stdout } = await keelson('vm', 'show', 'plain', '-o', 'yaml')
   const file = join(driver.keelson.directory, 'plain.yaml')
@@ -344,17 +380,22 @@ it('runs machines that were made without Kubernetes, too', async () => {
 it('leaves a VM to libvirt if that is the setting, also after the setting changes', async () => {
   const engine = async (...args: string[]) =>
     (await keelson('cluster', 'vm-engine', ...args, '-o', 'json')).json().status
+
   const runsOn = () =>
     until('the VM to run', async () => {
       const { status } = (await keelson('vm', 'show', 'native', '-o', 'json')).json().virtualMachine
       return status.phase.endsWith('RUNNING') ? status.engine.name : undefined
     })
+
   expect(await engine('set', 'libvirt')).toMatchObject({ kubevirtInstalled: true })
   await keelson('vm', 'create', 'native', '--cpu', '1', '--memory', '1GiB', '--node', HOSTS[0]!)
   expect(await runsOn()).toBe('libvirt')
   expect(await engine('set', 'auto')).toMatchObject({ engine: 'KubeVirt' })
-  for (const verb of ['stop', 'start'])
+
+  for (const verb of ['stop', 'start']) {
     expect(await keelson('vm', verb, 'native')).toMatchObject({ code: 0 })
+  }
+
   expect(await runsOn()).toBe('libvirt')
   expect(await kubectl('get', 'virtualmachines.kubevirt.io', '-A', '-o', 'name')).not.toContain(
     'native',
@@ -369,6 +410,7 @@ it('gives a machine the life that it has on hosts without Kubernetes', async () 
     const instances = ['get', 'virtualmachineinstances', '--all-namespaces', '-o']
     const hosts = 'jsonpath={range .items[*]}{.metadata.name} {.status.nodeName};{end}'
     await shows(new RegExp(`lived ${node};`), ...instances, hosts)
+
     // Kubernetes tells whole seconds, by which a later guest is known.
     await delay(1_000)
   })
@@ -382,26 +424,34 @@ it('plugs machines into networks of Keelson, and never beside another OVN by acc
     networks: [{ name: 'shop-lan' }],
   })
   await shows(/^wired +Running /m, 'get', 'vminstances', ...IN)
+
   const [port] = (await keelson('network', 'ports', 'shop-lan', '-o', 'json')).json().ports
   const nad = ['get', 'net-attach-def', 'vm-instance-wired-shop-lan', ...IN]
   const { args, bridge } = JSON.parse(await kubectl(...nad, '-o', 'jsonpath={.spec.config}'))
   expect({ args, bridge }).toEqual({ args: { cni: { ovnPort: port.id } }, bridge: 'br-keelson' })
+
   const machine = ['get', 'virtualmachines.kubevirt.io', 'vm-instance-wired', ...IN]
   const path =
     '{.spec.template.spec.networks[1]} {.spec.template.spec.domain.devices.interfaces[1]}'
+
   const wired = await kubectl(...machine, '-o', `jsonpath=${path}`)
   expect(wired).toContain(`"networkName":"${SPACE}/vm-instance-wired-shop-lan"`)
   expect(wired).toContain(port.macAddress)
 
   const mark = 'ovn.kubernetes.io/allocated'
   await kubectl('annotate', 'nodes', ...HOSTS, `${mark}=true`)
+
   const labelOf = async (host: string) =>
     (await keelson('node', 'show', host, '-o', 'json')).json().node.meta.labels[SWITCH_LABEL]
-  for (const host of HOSTS)
+
+  for (const host of HOSTS) {
     expect(await until('a label', () => labelOf(host))).toBe(
       host === port.node ? 'shared' : 'kube-ovn',
     )
+  }
+
   await kubectl('annotate', 'nodes', ...HOSTS, `${mark}-`)
+
   const other = HOSTS.find((host) => host !== port.node)!
   await until('no label', async () => (await labelOf(other)) === undefined || undefined)
 
@@ -414,9 +464,11 @@ it('migrates machines off a host that is drained, also with a pending restart', 
   const edit = ['--type=merge', '--patch', '{"spec":{"cloudInitSeed":"again"}}']
   await kubectl('patch', 'vminstance/web', ...IN, ...edit)
   await shows(/pending changes take effect at the next start/, ...statusOf('web', READY))
+
   const place = ['get', 'vminstance', 'web', ...IN, '-o', 'jsonpath={.status.host}']
   const host = await kubectl(...place)
   const record = await kubectl(...statusOf('web', 'machine'))
+
   // The pod of the machine stays until the machine has moved, and nobody waits for it before.
   await driver.kubernetes.apply({
     apiVersion: 'v1',
@@ -424,13 +476,16 @@ it('migrates machines off a host that is drained, also with a pending restart', 
     metadata: { name: 'launcher', namespace: SPACE, labels: { 'keelson.io/machine': record } },
     spec: { nodeName: host, containers: [{ name: 'compute', image: 'launcher' }] },
   })
+
   const drained = await keelson('node', 'drain', host, '--timeout', '5m')
   expect(drained.code, drained.stdout + drained.stderr).toBe(0)
+
   const other = await shows(new RegExp(`^(?!${host}$)sim-`), ...place)
   const instance = ['get', 'virtualmachineinstances', 'vm-instance-web', ...IN]
   expect(await kubectl(...instance, '-o', 'jsonpath={.status.nodeName}')).toBe(other)
   expect(await keelson('node', 'restore', host)).toMatchObject({ code: 0 })
   await kubectl('delete', 'pod', 'launcher', ...IN)
+
   // What KubeVirt says of a machine whose node is drained by kubectl.
   const leaving = JSON.stringify({ status: { evacuationNodeName: other } })
   const patch = ['--type', 'merge', '--patch', leaving]
@@ -448,12 +503,15 @@ it("starts a VM that fills its quota, and turns KubeVirt's migration into a move
     spec: { resourceQuotas: { cpu: '2', memory: '1Gi' } },
   })
   await kubectl('wait', '--for=condition=Ready', 'tenant/full', '-n', 'tenant-root', '--timeout=5m')
+
   const size = ['--cpu', '2', '--dedicated', '--memory', '1GiB']
   const created = await keelson('vm', 'create', 'tight', '--tenant', 'full', ...size)
   expect(created).toMatchObject({ code: 0 })
+
   const kubevirt = `/apis/kubevirt.io/v1/namespaces/${namespace}`
   const nodeOf = async () =>
     (await ask('GET', `${kubevirt}/virtualmachineinstances/full--tight`)).body.status?.nodeName
+
   const source = await until('the VM to run', nodeOf)
 
   // KubeVirt requests dedicated CPUs in full, and adds its overhead to the guest's memory.
@@ -466,7 +524,9 @@ it("starts a VM that fills its quota, and turns KubeVirt's migration into a move
         spec,
       })
     ).status
+
   await expect.poll(() => createPod('virt-launcher-full--tight'), { interval: 500 }).toBe(201)
+
   const trySecondPod = () => createPod('second', '?dryRun=All')
   await expect.poll(trySecondPod, { interval: 500 }).toBe(403)
 
@@ -478,6 +538,7 @@ it("starts a VM that fills its quota, and turns KubeVirt's migration into a move
   })
   await expect.poll(nodeOf, { interval: 500 }).not.toBe(source)
   await expect.poll(trySecondPod, { interval: 500 }).toBe(403)
+
   const { status } = (await keelson('vm', 'show', 'tight', '-o', 'json')).json().virtualMachine
   expect(status.node).toBe(await nodeOf())
   expect(await keelson('vm', 'delete', 'tight')).toMatchObject({ code: 0 })
@@ -487,15 +548,18 @@ it('grows disks, and leaves nothing of what is deleted', async () => {
   await applied('VMDisk', 'data', { storage: '3Gi' })
   await shows(/^3Gi$/, 'get', 'vmdisk', 'data', ...IN, '-o', 'jsonpath={.status.size}')
   await shows(/^vm-disk-data .* 3Gi /m, 'get', 'persistentvolumeclaims', ...IN)
+
   // Disks first: each waits for the machine that uses it.
   await kubectl('delete', 'vmdisks', '--all', '--wait=false', ...IN)
   await shows(/waiting for VM/, 'get', 'vmdisk', 'data', ...IN, '-o', 'wide')
   await kubectl('delete', `vminstances,virtualmachines.${APPS}`, '--all', ...IN)
   await shows(/^$/, 'get', 'vmdisks,pvc,virtualmachines.kubevirt.io', ...IN, '-o', 'name')
   await shows(/^$/, 'get', 'persistentvolumes', '-o', 'name')
-  for (const noun of ['vm', 'volume'])
+
+  for (const noun of ['vm', 'volume']) {
     await until(
       `no ${noun}`,
       async () => (await keelson(noun, 'list', '-o', 'name')).stdout === '' || undefined,
     )
+  }
 })

@@ -19,6 +19,7 @@ type Manifest = any
 function resources(directory: string): Manifest[] {
   const read = (path: string) =>
     parseAllDocuments(readFileSync(`${directory}/${path}`, 'utf8')).map((one) => one.toJS())
+
   const [kustomization] = read('kustomization.yaml') as Manifest[]
   return (kustomization.resources as string[]).flatMap((path) =>
     path.endsWith('.yaml') ? read(path) : resources(`${directory}/${path}`),
@@ -42,19 +43,22 @@ describe('a cluster of three machines', () => {
         labels: { 'kubernetes.io/hostname': name, 'kubernetes.io/os': 'linux' },
       },
     }))
+
     await kubernetes.apply(...nodes)
     await applySnapshotKinds(kubernetes)
   })
   afterAll(() => kubernetes?.[Symbol.asyncDispose]())
 
   it('takes every manifest, and lets the pods run', async () => {
-    for (const directory of [ROOT, join(ROOT, 'csi')])
+    for (const directory of [ROOT, join(ROOT, 'csi')]) {
       await kubernetes.kubectl('apply', '--validate=strict', '--kustomize', directory)
+    }
+
     for (const [namespace, workload] of [
       ['keelson', 'statefulset/keelson-coordinator'],
       ['keelson-agent', 'daemonset/keelson-agent'],
       ['keelson-csi', 'deployment/keelson-kubernetes'],
-    ] as const)
+    ] as const) {
       await kubernetes.kubectl(
         'rollout',
         'status',
@@ -63,6 +67,7 @@ describe('a cluster of three machines', () => {
         namespace,
         '--timeout=5m',
       )
+    }
   })
 })
 
@@ -104,6 +109,7 @@ describe('the manifests together', () => {
       const expanded = args.map((arg: string) =>
         arg.replace('$(NAMESPACE)', 'keelson-csi').replace('$(NODE_IP)', '192.0.2.1'),
       )
+
       expect(parse(expanded, variables)).toMatchObject({ command: 'run', options: { servers } })
     }
   })
@@ -114,9 +120,12 @@ describe('the manifests together', () => {
       readOnlyRootFilesystem: true,
       capabilities: { drop: ['ALL'] },
     }
-    for (const { name, securityContext } of containers)
+
+    for (const { name, securityContext } of containers) {
       if (name === 'agent') expect(securityContext).toEqual({ privileged: true })
       else expect(securityContext).toMatchObject(least)
+    }
+
     for (const { spec } of [pods[0], pods[2]]) expect(spec.securityContext.runAsNonRoot).toBe(true)
   })
 
@@ -125,7 +134,9 @@ describe('the manifests together', () => {
     const images = containers.map(({ image }) => /\/csi-(\w+):(.*)/.exec(image))
     const versions = images.flatMap((image) => (image ? [[image[1], image[2]]] : []))
     expect(versions).toHaveLength(4)
-    for (const [name, version] of versions)
+
+    for (const [name, version] of versions) {
       expect(modules).toMatch(new RegExp(`/external-${name}/v\\d+ ${version}\\b`))
+    }
   })
 })

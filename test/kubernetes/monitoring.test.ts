@@ -23,12 +23,15 @@ describe('the components for Kubernetes', () => {
       resources: [to('kubernetes/coordinator')],
       components: [to(`kubernetes/monitoring/${component}`)],
     }
+
     writeFileSync(join(directory.path, 'kustomization.yaml'), stringify(kustomization))
+
     const kubectl = await kubernetesProgram('kubectl')
     const text = execFileSync(kubectl, ['kustomize', directory.path], { encoding: 'utf8' })
     const objects = new Map(
       parseAllDocuments(text).map((one) => [String(one.get('kind')), one.toJS()]),
     )
+
     const [endpoint] = objects.get(scrape).spec.podMetricsEndpoints
     const { containers } = objects.get('StatefulSet').spec.template.spec
     const { args, ports } = containers.find((one: { name: string }) => one.name === 'coordinator')

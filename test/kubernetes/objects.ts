@@ -34,6 +34,7 @@ export function podOf(name: string, claims: readonly Claim[]) {
   const devices = claims
     .filter(isBlock)
     .map((one) => ({ name: one.name, devicePath: at(one).mountPath }))
+
   return {
     apiVersion: 'v1',
     kind: 'Pod',

@@ -31,13 +31,17 @@ it.for(GROUPS)('generates objects that are valid for the CRDs of %s', (group, { 
   const known = definitions.flatMap(({ spec: { group, names, versions } }) =>
     versions.map(({ name }) => `${group}/${name} ${names.kind}`),
   )
+
   const judged = made.filter(({ object }) => known.includes(`${object.apiVersion} ${object.kind}`))
   expect(judged.length).toBeGreaterThan(0)
+
   const judge = createCrdValidator(definitions)
   const problems = judged.flatMap(({ by, object }) =>
     judge(object).map((problem) => `${by}: ${object.kind} ${problem}`),
   )
+
   expect(problems).toEqual([])
+
   // A judge that takes everything would be no judge.
   const { object } = judged[0]!
   expect(judge({ ...object, spec: { ...(object.spec as object), speling: 1 } })).toEqual([

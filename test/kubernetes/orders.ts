@@ -57,6 +57,7 @@ export function ordersOf(apps: readonly App[]): readonly Order[] {
     spec: example,
     metadata: { name: 'example' },
   }))
+
   return [...examples, ...parseAllDocuments(text).map((one) => one.toJS() as Order)]
 }
 
@@ -84,6 +85,7 @@ export function objectsOf(
   const live = { ...LIVE, ...Object.fromEntries(types.map((id) => [id, type])) }
   const rendered = app.render({ ...instance, live })
   if (!passwords.has(app)) passwords.set(app, rendered.passwords)
+
   const metadata = { name: `${app.prefix}${name}.passwords` }
   const secret = { apiVersion: 'v1', kind: 'Secret', metadata, stringData: rendered.passwords }
   return [...rendered.objects.values(), secret]

@@ -56,8 +56,11 @@ beforeAll(async () => {
     '/apis/apiextensions.k8s.io/v1/customresourcedefinitions',
     schemalessDefinition(INFRASTRUCTURE, 'KubevirtCluster'),
   )
-  for (const name of ['cozy-monitoring', 'cozy-public'])
+
+  for (const name of ['cozy-monitoring', 'cozy-public']) {
     await create('/api/v1/namespaces', { metadata: { name } })
+  }
+
   await until('the root tenant', async () => (await get(`${TENANTS}/root`)).status?.namespace)
 })
 afterAll(() => driver?.[Symbol.asyncDispose]())
@@ -74,6 +77,7 @@ it('follows the settings for the root domain and the default StorageClass', asyn
       .poll(() => get(`${CLASSES}/${defaultStorageClass}`))
       .toMatchObject({ metadata: { annotations: { [DEFAULT]: 'true' } } })
   }
+
   await expect
     .poll(() => get(`${CLASSES}/replicated`))
     .not.toHaveProperty(['metadata', 'annotations', DEFAULT])
@@ -92,15 +96,19 @@ it("fills in CDI's StorageProfiles", async () => {
       ],
     },
   })
+
   const apiVersion = 'cdi.kubevirt.io/v1beta1'
   const profiles = `/apis/${apiVersion}/storageprofiles`
   const modes = { local: 'ReadWriteOnce', replicated: 'ReadWriteMany' }
-  for (const name of Object.keys(modes))
+  for (const name of Object.keys(modes)) {
     await create(profiles, { apiVersion, kind: 'StorageProfile', metadata: { name }, spec: {} })
-  for (const [name, mode] of Object.entries(modes))
+  }
+
+  for (const [name, mode] of Object.entries(modes)) {
     await expect
       .poll(async () => (await get(`${profiles}/${name}`)).spec.claimPropertySets?.[0])
       .toEqual({ accessModes: [mode], volumeMode: 'Block' })
+  }
 })
 
 it('routes pod logs to a tenant while it has its own monitoring', async () => {
@@ -108,6 +116,7 @@ it('routes pod logs to a tenant while it has its own monitoring', async () => {
     (await get('/api/v1/namespaces/cozy-monitoring/configmaps/tenant-log-outputs')).data?.[
       'tenants.conf'
     ]
+
   await put(
     configMap('cozy-monitoring', 'platform-log-outputs'),
     app('Tenant', 'shop', { monitoring: true }),
@@ -142,6 +151,7 @@ it("clones a tenant's disk from a golden image in cozy-public", async () => {
 it('accepts the subnets of a VPC as a map or a list, and validates both', async () => {
   const apply = (subnets: object): Promise<void> =>
     put(app('VirtualPrivateCloud', 'net', { subnets }))
+
   const path = `/apis/${APPS}/namespaces/tenant-root/virtualprivateclouds/net`
   const rendered = async (): Promise<string> => JSON.stringify((await get(path)).status.objects)
   await apply({ web: { cidr: '10.1.0.0/24' }, data: { cidr: '10.2.0.0/24' } })
@@ -150,6 +160,7 @@ it('accepts the subnets of a VPC as a map or a list, and validates both', async 
   await expect.poll(rendered).not.toMatch('subnet-data')
   await expect(apply({ web: { cidr: 'any' } })).rejects.toThrow('spec.subnets.web.cidr')
   await expect(apply([{ name: 'web' }])).rejects.toThrow('spec.subnets[0].cidr: Required')
+
   const list = [{ name: 'web', cidr: '10.1.0.0/24' }]
   for (const subnets of [list, { web: { cidr: '10.1.0.0/24' } }]) {
     const file = join(driver.kubernetes.directory, 'vpc.json')
@@ -170,10 +181,12 @@ it("deletes a tenant cluster's load balancers and snapshots, and no other's", as
   const path = `/apis/${APPS}/namespaces/tenant-root/kuberneteses`
   await create(path, app('Kubernetes', 'a', {}))
   await expect.poll(() => get(`${path}/a`)).toHaveProperty('status.objects')
+
   // Cluster API has to become its controller, and it is no sign of --cascade=orphan.
   const adopted = `/apis/${INFRASTRUCTURE}/namespaces/tenant-root/kubevirtclusters/kubernetes-a`
   await expect.poll(() => get(adopted)).toHaveProperty('metadata.uid')
   expect(await get(adopted)).not.toHaveProperty('metadata.ownerReferences')
+
   const apiVersion = 'snapshot.storage.k8s.io/v1'
   const services = '/api/v1/namespaces/tenant-root/services'
   const snapshots = `/apis/${apiVersion}/namespaces/tenant-root/volumesnapshots`
@@ -183,10 +196,14 @@ it("deletes a tenant cluster's load balancers and snapshots, and no other's", as
     await create(services, { metadata, spec: { type: 'LoadBalancer', ports: [{ port: 80 }] } })
     await create(snapshots, { apiVersion, kind: 'VolumeSnapshot', metadata, spec: { source } })
   }
+
   await ask('DELETE', `${path}/a`)
   await expect.poll(async () => (await ask('GET', `${path}/a`)).status).toBe(404)
-  for (const list of [services, snapshots])
+
+  for (const list of [services, snapshots]) {
     expect((await get(list)).items).toMatchObject([{ metadata: { name: 'b' } }])
+  }
+
   expect((await ask('GET', adopted)).status).toBe(404)
 })
 
@@ -194,8 +211,10 @@ it("keeps a tenant's pods out of other tenants' networks", async () => {
   const { ask, server } = driver.kubernetes
   const core = '/api/v1/namespaces/tenant-root'
   const account = '/api/v1/namespaces/kube-system/serviceaccounts'
+
   // Kubernetes binds this account to a role that may create pods.
   await ask('POST', account, { metadata: { name: 'job-controller' } })
+
   const { token } = (await ask('POST', `${account}/job-controller/token`, {})).body.status
   const [{ cluster }] = parse(await readFile(driver.kubernetes.kubeconfig, 'utf8')).clusters
   const controller = createAsk({
@@ -203,12 +222,14 @@ it("keeps a tenant's pods out of other tenants' networks", async () => {
     server,
     token,
   })
+
   async function admit(key: string, value: string): Promise<string> {
     const metadata = { name: 'vm', annotations: { [key]: value } }
     const spec = { containers: [{ name: 'vm', image: 'vm' }], serviceAccountName: 'tenant-root' }
     const { body } = await controller('POST', `${core}/pods?dryRun=All`, { metadata, spec })
     return body.message ?? 'admitted'
   }
+
   const networks = 'k8s.v1.cni.cncf.io/networks'
   const subnet = 'subnet-1.tenant-root.ovn.kubernetes.io/logical_switch'
   for (const [key, value] of [
@@ -218,15 +239,19 @@ it("keeps a tenant's pods out of other tenants' networks", async () => {
     ['v1.multus-cni.io/default-network', 'tenant-bank/lan'],
     ['ovn.kubernetes.io/logical_switch', 'subnet-2'],
     [subnet, 'subnet-2'],
-  ] as const)
+  ] as const) {
     await expect.poll(() => admit(key, value)).toContain(`${key} must name networks of tenant-root`)
+  }
+
   for (const [key, value] of [
     ['ovn.kubernetes.io/port_security', 'false'],
     ['ovn.kubernetes.io/port_security', ''],
     ['ovn.kubernetes.io/port_vips', '10.244.0.1'],
     ['shared.default.ovn.kubernetes.io/layer2_forward', 'true'],
-  ] as const)
+  ] as const) {
     expect(await admit(key, value)).toContain(`administrator can set annotation ${key}`)
+  }
+
   for (const [key, value] of [
     ['ovn.kubernetes.io/port_security', 'true'],
     ['subnet-1.tenant-root.ovn.kubernetes.io/port_security', 'false'],
@@ -234,8 +259,9 @@ it("keeps a tenant's pods out of other tenants' networks", async () => {
     [networks, '[{"name":"tenant-lan","namespace":"tenant-root","ips":["10.1.0.2/24"]}]'],
     [subnet, 'subnet-1'],
     ['note', 'tenant-bank/lan'],
-  ] as const)
+  ] as const) {
     expect(await admit(key, value)).toBe('admitted')
+  }
 })
 
 it('refuses to delete an Etcd that holds the data of a cluster', async () => {
@@ -243,11 +269,14 @@ it('refuses to delete an Etcd that holds the data of a cluster', async () => {
   const kamaji = 'kamaji.clastix.io/v1alpha1'
   await createClusterKind(kamaji, 'DataStore')
   await put(app('Tenant', 'root', { etcd: true }))
+
   const etcd = `/apis/${APPS}/namespaces/tenant-root/etcds/etcd`
   const use = async (...usedBy: string[]) =>
     (await ask('PATCH', `/apis/${kamaji}/datastores/tenant-root`, { status: { usedBy } })).status
+
   const refusal = async (options = '') =>
     (await ask('DELETE', `${etcd}?dryRun=All${options}`)).body.message
+
   await expect.poll(() => use('tenant-a/kubernetes-shop')).toBe(200)
   await expect.poll(() => refusal()).toContain('it holds the data of tenant-a/kubernetes-shop')
   expect(await refusal('&propagationPolicy=Orphan')).toBeUndefined()
@@ -264,6 +293,7 @@ it("keeps a SeaweedFS from releasing another one's bucket", async () => {
     metadata: { name: 'photos', finalizers: ['cosi.objectstorage.k8s.io/bucket-protection'] },
     spec: { driverName: 'tenant-a-b.seaweedfs.objectstorage.k8s.io' },
   })
+
   const release = (namespace: string) =>
     driver.kubernetes.kubectl(
       'patch',
@@ -273,6 +303,7 @@ it("keeps a SeaweedFS from releasing another one's bucket", async () => {
       `--as=system:serviceaccount:${namespace}:seaweedfs-buckets`,
       '--as-group=system:masters',
     )
+
   await expect(release('tenant-a')).rejects.toThrow("belongs to another tenant's SeaweedFS")
   expect(await release('tenant-a-b')).toContain('patched')
 })
@@ -281,6 +312,7 @@ it("refuses a malformed network in a TCPBalancer's whitelist", async () => {
   const path = `/apis/${APPS}/namespaces/tenant-root/tcpbalancers?dryRun=All`
   const refusal = async (...whitelist: string[]) =>
     (await driver.kubernetes.ask('POST', path, app('TCPBalancer', 'a', { whitelist }))).body.message
+
   await expect.poll(() => refusal('192.0.2.0/33')).toContain('must be an IP address or a CIDR')
   expect(await refusal('192.0.2.1/24', '192.0.2.0/255.255.255.0', '::1')).toBeUndefined()
 })

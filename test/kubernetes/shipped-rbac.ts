@@ -22,6 +22,7 @@ export async function layerKubeconfig(kubernetes: Cluster): Promise<string> {
   const config = JSON.parse(await readFile(kubeconfig, 'utf8'))
   const token = await kubectl('create', 'token', 'keelson-kubernetes', NAMESPACE, '--duration=24h')
   config.users[0].user.token = token.trim()
+
   const path = join(directory, 'account')
   await writeFile(path, JSON.stringify(config), { mode: 0o600 })
   return path

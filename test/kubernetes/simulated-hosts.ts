@@ -23,12 +23,15 @@ export async function startSimulatedHosts(driver: Driver): Promise<Program> {
     '--log-level',
     'error',
   ])
+
   for (const name of HOSTS) {
     const place = ['--node', name, '--kind', 'FILE_THIN', '--path', '/pool']
     const make = async () =>
       (await keelson('pool', 'create', 'fast', ...place)).code === 0 || undefined
+
     await until(name, make)
     await register(driver.kubernetes, name)
   }
+
   return hosts
 }

@@ -37,12 +37,14 @@ async function passesSeed(driver: Driver): Promise<void> {
   await writeFile(dataFile, USER_DATA)
 
   await keelson('network create seed-lan --subnet 10.2.0.0/24 --no-dhcp --tenant test')
+
   const flags = `--network seed-lan --ssh-key ${keyFile} --user-data ${dataFile}`
   await keelson(`vm create seeded --tenant test --cpu 1 --memory 1GiB ${flags} --wait`)
 
   const { spec } = JSON.parse(await get('virtualmachineinstance/test--seeded', '-o=json'))
   const read = (secret: string, key: string) =>
     get('secret', secret, `-o=go-template={{.data.${key} | base64decode}}`)
+
   const { networkDataSecretRef, secretRef } = spec.volumes[0].cloudInitNoCloud
   const { secretName } = spec.accessCredentials[0].sshPublicKey.source.secret
   expect(await read(secretRef.name, 'userdata')).toBe(USER_DATA)
@@ -70,6 +72,7 @@ async function suspendsVms(driver: Driver): Promise<void> {
     spec: { runStrategy: 'Always', template: { spec: { domain } } },
   })
   await expect.poll(guests, POLL).toMatch('worker')
+
   const before = await guests()
   const all = (state: string) => before.trim().split('\n').fill(state)
   await expect.poll(states, POLL).toEqual(all('RUNNING'))

@@ -27,6 +27,7 @@ beforeAll(async () => {
     provisioner: 'csi.keelson.io',
     parameters: { replicas: '1' },
   })
+
   // As far as the layer sees it, the network is Cilium.
   await installNetworkKind(driver.kubernetes, 'CiliumClusterwideNetworkPolicy')
   await says('tenant-root', 'root', /^can be used$/)
@@ -73,6 +74,7 @@ it('takes manifests of Cozystack as they are, and has a tenant from the start', 
   const manifest = tenantOf('tenant-root', 'test', { ...old, resourceQuotas: quotas })
   await driver.kubernetes.apply({ ...manifest, seaweedfs: false })
   await says('tenant-root', 'test', /^can be used$/)
+
   const hard = [
     'get',
     'resourcequota',
@@ -81,8 +83,10 @@ it('takes manifests of Cozystack as they are, and has a tenant from the start', 
     '-o',
     'jsonpath={.items[0].status.hard}',
   ]
+
   await shows(/"limits.cpu":"60".*"requests.storage":"200Gi"/, ...hard)
   await shows(/tenant-test/, 'get', 'ciliumclusterwidenetworkpolicies')
+
   const { meta, spec } = await recordOf('test')
   expect(meta?.kubernetes).toMatchObject({ kind: 'Tenant', namespace: 'tenant-root', name: 'test' })
   expect(spec).toMatchObject({ parent: 'root', quota: { cpuMillis: 60_000n } })
@@ -102,6 +106,7 @@ it('refuses at once what can never be, and says why', async () => {
     /the root tenant cannot be deleted/,
   )
   await expect(kubectl('delete', 'namespace', 'tenant-root')).rejects.toThrow(/delete the Tenant/)
+
   // Nobody answers for a domain that is not his.
   const spec = { host: 'bank.test' }
   const asSomebody = ['--as', 'somebody', '--as-group', 'tenant-root-super-admin']
@@ -119,13 +124,16 @@ it('gives rights in a tree to whom they belong, and to nobody beside it', async 
   await apply(tenantOf('tenant-acme', 'dev'))
   await shows(/Active/, 'get', 'namespace', 'tenant-acme-dev')
   await apply(tenantOf('tenant-acme-dev', 'web'))
+
   for (const [namespace = '', name = ''] of [
     ['tenant-root', 'other'],
     ['tenant-acme-dev', 'web'],
-  ])
+  ]) {
     await says(namespace, name, /^can be used$/)
+  }
 
   type What = readonly [verb: string, group: string, resource: string, subresource?: string]
+
   const may = async (
     who: string,
     namespace: string,
@@ -141,10 +149,13 @@ it('gives rights in a tree to whom they belong, and to nobody beside it', async 
         resourceAttributes: { verb, group, resource, subresource, namespace },
       },
     }
+
     const { body } = await ask('POST', '/apis/authorization.k8s.io/v1/subjectaccessreviews', review)
     return body.status.allowed as boolean
   }
+
   const APPS = 'apps.cozystack.io'
+
   /** What each level may first do. */
   const levels: Readonly<Record<string, What>> = {
     view: ['list', APPS, 'tenants'],
@@ -152,6 +163,7 @@ it('gives rights in a tree to whom they belong, and to nobody beside it', async 
     admin: ['create', APPS, 'vminstances'],
     'super-admin': ['create', APPS, 'tenants'],
   }
+
   const names = Object.keys(levels)
   const expected: [who: string, level: string][] = names.flatMap((level) => [
     [`group:tenant-acme-dev-web-${level}`, level],
@@ -160,6 +172,7 @@ it('gives rights in a tree to whom they belong, and to nobody beside it', async 
     [`group:tenant-other-${level}`, 'none'],
     [`group:tenant-acme-dev-web-x-${level}`, 'none'],
   ])
+
   expected.push(['account:tenant-acme', 'super-admin'], ['account:tenant-other', 'none'])
   await untilSlowly(
     'the roles to have their rules',
@@ -167,14 +180,18 @@ it('gives rights in a tree to whom they belong, and to nobody beside it', async 
       (await may('group:tenant-root-super-admin', 'tenant-root', levels['super-admin']!)) ||
       undefined,
   )
+
   for (const [who, level] of expected) {
     const allowed: string[] = []
-    for (const name of names)
+    for (const name of names) {
       if (await may(who, 'tenant-acme-dev-web', levels[name]!)) allowed.push(name)
+    }
+
     expect([who, ...allowed]).toEqual([who, ...names.slice(0, names.indexOf(level) + 1)])
     expect(await may(who, 'tenant-acme-dev-web', ['get', '', 'secrets'])).toBe(false)
     expect(await may(who, 'tenant-acme-dev-web', ['create', '', 'pods'])).toBe(false)
   }
+
   // Who has a tenant has nothing above it.
   expect(await may('group:tenant-acme-dev-super-admin', 'tenant-acme', levels.view!)).toBe(false)
 })
@@ -183,6 +200,7 @@ it('lets a suspended tenant and its descendants only read, until it is resumed',
   const namespace = 'tenant-acme-dev-web'
   const file = join(driver.kubernetes.directory, 'disk.json')
   await writeFile(file, JSON.stringify({ ...tenantOf(namespace, 'disk'), kind: 'VMDisk' }))
+
   const create = ['create', '--dry-run=server', '--filename', file]
   const account = (name: string) => [`--as=system:serviceaccount:${name}:${name}`]
   const admin = ['--as=somebody', `--as-group=${namespace}-super-admin`]
@@ -190,12 +208,14 @@ it('lets a suspended tenant and its descendants only read, until it is resumed',
 
   await driver.keelson.keelson('tenant', 'suspend', 'acme-dev', '--reason', 'unpaid')
   await shows(/acme-dev.* is suspended \(unpaid\)/, ...conditions)
+
   for (const user of [account('tenant-acme-dev'), account(namespace), admin]) {
     await shows(/Forbidden/, ...create, ...user)
     const rights = await kubectl('auth', 'can-i', '--list', '-n', namespace, ...user)
     expect(rights).toMatch(/^\*\.apps\.cozystack\.io .*\[get list watch\]/m)
     expect(rights).not.toMatch(/kubevirt\.io\/|update|patch|delete/)
   }
+
   expect(await kubectl(...create, ...account('tenant-acme'))).toMatch('created')
 
   await driver.keelson.keelson('tenant', 'resume', 'acme-dev')
@@ -209,13 +229,16 @@ it('shares one quota among claims, and concurrent volumes and child tenants', as
   const quota = 10n * part
   await apply(tenantOf('tenant-root', 'full', { resourceQuotas: { storage: `${quota}` } }))
   await says('tenant-root', 'full', /^can be used$/)
+
   const storage = 'jsonpath={.items[0].status.hard.requests\\.storage}'
   await shows(/^\d+Mi$/, 'get', 'resourcequota', '-n', 'tenant-full', '-o', storage)
   await apply(tenantOf('tenant-full', 'big', { resourceQuotas: { storage: '32Mi' } }))
   await says('tenant-full', 'big', /^can be used$/)
+
   const tooMuch = { ingress: true, resourceQuotas: { storage: '1Gi' } }
   await apply(tenantOf('tenant-full', 'big', tooMuch))
   await says('tenant-full', 'big', /^tenant "full" has a quota of 320 MiB for storage: /)
+
   // What else was changed holds.
   await shows(/ingress=tenant-full-big/, 'get', 'namespace', 'tenant-full-big', '--show-labels')
   await kubectl('delete', 'tenant', 'big', '-n', 'tenant-full')
@@ -226,51 +249,67 @@ it('shares one quota among claims, and concurrent volumes and child tenants', as
       () => true,
       () => false,
     )
+
   const volume = (index: number) => {
     const spec = { sizeBytes: part, replicas: 1 }
     const request = requestFor(createVolume, { name: `own-${index}`, spec, tenant: 'full' })
     return succeeds(keelson.call(createVolume, request))
   }
+
   const claim = (index: number) => {
     const { metadata, ...rest } = claimOf({ name: `claim-${index}`, mib: 32, storageClass: 'now' })
     return succeeds(apply({ ...rest, metadata: { ...metadata, namespace: 'tenant-full' } }))
   }
+
   const child = (index: number) =>
     succeeds(apply(tenantOf('tenant-full', `c${index}`, { resourceQuotas: { storage: '32Mi' } })))
+
   /** The most that was ever used, or used and set aside for children. */
   let mostBytes = 0n
+
   const look = async () => {
     const { reservedForChildren, used, usedInTree } = (await recordOf('full')).status!
     const [own, below, tree] = [used, reservedForChildren, usedInTree].map(
       (one) => one?.storageBytes ?? 0n,
     )
-    for (const bytes of [own! + below!, tree!]) if (bytes > mostBytes) mostBytes = bytes
+
+    for (const bytes of [own! + below!, tree!]) {
+      if (bytes > mostBytes) mostBytes = bytes
+    }
   }
 
   const asked = Array.from({ length: 20 }, (_, index) => index)
+
   // The claims go first: Kubernetes can lose count of one that it admits while its quota changes.
   const claimed = await Promise.all(asked.slice(0, 4).map(claim))
   expect(claimed).toContain(true)
+
   const bound = ['--for=jsonpath={.status.phase}=Bound', '-n', 'tenant-full', '--timeout=5m']
   await kubectl('wait', 'pvc', '--all', ...bound)
+
   const all = Promise.all([
     Promise.all(asked.map(volume)),
     Promise.all(asked.slice(0, 10).map(child)),
   ])
+
   let isOver = false
   const watched = until('all to be answered', async () => {
     await look()
     return isOver || undefined
   })
+
   const [volumes] = await all
   isOver = true
   await watched
+
   const made = BigInt([...volumes, ...claimed].filter(Boolean).length)
   expect(made * part).toBeLessThanOrEqual(quota)
+
   // Whatever was refused because others were asked to give something back can be had afterwards.
   let index = asked.length
   await until('all of it to be used', async () => {
     if (mostBytes < quota) await volume(index++)
+
     await look()
     return mostBytes >= quota || undefined
   })
@@ -284,6 +323,7 @@ it('shows tenants that were made in Keelson, which are changed there', async () 
   const spec = { parent: 'root', quota: { cpuMillis: 4_000n } }
   await keelson.call(createTenant, requestFor(createTenant, { name: 'made', spec }))
   await says('tenant-root', 'made', /^can be used$/)
+
   const change = ['patch', 'tenant', 'made', '-n', 'tenant-root', '--type=merge', '--patch']
   await expect(kubectl(...change, '{"spec":{"host":"a.b"}}')).rejects.toThrow(/was made in Keelson/)
   await expect(kubectl('delete', 'tenant', 'made', '-n', 'tenant-root')).rejects.toThrow(
@@ -291,6 +331,7 @@ it('shows tenants that were made in Keelson, which are changed there', async () 
   )
   await keelson.call(deleteTenant, requestFor(deleteTenant, { name: 'made' }))
   await shows(/NotFound/, 'get', 'tenant', 'made', '-n', 'tenant-root')
+
   // What is in the namespace may be needed: its owner decides.
   await untilSlowly('the namespace to be free', () =>
     kubectl('delete', 'namespace', 'tenant-made').then(
@@ -305,8 +346,10 @@ it('takes over a tenant that is handed to it', async () => {
   const spec = { parent: 'root', quota: { storageBytes: 64n * MIB } }
   await keelson.call(createTenant, requestFor(createTenant, { name: 'moved', spec }))
   await says('tenant-root', 'moved', /^can be used$/)
+
   const here = ['tenant', 'moved', '-n', 'tenant-root']
   await kubectl('label', ...here, 'keelson.io/read-only-')
+
   const wanted = { resourceQuotas: { storage: '96Mi' }, nodeSelector: 'pool=moved' }
   const more = JSON.stringify({ spec: wanted })
   await kubectl('patch', ...here, '--type=merge', '--patch', more)
@@ -325,18 +368,23 @@ it('takes a tenant away from the leaves, and never what was made in Keelson', as
   await says('tenant-root', 'gone', /^can be used$/)
   await apply(tenantOf('tenant-gone', 'leaf'))
   await says('tenant-gone', 'leaf', /^can be used$/)
+
   const { metadata, ...claim } = claimOf({ name: 'data', mib: 32, storageClass: 'now' })
   await apply({ ...claim, metadata: { ...metadata, namespace: 'tenant-gone-leaf' } })
+
   const bound = ['--for=jsonpath={.status.phase}=Bound', '-n', 'tenant-gone-leaf']
   await kubectl('wait', 'pvc/data', ...bound, '--timeout=5m')
+
   const { createVolume, listVolumes } = VolumeServiceService
   const volumes = async () =>
     (await keelson.call(listVolumes, requestFor(listVolumes, {}))).volumes.filter(({ meta }) =>
       meta!.tenant?.startsWith('gone'),
     )
+
   expect(await volumes()).toMatchObject([
     { meta: { tenant: 'gone-leaf', kubernetes: { name: 'data', namespace: 'tenant-gone-leaf' } } },
   ])
+
   const spec = { sizeBytes: 32n * MIB, replicas: 1 }
   await keelson.call(createVolume, requestFor(createVolume, { name: 'kept', spec, tenant: 'gone' }))
 
@@ -359,12 +407,15 @@ it('does what the manual says', async () => {
   const manual = await readFile(join(ROOT, 'docs/how-to/kubernetes/tenants.md'), 'utf8')
   const blocks = [...manual.matchAll(/^```\n(.*?)^```/gms)].map(([, block]) => block)
   expect(blocks).toHaveLength(8)
+
   const script = join(directory, 'manual')
   await writeFile(script, `set -e\ncd ${directory}\n${blocks.join('')}`)
+
   const environment = {
     KUBECONFIG: driver.kubernetes.kubeconfig,
     PATH: `${dirname(await kubernetesProgram('kubectl'))}:${process.env.PATH}`,
   }
+
   const ran = await run('/bin/bash', [script], environment)
   expect(ran).toMatchObject({ code: 0 })
   expect(ran.stdout).toMatch(/^tenant-root +acme +tenant-acme +True +can be used/m)
@@ -378,6 +429,7 @@ it('leaves the group to Cozystack where that is', async () => {
   await kubectl('patch', 'apiservice', name, '--type=merge', '--patch', JSON.stringify(taken))
   await shows(/GroupTaken.* is served by cozy-system\/cozystack-api/, 'get', 'events')
   await kubectl('delete', 'apiservice', name)
+
   const { apply } = driver.kubernetes
   await untilSlowly('the group to be back', () =>
     apply(tenantOf('tenant-root', 'back')).then(

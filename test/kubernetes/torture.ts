@@ -18,6 +18,7 @@ import { type Claim, claimOf, podOf, snapshotOf } from './objects.ts'
 const { values } = parseArgs({
   options: { rounds: { type: 'string', default: '200' }, seed: { type: 'string' } },
 })
+
 const rounds = Number(values.rounds)
 const seed = Number(values.seed ?? Math.floor(Math.random() * 2 ** 31))
 /** Rounds that go on at once. */
@@ -40,6 +41,7 @@ const PATHS = {
   VolumeAttachment: '/apis/storage.k8s.io/v1/volumeattachments',
   VolumeSnapshotContent: `${SNAPSHOTS}/volumesnapshotcontents`,
 } as const
+
 type Kind = keyof typeof PATHS
 const EVENTS = '/api/v1/namespaces/default/events'
 /** A kwok that was started again does nothing for the 40 s that its old lease has left. */
@@ -56,14 +58,19 @@ let begun = 0
 let killing = Promise.resolve()
 await Promise.all(
   Array.from({ length: AT_ONCE }, async () => {
-    while (begun < rounds && problems.length === 0)
+    while (begun < rounds && problems.length === 0) {
       await playRound(begun++).catch((error) => problems.push(`${error}`))
+    }
   }),
 )
 await killing
-for (const name of ['coordinator', 'agent'] as const)
+
+for (const name of ['coordinator', 'agent'] as const) {
   if (!keelson[name].running) problems.push(`the ${name} has ended by itself`)
+}
+
 if (problems.length === 0) await checkLeftovers()
+
 for (const problem of problems) process.stdout.write(`  PROBLEM ${problem}\n`)
 const verdict = problems.length === 0 ? 'nothing lost, nothing left over' : 'see above'
 const seconds = Math.round((Date.now() - startedAt) / 1_000)
@@ -75,6 +82,7 @@ process.exitCode = problems.length === 0 ? 0 : 1
 /** Sometimes kills something soon, while the change is under way or another one has begun. */
 function mayKill(): void {
   if (rng.next() > KILLS_PER_CHANGE) return
+
   const victims = [killCoordinator, killLayer, killCoordinator, killLayer, killControlPlane]
   const victim = victims[Math.floor(rng.next() * victims.length)]!
   const laterMs = rng.next() * LATER_MS
@@ -111,12 +119,14 @@ async function playRound(index: number): Promise<void> {
     volumeMode: 'Block',
     source: { kind: 'VolumeSnapshot', name },
   }
+
   const cloned: Claim = {
     name: `${name}-cloned`,
     mib: 16,
     volumeMode: 'Block',
     source: { kind: 'PersistentVolumeClaim', name },
   }
+
   const copies = [restored, cloned]
 
   for (const object of [claimOf(data), podOf(name, [data])]) await make(object)
@@ -125,10 +135,12 @@ async function playRound(index: number): Promise<void> {
   await make(snapshotOf(name, name))
   await has('VolumeSnapshot', name, ({ status }) => status?.readyToUse === true)
   for (const object of [...copies.map(claimOf), podOf(`${name}-copies`, copies)]) await make(object)
+
   for (const copy of copies) {
     const found = await read(await volumeOf(copy.name))
     if (found !== name) problems.push(`${copy.name} holds "${found}"`)
   }
+
   const size = { spec: { resources: { requests: { storage: '32Mi' } } } }
   await insist('PATCH', `${PATHS.PersistentVolumeClaim}/${name}`, size)
   await has('PersistentVolumeClaim', name, ({ status }) => status.capacity?.storage === '32Mi')
@@ -138,10 +150,14 @@ async function playRound(index: number): Promise<void> {
     ...[name, `${name}-copies`].map((pod): [Kind, string] => ['Pod', pod]),
     ...[data, ...copies].map((claim): [Kind, string] => ['PersistentVolumeClaim', claim.name]),
   ]
+
   // Users keep to no order.
   all.sort(() => rng.next() - 0.5)
-  for (const [kind, one] of all)
+
+  for (const [kind, one] of all) {
     await insist('DELETE', `${PATHS[kind]}/${one}${kind === 'Pod' ? WITHOUT_KUBELET : ''}`)
+  }
+
   process.stdout.write(`  ${name} is over, ${kills} kills so far\n`)
 }
 
@@ -154,6 +170,7 @@ async function insist(method: string, path: string, body?: object): Promise<any>
     async () => {
       const answer = await kubernetes.ask(method, path, body).catch(() => undefined)
       if (!answer || isPassing(answer)) return delay(100, undefined)
+
       const isDone = { DELETE: 404, POST: 409 }[method] === answer.status
       if (answer.status < 300 || isDone) return answer.body
       throw new Error(`${method} ${path}: ${JSON.stringify(answer.body)}`)
@@ -199,6 +216,7 @@ async function volumeOf(claim: string): Promise<string> {
     claim,
     ({ status }) => status.phase === 'Bound',
   )
+
   const volume = spec.volumeName as string
   await until(
     `${volume} to be attached`,
@@ -207,10 +225,12 @@ async function volumeOf(claim: string): Promise<string> {
       // biome-ignore lint/suspicious/noExplicitAny: what the API server answers.
       const isAttached = ({ spec, status }: any) =>
         spec.source.persistentVolumeName === volume && status?.attached
+
       return items.some(isAttached) || delay(100, undefined)
     },
     LONG_MS,
   )
+
   return volume
 }
 
@@ -231,20 +251,29 @@ async function read(volume: string): Promise<string | undefined> {
 /** Waits until both sides have nothing, and tells what stays. */
 async function checkLeftovers(): Promise<void> {
   const left = new Map<string, readonly string[]>()
+
   async function look(): Promise<true | undefined> {
     await touchNode()
+
     for (const [kind, path] of Object.entries(PATHS)) {
       const items: { metadata: { name: string } }[] = (await insist('GET', path)).items
       const names = items.map(({ metadata }) => metadata.name)
       left.set(kind, names)
     }
-    for (const kind of ['volume', 'snapshot'])
+
+    for (const kind of ['volume', 'snapshot']) {
       left.set(kind, (await answerOf(kind, 'list', '-o', 'name')).stdout.match(/\S+/g) ?? [])
+    }
+
     return [...left.values()].every(({ length }) => length === 0) || delay(1_000, undefined)
   }
+
   await until('nothing to be left', look, LONG_MS).catch(() => undefined)
-  for (const [kind, names] of left)
+
+  for (const [kind, names] of left) {
     if (names.length > 0) problems.push(`${names.length} of ${kind} are left: ${names.join(' ')}`)
+  }
+
   const { code, stdout, stderr } = await answerOf('cluster', 'verify')
   if (code !== 0) problems.push(`cluster verify: ${stdout}${stderr}`)
 }

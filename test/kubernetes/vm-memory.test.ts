@@ -35,6 +35,7 @@ async function allowResize(node: string): Promise<void> {
   const patch = JSON.stringify([
     { op: 'add', path: '/status/containerStatuses/0/resources', value: {} },
   ])
+
   const pod = ['pod', `vm-memory-${node}`, '--namespace=keelson-csi', '--subresource=status']
   await driver.kubernetes.kubectl('patch', ...pod, '--type=json', '--patch', patch)
 }
@@ -55,11 +56,13 @@ async function createPod(name: string, node: string, bytes: number): Promise<str
   const containers = [
     { name: 'app', image: 'app', resources: { requests: { memory: String(bytes) } } },
   ]
+
   const spec = { containers, nodeSelector: { [NODE_SEGMENT]: node } }
   const created = await driver.kubernetes.ask('POST', '/api/v1/namespaces/default/pods', {
     metadata: { name },
     spec,
   })
+
   expect(created.status).toBe(201)
   return until('the scheduler', () => scheduling(name))
 }
@@ -89,7 +92,9 @@ it.each([
 ] as const)('gives pods only the memory that a VM leaves on its %s', async (_, field) => {
   const node = vm[field]
   await allowResize(node)
+
   const { capacity } = (await keelson(`node show ${node}`)).node.status
+
   // The host keeps 5 %.
   const leftBytes = Math.floor(capacity.memoryBytes * 0.95) - Number(vm.reserved.memoryBytes)
 
@@ -100,8 +105,11 @@ it.each([
 it('gives VMs only the memory that pods leave, and withholds that too', async () => {
   const create = (size: string) =>
     keelson(`vm create second --cpu 1 --memory ${size} --node ${vm.node},${vm.standbyNode}`)
-  for (const node of [vm.node, vm.standbyNode])
+
+  for (const node of [vm.node, vm.standbyNode]) {
     await until('the report', async () => (await keelson(`node show ${node}`)).node.status.podUse)
+  }
+
   await expect(create('5GiB')).rejects.toThrow('memory')
 
   const before = await placeholderSize(vm.node)
@@ -122,8 +130,10 @@ it('returns the memory of deleted VMs to pods', async () => {
 it('replaces a placeholder that cannot be resized', async () => {
   const create = (name: string) =>
     keelson(`vm create ${name} --cpu 1 --memory 1GiB --node ${vm.node},${vm.standbyNode}`)
+
   await create('one')
   await untilRunning(vm.node)
+
   const before = await placeholderSize(vm.node)
 
   await create('two')

@@ -23,6 +23,7 @@ it('gives pods volumes, snapshots, copies and more room, and leaves nothing', as
   const { keelson, node } = driver.keelson
   const show = (path: string, ...what: readonly string[]) =>
     kubectl('get', ...what, '--output', `jsonpath=${path}`)
+
   const has = (what: string, field: string, value: string) =>
     kubectl('wait', `--for=jsonpath={${field}}=${value}`, what, PATIENCE)
 
@@ -30,9 +31,11 @@ it('gives pods volumes, snapshots, copies and more room, and leaves nothing', as
   const raw: Claim = { name: 'raw', mib: 64, volumeMode: 'Block' }
   await apply(claimOf(data), claimOf(raw), podOf('app', [data, raw]))
   await kubectl('wait', '--for=condition=Ready', 'pod/app', PATIENCE)
+
   const volumes = (await show('{.items[*].spec.volumeName}', 'pvc')).split(' ')
   const made = (await keelson('volume', 'list', '-o', 'name')).stdout.trim().split('\n')
   expect(made).toEqual(volumes.map((name) => `volume/${name}`).sort())
+
   const use = '{.spec.nodeName} {.spec.source.persistentVolumeName} {.status.attached}'
   await untilSlowly('both volumes to be attached', async () => {
     const shown = await show(`{range .items[*]}${use}{"\\n"}{end}`, 'volumeattachment')
@@ -41,17 +44,20 @@ it('gives pods volumes, snapshots, copies and more room, and leaves nothing', as
 
   await apply(snapshotOf('monday', 'data'))
   await has('volumesnapshot/monday', '.status.readyToUse', 'true')
+
   const restored: Claim = {
     name: 'restored',
     mib: 96,
     source: { kind: 'VolumeSnapshot', name: 'monday' },
   }
+
   const cloned: Claim = {
     name: 'cloned',
     mib: 64,
     volumeMode: 'Block',
     source: { kind: 'PersistentVolumeClaim', name: 'raw' },
   }
+
   await apply(claimOf(restored), claimOf(cloned), podOf('copies', [restored, cloned]))
   await kubectl('wait', '--for=condition=Ready', 'pod/copies', PATIENCE)
   await has('pvc/restored', '.status.capacity.storage', '96Mi')
@@ -59,15 +65,20 @@ it('gives pods volumes, snapshots, copies and more room, and leaves nothing', as
   const more = JSON.stringify({ spec: { resources: { requests: { storage: '128Mi' } } } })
   for (const name of ['data', 'raw']) await kubectl('patch', 'pvc', name, '--patch', more)
   await has('pvc/raw', '.status.capacity.storage', '128Mi')
+
   // The rest of a directory's growth is its kubelet's.
   await kubectl('wait', '--for=condition=FileSystemResizePending', 'pvc/data', PATIENCE)
   await has(`pv/${await show('{.spec.volumeName}', 'pvc/data')}`, '.spec.capacity.storage', '128Mi')
 
   await kubectl('delete', 'pod,pvc,volumesnapshot', '--all', PATIENCE)
+
   const left = () => kubectl('get', 'pv,volumesnapshotcontent,volumeattachment', '--output', 'name')
   await untilSlowly('nothing to be left', async () => (await left()) === '' || undefined)
-  for (const kind of ['volume', 'snapshot'])
+
+  for (const kind of ['volume', 'snapshot']) {
     expect((await keelson(kind, 'list', '-o', 'name')).stdout).toBe('')
+  }
+
   expect((await keelson('cluster', 'verify')).code).toBe(0)
 })
 
@@ -82,14 +93,17 @@ it('tells on a claim what is wrong with it, and makes nothing twice', async () =
       '-p',
       JSON.stringify({ spec: { resources: { requests: { storage } } } }),
     )
+
   const hears = (name: string, message: RegExp) =>
     untilSlowly(`${name} to hear ${message}`, async () => {
       const selector = `--field-selector=involvedObject.name=${name}`
       const events = await kubectl('get', 'events', selector, '-o', 'jsonpath={.items[*].message}')
       return message.test(events) || undefined
     })
+
   const isBound = (name: string) =>
     kubectl('wait', '--for=jsonpath={.status.phase}=Bound', `pvc/${name}`, PATIENCE)
+
   const classOf = (name: string, parameters: Readonly<Record<string, string>>) => ({
     apiVersion: 'storage.k8s.io/v1',
     kind: 'StorageClass',
@@ -98,6 +112,7 @@ it('tells on a claim what is wrong with it, and makes nothing twice', async () =
     parameters,
     allowVolumeExpansion: true,
   })
+
   const longest = 'n'.repeat(63)
   const now = (name: string, mib = 32) => claimOf({ name, mib, storageClass: 'now' })
   const TIB = 2 ** 20
@@ -114,6 +129,7 @@ it('tells on a claim what is wrong with it, and makes nothing twice', async () =
   await isBound('early')
 
   await isBound(longest)
+
   const volumeName = await kubectl('get', 'pvc', longest, '-o', 'jsonpath={.spec.volumeName}')
   const second = now('second')
   await apply({ ...second, spec: { ...second.spec, volumeName } })
@@ -132,6 +148,7 @@ it('tells on a claim what is wrong with it, and makes nothing twice', async () =
   const found = await keelson('volume', 'list', '--selector', label, '-o', 'name')
   expect(found.stdout.trim()).toBe(`volume/${volumeName}`)
   expect((await keelson('volume', 'list', '-o', 'json')).json().volumes).toHaveLength(2)
+
   // What was made outlives its class, and can be deleted without it.
   await kubectl('delete', 'storageclass', 'now', 'early')
   await kubectl('delete', 'pvc', '--all', PATIENCE)
@@ -160,6 +177,7 @@ it('does what the manual says, with copies on simulated hosts', async () => {
     '--log-level',
     'error',
   ])
+
   try {
     for (const name of ['sim-a-01', 'sim-b-01', 'sim-c-01']) {
       const place = ['--node', name, '--kind', 'FILE_THIN', '--path', '/pool']
@@ -169,21 +187,29 @@ it('does what the manual says, with copies on simulated hosts', async () => {
       })
       await register(driver.kubernetes, name)
     }
+
     await kubectl('cordon', driver.keelson.node)
+
     const manual = join(ROOT, 'docs/tutorial/first-kubernetes-volume.md')
     const [, text = ''] = (await readFile(manual, 'utf8')).split('## A pod with a volume')
     const lines = [...text.matchAll(/^```\n(kubectl.*?)^```/gms)].map(([, block]) => block)
     expect(lines).toHaveLength(2)
+
     const script = join(directory, 'manual')
     await writeFile(script, `set -e\nkeelson() { ${ROOT}keelson "$@"; }\n${lines.join('')}`)
+
     const environment = {
       KUBECONFIG: kubeconfig,
       KEELSON_CONFIG: join(directory, 'config.yaml'),
       PATH: `${dirname(await kubernetesProgram('kubectl'))}:${process.env.PATH}`,
     }
+
     expect(await run('/bin/bash', [script], environment)).toMatchObject({ code: 0 })
-    for (const name of ['data', 'restored'])
+
+    for (const name of ['data', 'restored']) {
       await kubectl('wait', '--for=jsonpath={.status.phase}=Bound', `pvc/${name}`, PATIENCE)
+    }
+
     const { volumes } = (await keelson('volume', 'list', '-o', 'json')).json()
     expect(volumes.map(({ spec }: { spec: { replicas: number } }) => spec.replicas)).toEqual([2, 2])
     await kubectl('delete', 'pod,pvc,volumesnapshot', '--all', PATIENCE)

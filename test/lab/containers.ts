@@ -98,6 +98,7 @@ export async function startContainers(options: ContainerOptions): Promise<Contai
       process.env.LAB_SUITE ?? '',
       options.libvirt ? '--libvirt' : '',
     ))
+
   const directory = await mkdtemp('/var/tmp/keelson-')
   const namespace = basename(directory)
   const site: Site = { directory, namespace, image, kubelet: options.kubelet ?? false }
@@ -109,22 +110,27 @@ export async function startContainers(options: ContainerOptions): Promise<Contai
     ip -n ${namespace} link set lo up
     ip -n ${namespace} address add ${SUBNET}.1/24 dev lan
     ssh-keygen -lf host-key.pub | cut -d' ' -f2`)
+
   const servers = options.names.map((name, index) =>
     createContainer(site, name, `${SUBNET}.${11 + index}`),
   )
+
   const hosts = servers.map(({ url }) => ({ ssh: url, key, node: '' }))
   await writeFile(join(directory, '.config/keelson/hosts.yaml'), stringify({ hosts }))
+
   async function stop(): Promise<void> {
     await Promise.all(servers.map((server) => server.remove()))
     await shell(`ip netns delete ${namespace}`)
     await rm(directory, { recursive: true })
   }
+
   const boots = await Promise.allSettled(servers.map((server) => server.reinstall()))
   const failure = boots.find((boot) => boot.status === 'rejected')
   if (failure) {
     await stop()
     throw failure.reason
   }
+
   return {
     directory,
     namespace,
@@ -146,6 +152,7 @@ async function runOnWorkstation(
     env: { PATH: process.env.PATH, HOME: directory, NODE_COMPILE_CACHE: join(directory, '.cache') },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
+
   let [stdout, stderr] = ['', '']
   child.stdout.on('data', (text) => {
     stdout += text
@@ -155,6 +162,7 @@ async function runOnWorkstation(
     if (process.env.LAB_VERBOSE) process.stderr.write(text)
     if (killAt?.test(stderr)) child.kill('SIGKILL')
   })
+
   const [code] = await once(child, 'close')
   return { code, stdout, stderr }
 }
@@ -168,10 +176,12 @@ function createContainer(
   const directory = join(site.directory, name)
   const root = join(directory, 'root')
   const cgroups = `$(findmnt -nt cgroup2 -o TARGET | head -n 1) $(findmnt -nt cgroup -O name=systemd -o TARGET) ${site.kubelet ? CONTROLLERS : ''}`
+
   // Neither containerd nor the kubelet can keep its state on an overlay.
   const binds = ['containerd', 'kubelet'].map(
     (part) => `--bind ${directory}/${part}:/var/lib/${part}`,
   )
+
   const kubeletFlags = site.kubelet ? `${binds.join(' ')} --system-call-filter='@keyring bpf'` : ''
   let nspawn: ChildProcess | undefined
   let exited: Promise<unknown> = Promise.resolve()
@@ -189,6 +199,7 @@ function createContainer(
 
   async function kill(): Promise<void> {
     if (isOn()) await output('kill', '-KILL', await initPid())
+
     await exited
   }
 
@@ -203,12 +214,16 @@ function createContainer(
       exec systemd-nspawn --boot --directory ${root} --machine ${namespace} --keep-unit --register=no \\
         --network-namespace-path /run/netns/${namespace} --link-journal=no \\
         --capability=CAP_NET_ADMIN --resolv-conf=off --console=read-only ${kubeletFlags}`
+
     await removeCgroups()
     nspawn = spawn('sh', ['-ec', script], { stdio: 'ignore' })
     exited = once(nspawn, 'exit')
+
     while ((await shell(`ip netns exec ${namespace} ss -Hltn sport 22`)) === '') {
-      if (!isOn())
+      if (!isOn()) {
         throw new Error(`${name} did not boot: ${await readFile(`${directory}/console.log`)}`)
+      }
+
       await delay(500)
     }
   }

@@ -41,8 +41,10 @@ export const DEFAULT_DISKS: readonly DiskSpec[] = [
 /** Path of a disk in the guest, the same over reboots. */
 export function diskPath(host: string, { name, bus = 'virtio', identity }: DiskSpec): string {
   // QEMU reads the number as it is written in JSON, which may round it.
-  if (typeof identity?.wwn === 'number')
+  if (typeof identity?.wwn === 'number') {
     return `/dev/disk/by-id/wwn-0x${BigInt(JSON.stringify(identity.wwn)).toString(16)}`
+  }
+
   return `/dev/disk/by-id/${DEVICES[bus].link(identity?.serial ?? `${host}-${name}`)}`
 }
 

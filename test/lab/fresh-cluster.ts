@@ -61,8 +61,11 @@ export async function installServer(host: LabServer, { home }: Workstation): Pro
   await host.write('/root/.ssh/authorized_keys', await readFile(join(home, '.ssh/id_ed25519.pub')))
   await host.write('/etc/systemd/system.conf.d/lab.conf', SLOW_NODE)
   await host.write('/etc/systemd/system/lab-server.service', BOOT_UNIT)
-  for (const [unit, dropIn] of Object.entries(PRIORITIES))
+
+  for (const [unit, dropIn] of Object.entries(PRIORITIES)) {
     await host.write(`/etc/systemd/system/${unit}.d/lab.conf`, dropIn)
+  }
+
   await host.ok(`set -e
     echo 'deb [trusted=yes] http://${WEB_SERVER}/debian ./' >/etc/apt/sources.list
     echo 'nameserver ${WEB_SERVER}' >/etc/resolv.conf
@@ -91,12 +94,14 @@ export async function startFreshCluster(name: string): Promise<FreshCluster> {
       ? startUmlLab(name, uml)
       : startLab({ name, image: 'fresh', memoryMiB: 2048, disks })),
   )
+
   const workstation = stack.use(await startWorkstation(lab))
   const drbdPackage = join(workstation.home, 'drbd.deb')
   buildImage('drbd-package', drbdPackage)
   await symlink(join(buildImage('fresh'), 'mirror'), join(workstation.home, 'www/debian'))
   await symlink(buildImage('ssh-guest'), join(workstation.home, 'www/debian-13'))
   await Promise.all(lab.hosts.map((host) => installServer(host, workstation)))
+
   const running = stack.move()
   return {
     lab,

@@ -44,6 +44,7 @@ export async function startFreshContainers(names: readonly string[]): Promise<Co
   stack.defer(() => rmSync(image, { recursive: true }))
   execFileSync('unsquashfs', ['-q', '-n', '-f', '-d', image, join(fresh, 'root.squashfs')])
   cpSync(join(fresh, 'mirror'), join(image, 'srv/mirror'), { recursive: true })
+
   const site = await startContainers({ names, image })
   stack.defer(async () => {
     await Promise.allSettled(names.map((name) => site.server(name).ok(DETACH)))

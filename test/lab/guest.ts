@@ -8,7 +8,6 @@ import { type Machine, qemuArgs } from './qemu.ts'
 import { monitor } from './qmp.ts'
 import { findSnapshot, prepareWaking, saveSnapshot, wake } from './snapshot.ts'
 
-/** A running guest. */
 export interface Guest {
   readonly process: ChildProcess
   /** Ports of this machine that lead to it. */
@@ -29,6 +28,7 @@ export function boot(machine: Machine): Promise<Guest> {
  */
 export async function wakeOrBoot(machine: Machine): Promise<Guest> {
   if (machine.accelerator.name === 'kvm') return boot(machine)
+
   const { directory, isThere } = await findSnapshot(machine)
   if (isThere) return started(machine, await prepareWaking(machine, directory), () => wake(machine))
   return started(machine, [], async (isReady) => {
@@ -44,18 +44,22 @@ async function started(
   whenUp: (isReady: Promise<void>) => Promise<void>,
 ): Promise<Guest> {
   await rm(machine.qmpPath, { force: true })
+
   // The signal reaches QEMU even if this process is killed: no guest is ever left behind.
   const guest = spawn(
     'setpriv',
     ['--pdeathsig', 'KILL', 'qemu-system-x86_64', ...qemuArgs(machine), ...args],
     { stdio: ['ignore', 'pipe', 'pipe'] },
   )
+
   const { isReady, hasEnded } = watch(guest, machine)
   const timer = setTimeout(() => guest.kill('SIGKILL'), PATIENCE_MS)
+
   const up = async () => {
     await whenUp(isReady)
     return { process: guest, ...(await enter(machine)) }
   }
+
   try {
     return await Promise.race([up(), hasEnded])
   } catch (error) {
@@ -72,16 +76,19 @@ function watch(guest: ChildProcess, { name, consolePath }: Machine) {
   const ready = Promise.withResolvers<void>()
   const ended = Promise.withResolvers<never>()
   let tail = ''
-  for (const stream of [guest.stdout, guest.stderr])
+  for (const stream of [guest.stdout, guest.stderr]) {
     stream?.on('data', (data: Buffer) => {
       log.write(data)
       tail = (tail + data.toString('latin1')).slice(-4_000)
       if (tail.includes('lab: ready')) ready.resolve()
     })
+  }
+
   const end = (error: Error) => {
     log.end()
     ended.reject(error)
   }
+
   guest.once('error', end)
   guest.once('close', (code, signal) => {
     // The summary of a run shows the first lines only.
@@ -89,6 +96,7 @@ function watch(guest: ChildProcess, { name, consolePath }: Machine) {
     const how = [signal ?? `exit code ${code}`, ...why].join('\n')
     end(new Error(`${name} ended: ${how}\nits last words:\n${tail}`))
   })
+
   // Most guests end when nobody waits for that.
   ended.promise.catch(() => undefined)
   return { isReady: ready.promise, hasEnded: ended.promise }
@@ -97,11 +105,13 @@ function watch(guest: ChildProcess, { name, consolePath }: Machine) {
 /** Finds the ports into a guest, and makes it part of the present. */
 async function enter({ qmpPath }: Machine): Promise<Pick<Guest, 'ports'>> {
   const forwards = await monitor(qmpPath, 'info usernet')
+
   const portTo = (port: number) => {
     const match = new RegExp(`127\\.0\\.0\\.1 +(\\d+) +10\\.0\\.3\\.15 +${port} `).exec(forwards)
     if (!match) throw new Error(`no way to port ${port} of the guest in:\n${forwards}`)
     return Number(match[1])
   }
+
   const ports = { run: portTo(60000), terminal: portTo(60001) }
   const { exitCode, stderr } = await runInGuest(
     ports.run,

@@ -77,6 +77,7 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
   const known = new Map(options.disks.map((disk) => [disk.name, disk]))
   const plugged = new Set(known.keys())
   let ports = { run: 0, terminal: 0 }
+
   // Who reached the host before finds it at the same port after a boot.
   const forwards = new Map<number, number>()
   for (const port of options.openPorts ?? []) forwards.set(port, await freePort())
@@ -111,10 +112,13 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
     ),
     async boot() {
       if (guest) throw new Error(`${name} runs already`)
+
       const start = isNew ? wakeOrBoot : boot
+
       // QEMU cannot keep NVMe disks in a snapshot, so a new host gets them when it is up.
       const later = [...plugged].filter((disk) => isNew && specOf(disk).bus === 'nvme')
       isNew = false
+
       const started = await start({
         ...options,
         memoryMiB,
@@ -126,6 +130,7 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
           .filter((disk) => !later.includes(disk))
           .map((disk) => ({ spec: specOf(disk), file: file(disk) })),
       })
+
       ports = started.ports
       guest = started.process
       guest.once('exit', () => {
@@ -135,6 +140,7 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
     },
     async powerCut() {
       if (!guest) return
+
       const ended = new Promise((resolve) => guest?.once('exit', resolve))
       guest.kill('SIGKILL')
       await ended
@@ -159,6 +165,7 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
       known.set(spec.name, spec)
       plugged.add(spec.name)
       if (!guest) return
+
       const { backend, device } = diskObjects(name, spec, file(spec.name))
       await qmp(qmpPath, 'blockdev-add', backend)
       await qmp(qmpPath, 'device_add', device)
@@ -168,6 +175,7 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
       const path = diskPath(name, specOf(disk))
       plugged.delete(disk)
       if (!guest) return
+
       await qmp(qmpPath, 'device_del', { id: `disk-${disk}` })
       await host.waitFor(`! test -b ${path}`)
       await retry(() => qmp(qmpPath, 'blockdev-del', { 'node-name': `file-${disk}` }))
@@ -176,6 +184,7 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
       await qmp(qmpPath, 'set_link', { name: 'control', up })
     },
   }
+
   return host
 }
 
@@ -195,8 +204,11 @@ export function createHostShell(name: string, sh: LabHost['sh']): HostShell {
       for (;;) {
         const result = await host.sh(script)
         if (result.exitCode === 0) return result.stdout.replace(/\n$/, '')
-        if (Date.now() > deadline)
+
+        if (Date.now() > deadline) {
           throw new Error(`${name}: after ${timeoutMs} ms still ${describe(script, result)}`)
+        }
+
         await delay(250)
       }
     },
@@ -209,6 +221,7 @@ export function createHostShell(name: string, sh: LabHost['sh']): HostShell {
       await host.ok(`date -s @${(Date.now() + ms) / 1000}`)
     },
   }
+
   return host
 }
 
@@ -219,10 +232,13 @@ async function retry(act: () => Promise<unknown>): Promise<void> {
       await act()
         .then(() => true)
         .catch(() => false)
-    )
+    ) {
       return
+    }
+
     await delay(100)
   }
+
   await act()
 }
 

@@ -23,6 +23,7 @@ export async function startKubelet(
 ): Promise<void> {
   const access = await readFile(kubeconfig, 'utf8')
   await host.write('/etc/kubernetes/kubeconfig', access.replace('127.0.0.1', OUTSIDE))
+
   // Go interrupts its own threads all the time, which an emulated processor is slow at. The
   // registrar ends when it has waited for the driver for a while; in a pod it is started again.
   await host.ok(`

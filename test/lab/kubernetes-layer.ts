@@ -39,6 +39,7 @@ export async function startLayer(
     const args = [...asked, ...patience]
     sidecars.push(startContainer({ program, args, environment: {}, log: path(`${name}.log`) }))
   }
+
   return {
     async [Symbol.asyncDispose]() {
       await Promise.all([layer.stop('SIGKILL'), ...sidecars.map((one) => one.stop())])

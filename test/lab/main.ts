@@ -82,6 +82,7 @@ async function archive(): Promise<Buffer> {
   const run = promisify(execFile)
   const directory = await mkdtemp(join(tmpdir(), 'keelson-push-'))
   await run(fileURLToPath(new URL('image/pack', import.meta.url)), [directory])
+
   const options = { encoding: 'buffer', maxBuffer: 2 ** 28 } as const
   const { stdout } = await run('tar', ['-c', '-C', directory, 'keelson-agent', 'lib'], options)
   await rm(directory, { recursive: true })
@@ -93,19 +94,23 @@ async function serve(name: string, hosts: number, memoryMiB: number): Promise<vo
   const stopped = Promise.withResolvers<void>()
   const server = createServer({ allowHalfOpen: true }, async (socket) => {
     socket.on('error', () => socket.destroy())
+
     try {
       const { verb, args } = JSON.parse(await text(socket)) as Order
       if (verb === 'stop') stopped.resolve()
       else if (!VERBS[verb]) throw new Error(`unknown verb "${verb}"; see --help`)
+
       const result = await VERBS[verb]?.(lab, args)
       socket.end(JSON.stringify(result ?? { exitCode: 0, stdout: '', stderr: '' }))
     } catch (error) {
       socket.end(JSON.stringify({ exitCode: 1, stdout: '', stderr: `${error}\n` }))
     }
   })
+
   server.listen(join(lab.directory, 'orders'))
   process.once('SIGINT', () => stopped.resolve())
   process.once('SIGTERM', () => stopped.resolve())
+
   const names = lab.hosts.map((host) => host.name).join(', ')
   process.stderr.write(`${names} are up (${lab.accelerator}); consoles are in ${lab.directory}\n`)
   await stopped.promise
@@ -117,6 +122,7 @@ async function order(name: string, what: Order): Promise<ShellResult> {
     path: join(tmpdir(), 'keelson-lab', name, 'orders'),
     allowHalfOpen: true,
   })
+
   await once(socket, 'connect').catch(() => {
     throw new Error(`no lab named ${name} runs here; start one with: test/lab/lab start`)
   })
@@ -127,6 +133,7 @@ async function order(name: string, what: Order): Promise<ShellResult> {
 async function terminal(name: string, host: string): Promise<void> {
   const { stdout, stderr } = await order(name, { verb: 'terminal-port', args: [host] })
   if (stderr) throw new Error(stderr)
+
   const socket = connect(Number(stdout), '127.0.0.1')
   process.stdin.setRawMode?.(true)
   process.stdin.pipe(socket).pipe(process.stdout)
@@ -145,16 +152,21 @@ async function main(): Promise<number> {
       help: { type: 'boolean', short: 'h', default: false },
     },
   })
+
   const [verb, ...args] = positionals
-  if (verb === undefined || values.help) process.stdout.write(HELP)
-  else if (verb === 'start') await serve(values.lab, Number(values.hosts), Number(values.memory))
-  else if (verb === 'terminal') await terminal(values.lab, args[0] ?? '')
-  else {
+  if (verb === undefined || values.help) {
+    process.stdout.write(HELP)
+  } else if (verb === 'start') {
+    await serve(values.lab, Number(values.hosts), Number(values.memory))
+  } else if (verb === 'terminal') {
+    await terminal(values.lab, args[0] ?? '')
+  } else {
     const { exitCode, stdout, stderr } = await order(values.lab, { verb, args })
     process.stdout.write(stdout)
     process.stderr.write(stderr)
     return exitCode
   }
+
   return 0
 }
 

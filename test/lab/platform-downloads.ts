@@ -72,6 +72,7 @@ export async function buildDownloads(directory: string): Promise<void> {
     pack ${pinnedName('etcd')} -C ${suppliedPart('.')} --transform 's,^,release/,' ${ETCD.join(' ')}
     pack ${pinnedName('helm')} -C ${dirname(await kubernetesProgram('helm'))} --transform 's,^,linux-amd64/,' helm
     sha256sum ${PINS.map(({ url }) => basename(url)).join(' ')} >SHA256SUMS`
+
   await runCommand('bash', ['-ec', script], { cwd: directory })
 
   const images: ImageSpec[] = [
@@ -98,6 +99,8 @@ export async function buildDownloads(directory: string): Promise<void> {
     },
     POSTGRES,
   ]
-  for (const image of images)
+
+  for (const image of images) {
     await saveImage(join(directory, 'images', `${basename(image.name).split(':')[0]}.tar`), image)
+  }
 }

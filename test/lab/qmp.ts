@@ -17,6 +17,7 @@ export async function qmp(
   try {
     socket.write(`${JSON.stringify({ execute: 'qmp_capabilities' })}\n`)
     socket.write(`${JSON.stringify({ execute, arguments: args, id: 'asked' })}\n`)
+
     for await (const line of createInterface({ input: socket })) {
       const message = JSON.parse(line)
       if (message.id !== 'asked') continue
@@ -26,6 +27,7 @@ export async function qmp(
   } finally {
     socket.destroy()
   }
+
   throw new Error(`QEMU ended during ${execute}`)
 }
 
@@ -38,6 +40,7 @@ async function open(path: string): Promise<Socket> {
       return socket
     } catch (error) {
       if (attempt === ATTEMPTS) throw error
+
       await delay(50)
     }
   }

@@ -20,6 +20,7 @@ export async function findSnapshot(machine: Machine) {
   // Everything but the directory of the lab and the ports to a guest decides what it is like.
   const anywhere = qemuArgs({ ...machine, portTo: () => 0 })
   const args = JSON.stringify(anywhere).replaceAll(dirname(machine.switchPath), '')
+
   // A guest counts time by the processor it was booted on.
   const made = `${version}${args}${cpus()[0]?.model}`
   const key = createHash('sha256').update(made).digest('hex').slice(0, 16)
@@ -28,6 +29,7 @@ export async function findSnapshot(machine: Machine) {
     () => true,
     () => false,
   )
+
   return { directory, isThere }
 }
 
@@ -37,10 +39,13 @@ export async function saveSnapshot(machine: Machine, directory: string): Promise
   await mkdir(part)
   await qmp(machine.qmpPath, 'stop')
   await qmp(machine.qmpPath, 'migrate', { uri: `exec:zstd -q -1 >${part}/memory` })
+
   const status = await leaving(machine, 'query-migrate', ['setup', 'active', 'device'])
   if (status !== 'completed') throw new Error(`the snapshot of ${machine.name} is ${status}`)
+
   await copy(machine.statePath, join(part, 'state'))
   await qmp(machine.qmpPath, 'cont')
+
   // Another lab may have been faster; one of the two is enough.
   await rename(part, directory).catch(() => rm(part, { recursive: true, force: true }))
 }
@@ -63,6 +68,7 @@ async function leaving(machine: Machine, query: string, statuses: string[]): Pro
   for (;;) {
     const { status } = (await qmp(machine.qmpPath, query)) as { status?: string }
     if (status !== undefined && !statuses.includes(status)) return status
+
     await delay(20)
   }
 }

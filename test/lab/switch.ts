@@ -50,10 +50,12 @@ export function announcement({ port, system }: Neighbour): Buffer {
     const bytes = Buffer.concat(
       value.map((one) => (typeof one === 'string' ? Buffer.from(one) : one)),
     )
+
     const head = Buffer.alloc(2)
     head.writeUInt16BE((type << 9) | bytes.length)
     return Buffer.concat([head, bytes])
   }
+
   return Buffer.concat([
     GROUP,
     SWITCH,
@@ -73,8 +75,10 @@ function interfaceIn(frame: Buffer): string {
     const head = frame.readUInt16BE(at)
     const end = at + 2 + (head & 0x1ff)
     if (head >> 9 === 4) return frame.toString('utf8', at + 2, end)
+
     at = end
   }
+
   return ''
 }
 
@@ -85,6 +89,7 @@ export async function isListening(path: string): Promise<boolean> {
     () => true,
     () => false,
   )
+
   socket.destroy()
   return answer
 }
@@ -93,8 +98,10 @@ export async function isListening(path: string): Promise<boolean> {
 export async function startSwitch(path: string): Promise<Switch> {
   const ports = new Set<Socket>()
   const hostOf = new Map<Socket, number>()
+
   /** Where an address was last seen; guests may have bridges with addresses of their own. */
   const portOf = new Map<string, Socket>()
+
   /** Where an interface is, by the name its host gives it. */
   const interfaces = new Map<string, Socket>()
   const listeners: ((frame: Buffer) => void)[] = []
@@ -103,12 +110,16 @@ export async function startSwitch(path: string): Promise<Switch> {
 
   const forward = (from: Socket, frame: Buffer) => {
     for (const listener of listeners) listener(frame.subarray(4))
+
     // What neighbours say to each other goes no further.
     if (frame.subarray(4, 10).equals(GROUP)) return void interfaces.set(interfaceIn(frame), from)
+
     const to = frame.toString('hex', 4, 10)
     const source = frame.toString('hex', 10, 16)
     if (source.startsWith('5254000002')) hostOf.set(from, Number.parseInt(source.slice(10), 16))
+
     portOf.set(source, from)
+
     const isGroup = (frame[4]! & 1) === 1
     const known = isGroup ? undefined : portOf.get(to)
     for (const port of known ? [known] : ports) {
@@ -126,17 +137,23 @@ export async function startSwitch(path: string): Promise<Switch> {
       for (;;) {
         const end = at + 4 + (bytes.length - at >= 4 ? bytes.readUInt32BE(at) : Infinity)
         if (end > bytes.length) break
+
         forward(port, bytes.subarray(at, end))
         at = end
       }
+
       rest = bytes.subarray(at)
     })
     port.on('error', () => port.destroy())
     port.on('close', () => {
       ports.delete(port)
-      for (const [address, at] of portOf) if (at === port) portOf.delete(address)
+
+      for (const [address, at] of portOf) {
+        if (at === port) portOf.delete(address)
+      }
     })
   })
+
   server.listen(path)
   await once(server, 'listening')
   return {

@@ -44,8 +44,10 @@ const KERNEL_ARGS = `mem=1536M con=null ssl=null con0=null,fd:1 loglevel=4 audit
 export async function startUmlLab(name: string, parts: string): Promise<ServerLab> {
   installTools(['test/lab/uml'])
   const directory = join(tmpdir(), 'keelson-lab', name)
-  if (await isListening(join(directory, 'n1.shell')))
+  if (await isListening(join(directory, 'n1.shell'))) {
     throw new Error(`a lab named ${name} runs already`)
+  }
+
   rmSync(directory, { recursive: true, force: true })
   mkdirSync(directory, { recursive: true })
   execFileSync(join(import.meta.dirname, 'image/uml/build'), [resolve(parts), directory])
@@ -55,9 +57,11 @@ export async function startUmlLab(name: string, parts: string): Promise<ServerLa
     cwd: directory,
     stdio: ['ignore', 'pipe', 'inherit'],
   })
+
   stack.defer(() => void network.kill('SIGKILL'))
   await Promise.race([once(network.stdout, 'data'), once(network, 'exit')])
   if (network.exitCode !== null) throw new Error("the lab's network did not start")
+
   const namespace = `/proc/${network.pid}/ns/net`
   const site: Site = { directory, kernel: resolve(parts, 'linux'), namespace }
   const hosts = IDS.map((id) => stack.use(createServer(site, id)))
@@ -68,6 +72,7 @@ export async function startUmlLab(name: string, parts: string): Promise<ServerLa
     const input = ports.map((port) => `link set dev ${port} isolated ${state}\n`).join('')
     execFileSync('nsenter', [`--net=${namespace}`, 'bridge', '-batch', '-'], { input })
   }
+
   const running = stack.move()
   return {
     directory,
@@ -118,25 +123,31 @@ function createServer(site: Site, id: number): LabServer & AsyncDisposable {
     `lab_id=${id}`,
     `lab_hosts=${IDS.length}`,
   ]
+
   let kernel: ChildProcess | undefined
   mkdirSync(cwd)
   execFileSync('truncate', ['-s', '8G', 'state', 'd1'], { cwd })
 
   function boot(): Promise<void> {
     if (kernel) throw new Error(`${name} runs already`)
+
     const ready = Promise.withResolvers<void>()
+
     // Its memory is a file in TMPDIR.
     const env = { ...process.env, TMPDIR: '/dev/shm' }
     const child = spawn('setpriv', [...CONTAINED, ...command], { cwd, env })
     let tail = ''
-    for (const stream of [child.stdout, child.stderr])
+    for (const stream of [child.stdout, child.stderr]) {
       stream.on('data', (data: Buffer) => {
         appendFileSync(join(cwd, 'console.log'), data)
         tail = (tail + data).slice(-4_000)
         if (tail.includes('lab: ready')) ready.resolve()
+
         // A reboot ends the server, as it ends the lab's QEMU.
         if (tail.includes('reboot: Restarting')) child.kill('SIGKILL')
       })
+    }
+
     child.once('close', () => {
       kernel = undefined
       ready.reject(new Error(`${name} ended:\n${tail}`))

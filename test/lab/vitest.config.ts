@@ -14,6 +14,7 @@ const DRBD_9 = [
   'replica-safety',
   'transitions',
 ].map((name) => `test/lab/scenarios/${name}.lab.ts`)
+
 const DRBD_8 = ['suspend', 'unsent-writes'].map((name) => `test/lab/scenarios/${name}.lab.ts`)
 const LINBIT_PACKAGES = ['cluster-init', 'dkms'].map((name) => `test/lab/scenarios/${name}.lab.ts`)
 

@@ -30,7 +30,6 @@ export interface CommandResult {
   readonly output: string
 }
 
-/** A running workstation. */
 export interface Workstation extends Disposable {
   readonly home: string
   /** Runs a shell command in the checkout, and logs it to workstation.log. */
@@ -64,17 +63,22 @@ export async function startWorkstation(lab: ServerLab): Promise<Workstation> {
     join(home, 'etc/hosts'),
     lab.hosts.map((one) => `${one.address} ${one.name}\n`).join(''),
   )
+
   // ssh takes the home directory from here, not from HOME.
   writeFileSync(join(home, 'etc/passwd'), `root:x:0:0::${home}:/bin/sh\n`)
+
   const inNetwork = lab.namespace
     ? ['nsenter', `--net=${lab.namespace}`, 'unshare', '--mount', 'sh', '-ec', `${NETWORK}; wait`]
     : ['unshare', '--net', '--mount', 'sh', '-ec', NETWORK + TO_SWITCH]
+
   const network = spawn('setpriv', ['--pdeathsig', 'KILL', ...inNetwork], {
     cwd: home,
     stdio: ['ignore', 'pipe', 'inherit'],
   })
+
   await Promise.race([once(network.stdout, 'data'), once(network, 'exit')])
   if (network.exitCode !== null) throw new Error('the workstation did not start')
+
   const enter = [`--target=${network.pid}`, '--net', '--mount', `--wdns=${PROJECT}`]
   const env = {
     PATH: process.env.PATH,
@@ -83,6 +87,7 @@ export async function startWorkstation(lab: ServerLab): Promise<Workstation> {
     KEELSON_AGENT_NODE_OPTIONS: lab.accelerator === 'tcg' ? '--jitless' : '',
     NO_COLOR: '1',
   }
+
   const log = (text: string): void => appendFileSync(join(lab.directory, 'workstation.log'), text)
 
   async function run(
@@ -93,19 +98,26 @@ export async function startWorkstation(lab: ServerLab): Promise<Workstation> {
     const shell = answers
       ? ['script', '-qec', `stty cols 160; exec ${command}`, '/dev/null']
       : ['sh', '-c', `exec ${command}`]
+
     const child = spawn('nsenter', [...enter, 'setpriv', '--pdeathsig', 'KILL', ...shell], { env })
     const unanswered = new Map(Object.entries(answers ?? {}))
     let [stdout, output] = ['', '']
     if (!answers) child.stdin.end()
-    for (const stream of [child.stdout, child.stderr])
+
+    for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', (text: string) => {
         log(text)
         output += text
         if (stream === child.stdout) stdout += text
-        for (const [prompt, answer] of unanswered)
+
+        for (const [prompt, answer] of unanswered) {
           if (output.includes(prompt) && unanswered.delete(prompt)) child.stdin.write(`${answer}\n`)
+        }
+
         if (killWhen?.(output)) child.kill('SIGKILL')
       })
+    }
+
     const [code] = await once(child, 'close')
     return { code, stdout, output }
   }

@@ -35,21 +35,26 @@ export async function startGuestCluster(
   const libvirt = await createLibvirtNode(place('libvirt'), links.pid!)
   const flags = ['--libvirt-uri', libvirt.uri, '--device-dir', place('devices')]
   flags.push('--label', 'machine.keelson.io/emulation=true')
+
   const cluster = await startEndToEnd(programs, [...flags, ...agentFlags])
   const consoles = await shareRun(join(cluster.directory, 'agent'), place('libvirt/run'))
   await mkdir(place('image'))
+
   let image: string | undefined
+
   const keelson = async (line: string) => {
     const ran = await cluster.keelson(...line.split(' '))
     if (ran.code !== 0) throw new Error(`${line}: ${ran.stderr}`)
     return ran
   }
+
   const pool = await poolDirectory(cluster, 'pool')
   await keelson(`pool create main --node ${cluster.node} --kind FILE_THIN --path ${pool}`)
   await until('libvirt', async () => {
     const { json } = await keelson(`node show ${cluster.node} -o json`)
     return json().node.status.capabilities.includes('machine') || undefined
   })
+
   const guests: GuestCluster = {
     ...cluster,
     libvirt,
@@ -74,6 +79,7 @@ export async function startGuestCluster(
       await temporary[Symbol.asyncDispose]()
     },
   }
+
   return guests
 }
 
@@ -81,6 +87,7 @@ export async function startGuestCluster(
 async function shareRun(dataDirectory: string, run: string): Promise<string> {
   const invocation = parseInvocation(['run', '--data', dataDirectory])
   if (invocation.command !== 'run') throw new Error('not a way to run an agent')
+
   const { vmsDirectory } = invocation.options
   const own = join(run, vmsDirectory.replace(/^\/run\//, ''))
   await mkdir(own, { recursive: true })

@@ -28,7 +28,6 @@ import { startCluster } from '../programs/cluster.ts'
 import { temporaryDirectory, untilSlowly } from '../programs/index.ts'
 import { type Ask, askerOf } from './life.ts'
 
-/** One of the hosts. */
 export interface GuestHost {
   /** Uids of the machines that run on it. */
   running(): readonly string[]
@@ -69,8 +68,10 @@ export async function startGuestHosts(
   const losetup = (...args: string[]) => execFileSync('losetup', args, { env, encoding: 'utf8' })
   const loops: string[] = []
   started.defer(() => loops.forEach((device) => void losetup('--detach', device)))
+
   const links = spawn('setpriv', ['--pdeathsig', 'KILL', 'unshare', '--net', 'sleep', 'infinity'])
   started.defer(() => void links.kill('SIGKILL'))
+
   const { joinToken: token, keelson, servers } = started.use(await startCluster({ directory }))
   const server = servers[0]!
   const ask = askerOf(keelson)
@@ -85,6 +86,7 @@ export async function startGuestHosts(
     symlinkSync('/sys', join(root, 'sysroot/sys'))
     mkdirSync(join(root, 'sysroot/var/lib'), { recursive: true })
     symlinkSync(join(root, 'libvirt/lib'), join(root, 'sysroot/var/lib/libvirt'))
+
     let libvirt: LibvirtNode | undefined
     const machines = () => ({
       node,
@@ -99,6 +101,7 @@ export async function startGuestHosts(
       identityDirectory: root,
       isEmulatorSound,
     })
+
     const agent = createSimulatedNode({
       name: node,
       rack: `rack-${node}`,
@@ -121,6 +124,7 @@ export async function startGuestHosts(
           createScreenshotCapture(createLocalRunner(), libvirt!.uri, join(root, 'run'))(uid),
       },
     })
+
     const host: GuestHost = {
       running: () => libvirt?.virsh('list', '--name', '--state-running').match(/\S+/g) ?? [],
       async powerCut() {
@@ -133,6 +137,7 @@ export async function startGuestHosts(
         await agent.start()
       },
     }
+
     started.defer(host.powerCut)
     await host.boot()
     await untilSlowly(`${node} to run machines`, async () => {
@@ -145,8 +150,10 @@ export async function startGuestHosts(
   }
 
   const hosts = new Map<string, GuestHost>()
-  for (let index = 0; index < count; index++)
+  for (let index = 0; index < count; index++) {
     hosts.set(`n${index + 1}`, await createHost(`n${index + 1}`, index))
+  }
+
   const all = started.move()
   return {
     ask,
@@ -157,6 +164,7 @@ export async function startGuestHosts(
       if (typeof content === 'string') copyFileSync(content, file)
       else writeFileSync(file, '')
       if (typeof content === 'object') truncateSync(file, content.sizeBytes)
+
       loops.push(losetup('--find', '--show', file).trim())
       symlinkSync(loops.at(-1)!, place('devices', volume))
     },

@@ -26,15 +26,19 @@ beforeAll(async () => {
   await using build = await temporaryDirectory()
   const image = makeGuestImage(build.path)
   cluster = await startGuestHosts(3)
+
   const { ask, directory, makeDevice } = cluster
   makeDevice('boot', image)
   makeDevice('data', { sizeBytes: 2 ** 20 })
+
   let last = 0
   watch = setInterval(() => {
     const now = counted()
     if (now < last) setbacks.push(`${now} after ${last}`)
+
     last = now
   }, 20)
+
   const guarantees = [{ losses: 1, mode: 'GUARANTEE_MODE_ENFORCE' }]
   writeFileSync(
     join(directory, 'policy'),
@@ -55,12 +59,15 @@ it('is back at its standby when its host is lost, and the host gives it up', asy
   const { node, standbyNode } = await untilPhase(ask, 'web', 'RUNNING', (one) => one.standbyNode)
   await countsOn(node)
   await hosts.get(node)!.powerCut()
+
   const lostAt = Date.now()
   await untilPhase(ask, 'web', 'RUNNING', (status) => status.node !== node)
   process.stderr.write(`back after ${Date.now() - lostAt} ms\n`)
   await countsOn(standbyNode)
+
   // Its document still says that it is to run it.
   await hosts.get(node)!.boot()
+
   const reasons = async () => JSON.stringify(await ask('event list'))
   expect(await reasons()).toContain('VirtualMachineOutvoted')
   await expect.poll(reasons, { interval: 1_000 }).toContain('NodeRebooted')
@@ -70,12 +77,14 @@ it('is back at its standby when its host is lost, and the host gives it up', asy
 it('is started and stopped by hand, and keeps its place', async () => {
   const { ask } = cluster
   await ask('vm update web --run-policy manual')
+
   const { node } = await untilPhase(ask, 'web', 'RUNNING')
   await ask('vm stop web')
   expect(await untilPhase(ask, 'web', 'STOPPED')).toMatchObject({ node, poweredOn: false })
   expect(guests()).toEqual([])
   await ask('vm start web')
   await countsOn(node)
+
   const { virtualMachine } = await ask('vm update web --run-policy always --memory 256MiB')
   expect(virtualMachine.status.engine.message).toContain('at the next start')
 })

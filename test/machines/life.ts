@@ -28,9 +28,11 @@ export function untilPhase(
   const look = async () => {
     const { status } = (await ask(`vm show ${name}`)).virtualMachine
     if (status.phase === `VIRTUAL_MACHINE_PHASE_${phase}` && isMeant(status)) return status
+
     // Each look is a process.
     return new Promise((resolve) => setTimeout(resolve, 1_000))
   }
+
   return until(`machine ${name} to be ${phase}`, look)
 }
 
@@ -49,19 +51,23 @@ export async function liveItsLife(
     await whenRunning(status.node)
     return status
   }
+
   const first = await running()
 
   await ask(`vm restart ${name} --timeout 4m`)
+
   const restarted = await running()
   assert.equal(restarted.node, first.node)
   assert.ok(restarted.startedAt > first.startedAt, 'another guest runs after a restart')
 
   await ask(`vm move ${name}`)
+
   const moved = await running()
   assert.notEqual(moved.node, first.node)
   assert.equal(moved.startedAt, restarted.startedAt, 'the same guest runs after a move')
 
   await ask(`vm stop ${name}`)
+
   const stopped = await untilPhase(ask, name, 'STOPPED')
   assert.deepEqual([stopped.node ?? '', stopped.reserved], ['', undefined])
   await assert.rejects(ask(`vm restart ${name}`), /is halted/)

@@ -57,14 +57,18 @@ export async function startNamespaceNode(): Promise<NamespaceNode> {
   const host = started.adopt(await createLibvirtNode(path('libvirt'), network.pid), (one) =>
     one.stop(),
   )
+
   host.run('sh', '-ec', SET_UP_NETWORK)
+
   const env = { PATH: toolPath(), KEELSON_CONFIG: path('config.yaml') }
   const run = (...command: string[]) =>
     execute('/usr/bin/nsenter', ['--all', `--target=${host.pid}`, ...command], env)
+
   const serve = (name: string, ...flags: string[]) => {
     const command = [join(ROOT, `keelson-${name}`), 'run', '--data', path(name), ...flags]
     host.run('sh', '-c', '"$@" >"$0.log" 2>&1 & echo $! >"$0.pid"', path(name), ...command)
   }
+
   const ask = askerOf((...args) => run(join(ROOT, 'keelson'), ...args))
 
   serve(
@@ -76,10 +80,13 @@ export async function startNamespaceNode(): Promise<NamespaceNode> {
     '--check',
   )
   await access(path('config.yaml'))
+
   const { token } = await until('the coordinator', () =>
     ask('cluster join-token create').catch(() => undefined),
   )
+
   await writeFile(path('token'), token, { mode: 0o600 })
+
   const emulation = 'machine.keelson.io/emulation=true'
   serve('agent', '--node', 'n1', '--join-token-file', path('token'), '--label', emulation)
   await until('the agent', async () => {
@@ -92,6 +99,7 @@ export async function startNamespaceNode(): Promise<NamespaceNode> {
   host.run('sh', '-ec', MOUNT_POOL, path('pool'))
   started.defer(() => void host.run('sh', '-c', RELEASE_POOL, path('pool')))
   await ask(`pool create main --node n1 --kind FILE_THIN --path ${path('pool')}`)
+
   const all = started.move()
   return {
     ask,

@@ -37,11 +37,13 @@ function sitDown(command: string) {
 it('types and reads in a terminal, and gives it back as it was', async () => {
   const { shown, type } = sitDown('vm console web')
   await expect.poll(shown).toContain('Connected to web; press Ctrl-] to detach.')
+
   // The guest may still boot, and has no ears then.
   const answer = () => {
     type('\r')
     return shown()
   }
+
   await expect.poll(answer, { interval: 1_000 }).toContain('/ #')
   type('echo $((6 * 7))\r')
   await expect.poll(shown).toMatch(/^42\r$/m)
@@ -52,9 +54,11 @@ it('types and reads in a terminal, and gives it back as it was', async () => {
 it('whoever comes later takes over, also from a pipe', async () => {
   const { shown } = sitDown('vm console web')
   await expect.poll(shown).toContain('Connected')
+
   const child = spawn(KEELSON, ['vm', 'console', 'web'], {
     env: { ...process.env, KEELSON_CONFIG: join(cluster.directory, 'config.yaml') },
   })
+
   // No program: on a busy machine its start would be the silence that ends the command.
   child.stdin.end('echo $((6 * 9))\n')
   expect(String(await buffer(child.stdout))).toMatch(/^54\r$/m)
@@ -67,14 +71,17 @@ it('serves the display to a VNC viewer on a private socket, also while a second 
   const { shown, type } = sitDown(`vm vnc web --socket ${path}`)
   await expect.poll(shown).toContain(`is available at ${path}`)
   expect(statSync(path).mode & 0o777).toBe(0o600)
+
   const viewer = connect(path)
   let received = ''
   viewer.setEncoding('latin1').on('data', (text) => (received += text))
   await expect.poll(() => received).toBe('RFB 003.008\n')
+
   const second = sitDown(`vm vnc web --socket ${path}2`)
   await expect.poll(second.shown).toContain('Connect a VNC viewer')
   second.type('\x03')
   await expect.poll(() => existsSync(`${path}2`)).toBe(false)
+
   // The version, the security type "None" and a shared session. The reply names the desktop.
   viewer.write('RFB 003.008\n\x01\x01')
   await expect.poll(() => received).toContain('QEMU')
@@ -89,10 +96,12 @@ it('shows the screen, and ends with the machine', async () => {
   const taken = await cluster.keelson('vm', 'screen', 'web', '--file', file, '-o', 'json')
   expect(taken.stderr).toBe('')
   expect(Number(taken.json().sizeBytes)).toBeGreaterThan(1_000)
+
   const { shown } = sitDown('vm console web')
   await expect.poll(shown).toContain('Connected')
   expect((await cluster.keelson('vm', 'stop', 'web')).code).toBe(0)
   await expect.poll(shown).toMatch(/VM web has stopped\..*ended with 0/s)
+
   // The serial port closes before the node has reported the VM as stopped.
   const refusal = async () => (await cluster.keelson('vm', 'screen', 'web')).stderr
   await expect.poll(refusal).toContain('the console is available only while it is running')
@@ -116,12 +125,15 @@ it('boots an OVA with a stream-optimized VMDK from a SATA disk', async () => {
   const flags = ['--from', ova, '--disk-bus', 'sata', '--start']
   const { code, stderr } = await cluster.keelson('vm', 'import', 'erp', ...flags)
   expect(code, stderr).toBe(0)
+
   const { shown, type } = sitDown('vm console erp')
   await expect.poll(shown).toContain('Connected')
+
   const answer = () => {
     type('echo "booted with $(nproc) CPU"\r')
     return shown()
   }
+
   await expect.poll(answer, { interval: 1_000 }).toContain('booted with 1 CPU')
   type('\x1d')
   await expect.poll(shown).toContain('ended with 0')

@@ -70,6 +70,7 @@ beforeAll(async () => {
   started.defer(() => void vi.unstubAllEnvs())
 
   cluster = started.use(await startGuestCluster())
+
   const directory = await poolDirectory(cluster, 'thick')
   await ask(`pool create thick --node e2e --kind FILE --path ${directory}`)
   await createThickVolume('root', '16MiB', assemble(path, 'blocks'))
@@ -98,8 +99,10 @@ it('erases copied data that the guest zeroes, during a copy and before its retry
   writeFileSync(trigger, 'before blockjob\n')
   await expect.poll(() => existsSync(trigger)).toBe(false)
   runGuestIo('write -z 0 1M')
+
   const mirror = (): string | undefined =>
     /protocol='nbd'.*index='(\d+)'/.exec(cluster.libvirt.virsh('dumpxml', domain))?.[1]
+
   const first = mirror()
   cluster.agent = cluster.startAgent()
   await expect.poll(() => mirror() ?? first).not.toBe(first)
@@ -115,6 +118,7 @@ it('erases copied data that the guest zeroes, during a copy and before its retry
     .fill(0, 0, MIB)
     .fill(0, 2 * MIB, 3 * MIB + 512)
     .fill(7, 9 * MIB, 9 * MIB + 512)
+
   expect((await readVolume('data')).equals(expected)).toBe(true)
   expect(allocatedBytesOf('data')).toBeLessThan(5 * MIB)
 })

@@ -63,9 +63,11 @@ beforeAll(async () => {
   )
   await createVolume('root', '16MiB', assemble(path, 'blocks'))
   await createVolume('data', '24MiB', DATA)
+
   const created = await ask(
     'vm create web --cpu 1 --memory 16MiB --volume root --volume data,ro --tpm',
   )
+
   domain = created.virtualMachine.meta.uid
   await untilPhase(ask, 'web', 'RUNNING')
 })
@@ -76,8 +78,10 @@ it('moves a disk that is being written, and keeps it thin', async () => {
   const before = readdirSync(directory)
   await untilWriting(readRoot)
   await ask('volume migrate root --pool other')
+
   const { boots, count } = await untilWriting(readRoot)
   expect(boots).toBe(1)
+
   const file = readdirSync(directory).find((name) => !before.includes(name))!
   expect(statSync(join(directory, file)).blocks - count).toBeLessThan(4096)
 })
@@ -98,6 +102,7 @@ it('stays on the old copy if the new one cannot be written', async () => {
   started.defer(async () => void (await cluster.detachLoops(path)))
   await ask(`pool create small --node e2e --kind FILE_THIN --path ${path}`)
   writeFileSync(trigger, 'before blockcopy\n')
+
   const { operation } = await ask('volume migrate data --pool small --no-wait')
   await expect.poll(() => existsSync(trigger)).toBe(false)
   execFileSync('mount', ['-o', 'remount,size=8M', path])
@@ -133,6 +138,7 @@ it('empties a pool of a read-only disk, the TPM state and an unused volume', asy
   const { disks } = await untilPhase(ask, 'web', 'RUNNING')
   const firmware = disks.at(-1).volume
   await ask(`volume migrate ${firmware} --pool main`)
+
   const { volumes } = await ask('pool migrate main --to other')
   expect(volumes).toEqual(expect.arrayContaining(['data', 'idle', firmware]))
   await ask('pool delete e2e/main')
@@ -144,6 +150,7 @@ it('empties a pool of a read-only disk, the TPM state and an unused volume', asy
 it('snapshots, grows and restarts on the new copy, and frees the name with the volume', async () => {
   const addresses = (): unknown =>
     cluster.libvirt.virsh('dumpxml', domain).match(/<address type='pci'.*|dev='vd.'|<serial>.*/g)
+
   const before = addresses()
   await ask('volume resize root --size 20MiB')
   await ask('vm stop web --force')

@@ -19,6 +19,7 @@ export async function readBlocks(read: () => Promise<Buffer>): Promise<Blocks> {
     numbers.filter((one) => disk.readUInt32LE(one * SECTOR_BYTES) !== one),
     'missing blocks',
   ).toEqual([])
+
   return {
     count,
     boots: new Set(numbers.map((one) => disk.readUInt32LE(one * SECTOR_BYTES + 4))).size,
@@ -31,6 +32,7 @@ export async function untilWriting(read: () => Promise<Buffer>): Promise<Blocks>
   await expect
     .poll(async () => (await readBlocks(read)).count, { interval: 1_000 })
     .toBeGreaterThan(count)
+
   return readBlocks(read)
 }
 

@@ -15,6 +15,7 @@ virtualMachine:
     disks: [{ name: root, newVolume: { spec: { sizeBytes: 8MiB } } }]
 storagePool: { meta: { name: local }, spec: { node: sim-a-01, kind: file-thin, path: /pool } }
 `
+
 const CREDENTIALS =
   '\uFEFF[default]\r\naws_access_key_id = id\r\naws_secret_access_key = "hush"\r\n'
 
@@ -35,6 +36,7 @@ afterAll(() => cluster[Symbol.asyncDispose]())
 it('saves a private key file, never overwrites it, and exports no secret', async () => {
   const key = await readFile(path('key'), 'utf8')
   expect((await stat(path('key'))).mode & 0o777).toBe(0o600)
+
   for (const [line, problem] of [
     ['create nas', 'a recovery key is required'],
     [`create nas --save-key ${path('key')}`, 'it exists'],
@@ -42,9 +44,12 @@ it('saves a private key file, never overwrites it, and exports no secret', async
     [`create nas --save-key ${path('unused')} --location backups`, 'absolute path'],
     [`update s3 --save-key ${path('unused')}`, 'another recovery key'],
     [`create nas --key-file ${path('key')} --location /cli/unreachable --read-only`, 'cannot open'],
-  ])
+  ]) {
     expect((await cluster.run(`backup-target ${line}`)).stderr).toContain(problem)
+  }
+
   expect([await readFile(path('key'), 'utf8'), existsSync(path('unused'))]).toEqual([key, false])
+
   const exported = await cluster.ok('export')
   expect(exported).toContain('s3.example.com')
   expect(exported).not.toMatch(new RegExp(`hush|${key.trim()}`))
@@ -64,6 +69,7 @@ it('restores the newest backup of a missing VM, and its disk only once', async (
   await expect
     .poll(async () => (await cluster.run('backup restore --all --dry-run')).stderr)
     .toContain('only VMs and volumes that were deleted')
+
   const restore = 'backup restore --all --include-deleted'
   expect((await cluster.run(restore)).stderr).toContain('its backup disk is newer than newest')
   expect(await cluster.ok(`${restore} --prefer vm`)).toBe('vm/web restored from backup/newest\n')

@@ -8,6 +8,7 @@ const COMPUTE = 'compute: {vcpus: 2, memoryBytes: 1GiB}'
 let cluster: Cluster
 beforeAll(async () => {
   cluster = await startCluster()
+
   for (const line of [
     'pool create local --node sim-a-01 --kind FILE_THIN --path /pool',
     'tenant create bank',
@@ -15,8 +16,9 @@ beforeAll(async () => {
     'network create lan --subnet 10.1.0.0/24 --subnet fd00::/64',
     'network create public --subnet 192.0.2.0/24 --physical public --bridge bond0',
     'volume create vault --size 1GiB --tenant bank',
-  ])
+  ]) {
     await cluster.ok(line)
+  }
 })
 afterAll(() => cluster?.[Symbol.asyncDispose]())
 
@@ -78,6 +80,7 @@ tenant: {meta: {name: lab}, spec: {nodeSelector: topology.kubernetes.io/rack=rac
     const { token } = JSON.parse(
       await cluster.ok(`cluster token create --user ada ${scope} -o json`),
     )
+
     const tried = await cluster.run('apply --dry-run', manifest, token)
     expect(tried.code).not.toBe(0)
     expect(await cluster.run('apply', manifest, token)).toEqual(tried)
@@ -104,6 +107,7 @@ describe('update', () => {
       `vm create tpm ${SMALL} --firmware uefi-secure-boot --tpm --disk 1GiB,class=plain`,
     )
     await cluster.ok('apply', 'storageClass: {meta: {name: plain}, spec: {pool: local}}')
+
     const { spec } = await cluster.show('vm', 'tpm')
     await cluster.ok('vm update tpm --cpu 2')
     expect((await cluster.show('vm', 'tpm')).spec).toEqual({
@@ -117,12 +121,15 @@ describe('update', () => {
     const created = await cluster.run(
       `vm create legacy ${SMALL} --guest-os windows --disk 1GiB,class=slow,bus=sata --network lan,model=e1000e,limit=1Gbit/s`,
     )
+
     expect(created.stderr).toContain('Warning: VM "legacy" cannot live-migrate')
     expect(await cluster.ok('vm show legacy')).toMatch(/Windows.*sata.*e1000e +1 Gbit\/s/s)
+
     const specs = async () => [
       (await cluster.show('class', 'slow')).spec,
       (await cluster.show('vm', 'legacy')).spec,
     ]
+
     const before = await specs()
 
     expect(await cluster.ok('class limit slow --bandwidth none')).toMatch(/each VM disk 500 IOPS$/m)
@@ -155,12 +162,14 @@ virtualMachine:
   it('keeps the gateway of a widened subnet, and empties each list of a network', async () => {
     const lists =
       '--dns 10.5.1.2 --ntp 10.5.1.3 --domain a.example --exclude 10.5.1.4 --route 10.9.0.0/16=10.5.1.9 --bridge bond0'
+
     await cluster.ok(
       `network create wide --physical wide --subnet 10.5.1.0/24 --subnet fd05::/64 ${lists} --vlan 7`,
     )
     await cluster.ok(
       `network update wide --subnet none --subnet 10.5.0.0/16 ${lists.replace(/ \w\S+/g, ' none')}`,
     )
+
     const { spec } = await cluster.show('network', 'wide')
     expect(spec.subnets).toEqual([
       { cidr: '10.5.0.0/16', gateway: '10.5.1.1', dhcp: { leaseSeconds: 3_600 } },
@@ -184,6 +193,7 @@ virtualMachine:
     await cluster.ok(
       'bridge create br --node sim-a-01 --port e0 --bond b=e1,e2 --bond-mode balance-tcp --no-wait',
     )
+
     const [bond] = (await cluster.show('bridge', 'br')).spec.bonds
     await cluster.ok('bridge update br --bond b=e1,e3 --no-wait')
     expect((await cluster.show('bridge', 'br')).spec.bonds).toEqual([

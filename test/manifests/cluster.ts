@@ -37,11 +37,13 @@ export async function startCluster(): Promise<Cluster> {
 
   const run: Cluster['run'] = async (line, manifest, token) => {
     if (manifest) await writeFile(path('manifest.yaml'), manifest)
+
     const env = { KEELSON_CONFIG: path('config.yaml'), ...(token && { KEELSON_TOKEN: token }) }
     const terminal = createTestTerminal({ directory: testbed.path, env })
     const code = await runCli(`${line}${manifest ? ' -f manifest.yaml' : ''}`.split(' '), terminal)
     return { code, ...terminal.output }
   }
+
   const ok: Cluster['ok'] = async (line, manifest, token) => {
     const { code, stderr, stdout } = await run(line, manifest, token)
     expect(code, `${line}\n${stdout}${stderr}`).toBe(0)
@@ -50,17 +52,20 @@ export async function startCluster(): Promise<Cluster> {
 
   const { token } = JSON.parse(await ok('cluster join-token create -o json'))
   await writeFile(path('token'), token, { mode: 0o600 })
+
   const nodes = `run --count 3 --racks 3 --ephemeral --server 127.0.0.1:${coordinator.port}`
   const sim = parseSimInvocation(
     [...nodes.split(' '), '--data', path('sim'), '--join-token-file', path('token')],
     {},
   )
   if (sim.command !== 'run') throw new Error('not a run')
+
   const simulation = await startSimulation(sim.options, parts)
   for (const { name } of simulation.hosts) {
     const probe = `vm create probe --cpu 1 --memory 1GiB --node ${name} --dry-run`
     await until(`the inventory of ${name}`, async () => (await run(probe)).code === 0 || undefined)
   }
+
   return {
     config: path('config.yaml'),
     run,

@@ -52,6 +52,7 @@ it('restarts a VM once that is named twice', async () => {
 it('returns at once without --wait, and waits on request', async () => {
   expect(await cluster.ok('vm stop web-2')).toContain('Stopping')
   expect(await cluster.ok('vm wait web-2 --for stopped')).toContain('Stopped')
+
   // On a busy machine, the timeout can pass before the CLI has connected.
   await expect
     .poll(() => cluster.run('vm wait web-2 --timeout 200ms'))
@@ -81,6 +82,7 @@ it('sets and removes the texts of a VM', async () => {
   expect(await cluster.ok('vm show web-1')).toMatch(/Display name: +Shop\n.*\n {2}one\n {2}two\n/s)
 
   await cluster.ok('vm update web-1 --display-name=')
+
   const removal = 'virtualMachine: { meta: { name: web-1 }, spec: { description: null } }'
   await cluster.ok('apply', removal)
   await cluster.ok('diff', removal)
@@ -92,6 +94,7 @@ it('keeps unquoted text as typed, and still reads numbers', async () => {
   const spec = '{ displayName: 2.50, priority: 0x10, compute: { vcpus: 2.0, memoryBytes: 4G } }'
   const labels =
     '{ version: 1.10, site: 0421, commit: 12e3, live: True, 1.0: a, 1.00: b, null: 010, ok: yes, day: 2026-12-01 }'
+
   const manifest = `virtualMachine: { meta: { name: 007, labels: ${labels} }, spec: ${spec} }`
   await cluster.ok('apply', manifest)
   await cluster.ok('diff', manifest)
@@ -108,6 +111,7 @@ it('keeps unquoted text as typed, and still reads numbers', async () => {
     ok: 'yes',
     day: '2026-12-01',
   })
+
   for (const name of ['007', 'from-file']) {
     expect((await cluster.show('vm', name)).spec).toMatchObject({
       displayName: '2.50',
@@ -144,6 +148,7 @@ it('creates, uses and deletes a context', async () => {
   const { token } = JSON.parse(
     await cluster.ok('cluster token create --user grace --role viewer -o json'),
   )
+
   await writeFile(join(dirname(cluster.config), 'ca.pem'), await cluster.ok('cluster ca export'))
 
   const create = `context create 2 --server ${context.servers} --ca ca.pem`

@@ -14,6 +14,7 @@ import { type Cluster, startCluster } from './cluster.ts'
 const CONTENT = randomBytes(3 << 19)
 const keyOf = (owner: string): string =>
   `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)} ${owner}`
+
 const vmManifest = (name: string, rest = ''): string =>
   `virtualMachine: {meta: {name: ${name}}, spec: {${rest} disks: [{name: root, newVolume: {spec: {image: debian-13}}}]}}`
 
@@ -22,6 +23,7 @@ const mirror = createServer(({ url = '' }, response) => {
   response.statusCode = files.has(url) ? 200 : 404
   response.end(files.get(url))
 })
+
 let cluster: Cluster
 
 function publish(name: string, listOf: (file: string) => string): void {
@@ -36,8 +38,10 @@ beforeAll(async () => {
   cluster = await startCluster()
   const { port } = mirror.address() as AddressInfo
   await cluster.ok(`cluster settings set image.mirror=http://127.0.0.1:${port}/`)
-  for (const rack of 'abc')
+
+  for (const rack of 'abc') {
     await cluster.ok(`pool create main --node sim-${rack}-01 --kind FILE_THIN --path /pool`)
+  }
 })
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]()
@@ -58,6 +62,7 @@ it('refuses an image that does not match its published checksum, and retries', a
     code: 0,
     stderr: expect.stringContaining('has no SSH key'),
   })
+
   const { spec, status } = await cluster.show('image', 'debian-13')
   expect([spec, status.sha256]).toEqual([{ catalog: 'debian-13' }, hash('sha256', CONTENT)])
 })
@@ -76,6 +81,7 @@ it.each([
 it('gives the CLI and manifests the same defaults, and changes nothing that exists', async () => {
   const subnet = (name: string): string =>
     `network: {meta: {name: ${name}}, spec: {subnets: [{cidr: 10.${name === 'bare' ? 9 : 1}.0.0/24}]}}`
+
   await cluster.ok('apply', subnet('bare'))
   await cluster.ok('class create default --replicas 3')
   await cluster.ok('apply', `sshKey: {meta: {name: laptop}, spec: {publicKey: ${keyOf('admin')}}}`)
@@ -91,16 +97,22 @@ it('gives the CLI and manifests the same defaults, and changes nothing that exis
   ])
   await cluster.ok('vm create web --image debian-13')
   await cluster.ok('apply', vmManifest('db'))
-  for (const name of ['web', 'db'])
+
+  for (const name of ['web', 'db']) {
     expect(await specOf(name)).toMatchObject({
       compute: { vcpus: 1, memoryBytes: String(2 ** 31) },
       disks: [{ newVolume: { spec: { sizeBytes: String(20 * 2 ** 30), replicas: 3 } } }],
       interfaces: [{ network: 'default' }],
       cloudInit: { sshKeys: [keyOf('admin')], loginUser: 'debian', installGuestAgent: true },
     })
+  }
+
   await cluster.ok('cluster settings set vm.cpus=4 vm.disk-size=30GiB')
-  for (const manifest of [vmManifest('db'), vmManifest('old'), subnet('bare'), subnet('default')])
+
+  for (const manifest of [vmManifest('db'), vmManifest('old'), subnet('bare'), subnet('default')]) {
     expect(await cluster.ok('apply', manifest)).toContain('as it should be')
+  }
+
   for (const name of ['old', 'web']) await cluster.ok(`vm create ${name} --image debian-13`)
   expect((await specOf('old')).interfaces).toBeUndefined()
 })
@@ -118,7 +130,9 @@ it("never gives a VM another owner's key, network or image", async () => {
   const { token } = JSON.parse(
     await cluster.ok('cluster token create --user shop --role admin --tenant shop -o json'),
   )
+
   await cluster.ok('vm create first --image debian-13', undefined, token)
+
   const { cloudInit, interfaces } = await specOf('shop/first')
   expect([interfaces, cloudInit.sshKeys]).toEqual([undefined, undefined])
   await cluster.ok(
@@ -152,8 +166,10 @@ it('lets a VM decline the guest agent, and keeps that through changes', async ()
 it('warns about user data that does not create the login user', async ({ onTestFinished }) => {
   const directory = await mkdtemp(join(tmpdir(), 'keelson-user-data-'))
   onTestFinished(() => rm(directory, { recursive: true }))
+
   const file = join(directory, 'users.yaml')
   await writeFile(file, '#cloud-config\nusers:\n  - name: deploy\n')
+
   const warnings = async (flags: string): Promise<string> =>
     (await cluster.run(`vm create own --image debian-13 --user-data ${file} ${flags}`)).stderr
 

@@ -11,6 +11,7 @@ const list = <T>(item: fc.Arbitrary<T>) => fc.array(item, { maxLength: 3 })
 /** A message with the `required` fields and any of the others. */
 const fields = (model: Record<string, fc.Arbitrary<unknown>>, ...required: string[]) =>
   fc.record(model, { requiredKeys: required })
+
 const selector = one(null, 'a=b', 'c')
 
 /** Specs of every kind that has an Update method. "@" stands for the name of the copy. */
@@ -125,6 +126,7 @@ const SPECS: Record<string, fc.Arbitrary<Fields>> = {
     'compute',
   ),
 }
+
 const UNOWNED = ['tenants', 'hardwareProfiles', 'storageClasses', 'bridges']
 const ORDERED = ['interfaces', 'dnsServers']
 
@@ -137,6 +139,7 @@ const manifests = fc.record(
         tenant: one(UNOWNED.includes(kind) ? '' : '@'),
         labels,
       })
+
       return [kind, fc.tuple(fc.record({ meta, spec }))]
     }),
   ),
@@ -154,10 +157,13 @@ function named(stored: unknown, written: unknown, field = ''): unknown {
       const own = isKeyed
         ? (written as Fields[]).find((other) => keyOf(other) === keyOf(item))
         : item
+
       return JSON.stringify(named(item, own))
     })
+
     return ORDERED.includes(field) ? items : [...new Set(items)].sort()
   }
+
   if (typeof written !== 'object' || written === null || Array.isArray(written)) return stored
   return Object.fromEntries(
     Object.entries(written).map(([key, inner]) => [
@@ -176,6 +182,7 @@ it('applying A and then B equals applying B in every field that B names', async 
     const texts = files.map((file) => JSON.stringify(file).replaceAll('@', name))
     for (const text of texts) await cluster.ok('apply --no-wait', text)
     expect(await cluster.ok('diff', texts.at(-1))).toBe('')
+
     const all = JSON.parse((await cluster.ok('export -o json')).replaceAll(name, '@'))
     return Object.entries(files.at(-1)!).map(([kind, [written]]) => {
       const stored = all[kind].find(({ meta }: { meta: Fields }) => meta.name === '@')

@@ -35,8 +35,9 @@ it('prints the routes for the upstream router, until BGP announces them', async 
     'vm create front --cpu 1 --memory 1GiB --network web',
     'router create edge --network web --external-network public --floating-ip front --route 10.30.0.0/16=front',
     'load-balancer create six --router edge --ipv6 --port tcp:443',
-  ])
+  ]) {
     await cluster.ok(line)
+  }
 
   expect(await cluster.ok('router show edge')).toMatch(
     /Routes to add on the upstream router:\n.*\n +198.51.100.0\/32 +192.0.2.2\n +2001:db8:100:1::\/64 +2001:db8::2\n/,

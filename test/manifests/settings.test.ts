@@ -20,8 +20,10 @@ virtualMachine: { meta: { name: web }, spec: { compute: { vcpus: 1, memoryBytes:
 it('documents every setting, and accepts its own output as a manifest', async () => {
   const page = readFileSync(new URL('../../docs/reference/settings.md', import.meta.url), 'utf8')
   const shown = await cluster.ok('cluster settings show -o json')
-  for (const { accepts, defaultValue, name } of JSON.parse(shown).settings as Setting[])
+  for (const { accepts, defaultValue, name } of JSON.parse(shown).settings as Setting[]) {
     expect(page).toContain(`| \`${name}\` | ${defaultValue} | ${accepts} |`)
+  }
+
   expect(await cluster.ok('diff', shown)).toBe('')
 })
 
@@ -67,11 +69,14 @@ it('restores settings that share a record from an export', async () => {
     'vm.cpu-model': 'baseline',
     'vm.engine': 'libvirt',
   }
+
   const assignments = Object.entries(values)
     .map((pair) => pair.join('='))
     .join(' ')
+
   await cluster.ok(`cluster settings set ${assignments}`)
   expect(await cluster.ok('audit list -o json')).toContain(assignments)
+
   const manifest = await cluster.ok('export settings')
   await cluster.ok(`cluster settings reset ${Object.keys(values).join(' ')}`)
   expect(await exported()).toBeUndefined()
@@ -86,6 +91,7 @@ it('lets a viewer compare settings but not change them', async () => {
   const { token } = JSON.parse(
     await cluster.ok('cluster token create --user ada --role viewer -o json'),
   )
+
   expect(await cluster.ok('diff', 'settings: { replication.heal-after: 120m }', token)).toBe('')
   const { stderr } = await cluster.run('apply', 'settings: { replication.heal-after: 3h }', token)
   expect(stderr).toContain('viewer')

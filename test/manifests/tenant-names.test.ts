@@ -19,10 +19,13 @@ snapshot: {meta: {name: daily, tenant: "${tenant}"}, spec: {volume: data}}
 let cluster: Cluster
 beforeAll(async () => {
   cluster = await startCluster()
+
   // The only pool, so that all VMs run on this node.
   await cluster.ok('pool create local --node sim-a-01 --kind FILE_THIN --path /pool')
-  for (const name of ['red', 'blue', 'shop', 'bank', 'lab'])
+
+  for (const name of ['red', 'blue', 'shop', 'bank', 'lab']) {
     await cluster.ok(`tenant create ${name}`)
+  }
 })
 afterAll(() => cluster?.[Symbol.asyncDispose]())
 
@@ -34,12 +37,14 @@ async function tokenOf(tenant: string): Promise<string> {
 async function expectRunning(tenant: string): Promise<void> {
   const status = async () => (await cluster.show('vm', `web --tenant ${tenant}`)).status
   await expect.poll(async () => (await status()).phase).toBe('VIRTUAL_MACHINE_PHASE_RUNNING')
+
   const { disks, interfaces, node } = await status()
   expect([node, disks.at(-1).volume, interfaces[0].network]).toEqual([
     'sim-a-01',
     `${tenant}/data`,
     `${tenant}/lan`,
   ])
+
   const { replicas } = (await cluster.show('volume', `${tenant}/data`)).status
   expect(replicas[0].devicePath).toMatch(new RegExp(`/${tenant}--data$`))
 }
@@ -67,13 +72,17 @@ it("creates them by CLI, with a tenant's token and with --tenant", async () => {
     expect(await cluster.ok(line, undefined, token)).not.toContain('shop/')
     await cluster.ok(`${line} --tenant bank`)
   }
+
   await expectRunning('shop')
   await expectRunning('bank')
-  for (const verb of ['delete', 'watch'])
+
+  for (const verb of ['delete', 'watch']) {
     expect(await cluster.run(`vm ${verb} web`)).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('bank/web, blue/web, red/web, shop/web'),
     })
+  }
+
   expect(await cluster.ok('placement explain vm shop/web')).toContain('sim-a-01')
 })
 
@@ -82,12 +91,14 @@ it('applies a file without tenants for whoever runs it', async () => {
     expect(await cluster.ok('apply', stack(), token)).toContain('vm/web created')
     await cluster.ok('diff', stack(), token)
   }
+
   await expectRunning('lab')
   await cluster.ok('volume create red/logs --size 1GiB')
   const { stderr, stdout } = await cluster.run(
     'apply',
     'volume: {meta: {name: logs}, spec: {sizeBytes: 2GiB}}',
   )
+
   expect([stdout, stderr]).toEqual([
     'volume/logs created\n',
     expect.stringContaining('not red/logs'),

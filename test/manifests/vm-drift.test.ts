@@ -4,16 +4,20 @@ import { startCluster } from './cluster.ts'
 
 it('export follows the volume, and the old manifest still matches', async () => {
   await using cluster = await startCluster()
+
   for (const name of ['slow', 'fast']) {
     await cluster.ok(`pool create ${name} --node sim-a-01 --kind FILE_THIN --path /srv/${name}`)
     await cluster.ok(`class create ${name} --replicas 1 --pool ${name}`)
   }
+
   await cluster.ok('vm create db --halted --cpu 1 --memory 1GiB --disk 1GiB,name=root,class=slow')
   await expect.poll(() => cluster.ok('volume list')).toContain('Ready')
+
   const before = await cluster.ok('export vm')
 
   await cluster.ok('volume migrate db-root --class fast')
   await cluster.ok('class delete slow')
+
   const after = await cluster.ok('export vm')
   expect(after).not.toContain('slow')
 
@@ -29,14 +33,17 @@ it('export follows the volume, and the old manifest still matches', async () => 
 
 it('apply warns of user data that a booted guest will not run', async () => {
   await using cluster = await startCluster()
+
   const manifest = (userData: string): string => {
     const spec = {
       compute: { vcpus: 1, memoryBytes: 2 ** 30 },
       cloudInit: { userData },
       disks: [{ name: 'root', newVolume: { spec: { sizeBytes: '1GiB', replicas: 1 } } }],
     }
+
     return JSON.stringify({ virtualMachines: [{ meta: { name: 'web' }, spec }] })
   }
+
   await cluster.ok('pool create local --node sim-a-01 --kind FILE_THIN --path /srv/local')
   await cluster.ok('apply', manifest('#!/bin/sh\n'))
   await expect.poll(() => cluster.ok('vm list')).toContain('Running')

@@ -59,12 +59,14 @@ it.each([
   await ok(`${noun} protect db`)
   expect(await ok(`${noun} show db`)).toMatch(/Protection: +deletion/)
   expect((await run(`${noun} delete db`)).stderr).toContain(`keelson ${noun} protection disable db`)
+
   for (const enabled of [false, true]) {
     const manifest = `${kind}: { meta: { name: db }, spec: { deletionProtection: ${enabled} } }`
     await ok('apply', manifest)
     await ok('diff', manifest)
     expect(await deleteCode()).toBe(enabled ? 6 : 0)
   }
+
   await ok(`${noun} unprotect db`)
   expect(await deleteCode()).toBe(0)
 })

@@ -17,6 +17,7 @@ const LAYOUTS = {
   'two replicas and a tiebreaker': { model: 'rule', diskful: 0b1011 },
   'a diskless writer': { model: 'diskless', diskful: 0b0111 },
 } satisfies Record<string, Layout>
+
 const PARTITIONS = process.env.PARTITIONS ?? '2'
 const WHOLE_RULE = 0
 

@@ -16,6 +16,7 @@ interface Rule {
 const rules = parse(read('prometheus/keelson.rules.yaml')) as {
   readonly groups: readonly { readonly rules: readonly Rule[] }[]
 }
+
 const alerts = rules.groups.flatMap((group) => group.rules)
 
 /** Holds a generated file to what it is made of; `make golden` writes it anew. */
@@ -24,6 +25,7 @@ function expectCurrent(path: string, content: unknown): void {
   // How JSON is written is the formatter's business: make fmt.
   const text = isYaml ? stringify(content, { lineWidth: 100 }) : JSON.stringify(content)
   if (process.env.UPDATE_GOLDEN) writeFileSync(new URL(path, DEPLOY), text)
+
   expect(parse(read(path))).toEqual(JSON.parse(JSON.stringify(content)))
 }
 
@@ -36,8 +38,10 @@ describe('dashboards', () => {
     const files = Object.keys(DASHBOARDS).map((name) => `${name}.json`)
     const { configMapGenerator } = parse(read('grafana/kustomization.yaml'))
     expect(configMapGenerator[0].files).toEqual(files)
-    for (const file of files)
+
+    for (const file of files) {
       expect(read('kubernetes/monitoring/grafana-operator/dashboards.yaml')).toContain(file)
+    }
   })
 })
 
@@ -63,6 +67,7 @@ describe('alerts', () => {
         throw understood
       },
     })
+
     await expect(run).rejects.toBe(understood)
   })
 

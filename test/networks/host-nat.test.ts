@@ -51,6 +51,7 @@ function startAgent(): void {
       createBridgeDriver({ ...deps, readLinks, clusterId: () => 'c1' }, () => wake()),
       deps,
     )
+
   const log = { debug() {}, info() {}, warn() {} }
 
   agent = startRunner([driver], { ...deps, log, onChange: () => undefined })
@@ -80,6 +81,7 @@ async function datagramsAt({ pid }: { readonly pid: number }): Promise<number> {
     .../^Udp: \d+ (\d+)(?: \d+){5} (\d+)/m.exec(ipv4)!.slice(1),
     /Udp6IgnoredMulti\s+(\d+)/.exec(ipv6)![1],
   ]
+
   return counters.reduce((sum, count) => sum + Number(count), 0)
 }
 
@@ -90,6 +92,7 @@ const arrivals = async (): Promise<number> =>
 async function probe(): Promise<number> {
   const before = await arrivals()
   await guest.run('bash', '-ec', PROBE)
+
   // The switch forwards in order, so this answer comes after it has handled the probes.
   await guest.run('busybox', 'ping', '-c1', '-W60', '198.19.255.3')
   return (await arrivals()) - before
@@ -195,6 +198,7 @@ it('lets the administrator save and load the whole ruleset', async () => {
 it('applies an exception from the rules file', async () => {
   const exceptions = `insert rule netdev keelson-nat from_vms ip daddr ${NODE} accept
     insert rule inet keelson-nat input ip daddr ${NODE} accept\n`
+
   await writeFile(rulesFile, RULES + exceptions)
   await expect.poll(probe).toBe(1)
 })

@@ -48,6 +48,7 @@ const step = fc.oneof(
   fc.record({ does: fc.constant('tell' as const) }),
   fc.record({ does: fc.constant('report' as const), host }),
 )
+
 type Step = typeof step extends fc.Arbitrary<infer S> ? S : never
 
 function tell(world: World): void {
@@ -61,6 +62,7 @@ function report(world: World, node: string): void {
 
 function perform(world: World, one: Step): void {
   const labels = {}
+
   switch (one.does) {
     case 'network': {
       const subnet = { cidr: `10.${one.third}.0.0/24`, gateway: `10.${one.third}.0.1` }
@@ -76,6 +78,7 @@ function perform(world: World, one: Step): void {
         sharedWithChildren: false,
         subnets: [{ ...subnet, excludedRanges: [] }],
       })
+
       world.run('CreateNetwork', one.network, { name: one.network, labels, spec })
       return
     }
@@ -89,6 +92,7 @@ function perform(world: World, one: Step): void {
         macAddress: '',
         ipAddresses: [],
       }))
+
       const rules = { ...NO_RULES, nodes: [one.host] }
       const spec = vmSpec({ interfaces, rules })
       world.run('CreateVirtualMachine', one.machine, {
@@ -97,6 +101,7 @@ function perform(world: World, one: Step): void {
         spec,
         volumeUids: [],
       })
+
       return
     }
     case 'machine gone':
@@ -105,6 +110,7 @@ function perform(world: World, one: Step): void {
         keepVolumes: false,
         force: true,
       })
+
       return
     case 'move':
       world.run('MoveVirtualMachine', one.machine, {
@@ -112,6 +118,7 @@ function perform(world: World, one: Step): void {
         toNode: one.host,
         allowRestart: true,
       })
+
       return
     case 'router': {
       const peers = one.hasPeer ? ROUTERS.filter((name) => name !== one.router) : []
@@ -140,6 +147,7 @@ function knownBy(items: readonly DesiredItem[]) {
     peers,
     networks: interfaces.map((one) => keys.get(one.network)),
   }))
+
   /** Whether packets get from one network into another. */
   const isRouted = (from: number | undefined, to: number | undefined) =>
     routers.some((one) =>
@@ -150,6 +158,7 @@ function knownBy(items: readonly DesiredItem[]) {
           (one === other || (one.peers.includes(other.uid) && other.peers.includes(one.uid))),
       ),
     )
+
   const ports = [...presentSpecs('port', items).values()].map((port) => ({
     machine: port.name.split('/')[0]!,
     node: port.node,
@@ -157,6 +166,7 @@ function knownBy(items: readonly DesiredItem[]) {
     mark: `${keys.get(port.network)}/${port.key}`,
     network: keys.get(port.network),
   }))
+
   return { ports, isRouted }
 }
 
@@ -164,16 +174,20 @@ function knownBy(items: readonly DesiredItem[]) {
 function connected(documents: ReadonlyMap<string, readonly DesiredItem[]>): Set<string> {
   const known = new Map([...documents].map(([node, items]) => [node, knownBy(items)]))
   const pairs = new Set<string>()
-  for (const [node, here] of known)
-    for (const from of here.ports.filter((port) => port.node === node))
+  for (const [node, here] of known) {
+    for (const from of here.ports.filter((port) => port.node === node)) {
       for (const to of here.ports) {
         const there = known.get(to.node)
         const isKnownThere = there?.ports.some(
           ({ machine, mark }) => mark === to.mark && machine === to.machine,
         )
+
         const isNear = from.network === to.network || here.isRouted(from.network, to.network)
         if (isKnownThere && isNear) pairs.add(`${from.machine} ${to.machine}`)
       }
+    }
+  }
+
   return pairs
 }
 
@@ -182,8 +196,10 @@ function allowed({ state }: World): Set<string> {
   const routers = [...state.table('router').values()].filter(
     ({ meta }) => meta.deletionRequestedAt === undefined,
   )
+
   const isJoined = (one: RouterSpec, other: RouterSpec, a: string, b: string) =>
     one.networks.includes(a) && other.networks.includes(b)
+
   const joined = (a: string, b: string) =>
     a === b ||
     routers.some(({ meta, spec }) =>
@@ -194,6 +210,7 @@ function allowed({ state }: World): Set<string> {
             (spec.peers?.includes(other.meta.name) && other.spec.peers?.includes(meta.name))),
       ),
     )
+
   const ends = [...state.virtualMachines.values()].flatMap(({ meta, status }) =>
     status.node === ''
       ? []
@@ -201,9 +218,11 @@ function allowed({ state }: World): Set<string> {
           .filter(({ portKey }) => portKey !== undefined)
           .map((one) => [meta.name, one.network] as const),
   )
+
   const pairs = ends.flatMap(([from, a]) =>
     ends.flatMap(([to, b]) => (joined(a, b) ? `${from} ${to}` : [])),
   )
+
   return new Set(pairs)
 }
 
@@ -220,20 +239,28 @@ function traced({ state }: World): readonly string[] {
 it('hosts connect exactly the machines that may talk to each other', () => {
   const property = fc.property(fc.array(step, { minLength: 20, maxLength: 30 }), (steps) => {
     const world = createPopulatedWorld()
-    for (const [index, node] of HOSTS.entries())
+    for (const [index, node] of HOSTS.entries()) {
       world.run('RecordHello', node, { hello: helloOf(node), address: `10.0.0.${index + 1}` })
-    for (const [third, name] of NETWORKS.entries())
+    }
+
+    for (const [third, name] of NETWORKS.entries()) {
       perform(world, { does: 'network', network: name, third })
-    for (const one of steps)
+    }
+
+    for (const one of steps) {
       try {
         perform(world, one)
       } catch (error) {
         if (!(error instanceof KeelsonError) || error.code === 'INTERNAL') throw error
       }
+    }
+
     tell(world)
+
     const documents = new Map(
       HOSTS.map((node) => [node, deriveDesiredState(world.state, node).items ?? []]),
     )
+
     for (const [node, items] of documents) {
       const agent = startRunner([room.simulated!({ node, links: [] })], {
         clock: createFakeClock(),
@@ -241,13 +268,16 @@ it('hosts connect exactly the machines that may talk to each other', () => {
         onChange: () => undefined,
         log: { debug() {}, info() {}, warn() {} },
       })
+
       agent.offer(items)
       expect(agent.observed().filter(({ phase }) => phase === 'Failed')).toEqual([])
     }
+
     const pairs = [...allowed(world)].sort()
     expect([...connected(documents)].sort()).toEqual(pairs)
     for (const node of HOSTS) report(world, node)
     expect(traced(world)).toEqual(pairs)
   })
+
   fc.assert(property, walkRunOptions(1_000))
 })

@@ -39,8 +39,10 @@ let [web, db, vpn, office]: readonly Guest[] = []
 const birdDirectory = (node: TestNode): string => join(dirname(node.runDirectory), 'bird')
 const birdPid = async (node: TestNode): Promise<number> =>
   Number(await readFile(join(birdDirectory(node), 'bird.pid'), 'utf8'))
+
 const itemsOf = ({ node }: TestNode): readonly DesiredItem[] =>
   deriveDesiredState(world.state, node).items ?? []
+
 const speakerReports = (): unknown => [...speakers.values()].map((runner) => runner.observed()[0])
 
 function startSpeaker(node: TestNode): Runner {
@@ -51,6 +53,7 @@ function startSpeaker(node: TestNode): Runner {
     log: { debug() {}, info() {}, warn() {} },
     onChange: () => undefined,
   })
+
   speakers.set(node, runner)
   return runner
 }
@@ -63,6 +66,7 @@ async function dispatch(): Promise<void> {
     node.want(itemsOf(node))
     ;(speakers.get(node) ?? startSpeaker(node)).offer(itemsOf(node))
   }
+
   await Promise.all(alive.map((node) => node.settled()))
 }
 
@@ -118,6 +122,7 @@ async function arrivesFrom(
     'dev',
     'lo',
   )
+
   return (await strayDatagrams(receiver)) > before
 }
 
@@ -145,6 +150,7 @@ afterAll(async () => {
     const bird = createBird({ directory: birdDirectory(node), runner: node.vswitch.runner })
     await bird.remove(new AbortController().signal)
   }
+
   await Promise.all([upstream?.stop(), nodes.stop()])
 })
 
@@ -154,6 +160,7 @@ it('opens BGP sessions only with the password, which only root can read', async 
 
   world.run('SetNetworkSecrets', 'public', { name: 'public', bgpPassword: PASSWORD })
   await dispatch()
+
   const up = { phase: 'Ready', message: '' }
   await expect.poll(speakerReports).toMatchObject([up, up])
 
@@ -173,8 +180,10 @@ it('gives running guests a routed prefix by SLAAC, and both nodes announce it', 
 
   await expect.poll(upstream.routes).toEqual([`${PREFIX} via 2001:db8::2`])
   await expect.poll(() => upstream.speakersOf(PREFIX)).toEqual(['192.0.2.21', '192.0.2.22'])
-  for (const guest of [web!, db!])
+
+  for (const guest of [web!, db!]) {
     await expect.poll(() => guest.shownTo(OUTSIDE.ipv6)).toBe(addressOf(guest.name, 6))
+  }
 })
 
 it('imports no route', async () => {
@@ -203,6 +212,7 @@ it('accepts IPv6 connections from outside only through a security group', async 
     cidrs: [],
     groups: [],
   } as const
+
   const spec = { machineSelector: 'name=web', rules: [rule] }
   world.run('CreateSecurityGroup', 'web', { name: 'web', labels: {}, spec })
   await dispatch()
@@ -219,6 +229,7 @@ it('counts IPv6 traffic at the gateway', async () => {
   const reader = { ...createSysReader('/'), exists: () => true, hostPath: () => socket }
   const counters = createPortCounters(reader, systemClock)
   const id = `${world.state.table('router').get('edge')!.meta.uid}/gateway`
+
   async function sentBytes(): Promise<number> {
     await counters.probe.ask()
     return counters.take()!.ports.find((port) => port.id === id)!.sentBytes
@@ -232,16 +243,19 @@ it('counts IPv6 traffic at the gateway', async () => {
 
 it('tells outside senders the MTU of the network', async () => {
   const address = addressOf('web', 6)
+
   async function largestPacket(): Promise<string> {
     await upstream.outside.run('busybox', 'ping6', '-c1', '-W1', '-s1440', address).catch(() => '')
     return upstream.outside.run('ip', 'route', 'get', address)
   }
+
   await expect.poll(largestPacket).toContain('mtu 1442')
 })
 
 it('forwards a routed floating IP, and load balancers of both families', async () => {
   const spec = { network: 'public', address: '', virtualMachine: 'web' }
   world.run('CreateFloatingIp', 'www', { name: 'www', labels: {}, spec })
+
   const ports = [{ protocol: 'Tcp', port: 80, targetPort: 80 }] as const
   const balancer = {
     router: 'edge',
@@ -251,6 +265,7 @@ it('forwards a routed floating IP, and load balancers of both families', async (
     ports,
     unchecked: false,
   }
+
   world.run('CreateLoadBalancer', 'four', { name: 'four', labels: {}, spec: balancer })
   world.run('CreateLoadBalancer', 'six', {
     name: 'six',
@@ -268,8 +283,10 @@ it('forwards a routed floating IP, and load balancers of both families', async (
     ])
   await expect.poll(() => upstream.ask(FLOATING)).toBe('web')
   await expect.poll(() => web!.shownTo(OUTSIDE.ipv4)).toBe(FLOATING)
-  for (const { status } of world.state.table('loadBalancer').values())
+
+  for (const { status } of world.state.table('loadBalancer').values()) {
     await expect.poll(() => upstream.ask(status.address)).toBe('web')
+  }
 })
 
 it('connects two networks through a VM, which can send from no other range', async () => {
@@ -316,10 +333,14 @@ it('lets no foreign source out, even from a network that allows spoofing', async
 
   const leaves = (source: string): Promise<boolean> =>
     arrivesFrom(db!, source, upstream.outside, source.includes(':') ? OUTSIDE.ipv6 : OUTSIDE.ipv4)
-  for (const own of ['2001:db8:100::77', '10.1.0.77'])
+
+  for (const own of ['2001:db8:100::77', '10.1.0.77']) {
     await expect.poll(() => leaves(own)).toBe(true)
-  for (const foreign of ['2001:db8:100:1::77', '198.51.100.11'])
+  }
+
+  for (const foreign of ['2001:db8:100:1::77', '198.51.100.11']) {
     expect(await leaves(foreign)).toBe(false)
+  }
 
   world.network('lan', spec)
   await dispatch()
@@ -329,6 +350,7 @@ it('keeps its sessions while the agent restarts, and restarts a BIRD that dies',
   const node = nodes.hosts[0]!
   const pid = await birdPid(node)
   await speakers.get(node)!.stop()
+
   const restarted = startSpeaker(node)
   restarted.offer(itemsOf(node))
   await expect.poll(() => restarted.observed()).toMatchObject([{ phase: 'Ready' }])
@@ -360,8 +382,10 @@ it('carries traffic after the loss of the gateway node with its speaker, and of 
   })
   world.run('MoveRouterExits', 'edge', { routers: routersNeedingFailover(world.state) })
   await dispatch()
-  for (const address of [FLOATING, addressOf('web', 6)])
+
+  for (const address of [FLOATING, addressOf('web', 6)]) {
     await expect.poll(() => upstream.ask(address)).toBe('web')
+  }
 
   // Without coordinators nothing is dispatched. The agent goes too.
   await survivor.killAgent()

@@ -67,6 +67,7 @@ export function bridges(names: readonly string[]): HardwareSection {
     status: 'OK',
     gaps: [],
   }
+
   const facts = { links: names.map((name) => ({ name })) }
   return { name: 'nics', meta, facts } as unknown as HardwareSection
 }
@@ -91,9 +92,11 @@ export function createRoutedWorld(): RoutedWorld {
     ...base,
     network(name, changes, tenant = '') {
       const named = { name, spec: admitNetworkSpec({ ...OVERLAY, ...changes }) }
-      if (state.table('network').has(name))
+      if (state.table('network').has(name)) {
         run('UpdateNetwork', name, { ...named, ...update, setLabels: {}, removeLabels: [] })
-      else run('CreateNetwork', name, { ...named, labels: {}, tenant })
+      } else {
+        run('CreateNetwork', name, { ...named, labels: {}, tenant })
+      }
     },
     router(name, spec, tenant = '') {
       const named = { name, spec: admitRouterSpec(spec) }
@@ -107,6 +110,7 @@ export function createRoutedWorld(): RoutedWorld {
         macAddress: '',
         ipAddresses: [],
       }))
+
       const spec = vmSpec({ interfaces, rules: { ...NO_RULES, nodes: [node] } })
       run('CreateVirtualMachine', name, { name, labels: { name }, spec, volumeUids: [], tenant })
     },
@@ -124,8 +128,10 @@ export function createRoutedWorld(): RoutedWorld {
   }
 
   for (const node of state.nodes.sortedIds()) world.hello(node, [ROUTED_NETWORKS, 'bgp'])
-  for (const node of GATEWAYS)
+
+  for (const node of GATEWAYS) {
     run('RecordInventory', node, { node, sections: [bridges(['br-ext'])] })
+  }
 
   world.network('public', PUBLIC)
   return world

@@ -30,6 +30,7 @@ const itemsOf = (node: string) => deriveDesiredState(world.state, node).items ??
 const sight = (isTenant = false) => ({ state: world.state, isTenant, presence: () => undefined })
 const routerStatus = (name: string) =>
   routers.present!(world.state.table('router').get(name)!, sight()).status
+
 const addressesOf = (vm: string) =>
   world.state.virtualMachines.get(vm)!.status.interfaces[0]!.ipAddresses
 
@@ -39,6 +40,7 @@ function reserve(name: string, address = '', virtualMachine = ''): string {
     labels: {},
     spec: { network: 'public', address, virtualMachine },
   })
+
   return world.state.table('floatingIp').get(name)!.status.address
 }
 
@@ -48,6 +50,7 @@ function report(node: string, bgp: Partial<ObservedItem> = {}): void {
   const items = (observed.items ?? []).map((item) =>
     item.kind === 'bgp' ? { ...item, ...bgp } : item,
   )
+
   world.run('RecordObserved', node, { node, observed: { ...observed, items } })
 }
 
@@ -85,6 +88,7 @@ describe('routed ranges', () => {
       physicalNetwork: 'other',
       subnets: [subnet('203.0.113.0/24')],
     } as const
+
     expect(() => world.network('other', { ...other, routedRanges: ['198.51.100.0/24'] })).toThrow(
       '198.51.100.0/24 of network "other" overlaps 198.51.100.8/30 of network "public"',
     )
@@ -108,8 +112,10 @@ describe('routed ranges', () => {
   it('stay while something is allocated from them', () => {
     reserve('www')
     world.network('lan', LAN)
+
     const keep = (routedRanges: readonly string[]) => () =>
       world.network('public', { ...PUBLIC, routedRanges })
+
     expect(keep(['2001:db8:100::/62'])).toThrow('uses 198.51.100.8')
     expect(keep(['198.51.100.8/30'])).toThrow(
       'must keep routing 2001:db8:100::/64, which network "lan" uses',
@@ -153,6 +159,7 @@ describe('a routed prefix', () => {
     world.network('lan', LAN)
     const claim = (cidr: string) => () =>
       world.network('mine', { subnets: [subnet(cidr)], ipv6From: 'public' })
+
     expect(claim('2001:db8:100::/64')).toThrow(
       'of network "mine" overlaps the prefix of network "lan"',
     )
@@ -240,11 +247,13 @@ describe('static routes', () => {
       destination,
       virtualMachine: 'vpn',
     }))
+
     function allowed(keepSources: boolean): unknown {
       world.router('edge', { networks: ['lan'], exit: { ...EXIT, keepSources }, routes })
       world.tell()
       return [...presentSpecs('router', itemsOf(FIRST)).values()][0]?.exit?.allowedRanges
     }
+
     expect(allowed(false)).toEqual(['10.1.0.0/24', '10.9.0.0/16', '2001:db8:100::/64'])
     expect(allowed(true)).toEqual(['10.1.0.0/24', '2001:db8:100::/64'])
   })
@@ -273,6 +282,7 @@ describe('traces', () => {
       routes: [{ destination: '10.9.0.0/16', virtualMachine: 'vpn' }],
     })
     world.router('other', { networks: ['far'], exit: EXIT })
+
     const floating = reserve('www', '', 'db')
     world.tell()
     for (const node of GATEWAYS) report(node)
@@ -309,8 +319,10 @@ describe('BGP', () => {
       { destination: '198.51.100.8/32', nextHop: '192.0.2.100' },
       { destination: '2001:db8:100::/64', nextHop: '2001:db8::2' },
     ]
+
     const announced = (node: string): unknown =>
       [...presentSpecs('bgp', itemsOf(node)).values()][0]?.routes
+
     expect(NODES.slice(0, 3).map(announced)).toEqual([routes, routes, undefined])
 
     world.run('DeleteRouter', 'edge', { name: 'edge' })
@@ -333,6 +345,7 @@ describe('BGP', () => {
   it('keeps the password out of the network, and deletes it with the network', () => {
     const set = (bgpPassword: string) => () =>
       world.run('SetNetworkSecrets', 'public', { name: 'public', bgpPassword })
+
     expect(set('open"; include "sesame')).toThrow(
       /^bgp_password: must be printable ASCII without double quotes and backslashes$/,
     )

@@ -58,8 +58,10 @@ export async function startUpstream(nodes: readonly TestNode[]): Promise<Upstrea
   const directory = await mkdtemp(join(tmpdir(), 'keelson-upstream-'))
 
   await connectOutside(router, outside)
-  for (const [index, node] of nodes.entries())
+
+  for (const [index, node] of nodes.entries()) {
     await connectNode(router, node, `192.0.2.${21 + index}`)
+  }
 
   await mkdir(join(directory, 'cgi-bin'))
   await writeFile(join(directory, 'cgi-bin/caller'), CALLER_SCRIPT, { mode: 0o700 })
@@ -75,6 +77,7 @@ export async function startUpstream(nodes: readonly TestNode[]): Promise<Upstrea
           router.run('ip', '-j', family, 'route', 'show', 'proto', 'bgp'),
         ),
       )
+
       const routes: { dst: string; gateway: string }[] = tables.flatMap((text) => JSON.parse(text))
       return routes.map(({ dst, gateway }) => `${dst} via ${gateway}`).sort()
     },
@@ -92,6 +95,7 @@ export async function startUpstream(nodes: readonly TestNode[]): Promise<Upstrea
         '-c',
         show,
       )
+
       const { paths = [] }: { paths?: { peer: { peerId: string } }[] } = JSON.parse(text)
       return paths.map(({ peer }) => peer.peerId).sort()
     },
@@ -176,6 +180,7 @@ async function startFrr(router: Namespace, directory: string): Promise<void> {
 
     const script = `mount --bind "$0" /run && mount --bind /run /var/tmp &&
       exec /usr/lib/frr/${daemon} --config_file /run/${daemon}.conf --vty_port 0`
+
     router.serve('unshare', '--mount', 'sh', '-c', script, directory)
     await until(() => existsSync(join(directory, 'frr', `${daemon}.vty`)))
   }

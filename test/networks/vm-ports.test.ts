@@ -11,19 +11,24 @@ it("forwards a VM's packets after a restart has replaced its link", async () => 
   onTestFinished(() => ovs.stop())
   await ovs.start('server')
   await ovs.start('daemon')
+
   const addPair = (link: string, peer: string): void => {
     ovs.ip('link', 'add', link, 'type', 'veth', 'peer', 'name', peer)
+
     for (const name of [link, peer]) {
       // Without IPv6 addresses, the links send nothing by themselves.
       ovs.ip('link', 'set', name, 'addrgenmode', 'none')
       ovs.ip('link', 'set', name, 'up')
     }
   }
+
   ovs.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
   addPair('uplink', 'outside')
   ovs.vsctl('add-port', 'br0', 'uplink')
+
   const received = (): number =>
     JSON.parse(ovs.ip('-j', '-s', 'link', 'show', 'outside'))[0].stats64.rx.packets
+
   const broadcast = async (): Promise<number> => {
     const args = ['arping', '-D', '-c', '1', '-w', '1', '-I', 'guest', '192.0.2.1']
     await ovs.runner.run({ file: 'busybox', args, timeoutMs: 60_000 })
@@ -44,6 +49,7 @@ it('leaves a tap device up that was set up while the switch opened it', async ()
   const ovs = await createTestSwitch()
   onTestFinished(() => ovs.stop())
   await ovs.start('server')
+
   // The daemon binds a packet socket between reading and writing a device's flags.
   await ovs.start('daemon', ['strace', '-D', '--trace=bind', '--inject=bind:delay_enter=1s'])
   ovs.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
@@ -56,6 +62,7 @@ it('leaves a tap device up that was set up while the switch opened it', async ()
   const packetSockets = (): string => readFileSync(`/proc/${ovs.pid}/net/packet`, 'utf8')
 
   await ports.plug([nic], signal)
+
   const before = packetSockets()
   ovs.ip('tuntap', 'add', link, 'mode', 'tap')
   await expect.poll(packetSockets).not.toBe(before)
@@ -63,6 +70,7 @@ it('leaves a tap device up that was set up while the switch opened it', async ()
   await ports.setUp([nic], signal)
 
   ovs.vsctl('wait-until', 'Interface', link, 'ofport>0')
+
   const [{ flags }] = JSON.parse(ovs.ip('-j', 'link', 'show', link))
   expect(flags).toEqual(expect.arrayContaining(['UP', 'PROMISC']))
 })

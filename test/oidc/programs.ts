@@ -27,6 +27,7 @@ export async function startPrograms(bin: string = ROOT): Promise<Programs> {
       env,
       signal: stopped.signal,
     })
+
   return {
     origin: `https://${cluster.servers[0]}`,
     keelson: async (...args) => (await run(args)).stdout,
@@ -37,6 +38,7 @@ export async function startPrograms(bin: string = ROOT): Promise<Programs> {
         const found = /^ {2}(http\S+)\n/m.exec(chunk)
         if (found) link.resolve(found[1]!)
       })
+
       const [{ stdout }] = await Promise.all([running, link.promise.then(approve)])
       return stdout
     },

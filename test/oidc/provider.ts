@@ -31,7 +31,6 @@ export interface Faults {
   readonly fields?: Readonly<Record<string, object>>
 }
 
-/** A running provider. */
 export interface TestProvider extends AsyncDisposable {
   readonly issuer: string
   readonly ca: string
@@ -52,6 +51,7 @@ function configuration(key: KeyObject, origins: readonly string[]): Configuratio
     redirect_uris: origins.map((origin) => `${origin}/`),
     grant_types: ['authorization_code', 'urn:ietf:params:oauth:grant-type:device_code'],
   }
+
   return {
     clients: [
       { ...client, client_secret: CLIENT_SECRET },
@@ -86,13 +86,16 @@ export async function startProvider(origins: readonly string[]): Promise<TestPro
     ipAddresses: [HOST],
     validForMs: 86_400_000,
   })
+
   const server = createServer({ cert: certificatePem, key: privateKeyPem }).listen(0, HOST)
   await once(server, 'listening')
+
   const issuer = `https://${HOST}:${(server.address() as AddressInfo).port}`
   const directory = await temporaryDirectory()
   const [caFile, secretFile] = [join(directory.path, 'ca.pem'), join(directory.path, 'secret')]
   await writeFile(caFile, authority.certificatePem)
   await writeFile(secretFile, `${CLIENT_SECRET}\n`)
+
   const flags = `--issuer ${issuer} --issuer-ca ${caFile} --client-secret-file ${secretFile}`
   const running: TestProvider = {
     issuer,
@@ -105,17 +108,23 @@ export async function startProvider(origins: readonly string[]): Promise<TestPro
       await directory[Symbol.asyncDispose]()
     },
   }
+
   const key = newSigningKey()
   const provider = new Provider(issuer, configuration(key, origins))
   provider.use(async (context, next) => {
     running.requestCount++
     const { claims, fields, isDown, signingKey } = running.faults
     if (isDown) return void context.socket.destroy()
+
     await next()
+
     const body = context.body as Record<string, unknown> | undefined
     if (body?.device_code) body.interval = 1
-    if (body?.id_token && (claims || signingKey))
+
+    if (body?.id_token && (claims || signingKey)) {
       body.id_token = signAgain(String(body.id_token), claims, signingKey ?? key)
+    }
+
     if (fields?.[context.path]) context.body = { ...body, ...fields[context.path] }
   })
   server.on('request', provider.callback())

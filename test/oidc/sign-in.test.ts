@@ -65,6 +65,7 @@ function openConsole(port = coordinator.port, authority = ca) {
   const headers = { origin, cookie: '' }
   const open = (method: string, body: object = {}) =>
     send(`${origin}/keelson.v1.${method}`, { ca: authority, headers, agent: false }, body)
+
   async function call(method: string, body: object = {}) {
     const response = await open(method, body)
     headers.cookie = response.headers['set-cookie']?.[0]?.split(';')[0] ?? headers.cookie
@@ -72,11 +73,13 @@ function openConsole(port = coordinator.port, authority = ca) {
     if (response.statusCode === 200) return JSON.parse(answer)
     throw new Error(`${response.statusCode} ${JSON.parse(answer).message}`)
   }
+
   async function authorize(user: string, tenant = '') {
     const begun = await call('OidcService/BeginBrowserSignIn', { tenant })
     const callbackQuery = await visitProvider(provider, begun.authorizationUrl, { login: user })
     return { flowToken: begun.flowToken as string, callbackQuery }
   }
+
   const finish = (request: object) => call('OidcService/FinishBrowserSignIn', request)
   return {
     open,
@@ -124,9 +127,11 @@ it('records sign-ins and refusals in the audit log, with the person', async () =
   const page = openConsole()
   await expect(page.signIn('eve')).rejects.toThrow('403')
   await expect(page.finish({ flowToken: 'none' })).rejects.toThrow('401')
+
   const { flowToken } = await page.call('OidcService/BeginDeviceSignIn')
   await page.call('OidcService/FinishDeviceSignIn', { flowToken })
   await login({ login: 'lee' }, await copyOfContext('audited.yaml'))
+
   const { id: tokenId } = await page.signIn('ada')
   const { entries } = await page.call('AuditService/ListAuditEntries', { method: 'SignIn' })
   expect(entries).toMatchObject([
@@ -135,6 +140,7 @@ it('records sign-ins and refusals in the audit log, with the person', async () =
     { actor: 'user/oidc:lee', code: 'OK', method: 'FinishDeviceSignIn', tenant: 'shop' },
     { actor: 'user/oidc:ada', code: 'OK', method: 'FinishBrowserSignIn', role: 'admin', tokenId },
   ])
+
   const whole = JSON.stringify(await page.call('AuditService/ListAuditEntries'))
   expect(whole).toContain('SetOidcSettings')
   for (const secret of [CLIENT_SECRET, flowToken, 'kut.']) expect(whole).not.toContain(secret)
@@ -183,9 +189,12 @@ describe('the code flow', () => {
     const page = openConsole()
     const [own, other] = [await page.authorize('ada'), await page.authorize('lee')]
     await expect(page.finish({ ...other, flowToken: own.flowToken })).rejects.toThrow('"state"')
+
     const device = await page.call('OidcService/BeginDeviceSignIn')
-    for (const flowToken of ['', `AAAA${own.flowToken}`, device.flowToken])
+    for (const flowToken of ['', `AAAA${own.flowToken}`, device.flowToken]) {
       await expect(page.finish({ ...own, flowToken })).rejects.toThrow('was not started here')
+    }
+
     skipMinutes(11)
     await expect(page.finish(own)).rejects.toThrow('the sign-in has expired')
   })
@@ -208,15 +217,19 @@ describe('the code flow', () => {
         `--listen=127.0.0.1:${port}`,
         ...flags,
       )
+
     const leader = await startOn(await freePort(), '--cli-context', config)
     await keelson(provider.setCommand.join(' '), config)
+
     const next = startOn(standbyPort)
     const { authority } = await access(config)
     const [early, late] = [openConsole(standbyPort, authority), openConsole(standbyPort, authority)]
     await expect.poll(() => early.call('OidcService/GetSignInOptions')).toEqual({ oidc: true })
     await early.signIn('ada')
+
     const response = await late.authorize('ada')
     await leader.stop()
+
     await using _successor = { [Symbol.asyncDispose]: (await next).stop }
     await late.finish(response)
     for (const page of [early, late]) expect((await page.identity()).user).toBe('oidc:ada')
@@ -228,9 +241,11 @@ describe('a session', () => {
     const page = openConsole()
     await page.signIn('ada')
     provider.faults = { isDown: true }
+
     const { requestCount } = provider
     expect((await page.identity()).user).toBe('oidc:ada')
     expect(provider.requestCount).toBe(requestCount)
+
     const message = `the identity provider at ${provider.issuer} is unavailable`
     await expect(page.signIn('ada')).rejects.toThrow(message)
     await expect(keelson('login')).rejects.toThrow(message)
@@ -259,8 +274,11 @@ describe('a session', () => {
   it('survives dry runs, and changes that take no access away', async () => {
     const page = openConsole()
     await page.signIn('ada')
-    for (const change of ['disable', 'set --remove-group ops'])
+
+    for (const change of ['disable', 'set --remove-group ops']) {
       expect(await keelson(`cluster oidc ${change} --dry-run`)).toContain('would end: 1.')
+    }
+
     await keelson('cluster oidc set --group marketing=viewer:bank --session-lifetime 1h')
     expect((await page.identity()).user).toBe('oidc:ada')
     expect(await page.signIn('eve')).toMatchObject({ role: 'ROLE_VIEWER', tenant: 'bank' })
@@ -272,14 +290,17 @@ describe('keelson login', () => {
     const [config, caFile] = [join(site.path, 'new/config.yaml'), join(site.path, 'ca.pem')]
     await writeFile(caFile, ca)
     await expect(keelson('login', config)).rejects.toThrow('--server HOST:PORT --ca FILE')
+
     const flags = `--server 127.0.0.1:${coordinator.port} --ca ${caFile}`
     const { stdout } = await login({ login: 'lee' }, config, flags)
     expect(stdout).toMatch(/oidc:lee\n.*operator\n.*shop\n[\s\S]*--tenant: bank/)
     expect((await stat(config)).mode & 0o777).toBe(0o600)
+
     const switched = await login({ login: 'lee' }, config, '--tenant bank -o json')
     expect(switched.stdout + switched.stderr).not.toContain('kut.')
     expect(await keelson('whoami', config)).toMatch(/oidc:lee\n.*viewer\n.*bank\n.*lee\n/)
     expect(await keelson('cluster oidc show')).toMatch(/Active sessions:? +1\n/)
+
     const page = openConsole()
     const code = (await keelson('console', config)).trim().split('/').at(-1)
     await page.call('ClusterService/SignIn', { code })
@@ -321,6 +342,7 @@ describe('keelson login', () => {
   ])('fails with %s, and keeps the context file', async (message, fields, faults) => {
     const config = await copyOfContext('refused.yaml')
     provider.faults = faults
+
     const { code, stderr } = await login(fields, config)
     expect(code).not.toBe(0)
     expect(stderr).toContain(message)

@@ -11,6 +11,7 @@ it('the provider, its test and its page have every kind that apply has', async (
   expect(listed.map(([, message]) => message).sort()).toEqual(
     kinds.map(({ message }) => message).sort(),
   )
+
   for (const { message, noun, type } of kinds) {
     expect(RESOURCE_NOUNS).toHaveProperty(message, noun)
     expect(readText('test/opentofu/every-kind.tf')).toContain(`resource "${type}"`)

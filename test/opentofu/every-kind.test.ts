@@ -45,8 +45,10 @@ it('reads every kind with both data sources', async () => {
       data "${type}" "one" { name = data.${list}.all.items[0].id }
       output "${type}" { value = { id = data.${type}.one.id, uid = data.${type}.one.uid } }\n`
   })
+
   await reader.write(REQUIRED_PROVIDERS + blocks.join(''))
   await reader.ok('apply')
+
   const { outputs } = JSON.parse(await reader.state())
   for (const { noun, type } of kinds) {
     const { id, uid } = outputs[type].value
@@ -60,7 +62,9 @@ it('reads every kind with both data sources', async () => {
 it('imports every kind without changing the cluster', async () => {
   const before = await cluster.ok('export')
   await tofu.forgetAndImport()
+
   const output = await tofu.ok('apply')
+
   // Only the state changes: it gains the node's arguments, and a default that is stored as unset.
   expect(output.match(/\S+(?= (will be updated|must be replaced|will be created))/g)).toEqual([
     'keelson_node.spare',
@@ -74,8 +78,11 @@ it('changes every kind in place', async () => {
   await tofu.write(SECOND)
   const output = await tofu.ok('apply')
   expect(output).toMatch(/0 added, \d+ changed, 0 destroyed/)
-  for (const { type } of await appliedKinds())
+
+  for (const { type } of await appliedKinds()) {
     expect(output).toMatch(new RegExp(`${type}\\.\\S+: Modifications complete`))
+  }
+
   expect((await cluster.show('vm', 'shop/web')).spec.compute.vcpus).toBe(2)
   expect((await cluster.show('volume', 'shop/web-root')).spec.sizeBytes).toBe(String(6 * 2 ** 30))
   expect((await cluster.show('network', 'shop/lan')).spec.domain ?? '').toBe('')

@@ -30,6 +30,7 @@ it('applies a tenant, a network and 20 VMs while the leader is killed', async ()
   const marker = `${cluster.config}.killed`
   const gate = `provisioner "local-exec" { command = "until [ -e ${marker} ]; do sleep 1; done" }`
   await tofu.write(EXAMPLE.replace('= var.vm_count', `$&\n${gate}`))
+
   async function killLeader(): Promise<void> {
     try {
       await expect.poll(listVms, { interval: 500 }).not.toEqual([])
@@ -38,6 +39,7 @@ it('applies a tenant, a network and 20 VMs while the leader is killed', async ()
       await writeFile(marker, '')
     }
   }
+
   const [output] = await Promise.all([tofu.ok('apply -parallelism=4'), killLeader()])
   expect(output).toContain('22 added, 0 changed, 0 destroyed')
   expect(await listVms()).toHaveLength(20)
@@ -68,6 +70,7 @@ it("reverts drift, and ignores another tenant's resources with the same names", 
   await cluster.ok('volume delete bank/web-4-root')
   await cluster.ok('network delete bank/lan')
   await cluster.ok('tenant delete bank')
+
   const withShortNames = (text: string): string => text.replaceAll('shop/', '')
   expect(withShortNames(await cluster.ok('export --tenant shop'))).toBe(withShortNames(before))
 })

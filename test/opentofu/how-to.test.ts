@@ -20,6 +20,7 @@ it('applies as printed, and cannot be half destroyed', async () => {
   await using cluster = await startCluster()
   const { port } = mirror.address() as AddressInfo
   await cluster.ok(`cluster settings set image.mirror=http://127.0.0.1:${port}/`)
+
   for (const rack of 'abc') {
     await cluster.ok(`pool create local --node sim-${rack}-01 --kind FILE_THIN --path /pool`)
   }

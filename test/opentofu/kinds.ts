@@ -14,6 +14,7 @@ export async function appliedKinds(): Promise<AppliedKind[]> {
   const contents = await Promise.all(nouns.map((noun) => noun.load()))
   return contents.flatMap((content) => {
     if (!isResourceNoun(content) || !content.definition.manifest) return []
+
     const { kind, resource } = content.definition
     const type = `keelson${resource.replace(/[A-Z]/g, '_$&').toLowerCase()}`
     return { message: resource, noun: kind.singular, type }

@@ -26,6 +26,7 @@ const CHOICES = {
   is_kept: [true, false],
   computed: ['none', 'spare_name', 'spare_replicas', 'vcpus', 'label', 'notes'],
 }
+
 const VM = 'keelson_virtual_machine.db'
 const SPARE = 'keelson_volume.spare'
 
@@ -43,6 +44,7 @@ async function volumes(): Promise<Map<string, string>> {
   const list: { volumes?: { meta: { qualifiedName: string; uid: string } }[] } = JSON.parse(
     await cluster.ok('volume list -o json'),
   )
+
   const all = (list.volumes ?? []).map(({ meta }) => [meta.qualifiedName, meta.uid] as const)
   return new Map(all.filter(([name]) => name.startsWith('shop/')))
 }
@@ -60,6 +62,7 @@ async function attempt(change: Variables, replace?: string): Promise<string> {
     expect(plan.stderr, what).toMatch(/Error: (Cannot (change|create)|Keelson would refuse)/)
     return plan.stderr.replace(/\s+/g, ' ')
   }
+
   if (replace !== VM) expect(plan.stdout, what).not.toContain('provisioning must be replaced')
 
   expect(await tofu.run('apply saved'), what).toMatchObject({ code: 0, stderr: '' })
@@ -74,15 +77,18 @@ async function attempt(change: Variables, replace?: string): Promise<string> {
     expect(replace === owner || isRenamed, `${name} was deleted; ${what}`).toBe(true)
     expect(plan.stdout, what).toMatch(new RegExp(`${owner} (must|will) be replaced`))
   }
+
   applied = wanted
   return ''
 }
 
 beforeAll(async () => {
   cluster = started.use(await startCluster())
+
   for (const rack of 'abc') {
     await cluster.ok(`pool create local --node sim-${rack}-01 --kind FILE_THIN --path /pool`)
   }
+
   tofu = started.use(await createWorkspace({ KEELSON_CONFIG: cluster.config }))
 
   expect(await attempt({})).toBe('')
@@ -129,6 +135,7 @@ it('checks new resources together against a quota and the capacity', async () =>
         size_bytes = "${size}"
         replicas   = 1
       }`)
+
   async function expectRefusal(message: RegExp): Promise<void> {
     const { code, stderr } = await own.run('plan')
     expect(stderr.replace(/\s+/g, ' ')).toMatch(message)
@@ -161,5 +168,6 @@ it('holds for random changes', async () => {
     const replace = pick([VM, SPARE, undefined, undefined, undefined])
     if ((await attempt(change, replace)) === '') passed++
   }
+
   expect(passed).toBeGreaterThan(STEPS / 5)
 })

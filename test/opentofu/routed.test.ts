@@ -6,6 +6,7 @@ import { createWorkspace, REQUIRED_PROVIDERS, type Workspace } from './workspace
 const PASSWORD = 'only-for-the-peer'
 const BGP = `bgp = { asn = 64512, peers = [{ address = "192.0.2.1", asn = 64500 }], bfd = true }
   bgp_password_wo = "${PASSWORD}"`
+
 const SPARE_PREFIX = 'ipv6_from = keelson_network.public.id # spare'
 
 const CONFIGURATION = `${REQUIRED_PROVIDERS}

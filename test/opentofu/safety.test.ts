@@ -12,15 +12,19 @@ let tofu: Workspace
 
 const write = (...blocks: string[]): Promise<void> =>
   tofu.write(REQUIRED_PROVIDERS + blocks.join('\n'))
+
 const resource = (type: string, name: string, ...lines: string[]): string =>
   `resource "keelson_${type}" "it" {\nname = "${name}"\n${lines.join('\n')}\n}`
+
 const uidOf = async (noun: string, name: string): Promise<string> =>
   (await cluster.show(noun, name)).meta.uid
 
 beforeAll(async () => {
   cluster = await startCluster()
-  for (const rack of 'abc')
+
+  for (const rack of 'abc') {
     await cluster.ok(`pool create local --node sim-${rack}-01 --kind FILE_THIN --path /pool`)
+  }
 })
 afterAll(() => cluster?.[Symbol.asyncDispose]())
 beforeEach(async () => {
@@ -55,6 +59,7 @@ it('neither deletes nor adopts a volume that someone else created with the same 
   await tofu.ok('plan -destroy -out=saved')
   await cluster.ok('volume delete logs')
   await cluster.ok('volume create logs --size 1GiB')
+
   const uid = await uidOf('volume', 'logs')
   await tofu.ok('apply saved')
   expect(await tofu.refused('apply')).toContain('volume "/logs" already exists; import it')
@@ -68,12 +73,14 @@ it('keeps an imported VM through a migration, a new disk and new user data', asy
   const root = '{ name = "root", new_volume = { spec = { size_bytes = "1GiB", replicas = 3 } } }'
   await write(resource('virtual_machine', 'app', SMALL, `disks = [${root}]`))
   await tofu.ok('apply')
+
   const { meta, status } = await cluster.show('vm', 'app')
   await cluster.ok('vm move app')
   expect((await cluster.show('vm', 'app')).status.node).not.toBe(status.node)
   await tofu.expectNoChanges()
 
   await tofu.forgetAndImport()
+
   const extended = [
     resource('volume', 'extra', 'size_bytes = "1GiB"', 'replicas = 3'),
     resource(
@@ -84,8 +91,10 @@ it('keeps an imported VM through a migration, a new disk and new user data', asy
       'cloud_init = { user_data = "#!/bin/sh" }',
     ),
   ].join('\n')
+
   await write(extended)
   await tofu.ok('plan -out=saved')
+
   // A change between plan and apply survives.
   await cluster.ok('vm update app --cpu 2')
   await tofu.ok('apply saved')
@@ -104,9 +113,11 @@ it('keeps an imported VM through a migration, a new disk and new user data', asy
 it("works with a tenant's token, and replaces a resource without data", async () => {
   await cluster.ok('tenant create shop')
   await cluster.ok('volume create /web-root --size 1GiB')
+
   const created = await cluster.ok(
     'cluster token create --user ci --role admin --tenant shop -o json',
   )
+
   const blocks = (scale: number): string[] => [
     `provider "keelson" { token = "${JSON.parse(created).token}\\r\\n" }`,
     resource('network', 'lan', 'subnets = [{ cidr = "10.1.0.0/24" }]'),
@@ -125,6 +136,7 @@ it("works with a tenant's token, and replaces a resource without data", async ()
       'interfaces = [{ name = "eth0", network = keelson_network.it.name }]',
     ),
   ]
+
   await write(...blocks(1))
   await tofu.ok('apply')
   await write(...blocks(2))
@@ -140,6 +152,7 @@ it("works with a tenant's token, and replaces a resource without data", async ()
 
 it('sends and rotates a secret without storing or printing it', async () => {
   await using webhook = await startWebhook()
+
   for (const version of [1, 2]) {
     const secret = `secret_path_wo = "/hunter${version}"\nsecrets_wo_version = ${version}`
     await write(
@@ -149,6 +162,7 @@ it('sends and rotates a secret without storing or printing it', async () => {
     await cluster.ok('notification-target test chat')
     expect(webhook.paths.at(-1)).toBe(`/hunter${version}`)
   }
+
   await tofu.expectNoChanges()
   await tofu.ok('destroy')
 })
@@ -202,6 +216,7 @@ it('explains invalid arguments and credentials', async () => {
   expect(errors).toContain('A name has no slash')
   expect(errors).toContain('size_bytes: "big" is not a size')
   expect(errors).toContain('tie_breaker_mode: "x" is not one of: auto, never')
+
   for (const [argument, message] of [
     [`ca_certificate = file("${ROOT}/test/e2e/foreign-ca.pem")`, 'signed by unknown authority'],
     ['token = "wrong"', 'Cannot call Keelson'],

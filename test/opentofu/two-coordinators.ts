@@ -25,6 +25,7 @@ export async function startTwoCoordinators(): Promise<TwoCoordinators> {
   const etcd = cleanup.adopt(await createEtcdClient({ endpoints: [endpoint] }), (one) =>
     one.close(),
   )
+
   const { config, coordinators, servers, startSimulatedNodes } = cleanup.use(
     await startCluster({
       coordinators: 2,
@@ -39,10 +40,12 @@ export async function startTwoCoordinators(): Promise<TwoCoordinators> {
     expect(await runCli(line.split(' '), terminal), terminal.output.stderr).toBe(0)
     return terminal.output.stdout
   }
+
   const ok = (line: string): Promise<string> =>
     vi.waitFor(() => attempt(line), { interval: 2_000, timeout: 300_000 })
 
   startSimulatedNodes(3, '--ephemeral')
+
   for (const rack of 'abc') {
     await ok(`vm create probe --cpu 1 --memory 1GiB --node sim-${rack}-01 --dry-run`)
     await ok(`pool create local --node sim-${rack}-01 --kind FILE_THIN --path /pool`)

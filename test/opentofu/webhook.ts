@@ -17,6 +17,7 @@ export async function startWebhook(): Promise<Webhook> {
     paths.push(request.url ?? '')
     response.end()
   })
+
   await once(server.listen(0, '127.0.0.1'), 'listening')
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,

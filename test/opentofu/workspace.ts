@@ -52,6 +52,7 @@ const exec = promisify(execFile)
 /** The path of `tofu`, or of the program in TOFU. */
 async function findProgram(): Promise<string> {
   if (process.env.TOFU) return process.env.TOFU
+
   const { stdout } = await exec('test/kubernetes/programs/conda', ['opentofu=1.11'], { cwd: ROOT })
   return join(stdout.trim(), 'bin/tofu')
 }
@@ -61,6 +62,7 @@ export async function createWorkspace(env: Record<string, string>): Promise<Work
   const program = await findProgram()
   const directory = await temporaryDirectory()
   const path = (name: string): string => join(directory.path, name)
+
   // On a busy machine, OpenTofu must not starve the leader's lease renewal.
   const run = (line: string): Promise<Ran> =>
     execute('/usr/bin/nice', [program, `-chdir=${directory.path}`, ...line.trim().split(' ')], {
@@ -73,6 +75,7 @@ export async function createWorkspace(env: Record<string, string>): Promise<Work
       TF_CLI_ARGS_destroy: '-auto-approve',
       TF_INPUT: '0',
     })
+
   const workspace: Workspace = {
     run,
     write: (configuration) => writeFile(path('main.tf'), configuration),
@@ -103,6 +106,7 @@ export async function createWorkspace(env: Record<string, string>): Promise<Work
     },
     [Symbol.asyncDispose]: () => directory[Symbol.asyncDispose](),
   }
+
   await workspace.write(REQUIRED_PROVIDERS)
   await workspace.ok(`init -plugin-dir=${MIRROR}`)
   return workspace

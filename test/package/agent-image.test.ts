@@ -13,6 +13,7 @@ const OMITTED = {
   'Power fencing': ['fence-agents'],
   'Self-fencing without the agent': ['systemd'],
 }
+
 const CALL =
   /(?:\bfile: |(?:find|require|lackOf)Tool\(|\[(?='(?:lv|vg|pv)[a-z]{4,}'))'([\w./-]+)'(?! \|)/g
 
@@ -20,11 +21,13 @@ it('knows the package of every program that the agent names in a call', () => {
   const sources = globSync(['agent/src/**/*.ts', 'shared/src/{exec,restic}/*.ts']).filter(
     (path) => !/test|fixture|conformance/.test(path),
   )
+
   const programs = new Set(
     sources.flatMap((path) =>
       [...readFileSync(path, 'utf8').matchAll(CALL)].map(([, name]) => name!),
     ),
   )
+
   expect([...programs]).toEqual(expect.arrayContaining(['cryptsetup', 'lvcreate', 'qemu-img']))
   expect([...programs].filter((name) => !PACKAGE_OF.has(name))).toEqual([])
 })
@@ -35,6 +38,7 @@ it('installs those packages, except for the features that the manual rules out',
   const present = [...ESSENTIAL, ...installed]
   const missing = new Set([...PACKAGE_OF.values()].filter((name) => !present.includes(name)))
   expect(missing).toEqual(new Set(Object.values(OMITTED).flat()))
+
   const page = readFileSync('docs/how-to/install/talos.md', 'utf8')
   for (const feature of Object.keys(OMITTED)) expect(page).toContain(`| ${feature}`)
 })

@@ -30,6 +30,7 @@ async function main() {
   process.stdout.write(word + ' from ' + (process.argv[1].endsWith('.ts') ? 'source' : 'bundle'))
 }
 main()`
+
 const run = promisify(execFile)
 const env = { PATH: process.env.PATH }
 
@@ -53,13 +54,21 @@ async function keelson(...wrapper: string[]): Promise<string> {
 
 beforeEach(() => {
   checkout = mkdtempSync(join(tmpdir(), 'keelson checkout '))
-  for (const path of ['keelson', 'package.json', 'tsconfig.json'])
+
+  for (const path of ['keelson', 'package.json', 'tsconfig.json']) {
     cpSync(join(ROOT, path), join(checkout, path))
-  for (const path of ['deploy/bin', 'deploy/local', 'deploy/npm', 'deploy/src/bundling'])
+  }
+
+  for (const path of ['deploy/bin', 'deploy/local', 'deploy/npm', 'deploy/src/bundling']) {
     cpSync(join(ROOT, path), join(checkout, path), { recursive: true })
+  }
+
   write('node_modules/.package-lock.json', '{}')
-  for (const path of ['node_modules/.bin', 'node_modules/rolldown'])
+
+  for (const path of ['node_modules/.bin', 'node_modules/rolldown']) {
     symlinkSync(join(ROOT, path), join(checkout, path))
+  }
+
   write('cli/src/main.ts', MAIN)
   setWord('one')
 })
@@ -75,10 +84,12 @@ it('builds one bundle for concurrent starts', async () => {
 it('rebuilds after every edit and keeps the bundle of a running program', async () => {
   const running = run(join(checkout, 'keelson'), ['wait'], { env })
   await once(running.child.stderr!, 'data')
+
   for (const word of ['two', 'six', 'ten']) {
     setWord(word)
     expect(await keelson()).toBe(`${word} from bundle`)
   }
+
   expect(bundles()).toHaveLength(3)
   running.child.stdin!.end()
   expect((await running).stdout).toBe('one from bundle')
@@ -98,6 +109,7 @@ it('uses a current bundle in a read-only checkout, and otherwise the source', as
     await run('mount', ['--bind', '-o', 'ro', checkout, checkout])
     return keelson().finally(() => run('umount', ['--lazy', checkout]))
   }
+
   expect(await readOnly()).toBe('one from source')
   await keelson()
   expect(await readOnly()).toBe('one from bundle')
@@ -111,6 +123,7 @@ it('ignores compiled code that is damaged or belongs to another version', async 
   await withCache()
   setWord('two')
   expect(await withCache()).toBe('two from bundle')
+
   const file = join(cache, `cli-${process.getuid?.()}/top-help`)
   const compiled = readFileSync(file, 'latin1')
   expect(compiled).toContain('two')

@@ -47,6 +47,7 @@ it('installs, starts what is configured, upgrades under volumes, and leaves the 
     mkdir /srv/pool
     ${keelson} pool create local --node n1 --kind FILE_THIN --path /srv/pool
     ${keelson} volume create data --size 64MiB`)
+
   const device = 'readlink -f /run/keelson/volumes/data'
   const before = await host.ok(device)
   expect(before).toMatch(/^\/dev\/loop\d+$/)
@@ -62,6 +63,7 @@ it('installs, starts what is configured, upgrades under volumes, and leaves the 
     systemctl enable --now keelson-fencer
     until ${keelson} node power status | grep redfish; do sleep 0.5; done
     test -x /opt/keelson/deploy/bin/ipmitool-env && ! runuser -u keelson cat bmcs.yaml`)
+
   expect(fenced).toContain('fencer f1: cannot connect to the BMC')
 
   const pids = 'systemctl show -P MainPID keelson-coordinator keelson-agent | xargs'
@@ -76,9 +78,11 @@ it('installs, starts what is configured, upgrades under volumes, and leaves the 
   await host.ok('dpkg -r keelson keelson-agent keelson-fencer')
   expect((await state()).output).toBe('inactive\ninactive')
   expect(await host.ok(`head -c 8 ${before}; ls /etc/keelson`)).toMatch(/precious[\s\S]*agent.env/)
+
   const purged = await host.ok(
     'rm /etc/keelson/join-token; dpkg -P keelson keelson-agent keelson-fencer',
   )
+
   expect(purged).toMatch(/\/var\/lib\/keelson stays[\s\S]*\/var\/lib\/keelson-agent stays/)
   expect(await host.ok('find /opt /etc /usr -name "*keelson*"')).toBe('')
   await host.ok(`losetup -d ${before}`)
@@ -93,6 +97,7 @@ it('has a command line that brings the agent to hosts, where the package takes o
     ${untilServed}
     ssh-keygen -q -t ed25519 -N '' -f key
     install -D key.pub .ssh/authorized_keys`)
+
   const shown = await host.ok('ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub')
   const login = `--identity-file key --host-key ${shown.split(' ')[1]}`
   const server = '--coordinator 127.0.0.1:7443'
@@ -100,6 +105,7 @@ it('has a command line that brings the agent to hosts, where the package takes o
   expect(await host.ok(enrolled)).toMatch(/^n2 +Online/m)
   await host.ok('dpkg -i keelson-agent_*.deb')
   expect(await host.ok(`systemctl is-active keelson-agent; ${untilOnline}`)).toBe('active')
+
   const upgraded = await host.ok(`${keelson} node upgrade n2 ${login}`)
   expect(upgraded).toContain('node/n2 has this agent already')
 })

@@ -32,14 +32,17 @@ export async function startMachine(): Promise<Machine> {
   const child = spawn(join(import.meta.dirname, 'machine'), [image, temporary.path], {
     stdio: ['ignore', 'ignore', 'inherit'],
   })
+
   const ended = new Promise((resolve) => child.once('exit', resolve))
   process.once('exit', () => child.kill('SIGKILL'))
+
   const first = await until('the first process', async () => {
     const pids = await readFile(`/proc/${child.pid}/task/${child.pid}/children`, 'utf8')
     const pid = pids.trim()
     const name = pid && (await readFile(`/proc/${pid}/comm`, 'utf8').catch(() => ''))
     return name === 'systemd\n' ? pid : undefined
   })
+
   const sh = (script: string) =>
     new Promise<Ended>((resolve) => {
       const args = ['-a', '-t', first, 'bash', '-lc', `cd /root; { ${script}\n} 2>&1`]
@@ -47,10 +50,12 @@ export async function startMachine(): Promise<Machine> {
         resolve({ code: error ? Number(error.code ?? 1) : 0, output: output.trim() }),
       )
     })
+
   await until('systemd', async () => {
     const { output } = await sh('systemctl is-system-running')
     return /^(running|degraded)$/.test(output) ? true : undefined
   })
+
   return {
     sh,
     async ok(script) {

@@ -51,16 +51,21 @@ interface Installed extends AsyncDisposable {
 async function install(source: string): Promise<Installed> {
   const { path: folder, [Symbol.asyncDispose]: remove } = await temporaryDirectory()
   await writeFile(join(folder, 'package.json'), '{ "type": "module" }')
+
   const options = ['--no-audit', '--no-fund', '--prefer-offline', '--loglevel=error']
   await run('npm', ['install', ...options, source], { cwd: folder })
+
   const cluster = await startEndToEnd(join(folder, 'node_modules/.bin'))
   const path = await poolDirectory(cluster, 'pool')
   for (const command of [
     ['pool', 'create', 'local', '--node', cluster.node, '--kind', 'FILE_THIN', '--path', path],
     ['volume', 'create', 'data', '--size', '64MiB'],
-  ])
+  ]) {
     expect(await cluster.keelson(...command)).toMatchObject({ code: 0 })
+  }
+
   await writeFile(join(folder, 'list.js'), LIST)
+
   const env = { ...process.env, KEELSON_CONFIG: join(cluster.directory, 'config.yaml') }
   return {
     folder,
@@ -106,9 +111,11 @@ describe('installed from a package', () => {
   it('it has types for its example, which watches volumes until it is told to stop', async () => {
     const { folder, cluster } = installed
     await copyFile(join(folder, 'node_modules/keelson', EXAMPLE), join(folder, 'watch.ts'))
+
     const types = ['--types', 'node', '--typeRoots', join(ROOT, 'node_modules/@types')]
     const strict = ['--strict', '--module', 'nodenext', '--target', 'esnext', '--noEmit']
     await installed.run('tsc', ...strict, ...types, 'watch.ts')
+
     const env = { ...process.env, KEELSON_CONFIG: join(cluster.directory, 'config.yaml') }
     const watch = spawn('node', ['watch.ts'], { cwd: folder, env })
     const output = text(watch.stdout)
@@ -126,6 +133,7 @@ describe('installed from a package', () => {
     await mkdir(own)
     await symlink(join(ROOT, 'node_modules'), join(own, 'node_modules'))
     await writeFile(join(own, 'buf.gen.yaml'), GENERATE)
+
     const proto = `${packed('keelson-proto')}#strip_components=1`
     await run('buf', ['generate', proto, '--path', 'keelson/v1'], { cwd: own })
     await writeFile(join(own, 'nodes.mts'), NODES)

@@ -19,7 +19,9 @@ export function connect(server: string, authority: string, token?: string): Plai
     // The certificate names it, and TLS has no server name for a bare address.
     'grpc.ssl_target_name_override': 'localhost',
   })
+
   const metadata = new grpc.Metadata()
+
   // The scale benchmark tells the leader from the standbys by their refusal.
   metadata.set(LEADER_ONLY_HEADER, 'yes')
   if (token !== undefined) metadata.set('authorization', `Bearer ${token}`)

@@ -21,7 +21,6 @@ export interface Access {
   readonly token: string
 }
 
-/** A running program. */
 export interface Program {
   readonly pid: number
   /** User and system time so far, in seconds. */
@@ -63,6 +62,7 @@ export function start(
       stdio: ['ignore', 'ignore', process.env.TEST_LOG ? 'inherit' : 'pipe'],
     },
   )
+
   keepLastWords(child, command)
   return program(child)
 }
@@ -78,6 +78,7 @@ function keepLastWords(child: ChildProcess, command: string): void {
   })
   child.once('close', (code) => {
     if (!code) return
+
     const when = new Date().toISOString()
     lastFailure = `; at ${when} ${command} ended with ${code}: ${said.replaceAll('\n', ' ')}`
   })
@@ -104,6 +105,7 @@ function program(child: ChildProcess): Program {
     },
     async stop(signal = 'SIGTERM') {
       if (child.exitCode !== null || child.signalCode !== null) return
+
       const ended = new Promise((resolve) => child.once('exit', resolve))
       child.kill(signal)
       await ended
@@ -117,6 +119,7 @@ export async function access(contextFile: string): Promise<Access> {
   const text = await until(`${contextFile} to appear`, () =>
     readFile(contextFile, 'utf8').catch(() => undefined),
   )
+
   const [context] = parse(text).contexts
   return { server: context.servers[0], authority: context.authority, token: context.token }
 }
@@ -133,6 +136,7 @@ export async function until<T>(
     const answer = await ask()
     if (answer !== undefined) return answer
     if (Date.now() > deadline) throw new Error(`waited ${timeoutMs} ms for ${what}${lastFailure}`)
+
     await delay(intervalMs)
   }
 }

@@ -39,6 +39,7 @@ export async function askAll(served: Served): Promise<Answers> {
       const request = typeof question === 'function' ? question(answers) : question
       answers[name] = await ask(channel, name, request).catch(refusal)
     }
+
     return { ...answers, ...(await askAsHost(served, answers.CreateJoinToken.token)) }
   } finally {
     channel.close()
@@ -60,10 +61,12 @@ async function ask(channel: Channel, name: string, json: object): Promise<Answer
   const method = CALLS[name]!
   const request = messages[`${name}Request`]!.fromJSON(json)
   const response = messages[`${name}Response`]!
-  if (!method.responseStream)
+  if (!method.responseStream) {
     return response.toJSON(
       await callUnary(channel, method as UnaryMethod<unknown, unknown>, request),
     )
+  }
+
   const seen: Answer[] = []
   for await (const message of callStream(
     channel,
@@ -74,9 +77,11 @@ async function ask(channel: Channel, name: string, json: object): Promise<Answer
     const answer = response.toJSON(message)
     // A backup has everything that the other answers have.
     if (name === 'BackupCluster') answer.data = ''
+
     seen.push(answer)
     if (answer.type === 'WATCH_TYPE_BOOKMARK' || WITHOUT_BOOKMARK.includes(name)) break
   }
+
   return seen
 }
 
@@ -95,22 +100,27 @@ async function askAsHost(served: Served, joinToken: string): Promise<Answers> {
     machineKey,
     labels: {},
   })
+
   anybody.close()
+
   const { certificatePem } = joined
   const certificates = createCertificateSource(served.authorityPem, {
     certificatePem,
     privateKeyPem,
   })
+
   const host = createChannel({ servers, certificates })
   const renewed = await callUnary(host, renewCertificate, { csrPem })
   const session = await openSession(host, api.AgentServiceService.session)
   const hello = { node, agentVersion: '0.1.0', bootId: 'b1', os: 'Linux', cpuCount: 4 }
   await session.send(api.SessionRequest.fromPartial({ message: { $case: 'hello', value: hello } }))
+
   const said: Answer[] = []
   for await (const message of session) {
     said.push(api.SessionResponse.toJSON(message))
     if (said.length === 2) break
   }
+
   host.close()
   return {
     Enroll: api.EnrollResponse.toJSON(joined),

@@ -40,6 +40,7 @@ it('knows every command and flag', async () => {
     ...names,
     ...flags.map((flag) => `${names[0]} ${flag}`),
   ])
+
   expect(lines.length).toBeGreaterThan(1_000)
 
   // Without a value, this one prints the CLI's version.
@@ -51,6 +52,7 @@ it('knows every command and flag', async () => {
       (command) => (command ? 'runs' : 'prints help'),
       String,
     )
+
     expect.soft(result, line).toMatch(line.endsWith('=') ? /argument missing/ : /^runs$|required/)
   }
 })
@@ -76,6 +78,7 @@ function comparable(text: string): string {
     /[0-9a-f]{8}[0-9a-f-]*|\d{4}-\d\d-\d\d[T ][\d:.]+|(\d[\d.]* ?(ms|s|m|h))+\b/g,
     '#',
   )
+
   return masked.replace(/ +/g, ' ')
 }
 
@@ -84,6 +87,7 @@ function resultOf({ code, stdout }: Outcome) {
   try {
     const mask = (_: string, value: unknown) =>
       typeof value === 'string' ? comparable(value) : value
+
     return { code, json: JSON.parse(stdout, mask) }
   } catch {
     return { code, text: comparable(stdout) }
@@ -109,5 +113,6 @@ it.skipIf(!hasCommit(RELEASE))('gives former spellings their output and exit cod
       compared++
     }, 120_000)
   }
+
   expect(compared).toBeGreaterThan(60)
 })

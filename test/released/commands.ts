@@ -8,7 +8,6 @@ import {
   type VerbGroup,
 } from '../../cli/src/verb/index.ts'
 
-/** One command. */
 export interface RecordedCommand {
   /** Its name, and then its aliases. */
   readonly names: readonly string[]
@@ -22,6 +21,7 @@ export async function recordCommands(checkout: string): Promise<RecordedCommand[
   const { nouns }: { nouns: readonly Noun[] } = await import(
     join(checkout, 'cli/src/commands/index.ts')
   )
+
   const commands = await Promise.all(nouns.map(async ({ load }) => recordBelow('', await load())))
   return commands.flat()
 }

@@ -48,10 +48,12 @@ export const driverOptions = (directory: string) => ({
 export async function writeHostFiles(checkout: string, directory: string): Promise<void> {
   const source = join(checkout, 'agent/src')
   const load = (path: string) => import(join(source, path))
+
   // Releases up to 0.2.0 have these modules at the top level.
   const [pools, drbd] = existsSync(join(source, 'drbd/records.ts'))
     ? ['storage', 'drbd']
     : ['storage/pools', 'storage/drbd']
+
   const { createFileDriver }: typeof file = await load(`${pools}/file/index.ts`)
   const { openRecords }: typeof records = await load(`${drbd}/records.ts`)
   const { poolMarks, tagsOf }: typeof tags = await load(`${pools}/lvm/tags.ts`)
@@ -71,6 +73,7 @@ export async function readFiles(directory: string, except: string): Promise<File
     if (entry.isDirectory()) return [`${name}/`, ''] as const
     return [name, (await readFile(path, 'utf8')).replaceAll(directory, DIRECTORY)] as const
   })
+
   return Object.fromEntries(await Promise.all(texts))
 }
 

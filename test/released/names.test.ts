@@ -24,8 +24,10 @@ async function upgradedRecords(): Promise<Records> {
     path,
     gunzipSync(await readFile(join(import.meta.dirname, '0.2.0/cluster.backup.gz'))),
   )
+
   const store = createMemoryStore()
   await restoreBackup(path, store)
+
   const records = new Map((await readAll(store, '')).records.map(({ key, value }) => [key, value]))
   const info = JSON.parse(records.get('cluster/info')!)
   info.r.forms.written = RECORD_SCHEMAS.newest
@@ -35,10 +37,12 @@ async function upgradedRecords(): Promise<Records> {
 it('stored names and device names keep their meaning when another tenant uses them too', async () => {
   await using cluster = await startCluster({ checked: false })
   await cluster.restart(await upgradedRecords())
+
   const { state, submit } = cluster
   const stored = [...OWNED_KINDS.values()].flatMap(({ kind, resource }) =>
     [...state.table(kind).values()].map(({ meta }) => ({ method: `Get${resource.message}`, meta })),
   )
+
   await submit('CreateTenant', { name: 'bank', spec: { quota: {} } })
   await submit('CreateNetwork', network('lan', '10.1.0'), 'bank')
   await submit('CreateRouter', { name: 'edge', spec: { networks: ['lan'] } }, 'bank')
@@ -48,15 +52,19 @@ it('stored names and device names keep their meaning when another tenant uses th
   expect(stored.map(({ meta }) => meta.name)).toEqual(
     expect.arrayContaining(['lan', 'edge', 'web', 'pair']),
   )
+
   for (const {
     meta: { name, tenant = '', uid },
     method,
-  } of stored)
-    for (const caller of ['', tenant])
+  } of stored) {
+    for (const caller of ['', tenant]) {
       for (const asked of [name, `${tenant}/${name}`]) {
         const [found] = Object.values(await submit(method, { name: asked }, caller))
         expect(found.meta, asked).toMatchObject({ name, uid })
       }
+    }
+  }
+
   expect(deriveDesiredState(state, 'sim-a-01').replicas).toContainEqual(
     expect.objectContaining({ volume: 'pair', volumeUid: state.volumes.get('pair')!.meta.uid }),
   )
@@ -71,24 +79,30 @@ it.skipIf(!hasCommit(RELEASE))(
     await using directory = await temporaryDirectory()
     const run = await releasedCli(RELEASE, directory.path)
     await using cluster = await startWithCli()
+
     async function ok(line: string): Promise<string> {
       const terminal = createTestTerminal({ env: { KEELSON_CONFIG: cluster.config } })
       expect(await run(line.split(' '), terminal), `${line}: ${terminal.output.stderr}`).toBe(0)
       return terminal.output.stdout
     }
+
     await ok('pool create local --node sim-a-01 --kind FILE_THIN --path /pool')
+
     for (const tenant of ['shop', 'bank']) {
       await ok(`tenant create ${tenant}`)
       await ok(`network create lan --subnet 10.1.0.0/24 --tenant ${tenant}`)
       await ok(`volume create data --size 1GiB --label owner=${tenant} --tenant ${tenant}`)
       await ok(`vm create web --cpu 1 --memory 1GiB --volume data --network lan --tenant ${tenant}`)
     }
+
     const { token } = JSON.parse(
       await ok('cluster token create --user ada --role admin --tenant shop -o json'),
     )
+
     expect(await ok(`vm list -o name --token ${token}`)).toBe('vm/web\n')
     await ok(`vm stop web --token ${token}`)
     await ok('vm delete bank/web')
+
     // It deletes by the listed names, which must not mean the administrator's volume.
     await ok('volume create data --size 1GiB')
     await ok('volume delete -l owner=bank --yes')

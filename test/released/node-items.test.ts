@@ -43,6 +43,7 @@ describe.each(['0.2.0', '0.3.0', '0.4.0'])('after an upgrade from %s', (version)
       SessionResponse.encode(
         coordinatorMessageCodec.write({ type: 'desired', desired: { ...ledger, items } }),
       ).finish()
+
     const desired = deriveDesiredState(state, ledger.node)
     expect(ledger.items?.length).toBeGreaterThan(0)
     expect(desired.items).toEqual(ledger.items)
@@ -53,8 +54,11 @@ describe.each(['0.2.0', '0.3.0', '0.4.0'])('after an upgrade from %s', (version)
     const items = state.nodes
       .sortedIds()
       .flatMap((node) => deriveDesiredState(state, node).items ?? [])
+
     expect(items.length).toBeGreaterThan(10)
-    for (const { kind, spec } of items)
+
+    for (const { kind, spec } of items) {
       expect(spec).toMatchObject(decodeItem(kind as ItemKind, 'spec', spec))
+    }
   })
 })

@@ -28,7 +28,9 @@ const json = (value: unknown) => `${JSON.stringify(value, null, 1)}\n`
 const [checkout, out] = process.argv.slice(2).map((path) => resolve(path))
 if (checkout === undefined || out === undefined) throw new Error('record.ts CHECKOUT DIRECTORY')
 if (existsSync(out)) throw new Error(`${out} is there: what was released does not change`)
+
 await mkdir(out)
+
 try {
   await record(checkout, out)
 } catch (error) {
@@ -41,19 +43,26 @@ async function record(checkout: string, out: string): Promise<void> {
   const made = join(temporary.path, 'made')
   const script = fileURLToPath(new URL('make-cluster', import.meta.url))
   execFileSync(script, [checkout, made], { stdio: 'inherit' })
+
   const keep = (name: string, content: string | Buffer) =>
     writeFile(join(out, `${name}.gz`), gzipSync(content, { level: 9 }))
+
   await keep('commands.json', json(await recordCommands(checkout)))
+
   const data = join(made, 'coordinator')
   await keep('data.mdb', await readFile(join(data, 'store', 'data.mdb')))
   await keep('cluster.backup', await readFile(join(made, 'cluster.backup')))
+
   const host = join(made, 'sim', 'sim-a-01')
   await writeHostFiles(checkout, host)
+
   // Its disk is a simulated one, and nobody else has such.
   await keep('host.json', json(await readFiles(host, '.bin')))
   await keep('etcd.json', json(await inEtcd(checkout, data)))
+
   // The sample has no metrics history, so the answers must not depend on it.
   await rm(join(data, 'readings'), { recursive: true, force: true })
+
   // Releases up to 0.3.0 have no server folder.
   const [entry] = globSync('coordinator/src/{,server/}coordinator.ts', { cwd: checkout })
   const { startCoordinator } = await import(join(checkout, entry!))
@@ -66,6 +75,7 @@ async function inEtcd(checkout: string, from: string) {
   await using etcd = await startEtcd()
   await using cluster = await createCluster({ programs: checkout, etcd: [etcd.endpoint] })
   await cp(from, cluster.dataOf(0), { recursive: true })
+
   const store = ['--data', cluster.dataOf(0), '--store', `etcd://${etcd.endpoint}`]
   execFileSync(join(checkout, 'keelson-coordinator'), ['migrate', ...store])
 

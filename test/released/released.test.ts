@@ -52,6 +52,7 @@ const SECOND_LISTS = [
   'securityGroups',
   'loadBalancers',
 ]
+
 const THIRD_LISTS = [...SECOND_LISTS, 'vmSnapshots', 'backupTargets', 'backups', 'schedules']
 const LISTS = [...THIRD_LISTS, 'sshKeys', 'floatingIps', 'notificationTargets']
 const OLDER_LISTS: Record<string, string[]> = {
@@ -63,6 +64,7 @@ const OLDER_LISTS: Record<string, string[]> = {
 describe.each(versions)('what version %s has left', (version) => {
   const sample = async (name: string) =>
     gunzipSync(await readFile(join(import.meta.dirname, version, `${name}.gz`)))
+
   const parsed = async (name: string) => JSON.parse((await sample(name)).toString())
 
   /** Puts the embedded store into a data directory. */
@@ -80,6 +82,7 @@ describe.each(versions)('what version %s has left', (version) => {
       const table = state.table(kind)
       return table.sortedIds().map((id) => [`${kind}/${id}`, table.get(id)] as const)
     })
+
     const text = JSON.stringify(Object.fromEntries(records))
     return JSON.parse(text.replaceAll(/"resourceVersion":\d+/g, '"resourceVersion":0'))
   }
@@ -99,8 +102,10 @@ describe.each(versions)('what version %s has left', (version) => {
     await using temporary = await temporaryDirectory()
     const path = join(temporary.path, 'backup')
     await writeFile(path, await sample('cluster.backup'))
+
     const store = createMemoryStore()
     await restoreBackup(path, store)
+
     const records = contentOf(await loadState(store))
     expect(Object.keys(records).length).toBeGreaterThan(200)
     expect(records).toEqual(beforeBackup(await embedded()))
@@ -113,12 +118,15 @@ describe.each(versions)('what version %s has left', (version) => {
       const success = [putStep(Buffer.from(key), Buffer.from(value))]
       await client.call(KVService.txn, { compare: [], success, failure: [] })
     }
+
     const store = await openEtcdStore(client, parts)
     const records = contentOf(await loadState(store))
+
     // It is written to where the other version stopped.
     await store.commit({ guards: [], operations: [{ type: 'put', key: 'class/a', value: 'x' }] })
     await store.close()
     client.close()
+
     // The coordinator that led there gave its first user a token, and told of it.
     expect(records).toMatchObject(underNewLeader(await embedded()))
   })
@@ -126,18 +134,22 @@ describe.each(versions)('what version %s has left', (version) => {
   it('is answered for as it was', async () => {
     await using temporary = await temporaryDirectory()
     await putStore(temporary.path)
+
     await using served = await serveStored(startCoordinator, temporary.path)
     const then: Answers = await parsed('answers.json')
     const now = await askAll(served)
     for (const [call, answer] of Object.entries(then)) {
       // What was refused may work by now.
       if ('refused' in answer) continue
+
       const shape = shapeOf(now[call])
       const lost = [...shapeOf(answer)].filter((line) => !shape.has(line) && !BRIEF.test(line))
       expect([call, lost, now[call]?.refused]).toEqual([call, [], undefined])
     }
-    for (const list of OLDER_LISTS[version] ?? LISTS)
+
+    for (const list of OLDER_LISTS[version] ?? LISTS) {
       expect(wanted(now, list)).toEqual(wanted(then, list))
+    }
   })
 
   it('is a host that goes on', async () => {
@@ -145,17 +157,21 @@ describe.each(versions)('what version %s has left', (version) => {
     const { path } = temporary
     const files: Files = await parsed('host.json')
     await putFiles(files, path)
+
     const ledger = await openFileLedger({ path: join(path, 'ledger.json'), node: 'sim-a-01' })
     expect(ledger.damage).toBeUndefined()
     expect(ledger.current()).toEqual(JSON.parse(files['ledger.json']!).desired)
     expect(ledger.current()?.replicas.length).toBeGreaterThan(2)
+
     const identity = createIdentityStore(path, systemRng)
     expect(await identity.load()).toMatchObject({ node: 'sim-a-01' })
     expect(`${await identity.machineKey()}\n`).toBe(files['machine.key'])
+
     const pool = poolIn(path)
     const listing = await createFileDriver(driverOptions(path)).listPool(pool)
     expect(listing.volumes).toEqual([])
     expect((await openRecords(join(path, 'drbd'))).all()).toEqual([DEVICE])
+
     const { clusterId: cluster, kind, name, uid } = pool
     const marks = parseLvmTags(JSON.parse(files['lvm-tags.json']!))
     expect(marks).toEqual({ cluster, kind, name, pool: uid })
@@ -177,6 +193,7 @@ function beforeBackup(records: Answers): Answers {
   const earlier = Object.entries(records).filter(
     ([, { method, reason }]) => reason !== 'BackupMade' && method !== 'BackupCluster',
   )
+
   return { ...Object.fromEntries(earlier), 'cluster/info': info }
 }
 
@@ -193,8 +210,10 @@ function underNewLeader(records: Answers): Answers {
   for (const [key, item] of Object.entries(records)) {
     if (key.startsWith('tenantUsage/')) expected[key] = atLeast(item)
     if (!key.startsWith('hostItem/') || item.kind !== 'network') continue
+
     expected[key] = { ...item, told: expect.any(String) }
     expected[`generation/${item.node}`] = { generation: expect.any(Number) }
   }
+
   return expected
 }

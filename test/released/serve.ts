@@ -32,8 +32,10 @@ export async function serveStored(
   const admin = { id: token.id, user: 'sample', role: 'admin', createdAt: clock.now() }
   const store = await openLmdbStore({ directory: join(dataDirectory, 'store'), create: false })
   await moveToNow(store, clock.now())
+
   const put = (key: string, record: object) =>
     ({ type: 'put', key, value: JSON.stringify({ v: 1, r: record }) }) as const
+
   await store.commit({
     guards: [],
     operations: [
@@ -42,9 +44,11 @@ export async function serveStored(
     ],
   })
   await store.close()
+
   const data = await openDataDirectory(dataDirectory)
   const invocation = parseInvocation(['run', '--data', dataDirectory, '--listen', '127.0.0.1:0'])
   if (invocation.command !== 'run') throw new Error('not a run')
+
   const log = createLogger({ process: 'coordinator', level: 'error' })
   const { options } = invocation
   const parts = { clock, rng: systemRng, log, version: '', startedAt: clock.now() }
@@ -68,18 +72,22 @@ async function moveToNow(store: Store, now: number): Promise<void> {
   const { records } = await readAll(store, '')
   const newest = records.findLast(({ key }) => key.startsWith('event/'))
   const madeAt = JSON.parse(newest?.value ?? '').r.time
+
   const moved = (key: string, text: string) => {
     const time = Number(text)
     const isShifted = key.startsWith('schedule/') || Math.abs(time - madeAt) < DAY_MS
     return isShifted ? String(time - madeAt + now) : text
   }
+
   const operations = records.map(({ key, value }) => ({
     type: 'put' as const,
     key,
     value: value.replaceAll(/(?<=[:[,])\d{13}(?=[\],}])/g, (time) => moved(key, time)),
   }))
-  for (let at = 0; at < operations.length; at += RECORDS_AT_ONCE)
+
+  for (let at = 0; at < operations.length; at += RECORDS_AT_ONCE) {
     await store.commit({ guards: [], operations: operations.slice(at, at + RECORDS_AT_ONCE) })
+  }
 }
 
 function slowed(clock: Clock): Clock {

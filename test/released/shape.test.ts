@@ -9,6 +9,7 @@ it('an answer is its fields and their kinds, however many of each there are', ()
     ],
     left: 1,
   }
+
   expect([...shapeOf(answer)]).toEqual([
     '.volumes[]',
     '.volumes[].meta.name text',

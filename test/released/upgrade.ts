@@ -15,12 +15,15 @@ const OLD = resolve(process.argv[2])
 const NEW = resolve(import.meta.dirname, '../..')
 
 await using programs = await temporaryDirectory()
+
 async function install(program: string, checkout: string): Promise<void> {
   await rm(join(programs.path, program), { force: true })
   await symlink(join(checkout, program), join(programs.path, program))
 }
-for (const program of ['keelson', 'keelson-agent', 'keelson-coordinator'])
+
+for (const program of ['keelson', 'keelson-agent', 'keelson-coordinator']) {
   await install(program, OLD)
+}
 
 await using cluster = await startGuestCluster([], programs.path)
 await using restarted = new AsyncDisposableStack()
@@ -43,6 +46,7 @@ async function expectSameGuest(stage: string): Promise<void> {
     'RUNNING',
     ({ engine }) => engine.observedGeneration === generation,
   )
+
   assert.deepEqual([cluster.libvirt.pidOf(meta.uid), now.startedAt], [pid, status.startedAt])
   process.stdout.write(`${stage}: same guest at generation ${generation} (${now.engine.message})\n`)
 }

@@ -30,11 +30,13 @@ export function connectRaw(address: string, ca: string): RawClient {
       authorization: `Bearer ${token}`,
       'content-type': isJson ? 'application/json' : 'application/grpc',
     })
+
     const headers: Record<string, string> = {}
     stream.on('trailers', (trailers) => Object.assign(headers, trailers))
     stream.end(isJson ? request : grpcFrame(request))
 
     Object.assign(headers, (await once(stream, 'response'))[0])
+
     const body = await buffer(stream)
     if (isJson) return { code: 0, message: '', ...JSON.parse(body.toString()) }
 

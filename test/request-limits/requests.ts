@@ -59,6 +59,7 @@ export function requestOfSize({ fields, option }: LimitCase, size: number): Json
   for (const { fieldKind, jsonName } of fields.slice(0, -1).reverse()) {
     json = { [jsonName]: fieldKind === 'list' ? [json] : json }
   }
+
   return json
 }
 
@@ -75,6 +76,7 @@ function fieldValue(field: DescField, sizes: Record<LimitCase['option'], number>
     const keyOf = (index: number): string => `k${index}`.padEnd(sizes.maxKeyLength, 'k')
     return Object.fromEntries(values.map((value, index) => [keyOf(index), value]))
   }
+
   return field.fieldKind === 'list' ? values : values[0]!
 }
 

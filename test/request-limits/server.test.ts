@@ -74,6 +74,7 @@ it.each(METHODS.filter(({ input }) => input.field.requests))(
   async (method) => {
     const send = (encoded: Buffer | string): Promise<Status> =>
       client.send(routeOf(method), encoded, admin)
+
     const large = { name: 'large', labels: { note: 'a'.repeat(64) } }
     const others = [{ name: 'one' }, { name: 'Not a name' }] as const
     const json = { requests: [large, others[0], large, others[1], large] }

@@ -26,13 +26,17 @@ async function call(name: string, request: object, caller: string): Promise<obje
   for (const encoded of [JSON.stringify(request), toProtobuf(method.input, request as JsonValue)]) {
     await screen(context.method, encoded)?.(context)
   }
+
   return cluster.call(name, request, caller)
 }
 
 beforeAll(async () => {
   cluster = await startCluster({ checked: false, nodeCount: 1 })
-  for (const name of ['bank', 'shop'])
+
+  for (const name of ['bank', 'shop']) {
     await cluster.call('CreateTenant', { name, spec: { quota: {} } })
+  }
+
   for (let n = 0; n < 12; n++) await cluster.call('CreateTenant', tenant(`shop-k${n}`, `${n}-LONG`))
 
   const records = await cluster.records()
@@ -53,6 +57,7 @@ it('a tenant with a stored oversized name can be updated and deleted', async () 
   request.spec.quota.volumes = 5
 
   await call('CheckSpec', { kind: 'tenant', name: request.name, spec: request.spec }, 'shop')
+
   const calls = [{ method: 'UpdateTenant', request }]
   expect(await call('CheckChanges', { calls }, 'shop')).toEqual({ refusals: [] })
   await call('UpdateTenant', request, 'shop')

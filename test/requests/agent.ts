@@ -89,11 +89,13 @@ const CAPABILITIES = [
   'machine-pause',
   'routed-networks',
 ]
+
 const LINKS = [
   { name: 'eth0', kind: 'PHYSICAL', mtu: 1_500 },
   { name: 'public', kind: 'BRIDGE', mtu: 1_500 },
   { name: 'br-ex', kind: 'BRIDGE', mtu: 9_000 },
 ]
+
 const NICS = {
   name: 'nics',
   meta: { name: 'nics', sha256: '1', collectedAt: 0, collectMs: 1, status: 'OK', gaps: [] },
@@ -121,12 +123,14 @@ export function createTestAgent(
     if (message.type === 'desired') desired = message.desired
     else if (message.type === 'delta') desired = withDelta(desired, message.delta)
     else return true
+
     try {
       validate(desired)
       updateGuests(guests, desired)
     } catch (error) {
       problems.push(`${node}: ${errorChain(error)}`)
     }
+
     hasNews = true
     return true
   }
@@ -168,7 +172,9 @@ export function createTestAgent(
           link = undefined
         },
       })
+
       link = { term, session }
+
       const hello = helloOf(node, {
         clusterId: desired?.clusterId ?? '',
         capabilities: [...CAPABILITIES, ...capabilities],
@@ -180,9 +186,11 @@ export function createTestAgent(
         opensConsoles: true,
         ...(capabilities.includes('transfer') && { transferAddress: '198.18.0.1' }),
       })
+
       await session.receive({ type: 'hello', hello })
       await session.receive({ type: 'inventory', sections: [NICS] })
       if (!desired) return
+
       const stored = reportsStored && { stored: summarizeStoredState(desired) }
       await session.receive({ type: 'observed', observed: { ...observe(term), ...stored } })
     },
@@ -219,6 +227,7 @@ export function createTestAgent(
     },
     async report() {
       if (!link) return false
+
       const isNews = (desired && backupStore.run(node, desired)) || hasNews
       hasNews = false
       await link.session.receive(
@@ -226,6 +235,7 @@ export function createTestAgent(
           ? { type: 'observed', observed: observe(link.term) }
           : { type: 'heartbeat', ledgerGeneration: desired?.generation ?? 0 },
       )
+
       return isNews
     },
   }
@@ -240,8 +250,10 @@ export function messageBytes(desired: DesiredState): number {
 function validate(desired: DesiredState): void {
   // Encoding is slow, and no value is six times larger in protobuf than in JSON.
   const mayBeTooLarge = JSON.stringify(desired).length * 6 > MESSAGE_LIMIT_BYTES
-  if (mayBeTooLarge && messageBytes(desired) > MESSAGE_LIMIT_BYTES)
+  if (mayBeTooLarge && messageBytes(desired) > MESSAGE_LIMIT_BYTES) {
     throw new Error('the desired state does not fit in a message')
+  }
+
   const { refusals, unreached } = readDesiredNetworking(desired.items ?? [], desired.node)
   const [problem] = [...refusals.values(), ...unreached.values()]
   if (problem) throw new Error(problem)

@@ -22,6 +22,7 @@ function connectLayer({ term }: TestCluster, apps: readonly object[]): () => Pro
 
   const stream = Object.assign(answers, { offer, close: () => answers.end() })
   const session = layerHandlers(term).answerQuestions!(stream as never, LAYER)
+
   return async () => {
     stream.close()
     await session

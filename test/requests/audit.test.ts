@@ -21,8 +21,11 @@ let api: AuditedApi
 
 beforeEach(async () => {
   cluster = await startCluster({ checked: false })
-  for (const name of new Set([...TENANTS, 'shop', 'shop-web', 'bank']))
+
+  for (const name of new Set([...TENANTS, 'shop', 'shop-web', 'bank'])) {
     await cluster.call('CreateTenant', { name, spec: { quota: {} } })
+  }
+
   api = auditedApi(cluster)
 })
 afterEach(() => cluster[Symbol.asyncDispose]())
@@ -33,15 +36,19 @@ it('records every RPC that a viewer may not call, and its denial', async () => {
   let count = 0
   for (const served of [...servedMethods(NO_COORDINATOR).values()].flat()) {
     if (await mayCallMethod(served, VIEWER)) continue
+
     const method = rpcMethodName(served[0].path)
     // Otherwise flood control would summarize these calls.
     if (count % 30 === 29) await cluster.wait(60)
+
     await call(method, {}, VIEWER).catch(ignore)
     expect(entries().at(-1)).toMatchObject({ actor: 'user/eve', method, outcome: 'Denied' })
     await call(method, {}).catch(ignore)
     if (entries().at(-1)?.actor !== 'user/ada') unrecorded.push(method)
+
     count++
   }
+
   expect(count).toBeGreaterThan(100)
   expect(unrecorded.sort()).toEqual([
     'GetCaStatus',
@@ -64,13 +71,16 @@ it("stores the entry of each random change in the change's first transaction", a
     const stop = pipeline.feed.subscribe(({ changes }) => {
       if (changes[0]?.kind !== 'securityAudit') written.push(changes.map(({ value }) => value))
     })
+
     await api.call(method, request, adminOf(draw.tenant)).catch(ignore)
     stop()
     if (written.length === 0) continue
+
     expect(written[0]!.at(-1)).toMatchObject({ method, outcome: 'Succeeded', tenant: draw.tenant })
     changed.add(method)
     await cluster.settle()
   }
+
   expect(changed.size).toBeGreaterThan(15)
 })
 
@@ -78,6 +88,7 @@ it('records each item of a batch, and no read, dry run or status report', async 
   await api.call('ListVolumes', {})
   await api.call('CreateVolume', { ...volume('dry'), dryRun: true })
   await api.call('ReportKubeVirt', { installed: true }, { ...VIEWER, role: 'kubernetes' })
+
   const requests = [volume('a'), { ...volume('b'), tenant: 'bank' }, volume('c'), volume('D')]
   await api.call('BatchCreateVolumes', { requests }, adminOf('shop'))
   await cluster.settle()
@@ -98,6 +109,7 @@ it('keeps secrets out, even a token that is pasted as an ID', async () => {
   const created = await api.call('CreateUserToken', { user: 'bob', role: 'ROLE_VIEWER' })
   const token = /kut\.[0-9a-f.]+/.exec(Object.values(created as object).join())![0]
   await api.call('DeleteUserToken', { id: token }).catch(ignore)
+
   const secrets = { recoveryKey: 'hunter2', accessKeyId: 'hunter2', secretAccessKey: 'hunter2' }
   await api.call('SetBackupTargetSecrets', { name: 's3', ...secrets }).catch(ignore)
   await api.call('CreateVolume', { ...volume('a'), labels: { password: 'hunter2' } })
@@ -111,10 +123,13 @@ it('keeps secrets out, even a token that is pasted as an ID', async () => {
 })
 
 it('shows a tenant its own calls and those of its descendants, since it was created', async () => {
-  for (const tenant of ['', 'shop', 'shop-web', 'bank'])
+  for (const tenant of ['', 'shop', 'shop-web', 'bank']) {
     await api.call('DeleteVolume', { name: 'x' }, adminOf(tenant)).catch(ignore)
+  }
+
   const seenBy = async (tenant: string, filter = {}): Promise<string[]> =>
     (await api.list(filter, adminOf(tenant))).entries.map((entry) => entry.tenant)
+
   expect(await seenBy('')).toEqual(['', 'shop', 'shop-web', 'bank'])
   expect(await seenBy('', { target: 'bank/x', method: 'delete', actor: 'ada' })).toEqual(['bank'])
   expect(await seenBy('shop')).toEqual(['shop', 'shop-web'])
@@ -128,8 +143,11 @@ it('shows a tenant its own calls and those of its descendants, since it was crea
 it('summarizes a flood of refusals, and still records other callers', async () => {
   for (let call = 0; call < 500; call++) await api.call('ListNodes', {}, ANONYMOUS).catch(ignore)
   expect(api.entries()).toHaveLength(30)
-  for (let host = 0; host < 250; host++)
+
+  for (let host = 0; host < 250; host++) {
     await api.call('ListNodes', {}, ANONYMOUS, `198.51.100.${host}`).catch(ignore)
+  }
+
   await api.call('DeleteNode', { name: 'n1' }, VIEWER).catch(ignore)
   await cluster.wait(60)
   expect(api.entries().slice(120)).toMatchObject([
@@ -141,11 +159,14 @@ it('summarizes a flood of refusals, and still records other callers', async () =
 it("evicts only a busy tenant's own entries, and reports the gap to those who see them", async () => {
   await api.call('CreateVolume', volume('a'))
   await api.call('CreateVolume', volume('b'), adminOf('bank'))
+
   const others = api.entries()
   const { tenantEntries } = DEFAULT_RETENTION
   const create = (): Promise<unknown> => api.call('CreateVolume', volume('c'), adminOf('shop'))
-  for (let done = 0; done < tenantEntries + 200; done += 100)
+  for (let done = 0; done < tenantEntries + 200; done += 100) {
     await Promise.all(Array.from({ length: 100 }, create))
+  }
+
   expect(api.entries()).toHaveLength(tenantEntries + 2)
   expect(api.entries().slice(0, 2)).toEqual(others)
   expect((await api.list({})).expiredSequence).toBe(BigInt(api.entries()[2]!.sequence - 1))
@@ -156,6 +177,7 @@ it('expires entries by age', async () => {
   await api.call('CreateVolume', volume('old'))
   await cluster.wait(120)
   await api.call('CreateVolume', volume('new'))
+
   const { now } = cluster.clock
   const laterMs = DEFAULT_RETENTION.days * 86_400_000 - 100_000
   vi.spyOn(cluster.clock, 'now').mockImplementation(() => now() + laterMs)
@@ -166,12 +188,14 @@ it('expires entries by age', async () => {
 it('gives a reader every entry once, across a new leader and a restored backup', async () => {
   const shipped: string[] = []
   let afterSequence = '0'
+
   async function ship(): Promise<void> {
     const page = await api.list({ afterSequence, pageSize: 2 })
     shipped.push(...page.entries.map(({ target }) => target))
     afterSequence = String(page.lastSequence)
     if (page.more) await ship()
   }
+
   const backup = await cluster.records()
   for (const name of 'abc') await api.call('CreateVolume', volume(name))
   await ship()
@@ -200,11 +224,13 @@ it('withholds a response whose entry cannot be stored, except a cluster backup',
 it('delays a tenant over its rate limit, then refuses it, and affects nobody else', async () => {
   const { call, entries } = auditedApi(cluster, 10)
   const results = { done: 0, 'rate-limited': 0 }
-  for (let index = 0; index < 160; index++)
+  for (let index = 0; index < 160; index++) {
     call('ListVolumes', {}, adminOf('shop')).then(
       () => results.done++,
       ({ reason }: { reason: 'rate-limited' }) => results[reason]++,
     )
+  }
+
   await expect.poll(() => results).toEqual({ done: 100, 'rate-limited': 10 })
   expect(entries().at(-1)).toMatchObject({ outcome: 'Denied', code: 'RESOURCE_EXHAUSTED' })
   await call('ListVolumes', {}, adminOf('bank'))

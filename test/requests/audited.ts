@@ -41,9 +41,11 @@ export function auditedApi(cluster: TestCluster, perSecond = 0): AuditedApi {
     { ask: runQueryInline, clock, current: term, library: new Map(), rng: seededRng(7), uploads },
     (server) => withInterceptors(server, { limit, recorder }),
   )
+
   const methods = new Map(
     [...services.values()].flat().map((one) => [rpcMethodName(one[0].path), one]),
   )
+
   const call: AuditedApi['call'] = async (
     name,
     json,
@@ -60,15 +62,19 @@ export function auditedApi(cluster: TestCluster, perSecond = 0): AuditedApi {
       header: () => undefined,
       tell: () => undefined,
     }
+
     const isEmpty = Object.keys(json).length === 0
     const request = isEmpty
       ? method.requestDeserialize(Buffer.alloc(0))
       : messagesOf(method).request.fromJSON(json)
+
     const response = handle(method.requestStream ? [] : request, context)
     if (response instanceof Promise) return response
+
     for await (const first of response as AsyncIterable<unknown>) return first
     return undefined
   }
+
   return {
     call,
     list: async (request, identity) =>

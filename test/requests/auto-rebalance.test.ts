@@ -32,6 +32,7 @@ const vms = (): VirtualMachine[] => [...cluster.state.virtualMachines.values()]
 const set = (values: object): Promise<object> => cluster.call('UpdateSettings', { values })
 const events = (reason: string): string[] =>
   [...cluster.state.events.values()].flatMap((one) => (one.reason === reason ? one.message : []))
+
 const busyOn =
   (...nodes: string[]): Load =>
   (name) =>
@@ -42,8 +43,10 @@ function expectGuarantees(): void {
   expect(new Set(checks.map(({ holds }) => holds))).toEqual(new Set([true]))
   const pair = vms().filter(({ spec }) => spec.rules.groups.length > 0)
   expect(new Set(pair.map(({ status }) => status.node)).size).toBe(2)
-  for (const { status } of vms())
+
+  for (const { status } of vms()) {
     expect(status).toMatchObject({ phase: 'Running', standbyNode: expect.stringMatching(/^n/) })
+  }
 }
 
 /** Runs a new controller, as a new leader would, and lets the nodes complete each migration. */
@@ -63,13 +66,16 @@ async function simulate(minutes: number, load: Load): Promise<readonly SeenMove[
       const machines = vms()
         .filter(({ status }) => status.node === node)
         .map(({ meta }) => ({ uid: meta.uid, rates: { cpus: load(meta.name) } }))
+
       return { connected: true, readings: { machines: { machines } } } as unknown as NodePresence
     },
   })
+
   const { signal } = new AbortController()
   const moves: SeenMove[] = []
   for (const end = minute + minutes; minute < end; minute++) {
     await pass(signal)
+
     for (const { meta, status } of vms().filter((one) => one.status.targetNode !== '')) {
       moves.push({ minute, name: meta.name, from: status.node, to: status.targetNode })
       await cluster.wait(3)
@@ -77,6 +83,7 @@ async function simulate(minutes: number, load: Load): Promise<readonly SeenMove[
       expectGuarantees()
     }
   }
+
   return moves
 }
 
@@ -84,18 +91,22 @@ async function simulate(minutes: number, load: Load): Promise<readonly SeenMove[
 beforeEach(async () => {
   cluster = await startCluster({ checked: false })
   minute = 0
+
   const guarantees = [{ mode: 'GUARANTEE_MODE_ENFORCE' }]
   await cluster.call('SetPolicy', { policy: { scope: 'POLICY_SCOPE_CLUSTER', guarantees } })
+
   const compute = { vcpus: VCPUS, memoryBytes: 8 * 2 ** 30 }
   for (const [index, name] of [...HOMES.keys()].entries()) {
     const nodes = [0, 1, 2].map((offset) => `n${(index + offset) % 4}`)
     const disks = [
       { name: 'root', newVolume: { spec: { sizeBytes: 2 ** 20, replicas: 3, nodes } } },
     ]
+
     const groups = index < 2 ? [{ name: 'pair', relation: 'RULE_RELATION_APART' }] : []
     await cluster.submit('CreateVirtualMachine', vm(name, { compute, disks, rules: { groups } }))
     await cluster.submit('MoveVirtualMachine', { name, toNode: HOMES.get(name) })
   }
+
   await cluster.wait(5)
   expect(new Map(vms().map(({ meta, status }) => [meta.name, status.node]))).toEqual(HOMES)
 })
@@ -111,6 +122,7 @@ it('is off by default, then suggests a move, and then makes only that move', asy
   expect(await simulate(HOUR, busyOn('n0'))).toEqual([])
   expect(events('RebalanceSuggested')).toEqual([expect.stringContaining('keelson vm migrate vm-')])
   await set({ 'rebalance.mode': 'apply' })
+
   const bursts: Load = (name) => (minute % HOUR < 20 ? busyOn('n0')(name) * 1.4 : 2)
   expect(await simulate(3 * HOUR, bursts)).toEqual([])
   expect(await simulate(2 * DAY, busyOn('n0'))).toMatchObject([{ from: 'n0' }])
@@ -144,19 +156,25 @@ it('moves no VM back and forth, and breaks no guarantee, in a week of noisy load
   const peaks = new Map(
     [...HOMES].map(([name, node]) => [name, Number(node.slice(1)) / 4 + random.next() / 12]),
   )
+
   const levels = new Map<string, number>()
+
   const load: Load = (name) => {
     if (!levels.has(name) || random.next() < 1 / (6 * HOUR)) levels.set(name, 5 + 9 * random.next())
+
     const cycle = 6 * Math.cos(2 * Math.PI * (minute / DAY - peaks.get(name)!))
     const noise = random.next() < 0.02 ? VCPUS : 6 * (random.next() - 0.5)
     return Math.max(0, Math.min(VCPUS, levels.get(name)! + cycle + noise))
   }
+
   await set({ 'rebalance.mode': 'apply' })
+
   const moves = [...(await simulate(3 * DAY, load))]
   await cluster.failOver()
   moves.push(...(await simulate(4 * DAY, load)))
 
   expect(moves.length).toBeGreaterThan(6)
+
   for (const [index, move] of moves.entries()) {
     const earlier = moves.slice(0, index)
     const lastDay = earlier.filter((one) => one.minute > move.minute - DAY)

@@ -27,17 +27,21 @@ export async function startBackupCluster(
   capabilities: readonly string[] = [],
 ): Promise<BackupCluster> {
   const cluster = await startCluster({ backupStore: store, seed, capabilities })
+
   const run: Call = async (method, request, tenant) => {
     const answer = await cluster.call(method, request, tenant)
     await cluster.wait(3)
     return answer
   }
+
   const status: BackupCluster['status'] = (name) =>
     cluster.state.table('dataBackup').get(name)?.status
+
   const backUp: BackupCluster['backUp'] = async (name, request) => {
     await run('CreateBackup', { name, volume: 'data', ...request })
     return status(name)?.disks[0]?.layers
   }
+
   await cluster.call('CreateBackupTarget', { name: 'nas', spec: { location: '/mnt/backups' } })
   await run('SetBackupTargetSecrets', { name: 'nas', ...SECRETS })
   return Object.assign(cluster, { store, run, status, backUp })

@@ -92,6 +92,7 @@ describe('a target', () => {
     await cluster.backUp('b', { volume: 'live' })
     await cluster.run('DeleteVolume', { name: 'data' })
     await jump(5 * 60_000)
+
     await using fresh = await startBackupCluster(cluster.store, 2)
     expect(fresh.status('a')).toHaveProperty('sourceDeletedAt')
     expect(fresh.status('b')).not.toHaveProperty('sourceDeletedAt')
@@ -104,10 +105,12 @@ describe('retention', () => {
   it('continues after the clock was ahead, and never prefers the misdated backup', async () => {
     await cluster.call('CreateSchedule', { name: 'plan', spec: { ...PLAN, keepLast: 2 } })
     await jump(7 * DAY_MS)
+
     const [misdated] = backups()
     await jump(-7 * DAY_MS)
     expect(await findings()).toEqual(['BackupMisdated'])
     await jump(HOUR_MS)
+
     const [later] = backups()
     expect(backups()).toEqual([later, misdated])
     await jump(7 * DAY_MS)
@@ -118,6 +121,7 @@ describe('retention', () => {
   it('spares what may have been pinned before the cluster state was restored', async () => {
     await cluster.call('CreateSchedule', { name: 'plan', spec: PLAN })
     await runPlan()
+
     const [name] = backups()
     const old = [...(await cluster.records())]
     await cluster.call('UpdateLabels', { kind: 'backup', name, ...PIN })
@@ -136,10 +140,12 @@ describe('retention', () => {
     await cluster.call('CreateSchedule', { name: 'plan', spec: PLAN })
     await runPlan()
     await cluster.run('DeleteVolume', { name: 'data' })
+
     const spec = { ...PLAN, cron: '@daily' }
     await cluster.call('UpdateSchedule', { name: 'plan', spec })
     await jump(DAY_MS)
     await cluster.call('UpdateSchedule', { name: 'plan', spec: { ...spec, keepDeletedDays: 1 } })
+
     // A jump of the clock does not count.
     await jump(7 * DAY_MS)
     expect(backups()).toHaveLength(2)
@@ -151,6 +157,7 @@ describe('retention', () => {
     const spec = { ...PLAN, action: 'SCHEDULE_ACTION_SNAPSHOT', target: '' }
     await cluster.call('CreateSchedule', { name: 'plan', spec })
     await runPlan()
+
     const [name] = cluster.state.snapshots.sortedIds()
     await cluster.call('UpdateLabels', { kind: 'snapshot', name, ...PIN })
     await expect(cluster.call('DeleteVolume', { name: 'data' })).rejects.toThrow('has 1 snapshot')
@@ -170,8 +177,10 @@ it('a base gives way to a volume that needs its capacity', async () => {
 it("a tenant's quota counts every layer that its backups need", async () => {
   await cluster.call('CreateTenant', { name: 'shop', spec: { quota: { backupBytes: 2_500 } } })
   await cluster.call('CreateVolume', { name: 'db', spec: { sizeBytes: MIB } }, 'shop')
+
   const backUp = (name: string): Promise<object> =>
     cluster.run('CreateBackup', { name, volume: 'db' }, 'shop')
+
   await backUp('a')
   await backUp('b')
   await cluster.run('DeleteBackup', { name: 'a' }, 'shop')

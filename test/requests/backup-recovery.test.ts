@@ -12,26 +12,32 @@ let cluster: BackupCluster
 beforeEach(async () => {
   cluster = await startBackupCluster()
   const asShop = (method: string, request: object) => cluster.call(method, request, 'shop')
-  for (const name of ['shop', 'bank'])
+  for (const name of ['shop', 'bank']) {
     await cluster.call('CreateTenant', { name, spec: { quota: {} } })
+  }
+
   await cluster.call('CreateNetwork', PUBLIC)
   await asShop('CreateNetwork', network('lan', '10.1.0'))
   await asShop('CreateVolume', { name: 'tools', spec: SIZE })
   await asShop('CreateVirtualMachine', vm('first', nic('lan')))
+
   const disks = [
     { name: 'root', newVolume: { spec: SIZE } },
     { name: 'log', newVolume: { spec: SIZE } },
     { name: 'cd', volume: 'tools', readOnly: true },
   ]
+
   const rules = { tolerations: [{ key: 'gpu' }] }
   await cluster.run('CreateVirtualMachine', {
     ...vm('web', { ...nic('lan'), disks, rules }),
     tenant: 'shop',
   })
+
   const exit = { network: 'out', floatingAddresses: [{ virtualMachine: 'web' }] }
   await asShop('CreateRouter', { name: 'edge', spec: { networks: ['lan'], exit } })
   await asShop('CreateSecurityGroup', { name: 'db', spec: { machineSelector: 'app=db' } })
   await asShop('CreateSecurityGroup', { name: 'all', spec: { rules: [{ groups: ['db'] }] } })
+
   const ports = [{ protocol: 'TRAFFIC_PROTOCOL_TCP', port: 80 }]
   await asShop('CreateLoadBalancer', {
     name: 'front',
@@ -52,12 +58,14 @@ describe('an empty cluster', () => {
     expect(
       [...cluster.state.snapshots.values()].map(({ status }) => status.replicas.length),
     ).toEqual([1, 1, 1])
+
     await using fresh = await startBackupCluster(cluster.store, 2)
     expect(fresh.state.table('dataBackup').sortedIds()).toEqual(['shop/a', 'shop/b'])
     expect(fresh.status('shop/b')!.disks.map(({ layers }) => layers)).toEqual([2, 2, 2])
     await fresh.call('CreateNetwork', PUBLIC)
     await fresh.run('RestoreBackup', { backup: 'shop/b', start: true })
     await fresh.wait(11)
+
     const essentials = ({ state }: BackupCluster): object => {
       const { meta, spec, status } = state.virtualMachines.get('shop/web')!
       const { ipAddresses, macAddress } = status.interfaces[0]!
@@ -70,6 +78,7 @@ describe('an empty cluster', () => {
         balancer: state.table('loadBalancer').get('shop/front')?.status.address,
       }
     }
+
     expect(essentials(fresh)).toEqual(essentials(cluster))
     await fresh.run('ScanBackupTarget', { name: 'nas', takeOver: true })
     await fresh.run('CreateBackup', { name: 'c', virtualMachine: 'web' }, 'shop')
@@ -80,6 +89,7 @@ describe('an empty cluster', () => {
     const [found] = cluster.store.manifests.values()
     const manifest = { ...found!.manifest, uid: '0', record: { tenant: 7 } }
     cluster.store.manifests.set('0', { ...found!, manifest })
+
     await using fresh = await startBackupCluster(cluster.store, 2)
     expect(fresh.state.table('dataBackupTarget').get('nas')?.status.message).toContain('not all')
     expect(await fresh.call('RestoreBackup', { backup: 'shop/a', dryRun: true })).toMatchObject({
@@ -94,6 +104,7 @@ it('a restored VM cannot start early, and is deleted if a disk fails', async () 
   const volumes = cluster.state.volumes.sortedIds()
   cluster.store.faults.set('Restore', 'Hang')
   await cluster.run('RestoreBackup', { backup: 'a', name: 'copy', replicas: 1 })
+
   const start = { name: 'copy', runPolicy: 'RUN_POLICY_ALWAYS' }
   await expect(cluster.call('UpdateVirtualMachine', start)).rejects.toThrow('is being restored')
   cluster.store.faults.set('Restore', 'Unreachable')
@@ -107,6 +118,7 @@ it('backs up and restores a VM with the most disks allowed', async () => {
     name: `d${index}`,
     volume: `v${index}`,
   }))
+
   for (const { volume } of disks) await cluster.submit('CreateVolume', { name: volume, spec: SIZE })
   await cluster.run('CreateVirtualMachine', vm('big', { disks }))
   await cluster.run('CreateBackup', { name: 'big', virtualMachine: 'big' })
@@ -119,6 +131,7 @@ it('refuses to back up several disks of a running VM while one is degraded', asy
   const peer = replicas.find(
     ({ node, role }) => role === 'Diskful' && node !== attachments![0]!.node,
   )
+
   cluster.agents.find(({ node }) => node === peer!.node)!.disconnect()
   await cluster.wait(20)
   await expect(cluster.call('CreateBackup', { name: 'b', virtualMachine: 'web' })).rejects.toThrow(
@@ -137,15 +150,21 @@ it('base snapshots do not keep the volumes of a deleted VM', async () => {
 describe('a tenant', () => {
   it("neither sees nor uses another's backups", async () => {
     expect(await cluster.call('ListBackups', {}, 'bank')).toMatchObject({ backups: [] })
-    for (const name of ['a', 'shop/a'])
-      for (const method of ['GetBackup', 'VerifyBackup', 'DeleteBackup', 'RestoreBackup'])
+
+    for (const name of ['a', 'shop/a']) {
+      for (const method of ['GetBackup', 'VerifyBackup', 'DeleteBackup', 'RestoreBackup']) {
         await expect(cluster.call(method, { name, backup: name }, 'bank')).rejects.toMatchObject({
           code: 'NOT_FOUND',
         })
-    for (const source of [{ virtualMachine: 'shop/web' }, { volume: 'shop/tools' }])
+      }
+    }
+
+    for (const source of [{ virtualMachine: 'shop/web' }, { volume: 'shop/tools' }]) {
       await expect(
         cluster.call('CreateBackup', { name: 'b', ...source }, 'bank'),
       ).rejects.toMatchObject({ code: 'NOT_FOUND' })
+    }
+
     await expect(
       cluster.call('RestoreBackup', { backup: 'a', name: 'bank/web' }, 'shop'),
     ).rejects.toThrow('owner of its backup')
@@ -166,11 +185,13 @@ describe('a tenant', () => {
     const [copy, web] = ['shop/copy', 'shop/web'].map(
       (id) => cluster.state.virtualMachines.get(id)!,
     )
+
     expect(copy).toMatchObject({
       spec: { rules: { tolerations: [] } },
       status: { phase: 'Stopped' },
     })
     expect(copy!.status.interfaces[0]!.macAddress).not.toBe(web!.status.interfaces[0]!.macAddress)
+
     const expectedResourceVersion = cluster.state.table('tenant').get('shop')!.meta.resourceVersion
     await cluster.call('UpdateTenant', {
       name: 'shop',
@@ -191,6 +212,7 @@ describe('a target', () => {
       const text = inspect(await cluster.call(method, {}), { depth: null, maxArrayLength: null })
       for (const secret of Object.values(SECRETS)) expect(text).not.toContain(secret)
     }
+
     await expect(cluster.call('SetBackupTargetSecrets', wrongKey)).rejects.toThrow(
       'another recovery key',
     )
@@ -200,6 +222,7 @@ describe('a target', () => {
     await expect(cluster.call('CreateBackupTarget', { ...NAS, name: 'twin' })).rejects.toThrow(
       'already',
     )
+
     const spec = { location: 'https://ada:word@s3.example.com/bucket' }
     await expect(cluster.call('CreateBackupTarget', { name: 's3', spec })).rejects.toThrow(
       'without credentials',

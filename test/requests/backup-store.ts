@@ -51,13 +51,18 @@ export function createBackupStore(): BackupStore {
 
   function perform({ target, task }: ItemSpec<'backupJob'>, desired: DesiredState): Status {
     if (task.type === 'Check' && (task.takeOver || !writer)) writer = target.writer
+
     const otherWriter = target.writer && target.writer !== writer ? writer : undefined
+
     switch (task.type) {
       case 'Check':
         password ??= task.repository.password
         if (password !== task.repository.password) return { failure: 'WrongKey' }
-        for (const [name, isDeleted] of Object.entries(task.deletedSources ?? {}))
+
+        for (const [name, isDeleted] of Object.entries(task.deletedSources ?? {})) {
           deleted[isDeleted ? 'add' : 'delete'](name)
+        }
+
         return { repositories: manifests.size, otherWriter, writeError: otherWriter && 'Denied' }
       case 'Scan': {
         const unknown = [...manifests.keys()].filter((uid) => !task.known?.includes(uid))
@@ -72,9 +77,13 @@ export function createBackupStore(): BackupStore {
           repository: task.repository.name,
           manifest: task.manifest,
         })
+
         return {}
       case 'Delete':
-        if (!task.partialOnly) for (const uid of task.backups) manifests.delete(uid)
+        if (!task.partialOnly) {
+          for (const uid of task.backups) manifests.delete(uid)
+        }
+
         return {}
       default:
         return manifests.has(task.backup) ? {} : { failure: 'Damaged' }
@@ -90,13 +99,16 @@ export function createBackupStore(): BackupStore {
       const before = log.length
       for (const { intent, spec, uid } of jobsOf(desired)) {
         if (intent === 'Absent' || results.has(uid)) continue
+
         const job = decodeItem('backupJob', 'spec', JSON.parse(JSON.stringify(spec)))
         const { task } = job
         const failure = faults.get(task.type)
         if (failure === 'Hang') continue
+
         log.push({ node, task })
         results.set(uid, failure ? { failure } : perform(job, desired))
       }
+
       return log.length > before
     },
     report: (desired) =>
@@ -112,8 +124,10 @@ export function createBackupStore(): BackupStore {
 /** Stricter than an agent, which falls back to a full layer if the base is missing. */
 function upload(task: BackupTask<'Upload'>, { snapshots }: DesiredState, id: string): Status {
   const present = snapshots.filter(({ intent }) => intent === 'Present').map(({ uid }) => uid)
-  if (![task, task.base ?? task].every(({ snapshotUid }) => present.includes(snapshotUid)))
+  if (![task, task.base ?? task].every(({ snapshotUid }) => present.includes(snapshotUid))) {
     return { failure: 'Other' }
+  }
+
   const layer = { id, lengthBytes: 1024, sha256: id }
   return { layers: [...(task.base?.layers ?? []), layer], canBeBase: true }
 }

@@ -22,6 +22,7 @@ async function attach(role = 'Diskful'): Promise<string> {
   const { node } = cluster.state.volumes
     .get('data')!
     .status.replicas.find((one) => one.role === role)!
+
   await cluster.call('AttachVolume', { volume: 'data', node })
   return node
 }
@@ -57,6 +58,7 @@ it('does not delay a failover when the primary is lost during the copy', async (
     phase: 'Failed',
     message: expect.stringContaining('offline'),
   })
+
   const other = cluster.state.volumes.get('data')!.status.replicas[1]!.node
   await cluster.call('AttachVolume', { volume: 'data', node: other, force: true })
 })

@@ -150,6 +150,7 @@ describe('a backup', () => {
     await cluster.wait(20)
     expect(cluster.state.volumes.get('data')!.status.phase).toBe('Degraded')
     expect([await cluster.backUp('b'), reader('b')]).toEqual([1, node])
+
     // A real agent would refuse to suspend writes without its peer.
     const { snapshot } = cluster.state.table('dataBackup').get('b')!.uploads[0]!
     expect(cluster.state.snapshots.get(snapshot)!.status.moment).toBeUndefined()
@@ -168,6 +169,7 @@ describe('a backup', () => {
     const pool = cluster.state.nodeIndex
       .candidates()
       .find((one) => one.pool.spec.node === full!.node)!
+
     const sizeBytes = Math.floor(provisionableBytes(pool) / MIB) * MIB
     await cluster.call('CreateVolume', { name: 'big', spec: { sizeBytes, nodes: [full!.node] } })
     expect([await cluster.backUp('a'), reader('a')]).toEqual([1, other!.node])
@@ -194,6 +196,7 @@ describe('a backup', () => {
     await cluster.submit('CreateBackup', { name: 'a', volume: 'data' })
     cluster.clock.set(6 * 3_600_000)
     await cluster.clock.advance(1_500)
+
     const status = cluster.status('a')
     await cluster.wait(3)
     expect(status).toMatchObject({ phase: 'Failed', message: expect.stringContaining('6 hours') })
@@ -225,9 +228,11 @@ describe('a backup', () => {
 
   it('is marked damaged only for bad data', async () => {
     await cluster.backUp('a')
+
     for (const fault of ['Unreachable', 'Damaged', undefined] as const) {
       cluster.store.faults.clear()
       if (fault) cluster.store.faults.set('Verify', fault)
+
       await cluster.run('VerifyBackup', { name: 'a' })
       const { damaged, verifiedAt } = cluster.status('a')!
       expect([damaged, verifiedAt !== undefined]).toEqual([fault === 'Damaged', !fault])
@@ -243,16 +248,21 @@ it('runs each job once although the leader changes after every report', async ()
     ['DeleteBackup', { name: 'a' }],
   ] as const) {
     await cluster.submit(method, request)
-    for (const step of ['Upload', 'Commit', 'Verify', 'Restore', 'Delete'] as const)
+
+    for (const step of ['Upload', 'Commit', 'Verify', 'Restore', 'Delete'] as const) {
       cluster.store.faults.set(step, 'Hang')
+    }
+
     for (const step of [...cluster.store.faults.keys(), 'Check'] as const) {
       await cluster.restart(await cluster.records())
       await cluster.connect()
       cluster.store.faults.delete(step)
+
       // The job finishes, and the leader is replaced before it hears of that.
       for (const agent of cluster.agents) cluster.store.run(agent.node, agent.desired()!)
     }
   }
+
   expect(tasks()).toEqual(['Upload', 'Commit', 'Verify', 'Restore', 'Delete'])
   expect(cluster.state.volumes.get('copy')?.status.phase).toBe('Ready')
   expect([cluster.status('a'), snapshotNodes()]).toEqual([undefined, []])
@@ -267,8 +277,10 @@ describe('a restore', () => {
   it('overwrites nothing, and keeps users off its volume until it is complete', async () => {
     await expect(cluster.call('RestoreBackup', { backup: 'a' })).rejects.toThrow('"data" exists')
     await start('RestoreBackup', { backup: 'a', name: 'copy' })
+
     const { attachments, phase } = cluster.state.volumes.get('copy')!.status
     expect(phase).toBe('Pending')
+
     const disks = [{ name: 'root', volume: 'copy' }]
     for (const [method, request] of [
       ['AttachVolume', { name: 'copy', volume: 'copy', node: attachments![0]!.node }],
@@ -276,8 +288,10 @@ describe('a restore', () => {
       ['ResizeVolume', { name: 'copy', sizeBytes: 8 * MIB }],
       ['CreateVirtualMachine', vm('web', { disks, runPolicy: 'RUN_POLICY_HALTED' })],
       ['DeleteBackup', { name: 'a' }],
-    ] as const)
+    ] as const) {
       await expect(cluster.call(method, request), method).rejects.toThrow('is being restored')
+    }
+
     await heal()
     expect(cluster.state.volumes.get('copy')!.status).not.toHaveProperty('attachments')
     expect(cluster.status('a')?.restoredAt).toBeDefined()
@@ -287,6 +301,7 @@ describe('a restore', () => {
     const name = await start('RestoreBackup', { backup: 'a', name: 'copy' })
     if (phase === 'Failed') cluster.store.faults.set('Restore', 'Damaged')
     else await cluster.call('CancelOperation', { name })
+
     await cluster.wait(4)
     expect(cluster.state.operations.get(name)?.phase).toBe(phase)
     expect(cluster.state.volumes.has('copy')).toBe(false)
@@ -297,6 +312,7 @@ describe('a restore', () => {
     cluster.store.faults.set('Upload', 'Hang')
     await start('RestoreBackup', { backup: 'a', name: 'copy' })
     await cluster.backUp('b')
+
     const old = [...(await cluster.records())]
     await heal()
     cluster.store.log.length = 0
@@ -316,6 +332,7 @@ describe('a restore', () => {
     })
     await heal()
     await start('RestoreBackup', { backup: 'a', name: 'copy', storageClass: 'ext' })
+
     const replicas = cluster.agents.flatMap((agent) => agent.desired()!.replicas)
     const copies = replicas.filter(({ volume }) => volume === 'copy')
     expect(copies.map(({ filesystem }) => filesystem)).toEqual([undefined])

@@ -25,8 +25,10 @@ async function begin(method: string, request: object): Promise<string> {
 }
 
 async function finish(name: string): Promise<Operation | undefined> {
-  for (let second = 0; second < 60 && cluster.state.runningOperations().length > 0; second++)
+  for (let second = 0; second < 60 && cluster.state.runningOperations().length > 0; second++) {
     await cluster.wait(1)
+  }
+
   await cluster.wait(3)
   return cluster.state.operations.get(name)
 }
@@ -40,6 +42,7 @@ function manifest(image: string, replicas: number = 2): object {
     { name: 'root', newVolume: { spec: { sizeBytes: 8 * MIB, replicas, image } } },
     { name: 'data', newVolume: { spec: { sizeBytes: 8 * MIB, replicas } } },
   ]
+
   return vm('web', { disks, cloudInit: { sshKeys: [KEY], userData: '#!/bin/sh\n' }, ...nic('lan') })
 }
 
@@ -65,6 +68,7 @@ describe('a reinstall', () => {
     await createVm(replicas, { storageBytes: 24 * MIB, volumes: 2 })
     await run('ResizeVolume', { name: 'web-root', sizeBytes: 16 * MIB })
     await run('UpdateLabels', { kind: 'volume', name: 'web-root', setLabels: { tier: 'gold' } })
+
     const { meta, status } = getVm()
     await expect(begin('ReinstallVirtualMachine', { ...NEW, keepVolume: true })).rejects.toThrow(
       'has a quota',
@@ -80,9 +84,11 @@ describe('a reinstall', () => {
       meta: { uid: meta.uid },
       status: { phase: 'Running', node: status.node, interfaces: status.interfaces },
     })
+
     const root = cluster.state.volumes.get('shop/web-root-2')!
     expect(root.spec).toMatchObject({ image: 'new', sizeBytes: 16 * MIB, replicas, nodes: [] })
     expect(root.meta.labels).toEqual({ tier: 'gold' })
+
     // The manifest matches again once it names the new image.
     await run('CreateVirtualMachine', manifest('new', replicas))
     await run('DeleteVirtualMachine', WEB)
@@ -137,6 +143,7 @@ describe('a reinstall', () => {
     const members = volumes().filter(
       (name) => cluster.state.volumes.get(`shop/${name}`)!.spec.rules?.groups.length,
     )
+
     expect([volumes().length, members]).toEqual([2, ['web-root-2']])
   })
 
@@ -153,6 +160,7 @@ describe('a reinstall', () => {
     await createVm()
     const agent = cluster.agents.find(({ node }) => node === getVm().status.node)!
     agent.setStatus('machine', { state: 'Running' })
+
     const name = await begin('ReinstallVirtualMachine', NEW)
     await cluster.wait(20)
     expect(getVm().status.phase).toBe('Stopping')
@@ -167,12 +175,15 @@ describe('rescue mode', () => {
   it.each(['ALWAYS', 'MANUAL', 'HALTED'])('returns to the run policy %s', async (policy) => {
     await createVm(2, { storageBytes: 16 * MIB })
     await run('UpdateVirtualMachine', { ...WEB, runPolicy: `RUN_POLICY_${policy}` })
+
     const { meta, spec, status } = getVm()
     expect(await run('RescueVirtualMachine', NEW)).toMatchObject({ phase: 'Succeeded' })
     expect(await begin('RescueVirtualMachine', NEW)).toBe('')
     expect(getVm()).toMatchObject({ spec: { disks: spec.disks }, status: { phase: 'Running' } })
+
     const { disks } = sentToNode()
     expect(disks.map(({ name }) => name)).toEqual(['keelson.rescue', 'root', 'data', 'cloud-init'])
+
     const seed = JSON.stringify(disks[3]!.files)
     expect(seed).toContain(KEY)
     expect(seed).not.toMatch(new RegExp(`${meta.uid}|/bin/sh`))
@@ -186,6 +197,7 @@ describe('rescue mode', () => {
   it('lasts through a migration and a rollback, and is in no copy', async () => {
     await createVm()
     await run('RescueVirtualMachine', NEW)
+
     const { node } = getVm().status
     await cluster.call('MoveVirtualMachine', { name: 'shop/web' })
     await finish('')
@@ -209,6 +221,7 @@ describe('rescue mode', () => {
     await expect(run('RescueVirtualMachine', { ...NEW, name: 'db' })).rejects.toThrow('has a quota')
     await expect(run('ReinstallVirtualMachine', NEW)).rejects.toThrow('is in rescue mode')
     await expect(run('DeleteVolume', { name: 'web-rescue' })).rejects.toThrow('is used by')
+
     const disks = [{ name: 'root', volume: 'web-rescue' }]
     await expect(run('CreateVirtualMachine', vm('next', { disks }))).rejects.toThrow('rescue disk')
   })
@@ -231,7 +244,9 @@ it('a password reset reaches the guest once, after all checks, and is not stored
     cluster.call('ResetVirtualMachinePassword', { ...WEB, ...credentials, ...change }, 'shop', {
       idempotencyKey: 'a',
     })
+
   await expect(reset()).rejects.toThrow('needs an upgrade')
+
   const sent = vi.spyOn(cluster.term().dispatcher, 'setGuestPassword').mockResolvedValue()
   await expect(reset({ password: 'a\nbin:b' })).rejects.toThrow('password: must have')
   await expect(reset({ user: 'root:a' })).rejects.toThrow('user: is not')
@@ -239,8 +254,10 @@ it('a password reset reaches the guest once, after all checks, and is not stored
   await reset({ dryRun: true })
   await reset()
   await reset()
+
   const { meta, status } = getVm()
   expect(sent.mock.calls).toEqual([[status.node, { vmUid: meta.uid, ...credentials }]])
+
   const stored = [...(await cluster.records()).values()].join()
   expect(stored).toContain('VirtualMachinePasswordReset')
   expect(stored).not.toContain(credentials.password)
@@ -259,6 +276,7 @@ describe('an operation that restarts the VM', () => {
       updateMask: 'quota.cpuMillis',
       specPatch: { quota: { cpuMillis: 1 } },
     })
+
     const { node } = getVm().status
 
     const operation = await begin(method, request)
@@ -285,6 +303,7 @@ describe('a temporary volume over the quota', () => {
   it('cannot be kept by a snapshot, and leaves no excess to a child tenant', async () => {
     await createVm(1, { storageBytes: 24 * MIB })
     await cluster.call('CreateTenant', { name: 'shop-dev', spec: { quota: { storageBytes: MIB } } })
+
     const disks = [{ name: 'root', newVolume: { spec: { sizeBytes: MIB } } }]
     await cluster.call('CreateVirtualMachine', vm('db', { disks }), 'shop-dev')
     await run('RescueVirtualMachine', NEW)
@@ -302,11 +321,13 @@ it('a reinstall names the scheduled snapshots that it deletes, and the others ex
   await createVm(1)
   const spec = { action: 'SCHEDULE_ACTION_SNAPSHOT', cron: '@yearly', keepLast: 2 }
   await run('CreateSchedule', { name: 'h', spec })
+
   const runSchedule = async (): Promise<readonly string[]> => {
     await run('RunSchedule', { name: 'h' })
     await cluster.wait(30)
     return [...cluster.state.snapshots.sortedIds()]
   }
+
   const [data, root] = await runSchedule()
 
   expect(

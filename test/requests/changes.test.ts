@@ -15,8 +15,11 @@ const SIZE = { sizeBytes: 2 ** 20, replicas: 1 }
 let cluster: TestCluster
 beforeAll(async () => {
   cluster = await startCluster({ checked: false })
-  for (const name of ['shop', 'bank'])
+
+  for (const name of ['shop', 'bank']) {
     await call('CreateTenant', { name, spec: { quota: { volumes: 50 } } })
+  }
+
   await createEveryKind(cluster)
 })
 afterAll(() => cluster[Symbol.asyncDispose]())
@@ -33,26 +36,32 @@ describe.each(RESOURCES)('$message', ({ message, noun }) => {
 
   it('is identified by its qualified name, and guarded by its UID', async () => {
     const items = await list(message)
-    for (const { meta } of items)
+    for (const { meta } of items) {
       expect(await cluster.submit(`Get${message}`, { name: meta.qualifiedName })).toMatchObject({
         [contract.item]: { meta: { qualifiedName: meta.qualifiedName, uid: meta.uid } },
       })
+    }
+
     const { qualifiedName: name, uid } = items[0]!.meta
     const guarded = Object.values(contract.service)
       .filter((method) => 'expectedUid' in messagesOf(method).request.fromJSON({}))
       .map(({ path }) => rpcMethodName(path))
     if (contract.remove) expect(guarded).toContain(`Delete${message}`)
+
     const request = { kind: noun, name, action: 1, sizeBytes: 2 ** 21, expectedUid: 'another' }
+
     // Updates are tested below, and power changes need a fencer.
     const methods = guarded.filter((method) => !/^Update|^SetNodePower/.test(method))
     for (const method of [...methods, 'UpdateLabels']) {
       const fields = { volume: 'copy', ...request, [contract.item]: name }
       await expect(call(method, fields), method).rejects.toMatchObject({ reason: 'uid-mismatch' })
     }
+
     await call('UpdateLabels', { ...request, expectedUid: uid })
   })
 
   if (!contract.update) return
+
   it('keeps what a mask does not name, and checks the generation', async () => {
     const before = (await list(message))[0]!
     const { generation, qualifiedName: name, uid } = before.meta
@@ -63,6 +72,7 @@ describe.each(RESOURCES)('$message', ({ message, noun }) => {
       await update({ updateMask: field, specPatch: { [field]: value } })
       expect((await list(message))[0]!.spec).toEqual(before.spec)
     }
+
     await update({ spec, expectedGeneration: generation, expectedUid: uid })
     await expect(update({ spec, expectedGeneration: generation + 1n })).rejects.toMatchObject({
       code: 'ABORTED',
@@ -115,16 +125,19 @@ describe('an update mask', () => {
     await patch('interfaces', nic('lan'))
     expect(web().spec.rules.nodes).toEqual(['n1'])
     await expect(patch('rules', {})).rejects.toMatchObject(denied)
+
     const probe = { expectedUid: 'another' }
     await expect(patch('priority', {}, probe, 'bank')).rejects.toMatchObject({ code: 'NOT_FOUND' })
     await expect(
       call('DeleteVirtualMachine', { name: 'shop/web', ...probe }, 'bank'),
     ).rejects.toMatchObject({ code: 'NOT_FOUND' })
+
     const request = { name: 'web', updateMask: 'priority', runPolicy: 'RUN_POLICY_HALTED' }
-    for (const role of ['viewer', 'operator'] as const)
+    for (const role of ['viewer', 'operator'] as const) {
       await expect(call('UpdateVirtualMachine', request, '', { role })).rejects.toMatchObject(
         denied,
       )
+    }
   })
 })
 
@@ -147,11 +160,13 @@ describe('an idempotency key', () => {
       Reflect.get(response, 'operation') ?? Reflect.get(response, 'labels'),
       Object.values(response).find((value) => value?.meta)?.meta.uid,
     ]
+
     const send = () => once(method, method, request).then(essence)
     const [first, concurrent] = await Promise.all([send(), send()])
     expect(concurrent).toEqual(first)
     await cluster.wait(4)
     await cluster.failOver()
+
     const { revision } = cluster.state
     expect(await send()).toEqual(first)
     expect(cluster.state.revision).toBe(revision)
@@ -178,6 +193,7 @@ describe('an idempotency key', () => {
   it('belongs to one accepted request of one caller, for a day', async () => {
     const create = (fields: object, tenant?: string) =>
       once('k', 'CreateVolume', { name: 'k', spec: SIZE, ...fields }, tenant)
+
     await expect(once('a b', 'CreateVolume', {})).rejects.toThrow('without spaces')
     await expect(create({ spec: { sizeBytes: 2 ** 50 } })).rejects.toThrow()
     await create({ dryRun: true })
@@ -185,13 +201,16 @@ describe('an idempotency key', () => {
     await create({ labels: { b: '2', a: '1' } })
     await expect(create({ name: 'other' })).rejects.toThrow('was used for another request')
     expect(await create({}, 'bank')).toMatchObject({ volume: { meta: { tenant: 'bank' } } })
+
     const { admission, pipeline } = cluster.term()
+
     async function expireAfter(hours: number): Promise<number> {
       const now = cluster.clock.now() + hours * 3_600_000
       const stamp = { ...admission.stamp('controller/history'), now }
       await pipeline.submit({ type: 'ExpireRecords', stamp })
       return cluster.state.table('idempotencyKey').size
     }
+
     expect(await expireAfter(23)).toBeGreaterThan(1)
     expect(await expireAfter(25)).toBe(0)
   })
@@ -201,15 +220,20 @@ it('claims that Kubernetes admitted beyond the quota get no volume', async () =>
   const storage = (count: number) => ({ storageBytes: count * 2 ** 24 })
   const asLayer = (method: string, request: object) =>
     call(method, { tenant: 'kube', ...request }, '', { role: 'kubernetes' })
+
   function provision(name: string): Promise<object> {
     const kubernetes = { kind: 'PersistentVolumeClaim', namespace: 'tenant-kube', name, uid: name }
     return asLayer('CreateVolume', { name, kubernetes, spec: { ...SIZE, sizeBytes: 2 ** 24 } })
   }
+
   await call('CreateTenant', { name: 'kube', spec: { quota: storage(2) } })
-  for (const enforced of [storage(2), storage(3)])
+
+  for (const enforced of [storage(2), storage(3)]) {
     expect(await asLayer('GrantQuota', { enforced, used: storage(3) })).toMatchObject({
       limits: { storageBytes: 2n ** 25n },
     })
+  }
+
   for (const name of ['pvc-1', 'pvc-2']) await provision(name)
   await expect(provision('pvc-3')).rejects.toMatchObject({ reason: 'over-quota' })
 })
@@ -220,6 +244,7 @@ it('CheckSpec returns taints as UpdateNode stores them', async () => {
   const sorted = { spec: { taints: taints.toReversed() } }
   const update = { name, setTaints: taints, dryRun: true }
   expect(await cluster.submit('UpdateNode', update)).toMatchObject({ node: sorted })
+
   const check = { kind: 'node', name, spec: { taints } }
   expect(await cluster.submit('CheckSpec', check)).toMatchObject(sorted)
 })

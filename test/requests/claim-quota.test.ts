@@ -10,22 +10,27 @@ it('gives concurrent claims, grants and volumes exactly the quota', async () => 
   const volume = { tenant: 'shop', spec: { sizeBytes: MIB, replicas: 1 } }
   const layer = (method: string, request: object): Promise<object> =>
     submit(method, request, '', { role: 'kubernetes' })
+
   const grant = (claims: number): Promise<object> =>
     layer('GrantQuota', {
       tenant: 'shop',
       enforced: { storageBytes: 10 * MIB },
       used: { storageBytes: claims * MIB },
     })
+
   const claim = (name: string): Promise<object> => {
     const kubernetes = { kind: 'PersistentVolumeClaim', namespace: 'tenant-shop', name, uid: name }
     return layer('CreateVolume', { ...volume, name, kubernetes })
   }
+
   await call('CreateTenant', { name: 'shop', spec: { quota: { storageBytes: 10 * MIB } } })
+
   const calls = Array.from({ length: 20 }, (_, index) => [
     submit('CreateVolume', { ...volume, name: `own-${index}` }),
     grant(index + 1),
     claim(`claim-${index}`),
   ])
+
   const [results] = await Promise.all([Promise.allSettled(calls.flat()), cluster.wait(7)])
   const refusals = results.flatMap((one) => (one.status === 'rejected' ? one.reason.reason : []))
   expect(refusals).toEqual(Array(30).fill('over-quota'))

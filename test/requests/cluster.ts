@@ -87,7 +87,6 @@ interface Origin {
   readonly agents: readonly TestAgent[]
 }
 
-/** Starts a cluster. */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   const cluster = await startCoordinator(options)
   await cluster.connect()
@@ -104,21 +103,27 @@ async function startCoordinator(options: ClusterOptions, origin?: Origin): Promi
     level: 'warn',
     write: (line) => problems.push(line),
   })
+
   let disk = origin?.disk ?? createMemoryDisk()
+
   async function start(records: Records): Promise<Terms> {
     const store = openMemoryStore(disk)
-    for (const [key, value] of records)
+    for (const [key, value] of records) {
       await store.commit({ guards: [], operations: [{ type: 'put', key, value }] })
+    }
+
     await store.close()
 
     const limits = { keepEvents: 200, keepOperations: 20 }
     return startInProcess({ clock, rng, log, disk, limits, checksInvariants: checked })
   }
+
   let terms = await start(new Map())
   const { state, submit } = terms.current().pipeline
   if (!origin) {
     for (const command of populate({ state, ...createStamps() }, nodeCount)) await submit(command)
   }
+
   const agents = state.nodes
     .sortedIds()
     .map((node, index) =>
@@ -130,6 +135,7 @@ async function startCoordinator(options: ClusterOptions, origin?: Origin): Promi
         origin?.agents[index],
       ),
     )
+
   // Nothing is uploaded, so the directory is never created.
   const uploads = openUploads(join(tmpdir(), `keelson-uploads-${randomUUID()}`), 0)
   const call = serve({ clock, rng, uploads, current: () => terms.current() })
@@ -140,6 +146,7 @@ async function startCoordinator(options: ClusterOptions, origin?: Origin): Promi
       const news = await Promise.all(agents.map((agent) => agent.report()))
       if (!news.includes(true)) return
     }
+
     throw new Error('the desired states keep changing')
   }
 
@@ -195,6 +202,7 @@ async function startCoordinator(options: ClusterOptions, origin?: Origin): Promi
     },
     [Symbol.asyncDispose]: () => terms.stop(),
   }
+
   return cluster
 }
 
@@ -211,10 +219,13 @@ function serve(parts: Pick<ApiOptions, 'clock' | 'rng' | 'current' | 'uploads'>)
     },
     (server) => withIdempotencyKeys(server, parts.current),
   )
+
   const methods = new Map(
     [...services.values()].flat().map((one) => [rpcMethodName(one[0].path), one]),
   )
+
   const never = new AbortController().signal
+
   return async (name, request, tenant, { idempotencyKey, role = 'admin', signal = never } = {}) => {
     const [method, handle] = methods.get(name)!
     const identity = { kind: 'user', name: 'test', role, ...(tenant && { tenant }) }

@@ -16,6 +16,7 @@ it('follows the loss of a node whose VMs exceed one transaction', async () => {
   const requests = Array.from({ length: 125 }, (_, index) =>
     vm(`vm${index}`, { ...ON_N0, ...(index < 65 && { cloudInit }) }),
   )
+
   await cluster.call('BatchCreateVirtualMachines', { requests })
   expect([cluster.state.virtualMachines.size, phasesOf(cluster)]).toEqual([
     125,
@@ -39,6 +40,7 @@ it('reports a VM that cannot be sent, and keeps its node working', async () => {
   await cluster.connect()
   await cluster.call('CreateVirtualMachine', vm('good', ON_N0))
   expect(cluster.agents[0]!.guests.size).toBe(2)
+
   const findings = await cluster.findings()
   expect(findings[0]).toMatchObject({
     reason: 'SyncFailed',
@@ -58,6 +60,7 @@ it('keeps the last desired state of a node rather than drop its security groups'
   await cluster.call('CreateNetwork', network('lan', '10.1.0'))
   await cluster.call('CreateVirtualMachine', vm('web', { ...ON_N0, ...nic('lan') }))
   await cluster.call('CreateSecurityGroup', { name: 'bad', spec: {} })
+
   const before = cluster.agents[0]!.desired()
   await cluster.restart(patchSpec(await cluster.records(), 'securityGroup/bad', { rules: [null] }))
   await cluster.connect()
@@ -75,10 +78,12 @@ it('leaves the largest VM out of a stored desired state that exceeds a message',
   const names = ['a', 'b', 'c', 'd']
   for (const name of names) await cluster.call('CreateVirtualMachine', vm(name, ON_N0))
   const records = await cluster.records()
-  for (const [index, name] of names.entries())
+  for (const [index, name] of names.entries()) {
     patchSpec(records, `virtualMachine/${name}`, {
       cloudInit: { userData: '', sshKeys: ['k'.repeat(1_100_000 + index)] },
     })
+  }
+
   await cluster.restart(records)
   await cluster.connect()
   await cluster.call('CreateVolume', {
@@ -97,9 +102,11 @@ it('computes the size of items as protobuf encodes them', async () => {
   await using cluster = await startCluster()
   await createRoutedVm(cluster)
   await cluster.call('CreateVirtualMachine', vm('seeded', { ...ON_N0, ...nic('lan'), cloudInit }))
+
   const desired = cluster.agents[0]!.desired()!
   const excess =
     itemsBytes(desired.items!) + messageBytes({ ...desired, items: [] }) - messageBytes(desired)
+
   expect(excess).toBeGreaterThanOrEqual(0)
   expect(excess).toBeLessThan(50)
 })
@@ -107,11 +114,13 @@ it('computes the size of items as protobuf encodes them', async () => {
 it('limits the rules that one tenant sends to a node, whichever is created last', async () => {
   await using cluster = await startCluster()
   await cluster.call('CreateTenant', { name: 'shop', spec: { quota: {} } })
+
   const call = (method: string, request: object) => cluster.call(method, request, 'shop')
   const cidrs = Array.from(
     { length: 64 },
     (_, index) => `fd00:1111:2222:3333:4444:5555:6666:${1_000 + index}/128`,
   )
+
   const spec = { rules: Array(64).fill({ direction: 'TRAFFIC_DIRECTION_INGRESS', cidrs }) }
   await call('CreateNetwork', network('lan', '10.1.0'))
   for (const name of 'abcdef') await call('CreateSecurityGroup', { name, spec })
@@ -127,6 +136,7 @@ it('limits the objects of a tenant together with those of its descendants', asyn
   await using cluster = await startCluster({ checked: false })
   const create = (name: string, tenant: string) =>
     cluster.call('CreateSecurityGroup', { name, tenant, spec: {} })
+
   for (let index = 0; index < 500; index++) await create(`group${index}`, 'shop')
   await expect(create('more', 'shop-web')).rejects.toThrow('limited to 500 security groups')
   await create('more', 'bank')
@@ -153,6 +163,7 @@ it('keeps an image while a cached copy of it has a snapshot', async () => {
     spec: { sizeBytes: 2 ** 20, replicas: 1, image: 'os' },
   })
   await cluster.wait(10)
+
   const { volume } = state.table('image').get('os')!.status.copies[0]!
   await call('CreateSnapshot', { name: 'kept', volume })
   await expect(call('DeleteImage', { name: 'os' })).rejects.toThrow('kept')

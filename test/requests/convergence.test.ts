@@ -65,6 +65,7 @@ function strandedRouter(): object {
     spec: { ...spec, networks: [], exit },
     ports: {},
   }
+
   return { kind: 'router', id: 'stranded', value }
 }
 
@@ -84,6 +85,7 @@ it.each([
     bfd: false,
     multihop: false,
   }
+
   const speakers = phases.flatMap((phase, index) => {
     const { status, ...node } = cluster.state.nodes.get(`n${index}`)!
     const assignment = { kind: 'bgp', name: 'uplink', node: `n${index}`, phase, message: '' }
@@ -99,6 +101,7 @@ it.each([
     id: 'uplink',
     value: { ...network, spec: { ...network.spec, routedRanges: ['198.51.100.0/24'], bgp } },
   }
+
   expect(findingsAnHourAfter([routed, ...speakers])).toMatchObject([
     { reason, subjects: ['network/uplink'] },
   ])
@@ -110,6 +113,7 @@ it('exempts no kind whose status has a phase, except tenants', () => {
       ({ status }: Stored) => status && 'phase' in status,
     ),
   )
+
   expect(withPhase.filter((one) => !isChecked(one)).map(({ noun }) => noun)).toEqual(['tenant'])
 })
 
@@ -122,6 +126,7 @@ describe.each(RESOURCES.filter(isChecked))('$noun', ({ kind, message, noun }) =>
       spec: { ...record.spec, ...spec },
       status: { ...record.status, ...status },
     }
+
     const assignment = { kind: item, name: id, node: 'n0', phase: 'Pending', message: '' }
     const write = item
       ? { kind: 'hostItem', id: `n0/${item}/${id}`, value: assignment }

@@ -21,6 +21,7 @@ function disks(count: number, spec: object = {}): object[] {
 const getVm = ({ state }: TestCluster, name: string): VmRecord => state.virtualMachines.get(name)!
 const nodesOf = ({ state }: TestCluster, volume: string): string[] =>
   dataReplicas(state.volumes.get(volume)!).map(({ node }) => node)
+
 const noting = (text: string): object => ({
   notes: expect.arrayContaining([expect.stringContaining(text)]),
 })
@@ -38,16 +39,20 @@ it('a copy keeps its firewall and limits, and gets traffic only on request', asy
   await run('CreateBackup', { name: 'monday', virtualMachine: 'web' })
   await call('UpdateVirtualMachine', { name: 'web', setLabels: { zone: 'dmz', owner: 'ada' } })
   await call('CreateSecurityGroup', { name: 'closed', spec: { machineSelector: 'app=web,zone' } })
+
   const ports = [{ protocol: 'TRAFFIC_PROTOCOL_TCP', port: 80 }]
   const spec = { router: 'edge', network: 'lan', machineSelector: 'app=web', ports }
   await call('CreateLoadBalancer', { name: 'front', spec })
+
   const backends = (): string[] =>
     backendVms(state, state.table('loadBalancer').get('front')!).map(({ name }) => name)
+
   const ways = [
     ['CloneVirtualMachine', 'clone', { virtualMachine: 'web' }],
     ['CloneVirtualMachine', 'old', { snapshot: 'monday' }],
     ['RestoreBackup', 'restored', { backup: 'monday' }],
   ] as const
+
   for (const [method, prefix, source] of ways) {
     for (const [suffix, labels] of Object.entries({
       a: {},
@@ -64,9 +69,11 @@ it('a copy keeps its firewall and limits, and gets traffic only on request', asy
       })
       expect(copy.meta.labels).not.toHaveProperty('owner')
     }
+
     const leaving = { ...source, name: 'open', labels: { app: 'other' }, dryRun: true }
     expect(await call(method, leaving)).toMatchObject(noting('security group "closed"'))
   }
+
   expect(await call('GetSecurityGroup', { name: 'closed' })).toMatchObject({
     securityGroup: { status: { machineCount: 10 } },
   })
@@ -86,6 +93,7 @@ describe('the placement of a clone', () => {
   async function withTemplate(spec: object, drbd: 8 | 9 = 9): Promise<TestCluster> {
     const cluster = await startCluster({ capabilities: ['transfer'], drbd })
     await cluster.call('CreateVolume', { name: 'iso', spec: { sizeBytes: MIB, nodes: ['n0'] } })
+
     const compute = { vcpus: 1, memoryBytes: 100 * 2 ** 30 }
     await cluster.call(
       'CreateVirtualMachine',
@@ -110,17 +118,20 @@ describe('the placement of a clone', () => {
     await using cluster = await withTemplate(spec, drbd)
     await cluster.call('CreateVmSnapshot', { name: 'base', virtualMachine: 'web' })
     await cluster.wait(2)
+
     const request = { ...CLONE, ...flags, snapshot: 'base' }
     for (const name of 'abc') await cluster.call('CloneVirtualMachine', { ...request, name })
     await expect(cluster.call('CloneVirtualMachine', request)).rejects.toThrow('cannot be placed')
     await cluster.restart(await cluster.records())
     await cluster.connect()
     await cluster.wait(8)
+
     for (const name of 'abc') {
       const { node, phase } = getVm(cluster, name).status
       expect(phase).toBe('Running')
       expect(nodesOf(cluster, `${name}-d0`)).toContain(node)
     }
+
     expect([cluster.state.runningOperations(), cluster.problems]).toEqual([[], []])
   })
 
@@ -167,6 +178,7 @@ describe('the placement of a clone', () => {
       agents[3]!.disconnect()
       await call('CloneVirtualMachine', { ...CLONE, nodes: ['n3'] })
       await cluster.wait(2)
+
       const { name } = state.runningOperations().find((one) => one.kind === kind)!.meta
       await call('CancelOperation', { name })
       await cluster.connect([agents[3]!])
@@ -205,10 +217,12 @@ describe('the protection of a storage class or pool', () => {
     await cluster.connect()
     await cluster.call('CreateStorageClass', { name: 'vault', spec: { replicas: 1, ...classSpec } })
     await cluster.call('CreateStorageClass', { name: 'plain', spec: { replicas: 1 } })
+
     const spec = {
       runPolicy: 'RUN_POLICY_HALTED',
       disks: disks(1, { storageClass: 'vault', nodes: ['n2'] }),
     }
+
     await cluster.run('CreateVirtualMachine', vm('web', spec))
     await cluster.run('CreateBackup', { name: 'monday', virtualMachine: 'web' })
     return cluster
@@ -223,14 +237,17 @@ describe('the protection of a storage class or pool', () => {
     })
     await cluster.run('DeleteVirtualMachine', { name: 'web' })
     await cluster.run('DeleteStorageClass', { name: 'vault' })
+
     for (const name of 'ab') {
       await cluster.run('RestoreBackup', { backup: 'monday', name })
       expect(nodesOf(cluster, `${name}-d0`)).toEqual(['n2'])
       expect(cluster.state.volumes.get(`${name}-d0`)!.spec.encrypted).toBeUndefined()
     }
+
     await using fresh = await startBackupCluster(cluster.store, 2)
     await fresh.call('CreateStorageClass', { name: 'vault', spec: { replicas: 1 } })
     await expect(fresh.call('RestoreBackup', { backup: 'monday' })).rejects.toThrow('was encrypted')
+
     const accepted = await fresh.call('RestoreBackup', { backup: 'monday', storageClass: 'vault' })
     expect(accepted).toMatchObject(noting('does not require encryption'))
   })
@@ -240,10 +257,12 @@ describe('the protection of a storage class or pool', () => {
     await cluster.run('DeleteVirtualMachine', { name: 'web' })
     await cluster.run('DeleteStorageClass', { name: 'vault' })
     await expect(cluster.call('RestoreBackup', { backup: 'monday' })).rejects.toThrow('I/O limits')
+
     const accepted = await cluster.call('RestoreBackup', {
       backup: 'monday',
       storageClass: 'plain',
     })
+
     expect(accepted).toMatchObject(noting('I/O limits'))
   })
 })

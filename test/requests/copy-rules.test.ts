@@ -27,6 +27,7 @@ it("moves a VM clone's disk to keep its group, and refuses to leave it halfway",
   await expect(deletion).rejects.toThrow('still being cloned')
 
   await cluster.wait(10)
+
   const [source, copy] = ['web-root', 'twin-root'].map((name) => cluster.state.volumes.get(name)!)
   expect(copy!.spec.rules?.groups).toMatchObject([{ name: 'pair' }])
   expect(copy!.status.replicas[0]!.node).not.toBe(source!.status.replicas[0]!.node)
@@ -44,6 +45,7 @@ it.each([
 
   const clone = { volume: 'data', name: 'copy', tenant: 'bank' }
   await expect(call('CloneVolume', clone)).rejects.toThrow(message)
+
   const restore = { snapshot: 'old', volume: 'copy', tenant: 'bank' }
   await expect(call('RestoreSnapshot', restore)).rejects.toThrow(message)
 

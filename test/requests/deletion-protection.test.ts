@@ -24,8 +24,11 @@ async function expectProtected(method: string, request: object): Promise<void> {
 
 it('refuses to delete a volume until it is unprotected, and does not protect its clone', async () => {
   await cluster.call('CreateVolume', { name: 'data', spec: SMALL })
-  for (const dryRun of [true, false])
+
+  for (const dryRun of [true, false]) {
     await expectProtected('DeleteVolume', { name: 'data', dryRun })
+  }
+
   await cluster.call('CloneVolume', { volume: 'data', name: 'copy' })
   await cluster.call('DeleteVolume', { name: 'copy' })
   await cluster.call('ProtectVolume', { name: 'data', enabled: false })
@@ -38,10 +41,14 @@ it('keeps a VM protected through an update that omits the setting', async () => 
     const expectedResourceVersion = cluster.state.virtualMachines.get('web')!.meta.resourceVersion
     return cluster.call('UpdateVirtualMachine', { ...vm('web', spec), expectedResourceVersion })
   }
+
   await cluster.call('ProtectVirtualMachine', { name: 'web', enabled: true })
   await update({ ...DISKS, priority: 1 })
-  for (const flags of [{}, { force: true }, { keepVolumes: true }])
+
+  for (const flags of [{}, { force: true }, { keepVolumes: true }]) {
     await expectProtected('DeleteVirtualMachine', { name: 'web', ...flags })
+  }
+
   await update({ ...DISKS, deletionProtection: false })
   await cluster.call('DeleteVirtualMachine', { name: 'web' })
   expect(cluster.state.virtualMachines.has('web')).toBe(false)
@@ -49,8 +56,11 @@ it('keeps a VM protected through an update that omits the setting', async () => 
 
 it('deletes a VM only without its protected disk', async () => {
   await cluster.call('ProtectVolume', { name: 'web-root', enabled: true })
-  for (const force of [true, false])
+
+  for (const force of [true, false]) {
     await expectProtected('DeleteVirtualMachine', { name: 'web', force })
+  }
+
   await cluster.call('DeleteVirtualMachine', { name: 'web', keepVolumes: true })
   expect(cluster.state.volumes.get('web-root')?.status.phase).toBe('Ready')
 })

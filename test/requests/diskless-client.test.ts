@@ -10,6 +10,7 @@ it.each(['DrainNode', 'AddReplica'])('%s gives a diskless client a replica', asy
     state.volumes.get('data')!.status.replicas.find((one) => one.node === node)?.role
 
   await call('CreateVolume', { name: 'data', spec: { sizeBytes: 2 ** 20, replicas: 3 } })
+
   const client = state.nodes.sortedIds().find((node) => !roleOn(node))!
   const holder = state.nodes.sortedIds().find(roleOn)!
   const disks = [{ name: 'root', volume: 'data' }]

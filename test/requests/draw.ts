@@ -6,7 +6,6 @@ import type { RecordKind, StateView } from '../../coordinator/src/state/index.ts
 /** The tenants that make calls. */
 export const TENANTS = ['shop', 'bank'] as const
 
-/** The values. */
 export interface Draw {
   readonly state: StateView
   /** Empty for the administrator. */
@@ -30,12 +29,15 @@ export function createDraw(rng: Rng, state: StateView, tenant: string): Draw {
   const chance: Draw['chance'] = (probability) => rng.next() < probability
   const pick: Draw['pick'] = (choices) => choices[below(choices.length)]!
   const maybe: Draw['maybe'] = (probability, fields) => (chance(probability) ? fields() : {})
+
   function freshName(kind: RecordKind): string {
     if (kind === 'tenant') return `${pick(TENANTS)}${pick(['', '-dev'])}`
     if (kind === 'ovsBridge') return pick(['public', 'br-ex', 'br0'])
+
     // All callers use the same names. One is also a property of every JavaScript object.
     return chance(0.15) ? 'constructor' : `${kind.slice(0, 2)}${below(4)}`
   }
+
   return {
     state,
     tenant,

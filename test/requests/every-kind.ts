@@ -44,6 +44,7 @@ const OF_TENANT: Readonly<Record<string, object>> = {
 /** The tenant "shop" must exist, and gets all that a tenant can create. */
 export async function createEveryKind({ call, wait }: TestCluster): Promise<void> {
   for (const [method, request] of Object.entries(OF_ADMINISTRATOR)) await call(method, request)
+
   for (const [method, request] of Object.entries(OF_TENANT)) {
     await call(method, request, 'shop')
     await wait(2)

@@ -25,6 +25,7 @@ export async function createRoutedVm({ call }: TestCluster): Promise<void> {
   await call('CreateNetwork', network('out', '192.0.2', EXTERNAL))
   await call('CreateNetwork', network('lan', '10.1.0'))
   await call('CreateVirtualMachine', vm('web', nic('lan')))
+
   const floatingAddresses = [{ virtualMachine: 'web', address: '192.0.2.9' }]
   const spec = { networks: ['lan'], exit: { network: 'out', floatingAddresses } }
   await call('CreateRouter', { name: 'edge', spec })

@@ -15,8 +15,10 @@ async function startScene({
 
   const set = (name: string, value: string) =>
     cluster.call('UpdateSettings', { values: { [name]: value } })
+
   await set('replication.heal', 'off')
   await cluster.call('CreateStorageClass', { name: 'three', spec: { replicas: 3, replication } })
+
   const disk = { name: 'root', newVolume: { spec: { sizeBytes: 2 ** 20, storageClass: 'three' } } }
   await cluster.call('CreateVirtualMachine', vm('web', { disks: [disk] }))
   await cluster.wait(15)
@@ -106,6 +108,7 @@ describe('on an offline node', () => {
     const { cluster, cutReplication, home, status, stopAgent } = await startScene()
     const deleteLost = () =>
       cluster.call('DeleteNode', { name: home.node, lost: true, acceptDataLoss: true })
+
     await stopAgent()
 
     await expect(deleteLost()).rejects.toThrow('still replicates volume "web-root"')
@@ -169,6 +172,7 @@ describe('on an online node', () => {
     const { cluster, cutReplication, home, peers } = await startScene()
     const guests = () =>
       cluster.agents.filter((agent) => agent.guests.size > 0).map(({ node }) => node)
+
     const move = { name: 'web', toNode: peers[0]!.node }
     cutReplication()
     await cluster.wait(2)

@@ -43,6 +43,7 @@ async function startScene(nodeCount = NODES.length): Promise<Scene> {
   await delayHealing(cluster)
   await cluster.call('CreateVirtualMachine', vm('web', disksOn('n0', 'n1')))
   await cluster.wait(15)
+
   const vmNode = (): string => cluster.state.virtualMachines.get('web')!.status.node
   const off = new Set<string>()
   return {
@@ -53,21 +54,25 @@ async function startScene(nodeCount = NODES.length): Promise<Scene> {
     peer: vmNode() === 'n0' ? 'n1' : 'n0',
     power: (node) => cluster.state.nodes.get(node)!.status.power,
     hang(node) {
-      for (const agent of cluster.agents)
+      for (const agent of cluster.agents) {
         if (agent.node === node) agent.disconnect()
         else agent.losePeer(node)
+      }
     },
     addFencer(name = 'f1', settings = {}, nodes = NODES) {
       const defaults = { address: 'ipmi://bmc', automatic: true, delaySeconds: 10 }
       const bmcs = nodes.map((node) => ({ node, ...defaults, ...settings }))
+
       const offer = (command: BmcCommand): boolean => {
         const { id, node, switchTo } = command
         fencer.commands.push(command)
+
         const error = fencer.fault(command)
         if (error === '' && switchTo) off[switchTo === 'Off' ? 'add' : 'delete'](node)
         if (error !== 'hang') session.receive({ id, error, state: off.has(node) ? 'Off' : 'On' })
         return true
       }
+
       const stream = { offer, close: () => undefined }
       const session = cluster.term().power.accept({ name, bmcs }, stream)
       const fencer: FakeFencer = { commands: [], fault: () => '', disconnect: session.ended }
@@ -209,6 +214,7 @@ describe('automatic fencing', () => {
     await using scene = await startScene(6)
     const { cluster, home } = scene
     await cluster.call('CreateVirtualMachine', vm('db', disksOn('n2', 'n3')))
+
     const fencer = scene.addFencer()
     fencer.fault = ({ switchTo }) => (switchTo ? 'hang' : '')
     await cluster.wait(11)
@@ -235,6 +241,7 @@ describe('automatic fencing', () => {
     scene.hang(home)
     await cluster.wait(25)
     expect([[...off], scene.vmNode()]).toEqual([[home], peer])
+
     const third = nodeOfDb()
     scene.hang(third)
     await cluster.wait(25)
@@ -264,6 +271,7 @@ describe('automatic fencing', () => {
     const nodeOfDb = (): string => cluster.state.virtualMachines.get('db')!.status.node
     scene.addFencer()
     await cluster.call('CreateVirtualMachine', vm('db', disksOn('n2', 'n3')))
+
     const first = nodeOfDb()
     scene.hang(first)
     await cluster.wait(40)
@@ -290,6 +298,7 @@ describe('node power', () => {
     await using scene = await startScene()
     const { cluster, home } = scene
     await expect(setPower(cluster, home, 'ON')).rejects.toThrow('no fencer is configured')
+
     const { commands } = scene.addFencer()
     await expect(setPower(cluster, 'n9', 'ON')).rejects.toMatchObject({ code: 'NOT_FOUND' })
     await expect(setPower(cluster, home, 'UNSPECIFIED')).rejects.toThrow('action')
@@ -317,6 +326,7 @@ describe('node power', () => {
     await using scene = await startScene()
     const fencer = scene.addFencer()
     fencer.fault = ({ switchTo }) => (switchTo ? 'read-only' : '')
+
     const cycle = (): Promise<object> => setPower(scene.cluster, 'n3', 'CYCLE', { force: true })
     await expect(cycle()).rejects.toThrow('cannot power off node "n3": fencer f1: read-only')
     await scene.cluster.call('CheckNodePower', { name: 'n3' })
@@ -335,6 +345,7 @@ describe('node power', () => {
       const sections = [{ name: 'system', meta, facts } as unknown as HardwareSection]
       await pipeline.submit(admission.plain('RecordInventory', 'test', { node, sections }))
     }
+
     const { commands } = scene.addFencer()
     await scene.cluster.call('CheckNodePower', { name: 'n1' })
     expect(commands[0]).toMatchObject({ node: 'n1', uuid: 'uuid-n1', serial: '' })
@@ -376,6 +387,7 @@ describe('the failover verdict', () => {
     const { cluster, peer } = scene
     expect(await verdict(cluster)).toMatchObject({ automatic: false, reason: 'NoFencing' })
     scene.addFencer()
+
     const blocked = { ...disksOn('n2', 'n3'), evictionPolicy: 'EVICTION_POLICY_BLOCK' }
     await cluster.call('CreateVirtualMachine', vm('blocked', blocked))
     await cluster.call('CreateVirtualMachine', vm('single', disksOn('n2')))
@@ -393,6 +405,7 @@ describe('the failover verdict', () => {
     await cluster.call('CreateVirtualMachine', vm('web', disksOn('n0', 'n1', 'n2')))
     await cluster.wait(15)
     expect(await verdict(cluster)).toMatchObject({ automatic: true, reason: 'Quorum' })
+
     const home = cluster.state.virtualMachines.get('web')!.status.node
     cluster.agents.find(({ node }) => node !== home)!.disconnect()
     await cluster.wait(10)

@@ -12,10 +12,12 @@ const DISKS = [{ name: 'root', newVolume: { spec: { sizeBytes: 2 ** 20 } } }]
 let cluster: BackupCluster
 const shop = (method: string, request: object): Promise<object> =>
   cluster.call(method, request, 'shop')
+
 const ip = (name: string, spec: object = {}): object => ({
   name,
   spec: { network: 'out', ...spec },
 })
+
 const edgeWith = (...floatingAddresses: object[]): object => ({
   ...EDGE,
   spec: { ...EDGE.spec, exit: { network: 'out', floatingAddresses } },
@@ -83,6 +85,7 @@ it("is not assigned to another owner's VM", () =>
 it("takes over a router's entry, even at the quota", async () => {
   const entry = { virtualMachine: 'db', address: '192.0.2.20' }
   await shop('UpdateRouter', edgeWith(entry))
+
   const before = await natRules()
   await expect(shop('CreateFloatingIp', ip('new'))).rejects.toMatchObject({ reason: 'over-quota' })
   await shop('CreateFloatingIp', ip('db', entry))

@@ -25,6 +25,7 @@ it('no update changes an immutable field', async () => {
   await using cluster = await startCluster()
   await cluster.call('CreateTenant', { name: 'shop', spec: { quota: {} } })
   await createEveryKind(cluster)
+
   const spec = { kind: 'NETWORK_KIND_VLAN', physicalNetwork: 'trunk', vlanId: 7 }
   await cluster.call('CreateNetwork', { name: 'tagged', spec })
 
@@ -32,6 +33,7 @@ it('no update changes an immutable field', async () => {
   const fields = KINDS.flatMap(({ resource }) => resource?.message ?? [])
     .filter((type) => contractOf(type).update)
     .flatMap((type) => (immutable[`${type}Spec`] ?? []).map((field) => `${type}.${field}`))
+
   expect(Object.keys(CHANGES)).toEqual(fields.sort())
 
   for (const [field, [name, specPatch]] of Object.entries(CHANGES)) {

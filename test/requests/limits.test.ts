@@ -17,6 +17,7 @@ it('sends the limits of a storage class, and each change', async () => {
   const slow = (vmDiskLimits: object): object => ({ name: 'slow', spec: { vmDiskLimits } })
   const limits = () => decodeItem('machine', 'spec', sent('machine')[0]!).disks[0]!.limits
   await call('CreateStorageClass', slow({ iops: 100 }))
+
   const newVolume = { spec: { sizeBytes: 2 ** 24, storageClass: 'slow' } }
   await call('CreateVirtualMachine', vm('db', { disks: [{ name: 'root', newVolume }] }))
   expect(limits()).toEqual({ iops: 100, bytesPerSecond: 0 })
@@ -30,6 +31,7 @@ it('sends the limits of a storage class, and each change', async () => {
 it("sends the lower of an interface's and its tenant's limit, which the tenant cannot lift", async () => {
   const web = (limitBitsPerSecond: number): object =>
     vm('web', { interfaces: [{ name: 'eth0', network: 'lan', limitBitsPerSecond }] })
+
   const limitVm = (rate: number) =>
     call(
       'UpdateVirtualMachine',
@@ -39,6 +41,7 @@ it("sends the lower of an interface's and its tenant's limit, which the tenant c
       },
       'shop',
     )
+
   const limitTenant = (interfaceLimitBitsPerSecond: number, caller?: string) =>
     call(
       'UpdateTenant',
@@ -49,6 +52,7 @@ it("sends the lower of an interface's and its tenant's limit, which the tenant c
       },
       caller,
     )
+
   const limitKbps = () => decodeItem('port', 'spec', sent('port')[0]!).limitKbps
   await call('CreateTenant', { name: 'shop', spec: { quota: {} } })
   await call('CreateNetwork', network('lan', '10.1.0'), 'shop')

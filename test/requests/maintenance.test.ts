@@ -26,11 +26,13 @@ it('makes each of three nodes safe to reboot in turn', async () => {
   expect(await call('PlanMaintenance', { names: [home], moveVms: true })).toMatchObject({
     steps: [{ reasons: [] }],
   })
+
   for (const name of ['n0', 'n1', 'n2']) {
     expect(await call('CheckReboot', { name, moveVms: true })).toMatchObject({ reasons: [] })
     const { planId } = (await call('DrainNode', { name, keepReplicas: true, dryRun: true })) as {
       planId: string
     }
+
     expect(await call('DrainNode', { name, planId })).toMatchObject({
       blockers: [],
       maintenanceUntil: expect.any(Date),
@@ -40,6 +42,7 @@ it('makes each of three nodes safe to reboot in turn', async () => {
     await call('RestoreNode', { name })
     expect(cluster.state.nodes.get(name)!.status.maintenanceUntil).toBeUndefined()
   }
+
   const drains = [...cluster.state.operations.values()].filter(({ kind }) => kind === 'NodeDrain')
   expect(new Set(drains.map(({ phase }) => phase))).toEqual(new Set(['Succeeded']))
   expect(replicas(cluster)).toEqual(['n0', 'n1', 'n2'])
@@ -53,6 +56,7 @@ it('ends only when the node has released and demoted the volumes of its VMs', as
   const { report } = source
   vi.spyOn(source, 'report').mockResolvedValue(false)
   await cluster.call('DrainNode', { name, keepReplicas: true })
+
   const reasons = new Set<string | undefined>()
   const drain = () => cluster.state.runningOperation('NodeDrain', `node/${name}`)
   for (let reports = 0; drain() && reports < 10; reports++) {
@@ -60,6 +64,7 @@ it('ends only when the node has released and demoted the volumes of its VMs', as
     await cluster.wait(5)
     reasons.add(drain()?.waiting?.reason)
   }
+
   expect(drain()).toBeUndefined()
   expect(await cluster.call('CheckReboot', { name })).toMatchObject({ reasons: [] })
   expect(reasons).toContain(`${name} to release the volumes of VM "web"`)
@@ -72,6 +77,7 @@ it('rebuilds replicas only after the stated time, also under a new leader', asyn
   await cluster.call('DrainNode', { name, keepReplicas: true, maintenanceSeconds: 150 })
   await cluster.wait(15)
   await cluster.restart(await cluster.records())
+
   const others = cluster.agents.filter(({ node }) => node !== name)
   await cluster.connect(others)
   for (const agent of others) agent.losePeer(name)
@@ -79,6 +85,7 @@ it('rebuilds replicas only after the stated time, also under a new leader', asyn
   expect(replicas(cluster)).toEqual(before)
   await cluster.wait(45)
   expect(replicas(cluster)).toEqual(others.map(({ node }) => node))
+
   const overdue = expect.objectContaining({ reason: 'MaintenanceOverdue' })
   expect(await cluster.findings()).toContainEqual(overdue)
   await cluster.call('UpdateNode', { name, schedulable: true })
@@ -90,6 +97,7 @@ it.each([false, true])('moves VMs back unless leaveVms is set: %s', async (leave
   const name = await createVm(cluster)
   await cluster.call('DrainNode', { name, keepReplicas: true })
   await cluster.wait(15)
+
   const refuge = nodeOfVm(cluster)
   expect(refuge).not.toBe(name)
   await cluster.submit('RestoreNode', { name, leaveVms })
@@ -108,6 +116,7 @@ it('waits for a VM that is already leaving', async () => {
     blockers: [],
   })
   await cluster.wait(15)
+
   const drain = [...cluster.state.operations.values()].find(({ kind }) => kind === 'NodeDrain')
   expect(drain?.phase).toBe('Succeeded')
 })
@@ -115,6 +124,7 @@ it('waits for a VM that is already leaving', async () => {
 it('moves a NAT gateway', async () => {
   await using cluster = await startCluster()
   await createRoutedVm(cluster)
+
   const gateway = (): string => cluster.state.table('router').get('edge')!.status.exitNode
   const name = gateway()
   await cluster.call('DrainNode', { name, keepReplicas: true })
@@ -137,6 +147,7 @@ it('names a VM that cannot move, and refuses conflicting requests', async () => 
   await expect(call('DrainNode', { name, maintenanceSeconds: 1 })).rejects.toThrow(
     'requires keep_replicas',
   )
+
   const other = replicas(cluster).find((node) => node !== name)
   await submit('DrainNode', { name: other })
   await expect(submit('DrainNode', { ...request, name: other })).rejects.toThrow('cannot switch')

@@ -27,6 +27,7 @@ const ROUNDS = Number(process.env.ROUNDS ?? 8)
 
 const SCOPES: readonly Scope[] = KINDS.flatMap(({ resource, tenancy }) => {
   if (!resource) return []
+
   const all: Scope = { resource: resource.message, tenant: '', labelSelector: '' }
   return tenancy ? [all, { ...all, tenant: 'shop', labelSelector: 'app=a' }] : [all]
 })
@@ -39,6 +40,7 @@ function comparable(items: Iterable<Item>): unknown {
     if (typeof value === 'bigint') return String(value)
     return typeof value === 'string' ? value.replace(/(shop|bank)(-dev)?\/|\//g, '') : value
   })
+
   return JSON.parse(text)
 }
 
@@ -60,6 +62,7 @@ it(`list and watch miss no change of any kind, seed ${SEED}`, async () => {
   using _ = { [Symbol.dispose]: () => end.abort() }
   const { signal } = end
   setMaxListeners(0, signal)
+
   const rng = seededRng(SEED)
   const link: Link = { cluster, rng, signal, breakChance: 0.2, breaks: 0, isDown: false }
   const problems: unknown[] = []
@@ -70,6 +73,7 @@ it(`list and watch miss no change of any kind, seed ${SEED}`, async () => {
       run(link, scope, mirror).catch((error) => problems.push(error))
       return mirror
     })
+
     return { scope, mirrors }
   })
 
@@ -85,34 +89,45 @@ it(`list and watch miss no change of any kind, seed ${SEED}`, async () => {
 
   async function compare(): Promise<void> {
     link.breakChance = 0
+
     // Computed fields follow within two seconds of the last change.
-    for (let revision = 0; revision !== cluster.state.revision; await cluster.wait(3))
+    for (let revision = 0; revision !== cluster.state.revision; await cluster.wait(3)) {
       revision = cluster.state.revision
+    }
+
     expect(problems).toEqual([])
+
     for (const { mirrors, scope } of clients) {
       const fresh = comparable((await listItems(cluster, scope)).items)
-      for (const mirror of mirrors)
+      for (const mirror of mirrors) {
         expect(comparable(mirror.values()), JSON.stringify(scope)).toEqual(fresh)
+      }
     }
+
     link.breakChance = 0.2
   }
 
   noteUncountedChanges(cluster, problems)
   await createEveryKind(cluster)
   await compare()
+
   const empty = clients.filter(({ mirrors, scope }) => !scope.tenant && mirrors[0]!.size === 0)
   expect(empty).toEqual([])
+
   for (let round = 0; round < ROUNDS; round++) {
     const changesLeader = round % 2 === 1
     link.isDown = changesLeader && rng.next() < 0.7
     await sendRandomRequests()
+
     if (changesLeader) {
       await cluster.failOver()
       noteUncountedChanges(cluster, problems)
       link.isDown = false
       await cluster.wait(1)
     }
+
     await compare()
   }
+
   expect(link.breaks).toBeGreaterThan(100)
 })

@@ -49,6 +49,7 @@ export async function listItems(
   const { items, list } = contractOf(resource)
   const fetchPage = (_: number, pageToken: string) =>
     submit(rpcMethodName(list.path), { labelSelector, pageSize: 5, pageToken }, tenant)
+
   return listPages(
     fetchPage as (...args: [number, string]) => Promise<ListResponse>,
     (page): Item[] => Reflect.get(page, items),
@@ -59,13 +60,16 @@ async function* open(link: Link, scope: Scope, from: bigint): AsyncGenerator<Wat
   const { labelSelector, resource, tenant } = scope
   const lost = new KeelsonError('UNAVAILABLE', 'lost the connection')
   if (link.isDown) throw lost
+
   const method = rpcMethodName(contractOf(resource).watch.path)
   const request = { labelSelector, resourceVersion: from, includeComputed: true }
   const steps = await link.cluster.submit(method, request, tenant, { signal: link.signal })
   for await (const step of steps as AsyncIterable<WatchResponse>) {
     if (link.isDown) throw lost
+
     yield step
     if (link.rng.next() >= link.breakChance) continue
+
     link.breaks++
     throw lost
   }
@@ -80,7 +84,7 @@ function apply(mirror: Mirror, { resource }: Scope, step: WatchResponse): void {
 /** Follows the manual: list, watch from the last version received, list again if told to. */
 export async function mirrorByManual(link: Link, scope: Scope, mirror: Mirror): Promise<void> {
   let version: bigint | undefined
-  while (!link.signal.aborted)
+  while (!link.signal.aborted) {
     try {
       if (version === undefined) {
         const { first, items } = await listItems(link.cluster, scope)
@@ -88,6 +92,7 @@ export async function mirrorByManual(link: Link, scope: Scope, mirror: Mirror): 
         for (const item of items) mirror.set(item.meta.qualifiedName!, item)
         version = first.resourceVersion
       }
+
       for await (const step of open(link, scope, version)) {
         apply(mirror, scope, step)
         version = step.resourceVersion
@@ -97,6 +102,7 @@ export async function mirrorByManual(link: Link, scope: Scope, mirror: Mirror): 
       else if (isCode(error, 'UNAVAILABLE')) await sleep(link.cluster.clock, RECONNECT_MS)
       else throw error
     }
+  }
 }
 
 /** Only applies what the watch of the CLI and the Node.js client yields. */
@@ -107,6 +113,7 @@ export async function mirrorByLibrary(link: Link, scope: Scope, mirror: Mirror):
     ...cluster.clock,
     after: (_, run) => cluster.clock.after(RECONNECT_MS, run),
   }
+
   const steps = followWatch({
     open: (from) => open(link, scope, from),
     from: 0n,
@@ -115,5 +122,6 @@ export async function mirrorByLibrary(link: Link, scope: Scope, mirror: Mirror):
     patient: true,
     onInterruption: () => undefined,
   })
+
   for await (const step of steps) apply(mirror, scope, step)
 }

@@ -33,6 +33,7 @@ const STACK: readonly (readonly [method: string, request: object])[] = [
     },
   ],
 ]
+
 const LISTS = [
   'Volumes',
   'Snapshots',
@@ -46,16 +47,21 @@ const LISTS = [
 let cluster: TestCluster
 beforeAll(async () => {
   cluster = await startCluster()
-  for (const name of ['shop', 'shop-dev', 'bank', 'lab'])
+
+  for (const name of ['shop', 'shop-dev', 'bank', 'lab']) {
     await call('CreateTenant', { name, spec: { quota: {} } })
-  for (const tenant of ['shop', 'bank'])
+  }
+
+  for (const tenant of ['shop', 'bank']) {
     for (const [method, request] of STACK) await call(method, request, tenant)
+  }
 })
 afterAll(() => cluster?.[Symbol.asyncDispose]())
 
 const call: TestCluster['call'] = (...args) => cluster.call(...args)
 const createVolume = (name: string, tenant = ''): Promise<object> =>
   call('CreateVolume', { name, spec: SIZE }, tenant)
+
 const textOf = (value: unknown): string =>
   JSON.stringify(value, (_, one) => (typeof one === 'bigint' ? String(one) : one))
 
@@ -72,6 +78,7 @@ async function subjects(subject: string, tenant = ''): Promise<string[]> {
   const { events } = (await call('ListEvents', { subject }, tenant)) as {
     events: { subject: string }[]
   }
+
   return [...new Set(events.map((event) => event.subject))].sort()
 }
 
@@ -102,6 +109,7 @@ describe('a tenant', () => {
   it('gets the same answer whether or not another tenant uses a name', async () => {
     await createVolume('ledger', 'bank')
     await call('CreateVolume', { name: 'claimed', tenant: 'bank', spec: SIZE, kubernetes: CLAIM })
+
     async function answers(name: string): Promise<string[]> {
       const requests = [name, `bank/${name}`, `/${name}`, `bank--${name}`].flatMap(
         (one): [string, object][] => [
@@ -114,14 +122,17 @@ describe('a tenant', () => {
           ['CreateVirtualMachine', vm('probe', { disks: [{ name: 'a', volume: one }] })],
         ],
       )
+
       const outcomes = requests.map(([method, request]) =>
         cluster.submit(method, request, 'lab').then(
           () => 'accepted',
           ({ code, details, message }) => `${code} ${message} ${details}`.replaceAll(name, '*'),
         ),
       )
+
       return Promise.all(outcomes)
     }
+
     const unused = await answers('unused')
     expect(await answers('ledger')).toEqual(unused)
     expect(await answers('claimed')).toEqual(unused)
@@ -145,6 +156,7 @@ describe('the administrator', () => {
       reason: 'ambiguous',
       message: 'VM "web" is ambiguous: bank/web, shop/web',
     })
+
     const requests = [vm('a', nic('lan')), vm('b')]
     expect(await call('BatchCreateVirtualMachines', { requests })).toMatchObject({
       results: [{ code: 3 }, { code: 0 }],
@@ -167,6 +179,7 @@ describe('the administrator', () => {
       'shop/web',
     ])
     expect(await names('Volumes', { nameFilter: 'shop' })).toEqual([])
+
     const first = { nameFilter: 'e', pageSize: 2 }
     const { nextPageToken } = (await call('ListVolumes', first)) as { nextPageToken: string }
     expect(await names('Volumes', { ...first, pageToken: nextPageToken })).toEqual([
@@ -191,23 +204,34 @@ describe('the administrator', () => {
   it('never reaches another tenant by a name that it has stored', async () => {
     await using own = await startCluster()
     const create = (name: string) => own.call('CreateVolume', { name, spec: SIZE })
-    for (const name of ['shop', 'bank'])
+    for (const name of ['shop', 'bank']) {
       await own.call('CreateTenant', { name, spec: { quota: {} } })
-    for (const name of ['shop/before', 'bank/before', 'shop/after', 'shop/same', 'mine'])
+    }
+
+    for (const name of ['shop/before', 'bank/before', 'shop/after', 'shop/same', 'mine']) {
       await create(name)
-    for (const name of ['shop/before', 'after', 'same', 'mine'])
+    }
+
+    for (const name of ['shop/before', 'after', 'same', 'mine']) {
       await own.call('DeleteVolume', { name })
+    }
+
     for (const name of ['bank/after', 'shop/same', 'bank/mine']) await create(name)
     const records = [...(await own.records())]
+
     // Either is enough: events expire, and earlier releases stored no former names.
     for (const lost of ['event/', 'formerName/']) {
       await own.restart(new Map(records.filter(([key]) => !key.startsWith(lost))))
-      for (const name of ['before', 'after'])
+
+      for (const name of ['before', 'after']) {
         await expect(own.submit('DeleteVolume', { name })).rejects.toMatchObject({
           reason: 'ambiguous',
           message: `volume "${name}" is ambiguous: bank/${name}, shop/${name} (deleted)`,
         })
+      }
+
       await expect(own.submit('DeleteVolume', { name: 'mine' })).rejects.toThrow('does not exist')
+
       const named = (...all: string[]) => ({ volumes: all.map((name) => ({ meta: { name } })) })
       expect(await own.submit('ListVolumes', {})).toMatchObject(
         named('bank/after', 'bank/before', 'bank/mine', 'same'),
@@ -237,7 +261,9 @@ describe('nodes', () => {
     const volumes = cluster.agents.flatMap(({ desired }) =>
       desired()!.replicas.map(({ volume }) => volume),
     )
+
     expect(volumes).toEqual(expect.arrayContaining(['shop--data', 'bank--data', 'shop--web-root']))
+
     const web = itemSpecs('machine').find((spec) => 'name' in spec && spec.name === 'shop--web')
     expect(web).toMatchObject({
       disks: [
@@ -254,8 +280,10 @@ describe('nodes', () => {
 
   it('get the same desired state from deltas as in full', async () => {
     // "shop--a" sorts before "shop-a", but "shop/a" after it.
-    for (const name of ['shop/a', 'shop-a'])
+    for (const name of ['shop/a', 'shop-a']) {
       await call('CreateVolume', { name, spec: { ...SIZE, nodes: ['n0'] } })
+    }
+
     expect(cluster.agents[0]!.desired()!.replicas).toEqual(
       deriveDesiredState(cluster.state, 'n0').replicas,
     )
@@ -288,10 +316,12 @@ describe('a shared network', () => {
   it('leaves a DNS name with the first VM', async () => {
     await call('CreateVirtualMachine', vm('mail', nic('common')), 'shop')
     await call('CreateVirtualMachine', vm('mail', nic('/common')), 'lab')
-    for (const hostnames of [['mail', 'mail.shop'], ['mail.lab']])
+
+    for (const hostnames of [['mail', 'mail.shop'], ['mail.lab']]) {
       expect(itemSpecs('port')).toContainEqual(
         expect.objectContaining({ name: `${hostnames[0]}/eth0`, hostnames }),
       )
+    }
   })
 
   it('gives each tenant a private DNS domain, unless it shares names', async () => {
@@ -301,6 +331,7 @@ describe('a shared network', () => {
       const domains = itemSpecs('port').map((spec) => 'privateDomain' in spec && spec.privateDomain)
       return [...new Set(domains.filter(Boolean))]
     }
+
     const unguessable = expect.stringMatching(/^n\d+-[0-9a-f]{16}\.internal$/)
     expect(await domainsWith(false)).toEqual([unguessable, unguessable])
     expect(await domainsWith(true)).toEqual([])
@@ -326,17 +357,22 @@ it('every API field that is named after a tenant-owned kind is declared', () => 
       return []
     }
   })
+
   const types = new Set(methods)
   const undeclared: string[] = []
-  for (const type of types)
+  for (const type of types) {
     for (const { localName, message, scalar } of type.fields) {
       if (message) types.add(message)
+
       const isName =
         scalar === ScalarType.STRING &&
         /(volume|snapshot|machine|network|router|subject)s?$/i.test(localName)
-      if (isName && !NAME_FIELDS[type.name]?.[localName])
+      if (isName && !NAME_FIELDS[type.name]?.[localName]) {
         undeclared.push(`${type.name}.${localName}`)
+      }
     }
+  }
+
   expect(undeclared.sort()).toEqual([
     // A confirmation repeats the listed ID, because a short name could select another volume.
     'ConfirmHeldDeletionsRequest.subject',

@@ -6,12 +6,14 @@ const subnet = (fields: object): object => ({
   name: 'new',
   spec: { subnets: [{ cidr: '10.9.0.0/24', ...fields }] },
 })
+
 const mapped = (bridge: string): object => ({ ...EXTERNAL, bridgeMappings: [{ bridge }] })
 const NO_GATEWAY = { ...EXTERNAL, subnets: [{ cidr: '192.0.2.0/24' }] }
 
 describe('requests that cannot be carried out', async () => {
   const cluster = await startCluster()
   afterAll(() => cluster[Symbol.asyncDispose]())
+
   const { call, state } = cluster
   await createRoutedVm(cluster)
   await call(
@@ -20,8 +22,10 @@ describe('requests that cannot be carried out', async () => {
   )
   await call('CreateNetwork', network('shared', '10.3.0', { sharedWithChildren: true }))
   await call('CreateVirtualMachine', { ...vm('guest', nic('shared')), tenant: 'shop' })
+
   const node = state.table('router').get('edge')!.status.exitNode
   await call('CreateBridge', { name: 'public', spec: { node } })
+
   const expectedResourceVersion = state.virtualMachines.get('web')!.meta.resourceVersion
 
   it.each([
@@ -78,6 +82,7 @@ describe('requests that cannot be carried out', async () => {
 
 it('lets two networks divide one subnet of a physical segment', async () => {
   await using cluster = await startCluster()
+
   for (const [name, range] of [
     ['shop', '10.0.0.2-10.0.0.99'],
     ['bank', '10.0.0.100-10.0.0.254'],
@@ -85,6 +90,7 @@ it('lets two networks divide one subnet of a physical segment', async () => {
     const subnets = [{ cidr: '10.0.0.0/24', gateway: '10.0.0.1', excludedRanges: [range] }]
     await cluster.call('CreateNetwork', { name, tenant: name, spec: { ...EXTERNAL, subnets } })
   }
+
   expect(cluster.state.table('network').size).toBe(2)
 })
 
@@ -107,6 +113,7 @@ it('releases the floating IP of a deleted VM', async () => {
 it('opens a store whose external network has lost its gateway, and names the router', async () => {
   await using cluster = await startCluster()
   await createRoutedVm(cluster)
+
   const subnets = [{ cidr: '192.0.2.0/24', gateway: '', excludedRanges: [] }]
   await cluster.restart(patchSpec(await cluster.records(), 'network/out', { subnets }))
   await cluster.connect()
@@ -118,11 +125,13 @@ it('opens a store whose external network has lost its gateway, and names the rou
 it('sends nodes nothing new after a restart', async () => {
   await using cluster = await startCluster()
   await createRoutedVm(cluster)
+
   // A store is loaded in order of name, which is not the order of creation.
   for (const name of ['b', 'a']) {
     await cluster.call('CreateVirtualMachine', vm(name, nic('lan')))
     await cluster.call('CreateSecurityGroup', { name, spec: {} })
   }
+
   const before = cluster.agents.map((agent) => agent.desired()!.generation)
   await cluster.restart(await cluster.records())
   await cluster.connect()
@@ -132,27 +141,33 @@ it('sends nodes nothing new after a restart', async () => {
 describe('traces', async () => {
   const cluster = await startCluster()
   afterAll(() => cluster[Symbol.asyncDispose]())
+
   const { call } = cluster
   await createRoutedVm(cluster)
   await call('CreateNetwork', network('far', '10.2.0'))
   await call('CreateRouter', { name: 'peer', spec: { networks: ['far'], peers: ['edge'] } })
+
   const { spec } = cluster.state.table('router').get('edge')!
   await call('UpdateRouter', { name: 'edge', spec: { ...spec, peers: ['peer'] } })
   await call('CreateVirtualMachine', vm('db', nic('far')))
   await call('CreateVirtualMachine', vm('client', nic('out')))
+
   const protocol = 'TRAFFIC_PROTOCOL_TCP'
   const ingress = { direction: 'TRAFFIC_DIRECTION_INGRESS', protocol }
   const rules = [
     { ...ingress, fromPort: 1, groups: ['web'] },
     { ...ingress, fromPort: 2, cidrs: ['192.0.2.0/24'] },
   ]
-  for (const name of ['web', 'db', 'client'])
+
+  for (const name of ['web', 'db', 'client']) {
     await call('CreateSecurityGroup', { name, spec: { machineSelector: `app=${name}`, rules } })
+  }
 
   it('agree with the node about a group behind a peer router', () => {
     const specs = cluster.agents
       .flatMap((agent) => agent.desired()!.items ?? [])
       .map((item) => item.spec)
+
     const group = specs.find((one) => 'rules' in one && 'name' in one && one.name === 'db')
     expect(group).toMatchObject({ rules: [{ peers: ['10.1.0.2'] }, {}] })
   })

@@ -27,10 +27,12 @@ const EXAMPLES: Readonly<Record<string, object>> = {
 let cluster: TestCluster
 beforeAll(async () => {
   cluster = await startCluster({ checked: false })
+
   for (const name of ['shop', 'shop-a', 'shop-b', 'bank']) {
     await cluster.call('CreateTenant', { name, spec: { quota: {} } })
     await cluster.call('CreateVolume', { name: 'own', spec: SIZE }, name)
   }
+
   await createEveryKind(cluster)
 })
 afterAll(() => cluster[Symbol.asyncDispose]())
@@ -57,8 +59,10 @@ it('keeps the events, operations and event watches of all others', async () => {
   const { events, operations } = cluster.state
   await cluster.call('CreateSnapshot', { name: 'one', volume: 'own' }, 'bank')
   await cluster.wait(2)
+
   const afterSequence = cluster.state.lastEventSequence
   await relabel('bank', 0)
+
   const ofOthers = [
     ...[...events.values()].filter(({ tenant }) => tenant !== 'shop-a'),
     ...[...operations.values()].filter(({ meta }) => meta.tenant === 'bank'),
@@ -67,17 +71,21 @@ it('keeps the events, operations and event watches of all others', async () => {
   for (let run = 0; run < 25; run++) {
     await cluster.call('CreateSnapshot', { name: `s${run}`, volume: 'own' }, 'shop-a')
   }
+
   for (let run = 0; run < 300; run++) await relabel('shop-a', run)
   await cluster.wait(21)
 
   expect([...events.values(), ...operations.values()]).toEqual(expect.arrayContaining(ofOthers))
+
   const listed = (method: string): Promise<object> =>
     cluster.submit(method, { pageSize: 999 }, 'shop')
+
   expect(await listed('ListEvents')).toHaveProperty('events.length', 200)
   expect(await listed('ListOperations')).toHaveProperty('operations.length', 20)
 
   const resume = async (tenant: string): Promise<unknown> =>
     ((await cluster.submit('WatchEvents', { afterSequence }, tenant)) as AsyncGenerator).next()
+
   expect(await resume('bank')).toHaveProperty('value.event.sequence', BigInt(afterSequence + 1))
   await expect(resume('shop-a')).rejects.toMatchObject({ reason: 'compacted' })
 })
@@ -94,6 +102,7 @@ it.each(Object.entries(EXAMPLES))('%s acts once in 24 hours', async (method, exa
 
   await pruneAfter(23.9)
   await cluster.failOver()
+
   const { revision } = cluster.state
   expect(await send()).toMatchObject({ operation })
   expect(cluster.state.revision).toBe(revision)
@@ -105,6 +114,7 @@ it.each(Object.entries(EXAMPLES))('%s acts once in 24 hours', async (method, exa
 it('refuses new IDs and keys at the limit, and forgets no old one', async () => {
   const rollBack = (requestId: string): Promise<object> =>
     cluster.submit('RollbackSnapshot', { snapshot: 's0', requestId }, 'shop-a')
+
   await rollBack('first')
   await relabel('shop-a', 1, 'first')
   await cluster.wait(6)
@@ -115,6 +125,7 @@ it('refuses new IDs and keys at the limit, and forgets no old one', async () => 
     const newest = [...table.values()].at(-1)
     for (let index = 1; index < count; index++) table.set(`copy-${index}`, newest)
   }
+
   fill('operation', 10_000)
   fill('idempotencyKey', 100_000)
   await pruneAfter(23)
@@ -143,10 +154,12 @@ it('applies no random request with an idempotency key twice', async () => {
       if (!(error instanceof KeelsonError)) throw error
     }
   }
+
   expect(new Set(accepted.map(([method]) => method)).size).toBeGreaterThan(15)
 
   await pruneAfter(23)
   await cluster.failOver()
+
   const { revision } = cluster.state
   for (const call of accepted) {
     await cluster.submit(...call).catch((error) => expect(error).toBeInstanceOf(KeelsonError))

@@ -31,24 +31,30 @@ async function setUp(spec: object = {}) {
       return [...world.problems, ...collectFindings(term, await term.store.status(), times)]
     },
     async send(delivery, signal) {
-      if (delivery.spec.url.includes('hangs'))
+      if (delivery.spec.url.includes('hangs')) {
         await new Promise((_, reject) => signal.addEventListener('abort', reject))
+      }
+
       attempts.push(delivery)
       if (!world.isDown) received.push(delivery.message)
+
       const { isDown, retryAfterMs } = world
       return { isDelivered: !isDown, error: isDown ? 'connection refused' : '', retryAfterMs }
     },
     onError: (error) => cluster.problems.push(error.message),
   })
+
   onTestFinished(async () => {
     await notifier.stop()
     await cluster[Symbol.asyncDispose]()
   })
+
   const create = (name: string, own: object) =>
     cluster.call('CreateNotificationTarget', {
       name,
       spec: { url, urgentOnly: true, groupSeconds: 4, ...own },
     })
+
   await create('ops', spec)
   return {
     attempts,
@@ -91,10 +97,12 @@ it('retries with the same ID after a leader change, and then never again', async
     expect.objectContaining({ reason: 'NotificationFailing', effect: 'connection refused' }),
   )
   world.isDown = false
+
   for (let change = 0; change < 2; change++) {
     await cluster.failOver()
     await cluster.wait(10)
   }
+
   expect(summaries()).toEqual(['a offline'])
   expect(new Set(attempts.map(({ message }) => message.id)).size).toBe(1)
   expect(status()).toMatchObject({ error: '', queued: 0 })
@@ -103,6 +111,7 @@ it('retries with the same ID after a leader change, and then never again', async
 it('drops the oldest messages from a full queue, and says so', async () => {
   const { cluster, received, setOffline, status, summaries, world } = await setUp()
   world.isDown = true
+
   const nodes = Array.from({ length: 23 }, (_, index) => `n${index}`)
   for (const node of nodes) await setOffline([node], 8)
   expect(status()).toMatchObject({ queued: 20, dropped: 3 })
@@ -184,6 +193,7 @@ it('refuses invalid specs without quoting them', async () => {
     sender: 'a@example.com',
     recipients: ['b@example.com'],
   }
+
   const cases = [
     [{ url: 'ftp://hooks.invalid' }, 'spec.url: must be an http, https, smtp or smtps URL'],
     [{ url: 'https://me:hunter2@hooks.invalid' }, /^spec.url: must not contain credentials$/],
@@ -195,5 +205,6 @@ it('refuses invalid specs without quoting them', async () => {
     [{ ...mail, recipients: ['b@example.com\r\nBcc: c@example.com'] }, 'spec.recipients[0]'],
     [{ ...mail, username: 'me', plaintext: true }, 'never sent without TLS'],
   ] as const
+
   for (const [spec, error] of cases) await expect(create('bad', spec)).rejects.toThrow(error)
 })

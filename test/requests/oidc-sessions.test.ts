@@ -15,6 +15,7 @@ const settings: OidcSettings = {
   groups: [],
   sessionSeconds: 60,
 }
+
 let cluster: TestCluster
 let oidcEpoch: string
 
@@ -63,6 +64,7 @@ it("refuses a session at the cluster's limit", () => {
   const sessions = Array.from({ length: 10_000 }, (_, n) =>
     sessionOf(`${n}`, { oidcSubject: `${n}` }),
   )
+
   const full: StateView = Object.create(cluster.state, { userTokens: { value: sessions } })
   const { admission } = cluster.term()
   const command = admission.plain('CreateOidcSession', 'user/ada', { session: sessionOf('new') })
@@ -73,9 +75,11 @@ it('lets everyone else sign in while one tenant is at its limit', async () => {
   for (const name of ['shop', 'shop-web', 'bank']) {
     await cluster.call('CreateTenant', { name, spec: { quota: {} } })
   }
+
   const sessions = Array.from({ length: 10_000 }, (_, n) =>
     sessionOf(`${n}`, { oidcSubject: `${n}`, tenant: 'shop' }),
   )
+
   const full: StateView = Object.create(cluster.state, { userTokens: { value: sessions } })
   const { admission } = cluster.term()
 

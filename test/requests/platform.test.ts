@@ -9,6 +9,7 @@ function report({ call, state }: TestCluster, name: string, bootId?: string): Pr
     [PLATFORM_ROLE_LABEL]: 'control-plane',
     [PLATFORM_READY_LABEL]: bootId ?? state.nodes.get(name)!.status.bootId,
   }
+
   return call('UpdateNode', { name, setLabels })
 }
 
@@ -16,9 +17,11 @@ async function kubernetesStatus({ call }: TestCluster): Promise<unknown[]> {
   const { status } = (await call('GetClusterStatus', {
     withFailureTolerance: true,
   })) as GetClusterStatusResponse
+
   const reasons = status!.findings
     .map(({ reason }) => reason)
     .filter((one) => /^Kubernetes/.test(one))
+
   return [status!.failureTolerance!.kubernetes?.outcome, ...reasons]
 }
 

@@ -15,11 +15,13 @@ it('shortens a stop in progress, and never a later one', async () => {
     presentSpecs('machine', deriveDesiredState(cluster.state, 'n0').items ?? [])
       .values()
       .next().value
+
   const reportStart = (startedAt: string): Promise<object> =>
     submit('ReportVirtualMachine', {
       name,
       report: { name: 'libvirt', phase: 'VIRTUAL_MACHINE_PHASE_RUNNING', node: 'n0', startedAt },
     })
+
   await call('CreateVirtualMachine', vm(name))
   await cluster.wait(2)
   await submit('UpdateVirtualMachine', stop)

@@ -10,16 +10,20 @@ import { RESOURCES } from './random-requests.ts'
 export function foreignView(state: StateView, tenant: string): ReadonlyMap<string, unknown> {
   const isOwn = (meta: ObjectMeta | undefined) => isWithin(meta?.tenant ?? '', tenant)
   const view = new Map<string, unknown>()
-  for (const { kind } of Object.values(RESOURCES))
+  for (const { kind } of Object.values(RESOURCES)) {
     for (const [id, record] of state.table(kind).entries()) {
       const { meta, spec } = record as { readonly meta: ObjectMeta; readonly spec: object }
       // Images are copied to a pool on first use, whoever uses them.
       if (kind === 'tenant' ? isWithin(id, tenant) : isOwn(meta) || isImageCopy(id)) continue
+
       const compared = comparedSpec(kind, spec, tenant)
-      if (compared)
+      if (compared) {
         view.set(`${kind}/${id}`, [meta.uid, meta.labels, meta.deletionRequestedAt, compared])
+      }
     }
-  for (const { meta, status } of state.virtualMachines.values())
+  }
+
+  for (const { meta, status } of state.virtualMachines.values()) {
     for (const nic of isOwn(meta) ? [] : status.interfaces) {
       // An administrator who connects a VM to a tenant's network accepts the tenant's routing.
       const isGuest = isOwn(state.table('network').get(nic.network)?.meta)
@@ -31,6 +35,8 @@ export function foreignView(state: StateView, tenant: string): ReadonlyMap<strin
         frontsOf(state, meta.name),
       ])
     }
+  }
+
   return view
 }
 
@@ -41,7 +47,9 @@ function comparedSpec(kind: string, spec: object, tenant: string): object | unde
     const { exit, ...rest } = spec as RecordTypes['router']['spec']
     return [rest, exit?.network, exit?.keepSources]
   }
+
   if (kind !== 'schedule') return spec
+
   // Deleting a child tenant removes it from schedules, and a schedule with its last tenant.
   const { sourceTenants: all } = spec as RecordTypes['schedule']['spec']
   const sourceTenants = all.filter((one) => one === tenant || !isWithin(one, tenant))
@@ -53,33 +61,44 @@ function frontsOf(state: StateView, vm: string): readonly string[] {
   const floating = [...state.table('router').values()]
     .flatMap(({ status }) => status.floatingAddresses)
     .filter(({ virtualMachine }) => virtualMachine === vm)
+
   const balancers = [...state.table('loadBalancer').values()]
     .filter((balancer) => backendVms(state, balancer).some(({ name }) => name === vm))
     .map(({ status }) => status)
+
   return [...floating, ...balancers].map(({ address }) => address)
 }
 
 /** Addresses that two objects have on one layer 2 segment. */
 export function duplicateAddresses(state: StateView): readonly string[] {
   const all: string[] = []
+
   function add(name: string, addresses: readonly string[]): void {
     const network = state.table('network').get(name)
     const segment = network?.spec.kind === 'Flat' ? network.spec.physicalNetwork : name
     if (network) all.push(...addresses.map((address) => `${address} on ${segment}`))
   }
-  for (const { status } of state.virtualMachines.values())
+
+  for (const { status } of state.virtualMachines.values()) {
     for (const { ipAddresses, network } of status.interfaces) add(network, ipAddresses)
+  }
+
   for (const { place, status } of state.table('loadBalancer').values()) add(place, [status.address])
-  for (const { spec, status } of state.table('floatingIp').values())
+
+  for (const { spec, status } of state.table('floatingIp').values()) {
     add(spec.network, [status.address])
+  }
+
   for (const { probes = {}, spec, status } of state.table('router').values()) {
     if (status.phase === 'Deleting') continue
+
     for (const [network, addresses] of Object.entries(probes)) add(network, addresses)
     add(spec.exit?.network ?? '', [
       status.exitAddress,
       ...status.floatingAddresses.map(({ address }) => address),
     ])
   }
+
   return all.filter((one, index) => all.indexOf(one) !== index)
 }
 
@@ -92,16 +111,23 @@ export function notCarriedOut({ agents, state }: TestCluster): readonly string[]
         kind === 'network' &&
         state.table(kind).get(name)?.spec.physicalNetwork &&
         !('physical' in spec && spec.physical)
+
       const lacksExit =
         kind === 'router' &&
         state.table(kind).get(name)?.status.exitNode &&
         !('exit' in spec && spec.exit)
+
       return lacksBridge || lacksExit ? `${kind}/${name} is not connected on ${node}` : []
     }),
   )
+
   const uids = new Set([...state.virtualMachines.values()].map(({ meta }) => meta.uid))
-  for (const { guests, node } of agents)
-    for (const uid of guests) if (!uids.delete(uid)) problems.push(`${node} runs a stray ${uid}`)
+  for (const { guests, node } of agents) {
+    for (const uid of guests) {
+      if (!uids.delete(uid)) problems.push(`${node} runs a stray ${uid}`)
+    }
+  }
+
   return problems
 }
 

@@ -35,6 +35,7 @@ export function networkSpec(draw: Draw, name: string): object {
   const prefixes =
     before?.subnets.map(({ cidr }) => cidr.replace(/0?\/\d+$/, '')) ??
     [`10.${number}.0.`, `fd00:${number}::`].filter((_, index) => chance(index === 0 ? 0.9 : 0.3))
+
   return {
     subnets: prefixes.map((prefix) => subnet(draw, prefix)),
     sharedWithChildren: chance(0.7),
@@ -88,6 +89,7 @@ export function floatingIpSpec(
   const external = [...state.table('network').values()].filter(({ spec }) => spec.kind !== 'Geneve')
   const network =
     state.table('floatingIp').get(name)?.spec.network ?? pick(external)?.meta.name ?? ''
+
   return {
     network,
     address: chance(0.2) ? address(network) : '',

@@ -82,6 +82,7 @@ function vmUpdate(draw: Draw): Request {
     ...(request.fromJSON({}) as object),
     spec: vm && virtualMachineSpecCodec.write(vm.spec),
   }
+
   const { spec } = request.toJSON(message as never) as { spec?: object }
   const [field, value] = draw.pick(Object.entries(vmSpec(draw)))
   const expectedResourceVersion = vm?.meta.resourceVersion
@@ -97,6 +98,7 @@ function scheduleSpec({ existing, list, pick }: Draw): object {
     { action: 'SCHEDULE_ACTION_SNAPSHOT', keepLast: 1 },
     { action: 'SCHEDULE_ACTION_RESTORE_TEST' },
   ])
+
   const sourceTenants = list(1, 64, () => existing('tenant'))
   return { ...action, cron: '* * * * *', selector: pick(['', 'app=a']), sourceTenants }
 }
@@ -121,6 +123,7 @@ function withSpec(
       spec: specOf(draw, fields.name),
     },
   ]
+
   return {
     kind,
     weight,
@@ -162,6 +165,7 @@ export const RESOURCES: Readonly<Record<string, Resource>> = {
         'CreateVirtualMachine',
         { ...draw.fresh('virtualMachine'), spec: vmSpec(draw) },
       ]
+
       return [
         create,
         create,
@@ -300,11 +304,13 @@ export function randomRequest(draw: Draw): Request {
   const { chance, existing, fresh, pick } = draw
   const [message, { kind, requests }] = pick(WEIGHTED)
   if (chance(0.82)) return pick(requests(draw))()
+
   const name = existing(kind)
   if (chance(0.8)) {
     const node = existing('node')
     return [`Delete${message}`, { name, node, force: chance(0.1), keepVolumes: chance(0.1) }]
   }
+
   const noun = KINDS.find(({ resource }) => resource?.kind === kind)?.resource?.noun
   return ['UpdateLabels', { kind: noun, name, setLabels: fresh(kind).labels }]
 }

@@ -18,6 +18,7 @@ const NODE_NAME = /(?<!")\bn\d\b/
 const ALWAYS_VALID = VALIDATED_KINDS.filter(
   (kind) => kind !== 'volume' && kind !== 'virtualMachine',
 )
+
 const STEPS_PER_SEED = 1_000
 const SEEDS = Array.from(
   { length: Math.ceil(Number(process.env.STEPS ?? 1_000) / STEPS_PER_SEED) },
@@ -38,11 +39,15 @@ async function step(
   } catch (error) {
     if (!(error instanceof KeelsonError) || error.code === 'INTERNAL') throw error
     if (tenant) doesNotMatch([error.message, ...error.details].join(), NODE_NAME)
+
     deepStrictEqual(state.revision, revision)
     return false
   }
+
   if (before) deepStrictEqual(foreignView(state, tenant), before)
+
   await cluster.settle()
+
   const findings = await cluster.findings()
   const problems = [
     cluster.problems,
@@ -58,6 +63,7 @@ async function step(
     duplicateDevices(cluster),
     notCarriedOut(cluster),
   ]
+
   deepStrictEqual(problems.flat(), [])
   return true
 }
@@ -83,6 +89,7 @@ it.each(SEEDS)('carries out every accepted request and isolates tenants, seed %i
       throw new Error(`step ${index} as ${draw.tenant || 'administrator'}: ${call}`, { cause })
     }
   }
+
   // A generator whose requests are all refused would prove nothing.
   expect(accepted.size).toBeGreaterThan(20)
 })

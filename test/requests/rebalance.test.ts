@@ -34,6 +34,7 @@ it('migrates a running VM before it moves the replica on its node', async () => 
   const plan = await planFor(cluster, (name) =>
     cluster.call('CreateVirtualMachine', vm(name, { disks })),
   )
+
   expect(plan.moves.length).toBeGreaterThan(4)
   expect(await apply(cluster, plan)).toEqual([])
 })
@@ -52,6 +53,7 @@ it("moves a replica to its tie-breaker's node, whose last report is still in fli
   await using cluster = await startCluster({ nodeCount: 3 })
   const { admission, pipeline } = cluster.term()
   await cluster.call('CreateVolume', { name: 'data', ...VOLUME })
+
   const { replicas } = cluster.state.volumes.get('data')!.status
   const { node } = replicas.find(({ role }) => role === 'TieBreaker')!
   const observed = convergedReport(cluster.state, node)

@@ -27,6 +27,7 @@ async function restore(changes?: object): Promise<() => Operation> {
 
 beforeEach(async () => {
   cluster = await startBackupCluster(undefined, 1, ['volumeCopy'])
+
   for (const name of ['shop', 'bank']) {
     await cluster.call('CreateTenant', { name, spec: { quota: {} } })
   }
@@ -71,9 +72,11 @@ it('does what its dry run names, once per request ID, and can be undone and repe
 it.each(['fails', 'is cancelled'])('returns to the snapshot if the restore %s', async (fate) => {
   const before = contents()
   cluster.store.faults.set('Restore', 'Hang')
+
   const operation = await restore()
 
   expect(web().status.phase).toBe('Stopped')
+
   for (const [method, fields] of Object.entries({
     UpdateVirtualMachine: { name: 'web', runPolicy: 'RUN_POLICY_ALWAYS' },
     DeleteVmSnapshot: { name: 'web-before-restore' },
@@ -87,6 +90,7 @@ it.each(['fails', 'is cancelled'])('returns to the snapshot if the restore %s', 
 
   if (fate === 'fails') cluster.store.faults.set('Restore', 'Damaged')
   else await cluster.call('CancelOperation', { name: web().status.rollback!.restoreOperation })
+
   await cluster.wait(25)
 
   expect(operation().phase).toBe('Failed')
@@ -129,6 +133,7 @@ describe('a failed restore that cannot be undone', () => {
 
     // The second attempt returns to its own snapshot, which has the partial data.
     cluster.store.faults.set('Restore', 'Hang')
+
     const second = await restore()
     await cluster.call('CancelOperation', { name: web().status.rollback!.restoreOperation })
     await cluster.wait(25)
@@ -158,6 +163,7 @@ describe('a failed restore that cannot be undone', () => {
       const spec = { node, kind: 'STORAGE_POOL_KIND_FILE', path: '/srv/new' }
       await cluster.call('CreateStoragePool', { name: 'new', spec })
     }
+
     await cluster.run('MigrateVolume', { volume: VOLUMES[0], pool: 'new', leaveSnapshots: true })
     await cluster.wait(25)
     expect(contents()[0]).not.toBe(before)

@@ -13,6 +13,7 @@ let cluster: BackupCluster
 
 const recordOf = (kind: string, name: string) =>
   kubernetesRecordName({ kind, name, namespace }, 'shop')
+
 const instance = (name: string) => cluster.state.virtualMachines.get(recordOf('VMInstance', name))
 
 async function restore(request: object = {}, tenant?: string): Promise<void> {
@@ -59,6 +60,7 @@ it('refuses the name of an existing VMInstance, and gives a copy its own disks',
 it('leaves the disks of a deleted VMInstance alone', async () => {
   await restore()
   await cluster.run('DeleteVirtualMachine', { name: recordOf('VMInstance', 'web'), force: true })
+
   const kept = cluster.state.volumes.get(recordOf('VMDisk', 'root'))!
 
   await restore()

@@ -41,11 +41,13 @@ it.each([
   const backup = await backUp(cluster)
   await move(cluster, to)
   await (isRaw ? cluster.restart(backup) : restore(cluster, backup))
+
   for (const index of order) {
     await cluster.connect([cluster.agents[index]!])
     await cluster.wait(16)
     expect(nodesWithGuests(cluster)).toEqual([to])
   }
+
   expect(cluster.state.virtualMachines.get('web')!.status).toMatchObject({
     node: to,
     phase: 'Running',
@@ -60,6 +62,7 @@ it('waits for a silent node, also after a restart, and then leaves the start to 
   const backup = await backUp(cluster)
   await move(cluster, 'n3')
   await restore(cluster, backup)
+
   const others = cluster.agents.slice(0, 3)
   await cluster.connect(others)
   await cluster.restart(await cluster.records())
@@ -86,6 +89,7 @@ it('keeps a VM running that was started and readdressed after the backup', async
     'CreateVirtualMachine',
     vm('web', { ...nic('lan'), runPolicy: 'RUN_POLICY_HALTED' }),
   )
+
   const backup = await cluster.records()
   const expectedResourceVersion = cluster.state.virtualMachines.get('web')!.meta.resourceVersion
   await cluster.call('UpdateVirtualMachine', {
@@ -105,8 +109,10 @@ it('reserves the addresses and segments of what was created after the backup', a
   const { call } = cluster
   const backup = await backUp(cluster)
   await call('CreateNetwork', network('late', '10.2.0'))
+
   const interfaces = ['lan', 'late'].map((name) => ({ name, network: name }))
   await call('CreateVirtualMachine', vm('late', { interfaces, rules: { nodes: ['n3'] } }))
+
   const { uid } = cluster.state.virtualMachines.get('late')!.meta
   await restore(cluster, backup)
   await cluster.connect()
@@ -116,6 +122,7 @@ it('reserves the addresses and segments of what was created after the backup', a
   expect(await call('CreateNetwork', network('next', '10.3.0'))).toMatchObject({
     network: { status: { vni: 3 } },
   })
+
   const next = vm('next', nic('lan', '10.1.0.3'))
   await expect(call('CreateVirtualMachine', next)).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
   await expect(call('DeleteVirtualMachine', { name: uid, force: true }, 'shop')).rejects.toThrow()
@@ -136,6 +143,7 @@ it('holds the deletion of a replica that has moved back, until it is confirmed',
   await wait(2)
 
   await cluster.submit('MoveReplica', { volume: 'data', fromNode: 'n0', toNode: 'n3' })
+
   const backup = await cluster.records()
   await wait(10)
   await call('MoveReplica', { volume: 'data', fromNode: 'n3', toNode: 'n0' })
@@ -177,6 +185,7 @@ it('completes a reinstall that had ended after the backup, although the nodes re
     spec: { url: 'https://images.invalid/os', sha256: 'a'.repeat(64) },
   })
   await call('ReinstallVirtualMachine', { name: 'web', image: 'os' })
+
   for (
     let second = 0;
     !cluster.state.table('virtualMachine').get('web')!.bootChange!.halted;
@@ -185,8 +194,10 @@ it('completes a reinstall that had ended after the backup, although the nodes re
     expect(second).toBeLessThan(60)
     await wait(1)
   }
+
   const backup = await cluster.records()
   await wait(15)
+
   const { volume } = status().disks[0]!
   expect(volume).not.toBe('web-root')
 
@@ -207,6 +218,7 @@ it('leaves a guest the interface that it got after the backup, until it restarts
     { name: 'eth0', network: 'lan' },
     { name: 'second', network: 'lan' },
   ]
+
   const expectedResourceVersion = cluster.state.virtualMachines.get('web')!.meta.resourceVersion
   await cluster.call('UpdateVirtualMachine', {
     ...vm('web', { interfaces, disks: [DISK] }),

@@ -29,23 +29,28 @@ describe.each([
       restart: true,
       requestId,
     })
+
     return (response as { operation: string }).operation
   }
 
   beforeEach(async () => {
     const disks = [{ name: 'root', volume: 'data' }]
     await cluster.run('CreateVirtualMachine', vm('web', { disks, runPolicy }))
-    for (const name of ['monday', 'tuesday'])
+
+    for (const name of ['monday', 'tuesday']) {
       await cluster.run(createMethod, { name, volume: 'data', virtualMachine: 'web' })
+    }
   })
 
   it('runs once per request ID, also after a later rollback and a leader change', async () => {
     const operation = await rollBack('a')
     expect(await rollBack('a')).toBe(operation)
     await cluster.wait(6)
+
     const first = contentUid()
     await rollBack('b')
     await cluster.wait(6)
+
     const second = contentUid()
     expect(second).not.toBe(first)
     await cluster.restart(await cluster.records())
@@ -67,10 +72,12 @@ describe.each([
 it('a repeated restore leaves the restored volume as it is', async () => {
   await cluster.run('CreateSnapshot', { name: 'monday', volume: 'data' })
   await cluster.backUp('a')
+
   const fromSnapshot = { snapshot: 'monday', volume: 'one' }
   const fromBackup = { backup: 'a', name: 'two' }
   await cluster.run('RestoreSnapshot', fromSnapshot)
   await cluster.run('RestoreBackup', fromBackup)
+
   const { revision } = cluster.state
   await cluster.submit('RestoreSnapshot', fromSnapshot)
   await expect(cluster.submit('RestoreBackup', fromBackup)).rejects.toMatchObject({

@@ -40,17 +40,18 @@ function apartFrom(target: string, ...names: string[]): object {
   }
 }
 
-/** Starts the cluster. */
 export async function startReferringCluster(): Promise<BackupCluster> {
   const cluster = await startBackupCluster(undefined, 1, ['volumeExport'])
   await referToWorkloads(cluster)
   await referToTenant(cluster)
   await referToNode(cluster)
+
   const affinities = [
     apartFrom('TENANT', 'acme'),
     apartFrom('VIRTUAL_MACHINE', 'erp', 'acme/own'),
     apartFrom('VOLUME', 'books', 'acme/own'),
   ]
+
   const rules = { affinities, excludedNodes: ['n3'] }
   await cluster.call('CreateVirtualMachine', vm('neighbor', { rules }))
   await cluster.call('CreateVolume', { name: 'neighbor', spec: { ...SIZE, rules } })
@@ -65,11 +66,14 @@ async function referToWorkloads({ call, run }: BackupCluster): Promise<void> {
   await call('CreateSnapshot', { name: 'first', volume: 'books' })
   await run('RollbackSnapshot', { snapshot: 'first', requestId: 'deploy' })
   await run('CreateBackup', { name: 'of-volume', volume: 'books' })
+
   const disks = [
     { name: 'root', newVolume: { name: 'system', spec: SIZE } },
     { name: 'data', volume: 'books', readOnly: true },
   ]
+
   await call('CreateVirtualMachine', { ...vm('erp', { ...nic('lan'), disks }), labels: {} })
+
   const exit = { network: 'out', floatingAddresses: [{ virtualMachine: 'erp' }] }
   const routes = [{ destination: '10.30.0.0/16', virtualMachine: 'erp' }]
   await call('CreateRouter', {
@@ -81,10 +85,14 @@ async function referToWorkloads({ call, run }: BackupCluster): Promise<void> {
 }
 
 async function referToTenant({ call, run, term }: BackupCluster): Promise<void> {
-  for (const name of ['acme', 'acme-dev', 'other'])
+  for (const name of ['acme', 'acme-dev', 'other']) {
     await call('CreateTenant', { name, spec: { quota: {} } })
-  for (const [message, request] of Object.entries(OWNED))
+  }
+
+  for (const [message, request] of Object.entries(OWNED)) {
     await run(`Create${message}`, { name: 'own', ...request }, 'acme')
+  }
+
   await call('CreateUserToken', { user: 'ada', role: 'ROLE_ADMIN', tenant: 'acme' })
   await call('SetPolicy', {
     policy: { scope: 'POLICY_SCOPE_TENANT', name: 'acme', cpuOvercommitPercent: 200 },
@@ -94,6 +102,7 @@ async function referToTenant({ call, run, term }: BackupCluster): Promise<void> 
     name: 'two',
     spec: { ...YEARLY, sourceTenants: ['acme', 'other'] },
   })
+
   const settings = admitOidcSettings({
     issuer: 'https://id.test',
     clientId: 'keelson',
@@ -104,6 +113,7 @@ async function referToTenant({ call, run, term }: BackupCluster): Promise<void> 
     groups: [{ name: 'customers', role: 'admin', tenant: 'acme' }],
     sessionSeconds: 0,
   })
+
   const { admission, pipeline } = term()
   const fields = { settings, clientSecret: '', flowKey: '', dryRun: false }
   await pipeline.submit(admission.plain('SetOidcSettings', 'user/admin', fields))
@@ -114,7 +124,10 @@ async function referToNode({ call, run }: BackupCluster): Promise<void> {
   await call('CreateBridge', { name: 'br-vms', spec: { node: 'n3' } })
   await call('CreateVolume', { name: 'pair', spec: { ...SIZE, replicas: 2, nodes: ['n2', 'n3'] } })
   await run('CreateSnapshot', { name: 'pair', volume: 'pair' })
-  for (const name of ['running', 'stopped'])
+
+  for (const name of ['running', 'stopped']) {
     await call('CreateVirtualMachine', vm(name, { ...nic('lan'), rules: { nodes: ['n3'] } }))
+  }
+
   await call('UpdateVirtualMachine', { name: 'stopped', ...HALTED })
 }

@@ -19,6 +19,7 @@ const HISTORY: Readonly<Record<string, string>> = {
   'operation.': 'finished; tenants and request IDs ignore older ones',
   'securityAudit.': 'tenants see only entries since their creation',
 }
+
 const RULE = 'the API defines placement rules by name, so that they apply to a replacement'
 const BY_UID = 'matched by UID'
 
@@ -85,6 +86,7 @@ afterAll(() => cluster[Symbol.asyncDispose]())
 /** The paths of all IDs, keys and values in the store that contain the name as a word. */
 function pathsNaming(name: string): string[] {
   const word = new RegExp(`\\b${name}\\b`)
+
   function search(value: unknown, path: string): string[] {
     if (typeof value === 'string') return word.test(value) ? [path] : []
     if (Array.isArray(value)) return value.flatMap((one) => search(one, path))
@@ -93,11 +95,13 @@ function pathsNaming(name: string): string[] {
       ...search(one, `${path}.${key}`),
     ])
   }
+
   const paths = RECORD_KINDS.flatMap((kind) =>
     [...cluster.state.table(kind).entries()].flatMap(([id, record]) =>
       search([{ id }, record], kind),
     ),
   )
+
   return [...new Set(paths)]
 }
 
@@ -106,6 +110,7 @@ function expectForgotten(kind: keyof typeof NAMES): void {
   const left = pathsNaming(NAMES[kind]).filter(
     (path) => !allowed.some((one) => path.startsWith(one)),
   )
+
   expect.soft(left).toEqual([])
 }
 
@@ -116,6 +121,7 @@ function referencesIn(
   return fields.flatMap(({ localName, message, oneof, scalar }) => {
     const path = [prefix, oneof?.localName, localName].filter(Boolean).join('.')
     if (message) return prefix.includes(`.${localName}`) ? [] : referencesIn(message, path)
+
     const isReference = scalar === ScalarType.STRING && REFERENCE.test(localName)
     return isReference ? { field: `${name}.${localName}`, path } : []
   })
@@ -125,6 +131,7 @@ describe('the cluster', () => {
   it('has every kind of record, and every kind that a tenant can own', () => {
     const isMissing = (kind: RecordKind): boolean =>
       cluster.state.table(kind).size === 0 && !NOT_CREATED[kind]
+
     expect(RECORD_KINDS.filter(isMissing)).toEqual([])
     const owned = [...OWNED_KINDS.values()].map(({ resource }) => resource.message)
     expect(Object.keys(OWNED).sort()).toEqual(owned.sort())
@@ -136,9 +143,11 @@ describe('the cluster', () => {
       const spec = resource && typeOf(`keelson.v1.${resource.message}`).field.spec?.message
       return spec ? referencesIn(spec, `${resource.kind}.spec`) : []
     })
+
     const unused = [...Map.groupBy(references, ({ field }) => field)]
       .filter(([, places]) => !places.some(({ path }) => used.has(path)))
       .map(([field]) => field)
+
     expect(references.map(({ field }) => field)).toContain('ScheduleSpec.sourceTenants')
     expect(unused).toEqual([])
   })
@@ -148,19 +157,23 @@ it('a new tenant has what one with an unused name has', async () => {
   const { call, run, state, store } = cluster
   const manifests = new Map(store.manifests)
   await call('DeleteTenant', { name: 'acme-dev' })
+
   for (const message of Object.keys(OWNED).reverse()) {
     await expect(call('DeleteTenant', { name: 'acme' })).rejects.toThrow('owns')
     await run(`Delete${message}`, { name: 'acme/own' })
   }
+
   await run('DeleteTenant', { name: 'acme' })
   expectForgotten('tenant')
   expect([...state.table('schedule').values()]).toMatchObject([
     { spec: { sourceTenants: ['other'] } },
   ])
   for (const name of ['acme', 'fresh']) await call('CreateTenant', { name, spec: { quota: {} } })
+
   // As if a target with the backups of the deleted tenant were connected again.
   for (const [uid, manifest] of manifests) store.manifests.set(uid, manifest)
   await run('ScanBackupTarget', { name: 'nas' })
+
   const restore = { backup: 'own', dryRun: true }
   expect(await call('RestoreBackup', restore)).toMatchObject({
     virtualMachine: { meta: { tenant: undefined }, spec: { interfaces: [] } },
@@ -168,16 +181,20 @@ it('a new tenant has what one with an unused name has', async () => {
   expect(await call('RestoreBackup', { ...restore, name: 'acme/own' })).toMatchObject({
     virtualMachine: { meta: { tenant: 'acme' }, spec: { interfaces: [{ name: 'eth0' }] } },
   })
+
   const lists = [...Object.keys(OWNED), 'Event', 'Operation', 'Tenant'].map((one) => `List${one}s`)
   for (const method of [...lists, 'ListTenantUsage', 'ListBackupCoverage']) {
     const count = async (tenant: string): Promise<number> =>
       Object.values(await call(method, {}, tenant)).find(Array.isArray)!.length
+
     expect(await count('acme'), method).toBe(await count('fresh'))
   }
+
   expect(await call('ListTenantUsage', { tenant: 'acme' })).toMatchObject({ usage: [] })
   expect(await call('ListTenantUsage', {})).toMatchObject({ usage: [{ tenant: 'acme' }] })
   await call('CreateVolume', { name: 'new', spec: { ...SIZE, nodes: ['n0'] }, tenant: 'acme' })
   await run('CreateBackup', { name: 'new', volume: 'new' }, 'acme')
+
   await using recovered = await startBackupCluster(store, 2)
   await recovered.wait(5)
   expect(recovered.state.table('dataBackup').idsWithPrefix('acme/')).toEqual(['acme/new'])
@@ -193,15 +210,19 @@ it('a new VM and volume have no snapshots, backups, floating IP or request IDs',
   expectForgotten('virtualMachine')
   expectForgotten('volume')
   await call('CreateVolume', { name: 'books', spec: { ...SIZE, nodes: ['n0'] } })
+
   const disks = [{ name: 'root', volume: 'system' }]
   await call('CreateVirtualMachine', vm('erp', { ...nic('lan'), disks }))
   expect(state.table('router').get('edge')!.status.floatingAddresses).toEqual([])
   expect(await call('ListVmSnapshots', { virtualMachine: 'erp' })).toMatchObject({
     vmSnapshots: [],
   })
+
   const coverage = Object.values(await call('ListBackupCoverage', {})).find(Array.isArray)
-  for (const subject of ['vm/erp', 'volume/books'])
+  for (const subject of ['vm/erp', 'volume/books']) {
     expect(coverage).toContainEqual(expect.objectContaining({ subject, backupCount: 0 }))
+  }
+
   const clone = await call('CloneVirtualMachine', { snapshot: 'first', name: 'copy', dryRun: true })
   expect(clone).toMatchObject({ virtualMachine: { spec: { disks: [{ name: 'root' }] } } })
   await call('CreateSnapshot', { name: 'first', volume: 'books' })
@@ -217,6 +238,7 @@ it('a new node is sent nothing of the deleted one', async () => {
   await call('DeleteNode', { name: 'n3', lost: true })
   await cluster.wait(21)
   expectForgotten('node')
+
   const { admission, pipeline } = cluster.term()
   const token = [...state.joinTokens.values()].findLast(({ node }) => node === 'n3')!
   await pipeline.submit(
@@ -228,6 +250,7 @@ it('a new node is sent nothing of the deleted one', async () => {
       joinSecretSha256: token.secretSha256,
     }),
   )
+
   const { items = [], pools, replicas, snapshots } = deriveDesiredState(state, 'n3')
   expect([items, pools, replicas, snapshots].flat()).toEqual([])
   await call('DeleteNode', { name: 'n3' })

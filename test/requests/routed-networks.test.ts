@@ -20,6 +20,7 @@ const SPEC = {
   ],
   routedRanges: ['2001:db8:100::/48'],
 }
+
 const BGP = { asn: 64_512, peers: [{ address: '192.0.2.1', asn: 64_500 }] }
 const LAN = network('lan', '10.1.0', { ipv6From: 'out' })
 const ROUTES = [{ destination: '10.9.0.0/16', virtualMachine: 'vpn' }]
@@ -50,12 +51,16 @@ it("gives a tenant's existing VM an address, and has the speakers announce its p
   expect(await shop('GetVirtualMachine', { name: 'vpn' })).toMatchObject({
     virtualMachine: { status: { interfaces: [{ ipAddresses: ['10.1.0.2', '2001:db8:100::2'] }] } },
   })
+
   const announced = cluster.agents.flatMap(({ desired }) => [
     ...presentSpecs('bgp', desired()?.items ?? []).values(),
   ])
+
   expect(announced.length).toBeGreaterThan(1)
-  for (const { routes } of announced)
+
+  for (const { routes } of announced) {
     expect(routes).toEqual([{ destination: PREFIX, nextHop: '2001:db8::2' }])
+  }
 })
 
 it('finds no difference between a manifest without the prefix and the network', async () => {
@@ -160,12 +165,14 @@ it('is set up by the step of cluster init, which can be repeated', async () => {
     path.endsWith('/UpdateNetwork')
       ? site.call('UpdateNetwork', UpdateNetworkRequest.toJSON(request) as object)
       : site.call('GetNetwork', request)
+
   const names = { external: 'uplink', internal: 'default' }
-  for (let run = 0; run < 2; run++)
+  for (let run = 0; run < 2; run++) {
     await enableIpv6({ call } as unknown as Client, names, {
       gateway: '2001:db8::1/64',
       range: '2001:db8:100::/48',
     })
+  }
 
   expect(await site.call('GetRouter', { name: 'default' })).toMatchObject({
     router: {

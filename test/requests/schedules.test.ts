@@ -28,15 +28,20 @@ afterEach(async () => {
 
 const statusOf = (name = 'plan'): ScheduleStatus =>
   cluster.state.table('schedule').get(name)!.status
+
 const ids = (kind: 'dataBackup' | 'snapshot' | 'vmSnapshot' | 'volume'): readonly string[] =>
   cluster.state.table(kind).sortedIds()
+
 /** Such as "data@0100" for the run at 01:00. */
 const points = (kind: Parameters<typeof ids>[0] = 'dataBackup'): string[] =>
   ids(kind).map((id) => id.replace(/-\d{8}-(\d{4})-\w+$/, '@$1'))
+
 const create = (spec: object, name = 'plan', tenant?: string): Promise<object> =>
   cluster.call('CreateSchedule', { name, spec }, tenant)
+
 const coverage = (request = {}, tenant?: string): Promise<ListBackupCoverageResponse> =>
   cluster.call('ListBackupCoverage', request, tenant) as Promise<ListBackupCoverageResponse>
+
 const findings = async (): Promise<string[]> =>
   (await cluster.findings())
     .map(({ reason }) => reason)
@@ -54,6 +59,7 @@ async function finishRun(name = 'plan'): Promise<void> {
     const retryAt = Math.min(...tasks.map(({ since }) => since))
     await (tasks.length > 0 && retryAt > cluster.clock.now() ? jumpTo(retryAt) : cluster.wait(1))
   }
+
   expect(statusOf(name).currentRun).toBeUndefined()
   await cluster.wait(2)
 }
@@ -75,6 +81,7 @@ async function drainNodeOf(volume: string): Promise<void> {
   expect(drain).toMatchObject({ blockers: [] })
   await cluster.wait(30)
   expect([...cluster.state.nodeIndex.volumesOn(node)]).toEqual([])
+
   // A node with nothing but a restore test's volume has no moves, and so no operation.
   const drains = [...cluster.state.operations.values()].filter(({ kind }) => kind === 'NodeDrain')
   expect(drains.map(({ phase }) => phase)).toEqual(drain.steps.length > 0 ? ['Succeeded'] : [])
@@ -86,16 +93,20 @@ describe('a backup schedule', () => {
     await cluster.backUp('manual')
     await create(BACKUP)
     await nextRuns()
+
     const pinned = {
       kind: 'backup',
       name: ids('dataBackup')[0],
       removeLabels: ['keelson.io/schedule'],
     }
+
     await cluster.call('UpdateLabels', pinned)
     await nextRuns(2)
+
     const kept = ['data@0100', 'data@0200', 'data@0300', 'manual', 'web@0200', 'web@0300']
     expect(points()).toEqual(kept)
     expect(cluster.store.manifests.size).toBe(kept.length)
+
     const shorter = { name: 'plan', spec: { ...BACKUP, keepLast: 1 }, dryRun: true }
     expect(await cluster.call('UpdateSchedule', shorter)).toMatchObject({
       schedule: { status: { sourceCount: 2, expiredCount: 2 } },
@@ -108,10 +119,12 @@ describe('a backup schedule', () => {
     await cluster.run('CreateVirtualMachine', WEB)
     await create({ ...BACKUP, keepLast: 99 })
     cluster.clock.set(5 * HOUR_MS)
+
     for (let change = 0; change < 8; change++) {
       await cluster.restart(await cluster.records())
       await cluster.connect(change % 2 === 0 ? [] : cluster.agents)
     }
+
     await finishRun()
     await jumpTo(statusOf().lastRun!.startedAt - 60_000)
     await jumpTo(statusOf().nextRunAt! - 60_000)
@@ -139,6 +152,7 @@ describe('a backup schedule', () => {
   it('keeps a damaged backup and older ones, because newer ones may share the damage', async () => {
     await create(BACKUP)
     await nextRuns(2)
+
     const damaged = { name: ids('dataBackup')[1] }
     cluster.store.faults.set('Verify', 'Damaged')
     await cluster.run('VerifyBackup', damaged)
@@ -153,6 +167,7 @@ describe('a backup schedule', () => {
   it('keeps a pinned backup after its target is connected again', async () => {
     await create({ ...BACKUP, keepLast: 1 })
     await nextRuns()
+
     const backup = { kind: 'backup', name: ids('dataBackup')[0] }
     await cluster.call('UpdateLabels', { ...backup, removeLabels: ['keelson.io/schedule'] })
     await cluster.run('DeleteBackupTarget', { name: 'nas' })
@@ -175,9 +190,11 @@ describe('a backup schedule', () => {
     await cluster.run('RunSchedule', { name: 'plan' })
     await jumpTo(cluster.clock.now() + HOUR_MS)
     expect(statusOf().lastRun?.failures[0]?.message).toContain('still in progress')
+
     const { schedule } = (await cluster.call('GetSchedule', {
       name: 'plan',
     })) as GetScheduleResponse
+
     expect(schedule?.status?.currentRun?.failures).toMatchObject([{ retryAt: expect.any(Date) }])
   })
 
@@ -194,12 +211,14 @@ describe('a backup schedule', () => {
     await create(BACKUP)
     const expectedResourceVersion = cluster.state.table('schedule').get('plan')!
       .meta.resourceVersion
+
     const update = (keepLast: number): Promise<object> =>
       cluster.call('UpdateSchedule', {
         name: 'plan',
         spec: { ...BACKUP, keepLast },
         expectedResourceVersion,
       })
+
     await runNow()
     await update(3)
     await expect(update(4)).rejects.toThrow('has changed')
@@ -208,9 +227,13 @@ describe('a backup schedule', () => {
 
 describe.each(['snapshot', 'upload'])('a scheduled backup with a slow %s', (step) => {
   function setSlow(isSlow: boolean): void {
-    if (step === 'snapshot') for (const agent of cluster.agents) agent.setPools({ isSlow })
-    else if (isSlow) cluster.store.faults.set('Upload', 'Hang')
-    else cluster.store.faults.clear()
+    if (step === 'snapshot') {
+      for (const agent of cluster.agents) agent.setPools({ isSlow })
+    } else if (isSlow) {
+      cluster.store.faults.set('Upload', 'Hang')
+    } else {
+      cluster.store.faults.clear()
+    }
   }
 
   async function startBackup(spec: object = {}): Promise<string> {
@@ -225,6 +248,7 @@ describe.each(['snapshot', 'upload'])('a scheduled backup with a slow %s', (step
     const name = await startBackup()
     const { node } = cluster.status(name)!.disks[0]!
     await drainNodeOf('data')
+
     const message = `cancelled for the drain of ${node}`
     expect(cluster.status(name)).toMatchObject({ phase: 'Failed', message })
     expect([cluster.state.nodeIndex.snapshotsOn(node).size, cluster.store.manifests.size]).toEqual([
@@ -249,6 +273,7 @@ describe.each(['snapshot', 'upload'])('a scheduled backup with a slow %s', (step
   it('is cancelled when its volume is deleted', async () => {
     const name = await startBackup()
     await cluster.run('DeleteVolume', { name: 'data' })
+
     const message = 'cancelled because volume "data" was deleted'
     expect(cluster.status(name)).toMatchObject({ phase: 'Failed', message })
     expect([ids('volume'), statusOf().lastRun?.skipped]).toEqual([[], 1])
@@ -260,6 +285,7 @@ describe.each(['snapshot', 'upload'])('a scheduled backup with a slow %s', (step
   it('is cancelled when its VM is deleted', async () => {
     const disks = [{ name: 'root', newVolume: { spec: { ...VOLUME, replicas: 1 } } }]
     await cluster.run('CreateVirtualMachine', vm('web', { disks }))
+
     const name = await startBackup({ sources: 'SCHEDULE_SOURCES_VMS' })
     await cluster.run('DeleteVirtualMachine', { name: 'web' })
     await cluster.wait(11)
@@ -275,13 +301,16 @@ it.each([
   await create(spec)
   for (const agent of cluster.agents) agent.setPools({ isSlow: true })
   await cluster.run('RunSchedule', { name: 'plan' })
+
   const { node } = cluster.state.volumes.get('data')!.status.replicas[0]!
   await cluster.run('DrainNode', { name: node })
+
   // No node reports meanwhile, so the move cannot finish.
   for (const minutes of [1, 2, 2, 11]) {
     cluster.clock.set(minutes * 60_000)
     await cluster.clock.advance(1_500)
   }
+
   expect(cluster.state.volumes.get('data')!.status.move?.fromNode).toBe(node)
   for (const agent of cluster.agents) agent.setPools({ isSlow: false })
   await cluster.settle()
@@ -345,9 +374,11 @@ describe('a restore test', () => {
     await nextRuns()
     expect((await coverage()).summary).toMatchObject({ sources: 2, missing: 1, untested: 1 })
     expect(await runNow('proof')).toMatchObject({ succeeded: 1, skipped: 1, failed: 0 })
+
     const restored = cluster.store.log.flatMap(({ task }) =>
       task.type === 'Restore' ? task.disk : [],
     )
+
     expect(restored).toEqual(['root', 'logs'])
     expect(ids('volume')).toEqual(['data', 'web-logs', 'web-root'])
     await nextRuns(2)
@@ -372,8 +403,10 @@ describe('a restore test', () => {
     cluster.store.faults.set('Restore', 'Hang')
     await cluster.run('RunSchedule', { name: 'proof' })
     await drainNodeOf(ids('volume')[1]!)
+
     const { labels, name } = cluster.state.volumes.get(ids('volume')[1]!)!.meta
     await cluster.call('UpdateLabels', { kind: 'volume', name: 'data', setLabels: labels })
+
     const keep = { kind: 'volume', name, removeLabels: Object.keys(labels) }
     await expect(cluster.call('UpdateLabels', keep)).rejects.toThrow('belongs to a restore test')
     await cluster.run('DeleteSchedule', { name: 'proof' })
@@ -403,6 +436,7 @@ describe('with tenants', () => {
     await expect(create({ ...BACKUP, sourceTenants: ['shop'] }, 'x', 'bank')).rejects.toThrow(
       'or a descendant',
     )
+
     const state = { ...BACKUP, action: 'SCHEDULE_ACTION_CLUSTER_BACKUP' }
     await expect(create(state, 'x', 'shop')).rejects.toThrow('cannot back up the cluster state')
     await expect(
@@ -439,6 +473,7 @@ describe('with tenants', () => {
     expect(await findings()).toEqual([])
     await nextRuns()
     expect([points(), await findings()]).toEqual([['pvc-1@0200'], ['BackupMissing']])
+
     const first = await coverage({ atRisk: true, pageSize: 2 })
     const second = await coverage({ atRisk: true, pageToken: first.nextPageToken })
     const tenants = [...first.sources, ...second.sources].map(({ tenant }) => tenant)

@@ -32,6 +32,7 @@ it('refuses to create, migrate or hotplug them apart', async () => {
   expect(await refusal('CreateVirtualMachine', apart)).toMatch(REASON)
   expect(await refusal('MoveVirtualMachine', { name: 'two', allowRestart: true })).toMatch(REASON)
   await cluster.call('CreateVirtualMachine', vm('three', { rules: elsewhere() }))
+
   const expectedResourceVersion = cluster.state.virtualMachines.get('three')!.meta.resourceVersion
   expect(await refusal('UpdateVirtualMachine', { ...apart, expectedResourceVersion })).toMatch(
     REASON,
@@ -53,11 +54,14 @@ it('keeps the attachment until the last VM has stopped', async () => {
 it('restarts one under an enforced guarantee, but promises no failover', async () => {
   const guarantees = [{ failureDomain: '', losses: 1, mode: 'GUARANTEE_MODE_ENFORCE' }]
   await cluster.call('SetPolicy', { policy: { scope: 'POLICY_SCOPE_CLUSTER', guarantees } })
+
   for (const runPolicy of ['RUN_POLICY_HALTED', 'RUN_POLICY_ALWAYS']) {
     await cluster.call('UpdateVirtualMachine', { name: 'two', runPolicy })
     await cluster.wait(4)
   }
+
   expect(nodeOf('two')).toBe(nodeOf('one'))
+
   const verdict = await cluster.call('VerifyGuarantees', {})
   expect(inspect(verdict, { depth: null })).toMatch(REASON)
 })
@@ -65,7 +69,11 @@ it('restarts one under an enforced guarantee, but promises no failover', async (
 it('fails them over to the same node', async () => {
   const node = nodeOf('one')
   cluster.agents.find((agent) => agent.node === node)!.disconnect()
-  for (const agent of cluster.agents) if (agent.node !== node) agent.setReplication([node], true)
+
+  for (const agent of cluster.agents) {
+    if (agent.node !== node) agent.setReplication([node], true)
+  }
+
   await cluster.wait(40)
   await cluster.call('ConfirmNodeOff', { name: node, reason: 'unplugged' })
   await cluster.wait(10)

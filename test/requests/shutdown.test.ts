@@ -23,6 +23,7 @@ it('brings back exactly the running VMs, on their nodes, however late a node ret
   const home = cluster.state.virtualMachines.get('web')!.status.node
   const replicas = (): string[] =>
     cluster.state.volumes.get('web-root')!.status.replicas.map(({ node }) => node)
+
   const before = replicas()
   expect(await call('ShutDownCluster', { dryRun: true })).toEqual({ vmCount: 1 })
   expect(phases(cluster)).toEqual(['Running', 'Stopped'])
@@ -37,6 +38,7 @@ it('brings back exactly the running VMs, on their nodes, however late a node ret
   expect(await cluster.findings()).toMatchObject([{ reason: 'ClusterShutDown' }])
 
   await cluster.restart(await cluster.records())
+
   const early = cluster.agents.filter(({ node }) => node !== home)
   await cluster.connect(early)
   for (const agent of early) agent.losePeer(home)
@@ -57,9 +59,12 @@ it('starts without a dead node, whose VM then fails over', async () => {
   const home = state.virtualMachines.get('web')!.status.node
   await call('ShutDownCluster', {})
   await wait(15)
-  for (const agent of cluster.agents)
+
+  for (const agent of cluster.agents) {
     if (agent.node === home) agent.disconnect()
     else agent.losePeer(home)
+  }
+
   await wait(30)
   await expect(call('StartCluster', { withoutNodes: ['typo'] })).rejects.toMatchObject({
     code: 'NOT_FOUND',

@@ -56,6 +56,7 @@ it('traces the loss of the only replica to its node, and does not call it surviv
     data: stops,
     vms: stops,
   })
+
   const guarantees = [{ failureDomain: RACK_LABEL }]
   expect(await cluster.call('VerifyGuarantees', { guarantees })).toMatchObject({
     checks: expect.arrayContaining([expect.objectContaining({ unprotectedCount: 1 })]),
@@ -87,6 +88,7 @@ it.each([
 it('takes Ready from a VM while its disk is frozen', async () => {
   await using cluster = await startCluster()
   await createVm(cluster, volumeOn('n0', 'n1', 'n2'))
+
   const ready = () =>
     cluster.state.virtualMachines.get('web')!.status.conditions.find(({ type }) => type === 'Ready')
 
@@ -153,6 +155,7 @@ it.each([
   await using cluster = await startCluster()
   await cluster.call('CreateTenant', { name: 'shop', spec: { quota: {} } })
   await cluster.call('CreateVolume', { name: 'db', spec: { sizeBytes: 20 * 2 ** 20 } }, 'shop')
+
   const spec = { quota: { storageBytes: mib * 2 ** 20 } }
   const expectedResourceVersion = cluster.state.table('tenant').get('shop')!.meta.resourceVersion
   await cluster.call('UpdateTenant', { name: 'shop', spec, expectedResourceVersion })
@@ -168,6 +171,7 @@ it('does not call the pool of an offline node ready', async () => {
   const conditions = expect.arrayContaining([
     expect.objectContaining({ type: 'Ready', reason: 'NodeOffline' }),
   ])
+
   const [name] = cluster.state.nodeIndex.poolsOn('n0')
   expect(Object.values(await cluster.call('GetStoragePool', { name }))).toMatchObject([
     { status: { conditions } },

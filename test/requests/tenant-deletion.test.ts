@@ -14,8 +14,10 @@ let cluster: BackupCluster
 const call: Call = (...args) => cluster.call(...args)
 const cascade = (fields: object = {}): Promise<DeleteTenantResponse> =>
   cluster.submit('DeleteTenant', { ...CASCADE, ...fields }) as Promise<DeleteTenantResponse>
+
 const owned = (): string[] =>
   ['acme', 'acme-dev'].flatMap((tenant) => objectsBlockingDeletion(cluster.state, tenant))
+
 const protect = (enabled: boolean): Promise<object> =>
   cluster.submit('ProtectVolume', { name: 'acme/own', enabled })
 
@@ -29,6 +31,7 @@ beforeAll(async () => {
   const disks = [
     { name: 'root', newVolume: { spec: { ...SIZE, replicas: 2, nodes: ['n1', 'n2'] } } },
   ]
+
   await call('CreateVirtualMachine', {
     ...vm('app', { disks, rules: { nodes: ['n1'] } }),
     tenant: 'acme-dev',
@@ -43,9 +46,11 @@ beforeAll(async () => {
     { name: 'own', spec: { rules: [{ groups: ['peer'] }] } },
     'acme',
   )
+
   // More than fit in one transaction.
-  for (let index = 0; index < 70; index++)
+  for (let index = 0; index < 70; index++) {
     await cluster.submit('CreateSecurityGroup', { name: `g${index}`, spec: {} }, 'acme')
+  }
 })
 afterAll(() => cluster[Symbol.asyncDispose]())
 
@@ -85,13 +90,16 @@ it('pauses for a later protection, refuses changes, and can be cancelled', async
   )
   expect(await cascade()).toMatchObject({ operation })
   await expect(cascade({ deleteBackups: true })).rejects.toThrow('with other options')
+
   for (const attempt of [
     () => cascade({ name: 'acme-dev' }),
     () => call('CreateVolume', { name: 'late', tenant: 'acme-dev', spec: SIZE }),
     () => call('CreateTenant', { name: 'acme-new', spec: { quota: {} } }),
     () => call('DeleteBackup', { name: 'own' }, 'acme'),
-  ])
+  ]) {
     await expect(attempt()).rejects.toMatchObject({ reason: 'deleting' })
+  }
+
   await call('CancelOperation', { name: operation })
   await call('ProtectVolume', { name: 'own', enabled: false }, 'acme')
   await cluster.wait(3)
@@ -102,7 +110,9 @@ it('waits for an offline node, survives a leader change, and keeps backups and u
   const others = [...cluster.state.volumes.values()].flatMap(({ meta }) =>
     meta.tenant ? [] : meta.name,
   )
+
   cluster.agents[1]!.disconnect()
+
   const { operation } = await cascade()
   expect((await after(15, operation)).waiting).toMatchObject({ node: 'n1' })
   expect(owned()).toContain('security-group/acme/own')
@@ -119,9 +129,11 @@ it('waits for an offline node, survives a leader change, and keeps backups and u
   await call('CreateTenant', { name: 'acme', spec: { quota: {} } })
   await cluster.run('ScanBackupTarget', { name: 'nas' })
   expect(owned()).toEqual([])
+
   const restore = (await call('RestoreBackup', { backup: 'own', name: 'acme/own' })) as {
     operation: string
   }
+
   expect(await after(5, restore.operation)).toMatchObject({ phase: 'Succeeded' })
 })
 
@@ -129,8 +141,10 @@ it('deletes the backups from their target on request, and replays its idempotenc
   const before = [...cluster.store.manifests.keys()]
   await cluster.run('CreateBackup', { name: 'last', virtualMachine: 'own' }, 'acme')
   expect(cluster.store.manifests.size).toBe(before.length + 1)
+
   const request = (): Promise<object> =>
     call('DeleteTenant', { ...CASCADE, deleteBackups: true }, '', { idempotencyKey: 'contract-17' })
+
   const { operation } = (await request()) as DeleteTenantResponse
   expect(await after(20, operation)).toMatchObject({ phase: 'Succeeded' })
   expect(await request()).toMatchObject({ operation })

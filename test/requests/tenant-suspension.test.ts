@@ -14,12 +14,14 @@ const call: Call = (...args) => cluster.call(...args)
 
 beforeAll(async () => {
   cluster = await startCluster()
+
   for (const name of ['shop', 'shop-dev', 'bank']) {
     await call('CreateTenant', { name, spec: { quota: {} } })
     await call('CreateNetwork', network('lan', '10.1.0'), name)
     const disks = [{ name: 'root', newVolume: { spec: SIZE } }]
     await call('CreateVirtualMachine', vm('web', { ...nic('lan'), disks }), name)
   }
+
   await call('CreateVirtualMachine', vm('off', { runPolicy: 'RUN_POLICY_HALTED' }), 'shop')
 })
 afterAll(() => cluster[Symbol.asyncDispose]())
@@ -40,7 +42,9 @@ it('closes an open console, and leaves VMs running', async () => {
     { virtualMachine: 'web' },
     'shop-dev',
   )) as AsyncIterator<object>
+
   await session.next()
+
   const closed = expect(session.next()).rejects.toMatchObject(SUSPENDED)
   await call('SuspendTenant', { ...SHOP, reason: 'unpaid' })
   await closed
@@ -50,12 +54,15 @@ it('closes an open console, and leaves VMs running', async () => {
 it("refuses every method of a descendant's token that is not a read", async () => {
   const methods = Object.keys(RULES).filter((one) => typeof RULES[one] !== 'string' && !isRead(one))
   expect(methods).toContain('DeleteVolume')
+
   for (const method of methods) {
     const attempt = cluster
       .submit(method, { kind: 'vm' }, 'shop-dev')
       .then((answer) => (answer as Partial<AsyncIterator<object>>).next?.())
+
     await expect(attempt, method).rejects.toMatchObject(SUSPENDED)
   }
+
   await expect(call('ResumeTenant', SHOP, 'shop')).rejects.toThrow('cluster-wide token')
   await expect(call('ResumeTenant', { name: 'shop-dev' })).rejects.toThrow('its ancestor "shop"')
   await call('UpdateTenant', {
@@ -74,6 +81,7 @@ it("pauses the tenant's schedules, but not the administrator's", async () => {
   await call('CreateSchedule', { name: 'own', tenant: 'shop', spec })
   await call('CreateSchedule', { name: 'all', spec: { ...spec, sourceTenants: ['shop'] } })
   await cluster.wait(70)
+
   const schedules = cluster.state.table('schedule')
   expect(schedules.get('shop/own')!.status.lastRun).toBeUndefined()
   expect(schedules.get('all')!.status.lastRun).toMatchObject({ succeeded: 2 })
@@ -109,6 +117,7 @@ it('leaves a finished run-once VM on its node, which would otherwise run it agai
   await cluster.settle()
   await call('SuspendTenant', { ...SHOP, stopVms: true })
   await cluster.wait(12)
+
   const { uid } = cluster.state.virtualMachines.get('shop/job')!.meta
   expect(agent.desired()!.items).toContainEqual(expect.objectContaining({ uid, intent: 'Present' }))
 })

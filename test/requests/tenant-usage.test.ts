@@ -28,6 +28,7 @@ beforeAll(async () => {
     { name: 'edge', spec: { networks: ['lan'], exit: { network: 'out' } } },
     'shop',
   )
+
   const interfaces = ['lan', 'out'].map((name) => ({ name, network: name }))
   await call('CreateVirtualMachine', vm('web', { interfaces }), 'shop')
 })
@@ -44,6 +45,7 @@ function port(name: 'lan' | 'out' | 'gateway', sentGib: number): PortReading {
     name === 'gateway'
       ? `${table('router').get('shop/edge')!.meta.uid}/gateway`
       : `${virtualMachines.get('shop/web')!.meta.uid}-${name}`
+
   return { ...NO_PACKETS, id, sentBytes: sentGib * GIB, receivedBytes: 2 * sentGib * GIB }
 }
 
@@ -53,6 +55,7 @@ async function report(node: number, ...ports: PortReading[]): Promise<number[]> 
   await cluster.wait(40)
   const { externalReceivedBytes, externalSentBytes, receivedBytes, sentBytes } =
     await usageOf('shop')
+
   expect([receivedBytes, externalReceivedBytes]).toEqual([sentBytes! * 2n, externalSentBytes! * 2n])
   return [Number(sentBytes) / GIB, Number(externalSentBytes) / GIB]
 }
@@ -84,12 +87,16 @@ it('counts an unassigned floating IP and a backup while they exist', async () =>
   const { call, clock, run, status } = cluster
   await call('CreateVolume', { name: 'data', spec: { sizeBytes: GIB } }, 'bank')
   await run('CreateBackup', { name: 'monday', volume: 'data' }, 'bank')
+
   const since = clock.now()
   await call('CreateFloatingIp', { name: 'www', spec: { network: 'out' } }, 'bank')
+
   const before = await usageOf('bank')
   await cluster.wait(5)
+
   const hours = (clock.now() - since) / 3_600_000
   await call('DeleteFloatingIp', { name: 'www' }, 'bank')
+
   const { backupGibHours, externalAddressHours } = await usageOf('bank')
   const backupGib = status('bank/monday')!.disks[0]!.layerBytes / GIB
   expect(externalAddressHours! / hours).toBeCloseTo(1)

@@ -12,12 +12,14 @@ it.each([
     const ids = (): string[] => [...cluster.state[table].sortedIds()]
     const dryRun = (verb: string, request: object): Promise<object> =>
       cluster.call(`${verb}${kind}`, { ...request, dryRun: true })
+
     const before = ids()
     expect(await dryRun('Create', valid)).not.toMatchObject({ token: expect.stringMatching(/./) })
     await expect(dryRun('Create', { ...valid, ...invalid })).rejects.toThrow('"A B"')
     expect(ids()).toEqual(before)
 
     await cluster.call(`Create${kind}`, valid)
+
     const id = ids().find((one) => !before.includes(one))
     await dryRun('Delete', { id })
     expect(ids()).toContain(id)

@@ -58,6 +58,7 @@ it('needs quorum, capacity and a control plane on other nodes', async () => {
   expect(controlPlaneBlockers(cluster.state, planeOn(NODES), home)).toEqual([
     `etcd would lose quorum, with 1 of 3 members left; bring ${others[0]} back first`,
   ])
+
   // A late probe of the node's own member must not make the reboot look harmless.
   expect(controlPlaneBlockers(cluster.state, planeOn(NODES, home), home)).toHaveLength(1)
   expect(controlPlaneBlockers(cluster.state, planeOn([home]), home)).toEqual([])
@@ -84,6 +85,7 @@ it('locates the control plane by boot ID, address and host name', async () => {
   const hello = { ...helloOf('n0'), bootId: readBootId() }
   await pipeline.submit(admission.plain('RecordHello', 'test', { hello, address: '192.0.2.10' }))
   expect(locateControlPlane(cluster.state, {}).coordinators).toMatchObject([{ server: 'n0' }])
+
   const { voters } = locateControlPlane(cluster.state, {
     registered: [{ address: 'pod-0:7443', bootId: readBootId(), version: '', recordForm: 1 }],
     voters: ['pod-0', '192.0.2.10', 'localhost', 'n1.example.com', 'witness'].map((host) => ({
@@ -92,5 +94,6 @@ it('locates the control plane by boot ID, address and host name', async () => {
       isDown: false,
     })),
   })
+
   expect(voters.map(({ server }) => server)).toEqual(['n0', 'n0', 'n0', 'n1', 'witness'])
 })

@@ -10,6 +10,7 @@ let cluster: TestCluster
 
 beforeEach(async () => {
   cluster = await startCluster({ capabilities: ['wireguard'], nodeCount: 3 })
+
   return async () => {
     await cluster[Symbol.asyncDispose]()
     expect(cluster.problems).toEqual([])
@@ -39,6 +40,7 @@ async function confirm(rounds = 1, onN2: ItemStatus<'wireguard'> = {}): Promise<
         ...(index === 2 && onN2),
       })
     }
+
     await cluster.wait(2)
   }
 }
@@ -60,16 +62,20 @@ it('switches one node at a time, once all tunnels work, across a leader change',
   await confirm()
   await cluster.restart(await cluster.records())
   await cluster.connect()
+
   for (const expected of [[0], [0, 1], [0, 1, 2]]) {
     expect([phase(), encrypting()]).toEqual(['Enabling', expected])
     await confirm()
   }
+
   expect(phase()).toBe('Enabled')
   await set(false)
+
   for (const expected of [[1, 2], [2], []]) {
     expect([phase(), encrypting()]).toEqual(['Disabling', expected])
     await confirm()
   }
+
   expect([phase(), cluster.state.table('wireguard').size]).toEqual(['Disabled', 0])
 })
 
@@ -97,12 +103,14 @@ it("removes a revoked node's key from its peers, and readmits the node with a ne
   const peersOfN0 = (): string[] => specOn(0)!.peers.map(({ node }) => node)
   await set(true)
   await confirm(5)
+
   const { admission, pipeline } = cluster.term()
   await pipeline.submit(admission.plain('RevokeNodeCertificate', 'test', { node: 'n2' }))
   await cluster.wait(1)
   expect(peersOfN0()).toEqual(['n1'])
 
   await cluster.call('CreateJoinToken', { node: 'n2' })
+
   const token = [...cluster.state.joinTokens.values()].find(({ node }) => node === 'n2')!
   const enrollment = {
     node: 'n2',
@@ -111,6 +119,7 @@ it("removes a revoked node's key from its peers, and readmits the node with a ne
     joinSecretSha256: token.secretSha256,
     machineKeySha256: 'new',
   }
+
   await pipeline.submit(admission.plain('EnrollNode', 'test', enrollment))
   await confirm(3)
   expect(peersOfN0()).toEqual(['n1'])
@@ -122,6 +131,7 @@ it("removes a revoked node's key from its peers, and readmits the node with a ne
 it('pauses the rollout while a key is revoked', async () => {
   await set(true)
   await confirm(2, { unreached: ['n0'] })
+
   const { admission, pipeline } = cluster.term()
   await pipeline.submit(admission.plain('RevokeNodeCertificate', 'test', { node: 'n2' }))
   await confirm(3)

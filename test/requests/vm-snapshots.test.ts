@@ -32,8 +32,10 @@ afterEach(async () => {
 const getVm = (name = 'web'): VirtualMachine => cluster.state.virtualMachines.get(name)!
 const ids = (kind: 'volume' | 'snapshot' | 'vmSnapshot' | 'virtualMachine'): readonly string[] =>
   cluster.state.table(kind).sortedIds()
+
 const contentUids = (): unknown[] =>
   getVm().status.disks.map(({ volume }) => cluster.state.volumes.get(volume)!.status.contentUid)
+
 const agentOfVm = (): TestAgent => cluster.agents.find(({ node }) => node === getVm().status.node)!
 
 async function run(method: string, request: object, tenant?: string): Promise<void> {
@@ -52,6 +54,7 @@ async function createVm(replicas = [2, 1], tenant = '', extra: object = {}): Pro
     name,
     newVolume: { spec: { sizeBytes: 8 * MIB, replicas: replicas[index] } },
   }))
+
   const compute = { vcpus: 1, memoryBytes: 128 * MIB, tpm: true }
   const spec = { compute, disks, cloudInit: {}, ...nic('lan', '10.1.0.7'), ...extra }
   await cluster.call('CreateNetwork', { ...network('lan', '10.1.0'), tenant })
@@ -117,15 +120,18 @@ describe.each([
     const before = getVm()
     const { compute, disks } = before.spec
     await run('CreateVolume', { name: 'later', spec: { sizeBytes: MIB, replicas: 2 } })
+
     const later = {
       ...disks[0]!,
       name: 'later',
       source: { type: 'Volume', volume: 'later' } as const,
     }
+
     await updateVm({ compute: { ...compute, vcpus: 2 }, disks: [...disks, later] })
     await expect(run('RollbackVirtualMachine', { ...ROLLBACK, restart: false })).rejects.toThrow(
       'while it is Running',
     )
+
     const response = await cluster.call('RollbackVirtualMachine', ROLLBACK)
     expect(response).toMatchObject({ detachedVolumes: ['later'] })
     await cluster.wait(5)
@@ -138,10 +144,14 @@ describe.each([
   it('is cloned with a new identity and volumes of its own', async () => {
     const volumes = ids('volume')
     await run('CloneVirtualMachine', CLONE)
+
     const [source, copy] = [getVm(), getVm('copy')]
     expect(copy.status.phase).toBe('Running')
-    for (const field of ['macAddress', 'ipAddresses'] as const)
+
+    for (const field of ['macAddress', 'ipAddresses'] as const) {
       expect(copy.status.interfaces[0]![field]).not.toEqual(source.status.interfaces[0]![field])
+    }
+
     const metaData = JSON.parse(buildCloudInitSeed(cluster.state, copy)!['meta-data']!)
     expect(metaData['instance-id']).not.toBe(source.meta.uid)
     expect(metaData['local-hostname']).toBe('copy')
@@ -169,8 +179,10 @@ describe('faults', () => {
     for (let leader = 0; leader < 5 && phase() === 'Running'; leader++) {
       await cluster.restart(await cluster.records())
       if (phase() === 'Running') expect(await begin(method, request)).toBe(operation)
+
       await cluster.connect()
     }
+
     expect(phase()).toBe('Succeeded')
     expect(getVm().status.phase).toBe('Running')
   })
@@ -183,8 +195,10 @@ describe('faults', () => {
   ])('%s leaves nothing behind when it ends as %s', async (method, phase, request) => {
     const [volumes, agent] = [ids('volume'), agentOfVm()]
     agent.disconnect()
+
     const name = await begin(method, request)
     if (phase === 'Cancelled') await cluster.call('CancelOperation', { name })
+
     await cluster.wait(35)
     expect(cluster.state.operations.get(name)?.phase).toBe(phase)
     await cluster.connect([agent])
@@ -196,6 +210,7 @@ describe('faults', () => {
     await run('CreateVmSnapshot', SNAPSHOT)
     const agent = agentOfVm()
     agent.disconnect()
+
     const name = await begin('RollbackVirtualMachine', ROLLBACK)
     await cluster.wait(3)
     await expect(run('UpdateVirtualMachine', START)).rejects.toThrow('is being rolled back')
@@ -272,6 +287,7 @@ describe('a halted VM with unreplicated disks', () => {
   it('can start again after a snapshot that keeps failing', async () => {
     const name = await begin('CreateVmSnapshot', { ...SNAPSHOT, name: 'tuesday' })
     await reportSnapshots('Failed')
+
     const { admission, pipeline } = cluster.term()
     const command = admission.plain('AdvanceOperation', 'controller/test', { name })
     await pipeline.submit({
@@ -291,6 +307,7 @@ describe('a rollback', () => {
   it.each(['ONCE', 'RERUN_ON_FAILURE'])('does not rerun a finished %s guest', async (policy) => {
     await createVm([1, 1], '', { runPolicy: `RUN_POLICY_${policy}` })
     await run('CreateVmSnapshot', SNAPSHOT)
+
     const { uid } = getVm().meta
     await reportInstead(() => ({
       items: [{ kind: 'machine', uid, phase: 'Ready', message: '', status: { state: 'Stopped' } }],
@@ -314,6 +331,7 @@ describe('a rollback', () => {
     await updateVm({ disks: getVm().spec.disks.filter(({ name }) => name !== 'data') })
     if (replicas > 1) await run('AttachVolume', { volume: 'web-data', node: getVm().status.node })
     else vi.spyOn(cluster.term().dispatcher, 'holdersOf').mockResolvedValue(['mounted at /mnt'])
+
     await expect(run('RollbackVirtualMachine', ROLLBACK)).rejects.toThrow(
       /"web-data".* is in use on/,
     )
@@ -333,6 +351,7 @@ describe('a read-only disk of a VM snapshot', () => {
     await cluster.call('CreateTenant', { name: 'shop', spec: { quota: {} } })
     await run('CreateVolume', ISO)
     await createVm([2, 2], 'shop')
+
     const { disks } = getVm('shop/web').spec
     const source = { type: 'Volume', volume: 'iso' } as const
     await updateVm(
@@ -408,6 +427,7 @@ describe('tenants', () => {
       await run('CreateVmSnapshot', SNAPSHOT, name)
       await run('RollbackVirtualMachine', ROLLBACK, name)
     }
+
     expect(ids('vmSnapshot')).toEqual(['blog/monday', 'shop/monday'])
     await run('CloneVirtualMachine', { ...CLONE, snapshot: 'monday' }, 'shop')
     expect(getVm('shop/copy').status.disks[0]?.volume).toBe('shop/copy-root')
@@ -421,6 +441,7 @@ describe('tenants', () => {
 it('changes the generation ID with a rollback or clone, but not with an edit or restart', async () => {
   const idOf = (name = 'web'): unknown => vmSpec(cluster.state, getVm(name), '').generationId
   await createVm()
+
   const seen = new Set([idOf()])
   await run('CreateVmSnapshot', SNAPSHOT)
   await updateVm({ compute: { ...getVm().spec.compute, vcpus: 2 } })

@@ -12,15 +12,21 @@ it('votes, but provides no capacity', async () => {
   const { call, state, wait } = cluster
   const outcomes = (): readonly string[] =>
     Object.values(failureTolerance(state, PLANE)!).map(({ outcome }) => outcome)
+
   const reasons = async (): Promise<readonly string[]> =>
     (await cluster.findings()).map(({ reason }) => reason)
+
   expect(outcomes()).toEqual(['Empty', 'Empty', 'Survives'])
   expect(failureTolerance(state, PLANE)).toBe(failureTolerance(state, PLANE))
 
   await expect(call('UpdateNode', { name: 'n2', witness: true })).rejects.toThrow('has pool/')
-  for (const { meta, spec } of [...state.pools.values()])
+
+  for (const { meta, spec } of [...state.pools.values()]) {
     if (spec.node === 'n2') await call('DeleteStoragePool', { name: meta.name, node: 'n2' })
+  }
+
   await call('UpdateNode', { name: 'n2', witness: true, schedulable: false })
+
   const disks = [{ name: 'root', newVolume: { spec: { sizeBytes: 2 ** 20, replicas: 2 } } }]
   await call('CreateVirtualMachine', vm('web', { disks }))
   await wait(15)
@@ -35,10 +41,12 @@ it('votes, but provides no capacity', async () => {
     reason: 'not-placeable',
   })
   await call('CreateNetwork', network('out', '192.0.2', EXTERNAL))
+
   for (const name of ['a', 'b', 'c']) {
     await call('CreateRouter', { name, spec: { exit: { network: 'out' } } })
     expect(['n0', 'n1']).toContain(state.table('router').get(name)!.status.exitNode)
   }
+
   const other = state.virtualMachines.get('web')!.status.node === 'n0' ? 'n1' : 'n0'
   await call('UpdateNode', { name: other, schedulable: false })
   expect(failureTolerance(state, PLANE)!.vms.gaps).toMatchObject([{ reason: 'NoCapacity' }])

@@ -53,6 +53,7 @@ export function createAdmin(world: World, mounts: Mounts): Admin {
 
   function updateMounts(state: StateView, command: Command): void {
     if (command.type !== 'AttachVolume' && command.type !== 'MigrateVolume') return
+
     const device = storageNameOf(state.volumes.get(command.volume)!)
 
     // An offline migration requires that nothing has the device open.
@@ -89,6 +90,7 @@ export function createAdmin(world: World, mounts: Mounts): Admin {
         if (!(error instanceof KeelsonError) || error.code === 'INTERNAL') throw error
         if (error.code !== 'UNAVAILABLE') return error
       }
+
       await sleep(world.clock, RETRY_MS)
     }
   }
@@ -107,6 +109,7 @@ export function createAdmin(world: World, mounts: Mounts): Admin {
         pool: '',
         sourceSnapshot: '',
       }
+
       return sendCommand((admission) => createVolumeCommand(admission, ACTOR, named, spec))
     },
     createVm(name, replicas) {

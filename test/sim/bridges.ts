@@ -22,22 +22,27 @@ export async function useBridges(
     const created = await request(world, ({ admission }) =>
       admission.plain('CreateBridge', ACTOR, { name: fresh, labels: {}, spec }),
     )
+
     const name = `${node}/${fresh}`
     if (created) expectations.set(name, { kind: 'bridge', name, state: 'present', sizeBytes: 0 })
     return
   }
+
   const [node = '', name = ''] = id.split('/')
   if (dice < 0.7) {
     const spec = { node, ports, datapath: rng.next() < 0.5 ? 'System' : 'Userspace' } as const
     await request(world, ({ admission }) =>
       admission.plain('UpdateBridge', ACTOR, { name, spec, expectedResourceVersion: 0 }),
     )
+
     return
   }
+
   if (
     await request(world, ({ admission }) => admission.plain('DeleteBridge', ACTOR, { name, node }))
-  )
+  ) {
     expectations.get(id)!.state = 'deleted'
+  }
 }
 
 /** The name of a bridge, then its ports: those of a bridge have no order. */
@@ -57,8 +62,10 @@ export async function checkBridges(world: World): Promise<string[]> {
       if (status.phase !== 'Ready') problems.push(`${id} is ${status.phase}: ${status.message}`)
       return inOrder([id.split('/')[1], ...spec.ports].join(' '))
     })
-    if (there.join() !== wanted.toSorted().join())
+    if (there.join() !== wanted.toSorted().join()) {
       problems.push(`${host.name} has bridges ${there}; wanted are ${wanted}`)
+    }
   }
+
   return problems
 }

@@ -17,10 +17,13 @@ import type { World } from './world.ts'
 export function checkWorld(world: World, expectations: Expectations): string[] {
   const term = world.coordinator()?.()
   if (!term) return ['no coordinator serves']
+
   const { state } = term.pipeline
   const problems: string[] = []
-  for (const { rule, subject, message } of checkInvariants(state))
+  for (const { rule, subject, message } of checkInvariants(state)) {
     problems.push(`invariant ${rule} of ${subject}: ${message}`)
+  }
+
   for (const expectation of expectations.values()) {
     const { kind, name } = expectation
     const found = tableOf(state, kind).get(name)
@@ -28,27 +31,43 @@ export function checkWorld(world: World, expectations: Expectations): string[] {
       if (found) problems.push(`${kind} ${name} was deleted and is ${found.status.phase}`)
       continue
     }
-    if (!found && !gaveUp(state, `${kind}/${name}`))
+
+    if (!found && !gaveUp(state, `${kind}/${name}`)) {
       problems.push(`${kind} ${name} was acknowledged and is not there`)
+    }
+
     if (!found) continue
-    if ('disks' in found.status) problems.push(...checkMachine(found as VirtualMachine))
-    else if (found.status.phase !== 'Ready' && !lacksOnlyNodes(world, found))
+
+    if ('disks' in found.status) {
+      problems.push(...checkMachine(found as VirtualMachine))
+    } else if (found.status.phase !== 'Ready' && !lacksOnlyNodes(world, found)) {
       problems.push(`${kind} ${name} is ${found.status.phase}: ${whyNot(found.status)}`)
-    else if (kind === 'volume')
+    } else if (kind === 'volume') {
       problems.push(...checkVolume(found as Volume, expectation.sizeBytes))
+    }
   }
+
   const kinds = ['volume', 'snapshot', 'machine', 'bridge'] as const
-  for (const name of kinds.flatMap((kind) => tableOf(state, kind).sortedIds()))
+  for (const name of kinds.flatMap((kind) => tableOf(state, kind).sortedIds())) {
     if (!expectations.has(name)) problems.push(`${name} exists, but nobody was told`)
+  }
+
   problems.push(...checkDisks(world), ...checkMoments(world))
-  for (const operation of state.operations.values())
-    if (operation.phase === 'Running')
+
+  for (const operation of state.operations.values()) {
+    if (operation.phase === 'Running') {
       problems.push(
         `operation ${operation.meta.name} (${operation.kind} ${operation.subject}) hangs`,
       )
-  for (const node of state.nodes.values())
-    if (node.status.phase !== 'Online')
+    }
+  }
+
+  for (const node of state.nodes.values()) {
+    if (node.status.phase !== 'Online') {
       problems.push(`node ${node.meta.name} is ${node.status.phase}`)
+    }
+  }
+
   return problems
 }
 
@@ -68,6 +87,7 @@ function gaveUp(state: StateView, subject: string): boolean {
 /** Whether a volume wants more replicas than there are nodes left, and has one on each. */
 export function lacksOnlyNodes({ hosts }: World, found: { readonly spec: object }): boolean {
   if (!('replicas' in found.spec)) return false
+
   const { spec, status } = found as Volume
   const ready = status.replicas.filter((one) => isDiskful(one) && one.phase === 'Ready')
   return spec.replicas > hosts.length && ready.length === hosts.length
@@ -94,10 +114,14 @@ export function checkLosses(world: World, losses: readonly Loss[]): string[] {
     const name = state.nodeIndex.snapshotByUid(uid)
     const replicas = state.snapshots.get(name ?? '')?.status.replicas ?? []
     const replica = replicas.find(({ node }) => node === host.name)
-    if (replica?.phase !== 'Failed' || !replica.message.includes('not taken again'))
+    if (replica?.phase !== 'Failed' || !replica.message.includes('not taken again')) {
       problems.push(`${host.name} lost snapshot ${name}: ${blame(replica ? [replica] : [])}`)
-    if ([...host.disk.pools.values()].some(({ snapshots }) => snapshots.has(uid)))
+    }
+
+    if ([...host.disk.pools.values()].some(({ snapshots }) => snapshots.has(uid))) {
       problems.push(`${host.name} lost snapshot ${name} and took it again`)
+    }
+
     return problems
   })
 }
@@ -124,12 +148,15 @@ export function checkMoments(world: World): string[] {
   const { snapshots } = world.coordinator()!().pipeline.state
   return [...snapshots.values()].flatMap(({ meta, status }) => {
     if (status.phase !== 'Ready' || !status.moment) return []
+
     const contents = world.hosts.flatMap((host) =>
       [...host.disk.pools.values()].flatMap((pool) => pool.snapshots.get(meta.uid)?.content ?? []),
     )
+
     const [first = new Map(), ...others] = contents
     const isSame = (other: FakeContent) =>
       other.size === first.size && [...other].every(([at, data]) => first.get(at) === data)
+
     return others.every(isSame) ? [] : [`snapshot ${meta.name} is not of one moment`]
   })
 }
@@ -145,25 +172,33 @@ function checkDisks(world: World): string[] {
       const replica = volume.status.replicas.find(({ node }) => node === host.name)
       if (replica && isDiskful(replica)) wanted.set(contentUidOf(volume), name)
     }
+
     const snapshots = new Set(
       [...state.nodeIndex.snapshotsOn(host.name)].map(
         (name) => state.snapshots.get(name)!.meta.uid,
       ),
     )
+
     for (const pool of host.disk.pools.values()) {
       for (const volume of pool.volumes.values()) {
-        if (!wanted.delete(volume.uid))
+        if (!wanted.delete(volume.uid)) {
           problems.push(
             `${host.name} has volume ${volume.name} (${volume.uid}), which nobody knows`,
           )
-        else if (!volume.attached) problems.push(`${host.name}: ${volume.name} is not attached`)
+        } else if (!volume.attached) {
+          problems.push(`${host.name}: ${volume.name} is not attached`)
+        }
       }
-      for (const uid of pool.snapshots.keys())
+
+      for (const uid of pool.snapshots.keys()) {
         if (!snapshots.delete(uid)) problems.push(`${host.name} has snapshot ${uid} left over`)
+      }
     }
+
     for (const name of wanted.values()) problems.push(`${host.name} lacks volume ${name}`)
     for (const uid of snapshots) problems.push(`${host.name} lacks snapshot ${uid}`)
     problems.push(...host.lostData())
   }
+
   return problems
 }

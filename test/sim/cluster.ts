@@ -51,6 +51,7 @@ export async function startCluster(seed: number, options: WorldOptions): Promise
       assert(elapsedMs < MAX_WORK_MS, 'no coordinator answers')
       await clock.run(STEP_MS)
     }
+
     return work
   }
 

@@ -16,6 +16,7 @@ export function trackConsent(world: World): RecordConsent {
   const { journal } = world
   /** Destroyed nodes stay in this list. */
   const { hosts } = world
+
   /** The nodes that were confirmed off, and the volumes on which a command was forced. */
   const overridden = new Set<string>()
   const announced = new Map<string, string | undefined>()
@@ -58,12 +59,14 @@ export function trackConsent(world: World): RecordConsent {
     }
 
     if (command.type === 'ConfirmNodeOff') overridden.add(`node/${command.node}`)
+
     if (
       command.type === 'ResolveSplitBrain' ||
       (command.type === 'AttachVolume' && command.force)
     ) {
       overridden.add(`volume/${command.volume}`)
     }
+
     if (command.type === 'LoseNode' && command.acceptDataLoss) {
       for (const volume of volumesNamed(outcome.losses?.lost ?? [])) giveUp(volume, command.node)
     }
@@ -103,6 +106,7 @@ export function recordDestruction(world: World, dead: SimulatedHost): void {
       const peers = copiesOf(history, hosts).filter(
         (copy) => !gone.includes(copy.node) && copy.uid === own.uid && isConsistent(copy),
       )
+
       for (const offset of writesOnlyIn(history, own, peers)) history.destroyed.add(offset)
     }
   }
@@ -111,11 +115,12 @@ export function recordDestruction(world: World, dead: SimulatedHost): void {
   function recordDeletions(volume: Volume): void {
     const history = journal.find(contentUidOf(volume))
     const leaving = volume.status.replicas.filter(({ phase }) => phase === 'Deleting')
-    if (history && leaving.length > 0)
+    if (history && leaving.length > 0) {
       record(
         history,
         leaving.map(({ node }) => node),
       )
+    }
   }
 
   for (const history of journal.histories) record(history, [])

@@ -62,6 +62,7 @@ export function localDevice(host: DeviceHost, volume: FakeVolume): Device {
     async write(offsetBytes, text) {
       if (!volume.attached) throw new KeelsonError('NOT_FOUND', 'no such device')
       if (host.isPoolFull) throw new KeelsonError('RESOURCE_EXHAUSTED', 'no space left on device')
+
       writeFakeVolume(volume, offsetBytes, text)
     },
     setOpen(isOpen) {

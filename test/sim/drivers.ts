@@ -67,6 +67,7 @@ function copyVolumes(host: DeviceHost, journal: Journal): CreateDriver {
         }
 
         if (!reports.has(item.uid)) startCopy(item)
+
         const report = reports.get(item.uid) ?? reportOf('Pending')
         return { report, nextAt: clock.now() + POLL_MS }
       },
@@ -98,6 +99,7 @@ export function spareDiskInventory(node: string): HardwareInventory {
     partitions: [],
     holders: [],
   }
+
   const meta = {
     name: 'disks',
     sha256: node,

@@ -20,12 +20,14 @@ export async function runEngine(world: World, signal: AbortSignal): Promise<void
   try {
     for (;;) {
       await sleep(clock, 500 + rng.next() * 2_000, signal)
+
       for (const machine of vmsOf(world)) {
         const { name } = machine.meta
         const told = carryOn(rng, guests, isAlive, machine)
         // The last report left this record as it was. One from another node counts once that node
         // is online, so it is repeated.
         if (told?.node === machine.status.node && sameData(lastReports.get(machine), told)) continue
+
         lastReports.set(machine, told)
         await request(world, ({ admission }) =>
           reportVirtualMachineCommand(admission, ACTOR, name, told),
@@ -61,20 +63,26 @@ function carryOn(
   })
   if (meta.deletionRequestedAt !== undefined || spec.runPolicy === 'Halted') {
     if (guests.has(name) && dice < 0.3) return say('Stopping')
+
     guests.delete(name)
     return meta.deletionRequestedAt === undefined ? say('Stopped') : undefined
   }
+
   const { node, targetNode } = status
   // A guest on a destroyed node starts again once the VM has another node.
   if (guests.get(name) !== node && !isAlive(guests.get(name) ?? node)) guests.delete(name)
+
   if (!guests.has(name)) {
     if (node === '') return say('Stopped')
     if (dice < 0.3) return say('Starting')
+
     guests.set(name, node)
   } else if (targetNode !== '') {
     if (dice < 0.3) return say('Migrating')
     if (dice < 0.4 || !isAlive(targetNode)) return say('Running', `no connection to ${targetNode}`)
+
     guests.set(name, targetNode)
   }
+
   return say('Running')
 }

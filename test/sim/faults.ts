@@ -21,6 +21,7 @@ const FAULTS: readonly Fault[] = [
   async function hostReboot(world, signal) {
     const host = someHost(world)
     host.reboot()
+
     const awayMs = world.rng.next() * 60_000
     await sleep(world.clock, awayMs / 2, signal)
     await confirmOff(world, host.name)
@@ -50,6 +51,7 @@ const FAULTS: readonly Fault[] = [
   async function brokenCable(world, signal) {
     const [one, other] = [someHost(world).name, someHost(world).name]
     if (one === other) return
+
     world.note(`${one} and ${other} do not reach each other`)
     world.replication.setLink(one, other, false)
     await sleep(world.clock, world.rng.next() * 30_000, signal)
@@ -98,8 +100,11 @@ export async function confirmOff(world: World, node: string): Promise<void> {
 
 /** Lets all hosts reach each other. */
 function joinHosts({ hosts, replication }: World): void {
-  for (const { name } of hosts)
-    for (const other of hosts) if (other.name !== name) replication.setLink(name, other.name, true)
+  for (const { name } of hosts) {
+    for (const other of hosts) {
+      if (other.name !== name) replication.setLink(name, other.name, true)
+    }
+  }
 }
 
 /** Mends everything. */
@@ -109,10 +114,12 @@ export async function heal(world: World): Promise<void> {
   world.network.cut.clear()
   joinHosts(world)
   await world.startCoordinator()
+
   for (const host of world.hosts) {
     host.diskFaults = 0
     host.start()
   }
+
   world.note('everything is mended')
 }
 

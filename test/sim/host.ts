@@ -117,8 +117,10 @@ export function createHost(options: HostOptions): SimulatedHost {
   let ledger: Ledger = createMemoryLedger(name)
   const bridges = simulateBridges(DEVICES)
   const bird = createFakeBird()
+
   /** Volumes somebody wrote to, by uid. */
   const marked = new Set<string>()
+
   /** What each snapshot held when it was taken, by uid. */
   const taken = new Map<string, FakeContent>()
   let boots = 1
@@ -156,48 +158,63 @@ export function createHost(options: HostOptions): SimulatedHost {
       }),
     start() {
       if (running || isDestroyed) return
+
       const own: Running = { alive: true }
       const driver = createFakeStorage({ disk, clock, beforeCall, afterCall })
+
       async function beforeCall({ method, uid }: FakeCall): Promise<void> {
         await fault(host.poolDelayMs)
         if (!host.isPoolFull) return
 
         const isNewVolume = method === 'ensureVolume' && volumes().every((one) => one.uid !== uid)
-        if (isNewVolume || method === 'createSnapshot')
+        if (isNewVolume || method === 'createSnapshot') {
           throw new KeelsonError('RESOURCE_EXHAUSTED', 'the pool is full')
+        }
       }
+
       const listPool: typeof driver.listPool = async (pool, call) => {
         const found = await driver.listPool(pool, call)
         return host.isPoolFull ? { ...found, state: { ...found.state, freeBytes: 0 } } : found
       }
+
       function afterCall({ method, uid }: FakeCall): Promise<void> {
-        if (method === 'createSnapshot' && !taken.has(uid))
+        if (method === 'createSnapshot' && !taken.has(uid)) {
           for (const pool of disk.pools.values()) {
             const snapshot = pool.snapshots.get(uid)
             if (!snapshot) continue
+
             taken.set(uid, snapshot.content)
             if (pool.volumes.get(snapshot.state.volumeUid)?.unlinked) continue
+
             originals.snapshots.set(uid, [
               ...(originals.snapshots.get(uid) ?? []),
               snapshot.content,
             ])
           }
+        }
+
         if (method === 'removeSnapshot') taken.delete(uid)
+
         // What was let go of may come back empty: a replica that moved away and joins again.
         if (method === 'removeVolume') marked.delete(uid)
         return fault()
       }
+
       const replication = replicated.createDriver({
         onChange: () => own.alive && own.agent?.replan(),
         beforeCall: () => fault(),
         afterCall: () => fault(),
       })
+
       async function fault(delayMs = CALL_MS): Promise<void> {
         await new Promise<void>((resolve) => clock.after(rng.next() * delayMs, resolve))
         if (!own.alive) throw new KeelsonError('CANCELLED', 'the agent is dead')
-        if (rng.next() < host.diskFaults)
+
+        if (rng.next() < host.diskFaults) {
           throw new KeelsonError('UNAVAILABLE', 'simulated failure of the disk')
+        }
       }
+
       const address = `198.18.0.${name.slice(1)}`
       const inventory = options.hasAllDrivers ? spareDiskInventory(name) : undefined
       own.agent = createAgent({
@@ -248,11 +265,13 @@ export function createHost(options: HostOptions): SimulatedHost {
     },
     crash() {
       if (!running) return
+
       running.alive = false
       void running.agent?.stop()
       running = undefined
       network.disconnect(name)
       if (!options.hasAllDrivers) mark()
+
       note(`agent of ${name} crashed`)
     },
     destroy() {
@@ -283,6 +302,7 @@ export function createHost(options: HostOptions): SimulatedHost {
       const found = [...disk.pools.values()].flatMap((pool) =>
         [...pool.snapshots.keys()].map((uid) => ({ pool, uid })),
       )
+
       const loss = found.at(-1)
       loss?.pool.snapshots.delete(loss.uid)
       if (loss) note(`${name} lost snapshot ${loss.uid}`)
@@ -319,11 +339,13 @@ export function createHost(options: HostOptions): SimulatedHost {
     for (const volume of volumes().filter(({ attached, backing }) => attached && !backing)) {
       if (volume.unlinked || isStale(volume)) continue
       if (!marked.has(volume.uid)) writeFakeVolume(volume, 0, MARK)
+
       marked.add(volume.uid)
       writeFakeVolume(volume, MARK.length, `write ${++writes}`)
       originals.volumes.set(volume.uid, volume.content)
     }
   }
+
   return host
 }
 

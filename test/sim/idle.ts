@@ -25,6 +25,7 @@ export async function runUntilIdle(
   // A queue of large resyncs can outlast the limit although nothing hangs.
   for (let extraMs = 0; extraMs < limitMs; extraMs += IDLE_MS) {
     if (!isResyncing(world) || problems().length === 0) return
+
     await world.clock.run(IDLE_MS)
   }
 }

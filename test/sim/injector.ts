@@ -60,16 +60,19 @@ export function createInjector(world: World): Injector {
   function hold(fault: string, nodes: readonly string[], inject: () => Repair): Repair {
     const key = [fault, ...nodes.toSorted()].join(' ')
     if (!broken.has(key)) world.note(`FAULT ${key}`)
+
     const part = broken.get(key) ?? { holders: 0, repair: inject() }
     broken.set(key, part)
     part.holders++
 
     function release(): void {
       if (!active.delete(release) || --part.holders > 0) return
+
       broken.delete(key)
       world.note(`REPAIRED ${key}`)
       part.repair()
     }
+
     active.set(release, nodes)
     return release
   }
@@ -90,6 +93,7 @@ export function createInjector(world: World): Injector {
 
   function startCoordinator(): void {
     if (broken.has('coordinator down')) return
+
     world.startCoordinator().catch(() => clock.after(RESTART_MS, startCoordinator))
   }
 
@@ -139,6 +143,7 @@ export function createInjector(world: World): Injector {
     cutLinkOneWay: (from, to) =>
       hold(`packets from ${from} lost on link`, [from, to], () => {
         if (!replication.isLinked(from, to)) return faults.cutLink(from, to)
+
         replication.dropPackets(from, to)
         return cutAfterTimeout(() => faults.cutLink(from, to))
       }),
@@ -164,9 +169,11 @@ export function createInjector(world: World): Injector {
       const { disk } = world
       const modRevision = ++disk.revision
       disk.records.clear()
+
       for (const [key, record] of backup.records) {
         disk.records.set(key, { ...record, modRevision, value: asRestored(key, record.value) })
       }
+
       clock.after(RESTART_MS, restart)
     },
 
@@ -176,6 +183,7 @@ export function createInjector(world: World): Injector {
       }
     },
   }
+
   return faults
 }
 
@@ -189,6 +197,7 @@ export function all(repairs: readonly Repair[]): Repair {
 function override<T, K extends keyof T>(target: T, key: K, value: T[K]): Repair {
   const before = target[key]
   target[key] = value
+
   return () => {
     target[key] = before
   }

@@ -30,6 +30,7 @@ export async function runTasks(
       const [verdict] = await once(worker, 'message')
       onVerdict(task.seed, verdict)
     }
+
     await worker.terminate()
   }
 

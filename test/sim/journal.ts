@@ -39,6 +39,7 @@ export function missingWrites({ acknowledged }: WriteHistory, content: FakeConte
   for (const offset of acknowledged) {
     if (!content.has(offset)) missing.push(offset)
   }
+
   return missing
 }
 
@@ -59,6 +60,7 @@ export function createJournal(report: (problem: string) => void): Journal {
       acknowledged: new Set(),
       destroyed: new Set(),
     }
+
     byUid.set(uid, history)
     histories.add(history)
     return history

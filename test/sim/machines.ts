@@ -22,13 +22,16 @@ export async function useMachines(
   const name = mine[Math.floor(rng.next() * mine.length)]
   const dice = rng.next()
   if (name === undefined || dice < 0.4) return create(world, expectations, fresh)
+
   if (dice < 0.6) {
     const toNode = ''
     await request(world, ({ admission }) =>
       admission.plain('MoveVirtualMachine', ACTOR, { name, toNode }),
     )
+
     return
   }
+
   if (dice < 0.8) {
     const runPolicy: RunPolicy = rng.next() < 0.5 ? 'Halted' : 'Always'
     await request(world, ({ admission }) =>
@@ -40,12 +43,15 @@ export async function useMachines(
         expectedResourceVersion: 0,
       }),
     )
+
     return
   }
+
   const deleted = await request(world, ({ admission }) =>
     admission.plain('DeleteVirtualMachine', ACTOR, { name, keepVolumes: false }),
   )
   if (!deleted) return
+
   for (const gone of [name, volumeOf(name)]) {
     const expectation = expectations.get(gone)
     if (expectation) expectation.state = 'deleted'
@@ -61,8 +67,10 @@ async function create(world: World, expectations: Expectations, name: string): P
     !(await request(world, ({ admission }) =>
       createVirtualMachineCommand(admission, ACTOR, named, spec),
     ))
-  )
+  ) {
     return
+  }
+
   const volume = volumeOf(name)
   expectations.set(name, { kind: 'machine', name, state: 'present', sizeBytes: 0 })
   expectations.set(volume, { kind: 'volume', name: volume, state: 'present', sizeBytes: GIB })

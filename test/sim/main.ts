@@ -24,6 +24,7 @@ const { values } = parseArgs({
     traces: { type: 'string' },
   },
 })
+
 const { mix } = values
 if (!MIXES[mix]) throw new Error(`unknown mix "${mix}": use ${Object.keys(MIXES).join(' or ')}`)
 
@@ -32,6 +33,7 @@ const firstSeed = values.from === 'commit' ? seedOfCommit() : Number(values.from
 const seeds =
   (values.seed ?? values.only)?.split(',').map(Number) ??
   Array.from({ length: Number(values.seeds) }, (_, index) => firstSeed + index)
+
 const print = (line: string): boolean => process.stdout.write(`${line}\n`)
 
 const neverStarted = new Set(Object.keys(OPERATIONS))
@@ -49,6 +51,7 @@ await runTasks(tasks, Number(values.jobs) || availableParallelism(), (seed, verd
 
   failed.push(seed)
   for (const problem of verdict.problems) print(`seed ${seed}: ${problem}`)
+
   if (values.traces) {
     mkdirSync(values.traces, { recursive: true })
     writeFileSync(join(values.traces, `${seed}.txt`), verdict.trace.join('\n'))
@@ -57,6 +60,7 @@ await runTasks(tasks, Number(values.jobs) || availableParallelism(), (seed, verd
 
 print(`simulated ${seeds.length} seeds: ${writes} acknowledged writes, ${failed.length} failed`)
 if (neverStarted.size > 0) print(`operations that no seed started: ${[...neverStarted].join(', ')}`)
+
 if (failed.length > 0) {
   print(`to see a history: make sim MIX=${mix} FAULT_SECONDS=${faultSeconds} SEED=${failed[0]}`)
   process.exitCode = 1

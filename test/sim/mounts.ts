@@ -30,6 +30,7 @@ export function createMounts(world: World): Mounts {
 
   async function writeOnce(mount: Mount, device: Device): Promise<void> {
     mount.isWriting = true
+
     // A failed write promises nothing.
     await world.journal.write(device).catch(() => undefined)
     mount.isWriting = false
@@ -38,6 +39,7 @@ export function createMounts(world: World): Mounts {
   return {
     add(node, name) {
       if (mounts.some((one) => one.node === node && one.name === name)) return
+
       mounts.push({ node, name, isWriting: false })
     },
     remove(name) {
@@ -47,6 +49,7 @@ export function createMounts(world: World): Mounts {
     devices: () => devices,
     write() {
       devices = []
+
       for (const mount of mounts) {
         const host = world.hosts.find(({ name }) => name === mount.node)
         const device = host && findDevice(host, mount.name)

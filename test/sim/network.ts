@@ -9,7 +9,6 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { AgentMessage, CoordinatorMessage } from '@keelson/shared/model'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 
-/** What the network needs. */
 export interface NetworkOptions {
   readonly clock: Clock
   readonly rng: Rng
@@ -49,9 +48,11 @@ export function createNetwork(options: NetworkOptions): Network {
     deaf: new Set(),
     reportDelays: new Map(),
     disconnect(node) {
-      for (const connection of [...connections])
-        if (node === undefined || connection.node === node)
+      for (const connection of [...connections]) {
+        if (node === undefined || connection.node === node) {
           connection.end(new KeelsonError('UNAVAILABLE', 'the connection broke'))
+        }
+      }
     },
     transport: (node) => ({ connect: (signal) => connect(node, signal) }),
   }
@@ -59,9 +60,12 @@ export function createNetwork(options: NetworkOptions): Network {
   async function connect(node: string, signal: AbortSignal): Promise<SessionLink> {
     await pause()
     signal.throwIfAborted()
+
     const current = options.coordinator()
-    if ([network.cut, network.mute, network.deaf].some((nodes) => nodes.has(node)) || !current)
+    if ([network.cut, network.mute, network.deaf].some((nodes) => nodes.has(node)) || !current) {
       throw new KeelsonError('UNAVAILABLE', 'no coordinator answers')
+    }
+
     const { dispatcher } = current()
     const down = createQueue<CoordinatorMessage>()
     let session: AgentSession | undefined
@@ -69,16 +73,20 @@ export function createNetwork(options: NetworkOptions): Network {
       node,
       end(error) {
         if (!connections.delete(connection)) return
+
         down.fail(error)
         session?.ended()
       },
     }
+
     connections.add(connection)
+
     const toAgent = createLane(clock, () => rng.next() * network.delayMs)
     const toCoordinator = createLane(
       clock,
       () => rng.next() * network.delayMs + (network.reportDelays.get(node) ?? 0),
     )
+
     session = dispatcher.accept({
       node,
       address: `${node}:1`,
@@ -89,13 +97,17 @@ export function createNetwork(options: NetworkOptions): Network {
       },
       close: (error) => connection.end(error),
     })
+
     const receive = createReceiver(session, (error) => connection.end(error))
     signal.addEventListener('abort', () => connection.end(KeelsonError.from(signal.reason)))
     return {
       async send(message) {
-        if (!connections.has(connection))
+        if (!connections.has(connection)) {
           throw new KeelsonError('UNAVAILABLE', 'the connection is gone')
+        }
+
         if (network.mute.has(node)) return
+
         const copy = copyOf(message)
         toCoordinator(() => connections.has(connection) && receive(copy))
       },
@@ -116,14 +128,19 @@ function copyOf<T>(value: T): T {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(copyOf) as T
   if (Object.getPrototypeOf(value) !== Object.prototype) return structuredClone(value)
+
   const copy = { ...value }
-  for (const key in copy) if (typeof copy[key] === 'object') copy[key] = copyOf(copy[key])
+  for (const key in copy) {
+    if (typeof copy[key] === 'object') copy[key] = copyOf(copy[key])
+  }
+
   return copy
 }
 
 /** One direction of a connection: random delays that never overtake each other. */
 function createLane(clock: Clock, delay: () => number): (deliver: () => void) => void {
   let free = clock.now()
+
   return (deliver) => {
     free = Math.max(free, clock.now() + delay())
     clock.after(free - clock.now(), deliver)
@@ -133,6 +150,7 @@ function createLane(clock: Clock, delay: () => number): (deliver: () => void) =>
 /** Hands messages to the coordinator one after the other, as its gRPC edge does. */
 function createReceiver(session: AgentSession, fail: (error: KeelsonError) => void) {
   let last: Promise<void> = Promise.resolve()
+
   return (message: AgentMessage): void => {
     last = last
       .then(() => session.receive(message))
@@ -148,6 +166,7 @@ function createQueue<T>() {
   return {
     push(item: T): void {
       if (failure) return
+
       items.push(item)
       wake?.()
     },
@@ -158,12 +177,15 @@ function createQueue<T>() {
     async *iterate(): AsyncGenerator<T, void, undefined> {
       for (;;) {
         const item = items.shift()
-        if (item !== undefined) yield item
-        else if (failure) throw failure
-        else
+        if (item !== undefined) {
+          yield item
+        } else if (failure) {
+          throw failure
+        } else {
           await new Promise<void>((resolve) => {
             wake = resolve
           })
+        }
       }
     },
   }

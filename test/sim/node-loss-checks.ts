@@ -27,6 +27,7 @@ export interface DeadNode {
 export function checkRecovery(world: World, dead: DeadNode): string[] {
   const state = world.state()
   if (!state) return ['no coordinator serves']
+
   const running = [...state.operations.values()].filter(({ phase }) => phase === 'Running')
   return [
     ...running.flatMap((operation) => checkWait(world, operation, dead)),
@@ -37,14 +38,18 @@ export function checkRecovery(world: World, dead: DeadNode): string[] {
 function checkWait(world: World, operation: Operation, dead: DeadNode): string[] {
   const { kind, message, subject, waiting } = operation
   const what = `${kind} of ${subject} (${message}; needs ${waiting?.reason})`
-  if (waiting?.node !== dead.name || !waiting.remedy)
+  if (waiting?.node !== dead.name || !waiting.remedy) {
     return [`${what} hangs without naming the node and a remedy`]
+  }
+
   // Only the node itself can tell that its guest has stopped.
   if (subject.startsWith('vm/') && !dead.isConfirmedOff) return []
+
   const lacksFreeNode = ({ spec }: Volume): boolean => spec.replicas > world.hosts.length
   const isJustified = volumesOf(world.state()!, operation).some(
     (volume) => lacksFreeNode(volume) || isIrreplaceable(world, volume, dead),
   )
+
   return isJustified ? [] : [`${what} waits for a replaceable node`]
 }
 
@@ -58,9 +63,11 @@ function volumesOf({ snapshots, volumes }: StateView, operation: Operation): Vol
 function checkRedundancy(world: World, volume: Volume, dead: DeadNode): string[] {
   const { meta, spec, status } = volume
   if (meta.deletionRequestedAt !== undefined || isIrreplaceable(world, volume, dead)) return []
+
   const wanted = Math.min(spec.replicas, world.hosts.length)
   const { length } = upToDateNodes(world, volume)
   if (length >= wanted) return []
+
   const why = status.conditions.flatMap(({ message }) => message || []).join('; ')
   return [`volume ${meta.name} has ${length} of ${wanted} replicas: ${why}`]
 }
@@ -70,32 +77,42 @@ function isIrreplaceable(world: World, volume: Volume, dead: DeadNode): boolean 
   const { attachments, discardingNode, replicas } = volume.status
   const own = replicas.find(({ node }) => node === dead.name)
   if (!own) return false
+
   const survivors = upToDateNodes(world, volume)
+
   // The coordinator cannot tell whether a replica that was out of contact missed writes.
   const trusted = replicas.filter((one) => !one.quorumHistory && one.node !== discardingNode)
   if (!trusted.some(({ node }) => survivors.includes(node))) return true
+
   const { replication } = { ...own, ...own.lastWords }
+
   // DRBD has no event for a write, so a report need not count those since the link broke.
   const isLeftBehind = (peer: PeerState): boolean =>
     peer.outOfSyncBytes > 0 || (replication?.role === 'Primary' && !isLinked(peer))
+
   const hasUnsentWrites = survivors.every((node) =>
     replication?.peers.some((peer) => peer.node === node && isLeftBehind(peer)),
   )
   // Without quorum, writes are acknowledged although no peer has them.
-  if (hasUnsentWrites && replication?.disk === 'UpToDate' && replication.quorum !== false)
+  if (hasUnsentWrites && replication?.disk === 'UpToDate' && replication.quorum !== false) {
     return explainsWait(world, volume, new RegExp(`keelson .*(${dead.name}|--force)`))
+  }
+
   const wasInUse =
     replication?.role === 'Primary' || attachments?.some(({ node }) => node === dead.name)
+
   // The node may not have heard of a replica that is joining or leaving.
   const voters = countedReplicas(volume).filter(
     ({ phase, role }) => role !== 'Diskless' && phase !== 'Deleting',
   )
+
   // The voters changed after its last report, so it may have a configuration without quorum.
   const known = [dead.name, ...(replication?.peers ?? []).map(({ node }) => node)]
   const isOutvoted =
     voters.length > 2 &&
     voters.every(({ node }) => known.includes(node)) &&
     replicas.some((one) => survivors.includes(one.node) && one.replication?.quorum)
+
   return (
     !!wasInUse &&
     !isOutvoted &&
@@ -122,6 +139,7 @@ function upToDateNodes({ hosts }: World, volume: Volume): string[] {
   return hosts
     .filter(({ disk, name, replicated }) => {
       if (!kept.includes(name)) return false
+
       const resource = replicated.list().find((one) => one.uid === uid)
       if (resource) return resource.disk === 'UpToDate'
       return [...disk.pools.values()].some(({ volumes }) => {
@@ -149,27 +167,33 @@ export function watchReplicaRemovals(
 ): void {
   let previous: readonly Volume[] = []
   let previousState: StateView | undefined
+
   function compare(): void {
     world.clock.after(WATCH_MS, compare)
     const state = world.state()
+
     // A new coordinator may lack the last changes that its predecessor had in memory.
     for (const before of state === previousState ? previous : []) {
       const after = state?.volumes.get(before.meta.name)
       const problem = after && after !== before && checkRemoval(before, after, dead)
       if (!problem) continue
+
       world.note(problem)
       report(problem)
     }
+
     previousState = state
     previous =
       state && state.nodes.get(dead)?.status.phase !== 'Online' ? [...state.volumes.values()] : []
   }
+
   compare()
 }
 
 function checkRemoval(before: Volume, after: Volume, dead: string): string | undefined {
   const { meta, spec, status } = after
   if (meta.deletionRequestedAt !== undefined || status.rollback) return undefined
+
   const kept = keptNodes(after).filter((node) => node !== dead)
   const removed = before.status.replicas.find(
     (one) =>

@@ -28,6 +28,7 @@ export async function request(world: World, make: (term: Term) => Command): Prom
     try {
       const term = world.coordinator()?.()
       if (!term) throw new KeelsonError('UNAVAILABLE', 'no coordinator runs')
+
       const command = make(term)
       isDeletion = command.type.startsWith('Delete')
       await term.pipeline.submit(command)
@@ -40,6 +41,7 @@ export async function request(world: World, make: (term: Term) => Command): Prom
         if (known.code !== 'UNAVAILABLE') return false
       }
     }
+
     await sleep(world.clock, 200)
   }
 }

@@ -52,6 +52,7 @@ export async function useRouting(world: World, fresh: string): Promise<void> {
     request(world, ({ admission }) =>
       admission.plain('CreateNetwork', ACTOR, { name: id, labels: {}, spec }),
     )
+
   await createNetwork('public', PUBLIC)
   if (!(await createNetwork(fresh, { ...OVERLAY, ipv6From: 'public' }))) return
 
@@ -59,6 +60,7 @@ export async function useRouting(world: World, fresh: string): Promise<void> {
     networks: [fresh],
     exit: { network: 'public', keepSources: false, floatingAddresses: [] },
   }
+
   await request(world, ({ admission }) =>
     admission.plain('CreateRouter', ACTOR, { name: fresh, labels: {}, spec }),
   )

@@ -28,6 +28,7 @@ export function copiesOf({ uids }: WriteHistory, hosts: readonly SimulatedHost[]
       }
     }
   }
+
   return copies
 }
 
@@ -50,6 +51,7 @@ function checkOneGuest({ hosts, report }: World): void {
 
       for (const other of hosts) {
         if (other === host) break
+
         const twin = other.vms.guests.get(guest.uid)
         if (twin && !twin.pausedBy) {
           report(`two guests: ${guest.name} runs on ${other.name} and ${host.name}`)
@@ -65,6 +67,7 @@ function checkOneWriter({ hosts, journal, report }: World, mounts: Mounts): void
   for (const { vms } of hosts) {
     for (const { disks, pausedBy } of vms.guests.values()) {
       if (pausedBy) continue
+
       for (const { device } of disks) devices.push(device)
     }
   }

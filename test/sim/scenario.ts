@@ -66,8 +66,10 @@ function createScenario(cluster: Cluster): Scenario {
   async function until(condition: () => unknown, stepMs = 100): Promise<number> {
     for (let elapsedMs = 0; elapsedMs < UNTIL_MS; elapsedMs += stepMs) {
       if (condition()) return elapsedMs
+
       await wait(stepMs)
     }
+
     throw new Error(`timed out waiting for ${condition}`)
   }
 

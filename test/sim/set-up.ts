@@ -15,11 +15,13 @@ export async function setUpWorld(world: World): Promise<void> {
       { validForMs: 3_600_000, uses: 0, node: '' },
     ),
   )
+
   // Short enough that nodes which return after a minute have been replaced too.
   const settings = { healAfterMs: 15_000, healMaximumOfflinePercent: 50 }
   await request(world, ({ admission }) =>
     admission.plain('UpdateReplicationSettings', 'user/sim', { settings }),
   )
+
   for (const host of world.hosts) {
     await request(world, ({ admission }) => host.enrollment(admission))
     host.start()

@@ -49,33 +49,41 @@ export async function simulate(seed: number, chaosMs = CHAOS_MS): Promise<Verdic
   let deadNode: string | undefined
   const abort = new AbortController()
   const ending = new AbortController()
+
   const fail = (error: unknown) => {
     const known = error instanceof Error ? (error.stack ?? error.message) : String(error)
     problems.push(`unexpected: ${known}`)
     abort.abort(error)
   }
+
   const users = createUsers(world)
   const setUp = setUpWorld(world)
   setUp.catch(fail)
   await world.clock.run(SETUP_MS)
+
   if (problems.length === 0) {
     const clients = Array.from({ length: CLIENTS }, (_, index) =>
       runClient(world, expectations, `c${index}`, abort.signal).catch(fail),
     )
+
     users.run(abort.signal).catch(fail)
     runEngine(world, ending.signal).catch(fail)
+
     const faults = runFaults(world, abort.signal).catch(fail)
-    if (world.rng.next() < NODE_LOSS_CHANCE)
+    if (world.rng.next() < NODE_LOSS_CHANCE) {
       world.clock.after(chaosMs * (0.2 + 0.8 * world.rng.next()), () => {
         deadNode = destroyNode(world)
         watchReplicaRemovals(world, deadNode, (problem) => problems.push(problem))
       })
+    }
+
     await world.clock.run(chaosMs)
     abort.abort(new KeelsonError('CANCELLED', 'the end of chaos'))
     faults
       .then(() => heal(world))
       .then(() => users.leave())
       .catch(fail)
+
     let waiting = clients.length
     for (const client of clients) client.then(() => waiting--)
     await runUntilIdle(world, CALM_MS, () => {
@@ -87,12 +95,15 @@ export async function simulate(seed: number, chaosMs = CHAOS_MS): Promise<Verdic
     noteUnreadyVolumes(world)
     if (waiting > 0) problems.push(`${waiting} clients still wait for an answer`)
     if (deadNode) problems.push(...(await recover(world, expectations, deadNode, fail)))
+
     problems.push(...checkWorld(world, expectations), ...users.problems())
     problems.push(...(await checkBridges(world)), ...checkRouting(world))
     losses = await loseEverywhere(world, expectations, fail)
     problems.push(...checkLosses(world, losses))
   }
+
   ending.abort(new KeelsonError('CANCELLED', 'the end'))
+
   const operations = [...(world.state()?.operations.values() ?? [])].map(({ kind }) => kind)
   const trace = world.history()
   const end = world.close()
@@ -121,6 +132,7 @@ async function recover(
     noteUnreadyVolumes(world)
     problems.push(...check())
   }
+
   deleteLostNode(world, expectations, name).catch(fail)
   await runUntilIdle(world, RECOVERY_MS, () => checkWorld(world, expectations))
   noteUnreadyVolumes(world)
@@ -129,9 +141,11 @@ async function recover(
 }
 
 function noteUnreadyVolumes(world: World): void {
-  for (const { meta, status } of world.state()?.volumes.values() ?? [])
-    if (status.phase !== 'Ready')
+  for (const { meta, status } of world.state()?.volumes.values() ?? []) {
+    if (status.phase !== 'Ready') {
       world.note(`status of volume/${meta.name}: ${JSON.stringify(status)}`)
+    }
+  }
 }
 
 /** Every host takes snapshots, loses one, and has to say so, first to itself and then to others. */
@@ -142,12 +156,15 @@ async function loseEverywhere(
 ): Promise<readonly Loss[]> {
   for (const { kind, name, state } of expectations.values()) {
     if (kind !== 'volume' || state !== 'present') continue
+
     const named = { name: `${name}-last`, labels: {}, dryRun: false }
     request(world, ({ admission }) =>
       createSnapshotCommand(admission, 'user/sim', named, name),
     ).catch(fail)
   }
+
   await world.clock.run(SNAPSHOT_MS)
+
   const losses = loseSnapshots(world)
   await world.clock.run(LOSS_MS)
   heal(world).catch(fail)

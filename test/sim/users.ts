@@ -49,16 +49,21 @@ export function createUsers(world: World): Users {
   function writeOn(host: SimulatedHost): void {
     for (const { uid, name, role, suspended } of host.replicated.list()) {
       if (role !== 'Primary' || suspended.length > 0) continue
+
       const known = acknowledged.get(uid) ?? new Set<number>()
       acknowledged.set(uid, known)
+
       if (writers.get(uid) !== host.name) {
         writers.set(uid, host.name)
         const lost = [...known].filter((at) => host.replicated.read(uid, at) === undefined)
         const text = `${host.name} misses ${lost.length} writes of ${name}`
         if (lost.length > 0) missed.push({ name, text })
       }
+
       offset += BLOCK_BYTES
+
       const at = offset
+
       // A write that fails may or may not be there; only an answer is a promise.
       host.replicated.write(uid, at, 'written').then(
         () => known.add(at),
@@ -92,6 +97,7 @@ function namesGivenUp({ events }: StateView): ReadonlySet<string> {
   const told = [...events.values()].filter(
     ({ message, reason }) => reason === 'VolumeAttached' && message.endsWith('are discarded'),
   )
+
   return new Set(told.map(({ subject }) => subject.slice('volume/'.length)))
 }
 
@@ -105,8 +111,10 @@ async function changeHands(world: World): Promise<void> {
     const { attachments = [], replicas = [] } = volume?.status ?? {}
     const name = volume?.meta.name ?? 'none'
     const [attachment] = attachments
-    if (attachment)
+    if (attachment) {
       return admission.plain('DetachVolume', ACTOR, { volume: name, node: attachment.node })
+    }
+
     const places = [...replicas, ...world.hosts.map((host) => ({ node: host.name }))]
     const node = places[Math.floor(where * places.length)]!.node
     return admission.plain('AttachVolume', ACTOR, { volume: name, node, sharedMs: 0, force: false })
@@ -122,8 +130,11 @@ async function detachAll(world: World): Promise<void> {
         .map(({ name }) => ({ volume: meta.name, node: name })),
     )
     if (state && attached.length === 0) return
-    for (const attachment of attached)
+
+    for (const attachment of attached) {
       await request(world, ({ admission }) => admission.plain('DetachVolume', ACTOR, attachment))
+    }
+
     await sleep(world.clock, 1_000)
   }
 }
@@ -138,20 +149,24 @@ function compare(
   acknowledged: ReadonlyMap<string, ReadonlySet<number>>,
 ): string[] {
   if (!isReplicated(volume)) return []
+
   const { name } = volume.meta
   const contents = volume.status.replicas.filter(isDiskful).map(({ node }) => {
     const host = world.hosts.find((one) => one.name === node)
     const found = [...(host?.disk.pools.values() ?? [])].flatMap(({ volumes }) =>
       [...volumes.values()].filter((one) => one.name === name),
     )
+
     return { node, uid: found[0]?.uid ?? '', content: found[0]?.content ?? new Map() }
   })
+
   return contents.flatMap(({ node, uid, content }) => {
     const lost = [...(acknowledged.get(uid) ?? [])].filter((offset) => !content.has(offset))
     const first = contents[0]!
     const differs =
       content.size !== first.content.size ||
       [...content].some(([offset, data]) => first.content.get(offset) !== data)
+
     return [
       ...(lost.length > 0 ? [`${node} has lost ${lost.length} writes of ${name}`] : []),
       ...(differs ? [`${node} and ${first.node} differ in ${name}`] : []),

@@ -49,15 +49,19 @@ export function createVirtualClock(startMs: number): VirtualClock {
     async run(durationMs) {
       const end = now + durationMs
       await settle()
+
       while (heap.length > 0 && heap[0]!.at <= end) {
         const entry = pop(heap)
         if (entry.cancelled) continue
+
         now = entry.at
         entry.callback()
+
         // From within a microtask, the next tick comes once no other microtask is left.
         await new Promise(process.nextTick)
         for (const check of checks) check()
       }
+
       now = end
     },
   }
@@ -72,7 +76,10 @@ function push(heap: Entry[], entry: Entry): void {
   let at = heap.length - 1
   while (at > 0) {
     const parent = (at - 1) >> 1
-    if (before(heap[parent]!, heap[at]!)) break
+    if (before(heap[parent]!, heap[at]!)) {
+      break
+    }
+
     ;[heap[parent], heap[at]] = [heap[at]!, heap[parent]!]
     at = parent
   }
@@ -82,12 +89,19 @@ function pop(heap: Entry[]): Entry {
   const first = heap[0]!
   const last = heap.pop()!
   if (heap.length === 0) return first
+
   heap[0] = last
+
   for (let at = 0; ; ) {
     let least = at
-    for (const child of [2 * at + 1, 2 * at + 2])
+    for (const child of [2 * at + 1, 2 * at + 2]) {
       if (child < heap.length && before(heap[child]!, heap[least]!)) least = child
-    if (least === at) return first
+    }
+
+    if (least === at) {
+      return first
+    }
+
     ;[heap[at], heap[least]] = [heap[least]!, heap[at]!]
     at = least
   }

@@ -58,10 +58,15 @@ async function step(
   const dice = rng.next()
   const ask = (make: (term: Term) => Command) => request(world, make)
   if (volume && dice < 0.2) {
-    if (await ask(({ admission }) => admission.plain('DeleteVolume', ACTOR, { name: volume.name })))
+    if (
+      await ask(({ admission }) => admission.plain('DeleteVolume', ACTOR, { name: volume.name }))
+    ) {
       volume.state = 'deleted'
+    }
+
     return
   }
+
   if (volume && dice < 0.35) {
     const sizeBytes = volume.sizeBytes + GIB
     const grown = await ask(({ admission }) =>
@@ -70,38 +75,50 @@ async function step(
     if (grown) volume.sizeBytes = sizeBytes
     return
   }
+
   if (volume && dice < 0.45) {
     const named = { name: fresh, labels: {}, dryRun: false }
-    if (await ask(({ admission }) => createSnapshotCommand(admission, ACTOR, named, volume.name)))
+    if (await ask(({ admission }) => createSnapshotCommand(admission, ACTOR, named, volume.name))) {
       expectations.set(fresh, { kind: 'snapshot', name: fresh, state: 'present', sizeBytes: 0 })
+    }
+
     return
   }
+
   if (snapshot && dice < 0.5) {
     if (
       await ask(({ admission }) =>
         admission.plain('DeleteSnapshot', ACTOR, { name: snapshot.name }),
       )
-    )
+    ) {
       snapshot.state = 'deleted'
+    }
+
     return
   }
+
   if (snapshot && dice < 0.55) return restore(world, expectations, snapshot.name, fresh)
+
   if (snapshot && dice < 0.58) {
     await ask(({ admission }) =>
       admission.plain('RollbackSnapshot', ACTOR, { snapshot: snapshot.name }),
     )
+
     return
   }
+
   if (volume && dice < 0.62) return clone(world, expectations, volume.name, fresh)
   if (volume && dice < 0.7) return move(world, volume.name)
   if (volume && dice > 0.94) return tendReplicas(world, volume.name)
   if (dice < 0.71) return rebalance(world)
   if (dice < 0.72) return maintain(world)
+
   if (dice < 0.76) {
     const bridges = [...expectations.values()].filter(
       ({ kind, name, state }) =>
         kind === 'bridge' && state === 'present' && name.includes(`/${id}-`),
     )
+
     return useBridges(
       world,
       expectations,
@@ -109,12 +126,15 @@ async function step(
       bridges.map(({ name }) => name),
     )
   }
+
   if (dice < 0.78) return useRouting(world, fresh)
+
   if (dice < 0.85) {
     const machines = mine.filter(({ kind, state }) => kind === 'machine' && state === 'present')
     const names = machines.map(({ name }) => name)
     return useMachines(world, expectations, fresh, names)
   }
+
   await create(world, expectations, fresh)
 }
 
@@ -128,6 +148,7 @@ async function move(world: World, volume: string): Promise<void> {
     return admission.plain('MoveReplica', ACTOR, { volume, fromNode, toNode: '', toPool: '' })
   })
   if (!begun || rng.next() < 0.7) return
+
   await sleep(clock, rng.next() * 2_000)
   await request(world, ({ admission, pipeline }) => {
     const { move: under } = findVolume(pipeline.state, volume).status
@@ -144,7 +165,9 @@ async function tendReplicas(world: World, volume: string): Promise<void> {
       ? admission.plain('VerifyVolume', ACTOR, { volume })
       : admission.plain('AddReplica', ACTOR, { volume, node: '', pool: '' }),
   )
+
   if (dice < 0.8) return
+
   await sleep(clock, rng.next() * 2_000)
   await request(world, ({ admission, pipeline }) => {
     const operation = pipeline.state.runningOperation('ReplicaAdd', `volume/${volume}`)
@@ -187,6 +210,7 @@ async function rebalance(world: World): Promise<void> {
         after: index % 3 === 2 ? [index] : [],
       }
     })
+
     const plan = {
       id: 'plan',
       objective: 'Spread' as const,
@@ -197,6 +221,7 @@ async function rebalance(world: World): Promise<void> {
       summary: '',
       resourceVersion: 0,
     }
+
     return admission.plain('ApplyRebalance', ACTOR, { plan, limits: NO_LIMITS })
   })
 }
@@ -209,6 +234,7 @@ async function maintain(world: World): Promise<void> {
   const labels = hasPods
     ? { setLabels: { [EVICTS_LABEL]: 'true' }, removeLabels: [] }
     : { setLabels: {}, removeLabels: [EVICTS_LABEL] }
+
   await request(world, ({ admission }) => admission.plain('UpdateNode', ACTOR, { node, ...labels }))
   await request(world, ({ admission }) =>
     admission.plain('DrainNode', ACTOR, { node, concurrency: 0 }),
@@ -227,8 +253,9 @@ async function create(world: World, expectations: Expectations, name: string): P
   const replicas = 1 + Math.floor(rng.next() * 3)
   const spec = { sizeBytes, replicas, storageClass: '', pool: '', nodes: [], sourceSnapshot: '' }
   const named = { name, labels: {}, dryRun: false, tenant: '' }
-  if (await request(world, ({ admission }) => createVolumeCommand(admission, ACTOR, named, spec)))
+  if (await request(world, ({ admission }) => createVolumeCommand(admission, ACTOR, named, spec))) {
     expectations.set(name, { kind: 'volume', name, state: 'present', sizeBytes })
+  }
 }
 
 async function restore(
@@ -246,14 +273,16 @@ async function restore(
       dryRun: false,
     }),
   )
+
   const size = world.coordinator()?.().pipeline.state.volumes.get(volume)?.spec.sizeBytes
-  if (restored)
+  if (restored) {
     expectations.set(volume, {
       kind: 'volume',
       name: volume,
       state: 'present',
       sizeBytes: size ?? 0,
     })
+  }
 }
 
 /** The copy is in a size of its own, so that a repeated request means the same. */

@@ -96,16 +96,20 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
       : undefined
 
   const problems = new Set<string>()
+
   function report(problem: string): void {
     if (!problems.has(problem)) world.note(`PROBLEM ${problem}`)
+
     problems.add(problem)
   }
 
   const volumeListeners: ((volume: Volume) => void)[] = []
+
   /** Reads the store instead of the feed, which misses what a crashed coordinator committed. */
   function afterCommit({ operations }: Transaction): KeelsonError | undefined {
     for (const operation of operations) {
       if (operation.type !== 'put') continue
+
       const { key, value } = operation
 
       if (key.startsWith('event/')) {
@@ -115,6 +119,7 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
         for (const listener of volumeListeners) listener(JSON.parse(value).r)
       }
     }
+
     return storeFault()
   }
 
@@ -151,6 +156,7 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
     },
     async startCoordinator() {
       if (terms) return
+
       const started = await startInProcess({
         clock,
         rng,
@@ -161,11 +167,13 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
           delay: { clock, delayMs: () => rng.next() * world.storeDelayMs },
         },
       })
+
       terms = started
       world.note('coordinator serves')
     },
     crashCoordinator() {
       if (!terms) return
+
       const dead = terms
       terms = undefined
       incarnation++
@@ -181,6 +189,7 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
       terms = undefined
     },
   }
+
   const transfers = createFakeTransferNetwork(clock, 2 ** 32)
   const originals: Originals = { volumes: new Map(), snapshots: new Map() }
   const peers = createPeerNetwork(clock, rng, replication.isLinked)
@@ -202,5 +211,6 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
       report,
     }),
   )
+
   return Object.assign(world, { hosts })
 }

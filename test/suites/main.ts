@@ -18,13 +18,16 @@ const { values } = parseArgs({
     tier: { type: 'string', multiple: true, default: [...TIERS] },
   },
 })
+
 const startedAt = Date.now()
 try {
   const inTiers = PARTS.filter(({ tier }) => values.tier.includes(tier))
   if (inTiers.length === 0) throw new Error(`--tier must be one of ${TIERS.join(', ')}`)
+
   const eligible = values.short ? shortParts(inTiers) : inTiers
   const parts = selectParts(eligible, values.only)
   if (parts.some(({ tier }) => tier !== 'test')) checkPrerequisites(parts)
+
   const outcomes = await runTiers(parts, { run: runTier, print })
   process.stdout.write(`\n${summarize(outcomes, Date.now() - startedAt)}\n`)
   process.exitCode = outcomes.every(({ failed }) => failed === 0) ? 0 : 1
@@ -41,6 +44,7 @@ async function runTier(parts: readonly Part[]): Promise<Outcome[]> {
   const { tier } = parts[0]!
   const tierStartedAt = Date.now()
   installToolsOf(parts, tier)
+
   const outcomes = await runParts(parts, { print })
   print(`make ${tier} ${describeTime(outcomes, Date.now() - tierStartedAt)}`)
   return outcomes

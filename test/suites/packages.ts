@@ -157,8 +157,10 @@ export function installTools(paths: readonly string[], tier: Tier = 'integration
     .filter(([tool]) => !directories.some((directory) => existsSync(resolve(directory, tool))))
     .map(([, name]) => name)
   if (missing.length === 0) return
-  if (process.getuid?.() !== 0)
+
+  if (process.getuid?.() !== 0) {
     throw new Error(`the suites need ${missing.join(', ')}, and root to install them`)
+  }
 
   process.stderr.write(
     `Installing Debian packages, with their services stopped and disabled: ${missing.join(', ')}\n`,

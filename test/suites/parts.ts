@@ -5,7 +5,6 @@ import { TEST_FILES, type TestFilePart } from './test-files.ts'
 /** The tiers, named after their make targets; `test/README.md` describes them. */
 export const TIERS = ['test', 'integration'] as const
 
-/** One of them. */
 export type Tier = (typeof TIERS)[number]
 
 /** A part of a tier. */
@@ -52,6 +51,7 @@ function image(name: string, option: string[], after: string[]): Definition {
 function tests(name: TestFilePart, load: number, after: string[] = []): Definition {
   const files = TEST_FILES.get(name)
   if (!files) throw new Error(`the part "${name}" has no test files`)
+
   const command = ['vitest', 'run']
   return { name, load, after, topics: [name], command, tests: files, isVitest: true }
 }

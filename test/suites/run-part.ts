@@ -52,15 +52,18 @@ export async function runPart(
   const child = spawn('bash', ['-c', `{ ${MEASURED}; } 2>&1`, 'part', ...command], {
     stdio: ['ignore', 'pipe', 'inherit', 'pipe'],
   })
+
   const ended = new Promise<number | null>((resolve, reject) => {
     child.once('error', reject)
     child.once('close', resolve)
   })
+
   const [exitCode, output, times] = await Promise.all([
     ended,
     readOutput(child.stdio[1]!, onLine),
     text(child.stdio[3] as NodeJS.ReadableStream),
   ])
+
   const whole = exitCode === 0 ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 }
   return {
     name: part.name,
@@ -83,6 +86,7 @@ async function readOutput(
     lines.push(line)
     if (line.trim() !== '') onLine(line)
   }
+
   return lines.join('\n')
 }
 
@@ -119,12 +123,14 @@ interface VitestTest {
 async function readReport(file: string, isGreen: boolean) {
   const json = await readFile(file, 'utf8').catch(() => undefined)
   if (json === undefined) return { passed: 0, failed: 1 }
+
   const report = JSON.parse(json) as VitestReport
   const { numPassedTests: passed, numFailedTests, numPendingTests, numTodoTests } = report
   const broken = report.testResults.filter(
     ({ status, assertionResults }) =>
       status === 'failed' && assertionResults.every((test) => test.status !== 'failed'),
   )
+
   const failed = numFailedTests + broken.length
   return {
     passed,

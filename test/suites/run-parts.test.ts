@@ -24,6 +24,7 @@ it('prints the latest output of a running part every minute, and stops with it',
   const running = runParts([{ name: 'slow', topics: [], load: 1, command }], {
     print: (line) => lines.push(line),
   })
+
   try {
     await expect.poll(outputOfOneMinute).toMatch(/0 of 1 parts done; running:\n +slow .* halfway/)
   } finally {

@@ -37,8 +37,10 @@ export async function runParts<P extends Runnable>(
   using reports = mkdtempDisposableSync(join(tmpdir(), 'keelson-reports-'))
   using cleanup = new DisposableStack()
   cleanup.use(stopDescendantsOnSigterm())
+
   const printProgress = (): void =>
     print(describeProgress([...active.keys()], outcomes.length, parts.length, Date.now()))
+
   cleanup.adopt(setInterval(printProgress, PROGRESS_INTERVAL_MS), clearInterval)
 
   function end(outcome: Outcome): void {
@@ -47,6 +49,7 @@ export async function runParts<P extends Runnable>(
     progress[outcome.failed === 0 ? 'passed' : 'failed'].add(outcome.name)
 
     if (outcome.failed > 0) print(outcome.output)
+
     print(describeOutcome(outcome))
   }
 
@@ -55,6 +58,7 @@ export async function runParts<P extends Runnable>(
     const outcome = await runPart(part, report, (line) => {
       activity.lastLine = line
     })
+
     await onEnd?.(part, outcome)
 
     active.delete(activity)

@@ -12,6 +12,7 @@ it('takes the suites of a topic, what they need, and the tests whose path has th
   const names = namesOf('storage')
   expect(names).toEqual(expect.arrayContaining(['images', 'ZFS modules', 'units', 'lab: drbd']))
   expect(names).not.toContain('checks')
+
   const units = selectParts(PARTS, 'storage').find(({ name }) => name === 'units')
   expect(units?.tests).toContain('agent/src/storage/pools/fake.test.ts')
   expect(units?.tests?.every((path) => path.includes('storage'))).toBe(true)

@@ -26,6 +26,7 @@ function descendantsOf(root: number): number[] {
   const children = Map.groupBy(pids, parentOf)
   const below = (pid: number): number[] =>
     (children.get(pid) ?? []).flatMap((child) => [child, ...below(child)])
+
   return below(root)
 }
 

@@ -17,6 +17,7 @@ it('ends with what failed and why, then the sum', () => {
     { name: 'adds', durationMs: 2000, failure: '' },
     { name: 'divides', durationMs: 1000, failure: 'Error: 1\n  2\n  3\n  4\n  at file.ts' },
   ]
+
   expect(summarize([{ ...OUTCOME, tests }], 61_000).split('\n')).toEqual([
     'The slowest tests:',
     '   0 min  2 s  units: adds',

@@ -27,6 +27,7 @@ export function describeProgress(
     const output = stripVTControlCharacters(lastLine).trim().slice(0, PROGRESS_COLUMNS)
     return `    ${name.padEnd(20)}  ${time(now - startedAt)}  ${output}`.trimEnd()
   })
+
   return [`  ${ended} of ${total} parts done; running:`, ...lines].join('\n')
 }
 
@@ -45,6 +46,7 @@ export function summarize(outcomes: readonly Outcome[], wallMs: number): string 
   const tests = outcomes.flatMap(({ name, tests }) =>
     tests.map((test) => ({ ...test, part: name })),
   )
+
   const failed = tests
     .filter(({ failure }) => failure !== '')
     .flatMap(({ part, name, failure }) => [
@@ -54,17 +56,23 @@ export function summarize(outcomes: readonly Outcome[], wallMs: number): string 
         .slice(0, FAILURE_LINES)
         .map((line) => `    ${line.trim()}`),
     ])
+
   const silent = outcomes.filter(
     ({ failed, tests }) => failed > 0 && tests.every(({ failure }) => failure === ''),
   )
-  for (const { name, output } of silent)
+
+  for (const { name, output } of silent) {
     failed.push(`  ${name}`, ...lastLines(output).map((line) => `    ${line.trim()}`))
+  }
+
   const slowest = tests
     .sort((a, b) => b.durationMs - a.durationMs)
     .slice(0, SHOWN)
     .map(({ name, part, durationMs }) => `  ${time(durationMs)}  ${part}: ${name}`)
+
   const sum = (of: (outcome: Outcome) => number) =>
     outcomes.reduce((total, outcome) => total + of(outcome), 0)
+
   return [
     ...(slowest.length > 0 ? ['The slowest tests:', ...slowest] : []),
     ...(failed.length > 0 ? ['The failed tests:', ...failed] : []),

@@ -43,13 +43,17 @@ it.each([
       parts.map(({ name }) => ({ ...outcome, name, failed: name === failing ? 1 : 0 })),
     print: () => undefined,
   })
+
   expect(outcomes.map(({ name }) => name)).toEqual(expected.map(({ name }) => name))
 })
 
 it('names a missing prerequisite of make integration before it installs anything', () => {
   using tools = mkdtempDisposableSync(join(tmpdir(), 'keelson-tools-'))
-  for (const tool of ['id', 'uname', 'find', 'make'])
+
+  for (const tool of ['id', 'uname', 'find', 'make']) {
     symlinkSync(`/usr/bin/${tool}`, join(tools.path, tool))
+  }
+
   const options = { env: { PATH: tools.path }, encoding: 'utf8' } as const
   const { status, stderr } = spawnSync('make', ['--always-make', 'integration'], options)
   expect(status).toBe(2)

@@ -16,8 +16,10 @@ export async function runTiers(parts: readonly Part[], runner: TierRunner): Prom
       runner.print(`make ${tier} did not run, because an earlier tier failed`)
       continue
     }
+
     runner.print(`make ${tier}: ${members.length} parts`)
     outcomes.push(...(await runner.run(members)))
   }
+
   return outcomes
 }

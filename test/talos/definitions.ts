@@ -60,6 +60,7 @@ export const RESOURCE_TYPES: readonly string[] = Object.keys(FIELDS).filter(
 /** Fields of a resource that Talos does not have, with their place; none for a true one. */
 export function unpublishedFields(place: string, spec: unknown): readonly string[] {
   if (typeof spec !== 'object' || spec === null || Array.isArray(spec)) return []
+
   const known = new Set(FIELDS[place]?.split(' '))
   return Object.entries(spec).flatMap(([field, value]) =>
     known.has(field) ? unpublishedFields(`${place} ${field}`, value) : [`${place} ${field}`],

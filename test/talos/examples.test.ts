@@ -21,6 +21,7 @@ it('runs every example without changing a node', async () => {
       schematic: DRBD,
     }),
   )
+
   using talos = await startFakeTalos(nodes)
 
   await using directory = await temporaryDirectory()
@@ -51,6 +52,7 @@ it('runs every example without changing a node', async () => {
       else delete nodes[0]!.hardware
     },
   }
+
   await expectSuccess(surroundings, await examplesAt('talos'))
 
   expect(talos.log).toEqual([])

@@ -59,18 +59,21 @@ export function createFakeNode(address: string, changes: Partial<FakeNode> = {})
 /** All resources except the machine configuration. */
 export function resourcesOf(node: FakeNode): readonly Resource[] {
   if (node.hardware) return node.hardware.resources
+
   const { hostname, isEtcdHealthy, schematic, stage } = node
   const etcd = {
     running: !node.isEtcdWaiting,
     healthy: isEtcdHealthy === true,
     unknown: isEtcdHealthy === undefined,
   }
+
   const ready = etcd.healthy || etcd.unknown
   const extensions = [
     ...node.extensions.map((name) => ({ name, version: node.version })),
     ...(schematic ? [{ name: 'schematic', version: schematic, author: 'Image Factory' }] : []),
     ...(node.extensions.length > 0 ? [{ name: 'modules.dep' }] : []),
   ]
+
   return [
     ...(node.resources ?? []),
     resource('HostnameStatuses.net.talos.dev', 'hostname', { hostname }, 'network'),
@@ -83,7 +86,6 @@ export function resourcesOf(node: FakeNode): readonly Resource[] {
   ]
 }
 
-/** Makes a resource. */
 export function resource(type: string, id: string, spec: object, namespace = 'runtime'): Resource {
   return { metadata: { namespace, type, id }, spec }
 }

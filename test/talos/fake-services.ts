@@ -48,8 +48,11 @@ export function stateMethods(state: FakeTalosState): Record<string, FakeMethod> 
         requireRole(state, 'os:admin')
         return [...configOf('persistent', node.stagedConfig), ...configOf('v1alpha1', node.config)]
       }
-      if (!hasType(node.version, type))
+
+      if (!hasType(node.version, type)) {
         fail(status.PERMISSION_DENIED, `resource type "${type}" is not supported`)
+      }
+
       return resourcesOf(node)
         .filter(({ metadata }) => metadata.namespace === namespace && metadata.type === type)
         .map(({ metadata, spec }) => {
@@ -65,9 +68,11 @@ export function stateMethods(state: FakeTalosState): Record<string, FakeMethod> 
 
 function configOf(id: string, yaml: string | undefined): ListResponse[] {
   if (yaml === undefined) return []
+
   const protoSpec = Buffer.from(
     MachineConfigSpec.encode({ yamlMarshalled: Buffer.from(yaml) }).finish(),
   )
+
   return [ListResponse.fromPartial({ resource: { metadata: { id }, spec: { protoSpec } } })]
 }
 
@@ -75,6 +80,7 @@ function configOf(id: string, yaml: string | undefined): ListResponse[] {
 export function readingMethods(state: FakeTalosState): Record<string, FakeMethod> {
   const proc = (node: FakeNode, file: string): string =>
     readFileSync(join(node.hardware!.sysroot, 'proc', file), 'utf8')
+
   return {
     cpuInfo: (node) => ({
       messages: [{ cpuInfo: proc(node, 'cpuinfo').trim().split('\n\n').map(cpuOf) }],
@@ -92,8 +98,11 @@ export function readingMethods(state: FakeTalosState): Record<string, FakeMethod
         : fail(status.UNKNOWN, `lstat ${root}: no such file or directory`),
     read(node, { path }: { path: string }) {
       requireRole(state, 'os:admin')
-      if (path === '/proc/sys/kernel/random/boot_id')
+
+      if (path === '/proc/sys/kernel/random/boot_id') {
         return [{ bytes: Buffer.from(`${node.bootId}\n`) }]
+      }
+
       return fail(status.NOT_FOUND, `stat ${path}: no such file or directory`)
     },
     etcdMemberList() {
@@ -102,6 +111,7 @@ export function readingMethods(state: FakeTalosState): Record<string, FakeMethod
         peerUrls: [`https://${address}:2380`],
         isLearner: false,
       }))
+
       return { messages: [{ members }] }
     },
   }
@@ -118,6 +128,7 @@ export function changingMethods(state: FakeTalosState): Record<string, FakeMetho
   async function restart(node: FakeNode, stage: string, image?: FakeImage): Promise<void> {
     node.stage = stage
     state.log.push(`${node.address} ${stage}`)
+
     const bootId = await node.powerCycle()
     const config = node.stagedConfig ?? node.config
     Object.assign(node, image, { bootId, config, stagedConfig: undefined, stage: 'running' })
@@ -131,11 +142,14 @@ export function changingMethods(state: FakeTalosState): Record<string, FakeMetho
     ) {
       requireRole(state, 'os:admin')
       if (request.mode !== ApplyMode.STAGED) fail(status.UNIMPLEMENTED, 'the fake only stages')
+
       const config = Buffer.from(request.data).toString()
       await state
         .validate?.(config)
         .catch(({ message }: Error) => fail(status.INVALID_ARGUMENT, message))
+
       if (request.dryRun) return
+
       node.stagedConfig = config
       state.log.push(`${node.address} staged`)
     },

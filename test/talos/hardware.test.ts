@@ -29,8 +29,10 @@ beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'keelson-talos-'))
   sysroot = join(directory, 'root')
   cpSync(fileURLToPath(TREE), sysroot, { recursive: true, verbatimSymlinks: true })
+
   const release = 'ID=talos\nVERSION_ID=v1.13.6\nPRETTY_NAME="Talos (v1.13.6)"\n'
   writeFileSync(join(sysroot, 'etc/os-release'), release)
+
   const resources = parseAllDocuments(RESOURCES_YAML).map((document) => document.toJS())
   host = await startFakeTalos([createFakeNode('10.0.0.5', { hardware: { resources, sysroot } })])
   writeFileSync(join(directory, 'talosconfig'), host.talosconfig)
@@ -63,6 +65,7 @@ function isNamed(path: string, { meta }: HardwareSection): boolean {
   const words = meta.gaps.flatMap((gap) =>
     `${gap.path.split('.')[1]} ${gap.reason}`.split(/[^A-Za-z]+/),
   )
+
   return path
     .split('.')
     .slice(1)
@@ -74,22 +77,28 @@ describe('a host that both describe', () => {
     const { code, stdout, stderr } = await keelson(
       'talos hardware --talosconfig talosconfig -o json',
     )
+
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
+
     const report = HardwareInventory.fromJSON(JSON.parse(stdout))
     const talos = hardwareInventoryCodec.read(report, 'talos')
     const agent = await collectInventory({ sysroot, clock: systemClock, node: 'r660-2s' })
     expect(talos.node).toBe(agent.node)
     expect(talos.sections.map(({ name }) => name)).toEqual(agent.sections.map(({ name }) => name))
+
     const unnamed: string[] = []
     let equal = 0
     for (const [index, section] of talos.sections.entries()) {
       const told = leaves(section.facts ?? {}, [section.name])
       for (const [path, value] of leaves(agent.sections[index]?.facts ?? {}, [section.name])) {
-        if (told.get(path) === value) equal++
-        else if (!isNamed(path, section))
+        if (told.get(path) === value) {
+          equal++
+        } else if (!isNamed(path, section)) {
           unnamed.push(`${path}: agent ${String(value)}, Talos ${String(told.get(path))}`)
+        }
       }
     }
+
     expect(unnamed).toEqual([])
     expect(equal).toBeGreaterThan(250)
   })
@@ -118,6 +127,7 @@ describe('asking a host', () => {
     const { code, stderr } = await keelson(
       'talos hardware --talosconfig talosconfig --node 10.9.9.9',
     )
+
     expect(code).toBe(9)
     expect(stderr).toMatch(/no route to that node/)
   })

@@ -35,6 +35,7 @@ export interface FakeTalos extends FakeTalosState, Disposable {
 export async function startFakeTalos(nodes: readonly FakeNode[]): Promise<FakeTalos> {
   const parts = { clock: systemClock, rng: systemRng }
   const authority = await loadAuthority(await createAuthority({ name: 'talos', ...parts }), parts)
+
   const issue = async (usage: 'serverAuth' | 'clientAuth') => {
     const keys = await crypto.subtle.generateKey('Ed25519', true, ['sign', 'verify'])
     const { privateKey, publicKey } = keys as webcrypto.CryptoKeyPair
@@ -44,6 +45,7 @@ export async function startFakeTalos(nodes: readonly FakeNode[]): Promise<FakeTa
     const pem = (label: string) => `-----BEGIN ${label}-----\n${der}\n-----END ${label}-----\n`
     return { certificate: await authority.sign(request), pem }
   }
+
   const own = await issue('serverAuth')
   const user = await issue('clientAuth')
   const state: FakeTalosState = { nodes, role: 'os:admin', images: new Map(), log: [] }
@@ -51,6 +53,7 @@ export async function startFakeTalos(nodes: readonly FakeNode[]): Promise<FakeTa
   const machine = { ...readingMethods(state), ...changingMethods(state) }
   server.addService(StateService as never, proxied(state, stateMethods(state)))
   server.addService(MachineServiceService as never, proxied(state, machine))
+
   const credentials = ServerCredentials.createSsl(
     Buffer.from(authority.certificatePem),
     [
@@ -61,11 +64,13 @@ export async function startFakeTalos(nodes: readonly FakeNode[]): Promise<FakeTa
     ],
     true,
   )
+
   const port = await new Promise<number>((resolve, reject) =>
     server.bindAsync('127.0.0.1:0', credentials, (error, bound) =>
       error ? reject(error) : resolve(bound),
     ),
   )
+
   const address = `127.0.0.1:${port}`
   const base64 = (text: string) => Buffer.from(text).toString('base64')
   const context = {
@@ -75,6 +80,7 @@ export async function startFakeTalos(nodes: readonly FakeNode[]): Promise<FakeTa
     crt: base64(user.certificate),
     key: base64(user.pem('ED25519 PRIVATE KEY')),
   }
+
   const talosconfig = stringify({ context: 'lab', contexts: { lab: context } })
   return Object.assign(state, {
     address,
@@ -99,10 +105,13 @@ export function proxied(
       const [wanted] = [...call.metadata.get('node'), ...call.metadata.get('nodes')]
       const node = state.nodes.find(({ address }) => wanted === undefined || address === wanted)
       if (!node || node.stage === 'off') fail(status.UNAVAILABLE, 'no route to that node')
+
       // The backup role may list etcd's members too.
       if (method !== methods.etcdMemberList) requireRole(state, 'os:reader')
+
       const response = await method(node, call.request)
       if (respond) return respond(null, response ?? {})
+
       for (const message of response as unknown[]) call.write(message)
       call.end()
     } catch (error) {
@@ -110,6 +119,7 @@ export function proxied(
       else call.emit('error', error)
     }
   }
+
   return Object.fromEntries(
     Object.entries(methods).map(([name, method]) => [name, handle.bind(undefined, method)]),
   ) as never

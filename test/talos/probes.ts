@@ -57,11 +57,14 @@ export function onNode<T>(
 /** The answers by probe and role. `login` returns a talosconfig for a role. */
 export async function probeApi(login: (role: Role) => Promise<string>): Promise<object> {
   const answers: Record<string, object> = {}
-  for (const role of ROLES)
+  for (const role of ROLES) {
     await onNode(await login(role), async (talos) => {
-      for (const [name, probe] of Object.entries(PROBES))
+      for (const [name, probe] of Object.entries(PROBES)) {
         answers[name] = { ...answers[name], [role]: await probe(talos).catch(describeError) }
+      }
     })
+  }
+
   return answers
 }
 

@@ -40,6 +40,7 @@ describe.skipIf(lacksParts('the real Talos API', ...TALOS_PARTS))('real Talos', 
     installTools(['test/talos/guest'])
     keelson = stack.use(await createWorkstation('', systemClock))
     guest = stack.use(await startTalosGuest(keelson.path('')))
+
     const { registry } = stack.use(await startInitTools(keelson.path('')))
 
     // The guest runs no Kubernetes, so nothing listens at its endpoint.
@@ -49,8 +50,9 @@ describe.skipIf(lacksParts('the real Talos API', ...TALOS_PARTS))('real Talos', 
     await vi.waitFor(() => keelson.ok(`${init} --dry-run`), POLLING)
   })
   afterEach(async ({ task }) => {
-    if (task.result?.state === 'fail')
+    if (task.result?.state === 'fail') {
       process.stderr.write((await guest.readConsole()).slice(-8_000))
+    }
   })
   afterAll(() => stack.disposeAsync())
 
@@ -89,6 +91,7 @@ describe.skipIf(lacksParts('the real Talos API', ...TALOS_PARTS))('real Talos', 
       await recordAnswers(answers)
       await onNode(await read('talosconfig'), recordResources)
     }
+
     expect(answers).toEqual(await readRecordedAnswers())
   })
 

@@ -20,6 +20,7 @@ it('answers each role as the real API did', async () => {
     talos.role = role
     return talos.talosconfig
   })
+
   expect(answers).toEqual(await readRecordedAnswers())
 })
 
@@ -28,6 +29,7 @@ it("knows every field of the real node's resources, and serves a hardware report
   expect(resources.flatMap(({ metadata, spec }) => unpublishedFields(metadata.type, spec))).toEqual(
     [],
   )
+
   const sysroot = join(import.meta.dirname, '../../agent/src/hardware/fixtures/r660-2s')
   const node = createFakeNode(GUEST_ADDRESS, { ...GUEST, hardware: { resources, sysroot } })
   using talos = await startFakeTalos([node])

@@ -28,12 +28,15 @@ export async function readRecordedAnswers(): Promise<object> {
 /** Stores the resources that Keelson reads, except the machine configuration with its secrets. */
 export async function recordResources(talos: TalosConnection): Promise<void> {
   const resources: Resource[] = []
-  for (const type of RESOURCE_TYPES.filter((one) => hasType(GUEST_VERSION, one)))
-    for (const namespace of ['hardware', 'network', 'runtime'])
+  for (const type of RESOURCE_TYPES.filter((one) => hasType(GUEST_VERSION, one))) {
+    for (const namespace of ['hardware', 'network', 'runtime']) {
       for (const { resource } of await talos.collect(StateService.list, { namespace, type })) {
         const metadata = { namespace, type, id: resource!.metadata!.id }
         resources.push({ metadata, spec: parse(resource!.spec!.yamlSpec) })
       }
+    }
+  }
+
   await record(RESOURCES, resources)
 }
 

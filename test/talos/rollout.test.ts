@@ -34,6 +34,7 @@ afterEach(async () => {
 it('takes stock nodes to DRBD one at a time, and changes nothing when repeated', async () => {
   for (const node of talos.nodes) Object.assign(node, { extensions: [], schematic: undefined })
   expect(await keelson.ok('talos schematic --kind LVM_THIN --replicated -o name')).toBe(`${DRBD}\n`)
+
   for (const command of [`${UPGRADE} --schematic ${DRBD}`, APPLY]) {
     const { length } = talos.log
     await keelson.ok(`${command} --dry-run`)
@@ -41,6 +42,7 @@ it('takes stock nodes to DRBD one at a time, and changes nothing when repeated',
     await keelson.ok(command)
     await keelson.ok(command)
   }
+
   expect(talos.log).toEqual([
     ...inTurn('upgrading', 'running'),
     ...inTurn('staged', 'rebooting', 'running'),

@@ -38,6 +38,7 @@ export async function startSimulatedNodes(
       doors: createKeyedQueue(1),
     }),
   )
+
   for (const node of nodes) await stack.adopt(node, node.stop).start()
   return nodes
 }

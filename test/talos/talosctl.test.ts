@@ -17,8 +17,10 @@ let keelson: Workstation
 let talosctl: Talosctl
 
 const validated = new Set<string>()
+
 async function validate(config: string): Promise<void> {
   if (validated.has(config)) return
+
   await writeFile(keelson.path('validated.yaml'), config)
   await talosctl('validate --mode metal --config validated.yaml')
   validated.add(config)
@@ -50,6 +52,7 @@ it.each([
     await talosctl(
       `${GENERATE} --with-docs=false --with-examples=false --talos-version ${version} --config-patch @patch.yaml`,
     )
+
     const once = await read('controlplane.yaml')
     await validate(once)
     await validate(await read('worker.yaml'))
@@ -72,9 +75,11 @@ it('gets the same result as talos apply', async () => {
   const { machine } = JSON.parse(await keelson.ok(`talos patch ${flags} -o json`))
   await writeFile(keelson.path('patch.yaml'), JSON.stringify({ machine }))
   await talosctl(GENERATE)
+
   const expected = await talosctl('machineconfig patch controlplane.yaml --patch @patch.yaml')
   node.config = await read('controlplane.yaml')
   await keelson.ok(`talos apply ${flags} --yes`)
+
   // An empty patch brings the result into talosctl's notation.
   await writeFile(keelson.path('applied.yaml'), node.config)
   expect(parse(await talosctl('machineconfig patch applied.yaml --patch {"machine":{}}'))).toEqual(
@@ -86,6 +91,7 @@ it('agrees with our definition of the API', async () => {
   const image = 'registry.example/installer:v1.12.7'
   const call = (line: string): Promise<string> =>
     talosctl(`--talosconfig talosconfig --endpoints ${talos.address} ${line}`)
+
   talos.images.set(image, { version: 'v1.12.7', extensions: [], schematic: undefined })
   talos.log.length = 0
   await writeFile(keelson.path('next.yaml'), node.config)

@@ -32,7 +32,9 @@ export async function createWorkstation(
   const path = (name: string): string => join(directory.path, name)
   const env = { TALOSCONFIG: path('talosconfig'), KEELSON_CONFIG: path('config.yaml') }
   await writeFile(env.TALOSCONFIG, talosconfig)
+
   let interruption: AbortController
+
   async function run(line: string): Promise<Outcome> {
     const home = directory.path
     const terminal = createTestTerminal({ clock, directory: home, homeDirectory: home, env })
@@ -41,6 +43,7 @@ export async function createWorkstation(
     const code = await runCli(line.trim().split(/ +/), { ...terminal, signal: interruption.signal })
     return { code, ...terminal.output }
   }
+
   return {
     path,
     run,

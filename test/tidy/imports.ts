@@ -25,7 +25,9 @@ export function importsOf(source: Source): Import[] {
     const specifier = text.slice(open + 1, text.indexOf(text[open]!, open + 1))
     const started = match[0].startsWith('new URL')
     if (!specifier.startsWith('.')) return { from: source, specifier, target: undefined, started }
+
     const target = posix.normalize(posix.join(posix.dirname(source.path), specifier))
+
     // A URL of something else than code (a directory of test data) is no import.
     return /\.tsx?$/.test(target) ? { from: source, specifier, target, started } : []
   })
@@ -148,12 +150,17 @@ export function wrongDirection({ from, specifier, target }: Import): string | un
   )
   if (restricted) return restricted.why
   if (target !== undefined) return wrongRelative(from, target)
+
   const own = /^@keelson\/([a-z]+)(.*)$/.exec(specifier)
   if (!own) return undefined
+
   const [, workspace = '', rest = ''] = own
   if (from.workspace === 'shared') return 'shared uses no other workspace, and itself by paths'
-  if (from.workspace !== 'test' && workspace !== 'shared')
+
+  if (from.workspace !== 'test' && workspace !== 'shared') {
     return 'programs use shared and never each other; nobody uses test'
+  }
+
   // A module may have help for tests, which is no part of what it offers programs.
   const module = from.workspace === 'test' ? rest.replace(/(?<=.)\/testing$/, '') : rest
   return module === `/${moduleOf(`${workspace}/src${module}/index.ts`)}`
@@ -164,17 +171,24 @@ export function wrongDirection({ from, specifier, target }: Import): string | un
 const ASSEMBLY = /^coordinator\/src\/(server\/|main\.ts$)/
 
 function wrongRelative(from: Source, target: string): string | undefined {
-  if (from.workspace !== 'test' && !target.startsWith(`${from.workspace}/src/`))
+  if (from.workspace !== 'test' && !target.startsWith(`${from.workspace}/src/`)) {
     return 'a relative import stays in its workspace'
+  }
+
   if (from.kind !== 'product') return undefined
-  if (target.startsWith('coordinator/src/server/') && !ASSEMBLY.test(from.path))
+
+  if (target.startsWith('coordinator/src/server/') && !ASSEMBLY.test(from.path)) {
     return 'server assembles the other modules, so they do not import it'
+  }
 
   const module = moduleOf(target)
   if (module === '' || module === from.module) return undefined
   if (module === 'testing') return 'the product does not use the help of its tests'
-  if (!target.endsWith('/index.ts') && module !== 'gen' && !DOORS.has(target))
+
+  if (!target.endsWith('/index.ts') && module !== 'gen' && !DOORS.has(target)) {
     return 'a module is entered by its index.ts'
+  }
+
   if (from.workspace === 'agent' && from.module !== '') return wrongLayer(from.module, module)
   if (from.workspace !== 'coordinator' || from.module === '') return undefined
   if (COORDINATOR[from.module]?.includes(module)) return undefined
@@ -193,18 +207,22 @@ export function cyclesOf(edges: ReadonlyMap<string, ReadonlySet<string>>): strin
   const found: string[] = []
   const done = new Set<string>()
   const path: string[] = []
+
   function visit(name: string): void {
     const at = path.indexOf(name)
     if (at >= 0) {
       found.push([...path.slice(at), name].join(' → '))
       return
     }
+
     if (done.has(name)) return
+
     path.push(name)
     for (const next of edges.get(name) ?? []) visit(next)
     path.pop()
     done.add(name)
   }
+
   for (const name of edges.keys()) visit(name)
   return found
 }
@@ -225,17 +243,23 @@ export function importEdges(imports: readonly Import[]): {
   const modules = new Map<string, Set<string>>()
   const add = (edges: Map<string, Set<string>>, from: string, to: string) =>
     edges.set(from, (edges.get(from) ?? new Set()).add(to))
+
   for (const { from, target, started } of imports) {
     if (target === undefined || started) continue
+
     add(files, from.path, target)
+
     const [workspace] = target.split('/')
     const module = moduleOf(target)
     const isModule = module !== '' && from.module !== '' && from.module !== module
     // Tests, and the help of tests, look into modules that use theirs.
-    if (isModule && from.kind === 'product')
+    if (isModule && from.kind === 'product') {
       add(modules, `${from.workspace}/${from.module}`, `${workspace}/${module}`)
+    }
+
     const [own, other] = [kindOf(from.path), kindOf(target)]
     if (own && other && own !== other && from.kind === 'product') add(modules, own, other)
   }
+
   return { files, modules }
 }

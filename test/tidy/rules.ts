@@ -1,7 +1,6 @@
 /** Per-file lint rules. Each returns its violations, with line numbers where they apply. */
 import { codeOf, type Source } from './source.ts'
 
-/** One rule. */
 export interface Rule {
   readonly name: string
   readonly applies: (source: Source) => boolean
@@ -43,6 +42,7 @@ const IMPURE_CODE = new RegExp(
     String.raw`\b(await|async)\b`,
   ].join('|'),
 )
+
 const IMPURE_IMPORT =
   /from '(node:(?!net|path)|@grpc|pino|@keelson\/shared\/(exec|grpc|logging|pki|runtime|api))/
 
@@ -58,6 +58,7 @@ const MACHINES = hidden(
   'np|mmirror',
   'nex|us/repository',
 )
+
 const UNOWNED = hidden(String.raw`\bTO|DO\b(?!\([a-z][\w-]*\): )`, String.raw`\bFIX|ME\b`)
 
 /** Every rule about single files. */
@@ -85,11 +86,6 @@ export const RULES: readonly Rule[] = [
     applies: ({ path }) => /\/src\/(.*\/)?(index|main)\.ts$/.test(path),
     offences: ({ text }) =>
       /^(#!.*\n)?\/\*\*[^*]/.test(text) ? [] : ['1: no comment that states the purpose'],
-  },
-  {
-    name: 'every exported declaration has a doc comment',
-    applies: isProduct,
-    offences: undocumentedExports,
   },
   {
     name: 'a spec or status is decoded, not cast',
@@ -142,6 +138,7 @@ function endOfBrackets(code: string, start: number): number {
     if ('[{'.includes(code[at]!)) depth++
     else if (']}'.includes(code[at]!) && --depth === 0) return at + 1
   }
+
   return code.length
 }
 
@@ -150,28 +147,11 @@ function longLines({ text }: Source): string[] {
   return text.split('\n').flatMap((line, index) => {
     const columns = [...line].length
     if (columns <= LONGEST_LINE) return []
+
     // The formatter breaks code and leaves texts whole: without its texts, a line must fit.
     const isComment = /^\s*(\/\/|\/?\*)/.test(line)
     const short = isComment ? line : line.replace(/`.*`|'[^']*'|"[^"]*"|\/.*\//g, '')
     const inText = !isComment && code[index]!.trim().length <= LONGEST_LINE / 2
     return [...short].length > LONGEST_LINE && !inText ? `${index + 1}: ${columns} columns` : []
-  })
-}
-
-const DECLARATION =
-  /^export (default )?(declare )?(abstract )?(async )?(function\*?|const|let|class|interface|type) (?!\{|\*)(\w+)/
-
-function undocumentedExports({ text }: Source): string[] {
-  const lines = text.split('\n')
-  let overloaded = ''
-  return lines.flatMap((line, index) => {
-    const name = DECLARATION.exec(line)?.[6]
-    if (name === undefined) return []
-    // The comment of the first overload speaks for the others.
-    if (name === overloaded) return []
-    overloaded = line.includes('function') ? name : ''
-    let before = index - 1
-    while (before >= 0 && /^\/\/ biome-ignore/.test(lines[before]!)) before--
-    return lines[before]?.trimEnd().endsWith('*/') ? [] : `${index + 1}: ${name}`
   })
 }

@@ -34,6 +34,7 @@ function filesBelow(root: string, directory: string): string[] {
   return readdirSync(join(root, directory), { withFileTypes: true }).flatMap((entry) => {
     const path = directory === '' ? entry.name : `${directory}/${entry.name}`
     if (!entry.isDirectory()) return entry.isFile() ? [path] : []
+
     // What a running cluster keeps lies in hidden directories, such as .keelson.
     const hidden = entry.name.startsWith('.') && entry.name !== '.ci'
     return SKIPPED.has(entry.name) || hidden ? [] : filesBelow(root, path)
@@ -84,22 +85,28 @@ function kindOf(path: string): Kind {
 export function codeOf(text: string): string {
   let code = ''
   let at = 0
+
   /** Depth of braces at which each open template goes on; the innermost last. */
   const templates: number[] = []
   let depth = 0
+
   const blank = (until: number) => {
     code += text.slice(at, until).replace(/[^\n]/g, ' ')
     at = until
   }
+
   const keep = () => {
     code += text[at++]
   }
+
   while (at < text.length) {
     const two = text.slice(at, at + 2)
     const one = text[at]!
-    if (two === '//') blank(ends(text, '\n', at))
-    else if (two === '/*') blank(ends(text, '*/', at + 2) + 2)
-    else if (one === "'" || one === '"') {
+    if (two === '//') {
+      blank(ends(text, '\n', at))
+    } else if (two === '/*') {
+      blank(ends(text, '*/', at + 2) + 2)
+    } else if (one === "'" || one === '"') {
       keep()
       blank(endOfQuoted(text, at, one))
       keep()
@@ -109,19 +116,24 @@ export function codeOf(text: string): string {
       keep()
     } else if (one === '`' || (one === '}' && templates.at(-1) === depth)) {
       if (one === '}') templates.pop()
+
       keep()
       blank(endOfTemplate(text, at))
+
       if (text[at] === '$') {
         templates.push(depth)
         keep()
       }
+
       keep()
     } else {
       if (one === '{') depth++
       if (one === '}') depth--
+
       keep()
     }
   }
+
   return code
 }
 
@@ -139,8 +151,10 @@ function endOfQuoted(text: string, from: number, quote: string): number {
 /** Index of the backtick that ends a template, or of the `${` that interrupts it. */
 function endOfTemplate(text: string, from: number): number {
   let at = from
-  while (at < text.length && text[at] !== '`' && text.slice(at, at + 2) !== '${')
+  while (at < text.length && text[at] !== '`' && text.slice(at, at + 2) !== '${') {
     at += text[at] === '\\' ? 2 : 1
+  }
+
   return at
 }
 
@@ -150,8 +164,10 @@ function endOfRegex(text: string, from: number): number {
   while (at < text.length && (text[at] !== '/' || inClass)) {
     if (text[at] === '[') inClass = true
     if (text[at] === ']') inClass = false
+
     at += text[at] === '\\' ? 2 : 1
   }
+
   return at
 }
 

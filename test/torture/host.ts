@@ -11,7 +11,6 @@ import { access, connect, type PlainClient, type Program, until } from '../progr
 /** What can be killed. */
 export type Victim = 'coordinator' | 'agent'
 
-/** The host. */
 export interface TortureHost extends AsyncDisposable {
   readonly client: PlainClient
   /** Directory of the pool. */
@@ -37,6 +36,7 @@ export async function startHost(directory: string, rng: Rng): Promise<TortureHos
     coordinator: cluster.startCoordinator,
     agent: () => cluster.startAgent('torture', `--device-dir=${devices}`),
   }
+
   const programs: Partial<Record<Victim, Program>> = { coordinator: run.coordinator() }
   await cluster.untilServing()
   programs.agent = run.agent()
@@ -63,6 +63,7 @@ export async function startHost(directory: string, rng: Rng): Promise<TortureHos
       name: 'torture',
       node: '',
     })
+
     return storagePool?.status?.phase === 2 ? true : undefined
   })
 
@@ -83,8 +84,9 @@ export async function startHost(directory: string, rng: Rng): Promise<TortureHos
       programs[victim] = run[victim]()
     },
     calm() {
-      for (const victim of ['coordinator', 'agent'] as const)
+      for (const victim of ['coordinator', 'agent'] as const) {
         if (!programs[victim]?.running) programs[victim] = run[victim]()
+      }
     },
     async [Symbol.asyncDispose]() {
       client.close()

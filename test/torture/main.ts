@@ -25,6 +25,7 @@ import { startHost, type TortureHost } from './host.ts'
 const { values } = parseArgs({
   options: { rounds: { type: 'string', default: '200' }, seed: { type: 'string' } },
 })
+
 const seed = Number(values.seed ?? Math.floor(Math.random() * 2 ** 31))
 const rounds = Number(values.rounds)
 const rng = seededRng(seed)
@@ -53,17 +54,20 @@ for (let round = 0; round < rounds; round++) {
   await delay(rng.next() * 150)
   kills += await killSomething(host)
   await work
+
   if (round % 10 === 9) {
     await writeSome(host)
     process.stdout.write(`  round ${round + 1}: ${expected.size} volumes, ${kills} kills\n`)
   }
 }
+
 await settle(host)
 const problems = [
   ...(await checkVolumes(host)),
   ...(await checkLeftovers(host, expected.size)),
   ...(await verify(host)),
 ]
+
 for (const name of [...expected.keys()]) await remove(name)
 await until(
   'every volume to be gone',
@@ -124,6 +128,7 @@ async function insist<Req, Res>(
       const { code } = error as { code: number }
       if (code === fine) return undefined
       if (!UNANSWERED.includes(code) || tries > 600) throw error
+
       await delay(50)
     }
   }
@@ -142,6 +147,7 @@ async function listVolumes() {
     VolumeServiceService.listVolumes,
     ListVolumesRequest.fromPartial({ pageSize: 1000 }),
   )
+
   return page!.volumes
 }
 
@@ -156,6 +162,7 @@ async function settle(target: TortureHost): Promise<void> {
         (volume) =>
           volume.status?.phase === 2 && volume.status.actualSizeBytes === volume.spec?.sizeBytes,
       )
+
       return ready && volumes.length === expected.size ? true : undefined
     },
     120_000,
@@ -166,8 +173,10 @@ async function settle(target: TortureHost): Promise<void> {
 async function writeSome(target: TortureHost): Promise<void> {
   for (const name of expected.keys()) {
     if (written.has(name)) continue
+
     const device = await open(join(target.devices, name), 'r+').catch(() => undefined)
     if (!device) continue
+
     await device.write(mark(name), 0, 4096, 4096)
     await device.sync()
     await device.close()
@@ -189,16 +198,25 @@ async function checkVolumes(target: TortureHost): Promise<string[]> {
       problems.push(`volume ${name} was acknowledged and is not there`)
       continue
     }
+
     const [replica] = volume.status!.replicas
-    if (volume.status!.phase !== 2)
+    if (volume.status!.phase !== 2) {
       problems.push(`volume ${name} is in phase ${volume.status!.phase}: ${replica?.message}`)
-    if (volume.spec!.sizeBytes !== sizeBytes)
+    }
+
+    if (volume.spec!.sizeBytes !== sizeBytes) {
       problems.push(`volume ${name} has ${volume.spec!.sizeBytes} bytes, acknowledged ${sizeBytes}`)
-    if (written.has(name) && !(await read(join(target.devices, name))).equals(mark(name)))
+    }
+
+    if (written.has(name) && !(await read(join(target.devices, name))).equals(mark(name))) {
       problems.push(`volume ${name} has lost its data`)
+    }
   }
-  for (const name of volumes.keys())
+
+  for (const name of volumes.keys()) {
     if (deleted.has(name)) problems.push(`volume ${name} was deleted and is there`)
+  }
+
   return problems
 }
 
@@ -217,6 +235,7 @@ async function checkLeftovers(target: TortureHost, count: number): Promise<strin
     'loop devices': (await loops(target.pool)).length,
     'device links': (await readdir(target.devices)).length,
   }
+
   return Object.entries(found)
     .filter(([, number]) => number !== count)
     .map(([what, number]) => `${number} ${what} for ${count} volumes`)
@@ -227,6 +246,7 @@ async function loops(pool: string): Promise<string[]> {
   const files = names.map((name) =>
     readFile(`/sys/block/${name}/loop/backing_file`, 'utf8').catch(() => ''),
   )
+
   return (await Promise.all(files)).filter((file) => file.startsWith(`${pool}/`))
 }
 

@@ -10,6 +10,7 @@ it('dies instead of starting the command that was counted out', async () => {
       return { stdout: '', stderr: '', exitCode: 0, durationMs: 0 }
     },
   }
+
   const dying = createCrashingRunner(runner, 2, () => log.push('died'))
   for (const file of ['a', 'b', 'c']) await dying.run({ file, args: [], timeoutMs: 1 })
   expect(log).toEqual(['a', 'died', 'b', 'c'])

@@ -39,6 +39,7 @@ const desired: DesiredState = {
   ],
   snapshots: [],
 }
+
 const welcome: CoordinatorMessage = {
   type: 'welcome',
   welcome: { clusterId: 'c1', heartbeatIntervalMs: 2_000, inventoryHashes: {} },
@@ -67,7 +68,9 @@ function setup(disk: FakeDisk, ledger = createMemoryLedger('n1'), reachable = tr
     itemDrivers: simulatedDrivers({ node: 'n1', links: ['eno1', 'eno2'] }),
     transport: createMemoryTransport((next) => {
       if (!reachable) throw new Error('no coordinator')
+
       peer = next
+
       void (async () => {
         for await (const message of next) heard.push(message)
       })()
@@ -84,6 +87,7 @@ function setup(disk: FakeDisk, ledger = createMemoryLedger('n1'), reachable = tr
     rng: seededRng(1),
     log: createLogger({ process: 'agent', level: 'silent' }),
   })
+
   return { agent, clock, heard, peer: () => peer, readings: () => metrics }
 }
 
@@ -118,9 +122,11 @@ describe('an agent', () => {
       { kind: 'bridge', uid: 'b1', intent: 'Present' as const, spec },
       { kind: 'teapot', uid: 't1', intent: 'Present' as const, spec: { cups: 4 } },
     ]
+
     const ledger = createMemoryLedger('n1', { ...desired, items })
     const { agent, clock, heard, peer } = setup(createFakeDisk({ totalBytes: 64 * MIB }), ledger)
     await clock.advance(1_000)
+
     const networks = ['network', 'port', 'router', 'securityGroup']
     const itemKinds = [
       'bridge',
@@ -143,9 +149,11 @@ describe('an agent', () => {
       'backupJob',
       'wireguard',
     ]
+
     expect(heard).toMatchObject([{ hello: { itemKinds } }])
     peer()?.offer(welcome)
     await clock.advance(100)
+
     const status = { ports: [{ name: 'eno2' }] }
     const told = [{ kind: 'bridge', uid: 'b1', phase: 'Ready', message: '', status }]
     expect(heard.at(-1)).toMatchObject({ observed: { full: true, items: told } })
@@ -165,6 +173,7 @@ describe('an agent', () => {
     await first.clock.advance(100)
     await first.agent.stop()
     rebootFakeDisk(disk)
+
     const second = setup(disk, ledger, false)
     await second.clock.advance(100)
     expect(disk.pools.get('/srv/p1')?.volumes.get('v1')?.attached).toBe(true)
@@ -180,6 +189,7 @@ describe('an agent', () => {
     heard.length = 0
     await clock.advance(60_000)
     expect(new Set(heard.map(({ type }) => type))).toEqual(new Set(['heartbeat']))
+
     const withMetrics = heard.filter((message) => 'readings' in message)
     expect(heard).toHaveLength(30)
     expect(withMetrics).toHaveLength(readings())

@@ -75,7 +75,6 @@ export interface AgentStatus {
   readonly ledgerDamage: string | undefined
 }
 
-/** A running agent. */
 export interface Agent {
   readonly cluster: Pick<ClusterView, 'isHeard' | 'standings'>
   status(): AgentStatus
@@ -96,9 +95,11 @@ const METRICS_MS = 15_000
 export function createAgent(deps: AgentDeps): Agent {
   const { clock, driver, facts, findHolders, ledger, log, makeFilesystem, node, replication, rng } =
     deps
+
   const steady = createSteadyClock(clock)
   let readAt: number | undefined
   let session: Session | undefined
+
   /** Number of the session that delivered the desired state. */
   let toldBy: number | undefined
 
@@ -112,12 +113,14 @@ export function createAgent(deps: AgentDeps): Agent {
 
   function updateAliases(): void {
     if (!linkAliases) return
+
     linking = linking
       .then(() => linkAliases(ledger.current()?.replicas ?? []))
       .catch((err) => log.warn({ err }, 'cannot link the devices of migrated volumes'))
   }
 
   if (ledger.current()) updateAliases()
+
   const reconciler = startReconciler({
     driver,
     replication,
@@ -134,11 +137,13 @@ export function createAgent(deps: AgentDeps): Agent {
     log,
     onChange: () => session?.poke(),
   })
+
   const inventory = deferInventory(
     () => deps.inventory(() => session?.poke()),
     () => !ledger.current()?.replicas.length || reconciler.isIdle(),
     steady,
   )
+
   const content: SessionContent = {
     hello() {
       const { clusterId = '', generation = 0 } = ledger.current() ?? {}
@@ -150,6 +155,7 @@ export function createAgent(deps: AgentDeps): Agent {
         clusterId,
         ...(hypervisor && { hypervisor }),
       }
+
       return { ...facts, ...own, ...(itemKinds.length > 0 && { itemKinds }) }
     },
     ledgerGeneration: () => ledger.current()?.generation ?? 0,
@@ -165,6 +171,7 @@ export function createAgent(deps: AgentDeps): Agent {
     sections: () => inventory.current()?.sections ?? [],
     freshMetrics() {
       if (readAt !== undefined && steady.now() - readAt < METRICS_MS) return undefined
+
       const metrics = inventory.readings()
       if (metrics) readAt = steady.now()
       return metrics
@@ -173,9 +180,12 @@ export function createAgent(deps: AgentDeps): Agent {
     async usePoolKey({ poolUid, recoveryKey }) {
       const desired = ledger.current()
       const pool = desired?.pools.find(({ uid }) => uid === poolUid)
-      if (!desired || !pool?.encrypted || !deps.poolKeys)
+      if (!desired || !pool?.encrypted || !deps.poolKeys) {
         throw new KeelsonError('NOT_FOUND', `node ${node} has no such encrypted pool`)
+      }
+
       if (recoveryKey === undefined) return deps.poolKeys.reveal(toPoolConfig(desired, pool))
+
       await deps.poolKeys.unlock(toPoolConfig(desired, pool), recoveryKey)
       log.info({ pool: pool.name }, 'pool unlocked with its recovery key')
       reconciler.trigger()
@@ -191,6 +201,7 @@ export function createAgent(deps: AgentDeps): Agent {
     }),
   }
   if (ledger.damage) log.error({ err: ledger.damage }, 'the ledger is damaged')
+
   const { limits, transport } = deps
   const started = startSession({
     transport,
@@ -200,6 +211,7 @@ export function createAgent(deps: AgentDeps): Agent {
     log,
     ...(limits && { limits }),
   })
+
   session = started
 
   return {
@@ -218,6 +230,7 @@ export function createAgent(deps: AgentDeps): Agent {
           ({ alias, intent, volume }) =>
             (volume === name || alias === name) && intent === 'Present',
         )
+
       return wanted && reconciler.observed()?.replicas.get(wanted.volumeUid)
     },
     cluster: {

@@ -11,10 +11,12 @@ it.each([
 ])('scans at $expected if storage is idle at $idleAt', async ({ expected, idleAt, stopAt }) => {
   const clock = createFakeClock({ now: 0 })
   const starts: number[] = []
+
   const start = (): InventorySource => {
     starts.push(clock.now())
     return { current: () => undefined, readings: () => undefined, stop: async () => undefined }
   }
+
   const inventory = deferInventory(start, () => clock.now() >= idleAt, clock)
   await clock.advance(stopAt)
   await inventory.stop()

@@ -15,10 +15,12 @@ export function deferInventory(
   const deadline = clock.now() + LONGEST_DELAY_MS
   let source: InventorySource | undefined
   let timer: Timer | undefined
+
   function poll(): void {
     if (isStorageIdle() || clock.now() >= deadline) source = start()
     else timer = clock.after(POLL_MS, poll)
   }
+
   poll()
   return {
     current: () => source?.current(),

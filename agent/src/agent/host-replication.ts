@@ -9,7 +9,6 @@ import { isLocalOnlyAddress, type NodeReplication } from '@keelson/shared/model'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import { createDrbdDriver, type ReplicationDriver } from '../storage/drbd/index.ts'
 
-/** Options of `openNodeReplication`. */
 export interface NodeReplicationOptions {
   readonly runner: CommandRunner
   readonly clock: Clock
@@ -51,14 +50,19 @@ export async function openNodeReplication(
       onChange,
       warn: (message) => log.warn(message),
     })
+
     const address = options.address ?? (await findSourceAddress(options.servers))
     return { driver, facts: { address, ...driver.abilities } }
   } catch (error) {
     if (!(error instanceof KeelsonError) || error.code !== 'FAILED_PRECONDITION') throw error
+
     const reason = error.message
-    if (options.isTalos)
+    if (options.isTalos) {
       log.warn({ reason }, 'DRBD is missing: see keelson talos apply --replicated')
-    else log.info({ reason }, 'this host replicates no volumes')
+    } else {
+      log.info({ reason }, 'this host replicates no volumes')
+    }
+
     return undefined
   }
 }
@@ -73,6 +77,7 @@ export async function findSourceAddress(servers: readonly string[]): Promise<str
     const address = await ownAddress(host).catch(() => undefined)
     if (address !== undefined && !isLocalOnlyAddress(address)) return address
   }
+
   return '127.0.0.1'
 }
 
@@ -80,6 +85,7 @@ function ownAddress(host: string): Promise<string> {
   const socket = createSocket(isIP(host) === 6 ? 'udp6' : 'udp4')
   return new Promise<string>((resolve, reject) => {
     socket.once('error', reject)
+
     // A callback would get the error instead.
     socket.once('connect', () => resolve(socket.address().address))
     socket.connect(9, host)

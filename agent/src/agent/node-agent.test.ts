@@ -33,6 +33,7 @@ afterEach(async () => {
 function optionsOf(more: readonly string[] = [], token = coordinator.token) {
   const flags = ['--data', join(root, 'agent'), '--device-dir', join(root, 'devices')]
   flags.push('--libvirt-uri', `qemu+unix:///system?socket=${join(root, 'no-libvirt')}`)
+
   // An empty tree: what this machine has does not matter here.
   const args = ['run', ...flags, '--sysroot', root, '--server', coordinator.address, ...more]
   const env = { KEELSON_JOIN_TOKEN: token }
@@ -60,6 +61,7 @@ describe('the agent of a real host', () => {
   it('joins, says hello, and is known by the same name ever after', async () => {
     const first = await start(optionsOf(['--node', 'n1', '--label', 'rack=a']))
     await expect.poll(() => coordinator.sessions).toHaveLength(1)
+
     const session = coordinator.sessions[0]!
     const hello = await session.stream[Symbol.asyncIterator]().next()
     expect(hello.value.message).toMatchObject({
@@ -74,6 +76,7 @@ describe('the agent of a real host', () => {
     await expect.poll(() => coordinator.sessions).toHaveLength(2)
     expect(coordinator.sessions[1]?.node).toBe('n1')
     expect(coordinator.enrolled).toHaveLength(1)
+
     const directory = join(root, 'agent')
     expect((await stat(directory)).mode & 0o777).toBe(0o700)
     expect((await readdir(directory)).sort()).toEqual(['identity.json', 'lock', 'machine.key'])
@@ -120,10 +123,12 @@ describe('what a host says of itself', () => {
       'proc/meminfo': 'MemTotal:       1024 kB\nMemFree: 1 kB\n',
       'etc/os-release': 'NAME=x\nPRETTY_NAME="Debian GNU/Linux 12 (bookworm)"\n',
     }
+
     for (const [path, text] of Object.entries(files)) {
       await mkdir(join(root, path, '..'), { recursive: true })
       await writeFile(join(root, path), text)
     }
+
     expect(readNodeFacts(root)).toMatchObject({
       bootId: 'boot-1',
       os: 'Debian GNU/Linux 12 (bookworm), Linux 6.1.0',
@@ -134,8 +139,10 @@ describe('what a host says of itself', () => {
   })
 
   it('does not claim to replicate because a module is loaded', async () => {
-    for (const name of ['drbd', 'zfs', 'openvswitch', 'dm_thin_pool'])
+    for (const name of ['drbd', 'zfs', 'openvswitch', 'dm_thin_pool']) {
       await mkdir(join(root, 'sys/module', name), { recursive: true })
+    }
+
     await mkdir(join(root, 'dev'))
     await symlink('/dev/null', join(root, 'dev/kvm'))
     expect(readCapabilities(root)).toEqual([

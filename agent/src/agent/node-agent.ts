@@ -112,6 +112,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
   const addressBook = openAddressBook(options.servers, join(dataDirectory, 'coordinators'), (err) =>
     log.warn({ err }, "cannot save the coordinators' addresses"),
   )
+
   const coordinators = { addressBook, servers: options.servers }
   const knownServers = (): readonly string[] => [...options.servers, ...addressBook.learned()]
   const servers = knownServers()
@@ -122,16 +123,20 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     log.error({ err: error }, 'the identity of this host cannot be read')
     return undefined
   })
+
   const ledgerPath = join(dataDirectory, 'ledger.json')
   const node = await nodeName(options, identity, ledgerPath)
   const ledger = await openFileLedger({ path: ledgerPath, node })
   const hasToken = options.joinToken !== undefined || options.joinTokenFile !== undefined
-  if (!identity && !hasToken && !ledger.current() && !ledger.damage)
+  if (!identity && !hasToken && !ledger.current() && !ledger.damage) {
     throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has not joined a cluster`, {
       details: JOIN_ADVICE,
     })
+  }
+
   const runner = deps.runner ?? createNodeRunner(options, clock, log)
   await prepareNode(options, runner, log)
+
   const places = { runner, clock, dataDirectory, deviceDirectory }
   const wireguard = await openWireguard(ledger, { ...places, node, servers, sysroot })
   const { driver, missing, poolKeys, poolKinds } = await openNodeStorage(places)
@@ -146,6 +151,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     isTalos: isOnTalos,
     onChange: () => running?.replan(),
   })
+
   const credentials = createCredentials({
     store,
     node,
@@ -158,6 +164,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     rng,
     log,
   })
+
   const transport = createGrpcTransport({ ...coordinators, node, credentials })
   let watch: InventoryWatch | undefined
   const transferAddress = options.replicationAddress ?? (await findSourceAddress(servers))
@@ -172,6 +179,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     clock,
     warn: (error) => log.warn({ err: error }, 'cannot serve transfers'),
   })
+
   const facts = readNodeFacts(sysroot, replication?.facts)
   const fencesPods = Boolean(options.csiSocket && replication) && (await seesPodProcesses())
   const isConnected = (): boolean => running?.cluster.isHeard() ?? false
@@ -182,15 +190,18 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
         runner,
       })
     : undefined
+
   const capabilities = facts.capabilities.concat(
     fencesPods ? KUBEVIRT_WATCHDOG_CAPABILITY : [],
     watchdogService ? WATCHDOG_SERVICE_CAPABILITY : [],
   )
+
   const dialOverlay = createSshDialer(sshDialerDepsOf(runner, sysroot, networksDirectory))
   const dialSsh = withPodNetwork(dialOverlay, runner, async (volume) => {
     const device = running?.volume(volume)?.devicePath
     return device ? findExclusiveWriter(device) : undefined
   })
+
   const agent = createAgent({
     node,
     facts: { ...facts, capabilities, transferAddress },
@@ -250,13 +261,16 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
         onChange: onNews,
         onError: (error) => log.error({ err: error }, 'hardware report failed'),
       })
+
       return watch
     },
     clock,
     rng,
     log,
   })
+
   running = agent
+
   const watchdog =
     fencesPods &&
     startKubeVirtWatchdog({
@@ -266,6 +280,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
       rng,
       log,
     })
+
   const pods = { node, runner, find: agent.volume, version: AGENT_VERSION, log, rng }
   const kubelet = options.csiSocket && serveKubelet({ ...pods, path: options.csiSocket })
   return {
@@ -274,10 +289,13 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
       watchdogService?.release()
       if (kubelet) await (await kubelet)?.close(PODS_WAIT_MS)
       if (watchdog) await watchdog.stop()
+
       await Promise.all([agent.stop(), credentials.stop()])
+
       const resources = [...(replication?.driver.list()?.values() ?? [])]
       await replication?.driver.stop()
       if (isOnTalos) await releaseDrbdAtShutdown(runner, resources, log)
+
       transport.close()
     },
   }
@@ -289,6 +307,7 @@ async function prepareNode(options: RunOptions, runner: CommandRunner, log: Logg
   await prepareRuntimeDirectory(dirname(options.vmsDirectory), options.deviceDirectory).catch(
     warn('cannot prepare the runtime directory: QEMU may be unable to open disks'),
   )
+
   const notPersistent = warn('cannot write udev rules to /etc: they apply only after agent start')
   await installUdevRules(runner, options.sysroot, notPersistent).catch(
     warn("cannot install udev rules: this node may activate guests' LVM and RAID"),
@@ -319,9 +338,11 @@ async function nodeName(
 ): Promise<string> {
   const ledger = await readLedgerFile(ledgerPath)
   const known = identity?.node ?? (ledger.kind === 'Sound' ? ledger.desired.node : undefined)
-  if (node !== undefined && known !== undefined && node !== known)
+  if (node !== undefined && known !== undefined && node !== known) {
     throw new KeelsonError('FAILED_PRECONDITION', `${dataDirectory} belongs to node "${known}"`, {
       details: [`start the agent with --node ${known}, or with another --data`],
     })
+  }
+
   return node ?? known ?? defaultNodeName()
 }

@@ -34,6 +34,7 @@ export function readNodeFacts(sysroot: string, replication?: NodeReplication): N
     text(sysroot, '/proc/sys/kernel/ostype'),
     text(sysroot, '/proc/sys/kernel/osrelease'),
   ]
+
   return {
     agentVersion: AGENT_VERSION,
     capabilities: replication ? [...offered, REPLICATION_CAPABILITY].sort() : offered,
@@ -51,6 +52,7 @@ export function readCapabilities(sysroot: string): readonly string[] {
   const offered = Object.entries(CAPABILITY_PATHS)
     .filter(([, path]) => existsSync(join(sysroot, path)))
     .map(([capability]) => capability)
+
   return ['file', LUKS_CAPABILITY, ...offered].sort()
 }
 

@@ -40,21 +40,26 @@ export async function openNodeStorage(options: NodeStorageOptions): Promise<Node
   const stateDirectory = join(dataDirectory, 'storage')
   const parts = { runner, clock, deviceDirectory, stateDirectory }
   const drivers = new Map<StoragePoolKind, StorageDriver>()
+
   // On some nodes only the agent creates loop devices, so the module may not be loaded yet.
   await loadModule(runner, 'loop')
+
   const file = createFileDriver(parts)
   drivers.set('FILE', file).set('FILE_THIN', file)
+
   const lvm = createLvmStorage(parts)
   const zfs = createZfsStorage(parts)
   const missing = new Map<StoragePoolKind, string>()
   const add = (kind: StoragePoolKind, driver: StorageDriver, lack: string | undefined) =>
     lack === undefined ? drivers.set(kind, driver) : missing.set(kind, lack)
+
   const lvmLack = (await lackOfTool('lvm')) ?? (await lackOfModule(runner, DEVICE_MAPPER))
   const zfsLack = (await lackOfTool('zpool')) ?? (await lackOfModule(runner, ZFS))
   add('LVM', lvm, lvmLack)
   add('LVM_THIN', lvm, lvmLack ?? (await lackOfTool('thin_check')))
   add('ZFS', zfs, zfsLack)
   add('ZFS_THIN', zfs, zfsLack)
+
   const driver = withEncryption(createStorageByKind(drivers, stateDirectory), parts)
   return { driver, poolKeys: createPoolKeys(parts), poolKinds: new Set(drivers.keys()), missing }
 }
@@ -84,6 +89,7 @@ async function lackOfModule(
 /** Loads a module if it can be had; what needs it says so when it is not there. */
 async function loadModule(runner: CommandRunner, name: string): Promise<void> {
   if ((await exists(`/sys/module/${name}`)) || !(await findTool('modprobe'))) return
+
   const args = ['--quiet', name]
   await runner.run({ file: 'modprobe', args, timeoutMs: 30_000 }).catch(() => undefined)
 }

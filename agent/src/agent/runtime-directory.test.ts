@@ -9,8 +9,10 @@ afterAll(() => rmSync(base, { recursive: true }))
 const modeOf = (path: string): number => statSync(join(base, path)).mode & 0o777
 
 it('repairs the path to device links and keeps sockets private', async () => {
-  for (const path of ['run/machines', 'run/volumes'])
+  for (const path of ['run/machines', 'run/volumes']) {
     mkdirSync(join(base, path), { recursive: true, mode: 0o700 })
+  }
+
   await prepareRuntimeDirectory(join(base, 'run'), join(base, 'run/volumes'))
   expect(['run', 'run/volumes', 'run/machines'].map(modeOf)).toEqual([0o755, 0o755, 0o700])
 })

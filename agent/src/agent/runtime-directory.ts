@@ -16,6 +16,7 @@ export async function prepareRuntimeDirectory(
 ): Promise<void> {
   await makePublicDirectory(root)
   await chmod(root, 0o755)
+
   // A device directory elsewhere belongs to the operator.
   if (dirname(deviceDirectory) === root) await ifExists(chmod(deviceDirectory, 0o755))
 }

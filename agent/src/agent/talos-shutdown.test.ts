@@ -25,10 +25,12 @@ it.each([
     async run({ args, file }) {
       if (file === 'drbdsetup') calls.push(args.join(' '))
       if (args.includes('stuck')) throw new Error('held open')
+
       const stdout = lines.map((line) => `[  12.345678] [talos] ${line}\n`).join('')
       return { exitCode: 0, stdout, stderr: '', durationMs: 0 }
     },
   }
+
   await releaseDrbdAtShutdown(runner, RESOURCES, { warn: () => undefined })
   expect(calls).toEqual(expected)
 })

@@ -21,7 +21,8 @@ export async function releaseDrbdAtShutdown(
   const warn = (err: unknown): void => log.warn({ err }, 'cannot release DRBD for the shutdown')
   const idle = resources.filter(({ role }) => role === 'Secondary')
   if (idle.length === 0 || !(await isShuttingDown(runner).catch(warn))) return
-  while (idle.length > 0)
+
+  while (idle.length > 0) {
     await Promise.all(
       idle
         .splice(0, CONCURRENCY)
@@ -31,6 +32,7 @@ export async function releaseDrbdAtShutdown(
             .catch(warn),
         ),
     )
+  }
 }
 
 async function isShuttingDown(runner: CommandRunner): Promise<boolean> {

@@ -21,6 +21,7 @@ export function formatInventory(inventory: HardwareInventory): string {
     lines.push(...gaps.map((gap) => `  gap ${gap.path || name}: ${gap.reason}`))
     return lines.join('\n')
   })
+
   return `${blocks.join('\n\n')}\n`
 }
 
@@ -57,6 +58,7 @@ function words(...parts: readonly (string | number | false | undefined)[]): stri
 function systemLines(inventory: HardwareInventory): readonly string[] {
   const facts = sectionFacts(inventory, 'system')
   if (facts === undefined) return []
+
   const { bios, chassis } = facts
   return [
     words(facts.vendor, facts.product, facts.serial && `serial ${facts.serial}`),
@@ -69,6 +71,7 @@ function systemLines(inventory: HardwareInventory): readonly string[] {
 function cpuLines(inventory: HardwareInventory): readonly string[] {
   const facts = sectionFacts(inventory, 'cpu')
   if (facts === undefined) return []
+
   const { sockets, cores, threads } = facts
   const weak = Object.entries(facts.vulnerabilities).filter(([, text]) => /^Vulnerable/.test(text))
   return [
@@ -98,6 +101,7 @@ function numaLines(inventory: HardwareInventory): readonly string[] {
 function memoryLines(inventory: HardwareInventory): readonly string[] {
   const facts = sectionFacts(inventory, 'memory')
   if (facts === undefined) return []
+
   const { totalBytes, installedBytes, persistentBytes, slots, dimms } = facts
   return [
     words(
@@ -163,6 +167,7 @@ function linkOwner({ ovs, master, bond, vlan }: NetworkLink): string {
 function pciLines(inventory: HardwareInventory): readonly string[] {
   const facts = sectionFacts(inventory, 'pci')
   if (facts === undefined) return []
+
   const iommu = facts.iommu === undefined ? '?' : facts.iommu ? 'on' : 'off'
   return [
     `${facts.devices.length} devices, IOMMU ${iommu}`,
@@ -181,6 +186,7 @@ function pciLines(inventory: HardwareInventory): readonly string[] {
 function osLines(inventory: HardwareInventory): readonly string[] {
   const facts = sectionFacts(inventory, 'os')
   if (facts === undefined) return []
+
   const { clock } = facts
   const step =
     clock?.synchronized === undefined
@@ -188,6 +194,7 @@ function osLines(inventory: HardwareInventory): readonly string[] {
       : clock.synchronized
         ? 'synchronized'
         : 'not synchronized'
+
   return [
     words(facts.prettyName, facts.kernelRelease && `Linux ${facts.kernelRelease}`),
     words(
@@ -208,6 +215,7 @@ function bmcLines(inventory: HardwareInventory): readonly string[] {
   const facts = sectionFacts(inventory, 'bmc')
   if (facts === undefined) return []
   if (!facts.present) return ['none']
+
   const { address, firmware, mac, product, vendor } = facts
   return [words(vendor, product, firmware && `firmware ${firmware}`, address, mac)]
 }
@@ -216,6 +224,7 @@ function bmcLines(inventory: HardwareInventory): readonly string[] {
 function healthLines(inventory: HardwareInventory): readonly string[] {
   const facts = sectionFacts(inventory, 'health')
   if (facts === undefined) return []
+
   const { bmc, disks, links, memoryModules, pciDevices } = facts
   const parts = [...disks, ...memoryModules, ...links, ...pciDevices, ...(bmc ? [bmc] : [])]
   const well = parts.filter(({ verdict }) => verdict === 'OK').length
@@ -232,11 +241,13 @@ type Column<T> = readonly [title: string, cell: (row: T) => string | number | un
 /** Columns as wide as their widest cell; no lines for no rows. */
 function table<T>(rows: readonly T[], columns: readonly Column<T>[]): readonly string[] {
   if (rows.length === 0) return []
+
   const cells = rows.map((row) => columns.map(([, cell]) => String(cell(row) ?? '-') || '-'))
   const lines = [columns.map(([title]) => title), ...cells]
   const widths = columns.map((_, index) =>
     Math.max(...lines.map((line) => line[index]?.length ?? 0)),
   )
+
   return lines.map((line) =>
     line
       .map((cell, index) => cell.padEnd(widths[index] ?? 0))

@@ -16,6 +16,7 @@ async function run(...args: string[]) {
       stderr += text
     },
   )
+
   return { code, stdout, stderr }
 }
 

@@ -16,6 +16,7 @@ Prints this node's hardware inventory. No coordinator is needed.
   --sysroot DIR   read a recorded directory tree instead of this host
   --section NAME  print only this section; may be repeated: ${SECTION_NAMES.join(' ')}
 `
+
 const OUTPUTS = ['table', 'json', 'yaml'] as const
 
 interface Arguments {
@@ -37,6 +38,7 @@ export async function runInventoryCommand(
       stdout(USAGE)
       return 0
     }
+
     const live = sysroot === '/'
     const inventory = await collectInventory({
       sysroot,
@@ -45,10 +47,14 @@ export async function runInventoryCommand(
       node: live ? hostname() : 'recorded',
       ...(live && { runner: createLocalRunner() }),
     })
-    if (output === 'table') stdout(formatInventory(inventory))
-    else if (output === 'json')
+    if (output === 'table') {
+      stdout(formatInventory(inventory))
+    } else if (output === 'json') {
       stdout(`${JSON.stringify(hardwareInventoryToJson(inventory), null, 2)}\n`)
-    else stdout(stringify(hardwareInventoryToJson(inventory)))
+    } else {
+      stdout(stringify(hardwareInventoryToJson(inventory)))
+    }
+
     return 0
   } catch (error) {
     stderr(`error: ${errorChain(error)}\n`)
@@ -59,14 +65,19 @@ export async function runInventoryCommand(
 function parseArguments(args: string[]): Arguments {
   const { values } = parse(args)
   const output = OUTPUTS.find((known) => known === values.output)
-  if (output === undefined)
+  if (output === undefined) {
     throw usage(`unknown output "${values.output}", choose ${OUTPUTS.join(', ')}`)
+  }
+
   const sections = (values.section ?? []).map((name) => {
     const known = SECTION_NAMES.find((candidate) => candidate === name)
-    if (known === undefined)
+    if (known === undefined) {
       throw usage(`unknown section "${name}", choose ${SECTION_NAMES.join(', ')}`)
+    }
+
     return known
   })
+
   return {
     output,
     sysroot: values.sysroot,

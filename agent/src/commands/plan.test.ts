@@ -19,6 +19,7 @@ async function planText(): Promise<string> {
   await runPlanCommand(options, (part) => {
     text += part
   })
+
   return text.replaceAll(root, 'ROOT')
 }
 
@@ -56,6 +57,7 @@ describe('keelson-agent plan', () => {
         },
       ],
     }
+
     const driver = createFileDriver({
       runner: {
         run() {
@@ -65,10 +67,13 @@ describe('keelson-agent plan', () => {
       deviceDirectory: join(root, 'devices'),
       stateDirectory: join(root, 'storage'),
     })
+
     await driver.preparePool({ uid: 'p1', name: 'local', kind: 'FILE_THIN', path, clusterId: 'c1' })
     await writeFile(join(path, 'notes.txt'), 'mine')
+
     const ledger = await openFileLedger({ path: join(root, 'ledger.json'), node: 'n1' })
     await ledger.store(desired)
+
     const before = await readdir(root, { recursive: true })
     expect(await planText()).toBe(`node n1, cluster c1, generation 7
 

@@ -30,10 +30,14 @@ export async function runPlanCommand(
 ): Promise<void> {
   const { dataDirectory, deviceDirectory } = options
   const reading = await readLedgerFile(join(dataDirectory, 'ledger.json'))
-  if (reading.kind === 'Missing')
+  if (reading.kind === 'Missing') {
     return print(`${dataDirectory} has no desired state: nothing would be touched\n`)
-  if (reading.kind === 'Damaged')
+  }
+
+  if (reading.kind === 'Damaged') {
     return print(`the ledger is damaged (${reading.problem}): nothing would be touched\n`)
+  }
+
   const { desired } = reading
   const runner = createLocalRunner()
   const { driver, poolKinds } = await openNodeStorage({
@@ -42,14 +46,17 @@ export async function runPlanCommand(
     dataDirectory,
     deviceDirectory,
   })
+
   const abilities = { poolKinds, replication: false }
   const survey = createPoolScanner({ driver, clock: systemClock, onLateAnswer: () => undefined })
   await survey.refresh(desired.pools.map((pool) => toPoolConfig(desired, pool)))
+
   const node = { sysroot: '/', servers: () => [], runner, clusterId: () => desired.clusterId }
   const context = { clock: systemClock, rng: systemRng, wake: () => undefined }
   const items = desired.items?.some(({ kind }) => kind === 'bridge')
     ? await planItems(openBridgeDriver(node, context), desired.items)
     : []
+
   print(formatPlan(desired, planStorage(desired, survey.view(), abilities), items))
 }
 
@@ -65,6 +72,7 @@ export function formatPlan(
       'type' in next ? `${next.type.toLowerCase()} ${itemName(wanted)}` : [],
     ),
   ]
+
   const rows: string[][] = [
     ...planned.pools.map(({ item, observed }) => [
       `pool ${nameOf(desired, item)}`,
@@ -86,9 +94,11 @@ export function formatPlan(
       ...('type' in next ? ['Pending', 'not as it should be'] : [next.phase, next.message]),
     ]),
   ]
+
   const orphans = planned.pools.flatMap(({ item, observed }) =>
     observed.orphans.map((orphan) => `  in pool ${nameOf(desired, item)}: ${orphan}`),
   )
+
   const { node, clusterId, generation } = desired
   return [
     `node ${node || hostname()}, cluster ${clusterId}, generation ${generation}`,

@@ -14,6 +14,7 @@ async function run(...args: string[]) {
       said.stderr += text
     },
   )
+
   return { code, ...said }
 }
 

@@ -27,6 +27,7 @@ export async function runRecordCommand(
       stdout(USAGE)
       return 0
     }
+
     const runner = sysroot === '/' ? createLocalRunner() : undefined
     const options = { sysroot, runner, clock: systemClock, directory, isRedacted }
     const count = await recordNode(options)

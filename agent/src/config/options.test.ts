@@ -32,14 +32,17 @@ describe('the command line of the agent', () => {
       KEELSON_JOIN_TOKEN: 'kjt.secret',
       KEELSON_LOG_LEVEL: 'debug',
     }
+
     expect(run('', env)).toMatchObject({
       servers: ['a:1'],
       joinToken: 'kjt.secret',
       logLevel: 'debug',
     })
+
     const line =
       '--server b:2,[::1]:3 --log-level warn --node n1 --label rack=a --label zone= --sysroot /tmp/x' +
       ' --csi-socket /run/csi.sock'
+
     expect(run(line, env)).toMatchObject({
       servers: ['b:2', '[::1]:3'],
       logLevel: 'warn',

@@ -111,18 +111,23 @@ export function parseInvocation(args: readonly string[], env: Environment = {}):
     first === 'hand-over' ||
     first === 'connect' ||
     first === 'watchdog'
-  )
+  ) {
     return { command: first, args: rest }
+  }
+
   const { values, positionals } = parse(args)
   if (values.help) return { command: 'help' }
   if (values.version) return { command: 'version' }
+
   const [command, unexpected] = positionals
   if (command === undefined) return { command: 'help' }
   if (command !== 'run' && command !== 'plan') throw usage(`unknown command "${command}"`)
   if (unexpected !== undefined) throw usage(`unexpected "${unexpected}"`)
+
   const dataDirectory = resolve(values.data)
   const deviceDirectory = resolve(values['device-dir'] ?? runtimePath('volumes', dataDirectory))
   if (command === 'plan') return { command, options: { dataDirectory, deviceDirectory } }
+
   const tokenFile = values['join-token-file']
   return {
     command,
@@ -177,6 +182,7 @@ function parse(args: readonly string[]) {
 /** Two agents on one computer must not share paths in /run, which are named after volumes. */
 function runtimePath(what: string, dataDirectory: string): string {
   if (dataDirectory === DEFAULT_DATA) return `/run/keelson/${what}`
+
   const suffix = createHash('sha256').update(dataDirectory).digest('hex').slice(0, 8)
   return `/run/keelson/${what}-${suffix}`
 }
@@ -186,9 +192,11 @@ export function checkServers(text: string): readonly string[] {
   const servers = text.split(',').map((server) => server.trim())
   for (const server of servers) {
     const [, host = '', port] = /^(\[[^\]]+\]|[^:]+):(\d{1,5})$/.exec(server) ?? []
-    if (host === '' || Number(port) < 1 || Number(port) > 65_535)
+    if (host === '' || Number(port) < 1 || Number(port) > 65_535) {
       throw usage(`--server "${server}" is not HOST:PORT`)
+    }
   }
+
   return servers
 }
 
@@ -204,6 +212,7 @@ export function parseLabels(texts: readonly string[]): Readonly<Record<string, s
     if (at < 1) throw usage(`--label "${text}" is not KEY=VALUE`)
     return [text.slice(0, at), text.slice(at + 1)]
   })
+
   return checkLabels(Object.fromEntries(pairs))
 }
 

@@ -51,7 +51,6 @@ export interface Collector {
   readings(node: string): HardwareReadings
 }
 
-/** What a collector needs. */
 export interface CollectorOptions {
   /** "/" for the live system, or the root of a recorded tree. */
   readonly sysroot: string
@@ -84,10 +83,12 @@ export function createCollector(options: CollectorOptions): Collector {
       disks: () => known.disks,
       links: () => linkNames(reader),
     })
+
   const gpus = createGpuProbe(askGpus)
   const usageProbes = [guestUsage.ports, guestUsage.machines].flatMap(
     (source) => source?.probe ?? [],
   )
+
   const notAsked = (tool: string) => `requires ${tool}, which was not run`
 
   const collectors: { readonly [N in SectionName]: SectionCollector<N> } = {
@@ -122,6 +123,7 @@ export function createCollector(options: CollectorOptions): Collector {
         awaitsBmc: tools?.hasAskedBmc() === false,
       }),
   }
+
   const waitsForTools = (name: SectionName) =>
     tools !== undefined &&
     ((name === 'health' && !tools.disks.isComplete()) || (name === 'bmc' && !tools.hasAskedBmc()))
@@ -135,6 +137,7 @@ export function createCollector(options: CollectorOptions): Collector {
         Object.assign(known, { [name]: section.facts })
         sections.push(section)
       }
+
       return sections
     },
     probes: [...(tools?.probes ?? []), gpus.probe, ...usageProbes],
@@ -163,12 +166,15 @@ function createGpuProbe(askGpus: InventorySources['askGpus']) {
     tells: ['pci'],
     async ask(signal) {
       if (askGpus === undefined || wanted.length === 0) return
+
       found = { of: wanted.join(), details: await askGpus(wanted, signal) }
     },
   }
+
   const detailsOf = (addresses: readonly string[]) => {
     wanted = addresses
     return found?.of === addresses.join() ? found.details : 'the GPU tools were not run'
   }
+
   return { probe, detailsOf }
 }

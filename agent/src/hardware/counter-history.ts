@@ -37,19 +37,24 @@ interface Entry {
 export function createCounterHistory(clock: Clock, path?: string): CounterHistory {
   const entries = new Map(path === undefined ? [] : readBook(path))
   let isChanged = false
+
   const put = (name: string, growth: CounterGrowth) => {
     if (entries.get(name)?.growth !== growth) isChanged = true
+
     entries.set(name, { growth, seenAt: clock.now() })
   }
+
   return {
     note(name, value) {
-      if (value !== undefined)
+      if (value !== undefined) {
         put(name, updateCounterGrowth(entries.get(name)?.growth, value, clock.now()))
+      }
     },
     mark(name) {
       const now = clock.now()
       const known = entries.get(name)?.growth
       if (known !== undefined && now - known.value < MARK_MS) return put(name, known)
+
       put(name, { value: now, since: known?.since ?? now, steps: [] })
     },
     grownWithin: (name, windowMs) => grownWithin(entries.get(name)?.growth, windowMs, clock.now()),
@@ -63,6 +68,7 @@ export function createCounterHistory(clock: Clock, path?: string): CounterHistor
     },
     async save() {
       if (path === undefined || !isChanged) return
+
       isChanged = false
       const now = clock.now()
       const kept = [...entries].filter(([, { seenAt }]) => now - seenAt < FORGOTTEN_MS)

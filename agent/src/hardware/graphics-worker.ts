@@ -16,5 +16,6 @@ void graphics().then(({ controllers }) => {
     memoryMib: each.memoryTotal ?? 0,
     driverVersion: each.driverVersion ?? '',
   }))
+
   parentPort?.postMessage(answer)
 })

@@ -15,10 +15,13 @@ describe('the tools of GPUs', () => {
       '17:00.0 3D controller: NVIDIA Corporation GA102GL [A10] (rev a1)',
       '\tRegion 1: Memory at 21e000000000 (64-bit, prefetchable) [size=32G]',
     ].join('\n')
+
     tree.write('/lspci', `#!/bin/sh\ncat <<END\n${listing}\nEND\n`)
     chmodSync(`${tree.root}/lspci`, 0o755)
+
     const { PATH } = process.env
     process.env.PATH = `${tree.root}:${PATH}`
+
     try {
       const details = await readGpuDetails(['0000:17:00.0'], { timeoutMs: 60_000 })
       expect(details).toEqual(
@@ -52,6 +55,7 @@ describe('the tools of GPUs', () => {
       memoryMib: 40_960,
       driverVersion: '550.54',
     }
+
     expect(matchGpus(['0000:17:00.0', '0000:65:00.0'], [controller])).toEqual(
       new Map([
         [

@@ -48,10 +48,12 @@ export function readGpuDetails(
       resolve(result)
       void worker.terminate()
     }
+
     const onAbort = () => finish('the report was cancelled')
     const timer = clock.after(timeoutMs, () =>
       finish(`systeminformation did not answer within ${timeoutMs} ms`),
     )
+
     options.signal?.addEventListener('abort', onAbort, { once: true })
     worker.once('message', (controllers: readonly GraphicsController[]) =>
       finish(matchGpus(addresses, controllers)),
@@ -73,6 +75,7 @@ export function matchGpus(
       ({ busAddress }) => busAddress !== '' && address.endsWith(busAddress.toLowerCase()),
     )
     if (found === undefined) return []
+
     const { vendor, model, memoryMib, driverVersion } = found
     return [
       [
@@ -86,5 +89,6 @@ export function matchGpus(
       ],
     ]
   })
+
   return new Map(details)
 }

@@ -15,7 +15,6 @@ export interface VmUsageSource {
   problem(): string | undefined
 }
 
-/** Counters of ports. */
 export interface PortCounters {
   readonly probe: ToolProbe
   /** What was read since the last call, if anything. */
@@ -37,6 +36,7 @@ export function readGuestUsage({
 }: GuestUsage): Pick<HardwareReadings, 'ports' | 'machines' | 'gaps'> {
   const gap = (path: string, reason: string | undefined): Gap[] =>
     reason ? [{ path, reason }] : []
+
   return {
     ...compact({ ports: ports?.take(), machines: machines?.current() }),
     gaps: [...gap('ports', ports?.problem()), ...gap('machines', machines?.problem())],

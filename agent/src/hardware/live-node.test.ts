@@ -37,15 +37,19 @@ describe('the report of this host', () => {
     const output = execFileSync('lsblk', ['-J', '-b', '-d', '-o', 'NAME,TYPE,SIZE,MOUNTPOINT'], {
       encoding: 'utf8',
     })
+
     const devices = (
       JSON.parse(output) as { blockdevices: { name: string; type: string; size: number }[] }
     ).blockdevices
+
     const disks = devices
       .filter(({ name, type }) => type === 'disk' && !/^(zram|ram|nbd|drbd|zd|rbd)/.test(name))
       .map(({ name, size }) => ({ name, size }))
+
     const found = (sectionFacts(inventory, 'disks')?.disks ?? []).flatMap((disk) =>
       disk.paths.map((path) => ({ name: path.kernelName, size: disk.sizeBytes })),
     )
+
     expect(found).toEqual(expect.arrayContaining(disks))
   })
 
@@ -53,6 +57,7 @@ describe('the report of this host', () => {
     const links = readdirSync('/sys/class/net').filter(
       (name) => name !== 'bonding_masters' && !/^(veth|tap|vnet)/.test(name),
     )
+
     const found = sectionFacts(inventory, 'nics')?.links.map((link) => link.name)
     expect(found).toEqual(expect.arrayContaining(links.filter((name) => /^(lo|e)/.test(name))))
   })
@@ -68,6 +73,7 @@ describe('the report of this host', () => {
     const again = await collectInventory({ sysroot: '/', clock: systemClock, node: hostname() })
     const hashes = (report: HardwareInventory) =>
       report.sections.map((section) => [section.name, section.meta.sha256])
+
     expect(hashes(again)).toEqual(hashes(inventory))
   })
 

@@ -22,12 +22,16 @@ export function sampleNodeMetrics(
   const gap = (path: string, file: string) => gaps.push({ path, reason: reader.problem(file) })
   const memory = readMemory(reader)
   if (memory.totalBytes === undefined) gap('memory', '/proc/meminfo')
+
   const load = readLoad(reader)
   if (load === undefined) gap('load', '/proc/loadavg')
+
   const uptime = /^\d+(\.\d+)?/.exec(reader.text('/proc/uptime') ?? '')?.[0]
   if (uptime === undefined) gap('uptimeSeconds', '/proc/uptime')
+
   const { synchronized, lastSyncAt, problem } = readClockState(reader)
   if (problem !== undefined) gaps.push({ path: 'clock.synchronized', reason: problem })
+
   gaps.push({ path: 'clock.offsetUs', reason: 'available only through a system call' })
   return compact({
     node,
@@ -56,6 +60,7 @@ function readMemory(reader: SysReader): MemoryReading {
 function readLoad(reader: SysReader): LoadReading | undefined {
   const match = /^([\d.]+) ([\d.]+) ([\d.]+) /.exec(reader.text('/proc/loadavg') ?? '')
   if (!match) return undefined
+
   const [oneMinute, fiveMinutes, fifteenMinutes] = match.slice(1).map(Number)
   return compact({
     oneMinute: oneMinute!,
@@ -95,6 +100,7 @@ function readLink(reader: SysReader, name: string): LinkReading | undefined {
   const read = (file: string) => uint(reader.text(`/sys/class/net/${name}/${file}`))
   const carrierChanges = read('carrier_changes')
   if (carrierChanges === undefined) return undefined
+
   const receivedBytes = read('statistics/rx_bytes')
   return compact({ name, carrierChanges, receivedBytes, sentBytes: read('statistics/tx_bytes') })
 }

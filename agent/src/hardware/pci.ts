@@ -31,6 +31,7 @@ export async function collectPci(
     gap('', reader.problem(DEVICES))
     return undefined
   }
+
   const slots = readSlots(reader)
   const devices: PciDevice[] = []
   for (const address of reader.names(DEVICES)) {
@@ -38,6 +39,7 @@ export async function collectPci(
     devices.push(compact({ ...device, linkGts: workingSpeed(reader, device, book) }))
     await breathe()
   }
+
   const iommuGroups = '/sys/kernel/iommu_groups'
   const gpus = devices.filter((device) => DISPLAY_CLASS.test(device.class ?? ''))
   const known = gpus.filter(isComputeGpu).map((device) => device.address)
@@ -76,6 +78,7 @@ function workingSpeed(
   book: CounterHistory,
 ): number | undefined {
   if (linkGts === undefined || maxLinkGts === undefined) return linkGts
+
   const most = Math.min(maxLinkGts, portLimits(reader, address).maxLinkGts ?? maxLinkGts)
   const watched = `PCI link ${address}`
   book.note(watched, 0)
@@ -92,6 +95,7 @@ export function portLimits(
   const path = reader.realPath(`${DEVICES}/${address}`)
   const port = pciAddressOf(path?.slice(0, path.lastIndexOf('/')))
   if (port === undefined) return {}
+
   const text = (file: string) => nonEmptyText(reader.text(`${DEVICES}/${port}/${file}`))
   return compact({
     maxLinkGts: gigatransfers(text('max_link_speed')),
@@ -107,6 +111,7 @@ function readSlots(reader: SysReader): ReadonlyMap<string, string> {
     const address = nonEmptyText(reader.text(`${path}/${slot}/address`))
     if (address !== undefined) slots.set(address, slot)
   }
+
   return slots
 }
 

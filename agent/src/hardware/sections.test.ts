@@ -50,6 +50,7 @@ describe('section system', () => {
     using tree = tempTree('r660-2s')
     tree.write('/sys/class/dmi/id/product_serial', 'To be filled by O.E.M.\n')
     tree.write('/sys/class/dmi/id/bios_date', '2024.09.11\n')
+
     const { facts, gaps } = await readSection(tree.root, 'system')
     expect(facts).not.toHaveProperty('serial')
     expect(facts.bios).not.toHaveProperty('date')
@@ -112,11 +113,14 @@ describe('section cpu', () => {
     using tree = tempTree()
     const block = (id: number, flags: string, microcode: string) =>
       `processor\t: ${id}\nvendor_id\t: GenuineIntel\nmicrocode\t: ${microcode}\nflags\t\t: ${flags}\n`
+
     for (const id of [0, 1]) {
       tree.write(`/sys/devices/system/cpu/cpu${id}/topology/physical_package_id`, '0\n')
       tree.write(`/sys/devices/system/cpu/cpu${id}/topology/core_id`, `${id}\n`)
     }
+
     tree.write('/proc/cpuinfo', `${block(0, 'lm aes vmx', '0x2')}\n${block(1, 'aes lm', '0x1')}`)
+
     const { facts } = await readSection(tree.root, 'cpu')
     expect(facts.flags).toEqual(['aes', 'lm'])
     expect(facts.packages[0]?.microcode).toBe('0x1,0x2')

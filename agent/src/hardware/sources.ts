@@ -20,6 +20,7 @@ export function openSources(options: {
   const reader = createSysReader(sysroot)
   const answers = reader.live ? undefined : readRecordedOutputs(reader)
   if (answers !== undefined) return { reader, ...replayRecordedOutputs(answers) }
+
   const { hostPath, live } = reader
   const probe = createDeviceProbe({ clock, hostPath, requireBlockDevice: live })
   const askGpus =
@@ -27,5 +28,6 @@ export function openSources(options: {
       ? (addresses: readonly string[], signal?: AbortSignal) =>
           readGpuDetails(addresses, { clock, signal })
       : undefined
+
   return { reader, probe, runner, askGpus }
 }

@@ -41,10 +41,12 @@ export interface TempTree extends Disposable {
 export function tempTree(name?: string): TempTree {
   const root = mkdtempSync(join(tmpdir(), 'keelson-inventory-'))
   if (name !== undefined) cpSync(fixture(name), root, { recursive: true, verbatimSymlinks: true })
+
   const write = (path: string, content: string | Buffer) => {
     mkdirSync(dirname(join(root, path)), { recursive: true })
     writeFileSync(join(root, path), content)
   }
+
   return {
     root,
     write,
@@ -74,6 +76,7 @@ export async function readSection<N extends SectionName>(
     node: 'test',
     sections: [name],
   })
+
   const [section] = inventory.sections
   if (section?.facts === undefined) throw new Error(`no facts: ${JSON.stringify(section?.meta)}`)
   return { facts: section.facts as FactsBySection[N], gaps: section.meta.gaps, section }

@@ -22,6 +22,7 @@ function scripted() {
   const asked: SectionName[][] = []
   let hang: Promise<void> | undefined
   let toolCalls = 0
+
   const section = (name: SectionName): HardwareSection => {
     const facts = { version: versions.get(name) ?? 1 }
     const reason = gaps.get(name)
@@ -33,8 +34,10 @@ function scripted() {
       gaps: reason === undefined ? [] : [{ path: 'x', reason }],
       collectedAt: asked.length,
     }
+
     return { name, meta, facts } as unknown as HardwareSection
   }
+
   const collector: Collector = {
     async collect(names, signal) {
       asked.push([...names])
@@ -54,6 +57,7 @@ function scripted() {
     ],
     readings: (node) => ({ node, collectedAt: 0, ...NO_METRICS }),
   }
+
   return {
     collector,
     asked,
@@ -83,6 +87,7 @@ async function watching(sysroot = '/nowhere') {
       statuses.push(...sections.map((each) => each.meta.status))
     },
   })
+
   await clock.settle()
   return { clock, script, changes, statuses, watch }
 }
@@ -135,15 +140,18 @@ it('reads everything at once when asked to', async () => {
 it('looks soon when a disk comes or goes, and not for a volume', async () => {
   using tree = tempTree()
   tree.write('/dev/sda', '')
+
   const { clock, script, watch } = await watching(tree.root)
   script.asked.length = 0
   tree.write('/dev/dm-7', '')
   rmSync(`${tree.root}/dev/sda`)
+
   // The kernel tells in its own time. Fewer rounds than seconds to the next periodic pass.
   for (let round = 0; round < 10 && script.asked.length === 0; round++) {
     await delay(20 * 2 ** round)
     await clock.advance(1_000)
   }
+
   expect(script.asked).toHaveLength(1)
   await watch.stop()
 })
@@ -155,6 +163,7 @@ it('says that facts are stale while a pass does not end, and that they are fresh
   await clock.advance(15_000 + 30_000)
   expect(changes.slice(1)).toEqual([['disks', 'nics', 'os', 'health']])
   expect(statuses.slice(SECTION_NAMES.length)).toEqual(['STALE', 'STALE', 'STALE', 'STALE'])
+
   const disks = watch.current()?.sections.find((each) => each.name === 'disks')
   expect(disks?.meta.gaps[0]?.reason).toBe('reading it again has taken more than 30000 ms')
   expect(disks).toHaveProperty('facts')
@@ -169,6 +178,7 @@ it('stops while a pass is under way', async () => {
   const { promise, resolve } = Promise.withResolvers<void>()
   script.hangUntil(promise)
   await clock.advance(15_000)
+
   const stopped = watch.stop()
   resolve()
   await stopped

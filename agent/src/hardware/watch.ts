@@ -66,7 +66,6 @@ export interface InventoryOptions {
   readonly collector?: Collector
 }
 
-/** A running watch. */
 export interface InventoryWatch {
   /** The report as last read; undefined before the first pass ended. */
   current(): HardwareInventory | undefined
@@ -108,6 +107,7 @@ export function startInventory(options: InventoryOptions): InventoryWatch {
         async pass(signal) {
           await ask(signal)
           if (due.length > 0) accept(await collector.collect(due, signal))
+
           due = tells.filter((section) => !LIVELY.includes(section))
         },
         ...(options.onError && { onError: options.onError }),
@@ -122,12 +122,15 @@ export function startInventory(options: InventoryOptions): InventoryWatch {
       const known = names.flatMap((name) => latest.get(name) ?? [])
       accept(known.map((section) => staleSection(section, patienceMs)))
     })
+
     try {
       accept(await collector.collect(names, signal))
     } finally {
       timer.cancel()
     }
+
     if (!isSlow) return
+
     slowDueAt = clock.now() + slowMs
     if (probes.length === 0) probes = startProbes()
   }
@@ -140,11 +143,13 @@ export function startInventory(options: InventoryOptions): InventoryWatch {
     pass,
     ...(options.onError && { onError: options.onError }),
   })
+
   let settling: Timer | undefined
   const forgetNodes = watchDiskNodes(join(options.sysroot, 'dev'), () => {
     settling?.cancel()
     settling = clock.after(SETTLE_MS, loop.trigger)
   })
+
   return {
     current: () => inventoryOf(node, [...latest.values()]),
     readings: () => collector.readings(node),
@@ -183,6 +188,7 @@ function inventoryOf(
   sections: readonly HardwareSection[],
 ): HardwareInventory | undefined {
   if (sections.length === 0) return undefined
+
   const collectedAt = Math.max(...sections.map((section) => section.meta.collectedAt))
   return { node, collectedAt, sections }
 }
@@ -208,9 +214,11 @@ export async function collectInventory(
   const collector = createCollector(options)
   const needed = SECTION_NAMES.filter((name) => names.includes(name) || names.includes('health'))
   const first = await collector.collect(needed, signal)
+
   // What was read first says whom the tools have to ask.
   const probes = collector.probes.filter(({ tells }) => tells.some((name) => names.includes(name)))
   await Promise.all(probes.map((probe) => probe.ask(signal)))
+
   const told = needed.filter((name) => probes.some(({ tells }) => tells.includes(name)))
   const again = await collector.collect(told, signal)
   const sections = [...again, ...first]

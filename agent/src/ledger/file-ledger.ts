@@ -52,12 +52,14 @@ export async function openFileLedger(options: FileLedgerOptions): Promise<Ledger
   const reading = await readLedgerFile(path)
   const damage = reading.kind === 'Damaged' ? await putAside(path, reading.problem) : undefined
   let stored = reading.kind === 'Sound' ? reading.desired : undefined
-  if (stored !== undefined && stored.node !== node)
+  if (stored !== undefined && stored.node !== node) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `${path} belongs to node "${stored.node}", not to "${node}"`,
       { details: [`start the agent with --node ${stored.node}, or with another --data`] },
     )
+  }
+
   let turn: Promise<unknown> = Promise.resolve()
 
   function inTurn(act: () => Promise<void>): Promise<void> {
@@ -65,10 +67,12 @@ export async function openFileLedger(options: FileLedgerOptions): Promise<Ledger
     turn = result.catch(() => undefined)
     return result
   }
+
   async function put(desired: DesiredState): Promise<void> {
     await onDisk(`cannot write ${path}`, () => write(path, textOf(desired)))
     stored = desired
   }
+
   return {
     damage,
     current: () => stored,
@@ -90,23 +94,31 @@ export async function readLedgerFile(path: string): Promise<LedgerFileContent> {
     }),
   )
   if (text === undefined) return { kind: 'Missing' }
+
   let record: Partial<LedgerRecord>
   try {
     record = JSON.parse(text)
   } catch {
     return { kind: 'Damaged', problem: `${text.length} characters that are not JSON` }
   }
-  if (record === null || typeof record !== 'object' || typeof record.version !== 'number')
+
+  if (record === null || typeof record !== 'object' || typeof record.version !== 'number') {
     return { kind: 'Damaged', problem: 'it has no version' }
-  if (record.version > VERSION)
+  }
+
+  if (record.version > VERSION) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `${path} has version ${record.version}, this agent knows ${VERSION}`,
       { details: ['a newer agent wrote it: install that one again'] },
     )
+  }
+
   const { desired } = record
-  if (desired === undefined || hashOf(JSON.stringify(desired)) !== record.sha256)
+  if (desired === undefined || hashOf(JSON.stringify(desired)) !== record.sha256) {
     return { kind: 'Damaged', problem: 'its checksum does not match' }
+  }
+
   return { kind: 'Sound', desired }
 }
 
@@ -120,6 +132,7 @@ function textOf(desired: DesiredState): string {
     generation,
     sha256: hashOf(text),
   }
+
   return `${JSON.stringify(head).slice(0, -1)},"desired":${text}}\n`
 }
 
@@ -134,10 +147,12 @@ async function putAside(path: string, problem: string): Promise<KeelsonError> {
     const taken = await stat(candidate).catch(() => undefined)
     if (taken === undefined) aside = candidate
   }
+
   await onDisk(`cannot put the damaged ${path} aside`, async () => {
     await rename(path, aside)
     await syncDirectory(dirname(path))
   })
+
   return new KeelsonError('DATA_LOSS', `${path} is damaged: ${problem}`, {
     details: [
       `it is kept as ${aside}`,

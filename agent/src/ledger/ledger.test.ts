@@ -27,6 +27,7 @@ const documentOf = (generation: number, more: Partial<DesiredState> = {}): Desir
   snapshots: [],
   ...more,
 })
+
 const open = () => openFileLedger({ path, node: 'n1' })
 
 describe.each([
@@ -40,13 +41,17 @@ describe.each([
     await ledger.store(documentOf(5, { pools: [] }))
     expect(ledger.current()).toEqual(documentOf(5, { pools: [] }))
     await ledger.store(documentOf(7))
+
     const refused = [
       documentOf(6),
       documentOf(9, { clusterId: 'c2' }),
       documentOf(9, { node: 'n2' }),
     ]
-    for (const document of refused)
+
+    for (const document of refused) {
       await expect(ledger.store(document)).rejects.toMatchObject({ code: 'FAILED_PRECONDITION' })
+    }
+
     await expect(ledger.store(documentOf(6))).rejects.toThrow(
       'its generation is 6, but 7 is already stored',
     )
@@ -64,6 +69,7 @@ describe.each([
     provisioned: false,
     ...more,
   })
+
   const snapshot = (more: Partial<DesiredSnapshot> = {}): DesiredSnapshot => ({
     uid: 's1',
     name: 'before',
@@ -73,12 +79,15 @@ describe.each([
     provisioned: false,
     ...more,
   })
+
   const both = (generation: number, more: Partial<DesiredReplica & DesiredSnapshot> = {}) =>
     documentOf(generation, { replicas: [replica(more)], snapshots: [snapshot(more)] })
+
   const made: readonly ProvisionedItem[] = [
     { kind: 'Replica', uid: 'v1', poolUid: 'p1' },
     { kind: 'Snapshot', uid: 's1', poolUid: 'p1' },
   ]
+
   const marks = (ledger: Ledger) => {
     const { replicas = [], snapshots = [] } = ledger.current() ?? {}
     return [...replicas, ...snapshots].map(({ provisioned }) => provisioned)
@@ -124,6 +133,7 @@ describe.each([
     const results = await Promise.allSettled(
       [3, 1, 4].map((each) => ledger.store(documentOf(each))),
     )
+
     expect(results.map((each) => each.status)).toEqual(['fulfilled', 'rejected', 'fulfilled'])
     expect(ledger.current()?.generation).toBe(4)
   })
@@ -160,6 +170,7 @@ describe('the file of the ledger', () => {
     const crashing = await openFileLedger({ path, node: 'n1', write })
     await expect(crashing.store(documentOf(6))).rejects.toMatchObject({ code: 'UNAVAILABLE' })
     expect(crashing.current()?.generation).toBe(5)
+
     const ledger = await open()
     expect(ledger.damage).toBeUndefined()
     expect(ledger.current()?.generation).toBe(survivor)
@@ -171,20 +182,25 @@ describe('the file of the ledger', () => {
     const snapshots = [
       { uid: 's1', name: 's', volumeUid: 'v1', poolUid: 'p1', intent: 'Present' as const },
     ].map((each) => ({ ...each, provisioned: false }))
+
     const made = [{ kind: 'Snapshot', uid: 's1', poolUid: 'p1' }] as const
     let writes = 0
     let full = false
+
     const write = async (at: string, text: string) => {
       if (full) throw new Error('ENOSPC')
+
       writes++
       await writeFileDurably(at, text)
     }
+
     const ledger = await openFileLedger({ path, node: 'n1', write })
     await ledger.store(documentOf(5, { snapshots }))
     full = true
     await expect(ledger.recordMade(made)).rejects.toMatchObject({ code: 'UNAVAILABLE' })
     expect(ledger.current()?.snapshots).toMatchObject([{ provisioned: false }])
     full = false
+
     // Records and documents that come at once are written one after the other.
     await Promise.all([
       ledger.recordMade(made),
@@ -205,18 +221,23 @@ describe('the file of the ledger', () => {
         await ledger.store({ ...${JSON.stringify(documentOf(0))}, generation: n })
         process.stdout.write(n + '\\n')
       }`
+
     for (let round = 1; round <= 5; round++) {
       const child = spawn(process.execPath, ['--input-type=module', '-e', program], {
         stdio: ['ignore', 'pipe', 'inherit'],
       })
+
       let acknowledged = 0
       let count = 0
       for await (const line of createInterface(child.stdout)) {
         acknowledged = Number(line)
         if (++count === round * 7) child.kill('SIGKILL')
       }
+
       if (child.exitCode === null && child.signalCode === null) await once(child, 'exit')
+
       expect(child.signalCode).toBe('SIGKILL')
+
       const ledger = await open()
       expect(ledger.damage).toBeUndefined()
       expect(ledger.current()?.generation).toBeGreaterThanOrEqual(acknowledged)
@@ -237,10 +258,12 @@ describe('the file of the ledger', () => {
     ['something else', () => '[]', 'no version'],
     ['null', () => 'null', 'no version'],
   ]
+
   it.each(damaged)('puts %s aside and goes on without a document', async (_, damage, problem) => {
     await (await open()).store(documentOf(5))
     const text = damage(await readFile(path, 'utf8'))
     await writeFile(path, text)
+
     const ledger = await open()
     expect(ledger.current()).toBeUndefined()
     expect(ledger.damage).toMatchObject({ code: 'DATA_LOSS' })
@@ -255,6 +278,7 @@ describe('the file of the ledger', () => {
       await writeFile(path, content)
       await open()
     }
+
     expect((await readdir(directory)).sort()).toEqual([
       'ledger.json.damaged-1',
       'ledger.json.damaged-2',
@@ -264,6 +288,7 @@ describe('the file of the ledger', () => {
   it('is not touched when a newer agent wrote it, or when it is another host’s', async () => {
     await (await open()).store(documentOf(5))
     await expect(openFileLedger({ path, node: 'n2' })).rejects.toThrow('belongs to node "n1"')
+
     const newer = (await readFile(path, 'utf8')).replace('"version":1', '"version":3')
     await writeFile(path, newer)
     await expect(open()).rejects.toThrow('has version 3, this agent knows 2')

@@ -49,14 +49,18 @@ export function checkSuccessor(
 ): void {
   if (next.node !== node) throw refused(`it is for node "${next.node}", this is "${node}"`)
   if (stored === undefined) return
-  if (next.clusterId !== stored.clusterId)
+
+  if (next.clusterId !== stored.clusterId) {
     throw refused(
       `it is for cluster ${next.clusterId}, but this node belongs to ${stored.clusterId}`,
     )
-  if (next.generation < stored.generation)
+  }
+
+  if (next.generation < stored.generation) {
     throw refused(
       `its generation is ${next.generation}, but ${stored.generation} is already stored`,
     )
+  }
 }
 
 /** `next` as it takes the place of `stored`. Raises as `checkSuccessor` does. */
@@ -78,11 +82,14 @@ export function markProvisioned(
 ): DesiredState {
   const keys = new Set(made.map(keyOf))
   let changed = false
+
   const mark = <T extends DesiredReplica | DesiredSnapshot>(item: T): T => {
     if (item.provisioned || item.intent === 'Absent' || !keys.has(keyOf(itemOf(item)))) return item
+
     changed = true
     return { ...item, provisioned: true }
   }
+
   const replicas = document.replicas.map(mark)
   const snapshots = document.snapshots.map(mark)
   return changed ? { ...document, replicas, snapshots } : document
@@ -94,6 +101,7 @@ function madeIn(stored: DesiredState, next: DesiredState): ProvisionedItem[] {
     [...replicas, ...snapshots].filter(
       ({ intent, provisioned }) => intent === 'Present' && Boolean(provisioned) === isMarked,
     )
+
   const unmarked = new Set(pick(next, false).map(uidOf))
   if (unmarked.size === 0) return []
   return pick(stored, true)

@@ -26,6 +26,7 @@ export function scheduleBatch(
       return { kind: item.kind, uid: item.uid, ...(error ? withError(report, error) : report) }
     })
     if (sameData(observed, next)) return
+
     observed = next
     onChange()
   }

@@ -66,7 +66,6 @@ export interface ImportedChunkResult {
   readonly error: string
 }
 
-/** A simulated node. */
 export interface SimulatedNode {
   readonly node: string
   /** Names of its network interfaces. */

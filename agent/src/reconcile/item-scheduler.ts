@@ -28,30 +28,37 @@ export function scheduleItems(
       running.delete(uid)
       trigger()
     })
+
     running.set(uid, work)
   }
 
   async function pass(): Promise<void> {
     await driver.scan?.(signal)
     if (signal.aborted) return
+
     let soonestMs = SCAN_MS
     for (const [uid, item] of items) {
       if (running.has(uid)) continue
+
       const waitMs = dueAt(item) - clock.now()
       if (waitMs <= 0) start(uid, item)
       else soonestMs = Math.min(soonestMs, waitMs)
     }
+
     timer?.cancel()
     if (soonestMs < SCAN_MS) timer = clock.after(soonestMs, trigger)
   }
 
   function onScanError(error: Error): void {
     if (items.size === 0 || signal.aborted) return
+
     log.warn({ kind, err: error }, 'cannot inspect the node')
+
     for (const item of items.values()) {
       item.changed = 'Item'
       item.report &&= { ...item.report, message: error.message }
     }
+
     onChange()
   }
 
@@ -75,15 +82,21 @@ export function scheduleItems(
         item.isDropped = !desired.has(uid)
         if (item.isDropped) items.delete(uid)
       }
+
       for (const [uid, next] of desired) items.set(uid, track(items.get(uid), next))
       driver.accept?.(items)
       onChange()
       trigger()
     },
     wake(uid) {
-      if (uid === undefined) for (const item of items.values()) item.changed ??= 'Node'
-      else if (items.has(uid)) items.get(uid)!.changed = 'Item'
-      else return
+      if (uid === undefined) {
+        for (const item of items.values()) item.changed ??= 'Node'
+      } else if (items.has(uid)) {
+        items.get(uid)!.changed = 'Item'
+      } else {
+        return
+      }
+
       trigger()
     },
     observed: () =>
@@ -106,8 +119,10 @@ function dueAt({ attempt, changed }: ItemState): number {
 /** Updates the record in place, because the driver and a running worker hold it. */
 function track(item: ItemState | undefined, desired: DesiredItem): ItemState {
   if (item?.desired === desired) return item
+
   const attempt: Attempt = { nextAt: 0, notBefore: 0, failures: 0 }
   if (!item) return { desired, attempt, report: undefined, changed: undefined, isDropped: false }
+
   item.desired = desired
   item.attempt = attempt
   item.report &&= { ...item.report, phase: 'Pending', message: '' }

@@ -51,6 +51,7 @@ export async function reconcileItem(
 
   function publish(report: ItemReport): void {
     if (!isCurrent() || sameData(item.report, report)) return
+
     item.report = report
     onChange()
   }
@@ -62,19 +63,24 @@ export async function reconcileItem(
       item.changed = undefined
       const { nextAt, report, step } = await driver.plan(desired, signal)
       if (!isCurrent()) break
+
       // A step that is being retried keeps showing why it failed.
       if (report && (!step || attempt.failures === 0)) publish(report)
       if (!step) return nextAt ?? clock.now() + PERIOD_MS
+
       const { lastStep } = attempt
       if (lastStep && clock.now() < lastStep.at + PAUSE_MS && sameData(lastStep.step, step)) {
         publish({ ...lastReport(), phase: 'Pending', message: REVERTED })
         attempt.notBefore = lastStep.at + PAUSE_MS
         return attempt.notBefore
       }
+
       await driver.perform(step, { signal, onProgress })
       if (!driver.repeatsSteps) attempt.lastStep = { step, at: clock.now() }
+
       log.info({ ...fields, step: step.type }, 'step done')
     }
+
     return clock.now() + PAUSE_MS
   }
 
@@ -83,8 +89,10 @@ export async function reconcileItem(
     attempt.failures = 0
   } catch (error) {
     if (signal.aborted) return
+
     attempt.nextAt = clock.now() + backoffMs(++attempt.failures, RETRY, rng)
     attempt.notBefore = clock.now() + RETRY.initialMs
+
     const report = withError(lastReport(), error)
     const level = report.message === item.report?.message ? 'debug' : 'warn'
     log[level]({ ...fields, err: error }, 'step failed')

@@ -14,7 +14,6 @@ export interface ScanOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** The result of a scan. */
 export interface ScanResult {
   /** Whether the snapshot can be the base of a later scan. */
   readonly tracksChanges: boolean

@@ -12,6 +12,7 @@ it('says what would be done, what is wrong, and nothing of kinds that nobody mak
     { ...item, uid: 'u3', spec: { ...spec, name: 'a b' } },
     { ...item, uid: 'u4', kind: 'teapot' },
   ]
+
   const planned = await planItems(driver, wanted)
   expect(planned.map(({ next, wanted: { uid } }) => [uid, next])).toMatchObject([
     ['u1', { type: 'Make' }],

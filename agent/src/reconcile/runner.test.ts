@@ -27,11 +27,13 @@ function setup(
     capabilities: () => (isAway ? [] : ['image']),
     async plan(item) {
       if (isAway) throw new KeelsonError('UNAVAILABLE', 'it is dark')
+
       const { intent, spec, uid } = item
       const colour =
         intent === 'Absent'
           ? undefined
           : new URL(specField('image', spec, 'url')!).pathname.slice(1)
+
       const step = lamps.get(uid) === colour ? undefined : { type: 'Paint', uid, colour }
       return stepOrReport<'image', LampStep>(item, { status: { format: lamps.get(uid) } }, step)
     },
@@ -43,10 +45,12 @@ function setup(
     },
     ...overrides,
   }
+
   const create: CreateDriver = ({ wake }) => {
     tell = wake
     return driver
   }
+
   let changes = 0
   const runner = startRunner([create], {
     clock,
@@ -54,6 +58,7 @@ function setup(
     log,
     onChange: () => changes++,
   })
+
   return {
     clock,
     lamps,
@@ -105,12 +110,15 @@ describe('things', () => {
     const { clock, lamps, runner, news, steps } = setup()
     runner.offer([lamp('a', 'red')])
     await clock.advance(10_000)
+
     for (let times = 0; times < 3; times++) {
       lamps.delete('a')
       news()
       await clock.advance(100)
     }
+
     expect(steps).toEqual(['0 a red', '10000 a red'])
+
     const message = 'the change was reverted right after it was applied'
     expect(runner.observed()).toMatchObject([{ phase: 'Pending', message }])
     await clock.advance(5_000)
@@ -123,6 +131,7 @@ describe('things', () => {
     const { changes, clock, runner } = setup()
     runner.offer([lamp('a', 'red')])
     await clock.advance(1)
+
     const before = changes()
     runner.offer([lamp('a', 'red')])
     await clock.advance(600_000)
@@ -137,6 +146,7 @@ describe('what fails', () => {
     const { clock, runner, steps } = setup((uid) => {
       if (isBroken && uid === 'a') throw new KeelsonError('FAILED_PRECONDITION', 'no bulb')
     })
+
     runner.offer([lamp('a', 'red'), lamp('b', 'red')])
     await clock.advance(1)
     expect(runner.observed()).toMatchObject([
@@ -144,6 +154,7 @@ describe('what fails', () => {
       { uid: 'b', phase: 'Ready' },
     ])
     await clock.advance(60_000)
+
     const tries = steps.filter((step) => step.includes(' a ')).length
     expect(tries).toBeGreaterThan(4)
     expect(tries).toBeLessThan(10)
@@ -158,6 +169,7 @@ describe('what fails', () => {
     const { clock, runner, news } = setup(() => {
       if (isBroken) throw new KeelsonError('FAILED_PRECONDITION', 'no bulb')
     })
+
     runner.offer([lamp('a', 'red')])
     await clock.advance(60_000)
     isBroken = false
@@ -174,6 +186,7 @@ describe('what fails', () => {
     away(true)
     await clock.advance(15_000)
     expect(runner.capabilities()).toEqual([])
+
     const status = { format: 'red' }
     expect(runner.observed()).toMatchObject([{ phase: 'Ready', message: 'it is dark', status }])
     away(false)
@@ -204,6 +217,7 @@ describe('an item driver', () => {
       runner.offer(items)
       await clock.advance(1)
     }
+
     expect(steps).toEqual(['0 a red'])
     gate.resolve()
     await clock.advance(1)
@@ -220,6 +234,7 @@ describe('an item driver', () => {
         return { report: { phase: 'Absent', message: '', status: {} } }
       },
     })
+
     runner.offer([lamp('a', 'red')])
     await clock.advance(1)
     runner.offer([lamp('a', 'red', 'Absent')])
@@ -236,6 +251,7 @@ describe('an item driver', () => {
         if (isDown) throw new KeelsonError('UNAVAILABLE', 'no power')
       },
     })
+
     runner.offer([lamp('a', 'red')])
     await clock.advance(10_000)
     isDown = true
@@ -266,6 +282,7 @@ describe('a batch driver', () => {
       apply: async () => apply(),
       report: () => ({ phase: 'Ready', message: '', status: {} }),
     })
+
     const runner = startRunner([create], { clock, log, rng: seededRng(1), onChange() {} })
     return { accepted, clock, runner }
   }
@@ -290,6 +307,7 @@ describe('a batch driver', () => {
     const { clock, runner } = setupBatch(() => {
       if (errors.length > 0) throw errors.pop()
     })
+
     errors.push(new KeelsonError(code, 'no power'))
     runner.offer([lamp('a', 'red'), lamp('b', 'red')])
     await clock.advance(1)

@@ -58,6 +58,7 @@ export function startRunner(drivers: readonly CreateDriver[], options: RunnerOpt
     },
     async quiesce(volumes) {
       const releases = await Promise.all(running.map(({ driver }) => driver.quiesce?.(volumes)))
+
       return () => {
         for (const release of releases) release?.()
       }
@@ -86,6 +87,7 @@ function startDriver(
     wake: (uid) => scheduler?.wake(uid),
     exclusive: (uid, task) => queue.run(uid, task),
   }
+
   const driver = create(context)
   const isBatch = driver.mode === 'Batch'
   const queue = createKeyedQueue(isBatch ? 1 : (driver.concurrency ?? 1))
@@ -100,12 +102,15 @@ function offerTo(running: RunningDriver, items: readonly DesiredItem[]): void {
   let hasChanged = false
   for (const item of items) {
     if (!kinds.includes(item.kind)) continue
+
     const known = before.get(item.uid)
     const isSame = known !== undefined && sameData(known, item)
     next.set(item.uid, isSame ? known : item)
     hasChanged ||= !isSame
   }
+
   if (!hasChanged && next.size === before.size) return
+
   running.desired = next
   scheduler.update(next)
 }

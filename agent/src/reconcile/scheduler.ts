@@ -6,7 +6,6 @@ import type { BackoffOptions } from '@keelson/shared/runtime'
 import type { Environment } from './driver.ts'
 import { describeError } from './failures.ts'
 
-/** What the runner needs. */
 export interface RunnerOptions extends Environment {
   /** A report has changed. */
   readonly onChange: () => void

@@ -21,14 +21,17 @@ it('a machine that does not exist says so, repeats what it is told, and stops', 
       { id, machineUid: 'm1', data: Buffer.from(text), closes: false },
       async (output) => void said.push(output),
     )
+
   const textOf = (id: number) =>
     said.flatMap((one) => (one.id === id ? [Buffer.from(one.data).toString()] : [])).join('')
+
   type(1, '')
   expect(textOf(1)).toContain('VM web is simulated, as its node sim-a-01')
   type(1, 'hex\x7fy\r')
   expect(textOf(1)).toContain('web$ hex\b \by\r\nhey\r\nweb$ ')
   type(2, '')
   expect(said.find(({ ended }) => ended !== '')).toMatchObject({ id: 1 })
+
   // What was on its way when somebody else came opens nothing.
   const before = said.length
   type(1, 'ls\r')

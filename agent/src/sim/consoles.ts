@@ -35,11 +35,13 @@ export function simulateConsoles(
   }
 
   function look(): void {
-    for (const { say, uid } of open.values())
+    for (const { say, uid } of open.values()) {
       if (nameOf(uid) === undefined) {
         open.delete(uid)
         say('', CONSOLE_CLOSE_REASONS.stopped)
       }
+    }
+
     timer = open.size > 0 ? clock.after(LOOK_MS, look) : undefined
   }
 
@@ -67,13 +69,16 @@ export function simulateConsoles(
     newest = id
     open.get(uid)?.say('', CONSOLE_CLOSE_REASONS.taken)
     open.delete(uid)
+
     const name = nameOf(uid)
     if (name === undefined) {
       say('', CONSOLE_CLOSE_REASONS.none)
       return undefined
     }
+
     const console = { id, uid, line: '', say }
     open.set(uid, console)
+
     // A client that follows the VM from another node is in the middle of a line.
     say(`\r\nVM ${name} is simulated, as its node ${node}: nothing runs here.\r\n${name}$ `)
     timer ??= clock.after(LOOK_MS, look)
@@ -86,12 +91,16 @@ export function simulateConsoles(
       const known = open.get(machineUid)
       if (closes && known?.id === id) open.delete(machineUid)
       if (closes || (known?.id !== id && id <= newest)) return
+
       const say: Open['say'] = (text, ended = '') => {
         const stopped = ended === CONSOLE_CLOSE_REASONS.stopped && { stopped: true }
         void tell({ id, data: Buffer.from(text), ended, ...stopped }).catch(() => undefined)
       }
+
       const console = known?.id === id ? known : start(input, say)
-      if (console) for (const key of Buffer.from(data).toString()) press(console, key)
+      if (console) {
+        for (const key of Buffer.from(data).toString()) press(console, key)
+      }
     },
     closeAll() {
       timer?.cancel()

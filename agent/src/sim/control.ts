@@ -37,6 +37,7 @@ export async function openControl(
   const path = socketPath(directory)
   // What a killed simulation left behind; the directory's lock says that it is gone.
   await rm(path, { force: true })
+
   const server = createServer((socket) => void serve(socket, nodes))
   server.listen(path)
   await once(server, 'listening')
@@ -58,11 +59,13 @@ export async function sendControlRequest(
   try {
     await once(socket, 'connect')
     socket.write(`${JSON.stringify(request)}\n`)
+
     for await (const line of createInterface(socket)) {
       const reply = JSON.parse(line) as ControlReply
       if (reply.ok) return reply.hosts
       throw new KeelsonError(reply.code, reply.message)
     }
+
     throw new KeelsonError('UNAVAILABLE', 'the simulation ended before it answered')
   } catch (cause) {
     throw KeelsonError.from(cause, 'UNAVAILABLE', `no simulation runs in ${directory}`)
@@ -86,6 +89,7 @@ function socketPath(directory: string): string {
 
 async function serve(socket: Socket, nodes: readonly SimulatedNode[]): Promise<void> {
   socket.on('error', () => socket.destroy())
+
   for await (const line of createInterface(socket)) {
     const reply = await answer(line, nodes)
     socket.end(`${JSON.stringify(reply)}\n`)
@@ -103,6 +107,7 @@ async function answer(line: string, nodes: readonly SimulatedNode[]): Promise<Co
       if (request.command === 'mend') node.mend()
       if (isHardwareFault(request.command)) node.trouble(request.command)
     }
+
     return { ok: true, hosts: chosen.map((node) => node.state()) }
   } catch (error) {
     const { code, message } = KeelsonError.from(error, 'INTERNAL', 'the simulation failed')

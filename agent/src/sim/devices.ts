@@ -29,6 +29,7 @@ export function simulateDisks({ cpu, disks }: ServerModel, rng: Rng): DiskFacts 
         : inventDisk(scsiName(taken.scsi++), kind, rng),
     ),
   )
+
   return {
     disks: inBays(
       all.sort((a, b) => (a.kernelName < b.kernelName ? -1 : 1)),
@@ -43,6 +44,7 @@ function inBays(disks: readonly PhysicalDisk[], sockets: number): PhysicalDisk[]
   return disks.map((disk) => {
     const slot = outside.indexOf(disk)
     if (slot < 0) return disk
+
     const numaNode = Math.floor((slot * sockets) / outside.length)
     const bay = { enclosure: '', slot: String(slot), locatable: true }
     return { ...disk, bay, ...(disk.transport === 'NVME' && { numaNode }) }
@@ -106,6 +108,7 @@ export function simulateNics(shape: ServerModel, rng: Rng, node: string): NicFac
     ports.filter(({ master }) => master !== undefined),
     ({ master }) => master!,
   )
+
   return { links: [...[...bonds].map(([name, slaves]) => bondOf(name, slaves)), ...ports] }
 }
 

@@ -38,6 +38,7 @@ export async function openPersistentFakeDisk(
   /** One write at a time; callers that arrive during a write share the next one. */
   function save(): Promise<void> {
     if (next !== undefined) return next
+
     const mine = (writing ?? Promise.resolve())
       .catch(() => undefined)
       .then(() => {
@@ -45,9 +46,11 @@ export async function openPersistentFakeDisk(
         writing = writeFileDurably(path, serialize({ version: VERSION, disk } satisfies KeptState))
         return writing
       })
+
     next = mine
     return mine
   }
+
   return { disk, save }
 }
 
@@ -62,6 +65,7 @@ async function load(path: string): Promise<FakeDisk | undefined> {
     throw new KeelsonError('UNAVAILABLE', `cannot read ${path}`, { cause: error })
   })
   if (bytes === undefined) return undefined
+
   try {
     const kept = deserialize(bytes) as KeptState
     if (kept.version !== VERSION) throw new Error(`version ${kept.version}, not ${VERSION}`)

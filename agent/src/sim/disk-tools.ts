@@ -15,8 +15,10 @@ export function simulateDiskTools(
       const disk = disks?.find((each) => each.uid === uid)
       if (disk !== undefined) return disk
     }
+
     throw new KeelsonError('FAILED_PRECONDITION', `disk ${uid} is not in this node`)
   }
+
   return {
     notes,
     findLed: async (uid) => find(uid).kernelName,

@@ -42,11 +42,14 @@ export function withHardwareFaults(
   if (troubles.has('wear')) health = withWornDisk(health, facts.disks)
   if (troubles.has('ecc')) health = withErrors(health, facts.memory)
   if (troubles.has('one-switch')) nics = atOneSwitch(nics)
-  for (const [trouble, { change, losses }] of Object.entries(LINK_TROUBLES))
+
+  for (const [trouble, { change, losses }] of Object.entries(LINK_TROUBLES)) {
     if (troubles.has(trouble as HardwareFault)) {
       nics = withBadLink(nics, change)
       health = withBadLinkJudged(health, nics, losses)
     }
+  }
+
   return { ...facts, health, nics }
 }
 
@@ -142,6 +145,7 @@ function withBadLinkJudged(
 ): HealthFacts {
   const [sibling, link] = inBond(nics)
   if (!sibling || !link) return health
+
   const judged = assessLink(link.name, { link, siblings: [sibling], lossesWithinHour })
   return { ...health, links: health.links.map((one) => (one.id === link.name ? judged : one)) }
 }

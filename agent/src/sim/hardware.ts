@@ -70,16 +70,19 @@ export function simulateHardware(
     pci: simulatePci(shape),
     os: inventOs(node, rng),
   }
+
   const facts: FactsBySection = {
     ...parts,
     bmc: simulateBmc(shape, rng),
     health: simulateHealth(parts.disks, parts.nics, parts.memory),
   }
+
   const sections = SECTION_NAMES.map((name) => sectionOf(name, facts, createdAt))
   const readings = (now: number, bootedAt: number) => ({
     ...inventMetrics(node, shape, facts.nics, memoryBytes, now, bootedAt),
     disks: simulateDiskMetrics(facts.disks, now),
   })
+
   return {
     inventory: { node, collectedAt: createdAt, sections },
     inventoryWith(troubles, now) {
@@ -189,6 +192,7 @@ function cpusOf({ cpu }: ServerModel, socket: number): string {
     const first = thread * cores + socket * cpu.coresPerSocket
     return `${first}-${first + cpu.coresPerSocket - 1}`
   })
+
   return parts.join(',')
 }
 
@@ -232,6 +236,7 @@ function inventMemory({ dimms }: ServerModel, totalBytes: number, rng: Rng): Mem
 function inventOs(node: string, rng: Rng): OsFacts {
   const loaded = (name: string, version?: string) =>
     ({ name, state: 'LOADED', ...(version && { version }) }) as const
+
   return {
     hostname: node,
     distribution: 'talos',

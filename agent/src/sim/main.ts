@@ -44,20 +44,25 @@ async function run(options: SimOptions): Promise<number> {
     level: options.logLevel,
     ...(options.logPretty && { pretty: true }),
   })
+
   adoptTransportLog(log)
   process.on('uncaughtException', (error) => {
     log.fatal({ err: error }, 'the simulator is exiting after an unhandled error')
     process.exit(1)
   })
+
   const simulation = await startSimulation(options, { clock: systemClock, rng: systemRng, log })
   const { count, racks, dataDirectory: data } = options
   log.info({ hosts: count, racks, data }, 'simulating')
+
   const { promise: asked, resolve: ask } = Promise.withResolvers<void>()
-  for (const signal of ['SIGINT', 'SIGTERM'] as const)
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.once(signal, () => {
       log.info({ signal }, 'stopping')
       ask()
     })
+  }
+
   await asked
   setTimeout(() => process.exit(0), STOP_TIMEOUT_MS).unref()
   await simulation.stop()
@@ -77,9 +82,11 @@ function table(nodes: readonly SimulatedNodeState[]): string {
       troubles.join(',') || '-',
     ]),
   ]
+
   const widths = rows[0]!.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)))
   const lines = rows.map((row) =>
     row.map((cell, column) => cell.padEnd(widths[column]!)).join('  '),
   )
+
   return `${lines.map((line) => line.trimEnd()).join('\n')}\n`
 }

@@ -34,7 +34,6 @@ import type { SimulatedNodeName } from './options.ts'
 import { simulateVmUsage } from './vm-usage.ts'
 import { withSimulatedFill } from './volume-usage.ts'
 
-/** Options of a simulated node. */
 export interface SimulatedNodeOptions extends SimulatedNodeName {
   /** The node's own directory. */
   readonly directory: string
@@ -62,7 +61,6 @@ export interface SimulatedNodeOptions extends SimulatedNodeName {
   readonly consoles?: SessionConsoles
 }
 
-/** The state of a simulated node. */
 export interface SimulatedNodeState extends SimulatedNodeName {
   readonly power: 'on' | 'off'
   /** State of its session; empty without power. */
@@ -72,7 +70,6 @@ export interface SimulatedNodeState extends SimulatedNodeName {
   readonly troubles: readonly HardwareFault[]
 }
 
-/** A simulated node. */
 export interface SimulatedNode extends SimulatedNodeName {
   state(): SimulatedNodeState
   /** Switches it on; nothing if it is. */
@@ -98,11 +95,13 @@ export function createSimulatedNode(options: SimulatedNodeOptions): SimulatedNod
   let running: Running | undefined
   const troubles = new Set<HardwareFault>()
   let turn: Promise<unknown> = Promise.resolve()
+
   const inTurn = (act: () => Promise<void>): Promise<void> => {
     const result = turn.then(act)
     turn = result.catch(() => undefined)
     return result
   }
+
   return {
     name,
     rack,
@@ -144,6 +143,7 @@ function openDisk({
   poolBytes,
 }: SimulatedNodeOptions): Promise<PersistentFakeDisk> {
   if (!ephemeral) return openPersistentFakeDisk(join(directory, 'disk.bin'), poolBytes)
+
   const disk = createFakeDisk({ totalBytes: poolBytes })
   return Promise.resolve({ disk, save: () => Promise.resolve() })
 }
@@ -156,12 +156,15 @@ async function switchOn(
   const log = options.log.child({ node: name })
   await mkdir(directory, { recursive: true, mode: 0o700 })
   await chmod(directory, 0o700)
+
   const bootedAt = clock.now()
   const hardware = simulateHardware(name, bootedAt)
   const { disk, save } = await openDisk(options)
   rebootFakeDisk(disk)
+
   const kernel = options.replication.host(name, disk)
   kernel.powerOn()
+
   let running: Agent | undefined
   let inventory = hardware.inventoryWith(troubles, bootedAt)
   let tell: () => void = () => undefined
@@ -172,9 +175,11 @@ async function switchOn(
     },
     afterCall: save,
   })
+
   const ledger = options.ephemeral
     ? createMemoryLedger(name)
     : await openFileLedger({ path: join(directory, 'ledger.json'), node: name })
+
   const addressBook = openAddressBook(servers, join(directory, 'coordinators'))
   const credentials = createCredentials({
     addressBook,
@@ -188,6 +193,7 @@ async function switchOn(
     rng,
     log,
   })
+
   const transport = createGrpcTransport({ addressBook, node: name, servers, credentials })
   const { cpuCount, memoryBytes } = hardware
   const useOf = simulateVmUsage()
@@ -196,6 +202,7 @@ async function switchOn(
     clock,
     afterCall: (call) => (changesDisk(call) ? save() : undefined),
   })
+
   const agent = createAgent({
     node: name,
     facts: {
@@ -238,10 +245,12 @@ async function switchOn(
     rng,
     log,
   })
+
   running = agent
   void agent.ended.then((error) => {
     if (error) log.error({ err: error }, 'the agent has ended')
   })
+
   return {
     agent,
     disk,

@@ -14,7 +14,7 @@ const NODE_COMMANDS = [
   'mend',
   ...(Object.keys(HARDWARE_FAULTS) as HardwareFault[]),
 ] as const
-/** One of them. */
+
 export type NodeCommand = (typeof NODE_COMMANDS)[number]
 
 /** What the process was asked to do. */
@@ -80,6 +80,7 @@ function commandsOfTroubles(): string {
     const usage = `keelson-sim-agent ${name} HOST --data DIR`
     return `  ${usage.padEnd(48)} ${meaning}`
   })
+
   return lines.join('\n')
 }
 
@@ -88,19 +89,23 @@ export function parseSimInvocation(args: readonly string[], env: Environment = {
   const { values, positionals } = parse(args)
   if (values.help) return { command: 'help' }
   if (values.version) return { command: 'version' }
+
   const [command, host, ...rest] = positionals
   if (command === undefined) return { command: 'help' }
   if (rest.length > 0) throw usage(`unexpected "${rest[0]}"`)
   if (values.data === undefined) throw usage('--data is missing')
+
   const dataDirectory = resolve(values.data)
   const nodeCommand = NODE_COMMANDS.find((known) => known === command)
   if (nodeCommand) {
     if (host === undefined) throw usage(`${command} takes the name of a node`)
     return { command: nodeCommand, dataDirectory, host }
   }
+
   if (host !== undefined) throw usage(`unexpected "${host}"`)
   if (command === 'list') return { command, dataDirectory }
   if (command !== 'run') throw usage(`unknown command "${command}"`)
+
   const tokenFile = values['join-token-file']
   return {
     command,

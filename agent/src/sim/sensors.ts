@@ -14,6 +14,7 @@ export function simulateSensors(node: string, cpuCount: number, now: number): Bm
     unit,
     value: Math.round(value),
   })
+
   return {
     collectedAt: now,
     eventLogUsedPercent: own.readUInt8(4) % 40,

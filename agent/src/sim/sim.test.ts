@@ -59,12 +59,14 @@ describe('the command line of the simulation', () => {
       copyBytesPerSecond: 500 * MIB,
       writtenPercent: 30,
     })
-    for (const command of ['stop', 'ecc', 'fill', 'one-switch', 'wear'])
+
+    for (const command of ['stop', 'ecc', 'fill', 'one-switch', 'wear']) {
       expect(parseSimInvocation([command, 'sim-a-01', '--data', '/d'])).toEqual({
         command,
         dataDirectory: '/d',
         host: 'sim-a-01',
       })
+    }
   })
 
   it.each([
@@ -89,6 +91,7 @@ describe('invented hardware', () => {
     const vms = simulatedNodeNames(run('--count', '24')).map(({ name }) =>
       simulateHardware(name, 0),
     )
+
     expect(new Set(vms.map(({ cpuCount }) => cpuCount)).size).toBeGreaterThan(1)
   })
 
@@ -96,14 +99,18 @@ describe('invented hardware', () => {
     for (const { name } of simulatedNodeNames(run('--count', '12'))) {
       const { inventory, cpuCount, memoryBytes } = simulateHardware(name, 1_000)
       expect(inventory.sections.map((section) => section.name)).toEqual(SECTION_NAMES)
-      for (const section of inventory.sections)
+
+      for (const section of inventory.sections) {
         expect(hardwareSectionCodec.read(hardwareSectionCodec.write(section), name)).toEqual(
           section,
         )
+      }
+
       const [, cpu, numa, memory] = inventory.sections
       expect(cpu).toMatchObject({ facts: { threads: cpuCount } })
       expect(memory).toMatchObject({ facts: { totalBytes: memoryBytes } })
       if (numa?.name !== 'numa') throw new Error('sections are out of order')
+
       const sum = numa.facts?.nodes.reduce((total, node) => total + (node.memoryBytes ?? 0), 0) ?? 0
       expect(memoryBytes - sum).toBeLessThan(10)
     }
@@ -112,6 +119,7 @@ describe('invented hardware', () => {
 
 describe('a host in trouble', () => {
   const { allMetrics, inventory, inventoryWith } = simulateHardware('sim-a-01', 0)
+
   const factsWith = (...troubles: readonly HardwareFault[]) => {
     const { sections } = inventoryWith(new Set(troubles), 1)
     return Object.assign(
@@ -135,6 +143,7 @@ describe('a host in trouble', () => {
   it('counts errors of the memory module that its health names', () => {
     const counted = (...troubles: readonly HardwareFault[]) =>
       allMetrics(0, 0, new Set(troubles)).memoryModules.filter((one) => one.correctableErrors > 0)
+
     const warned = factsWith('ecc').health.memoryModules.filter(({ verdict }) => verdict === 'WARN')
     expect(warned).toHaveLength(1)
     expect(counted('ecc').map(({ id }) => id)).toEqual(warned.map(({ id }) => id))
@@ -156,6 +165,7 @@ describe('a host in trouble', () => {
   it('hangs on one switch instead of two', () => {
     const switches = ({ nics }: FactsBySection) =>
       new Set(nics.links.flatMap(({ neighbour }) => neighbour?.systemName ?? []))
+
     expect([...switches(factsWith())]).toEqual(['tor-a-1', 'tor-a-2'])
     expect([...switches(factsWith('one-switch'))]).toEqual(['tor-a-1'])
   })
@@ -171,6 +181,7 @@ describe('what users have written', () => {
     const driver = withSimulatedFill(storage, { percent, isFilled: () => isFilled })
     await driver.preparePool(pool)
     await driver.ensureVolume(pool, volume)
+
     const { state, volumes } = await driver.listPool(pool)
     return {
       usedBytes: state.totalBytes - state.freeBytes,
@@ -211,6 +222,7 @@ describe('a disk that is kept', () => {
       clock: systemClock,
       afterCall: first.save,
     })
+
     await driver.preparePool(pool)
     await Promise.all(
       ['v1', 'v2', 'v3'].map((uid) =>
@@ -219,6 +231,7 @@ describe('a disk that is kept', () => {
     )
     writeFakeVolume(first.disk.pools.get('/srv')!.volumes.get('v1')!, 4096, 'precious')
     await driver.createSnapshot(pool, { uid: 's1', name: 's1', volumeUid: 'v1' })
+
     const second = await openPersistentFakeDisk(path, GIB)
     expect(second.disk).toEqual(first.disk)
     expect(second.disk.pools.get('/srv')?.snapshots.get('s1')?.content.get(4096)).toBe('precious')
@@ -251,8 +264,10 @@ describe('simulated hosts', () => {
       token === undefined ? {} : { KEELSON_JOIN_TOKEN: token },
     )
     if (invocation.command !== 'run') throw new Error('not run')
+
     simulation = await startSimulation(invocation.options, parts)
   }
+
   const nodes = () => coordinator.sessions.map(({ node }) => node)
 
   it('join once, and come back under the same names', async () => {
@@ -273,16 +288,21 @@ describe('simulated hosts', () => {
   it('lose their power and get it back from another process', async () => {
     await start(coordinator.token)
     await expect.poll(nodes).toHaveLength(3)
+
     const stopped = await sendControlRequest(root, { command: 'stop', host: 'sim-b-01' })
     expect(stopped).toMatchObject([{ name: 'sim-b-01', power: 'off' }])
+
     const session = coordinator.sessions.find(({ node }) => node === 'sim-b-01')
     await expect.poll(() => session?.stream.signal.aborted).toBe(true)
+
     const all = await sendControlRequest(root, { command: 'list' })
     expect(all.map(({ power }) => power)).toEqual(['on', 'off', 'on'])
     await sendControlRequest(root, { command: 'start', host: 'sim-b-01' })
     await expect.poll(nodes).toHaveLength(4)
+
     const troubled = await sendControlRequest(root, { command: 'ecc', host: 'sim-b-01' })
     expect(troubled).toMatchObject([{ troubles: ['ecc'] }])
+
     const mended = await sendControlRequest(root, { command: 'mend', host: 'sim-b-01' })
     expect(mended).toMatchObject([{ troubles: [] }])
     await expect(sendControlRequest(root, { command: 'stop', host: 'x' })).rejects.toMatchObject({

@@ -18,7 +18,6 @@ export interface SimulationDeps {
   readonly log: Logger
 }
 
-/** A running simulation. */
 export interface Simulation {
   readonly hosts: readonly SimulatedNode[]
   stop(): Promise<void>
@@ -36,6 +35,7 @@ export async function startSimulation(
   const { dataDirectory, poolBytes, servers } = options
   await mkdir(dataDirectory, { recursive: true, mode: 0o700 })
   await chmod(dataDirectory, 0o700)
+
   const lock = await acquireFileLock(join(dataDirectory, 'lock'), { waitMs: LOCK_WAIT_MS })
   const doors = createKeyedQueue(HANDSHAKES_AT_ONCE)
   const replication = createFakeReplicationNetwork({
@@ -43,6 +43,7 @@ export async function startSimulation(
     rng,
     syncBytesPerSecond: options.copyBytesPerSecond,
   })
+
   const transfers = createFakeTransferNetwork(clock, options.copyBytesPerSecond)
   const hosts = simulatedNodeNames(options).map((node, index) =>
     createSimulatedNode({
@@ -62,12 +63,15 @@ export async function startSimulation(
       doors,
     }),
   )
+
   let control: ControlServer | undefined
+
   async function stop(): Promise<void> {
     await control?.close()
     await Promise.all(hosts.map((node) => node.stop()))
     await lock.release()
   }
+
   try {
     control = await openControl(dataDirectory, hosts)
     await Promise.all(hosts.map((node) => node.start()))
@@ -75,6 +79,7 @@ export async function startSimulation(
     await stop()
     throw error
   }
+
   return { hosts, stop }
 }
 

@@ -52,6 +52,7 @@ const gigabit = (count: number): ServerModelPorts => ({
   vendorId: '0x8086',
   deviceId: '0x1533',
 })
+
 const fast = (count: number, speedMbps: number): ServerModelPorts => ({
   count,
   driver: 'mlx5_core',
@@ -63,6 +64,7 @@ const fast = (count: number, speedMbps: number): ServerModelPorts => ({
 
 const nvme = (count: number, model: string, sizeBytes: number, hasSystem = false) =>
   ({ count, model, firmware: 'GDC5902Q', sizeBytes, transport: 'NVME', hasSystem }) as const
+
 const TB_0_96 = 960_197_124_096
 const TB_1_92 = 1_920_383_410_176
 const TB_3_84 = 3_840_755_982_336
@@ -75,6 +77,7 @@ const hdd22 = (count: number, transport: 'SATA' | 'SAS') =>
     rpm: 7_200,
     sizeBytes: 22_000_969_973_760,
   }) as const
+
 const BOSS: ServerModelDisks = {
   count: 1,
   model: 'DELL BOSS-N1',
@@ -83,6 +86,7 @@ const BOSS: ServerModelDisks = {
   sizeBytes: 480_036_847_616,
   hasSystem: true,
 } as const
+
 const dimms = (count: number, gib: number, speedMts: number, ecc = true) =>
   ({ count, sizeBytes: gib * GIB, speedMts, ecc }) as const
 

@@ -34,11 +34,15 @@ it('counters of a machine that runs only grow, and its port has what it sent', (
     const [seen, ...others] = machines!.machines
     expect(others).toEqual([])
     expect(seen!.cpuSeconds).toBeLessThanOrEqual(minute * 60 * 4)
-    for (const counter of ['cpuSeconds', 'sentBytes', 'diskReads'] as const)
+
+    for (const counter of ['cpuSeconds', 'sentBytes', 'diskReads'] as const) {
       expect(seen![counter]).toBeGreaterThanOrEqual(last[counter])
+    }
+
     last = seen!
     expect(ports!.ports).toMatchObject([{ id: `${UID}-eth0`, sentBytes: seen!.sentBytes }])
   }
+
   expect(last.cpuSeconds).toBeGreaterThan(0)
   expect(useOf(items, 59.5 * 60_000).ports).toBeUndefined()
   expect(useOf([], 3_700_000).machines?.machines).toEqual([])

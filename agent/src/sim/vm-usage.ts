@@ -27,17 +27,23 @@ const WAVE_MS = 17 * 60_000
 export function simulateVmUsage(): SimulatedVmUsage {
   const startedAt = new Map<string, number>()
   let toldPortsAt = Number.NEGATIVE_INFINITY
+
   return (items, collectedAt) => {
     const running = [...presentSpecs('machine', items)].flatMap(([uid, guest]) =>
       guest.isRunning ? { guest, uid } : [],
     )
+
     const named = new Set(running.map(({ uid }) => uid))
-    for (const uid of startedAt.keys()) if (!named.has(uid)) startedAt.delete(uid)
+    for (const uid of startedAt.keys()) {
+      if (!named.has(uid)) startedAt.delete(uid)
+    }
+
     const vms = running.map(({ guest, uid }) => {
       const since = startedAt.get(uid) ?? collectedAt
       startedAt.set(uid, since)
       return { guest, reading: inventVm(uid, guest, since, collectedAt) }
     })
+
     const tellsPorts = collectedAt - toldPortsAt >= PORTS_MS
     if (tellsPorts) toldPortsAt = collectedAt
     return {
@@ -57,16 +63,20 @@ export function simulateVmUsage(): SimulatedVmUsage {
 function inventVm(uid: string, guest: Guest, since: number, now: number): MachineReading {
   const { memoryBytes, vcpus } = guest
   const own = createHash('sha256').update(uid).digest()
+
   /** From 0 to 1, deterministic for each VM. */
   const part = (index: number) => own.readUInt8(index) / 255
   const phase = 2 * Math.PI * part(0)
+
   /** What has come together at that many a second, half of it more and less in turns. */
   const total = (perSecond: number) => {
     const wave = (at: number) => Math.cos((2 * Math.PI * at) / WAVE_MS + phase)
     const waveMs = ((wave(since) - wave(now)) * WAVE_MS) / (4 * Math.PI)
     return (perSecond * (now - since + waveMs)) / 1_000
   }
+
   const bytes = (perSecond: number) => Math.round(total(perSecond))
+
   // Most are quiet, and few are not.
   const diskReadBytes = bytes(40 * MIB * part(1) ** 4)
   const diskWrittenBytes = bytes(20 * MIB * part(2) ** 3)

@@ -32,8 +32,10 @@ function written(found: PoolInventory, { isFilled, percent }: SimulatedFill): Po
     const bytes = Math.floor((sizeBytes * percent * ownPart(uid)) / 100)
     return { ...volume, allocatedBytes: Math.min(sizeBytes, allocatedBytes + bytes) }
   })
+
   const sum = (list: PoolInventory['volumes']) =>
     list.reduce((total, { allocatedBytes }) => total + allocatedBytes, 0)
+
   const { freeBytes, totalBytes } = found.state
   const left = Math.max(0, freeBytes - sum(volumes) + sum(found.volumes))
   const most = isFilled() ? Math.floor(totalBytes * LEFT_PART) : totalBytes

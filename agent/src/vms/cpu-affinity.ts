@@ -28,15 +28,18 @@ export function createCpuAffinity(
   let wasRestricted = false
   const read = (path: string): Promise<string> =>
     readFile(join(sysroot, path), 'utf8').catch(() => '')
+
   const readCpus = async (path: string): Promise<readonly number[]> =>
     parseCpuList(await read(`sys/devices/system/${path}`))
 
   async function confine(guest: AffinityGuest, shared: readonly number[]): Promise<void> {
     const { binding, cpuIds, pid, uid, vcpus } = guest
     if (!pid || binding?.cpuIds.length || !(await isVmProcess(uid, pid, sysroot))) return
+
     const cells = await Promise.all(
       (binding?.numaNodes ?? []).map((id) => readCpus(`node/node${id}/cpulist`)),
     )
+
     const usable = cpuIds.length > 0 ? cpuIds.toSorted((a, b) => a - b) : shared
     for (const thread of await readdir(join(sysroot, `proc/${pid}/task`)).catch(() => [])) {
       const status = await read(`proc/${pid}/task/${thread}/status`)
@@ -44,7 +47,9 @@ export function createCpuAffinity(
       const vcpu = /^Name:\s*CPU (\d+)\//m.exec(status)?.[1]
       const wanted = threadCpus(usable, cells, Number(vcpu) / vcpus).join()
       if (wanted === '' || wanted === current.join()) continue
+
       const args = ['--pid', '--cpu-list', wanted, thread]
+
       // Worker threads come and go.
       await runner.run({ file: 'taskset', args, timeoutMs: 5_000, acceptExitCodes: [0, 1] })
     }
@@ -55,6 +60,7 @@ export function createCpuAffinity(
     const isRestricted =
       dedicated.length > 0 || guests.some(({ binding }) => binding?.numaNodes.length)
     if (!isRestricted && !wasRestricted) return
+
     const excluded = new Set(dedicated.concat(await readCpus('cpu/isolated')))
     const shared = (await readCpus('cpu/online')).filter((id) => !excluded.has(id))
     for (const guest of guests) await confine(guest, shared)

@@ -11,7 +11,9 @@ import { findQemuProcess } from './process.ts'
 export async function removeStaleNode(uid: string, link: string, sysroot: string): Promise<void> {
   const [pid, device] = await Promise.all([findQemuProcess(uid, sysroot), realpath(link)])
   if (pid === undefined) return
+
   const path = join(sysroot, `proc/${pid}/root`, device)
+
   // An agent that may not look into the process must still attach disks.
   const [own, ofQemu] = await Promise.all([stat(device), lstat(path).catch(() => undefined)])
   // Without a mount namespace, both are the host's node.

@@ -18,7 +18,6 @@ export type DiskStep =
   | { readonly type: 'Resize'; readonly target: string; readonly sizeBytes: number }
   | { readonly type: 'Throttle'; readonly target: string; readonly limits: DiskSpec['limits'] }
 
-/** What disks need. */
 export interface DiskPlan {
   readonly step?: DiskStep
   /** What is waited for; "" for nothing. */
@@ -44,26 +43,34 @@ export function planDisks(
     if (own) {
       const step = planAttached(disk, own, sizeBytes)
       if (step) return { ...plan, step }
+
       plan.isForStart ||= own.bus !== disk.bus.toLowerCase()
       plan.isForStart ||= own.sectorSizeBytes !== disk.sectorSizeBytes
-    } else if (disk.bus === 'Sata') plan.isForStart = true
-    else if (sizeBytes === undefined) plan.waitsFor = `waits for volume ${disk.volume}`
-    else {
+    } else if (disk.bus === 'Sata') {
+      plan.isForStart = true
+    } else if (sizeBytes === undefined) {
+      plan.waitsFor = `waits for volume ${disk.volume}`
+    } else {
       const xml = renderDisk(disk, layout, node)
       return { ...plan, step: { type: 'Plug', device, xml } }
     }
   }
+
   // Without a device are CDs: a seed, and one that was taken out.
   const devices = new Set(['', ...wanted.map(deviceOf)])
   for (const { bus, device, target } of seen) {
     if (devices.has(device)) continue
+
     // A restored coordinator may not know that the missing volume was migrated to this one.
     if (plan.waitsFor !== '' && isStorageName(basename(device))) continue
+
     const place = `<source dev='${escapeXml(device)}'/><target dev='${target}' bus='${bus}'/>`
     const xml = `<disk type='block' device='disk'>${place}</disk>`
     if (bus !== 'sata') return { ...plan, step: { type: 'Unplug', device, xml } }
+
     plan.isForStart = true
   }
+
   return plan
 }
 
@@ -73,8 +80,10 @@ function planAttached(
   sizeBytes = 0,
 ): DiskStep | undefined {
   const { target } = seen
-  if (!isReadOnly && (seen.sizeBytes ?? Number.NaN) < sizeBytes)
+  if (!isReadOnly && (seen.sizeBytes ?? Number.NaN) < sizeBytes) {
     return { type: 'Resize', target, sizeBytes }
+  }
+
   return sameData(limits, seen.limits) ? undefined : { type: 'Throttle', target, limits }
 }
 
@@ -92,5 +101,6 @@ export function describeDiskFault(
       ? []
       : `disk ${disk?.name ?? target} ${isFull ? 'is full' : 'cannot be read or written'}`
   })
+
   return `${words.join(', ') || 'a disk cannot be written'}: paused until this is fixed`
 }

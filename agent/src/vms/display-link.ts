@@ -14,10 +14,13 @@ export async function linkDisplay(
   const link = join(host.consoleDirectory, `${uid}.vnc`)
   const socket = seen?.mark && seen.displaySocket
   if (socket && (await exists(link))) return
+
   await rm(link, { force: true })
   if (!socket) return
+
   const path = join(sysroot, socket)
   if (await exists(path)) return symlink(path, link)
+
   // libvirt is in another mount namespace than the agent.
   const pid = await findQemuProcess(uid, sysroot)
   if (pid !== undefined) await symlink(join(sysroot, 'proc', String(pid), 'root', socket), link)

@@ -30,8 +30,10 @@ function vm(uid: string, change: Partial<VmSpec> = {}): DesiredItem {
     stopSeconds: 30,
     ...change,
   }
+
   return { kind: 'machine', uid, intent: 'Present', spec }
 }
+
 const absent = (uid: string): DesiredItem => ({
   kind: 'machine',
   uid,
@@ -44,6 +46,7 @@ describe('machines', () => {
   const state = (uid: string) => node.told(uid)?.status
   const counted = () => Number.parseInt(node.readVolume('data'), 10) || 0
   const goesOn = (after = counted()) => expect.poll(counted).toBeGreaterThan(after)
+
   /** Asks a guest that is up, and waits for its answer. */
   const run = (command: string, uid = web) => node.ask(uid, command, 300_000)
 
@@ -72,8 +75,10 @@ describe('machines', () => {
     expect(state(web)).toMatchObject({ state: 'Running', startedAt: expect.any(Number) })
     await expect.poll(() => node.ask(web, 'uname')).toBe('Linux')
     await goesOn()
+
     const addresses = [{ interface: 'eth0', ipAddresses: ['10.1.0.11'] }]
     await expect.poll(() => state(web)).toMatchObject({ addresses })
+
     const told = node.vswitch.vsctl('--columns=external_ids,ofport,mtu', 'list', 'Interface', link)
     expect(told).toMatch(/iface-id=web-eth0.*: 1\n.*: 1442/s)
   })
@@ -87,11 +92,13 @@ describe('machines', () => {
     const libvirt = openLibvirt(node.libvirt.uri, tmpdir(), systemClock)
     const send = (signal: string) =>
       node.libvirt.run('sh', '-c', `kill -${signal} ${node.libvirt.pidOf(web)}`)
+
     send('STOP')
     const seen = await libvirt.look(web, new AbortController().signal).finally(() => {
       send('CONT')
       libvirt.close()
     })
+
     expect(seen?.power).toEqual({ is: 'Running' })
   })
 
@@ -115,8 +122,10 @@ describe('machines', () => {
     const extra: DiskSpec = { name: 'extra', volume: 'extra', bus: 'Virtio', isReadOnly: false }
     node.makeThinVolume('extra', 8 * MIB, MIB / 2)
     node.want(vm(web, { ...linked, disks: [boot, data, extra] }))
+
     const size = (disk: string) =>
       expect.poll(() => node.ask(web, `blockdev --getsize64 $(disk ${disk})`))
+
     await size('extra').toBe(String(8 * MIB))
     node.growVolume('data', 2 * MIB)
     await size('data').toBe(String(2 * MIB))
@@ -131,6 +140,7 @@ describe('machines', () => {
     expect(await written).toContain('1+0 records out')
 
     node.want(vm(web, { ...linked, vcpus: 5 }))
+
     const later = { phase: 'Ready', message: expect.stringContaining('at the next start') }
     await expect.poll(() => node.told(web)).toMatchObject(later)
     expect(await run('disk extra; echo none')).toBe('none')
@@ -157,8 +167,10 @@ describe('machines', () => {
     node.makeVolume('files', { sizeBytes: 4 * MIB })
     node.want(vm(web, { ...linked, disks: [boot, data, files] }))
     await expect.poll(() => node.ask(web, 'disk files')).toMatch('/dev/vd')
+
     const make = 'mke2fs $(disk files) >/dev/null; mkdir /files; mount $(disk files) /files'
     await run(make)
+
     for (const [round, end] of [() => undefined, node.killAgent].entries()) {
       const text = `not synced in round ${round}`
       const isWritten = () => node.readVolume('files').includes(text)
@@ -173,6 +185,7 @@ describe('machines', () => {
       node.tell({ still: [] })
       await expect.poll(() => node.ask(web, 'ls /went-on 2>/dev/null')).toContain('went-on')
     }
+
     await run('umount /files')
   })
 
@@ -186,6 +199,7 @@ describe('machines', () => {
       await goesOn()
       await expect.poll(() => node.told(web)).toMatchObject({ phase: 'Ready' })
     }
+
     node.tell({ still: ['data'], pauseMs: 1 })
     await expect.poll(() => node.told(web)).toBeDefined()
     await expect.poll(() => node.libvirt.virsh('domstate', web)).toContain('running')
@@ -207,9 +221,11 @@ describe('machines', () => {
     node.want(vm(web, linked), vm(empty, deaf))
     await expect.poll(() => node.told(empty)).toMatchObject({ phase: 'Ready' })
     node.want(vm(web, { ...linked, isRunning: false }), vm(empty, { ...deaf, isRunning: false }))
+
     const off = { phase: 'Ready', message: '', status: { state: 'Stopped', addresses: [] } }
     await expect.poll(() => node.told(empty)).toMatchObject(off)
     await expect.poll(() => node.told(web)).toMatchObject(off)
+
     // A guest that was switched off would not have said goodbye.
     expect(node.libvirt.virsh('domstate', '--reason', web)).toContain('(shutdown)')
     expect(node.libvirt.virsh('domstate', '--reason', empty)).toContain('(destroyed)')
@@ -231,8 +247,10 @@ describe('machines', () => {
       vm(uidOf(4), { vcpus: 0 }),
     )
     await expect.poll(() => node.told(empty)).toMatchObject({ phase: 'Ready', message: '' })
+
     const message = 'VM refused: vcpus 0 is below 1'
     await expect.poll(() => node.told(uidOf(4))).toMatchObject({ phase: 'Failed', message })
+
     const xml = node.libvirt.virsh('dumpxml', empty)
     expect(xml).toContain("<vcpupin vcpu='1' cpuset='1'/>")
     expect(xml).toContain('<title>&lt;web&gt; &amp; &quot;2&quot;</title>')
@@ -243,17 +261,22 @@ describe('machines', () => {
     node.want(vm(web, { ...linked, stopSeconds: 1 }), vm(empty, never))
     await expect.poll(() => node.told(empty)).toMatchObject({ phase: 'Ready' })
     await expect.poll(() => node.told(web)).toMatchObject({ phase: 'Ready' })
+
     // What cannot be understood changes nothing.
     node.want(vm(web, { vcpus: 0 }), vm(empty, never))
+
     const refused = { phase: 'Failed', status: { state: 'Running' } }
     await expect.poll(() => node.told(web)).toMatchObject(refused)
     node.want(vm(web, { ...linked, stopSeconds: 1 }), vm(empty, never))
     await expect.poll(() => node.told(web)).toMatchObject({ phase: 'Ready' })
+
     const killedAt = Date.now()
     node.libvirt.killVm(web)
     node.libvirt.killVm(empty)
+
     const crashed = { phase: 'Failed', message: 'crashed', status: { state: 'Failed' } }
     await expect.poll(() => node.told(empty)).toMatchObject(crashed)
+
     const since = () => (state(web) as { startedAt?: number }).startedAt
     await expect.poll(since).toBeGreaterThan(killedAt)
     expect(node.libvirt.virsh('domstate', web)).toContain('running')
@@ -270,6 +293,7 @@ describe('machines', () => {
         disks: [{ ...data, volume: 'db' }],
       }),
     ]
+
     node.makeVolume('db', { sizeBytes: MIB })
     await node.killAgent()
     node.tell({ items: wanted, isHeard: false, standings: { db: { consent: 'Unknown' } } })
@@ -277,11 +301,14 @@ describe('machines', () => {
     await expect.poll(() => node.told(last)?.message).toMatch('starts after db')
     node.tell({ standings: { db: { consent: 'Given' } } })
     await expect.poll(() => state(last)).toMatchObject({ state: 'Running' })
+
     const scores = () => [first, last].map((uid) => node.libvirt.scoreOf(uid))
     await expect.poll(scores).toEqual([100, 1_000])
     node.tell({ items: [absent(first), absent(last)], isHeard: true })
-    for (const uid of [first, last])
+
+    for (const uid of [first, last]) {
       await expect.poll(() => node.told(uid)).toMatchObject({ phase: 'Absent' })
+    }
   })
 
   it('get memory while they run, and find in their TPM what they left there', async () => {
@@ -289,18 +316,22 @@ describe('machines', () => {
     const tpm = { ...data, volume: 'tpm', bus: 'Firmware' as never }
     const own = { memoryBytes: 1_024 * MIB, hasTpm: true, disks: [boot, tpm] }
     const ask = (command: string) => run(command, sealed)
+
     const start = async () => {
       node.want(vm(sealed, own))
       await expect.poll(() => node.ask(sealed, 'uname')).toBe('Linux')
     }
+
     node.makeVolume('tpm', { sizeBytes: 4 * MIB })
     await start()
+
     const memoryKib = async () => Number(await ask("awk '/MemTotal/ { print $2 }' /proc/meminfo"))
     const before = await memoryKib()
     node.want(vm(sealed, { ...own, memoryBytes: 1_280 * MIB }))
     await expect.poll(memoryKib).toBe(before + 256 * 1_024)
 
     expect(await ask('tpm define && tpm write && tpm read')).toContain('keel')
+
     // Nothing of it is left on the host, as on another one.
     node.want(absent(sealed))
     await expect.poll(() => node.told(sealed)).toMatchObject({ phase: 'Absent' })

@@ -39,18 +39,24 @@ export function createVmDriver(
   }
 
   function accept(items: ReadonlyMap<string, TrackedItem<'machine'>>): void {
-    for (const uid of vms.keys()) if (!items.has(uid)) vms.delete(uid)
+    for (const uid of vms.keys()) {
+      if (!items.has(uid)) vms.delete(uid)
+    }
+
     for (const [uid, item] of items) {
       const desired = readDesiredVm(item.desired)
       const known = vms.get(uid)
       if (known) known.desired = desired
       else vms.set(uid, { desired, item })
     }
+
     volumesChanged()
     selfFencing.renew()
     arrivals.expect([...vms.values()].flatMap(expectedOf))
+
     for (const [uid, { desired }] of vms) {
       if (desired.refusal !== undefined) continue
+
       departures.callBack(uid, desired.order?.role === 'Leaves' ? desired.order.id : '')
       if (!desired.order) departures.release(uid)
     }
@@ -87,6 +93,7 @@ export function createVmDriver(
     volumesChanged,
     async scan() {
       await monitor.scan()
+
       // A failure here must not keep VMs from being started or stopped.
       await tending
         .follow()
@@ -101,6 +108,7 @@ export function createVmDriver(
         virtualization: hypervisor.virtualization,
         machineTypes: hypervisor.machineTypes,
       }
+
       return inspectVm(vms.get(uid)!, places, services, signal)
     },
     perform: ({ action, situation }, { signal }) =>

@@ -20,12 +20,12 @@ const WORDS: Readonly<Record<ShutoffReason, string>> = {
   Failed: 'crashed while it started',
   Moved: 'migrated to another node outside Keelson',
 }
+
 const FIRST_PAUSE_MS = 1_000
 const LONGEST_PAUSE_MS = 300_000
 /** A run of this length resets the restart backoff. */
 export const LONG_RUN_MS = 600_000
 
-/** The record of an exit. */
 export function createExitRecord(end: ShutoffReason): VmExitRecord {
   return { type: 'NoteEnd', why: WORDS[end], isFailure: end !== 'ShutDown' }
 }

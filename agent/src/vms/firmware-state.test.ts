@@ -22,10 +22,12 @@ function nodeOf(node: string) {
   const libvirtDirectory = join(directory, node)
   const firmware = openFirmwareStateStore({ node, libvirtDirectory, deviceDirectory: directory })
   const path = join(libvirtDirectory, 'swtpm', uid, 'tpm2/tpm2-00.permall')
+
   const remember = async (text: string) => {
     await mkdir(dirname(path), { recursive: true })
     await writeFile(path, text)
   }
+
   return {
     remember,
     save: (text: string) => remember(text).then(() => firmware.save(uid, 'state')),
@@ -71,12 +73,15 @@ it('resets the UEFI variables, but not the TPM, when Secure Boot is turned on', 
     libvirtDirectory,
     deviceDirectory: directory,
   })
+
   const variables = join(libvirtDirectory, 'qemu/nvram', `${uid}_VARS.fd`)
+
   const start = async (mode: string): Promise<string> => {
     await rm(libvirtDirectory, { recursive: true, force: true })
     await firmware.restore(uid, 'state', mode)
     return readFile(variables, 'utf8').catch(() => 'nothing')
   }
+
   await mkdir(dirname(variables), { recursive: true })
   await writeFile(variables, 'no keys')
   await nodeOf('n1').save('sealed')
@@ -105,17 +110,21 @@ it.each<[string, DomainAction, object, string, string]>([
       libvirtDirectory: directory,
       deviceDirectory: directory,
     })
+
     const variables = join(directory, 'qemu/nvram', `${uid}_VARS.fd`)
     await mkdir(dirname(variables), { recursive: true })
     await writeFile(variables, saved)
     if (saved) await firmware.save(uid, 'state')
+
     await writeFile(variables, 'newer')
+
     const situation = {
       uid,
       notes: {},
       host: { deviceDirectory: directory },
       ...facts,
     } as VmPlanInput
+
     const options = {
       clock: createFakeClock(),
       firmware,
@@ -128,6 +137,7 @@ it.each<[string, DomainAction, object, string, string]>([
       }),
       plugs: { unplug: async () => undefined },
     } as unknown as PerformOptions
+
     await performStep(step, situation, options, new AbortController().signal)
     await firmware.restore(uid, 'state')
     expect(await readFile(variables, 'utf8').catch(() => 'nothing')).toBe(used)

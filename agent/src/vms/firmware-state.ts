@@ -55,6 +55,7 @@ export function openFirmwareStateStore({
       tpm: join(libvirtDirectory, 'swtpm', uid, 'tpm2/tpm2-00.permall'),
       uefi: variablesOf(uid),
     })
+
   return {
     async stampOf(uid) {
       const stamps = pathsOf(uid).map(([, path]) => orNothing(stat(path, { bigint: true })))
@@ -74,6 +75,7 @@ export function openFirmwareStateStore({
         const content = await orNothing(readFile(path, 'base64'))
         if (content !== undefined) files[kind] = content
       }
+
       await writeNext(device, volume, before, { node, mode: before?.mode, files })
     },
     async restore(uid, volume, mode) {
@@ -83,15 +85,19 @@ export function openFirmwareStateStore({
         const content = saved?.files[kind]
         // If this node saved the file last, only the local copy can have changed since.
         if (!content || (saved.node === node && (await isCurrent(path)))) continue
+
         await makePublicDirectory(dirname(path))
         await writeFileDurably(path, Buffer.from(content, 'base64'))
       }
+
       if (mode === undefined || mode === saved?.mode) return
+
       const files = { ...saved?.files }
       if (saved?.mode !== undefined) {
         delete files.uefi
         await rm(variablesOf(uid), { force: true })
       }
+
       await writeNext(device, volume, saved, { node, mode, files })
     },
   }
@@ -110,11 +116,13 @@ async function writeNext(
 ): Promise<void> {
   const sequence = (before?.sequence ?? -1) + 1
   const all = encodeFirmwareSlot({ sequence, ...next })
-  if (all.length > FIRMWARE_SLOT_BYTES)
+  if (all.length > FIRMWARE_SLOT_BYTES) {
     throw new KeelsonError(
       'RESOURCE_EXHAUSTED',
       `the TPM and UEFI state needs ${all.length} bytes, but volume ${volume} holds only ${FIRMWARE_SLOT_BYTES}`,
     )
+  }
+
   await device.write(all, 0, all.length, (sequence % 2) * FIRMWARE_SLOT_BYTES)
   await device.sync()
 }
@@ -123,8 +131,10 @@ async function writeNext(
 async function readNewest(device: FileHandle, volume: string): Promise<SavedFirmware | undefined> {
   const places = await Promise.all([0, 1].map((place) => readPlace(device, place)))
   const whole = places.filter((one) => typeof one === 'object')
-  if (whole.length > 0 || places[1] === 'Empty')
+  if (whole.length > 0 || places[1] === 'Empty') {
     return whole.sort((a, b) => b.sequence - a.sequence)[0]
+  }
+
   throw new KeelsonError('DATA_LOSS', `the TPM and UEFI state on volume ${volume} is damaged`, {
     details: ['it is not recreated, because the guest would lose access to its sealed keys'],
   })

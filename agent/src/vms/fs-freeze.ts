@@ -9,7 +9,6 @@ import type { FirmwareStateStore } from './firmware-state.ts'
 import type { Libvirt } from './libvirt/index.ts'
 import type { VmRecordStore } from './records.ts'
 
-/** What the freezer needs. */
 export interface FreezerOptions extends Pick<Environment, 'log'> {
   readonly libvirt: Libvirt
   readonly notebook: VmRecordStore
@@ -44,10 +43,12 @@ export function createFreezer(options: FreezerOptions): Freezer {
     const [seen, notes] = await Promise.all([libvirt.look(uid, signal), notebook.read(uid)])
     // The migration target would not know that the guest is frozen.
     if (seen?.power.is !== 'Running' || notes.leaving || !holds(uid)) return
+
     if (seen.hasAgent && !notes.isFrozen) {
       await notebook.write(uid, { ...notes, isFrozen: true })
       await libvirt.call(signal, 'domfsfreeze', uid)
     }
+
     await flushFirmware(uid, options)
   }
 
@@ -56,20 +57,24 @@ export function createFreezer(options: FreezerOptions): Freezer {
     async hold(vms) {
       const uids = new Set(vms)
       holders.add(uids)
+
       const frozen = vms.map((uid) =>
         run(uid, () => freeze(uid)).catch((err) =>
           log.warn({ item: uid, err }, 'a guest does not hold its file systems for a snapshot'),
         ),
       )
+
       const waiting = new AbortController()
       const late = sleep(clock, ANSWER_MS, waiting.signal).catch(() => undefined)
       await Promise.race([Promise.all(frozen), late])
       waiting.abort()
+
       const release = () => {
         timer.cancel()
         holders.delete(uids)
         for (const uid of uids) onNews(uid)
       }
+
       const timer = clock.after(STILL_MS, release)
       return release
     },
@@ -83,8 +88,10 @@ export async function flushFirmware(
 ): Promise<void> {
   const notes = await notebook.read(uid)
   if (!notes.firmware) return
+
   const stamp = await firmware.stampOf(uid)
   if (stamp === notes.firmware.stamp) return
+
   await firmware.save(uid, notes.firmware.volume)
   await notebook.write(uid, { ...notes, firmware: { ...notes.firmware, stamp } })
 }

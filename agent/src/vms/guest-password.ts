@@ -12,9 +12,12 @@ const MAX_MESSAGE_LENGTH = 200
 /** virsh reads the command from a pipe, so the password is in no process's arguments. */
 export function createGuestPasswordSetter(openVirsh: () => Virsh): SetGuestPassword {
   const busy = new Set<string>()
+
   return async ({ password, user, vmUid }) => {
     if (busy.has(vmUid)) throw new KeelsonError('ABORTED', 'another password reset is in progress')
+
     busy.add(vmUid)
+
     // A pooled virsh would keep the password in its command history.
     const virsh = openVirsh()
     try {
@@ -30,12 +33,18 @@ export function createGuestPasswordSetter(openVirsh: () => Virsh): SetGuestPassw
 }
 
 function explain({ code, message }: KeelsonError, password: string): string {
-  if (code === 'DEADLINE_EXCEEDED')
+  if (code === 'DEADLINE_EXCEEDED') {
     return `the guest agent did not answer within ${TIMEOUT_MS / 1_000} s; the password may have changed`
-  if (code === 'NOT_FOUND' || /domain is not running/.test(message))
+  }
+
+  if (code === 'NOT_FOUND' || /domain is not running/.test(message)) {
     return 'the VM is not running on its node'
-  if (/guest agent is not (responding|configured)/i.test(message))
+  }
+
+  if (/guest agent is not (responding|configured)/i.test(message)) {
     return 'the guest agent is not running: install and start qemu-guest-agent in the VM'
+  }
+
   // The guest chooses a part of this text.
   const cause = message
     .replace(/^.*'guest-set-user-password': /, '')

@@ -51,11 +51,14 @@ function apply(change: Change, uid: string = WEB): Promise<ItemStatus<'machine'>
 
 const remove = (uid: string, spec: object = {}) =>
   send({ kind: 'machine', uid, intent: 'Absent', spec }, 'Absent')
+
 const monitor = (command: string): string =>
   node.libvirt.virsh('qemu-monitor-command', WEB, '--hmp', command)
+
 const liveLayout = () => readLayout(parseRoot(node.libvirt.virsh('dumpxml', WEB)))
 const readProcess = async (uid: string, file: string): Promise<string> =>
   readFileSync(`/proc/${await findQemuProcess(uid, '/')}/${file}`, 'utf8')
+
 const allowedCpus = (task: string): readonly number[] =>
   parseCpuList(/Cpus_allowed_list:\s*(\S+)/.exec(readFileSync(`${task}/status`, 'utf8'))![1]!)
 
@@ -76,6 +79,7 @@ afterAll(() => node.stop())
 it('gives Windows SATA, e1000e, Hyper-V, local time, a tablet and VNC on a Unix socket', async () => {
   const windows: Change = { isWindows: true, interfaces: [nic(1, 'E1000e')] }
   await apply({ ...windows, disks: [disk('root', { bus: 'Sata' })] })
+
   const command = await readProcess(WEB, 'cmdline')
   for (const part of [
     'ide-hd',
@@ -84,11 +88,15 @@ it('gives Windows SATA, e1000e, Hyper-V, local time, a tablet and VNC on a Unix 
     'hv-time=on',
     'base=localtime',
     'usb-tablet',
-  ])
+  ]) {
     expect(command).toContain(part)
+  }
+
   expect(monitor('info vnc').match(/Server: .*/g)).toEqual([expect.stringContaining('(unix)')])
+
   const socket = join(directory, 'run', `${WEB}.vnc`)
   expect(statSync(socket).mode & 0o002).toBe(0)
+
   const viewer = connect(socket)
   expect(String(await once(viewer, 'data'))).toBe('RFB 003.008\n')
   viewer.destroy()
@@ -105,6 +113,7 @@ it('sets, changes and removes disk limits while QEMU runs', async () => {
     const found = monitor('info block').matchAll(/ bps=(\d+).* iops=(\d+)/g)
     return { startedAt, limits: [...found].map(([, bps, iops]) => `${iops} ${bps}`) }
   }
+
   const { limits, startedAt } = await limit({ iops: 100, bytesPerSecond: 0 })
   expect(limits).toEqual(['100 0'])
   expect(await limit({ iops: 0, bytesPerSecond: 5e9 })).toEqual({
@@ -117,15 +126,18 @@ it('sets, changes and removes disk limits while QEMU runs', async () => {
 it('keeps the machine type and addresses over hotplug, removal and a start on a new node', async () => {
   const first = { machineType: 'pc-q35-6.2', pciBuses: {}, diskTargets: {} }
   await apply({ layout: first, disks: [disk('root')], interfaces: [nic(1)] })
+
   const { layout } = await apply({
     disks: [disk('root'), disk('data')],
     interfaces: [nic(1), nic(2)],
   })
+
   expect(liveLayout()).toEqual(layout)
   expect(node.told(WEB)?.message).not.toContain('at the next start')
   await remove(WEB)
 
   await apply({ layout, disks: [disk('logs'), disk('data'), disk('root')], interfaces: [nic(2)] })
+
   const { 'interface/02:00:00:00:00:01': _, ...pciBuses } = layout!.pciBuses
   expect(liveLayout()).toMatchObject({ ...layout, machineType: 'pc-q35-6.2', pciBuses })
 })
@@ -138,6 +150,7 @@ it('assigns the addresses that libvirt chose for VMs of earlier releases', async
     interfaces: [nic(1), nic(2)],
     devices: ['0000:3b:00.1'],
   })
+
   const xml = node.libvirt.virsh('dumpxml', WEB)
   node.libvirt.define(xml.replaceAll(/<address type='pci'[^>]*>/g, ''))
   expect(liveLayout()).toEqual(layout)
@@ -157,6 +170,7 @@ it('puts every SCSI disk on the virtio controller', async () => {
 it('pins and binds a VM, and keeps other VMs off its CPU until it is gone', async () => {
   const cpu = allowedCpus('/proc/self').at(-1)!
   await apply({ isHeadless: true })
+
   const { binding } = await apply({ cpuIds: [cpu], numaNodes: [0] }, DB)
   expect(binding).toEqual({ cpuIds: [cpu], numaNodes: [0], devices: [] })
   expect(await readProcess(DB, 'numa_maps')).toContain('bind:0')
@@ -177,8 +191,10 @@ it('keeps UEFI variables over a stop: on the node, or on a firmware volume', asy
   const variables = join(directory, 'libvirt/lib/qemu/nvram', `${WEB}_VARS.fd`)
   await apply({ firmware: 'Uefi' })
   await remove(WEB)
+
   const marker = 'enrolled by the owner'
   await using file = await open(variables, 'r+')
+
   // The firmware uses neither the variable store nor its spare area at this offset.
   await file.write(marker, 0x40800)
 
@@ -195,6 +211,7 @@ it('gives hardware version 2 a generation ID and a queue per vCPU, also with hot
   const old = { vcpus: 2, memoryBytes: 2 ** 30, interfaces: [nic(1)] }
   await apply(old)
   expect(queues()).toBe(1)
+
   const generationId = crypto.randomUUID()
   const current = { ...old, hardwareVersion: 2, generationId, starts: 1 }
   await apply(current)

@@ -33,9 +33,12 @@ export function planHotplug(
 ): HotplugStep | undefined {
   const { interfaces, memoryBytes, vcpus } = wanted
   if (vcpus > size.vcpus && vcpus <= size.mostVcpus) return { type: 'AddProcessors', vcpus }
+
   const moreBytes = memoryBytes - size.memoryBytes
-  if (moreBytes > 0 && moreBytes % BLOCK_BYTES === 0 && memoryBytes <= size.mostMemoryBytes)
+  if (moreBytes > 0 && moreBytes % BLOCK_BYTES === 0 && memoryBytes <= size.mostMemoryBytes) {
     return { type: 'AddMemory', xml: renderMemory(moreBytes) }
+  }
+
   const old = cards.find((card) => !interfaces.some((one) => isSame(one, card)))
   if (old) {
     const mac = `<mac address='${escapeXml(old.macAddress)}'/>`
@@ -46,6 +49,7 @@ export function planHotplug(
       xml: `<interface type='${old.type}'>${mac}${source}</interface>`,
     }
   }
+
   const card = interfaces.find((one) => !cards.some((seen) => isSame(one, seen)))
   return (
     card && { type: 'PlugCard', card, xml: renderInterface(card, wanted, layout, kernelBridges) }

@@ -9,7 +9,6 @@ import type { VmRecordStore } from './records.ts'
 import { specOf } from './spec.ts'
 import type { VmSystem } from './system.ts'
 
-/** Options of `createHousekeeping`. */
 export interface HousekeepingOptions {
   readonly notebook: VmRecordStore
   readonly firmware: FirmwareStateStore
@@ -55,8 +54,11 @@ export function createHousekeeping(
       const { pid } = await notebook.read(uid)
       if (pid !== undefined) next.set(pid, byPriority.get(priority)!)
     }
-    for (const [pid, score] of next)
+
+    for (const [pid, score] of next) {
       if (scores.get(pid) !== score) await system.setOomScore(pid, score)
+    }
+
     scores = next
   }
 
@@ -72,11 +74,13 @@ export function createHousekeeping(
   function watchFirmware(): void {
     const keepers = running().filter(({ firmwareVolume }) => firmwareVolume !== undefined)
     if (timer || isStopped || keepers.length === 0) return
+
     timer = clock.after(FIRMWARE_MS, async () => {
       for (const { uid } of keepers) {
         const stamp = await firmware.stampOf(uid).catch(() => undefined)
         if (stamp !== (await notebook.read(uid)).firmware?.stamp) onNews(uid)
       }
+
       timer = undefined
       watchFirmware()
     })

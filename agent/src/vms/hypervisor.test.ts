@@ -26,6 +26,7 @@ function probeOf(type: 'kvm' | 'qemu', run = vi.fn()): () => Promise<NodeHypervi
     virtualization: async () => type,
     query: async () => '<domainCapabilities/>',
   }
+
   const runner: Partial<CommandRunner> = { run }
   return createHypervisorProbe(
     libvirt as Libvirt,
@@ -48,10 +49,12 @@ it('offers KVM only after the test guest has run, and rarely repeats a failed te
   const run = vi
     .fn()
     .mockRejectedValueOnce(new KeelsonError('DEADLINE_EXCEEDED', 'stalled', { details }))
+
   const probe = probeOf('kvm', run)
   const broken = { accelerator: 'qemu', problem: expect.stringContaining('test guest') }
   expect([await probe(), await probe()]).toMatchObject([broken, broken])
   now += 600_000
+
   const working = { accelerator: 'kvm', problem: '' }
   expect([await probe(), await probe()]).toMatchObject([working, working])
   expect(run).toHaveBeenCalledTimes(2)

@@ -25,6 +25,7 @@ const BROKEN: Verdict = {
   accelerator: 'qemu',
   problem: 'KVM cannot run a test guest; if the node is a VM, enable nested virtualization for it',
 }
+
 /** The node gets no new VMs, but its own stay on KVM: a timeout or a full /run proves nothing. */
 const UNTESTED: Verdict = {
   accelerator: '',
@@ -42,6 +43,7 @@ export function createHypervisorProbe(
 
   async function testKvm(): Promise<Verdict> {
     if (tested === WORKING || clock.now() < retestAt) return tested
+
     try {
       await runTestGuest('kvm', runDirectory, runner, signal)
       tested = WORKING
@@ -51,6 +53,7 @@ export function createHypervisorProbe(
       if (isKvmFault(err)) tested = BROKEN
       if (tested === BROKEN) retestAt = clock.now() + RETEST_MS
     }
+
     return tested
   }
 
@@ -59,11 +62,14 @@ export function createHypervisorProbe(
       (await libvirt.virtualization(signal)) === 'kvm'
         ? await testKvm()
         : { accelerator: 'qemu', problem: await explainMissingKvm(sysroot) }
+
     const cpus = await queryCpuCapabilities(libvirt, domainTypeOf(verdict), signal).catch((err) => {
       if (!isCode(err, 'FAILED_PRECONDITION')) throw err
+
       log.warn({ err }, 'libvirt cannot describe the CPU')
       return { cpuModels: [], cpuFeatures: [] }
     })
+
     return { ...verdict, ...cpus }
   }
 }
@@ -75,23 +81,32 @@ export function domainTypeOf({ accelerator }: Verdict): 'kvm' | 'qemu' {
 
 /** The remedy for a failed probe. The texts are fixed, because a change reconnects the agent. */
 export async function explainLibvirtFailure(error: unknown): Promise<string> {
-  if ((await findTool('virsh')) === undefined)
+  if ((await findTool('virsh')) === undefined) {
     return 'libvirt is not installed; install libvirt-daemon-system and qemu-system-x86'
-  if (isCode(error, 'FAILED_PRECONDITION'))
+  }
+
+  if (isCode(error, 'FAILED_PRECONDITION')) {
     return 'libvirt finds no usable QEMU; install qemu-system-x86'
+  }
+
   return 'libvirt does not respond; install libvirt-daemon-system and start libvirtd'
 }
 
 async function explainMissingKvm(sysroot: string): Promise<string> {
   const device = await stat(join(sysroot, 'dev/kvm')).catch(() => undefined)
-  if (device?.isCharacterDevice())
+  if (device?.isCharacterDevice()) {
     return 'libvirt cannot use /dev/kvm; give it the group kvm and mode 0660'
+  }
+
   const cpuInfo = await readFile(join(sysroot, 'proc/cpuinfo'), 'utf8').catch(() => '')
   const flags = /^flags\s*:(.*)$/m.exec(cpuInfo)?.[1]?.split(' ') ?? []
   if (flags.includes('vmx')) return 'KVM is not loaded; run modprobe kvm_intel'
+
   // Unlike vmx, this flag can be present while the firmware disables the feature.
-  if (flags.includes('svm'))
+  if (flags.includes('svm')) {
     return 'KVM is not loaded; enable SVM in the firmware and run modprobe kvm_amd'
+  }
+
   return flags.includes('hypervisor')
     ? 'the node is a VM without KVM; enable nested virtualization for it'
     : 'KVM is unavailable; enable Intel VT-x or AMD SVM in the firmware'

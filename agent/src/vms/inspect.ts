@@ -101,6 +101,7 @@ export async function inspectVm(
     const state = power && power.is !== 'Off' ? 'Running' : 'Failed'
     return { report: plainReport('Failed', state, desired.refusal) }
   }
+
   const situation = await lookAt(item.desired.uid, desired, places, options, signal)
   const { notes, now, seen, uid } = situation
   vm.isForeign = seen !== undefined && seen.mark === undefined
@@ -109,6 +110,7 @@ export async function inspectVm(
   await options.system
     .linkDisplay(situation)
     .catch((err) => options.log.warn({ err, uid }, 'cannot link the VNC socket'))
+
   const plan =
     planWatchdog(situation) ??
     planCrash(situation) ??
@@ -121,6 +123,7 @@ export async function inspectVm(
     if (QUIET.has(step.type)) return { step }
     return { step, report: buildVmReport(plan, desired.spec, notes.startedAt, new Map()) }
   }
+
   if (plan.phase === 'Absent') {
     return { report: removalReport(desired.removalId), nextAt: now + LOOK_MS }
   }
@@ -136,24 +139,29 @@ export async function inspectVm(
       nextAt: now + COPY_MS,
     }
   }
+
   const hasAgent = plan.state === 'Running' && seen?.hasAgent === true
   // A frozen guest does not answer, so it keeps its last report.
   if (hasAgent && notes.isFrozen && situation.isHeld) return { nextAt: now + ASK_MS }
+
   // An arrival is reported before the guest agent is queried.
   const isUnreported = notes.arrival !== undefined && item.report?.phase !== 'Ready'
   const isNew = isUnreported || Math.abs(now - (vm.arrivedAt ?? 0)) < SETTLE_MS
   const addresses = hasAgent && !isNew ? await options.libvirt.addresses(uid, signal) : new Map()
   const usualMs = hasAgent || plan.phase === 'Pending' ? ASK_MS : LOOK_MS
   const soonMs = isNew ? SETTLE_MS : ADDRESSES_MS
+
   // If QEMU was too busy to say why it is paused, the guest may have crashed.
   const isUnexplained =
     plan.state === 'Running' && seen?.power.is === 'Paused' && seen.power.by === 'Libvirt'
+
   const isIncomplete = isUnexplained || lacksDiskSizes(situation)
   const waitMs = (hasAgent && addresses.size === 0) || isIncomplete ? soonMs : usualMs
   const report = withHardware(
     buildVmReport(plan, desired.spec, notes.startedAt, addresses),
     situation,
   )
+
   const relayReason = situation.journey?.relayReason ?? options.arrivals.relayReason(uid)
   const cpuFeatures = await readCpuFeatures(vm, situation, options, signal)
   return {
@@ -171,6 +179,7 @@ async function readCpuFeatures(
 ): Promise<readonly string[] | undefined> {
   if (order || startedAt === undefined || seen?.power.is !== 'Running') return undefined
   if (vm.cpu?.startedAt === startedAt) return vm.cpu.features
+
   try {
     vm.cpu = { startedAt, features: await queryGuestFeatures(libvirt, uid, signal) }
     return vm.cpu.features
@@ -186,6 +195,7 @@ function withHardware(
 ): ItemReport<'machine'> {
   const { seen, wanted } = situation
   if (!wanted || !seen?.mark) return report
+
   const layout = resolveDeviceLayout(wanted, situation)
   return { ...report, status: { ...report.status, layout, binding: seen.binding } }
 }
@@ -212,6 +222,7 @@ async function lookAt(
     system.kernelBridges(wanted?.interfaces ?? []),
     wanted?.firmwareVolume && firmware.stampOf(uid),
   ])
+
   const journey = departures.journeyOf(uid, order?.role === 'Leaves' ? order.id : '')
   const move = { order, journey, isComing: arrivals.isComing(uid) }
   const host = { ...places, kernelBridges }

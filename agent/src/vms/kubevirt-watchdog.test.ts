@@ -24,6 +24,7 @@ it('kills only the KubeVirt VM whose volume has long had neither quorum nor a co
     guest('not-kubevirt', '/dev/full'),
     guest('on_host', '/dev/full', false),
   ])
+
   const exited = once(writer, 'exit')
   const clock = createFakeClock({ now: 0 })
   const log = createLogger({ process: 'agent', level: 'silent' })
@@ -39,13 +40,16 @@ it('kills only the KubeVirt VM whose volume has long had neither quorum nor a co
       standings: () => new Map([['root', { consent: node.consent, isUsable: true, sizeBytes: 1 }]]),
     },
   })
+
   async function killsAfter(ms: number, consent: PeerConsent, isHeard = false): Promise<number> {
     node = { consent, isHeard }
     await clock.advance(ms)
     await pass()
     return kills.mock.calls.length
   }
+
   expect(await killsAfter(0, 'Refused')).toBe(0)
+
   // Regaining quorum restarts the timer.
   expect(await killsAfter(WATCHDOG_MS, 'Given')).toBe(0)
   expect(await killsAfter(0, 'Refused')).toBe(0)

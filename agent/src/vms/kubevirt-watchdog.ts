@@ -20,7 +20,6 @@ const KUBEVIRT_DOMAIN = /\0-name\0guest=[a-z0-9-]+_[a-z0-9.-]+,/
 /** The status of a QEMU with a second PID, which it has in its container. */
 const QEMU_IN_POD = /^Name:\tqemu.*\nNSpid:\t\d+\t\d+/s
 
-/** What the watchdog needs. */
 export interface KubeVirtWatchdogOptions extends Pick<Environment, 'clock' | 'log' | 'rng'> {
   readonly cluster: Pick<ClusterView, 'isHeard' | 'standings'>
   /** The path of a volume's device, if it has one. */
@@ -50,16 +49,20 @@ export function startKubeVirtWatchdog(options: KubeVirtWatchdogOptions): Reconci
 export function createKubeVirtFencer(options: KubeVirtWatchdogOptions): () => Promise<void> {
   const { clock, cluster, deviceOf, log } = options
   let lostAt = new Map<string, number>()
+
   return async () => {
     const now = clock.now()
     const lost = [...cluster.standings()].filter(([, { consent }]) => consent === 'Refused')
     lostAt = new Map(lost.map(([volume]) => [volume, lostAt.get(volume) ?? now]))
+
     const overdue = [...lostAt].filter(([, at]) => now - at >= WATCHDOG_MS)
     if (overdue.length === 0 || cluster.isHeard()) return
+
     const devices = await deviceIds(overdue.flatMap(([volume]) => deviceOf(volume) || []))
     for (const pid of (await readdir('/proc')).map(Number).filter(Number.isInteger)) {
       if (!(await isKubeVirtQemu(pid))) continue
       if (!(await openDevices(pid)).some((device) => devices.includes(device))) continue
+
       process.kill(pid, 'SIGKILL')
       log.warn({ pid }, 'KubeVirt VM killed: this node has neither quorum nor a coordinator')
     }
@@ -69,6 +72,7 @@ export function createKubeVirtFencer(options: KubeVirtWatchdogOptions): () => Pr
 async function isKubeVirtQemu(pid: number): Promise<boolean> {
   const read = (file: string): Promise<string> =>
     readFile(`/proc/${pid}/${file}`, 'utf8').catch(() => '')
+
   // Unlike the status, the command line of a process that hangs in I/O can block its reader.
   return QEMU_IN_POD.test(await read('status')) && KUBEVIRT_DOMAIN.test(await read('cmdline'))
 }

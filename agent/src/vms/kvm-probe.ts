@@ -13,6 +13,7 @@ const PROGRAM = [
   [0xb0, 42], // mov $42, %al
   [0xe6, 0xf4], // out %al, $0xf4
 ].flat()
+
 /** How isa-debug-exit encodes the value that the program writes. */
 const EXIT_CODE = 42 * 2 + 1
 
@@ -25,11 +26,14 @@ export async function runTestGuest(
 ): Promise<void> {
   // An agent in a container may have only virsh, and must trust libvirt.
   if ((await findTool(QEMU)) === undefined) return
+
   const rom = Buffer.alloc(ROM_BYTES)
   rom.set(PROGRAM, RESET_VECTOR)
+
   const path = join(directory, 'kvm-probe.rom')
   await mkdir(directory, { recursive: true, mode: 0o700 })
   await writeFile(path, rom)
+
   const machine = ['-machine', 'q35', '-accel', accelerator, '-m', '16', '-bios', path]
   const devices = ['-nodefaults', '-display', 'none', '-device', 'isa-debug-exit,iobase=0xf4']
   try {

@@ -45,6 +45,7 @@ export function createLibvirtMonitor(
     machineTypes: [],
     hasTpm: false,
   }
+
   let probedAt = 0
   let listening: Promise<void> | undefined
   let events: LineStream | undefined
@@ -55,9 +56,12 @@ export function createLibvirtMonitor(
         // An inspection would wait for the migration, and prolong the guest's downtime.
         if (!arrivals.isCopied(uid) && !departures.isCopied(uid)) wake(uid)
       })
+
       if (signal.aborted) events.stop()
+
       log.debug({ err: await events.ended }, 'the libvirt event stream has ended')
       await sleep(clock, RECONNECT_MS, signal)
+
       // A restarted libvirtd may find another QEMU, and the events in between are lost.
       probedAt = 0
       wake()
@@ -66,10 +70,13 @@ export function createLibvirtMonitor(
 
   async function scan(): Promise<void> {
     if (!(await system.hasTool('virsh'))) throw new KeelsonError('FAILED_PRECONDITION', NO_VIRSH)
-    if (vms.size > 0)
+
+    if (vms.size > 0) {
       listening ??= listen().catch(() => {
         listening = undefined
       })
+    }
+
     if (!hypervisor.isAvailable || clock.now() - probedAt >= PROBE_MS) {
       const report = await probe()
       hypervisor.virtualization = domainTypeOf(report)
@@ -79,10 +86,13 @@ export function createLibvirtMonitor(
       hypervisor.isAvailable = true
       probedAt = clock.now()
     }
+
     if (vms.size === 0) return
+
     const states = await libvirt.states(signal)
     for (const [uid, vm] of vms) {
       if (!sameData(vm.power, states.get(uid))) wake(uid)
+
       vm.power = states.get(uid)
     }
   }

@@ -15,12 +15,14 @@ export async function pauseGuests(
   const leases: PauseLease[] = []
   const resume = async (): Promise<boolean> =>
     (await Promise.all(leases.map((lease) => lease.resume()))).every(Boolean)
+
   try {
     for (const uid of uids) leases.push(await pauseGuest(uid, leaseMs, options))
   } catch (error) {
     await resume()
     throw error
   }
+
   return { resume }
 }
 
@@ -35,21 +37,27 @@ function pauseGuest(uid: string, leaseMs: number, options: FreezerOptions): Prom
   async function hold(): Promise<boolean> {
     const notes = await notebook.read(uid)
     if (notes.leaving) throw new KeelsonError('FAILED_PRECONDITION', 'the VM is migrating')
+
     const wasRunning = await isRunning()
     if (wasRunning) {
       await notebook.write(uid, { ...notes, isPaused: true })
       await libvirt.call(signal, 'suspend', uid)
       await flushFirmware(uid, options)
     }
+
     const timer = clock.after(leaseMs, () => released.resolve(false))
     paused.resolve({ resume })
+
     const isInTime = await released.promise
     timer.cancel()
+
     const stayedPaused = !(await isRunning())
     if (wasRunning) {
       if (stayedPaused) await libvirt.call(signal, 'resume', uid)
+
       await notebook.write(uid, { ...(await notebook.read(uid)), isPaused: false })
     }
+
     return isInTime && stayedPaused
   }
 

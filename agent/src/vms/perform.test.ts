@@ -13,14 +13,17 @@ import { openVmSystem } from './system.ts'
 async function notesAfter(step: DomainAction, error = ''): Promise<VmRunRecord> {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-perform-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
+
   const notebook = openVmRecordStore(directory)
   mkdirSync(join(directory, 'proc'))
+
   const libvirt = { call: () => Promise.reject(new KeelsonError('FAILED_PRECONDITION', error)) }
   const situation = {
     uid: 'web',
     notes: { isFrozen: true },
     seen: { hasAgent: true },
   } as VmPlanInput
+
   const options = {
     clock: createFakeClock(),
     libvirt,
@@ -31,6 +34,7 @@ async function notesAfter(step: DomainAction, error = ''): Promise<VmRunRecord> 
       runDirectory: directory,
     }),
   } as unknown as PerformOptions
+
   await performStep(step, situation, options, new AbortController().signal)
   return notebook.read('web')
 }

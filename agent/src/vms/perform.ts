@@ -43,6 +43,7 @@ export async function performStep(
   signal: AbortSignal,
 ): Promise<void> {
   const note = (next: VmRunRecord) => notebook.write(uid, next)
+
   const noteStart = async (startedAt: number, starts = wanted?.starts ?? 0) => {
     const pid = await system.findProcess(uid)
     const frozen = step.type === 'NoteStart' && notes.isFrozen && { isFrozen: true }
@@ -56,24 +57,30 @@ export async function performStep(
       ...frozen,
     })
   }
+
   /** What a guest has written to its TPM last, unless it may have gone on elsewhere since. */
   const saveFirmware = async () => {
     const { stamp, volume } = notes.firmware ?? {}
     const isOwn = notes.bootId === bootId && !notes.leaving && right?.consent !== 'Refused'
     if (!volume || !isOwn || stamp === (await firmware.stampOf(uid))) return
+
     const disk = { volume, isReadOnly: false }
     if ((await system.whyDiskUnusable(disk)) === undefined) await firmware.save(uid, volume)
   }
+
   // Users write passwords into cloud-init data.
   const removeSeed = () => system.removeSeed(uid)
   const isOurs = ({ bridge }: InterfaceSpec) => !host.kernelBridges.has(bridge)
+
   /** What counts is the state: libvirt also refuses what it has just done. */
   const power = (command: 'start' | 'destroy', result: DomainPowerState['is']) =>
     libvirt.call(signal, command, uid).catch(async (error) => {
       const after = await libvirt.look(uid, signal)
       if (after?.power.is !== result) throw error
     })
+
   const now = clock.now()
+
   switch (step.type) {
     case 'Define':
       // Files without a domain are from an earlier run, and the VM may have been rolled back since.
@@ -94,9 +101,13 @@ export async function performStep(
         const message = `waits for volume ${disk.volume}, which cannot be used: ${why}`
         if (why !== undefined) throw new KeelsonError('UNAVAILABLE', message)
       }
+
       await system.createConsoleDirectory()
-      if (wanted?.firmwareVolume)
+
+      if (wanted?.firmwareVolume) {
         await firmware.restore(uid, wanted.firmwareVolume, wanted.firmware)
+      }
+
       const interfaces = (wanted?.interfaces ?? []).filter(isOurs)
       await plugs.plug(interfaces, signal)
       await power('start', 'Running')
@@ -120,6 +131,7 @@ export async function performStep(
         // A restarted guest has no guest agent at first, and nothing frozen.
         if (seen?.hasAgent && !NO_THAW.test(error.message)) throw error
       })
+
       return note({ ...notes, isFrozen: false })
     case 'SaveFirmware': {
       const volume = wanted!.firmwareVolume!
@@ -130,6 +142,7 @@ export async function performStep(
       await saveFirmware()
       // libvirt leaves the UEFI variables on the source of a migration.
       if (!seen && !wanted && notes.leaving && notes.firmware) await firmware.remove(uid)
+
       await plugs.unplug(seen?.links ?? notes.links ?? [], signal)
       await removeSeed()
       return notebook.remove(uid)
@@ -164,9 +177,11 @@ export async function performStep(
       return libvirt.give(signal, step.xml, ['attach-device', uid], ['--live'])
     case 'Unplug': {
       await libvirt.give(signal, step.xml, ['detach-device', uid], ['--live'])
+
       // libvirt calls it done although a guest that is starting up has not heard of it.
       const after = await libvirt.look(uid, signal)
       if (!after?.disks.some(({ device }) => device === step.device)) return
+
       const message = `the guest has not released ${basename(step.device)} yet`
       throw new KeelsonError('UNAVAILABLE', message)
     }
@@ -187,7 +202,9 @@ export async function performStep(
       const { link, macAddress, type } = step.card
       // First: what is not to reach a network any more does not, whatever the guest does.
       if (type === 'ethernet') await plugs.unplug([link], signal)
+
       await libvirt.give(signal, step.xml, ['detach-device', uid], ['--live'])
+
       const after = await libvirt.look(uid, signal)
       if (!after?.cards.some((card) => card.macAddress === macAddress)) return
       throw new KeelsonError(

@@ -20,6 +20,7 @@ export const FENCED = 'self-fenced: its node had neither quorum nor a coordinato
 /** Reports a VM that will be fenced, and has libvirt destroy one that the watchdog has missed. */
 export function planWatchdog({ isFenced, now, right, seen }: VmPlanInput): VmPlan | undefined {
   if (right?.consent !== 'Refused' || !seen?.mark || seen.power.is === 'Off') return undefined
+
   // A coordinator sees the loss of quorum itself, and removes the VM if it can run elsewhere.
   if (right.isHeard) return undefined
 
@@ -47,6 +48,7 @@ function whyContested(
   { now, wanted }: VmPlanInput,
 ): string | undefined {
   if (quorumVolumes.length === 0 || !wanted) return undefined
+
   const { failover, takeover } = wanted
 
   const isLateTakeover = takeover !== undefined && heldSince > takeover.at + PROMPT_TAKEOVER_MS
@@ -66,9 +68,12 @@ function whyNotYet(
   isFirst: boolean,
 ) {
   if (consent === 'Refused') return `waiting for volume ${volume} to have quorum on the VM's node`
+
   // While this node was off, it may have been fenced and the VM started elsewhere.
-  if (isFirst && consent === 'Unknown' && !isHeard)
+  if (isFirst && consent === 'Unknown' && !isHeard) {
     return `may have failed over: waiting for a coordinator or the peers of volume ${volume}`
+  }
+
   // A node that rejoins after a failover has quorum, but the VM's new node is Primary.
   if (secondary) return `waiting for volume ${secondary} to become Primary on the VM's node`
   if (!isFirst) return undefined

@@ -24,6 +24,7 @@ const spec: VmSpec = {
   disks: [],
   stopSeconds: 30,
 }
+
 const node = {
   deviceDirectory: '/run/volumes',
   consoleDirectory: '/run/machines',
@@ -31,6 +32,7 @@ const node = {
   machineTypes: ['pc-q35-7.2'],
   kernelBridges: new Set<string>(),
 }
+
 const NOW = 1_000_000
 
 /** The plan for a machine that libvirt has as it should be. */
@@ -54,6 +56,7 @@ function plan(
     hasAgent: false,
     isEmulated: false,
   }
+
   const seen = { power, mark, compute, size, layout, ...devices }
   const situation: VmPlanInput = {
     uid,
@@ -66,8 +69,10 @@ function plan(
     host: node,
     ...more,
   }
+
   return planWatchdog(situation) ?? planCrash(situation) ?? planThaw(situation) ?? planVm(situation)
 }
+
 const off = (why: ShutoffReason): DomainPowerState => ({ is: 'Off', why })
 const ended = (why: string, isFailure: boolean, ends = 1): VmRunRecord => ({
   bootId: 'boot-2',
@@ -106,14 +111,16 @@ describe('a machine that has ended', () => {
     const never = { restarts: 'Never' } as const
     const before = { ...ended('shut down by the guest', false), bootId: 'boot-1' }
     const asked = { bootId: 'boot-2', startedAt: 1, asked: { firstAt: 2, lastAt: 2 } }
-    for (const notes of [{}, before, asked])
+    for (const notes of [{}, before, asked]) {
       expect(plan(off('ShutDown'), notes, never).step).toEqual({ type: 'Start' })
+    }
   })
 })
 
 it('asks a guest to shut down until its time is over', () => {
   const stop = (firstAt: number, lastAt: number) =>
     plan({ is: 'Running' }, { asked: { firstAt, lastAt } }, { isRunning: false })
+
   expect(stop(NOW - 5_000, NOW - 5_000)).toMatchObject({ nextAt: NOW + 5_000 })
   expect(stop(NOW - 15_000, NOW - 10_000).step).toEqual({ type: 'AskToStop' })
   expect(stop(NOW - 30_000, NOW - 1_000).step).toEqual({ type: 'SwitchOff' })
@@ -128,7 +135,9 @@ it('makes way for a start that was asked for since, also where it would stay off
     plan(off('Unknown'), { ...ended('why', false), starts: 2 }, { starts, restarts: 'Never' }).step
       ?.type,
   ]
+
   expect(steps(3)).toEqual(['AskToStop', 'Start'])
+
   // The second is what a coordinator says that knows of no starts.
   for (const starts of [2, 0]) expect(steps(starts)).toEqual([undefined, undefined])
 })
@@ -190,6 +199,7 @@ it('stops a guest in time although it cannot be thawed', () => {
       (notes) =>
         plan(ON, { ...STARTED, ...notes, isFrozen: true }, { isRunning: false }, more).step?.type,
     )
+
     expect(steps).toEqual(['AskToStop', 'Thaw', 'SwitchOff'])
   }
 })
@@ -236,5 +246,6 @@ it('unplugs no disk of a guest that a restore has found with other devices', () 
   const disk = { device: '/run/volumes/newer', target: 'vda', bus: 'virtio' } as ObservedVmDisk
   const stepOf = (keepsDevices: boolean) =>
     plan(ON, STARTED, { keepsDevices }, {}, [disk]).step?.type
+
   expect([stepOf(false), stepOf(true)]).toEqual(['Unplug', undefined])
 })

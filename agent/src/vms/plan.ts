@@ -26,20 +26,28 @@ export function planVm(situation: VmPlanInput): VmPlan {
     if (seen.power.is !== 'Off') return planStop(situation, stopSeconds)
     return { ...pending('Stopping', ''), step: { type: 'Undefine' } }
   }
+
   if (isForeign) {
     const message =
       'libvirt has a domain with this UUID that Keelson does not manage; it is left alone'
+
     return { phase: 'Failed', state: 'Failed', message }
   }
+
   const { mark, xml } = renderDomain(uid, wanted, resolveDeviceLayout(wanted, situation), host)
   if (seen?.mark?.definition !== mark.definition || wouldStartOnOtherCopy(seen, wanted)) {
     const state = seen && seen.power.is !== 'Off' ? 'Running' : 'Starting'
     return { ...pending(wanted.isRunning ? state : 'Stopped', ''), step: { type: 'Define', xml } }
   }
-  if (seen.power.is === 'Off')
+
+  if (seen.power.is === 'Off') {
     return wanted.isRunning ? planStart(situation, wanted, seen) : planRest(situation)
-  if (!wanted.isRunning || isOfEarlierStart(situation))
+  }
+
+  if (!wanted.isRunning || isOfEarlierStart(situation)) {
     return planStop(situation, wanted.stopSeconds)
+  }
+
   return planRun(situation, wanted, seen, mark.compute)
 }
 
@@ -54,6 +62,7 @@ function wouldStartOnOtherCopy({ disks, power }: ObservedDomain, wanted: VmSpec)
 /** Powers off a guest that KVM has stopped, after which its run policy applies. */
 export function planCrash({ notes, seen }: VmPlanInput): VmPlan | undefined {
   if (!seen?.mark || seen.power.is !== 'Paused' || seen.power.by !== 'Kvm') return undefined
+
   const why = 'crashed with a KVM internal error'
   return {
     ...pending('Stopping', why),
@@ -101,16 +110,21 @@ function isOfEarlierStart({ bootId, notes, wanted }: VmPlanInput): boolean {
 function planStop({ notes, now, right, seen }: VmPlanInput, stopSeconds: number): VmPlan {
   const { asked } = notes
   const plan = pending('Stopping', 'asked to shut down')
+
   // It could not write what it has.
   const isDemoted = seen?.power.is === 'Paused' && seen.power.by === 'Disk' && right?.secondary
-  if (right?.consent === 'Refused' || isDemoted)
+  if (right?.consent === 'Refused' || isDemoted) {
     return { ...plan, message: '', step: { type: 'SwitchOff' } }
+  }
+
   if (asked === undefined) return { ...plan, step: { type: 'AskToStop' } }
+
   const endsAt = asked.firstAt + stopSeconds * 1_000
   if (now >= endsAt) {
     const message = `did not shut down within ${stopSeconds} s: switched off`
     return { ...plan, message, step: { type: 'SwitchOff' } }
   }
+
   const againAt = asked.lastAt + ASK_AGAIN_MS
   if (now >= againAt) return { ...plan, step: { type: 'AskToStop' } }
   return { ...plan, nextAt: Math.min(endsAt, againAt) }
@@ -126,19 +140,23 @@ function planRest({ notes }: VmPlanInput): VmPlan {
 function planStart(situation: VmPlanInput, wanted: VmSpec, seen: ObservedDomain): VmPlan {
   const { bootId, notes, now, volumes } = situation
   const starting = pending('Starting', '')
+
   // A VM that stopped with its node or on request did not stop on its own.
   const isOwnEnd = notes.bootId === bootId && !notes.asked && !isOfEarlierStart(situation)
   if (isOwnEnd && notes.startedAt !== undefined && seen.power.is === 'Off') {
     const { ended } = notes
     if (ended === undefined) return { ...starting, step: createExitRecord(seen.power.why) }
+
     const stay = statusWithoutRestart(wanted.restarts, ended)
     if (stay) return stay
+
     const againAt = ended.at + restartBackoffMs(notes.ends ?? 1)
     const times = (notes.ends ?? 1) > 1 ? `, ${notes.ends} times in a row` : ''
     const seconds = restartBackoffMs(notes.ends ?? 1) / 1_000
     const message = `${ended.why}${times}: starts again after a pause of ${seconds} s`
     if (now < againAt) return { ...starting, message, nextAt: againAt }
   }
+
   const missing = volumesOf(wanted).find((volume) => !volumes.has(volume))
   if (missing) return { ...starting, message: `waits for volume ${missing}` }
   return planWait(situation) ?? { ...starting, step: { type: 'Start' } }
@@ -156,21 +174,29 @@ function planRun(
   const isNoted = notes.startedAt !== undefined && notes.bootId === bootId && !notes.ended
   const wasAsked = notes.asked && now >= notes.asked.firstAt + wanted.stopSeconds * 1_000
   if (!isNoted || wasAsked) return { ...running, step: { type: 'NoteStart' } }
+
   // The node was outvoted, and returned before it self-fenced. Quorum no longer protects the guest.
   if (seen.disks.some(({ device }) => basename(device) === situation.right?.replaced)) {
     const why = 'powered off, because a replica was replaced while its node was unreachable'
     return { ...pending('Stopping', why), step: { type: 'Abandon', why } }
   }
+
   const { power } = seen
-  if (power.is === 'Paused' && power.by === 'Person')
+  if (power.is === 'Paused' && power.by === 'Person') {
     return pending('Running', 'paused outside Keelson')
+  }
+
   if (power.is === 'Paused' && power.by === 'Disk') return planDiskFault(situation, wanted, seen)
-  if (firmwareStamp !== undefined && firmwareStamp !== notes.firmware?.stamp)
+
+  if (firmwareStamp !== undefined && firmwareStamp !== notes.firmware?.stamp) {
     return { ...running, step: { type: 'SaveFirmware' } }
+  }
+
   if (wanted.keepsDevices) {
     const message = 'its devices differ from the restored spec, which applies at the next start'
     return { ...running, message }
   }
+
   const layout = resolveDeviceLayout(wanted, situation)
   const { isForStart, waitsFor, ...disks } = planDisks(
     wanted.disks,
@@ -179,9 +205,11 @@ function planRun(
     layout,
     host,
   )
+
   const step = disks.step ?? planHotplug(wanted, seen, layout, host)
   if (step) return { ...running, step }
   if (waitsFor !== '') return pending('Running', waitsFor)
+
   const remarks = [
     seen.compute === compute && hasDesiredSize(wanted, seen) && !isForStart
       ? ''
@@ -189,6 +217,7 @@ function planRun(
     power.is === 'Asleep' ? 'the guest has suspended itself' : '',
     host.virtualization === 'kvm' ? '' : 'emulated, which is slow: its node offers no KVM',
   ]
+
   return { ...running, message: remarks.filter((remark) => remark !== '').join('; ') }
 }
 

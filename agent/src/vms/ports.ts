@@ -29,16 +29,19 @@ export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwit
     waitsForSwitch = false,
   ): Promise<void> {
     if (commands.length === 0) return
+
     const options = [
       `--db=unix:${socket}`,
       '--timeout=10',
       ...(waitsForSwitch ? [] : ['--no-wait']),
     ]
+
     const args = [...options, ...commands.flatMap((command) => ['--', ...command])]
     const command = { file: 'ovs-vsctl', args, timeoutMs: TIMEOUT_MS, signal }
     const { exitCode, stderr } = await runner.run({ ...command, acceptExitCodes: [0, 1] })
     if (exitCode !== 0) throw new KeelsonError('UNAVAILABLE', stderr.trim())
   }
+
   return {
     async plug(interfaces, signal) {
       // The userspace datapath keeps reading a restarted VM's old link unless ovs-vswitchd sees
@@ -54,6 +57,7 @@ export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwit
           ...(one.port === '' ? [] : [['set', 'Interface', link, id]]),
         ]
       })
+
       return change(commands, signal)
     },
     async setUp(interfaces, signal) {
@@ -61,6 +65,7 @@ export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwit
       // If libvirt sets the device up in between, that sets it down again.
       const links = interfaces.map(tapDeviceName)
       const untilOpened = links.map((link) => ['wait-until', 'Interface', link, 'ofport>0'])
+
       // A daemon that is down reads the final flags when it starts.
       await change(untilOpened, signal).catch(() => signal.throwIfAborted())
 
@@ -78,6 +83,7 @@ export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwit
     },
     async unplug(links, signal) {
       if (links.length === 0 || !(await findTool('ovs-vsctl'))) return
+
       await change(
         links.map((link) => ['--if-exists', 'del-port', link]),
         signal,
@@ -100,5 +106,6 @@ export async function findKernelBridges(
       ),
     ),
   )
+
   return new Set(names.filter((_, index) => isOwn[index]))
 }

@@ -5,7 +5,10 @@ import { join } from 'node:path'
 /** Its id; undefined if there is none. */
 export async function findQemuProcess(uid: string, sysroot: string): Promise<number | undefined> {
   const pids = (await readdir(join(sysroot, 'proc'))).map(Number).filter(Number.isInteger)
-  for (const pid of pids) if (await isVmProcess(uid, pid, sysroot).catch(() => false)) return pid
+  for (const pid of pids) {
+    if (await isVmProcess(uid, pid, sysroot).catch(() => false)) return pid
+  }
+
   return undefined
 }
 
@@ -18,5 +21,6 @@ export async function isVmProcess(uid: string, pid: number, sysroot: string): Pr
     if (error.code === 'ENOENT' || error.code === 'ESRCH') return ''
     throw error
   })
+
   return line.includes(`\0guest=${uid},`)
 }

@@ -55,10 +55,12 @@ export function createRunPermissions(
   ): Known {
     const before = known.get(uid)
     const spec = specOf(desired)
+
     // One that is to go still has them.
     const volumes = spec ? volumesOf(spec) : (before?.volumes ?? [])
     const saying = (consent: PeerConsent) =>
       volumes.find((name) => all.get(name)?.consent === consent)
+
     const consent = WORST_FIRST.find(saying) ?? 'Given'
 
     const quorumVolumes = volumes.filter((name) => all.get(name)?.needsQuorum)
@@ -80,18 +82,24 @@ export function createRunPermissions(
 
   function firstBefore({ priority = 0 }: VmSpec): string | undefined {
     if (clock.now() >= orderEndsAt) return undefined
+
     for (const { item, desired } of vms.values()) {
       const other = specOf(desired)
       const isOnItsWay = !item.report || item.report.status.state === 'Starting'
       if (other?.isRunning && (other.priority ?? 0) > priority && isOnItsWay) return other.name
     }
+
     return undefined
   }
 
   return {
     refresh() {
-      for (const uid of known.keys()) if (!vms.has(uid)) known.delete(uid)
+      for (const uid of known.keys()) {
+        if (!vms.has(uid)) known.delete(uid)
+      }
+
       if (vms.size === 0) return []
+
       const all = cluster?.standings() ?? new Map()
       return [...vms].flatMap(([uid, { desired }]) => {
         const next = read(uid, desired, all)

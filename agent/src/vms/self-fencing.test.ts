@@ -46,6 +46,7 @@ function startNode(guests: readonly Awaited<ReturnType<typeof hungGuest>>[], isH
     run: () => new Promise(() => undefined),
     onNews: () => undefined,
   })
+
   onTestFinished(fencing.stop)
   fencing.renew()
   return node
@@ -58,6 +59,7 @@ it('kills only the overdue VMs, although they hang and the work queue is blocked
     hungGuest({ volumes: [] }),
     hungGuest({ isForeign: true }),
   ])
+
   const overdue = await Promise.all(Array.from({ length: 6 }, () => hungGuest()))
 
   await startNode([...spared, ...overdue], false).clock.advance(20_000)

@@ -15,7 +15,6 @@ import type { RunPermissions } from './run-permission.ts'
 import { type DesiredVm, specOf } from './spec.ts'
 import { type FencingHost, type Lease, type LeasedVm, startWatchdog } from './watchdog/index.ts'
 
-/** What self-fencing needs. */
 export interface SelfFencingOptions extends Pick<Environment, 'clock' | 'log'> {
   readonly host: FencingHost
   readonly cluster: Environment['cluster']
@@ -65,6 +64,7 @@ export function createSelfFencing(
       for (const uid of uids.filter((one) => !watchdog.isFenced(one))) {
         recordFenced(uid).catch((err) => log.warn({ err, item: uid }, 'cannot record self-fencing'))
       }
+
       return killed
     },
   })
@@ -97,6 +97,7 @@ export function createSelfFencing(
 
   function renew(): void {
     if (isStopped) return
+
     timer?.cancel()
     timer = clock.after(WATCHDOG_TICK_MS, renew)
 
@@ -111,6 +112,7 @@ export function createSelfFencing(
       isPublished = true
     } catch (err) {
       if (isPublished || !before) log.warn({ err }, 'cannot write the lease of the VM watchdog')
+
       isPublished = false
     }
   }

@@ -25,7 +25,6 @@ import { createSelfFencing } from './self-fencing.ts'
 import { specOf, volumesOf } from './spec.ts'
 import { openVmSystem, type VmSystem } from './system.ts'
 
-/** Dependencies of the VM driver. */
 export interface VmDriverDeps {
   /** Its name. */
   readonly node: string
@@ -110,6 +109,7 @@ export function createVmServices(
     onNews: wake,
     run: exclusive,
   }
+
   return {
     ...parts,
     departures: createOutgoingMigrations({

@@ -14,9 +14,11 @@ it('starts a VM only when its volume is Primary and has quorum', () => {
     cluster: { isHeard: () => true, standings: () => standings, findApart: async () => undefined },
     onChange: () => undefined,
   })
+
   const disks = [{ name: 'cd', volume: 'iso', bus: 'Virtio', isReadOnly: true }]
   const uid = '00000000-0000-4000-8000-000000000001'
   runner.offer([{ kind: 'machine', uid, intent: 'Present', spec: { ...MINIMAL_VM, disks } }])
+
   for (const [isUsable, consent] of [
     [false, 'Given'],
     [true, 'Refused'],
@@ -26,6 +28,7 @@ it('starts a VM only when its volume is Primary and has quorum', () => {
     standings.set('iso', { consent, isUsable, sizeBytes: 1 })
     runner.volumesChanged()
   }
+
   expect(runner.observed()).toMatchObject([{ status: { state: 'Running' } }])
 })
 
@@ -38,11 +41,13 @@ it('has machines run at once or arrive a moment later, and refuses the same as r
     log,
     onChange: () => undefined,
   })
+
   const fates = (change: object, intent: 'Present' | 'Absent' = 'Present') => {
     const uid = '00000000-0000-4000-8000-000000000001'
     node.offer([{ kind: 'machine', uid, intent, spec: { ...MINIMAL_VM, ...change } }])
     return node.observed()
   }
+
   const running = { state: 'Running', startedAt: 7_000, addresses: [] }
   expect(fates({})).toMatchObject([{ phase: 'Ready', status: running }])
   await clock.advance(1_000)
@@ -50,6 +55,7 @@ it('has machines run at once or arrive a moment later, and refuses the same as r
   expect(fates({ isRunning: false })).toMatchObject([{ status: { state: 'Stopped' } }])
   expect(fates({ vcpus: 0 })).toMatchObject([{ phase: 'Failed' }])
   expect(fates({}, 'Absent')).toMatchObject([{ phase: 'Absent' }])
+
   const waits = { move: { role: 'Waits', peer: { node: 'n2' } } }
   expect(fates(waits)).toMatchObject([{ phase: 'Pending', status: { state: 'Starting' } }])
 
@@ -60,6 +66,7 @@ it('has machines run at once or arrive a moment later, and refuses the same as r
   await clock.advance(5_000)
   expect(fates(coming)).toMatchObject([{ status: { state: 'Running', startedAt: 5_000 } }])
   expect(fates({})).toMatchObject([{ status: { state: 'Running', startedAt: 5_000 } }])
+
   const leaves = { move: { role: 'Leaves', peer: n2, id: 'move-1' } }
   expect(fates(leaves)).toMatchObject([{ status: { state: 'Migrating', startedAt: 5_000 } }])
 })

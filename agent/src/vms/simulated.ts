@@ -45,11 +45,14 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
     const startsBefore = specOf(guest.desired)?.starts ?? 0
     guest.desired = desired
     if (desired.refusal !== undefined) return
+
     const { order, spec } = desired
     const isOff = !spec?.isRunning && !order
     if (isOff || (spec?.starts ?? 0) > startsBefore) guest.startedAt = undefined
-    if (order?.role === 'Arrives') guest.arrival ??= startArrival()
-    else {
+
+    if (order?.role === 'Arrives') {
+      guest.arrival ??= startArrival()
+    } else {
       guest.arrival?.timer.cancel()
       guest.arrival = undefined
     }
@@ -60,6 +63,7 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
       arrival.isDone = true
       wake()
     })
+
     const arrival = { timer, isDone: false }
     return arrival
   }
@@ -68,6 +72,7 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
   function findUnusableVolume({ desired }: Guest): string | undefined {
     const spec = specOf(desired)
     if (!spec || !cluster) return undefined
+
     const standings = cluster.standings()
     return volumesOf(spec).find((name) => {
       const standing = standings.get(name)
@@ -78,7 +83,9 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
   function reportOf(guest: Guest): ItemReport<'machine'> {
     const { arrival, desired } = guest
     if (desired.refusal !== undefined) return plainReport('Failed', 'Failed', desired.refusal)
+
     const { order, spec } = desired
+
     function running(state: VmState, message = ''): ItemReport<'machine'> {
       guest.startedAt ??= clock.now()
       const { startedAt } = guest
@@ -88,24 +95,34 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
         id: spec.diskCopy.id,
         state: spec.diskCopy.isSwitching ? 'Complete' : 'Mirrored',
       }
+
       return {
         phase: 'Ready',
         message,
         status: { state, startedAt, generation, failoverRevision, diskCopy, addresses: [] },
       }
     }
+
     const unusable = isWaiting(guest) ? findUnusableVolume(guest) : undefined
     if (order?.role === 'Arrives') {
-      if (!arrival?.isDone || unusable)
+      if (!arrival?.isDone || unusable) {
         return plainReport('Pending', 'Arriving', `migrating from ${order.peer.node}`)
+      }
+
       guest.startedAt ??= order.startedAt
       return running('Running')
     }
+
     if (!spec?.isRunning) return plainReport(spec ? 'Ready' : 'Absent', 'Stopped', '')
-    if (order?.role === 'Waits' && guest.startedAt === undefined)
+
+    if (order?.role === 'Waits' && guest.startedAt === undefined) {
       return plainReport('Pending', 'Starting', `waiting for ${order.peer.node} to release the VM`)
-    if (unusable)
+    }
+
+    if (unusable) {
       return plainReport('Pending', 'Starting', `waiting for volume ${unusable} on the VM's node`)
+    }
+
     if (order?.role !== 'Leaves') return running('Running')
     return running('Migrating', `migrating to ${order.peer.node}`)
   }

@@ -63,8 +63,10 @@ const UID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/
 /** Decodes an item; never throws. */
 export function readDesiredVm({ intent, spec, uid }: DesiredItem): DesiredVm {
   if (!UID.test(uid)) return { refusal: `VM refused: its uid ${JSON.stringify(uid)} is not a UUID` }
+
   try {
     if (intent === 'Absent') return { spec: undefined, ...decodeItem('machine', 'removal', spec) }
+
     const { move, ...vm } = readVmSpec(spec)
     return { spec: vm, order: move }
   } catch (error) {

@@ -40,6 +40,7 @@ export function buildVmReport(
     const ipAddresses = all.filter((address) => !address.toLowerCase().startsWith('fe80:'))
     return ipAddresses.length > 0 ? [{ interface: name, ipAddresses }] : []
   })
+
   return {
     phase,
     message,

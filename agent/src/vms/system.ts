@@ -72,6 +72,7 @@ export function openVmSystem({ deviceDirectory, runDirectory, sysroot }: VmDirec
       const file = await open(join(deviceDirectory, volume), mode).catch(({ code }) => {
         throw new KeelsonError('UNAVAILABLE', `waits for volume ${volume} (${code})`)
       })
+
       await file.close()
     },
     openDevice: openBlockDevice,

@@ -44,17 +44,21 @@ it('tells of machines of ours that run', async () => {
     })
     .toHaveLength(1)
     .then(() => use.current()!.machines)
+
   expect(seen).toMatchObject({ uid: UID, diskWrites: 0, receivedBytes: 0 })
   expect(seen!.cpuSeconds).toBeGreaterThan(0)
   expect(seen!.memoryBytes).toBeGreaterThan(2 ** 20)
+
   // No driver in the guest tells what it does with its memory.
   expect(seen!.guestMemoryBytes).toBeUndefined()
+
   const collector = createCollector({
     sysroot: directory,
     clock: systemClock,
     runner,
     guestUsage: { machines: createVmUsageSource(node.uri, systemClock) },
   })
+
   const probe = collector.probes.find(({ name }) => name === use.probe.name)!
   onTestFinished(probe.close!)
   await probe.ask()
@@ -83,6 +87,7 @@ it('adds up disks and interfaces, and leaves caches out', () => {
     'net.1.tx.bytes=2',
     'block.0.path=/dev/a=b',
   ]
+
   const text = `Domain: '${UID}'\n  ${lines.join('\n  ')}\n\nDomain: 'other'\n  state.state=1\n`
   expect(parseVmUsage("Domain: 'by-hand'\n  state.state=1\n").foreignMachines).toBe('by-hand')
   expect(parseVmUsage(text).machines).toEqual([

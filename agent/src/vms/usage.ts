@@ -35,6 +35,7 @@ export function createVmUsageSource(uri: string, clock: Clock): VmUsageSource {
         latest = undefined
         problem = undefined
         if ((await findTool('virsh')) === undefined) return
+
         try {
           const text = await virsh.run([COMMAND], TIMEOUT_MS, signal)
           latest = { collectedAt: clock.now(), ...parseVmUsage(text) }
@@ -61,13 +62,17 @@ export function parseVmUsage(text: string): Omit<MachineReadings, 'collectedAt'>
 
 function readVm(uid: string, stats: ReadonlyMap<string, string>): MachineReading {
   const number = (key: string) => Number(stats.get(key) ?? 0)
+
   /** Over all disks, or all interfaces. */
   const sum = (kind: string, field: string) => {
     let total = 0
-    for (let index = 0; index < number(`${kind}.count`); index++)
+    for (let index = 0; index < number(`${kind}.count`); index++) {
       total += number(`${kind}.${index}.${field}`)
+    }
+
     return total
   }
+
   // What the guest has, less what it could give away: caches are not in use.
   const isTold = stats.has('balloon.available') && stats.has('balloon.usable')
   const usedKib = number('balloon.available') - number('balloon.usable')

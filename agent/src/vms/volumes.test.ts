@@ -14,8 +14,10 @@ it('a volume that somebody else has open is not given to a machine that writes',
   expect(await whyDiskUnusable(DISK, directory.path)).toBe('ENOENT')
   writeFileSync(device, 'data')
   expect(await whyDiskUnusable(DISK, directory.path)).toBeUndefined()
+
   const other = spawn('sleep', ['60'], { stdio: [openSync(device, 'r'), 'ignore', 'ignore'] })
   await once(other, 'spawn')
+
   try {
     expect(await whyDiskUnusable(DISK, directory.path)).toBe(`open by process ${other.pid} (sleep)`)
     expect(await whyDiskUnusable({ ...DISK, isReadOnly: true }, directory.path)).toBeUndefined()

@@ -17,6 +17,7 @@ export async function readSizes(
       return size > 0 ? ([[volume, size]] as const) : []
     }),
   )
+
   return new Map(sizes.flat())
 }
 
@@ -30,10 +31,12 @@ export async function whyDiskUnusable(
 ): Promise<string | undefined> {
   try {
     if (seed) await writeSeed(seedPath(deviceDirectory, seed.name), seed.files)
+
     const mode = isReadOnly ? constants.O_RDONLY : constants.O_RDWR
     const device = join(deviceDirectory, volume)
     const file = await open(device, mode)
     await file.close()
+
     const [holder] = isReadOnly ? [] : await findHolders(await realpath(device))
     return holder
   } catch (error) {

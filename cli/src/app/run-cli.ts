@@ -27,6 +27,7 @@ export async function runCli(words: readonly string[], terminal: Terminal): Prom
     terminal.stdout.write(await completeCommandLine(words.slice(1), nouns, terminal))
     return EXIT_CODES.ok
   }
+
   const clients: Client[] = []
   const ending = { exitCode: EXIT_CODES.ok as ExitCode }
   try {
@@ -36,10 +37,12 @@ export async function runCli(words: readonly string[], terminal: Terminal): Prom
       stdout: terminal.stdout,
       openSession: (globals) => createSession(globals, terminal, clients, ending),
     })
+
     return ending.exitCode
   } catch (raised) {
     if (terminal.signal.aborted) return EXIT_CODES.interrupted
     if (!(raised instanceof KeelsonError)) throw raised
+
     const error = translateFieldNames(words, raised)
     const paint = paintFor(terminal.stderr, terminal.env)
     terminal.stderr.write(wantsJson(words) ? renderErrorJson(error) : renderErrorText(error, paint))
@@ -60,11 +63,14 @@ function createSession(
   const quiet = globals.format === 'json' && stderr.isTTY !== true
   const progress = createProgress(stderr, paintFor(stderr, env), quiet)
   let resolving: Promise<Target> | undefined
+
   const findTarget = () => {
     resolving ??= resolveTarget(globals.context, terminal)
     return resolving
   }
+
   let connecting: Promise<Client> | undefined
+
   async function connect(): Promise<Client> {
     const target = await findTarget()
     for (const warning of target.warnings) progress.warn(warning)
@@ -77,6 +83,7 @@ function createSession(
     opened.push(client)
     return withWarnings(client, (line) => progress.warn(line))
   }
+
   return {
     terminal,
     format: globals.format,

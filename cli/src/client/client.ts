@@ -57,13 +57,17 @@ export function createClient(target: Target, options: ClientOptions): Client {
     connectTimeoutMs: Math.min(timeoutMs, 5_000),
     reports: placementReportJson,
   })
+
   let isTold = false
+
   const onHeaders: CallOptions['onHeaders'] = (header) => {
     const revision = header(REVISION_HEADER)
     if (isTold || revision === undefined) return
+
     isTold = true
     onRecall?.(`the cluster has no leader; showing the last known state, revision ${revision}`)
   }
+
   return {
     async call(method, request, timeoutMs = options.timeoutMs) {
       const isRead = READS.test(method.path) && channel.connections().length > 1
@@ -75,6 +79,7 @@ export function createClient(target: Target, options: ClientOptions): Client {
         const isAlone = isCode(error, 'UNAVAILABLE') || isCode(error, 'DEADLINE_EXCEEDED')
         if (!isRead || !isAlone) throw error
         if (isPatient) throw withHint(error as KeelsonError)
+
         const metadata = { [LAST_KNOWN_HEADER]: 'yes' }
         return callUnary(channel, method, request, { timeoutMs, signal, metadata, onHeaders })
       }
@@ -92,6 +97,7 @@ function withHint(error: KeelsonError): KeelsonError {
     ...error.details,
     "use --last-known to read a standby coordinator's last known state",
   ]
+
   return new KeelsonError(error.code, error.message, { details, cause: error.cause })
 }
 

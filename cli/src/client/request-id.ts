@@ -13,6 +13,7 @@ export async function withRequestId(
   noun: string = 'rollback',
 ): Promise<void> {
   if (flags.requestId || flags.dryRun) return run(flags.requestId ?? '')
+
   const requestId = randomUUID()
   try {
     await run(requestId)
@@ -20,8 +21,11 @@ export async function withRequestId(
     const { code, reason } = KeelsonError.from(error)
     // Only a request without an ID joins a running rollback to the same snapshot.
     if (reason === 'in-use' && noun === 'rollback') return run('')
-    if (OUTCOME_UNKNOWN.includes(code))
+
+    if (OUTCOME_UNKNOWN.includes(code)) {
       progress.warn(`the ${noun} may have started; to retry safely, add --request-id ${requestId}`)
+    }
+
     throw error
   }
 }

@@ -37,8 +37,10 @@ async function wait(
       async *watch(from, signal) {
         for (const next of streams[opened.push(from) - 1] ?? []) {
           if (next instanceof KeelsonError) throw next
+
           yield next
         }
+
         await sleep(clock, 1e9, signal)
       },
       standing: ({ state }) => ({
@@ -62,10 +64,12 @@ async function wait(
       },
     },
   )
+
   const ended = running.then(
     (last) => ({ last, error: undefined }),
     (error: KeelsonError) => ({ last: undefined, error }),
   )
+
   return { clock, stop, told, opened, ended }
 }
 
@@ -87,6 +91,7 @@ describe('waiting until something is ready', () => {
       step(WATCH_TYPE_MODIFIED, thing('Ready', 'another of the name')),
       step(WATCH_TYPE_MODIFIED, thing('Ready')),
     ])
+
     expect([last?.state, opened]).toEqual(['Ready', [4n]])
     expect(told).toEqual([
       'show thing/t: Pending',
@@ -100,6 +105,7 @@ describe('waiting until something is ready', () => {
     const { error } = await outcome('ready', thing('Pending'), [
       step(WATCH_TYPE_MODIFIED, thing('Failed: no space')),
     ])
+
     expect(error).toMatchObject({
       code: 'DEADLINE_EXCEEDED',
       message: 'thing/t is not ready after 30s',
@@ -119,6 +125,7 @@ describe('waiting until something is ready', () => {
       [new KeelsonError('OUT_OF_RANGE', 'too old')],
       [step(WATCH_TYPE_ADDED, thing('Ready')), step(WATCH_TYPE_BOOKMARK)],
     )
+
     expect([last?.state, opened]).toEqual(['Ready', [4n, 4n, 0n]])
   })
 
@@ -146,6 +153,7 @@ describe('waiting until something is gone', () => {
       step(WATCH_TYPE_MODIFIED, thing('Deleting: n1')),
       step(WATCH_TYPE_DELETED, thing('Deleting: n1')),
     ])
+
     expect(last?.state).toBe('Deleting: n1')
   })
 
@@ -156,6 +164,7 @@ describe('waiting until something is gone', () => {
       [new KeelsonError('OUT_OF_RANGE', 'too old')],
       [step(WATCH_TYPE_ADDED, thing('Pending', 'u2')), step(WATCH_TYPE_BOOKMARK)],
     )
+
     expect([last?.state, opened]).toEqual(['Deleting', [4n, 0n]])
   })
 

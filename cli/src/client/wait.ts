@@ -70,19 +70,25 @@ export async function waitFor<T extends Resource>(wait: Wait<T>, options: WaitOp
   let last = wait.initial
   try {
     if (settled(wait, last, progress)) return last
+
     for await (const found of states(wait, options, signal)) {
       if (found === 'gone') {
         if (wait.verdict === undefined) return last
         throw new KeelsonError('NOT_FOUND', `${wait.subject} was deleted while waiting for it`)
       }
+
       last = found
       if (settled(wait, last, progress)) return last
     }
+
     throw new KeelsonError('UNAVAILABLE', `the coordinator closed the watch on ${wait.subject}`)
   } catch (error) {
     if (deadline.signal.aborted) throw tooLate(wait, last, options.timeoutMs)
-    if (options.signal.aborted)
+
+    if (options.signal.aborted) {
       progress.note(`stopped waiting; ${wait.subject} continues in the background`)
+    }
+
     throw error
   } finally {
     timer.cancel()
@@ -95,6 +101,7 @@ function settled<T extends Resource>(wait: Wait<T>, item: T, progress: Progress)
   const verdict = wait.verdict?.(item) ?? 'waiting'
   if (verdict instanceof KeelsonError) throw verdict
   if (verdict === 'done') return true
+
   for (const trouble of troubles) progress.warn(`${wait.subject}: ${trouble}; still waiting`)
   progress.show(`${wait.subject}: ${summary}`)
   return false
@@ -122,13 +129,17 @@ async function* states<T extends Resource>(
     patient: true,
     onInterruption: ({ message }) => progress.warn(`${message}; trying again`),
   })
+
   for await (const { type, item } of steps) {
     const ours = item !== undefined && item.meta?.uid === uid
-    if (ours && type === WATCH_TYPE_DELETED) yield 'gone'
-    else if (ours) {
+    if (ours && type === WATCH_TYPE_DELETED) {
+      yield 'gone'
+    } else if (ours) {
       listing = false
       yield item
-    } else if (type === WATCH_TYPE_BOOKMARK && listing) yield 'gone'
+    } else if (type === WATCH_TYPE_BOOKMARK && listing) {
+      yield 'gone'
+    }
   }
 }
 

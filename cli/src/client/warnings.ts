@@ -24,14 +24,17 @@ export function withWarnings(client: Client, warn: (line: string) => void): Clie
 
       for (const subject of unmentioned(response as DeletingResponse)) {
         if (!shown.has(subject)) warn(`this ${verb} ${subject}`)
+
         shown.add(subject)
       }
 
       if (method.path.endsWith('/UpdateVirtualMachine')) {
         const { virtualMachine, warning } = response as UpdateVirtualMachineResponse
-        for (const line of warning?.split('\n') ?? [])
+        for (const line of warning?.split('\n') ?? []) {
           warn(`vm/${virtualMachine?.meta?.name}: ${line}`)
+        }
       }
+
       return response
     },
   }

@@ -28,22 +28,34 @@ export function drainView(subject: string, drain: Drain, json: unknown, dryRun: 
     human({ paint, wide }) {
       const to = describe(paint, wide)
       to.table(stepColumns, steps)
-      for (const warning of steps.flatMap((step) => step.warning ?? []))
+
+      for (const warning of steps.flatMap((step) => step.warning ?? [])) {
         to.line(`Warning: ${warning}`)
-      if (blockers.length > 0)
+      }
+
+      if (blockers.length > 0) {
         to.section('Cannot be moved:', (inner) => inner.table(blockerColumns, blockers))
+      }
+
       const what = steps.length === 0 ? 'nothing to move' : `${steps.length} to move`
       const bytes = copyBytes === 0n ? '' : `, ${size(copyBytes)} to copy`
       to.line(`${subject}: ${what}${bytes}${operation === '' ? '' : ` (${operation})`}`)
+
       if (drain.durationMs !== undefined) {
         const basis = drain.durationAssumed ? 'at assumed speeds' : 'based on recent moves'
         to.line(`Estimated duration: ${duration(Number(drain.durationMs))}, ${basis}.`)
       }
-      if (drain.maintenanceUntil)
+
+      if (drain.maintenanceUntil) {
         to.line(`Replicas stay, and are not rebuilt before ${timestamp(drain.maintenanceUntil)}.`)
+      }
+
       if (dryRun) to.line('Dry run: nothing was changed.')
-      if (planId !== undefined)
+
+      if (planId !== undefined) {
         to.line(`--plan ${planId} runs exactly this plan; it expires at ${timestamp(expiresAt)}.`)
+      }
+
       return to.text()
     },
   }
@@ -58,10 +70,14 @@ export async function finishDrain(
 ): Promise<void> {
   if (waits && operation !== '') {
     await waitForOperation(session, operation)
-    if (blockers.length === 0)
+
+    if (blockers.length === 0) {
       session.progress.note(`${subject} is ${maintenanceUntil ? 'in maintenance mode' : 'empty'}`)
+    }
   }
+
   if (blockers.length === 0) return
+
   const name = subject.slice(subject.indexOf('/') + 1)
   throw new KeelsonError(
     'FAILED_PRECONDITION',

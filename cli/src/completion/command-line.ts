@@ -42,6 +42,7 @@ export async function readCursorContext(
   for (const word of typed) await walk.take(word)
   const last = joined.words.at(-1) ?? ''
   const place = placeOf(last, walk)
+
   // bash replaces only what follows the "=".
   const kept = joined.splitByShell ? last.lastIndexOf('=') + 1 : 0
   return { ...place, kept, globals: walk.globals }
@@ -56,8 +57,10 @@ function joinAssignments(words: readonly string[]): { words: string[]; splitBySh
     const isSign = word === '=' && joined.length > 0
     if (isSign || afterSign) joined.push(`${joined.pop()}${word}`)
     else joined.push(word)
+
     splitByShell = Boolean(isSign || afterSign)
   })
+
   return { words: joined, splitByShell }
 }
 
@@ -82,6 +85,7 @@ function createWalk(nouns: readonly Noun[]): Walk {
     ...GLOBAL_FLAGS,
     ...(content && !isGroup(content) ? content.flags : undefined),
   })
+
   return {
     globals,
     flags,
@@ -89,6 +93,7 @@ function createWalk(nouns: readonly Noun[]): Walk {
     async take(word) {
       if (pendingName !== undefined) {
         if (pendingName in GLOBAL_FLAGS) globals[pendingName] = word
+
         pendingName = undefined
       } else if (word.startsWith('-')) {
         const [name, value] = findFlag(word, flags())
@@ -100,21 +105,26 @@ function createWalk(nouns: readonly Noun[]): Walk {
         if (content === undefined) position = Number.POSITIVE_INFINITY
       } else if (isGroup(content)) {
         content = content.verbs.find((each) => isCalled(each, word)) ?? content
-      } else position++
+      } else {
+        position++
+      }
     },
     expected() {
       if (position === Number.POSITIVE_INFINITY) return { kind: 'nothing' }
+
       const below =
         content === undefined
           ? nouns
           : isGroup(content)
             ? content.verbs.filter(isListed)
             : undefined
-      if (below)
+      if (below) {
         return {
           kind: 'words',
           candidates: below.map(({ name, summary }) => ({ word: name, summary })),
         }
+      }
+
       const args = Object.values((content as Verb).args ?? {})
       const argument = args[position] ?? (args.at(-1)?.rest ? args.at(-1) : undefined)
       return argument?.complete
@@ -131,6 +141,7 @@ function isCalled(command: Verb | VerbGroup, word: string): boolean {
 function placeOf(last: string, walk: Walk): Omit<CursorContext, 'globals' | 'kept'> {
   const pending = walk.pending()
   if (pending) return valuePlace(last, '', pending)
+
   const assigned = last.startsWith('--') ? last.indexOf('=') : -1
   if (assigned > 0) {
     const [name] = findFlag(last, walk.flags())
@@ -138,6 +149,7 @@ function placeOf(last: string, walk: Walk): Omit<CursorContext, 'globals' | 'kep
     if (flag) return valuePlace(last.slice(assigned + 1), last.slice(0, assigned + 1), flag)
     return { current: last, prefix: '', expected: { kind: 'nothing' } }
   }
+
   if (last.startsWith('-')) return { current: last, prefix: '', expected: flagWords(walk.flags()) }
   return { current: last, prefix: '', expected: walk.expected() }
 }
@@ -152,6 +164,7 @@ function valuePlace(
   const expected: ExpectedAtCursor = flag.complete
     ? { kind: 'value', complete: flag.complete }
     : { kind: 'nothing' }
+
   return { current: typed.slice(comma), prefix: before + typed.slice(0, comma), expected }
 }
 
@@ -161,9 +174,11 @@ function flagWords(flags: Flags): ExpectedAtCursor {
     const word = flag.negatable && flag.absent !== false ? `--no-${long}` : `--${long}`
     return flag.hidden ? [] : { word, summary: flag.summary }
   })
+
   const aliases = Object.values(flags).flatMap(({ alias, summary }) =>
     alias ? [{ word: `--${alias}`, summary }] : [],
   )
+
   return {
     kind: 'words',
     candidates: [...candidates, ...aliases, { word: '--help', summary: 'show help' }],

@@ -22,6 +22,7 @@ export async function completeCommandLine(
     const { current, prefix, expected, globals, kept } = await readCursorContext(words, nouns)
     if (expected.kind === 'nothing') return ''
     if (expected.kind === 'value' && expected.complete === 'file') return ':files\n'
+
     const candidates =
       expected.kind === 'words'
         ? expected.candidates
@@ -31,6 +32,7 @@ export async function completeCommandLine(
               ? await expected.complete(current)
               : expected.complete
             ).map((word) => ({ word, summary: '' }))
+
     return candidates
       .filter(({ word }) => word.startsWith(current))
       .map(({ word, summary }) => `${`${prefix}${word}`.slice(kept)}\t${printable(summary)}\n`)

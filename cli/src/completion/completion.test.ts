@@ -133,6 +133,7 @@ describe('what completion offers', () => {
       giveUp()
       return new Promise<never>(() => undefined)
     }
+
     cluster.services = { volumes: { listVolumes } }
     expect(await complete('volume', 'show', '')).toEqual([])
     cluster.services = {}
@@ -149,12 +150,14 @@ describe('the script for bash', () => {
     directory = await mkdtemp(join(tmpdir(), 'keelson-bash-'))
     const { stdout } = await cluster.run('completion bash')
     await writeFile(join(directory, 'script'), stdout)
+
     // A program that plays keelson: it prints its words back, or a canned answer.
     const stub = [
       '#!/bin/sh',
       '[ "$2" = files ] && { echo :files; exit; }',
       'shift; printf "%s\\tx\\n" "$@"',
     ]
+
     await writeFile(join(directory, 'keelson'), stub.join('\n'))
     await chmod(join(directory, 'keelson'), 0o755)
   })
@@ -166,6 +169,7 @@ describe('the script for bash', () => {
       // biome-ignore lint/suspicious/noTemplateCurlyInString: it is bash's.
       '_keelson 2>/dev/null; printf "%s\\n" "${COMPREPLY[@]}"',
     ].join('\n')
+
     const args = ['-c', script, 'bash', './keelson', ...words]
     const { stdout } = await runner.run({ file: 'bash', args, timeoutMs: 300_000 })
     return stdout.trimEnd().split('\n')

@@ -50,12 +50,15 @@ export async function namesOf(
 ): Promise<readonly CompletionCandidate[]> {
   const other = NON_RESOURCE_NAMES[kind]
   if (other) return other(client)
+
   const resource = nouns.find(({ name }) => name === kind)?.resource
   if (resource === undefined) return []
+
   const { items, list } = contractOf(resource)
   const page = { nameFilter: current, pageSize: 1_000 }
   const answer: object = await client.call(list, requestFor(list, page))
   const { [items]: listed = [], library = [] } = answer as Readonly<Record<string, Listed[]>>
+
   // Pools with the same name on several nodes are one completion.
   const names = new Map(
     [...listed, ...library].map(({ meta, subject }) => [
@@ -63,5 +66,6 @@ export async function namesOf(
       subject,
     ]),
   )
+
   return [...names].map(([word = '', summary = '']) => ({ word, summary }))
 }

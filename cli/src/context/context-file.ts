@@ -29,7 +29,6 @@ export interface Context {
   readonly session?: string
 }
 
-/** A file's contexts. */
 export interface ContextFile {
   readonly path: string
   readonly currentContext: string
@@ -44,6 +43,7 @@ export interface ContextFile {
  */
 export function contextPaths({ env, directory, homeDirectory }: Terminal): readonly string[] {
   if (env.KEELSON_CONFIG) return [resolve(directory, env.KEELSON_CONFIG)]
+
   const own = env.XDG_CONFIG_HOME || join(homeDirectory, '.config')
   return [join(directory, '.keelson', 'config.yaml'), join(own, 'keelson', 'config.yaml')]
 }
@@ -56,10 +56,12 @@ export async function readContextFile(terminal: Terminal): Promise<ContextFile |
   for (const path of contextPaths(terminal)) {
     const text = await readIfThere(path)
     if (text === undefined) continue
+
     const { mode } = await stat(path)
     return { path, exposed: (mode & 0o077) !== 0, ...(await parseContexts(text, path)) }
   }
-  if (terminal.env.KEELSON_CONFIG)
+
+  if (terminal.env.KEELSON_CONFIG) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `context file ${terminal.env.KEELSON_CONFIG} does not exist`,
@@ -67,6 +69,8 @@ export async function readContextFile(terminal: Terminal): Promise<ContextFile |
         details: ['the path comes from KEELSON_CONFIG'],
       },
     )
+  }
+
   return undefined
 }
 
@@ -78,6 +82,7 @@ async function readIfThere(path: string): Promise<string | undefined> {
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
     throw new KeelsonError('INVALID_ARGUMENT', `cannot read ${path} (${code})`)
   }
+
   return readText(path)
 }
 
@@ -87,11 +92,13 @@ export async function parseContexts(
   path: string,
 ): Promise<Pick<ContextFile, 'currentContext' | 'contexts'>> {
   const { parse } = await import('yaml')
+
   const refuse = (problem: string): never => {
     throw new KeelsonError('INVALID_ARGUMENT', `${path} is not a context file`, {
       details: [problem],
     })
   }
+
   let content: unknown
   try {
     content = parse(text)
@@ -99,18 +106,24 @@ export async function parseContexts(
     // The message may quote the file, and with it the token; its first line names the place.
     refuse((errorChain(error).split('\n')[0] ?? '').replace(/:$/, ''))
   }
+
   if (!isRecord(content)) return refuse('it has no "contexts"')
   if (!Array.isArray(content.contexts)) return refuse('"contexts" is not a list')
+
   const contexts = content.contexts.map((entry: unknown, index): Context => {
     const at = `contexts[${index}]`
     if (!isRecord(entry)) return refuse(`${at} must be a mapping`)
+
     const text = (key: string) => {
       const value = entry[key] ?? ''
       return typeof value === 'string' ? value : refuse(`${at}.${key} must be a string`)
     }
+
     const { servers } = entry
-    if (!Array.isArray(servers) || !servers.every((server) => typeof server === 'string'))
+    if (!Array.isArray(servers) || !servers.every((server) => typeof server === 'string')) {
       return refuse(`${at}.servers is not a list of "host:port"`)
+    }
+
     const session = text('session')
     return {
       name: text('name'),
@@ -120,6 +133,7 @@ export async function parseContexts(
       ...(session !== '' && { session }),
     }
   })
+
   const current = content.currentContext ?? contexts[0]?.name ?? ''
   if (typeof current !== 'string') return refuse('"currentContext" must be a string')
   return { currentContext: current, contexts }

@@ -149,6 +149,7 @@ describe('what is refused, with what to do about it', () => {
     ],
   ])('%s', async (_, text, flags, message) => {
     if (text !== undefined) await write('.keelson/config.yaml', text)
+
     const code = 'INVALID_ARGUMENT'
     await expect(target(flags)).rejects.toMatchObject({
       code,

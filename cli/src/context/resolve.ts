@@ -50,15 +50,19 @@ export async function resolveTarget(flags: ContextFlags, terminal: Terminal): Pr
   const complete = server && caPath && given && flags.context === undefined
   const file = complete ? undefined : await readContextFile(terminal)
   const context = file && selectContext(file, flags.context)
-  if (flags.context !== undefined && context === undefined)
+  if (flags.context !== undefined && context === undefined) {
     throw new KeelsonError('INVALID_ARGUMENT', '--context needs a context file, but none was found')
+  }
+
   const servers = server ?? context?.servers ?? []
-  if (servers.length === 0)
+  if (servers.length === 0) {
     throw new KeelsonError('INVALID_ARGUMENT', 'no coordinator address is configured', {
       details: NO_SERVER,
     })
+  }
+
   const authorityPem = caPath ? await readNamed(caPath, terminal) : context?.authorityPem
-  if (!authorityPem)
+  if (!authorityPem) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `no CA certificate is configured for ${servers[0]}`,
@@ -66,6 +70,8 @@ export async function resolveTarget(flags: ContextFlags, terminal: Terminal): Pr
         details: ["pass the cluster's CA certificate (PEM) with --ca or KEELSON_CA"],
       },
     )
+  }
+
   const token = firstLine(given || context?.session || context?.token || '')
   const leaks = file?.exposed && !given && token !== ''
   return {
@@ -117,6 +123,7 @@ export function selectContext(file: ContextFile, wanted: string | undefined): Co
   const name = wanted ?? file.currentContext
   const context = file.contexts.find((each) => each.name === name)
   if (context) return context
+
   const known = file.contexts.map((each) => each.name).join(', ')
   throw new KeelsonError('INVALID_ARGUMENT', `${file.path} has no context "${name}"`, {
     details: [known ? `available contexts: ${known}` : 'the file defines no contexts'],

@@ -16,6 +16,7 @@ it('keeps the sessions of two clusters apart, and the rest of the file', async (
   const [path, ca] = [join(directory.path, 'config.yaml'), join(directory.path, 'ca.pem')]
   await writeFile(path, FILE)
   await writeFile(ca, 'ca-b')
+
   const terminal = createTestTerminal({ env: { KEELSON_CONFIG: path } })
   await expect(sessionContext({ context: 'a', server: 'b:1', ca }, terminal)).rejects.toThrow(
     'has other servers',

@@ -20,6 +20,7 @@ function existingContext(
   servers: readonly string[] | undefined,
 ): Context | undefined {
   if (!servers) return selectContext(file, name)
+
   const matching = file.contexts.filter((one) =>
     servers.every((server) => one.servers.includes(server)),
   )
@@ -40,7 +41,8 @@ export async function sessionContext(
   const caPath = flags.ca ?? terminal.env.KEELSON_CA
   const authorityPem = caPath ? await readNamed(caPath, terminal) : existing?.authorityPem
   if (existing && authorityPem) return { ...existing, authorityPem, path }
-  if (!servers || !authorityPem)
+
+  if (!servers || !authorityPem) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       "the cluster's address or CA certificate is missing",
@@ -48,11 +50,15 @@ export async function sessionContext(
         details: ['the first time, run: keelson login --server HOST:PORT --ca FILE'],
       },
     )
+  }
+
   const name = flags.context ?? servers[0]!
-  if (file?.contexts.some((one) => one.name === name))
+  if (file?.contexts.some((one) => one.name === name)) {
     throw new KeelsonError('INVALID_ARGUMENT', `context "${name}" in ${path} has other servers`, {
       details: ['pass --context with a new name'],
     })
+  }
+
   return { name, servers, authorityPem, token: '', path }
 }
 
@@ -66,16 +72,20 @@ export async function saveSession(
   const document = existsSync(path)
     ? parseDocument(await readText(path))
     : new Document({ currentContext: name, contexts: [] })
+
   const entries: readonly { readonly name?: string }[] = document.toJS().contexts
   const index = entries.findIndex((one) => (one.name ?? '') === name)
   if (index < 0) document.addIn(['contexts'], document.createNode({ name, servers }))
+
   const entry = ['contexts', index < 0 ? entries.length : index]
-  if (session === undefined) document.deleteIn([...entry, 'session'])
-  else {
+  if (session === undefined) {
+    document.deleteIn([...entry, 'session'])
+  } else {
     document.setIn([...entry, 'authority'], authorityPem)
     document.setIn([...entry, 'session'], session)
     document.set('currentContext', name)
   }
+
   await writePrivately(path, document.toString())
 }
 
@@ -98,21 +108,26 @@ export async function saveCredentials(
   const matching = contexts.filter((one) => one.authorityPem.trim() === authorityPem.trim())
   const existing = matching.find((one) => one.name === file?.currentContext) ?? matching[0]
   let name = existing?.name ?? preferredName
-  for (let number = 2; !existing && contexts.some((one) => one.name === name); number++)
+  for (let number = 2; !existing && contexts.some((one) => one.name === name); number++) {
     name = `${preferredName}-${number}`
+  }
+
   const added = servers.filter((server) => !existing?.servers.includes(server))
   if (added.length === 0 && name === file?.currentContext) return { name, path }
+
   const document = file ? parseDocument(await readText(path)) : new Document({ contexts: [] })
-  if (existing)
+  if (existing) {
     document.setIn(
       ['contexts', contexts.indexOf(existing), 'servers'],
       [...existing.servers, ...added],
     )
-  else
+  } else {
     document.addIn(
       ['contexts'],
       document.createNode({ name, servers, authority: authorityPem, token }),
     )
+  }
+
   document.set('currentContext', name)
   await writePrivately(path, document.toString())
   return { name, path }

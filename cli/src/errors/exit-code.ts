@@ -44,8 +44,10 @@ const BY_CODE: Readonly<Record<Code, ExitCode>> = {
 
 /** The exit code of an error: its reason counts before its code. */
 export function exitCodeForError(error: KeelsonError): ExitCode {
-  if (error.reason === 'not-placeable' || error.reason === 'over-quota')
+  if (error.reason === 'not-placeable' || error.reason === 'over-quota') {
     return EXIT_CODES.notPlaceable
+  }
+
   if (error.reason === 'breaks-redundancy') return EXIT_CODES.breaksRedundancy
   return BY_CODE[error.code]
 }

@@ -36,12 +36,14 @@ const FLAGS: readonly (readonly [part: RegExp, flag: string])[] = [
   [/\baffinities\b/, '--affinity or --anti-affinity'],
   [/\breplica_rules\b/, '--spread-by'],
 ]
+
 const FIELD = /^(spec|demand|steps\[(\d+)\]|flavors\[(\d+)\])((?:\.[a-z_]+|\[\d+\])*): (.*)$/s
 
 /** Rewords an error for the command line `words`. */
 export function translateFieldNames(words: readonly string[], error: KeelsonError): KeelsonError {
   const [, begin = '', step, flavor, rest = '', problem = ''] = FIELD.exec(error.message) ?? []
   if (begin === '') return error
+
   const { code, details, reason, report } = error
   const subject =
     step !== undefined
@@ -49,6 +51,7 @@ export function translateFieldNames(words: readonly string[], error: KeelsonErro
       : flavor !== undefined
         ? `flavor ${Number(flavor) + 1}`
         : fieldOrFlag(words, rest)
+
   const message = subject === '' ? problem : `${subject}: ${problem}`
   return new KeelsonError(code, message, { details, report, ...(reason && { reason }) })
 }

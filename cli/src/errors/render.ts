@@ -8,8 +8,10 @@ import { type Paint, printable, toJson } from '../output/index.ts'
  */
 export function renderErrorText(error: KeelsonError, paint: Paint): string {
   const lines = [`${paint('error:', 'bad')} ${printable(errorChain(error))}`]
-  for (const detail of error.details)
+  for (const detail of error.details) {
     for (const line of detail.split('\n')) lines.push(`  ${printable(line)}`)
+  }
+
   return lines.map((line) => `${line}\n`).join('')
 }
 
@@ -25,5 +27,6 @@ export function renderErrorJson(error: KeelsonError): string {
     ...(error.reason === undefined ? {} : { reason: error.reason }),
     ...(error.report === undefined ? {} : { report: error.report }),
   }
+
   return `${toJson(object, 2)}\n`
 }

@@ -54,6 +54,7 @@ function contentOf(
     const place = placeOf(text, problem.pos[0], shown)
     throw usageError(`${place}: ${problem.message}`, ...invisible(text, problem.pos[0]))
   }
+
   try {
     return document.toJS({ maxAliasCount: 100 })
   } catch (error) {
@@ -102,14 +103,18 @@ function repeatedKey(document: Document.Parsed, { isScalar, visit }: typeof impo
       const keys = new Set<unknown>()
       for (const { key } of items) {
         if (!isScalar(key)) continue
+
         if (keys.has(key.value)) {
           found = { pos: [key.range?.[0] ?? 0], message: `duplicate key "${key.value}"` }
           return visit.BREAK
         }
+
         keys.add(key.value)
       }
+
       return undefined
     },
   })
+
   return found
 }

@@ -46,6 +46,7 @@ describe('a file', () => {
     expect(Object.keys((await readDocument(await save(keys.join('')))) as object)).toHaveLength(
       60_000,
     )
+
     const path = await save(`a: 1\n${keys.join('')}b: 2\na: 3\n`)
     await expect(readDocument(path, 'k.yaml')).rejects.toThrow('k.yaml:60003:1: duplicate key "a"')
   })

@@ -28,14 +28,19 @@ export async function readBytes(path: string, shown: string): Promise<Buffer> {
     await using file = await open(path)
     const buffer = Buffer.alloc(LARGEST_BYTES + 1)
     let bytesRead = 0
+
     // A pipe gives what it has, not all there will be, and has no size of its own.
-    for (let more = 1; more > 0 && bytesRead < buffer.length; bytesRead += more)
+    for (let more = 1; more > 0 && bytesRead < buffer.length; bytesRead += more) {
       more = (await file.read(buffer, bytesRead, buffer.length - bytesRead, null)).bytesRead
+    }
+
     if (bytesRead <= LARGEST_BYTES) return buffer.subarray(0, bytesRead)
+
     size = Math.max(bytesRead, (await file.stat()).size)
   } catch (cause) {
     throw unreadableFileError(shown, cause)
   }
+
   throw usageError(
     `${shown} is too large: ${formatSize(size)}, the limit is ${formatSize(LARGEST_BYTES)}`,
   )

@@ -32,6 +32,7 @@ export function createKubectl(
   { homeDirectory, signal }: Pick<Terminal, 'homeDirectory' | 'signal'>,
 ): Kubectl {
   const runner = createLocalRunner()
+
   const call = async (file: string, args: readonly string[]) => {
     const { stdout } = await runner.run({
       file,
@@ -44,19 +45,24 @@ export function createKubectl(
       maxOutputBytes: LARGEST_BYTES,
       failureCode: 'UNAVAILABLE',
     })
+
     return stdout
   }
+
   const withFiles: Kubectl['runOther'] = async (program, args, files = {}) => {
     const directory = await mkdtemp(join(tmpdir(), 'keelson-kubectl-'))
     try {
-      for (const [name, text] of Object.entries(files))
+      for (const [name, text] of Object.entries(files)) {
         await writeFile(join(directory, name), text, { mode: 0o600 })
+      }
+
       const paths = args.map((arg) => (arg in files ? join(directory, arg) : arg))
       return await call(program, paths)
     } finally {
       await rm(directory, { recursive: true })
     }
   }
+
   return kubectlThrough((program, args, files) =>
     files ? withFiles(program, args, files) : call(program, args),
   )
@@ -72,6 +78,7 @@ export function kubectlThrough(call: Kubectl['runOther']): Kubectl {
     },
     async apply(objects, owner) {
       if (objects.length === 0) return
+
       const text = JSON.stringify({ apiVersion: 'v1', kind: 'List', items: objects })
       const line = ['apply', '--server-side', '--field-manager', owner, '--filename', 'list.json']
       await call('kubectl', line, { 'list.json': text })

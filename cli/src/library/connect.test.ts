@@ -33,6 +33,7 @@ it('goes on to a coordinator that answers, and fills in what a request leaves ou
     },
   }
   await once(ending.listen(0, '127.0.0.1'), 'listening')
+
   const servers = [`127.0.0.1:${(ending.address() as AddressInfo).port}`, cluster.address]
   using keelson = await connect({ servers, authority, token: TOKEN })
   const { volumes } = await keelson.volumes.listVolumes({ pageSize: 5 })
@@ -44,10 +45,12 @@ it('finds the cluster in a context file, and raises errors with what they carry'
   const configFile = join(cluster.directory, 'config.yaml')
   const context = { name: 'other', servers: [cluster.address], authority, token: TOKEN }
   await writeFile(configFile, JSON.stringify({ contexts: [context] }), { mode: 0o600 })
+
   const refusal = { reason: 'in-use', details: ['vm/web has it'] } as const
   cluster.services.volumes = {
     deleteVolume: () => Promise.reject(new KeelsonError('FAILED_PRECONDITION', 'no', refusal)),
   }
+
   using keelson = await connect({ configFile, context: 'other' })
   const deleting = keelson.volumes.deleteVolume({ name: 'data' })
   await expect(deleting).rejects.toMatchObject({ code: 'FAILED_PRECONDITION', ...refusal })
@@ -65,17 +68,21 @@ it('watches on where it was when its coordinator went away, until it is told to 
       resourceVersion,
       ...(name && { volume: volume(name) }),
     })
+
   cluster.services.volumes = {
     async *watchVolumes({ resourceVersion }) {
       from.push(resourceVersion)
-      if (resourceVersion > 0n) yield step(WatchType.WATCH_TYPE_ADDED, 8n, 'late')
-      else {
+
+      if (resourceVersion > 0n) {
+        yield step(WatchType.WATCH_TYPE_ADDED, 8n, 'late')
+      } else {
         yield step(WatchType.WATCH_TYPE_ADDED, 7n, 'early')
         yield step(WatchType.WATCH_TYPE_BOOKMARK, 7n)
         throw new KeelsonError('UNAVAILABLE', 'another one leads')
       }
     },
   }
+
   using keelson = await connect({
     servers: [cluster.address],
     authority,

@@ -53,19 +53,23 @@ export async function connect(options: ConnectOptions = {}): Promise<Keelson> {
     reports: placementReportJson,
     ...(token !== undefined && { token }),
   })
+
   const close = () => channel.close()
   const services = servicesOf({
     channel,
     timeoutMs: options.timeoutMs ?? 30_000,
     onInterruption: (error) => options.onInterruption?.(error),
   })
+
   return { ...services, close, [Symbol.dispose]: close }
 }
 
 async function targetOf(options: ConnectOptions): Promise<Target> {
   const { authority, configFile, context, servers, token } = options
-  if (servers && authority)
+  if (servers && authority) {
     return { servers, authorityPem: authority, ...(token && { token }), warnings: [] }
+  }
+
   const terminal = processTerminal(new AbortController().signal)
   const env = { ...terminal.env, ...(configFile && { KEELSON_CONFIG: configFile }) }
   const flags = { context, server: servers?.join(','), token }

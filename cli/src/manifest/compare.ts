@@ -17,6 +17,7 @@ export interface Difference {
 /** Lists whose order has an effect, such as the boot order. All other lists are sets. */
 const ORDERED =
   /^spec\.(disks|interfaces|bridgeMappings|compute\.devices)$|\.(dnsServers|ntpServers|searchDomains)$/
+
 const ADDRESS =
   /^spec\.(.*\.)?(address|cidrs?|destination|dnsServers|excludedRanges|gateway|ipAddresses|nextHop|ntpServers|routedRanges)$/
 
@@ -28,12 +29,15 @@ function fingerprint(value: unknown, field: string): string {
     const isOrdered = ORDERED.test(field) && (field !== 'spec.disks' || value.some(isGroup))
     return `[${isOrdered ? items : [...new Set(items)].sort()}]`
   }
+
   if (isGroup(value)) {
     const keys = Object.keys(value).filter(
       (key) => key !== 'toPort' || value.toPort !== value.fromPort,
     )
+
     return `{${keys.sort().map((key) => `${key}:${fingerprint(value[key], `${field}.${key}`)}`)}}`
   }
+
   const isAddress = typeof value === 'string' && ADDRESS.test(field)
   return JSON.stringify(isAddress ? canonicalAddresses(value) : (value ?? null))
 }
@@ -51,6 +55,7 @@ function canonicalAddresses(text: string): string {
 export function diffSpecs(before: unknown, after: unknown, field: string): Difference[] {
   if (fingerprint(before, field) === fingerprint(after, field)) return []
   if (!isGroup(before) || !isGroup(after)) return [{ field, before, after }]
+
   const keys = new Set([...Object.keys(before), ...Object.keys(after)])
   return [...keys].flatMap((key) => diffSpecs(before[key], after[key], `${field}.${key}`))
 }
@@ -68,6 +73,7 @@ export function differenceText({ after, before, field }: Difference): string {
     : [before, after].some((value) => typeof value === 'number')
       ? '0'
       : 'unset'
+
   const text = (value: unknown) => valueText(field, value) || nothing
   return `${field} ${text(before)} → ${text(after)}`
 }

@@ -33,6 +33,7 @@ export async function getResource(
   const answer = await ifFound(
     client.call(get, requestFor(get, address?.request(name, {}) ?? { name })),
   )
+
   return (answer as Readonly<Record<string, StoredResource>> | undefined)?.[item]
 }
 
@@ -40,10 +41,12 @@ export async function getResource(
 export function withOwner(manifest: Manifest, flag = ''): Manifest {
   const { name, noun, shown } = manifest
   const [tenant = '', other] = new Set([scopeOf(name), manifest.tenant, flag].filter(Boolean))
-  if (other)
+  if (other) {
     throw usageError(
       `${shown}: ${noun.name} "${name}" cannot belong to both "${tenant}" and "${other}"`,
     )
+  }
+
   return { ...manifest, tenant, name: scopeOf(name) === '' ? name : localName(name) }
 }
 
@@ -56,34 +59,44 @@ export async function locateResource(
 ): Promise<LocatedResource> {
   const get = (id: string): Promise<StoredResource | undefined> =>
     getResource(session, definition, id)
+
   const found = await get(name).catch((error: unknown) => {
     if (KeelsonError.from(error).reason === 'ambiguous') return 'ambiguous' as const
     throw error
   })
+
   const owner = typeof found === 'object' ? (found.meta?.tenant ?? '') : undefined
   if (typeof found === 'object' && owner === tenant) return { id: name, found }
+
   if (tenant !== '') {
     const id = qualifiedName(tenant, name)
     const own = await get(id)
     return { id: found || own ? id : name, found: own }
   }
+
   if (typeof found !== 'object') return { id: name, found: undefined }
+
   // A snapshot gets its tenant from its volume or VM.
   const [noun, field] =
     definition.resource === 'VmSnapshot' ? ['vm', 'virtualMachine'] : ['volume', 'volume']
+
   const hasOwnSource = others.some(
     (one) => one.noun.name === noun && one.name === spec[field] && one.tenant === '',
   )
+
   const hasSameSource =
     spec[field] &&
     !hasOwnSource &&
     spec[field] === (found as { readonly spec?: Values }).spec?.[field]
   if (hasSameSource || (await get(`/${name}`))) return { id: name, found }
+
   const client = await session.client()
   const identity = await client.call(ClusterServiceService.getIdentity, {})
   if (identity.tenant === owner) return { id: name, found }
+
   session.progress.warn(
     `${shown}: ${definition.kind.singular} "${name}" has no meta.tenant, so it is not ${owner}/${name}`,
   )
+
   return { id: name, found: undefined }
 }

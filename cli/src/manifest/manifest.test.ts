@@ -31,6 +31,7 @@ describe('a file', () => {
       noun,
       name,
     ])
+
     expect(names).toEqual([
       [NOUNS[1], 'a'],
       [NOUNS[0], 'b'],
@@ -67,6 +68,7 @@ it('what a file leaves out stays, null unsets, and items of lists are found by n
     disks: [{ name: 'x', bus: 'v' }, { name: 'y' }],
     e: [1, 2],
   }
+
   const value = { b: { c: null, f: 4 }, disks: [{ name: 'y', size: 1 }, { name: 'x' }], e: [3] }
   expect(mergeManifestValue(base, value)).toEqual({
     a: 1,

@@ -10,14 +10,18 @@ import { isGroup } from './compare.ts'
  * is taken as written.
  */
 export function mergeManifestValue(base: unknown, value: unknown): unknown {
-  if (Array.isArray(value))
+  if (Array.isArray(value)) {
     return value.map((item) => mergeManifestValue(storedItem(base, item), item))
+  }
+
   if (!isGroup(value)) return value
+
   const below = isGroup(base) ? base : {}
   const merged = Object.entries(value).map(([key, inner]) => [
     key,
     mergeManifestValue(below[key], inner),
   ])
+
   const all = { ...below, ...Object.fromEntries(merged) }
   return Object.fromEntries(Object.entries(all).filter(([, inner]) => inner !== null))
 }
@@ -25,8 +29,10 @@ export function mergeManifestValue(base: unknown, value: unknown): unknown {
 /** The key is `name`, or the `cidr` of a subnet, which stays the same subnet when it is widened. */
 function storedItem(list: unknown, item: unknown): Values | undefined {
   if (!Array.isArray(list) || !isGroup(item)) return undefined
+
   const stored: Values[] = list.filter(isGroup)
   if (item.cidr) return stored.find(({ cidr }) => cidrContains(String(item.cidr), String(cidr)))
+
   const match = 'name' in item ? stored.find(({ name }) => name === String(item.name)) : undefined
   return match && { ...match, ...displacedBy(item, match) }
 }
@@ -35,7 +41,9 @@ function storedItem(list: unknown, item: unknown): Values | undefined {
 function displacedBy(item: Values, stored: Values): Values {
   if (item.volume) return { newVolume: null }
   if (item.newVolume) return { volume: null }
+
   const [wanted, current] = [String(item.network), String(stored.network)]
+
   // Either name may omit the tenant.
   const isSame = [current, localName(current)].includes(wanted) || localName(wanted) === current
   return item.network && !isSame ? { ipAddresses: null } : {}

@@ -104,6 +104,7 @@ export function inDependencyOrder(plans: readonly Plan[]): Plan[] {
     waiting.delete(next)
     ordered.push(next)
   }
+
   return ordered
 }
 
@@ -113,15 +114,19 @@ function prerequisitesOf(plans: readonly Plan[]): ReadonlyMap<Plan, readonly Pla
     plans.flatMap((plan) => providedResources(plan).map((subject) => ({ plan, subject }))),
     ({ subject }) => subject,
   )
+
   const needs = new Map<Plan, readonly Plan[]>()
   const visited = new Set<Plan>()
+
   function visit(plan: Plan): boolean {
     if (visited.has(plan)) return needs.has(plan)
+
     visited.add(plan)
     const referenced = referencedResources(plan).flatMap((subject) => providers.get(subject) ?? [])
     needs.set(plan, referenced.map((one) => one.plan).filter(visit))
     return true
   }
+
   for (const plan of plans) visit(plan)
   return needs
 }

@@ -72,13 +72,14 @@ export async function planFor(
   const { found, id } = definition.isTenantOwned
     ? await locateResource(session, definition, owned, others)
     : { id: address, found: await getResource(session, definition, address) }
+
   const before = (found ? message.toJSON(found) : {}) as Standing
   const completed = await definition.manifest?.complete?.(session, owned.spec, before.spec ?? {})
   const manifest = { ...owned, spec: completed ?? owned.spec }
   const spec = specOver({}, definition, manifest)
   const common = { manifest, definition, subject: `${definition.kind.singular}/${id}` }
   // A profile of the library is there before anybody has made it.
-  if (!found?.meta?.uid)
+  if (!found?.meta?.uid) {
     return {
       ...common,
       action: 'create',
@@ -89,6 +90,8 @@ export async function planFor(
       tenant,
       companions: new Map(definition.manifest?.makes?.(name, spec)),
     }
+  }
+
   const merged = merge(common, before, whole)
   const isSame = diffSpecs(before.spec, merged.spec, 'spec').length === 0
   const after = isSame ? merged : await withCanonicalSpec(session, common, merged, before)
@@ -153,6 +156,7 @@ function merge({ definition, manifest }: Subject, before: Standing, whole: boole
     meta: { labels: mergeManifestValue(whole ? {} : before.meta?.labels, manifest.labels) },
     spec: specOver(replacesSpec ? {} : before.spec, definition, manifest),
   }
+
   return message.toJSON(message.fromJSON(asked)) as Standing
 }
 
@@ -190,6 +194,7 @@ async function withCanonicalSpec(
     name: subjectId(plan),
     spec: withRemovals(plan.definition, before.spec, asked.spec),
   }
+
   try {
     const { spec = {} } = await client.call(ResourceServiceService.checkSpec, request)
     return { ...asked, spec }
@@ -204,9 +209,11 @@ export function withVmCreatedVolumes(plans: readonly Plan[]): Plan[] {
   const makers = plans.filter(({ companions }) => companions.size > 0)
   return plans.map((plan) => {
     if (plan.action !== 'create') return plan
+
     const subject = localSubject(plan.subject)
     const maker = makers.find((one) => one.tenant === plan.tenant && one.companions.has(subject))
     if (!maker) return plan
+
     const { message } = contractOf(plan.definition.resource)
     const made = { meta: { tenant: maker.tenant }, spec: maker.companions.get(subject) }
     const before = message.toJSON(message.fromJSON(made)) as Standing
@@ -225,6 +232,7 @@ function problemOfMaking({ definition, manifest, subject }: Subject): KeelsonErr
 
 function problemOfLeaving({ manifest, subject }: Subject, meta: ObjectMeta): KeelsonError[] {
   if (!meta.deletionRequestedAt) return []
+
   const problem = `${manifest.shown}: ${subject} is being deleted`
   const details = ['apply the file again once the deletion has finished']
   return [new KeelsonError('FAILED_PRECONDITION', problem, { reason: 'deleting', details })]
@@ -240,6 +248,7 @@ export function problemOfChange(
   const isReplaced = spec !== undefined && contractOf(definition.resource).update !== undefined
   const isLabel = difference.field.startsWith('meta.labels')
   if (isLabel || (part === 'spec' && (isReplaced || field in changes))) return []
+
   const verb = part === 'spec' ? verbs[field] : undefined
   return [
     usageError(

@@ -48,11 +48,17 @@ export async function preflight(
       if (isInconclusive(refusal, steps, unchecked)) unchecked.push(step)
       else refused.set(step, inFile(step.plan.manifest.shown, refusal.error, step.plan.subject))
     }
+
     const [first] = refused.values()
     if (!first) return { steps, unchecked }
+
     const later: Step[] = []
-    for (const step of steps) if (refused.has(step) || dependsOn(step, later)) later.push(step)
+    for (const step of steps) {
+      if (refused.has(step) || dependsOn(step, later)) later.push(step)
+    }
+
     if (refused.size >= refusedBefore || later[0] === steps.at(-later.length)) throw first
+
     refusedBefore = refused.size
     steps = [...steps.filter((step) => !later.includes(step)), ...later]
   }
@@ -64,11 +70,13 @@ function isInconclusive(
   unchecked: readonly Step[],
 ): boolean {
   if (tentative) return true
+
   const step = steps[index]!
   const earlier = steps.slice(0, index)
   const isTooEarly = error.code === 'FAILED_PRECONDITION' && error.reason !== 'over-quota'
   if ((isTooEarly || isUnresolved(error)) && dependsOn(step, unchecked)) return true
   if (isTooEarly && awaitsData(step, earlier)) return true
+
   // Placement sees a new bridge only when its node has reported the link.
   const followsBridge = earlier.some(({ plan }) => plan.definition.resource === 'Bridge')
   return error.reason === 'not-placeable' && followsBridge && 'interfaces' in step.plan.spec
@@ -90,12 +98,16 @@ async function check(
     request: effect === 'replace' ? { ...request, expectedResourceVersion: 1 } : request,
   }))
   if (settings) calls.unshift({ method: 'UpdateSettings', request: { values: settings } })
-  if (calls.length > MAX_CALLS || Buffer.byteLength(JSON.stringify(calls)) > MAX_JSON_BYTES)
+
+  if (calls.length > MAX_CALLS || Buffer.byteLength(JSON.stringify(calls)) > MAX_JSON_BYTES) {
     return checkSeparately(session, steps)
+  }
+
   const client = await session.client()
   try {
     const { refusals } = await client.call(ResourceServiceService.checkChanges, { calls })
     if (settings && refusals[0]?.index === 0) throw errorOf(refusals[0])
+
     const offset = calls.length - steps.length
     return refusals.map((refusal) => ({
       ...refusal,
@@ -111,17 +123,21 @@ async function check(
 /** For coordinators before 0.3.0 and very large runs: no step sees the effects of another. */
 async function checkSeparately(session: Session, steps: readonly Step[]): Promise<Refusal[]> {
   const refusals: Refusal[] = []
-  for (const [index, step] of steps.entries())
+  for (const [index, step] of steps.entries()) {
     await sendStep(session, step, true).catch((cause: unknown) => {
       const error = KeelsonError.from(cause)
       if (['CANCELLED', 'DEADLINE_EXCEEDED', 'UNAVAILABLE'].includes(error.code)) throw error
+
       const earlier = steps.slice(0, index)
       const isMissing = isUnresolved(error) || error.reason === 'not-placeable'
       const tentative =
         (isMissing && earlier.some(({ effect }) => effect === 'create')) ||
         (error.code !== 'INVALID_ARGUMENT' && dependsOn(step, earlier))
+
       refusals.push({ index, error, tentative })
     })
+  }
+
   return refusals
 }
 

@@ -59,20 +59,28 @@ export async function readManifests(
     const documents = await parseTexts(await readText(path, shown), shown, unquoted)
     const resources = documents.map((document) => {
       if (!isGroup(document) || 'kind' in document) return document
+
       const { settings: content, ...others } = document
-      if (content !== undefined)
+      if (content !== undefined) {
         settings.push({ shown, content: resolveUnquoted(undefined, content) })
+      }
+
       return others
     })
+
     manifests.push(...(await manifestsIn(resources, shown, nouns)))
   }
-  if (manifests.length + settings.length === 0)
+
+  if (manifests.length + settings.length === 0) {
     throw usageError(`no resources found in ${paths.join(', ')}`)
+  }
+
   return { manifests, settings }
 }
 
 async function filesOf(directory: string, path: string): Promise<string[]> {
   if (path === '-') return [path]
+
   try {
     const names = await readdir(resolve(directory, path))
     return names
@@ -119,29 +127,37 @@ type Found = readonly [noun: ManifestKind, value: unknown]
  * may say it, too.
  */
 function resourcesIn(document: unknown, shown: string, nouns: readonly ManifestKind[]): Found[] {
-  if (typeof document !== 'object' || document === null || Array.isArray(document))
+  if (typeof document !== 'object' || document === null || Array.isArray(document)) {
     throw usageError(
       `${shown} has no resource in it`,
       'use show -o yaml to see the manifest format',
     )
+  }
+
   const known = nouns.flatMap((noun) =>
     noun.resource ? [{ noun, resource: noun.resource, ...contractOf(noun.resource) }] : [],
   )
   if ('kind' in document) {
     const { kind, metadata, ...others } = document as Values
     const named = known.find(({ noun, resource }) => kind === resource || kind === noun.name)
-    if (named)
+    if (named) {
       return [[named.noun, { ...others, ...(metadata !== undefined && { meta: metadata }) }]]
+    }
+
     const words = known.map(({ resource }) => resource)
     throw usageError(`${shown}: kind "${kind}" is not known${suggestion(String(kind), words)}`)
   }
+
   return Object.entries(document).flatMap(([key, value]): Found[] => {
     if (IGNORED.has(key)) return []
+
     const one = known.find(({ item }) => key === item)
     if (one) return [[one.noun, value]]
+
     const many = known.find(({ items }) => key === items)
     if (many && Array.isArray(value)) return value.map((each) => [many.noun, each])
     if (many) throw usageError(`${shown}: ${key} is not a list`)
+
     const words = known.map(({ item }) => item)
     throw usageError(`${shown}: ${key} is not known${suggestion(key, words)}`)
   })
@@ -165,6 +181,7 @@ function manifestOf(
   const { meta = {}, spec = {}, status: _, apiVersion: __, ...others } = plain
   const problem =
     findMissingUnit(message, resolved) ?? findFieldProblem(message, { meta, spec, ...others })
+
   const { name, labels, tenant } = (meta ?? {}) as Values
   const subject = `${shown}: ${noun.name}${name ? ` "${name}"` : ''}`
   if (problem !== undefined) throw usageError(`${subject}: ${problem}`)

@@ -26,6 +26,7 @@ export async function sendStep(session: Session, step: Step, dryRun: boolean): P
         contractOf(plan.definition.resource).item
       ]
       if (!item || !plan.definition.isTenantOwned || !subjectId(plan).includes('/')) return item
+
       // The short name in the response may mean another resource after a later step.
       return { ...item, meta: { ...item.meta, name: subjectId(plan) } }
     } catch (error) {
@@ -38,13 +39,21 @@ export async function sendStep(session: Session, step: Step, dryRun: boolean): P
 async function currentVersion(session: Session, plan: Plan): Promise<bigint> {
   const found = await getResource(session, plan.definition, subjectId(plan))
   if (!found?.meta) throw new KeelsonError('NOT_FOUND', `${plan.subject} does not exist`)
+
   const { spec = {} } = contractOf(plan.definition.resource).message.toJSON(found) as Values
+
   // A reference gains its tenant when an earlier step creates a namesake.
   const { generation, uid } = plan.storedMeta ?? {}
   const isUnchanged =
     plan.definition.isTenantOwned && found.meta.uid === uid && found.meta.generation === generation
-  if (plan.action === 'create' || isUnchanged || diffSpecs(plan.stored, spec, 'spec').length === 0)
+  if (
+    plan.action === 'create' ||
+    isUnchanged ||
+    diffSpecs(plan.stored, spec, 'spec').length === 0
+  ) {
     return found.meta.resourceVersion
+  }
+
   throw new KeelsonError('ABORTED', `${plan.subject} was changed by another client`, {
     details: ['review the change with keelson diff, then apply again'],
   })

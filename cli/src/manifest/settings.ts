@@ -23,6 +23,7 @@ export async function planSettings(
   sections: readonly SettingsSection[],
 ): Promise<SettingsPlan> {
   if (sections.length === 0) return { summaries: [] }
+
   const wanted = await normalize(session, sections)
   const client = await session.client()
   const { settings } = await client.call(SettingServiceService.getSettings, {})
@@ -31,8 +32,9 @@ export async function planSettings(
   for (const { name, value: before } of settings) {
     const after = wanted.get(name)
     const subject = `setting/${name}`
-    if (after === before) summaries.push({ subject, action: 'keep', differences: [] })
-    else if (after !== undefined) {
+    if (after === before) {
+      summaries.push({ subject, action: 'keep', differences: [] })
+    } else if (after !== undefined) {
       summaries.push({
         subject,
         action: 'change',
@@ -41,6 +43,7 @@ export async function planSettings(
       changes = { ...changes, [name]: after }
     }
   }
+
   return { summaries, changes }
 }
 
@@ -56,11 +59,14 @@ async function normalize(
       .catch((error: unknown) => {
         throw inFile(section.shown, error, 'setting')
       })
+
     for (const { name, value } of settings) {
       if (wanted.has(name)) throw usageError(`${section.shown}: setting/${name} is defined twice`)
+
       wanted.set(name, value)
     }
   }
+
   return wanted
 }
 
@@ -69,10 +75,13 @@ function textsOf({ content, shown }: SettingsSection): SettingTexts {
   const mapping = Array.isArray(content)
     ? Object.fromEntries(content.map((item) => [item?.name, item?.value]))
     : (content ?? {})
+
   const isScalar = (value: unknown): boolean =>
     value === null || ['boolean', 'number', 'string'].includes(typeof value)
-  if (!isGroup(mapping) || !Object.values(mapping).every(isScalar))
+  if (!isGroup(mapping) || !Object.values(mapping).every(isScalar)) {
     throw usageError(`${shown}: settings must map names to values, as in "vm.engine: libvirt"`)
+  }
+
   return Object.fromEntries(
     Object.entries(mapping).map(([name, value]) => [name, String(value ?? '')]),
   )

@@ -26,21 +26,26 @@ export function plansToSteps(plans: readonly Plan[]): Step[] {
   const completions: Step[] = []
   for (const plan of plans) {
     if (completions[0]?.plan.definition !== plan.definition) steps.push(...completions.splice(0))
+
     missing.delete(plan)
+
     if (plan.action !== 'create' || plan.madeWith) {
       steps.push(...specSteps(plan), ...labelSteps(plan))
       continue
     }
+
     const partial = withoutRulesFor(missing, plan)
     steps.push(createStep(plan, partial ?? plan.spec))
     if (partial) completions.push(replaceStep(plan))
   }
+
   return [...steps, ...completions]
 }
 
 /** Security groups may name each other: the first gets those rules once the others exist. */
 function withoutRulesFor(missing: ReadonlySet<Plan>, plan: Plan): Values | undefined {
   if (plan.definition.resource !== 'SecurityGroup') return undefined
+
   const all = (plan.spec.rules ?? []) as readonly { readonly groups?: readonly string[] }[]
   const isMissing = (name: string): boolean =>
     [...missing].some(
@@ -49,6 +54,7 @@ function withoutRulesFor(missing: ReadonlySet<Plan>, plan: Plan): Values | undef
         tenant === plan.tenant &&
         manifest.name === localName(name),
     )
+
   const rules = all.filter(({ groups = [] }) => !groups.some(isMissing))
   return rules.length < all.length ? { ...plan.spec, rules } : undefined
 }
@@ -91,12 +97,14 @@ function labelSteps(plan: Plan): Step[] {
     .filter(({ field }) => field.startsWith(LABEL))
     .map(({ after, field }) => [field.slice(LABEL.length), after] as const)
   if (labels.length === 0) return []
+
   const request = {
     kind: plan.definition.kind.singular,
     name: subjectId(plan),
     setLabels: Object.fromEntries(labels.filter(([, value]) => value !== undefined)),
     removeLabels: labels.flatMap(([key, value]) => (value === undefined ? [key] : [])),
   }
+
   return [{ method: ResourceServiceService.updateLabels, request, plan, effect: 'patch' }]
 }
 

@@ -28,16 +28,20 @@ export function defineNoun<R extends ResourceName>(
   own: readonly (Verb | VerbGroup)[],
 ): ResourceNoun {
   const { kind, manifest, resource } = definition
+
   const ownOr = (verb: Verb): Verb | VerbGroup => {
     const found = own.find(({ name }) => name === verb.name)
     return found ? { ...found, ...(verb.aliases && { aliases: verb.aliases }) } : verb
   }
+
   const read = [listVerb(definition), showVerb(definition), watchVerb(definition)].map(ownOr)
   if (definition.wait) read.push(waitVerb(definition))
+
   // What users do not make has no labels of theirs, either.
   const changed = contractOf(resource).remove
     ? [labelVerb(definition), ...(manifest ? [editVerb(definition)] : []), deleteVerb(definition)]
     : []
+
   const common = [...read, ...changed.map(ownOr)]
   const others = own.filter((verb) => !common.some(({ name }) => name === verb.name))
   const verbs = [...read, ...others, ...common.slice(read.length)]

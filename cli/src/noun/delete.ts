@@ -47,6 +47,7 @@ export function deleteVerb<R extends ResourceName>(definition: Resource<R>): Ver
       const names = await chosenNames(session, definition, args.name, flags.selector)
       const isAsked = flags.selector !== undefined && names.length > 0
       if (isAsked && !flags.dryRun && !flags.yes) await askFor(session, definition, names)
+
       await runForEachResource(session, names, (name) => begin(session, definition, name, flags))
     },
   })
@@ -62,6 +63,7 @@ async function begin<R extends ResourceName>(
   const client = await session.client()
   const { item, remove } = contractOf(resource)
   if (!remove) throw new Error(`${resource} cannot be deleted`)
+
   const dryRun = values.dryRun === true
   const own = Object.keys(wishes.flags ?? {}).map((flag) => [flag, values[flag]])
   const asked = {
@@ -69,16 +71,19 @@ async function begin<R extends ResourceName>(
     dryRun,
     ...Object.fromEntries(own),
   }
+
   const answer = await client.call(remove, requestFor(remove, asked))
   const marked = (answer as Readonly<Record<string, MessageOf<R> | undefined>>)[item]
   const subject = marked === undefined ? `${kind.singular}/${name}` : subjectOf(kind, marked)
   const isGone = wishes.isGone?.(values) === true
   const waits = wait !== undefined && values.wait === true && !dryRun && !isGone
+
   const viewOf = (last: object) => {
     const outcome = { dryRun, gone: waits || isGone || wait === undefined }
     const view = deletionView(subject, responseToJson(remove, { ...answer, ...last }), outcome)
     return wishes.view?.(view, answer) ?? view
   }
+
   if (!waits || marked === undefined) return viewOf({})
   return async () => viewOf({ [item]: await wait(session, marked, 'gone') })
 }
@@ -89,6 +94,7 @@ async function askFor<R extends ResourceName>(
   names: readonly string[],
 ): Promise<void> {
   if (!terminal.ask) throw usageError('cannot ask for confirmation without a terminal; pass --yes')
+
   const lines = names.map((name) => `${kind.singular}/${name}\n`).join('')
   const answer = await terminal.ask(`${lines}Delete ${names.length} ${kind.plural}? [y/N] `)
   if (!/^y(es)?$/i.test(answer.trim())) throw usageError('nothing was deleted')

@@ -49,11 +49,13 @@ async function edit<R extends ResourceName>(
       if (refusal) throw refusal
       return session.print(outcomeView(original.subject, 'was left as it was', {}))
     }
+
     try {
       return await save(session, definition, { edited, name, original, values })
     } catch (error) {
       // A script for an editor would do the same again.
       if (terminal.signal.aborted || !terminal.ask) throw error
+
       refusal = KeelsonError.from(error)
       const reason = [errorChain(refusal), ...refusal.details].join('\n').replace(/^/gm, '# ')
       text = `${HINT}#\n${reason}\n${edited.replace(/^(#.*\n)*/, '')}`
@@ -96,25 +98,34 @@ async function save<R extends ResourceName>(
   const { applyPlans, localSubject, outcomeOf, parseManifests, planFor } = await import(
     '../manifest/index.ts'
   )
+
   const { kind, resource } = definition
   const noun = { name: kind.singular, resource }
   const [manifest, ...others] = await parseManifests(edited, 'the file', [noun])
-  if (!manifest || others.length > 0)
+  if (!manifest || others.length > 0) {
     throw usageError(`the file must contain exactly one ${kind.singular}`)
-  if ((await readOne(session, definition, name, values)).text !== original.text)
+  }
+
+  if ((await readOne(session, definition, name, values)).text !== original.text) {
     throw new KeelsonError(
       'ABORTED',
       `${kind.singular} "${name}" was modified while you were editing it`,
     )
+  }
+
   const plan = await planFor(session, definition, manifest, { whole: true })
   if (
     localSubject(plan.subject) === localSubject(original.subject) &&
     plan.tenant !== original.tenant
-  )
+  ) {
     throw usageError('meta.tenant: a resource cannot change its tenant')
+  }
+
   if (plan.subject !== original.subject) throw usageError('meta.name: a resource cannot be renamed')
+
   const dryRun = values.dryRun === true
   await applyPlans(session, [plan], { dryRun, wait: values.wait === true })
+
   const outcome = outcomeOf(plan, dryRun).slice(plan.subject.length + 1)
   await session.print(outcomeView(plan.subject, outcome, { differences: plan.differences }))
 }

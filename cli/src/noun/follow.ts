@@ -67,6 +67,7 @@ export async function watchResources<Item, Request, Response extends WatchRespon
   const steps = watchSteps<Response>(session, end, (from, until) =>
     client.stream(watching.method, watching.request(from), until),
   )
+
   let listed: Change<Item>[] | undefined = forPeople ? [] : undefined
   let last: Item | undefined
   try {
@@ -74,23 +75,31 @@ export async function watchResources<Item, Request, Response extends WatchRespon
       const item = watching.item(step)
       // Not every watch can filter by name. "local" matches that name on any node.
       if (item && watching.name && !hasName(watching.kind, item, watching.name)) continue
+
       const change = item && { type: step.type, item }
-      if (listed && change) listed.push(change)
-      else {
+      if (listed && change) {
+        listed.push(change)
+      } else {
         const rows = listed ?? (change ? [change] : [])
         listed = undefined
         const names = rows.map((row) => subjectOf(watching.kind, row.item))
-        if (rows.length > 0 || format === 'json' || format === 'yaml')
+        if (rows.length > 0 || format === 'json' || format === 'yaml') {
           await output.write(rows, watching.json(step), names)
+        }
       }
+
       last = item ?? last
-      if (step.type === WatchType.WATCH_TYPE_BOOKMARK && last === undefined && watching.name)
+
+      if (step.type === WatchType.WATCH_TYPE_BOOKMARK && last === undefined && watching.name) {
         throw watchTargetNotFound(watching.kind.singular, watching.name)
+      }
+
       if (listed === undefined && last !== undefined && watching.isLast?.(last)) break
     }
   } catch (error) {
     if (!end.aborted) throw error
   }
+
   return last
 }
 
@@ -110,9 +119,11 @@ function columnsOf<Item>(kind: Kind<Item>, clock: Clock): readonly Column<Change
     title: 'CHANGE',
     cell: ({ type }) => formatChangeType(type),
   }
+
   const columns = kind.columns(clock.now()).map((column, index) => ({
     ...column,
     cell: ({ item }: Change<Item>) => kind.columns(clock.now())[index]!.cell(item),
   }))
+
   return [change, ...columns]
 }

@@ -36,12 +36,14 @@ export function labelVerb<R extends ResourceName>(definition: Resource<R>): Verb
       const isChange = (word: string) => word.includes('=') || word.endsWith('-')
       const begin = args.name.findIndex(isChange)
       if (begin < 0) throw usageError(`missing changes: "${args.name.at(-1) ?? ''}" is not a label`)
+
       const changes = parseChanges(args.name.slice(begin))
       const given = args.name.slice(0, begin)
       const names = await chosenNames(session, definition, given, selector)
       const client = await session.client()
       await runForEachResource(session, names, async (name) => {
         if (label) return label(client, name, { ...changes, dryRun })
+
         const { updateLabels } = ResourceServiceService
         const request = requestFor(updateLabels, { kind: noun, name, dryRun, ...changes })
         const answer = await client.call(updateLabels, request)
@@ -63,7 +65,10 @@ export function parseChanges(changes: readonly string[]): {
   const removeLabels = removed.map((change) => change.slice(0, -1))
   const setLabels = Object.fromEntries(set)
   checkLabels({ ...setLabels, ...Object.fromEntries(removeLabels.map((key) => [key, ''])) })
-  for (const key of removeLabels)
+
+  for (const key of removeLabels) {
     if (key in setLabels) throw usageError(`label ${key} is both set and removed`)
+  }
+
   return { setLabels, removeLabels }
 }

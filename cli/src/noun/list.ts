@@ -50,9 +50,12 @@ export function listVerb<R extends ResourceName>(definition: Resource<R>): Verb 
       const fields = definition.list?.fields ?? {}
       const filter = Object.fromEntries(given.map((name) => [fields[name] ?? name, values[name]]))
       if (!flags.watch) return printList(session, definition, names, { ...flags, filter })
+
       const others = [...given, ...['match', 'limit', 'sortBy'].filter((name) => values[name])]
-      if (names.length > 1 || others.length > 0 || flags.where.length > 0)
+      if (names.length > 1 || others.length > 0 || flags.where.length > 0) {
         throw usageError('--watch can only be filtered by --selector or a single name')
+      }
+
       await watchAll(session, definition, names[0], flags.selector)
     },
   })
@@ -86,17 +89,21 @@ async function printList<R extends ResourceName>(
   const { items: field, list } = contractOf(resource)
   const limit = all ? undefined : flags.limit
   const asked = { ...filter, labelSelector: selector, nameFilter: match, where }
-  if (names.length > 0 && where.length > 0)
+  if (names.length > 0 && where.length > 0) {
     throw usageError('names and --where are mutually exclusive')
+  }
+
   // The least can only be found among all.
   const found =
     names.length > 0
       ? { first: {}, items: await named(session, definition, names), nextPageToken: '' }
       : await listAll<MessageOf<R>>(session, resource, asked, sortBy ? undefined : limit)
+
   const nowMs = session.terminal.clock.now()
   const items = sortBy
     ? (await sortItems(found.items, sortBy, definition, nowMs)).slice(0, limit)
     : found.items
+
   const { nextPageToken } = found
   const json = responseToJson(list, {
     resourceVersion: 0n,
@@ -112,10 +119,14 @@ async function printList<R extends ResourceName>(
   await session.print(listView(kind, rows, listJson(field, json)))
 
   if (isTable && rows.length === 0) session.progress.note(`no ${kind.plural}`)
-  if (isTable && (nextPageToken !== '' || items.length < found.items.length))
+
+  if (isTable && (nextPageToken !== '' || items.length < found.items.length)) {
     session.progress.note(`showing only the first ${items.length} ${kind.plural}`)
-  for (const item of items)
+  }
+
+  for (const item of items) {
     for (const warning of definition.list?.warningsOf?.(item) ?? []) session.progress.warn(warning)
+  }
 }
 
 async function named<R extends ResourceName>(

@@ -16,6 +16,7 @@ beforeAll(async () => {
           time: new Date(NOW_MS - hours * HOUR_MS),
           value: hours * 2 ** 30,
         }))
+
         return { intervalSeconds: 900, series: [{ name: 'allocatedBytes', points }] }
       },
     },

@@ -67,13 +67,16 @@ export async function printMetrics(
   const { intervalSeconds, series } = response
   const end = Math.floor(session.terminal.clock.now() / 1_000 / intervalSeconds)
   const slots = Math.ceil(periodMs / 1_000 / intervalSeconds)
+
   const line = ({ points }: ReadingSeries) => {
     const values = new Map(
       points.map(({ time, value }) => [Number(time) / 1_000 / intervalSeconds, value]),
     )
+
     const all = Array.from({ length: slots }, (_, n) => values.get(end - slots + 1 + n))
     return sparkline(highest(all, Math.ceil(slots / MOST_BARS)))
   }
+
   const columns: Column<ReadingSeries>[] = [
     { title: 'READING', cell: ({ name }) => name },
     ...(['LAST', 'LEAST', 'MOST'] as const).map((title) => ({
@@ -83,6 +86,7 @@ export async function printMetrics(
     })),
     { title: `LAST ${duration(periodMs).toUpperCase()}`, cell: line },
   ]
+
   await session.print({
     json: GetReadingsResponse.toJSON(response),
     names: series.map(({ name }) => name),
@@ -119,5 +123,6 @@ export function sparkline(values: readonly (number | undefined)[]): string {
   const [least, most] = [Math.min(...known), Math.max(...known)]
   const bar = (value: number) =>
     most === least ? 0 : Math.round(((value - least) / (most - least)) * (BARS.length - 1))
+
   return values.map((value) => (value === undefined ? '·' : BARS[bar(value)])).join('')
 }

@@ -25,6 +25,7 @@ beforeEach(() => {
       getVolume: async ({ name }) => ({ volume: sampleVolume(name) }),
       async deleteVolume({ dryRun, name }) {
         if (name === 'used') throw new KeelsonError('FAILED_PRECONDITION', 'volume "used" is used')
+
         asked.push(`${dryRun ? 'try' : 'delete'} ${name}`)
         return { volume: sampleVolume(name) }
       },
@@ -50,6 +51,7 @@ describe('several at once', () => {
     expect(await cluster.run(line)).toMatchObject({ code: 2 })
     expect(await cluster.run(line, { answer: 'n' })).toMatchObject({ code: 2 })
     expect(asked).toEqual(['list app=db', 'list app=db'])
+
     const { stderr } = await cluster.run(line, { answer: 'y' })
     expect(stderr).toBe('volume/a\nvolume/b\nDelete 2 volumes? [y/N] ')
     await cluster.run(`${line} --yes`)
@@ -90,10 +92,12 @@ it('list --watch goes on with the changes, of one only if a name is given', asyn
 
 it('a refused change comes back in the editor with the reason, and may be given up', async () => {
   const texts: string[] = []
+
   const edit = (text: string) => {
     texts.push(text)
     return texts.length === 1 ? text.replace('name: data', 'name: other') : text
   }
+
   const { code, stderr } = await cluster.run('volume edit data', { answer: '', edit })
   expect([code, stderr]).toEqual([2, expect.stringContaining('cannot be renamed')])
   expect(texts[1]).toMatch(
@@ -111,8 +115,10 @@ describe('list --where', () => {
         return { volumes, nextPageToken: '', resourceVersion: 7n, ...answer }
       },
     }
+
     return requests
   }
+
   const line = 'volume list -o name --where spec.pool=a,b|c --where status.phase!=Ready'
 
   it('passes every condition on as it was written', async () => {
@@ -135,7 +141,10 @@ describe('list --where', () => {
 
 describe('completion', () => {
   const known = new Set(['file', ...Object.keys(NON_RESOURCE_NAMES)])
-  for (const { name, resource } of nouns) if (resource) known.add(name)
+  for (const { name, resource } of nouns) {
+    if (resource) known.add(name)
+  }
+
   const wordsOf = (command: Verb | VerbGroup): unknown[] =>
     isGroup(command)
       ? command.verbs.flatMap(wordsOf)

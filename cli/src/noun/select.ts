@@ -28,11 +28,13 @@ export async function listAll<T>(
       const request = requestFor(list, { ...filter, countTotal, pageSize, pageToken })
       const page = await client.call(list, request)
       // One that does not know conditions answers with everything.
-      if (countTotal && page.totalSize === undefined)
+      if (countTotal && page.totalSize === undefined) {
         throw new KeelsonError(
           'UNIMPLEMENTED',
           'the coordinator is too old for --where: upgrade it',
         )
+      }
+
       return page
     },
     (page) => (page as unknown as Readonly<Record<string, readonly T[]>>)[items] ?? [],
@@ -51,7 +53,9 @@ export async function chosenNames(
     if (names.length > 0) return names
     throw usageError("missing required argument 'name'", 'or select by labels with -l')
   }
+
   if (names.length > 0) throw usageError('names and --selector are mutually exclusive')
+
   const { items } = await listAll(session, resource, { labelSelector })
   if (items.length === 0) session.progress.note(`no ${kind.plural} match "${labelSelector}"`)
   return items.map((item) => kind.id(item))
@@ -83,15 +87,18 @@ export async function runForEachResource(
   join: (views: readonly View[]) => View = joinViews,
 ): Promise<void> {
   const errors: KeelsonError[] = []
+
   const attempt = async <T>(work: () => Promise<T>): Promise<T | undefined> => {
     try {
       return await work()
     } catch (error) {
       if (names.length === 1 || session.terminal.signal.aborted) throw error
+
       errors.push(KeelsonError.from(error))
       return undefined
     }
   }
+
   const begun: (View | (() => Promise<View>) | undefined)[] = []
   for (const name of names) begun.push(await attempt(() => begin(name)))
   const views: View[] = []
@@ -99,9 +106,12 @@ export async function runForEachResource(
     const view = typeof one === 'function' ? await attempt(one) : one
     if (view) views.push(view)
   }
+
   if (views.length > 0) await session.print(join(views))
+
   const [first] = errors
   if (!first) return
+
   const { code, reason } = first
   throw new KeelsonError(code, `${errors.length} of ${names.length} failed`, {
     details: errors.flatMap(({ details, message }) => [

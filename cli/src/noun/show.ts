@@ -36,8 +36,10 @@ export function showVerb<R extends ResourceName>(definition: Resource<R>): Verb 
         items.push(item)
         views.push(await detailOf(session, definition, item, json))
       }
+
       const [only] = views
       if (only && flags.selector === undefined && views.length === 1) return session.print(only)
+
       // Several are a list, which can be applied like one.
       const all = { [field]: items, nextPageToken: '', resourceVersion: 0n }
       await session.print({

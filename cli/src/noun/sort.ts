@@ -29,10 +29,11 @@ async function valueBy<T>(
   const columns = kind.columns(nowMs)
   const column = columns.find(({ title }) => title.toLowerCase() === by.toLowerCase())
   if (column) return column.cell
+
   const path = [...by.replace(/^\{|\}$/g, '').matchAll(/\[["']([^"']*)["']\]|[^.[\]]+/g)].map(
     ([whole, quoted]) => quoted ?? whole,
   )
-  if (!/[.[]/.test(by) || path.length === 0)
+  if (!/[.[]/.test(by) || path.length === 0) {
     throw usageError(
       `there is no column "${by}"${suggestion(
         by,
@@ -40,12 +41,15 @@ async function valueBy<T>(
       )}`,
       'write fields as in -o json, such as status.phase',
     )
+  }
+
   const { fieldAt } = await import('@keelson/shared/fields')
   try {
     fieldAt(`keelson.v1.${resource}`, path.join('.'))
   } catch (error) {
     throw usageError(`--sort-by: ${KeelsonError.from(error).message}`)
   }
+
   const { message } = contractOf(resource)
   return (item) =>
     path.reduce<unknown>(
@@ -61,6 +65,7 @@ function keyOf(value: unknown): Key {
   const text = String(value ?? '')
   if (text === '') return undefined
   if (/^-?\d+(\.\d+)?%?$/.test(text)) return Number.parseFloat(text)
+
   const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)(?:([KMGTPE])i)?B$/.exec(text) ?? []
   if (amount !== undefined) return Number(amount) * 1024 ** ' KMGTPE'.indexOf(unit || ' ')
   return /^(\d+(ms|[smhd]))+$/.test(text) ? parseDuration(text) : text

@@ -35,7 +35,6 @@ export interface SpecVerbs<T, Spec, Values> {
   readonly update: Words
 }
 
-/** Both verbs. */
 export function specVerbs<T extends object, Spec, Values>(
   of: SpecVerbs<T, Spec, Values>,
 ): readonly Verb[] {
@@ -55,6 +54,7 @@ export function specVerbs<T extends object, Spec, Values>(
     const one = itemOf<T>(await client.call(method, request))
     const json = { [item]: one && message.toJSON(one) }
     if (!request.dryRun) return session.print(rowView(kind, one, json))
+
     const outcome = method === create ? 'would be created' : 'would be changed'
     const preview = one && of.preview ? `: ${of.preview(one)}` : ''
     await session.print(outcomeView(`${noun}/${request.name}`, outcome + preview, json))
@@ -97,6 +97,7 @@ export function specVerbs<T extends object, Spec, Values>(
             itemOf<VersionedResource<Spec>>(await client.call(get, { name })),
             `${noun} "${name}"`,
           )
+
         const before = await read()
         const spec = changed(requireResponseField(before.spec, 'spec'), flags as Values)
         const request = { name, spec, dryRun: flags.dryRun }

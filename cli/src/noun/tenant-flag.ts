@@ -14,7 +14,6 @@ interface Item {
 /** Other arguments are IP addresses or label changes. */
 const NAME = /^([a-z0-9-]*\/)?[a-z0-9-]*[a-z0-9]$/
 
-/** The flag. */
 export const tenantFlag: Flag<string | undefined> = text(
   'name',
   "act only on this tenant's resources; a name can also be tenant/name",
@@ -24,6 +23,7 @@ export const tenantFlag: Flag<string | undefined> = text(
 /** The name in the tenant of `--tenant`. Raises INVALID_ARGUMENT if it names another tenant. */
 export function inTenant(tenant: string | undefined, name: string): string {
   if (tenant === undefined || !NAME.test(name)) return name
+
   const qualified = qualifiedName(checkName('tenant', tenant), name)
   if (scopeOf(qualified) !== tenant) throw usageError(`"${name}" contradicts --tenant ${tenant}`)
   return qualified
@@ -31,8 +31,10 @@ export function inTenant(tenant: string | undefined, name: string): string {
 
 /** Adds `--tenant`, except to verbs that create something and use the flag for its owner. */
 export function withTenantFlag(resource: ResourceName, verb: Verb | VerbGroup): Verb | VerbGroup {
-  if (isGroup(verb))
+  if (isGroup(verb)) {
     return { ...verb, verbs: verb.verbs.map((one) => withTenantFlag(resource, one)) }
+  }
+
   const own = verb.flags?.tenant
   if (own && verb.name === 'create') return withTenantWarning(verb)
   if (own && verb.name !== 'list') return verb
@@ -42,11 +44,16 @@ export function withTenantFlag(resource: ResourceName, verb: Verb | VerbGroup): 
     run({ args, flags, session }) {
       const tenant = flags.tenant as string | undefined
       if (tenant === undefined || (own && tenant === '')) return verb.run({ args, flags, session })
+
       checkName('tenant', tenant)
-      if (!verb.flags?.selector && Object.values(args).every((value) => value === undefined))
+
+      if (!verb.flags?.selector && Object.values(args).every((value) => value === undefined)) {
         throw usageError('--tenant needs a name')
+      }
+
       const qualify = (value: string | string[] | undefined): unknown =>
         Array.isArray(value) ? value.map(qualify) : value && inTenant(tenant, value)
+
       const client = async () => onlyTenant(await session.client(), resource, tenant)
       return verb.run({
         args: Object.fromEntries(Object.entries(args).map(([key, value]) => [key, qualify(value)])),
@@ -70,11 +77,13 @@ function withTenantWarning(verb: Verb): Verb {
         // The command itself reports any other error.
         await client.call(TenantServiceService.getTenant, { name }).catch((error) => {
           if (!isCode(error, 'NOT_FOUND')) return
+
           session.progress.warn(
             `tenant "${name}" does not exist yet, so it has no quota of its own; check the spelling`,
           )
         })
       }
+
       await verb.run(invocation)
     },
   }
@@ -88,8 +97,10 @@ function onlyTenant(client: Client, resource: ResourceName, tenant: string): Cli
     ...client,
     async call(method, request) {
       if (method.path !== list.path) return client.call(method, request)
+
       const where = [...(request as ListRequest).where, `meta.tenant=${tenant}`]
       const page = await client.call(method, { ...request, where })
+
       // A coordinator of 0.1.0 ignores conditions.
       return { ...page, [items]: (page as Record<string, Item[]>)[items]!.filter(isOwn) }
     },

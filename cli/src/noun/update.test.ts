@@ -30,13 +30,16 @@ describe.each([
   ])('%s', async (_, uid, spec, expected) => {
     const sent: bigint[] = []
     const later = responseAt(8, uid, spec)
+
     async function update(request: { expectedResourceVersion: bigint }): Promise<object> {
       sent.push(request.expectedResourceVersion)
       if (request.expectedResourceVersion === 8n) return later
       throw new KeelsonError('ABORTED', 'it has changed')
     }
+
     const get = async () => (sent.length === 0 ? responseAt(7, 'first', {}) : later)
     cluster.services = { [service]: { [`get${resource}`]: get, [`update${resource}`]: update } }
+
     const { code, stderr } = await cluster.run(`${line} --dry-run`)
     expect({ code, sent }, stderr).toEqual(expected)
   })

@@ -30,6 +30,7 @@ export async function updateIfSameSpec<Response>(
       return await update(latest.meta?.resourceVersion ?? 0n)
     } catch (error) {
       if (!isCode(error, 'ABORTED') || attempt === MAX_ATTEMPTS) throw error
+
       latest = await read()
       if (latest.meta?.uid !== base.meta?.uid || !sameData(latest.spec, base.spec)) throw error
     }

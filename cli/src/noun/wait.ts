@@ -21,6 +21,7 @@ export function waiterFor<R extends ResourceName>(
   const { isReady, kind, resource, standing } = waiting
   const { item: field, watch } = contractOf(resource)
   type Item = MessageOf<R> & Listed
+
   return async (session, initial, goal) => {
     const client = await session.client()
     const verdict = (item: Item) =>
@@ -29,6 +30,7 @@ export function waiterFor<R extends ResourceName>(
         : isReady(item)
           ? 'done'
           : 'waiting'
+
     const wait: Wait<Item> = {
       subject: subjectOf(kind, initial),
       initial: initial as Item,
@@ -42,6 +44,7 @@ export function waiterFor<R extends ResourceName>(
       standing,
       ...(goal === 'gone' ? {} : { verdict, goal: waiting.state ?? 'ready' }),
     }
+
     const { progress, terminal, timeoutMs } = session
     return waitFor(wait, { timeoutMs, progress, clock: terminal.clock, signal: terminal.signal })
   }

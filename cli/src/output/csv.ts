@@ -19,7 +19,9 @@ export function csvLine(values: readonly CsvRow[string][], safe: boolean): strin
     const text = String(value ?? '')
     const guarded =
       safe && typeof value === 'string' && /^[=+\-@\t\r]/.test(text) ? `'${text}` : text
+
     return /[",\r\n]|^ | $/.test(guarded) ? `"${guarded.replaceAll('"', '""')}"` : guarded
   })
+
   return `${cells.join(',')}\r\n`
 }

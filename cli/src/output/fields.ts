@@ -27,20 +27,25 @@ export function describe(paint: Paint, wide = false, indent = ''): Description {
     fields(fields) {
       const known = fields.filter(([, value]) => value !== '')
       const width = Math.max(0, ...known.map(([name]) => name.length))
-      for (const [name, value, tone] of known)
+      for (const [name, value, tone] of known) {
         add(`${`${name}:`.padEnd(width + 3)}${paint(printable(value), tone ?? 'plain')}`)
+      }
     },
     section(title, body) {
       const inner = describe(paint, wide, `${indent}  `)
       body(inner)
+
       const text = inner.text()
       if (text === '') return
+
       add(paint(title, 'strong'))
       lines.push(text.trimEnd())
     },
     table(columns, items) {
       const text = renderTable(columns, items, { wide, headers: true, paint })
-      for (const row of text.split('\n')) if (row !== '') add(row)
+      for (const row of text.split('\n')) {
+        if (row !== '') add(row)
+      }
     },
     line(text, tone = 'plain') {
       add(paint(printable(text), tone))

@@ -26,6 +26,7 @@ export function yesNo(value: boolean | undefined): string {
 /** How long ago, in one or two units: "42s", "5m12s", "3h20m", "6d4h", "80d". */
 export function age(time: Date | undefined, nowMs: number): string {
   if (time === undefined) return ''
+
   const seconds = Math.floor(Math.max(0, nowMs - time.getTime()) / 1_000)
   return duration(seconds * 1_000)
 }
@@ -33,6 +34,7 @@ export function age(time: Date | undefined, nowMs: number): string {
 /** How far away a time is: "in 3h20m", or "expired". */
 export function until(time: Date | undefined, nowMs: number): string {
   if (time === undefined) return ''
+
   const seconds = Math.ceil((time.getTime() - nowMs) / 1_000)
   return seconds <= 0 ? 'expired' : `in ${duration(seconds * 1_000)}`
 }
@@ -40,13 +42,17 @@ export function until(time: Date | undefined, nowMs: number): string {
 /** A duration in at most two units: "950ms", "42s", "5m12s". */
 export function duration(durationMs: number): string {
   if (durationMs < 1_000) return durationMs === 0 ? '0s' : `${Math.round(durationMs)}ms`
+
   const seconds = Math.floor(durationMs / 1_000)
   if (seconds < 120) return `${seconds}s`
+
   const minutes = Math.floor(seconds / 60)
   if (minutes < 10) return two(minutes, 'm', seconds % 60, 's')
   if (minutes < 180) return `${minutes}m`
+
   const hours = Math.floor(minutes / 60)
   if (hours < 24) return two(hours, 'h', minutes % 60, 'm')
+
   const days = Math.floor(hours / 24)
   return days < 14 ? two(days, 'd', hours % 24, 'h') : `${days}d`
 }
@@ -58,6 +64,7 @@ function two(large: number, largeUnit: string, small: number, smallUnit: string)
 /** A time to the second where the user is: "2026-05-01 13:37:00". */
 export function timestamp(time: Date | undefined): string {
   if (time === undefined) return ''
+
   const pad = (value: number) => String(value).padStart(2, '0')
   const date = `${time.getFullYear()}-${pad(time.getMonth() + 1)}-${pad(time.getDate())}`
   return `${date} ${pad(time.getHours())}:${pad(time.getMinutes())}:${pad(time.getSeconds())}`

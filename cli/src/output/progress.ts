@@ -20,21 +20,27 @@ export interface Progress {
 export function createProgress(stream: TextStream, paint: Paint, quiet: boolean): Progress {
   const told = new Set<string>()
   let shown = ''
+
   const clear = () => {
     if (shown !== '') stream.write('\r\x1b[K')
+
     shown = ''
   }
+
   const tell = (text: string, prefix: string) => {
     if (quiet || told.has(text)) return
+
     told.add(text)
     clear()
     stream.write(`${prefix}${printable(text)}\n`)
   }
+
   return {
     show(text) {
       // A line that wraps could not be taken away again.
       const line = printable(text).slice(0, (stream.columns ?? 80) - 1)
       if (stream.isTTY !== true || line === shown) return
+
       clear()
       stream.write(paint(line, 'faint'))
       shown = line

@@ -17,6 +17,7 @@ const columns: readonly Column<Disk>[] = [
   { title: 'SERIAL', cell: () => 'S1', wide: true },
   { title: 'PHASE', cell: ({ phase }) => phase, tone: toneOf },
 ]
+
 const disks: readonly Disk[] = [
   { name: 'a', size: '1GiB', phase: 'Ready' },
   { name: 'a-long-name', size: '512MiB', phase: '' },

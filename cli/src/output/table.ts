@@ -5,7 +5,6 @@
 import { csvLine } from './csv.ts'
 import { noPaint, type Paint, printable, type Tone } from './style.ts'
 
-/** One column. */
 export interface Column<T> {
   /** In capitals. */
   readonly title: string
@@ -50,19 +49,23 @@ export function createTable<T>(columns: readonly Column<T>[], style: TableStyle)
         return index === cells.length - 1 ? painted : painted + padding
       })
       .join('  ')
+
   return {
     rows(items) {
       const cells = items.map((item) => shown.map((column) => cellText(column, item)))
-      for (const row of cells)
+      for (const row of cells) {
         row.forEach((text, index) => {
           widths[index] = Math.max(widths[index] ?? 0, width(text))
         })
+      }
+
       const lines = cells.map((row) => line(row, (text, i) => shown[i]?.tone?.(text) ?? 'plain'))
       if (headerDue && items.length > 0) {
         headerDue = false
         const titles = shown.map((column) => column.title)
         lines.unshift(line(titles, () => 'strong'))
       }
+
       return lines.map((text) => `${text}\n`).join('')
     },
   }

@@ -9,7 +9,6 @@ import { toYaml } from './yaml.ts'
 /** The formats of `-o`. */
 export const FORMATS = ['table', 'wide', 'json', 'yaml', 'name', 'csv'] as const
 
-/** A format. */
 export type Format = (typeof FORMATS)[number]
 
 /** How to show a result. */

@@ -53,6 +53,7 @@ it('everything else stays as it reads best', async () => {
     none: null,
     yesterday: 'n1',
   }
+
   expect(await toYaml(value)).toBe(
     'name: web\nnote: |\n  two\n  lines\ncount: 3\nready: true\nnone: null\nyesterday: n1\n',
   )

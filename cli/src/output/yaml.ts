@@ -28,11 +28,14 @@ export async function toYaml(value: unknown): Promise<string> {
     aliasDuplicateObjects: false,
     customTags: [ESCAPED_STRING],
   })
+
   visit(document, {
     Scalar(_, scalar) {
-      if (typeof scalar.value === 'string' && MISREAD.test(scalar.value))
+      if (typeof scalar.value === 'string' && MISREAD.test(scalar.value)) {
         scalar.type = 'QUOTE_DOUBLE'
+      }
     },
   })
+
   return document.toString()
 }

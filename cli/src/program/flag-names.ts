@@ -34,5 +34,6 @@ export function findFlag(word: string, flags: Flags): [key: string | undefined, 
       if (short && word.startsWith(`-${short}`)) return [key, word.slice(2)]
     }
   }
+
   return [undefined]
 }

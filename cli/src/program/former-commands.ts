@@ -125,5 +125,6 @@ function operandPositions(words: readonly string[], ownFlags: Flags): number[] {
     const [key, value] = findFlag(word, flags)
     if (key !== undefined && value === undefined && flags[key]!.placeholder !== '') index++
   }
+
   return positions
 }

@@ -24,7 +24,6 @@ export const GLOBAL_FLAGS = {
   lastKnown: toggle("if the cluster has no leader, read a standby coordinator's last known state"),
 } as const
 
-/** What they say. */
 export interface Globals {
   readonly context: ContextFlags
   readonly format: Format

@@ -36,6 +36,7 @@ const EVERYDAY_VERBS: ReadonlySet<string> = new Set([
   'upgrade',
   'backup',
 ])
+
 const MAX_VERBS_UNDER_ONE_HEADING = 12
 
 /** The text above the nouns. */

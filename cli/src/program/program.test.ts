@@ -13,10 +13,15 @@ async function run(...words: string[]) {
 
 async function allVerbs(): Promise<[path: string, verb: Verb][]> {
   const found: [string, Verb][] = []
+
   const walk = (path: string, content: Verb | VerbGroup) => {
-    if (!isGroup(content)) found.push([path, content])
-    else for (const each of content.verbs) walk(`${path} ${each.name}`, each)
+    if (!isGroup(content)) {
+      found.push([path, content])
+    } else {
+      for (const each of content.verbs) walk(`${path} ${each.name}`, each)
+    }
   }
+
   for (const noun of nouns) walk(noun.name, await noun.load())
   return found
 }
@@ -25,8 +30,11 @@ describe('help', () => {
   it('without words it lists the nouns in groups and is a result, not an error', async () => {
     const { code, stdout, stderr } = await run()
     expect([code, stderr]).toEqual([0, ''])
-    for (const heading of ['Nodes:', 'Storage:', 'Cluster administration:', 'Client:'])
+
+    for (const heading of ['Nodes:', 'Storage:', 'Cluster administration:', 'Client:']) {
       expect(stdout).toContain(`\n${heading}\n`)
+    }
+
     for (const { name, summary } of nouns) expect(stdout).toMatch(new RegExp(`${name} +${summary}`))
   })
 
@@ -45,6 +53,7 @@ describe('help', () => {
       await run('volume', '--help'),
       await run('volume'),
     ]
+
     expect(help.stdout).toContain('create [options] <name>')
     expect(long).toEqual(help)
     expect(bare).toEqual(help)
@@ -57,6 +66,7 @@ describe('help', () => {
       expect(stdout).toContain(verb.summary.slice(0, 40))
       expect(stdout).toContain('--server')
       expect(verb.examples.length).toBeGreaterThan(0)
+
       for (const example of verb.examples) {
         expect(stdout).toContain(`  keelson ${example}\n`)
         expect(example.startsWith(path)).toBe(true)
@@ -72,12 +82,15 @@ describe('help', () => {
         'drain attach detach add remove clone resolve resync rollback set',
       ].flatMap((words) => words.split(' ')),
     )
-    for (const [path, verb] of await allVerbs())
-      if (changing.has(verb.name) && !onlyPrinting.includes(path))
+
+    for (const [path, verb] of await allVerbs()) {
+      if (changing.has(verb.name) && !onlyPrinting.includes(path)) {
         expect([path, Object.keys(verb.flags ?? {})]).toEqual([
           path,
           expect.arrayContaining(['dryRun']),
         ])
+      }
+    }
   })
 })
 

@@ -55,12 +55,15 @@ export async function runProgram(words: readonly string[], options: ProgramOptio
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error
     if (error.exitCode === 0 || error.code === 'commander.help') return
+
     const [message = '', ...hints] = error.message.replace(/^error: /, '').split('\n')
     const isUnknown = error.code === 'commander.unknownCommand'
     const advice = isUnknown && ADVICE.get(words.slice(0, 2).join(' '))
     if (advice) throw usageError(message, advice)
+
     const noun = isUnknown && nounAfterVerb(words, options.nouns)
     if (noun) throw usageError(message, `the noun comes first: keelson ${noun} ${words[0]}`)
+
     const begun = isUnknown ? beginningWith(program, words) : []
     if (begun.length > 0) throw usageError(message, `Did you mean ${begun.join(' or ')}?`)
     throw usageError(message, ...hints.map((hint) => hint.replace(/^\((.*)\)$/, '$1')))
@@ -78,8 +81,10 @@ function beginningWith(program: Command, words: readonly string[]): string[] {
   for (const word of words.filter((one) => !one.startsWith('-'))) {
     const known = commands.find((command) => command.name() === word)
     if (!known) return commands.map((one) => one.name()).filter((name) => name.startsWith(word))
+
     commands = known.createHelp().visibleCommands(known)
   }
+
   return []
 }
 
@@ -107,14 +112,19 @@ function createProgram({ nouns, stdout, openSession }: ProgramOptions): Command 
     })
     .configureHelp({ ...WITHOUT_ALIASES, showGlobalOptions: true })
     .addHelpText('after', '\nkeelson <noun> --help lists the verbs of a noun.')
+
   addFlags(program, GLOBAL_FLAGS)
-  for (const noun of nouns)
+
+  for (const noun of nouns) {
     program.addCommand(child(program, noun.name, noun.summary).helpGroup(noun.heading))
+  }
+
   const open = () => openSession(resolveGlobalFlags(program.opts()))
   program.hook('preSubcommand', async (_, command) => {
     const noun = nouns.find(({ name }) => name === command.name())
     if (noun) fill(command, await noun.load(), open)
   })
+
   return program
 }
 
@@ -126,12 +136,15 @@ function child(parent: Command, name: string, summary: string): Command {
 
 function fill(command: Command, content: Verb | VerbGroup, open: () => Session): void {
   if (!isGroup(content)) return fillVerb(command, content, open)
+
   for (const each of content.verbs) {
     const below = child(command, each.name, each.summary)
     fill(below, each, open)
     command.addCommand(below.helpGroup(headingOf(content, each.name)), { hidden: !isListed(each) })
   }
+
   command.addHelpText('after', '\n<verb> --help shows its flags and examples.')
+
   // After the verbs, which would inherit it: they show the global flags.
   command
     .usage('<verb> [name] [flags]')
@@ -141,23 +154,29 @@ function fill(command: Command, content: Verb | VerbGroup, open: () => Session):
 function fillVerb(command: Command, verb: Verb, open: () => Session): void {
   if (verb.aliases) command.aliases(verb.aliases)
   if (verb.description) command.description(`${verb.summary}\n\n${verb.description}`)
+
   for (const [name, { summary, required, rest }] of Object.entries(verb.args ?? {})) {
     const word = rest ? `${name}...` : name
     command.addArgument(new Argument(required ? `<${word}>` : `[${word}]`, summary))
   }
+
   const warnings: string[] = []
   addFlags(command, verb.flags ?? {}, warnings)
+
   const examples = verb.examples.map((example) => `  keelson ${example}`)
   command.addHelpText('after', `\nExamples:\n${examples.join('\n')}`)
   command.action(async (...values: unknown[]) => {
     const names = Object.keys(verb.args ?? {})
     const args = Object.fromEntries(names.map((name, index) => [name, values[index]]))
     const given = command.opts()
-    for (const [name, flag] of Object.entries(verb.flags ?? {}))
-      if (flag.required && given[name] === undefined)
+    for (const [name, flag] of Object.entries(verb.flags ?? {})) {
+      if (flag.required && given[name] === undefined) {
         throw usageError(
           `required option '--${spellingsOf(name, flag)[0].long} <${flag.placeholder}>' not specified`,
         )
+      }
+    }
+
     const flags = Object.fromEntries(
       Object.entries(verb.flags ?? {}).map(([name, flag]) => [name, given[name] ?? flag.absent]),
     )

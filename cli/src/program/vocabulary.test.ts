@@ -10,6 +10,7 @@ import { COMMON_FLAGS, VERBS } from './vocabulary.ts'
 const loaded = await Promise.all(
   nouns.map(async ({ load, name }) => listedCommands(name, await load())),
 )
+
 const commands = loaded.flat()
 const paths = commands.map(([path]) => path)
 const flags = commands.flatMap(([path, verb]) =>
@@ -37,6 +38,7 @@ describe('the vocabulary', () => {
       const common = COMMON_FLAGS[long]
       return short !== common?.short || (common && !(common.values ?? ['']).includes(value))
     })
+
     const letters = Object.values(COMMON_FLAGS).flatMap(({ short }) => short ?? [])
 
     expect(odd).toEqual([])

@@ -12,5 +12,6 @@ export function cidrContains(cidr: string, inner: string): boolean {
   } catch {
     return false
   }
+
   return Number(length) <= Number(innerLength) && range.check(address, family)
 }

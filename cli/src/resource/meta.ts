@@ -31,6 +31,7 @@ export function identityFields(meta: ObjectMeta | undefined): Field[] {
 /** "VMInstance tenant-shop/web"; empty for what is changed here. */
 function objectOf(meta: ObjectMeta | undefined): string {
   if (!meta?.kubernetes) return ''
+
   const { kind, name, namespace } = meta.kubernetes
   return `${kind} ${namespace === '' ? '' : `${namespace}/`}${name}`
 }
@@ -70,6 +71,7 @@ export function describeConditions(
     { title: 'REASON', cell: ({ reason }) => reason },
     { title: 'MESSAGE', cell: ({ message }) => message },
   ]
+
   to.section('Conditions:', (inner) => inner.table(columns, conditions))
 }
 

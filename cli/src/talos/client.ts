@@ -54,6 +54,7 @@ export function queryTalos(
       talos.call(MachineServiceService.memory, {}),
       ...names.map(async (name) => [name, await list(talos, name)] as const),
     ])
+
     const usable = memories[0]?.meminfo?.memtotal
     return {
       resources: Object.fromEntries(lists) as TalosResponses['resources'],
@@ -73,8 +74,10 @@ async function list(
     return await talos.list(namespace, type)
   } catch (error) {
     const known = KeelsonError.from(error)
-    if (isCode(known, 'NOT_FOUND') || isCode(known, 'UNIMPLEMENTED') || isCode(known, 'UNKNOWN'))
+    if (isCode(known, 'NOT_FOUND') || isCode(known, 'UNIMPLEMENTED') || isCode(known, 'UNKNOWN')) {
       return `this host does not list ${type}: ${known.message}`
+    }
+
     throw known
   }
 }

@@ -11,7 +11,6 @@ export interface TalosLogin {
   readonly talosContext: string | undefined
 }
 
-/** A Talos cluster. */
 export interface TalosCluster {
   /** The context's default nodes. */
   readonly nodes: readonly string[]
@@ -34,6 +33,7 @@ export function readTalosconfigFile(
 export async function openTalosCluster(session: Session, login: TalosLogin): Promise<TalosCluster> {
   const text = await readTalosconfigFile(session, login.talosconfig)
   const context = login.talosContext ?? session.context
+
   // --timeout is for a whole reboot, during which a call may get no answer.
   const limits = { timeoutMs: Math.min(session.timeoutMs, 30_000), signal: session.terminal.signal }
   return {

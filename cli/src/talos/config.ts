@@ -26,22 +26,28 @@ export interface TalosChoice {
 /** Selects one node from the text of a talosconfig. Throws INVALID_ARGUMENT with the cause. */
 export function readTalosConfig(text: string, { context, node }: TalosChoice = {}): TalosTarget {
   const { name, chosen } = contextOf(text, context)
+
   const pem = (key: string) => {
     const value = textOf(chosen, key)
     if (value === undefined) throw usageError(`context "${name}" of the talosconfig has no ${key}`)
     return Buffer.from(value, 'base64').toString()
   }
+
   const nodes = asTexts(chosen.nodes)
   const [only, ...others] = nodes
-  if (node === undefined && others.length > 0)
+  if (node === undefined && others.length > 0) {
     throw usageError(`context "${name}" has ${nodes.length} nodes`, `--node: ${nodes.join(', ')}`)
+  }
+
   const wanted = node ?? only
   const endpoints = asTexts(chosen.endpoints)
-  if (endpoints.length === 0 && wanted === undefined)
+  if (endpoints.length === 0 && wanted === undefined) {
     throw usageError(
       `context "${name}" has neither endpoints nor nodes`,
       'select a node with --node',
     )
+  }
+
   return {
     endpoints: (endpoints.length > 0 ? endpoints : [wanted!]).map(withPort),
     // A node that is called directly needs no proxy.
@@ -65,13 +71,15 @@ function contextOf(text: string, context: string | undefined): { name: string; c
   const contexts = asRecord(config.contexts)
   const name = context ?? textOf(config, 'context') ?? ''
   const names = Object.keys(contexts)
-  if (!Object.hasOwn(contexts, name))
+  if (!Object.hasOwn(contexts, name)) {
     throw usageError(
       `the talosconfig has no context "${name}"`,
       names.length === 0
         ? 'the file defines no contexts'
         : `available contexts: ${names.join(', ')}`,
     )
+  }
+
   return { name, chosen: asRecord(contexts[name]) }
 }
 

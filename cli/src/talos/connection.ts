@@ -15,7 +15,6 @@ import { parse } from 'yaml'
 import type { TalosTarget } from './config.ts'
 import { asRecord, type Spec } from './spec.ts'
 
-/** One resource. */
 export interface TalosResource {
   readonly id: string
   readonly spec: Spec
@@ -84,6 +83,7 @@ async function withChannel<T>(
       }))
     },
   }
+
   try {
     return await act(talos)
   } finally {
@@ -100,11 +100,16 @@ async function toArray<T>(stream: AsyncIterable<T>): Promise<T[]> {
 /** Talos also answers PERMISSION_DENIED for a resource type that its version lacks. */
 function explainFailure(error: unknown): never {
   // An endpoint that cannot reach the node looks like a lost connection to the endpoint.
-  if (isCode(error, 'UNAVAILABLE') && error.message.startsWith('lost the connection'))
+  if (isCode(error, 'UNAVAILABLE') && error.message.startsWith('lost the connection')) {
     throw new KeelsonError('UNAVAILABLE', 'the node does not answer', { cause: error.cause })
+  }
+
   if (!isCode(error, 'PERMISSION_DENIED')) throw error
-  if (error.message.includes('is not supported'))
+
+  if (error.message.includes('is not supported')) {
     throw new KeelsonError('UNIMPLEMENTED', error.message)
+  }
+
   throw new KeelsonError(
     'PERMISSION_DENIED',
     'the talosconfig needs the role os:reader to inspect a node, and os:admin to change or reboot it',

@@ -18,15 +18,18 @@ function factsOf(spell: (key: string) => string) {
     [spell('partition_label')]: label,
     [spell('partition_uuid')]: `id-${index}`,
   })
+
   const resources: Readonly<Record<string, readonly Spec[]>> = {
     disks: [{ size: '16384', bus_path: '/pci0000:00/0000:00:05.0/virtio2', transport: 'virtio' }],
     volumes: [partition('2', CEPH_BLOCK, 'ceph block'), partition('1', DATA, 'keelson-fast')],
   }
+
   const view: TalosView = {
     answers: { resources: {} as never, cpus: [], memoryBytes: undefined },
     list: (name) => (resources[name] ?? []).map((spec, at) => ({ id: `sdb${at || ''}`, spec })),
     gap: () => undefined,
   }
+
   return diskFacts(view).disks[0]
 }
 

@@ -51,6 +51,7 @@ export function diskFacts({ list, gap }: Pick<TalosView, 'gap' | 'list'>): DiskF
   const found = list('disks').filter(isPhysical).map(marksOf)
   const partitionsOf = (disk: string) =>
     volumes.filter(({ spec }) => textOf(spec, 'parent') === disk).map(partitionOf)
+
   const identified = identifyDisks(
     found.map((raw) => ({
       raw,
@@ -61,6 +62,7 @@ export function diskFacts({ list, gap }: Pick<TalosView, 'gap' | 'list'>): DiskF
     })),
     gap,
   )
+
   const disks = identified.map(({ uid, identity, serial, wwid, members }): PhysicalDisk => {
     const { raw } = members[0]!
     const { kernelName, spec } = raw
@@ -70,6 +72,7 @@ export function diskFacts({ list, gap }: Pick<TalosView, 'gap' | 'list'>): DiskF
       kernelName === systemDisk
         ? ({ usage: 'OS', signature: 'Talos' } as const)
         : usageOf(kernelName, own?.spec, partitions, gap)
+
     return compact({
       uid,
       identity,
@@ -95,6 +98,7 @@ export function diskFacts({ list, gap }: Pick<TalosView, 'gap' | 'list'>): DiskF
       signature: verdict?.signature ?? '',
     })
   })
+
   noteMissing(disks, gap)
   return { disks }
 }
@@ -106,9 +110,11 @@ function noteMissing(disks: readonly PhysicalDisk[], gap: TalosView['gap']): voi
       .filter(lacks)
       .map(({ kernelName }) => kernelName)
       .join(', ')
+
   const note = (fact: string, names: string, rest = '') => {
     if (names !== '') gap(`disks.${fact}`, `Talos has none for ${names}${rest}`)
   }
+
   const other = ', whose identity and uid differ from those that an agent reports'
   note(
     'serial',
@@ -127,6 +133,7 @@ function noteMissing(disks: readonly PhysicalDisk[], gap: TalosView['gap']): voi
     'startBytes',
     without(({ partitions }) => partitions.some(({ startBytes }) => startBytes === undefined)),
   )
+
   const cut = without(({ model, transport }) => transport === 'SATA' && model?.length === 16)
   if (cut !== '') gap('disks.model', `the kernel keeps 16 characters for ${cut}`)
 }
@@ -186,6 +193,7 @@ function usageOf(
     gap(`disks[${disk}].usage`, `Talos ${seen}; only an agent can see that a disk is free`)
     return undefined
   }
+
   const table = name === 'gpt' ? 'gpt' : name === 'mbr' ? 'dos' : undefined
   return usageByContent(disk, partitions, {
     signatures: name === undefined || table !== undefined ? [] : [name],

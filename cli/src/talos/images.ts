@@ -22,12 +22,15 @@ export interface Schematic {
 /** The schematic with these extensions, such as "siderolabs/drbd". */
 export function schematicOf(extensions: readonly string[]): Schematic {
   const invalid = extensions.find((name) => !/^[a-z][\w.-]*\/[\w.-]+$/.test(name))
-  if (invalid !== undefined)
+  if (invalid !== undefined) {
     throw usageError(`"${invalid}" is not an extension name, such as siderolabs/intel-ucode`)
+  }
+
   const officialExtensions = [...new Set(extensions)].sort()
   const content = {
     customization: extensions.length > 0 ? { systemExtensions: { officialExtensions } } : {},
   }
+
   const yaml = stringify(content, { indent: 4 })
   return { content, yaml, id: createHash('sha256').update(yaml).digest('hex') }
 }
@@ -64,8 +67,10 @@ export interface UpgradeChoice {
 export function chooseInstaller(machine: TalosMachine, choice: UpgradeChoice): Installer {
   const installer = choice.image ?? factoryInstaller(machine, choice)
   const [from, to] = [machine.version, installer.version]
-  if (Math.abs(to.minor - from.minor) > 1)
+  if (Math.abs(to.minor - from.minor) > 1) {
     refuse(`cannot go from ${from.tag} to ${to.tag}; change one minor version at a time`)
+  }
+
   const known = knownExtensions(installer)
   const lost = known ? lostExtensions(machine, known) : []
   if (lost.length > 0) refuse(`${installer.image} lacks the node's extension ${lost.join(' and ')}`)
@@ -75,10 +80,12 @@ export function chooseInstaller(machine: TalosMachine, choice: UpgradeChoice): I
 function factoryInstaller(machine: TalosMachine, choice: UpgradeChoice): Installer {
   const { extensions, factory = IMAGE_FACTORY, platform, secureBoot } = machine
   const schematic = choice.schematic ?? machine.schematic
-  if (schematic === undefined && extensions.length > 0)
+  if (schematic === undefined && extensions.length > 0) {
     refuse(
       'its image is not from the Image Factory; keep its extensions with --image or --schematic',
     )
+  }
+
   const flavor = `${platform}-installer${secureBoot ? '-secureboot' : ''}`
   const { tag } = choice.to ?? machine.version
   return parseInstaller(`${factory}/${flavor}/${schematic ?? schematicOf([]).id}:${tag}`)
@@ -107,6 +114,7 @@ export function runsInstaller(machine: TalosMachine, { schematic, version }: Ins
 export function requireExtensions({ extensions }: TalosMachine, needed: readonly string[]): void {
   const missing = needed.filter((name) => !extensions.includes(name.replace('siderolabs/', '')))
   if (missing.length === 0) return
+
   const kept = extensions.length > 0 ? `, and keep ${extensions.join(', ')} in the schematic` : ''
   refuse(`its image lacks ${missing.join(' and ')}; use talos schematic and talos upgrade${kept}`)
 }

@@ -44,18 +44,22 @@ export function talosInventory(answers: TalosResponses, period: TalosPeriod): Ha
     const gaps: Gap[] = []
     const silent = NOT_TOLD[name]?.replaceAll(' ', ', ')
     if (silent) gaps.push({ path: name, reason: `Talos does not report ${silent}` })
+
     const facts = factsOf({
       answers,
       list(kind) {
         const found = answers.resources[kind]
         if (typeof found !== 'string') return found
+
         gaps.push({ path: name, reason: found })
         return []
       },
       gap: (path, reason) => void gaps.push({ path, reason }),
     })
+
     return buildHardwareSection(name, { facts, gaps, ...period })
   }
+
   return {
     node: hostnameOf(answers),
     collectedAt: period.collectedAt,

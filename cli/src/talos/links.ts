@@ -20,6 +20,7 @@ const KINDS: Readonly<Record<string, LinkKind>> = {
   sit: 'TUNNEL',
   wireguard: 'TUNNEL',
 }
+
 /** Links of guests and pods come and go with them. */
 const GUEST_KINDS = new Set(['veth', 'tun'])
 const DUPLEXES: Readonly<Record<string, LinkDuplex>> = { Full: 'FULL', Half: 'HALF' }
@@ -30,14 +31,17 @@ export function nicFacts({ list, gap }: TalosView): NicFacts {
   const shown = list('links')
     .filter(({ spec }) => !GUEST_KINDS.has(textOf(spec, 'kind') ?? ''))
     .toSorted((a, b) => byName(a.id, b.id))
+
   const nameOf = (index: number | undefined) =>
     index === undefined || index === 0
       ? undefined
       : shown.find(({ spec }) => asWholeNumber(spec, 'index') === index)?.id
+
   const slavesOf = (master: Spec) =>
     shown
       .filter(({ spec }) => asWholeNumber(spec, 'masterIndex') === asWholeNumber(master, 'index'))
       .map(({ id }) => id)
+
   gap('links.permanentMac', 'Talos reports this only for physical adapters')
   return { links: shown.map((link) => describe(link, pci, nameOf, slavesOf)) }
 }
@@ -90,11 +94,14 @@ function describe(
 
 /** Adapters have no kind; a function of an adapter has it in the name of its PCI device. */
 function kindOf(spec: Spec, device: Spec | undefined): LinkKind {
-  if (device !== undefined)
+  if (device !== undefined) {
     return /virtual function/i.test(textOf(device, 'product') ?? '')
       ? 'VIRTUAL_FUNCTION'
       : 'PHYSICAL'
+  }
+
   if (textOf(spec, 'type') === 'loopback') return 'LOOPBACK'
+
   const kind = textOf(spec, 'kind')
   if (kind === undefined && textOf(spec, 'driver') !== undefined) return 'PHYSICAL'
   return KINDS[kind ?? ''] ?? 'VIRTUAL'

@@ -57,6 +57,7 @@ async function readResources(
   async function first(type: string, namespace = 'runtime'): Promise<Spec> {
     return (await talos.list(namespace, type))[0]?.spec ?? {}
   }
+
   const version = parseTalosVersion(tag)
   const [hostname, security, status, extensions, isEtcdHealthy] = await Promise.all([
     first('HostnameStatuses.net.talos.dev', 'network'),
@@ -65,9 +66,11 @@ async function readResources(
     talos.list('runtime', 'ExtensionStatuses.runtime.talos.dev'),
     readEtcdHealth(talos),
   ])
+
   const byName = new Map(
     extensions.map(({ spec }) => [textOf(spec, 'metadata', 'name') ?? '', spec]),
   )
+
   const schematic = byName.get('schematic') ?? {}
   return {
     hostname: textOf(hostname, 'hostname') ?? '',
@@ -120,6 +123,7 @@ export async function hasAgent(talos: TalosConnection): Promise<boolean> {
     await talos.collect(MachineServiceService.list, {
       root: '/var/lib/keelson-agent/identity.json',
     })
+
     return true
   } catch (error) {
     if (KeelsonError.from(error).message.includes('no such file or directory')) return false
@@ -138,10 +142,12 @@ export interface MachineConfigs {
 export async function readMachineConfigs(talos: TalosConnection): Promise<MachineConfigs> {
   const request = { namespace: 'config', type: 'MachineConfigs.config.talos.dev' }
   const configs = await talos.collect(StateService.list, request)
+
   function find(id: string): string | undefined {
     const spec = configs.find(({ resource }) => resource?.metadata?.id === id)?.resource?.spec
     return spec && Buffer.from(MachineConfigSpec.decode(spec.protoSpec).yamlMarshalled).toString()
   }
+
   const active = find('v1alpha1')
   if (!active) throw new KeelsonError('FAILED_PRECONDITION', 'it has no machine configuration')
   return { active, next: find('persistent') ?? active }

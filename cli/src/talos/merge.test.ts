@@ -9,6 +9,7 @@ const ROLE: TalosRole = {
   coordinator: false,
   components: ['kubevirt-cdi', 'opensearch-operator'],
 }
+
 const CRI_PATH = '/etc/cri/conf.d/20-customization.part'
 const merge = (machine: object) =>
   parse(mergeMachineConfig(stringify({ machine }), ROLE).yaml).machine
@@ -22,6 +23,7 @@ it.each(['\n', '\r\n'])('keeps comments, spellings and other documents, with %j'
     'c:\n',
     'd: 12345678901234567890',
   ]
+
   const config = `kind: KubeletConfig
 ---
 machine: # ours
@@ -37,6 +39,7 @@ machine: # ours
 ---
 kind: HostnameConfig
 `
+
   const { changes, yaml } = mergeMachineConfig(config.replaceAll('\n', end), ROLE)
   expect(changes).toEqual(['machine.kernel.modules', 'machine.files', 'machine.sysctls'])
   for (const text of kept) expect(yaml).toContain(text)
@@ -56,6 +59,7 @@ it("keeps the operator's own entries, and drops a second CRI file", () => {
     kernel: { modules: [{ name: 'drbd', parameters: ['minor_count=64'] }] },
     sysctls: { 'vm.max_map_count': '1048576' },
   })
+
   expect(files).toEqual([own, lvm])
   expect(kernel.modules[0].parameters).toEqual(['minor_count=64', 'usermode_helper=disabled'])
   expect(sysctls).toEqual({ 'vm.max_map_count': '1048576' })

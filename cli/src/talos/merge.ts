@@ -35,8 +35,10 @@ const VERBATIM = { schema: 'failsafe', customTags: ['null' as const] }
 export function mergeMachineConfig(yaml: string, role: TalosRole): MergedConfig {
   const documents = parseAllDocuments(yaml, VERBATIM)
   const config = documents.find((document) => document.has('machine'))
-  if (!config || documents.some(({ errors }) => errors.length > 0))
+  if (!config || documents.some(({ errors }) => errors.length > 0)) {
     throw new KeelsonError('FAILED_PRECONDITION', 'its machine configuration cannot be parsed')
+  }
+
   const { machine } = talosPatch(role)
   const patch = parseDocument(stringify({ machine }, { lineWidth: 0 }), VERBATIM)
   const changes: string[] = []
@@ -49,25 +51,32 @@ export function mergeMachineConfig(yaml: string, role: TalosRole): MergedConfig 
     const path = field.split('.')
     const entries = patch.getIn(path) as YAMLSeq<YAMLMap> | undefined
     if (!entries) return
+
     const list = ensureCollection(config, path, new YAMLSeq<YAMLMap>())
     const before: unknown = list.toJS(config)
     for (const wanted of entries.items) {
       const kept = keepOne(list, wanted, key)
       adapt?.(kept, wanted)
     }
+
     if (!isDeepStrictEqual(before, list.toJS(config))) changes.push(field)
   }
 
   mergeList('machine.kernel.modules', 'name', addParameters)
   mergeList('machine.files', 'path', (kept, wanted) => requireSettings(kept, wanted, role))
-  if (!documents.some((document) => document.get('kind') === 'KubeletConfig'))
+
+  if (!documents.some((document) => document.get('kind') === 'KubeletConfig')) {
     mergeList('machine.kubelet.extraMounts', 'destination')
+  }
+
   for (const [name, minimum] of Object.entries(asRecord(machine.sysctls))) {
     const sysctls = ensureCollection(config, ['machine', 'sysctls'], new YAMLMap())
     if (Number(sysctls.get(name)) >= Number(minimum)) continue
+
     sysctls.set(name, patch.getIn(['machine', 'sysctls', name], true))
     changes.push('machine.sysctls')
   }
+
   if (changes.length === 0) return { yaml, changes }
   return {
     yaml: documents.map((document) => document.toString({ lineWidth: 0 })).join(''),
@@ -78,6 +87,7 @@ export function mergeMachineConfig(yaml: string, role: TalosRole): MergedConfig 
 function ensureCollection<T>(config: Document, path: readonly string[], empty: T): T {
   if (path.length > 1) ensureCollection(config, path.slice(0, -1), new YAMLMap())
   if (config.getIn(path) == null) config.setIn(path, empty)
+
   const found = config.getIn(path)
   if (isCollection(found)) return found as T
   throw new KeelsonError(
@@ -92,6 +102,7 @@ function keepOne(list: YAMLSeq<YAMLMap>, wanted: YAMLMap, key: string): YAMLMap 
   const ours = matches.filter((item) => isDeepStrictEqual(essenceOf(item), essenceOf(wanted)))
   const kept = matches.findLast((item) => !ours.includes(item)) ?? ours[0] ?? wanted
   if (kept === wanted) list.add(wanted)
+
   list.items = list.items.filter((item) => item === kept || !ours.includes(item))
   return kept
 }
@@ -105,6 +116,7 @@ function addParameters(kept: YAMLMap, wanted: YAMLMap): void {
   const present = parametersOf(kept)
   const missing = parametersOf(wanted).filter((parameter) => !present.includes(parameter))
   if (missing.length === 0) return
+
   const parameters = new YAMLSeq<string>()
   parameters.items = [...present, ...missing]
   kept.set('parameters', parameters)
@@ -122,6 +134,7 @@ function requireSettings(kept: YAMLMap, wanted: YAMLMap, { kinds }: TalosRole): 
     path === LVM_FILE.path
       ? devices.map((device) => new RegExp(`global_filter[^}]*"r.\\^?/dev/${device}`))
       : [/device_ownership_from_security_context\s*=\s*true/]
+
   const content = String(kept.get('content')).replaceAll(/^\s*#.*/gm, '')
   if (settings.every((setting) => setting.test(content))) return
   throw new KeelsonError(

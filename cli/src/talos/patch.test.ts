@@ -4,6 +4,7 @@ import { parseTalosVersion } from './versions.ts'
 
 describe('the patch of a Talos host', () => {
   const none: TalosRole = { kinds: [], replicated: false, coordinator: false }
+
   const needs = (role: Partial<TalosRole>) => {
     const { extensions, machine } = talosPatch({ ...none, ...role })
     const { kernel, kubelet, files } = machine as Record<string, Record<string, never[]>>

@@ -70,14 +70,18 @@ export function talosPatch({
   if (has('LVM_THIN')) modules.push({ name: 'dm_thin_pool' })
   if (isZfs) modules.push({ name: 'zfs' })
   if (components.includes('kubeovn')) modules.push({ name: 'openvswitch' })
+
   // Talos activates the volume groups that it finds in volumes of any pool kind.
   const files: object[] = [LVM_FILE]
   if (components.includes('kubevirt-cdi')) files.push(CONTAINERD_FILE)
+
   const hasCilium = components.includes('cilium')
   const directories = ['/var/lib/keelson-agent']
   // The chart may choose any node for a coordinator.
-  if (coordinator || components.includes('keelson'))
+  if (coordinator || components.includes('keelson')) {
     directories.push('/var/lib/keelson-coordinator')
+  }
+
   return {
     extensions: [...(replicated ? ['siderolabs/drbd'] : []), ...(isZfs ? ['siderolabs/zfs'] : [])],
     machine: {
@@ -110,8 +114,10 @@ export function patchDocuments(
   version: TalosVersion,
   image: string,
 ): readonly object[] {
-  if (version.minor < 14)
+  if (version.minor < 14) {
     return [{ machine: { ...machine, install: { image } }, ...(cluster && { cluster }) }]
+  }
+
   // From 1.14, these settings have their own documents. KubeletConfig has no extra mounts, which
   // a hostPath volume needs only with a subPath.
   const { kubelet: _, ...rest } = machine

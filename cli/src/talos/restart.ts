@@ -49,8 +49,10 @@ export function createTalosRestart(
     check: (bootId) =>
       cluster.on(address, async (talos) => {
         const machine = await readMachine(talos)
-        if ((await readTalosBootId(talos)) !== bootId)
+        if ((await readTalosBootId(talos)) !== bootId) {
           return `the Talos API at ${address} belongs to a different server`
+        }
+
         return whyUnsafe(cluster, talos, machine, change)
       }),
 
@@ -58,11 +60,14 @@ export function createTalosRestart(
       cluster.on(address, async (talos) => {
         const machine = await readMachine(talos)
         // The response to an earlier request may have been lost.
-        if (LEAVING_STAGES.includes(machine.stage) || (await readTalosBootId(talos)) !== bootId)
+        if (LEAVING_STAGES.includes(machine.stage) || (await readTalosBootId(talos)) !== bootId) {
           return []
+        }
+
         const problem = await whyUnsafe(cluster, talos, machine, change)
         const reasons = problem ? [problem] : await whyNot()
         if (reasons.length > 0) return reasons
+
         before = { ...machine, bootId }
         await change.start(talos)
         return []
@@ -71,11 +76,15 @@ export function createTalosRestart(
     pending: () =>
       cluster.on(address, async (talos) => {
         if ((await readTalosBootId(talos)) === before?.bootId) return 'it has not shut down yet'
+
         const machine = await readMachine(talos)
         if (machine.stage !== 'running') return `Talos is ${machine.stage}`
         if (before) await change.verify?.(machine, talos)
-        if (before?.isEtcdHealthy && !machine.isEtcdHealthy)
+
+        if (before?.isEtcdHealthy && !machine.isEtcdHealthy) {
           return "Kubernetes' etcd is not healthy"
+        }
+
         // Without a CNI plugin, a node is never ready.
         return before?.isReady && !machine.isReady ? 'Talos is not ready' : ''
       }),
@@ -91,22 +100,29 @@ async function whyUnsafe(
 ): Promise<string> {
   if (machine.stage !== 'running') return `Talos is ${machine.stage}`
   if (await isEtcdStarting(talos)) return "Kubernetes' etcd is still starting"
+
   // Read again: its first health check may have ended since `machine` was read.
   const isHealthy = await readEtcdHealth(talos)
   if (isUpgrade && isHealthy === false) return "Kubernetes' etcd is not healthy"
   if (!isHealthy) return ''
+
   const { messages } = await talos.call(MachineServiceService.etcdMemberList, {})
   const members = messages[0]?.members ?? []
-  if (isUpgrade && members.length === 2)
+  if (isUpgrade && members.length === 2) {
     return 'Talos does not upgrade a control plane of two nodes; add a third'
+  }
+
   const voters = members.filter(({ isLearner }) => !isLearner)
   const down: string[] = []
   for (const { hostname, peerUrls } of voters) {
     const address = hostOf(new URL(peerUrls[0]!).host)
     if (!(await cluster.on(address, readEtcdHealth).catch(() => false))) down.push(hostname)
   }
-  if (isUpgrade && down.length > 0)
+
+  if (isUpgrade && down.length > 0) {
     return `Talos upgrades only with all etcd members healthy; bring ${down.join(', ')} back first`
+  }
+
   // With one or two members, no reboot keeps the quorum, and waiting would not help.
   if (down.length === 0 || (voters.length - down.length - 1) * 2 > voters.length) return ''
   return `Kubernetes' etcd would lose quorum; bring ${down.join(', ')} back first`

@@ -25,6 +25,7 @@ export function textOf(spec: Spec, ...keys: readonly string[]): string | undefin
 /** Talos 1.7 wrote "partitionIndex" where later releases write "partition_index". */
 function fieldOf(spec: Spec, key: string): unknown {
   if (Object.hasOwn(spec, key)) return spec[key]
+
   const other = Object.keys(spec).find((name) => spelling(name) === spelling(key))
   return other === undefined ? undefined : spec[other]
 }
@@ -37,6 +38,7 @@ function spelling(key: string): string {
 export function asWholeNumber(spec: Spec, ...keys: readonly string[]): number | undefined {
   const text = textOf(spec, ...keys)
   if (text === undefined || !/^\d+$/.test(text)) return undefined
+
   const value = Number(text)
   return Number.isSafeInteger(value) ? value : undefined
 }

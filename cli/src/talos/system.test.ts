@@ -14,6 +14,7 @@ describe('processors', () => {
       ],
       gap: () => undefined,
     }
+
     const model = { vendor: 'Ampere(R)', modelName: 'Altra Max' }
     expect(cpuFacts(view)).toMatchObject({
       sockets: 1,
@@ -36,6 +37,7 @@ describe('memory', () => {
       list: () => ['A1', 'A2'].map((id) => ({ id, spec: { sizeMiB: '32768', deviceLocator: id } })),
       gap: (path) => gaps.push(path),
     }
+
     expect(memoryFacts(view).installedBytes).toBe(installedBytes)
     expect(gaps).toEqual(installedBytes === undefined ? ['installedBytes'] : [])
   })

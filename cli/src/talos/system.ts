@@ -47,6 +47,7 @@ export function cpuFacts({ answers, list }: TalosView): CpuFacts | undefined {
   const packages = named ? packagesOf(cpus) : list('processors').flatMap(processorOf)
   const sum = (count: (each: CpuPackage) => number) =>
     packages.reduce((total, each) => total + count(each), 0)
+
   const [first] = cpus
   const bits = /(\d+) bits physical, (\d+) bits virtual/.exec(first?.addressSizes ?? '')
   const flags = first?.flags.filter((flag) => cpus.every((cpu) => cpu.flags.includes(flag))) ?? []
@@ -92,6 +93,7 @@ function packagesOf(cpus: readonly CPUInfo[]): readonly CpuPackage[] {
 function processorOf({ spec }: { readonly spec: Spec }, id: number): readonly CpuPackage[] {
   const cores = asWholeNumber(spec, 'coreEnabled') ?? asWholeNumber(spec, 'coreCount')
   if (cores === undefined || cores === 0) return []
+
   const threads = asWholeNumber(spec, 'threadCount') ?? cores
   const vendor = firmwareText(spec, 'manufacturer')
   return [compact({ id, vendor, modelName: firmwareText(spec, 'productName'), cores, threads })]
@@ -121,8 +123,10 @@ export function memoryFacts({ answers, list, gap }: TalosView): MemoryFacts {
       }),
     ]
   })
+
   const known = dimms.length > 0
   if (!known) gap('dimms', 'the firmware of this host describes no memory module')
+
   const { memoryBytes: totalBytes = Number.POSITIVE_INFINITY } = answers
   const moduleBytes = dimms.reduce((sum, { sizeBytes = 0 }) => sum + sizeBytes, 0)
   const isPlain = moduleBytes * USABLE_PART <= totalBytes
@@ -130,6 +134,7 @@ export function memoryFacts({ answers, list, gap }: TalosView): MemoryFacts {
     const sizes = `${formatSize(moduleBytes)}, of which the kernel uses ${formatSize(totalBytes)}`
     gap('installedBytes', `the modules have ${sizes}: some are persistent memory`)
   }
+
   return compact({
     totalBytes: answers.memoryBytes,
     installedBytes: known && isPlain ? moduleBytes : undefined,
@@ -152,6 +157,7 @@ export function pciFacts({ list, gap }: TalosView): PciFacts {
       driver: textOf(spec, 'driver'),
     })
   })
+
   gap('devices.class', 'Talos reports class and subclass, but not the programming interface')
   const isDisplay = (device: PciDevice) => device.class?.startsWith('0x03') ?? false
   return {
@@ -166,9 +172,11 @@ export function osFacts({ list, gap }: TalosView): OsFacts {
     const [first] = list(name)
     return first && textOf(first.spec, key)
   }
+
   const version = only('version', 'version')
   const loaded = new Set(list('modules').map(({ id }) => id))
   gap('modules', 'Talos lists loaded modules, without their version; others may be built in')
+
   const [time] = list('time')
   return compact({
     hostname: only('hostname', 'hostname'),

@@ -16,8 +16,11 @@ export interface TalosVersion {
 export function parseTalosVersion(text: string): TalosVersion {
   const [, bare, major, minor, patch] = /^v?((\d+)\.(\d+)\.(\d+)(-[\w.-]+)?)$/.exec(text) ?? []
   if (!bare) throw usageError(`"${text}" is not a Talos version, such as v1.13.9`)
-  if (major !== '1' || Number(minor) < OLDEST_MINOR || Number(minor) > NEWEST_MINOR)
+
+  if (major !== '1' || Number(minor) < OLDEST_MINOR || Number(minor) > NEWEST_MINOR) {
     throw usageError(`Talos v${bare} is not supported; use 1.${OLDEST_MINOR} to 1.${NEWEST_MINOR}`)
+  }
+
   return { tag: `v${bare}`, minor: Number(minor), patch: Number(patch) }
 }
 

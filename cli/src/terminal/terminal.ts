@@ -46,12 +46,14 @@ export interface Terminal {
 async function* keysOf(signal: AbortSignal): AsyncGenerator<Uint8Array> {
   const { stdin } = process
   if (stdin.isTTY) stdin.setRawMode(true)
+
   try {
     for await (const [data] of on(stdin, 'data', { signal, close: ['end'] })) yield data
   } catch (error) {
     if (!signal.aborted) throw error
   } finally {
     if (stdin.isTTY) stdin.setRawMode(false)
+
     stdin.pause()
   }
 }
@@ -86,8 +88,10 @@ export function processTerminal(signal: AbortSignal): Terminal {
       terminal: true,
     })
     if (isSecret) process.stderr.write(question)
+
     // In raw mode Ctrl-C is an ordinary key, which only the line reader receives.
     lines.once('SIGINT', () => process.kill(process.pid, 'SIGINT'))
+
     // Ctrl-D ends the input without a line: no answer.
     const ended = new Promise<string>((resolve) => lines.once('close', () => resolve('')))
     try {

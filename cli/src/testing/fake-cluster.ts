@@ -107,8 +107,10 @@ export async function createFakeCluster(): Promise<FakeCluster> {
     ipAddresses: ['127.0.0.1'],
     validForMs: 3_600_000,
   })
+
   const caPath = join(directory, 'ca.pem')
   await writeFile(caPath, authority.certificatePem)
+
   const server = createServer({
     listen: '127.0.0.1:0',
     certificates: createCertificateSource(authority.certificatePem, certificate),
@@ -129,12 +131,15 @@ export async function createFakeCluster(): Promise<FakeCluster> {
       decode: PlacementReport.decode,
     },
   })
+
   const fake = { services: {} as FakeServices }
-  for (const [name, service] of Object.entries(SERVICES))
+  for (const [name, service] of Object.entries(SERVICES)) {
     server.serve(
       service,
       delegating(service, () => fake.services[name as keyof FakeServices]),
     )
+  }
+
   const address = `127.0.0.1:${await server.listen()}`
   const env = { KEELSON_SERVER: address, KEELSON_CA: caPath, KEELSON_TOKEN: TOKEN }
   return Object.assign(fake, {
@@ -147,6 +152,7 @@ export async function createFakeCluster(): Promise<FakeCluster> {
         ...options,
         env: { ...env, ...options.env },
       })
+
       const list = typeof words === 'string' ? words.split(' ').filter(Boolean) : words
       const code = await runCli(list, terminal)
       return { code, ...terminal.output }
@@ -165,6 +171,7 @@ function delegating(service: object, current: () => object | undefined) {
     if (typeof found === 'function') return found
     throw new KeelsonError('UNIMPLEMENTED', `the test has no ${name}`)
   }
+
   return Object.fromEntries(
     Object.entries(service).map(([name, method]) => [
       name,

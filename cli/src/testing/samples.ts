@@ -94,6 +94,7 @@ export function replicatedVolume(
     outOfSyncBytes: 0n,
     ...views[node]?.peers?.[peer],
   })
+
   return sampleVolume('data', {
     spec: { sizeBytes: 20n * GIB, replicas: 2, storageClass: 'gold' },
     status: {
@@ -234,7 +235,6 @@ export function sampleOperation(name = 'op-1', phase?: OperationPhase): Operatio
   })
 }
 
-/** An event. */
 export function sampleEvent(sequence: bigint, reason = 'VolumeCreated'): Event {
   return Event.fromPartial({
     sequence,
@@ -259,6 +259,7 @@ export function sampleHardware(node = 'n1'): HardwareInventory {
     gaps,
     collectedAt: new Date(NOW_MS - 12_000),
   })
+
   return HardwareInventory.fromPartial({
     node,
     sections: [

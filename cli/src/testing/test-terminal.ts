@@ -37,6 +37,7 @@ export function createTestTerminal(options: TestTerminalOptions = {}): TestTermi
       options.onOutput?.(output, () => abort.abort())
     },
   })
+
   return {
     output,
     stdout: stream('stdout'),

@@ -58,6 +58,7 @@ describe('values of flags', () => {
     const nodes = flag.texts('name', 'nodes')
     expect(nodes.parse('n2, n3', nodes.parse('n1', nodes.absent))).toEqual(['n1', 'n2', 'n3'])
     expect(() => nodes.parse('n1,,n2', [])).toThrow('empty')
+
     const kinds = flag.choices(['FILE', 'FILE_THIN'], 'kinds')
     expect(kinds.parse('FILE,FILE_THIN', [])).toEqual(['FILE', 'FILE_THIN'])
     expect(() => kinds.parse('FILE,LVM', [])).toThrow('"LVM" is not one of')

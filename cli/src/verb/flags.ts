@@ -100,8 +100,10 @@ export function wholeNumber(
 ) {
   return valueFlag(placeholder, summary, (value) => {
     const number = Number(value)
-    if (!/^-?\d+$/.test(value) || number < least || number > most)
+    if (!/^-?\d+$/.test(value) || number < least || number > most) {
       throw usageError(`"${value}" is not a whole number from ${least} to ${most}`)
+    }
+
     return number
   })
 }
@@ -114,8 +116,10 @@ export function decimal(
 ) {
   return valueFlag(placeholder, summary, (value) => {
     const number = Number(value)
-    if (!/^\d+(\.\d+)?$/.test(value) || number < least || number > most)
+    if (!/^\d+(\.\d+)?$/.test(value) || number < least || number > most) {
       throw usageError(`"${value}" is not a number from ${least} to ${most}`)
+    }
+
     return number
   })
 }

@@ -73,7 +73,9 @@ export function liveOutput<T>(session: Session, columns: readonly Column<T>[]): 
  * that end, so it is no error.
  */
 export function streamEnd({ givenTimeoutMs }: Session): AbortSignal {
-  if (givenTimeoutMs === undefined || givenTimeoutMs > LONGEST_TIMER_MS)
+  if (givenTimeoutMs === undefined || givenTimeoutMs > LONGEST_TIMER_MS) {
     return new AbortController().signal
+  }
+
   return AbortSignal.timeout(givenTimeoutMs)
 }

@@ -31,6 +31,7 @@ export function CreateAppMenu() {
   const who = useIdentity().value
   const { error, value } = useQuery(listAppKinds, {}, { everyMs: LOOK_MS })
   const [isChoosing, setChoosing] = useState(false)
+
   const load = async (kind: string): Promise<Form<Named>> => {
     const { appKind } = await callApi(getAppKind, { kind })
     return {
@@ -38,8 +39,10 @@ export function CreateAppMenu() {
       row: { meta: { name: kind } },
     }
   }
+
   if (error && value) return <State tone="warn">Showing stale data: {error.message}</State>
   if (!value) return null
+
   const hindrance = whyForbidden(who, 'ApplyApp')
   const kinds = value.appKinds.filter(({ forTenants }) => forTenants || who?.tenant === undefined)
   return (
@@ -77,14 +80,17 @@ export function CreateAppMenu() {
 /** Edits an app. Its spec may contain passwords, so it is fetched only on demand. */
 export function EditAppButton({ of }: { readonly of: App }) {
   const hindrance = whyForbidden(useIdentity().value, 'ApplyApp')
+
   const load = async (): Promise<Form<App>> => {
     const named = appRequestFields(of)
     const [{ app }, { appKind }] = await Promise.all([
       callApi(getApp, { ...named, withSpec: true }),
       callApi(getAppKind, { kind: named.kind }),
     ])
+
     return { action: editAppAction(appKind!), row: app! }
   }
+
   return (
     <button
       type="button"

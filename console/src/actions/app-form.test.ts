@@ -42,7 +42,9 @@ it('writes what was changed, and leaves the rest as it is', () => {
   const values = Object.fromEntries(
     fieldsOfSchema(SCHEMA, spec).map(({ initial = '', name }) => [name, initial]),
   )
+
   expect(applyFormToSpec(SCHEMA, spec, values)).toEqual(spec)
+
   const changed = { ...values, replicas: '4', 'backup.enabled': 'yes', topics: 'a\n\nb\n' }
   expect(applyFormToSpec(SCHEMA, spec, { ...changed, users: '{"ann": {}}', size: '' })).toEqual({
     replicas: 4,

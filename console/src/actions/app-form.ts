@@ -25,6 +25,7 @@ const IDLE = 'Does nothing'
 function leavesOf({ properties = {} }: Schema, path: readonly string[] = []): readonly Leaf[] {
   return Object.entries(properties).flatMap(([name, schema]) => {
     if (schema.description?.startsWith(IDLE)) return []
+
     const here = [...path, name]
     return schema.properties ? leavesOf(schema, here) : [{ path: here, schema }]
   })
@@ -83,8 +84,10 @@ export function applyFormToSpec(schema: Schema, spec: Spec, values: Values): Spe
     const name = leaf.path.join('.')
     const text = values[name]
     if (text === undefined || text === initialOf(leaf, spec)) continue
+
     put(result, leaf.path, valueIn(leaf.schema, name, text))
   }
+
   return result
 }
 
@@ -93,8 +96,11 @@ function put(target: Record<string, unknown>, path: readonly string[], value: un
   if (rest.length > 0) {
     target[name] ??= {}
     put(target[name] as Record<string, unknown>, rest, value)
-  } else if (value === undefined) delete target[name]
-  else target[name] = value
+  } else if (value === undefined) {
+    delete target[name]
+  } else {
+    target[name] = value
+  }
 }
 
 /** Undefined takes the default. What is no number goes as it is: Kubernetes says what is wrong. */
@@ -104,6 +110,7 @@ function valueIn(schema: Schema, name: string, text: string): unknown {
   if (kind === 'lines') return text.split('\n').filter((line) => line.trim() !== '')
   if (text.trim() === '') return schema.type === 'string' && kind === 'text' ? '' : undefined
   if (kind === 'data') return dataIn(name, text)
+
   const isNumber = schema.type === 'integer' || schema.type === 'number'
   return isNumber && !Number.isNaN(Number(text)) ? Number(text) : text
 }

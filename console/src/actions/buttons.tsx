@@ -28,20 +28,27 @@ export function ActionButtons<Row extends Managed>({
 }) {
   const who = useIdentity().value
   const [isExpanded, setExpanded] = useState(false)
+
   const hindranceOf = (action: Action<Row>) => {
     if (action.isForOne && rows.length > 1) return `One ${noun} at a time`
+
     const there = action.isElsewhere && rows.find(({ meta }) => meta.kubernetes !== undefined)
     if (there) return `${there.meta.name} is managed by Kubernetes: edit it there`
     return whyForbidden(who, action.method)
   }
+
   const take = (action: Action<Row>) => {
     const hindrance = hindranceOf(action)
-    if (hindrance === undefined)
+    if (hindrance === undefined) {
       openAction({ action, rows, noun, onClose: (isDone) => isDone && onDone?.() })
-    else toast(hindrance)
+    } else {
+      toast(hindrance)
+    }
   }
+
   const offered = actions.filter(({ appliesTo }) => !appliesTo || rows.some(appliesTo))
   const others = offered.slice(shown)
+
   const buttonOf = (action: Action<Row>): JSX.Element => {
     const hindrance = hindranceOf(action)
     return (
@@ -57,6 +64,7 @@ export function ActionButtons<Row extends Managed>({
       </button>
     )
   }
+
   return (
     <div class="actions">
       {offered.slice(0, shown).map(buttonOf)}

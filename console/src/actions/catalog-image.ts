@@ -10,12 +10,14 @@ const POLL_MS = 1_000
 export const useBootImageOptions: UseOptions = (values) => {
   const existing = useImageOptions(values)?.map((option) => ({ ...option, sets: { catalog: '' } }))
   if (!existing || values.source !== 'image') return existing
+
   const names = new Set(existing.map(({ value }) => localName(value)))
   const offered = IMAGE_CATALOG.filter(({ name }) => !names.has(name)).map(({ name, title }) => ({
     value: name,
     label: `${title} (download)`,
     sets: { catalog: name },
   }))
+
   return [...existing, ...offered]
 }
 
@@ -27,5 +29,6 @@ export async function importCatalogImage(name: string, signal: AbortSignal): Pro
     signal.throwIfAborted()
     image = (await callApi(getImage, { name })).image
   }
+
   if (image?.status.phase !== 'Ready') throw new Error(`image ${name}: ${image?.status.message}`)
 }

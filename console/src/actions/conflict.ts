@@ -37,8 +37,10 @@ export function writeIfUnchanged<Result>(
 ): Promise<Result> {
   return retryOnConflict(async () => {
     const latest = await read()
-    if (!latest || JSON.stringify(latest.spec) !== JSON.stringify(spec))
+    if (!latest || JSON.stringify(latest.spec) !== JSON.stringify(spec)) {
       throw new Error(`${noun} ${meta.name} was changed after this form was opened; open it again`)
+    }
+
     return write(latest.meta.resourceVersion)
   })
 }

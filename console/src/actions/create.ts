@@ -47,6 +47,7 @@ export const CREATE_VOLUME: Action<Managed> = {
       tenant: tenant ?? '',
       dryRun,
     })
+
     return placed(name, placementReport)
   },
 }

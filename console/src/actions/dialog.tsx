@@ -38,18 +38,22 @@ export function ActionDialog<Row extends Managed>(props: ActionDialogProps<Row>)
     things,
     isDoing,
   )
+
   const checked = dryRun?.outcomes
   useEffect(() => () => abort.abort(), [abort])
   useLayoutEffect(() => {
     if (done) footer.current?.querySelector<HTMLElement>('.button')?.focus()
   }, [done])
+
   const onClose = () => props.onClose(done !== undefined)
 
   const about =
     things.length === 1 ? (things[0]?.meta.name ?? '') : countWithNoun(things.length, noun)
+
   const title = [action.title, action.target ?? about]
     .filter(Boolean)
     .join(action.title.includes(' ') ? ': ' : ' ')
+
   const possible = checked?.filter(({ isWell }) => isWell).map(({ row }) => row) ?? []
   const word = things.length === 1 ? (things[0]?.meta.name ?? '') : String(possible.length)
   const incomplete = `To continue, fill in or correct: ${invalid.map(({ label }) => label).join(', ')}.`
@@ -63,20 +67,25 @@ export function ActionDialog<Row extends Managed>(props: ActionDialogProps<Row>)
           : action.loses && confirmed.trim() !== word
             ? `Type ${word} to confirm the data loss.`
             : undefined
+
   const act = async () => {
     touch(...fields.map(({ name }) => name))
     if (invalid[0]) focusField(invalid[0].name)
     if (!dryRun || hindrance !== undefined || isDoing) return
+
     setDoing(true)
+
     const context = { signal: abort.signal, requestId, onProgress, onSecret }
     setDone(await runAll(action, possible, dryRun.values, false, context))
     refetchQueries()
   }
+
   const backToForm = () => {
     setDone(undefined)
     setDoing(false)
     onProgress(undefined)
   }
+
   const isMade = done?.every(({ isWell }) => isWell) && action.makes
   const made = isMade ? subjectHref(isMade(values)) : undefined
   return (

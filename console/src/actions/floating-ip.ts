@@ -42,9 +42,11 @@ export const useGatewayOptions: UseOptions = (values) =>
 async function plan({ add, remove, router: name }: FloatingIpChange) {
   const { meta, spec } = (await callApi(getRouter, { name })).router!
   if (!spec.exit) throw new Error(`router ${name} has no external network; edit the router first`)
+
   const kept = spec.exit.floatingAddresses.filter(
     (one) => one.virtualMachine !== remove?.virtualMachine,
   )
+
   const exit = { ...spec.exit, floatingAddresses: add ? [...kept, add] : kept }
   return { name, spec: { ...spec, exit }, expectedResourceVersion: meta.resourceVersion }
 }
@@ -55,10 +57,12 @@ async function changeFloatingIp(change: FloatingIpChange, dryRun: boolean): Prom
     callApi(updateRouter, { ...(await plan(change)), dryRun }),
   )
   if (!change.add) return `no longer reaches ${change.remove?.virtualMachine}`
+
   const vm = localName(change.add.virtualMachine)
   const assigned = router?.status.floatingAddresses.find(
     (one) => localName(one.virtualMachine) === vm,
   )
+
   return `${assigned?.address} reaches ${vm}`
 }
 
@@ -68,6 +72,7 @@ async function floatingIpCommand(change: FloatingIpChange): Promise<string> {
   const all = spec.exit.floatingAddresses.map(({ address, virtualMachine }) =>
     address ? `${virtualMachine}=${address}` : virtualMachine,
   )
+
   return cli('router update', [name], { 'floating-ip': all.length > 0 ? all : 'none' })
 }
 

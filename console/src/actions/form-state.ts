@@ -22,7 +22,6 @@ interface DryRun<Row> {
   readonly command: string
 }
 
-/** The state of an open form. */
 export interface FormState<Row> {
   readonly fields: readonly Field[]
   readonly values: Values
@@ -48,6 +47,7 @@ export function useFormState<Row extends Managed>(
     ...initialValues(fields),
     ...action.preset,
   }))
+
   const [touched, setTouched] = useState<ReadonlySet<string>>(new Set())
   const submitted = useMemo(() => submittedValues(fields, values), [fields, values])
   const found = validateFields(fields, values)
@@ -58,8 +58,10 @@ export function useFormState<Row extends Managed>(
   const blamed =
     refusal &&
     fields.find((field) => isVisible(field, values) && field.errorPattern?.test(refusal.words))
-  if (refusal && blamed)
+  if (refusal && blamed) {
     errors[blamed.name] = [refusal.words.replace(/^spec\.\S+: /, ''), ...refusal.lines].join('; ')
+  }
+
   return {
     fields,
     values,
@@ -80,7 +82,9 @@ function useDryRun<Row extends Managed>(
   const [last, setLast] = useState<DryRun<Row>>()
   useEffect(() => {
     if (isPaused) return undefined
+
     const abort = new AbortController()
+
     const check = async (): Promise<void> => {
       const outcomes = await runAll(action, rows, values, true, { signal: abort.signal })
       const passed = outcomes.filter(({ isWell }) => isWell)
@@ -88,14 +92,18 @@ function useDryRun<Row extends Managed>(
         passed.map(async ({ row }) => action.commandOf?.(row, values)),
       ).catch(() => [])
       if (abort.signal.aborted) return
+
       setLast({ values, outcomes, command: commands.filter(Boolean).join('\n') })
       if (rows.length === 1 && passed.length === 0) timer = setTimeout(check, RETRY_MS)
     }
+
     let timer = setTimeout(check, last ? DEBOUNCE_MS : 0)
+
     return () => {
       clearTimeout(timer)
       abort.abort()
     }
   }, [action, rows, values, isPaused])
+
   return last?.values === values ? last : undefined
 }

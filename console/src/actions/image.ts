@@ -142,8 +142,10 @@ export const CREATE_IMAGE: Action<Managed> = {
         spec: { sha256, private: isPrivate(values) },
         dryRun,
       })
+
       return `${name}: from ${file.name}, ${bytes(file.size)}`
     }
+
     const source = catalog ? { catalog } : volume ? { volume } : { url, ...checksumOf(checksum) }
     await callApi(createImage, {
       name,
@@ -151,6 +153,7 @@ export const CREATE_IMAGE: Action<Managed> = {
       spec: { ...source, private: isPrivate(values) },
       dryRun,
     })
+
     return `${name}: from ${catalog || volume || url}`
   },
 }

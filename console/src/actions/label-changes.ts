@@ -17,6 +17,7 @@ export function parseLabels(text = ''): Labels {
       if (value === undefined || rest.length > 0) throw new Error(`"${entry}" is not key=value`)
       return [key, value]
     })
+
   return checkLabels(Object.fromEntries(entries))
 }
 
@@ -36,14 +37,17 @@ export function withMembership(
 ): Labels {
   const labelsOf = (selectors: readonly string[]): Labels =>
     parseLabels(selectors.filter(isEqualitySelector).join())
+
   const removed = labelsOf(leave)
   const kept = Object.entries(labels).filter(([key]) => !Object.hasOwn(removed, key))
   const result = { ...Object.fromEntries(kept), ...labelsOf(join) }
   const matches = (selector: string): boolean => parseSelector(selector)(result)
   const conflict = join.find((selector) => !matches(selector)) ?? leave.find(matches)
-  if (conflict !== undefined)
+  if (conflict !== undefined) {
     throw new Error(
       `the security group that selects ${conflict} conflicts with another chosen group`,
     )
+  }
+
   return result
 }

@@ -28,9 +28,11 @@ export function labelsAction(
     const setLabels = Object.fromEntries(
       Object.entries(wanted).filter(([key, value]) => labels[key] !== value),
     )
+
     const removeLabels = Object.keys(labels).filter((key) => !Object.hasOwn(wanted, key))
     return { setLabels, removeLabels }
   }
+
   return {
     title: 'Edit labels',
     done: 'updated',
@@ -52,6 +54,7 @@ export function labelsAction(
         ...removeLabels.map((key) => `loses the label ${key}`),
       ]
       if (effects.length === 0) return 'is unchanged'
+
       await callApi(updateLabels, { kind, name: row.meta.name, setLabels, removeLabels, dryRun })
       return effects.join(', ')
     },

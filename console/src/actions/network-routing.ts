@@ -25,6 +25,7 @@ export function routingFields(spec: NetworkSpec | undefined): readonly Field[] {
   const isOverlay = ({ kind }: Values): boolean => (spec?.kind ?? kind) === 'Geneve'
   const isRouted = (values: Values): boolean =>
     !isOverlay(values) && listOf(values.routedRanges).length > 0
+
   const usesBgp = (values: Values): boolean => isRouted(values) && values.bgp === 'yes'
   const { bgp } = spec ?? {}
   const peers = bgp?.peers.map(({ address, asn }) => ({ address, asn: String(asn) }))
@@ -106,11 +107,12 @@ export function routingFields(spec: NetworkSpec | undefined): readonly Field[] {
 
 /** The spec fields that `routingFields` set. */
 export function routingSpec(values: Values, spec: NetworkSpec | undefined): object {
-  if ((spec?.kind ?? values.kind) === 'Geneve')
+  if ((spec?.kind ?? values.kind) === 'Geneve') {
     return {
       ipv6From: values.ipv6From || (spec?.ipv6From ? '' : null),
       slaac: values.slaac === 'yes' || null,
     }
+  }
 
   const routedRanges = listOf(values.routedRanges)
   if (routedRanges.length === 0 || values.bgp !== 'yes') return { routedRanges, bgp: null }
@@ -122,6 +124,7 @@ export function routingSpec(values: Values, spec: NetworkSpec | undefined): obje
     bfd: values.bfd === 'yes',
     multihop: values.multihop === 'yes',
   }
+
   return { routedRanges, bgp }
 }
 

@@ -28,6 +28,7 @@ const useKindOptions: UseOptions = () => {
     { value: 'Flat', label: 'External, untagged', disabled },
   ]
 }
+
 const isPhysical = ({ kind }: Values): boolean => kind !== 'Geneve'
 
 /** Immutable, so only a new network has these fields. */
@@ -57,6 +58,7 @@ const SUBNET_COLUMNS: readonly Field[] = [
   { name: 'dhcp', label: 'DHCP', kind: 'choice', options: ['on', 'off'], initial: 'on' },
   { name: 'dns', label: 'DNS servers', kind: 'text', when: ({ dhcp }) => dhcp === 'on' },
 ]
+
 const FIRST_SUBNET: Values = { cidr: '10.1.0.0/24', gateway: '10.1.0.1', dhcp: 'on' }
 
 const subnetRow = ({ cidr, dhcp, gateway }: Subnet): Values => ({

@@ -52,6 +52,7 @@ const START_MAINTENANCE: Action<Node> = {
       maintenanceUntil = 0,
       steps,
     } = await callApi(drainNode, { name, keepReplicas: true, dryRun })
+
     return [
       `${countWithNoun(steps.length, 'VM')} to move.`,
       `Replicas stay, and are not rebuilt before ${formatDateTime(maintenanceUntil)} UTC.`,
@@ -91,6 +92,7 @@ const CONFIRM_OFF: Action<Node> = {
       reason,
       dryRun,
     })
+
     const waiting = `; ${countWithNoun(waitingVolumes.length, 'volume')} must wait because only this node has the latest data`
     return `${countWithNoun(releasedVolumes.length, 'volume')} can be used elsewhere, ${countWithNoun(virtualMachines.length, 'VM')} can be moved${waitingVolumes.length > 0 ? waiting : ''}`
   },
@@ -128,6 +130,7 @@ const DELETE: Action<Node> = {
       expectedUid: uid,
       dryRun,
     })
+
     return `leaves ${countWithNoun(degradedVolumes.length, 'volume')} degraded; lost volumes: ${lostVolumes.join(', ') || 'none'}`
   },
 }

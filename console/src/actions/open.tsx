@@ -6,13 +6,16 @@ import { ActionDialog, type ActionDialogProps } from './dialog.tsx'
 export function openAction<Row extends Managed>(props: ActionDialogProps<Row>): void {
   const opener = document.activeElement
   const root = document.body.appendChild(document.createElement('div'))
+
   const close = (isDone: boolean): void => {
     removeEventListener('hashchange', leave)
     render(null, root)
     root.remove()
     if (opener instanceof HTMLElement) opener.focus()
+
     props.onClose(isDone)
   }
+
   const leave = (): void => close(false)
   addEventListener('hashchange', leave)
   render(<ActionDialog {...props} onClose={close} />, root)

@@ -16,12 +16,15 @@ export async function runAll<Row extends Named>(
 ): Promise<readonly Outcome<Row>[]> {
   const outcomes: Outcome<Row>[] = []
   const queue = rows.entries()
+
   const work = async () => {
     for (const [index, row] of queue) {
       if (dryRun && context.signal.aborted) return
+
       outcomes[index] = await outcomeOf(action, row, values, dryRun, context)
     }
   }
+
   await Promise.all(Array.from({ length: ABREAST }, work))
   return outcomes
 }

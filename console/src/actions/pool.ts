@@ -112,11 +112,13 @@ export const CREATE_POOL: Action<Managed> = {
       const [url, thumbprint] = line.split('=')
       return { url, thumbprint }
     })
+
     const encryption = unlocking ? { tpm: unlocking === 'TPM', tang: servers } : undefined
     const spec = { node, kind, path, disks: linesOf(disks), encryption }
     const { diskPlans } = await callApi(createStoragePool, { name, spec, dryRun })
     const unusable = diskPlans.find(({ problem }) => problem)
     if (unusable) throw new Error(`${unusable.disk}: ${unusable.problem}`)
+
     const plans = diskPlans.map(({ action, disk }) => `${disk} ${action}`).join('; ')
     return `${name}: ${plans || `uses ${path} on ${node}`}`
   },
@@ -192,6 +194,7 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
         expectedUid: meta.uid,
         dryRun,
       })
+
       return 'is given up with its replicas and snapshots; replicated volumes are rebuilt elsewhere'
     },
   },

@@ -21,6 +21,7 @@ export function protectionActions(kind: 'vm' | 'volume'): readonly Action<Protec
       await (kind === 'vm'
         ? callApi(protectVirtualMachine, request)
         : callApi(protectVolume, request))
+
       return enabled ? 'cannot be deleted until it is unprotected' : 'can be deleted'
     },
   }))

@@ -4,6 +4,7 @@ import type { Field, Values } from './action.ts'
 
 const hint = "Leave empty to share the parent's quota."
 const GIB = 2 ** 30
+
 const sizeOf = (sizeBytes: number | undefined) => {
   if (sizeBytes === undefined) return ''
   return sizeBytes % GIB === 0 ? `${sizeBytes / GIB}GiB` : `${sizeBytes}B`

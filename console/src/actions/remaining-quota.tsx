@@ -10,8 +10,10 @@ export function RemainingQuota({ values }: { readonly values: Values }): JSX.Ele
   const on = ['tenant', 'vm', 'volume', 'image', 'router']
   const tenant = useQuery(getTenant, name ? { name } : undefined, { on }).value?.tenant
   if (!tenant) return null
+
   const { cpuMillis, memoryBytes, outsideAddresses, storageBytes, virtualMachines } =
     tenant.status.available
+
   const amounts = [
     cpuMillis !== undefined && countWithNoun(cpuMillis / 1000, 'vCPU'),
     memoryBytes !== undefined && `${bytes(memoryBytes)} memory`,
@@ -19,5 +21,6 @@ export function RemainingQuota({ values }: { readonly values: Values }): JSX.Ele
     virtualMachines !== undefined && countWithNoun(virtualMachines, 'VM'),
     outsideAddresses !== undefined && countWithNoun(outsideAddresses, 'external IP'),
   ]
+
   return <p class="dim">Remaining quota: {amounts.filter(Boolean).join(', ') || 'unlimited'}</p>
 }

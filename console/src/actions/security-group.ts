@@ -94,6 +94,7 @@ function ruleOf({ direction, peers, ports, protocol }: Values): object {
   const { cidrs = [], groups = [] } = Object.groupBy(listOf(peers), (peer) =>
     /[.:]/.test(peer) ? 'cidrs' : 'groups',
   )
+
   return { direction, protocol, ...parsePorts(ports), cidrs, groups }
 }
 
@@ -154,7 +155,6 @@ const FORM: ResourceForm<SecurityGroup, GetSecurityGroupResponse> = {
   },
 }
 
-/** Creates a security group. */
 export const CREATE_SECURITY_GROUP: Action<Managed> = createAction(FORM)
 
 /** Actions on existing security groups. */

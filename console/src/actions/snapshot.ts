@@ -5,7 +5,6 @@ import { bytes } from '../format.ts'
 import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
 
-/** All of them. */
 export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
   {
     title: 'Restore',

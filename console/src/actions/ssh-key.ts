@@ -22,8 +22,9 @@ export const PUBLIC_KEYS_FIELD: Field = {
   errorPattern: /ssh_keys|public_key/i,
   validate(text) {
     // Checked here, so that the dry run never sends a private key.
-    if (/PRIVATE KEY|PuTTY-User-Key-File/.test(text))
+    if (/PRIVATE KEY|PuTTY-User-Key-File/.test(text)) {
       throw new Error('This is a private key. Paste the .pub file instead')
+    }
   },
 }
 

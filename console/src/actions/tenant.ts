@@ -5,7 +5,6 @@ import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { applyFormToQuota, quotaFields } from './quota.ts'
 
-/** All of them. */
 export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
   {
     title: 'Change quota',
@@ -28,6 +27,7 @@ export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
         expectedResourceVersion,
         dryRun,
       })
+
       return "fits within the parent's quota; existing resources are kept"
     },
   },

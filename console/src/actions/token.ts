@@ -74,7 +74,6 @@ export const CREATE_JOIN_TOKEN: Action<Managed> = {
   },
 }
 
-/** Revokes a join token. */
 export const REVOKE_JOIN_TOKEN: Action<Managed> = {
   title: 'Revoke',
   done: 'revoked',

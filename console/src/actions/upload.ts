@@ -35,11 +35,13 @@ export async function uploadFile(
     try {
       const { receivedBytes, sha256 } = await callApi(uploadImageFile, request, signal)
       if (sha256) return sha256
+
       offsetBytes = receivedBytes
       retries = 0
     } catch (error) {
       const isUnreachable = error instanceof ApiCallError && error.code === CODE.unavailable
       if (!isUnreachable || ++retries > MAX_RETRIES) throw error
+
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS))
     }
   }

@@ -19,6 +19,7 @@ function plan({ meta, status }: VirtualMachine, values: Values) {
       .slice(0, 1)
       .map(({ volume }) => ({ ...LOCALITY, target: 'Volume', names: [volume] })),
   ]
+
   return {
     create: { name, tenant, spec: { ...volumeSpecOf(values, size), rules: { affinities } } },
     attach: { name: disk, volume: qualifiedName(tenant, name), mode: '' },
@@ -33,6 +34,7 @@ async function refuseExisting(name: string): Promise<void> {
     if (error instanceof ApiCallError && error.code === CODE.notFound) return
     throw error
   }
+
   throw new Error(`volume ${name} already exists; attach it, or choose another name`)
 }
 
@@ -57,6 +59,7 @@ export const ADD_DISK: Action<VirtualMachine> = {
     const { attach, create } = plan(vm, values)
     await refuseExisting(attach.volume)
     await callApi(createVolume, { ...create, dryRun })
+
     try {
       if (!dryRun) await ATTACH_VOLUME.run(vm, attach, false, context)
     } catch (cause) {
@@ -65,6 +68,7 @@ export const ADD_DISK: Action<VirtualMachine> = {
         { cause },
       )
     }
+
     return `${vm.meta.name} gets the new volume ${create.name}, which is kept if the VM is deleted`
   },
 }

@@ -186,6 +186,7 @@ async function disksOf(values: Values): Promise<readonly object[]> {
       : { newVolume: { spec: { ...volumeSpecOf(values, size), ...content } } }),
     ...(emulated && { bus: 'Sata' }),
   })
+
   const disks = [disk('root', values, source === 'image' ? { image } : {})]
   if (source === 'iso') {
     // Second in the boot order: the installer runs only while the boot disk is empty.
@@ -193,6 +194,7 @@ async function disksOf(values: Values): Promise<readonly object[]> {
     const size = String(Math.max(sizeBytes, MIB))
     disks.push({ ...disk('cdrom', { size }, { image }), bus: 'Sata', readOnly: true })
   }
+
   return [...disks, ...rowsOf(values.disks).map((row, index) => disk(`disk${index + 1}`, row))]
 }
 
@@ -236,6 +238,7 @@ async function requestOf(values: Values) {
       },
     }),
   }
+
   return {
     name,
     tenant,
@@ -244,7 +247,6 @@ async function requestOf(values: Values) {
   }
 }
 
-/** Creates a VM. */
 export const CREATE_VM: Action<Managed> = {
   title: 'New VM',
   done: 'created',
@@ -266,10 +268,13 @@ export const CREATE_VM: Action<Managed> = {
     const values = await withDefaults(given)
     const { catalog = '', name, router } = values
     if (router) await assignFloatingIp(values, true)
+
     if (needsImport(values)) {
       if (dryRun) return `${name}: is checked and placed after ${catalog} has been downloaded`
+
       await importCatalogImage(catalog, signal)
     }
+
     const { placementReport, loginWarning, migrationWarning } = await callApi(
       createVirtualMachine,
       {
@@ -278,11 +283,13 @@ export const CREATE_VM: Action<Managed> = {
         dryRun,
       },
     )
+
     const placement = placementReport?.summary ?? `${values.cpus} vCPU, ${values.memory}`
     const summary = [`${name}: ${placement}`, migrationWarning, loginWarning]
       .filter(Boolean)
       .join('; ')
     if (!router || dryRun) return summary
+
     try {
       return `${summary}; ${await assignFloatingIp(values, false)} reaches ${name}`
     } catch (cause) {

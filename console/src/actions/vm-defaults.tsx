@@ -17,6 +17,7 @@ export function DefaultsAndQuota({ values }: { readonly values: Values }): JSX.E
     defaults.network ? `network ${defaults.network}` : 'no network',
     countWithNoun(defaults.sshKeys.length, 'saved SSH key'),
   ]
+
   return (
     <>
       {parts && <p class="dim">Defaults: {parts.join(', ')}</p>}

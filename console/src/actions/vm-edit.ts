@@ -55,6 +55,7 @@ function specAction({ describe, patch, ...action }: SpecEdit): Action<VirtualMac
       // `apply` merges list items by name.
       const namesOf = (devices: readonly Device[]): Device[] =>
         devices.map((one) => ({ name: one.name }))
+
       const outline = { disks: namesOf(spec.disks), interfaces: namesOf(spec.interfaces) }
       return applyCommand('VirtualMachine', { name, tenant }, patch(outline, values))
     },
@@ -63,6 +64,7 @@ function specAction({ describe, patch, ...action }: SpecEdit): Action<VirtualMac
       await retryOnConflict(async () => {
         const { meta, spec } = (await callApiJson<VmJson>(getVirtualMachine, { name }))
           .virtualMachine
+
         await callApi(updateVirtualMachine, {
           name,
           spec: { ...spec, ...patch(spec, values) },
@@ -70,6 +72,7 @@ function specAction({ describe, patch, ...action }: SpecEdit): Action<VirtualMac
           dryRun,
         })
       })
+
       return describe(values)
     },
   }
@@ -87,8 +90,10 @@ export function deviceNameField(prefix: string, devices: readonly Device[] = [])
     initial: `${prefix}${index}`,
     validate(name) {
       checkName('device', name)
-      if (devices.some((device) => device.name === name))
+
+      if (devices.some((device) => device.name === name)) {
         throw new Error(`The VM already has ${name}`)
+      }
     },
   }
 }
@@ -209,6 +214,7 @@ export const ADD_INTERFACE: Action<VirtualMachine> = specAction({
       ipAddresses: listOf(addresses),
       limitBitsPerSecond: limitOf(limit),
     }
+
     return { interfaces: [...interfaces, added] }
   },
   describe: ({ name, network }) => `gets the interface ${name} on ${network}`,

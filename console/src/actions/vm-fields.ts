@@ -19,6 +19,7 @@ const PRESETS: readonly Option[] = [
 export function computeFields(cpus: string, memory: string): readonly Field[] {
   const initial =
     PRESETS.find(({ sets }) => sets?.cpus === cpus && sets.memory === memory)?.value ?? ''
+
   const sets = { preset: '' }
   return [
     {

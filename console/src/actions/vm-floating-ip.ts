@@ -19,6 +19,7 @@ async function externalNetwork({ networks, router: name = '' }: Values): Promise
       `router ${name} needs the VM on one of its networks: ${spec.networks.join(', ')}`,
     )
   }
+
   return spec.exit?.network ?? ''
 }
 
@@ -52,12 +53,14 @@ export async function assignFloatingIp(values: Values, dryRun: boolean): Promise
       `floating IP ${name} exists for another VM or network; create the VM without one, and add it afterward`,
     )
   }
+
   await callApi(updateFloatingIp, {
     name: meta.name,
     spec: { ...spec, virtualMachine },
     expectedResourceVersion: meta.resourceVersion,
     dryRun,
   })
+
   return status.address
 }
 

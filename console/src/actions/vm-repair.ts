@@ -20,6 +20,7 @@ const IMAGE_FIELD: Field = {
   useOptions: (values) => useBootImageOptions({ ...values, source: 'image' }),
   errorPattern: /\bimage "/,
 }
+
 const KEYS_FIELD: Field = {
   name: 'keys',
   label: 'SSH public keys',
@@ -27,6 +28,7 @@ const KEYS_FIELD: Field = {
   hint: "One per line. Leave empty to use the VM's keys.",
   errorPattern: /ssh_keys/,
 }
+
 const FORCE_FIELD: Field = { name: 'force', label: 'Power off without a shutdown', kind: 'flag' }
 
 const bootsOwnDisk = ({ meta, status }: VirtualMachine): boolean =>
@@ -60,8 +62,10 @@ function withImport(run: Action<VirtualMachine>['run']): Action<VirtualMachine>[
     const { catalog, image } = values
     if (catalog && catalog === image) {
       if (dryRun) return `is checked after ${catalog} has been downloaded`
+
       await importCatalogImage(catalog, context.signal)
     }
+
     return run(vm, values, dryRun, context)
   }
 }
@@ -156,6 +160,7 @@ const REINSTALL: Action<VirtualMachine> = {
       requestId,
       dryRun,
     })
+
     const losses = deletedVolumes.map((volume) => `volume ${volume} is deleted`)
     return withDeletedSnapshots(
       [`gets a new boot disk with ${image}`, ...losses].join('; '),
@@ -164,7 +169,6 @@ const REINSTALL: Action<VirtualMachine> = {
   }),
 }
 
-/** All of them. */
 export const REPAIR_ACTIONS: readonly Action<VirtualMachine>[] = [
   RESET_PASSWORD,
   RESCUE,

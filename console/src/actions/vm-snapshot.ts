@@ -39,6 +39,7 @@ export const SNAPSHOT_VM: Action<VirtualMachine> = {
       virtualMachine: meta.name,
       dryRun,
     })
+
     return `${name}: ${countWithNoun(vmSnapshot?.status.disks.length ?? 0, 'disk')} of ${meta.name} at one point in time`
   },
 }
@@ -89,6 +90,7 @@ function cloneAction<Row extends Managed>(sourceOf: (row: Row) => CloneSource): 
         start: start === 'yes',
         dryRun,
       })
+
       const outcome = `${name}: a copy of ${row.meta.name} with new addresses and a new cloud-init identity`
       return [outcome, ...notes].join('; ')
     },
@@ -125,6 +127,7 @@ export const VM_SNAPSHOT_ACTIONS: readonly Action<VmSnapshot>[] = [
         dryRun,
         requestId,
       })
+
       return `${meta.name}: data that ${spec.virtualMachine} wrote after ${formatDateTime(meta.createdAt)} UTC is lost`
     },
   },

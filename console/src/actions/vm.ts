@@ -56,10 +56,12 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
         leaveSnapshots: leave === 'yes',
         dryRun,
       }
+
       const { placementReport, virtualMachine, warnings } = await callApi(
         moveVirtualMachine,
         question,
       )
+
       const target = virtualMachine?.status.targetNode || virtualMachine?.status.node
       const summary = placementReport?.summary || `from ${status.node || 'no node'} to ${target}`
       return [summary, ...warnings].join('; ')

@@ -42,14 +42,17 @@ const sharedNode =
     const hint = options.length === 0 ? 'No node has a replica of all the selected volumes.' : ''
     return { name, label, kind: 'choice', options, initial: options[0] ?? '', hint }
   }
+
 const toNode: Field = {
   name: 'to',
   label: 'To node',
   kind: 'host',
   hint: 'Leave empty to let the scheduler choose.',
 }
+
 const place = (report: PlacementReport | undefined, otherwise: string) =>
   report?.summary || otherwise
+
 const stampNow = () => new Date().toISOString().slice(0, 16).replace(/\D/g, '')
 /** Names have 63 characters at most. */
 const nameWith = (name: string, end: string) =>
@@ -109,6 +112,7 @@ const move: Action<Volume> = {
       dryRun,
       requireDetached: true,
     }
+
     const { deletions, placementReport } = await callApi(moveReplica, question)
     return withDeletedSnapshots(place(placementReport, `away from ${from}`), deletions)
   },
@@ -171,6 +175,7 @@ const migrate: Action<Volume> = {
       leaveSnapshots: leave === 'yes',
       dryRun,
     }
+
     const { summary, warnings } = await callApi(migrateVolume, request)
     return [summary, ...warnings].join('; ')
   },

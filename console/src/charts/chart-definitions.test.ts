@@ -15,10 +15,12 @@ it('has a chart for each thing that is told, and none for the others', () => {
     series('memory.totalBytes', 400, 400),
     series('memory.availableBytes', 300, 100),
   ])
+
   const told = found.map(({ points, title, write }) => [
     title,
     points.map((one) => write(one.value)),
   ])
+
   expect(told).toEqual([
     ['Memory in use', ['25 %', '75 %']],
     ['Power', ['212 W', '1.25 kW']],
@@ -31,6 +33,7 @@ it('shows the warmest disk of each time, also where one of them told nothing', (
     series('disks[a].temperatureCelsius', 30, 44),
     series('disks[b].temperatureCelsius', 35),
   ])
+
   expect(disks?.points.map(({ value }) => value)).toEqual([35, 44])
 })
 
@@ -39,17 +42,21 @@ it('has the readings of volumes, pools and machines', () => {
     selectCharts({ kind, name: 'a/data' }, told).map(
       ({ points, title, write }) => `${title}: ${write(points[0]!.value)}`,
     )
+
   expect(written('volume', series('allocatedBytes', 2 ** 30))).toEqual(['Written: 1 GiB'])
+
   const pool = [series('freeBytes', 2 ** 40), series('totalBytes', 3 * 2 ** 40)]
   expect(written('pool', ...pool, series('promisedBytes', 2 ** 41))).toEqual([
     'Written in data: 2 TiB',
     'Provisioned in data: 2 TiB',
   ])
+
   const used = [
     series('used.cpuMillis', 700),
     series('disks.readBytesPerSecond', 3 * 2 ** 20),
     series('reserved.cpuMillis', 1_500),
   ]
+
   expect(written('vm', series('running', 1), ...used)).toEqual([
     'Running: yes',
     'CPUs busy: 0.7',

@@ -3,7 +3,6 @@ import type { ReadingPoint, ReadingSeries } from '@keelson/shared/model'
 import { bytes, percent, roundedNumber, watts } from '../format.ts'
 import { summedRate } from './rates.ts'
 
-/** One chart. */
 export interface ChartDefinition {
   readonly title: string
   readonly points: readonly ReadingPoint[]
@@ -33,6 +32,7 @@ export function selectCharts(
 ): readonly ChartDefinition[] {
   const pointsOf: PointsOf = (isWanted) =>
     series.filter(({ name }) => isWanted(name)).map(({ points }) => points)
+
   return KINDS[subject.kind](pointsOf, subject)
     .filter(({ points }) => points.length > 0)
     .map((chart) => ({ ...chart, isBinary: chart.write === bytes || chart.write === rate }))
@@ -93,6 +93,7 @@ function ofNode(pointsOf: PointsOf, { links = [] }: ChartSubject): readonly Char
       pointsOf((name) => counters.includes(name)),
       uptime,
     )
+
   const traffic = (title: string, counter: string): ChartDefinition => ({
     title,
     fromZero: true,
@@ -146,7 +147,9 @@ function ofNode(pointsOf: PointsOf, { links = [] }: ChartSubject): readonly Char
 /** The highest value of each time. */
 function highest(all: readonly (readonly ReadingPoint[])[]): readonly ReadingPoint[] {
   const byTime = new Map<number, number>()
-  for (const { time, value } of all.flat())
+  for (const { time, value } of all.flat()) {
     byTime.set(time, Math.max(value, byTime.get(time) ?? value))
+  }
+
   return [...byTime].sort(([a], [b]) => a - b).map(([time, value]) => ({ time, value }))
 }

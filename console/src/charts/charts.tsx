@@ -22,6 +22,7 @@ const PERIODS: readonly Period[] = [
   { word: 'week', title: 'Week', seconds: 7 * 24 * 3_600 },
   { word: '5-weeks', title: '5 weeks', seconds: 35 * 24 * 3_600 },
 ]
+
 const MOST_EVENTS = 100
 
 /**
@@ -99,6 +100,7 @@ interface DrawnProps {
 function Drawn({ events, intervalMs, periodMs, series, subject, until }: DrawnProps) {
   const measured = selectCharts(subject, series)
   if (measured.length === 0) return <p class="dim">No metrics for this period.</p>
+
   const [from, to] = [until - periodMs, until]
   const inside = events.filter(({ time }) => time >= from)
   return (
@@ -128,8 +130,10 @@ interface ChartProps {
 function Chart({ events, from, intervalMs, of, to }: ChartProps) {
   const place = useRef<HTMLDivElement>(null)
   const plot = useRef<Plot>(undefined)
+
   /** The coordinator was upgraded under the page and has other files now. */
   const [isLost, setLost] = useState(false)
+
   /** What the pointer is on. */
   const [pointed, setPointed] = useState<number>()
   const data = { ...of, events, from, intervalMs, to }
@@ -141,17 +145,20 @@ function Chart({ events, from, intervalMs, of, to }: ChartProps) {
     import('./plot.ts').then(
       ({ createPlot }) => {
         if (isOver || !place.current) return
+
         plot.current = createPlot(place.current, setPointed)
         plot.current.draw(newest.current)
       },
       () => setLost(true),
     )
+
     return () => {
       isOver = true
       plot.current?.remove()
     }
   }, [])
   useEffect(() => plot.current?.draw(data), [of.points, events, from, to])
+
   const { title, write } = of
   const last = of.points.at(-1)
   const shown = pointed === undefined ? last : nearest(of.points, pointed, intervalMs)

@@ -27,6 +27,7 @@ const BINARY_STEPS = Array.from({ length: 53 }, (_, power) => 2 ** power)
 const DECIMAL_STEPS = Array.from({ length: 12 }, (_, index) => index - 3).flatMap((power) =>
   [1, 2, 5].map((digit) => Number(`${digit}e${power}`)),
 )
+
 const DAY_MS = 86_400_000
 /** Charts with the same key show the same time under the pointer. */
 const TOGETHER = 'page'
@@ -41,10 +42,12 @@ export function createPlot(place: HTMLElement, onPoint: (time: number | undefine
     ticks: { show: false },
     font: `11px ${style().fontFamily}`,
   }
+
   const write = (time: number) =>
     data && data.to - data.from > DAY_MS
       ? formatDateTime(time * 1_000).slice(5, 10)
       : clock(time * 1_000).slice(0, 5)
+
   const plot = new uPlot(
     {
       width: place.clientWidth,
@@ -91,14 +94,18 @@ export function createPlot(place: HTMLElement, onPoint: (time: number | undefine
     [[], []],
     place,
   )
+
   const resized = new ResizeObserver(() =>
     plot.setSize({ width: place.clientWidth, height: HEIGHT }),
   )
+
   resized.observe(place)
+
   // Colours are read when it is drawn.
   const repaint = () => plot.redraw(false)
   const theme = new MutationObserver(repaint)
   theme.observe(document.documentElement, { attributeFilter: ['data-theme'] })
+
   const system = matchMedia('(prefers-color-scheme: dark)')
   system.addEventListener('change', repaint)
   return {
@@ -130,6 +137,7 @@ function withGaps({ from, intervalMs, points, to }: PlotData): uPlot.AlignedData
 function rangeOf(data: PlotData | undefined, least: number, most: number): [number, number] {
   if (least === null || most === null) return [0, 1]
   if (data?.fromZero) return [0, most > 0 ? most * 1.15 : 1]
+
   const room = Math.max(1, (most - least) * 0.2)
   return [least - room, most + room]
 }
@@ -140,6 +148,7 @@ const alone: uPlot.Series.Points.Filter = (self, series, _show, gaps) => {
   const found = [...values.keys()].filter(
     (index) => isThere(index) && !isThere(index - 1) && !isThere(index + 1),
   )
+
   return gaps === null && found.length === 0 ? null : found
 }
 
@@ -149,13 +158,16 @@ function drawEvents(
   { borderColor, caretColor }: CSSStyleDeclaration,
 ): void {
   ctx.save()
+
   for (const { time, type } of events) {
     const x = Math.round(valToPos(time / 1_000, 'x', true))
     if (x < bbox.left || x > bbox.left + bbox.width) continue
+
     const [colour, width] = type === 'Warning' ? [caretColor, 2] : [borderColor, 1]
     ctx.fillStyle = colour
     ctx.fillRect(x, bbox.top, width * devicePixelRatio, bbox.height)
   }
+
   ctx.restore()
 }
 

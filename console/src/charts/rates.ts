@@ -25,5 +25,6 @@ export function summedRate(
       sums.set(time, (sums.get(time) ?? 0) + (value - before.value) / seconds)
     }
   }
+
   return [...sums].sort(([a], [b]) => a - b).map(([time, value]) => ({ time, value }))
 }

@@ -19,17 +19,22 @@ export function Action({
   readonly why?: string | undefined
 }) {
   const [state, setState] = useState<'busy' | ApiCallError>()
+
   const act = async () => {
     if (why !== undefined || state === 'busy') return
+
     setState('busy')
+
     try {
       toast(await run())
       setState(undefined)
     } catch (error) {
       setState(error instanceof ApiCallError ? error : new ApiCallError(2, String(error)))
     }
+
     refetchQueries()
   }
+
   return (
     <span class="action">
       <button

@@ -7,11 +7,13 @@ export function lazy<Props extends object>(
   load: () => Promise<ComponentType<Props>>,
 ): ComponentType<Props> {
   let Loaded: ComponentType<Props> | undefined
+
   return function Lazy(props: Props) {
     const redraw = useRedraw()
     const [hasFailed, setFailed] = useState(false)
     useLayoutEffect(() => {
       if (Loaded) return
+
       load().then(
         (component) => {
           Loaded = component
@@ -20,6 +22,7 @@ export function lazy<Props extends object>(
         () => setFailed(true),
       )
     }, [redraw])
+
     if (Loaded) return <Loaded {...props} />
     if (!hasFailed) return <p class="wait title">…</p>
     return (

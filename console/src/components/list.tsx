@@ -16,7 +16,6 @@ import { usePageKeys } from './keys.ts'
 import { useStableRows } from './stable-rows.ts'
 import { ROW_PX, scrollOffsetToReveal, visibleRowWindow } from './visible-rows.ts'
 
-/** A column of a list. */
 export interface ListColumn<Row, Notes = undefined> {
   readonly title: string
   readonly width: string
@@ -64,6 +63,7 @@ export function List<Row extends Named, Listed extends PagedListResponse, Notes>
     viewPx,
     root.current?.scrollTop ?? 0,
   )
+
   const rows = useRows(source, question, { first, end })
   const notes = props.useNotes(rows.known)
   const still = useStableRows(rows)
@@ -86,6 +86,7 @@ export function List<Row extends Named, Listed extends PagedListResponse, Notes>
     const top = view ? scrollOffsetToReveal(place, total, viewPx, view.scrollTop) : undefined
     if (view && top !== undefined) view.scrollTop = top
   }
+
   usePageKeys((key) => {
     const row = still.at(at)
     if (key === 'j') step(1)
@@ -93,17 +94,21 @@ export function List<Row extends Named, Listed extends PagedListResponse, Notes>
     if (key === 'x' && row) onPick(row)
     if (key === 'Enter' && row) location.hash = hrefOf(row)
   })
+
   const onKeyDown = (event: KeyboardEvent) => {
     const by = STEPS[event.key]
     if (by === undefined || total === 0) return
+
     event.preventDefault()
     step(by)
   }
+
   const onClick = (event: MouseEvent) => {
     const target = event.target as Element
     const place = Number(target.closest<HTMLElement>('[data-place]')?.dataset.place ?? -1)
     const row = still.at(place)
     if (!row) return
+
     setCursor({ name: row.meta.name, place })
     if (event.ctrlKey || event.metaKey || target.closest('.tick')) onPick(row)
     else location.hash = hrefOf(row)
@@ -141,6 +146,7 @@ export function List<Row extends Named, Listed extends PagedListResponse, Notes>
             isPicked: row !== undefined && isPicked(row),
             isOpen: row?.meta.name === chosen,
           }
+
           const slot = place % slots
           return drawn(slot, [row, notes, columns, ...Object.values(state)], () => (
             <Line key={slot} {...state} row={row} notes={notes} columns={columns} />
@@ -154,9 +160,11 @@ export function List<Row extends Named, Listed extends PagedListResponse, Notes>
 /** Lines whose parts are the same are not drawn again: only a few are new while one scrolls. */
 function useDrawn() {
   const lines = useRef(new Map<number, readonly [parts: readonly unknown[], line: JSX.Element]>())
+
   return (slot: number, parts: readonly unknown[], draw: () => JSX.Element): JSX.Element => {
     const before = lines.current.get(slot)
     if (before?.[0].every((part, index) => part === parts[index])) return before[1]
+
     const line = draw()
     lines.current.set(slot, [parts, line])
     return line

@@ -14,8 +14,11 @@ export function QueryView<Value>({
   readonly children: (value: Value) => ComponentChildren
 }) {
   if (value !== undefined) return <>{children(value)}</>
-  if (!error)
+
+  if (!error) {
     return <p class={computes ? 'wait computes' : 'wait'}>{computes ? 'Calculating…' : '…'}</p>
+  }
+
   return (
     <div class="refusal" role="alert">
       <p>{error.message}</p>

@@ -22,9 +22,11 @@ export function useStableRows<Row extends Named>(rows: Rows<Row>): StableRows<Ro
   const redraw = useRedraw()
   const { key } = rows
   const held = useRef<{ readonly key: string; readonly places: Map<number, Row> }>(undefined)
+
   const holdAnew = () => {
     held.current = { key, places: new Map() }
   }
+
   if (held.current && held.current.key !== key) holdAnew()
   return {
     hold() {
@@ -37,6 +39,7 @@ export function useStableRows<Row extends Named>(rows: Rows<Row>): StableRows<Ro
     },
     scrolled() {
       if (held.current) holdAnew()
+
       redraw()
     },
     placeOf(name) {
@@ -48,6 +51,7 @@ export function useStableRows<Row extends Named>(rows: Rows<Row>): StableRows<Ro
       const places = held.current?.places
       const before = places?.get(place)
       if (before) return rows.named(before.meta.name)?.row ?? before
+
       const row = rows.at(place)
       if (row) places?.set(place, row)
       return row

@@ -24,12 +24,14 @@ const SHAPES: Readonly<Record<Tone, JSX.Element>> = {
 /** The shape alone; with a label it says what it means, without one the text beside it does. */
 export function Glyph({ label, tone }: { readonly tone: Tone; readonly label?: string }) {
   const kind = `glyph ${tone}`
-  if (label === undefined)
+  if (label === undefined) {
     return (
       <svg class={kind} viewBox="0 0 12 12" aria-hidden="true">
         {SHAPES[tone]}
       </svg>
     )
+  }
+
   return (
     <svg class={kind} viewBox="0 0 12 12" role="img" aria-label={label}>
       {SHAPES[tone]}

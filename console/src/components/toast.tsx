@@ -8,6 +8,7 @@ let timer: ReturnType<typeof setTimeout> | undefined
 export function toast(content: ComponentChildren): void {
   const place = document.querySelector('#toast')
   if (!place) return
+
   clearTimeout(timer)
   render(<p class="toast">{content}</p>, place)
   timer = setTimeout(() => render(null, place), SHOWN_MS)

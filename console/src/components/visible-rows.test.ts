@@ -12,6 +12,7 @@ describe.each([0, 1, 19, 20, 1_000, 100_000, 5_000_000])('a list of %i rows', (r
       const scrolledPx = part * farthestPx
       const { end, first, topPx } = visibleRowWindow(rowCount, VIEW_PX, scrolledPx)
       expect(topPx).toBeLessThan(scrolledPx + 1)
+
       const belowPx = topPx + (end - first) * ROW_PX
       expect(belowPx).toBeGreaterThanOrEqual(Math.min(heightPx, scrolledPx + VIEW_PX) - 1)
       expect(end - first).toBeLessThanOrEqual(Math.ceil(VIEW_PX / ROW_PX) + 1)
@@ -28,9 +29,11 @@ describe.each([0, 1, 19, 20, 1_000, 100_000, 5_000_000])('a list of %i rows', (r
     )) {
       const scrolledPx =
         scrollOffsetToReveal(row, rowCount, VIEW_PX, farthestPx / 2) ?? farthestPx / 2
+
       const { end, first, topPx } = visibleRowWindow(rowCount, VIEW_PX, scrolledPx)
       expect(row).toBeGreaterThanOrEqual(first)
       expect(row).toBeLessThan(end)
+
       const y = topPx + (row - first) * ROW_PX
       expect(y).toBeGreaterThan(scrolledPx - 1)
       expect(y + ROW_PX).toBeLessThan(scrolledPx + VIEW_PX + 1)

@@ -38,6 +38,7 @@ export function scrollOffsetToReveal(
   const { heightPx, topPx, first } = visibleRowWindow(rowCount, viewPx, scrolledPx)
   const y = topPx + (row - first) * ROW_PX
   if (y >= scrolledPx && y + ROW_PX <= scrolledPx + viewPx) return undefined
+
   const allPx = rowCount * ROW_PX
   const beforePx = y < scrolledPx ? row * ROW_PX : (row + 1) * ROW_PX - viewPx
   return (Math.max(0, beforePx) / Math.max(1, allPx - viewPx)) * (heightPx - viewPx)

@@ -16,19 +16,24 @@ export async function followChanges(): Promise<never> {
   addEventListener(SIGNED_IN, () => {
     retryMs = RETRY_MS.first
   })
+
   for (;;) {
     let isSignedOut = false
     const over = new AbortController()
     let silence: ReturnType<typeof setTimeout> | undefined
+
     const onSign = () => {
       clearTimeout(silence)
       silence = setTimeout(() => over.abort(), SILENT_MS)
     }
+
     onSign()
+
     try {
       for await (const { kinds } of follow(watchChanges, {}, over.signal, onSign)) {
         connection.isWell()
         retryMs = RETRY_MS.first
+
         // Changes before the first response are unknown.
         invalidateQueries(kinds.length > 0 ? kinds : undefined)
       }
@@ -37,6 +42,7 @@ export async function followChanges(): Promise<never> {
       if (isSignedOut) connection.isSignedOut()
       else connection.isLost()
     }
+
     clearTimeout(silence)
     retryMs = Math.min(retryMs, isSignedOut ? RETRY_MS.longestSignedOut : RETRY_MS.longest)
     await pause(retryMs)
@@ -49,8 +55,10 @@ function pause(ms: number): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>()
   const over = new AbortController()
   const timer = setTimeout(resolve, ms)
-  for (const name of ['focus', 'online', SIGNED_IN])
+  for (const name of ['focus', 'online', SIGNED_IN]) {
     addEventListener(name, () => resolve(), { signal: over.signal })
+  }
+
   return promise.then(() => {
     clearTimeout(timer)
     over.abort()

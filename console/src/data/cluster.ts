@@ -52,6 +52,7 @@ export function useFailureImpact() {
   return mapQueryResult(answer, ({ checks }) => {
     const ofKind = (label: string) =>
       checks.filter(({ guarantee }) => guarantee.failureDomain === label)
+
     return { racks: ofKind(RACK_LABEL), hosts: ofKind('') }
   })
 }
@@ -72,6 +73,7 @@ export function useRemainingCapacity() {
       newVolumes: [{ sizeBytes: diskGib * GIB, replicas: 2 }],
     },
   }))
+
   const on = ['node', 'pool', 'volume', 'vm']
   return useQuery(getCapacity, { flavors }, { on, isLater: true })
 }

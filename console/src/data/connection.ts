@@ -15,6 +15,7 @@ const listeners = new Set<() => void>()
 
 function set(next: Connection): void {
   if (next.lostAt === state.lostAt && next.isSignedOut === state.isSignedOut) return
+
   state = next
   for (const listener of listeners) listener()
 }
@@ -33,5 +34,6 @@ export function useConnection(): Connection {
     listeners.add(redraw)
     return () => void listeners.delete(redraw)
   }, [redraw])
+
   return state
 }

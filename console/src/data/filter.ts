@@ -32,22 +32,31 @@ export function parseFilter(text: string, grammar: FilterGrammar): Filter {
   const where: string[] = []
   const names: string[] = []
   for (const part of partsOf(text)) {
-    if (/^label:.+=/.test(part)) where.push(part.replace('label:', 'meta.labels.'))
-    else if (/[=<>]/.test(part)) where.push(part)
-    else if (part.includes(':')) {
+    if (/^label:.+=/.test(part)) {
+      where.push(part.replace('label:', 'meta.labels.'))
+    } else if (/[=<>]/.test(part)) {
+      where.push(part)
+    } else if (part.includes(':')) {
       const condition = conditionOf(part, grammar)
-      if (condition === undefined)
+      if (condition === undefined) {
         return {
           nameFilter: '',
           where: [],
           problem: `Unknown filter ${part}. ${suggestFilterTerms(grammar)}`,
         }
+      }
+
       where.push(condition)
-    } else names.push(part.toLowerCase())
+    } else {
+      names.push(part.toLowerCase())
+    }
   }
+
   const [nameFilter = '', ...more] = names
-  if (more.length > 0)
+  if (more.length > 0) {
     return { nameFilter, where, problem: 'The filter accepts only one name substring.' }
+  }
+
   return { nameFilter, where }
 }
 
@@ -57,6 +66,7 @@ function conditionOf(part: string, { fields, is }: FilterGrammar): string | unde
   const value = rest.join(':')
   const find = <T>(known: Readonly<Record<string, T>>, name: string) =>
     Object.hasOwn(known, name) ? known[name] : undefined
+
   // Saved links may still have the earlier term "host".
   const field = find(fields, word) ?? (word === 'host' ? fields.node : undefined)
   const condition =
@@ -78,6 +88,7 @@ export function suggestFilterTerms({ fields, is }: FilterGrammar): string {
     ...Object.keys(is).map((word) => `is:${word}`),
     ...Object.keys(fields).map((word) => `${word}:`),
   ]
+
   return `Available filters: ${words.join(', ')}.`
 }
 
@@ -104,6 +115,7 @@ export function filterToCliCommand(
 ): string {
   const quoted = (text: string) =>
     /^[\w.:=/-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
+
   return [
     `keelson ${noun} list`,
     nameFilter && `--match=${quoted(nameFilter)}`,

@@ -17,5 +17,6 @@ export function whyForbidden(
 
   const limit =
     who.tenant === undefined ? `the role ${who.role}` : `a token of tenant ${who.tenant}`
+
   return `${who.user} has ${limit}, which does not permit this action`
 }

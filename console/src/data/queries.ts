@@ -76,6 +76,7 @@ function entryOf(
   const key = `${method.path} ${JSON.stringify(question)}`
   const known = entries.get(key)
   if (known) return known
+
   const entry: Entry = {
     method,
     question,
@@ -87,6 +88,7 @@ function entryOf(
     isAsking: false,
     timer: undefined,
   }
+
   entries.set(key, entry)
   return entry
 }
@@ -99,6 +101,7 @@ function tell(entry: Entry, answer: Partial<QueryResult<unknown>>): void {
 /** Refetches an entry if it is due and being displayed. */
 function refresh(entry: Entry, isNow = false): void {
   if (entry.isAsking || document.hidden || entry.listeners.size === 0) return
+
   clearTimeout(entry.timer)
   const waitMs = isNow ? 0 : entry.nextAt - Date.now()
   if (waitMs > 0) entry.timer = setTimeout(() => refresh(entry), waitMs)
@@ -119,15 +122,19 @@ async function fetchAnswer(entry: Entry): Promise<void> {
   const began = Date.now()
   entry.isStale = false
   entry.isAsking = true
+
   const first = dependence.isLater ? 0 : 1
   firstCount += first
+
   let costMs = 0
   try {
     const asked = await callApiTimed(method, question).finally(() => {
       firstCount -= first
       if (first > 0) firstAt = Date.now()
+
       entry.isAsking = false
     })
+
     costMs = asked.costMs
     const { error: _, ...answer } = entry.answer
     entry.answer = answer
@@ -135,20 +142,26 @@ async function fetchAnswer(entry: Entry): Promise<void> {
   } catch (error) {
     const refusal =
       error instanceof ApiCallError ? error : new ApiCallError(CODE.invalid, String(error))
+
     tell(entry, { error: refusal })
     if (refusal.code === CODE.signedOut) connection.isSignedOut()
     if (refusal.code === CODE.unavailable) entry.isStale = true
   }
+
   const tookMs = Date.now() - began
   const wishedMs = Math.max(SOONEST_MS, costMs * REST, tookMs * REST_OF_HELPERS)
   const restMs = Math.min(LONGEST_REST_MS, wishedMs)
   entry.nextAt = Date.now() + restMs
+
   // Who may not know something may not know it later either.
   if (entry.answer.error?.code === CODE.denied) return
+
   if (dependence.everyMs !== undefined) {
     clearTimeout(entry.timer)
     entry.timer = setTimeout(() => refresh(entry), Math.max(restMs, dependence.everyMs))
-  } else if (entry.isStale) refresh(entry)
+  } else if (entry.isStale) {
+    refresh(entry)
+  }
 }
 
 const UNASKED: QueryResult<never> = { at: 0, again: () => undefined }
@@ -164,32 +177,42 @@ export function useQuery<Question extends object, Value>(
   const redraw = useRedraw()
   const shown = useRef<unknown>(undefined)
   const entry = question && entryOf(method as Method<object, unknown>, question, dependence)
+
   // Asked before anything is painted, which takes as long as an answer.
   useLayoutEffect(() => {
     if (!entry) return undefined
+
     entry.listeners.add(redraw)
     if (entry.isStale) refresh(entry)
+
     return () => {
       entry.listeners.delete(redraw)
       setTimeout(() => forget(entry), KEPT_MS)
     }
   }, [entry, redraw])
+
   const { answer } = entry ?? { answer: UNASKED }
   if (answer.value !== undefined) shown.current = answer.value
+
   const isBridged = dependence.keepsShown && answer.value === undefined && !answer.error
   return (isBridged ? { ...answer, value: shown.current } : answer) as QueryResult<Value>
 }
 
 function forget(entry: Entry): void {
   if (entry.listeners.size > 0) return
+
   clearTimeout(entry.timer)
-  for (const [key, one] of entries) if (one === entry) entries.delete(key)
+
+  for (const [key, one] of entries) {
+    if (one === entry) entries.delete(key)
+  }
 }
 
 /** Invalidates the queries that depend on these kinds; undefined means all. */
 export function invalidateQueries(kinds?: readonly string[]): void {
   for (const entry of entries.values()) {
     if (kinds && !entry.dependence.on?.some((kind) => kinds.includes(kind))) continue
+
     entry.isStale = true
     refresh(entry)
   }
@@ -202,5 +225,7 @@ export function refetchQueries(): void {
 }
 
 addEventListener('visibilitychange', () => {
-  for (const entry of entries.values()) if (entry.isStale) refresh(entry)
+  for (const entry of entries.values()) {
+    if (entry.isStale) refresh(entry)
+  }
 })

@@ -104,11 +104,13 @@ export function useRows<Row extends Named, Listed extends PagedListResponse>(
       [before, one ? rowsOf(one) : []],
       [behind, other ? rowsOf(other) : []],
     ])
+
     const named = new Map(
       [...pieces].flatMap(([piece, rows]) =>
         rows.map((row, index) => [row.meta.name, { row, place: piece * PIECE + index }] as const),
       ),
     )
+
     return {
       key,
       at: (place) => pieces.get(Math.floor(place / PIECE))?.[place % PIECE],
@@ -116,6 +118,7 @@ export function useRows<Row extends Named, Listed extends PagedListResponse>(
       known: [...pieces.values()].flat(),
     }
   }, [key, before, behind, one, other, rowsOf])
+
   // While the user types, the previous list stays until the next one arrives.
   const shown = useRef(rows)
   if (one !== undefined || shown.current.key === key) shown.current = rows
@@ -148,8 +151,10 @@ function useRested({ before, behind }: Pieces, first: number): Pieces {
   last.current = first
   useEffect(() => {
     if (before === rested.before && behind === rested.behind) return undefined
+
     const timer = setTimeout(() => setRested({ before, behind }), isFast ? REST_MS : 0)
     return () => clearTimeout(timer)
   }, [before, behind, rested, isFast])
+
   return rested
 }

@@ -13,6 +13,7 @@ export function cli(verb: string, args: readonly string[], flags: Flags = {}): s
     if (!value) return []
     return value === true ? [`--${name}`] : [value].flat().flatMap((one) => [`--${name}`, one])
   })
+
   return [`keelson ${verb}`, ...[...args, ...options].map(shellQuote)].join(' ')
 }
 

@@ -66,17 +66,19 @@ function LabeledField({ field, ...form }: FormState & { readonly field: Field })
     },
     onValue: (value, others) => form.onChange({ ...field.sets, ...others, [name]: value }),
   }
+
   const wrapper = {
     class: `field field-${kind}`,
     'data-field': id,
     onFocusOut: () => form.onLeave?.(name),
   }
+
   const note = (
     <small id={`${id}-note`} class={error ? 'field-error' : 'dim'} aria-live="polite">
       {error ?? hint}
     </small>
   )
-  if (kind === 'rows' || kind === 'multi')
+  if (kind === 'rows' || kind === 'multi') {
     return (
       <fieldset {...wrapper} aria-describedby={`${id}-note`}>
         <legend>{label}</legend>
@@ -84,6 +86,8 @@ function LabeledField({ field, ...form }: FormState & { readonly field: Field })
         {note}
       </fieldset>
     )
+  }
+
   return (
     <div {...wrapper}>
       <label for={id}>{label}</label>
@@ -98,10 +102,12 @@ function Rows({ attributes, field, onValue, values }: InputProps): JSX.Element {
   const addButton = useRef<HTMLButtonElement>(null)
   const rows = rowsOf(values[field.name])
   const setRows = (changed: readonly Values[]): void => onValue(JSON.stringify(changed))
+
   const remove = (index: number): void => {
     setRows(rows.toSpliced(index, 1))
     addButton.current?.focus()
   }
+
   return (
     <>
       {rows.map((row, index) => (

@@ -30,6 +30,7 @@ export function Input(props: InputProps): JSX.Element {
     onInput: (event: { readonly currentTarget: { readonly value: string } }) =>
       onValue(event.currentTarget.value),
   }
+
   switch (field.kind) {
     case 'choice':
       return <Select {...props} />
@@ -78,10 +79,12 @@ function useFieldOptions({ field, values }: InputProps): readonly Option[] {
   const { options = [], useOptions = () => options } = field
   const toOption = (one: string | Option): Option =>
     typeof one === 'string' ? { value: one, label: one } : one
+
   const listed = (useOptions(values) ?? []).map(toOption)
   const unlisted = linesOf(values[field.name]).filter(
     (chosen) => !listed.some(({ value }) => value === chosen),
   )
+
   return [...listed, ...unlisted.map(toOption)]
 }
 
@@ -111,10 +114,12 @@ function Select(props: InputProps): JSX.Element {
 function Checkboxes(props: InputProps): JSX.Element {
   const options = useFieldOptions(props)
   const chosen = linesOf(props.values[props.field.name])
+
   const toggle = (value: string): void => {
     const others = chosen.filter((one) => one !== value)
     props.onValue((others.length < chosen.length ? others : [...chosen, value]).join('\n'))
   }
+
   if (options.length === 0) return <p class="faint">None available</p>
   return (
     <div class="checkboxes">

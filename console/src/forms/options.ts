@@ -49,6 +49,7 @@ export function useNetworks(values: Values): readonly Network[] | undefined {
   const shared = useQuery(listNetworks, query, dependence).value?.networks
   const isInherited = ({ meta: { tenant = '' } }: Network): boolean =>
     tenant !== owner && (tenant === '' || tenant === 'root' || owner.startsWith(`${tenant}-`))
+
   return own && shared && [...own, ...shared.filter(isInherited)]
 }
 
@@ -81,6 +82,7 @@ export const useVolumeOptions: UseOptions = (values) => {
   const answer = useQuery(listVolumes, owned && { ...owned, hideInternal: true }, {
     on: ['volume'],
   })
+
   return answer.value?.volumes.map(({ meta, spec }) => optionOf(meta, bytes(spec.sizeBytes)))
 }
 

@@ -44,12 +44,15 @@ export function submittedValues(fields: readonly Field[], values: Values): Value
   const submitted = { ...values }
   for (const field of fields) {
     const { columns, name } = field
-    if (!isVisible(field, values)) submitted[name] = ''
-    else if (columns)
+    if (!isVisible(field, values)) {
+      submitted[name] = ''
+    } else if (columns) {
       submitted[name] = JSON.stringify(
         rowsOf(values[name]).map((row) => submittedValues(columns, row)),
       )
+    }
   }
+
   return submitted
 }
 
@@ -63,6 +66,7 @@ export function validateFields(fields: readonly Field[], values: Values): Values
       errors[field.name] = (error as Error).message
     }
   }
+
   return errors
 }
 
@@ -71,13 +75,19 @@ function validateField({ columns, kind, label, required, validate }: Field, valu
     if (required) throw new Error(`${label} is required`)
     return
   }
+
   if (kind === 'size') parseSize(value)
-  if (kind === 'number' && !/^\d{1,15}$/.test(value.trim()))
+
+  if (kind === 'number' && !/^\d{1,15}$/.test(value.trim())) {
     throw new Error(`"${value}" is not a whole number`)
-  if (columns)
+  }
+
+  if (columns) {
     for (const [index, row] of rowsOf(value).entries()) {
       const [error] = Object.values(validateFields(columns, row))
       if (error) throw new Error(`Row ${index + 1}: ${error}`)
     }
+  }
+
   validate?.(value)
 }

@@ -15,12 +15,14 @@ export function Console() {
   const address = useRoute()
   const { isSignedOut } = useConnection()
   const [first = '', code = ''] = address.path
-  if (isSignedOut || first === 'sign-in' || isCallback())
+  if (isSignedOut || first === 'sign-in' || isCallback()) {
     return (
       <main class="out">
         <SignIn code={first === 'sign-in' ? code : ''} />
       </main>
     )
+  }
+
   return <SignedIn />
 }
 
@@ -31,26 +33,32 @@ function SignedIn() {
   const status = useStatus().value
   const [above, setAbove] = useState<'palette' | 'keys'>()
   const [tab, setTab] = useState(() => (localStorage.getItem('keelson.dock') ?? '') as Tab)
+
   const openTab = (next: Tab) => {
     localStorage.setItem('keelson.dock', next)
     setTab(next)
   }
+
   useGlobalShortcuts({
     find: () => setAbove('palette'),
     help: () => setAbove('keys'),
     dock: () => openTab(tab === '' ? 'tasks' : ''),
   })
+
   const known = PAGES.find(({ name }) => name === address.path[0])
   const seen = PAGES.filter(({ needs }) => who?.methods.includes(needs))
+
   // Signing in leads to the overview, which a tenant may not see.
   const page = known && known.name !== 'overview' ? known : seen[0]
   const urgent = (status?.findings ?? []).filter(
     ({ causedBy, urgency }) => urgency === 'Now' && !causedBy,
   ).length
+
   const title = [address.path[1], page?.title].filter(Boolean).join(' · ')
   useEffect(() => {
     document.title = `${urgent > 0 ? `(${urgent}) ` : ''}${title} · Keelson`
   }, [urgent, title])
+
   return (
     <>
       <button type="button" class="skip" onClick={skip}>

@@ -20,6 +20,7 @@ export function Dock({ onTab, tab }: { readonly tab: Tab; readonly onTab: (tab: 
     countTotal: true,
     hideInternal: true,
   }
+
   const tasks = useQuery(listOperations, question, { on: ['operation', 'volume'] }).value
   const events = useEvents(tab === 'events' ? 200 : 1)
   const running = tasks?.operations ?? []
@@ -33,6 +34,7 @@ export function Dock({ onTab, tab }: { readonly tab: Tab; readonly onTab: (tab: 
       {content}
     </button>
   )
+
   return (
     <section id="dock" aria-label="Tasks and events">
       <div class="dock-bar">

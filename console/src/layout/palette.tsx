@@ -8,17 +8,21 @@ export function Palette({ onClose }: { readonly onClose: () => void }) {
   const [at, setAt] = useState(0)
   const found = useSearch(text)
   const chosen = Math.max(0, Math.min(found.length - 1, at))
+
   const take = (entry: SearchResult | undefined) => {
     if (!entry) return
+
     onClose()
     location.hash = entry.href
   }
+
   const onKeyDown = (event: KeyboardEvent) => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
     if (step) setAt(chosen + step)
     if (event.key === 'Enter') take(found[chosen])
     if (step || event.key === 'Enter') event.preventDefault()
   }
+
   return (
     <Dialog kind="palette" label="Find" onClose={onClose}>
       <input

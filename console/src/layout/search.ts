@@ -16,7 +16,6 @@ import { PAGES } from '../pages/index.ts'
 import { routeHref } from '../route.ts'
 import { parseSearch, type SearchTerms } from './search-terms.ts'
 
-/** One result. */
 export interface SearchResult {
   readonly text: string
   readonly hint: string
@@ -54,10 +53,12 @@ function searching<Listed>(
           ...(field ? [equalsCondition(field, address)] : []),
           ...(tenant ? [equalsCondition('meta.tenant', tenant)] : []),
         ]
+
         // A denied request would add an entry to the audit log with each key press.
         const isAllowed = useIdentity().value?.methods.includes(method.path.split('/').at(-1)!)
         const isAsked =
           isAllowed && (field ? address : !address && (name || tenant || labelSelector))
+
         const query = { ...request, nameFilter: name, labelSelector, where, pageSize: PAGE_SIZE }
         const listed = useQuery(method, isAsked ? query : undefined).value
 

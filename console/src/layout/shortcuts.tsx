@@ -50,27 +50,39 @@ export function useGlobalShortcuts({ dock, find, help }: ShortcutHandlers): void
         event.preventDefault()
         return find()
       }
+
       if (event.ctrlKey || event.metaKey || event.altKey || document.querySelector('dialog')) return
+
       const target = event.target as HTMLElement
-      if (target.closest('input, select, textarea'))
+      if (target.closest('input, select, textarea')) {
         return event.key === 'Escape' ? target.blur() : undefined
+      }
+
       const page = isGoing.current ? PAGES.find(({ key }) => key === event.key) : undefined
       isGoing.current = event.key === 'g'
+
       if (page) {
         location.hash = `#/${page.name}`
         return
       }
+
       // A button or a link that has the focus takes it itself.
       if (event.key === 'Enter' && target.closest('a, button, summary')) return
+
       if (event.key === '/') {
         event.preventDefault()
         document.querySelector<HTMLElement>('main input[type=search]')?.focus()
-      } else if (event.key === 'y')
+      } else if (event.key === 'y') {
         document.querySelector<HTMLElement>('main [data-command]')?.click()
-      else if (event.key === '?') help()
-      else if (event.key === 't') dock()
-      else dispatchEvent(new CustomEvent('page-key', { detail: event.key }))
+      } else if (event.key === '?') {
+        help()
+      } else if (event.key === 't') {
+        dock()
+      } else {
+        dispatchEvent(new CustomEvent('page-key', { detail: event.key }))
+      }
     }
+
     addEventListener('keydown', press)
     return () => removeEventListener('keydown', press)
   })

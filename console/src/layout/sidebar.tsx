@@ -32,6 +32,7 @@ export function Sidebar({
 }) {
   const marks = status ? marksOf(status) : {}
   const section = PAGES.find(({ name }) => name === current)?.parent ?? current
+
   // A tenant has few enough pages to list them all.
   const listed = PAGES.filter(({ parent }) => !parent || parent === section || who?.tenant)
 

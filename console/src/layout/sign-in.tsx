@@ -10,16 +10,19 @@ import { finishSingleSignOn, isCallback, SingleSignOn } from './single-sign-on.t
 export function SignIn({ code }: { readonly code: string }) {
   const [problem, setProblem] = useState('')
   const [isReturning, setReturning] = useState(isCallback)
+
   const fail = (error: unknown): void => {
     setReturning(false)
     setProblem(
       error instanceof ApiCallError ? [error.message, ...error.lines].join('; ') : String(error),
     )
   }
+
   const enter = async (proof: { readonly code: string } | { readonly token: string }) => {
     try {
       await callApi(signIn, proof)
       if (currentRoute().path[0] === 'sign-in') location.replace(routeHref('overview'))
+
       connection.isWell()
       refetchQueries()
       dispatchEvent(new Event(SIGNED_IN))
@@ -27,8 +30,10 @@ export function SignIn({ code }: { readonly code: string }) {
       fail(error)
     }
   }
+
   useEffect(() => {
     if (code === '') return
+
     // It works once, and has no place in the history.
     history.replaceState(null, '', routeHref('overview'))
     void enter({ code })
@@ -36,12 +41,15 @@ export function SignIn({ code }: { readonly code: string }) {
   useEffect(() => {
     if (isCallback()) finishSingleSignOn().catch(fail)
   }, [])
-  if (isReturning)
+
+  if (isReturning) {
     return (
       <div class="page login">
         <h1 class="said">Signing in…</h1>
       </div>
     )
+  }
+
   return (
     <div class="page login">
       <h1 class="said">Sign in</h1>

@@ -34,6 +34,7 @@ async function begin(tenant: string): Promise<void> {
   const { authorizationUrl, flowToken } = await callApi(beginBrowserSignIn, { tenant })
   sessionStorage.setItem(FLOW, flowToken)
   if (!location.hash.startsWith('#/sign-in')) sessionStorage.setItem(PAGE, location.hash)
+
   location.assign(authorizationUrl)
 }
 

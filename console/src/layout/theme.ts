@@ -7,6 +7,7 @@ export function switchTheme(): void {
   const isDark = root.dataset.theme
     ? root.dataset.theme === 'dark'
     : matchMedia('(prefers-color-scheme: dark)').matches
+
   const chosen = isDark ? 'light' : 'dark'
   root.dataset.theme = chosen
   localStorage.setItem('keelson.theme', chosen)

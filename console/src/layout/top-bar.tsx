@@ -20,6 +20,7 @@ export function TopBar({
     const timer = setInterval(redraw, 1_000)
     return () => clearInterval(timer)
   }, [redraw])
+
   const now = serverNow()
   return (
     <header id="top">

@@ -42,6 +42,7 @@ export function Audit({ query }: HashRoute): JSX.Element {
     ...(outcome && { outcome }),
     ...(before > 0 && { beforeSequence: before }),
   }
+
   const page = useQuery(listAuditEntries, request, { everyMs: 5_000, keepsShown: true })
   const oldest = page.value?.more ? page.value.entries[0]?.sequence : undefined
   return (

@@ -27,6 +27,7 @@ export function ClusterCa(): JSX.Element {
     {},
     { on: ['authority', 'cluster', 'machine', 'node', 'userToken'] },
   )
+
   return (
     <QueryView of={answer}>{({ status }) => status && <CaSection status={status} />}</QueryView>
   )
@@ -43,6 +44,7 @@ function CaSection({ status }: { readonly status: CaStatus }): JSX.Element {
     })),
     ...(needsBackup ? [{ name: 'Cluster backup', reason: 'none has the new CA' }] : []),
   ]
+
   return (
     <>
       <Section

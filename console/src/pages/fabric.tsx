@@ -11,6 +11,7 @@ import { type Attachment, buildFabric, GroupCard, useWiring } from './fabric/ind
 export function FabricPage({ query }: HashRoute) {
   const answer = useRacks()
   const racks = answer.value?.domains ?? []
+
   // If there are too many nodes to show at once, one rack is shown at a time.
   const isWhole = racks.every(({ nodeCount, nodes }) => nodes.length === nodeCount)
   const rack = query.get('rack') ?? racks[0]?.domain ?? ''

@@ -231,5 +231,6 @@ export const PAGES: readonly Page[] = [
   },
 ]
 
-for (const { name, subjects = [] } of PAGES)
+for (const { name, subjects = [] } of PAGES) {
   for (const kind of subjects) SUBJECT_PAGES.set(kind, name)
+}

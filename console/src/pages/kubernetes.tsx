@@ -23,11 +23,13 @@ export function Kubernetes() {
     useQuery(listBundleComponents, {}, { everyMs: 10_000 }),
     ({ components }) => components,
   )
+
   // It reads the whole store.
   const disagreements = mapQueryResult(
     useQuery(verifyCluster, {}, { everyMs: 60_000 }),
     ({ violations }) => violations.filter(({ rule }) => rule === DISAGREEMENT),
   )
+
   const isHeard = components.value !== undefined && components.error === undefined
   return (
     <div class="page">
@@ -67,6 +69,7 @@ export function Kubernetes() {
 
 function saidOf(components: readonly BundleComponent[]): string {
   if (components.length === 0) return 'No bundle is installed.'
+
   const failing = components.filter(({ state }) => state === 'Failed')
   const ready = components.filter(({ state }) => state === 'Ready').length
   const waiting = components.filter(({ state }) => state === 'Waiting').length
@@ -74,6 +77,7 @@ function saidOf(components: readonly BundleComponent[]): string {
     const names = failing.map(({ name }) => name).join(', ')
     return `${names} failed${waiting > 0 ? `, blocking ${waiting} more` : ''}.`
   }
+
   if (ready === components.length) return `All ${countWithNoun(ready, 'component')} are ready.`
   return `${ready} of ${countWithNoun(components.length, 'component')} are ready.`
 }
@@ -84,13 +88,15 @@ const agreementOf = ({ length }: readonly Violation[]) =>
     : `${countWithNoun(length, 'volume')} ${length === 1 ? 'is' : 'are'} missing from either Keelson or Kubernetes.`
 
 function Components({ of }: { readonly of: readonly BundleComponent[] }) {
-  if (of.length === 0)
+  if (of.length === 0) {
     return (
       <p class="dim">
         Bundles install networking, operators and monitoring. <code>keelson bundle list</code> shows
         the available ones. <CopyCommand command="keelson bundle list" look="icon" />
       </p>
     )
+  }
+
   return (
     <Table
       caption="Bundle components"
@@ -119,12 +125,14 @@ function Disagreements({
   readonly of: readonly Violation[]
   readonly isHeard: boolean
 }) {
-  if (of.length === 0)
+  if (of.length === 0) {
     return (
       <p class="dim">
         {isHeard ? 'Nowhere.' : 'Volumes are not being compared with Kubernetes at present.'}
       </p>
     )
+  }
+
   return (
     <Table
       caption="Volumes missing from Keelson or Kubernetes"

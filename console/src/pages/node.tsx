@@ -132,6 +132,7 @@ function Title({
         'showing its last known state',
     phase === 'Online' && uptime !== undefined && `up ${duration(uptime * 1_000)}`,
   ]
+
   return (
     <header class="title">
       <h1>{name}</h1>
@@ -154,7 +155,7 @@ function Title({
 /** The plan is a page of its own, where it is approved. */
 function DrainLink({ host }: { readonly host: string }) {
   const reason = whyForbidden(useIdentity().value, 'DrainNode')
-  if (reason !== undefined)
+  if (reason !== undefined) {
     return (
       <button
         type="button"
@@ -166,6 +167,8 @@ function DrainLink({ host }: { readonly host: string }) {
         Plan a drain
       </button>
     )
+  }
+
   return (
     <a class="button" href={`${routeHref('plans', 'drain')}?node=${encodeURIComponent(host)}`}>
       Plan a drain
@@ -178,9 +181,11 @@ function Deviations({ of: { meta, spec, status } }: { readonly of: Node }) {
   const deviates = status.conditions.find(
     ({ status, type }) => type === CONFORMANT && status === 'False',
   )
+
   const taints = (spec.taints ?? []).map(
     ({ effect, key, value }) => `${key}${value ? `=${value}` : ''}:${effect}`,
   )
+
   return (
     <>
       {deviates && (

@@ -94,6 +94,7 @@ function emailFields(spec?: NotificationTargetSpec): Field[] {
     },
     { name: 'plaintext', label: 'Without TLS', kind: 'flag', initial: flagValue(spec?.plaintext) },
   ]
+
   return fields.map((field) => ({ ...field, when: isEmail }))
 }
 
@@ -215,6 +216,7 @@ function secretsOf(values: Values, current?: NotificationTarget): Values {
     const value = values[name]?.trim()
     if (value) secrets[name] = value
   }
+
   return secrets
 }
 
@@ -241,12 +243,12 @@ function withSecrets<Row extends Managed>(
       if (!dryRun && Object.keys(secrets).length > 0) {
         await callApi(setNotificationTargetSecrets, { ...secrets, name: nameOf(row, values) })
       }
+
       return outcome
     },
   }
 }
 
-/** Creates a target. */
 export const CREATE_TARGET: Action<Managed> = withSecrets(createAction(FORM))
 
 /** The actions on a target. */

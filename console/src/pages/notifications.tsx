@@ -16,7 +16,6 @@ function stateOf({ status }: NotificationTarget): StatusLabel {
   return status.deliveredAt ? ['ok', 'Ready'] : ['hold', 'Untested']
 }
 
-/** The page. */
 export const Notifications = resourcePage({
   page: 'notifications',
   title: 'Notifications',

@@ -26,6 +26,7 @@ function fieldsOf(current: OidcSettings | undefined): readonly Field[] {
     issuerCaPem = '',
     usernameClaim = '',
   } = current ?? {}
+
   const group = 'Advanced'
 
   return [
@@ -91,6 +92,7 @@ function configureAction(current: OidcSettings | undefined): Action<Managed> {
         groupsClaim,
         groups: rowsOf(groups),
       }
+
       const keepsSecret = current !== undefined && secret === ''
       const request = { settings, dryRun, ...(!keepsSecret && { clientSecret: secret }) }
 

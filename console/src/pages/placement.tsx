@@ -29,6 +29,7 @@ function supposedIn(query: URLSearchParams): Supposed {
     const value = Number(query.get(name))
     return Number.isInteger(value) && value > 0 ? value : otherwise
   }
+
   return {
     cpus: number('cpus', 4),
     memoryGib: number('memory', 16),
@@ -43,9 +44,11 @@ function useReport(kind: string, name: string, wanted: Supposed, whyNotNode: str
     compute: { vcpus: wanted.cpus, memoryBytes: wanted.memoryGib * GIB },
     newVolumes: [{ sizeBytes: wanted.diskGib * GIB, replicas: wanted.copies }],
   }
+
   const question = { full: true, whyNotNode, ...(name === '' ? { demand } : { name }) }
   const method: Method<object, ExplainVolumeResponse> =
     kind === 'volume' ? explainVolume : explainVirtualMachine
+
   return useQuery(method, question, { on: ['volume', 'vm', 'node', 'pool'], keepsShown: true })
 }
 
@@ -96,6 +99,7 @@ function Form({ of }: { readonly of: Supposed }) {
       {unit}
     </label>
   )
+
   return (
     <form class="supposed" onSubmit={(event) => event.preventDefault()}>
       {field('cpus', 'Virtual CPUs', of.cpus, 'CPUs')}
@@ -120,18 +124,21 @@ function Explained({
   const racked = report.nodes.map(
     (one): Candidate => ({ ...one, rack: rackOf.get(one.node) ?? '' }),
   )
+
   const keyOf = ({ node, rack }: Candidate) => `${rack === '' ? '\uffff' : rack} ${node}`
   const candidates = racked.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))
   const [closest] = report.closestMiss.split(' ')
   const find = (node: string | null | undefined) => candidates.find((one) => one.node === node)
   const chosen =
     find(host) ?? candidates.find((one) => one.chosen) ?? find(closest) ?? candidates[0]
+
   const pick = (node: string) => setQuery({ host: node })
   usePageKeys((key) => {
     const step = { j: 1, k: -1 }[key]
     const next = step && chosen && candidates[candidates.indexOf(chosen) + step]
     if (next) pick(next.node)
   })
+
   return (
     <>
       <div class="answerline">

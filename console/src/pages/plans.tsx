@@ -13,6 +13,7 @@ export function Plans({ path: [, kind], query }: HashRoute) {
   const command = isDrain
     ? `keelson node drain ${node} --dry-run`
     : 'keelson placement rebalance plan'
+
   return (
     <div class="page">
       <header class="title">

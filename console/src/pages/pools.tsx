@@ -16,8 +16,11 @@ function stateOf(pool: StoragePool): StatusLabel {
   const { spec, status } = pool
   if (isLocked(pool)) return ['bad', 'Locked']
   if (status.phase !== 'Ready') return VOLUME_PHASES[status.phase]
-  if (status.conditions.some((condition) => condition.status === 'False'))
+
+  if (status.conditions.some((condition) => condition.status === 'False')) {
     return ['warn', 'Degraded']
+  }
+
   if (hasUnsavedKey(pool)) return ['warn', 'Key not saved']
   return spec.cordoned ? ['hold', 'Cordoned'] : ['ok', 'Ready']
 }

@@ -115,6 +115,7 @@ function Standing({
     if (rack !== null && node === '') showRack(rack)
     // Only where the address of a rack was opened.
   }, [])
+
   return (
     <div class="grid standing grow">
       {(nodes.length > 0 || by === COLOURINGS.loss) && <AskLosses onAnswer={setLosses} />}
@@ -141,9 +142,11 @@ function AskLosses({ onAnswer }: { readonly onAnswer: (losses: LossCounts) => vo
   const { at, value } = useFailureImpact()
   useEffect(() => {
     if (!value) return
+
     const { hosts, racks } = value
     onAnswer({ racks: new Map(racks.map(countOf)), hosts: new Map(hosts.map(countOf)) })
   }, [at, onAnswer])
+
   return null
 }
 

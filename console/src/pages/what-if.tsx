@@ -16,6 +16,7 @@ const IMPACTS: Readonly<Record<ImpactKind, StatusLabel>> = {
   RedundancyReduced: ['work', 'are re-replicated'],
   Restarts: ['work', 'fail over'],
 }
+
 const KINDS = Object.keys(IMPACTS) as ImpactKind[]
 /** More are chosen from a list. */
 const MOST_BUTTONS = 8
@@ -141,8 +142,10 @@ function Destinations({
     const sum = sums.get(move.toNode) ?? { node: move.toNode, bytes: 0, machines: 0 }
     sum.bytes += move.copiedBytes
     if (move.subject.startsWith('vm/')) sum.machines += 1
+
     sums.set(move.toNode, sum)
   }
+
   const rows = [...sums.values()].sort((a, b) => b.bytes - a.bytes).slice(0, SHOWN)
   const most = Math.max(1, ...rows.map((row) => row.bytes))
   return (

@@ -19,15 +19,20 @@ export function DisplayDialog({ name, onClose }: Props) {
   useEffect(() => {
     const target = screen.current
     if (!target) return
+
     const abort = new AbortController()
     const { signal } = abort
+
     const releaseKeyboard = (event: KeyboardEvent) => {
       if (!event.ctrlKey || event.key !== ']') return
+
       event.stopPropagation()
+
       // noVNC releases the held Ctrl key in the guest only when the window loses focus.
       window.dispatchEvent(new Event('blur'))
       firstButton.current?.focus()
     }
+
     target.addEventListener('keydown', releaseKeyboard, { capture: true, signal })
     setEndReason('')
     void import('./vnc.ts')
@@ -38,9 +43,11 @@ export function DisplayDialog({ name, onClose }: Props) {
       .then((reason) => {
         if (signal.aborted) return
         if (document.fullscreenElement) void document.exitFullscreen()
+
         setViewer(undefined)
         setEndReason(reason)
       })
+
     return () => abort.abort()
   }, [name, attempt])
   useLayoutEffect(() => (viewer ?? firstButton.current)?.focus(), [viewer, endReason])
@@ -49,10 +56,12 @@ export function DisplayDialog({ name, onClose }: Props) {
     viewer?.sendCtrlAltDel()
     viewer?.focus()
   }
+
   const enterFullScreen = async () => {
     await screen.current?.requestFullscreen()
     viewer?.focus()
   }
+
   return (
     <Dialog kind="terminal" label={`Display of ${name}`} onClose={onClose} stays>
       <header>

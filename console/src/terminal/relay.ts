@@ -21,7 +21,9 @@ export function createInputSender(signal: AbortSignal): InputSender {
 
   async function send(): Promise<void> {
     if (isSending || console === '') return
+
     isSending = true
+
     try {
       while (queued !== '') {
         const input = btoa(queued.slice(0, MAX_CONSOLE_INPUT_BYTES))

@@ -42,6 +42,7 @@ function Picture({
     everyMs: REFRESHED_MS,
     isLater: true,
   })
+
   return (
     <Section
       title="Screen"

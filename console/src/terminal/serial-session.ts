@@ -32,9 +32,11 @@ export function openSerialSession(
       for await (const { console: id, output } of said) {
         if (output !== '') tty.write(fromBase64(output))
         if (id === '') continue
+
         input.open(id)
         onOpen()
       }
+
       return 'The VM has stopped.'
     } catch (error) {
       return signal.aborted ? '' : describeFailure(error)

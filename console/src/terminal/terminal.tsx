@@ -24,15 +24,18 @@ export function TerminalDialog({
     setState({ is: 'Opening' })
     void import('./tty.ts').then(async ({ openTerminal }) => {
       if (isGone || !place.current) return
+
       terminal = openTerminal(place.current, {
         onKeys: (text) => seat?.type(text),
         onLeave: onClose,
       })
       terminal.focus()
       seat = openSerialSession(name, terminal, () => setState({ is: 'Open' }))
+
       const why = await seat.over
       if (!isGone) setState({ is: 'Over', why })
     })
+
     return () => {
       isGone = true
       seat?.leave()
@@ -42,6 +45,7 @@ export function TerminalDialog({
   useLayoutEffect(() => {
     if (state.is === 'Over') again.current?.focus()
   }, [state])
+
   return (
     <Dialog kind="terminal" label={`Console of ${name}`} onClose={onClose} stays>
       <header>

@@ -25,8 +25,10 @@ export function openTerminal(
     scrollback: 5_000,
     theme: { background: '#0b1113', foreground: '#e3ebeb', cursor: '#62c3de' },
   })
+
   terminal.attachCustomKeyEventHandler((event) => {
     if (!event.ctrlKey || event.key !== ']') return true
+
     event.preventDefault()
     if (event.type === 'keydown') onLeave()
     return false
@@ -53,26 +55,33 @@ const STYLE = 'data'
  */
 function openWithSheets(place: HTMLElement, open: () => void): () => void {
   let own: readonly CSSStyleSheet[] = []
+
   const adopt = (sheets: readonly CSSStyleSheet[]) => {
     const others = document.adoptedStyleSheets.filter((sheet) => !own.includes(sheet))
     document.adoptedStyleSheets = [...others, ...sheets]
     own = sheets
   }
+
   const observer = new MutationObserver(() =>
     adopt(Array.from(place.querySelectorAll(STYLE), read)),
   )
+
   observer.observe(place, { childList: true, subtree: true })
+
   const create = document.createElement.bind(document)
+
   document.createElement = (name: string) => {
     const element = create(name === 'style' ? STYLE : name)
     element.hidden = name === 'style'
     return element
   }
+
   try {
     open()
   } finally {
     Reflect.deleteProperty(document, 'createElement')
   }
+
   return () => {
     observer.disconnect()
     adopt([])

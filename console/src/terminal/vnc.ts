@@ -36,7 +36,9 @@ const NORMAL_CLOSURE = 1000
 /** Shows the display, also across live migrations. Resolves to the reason why it has ended. */
 export async function showDisplay(options: DisplayOptions): Promise<string> {
   try {
-    for (;;) if ((await runSession(options)) === 'Stopped') return 'The VM has stopped.'
+    for (;;) {
+      if ((await runSession(options)) === 'Stopped') return 'The VM has stopped.'
+    }
   } catch (error) {
     return describeFailure(error)
   }
@@ -57,10 +59,12 @@ async function runSession(options: DisplayOptions): Promise<'Migrated' | 'Stoppe
     send: input.write,
     close: () => abort.abort(),
   }
+
   try {
     const request = { virtualMachine: options.virtualMachine }
     for await (const message of follow(openDisplay, request, signal, () => undefined)) {
       if (message.migrated) return 'Migrated'
+
       if (message.console === '') {
         channel.onmessage?.({ data: fromBase64(message.output).buffer })
       } else {
@@ -68,6 +72,7 @@ async function runSession(options: DisplayOptions): Promise<'Migrated' | 'Stoppe
         startViewer(channel, options)
       }
     }
+
     return 'Stopped'
   } finally {
     abort.abort()

@@ -19,6 +19,7 @@ describe('who may call', () => {
     ['a viewer reads', () => requireReadAccess(as(VIEWER)), undefined],
     ['a host speaks for itself', () => requireAgentCaller(as(NODE)), 'n1'],
   ]
+
   it.each(allowed)('%s', (_name, call, result) => {
     expect(call()).toBe(result)
   })
@@ -67,6 +68,7 @@ describe('who may call', () => {
       'valid node certificate',
     ],
   ]
+
   it.each(refused)('%s', (_name, call, code, message) => {
     expect(call).toThrow(expect.objectContaining({ code }))
     expect(call).toThrow(message)

@@ -36,8 +36,10 @@ export function rpcMethodName(method: string): string {
 
 function refuse(identity: CallContext['identity'], method: string, needed: string): never {
   const name = rpcMethodName(method)
-  if (identity.kind === 'anonymous')
+  if (identity.kind === 'anonymous') {
     throw new KeelsonError('UNAUTHENTICATED', `${name} needs ${needed}`)
+  }
+
   throw new KeelsonError(
     'PERMISSION_DENIED',
     `${whoIs(identity)} may not call ${name}: it needs ${needed}`,
@@ -46,6 +48,7 @@ function refuse(identity: CallContext['identity'], method: string, needed: strin
 
 function whoIs(identity: Exclude<CallContext['identity'], { readonly kind: 'anonymous' }>): string {
   if (identity.kind === 'coordinator') return 'a coordinator'
+
   const { kind } = identity
   return kind === 'user' ? `${identity.role} "${identity.name}"` : `node "${identity.node}"`
 }

@@ -51,8 +51,10 @@ export function checkChangesHandler(
     for (const [index, call] of calls.entries()) {
       await pause()
       context.signal.throwIfAborted()
+
       const route = routes.get(call.method)
       if (!route) refuseField(`calls[${index}].method`, 'must create or update a resource')
+
       const shortages = pipeline.shortages()
       try {
         const nested = { ...context, method: route.method.path }
@@ -60,9 +62,11 @@ export function checkChangesHandler(
         await route.handle(decode(route, call), nested)
       } catch (error) {
         if (!(error instanceof KeelsonError) || error.code === 'INTERNAL') throw error
+
         refusals.push({ ...refusalOf(error), index, tentative: pipeline.shortages() > shortages })
       }
     }
+
     await term.pipeline.settled()
     return { refusals }
   }
@@ -77,12 +81,15 @@ export function checkChangesHandler(
 
 function routesOf(services: Services): ReadonlyMap<string, Route> {
   const routes = new Map<string, Route>()
-  for (const [service, handlers] of services)
+  for (const [service, handlers] of services) {
     for (const [key, handle] of Object.entries(handlers)) {
       const method = service[key]!
-      if (CHECKABLE.test(rpcMethodName(method.path)))
+      if (CHECKABLE.test(rpcMethodName(method.path))) {
         routes.set(rpcMethodName(method.path), { method, handle })
+      }
     }
+  }
+
   return routes
 }
 

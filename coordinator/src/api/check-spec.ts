@@ -19,7 +19,6 @@ interface Stored {
   readonly spec: object
 }
 
-/** The handler of CheckSpec. */
 export function checkSpecHandler(
   current: CurrentTerm,
 ): UnaryHandler<CheckSpecRequest, CheckSpecResponse> {
@@ -29,10 +28,12 @@ export function checkSpecHandler(
     const resource = findResource(kind)
     const stored = requireFound(pipeline.state.table(resource.kind).get(name), kind, name) as Stored
     checkSpecLimits(resource, stored, spec)
+
     const type = `keelson.v1.${resource.message}`
     const problem = findFieldProblem(type, { spec })
     if (problem !== undefined) refuseField('spec', problem)
     if (resource.kind === 'hardwareProfile') return { spec }
+
     const { message } = contractOf(resource.message)
     const codec = resource.codec as Codec<object, Stored>
     const caller = resolveCaller(whole, context)
@@ -41,12 +42,14 @@ export function checkSpecHandler(
     const asked = resolveSpec(scope, { kind: resource.kind, id: name }, typeOf(type), {
       ...written,
     })
+
     const record = codec.read({ ...codec.write(stored), spec: asked.spec }, kind)
     const canonical = canonicalSpec(whole, resource, stored.meta.name, record.spec)
     const result = codec.write({ ...stored, spec: canonical })
     const json = message.toJSON(
       presentMessage(caller, typeOf(type), { ...result }),
     ) as CheckSpecResponse
+
     return { spec: json.spec }
   }
 }

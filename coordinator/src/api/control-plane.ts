@@ -29,25 +29,31 @@ export function locateControlPlane(
 ): LocatedControlPlane {
   const { coordinators: live = [], members = [], registered = [], voters = [] } = status
   const localNode = nodeWithBootId(state, readBootId())
+
   function locate(coordinator: CoordinatorMember): CoordinatorMember {
     const record = registered.find(({ address }) => address === coordinator.address)
     const node =
       record?.node ??
       nodeWithBootId(state, record?.bootId) ??
       nodeAt(state, [hostOf(coordinator.address)])
+
     return { ...coordinator, ...(node && { node }) }
   }
+
   const running = live.map(locate)
   const missing = registered
     .filter(({ address }) => !live.some((one) => one.address === address))
     .map(({ address, recordForm, version }) =>
       locate({ address, recordForm, version, revision: 0 }),
     )
+
   const all = [...running, ...missing]
+
   function nodeOf(hosts: readonly string[]): string | undefined {
     const beside = all.find((one) => hosts.includes(hostOf(one.address)))?.node
     return beside ?? (hosts.every((host) => LOOPBACK.test(host)) ? localNode : nodeAt(state, hosts))
   }
+
   const coordinators = all.map(
     (one): ControlPlaneMember => ({
       address: one.address,
@@ -55,6 +61,7 @@ export function locateControlPlane(
       isDown: missing.includes(one),
     }),
   )
+
   const embedded = { address: '', server: localNode ?? 'coordinator', isDown: false }
   return {
     running,
@@ -91,6 +98,7 @@ function nodeAt(state: StateView, hosts: readonly string[]): string | undefined 
     const addresses = [status.address, ...links.flatMap(({ ipAddresses }) => ipAddresses ?? [])]
     return addresses.some((address) => remote.includes(address))
   })
+
   return byAddress ?? names.find((name) => state.nodes.has(name))
 }
 

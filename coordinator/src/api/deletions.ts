@@ -16,6 +16,7 @@ export function withReportedDeletions<H extends object>(service: ServiceMethods,
       return [key, isUnary ? reporting(rpcMethodName(path), handle) : handle]
     },
   )
+
   return Object.fromEntries(wrapped)
 }
 

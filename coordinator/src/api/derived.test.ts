@@ -14,11 +14,15 @@ function without(record: object, paths: readonly string[]): object {
     const names = path.split('.')
     const last = names.pop()!
     let groups: readonly Readonly<Record<string, unknown>>[] = [copy as never]
+
     // Of a list, each item is meant.
-    for (const name of names)
+    for (const name of names) {
       groups = groups.flatMap((group) => (group[name] ?? []) as typeof groups)
+    }
+
     for (const group of groups) Reflect.deleteProperty(group, last)
   }
+
   return copy
 }
 
@@ -29,21 +33,27 @@ it('what is not said to be derived is shown as it is stored, for lists are chose
   await ask('CreateVirtualMachine', { name: 'web', spec: { compute, disks } })
   await ask('CreateNetwork', { name: 'lan', spec: {} })
   await ask('CreateRouter', { name: 'edge', spec: {} })
+
   const publicKey = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)}`
   await ask('CreateSshKey', { name: 'laptop', spec: { publicKey } })
   await ask('CreateSecurityGroup', { name: 'all', spec: {} })
+
   const restoreTest = { action: 'SCHEDULE_ACTION_RESTORE_TEST', cron: '@daily' }
   await ask('CreateSchedule', { name: 'proof', spec: restoreTest })
+
   const subnets = [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1' }]
   await ask('CreateNetwork', { name: 'back', spec: { subnets } })
   await ask('CreateRouter', { name: 'inner', spec: { networks: ['back'] } })
+
   const external = {
     kind: 'NETWORK_KIND_FLAT',
     physicalNetwork: 'public',
     subnets: [{ cidr: '192.0.2.0/24', gateway: '192.0.2.1' }],
   }
+
   await ask('CreateNetwork', { name: 'out', spec: external })
   await ask('CreateFloatingIp', { name: 'www', spec: { network: 'out', virtualMachine: 'web' } })
+
   const ports = [{ protocol: 'TRAFFIC_PROTOCOL_TCP', port: 80 }]
   await ask('CreateLoadBalancer', {
     name: 'front',
@@ -52,11 +62,14 @@ it('what is not said to be derived is shown as it is stored, for lists are chose
   await report()
   await ask('CreateSnapshot', { name: 'monday', volume: 'web-d' })
   expect(RESOURCES.map(({ message }) => message)).toContain('VirtualMachine')
+
   const sight = { state: state as StateView, presence: () => undefined }
   for (const { derived, kind, present } of RESOURCES) {
     const records = [...state.table(kind as 'virtualMachine').values()]
     expect(records.length, kind).toBeGreaterThan(0)
-    for (const record of records)
+
+    for (const record of records) {
       expect(without(present!(record, sight), derived)).toEqual(without(record, derived))
+    }
   }
 })

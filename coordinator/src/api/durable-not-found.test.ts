@@ -7,14 +7,17 @@ import type { Term } from './term.ts'
 it('what is not there is said to be gone when that is durable', async () => {
   const flushed = Promise.withResolvers<void>()
   const term = { pipeline: { settled: () => flushed.promise } } as unknown as Term
+
   const getVolume = async (_request: unknown, _context: CallContext): Promise<never> => {
     throw new KeelsonError('NOT_FOUND', 'no volume "a"')
   }
+
   const handlers = withDurableNotFound({ getVolume }, () => term)
   let isAnswered = false
   const answer = handlers.getVolume({}, {} as CallContext).finally(() => {
     isAnswered = true
   })
+
   const refused = expect(answer).rejects.toMatchObject({ code: 'NOT_FOUND' })
   await new Promise(setImmediate)
   expect(isAnswered).toBe(false)

@@ -15,6 +15,7 @@ export function servedMethods(
   wrap: (server: Server) => Server = (server) => server,
 ): ReadonlyMap<string, readonly (readonly [Method, Call])[]> {
   const services = new Map<string, [Method, Call][]>()
+
   const serve = (service: ServiceMethods, handlers: Readonly<Record<string, Call>>) => {
     for (const [name, method] of Object.entries(service)) {
       const [, path = ''] = method.path.split('/')
@@ -22,6 +23,7 @@ export function servedMethods(
       services.set(path, [...known, [method, handlers[name]!]])
     }
   }
+
   serveApi(wrap({ serve } as unknown as Server), options as ApiOptions)
   return services
 }
@@ -40,6 +42,7 @@ export async function mayCallMethod(
   } catch (error) {
     return !REFUSALS.some((code) => isCode(error, code))
   }
+
   return true
 }
 

@@ -28,22 +28,27 @@ export function serveHealth(server: Pick<Server, 'serve'>): Health {
         yield { status: HealthCheckResponse_ServingStatus.SERVICE_UNKNOWN }
         return
       }
+
       while (!signal.aborted) {
         yield present()
         await new Promise<void>((resolve) => {
           waiting.add(resolve)
+
           const end = () => {
             waiting.delete(resolve)
             resolve()
           }
+
           signal.addEventListener('abort', end, { once: true })
         })
       }
     },
   })
+
   return {
     set(next) {
       if (serving === next) return
+
       serving = next
       for (const wake of waiting) wake()
       waiting.clear()

@@ -24,6 +24,7 @@ export function labelHandlers(
         ...request,
         expectedResourceVersion: int64.read(expectedResourceVersion, 'expected_resource_version'),
       })
+
       const id = outcome.name
       const changed = record(kind, id) ?? term.pipeline.state.table(kind).get(id)
       const { labels, resourceVersion } = (changed as { readonly meta: ObjectMeta }).meta
@@ -35,6 +36,7 @@ export function labelHandlers(
 /** PERMISSION_DENIED for a label that is not the role's to change. */
 function refuseForeign({ identity }: CallContext, keys: readonly string[]): void {
   if (identity.kind !== 'user') return
+
   const { name, role } = identity
   const own = ROLE_LABEL_PREFIXES[role] ?? ''
   const key = keys.find((one) => !one.startsWith(own))

@@ -65,6 +65,7 @@ function stampingCaller(
   { conditions, identity }: ConditionalContext,
 ): Admission {
   if (identity.kind !== 'user') return admission
+
   const { role } = identity
   return {
     ...admission,

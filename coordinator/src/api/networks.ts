@@ -50,6 +50,7 @@ export function networkHandlers(
         expectedResourceVersion: int64.read(asked, 'expected_resource_version'),
         ...(spec && { spec: admitNetworkSpec(networkSpecCodec.read(spec, 'spec')) }),
       })
+
       return { network: presentCommitted(term, networks, request.name, committed) }
     },
 
@@ -64,6 +65,7 @@ export function networkHandlers(
       const { name } = request
       const before = requireFound(term.pipeline.state.table('network').get(name), 'network', name)
       const { record } = await submit('DeleteNetwork', request)
+
       // A network that is on no node is deleted immediately.
       const status = { ...before.status, phase: 'Deleting' as const }
       return {
@@ -86,6 +88,7 @@ export function networkHandlers(
       const { dispatcher, pipeline } = current(context)
       const { state } = pipeline
       requireFound(state.table('network').get(network), 'network', network)
+
       const after = pageToken === '' ? '' : decodeToken(pageToken)
       const limit = pageSize(asked)
       const rows = [...state.plugged.of(network).ports.values()]
@@ -93,12 +96,14 @@ export function networkHandlers(
         .filter((port) => state.virtualMachines.has(port.machine))
         .filter((port) => (node === '' || port.node === node) && placeOf(port) > after)
         .sort((a, b) => (placeOf(a) < placeOf(b) ? -1 : 1))
+
       const page = rows.slice(0, limit)
       const last = page.at(-1)
       const told = [...new Set(page.map((port) => port.node))].flatMap((one) => {
         const { connected, readings } = dispatcher.presence(one) ?? {}
         return (connected && readings?.ports?.ports) || []
       })
+
       const metrics = new Map(told.map((one) => [one.id, portReadingCodec.write(one)]))
       await pipeline.settled()
       return {

@@ -17,13 +17,18 @@ export interface PlanCache<Plan> {
 /** Creates an empty cache. */
 export function createPlanCache<Plan extends { readonly id: string }>(): PlanCache<Plan> {
   const plans = new Map<string, CachedPlan<Plan>>()
+
   const prune = (now: number) => {
-    for (const [id, { expiresAt }] of plans) if (expiresAt <= now) plans.delete(id)
+    for (const [id, { expiresAt }] of plans) {
+      if (expiresAt <= now) plans.delete(id)
+    }
   }
+
   return {
     keep(plan, now) {
       prune(now)
       if (plans.size >= KEPT_PLANS) plans.delete(plans.keys().next().value!)
+
       const kept = { ...plan, expiresAt: now + PLAN_LIFE_MS }
       plans.set(plan.id, kept)
       return kept

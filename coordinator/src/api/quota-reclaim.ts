@@ -59,16 +59,20 @@ async function callAgain(
   const until = clock.now() + PATIENCE_MS
   const { admission, pipeline } = term
   await pipeline.submit(admission.plain('HoldBackQuota', 'controller/quota', held))
+
   let latest = refusal
   while (clock.now() < until && !signal.aborted) {
     await tenantChange(term, clock, until)
+
     try {
       return await call()
     } catch (error) {
       if (!reclaimableShortage(error)) throw error
+
       latest = error
     }
   }
+
   throw latest
 }
 
@@ -80,6 +84,7 @@ function tenantChange({ pipeline }: Term, clock: Clock, until: number): Promise<
       unsubscribe()
       resolve()
     }
+
     const timer = clock.after(until - clock.now(), end)
     const unsubscribe = pipeline.feed.subscribe(({ changes }) => {
       if (changes.some(({ kind }) => kind === 'tenant')) end()

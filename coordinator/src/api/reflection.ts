@@ -21,7 +21,7 @@ export function serveReflection(server: Pick<Server, 'serve'>): void {
   const answer = createReflection()
   const { serverReflectionInfo } = ServerReflectionService
   const path = serverReflectionInfo.path.replace('.v1.', '.v1alpha.')
-  for (const method of [serverReflectionInfo, { ...serverReflectionInfo, path }])
+  for (const method of [serverReflectionInfo, { ...serverReflectionInfo, path }]) {
     server.serve(
       { serverReflectionInfo: method },
       {
@@ -30,6 +30,7 @@ export function serveReflection(server: Pick<Server, 'serve'>): void {
         },
       },
     )
+  }
 }
 
 function createReflection(): (request: ServerReflectionRequest) => ServerReflectionResponse {
@@ -42,16 +43,20 @@ function createReflection(): (request: ServerReflectionRequest) => ServerReflect
   /** The file with everything it imports, so that one answer is enough. */
   function withImports(file: FileDescriptorProto, into = new Map<string, Uint8Array>()) {
     if (into.has(file.name)) return into
+
     into.set(file.name, toBinary(FileDescriptorProtoSchema, file))
+
     for (const name of file.dependency) {
       const imported = files.get(name)
       if (imported) withImports(imported, into)
     }
+
     return into
   }
 
   function describe(file: FileDescriptorProto | undefined, asked: string): Answer {
     if (!file) return refusal(`"${asked}" is not known`)
+
     const fileDescriptorProto = [...withImports(file).values()].map((bytes) => Buffer.from(bytes))
     return { $case: 'fileDescriptorResponse', value: { fileDescriptorProto } }
   }
@@ -69,6 +74,7 @@ function createReflection(): (request: ServerReflectionRequest) => ServerReflect
       originalRequest: request,
       messageResponse,
     })
+
     switch (messageRequest?.$case) {
       case 'listServices':
         return respond({ $case: 'listServicesResponse', value: { service: services } })

@@ -32,6 +32,7 @@ export function createRequestScreen(
     return async (context) => {
       try {
         if (context.identity.kind === 'anonymous') limitAnonymous?.(context)
+
         await limit(context)
         if (oversize.items) return reduceBatch(encoded, oversize.items)
 
@@ -57,6 +58,7 @@ function reduceBatch<T extends Buffer | string>(
       for (const [index, { problem }] of items.entries()) {
         if (problem) results.splice(index, 0, { code: CODES.INVALID_ARGUMENT, message: problem })
       }
+
       return { results }
     },
   }

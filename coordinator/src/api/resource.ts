@@ -75,6 +75,7 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
   const tableOf = (term: Term): ReadonlyTable<Item> => term.pipeline.state.table(kind) as never
   const selected = (term: Term, request: ListSelection): ((one: Item) => boolean) | undefined =>
     resource.selects?.(request, term.pipeline.state)
+
   const listed = (term: Term) => ({
     codec: resource.codec,
     message: resource.message,
@@ -96,11 +97,13 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
       ...(page.totalSize !== undefined && { totalSize: page.totalSize }),
       resourceVersion: BigInt(term.pipeline.state.revision),
     }
+
     await term.pipeline.settled()
     return response
   }
 
   type Asked = { readonly name: string; readonly node?: string }
+
   const getOne: Handler<Asked> = async ({ name, node = '' }, context) => {
     requireReadAccess(context)
     const term = current(context)
@@ -108,6 +111,7 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
     const response = {
       [item]: presentRecord(term, resource, requireFound(tableOf(term).get(id), noun, name)),
     }
+
     await term.pipeline.settled()
     return response
   }
@@ -128,17 +132,21 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
         hasLabels(one.meta.labels) &&
         isSelected?.(one) !== false,
     }
+
     const stored = watch(term.pipeline, options)
     const steps =
       request.includeComputed && resource.present
         ? withComputedChanges(stored, term, options, seen(term, resource))
         : stored
-    for await (const step of steps)
+
+    for await (const step of steps) {
       yield {
         ...presentWatchStep(step),
         [item]: step.item && presentRecord(term, resource, step.item),
       }
+    }
   }
+
   return { [methodOf(list)]: listAll, [methodOf(get)]: getOne, [methodOf(follow)]: watchAll }
 }
 
@@ -147,8 +155,10 @@ function writtenHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
   const { message, noun, written } = resource
   const { create, item, remove, update } = contractOf(message)
   if (!written || !create || !remove) return {}
+
   const admit = (spec: object | undefined) => written.admit(codec.read(spec, 'spec'))
   const codec = required<object, object>(written.codec)
+
   const createOne: Handler<
     NamedRequest & { readonly spec?: object; readonly tenant?: string }
   > = async (request, context) => {
@@ -157,15 +167,19 @@ function writtenHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
     const fields = { ...named, spec: admit(request.spec) }
     const check = OWNED_KINDS.has(resource.kind) ? checkScopedName : checkName
     check(noun, request.name)
+
     const committed = await submit(written.creates, fields as never)
     return { [item]: presentCommitted(term, resource, committed.outcome.name, committed) }
   }
+
   const removeOne: Handler<Pick<NamedRequest, 'name' | 'dryRun'>> = async (request, context) => {
     const { submit, term } = authorizeMutation(current, context)
     const committed = await submit(written.deletes, request as never)
+
     // Returns a resource that its node must still release, if the response has a field for it.
     return { [item]: presentCommitted(term, resource, committed.outcome.name, committed) }
   }
+
   const updateOne: Handler<UpdateRequest> = async ({ spec, ...request }, context) => {
     const { submit, term } = authorizeMutation(current, context)
     const { expectedResourceVersion: asked, ...named } = request
@@ -174,6 +188,7 @@ function writtenHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
     const committed = await submit(written.updates!, fields as never)
     return { [item]: presentCommitted(term, resource, committed.outcome.name, committed) }
   }
+
   return {
     [methodOf(create)]: createOne,
     ...(update && written.updates && { [methodOf(update)]: updateOne }),
@@ -193,6 +208,7 @@ export function presentRecord<R extends ResourceName, K extends RecordKind>(
 /** Whether something in a field is not what the record has. */
 function isDerived({ derived = [''], present }: AnyResource, path: string): boolean {
   if (path === 'meta.qualifiedName') return true
+
   const isWithin = (one: string, other: string) => `${one}.`.startsWith(other && `${other}.`)
   return present !== undefined && derived.some((one) => isWithin(path, one) || isWithin(one, path))
 }
@@ -207,6 +223,7 @@ function seen<R extends ResourceName, K extends RecordKind>(
     isTenant: whole !== pipeline.state,
     presence: (node: string) => dispatcher.presence(node),
   }
+
   return (record) => {
     const shown = (resource.present?.(record, sight) ?? record) as RecordTypes[K] & Item
     return { ...shown, meta: { ...shown.meta, qualifiedName: qualifiedNameOf(resource, shown) } }

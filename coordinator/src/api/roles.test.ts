@@ -27,14 +27,18 @@ const table: ScriptHandler = async () => {
   const lines: string[] = []
   for (const [service, methods] of servedMethods(NO_COORDINATOR)) {
     lines.push(service)
+
     for (const served of methods) {
       const who: string[] = []
-      for (const [name, identity] of Object.entries(CALLERS))
+      for (const [name, identity] of Object.entries(CALLERS)) {
         if (await mayCallMethod(served, identity)) who.push(name)
+      }
+
       const name = served[0].path.slice(service.length + 2)
       lines.push(`  ${name}: ${who.join(', ') || 'nobody yet'}`)
     }
   }
+
   return lines.join('\n')
 }
 
@@ -47,11 +51,13 @@ it('the Kubernetes layer changes its own labels only', async () => {
   const [[method, call]] = servedMethods(NO_COORDINATOR).get('keelson.v1.ResourceService') as [
     [Method, Call],
   ]
+
   const change = (role: Role, label: string) => {
     const request = { kind: 'node', name: 'n1', setLabels: {}, removeLabels: [label] }
     const context = { identity: user(role), method: method.path } as CallContext
     return expect(call(request, context)).rejects
   }
+
   await change('kubernetes', 'rack').toThrow(
     'kubernetes "ada" may not change label "rack": only labels under csi.keelson.io/ are allowed',
   )

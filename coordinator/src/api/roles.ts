@@ -63,6 +63,7 @@ const NO_READS: ReadonlySet<string> = new Set([
   'VerifyBackup',
   'VerifyVolume',
 ])
+
 /** What every user may do to their own sign-in. */
 const OWN: ReadonlySet<string> = new Set([
   'CreateSignInCode',

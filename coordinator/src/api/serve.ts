@@ -146,10 +146,12 @@ function dryRunServices(whole: ApiOptions, metrics: ReturnType<typeof metricsHan
     [ResourceServiceService, labelHandlers(current)],
     [SettingServiceService, settingHandlers(current)],
   ]
+
   return services.map(([service, handlers]) => {
     const guarded = withTenantGuards(service, handlers, whole.current, (inner) =>
       withPreconditions(service, inner, current),
     )
+
     return [service, withScopedNames(service, guarded, whole.current)]
   })
 }
@@ -162,10 +164,14 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
     serve: (service, handlers) =>
       server.serve(service, withTenantGuards(service, handlers, whole.current)),
   }
+
   const names = new Set<string>()
+
   const serve: Server['serve'] = (service, handlers) => {
-    for (const { path } of Object.values(service))
+    for (const { path } of Object.values(service)) {
       if (path.startsWith(FOR_USERS)) names.add(rpcMethodName(path))
+    }
+
     const guarded = withTenantGuards(service, handlers, whole.current, (inner) =>
       withQuotaReclaim(
         withPreconditions(service, withReportedDeletions(service, inner), current),
@@ -173,11 +179,13 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
         options.clock,
       ),
     )
+
     server.serve(
       service,
       withDurableNotFound(withScopedNames(service, guarded, whole.current), current),
     )
   }
+
   const methodsOf = (user: UserIdentity) => [...names].filter((name) => mayUse(user, name))
   const metrics = metricsHandlers(options)
   for (const [service, handlers] of resourceServices(options, metrics)) serve(service, handlers)
@@ -188,6 +196,7 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
   serve(PlacementServiceService, placementHandlers(current, options.ask))
   serve(ReplicationServiceService, replicationHandlers(current))
   serve(SettingServiceService, settingHandlers(current))
+
   const { getResourceReadings } = metrics
   serve(ResourceServiceService, {
     ...labelHandlers(current),

@@ -22,34 +22,42 @@ export function tenantUsageHandlers(
     async listTenantUsage({ fromDay, pageSize: asked, pageToken, tenant, toDay }, context) {
       requireReadAccess(context)
       const { pipeline } = current(context)
-      for (const [name, day] of Object.entries({ from_day: fromDay, to_day: toDay }))
-        if (day !== '' && !DAY.test(day))
+      for (const [name, day] of Object.entries({ from_day: fromDay, to_day: toDay })) {
+        if (day !== '' && !DAY.test(day)) {
           throw new KeelsonError(
             'INVALID_ARGUMENT',
             `${name}: "${day}" is not a date such as "2026-12-24"`,
           )
+        }
+      }
+
       const after = pageToken === '' ? '' : decodeToken(pageToken)
       const limit = pageSize(asked, DEFAULT_ROWS)
       const rows = []
       let nextPageToken = ''
       const createdAt = (name = ''): number =>
         pipeline.state.table('tenant').get(name)?.meta.createdAt ?? 0
+
       const query = {
         since: Math.max(createdAt(tenant), createdAt(tenantOf(context))),
         fromDay,
         toDay: toDay || '9999',
         isMeant: (name: string) => isWithin(name, tenant),
       }
+
       for (const row of usageRows(pipeline.state, query)) {
         const key = `${row.tenant}/${row.day}`
         if (key <= after) continue
+
         if (rows.length === limit) {
           const last = rows.at(-1)!
           nextPageToken = encodeToken(`${last.tenant}/${last.day}`)
           break
         }
+
         rows.push(row)
       }
+
       await pipeline.settled()
       return { usage: rows.map((row) => tenantUsageCodec.write(row)), nextPageToken }
     },

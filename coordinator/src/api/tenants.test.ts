@@ -28,6 +28,7 @@ const as = (role: string) =>
     method: 'a.B/GrantQuota',
     signal,
   }) as CallContext
+
 const ADMIN = as('admin')
 
 /** Tenants and volumes of a populated cluster with the root tenant. */
@@ -44,6 +45,7 @@ async function start() {
   const forms = { written: newest, oldest: newest }
   await pipeline.submit(admission.plain('SetRecordForms', 'controller/record-forms', { forms }))
   await createMissingTenants({ admission, pipeline })
+
   const current = () => ({ pipeline, admission }) as unknown as Term
   const tenants = tenantHandlers(current)
   const volumes = withQuotaReclaim(volumeHandlers(current), current, clock)
@@ -57,12 +59,14 @@ async function start() {
 
 const tenant = (name: string, quota: DeepPartial<TenantResources>) =>
   CreateTenantRequest.fromPartial({ name, spec: { quota } })
+
 const volume = (name: string, gibibytes: bigint) =>
   CreateVolumeRequest.fromPartial({
     name,
     tenant: 'shop',
     spec: { sizeBytes: gibibytes * GIB },
   })
+
 const grant = (enforced: bigint, used: bigint) =>
   GrantQuotaRequest.fromPartial({
     tenant: 'shop',
@@ -73,12 +77,16 @@ const grant = (enforced: bigint, used: bigint) =>
 it('holds whoever asks to one quota, and asks back what Kubernetes does not use', async () => {
   const { tenants, volumes } = await start()
   await tenants.createTenant(tenant('shop', { storageBytes: 10n * GIB }), ADMIN)
+
   const first = await tenants.grantQuota(grant(0n, 0n), as('kubernetes'))
   expect(first.limits?.storageBytes).toBe(10n * GIB)
+
   const created = volumes.createVolume(volume('data', 4n), ADMIN)
+
   // What Kubernetes allows shrinks in two steps: first the spec, then what is in force.
   const asked = async (enforced: bigint) =>
     (await tenants.grantQuota(grant(enforced, 3n), as('kubernetes'))).limits?.storageBytes
+
   await expect.poll(() => asked(10n)).toBe(6n * GIB)
   expect(await asked(6n)).toBe(6n * GIB)
   expect((await created).volume?.meta?.tenant).toBe('shop')
@@ -89,6 +97,7 @@ it('holds whoever asks to one quota, and asks back what Kubernetes does not use'
       'tenant "shop" has a quota of 10 GiB for storage: nothing is left, 4 GiB more are needed',
     details: ['shop uses 7 GiB', '3 GiB are granted to Kubernetes for shop'],
   })
+
   const { tenant: seen } = await tenants.getTenant({ name: 'shop' }, ADMIN)
   expect(seen?.status).toMatchObject({
     used: { storageBytes: 7n * GIB },
@@ -100,20 +109,26 @@ it('holds whoever asks to one quota, and asks back what Kubernetes does not use'
 it('tells what was used by day, in pages', async () => {
   const { clock, count, tenants, volumes } = await start()
   for (const name of ['shop', 'bank']) await tenants.createTenant(tenant(name, {}), ADMIN)
+
   for (const [name, owner] of [
     ['a', 'shop'],
     ['b', 'bank'],
-  ] as const)
+  ] as const) {
     await volumes.createVolume({ ...volume(name, 1n), tenant: owner }, ADMIN)
+  }
+
   await count()
   await clock.advance(60_000)
   await count()
+
   const ask = (fields: DeepPartial<ListTenantUsageRequest>) =>
     tenants.listTenantUsage(ListTenantUsageRequest.fromPartial(fields), ADMIN)
+
   const page = await ask({ pageSize: 1 })
   expect(page.usage).toMatchObject([
     { tenant: 'bank', storageGibHours: { '': expect.any(Number) } },
   ])
+
   const rest = await ask({ pageToken: page.nextPageToken })
   expect(rest).toMatchObject({ usage: [{ tenant: 'shop' }], nextPageToken: '' })
   expect((await ask({ tenant: 'shop' })).usage).toHaveLength(1)

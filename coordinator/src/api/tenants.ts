@@ -44,6 +44,7 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
         spec: admitTenantSpec(name, specOf.read(request.spec, 'spec')),
         ...admitOwner(withDecodedOwner({ kubernetes })),
       })
+
       return { tenant: presentCommitted(term, tenants, name, committed) }
     },
 
@@ -54,11 +55,13 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
         request.expectedResourceVersion,
         'expected_resource_version',
       )
-      if (spec && expectedResourceVersion === 0)
+      if (spec && expectedResourceVersion === 0) {
         throw new KeelsonError(
           'INVALID_ARGUMENT',
           'expected_resource_version: is required when replacing the whole spec',
         )
+      }
+
       const committed = await submit('UpdateTenant', {
         name,
         setLabels,
@@ -68,6 +71,7 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
         ...(spec && { spec: admitTenantSpec(name, specOf.read(spec, 'spec')) }),
         ...admitOwner(withDecodedOwner({ kubernetes })),
       })
+
       return { tenant: presentCommitted(term, tenants, name, committed) }
     },
 
@@ -88,9 +92,11 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
 
     async deleteTenant(request, context) {
       if (request.cascade) return deleteTenantTree(current, request, context)
+
       const { submit, term } = authorizeMutation(current, context)
       const { deleteBackups, dryRun, force, name } = request
       if (deleteBackups) refuseField('delete_backups', 'needs cascade')
+
       const before = presentCommitted(term, tenants, name, { record: () => undefined })
       await submit('DeleteTenant', { name, dryRun, force })
       return { tenant: before, operation: '' }
@@ -103,6 +109,7 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
         enforced: resources.read(enforced, 'enforced'),
         used: resources.read(used, 'used'),
       })
+
       return { limits: tenantResourcesCodec.write(outcome.limits!) }
     },
 
@@ -118,8 +125,10 @@ async function deleteTenantTree(
   const { submit, term } = authorizeMutation(current, context)
   const { identity } = context
   // Other callers may delete an empty tenant, but not everything that a tenant can own.
-  if (identity.kind !== 'user' || identity.role !== 'admin' || identity.tenant !== undefined)
+  if (identity.kind !== 'user' || identity.role !== 'admin' || identity.tenant !== undefined) {
     throw new KeelsonError('PERMISSION_DENIED', 'cascade: needs a cluster administrator')
+  }
+
   const plan = planTenantDeletion(term.pipeline.state, name, deleteBackups)
   const committed = await submit('DeleteTenantTree', { name, deleteBackups, force, dryRun })
   return {

@@ -21,13 +21,17 @@ export async function refuseInUse({ dispatcher, pipeline }: Term, volume: Volume
   const answers = await Promise.all(
     nodes.map((node) => dispatcher.holdersOf(node, [contentUidOf(volume)])),
   )
-  for (const [index, holders = []] of answers.entries())
-    if (holders[0] !== undefined)
+
+  for (const [index, holders = []] of answers.entries()) {
+    if (holders[0] !== undefined) {
       throw new KeelsonError(
         'FAILED_PRECONDITION',
         `volume "${name}" is in use on ${nodes[index]}: ${holders[0]}`,
         { reason: 'in-use', details: holders.slice(1) },
       )
+    }
+  }
+
   const now = pipeline.state.volumes.get(name)
   requireFound(now?.meta.uid === volume.meta.uid || undefined, 'volume', name)
 }
@@ -42,7 +46,9 @@ export async function whyVolumeBusy(
 ): Promise<string | undefined> {
   const volume = pipeline.state.volumes.get(name)
   if (!volume || !isOpenedDirectly(pipeline.state, volume)) return undefined
+
   const { node } = volume.status.replicas[0]!
+
   // A move destroys nothing, so it may start without an answer.
   const [holder] = (await dispatcher.holdersOf(node, [contentUidOf(volume)]).catch(() => [])) ?? []
   return (
@@ -58,9 +64,11 @@ export async function busyVolumes(term: Term, node: string): Promise<Record<stri
     .map((name) => state.volumes.get(name)!)
     .filter((volume) => isOpenedDirectly(state, volume) && !isPersistentVolume(volume))
     .slice(0, MAXIMUM_ASKED)
+
   const answers = await Promise.all(
     asked.map(async ({ meta }) => [`volume/${meta.name}`, await whyVolumeBusy(term, meta.name)]),
   )
+
   return Object.fromEntries(answers.filter(([, why]) => why))
 }
 

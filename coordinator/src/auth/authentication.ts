@@ -12,6 +12,7 @@ export function authenticate({ pipeline }: Term, clock: Clock, text: string): Us
     new KeelsonError('UNAUTHENTICATED', 'the token is not known, or has expired', {
       details: oidcProviderOf(pipeline.state) ? ['to sign in, run: keelson login'] : [],
     })
+
   let id: string
   let secret: string
   try {
@@ -19,10 +20,12 @@ export function authenticate({ pipeline }: Term, clock: Clock, text: string): Us
   } catch {
     throw refused()
   }
+
   const token = pipeline.state.userTokens.get(id)
   if (!token || !secretMatches(secret, token.secretSha256)) throw refused()
   if (token.expiresAt !== undefined && token.expiresAt <= clock.now()) throw refused()
   if (isEndedOidcSession(pipeline.state, token, clock.now())) throw refused()
+
   const { parentId, role, tenant, user } = token
   // A coordinator of an older release deletes a token without its browser sessions.
   if (parentId !== undefined && !pipeline.state.userTokens.has(parentId)) throw refused()
@@ -40,9 +43,10 @@ function isOfPresentTenant(state: StateView, tenant: string, createdAt: number):
 /** The same for cluster-wide data: PERMISSION_DENIED for a tenant's token. */
 export function authenticateClusterWide(term: Term, clock: Clock, text: string): void {
   const { name, tenant } = authenticate(term, clock, text)
-  if (tenant !== undefined)
+  if (tenant !== undefined) {
     throw new KeelsonError(
       'PERMISSION_DENIED',
       `the token of "${name}" is limited to tenant "${tenant}", but this request needs a cluster-wide token`,
     )
+  }
 }

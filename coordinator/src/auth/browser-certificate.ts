@@ -31,6 +31,7 @@ export async function loadBrowserCertificate(
   { clock, log }: { readonly clock: Clock; readonly log: Pick<Logger, 'error'> },
 ): Promise<CertificateSelector | undefined> {
   if (!files) return undefined
+
   const read = async (): Promise<Pair> => {
     try {
       const [cert, key] = await Promise.all([readFile(files.path), readFile(files.keyPath)])
@@ -43,16 +44,19 @@ export async function loadBrowserCertificate(
       throw new KeelsonError('INVALID_ARGUMENT', problem, { cause })
     }
   }
+
   let pair = await read()
   let readAt = clock.now()
   const own = [...advertise, ...servers.map((server) => server.replace(/:\d+$/, ''))]
   const shared = own.find((name) => pair.certificate.checkHost(name) !== undefined)
-  if (shared !== undefined)
+  if (shared !== undefined) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `the console certificate covers ${shared}, which nodes also use to reach this coordinator`,
       { details: ['nodes trust only the cluster CA; give the console its own DNS name'] },
     )
+  }
+
   return (serverName) => {
     if (clock.now() > readAt + FRESH_MS) {
       readAt = clock.now()
@@ -63,6 +67,7 @@ export async function loadBrowserCertificate(
         (err) => log.error({ err }, 'the certificate of the console is not renewed'),
       )
     }
+
     return pair.certificate.checkHost(serverName) === undefined ? undefined : pair.pem
   }
 }

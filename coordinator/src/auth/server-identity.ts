@@ -30,19 +30,25 @@ export async function serverIdentity(
       ...names,
       validForMs: SERVER_CERTIFICATE_VALID_FOR_MS,
     })
+
   const source = createCertificateSource(authorities.bundlePem, await issue())
+
   async function renew(): Promise<void> {
     const used = authorities
     const pair = await issue()
     if (used === authorities) source.replace(pair, used.bundlePem)
   }
+
   keyring.onNewBundle(async (next) => {
     authorities = next
+
     // A browser's exception is for one certificate, so it is kept while its CA stays.
     if (next.server.fingerprint !== keyring.current().server.fingerprint) await renew()
     else source.replace(source.current(), next.bundlePem)
   })
+
   const renewal: { timer: Timer | undefined } = { timer: undefined }
+
   const schedule = () => {
     const dueInMs = renewalTime(source.current().certificatePem) - clock.now()
     renewal.timer = clock.after(Math.min(Math.max(dueInMs, 1_000), LONGEST_TIMER_MS), async () => {
@@ -51,9 +57,11 @@ export async function serverIdentity(
       } catch (err) {
         log.error({ err }, 'the server certificate cannot be renewed')
       }
+
       schedule()
     })
   }
+
   schedule()
   return { source, renewal }
 }
@@ -82,6 +90,7 @@ function serverNames({ advertise, listen }: RunOptions) {
   const own = Object.values(networkInterfaces()).flatMap((links) =>
     (links ?? []).map((link) => link.address.replace(/%.*$/, '')),
   )
+
   const all = new Set(['localhost', '127.0.0.1', '::1', hostname(), host, ...own, ...advertise])
   const names = [...all].filter((name) => name !== '' && name !== '0.0.0.0' && name !== '::')
   return {

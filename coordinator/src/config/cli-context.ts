@@ -18,6 +18,7 @@ export interface CliContext {
 /** Token of the context in a file that exists; undefined if there is none. */
 export async function readContextToken(path: string): Promise<string | undefined> {
   if (!existsSync(path)) return undefined
+
   const file: unknown = parse(await readFile(path, 'utf8'))
   const contexts = (file as { contexts?: { name?: string; token?: string }[] } | null)?.contexts
   return contexts?.find((context) => context.name === 'default')?.token
@@ -33,11 +34,14 @@ export async function writeContext(path: string, context: CliContext): Promise<v
 /** Replaces the CA certificates of the context, if it exists. Coordinators may share the file. */
 export async function updateContextAuthority(path: string, authority: string): Promise<void> {
   if (!existsSync(path)) return
+
   // Pretty errors quote the file, and with it the token.
   const file = parse(await readFile(path, 'utf8'), { prettyErrors: false })
   const context = file?.contexts?.find(({ name }: { name?: string }) => name === 'default')
   if (!context || context.authority === authority) return
+
   context.authority = authority
+
   const draft = `${path}.${process.pid}.ca`
   await writeFileDurably(draft, stringify(file), { mode: 0o600 })
   await rename(draft, path)
@@ -47,6 +51,7 @@ export async function updateContextAuthority(path: string, authority: string): P
 export async function createContext(path: string, context: CliContext): Promise<void> {
   const draft = `${path}.${process.pid}`
   await writeContext(draft, context)
+
   try {
     await link(draft, path)
   } catch (error) {

@@ -75,6 +75,7 @@ describe('the command line', () => {
       { command: 'restore', dataDirectory: '/d', file: 'file' },
     ],
   ]
+
   it.each(others)('%j', (args, invocation) => {
     expect(parseInvocation(args)).toEqual(invocation)
   })
@@ -96,6 +97,7 @@ describe('the command line', () => {
     [['--data', '/d', '--log-level', 'loud'], '--log-level "loud" is not one of trace'],
     [['--data', '/d', '--colour'], '--colour'],
   ]
+
   it.each(bad)('%j is refused', (args, message) => {
     expect(() => parseInvocation(args)).toThrow(
       expect.objectContaining({ code: 'INVALID_ARGUMENT' }),
@@ -110,6 +112,7 @@ describe('a data directory', () => {
     const data = await openDataDirectory(path)
     expect(modeOf(path)).toBe('700')
     await data.close()
+
     const again = await openDataDirectory(path)
     await again.close()
   })
@@ -120,6 +123,7 @@ describe('a data directory', () => {
     await first.remember('c1')
     expect(first.clusterId).toBe('c1')
     await first.close()
+
     const second = await openDataDirectory(directory)
     expect(second.clusterId).toBe('c1')
     await second.close()
@@ -131,6 +135,7 @@ describe('a data directory', () => {
     expect(await data.setStoreAside(now)).toBeUndefined()
     mkdirSync(data.storePath)
     writeFileSync(join(data.storePath, 'data'), 'precious')
+
     const aside = await data.setStoreAside(now)
     expect(aside).toBe(`${data.storePath}.before-restore-2026-01-02T030405000Z`)
     expect([existsSync(data.storePath), existsSync(join(aside!, 'data'))]).toEqual([false, true])

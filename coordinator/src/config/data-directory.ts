@@ -33,6 +33,7 @@ export async function openDataDirectory(directory: string): Promise<DataDirector
   const path = resolve(directory)
   await mkdir(path, { recursive: true, mode: 0o700 })
   await chmod(path, 0o700)
+
   const lock: FileLock = await acquireFileLock(join(path, 'lock'), { waitMs: LOCK_WAIT_MS })
   const storePath = join(path, 'store')
   const idPath = join(path, 'cluster-id')
@@ -50,8 +51,10 @@ export async function openDataDirectory(directory: string): Promise<DataDirector
     },
     async setStoreAside(now) {
       if (!existsSync(storePath)) return undefined
+
       const aside = `${storePath}.before-restore-${new Date(now).toISOString().replace(/[:.]/g, '')}`
       if (existsSync(aside)) throw new KeelsonError('ALREADY_EXISTS', `${aside} exists already`)
+
       await rename(storePath, aside)
       return aside
     },

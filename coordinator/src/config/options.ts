@@ -137,34 +137,51 @@ export function parseInvocation(args: readonly string[], env: NodeJS.ProcessEnv 
   } catch (cause) {
     throw new KeelsonError('INVALID_ARGUMENT', (cause as Error).message)
   }
+
   const { values, positionals } = parsed
   if (values.help) return { command: 'help' }
   if (values.version) return { command: 'version' }
+
   const [command = 'run', file, ...rest] = positionals
   if (command === 'list-backups') return { command, from: targetOptions(values) }
+
   if (command === 'renew-etcd-cert') {
     if (file !== undefined && rest.length === 0) return { command, directory: file }
     throw new KeelsonError('INVALID_ARGUMENT', `${command} takes one directory`)
   }
-  if (command !== 'run' && command !== 'restore' && command !== 'migrate' && command !== 'recover')
+
+  if (
+    command !== 'run' &&
+    command !== 'restore' &&
+    command !== 'migrate' &&
+    command !== 'recover'
+  ) {
     throw new KeelsonError('INVALID_ARGUMENT', `unknown command "${command}"`)
+  }
+
   if (values.data === undefined) throw new KeelsonError('INVALID_ARGUMENT', '--data is missing')
+
   const hasTarget = Object.keys(TARGET_FLAGS).some((flag) => flag in values)
   if (command === 'restore') {
     const expected = hasTarget ? 'one backup ID, or "latest"' : 'one backup file'
-    if (file === undefined || rest.length > 0)
+    if (file === undefined || rest.length > 0) {
       throw new KeelsonError('INVALID_ARGUMENT', `restore takes ${expected}`)
+    }
+
     const target = hasTarget && { from: targetOptions(values) }
     return { command, dataDirectory: values.data, file, ...target, ...etcdOptions(values) }
   }
+
   if (hasTarget) throw new KeelsonError('INVALID_ARGUMENT', `${command} takes no backup target`)
   if (file !== undefined) throw new KeelsonError('INVALID_ARGUMENT', `unexpected "${file}"`)
+
   if (command !== 'run') {
     const { etcd } = etcdOptions(values)
     if (etcd === undefined) throw new KeelsonError('INVALID_ARGUMENT', `${command} needs --store`)
     if (command === 'recover') return { command, dataDirectory: values.data, etcd }
     return { command, dataDirectory: values.data, etcd, back: values.back }
   }
+
   return {
     command,
     options: {
@@ -192,6 +209,7 @@ export function parseInvocation(args: readonly string[], env: NodeJS.ProcessEnv 
 
 function leaseOptions(text: string | undefined): Pick<RunOptions, 'leaseMs'> {
   if (text === undefined) return {}
+
   const seconds = checkCount(text, '--lease-seconds')
   if (seconds >= 2 && seconds <= 300) return { leaseMs: seconds * 1_000 }
   throw new KeelsonError('INVALID_ARGUMENT', '--lease-seconds must be from 2 to 300')
@@ -250,21 +268,30 @@ function etcdOptions(values: ReturnType<typeof parse>['values']): Pick<RunOption
   const { store } = values
   const others = Object.entries(values).filter(([name]) => name.startsWith('store-'))
   if (store === undefined && others.length === 0) return {}
+
   const match = /^etcd:\/\/([^/]+)(\/[!-~]*[^/])?\/?$/.exec(store ?? '')
   const endpoints = match?.[1]?.split(',') ?? []
-  if (!endpoints.every((endpoint) => /^.+:\d+$/.test(endpoint)) || endpoints.length === 0)
+  if (!endpoints.every((endpoint) => /^.+:\d+$/.test(endpoint)) || endpoints.length === 0) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `--store "${store ?? ''}" is not etcd://HOST:PORT[,…][/PREFIX]`,
     )
+  }
+
   const { 'store-ca': authorityFile, 'store-cert': certificateFile, 'store-key': keyFile } = values
   const { 'store-user': name, 'store-password-file': passwordFile } = values
-  if ((certificateFile === undefined) !== (keyFile === undefined))
+  if ((certificateFile === undefined) !== (keyFile === undefined)) {
     throw new KeelsonError('INVALID_ARGUMENT', '--store-cert and --store-key must be used together')
-  if (certificateFile !== undefined && authorityFile === undefined)
+  }
+
+  if (certificateFile !== undefined && authorityFile === undefined) {
     throw new KeelsonError('INVALID_ARGUMENT', '--store-cert needs --store-ca')
-  if ((name === undefined) !== (passwordFile === undefined))
+  }
+
+  if ((name === undefined) !== (passwordFile === undefined)) {
     throw new KeelsonError('INVALID_ARGUMENT', '--store-user needs --store-password-file')
+  }
+
   const own = certificateFile !== undefined && keyFile !== undefined && { certificateFile, keyFile }
   return {
     etcd: {

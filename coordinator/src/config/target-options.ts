@@ -24,12 +24,18 @@ type TargetFlags = { readonly [Flag in keyof typeof TARGET_FLAGS]?: string | und
 /** Raises INVALID_ARGUMENT. */
 export function targetOptions(flags: TargetFlags): TargetOptions {
   const { 'credentials-file': credentialsFile, from, 'key-file': keyFile, region = '' } = flags
-  if (!from || !keyFile)
+  if (!from || !keyFile) {
     throw new KeelsonError('INVALID_ARGUMENT', 'a backup target needs --from and --key-file')
+  }
+
   const location = from.includes('://') ? from : resolve(from)
-  if (!isValidLocation(location))
+  if (!isValidLocation(location)) {
     throw new KeelsonError('INVALID_ARGUMENT', '--from must be a directory or https://HOST/BUCKET')
-  if (isS3Location(location) && !credentialsFile)
+  }
+
+  if (isS3Location(location) && !credentialsFile) {
     throw new KeelsonError('INVALID_ARGUMENT', 'an S3 target needs --credentials-file')
+  }
+
   return { location, region, keyFile, credentialsFile }
 }

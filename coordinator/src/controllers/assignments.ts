@@ -45,6 +45,7 @@ function createSelector(
   const all = (): readonly string[] => state.table(table).sortedIds()
   const resourceOf = (name: string): AssignedResource => ({ kind, name })
   if (!waiting) return { take: () => all().map(resourceOf), putBack: () => undefined }
+
   const changed = state.table(table).follow?.() ?? new Set<string>()
   const dependencies = dependsOn.flatMap((other) => state.table(other).follow?.() ?? [])
   const inTurn = createRoundRobin<string>(UNCHANGED_PER_PASS)
@@ -75,6 +76,7 @@ export function createAssignmentController(
 ): (signal: AbortSignal) => Promise<void> {
   const { admission, clock, pipeline } = deps
   const { state } = pipeline
+
   // Numerous kinds come last, so a node gets a network before the VMs in it.
   const selectors = TRACKED_KINDS.toSorted(
     (a, b) => Number('waiting' in a) - Number('waiting' in b),
@@ -91,6 +93,7 @@ export function createAssignmentController(
       subjectOf: (name) => `vm/${name}`,
       commandOf: (vms) => admission.plain('AddIpv6Addresses', ACTOR, { vms }),
     })
+
     try {
       await tellAll(
         selectors.flatMap((selector) => selector.take()),
@@ -116,8 +119,10 @@ export function createAssignmentController(
             [],
         ),
       )
+
       const carriers = [...untold, ...unwantedAssignments(state, deps.onSkip)]
       if (carriers.length === 0) return
+
       await submitInBatches<AssignmentKey>(deps, carriers, {
         size: NODES_PER_COMMAND,
         signal,
@@ -138,8 +143,10 @@ export function createAssignmentController(
           sharedMs: DUAL_PRIMARY_MS,
         })),
       ])
+
       for (const { sharedMs, volume } of wishes ?? []) {
         if (signal.aborted) return
+
         await isolate(deps, `volume/${volume}`, () => attach(volume, item.node, sharedMs))
       }
     }

@@ -19,20 +19,24 @@ const VOLUMES_PER_COMMAND = 8
 const shared = createSelection(({ status: { attachments = [] } }: Volume) =>
   attachments.some(({ expiresAt }) => expiresAt !== undefined),
 )
+
 const detaching = createSelection(isDetaching)
 
 /** Ends second attachments whose time is over, and those that a VM has released. */
 export async function expireAttachments(deps: AttachmentDeps): Promise<void> {
   const { admission, clock, pipeline } = deps
   const names: string[] = []
-  for (const volume of shared(pipeline.state.volumes))
+  for (const volume of shared(pipeline.state.volumes)) {
     if (expiredAttachment(volume, clock.now())) names.push(volume.meta.name)
+  }
+
   await submitInBatches(deps, names, {
     size: VOLUMES_PER_COMMAND,
     subjectOf: (name) => `volume/${name}`,
     commandOf: (volumes) =>
       admission.plain('ExpireAttachments', 'controller/attachments', { volumes }),
   })
+
   const released = detaching(pipeline.state.volumes).map(({ meta }) => meta.name)
   await submitInBatches(deps, released, {
     size: VOLUMES_PER_COMMAND,

@@ -47,10 +47,13 @@ export function createAutoRebalanceController(
   let taken = 0
 
   async function notify(notice: Notice): Promise<void> {
-    for (const [key, at] of noticedAt)
+    for (const [key, at] of noticedAt) {
       if (clock.now() - at >= NOTICE_INTERVAL_MS) noticedAt.delete(key)
+    }
+
     const key = `${notice.reason} ${notice.node}`
     if (noticedAt.has(key)) return
+
     await pipeline.submit(admission.plain('RecordRebalanceNotice', ACTOR, notice))
     noticedAt.set(key, clock.now())
   }
@@ -62,15 +65,20 @@ export function createAutoRebalanceController(
       taken = 0
       return
     }
+
     const minute = Math.floor(clock.now() / MINUTE_MS)
     if (minute === lastMinute) return
+
     lastMinute = minute
+
     const sampleCount = Math.round(SETTINGS.rebalanceSustainedForMs.read(state) / MINUTE_MS)
     window = withNextSample(window, state, presence, sampleCount)
     taken++
     if (taken < sampleCount || taken % SAMPLES_PER_CHECK !== 0) return
+
     const survey = surveyLoad(state, window, sampleCount)
     if (survey.overloadedNodes.length === 0) return
+
     const notice = await relieve(deps, survey, mode === 'suggest', signal)
     if (notice) await notify(notice)
   }
@@ -94,12 +102,16 @@ async function relieve(
       obstacle ??= KeelsonError.from(error).message
       continue
     }
+
     if (!dryRun) return undefined
+
     const message = `${move.explanation}: keelson vm migrate ${move.name} --to ${move.toNode}`
     return { reason: 'RebalanceSuggested', node: move.fromNode, message }
   }
+
   const node = survey.overloadedNodes[0]!
   obstacle ??= 'no VM that may migrate now has a target with enough idle CPU'
+
   const message = `${survey.describeNode(node)}, but ${obstacle}`
   return { reason: 'RebalanceBlocked', node, message }
 }
@@ -111,6 +123,7 @@ async function planMigrations(
 ): Promise<readonly AutomaticMove[]> {
   const targets = survey.worthwhileTargets(clock.now())
   if (Object.keys(targets).length === 0) return []
+
   const planner = state.virtualMachines.size > MAX_VMS_PLANNED_INLINE ? ask : runQueryInline
   const request = {
     objective: 'Load',
@@ -121,6 +134,7 @@ async function planMigrations(
     labelSelector: '',
     seed: state.revision,
   } as const
+
   const { answer } = await planner(state, 'rebalance', request, signal)
   return survey.rank(
     answer.moves.filter((move) => targets[subjectName(move)]?.includes(move.toNode)),

@@ -27,6 +27,7 @@ export async function advanceBackups(deps: BackupDeps): Promise<void> {
         pipeline.submit(admission.plain(type, 'controller/backups', { name })),
       ),
     )
+
   const { endedRestores, operations, toPrune } = activeBackups(state)
   await Promise.all([
     ...submitEach(

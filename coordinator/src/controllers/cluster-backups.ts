@@ -26,12 +26,15 @@ export async function backUpCluster(deps: ClusterBackupDeps, signal: AbortSignal
   const { admission, pipeline } = deps
   const schedule = [...pipeline.state.table('schedule').values()].find(awaitsClusterBackup)
   if (!schedule) return
+
   await pipeline.settled()
+
   const result = await upload(deps, schedule, signal).catch((error) => ({
     error: errorChain(error),
   }))
   // The next leader repeats an interrupted upload.
   if (signal.aborted) return
+
   const fields = { name: schedule.meta.name, scheduleUid: schedule.meta.uid, result }
   await pipeline.submit(
     admission.plain('ReportClusterBackup', 'controller/cluster-backups', fields),
@@ -47,8 +50,10 @@ async function upload(
   const target = requireFound(state.table('dataBackupTarget').get(name), 'backup target', name)
   const secret = state.table('dataBackupSecret').get(name)
   const phase = target.spec.readOnly ? 'read-only' : target.status.phase
-  if (!secret || target.spec.readOnly || target.status.scannedAt === undefined)
+  if (!secret || target.spec.readOnly || target.status.scannedAt === undefined) {
     throw new KeelsonError('FAILED_PRECONDITION', `backup target "${name}" is ${phase}`)
+  }
+
   const { accessKeyId, recoveryKey, secretAccessKey } = secret
   const { createdAt, revision } = await uploadClusterBackup({
     store,
@@ -62,5 +67,6 @@ async function upload(
     schedule: meta.name,
     runStartedAt: status.currentRun!.startedAt,
   })
+
   return { createdAt, revision }
 }

@@ -39,10 +39,12 @@ async function start(limits: { keepEvents?: number; keepOperations?: number } = 
   const present = new Map<string, NodePresence>()
   const expelled: string[] = []
   const errors: string[] = []
+
   const seen = (node: string) => {
     const memory = { appliedGeneration: 0, readings: undefined }
     present.set(node, { connected: true, lastSeenAt: clock.now(), ...memory })
   }
+
   const controllers = startControllers({
     store,
     pipeline,
@@ -60,6 +62,7 @@ async function start(limits: { keepEvents?: number; keepOperations?: number } = 
     ...limits,
     onError: (controller, { code }) => errors.push(`${controller} ${code}`),
   })
+
   running = controllers
   return {
     clock,
@@ -113,14 +116,17 @@ describe('node liveness', () => {
       for (const node of ALL) seen(node)
       await clock.advance(SECOND)
     }
+
     const silentSince = clock.now()
     while (phases()[1] === 'Online') {
       for (const node of ['n0', 'n2', 'n3']) seen(node)
       await clock.advance(SECOND)
     }
+
     expect(phases()).toEqual(['Online', 'Offline', 'Online', 'Online'])
     expect(clock.now() - silentSince).toBeLessThanOrEqual(TIMEOUT_MS + 2 * SECOND)
     expect(expelled).toEqual(['n1'])
+
     const event = pipeline.state.events.get(pipeline.state.events.sortedIds().at(-1)!)
     expect(event).toMatchObject({ type: 'Warning', reason: 'NodeOffline', subject: 'node/n1' })
     expect(event?.message).toMatch(/^no heartbeat for \d+\.\d s$/)
@@ -150,6 +156,7 @@ describe('a coordinator that stood still', () => {
       for (const node of ALL) seen(node)
       await clock.advance(SECOND)
     }
+
     standStill(stallMs)
     await clock.advance(SECOND)
     return parts
@@ -158,10 +165,15 @@ describe('a coordinator that stood still', () => {
   it('judges nobody by heartbeats that it has not read yet', async () => {
     const { clock, phases, seen } = await stalledFor(60 * SECOND)
     expect(phases()).toEqual(Array(4).fill('Online'))
+
     for (let second = 0; second < 20; second++) {
-      if (second % 2 === 1) for (const node of ALL) seen(node)
+      if (second % 2 === 1) {
+        for (const node of ALL) seen(node)
+      }
+
       await clock.advance(SECOND)
     }
+
     expect(phases()).toEqual(Array(4).fill('Online'))
   })
 
@@ -174,6 +186,7 @@ describe('a coordinator that stood still', () => {
       for (const node of ['n0', 'n2', 'n3']) seen(node)
       await clock.advance(SECOND)
     }
+
     expect(phases()).toEqual(['Online', 'Offline', 'Online', 'Online'])
   })
 })
@@ -188,13 +201,19 @@ describe('machine states', () => {
       spec: vmSpec(),
       volumeUids: [],
     })
+
     const { node } = virtualMachines.get('web')!.status
     const phase = () => virtualMachines.get('web')?.status.phase
     expect(phase()).toBe('Starting')
+
     while (phase() !== 'Unknown') {
-      for (const other of ALL) if (other !== node) seen(other)
+      for (const other of ALL) {
+        if (other !== node) seen(other)
+      }
+
       await clock.advance(SECOND)
     }
+
     expect(pipeline.state.nodes.get(node)?.status.phase).toBe('Offline')
     await submit('RecordHello', { hello: helloOf(node), address: '' })
     seen(node)
@@ -211,14 +230,24 @@ describe('machine states', () => {
       await submit('CreateVirtualMachine', { name, labels: {}, spec, volumeUids: [] })
       await submit('MoveVirtualMachine', { name, toNode: 'n0' })
     }
+
     await submit('ReportVirtualMachine', convergedEngineReport(virtualMachines.get('web')!))
+
     while (pipeline.state.nodes.get('n0')?.status.phase !== 'Offline') {
-      for (const other of ALL) if (other !== 'n0') seen(other)
+      for (const other of ALL) {
+        if (other !== 'n0') seen(other)
+      }
+
       await clock.advance(SECOND)
     }
+
     expect([on('web'), on('manual')]).toEqual(['n0', 'n0'])
     await submit('ConfirmNodeOff', { node: 'n0', why: 'burnt' })
-    for (const other of ALL) if (other !== 'n0') seen(other)
+
+    for (const other of ALL) {
+      if (other !== 'n0') seen(other)
+    }
+
     await clock.advance(SECOND)
     expect([on('web'), on('manual')]).toEqual(['n1', 'n0'])
     expect(virtualMachines.get('web')?.status.phase).toBe('Starting')
@@ -234,10 +263,13 @@ describe('machine states', () => {
       spec: vmSpec({ rules }),
       volumeUids: [],
     })
+
     const { node } = virtualMachines.get('web')!.status
     const compliant = () =>
       virtualMachines.get('web')?.status.conditions.find(({ type }) => type === 'Compliant')
+
     expect(compliant()?.status).toBe('True')
+
     const setLabels = { [RACK_LABEL]: 'elsewhere' }
     await submit('UpdateNode', { node, setLabels, removeLabels: [] })
     for (const other of ALL) seen(other)
@@ -260,14 +292,17 @@ describe('volume phases', () => {
       labels: {},
       spec: { ...spec, sizeBytes: 2 ** 20, replicas: 4 },
     })
+
     for (const node of ALL) {
       const observed = convergedReport(bench.pipeline.state, node)
       await bench.submit('RecordObserved', { node, observed })
     }
+
     const phase = () => bench.pipeline.state.volumes.get('data')?.status.phase
     expect(phase()).toBe('Ready')
     return { ...bench, phase }
   }
+
   const offline = { phase: 'Offline', reason: 'silent' }
 
   it('follow a host that goes, at once', async () => {
@@ -275,9 +310,11 @@ describe('volume phases', () => {
     await submit('SetNodePhase', { node: 'n2', ...offline })
     await clock.advance(100)
     expect(phase()).toBe('Degraded')
+
     const replica = pipeline.state.volumes
       .get('data')
       ?.status.replicas.find(({ node }) => node === 'n2')
+
     expect(replica).toMatchObject({ phase: 'Unknown', message: 'node n2 is offline' })
   })
 
@@ -288,6 +325,7 @@ describe('volume phases', () => {
     await submit('RecordHello', { hello: helloOf('n2'), address: '' })
     await clock.advance(6 * SECOND)
     expect(phase()).toBe('Degraded')
+
     const observed = convergedReport(pipeline.state, 'n2')
     await submit('RecordObserved', { node: 'n2', observed })
     expect(phase()).toBe('Ready')
@@ -301,6 +339,7 @@ describe('volume phases', () => {
       for (const node of ALL) seen(node)
       await clock.advance(SECOND)
     }
+
     expect(pipeline.state.revision).toBe(revision)
   })
 })
@@ -308,11 +347,15 @@ describe('volume phases', () => {
 describe('history', () => {
   it('is cut to its length, in as many transactions as it takes', async () => {
     const { clock, submit, pipeline } = await start({ keepEvents: 7 })
-    for (let i = 0; i < 60; i++)
-      for (const schedulable of [false, true])
+    for (let i = 0; i < 60; i++) {
+      for (const schedulable of [false, true]) {
         await submit('UpdateNode', { node: 'n0', setLabels: {}, removeLabels: [], schedulable })
+      }
+    }
+
     expect(pipeline.state.events.size).toBeGreaterThan(120)
     await clock.advance(11 * SECOND)
+
     const kept = pipeline.state.events.sortedIds().map(Number)
     const newest = pipeline.state.lastEventSequence
     expect(kept).toHaveLength(7)
@@ -324,12 +367,14 @@ describe('standbys', () => {
   it('are assigned when a guarantee is turned on, told once if impossible, dropped after', async () => {
     const { clock, seen, submit, pipeline } = await start()
     const { events, virtualMachines } = pipeline.state
+
     const wait = async () => {
       for (let second = 0; second < 25; second++) {
         for (const node of ALL) seen(node)
         await clock.advance(SECOND)
       }
     }
+
     const setMode = (mode: GuaranteeMode, expectedVersion: number) =>
       submit('SetPolicy', {
         policy: {
@@ -341,20 +386,25 @@ describe('standbys', () => {
         },
         expectedVersion,
       })
+
     const bound = { ...NO_RULES, nodes: ['n0'] }
-    for (const [name, rules] of Object.entries({ free: NO_RULES, bound }))
+    for (const [name, rules] of Object.entries({ free: NO_RULES, bound })) {
       await submit('CreateVirtualMachine', {
         name,
         labels: {},
         spec: vmSpec({ rules }),
         volumeUids: [],
       })
+    }
+
     const standby = (name: string) => virtualMachines.get(name)!.status.standbyNode
     const told = () =>
       [...events.values()].filter(({ reason }) => reason === 'GuaranteeBroken').length
+
     await setMode('Enforce', 0)
     await wait()
     expect([standby('free') === '', standby('bound'), told()]).toEqual([false, '', 1])
+
     const { revision } = pipeline.state
     await wait()
     expect([pipeline.state.revision, told()], 'nothing more is written').toEqual([revision, 1])
@@ -370,8 +420,10 @@ describe('a controller that cannot write', () => {
     breakStore(new KeelsonError('UNAVAILABLE', 'disk gone'))
     await clock.advance(GRACE_MS + SECOND)
     expect(errors[0]).toBe('node-liveness UNAVAILABLE')
+
     const status = () => controllers.status().find(({ name }) => name === 'node-liveness')!
     expect(status().lastError).toBe('the coordinator cannot write its store at present')
+
     const { passes } = status()
     await clock.advance(60 * SECOND)
     expect(status().passes).toBeGreaterThan(passes)
@@ -380,6 +432,7 @@ describe('a controller that cannot write', () => {
   it('does not go on after it was stopped', async () => {
     const { clock, controllers, phases } = await start()
     await controllers.stop()
+
     const passes = controllers.status().map((loop) => loop.passes)
     await clock.advance(60 * SECOND)
     expect(controllers.status().map((loop) => loop.passes)).toEqual(passes)

@@ -77,7 +77,6 @@ import { refreshVmSnapshots } from './vm-snapshots.ts'
 import { createVmController } from './vms.ts'
 import { createVolumeController } from './volume-state.ts'
 
-/** What controllers need. */
 export interface ControllerOptions
   extends LivenessDeps,
     ClusterBackupDeps,
@@ -90,7 +89,6 @@ export interface ControllerOptions
   readonly onError: (controller: string, error: KeelsonError) => void
 }
 
-/** The running controllers. */
 export interface Controllers {
   status(): ControllerStatus[]
   /** Copies between replicas, in the order in which they go. */
@@ -155,10 +153,12 @@ function startController(
   const pass = create({
     ...options,
     onSkip(subject, cause) {
-      if (skipped.add(subject, cause))
+      if (skipped.add(subject, cause)) {
         onError(new KeelsonError('INTERNAL', `skipped ${subject}`, { cause }))
+      }
     },
   })
+
   const loop = startReconcileLoop({
     ...timing,
     clock,
@@ -166,17 +166,18 @@ function startController(
     onError,
     pass: (signal) => pass(signal).then(skipped.expire),
   })
+
   return {
     ...loop,
     status: () => ({ ...loop.status(), lastError: loop.status().lastError ?? skipped.summary() }),
   }
 }
 
-/** Starts all controllers. */
 export function startControllers(options: ControllerOptions): Controllers {
   const { pipeline, clock } = options
   const start = (name: string, periodMs: number, create: CreatePass, rest = 0) =>
     startController(options, { name, periodMs, rest }, create)
+
   const volumePhase = start('volume-phase', 5_000, createVolumeController, REST)
   const vmState = start('machine-state', 10_000, createVmController, REST)
   const hardware = start('hardware', 10_000, createHardwareController, REST)
@@ -186,6 +187,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     5_000,
     (parts) => (signal) => advanceRebalances(parts, signal),
   )
+
   const healing = start('healing', 10_000, createHealingController, REST)
   const keeper = createResyncController(options)
   const resyncs = start('resyncs', RESYNCS_PERIOD_MS, () => keeper.pass)
@@ -197,6 +199,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     (parts) => () => refreshVmSnapshots(parts),
     REST,
   )
+
   const backups = start('backups', 1_000, (parts) => () => advanceBackups(parts), REST)
   const wireguard = start('wireguard', 5_000, (parts) => () => advanceEncryption(parts), REST)
   const convergence = createConvergenceController(pipeline.state, clock)
@@ -239,13 +242,18 @@ export function startControllers(options: ControllerOptions): Controllers {
     start('recovery', 2_000, (parts) => () => advanceRecovery(parts), REST),
     start('convergence', CONVERGENCE_PERIOD_MS, () => convergence.pass, REST),
   ]
+
   const onNodes = createThrottle(clock, NODES_MS, () => {
     for (const loop of [carriers, standbys, hardware, volumePhase, healing, vmState]) loop.trigger()
   })
+
   const unsubscribe = pipeline.feed.subscribe(({ changes }) => {
     if (changes.some(({ kind }) => MOVED_KINDS.has(kind))) rebalance.trigger()
-    if (changes.some(({ kind, value }) => CARRIED_KINDS.has(kind) || isLetGo(kind, value)))
+
+    if (changes.some(({ kind, value }) => CARRIED_KINDS.has(kind) || isLetGo(kind, value))) {
       carriers.trigger()
+    }
+
     if (changes.some(({ kind }) => kind === 'settings')) resyncs.trigger()
     if (changes.some(({ value }) => hasMissingTenant(pipeline.state, value))) tenants.trigger()
     if (changes.some(({ kind }) => kind === 'snapshot')) vmSnapshots.trigger()
@@ -255,6 +263,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     if (changes.some(({ kind }) => JUDGED_KINDS.has(kind))) hardware.trigger()
     if (changes.some(({ kind }) => kind === 'node')) onNodes.ask()
   })
+
   return {
     resyncs: keeper.list,
     divergenceTimes: convergence.times,
@@ -285,18 +294,22 @@ function isLetGo(kind: string, value: unknown): boolean {
 async function pruneHistory(options: ControllerOptions, signal: AbortSignal): Promise<void> {
   const { pipeline, admission, clock, keepEvents, keepOperations } = options
   const { state } = pipeline
+
   // A table remembers deleted IDs until it is next listed.
   for (const kind of ['event', 'operation', 'idempotencyKey', 'formerName'] as const) {
     state.table(kind).sortedIds()
   }
 
-  while (!signal.aborted && expiredRecords(state, clock.now()).length > 0)
+  while (!signal.aborted && expiredRecords(state, clock.now()).length > 0) {
     await pipeline.submit(admission.plain('ExpireRecords', 'controller/history', {}))
+  }
+
   while (!signal.aborted) {
     const before = state.events.size + state.operations.size
     await pipeline.submit(
       admission.plain('PruneHistory', 'controller/history', { keepEvents, keepOperations }),
     )
+
     if (state.events.size + state.operations.size >= before) return
   }
 }

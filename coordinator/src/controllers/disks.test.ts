@@ -13,6 +13,7 @@ it('keeps new replicas off a pool whose most worn disk exceeds maxWearPercent', 
     'disks n1 sdb=FREE sdc=FREE sdd=FREE',
     'pool n1 fast LVM 100GiB --path fast --disks /dev/sdb,/dev/sdc',
   )
+
   const policy = {
     scope: 'Cluster',
     name: '',
@@ -21,12 +22,15 @@ it('keeps new replicas off a pool whose most worn disk exceeds maxWearPercent', 
     guarantees: [],
     maxWearPercent: 70,
   } as const
+
   world.run('SetPolicy', 'cluster', { policy, expectedVersion: 0 })
+
   function report(wear: Readonly<Record<string, number>>): Promise<void> {
     const disks = Object.entries(wear).map(([name, wearUsedPercent]) => ({
       uid: `disk-${name}`,
       wearUsedPercent,
     }))
+
     return reconcileDisks({
       clock: createFakeClock(),
       presence: () => ({ readings: { disks } }),
@@ -41,6 +45,7 @@ it('keeps new replicas off a pool whose most worn disk exceeds maxWearPercent', 
   await report({ sdb: 10, sdc: 70, sdd: 90 })
   expect(await run('volume create first')).toContain('placed on n1/fast')
   await report({ sdb: 10, sdc: 71 })
+
   const { revision } = world.state
   await report({ sdc: 71 })
   await report({})

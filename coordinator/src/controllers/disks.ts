@@ -30,12 +30,14 @@ const POOLS_PER_COMMAND = 50
 export async function reconcileDisks(deps: DiskDeps): Promise<void> {
   const { admission, clock, pipeline } = deps
   const { state } = pipeline
-  for (const { meta, spec } of poolsToDrain(state))
+  for (const { meta, spec } of poolsToDrain(state)) {
     await isolate(deps, `pool/${spec.node}/${meta.name}`, () =>
       pipeline.submit(
         admission.plain('DrainPool', ACTOR, { node: spec.node, pool: meta.name, concurrency: 0 }),
       ),
     )
+  }
+
   await submitInBatches(deps, expiredDiskTasks(state, clock.now()), {
     size: TASKS_PER_COMMAND,
     subjectOf: (name) => `disk-task/${name}`,
@@ -48,14 +50,17 @@ export async function reconcileDisks(deps: DiskDeps): Promise<void> {
 async function recordWear(deps: DiskDeps): Promise<void> {
   const { admission, clock, pipeline, presence } = deps
   const { state } = pipeline
+
   const changeOf = (id: string): PoolWear[] => {
     const pool = state.pools.get(id)
     const metrics = pool && presence(pool.spec.node)?.readings
     if (!pool || !metrics) return []
+
     const wearPercent = wearPercentOf(state, pool, metrics)
     if (wearPercent === undefined || wearPercent === pool.status.wearPercent) return []
     return [{ id, uid: pool.meta.uid, wearPercent }]
   }
+
   const ids = [...state.pools.sortedIds()]
   const changed = await findInBatches(clock, ids, (some) => some.flatMap(changeOf))
   await submitInBatches(deps, changed, {

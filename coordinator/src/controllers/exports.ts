@@ -27,12 +27,15 @@ export async function advanceExports(deps: ExportDeps): Promise<void> {
   const progress = new Map(
     running.map(({ message, uid }) => [uid, withMessage(before?.get(uid), message, clock.now())]),
   )
+
   progressOfTerms.set(pipeline, progress)
-  for (const { uid, volume } of running)
+
+  for (const { uid, volume } of running) {
     await isolate(deps, `volume/${volume}`, async () => {
       const idleMs = clock.now() - progress.get(uid)!.changedAt
       await pipeline.submit(admission.plain('AdvanceExport', 'controller/exports', { uid, idleMs }))
     })
+  }
 }
 
 function withMessage(before: Progress | undefined, message: string, now: number): Progress {

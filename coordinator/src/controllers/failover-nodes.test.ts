@@ -13,24 +13,32 @@ it('standbys of a large cluster are planned aside, and hold although it changes 
   const nodes = Array.from({ length: 60 }, (_, number) => `n${number}`)
   for (const node of nodes) scene.node(node, node)
   const small = { vcpus: 1, memoryBytes: 2 ** 27 }
-  for (let number = 0; number <= MAX_VMS_PLANNED_INLINE; number++)
+  for (let number = 0; number <= MAX_VMS_PLANNED_INLINE; number++) {
     scene.vm(`m${number}`, nodes[number % nodes.length]!, small)
+  }
+
   // The records of the scene, at the revision of an empty store.
   const state = createClusterState()
+
   const take = (kind: RecordKind) => {
-    for (const [id, value] of scene.state.table(kind).entries())
+    for (const [id, value] of scene.state.table(kind).entries()) {
       state.apply([{ kind, id, value } as Write], 0)
+    }
   }
+
   for (const kind of RECORD_KINDS) take(kind)
   const aside = createPlacementWorker()
   onTestFinished(aside.close)
+
   let asked = 0
+
   const ask: RunPlacementQuery = async (...question) => {
     asked++
     const answered = await aside.ask(...question)
     state.apply([{ kind: 'virtualMachine', id: 'm0', value: undefined }], 0)
     return answered
   }
+
   const store = openMemoryStore(createMemoryDisk())
   const pipeline = createPipeline({ store, state, checked: false, onFailure: () => undefined })
   const admission = createAdmission({ clock: systemClock, rng: seededRng(1) })
@@ -43,6 +51,7 @@ it('standbys of a large cluster are planned aside, and hold although it changes 
   take('policy')
   await pass()
   expect(asked).toBe(1)
+
   const covered = [...state.virtualMachines.values()].filter(({ status }) => status.standbyNode)
   expect(covered).toHaveLength(MAX_VMS_PLANNED_INLINE)
   expect(pendingStandbys(state)).toEqual([])

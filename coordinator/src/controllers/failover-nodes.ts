@@ -28,9 +28,12 @@ export function createFailoverNodeController(
   const { admission, ask = runQueryInline, pipeline } = deps
   const { state } = pipeline
   let settledAt = -1
+
   return async (signal) => {
     if (state.revision === settledAt || !hasStandbys(state)) return
+
     const planner = state.virtualMachines.size > MAX_VMS_PLANNED_INLINE ? ask : runQueryInline
+
     // What changes meanwhile does no harm: each standby is judged again when it is assigned.
     const { answer, revision } = await planner(state, 'standbys', null, signal)
     const standbys = pendingStandbys(state, answer)
@@ -41,6 +44,7 @@ export function createFailoverNodeController(
       commandOf: (standbys) =>
         admission.plain('AssignStandbys', 'controller/standbys', { standbys }),
     })
+
     if (standbys.length === 0) settledAt = revision
   }
 }

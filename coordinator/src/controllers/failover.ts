@@ -36,6 +36,7 @@ export function createFailoverController(deps: VmDeps): () => Promise<void> {
     const stale = [...users].filter((name) =>
       tryInspectRecord(deps, `vm/${name}`, () => hasStaleDiskCondition(state, name)),
     )
+
     await refreshVms(deps, stale)
   }
 
@@ -49,11 +50,13 @@ export function createFailoverController(deps: VmDeps): () => Promise<void> {
     const vm = state.virtualMachines.get(name)
     // The state may have changed while the VMs before this one were moved.
     if (!vm || outageId(state, name) !== outage.id) return
+
     if (
       now - outage.since < failoverDelayMs(state, asOnOutvotedHolder(state, vm) ?? vm) ||
       now < outage.retryAt
-    )
+    ) {
       return
+    }
 
     outage.retryAt = now + RETRY_MS
     await failOver(deps, { name, isOutvoted: true })

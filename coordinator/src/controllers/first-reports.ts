@@ -17,6 +17,7 @@ export function awaitsFirstReports(
 
   const { replicas = [], writers = [] } =
     state.volumes.get(subject.slice('volume/'.length))?.status ?? {}
+
   return (
     writers.some(({ node }) => !isOnline(state, node)) &&
     replicas.some(({ node }) => isOnline(state, node) && !presence(node)?.appliedGeneration)

@@ -32,8 +32,10 @@ it('hosts are judged when they or their profile change, and nothing is written o
   const node = state.nodes.sortedIds()[0]!
   const report = (gib: number) =>
     pipeline.submit(admission.plain('RecordInventory', node, { node, sections: [memory(gib)] }))
+
   const profile = (gib: number) => ({ expect: { 'memory.installedBytes': `${gib}GiB` } })
   const pass = createHardwareController({ admission, clock: createFakeClock(), pipeline })
+
   const judged = async () => {
     await pass()
     const before = state.revision
@@ -45,6 +47,7 @@ it('hosts are judged when they or their profile change, and nothing is written o
 
   expect(await judged()).toBeUndefined()
   await report(64)
+
   const adopted = [{ name: 'p', spec: profile(64), uid: 'p' }]
   await pipeline.submit(
     admission.plain('UpdateNode', 'user/ada', {
@@ -58,6 +61,7 @@ it('hosts are judged when they or their profile change, and nothing is written o
   expect(await judged()).toBe('True')
   await report(32)
   expect(await judged()).toBe('False')
+
   const changed = { name: 'p', spec: profile(32), adopted: [], expectedResourceVersion: 0 }
   await pipeline.submit(admission.plain('UpdateHardwareProfile', 'user/ada', changed))
   expect(await judged()).toBe('True')

@@ -27,6 +27,7 @@ export function createHardwareController(deps: HardwareDeps): () => Promise<void
   const { admission, clock, pipeline } = deps
   const { state } = pipeline
   let judgedUpTo: number | undefined
+
   return async () => {
     const { position } = state.journal
     const changes = judgedUpTo === undefined ? undefined : state.journal.since(judgedUpTo)
@@ -37,16 +38,19 @@ export function createHardwareController(deps: HardwareDeps): () => Promise<void
         tryInspectRecord(deps, `node/${name}`, () => isConformanceStale(state, name)),
       ),
     )
+
     const hasAllNodes = await submitInBatches(deps, misjudged, {
       size: JUDGED_PER_COMMAND,
       subjectOf: (name) => `node/${name}`,
       commandOf: (nodes) => admission.plain('JudgeHardware', ACTOR, { nodes }),
     })
+
     const changedPools = changes?.flatMap(({ id, kind }) => (kind === 'pool' ? [id] : [])) ?? []
     const below = nodes.flatMap((node) => [...state.nodeIndex.poolsOn(node)])
     const pools = [...new Set([...changedPools, ...below])].filter((id) =>
       tryInspectRecord(deps, `pool/${id}`, () => isPoolHealthStale(state, id)),
     )
+
     const hasAllPools = await submitInBatches(deps, pools, {
       size: JUDGED_PER_COMMAND,
       subjectOf: (name) => `pool/${name}`,

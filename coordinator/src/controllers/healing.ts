@@ -60,21 +60,29 @@ export function createHealingController(deps: HealingDeps): (signal: AbortSignal
       if (moving.length >= MOVING_PER_NODE) return []
       return volumes.map((volume) => ({ volume, node }))
     })
+
     return [...missing, ...lost]
   }
 
   return async (signal) => {
-    for (const { meta } of [...state.nodes.values()])
-      if (meta.deletionRequestedAt !== undefined)
+    for (const { meta } of [...state.nodes.values()]) {
+      if (meta.deletionRequestedAt !== undefined) {
         await isolate(deps, `node/${meta.name}`, () => forget(meta.name, signal))
-    for (const node of lostNodes(state, clock.now()))
-      if (isHealingConditionStale(state, node))
+      }
+    }
+
+    for (const node of lostNodes(state, clock.now())) {
+      if (isHealingConditionStale(state, node)) {
         await isolate(deps, `node/${node.meta.name}`, () =>
           pipeline.submit(admission.plain('JudgeLostNode', ACTOR, { node: node.meta.name })),
         )
+      }
+    }
+
     const all = wanted().filter(({ volume }) => !awaitsFirstReports(deps, `volume/${volume}`))
     for (const one of inTurn(all)) {
       if (signal.aborted) return
+
       await isolate(deps, `volume/${one.volume}`, () =>
         pipeline.submit(admission.plain('HealVolume', ACTOR, one)),
       )

@@ -13,6 +13,7 @@ export interface IsolationDeps {
 
 function skip({ onSkip }: IsolationDeps, subject: string, error: unknown): void {
   if (!onSkip) throw error
+
   onSkip(subject, error)
 }
 
@@ -72,10 +73,12 @@ export async function submitInBatches<T>(
     } catch (error) {
       await deps.pipeline.settled()
       if (batch.length === 1) skip(deps, subjectOf(batch[0]!), error)
+
       const halves = { ...batching, size: Math.ceil(batch.length / 2) }
       if (batch.length === 1 || !(await submitInBatches(deps, batch, halves))) isComplete = false
     }
   }
+
   return isComplete
 }
 
@@ -103,8 +106,9 @@ export function createSkipLog(clock: Clock): SkipLog {
       return isNews
     },
     expire() {
-      for (const [subject, { at }] of skipped)
+      for (const [subject, { at }] of skipped) {
         if (clock.now() - at > REPORTED_MS) skipped.delete(subject)
+      }
     },
     summary() {
       const [first] = skipped

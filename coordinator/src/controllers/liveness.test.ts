@@ -22,6 +22,7 @@ async function start(presence: LivenessDeps['presence'], nowOf = (now: number) =
     const value = { ...model, meta: { ...model.meta, name: `n${number}` } }
     state.apply([{ kind: 'node', id: value.meta.name, value }], state.revision)
   }
+
   const expelled: string[] = []
   const judge = createLivenessController({
     pipeline,
@@ -32,6 +33,7 @@ async function start(presence: LivenessDeps['presence'], nowOf = (now: number) =
     clock: { after: clock.after, now: () => nowOf(clock.now()) },
     expel: (node) => expelled.push(node),
   })
+
   await judge()
   return { clock, expelled, judge, pipeline, names: state.nodes.sortedIds() }
 }
@@ -41,13 +43,16 @@ it('waits for as long as the setting node.offline-after says', async () => {
   const admission = createAdmission({ clock, rng: seededRng(2) })
   const forms = { written: RECORD_SCHEMAS.newest, oldest: 1 }
   await pipeline.submit(admission.plain('SetRecordForms', 'test', { forms }))
+
   const values = { 'node.offline-after': 20_000 }
   await pipeline.submit(admission.plain('UpdateSettings', 'user/ada', { values }))
+
   for (let second = 1; second <= 21; second++) {
     expect(expelled).toEqual([])
     await clock.advance(1_000)
     await judge()
   }
+
   expect(expelled).toEqual(names)
 })
 
@@ -56,31 +61,37 @@ it('waits for hosts while crowds of others are still being let in, and no longer
   const { clock, expelled, judge, names } = await start((node) =>
     heard.has(node) ? { ...PRESENT, lastSeenAt: clock.now() } : undefined,
   )
+
   for (let second = 1; second <= 8; second++) {
     expect(expelled).toEqual([])
     for (const name of names.slice(0, Math.min(100, 20 * second))) heard.add(name)
     await clock.advance(1_000)
     await judge()
   }
+
   expect(expelled).toEqual(names.slice(100))
 })
 
 it('does not take a host that is heard while it looks for one from the future', async () => {
   let [nowMs, lookingMs] = [0, 0]
+
   const timeOf = (now: number) => {
     nowMs = now
     return now + lookingMs
   }
+
   const heardNow = () => {
     lookingMs = 1
     return { ...PRESENT, lastSeenAt: nowMs + lookingMs }
   }
+
   const { clock, expelled, judge } = await start(heardNow, timeOf)
   for (let second = 1; second <= 8; second++) {
     await clock.advance(1_000)
     lookingMs = 0
     await judge()
   }
+
   expect(expelled).toEqual([])
 })
 
@@ -93,6 +104,7 @@ it('gives hosts whose standby is lost the time of a start, and more while they c
       ? { ...PRESENT, lastSeenAt: nowMs }
       : { ...PRESENT, lastSeenAt: cutOffAt - 5_000, cutOffAt },
   )
+
   async function pass(seconds: number): Promise<void> {
     for (let second = 0; second < seconds; second++) {
       await clock.advance(1_000)
@@ -100,13 +112,16 @@ it('gives hosts whose standby is lost the time of a start, and more while they c
       await judge()
     }
   }
+
   await pass(5)
   cutOffAt = clock.now()
   await pass(2)
+
   for (let count = 20; count <= 100; count += 20) {
     for (const name of names.slice(0, count)) back.add(name)
     await pass(1)
   }
+
   expect(expelled).toEqual([])
   await pass(3)
   expect(expelled).toEqual(names.slice(100))

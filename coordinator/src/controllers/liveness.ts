@@ -35,6 +35,7 @@ export function createLivenessController(options: LivenessDeps): () => Promise<v
   let lookedAt = startedAt
   let unheardBefore = 0
   let crowdedAt = Number.NEGATIVE_INFINITY
+
   return async () => {
     const now = clock.now()
     // The process stalled or the clock was changed, so the gap does not count against the nodes.
@@ -42,26 +43,35 @@ export function createLivenessController(options: LivenessDeps): () => Promise<v
       startedAt += now - lookedAt
       listeningSince = now
     }
+
     lookedAt = now
+
     const livenessTimeoutMs = timeoutMsOf(options)
     const suspects = suspectsOf({ ...options, livenessTimeoutMs })
     const unheard = suspects.filter(isAwaited).length
     if (unheardBefore - unheard >= CROWD) crowdedAt = now
+
     unheardBefore = unheard
     if (now - startedAt < options.startGraceMs) return
+
     const seenAt = (node: string) => presence(node)?.lastSeenAt ?? startedAt
+
     // All at one moment: while one verdict is written down the others go on talking.
     const silent = suspects.flatMap((suspect) => {
       const { cutOffAt = Number.NEGATIVE_INFINITY, heardAt, name } = suspect
       if (Math.abs(now - cutOffAt) < options.startGraceMs) return []
+
       // It may be waiting for its turn behind thousands of others.
       if (Math.abs(now - crowdedAt) < livenessTimeoutMs && isAwaited(suspect)) return []
+
       const lastSeenAt = heardAt ?? startedAt
       const silentMs = now - Math.max(lastSeenAt > now ? 0 : lastSeenAt, listeningSince)
       return silentMs > livenessTimeoutMs ? [{ name, lastSeenAt, silentMs }] : []
     })
+
     for (const { name, lastSeenAt, silentMs } of silent) {
       if (seenAt(name) !== lastSeenAt) continue
+
       await pipeline.submit(
         admission.plain('SetNodePhase', 'controller/node-liveness', {
           node: name,
@@ -69,9 +79,11 @@ export function createLivenessController(options: LivenessDeps): () => Promise<v
           reason: `no heartbeat for ${(silentMs / 1000).toFixed(1)} s`,
         }),
       )
+
       // Only a Hello brings a node back online, so even a merely slow session must send a new one.
       options.expel(name)
     }
+
     lookedAt = clock.now()
   }
 }
@@ -97,9 +109,12 @@ function suspectsOf({ clock, livenessTimeoutMs, pipeline, presence }: LivenessDe
     // Rereads the clock, because a throttled node counts as seen at the time of the query.
     const agoMs = clock.now() - (seen?.lastSeenAt ?? Number.NEGATIVE_INFINITY)
     if (agoMs >= 0 && agoMs <= livenessTimeoutMs) continue
-    if (nodes.get(name)!.status.phase === 'Online')
+
+    if (nodes.get(name)!.status.phase === 'Online') {
       suspects.push({ name, heardAt: seen?.lastSeenAt, cutOffAt: seen?.cutOffAt })
+    }
   }
+
   return suspects
 }
 

@@ -14,11 +14,12 @@ export interface LostPoolDeps extends IsolationDeps {
 export async function cleanUpLostPools(deps: LostPoolDeps, signal: AbortSignal): Promise<void> {
   const { admission, pipeline } = deps
   const { state } = pipeline
-  for (const pool of lostPools(state))
+  for (const pool of lostPools(state)) {
     await isolate(deps, `pool/${pool}`, async () => {
       for (let before = -1; state.revision > before && !signal.aborted; ) {
         before = state.revision
         await pipeline.submit(admission.plain('ForgetPool', 'controller/lost-pools', { pool }))
       }
     })
+  }
 }

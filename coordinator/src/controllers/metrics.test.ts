@@ -22,6 +22,7 @@ it('every minute of a host is kept while it is connected, however late the looks
   const state = createClusterState()
   const node = { meta: { name: 'n0', uid: 'u0' } }
   state.apply([{ kind: 'node', id: 'n0', value: node } as never], 1)
+
   const pipeline = { state } as unknown as Pipeline
   const clock = createFakeClock()
   const readings = createMetricsHistory(directory, seededRng(1))
@@ -38,10 +39,12 @@ it('every minute of a host is kept while it is connected, however late the looks
       load: { oneMinute: minute(), fiveMinutes: 0, fifteenMinutes: 0 },
     },
   })
+
   while (minute() < 30) {
     await recordMetricsHistory({ clock, pipeline, presence, readings })
     await clock.advance(13_000)
   }
+
   const series = await readings.read('node/u0', begin - 1, clock.now(), RETENTION_LEVELS[0]!)
   const load = series.find(({ name }) => name === 'load.oneMinute')
   const all = Array.from({ length: 30 }, (_, n) => n).filter((n) => n !== 20)

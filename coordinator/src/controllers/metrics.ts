@@ -4,7 +4,6 @@ import type { NodePresence } from '../kinds/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { collectSamples, type MetricsHistory } from '../telemetry/metrics-history/index.ts'
 
-/** What the controller needs. */
 export interface MetricsControllerDeps {
   readonly clock: Clock
   readonly pipeline: Pipeline
@@ -24,5 +23,6 @@ export async function recordMetricsHistory({
     const present = presence(node)
     return present?.connected ? present.readings : undefined
   }
+
   await readings?.record(clock.now(), () => collectSamples(pipeline.state, metricsOf))
 }

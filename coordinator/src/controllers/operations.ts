@@ -22,12 +22,15 @@ export interface OperationDeps extends IsolationDeps, FirstReportDeps {
 export function createOperationController(deps: OperationDeps): () => Promise<void> {
   const { admission, pipeline } = deps
   const some = createRoundRobin<string>(AT_ONCE)
+
   return async () => {
     const names = some(steppedOperations(pipeline.state)).filter(
       (name) => !awaitsFirstReports(deps, pipeline.state.operations.get(name)?.subject ?? ''),
     )
+
     const step = (name: string) =>
       pipeline.submit(admission.plain('AdvanceOperation', 'controller/operations', { name }))
+
     // Together: one that has nothing to write waits for what is being written.
     await Promise.all(names.map((name) => isolate(deps, `operation/${name}`, () => step(name))))
   }

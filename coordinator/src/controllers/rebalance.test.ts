@@ -30,6 +30,7 @@ async function start() {
     checked: true,
     onFailure: () => undefined,
   })
+
   const admission = createAdmission({ clock, rng: seededRng(1) })
   await pipeline.submit(initializeCluster(scene))
   for (const command of populate(scene)) await pipeline.submit(command)
@@ -42,13 +43,16 @@ async function start() {
         removeLabels: [],
       }),
     )
+
   for (const node of ['n2', 'n3']) await cordon(node, false)
   const spec = { sizeBytes: GIB, storageClass: '', pool: '', replicas: 2, nodes: [] }
   for (const name of ['a', 'b']) {
     const fields = { name, labels: {}, spec: { ...spec, sourceSnapshot: '' } }
     await pipeline.submit(admission.plain('CreateVolume', 'user/ada', fields))
   }
+
   await cordon('n2', true)
+
   const report = (node: string) =>
     pipeline.submit(
       admission.plain('RecordObserved', `node/${node}`, {
@@ -56,6 +60,7 @@ async function start() {
         observed: convergedReport(state, node),
       }),
     )
+
   for (const node of state.nodes.sortedIds()) await report(node)
   const advance = () => advanceRebalances({ admission, pipeline }, new AbortController().signal)
   const apply = admission.plain('ApplyRebalance', 'user/ada', { limits: NO_LIMITS, plan: PLAN })
@@ -80,6 +85,7 @@ const moves = ['a', 'b'].map(
     after: [],
   }),
 )
+
 const PLAN: CommandOf<'ApplyRebalance'>['plan'] = {
   id: 'plan-1',
   objective: 'Spread',
@@ -96,6 +102,7 @@ describe('the controller of rebalances', () => {
     const { advance, phases, record, report, state } = await start()
     await advance()
     expect(phases()).toEqual(['Running', 'Waiting'])
+
     const [move] = [...state.operations.values()].filter(({ kind }) => kind === 'VolumeMove')
     expect(move).toMatchObject({ subject: 'volume/a', phase: 'Running' })
     await report('n2')
@@ -146,6 +153,7 @@ describe('the controller of rebalances', () => {
     const { admission, advance, apply, phases, pipeline, record, report } = await start()
     await advance()
     await expect(pipeline.submit(apply)).rejects.toThrow('is in progress')
+
     const name = record().operation
     await pipeline.submit(admission.plain('CancelOperation', 'user/ada', { name }))
     expect([record().phase, ...phases()]).toEqual(['Done', 'Running', 'Skipped'])
@@ -162,6 +170,7 @@ describe('the controller of rebalances', () => {
     await pipeline.submit(admission.plain('UpdateNode', 'user/ada', away))
     await advance()
     expect(record().phase).toBe('Done')
+
     for (const { message, phase } of record().moves) {
       expect(phase).toBe('Skipped')
       expect(message).toContain('cannot be placed')

@@ -21,6 +21,7 @@ export async function advanceRebalances(deps: RebalanceDeps, signal: AbortSignal
   for (const operation of state.rebalances.sortedIds()) {
     const record = state.rebalances.get(operation)
     if (!record || !isActive(record)) continue
+
     await isolate(deps, `operation/${operation}`, async () => {
       for (let wrote = true; wrote && !signal.aborted; ) {
         const command = admission.plain('AdvanceRebalance', 'controller/rebalance', { operation })

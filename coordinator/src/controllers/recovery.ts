@@ -30,8 +30,10 @@ export async function advanceRecovery(deps: RecoveryDeps): Promise<void> {
 async function releaseVms(deps: RecoveryDeps): Promise<void> {
   const { admission, pipeline } = deps
   if (awaitedNodes(pipeline.state.nodes).length > 0) return
+
   const release = (name: string) =>
     pipeline.submit(admission.plain('ReleaseVm', 'controller/recovery', { name }))
+
   await Promise.all(
     heldVms(pipeline.state.virtualMachines).map(({ meta: { name } }) =>
       isolate(deps, `vm/${name}`, () => release(name)),

@@ -28,11 +28,13 @@ async function start() {
   const admission = createAdmission({ clock, rng: seededRng(1) })
   await pipeline.submit(initializeCluster(scene))
   for (const command of populate(scene)) await pipeline.submit(command)
+
   for (const node of ['n0', 'n1']) {
     const replication = { ...DRBD, address: `address of ${node}`, limits: [] }
     const hello = helloOf(node, { replication })
     await pipeline.submit(admission.plain('RecordHello', node, { hello, address: '' }))
   }
+
   const spec = { sizeBytes: 1024 * MIB, storageClass: '', pool: '', replicas: 2 }
   for (const name of ['a', 'b', 'c']) {
     const rest = { nodes: ['n0', 'n1'], sourceSnapshot: '', tieBreakerMode: 'Never' as const }
@@ -47,11 +49,14 @@ async function start() {
       const left = leftMib[state.nodeIndex.volumeByUid(replica.volumeUid) ?? '']
       return left === undefined ? replica : lacking(replica, left * MIB)
     })
+
     const observed = { ...faithful, replicas }
     await pipeline.submit(admission.plain('RecordObserved', node, { node, observed }))
   }
+
   await report('n0')
   await report('n1')
+
   const keeper = createResyncController({ admission, pipeline })
   const pass = () => keeper.pass(new AbortController().signal)
   return { admission, clock, keeper, pass, pipeline, report }
@@ -80,6 +85,7 @@ describe('the controller of copies', () => {
       await report('n1', { a: left })
       await pass()
     }
+
     const left = reports.at(-1)![1]
     const doneAt = clock.now() + (left / mibPerSecond) * 1_000
     expect(keeper.list()).toEqual([
@@ -102,6 +108,7 @@ describe('the controller of copies', () => {
     await report('n1', { a: 100, b: 300, c: 200 })
     await pass()
     expect(states()).toEqual(['a Running', 'c Running', 'b Waiting'])
+
     const { revision } = pipeline.state
     await pass()
     expect(pipeline.state.revision).toBe(revision)

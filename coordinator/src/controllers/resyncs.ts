@@ -38,8 +38,10 @@ export function createResyncController({ admission, pipeline }: ResyncDeps): Res
   return {
     async pass(signal) {
       look(resyncQueue(state))
-      while (!signal.aborted && staleResyncWaits(state).size > 0)
+
+      while (!signal.aborted && staleResyncWaits(state).size > 0) {
         await pipeline.submit(admission.plain('QueueResyncs', 'controller/resyncs', {}))
+      }
     },
     list() {
       const queue = resyncQueue(state)
@@ -66,6 +68,7 @@ function withSample(
   { remainingBytes, reportedAt }: Sample,
 ): readonly Sample[] {
   if (before.at(-1)?.reportedAt === reportedAt) return before
+
   const recent = before.filter((sample) => reportedAt - sample.reportedAt <= WINDOW_MS)
   const kept = recent.length > 0 ? recent : before.slice(-1)
   return [...kept, { remainingBytes, reportedAt }]
@@ -75,6 +78,7 @@ function withSample(
 function rateOf(samples: readonly Sample[]): number {
   const [first, last] = [samples[0], samples.at(-1)]
   if (!first || !last || first === last) return 0
+
   const copiedBytes = first.remainingBytes - last.remainingBytes
   return Math.max(0, Math.round((copiedBytes * 1_000) / (last.reportedAt - first.reportedAt)))
 }

@@ -20,10 +20,13 @@ const STEPS_PER_PASS = 200
 export async function advanceSchedules(deps: ScheduleDeps, signal: AbortSignal): Promise<void> {
   const { clock, pipeline } = deps
   const schedules = [...pipeline.state.table('schedule').values()]
-  for (const { meta } of schedules.filter((one) => isScheduleActive(one, clock.now())))
+  for (const { meta } of schedules.filter((one) => isScheduleActive(one, clock.now()))) {
     await isolate(deps, `schedule/${meta.name}`, () => advance(deps, meta.name, signal))
-  for (const { meta } of unusedScratchVolumes(pipeline.state))
+  }
+
+  for (const { meta } of unusedScratchVolumes(pipeline.state)) {
     await isolate(deps, `volume/${meta.name}`, () => deleteScratchVolume(deps, meta.name))
+  }
 }
 
 async function advance(
@@ -46,8 +49,9 @@ async function deleteScratchVolume(
 ): Promise<void> {
   const restore = pipeline.state.runningOperation('BackupRestore', `volume/${name}`)
   const volume = pipeline.state.volumes.get(name)
-  if (restore)
+  if (restore) {
     await pipeline.submit(admission.plain('CancelOperation', ACTOR, { name: restore.meta.name }))
-  else if (volume && !isRestoring(volume))
+  } else if (volume && !isRestoring(volume)) {
     await pipeline.submit(admission.plain('DeleteVolume', ACTOR, { name }))
+  }
 }

@@ -48,12 +48,15 @@ export function createSchemaUpgradeController(
           commandOf: (ids) => admission.plain('RewriteRecords', ACTOR, { kind, ids }),
         })
       }
+
       if (!signal.aborted) await set({ oldest: written, written })
     } else if (written < forms.newest) {
       const form = Math.min(forms.newest, ...(await coordinators()).map((one) => one.recordForm))
       if (form !== known.form) known = { form, since: clock.now() }
-      if (form > written && clock.now() - known.since >= formSettleMs)
+
+      if (form > written && clock.now() - known.since >= formSettleMs) {
         await set({ oldest, written: form })
+      }
     }
   }
 }

@@ -38,6 +38,7 @@ export async function createMissingTenants(deps: TenantDeps): Promise<void> {
   const { admission, pipeline } = deps
   // A coordinator of an older version may still have to read what is stored.
   if (!isStorable(pipeline, 'tenant')) return
+
   const missing = missingTenants(pipeline.state).map((name) => ({ name, uid: admission.uuid() }))
   await submitInBatches(deps, missing, {
     size: TENANTS_PER_COMMAND,
@@ -50,6 +51,7 @@ export async function createMissingTenants(deps: TenantDeps): Promise<void> {
 export async function recordTenantUsage(deps: TenantDeps, signal: AbortSignal): Promise<void> {
   const { admission, pipeline } = deps
   if (!isStorable(pipeline, 'tenantUsage')) return
+
   const using = countedTenants(pipeline.state)
   await submitInBatches(deps, using, {
     size: TENANTS_PER_COMMAND,
@@ -68,8 +70,10 @@ interface TrafficDeps extends TenantDeps {
 export async function recordTenantTraffic(deps: TrafficDeps, signal: AbortSignal): Promise<void> {
   const { admission, clock, pipeline, presence } = deps
   if (!isStorable(pipeline, 'trafficCounters')) return
+
   const portsOn = (node: string): readonly PortReading[] =>
     presence(node)?.readings?.ports?.ports ?? []
+
   await submitInBatches(deps, dueTrafficSamples(pipeline.state, portsOn, clock.now()), {
     size: TENANTS_PER_COMMAND,
     signal,

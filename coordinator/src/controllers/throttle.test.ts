@@ -11,5 +11,6 @@ it('acts at once, and once more for all who ask while it rests', async () => {
     ask()
     await clock.advance(waitMs)
   }
+
   expect(acts).toEqual([0, 200, 1_020])
 })

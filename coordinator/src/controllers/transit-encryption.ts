@@ -11,5 +11,6 @@ interface Parts {
 /** Distributes the WireGuard keys, and takes the next step of a rollout. */
 export async function advanceEncryption({ admission, pipeline }: Parts): Promise<void> {
   if (!pipeline.state.cluster.get('info')?.transitEncryption) return
+
   await pipeline.submit(admission.plain('AdvanceTransitEncryption', 'controller/wireguard', {}))
 }

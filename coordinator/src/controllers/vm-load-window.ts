@@ -25,18 +25,23 @@ export function withNextSample(
   for (const node of state.nodes.sortedIds()) {
     const present = presence(node)
     if (!present?.connected) continue
-    for (const { rates, uid } of present.readings?.machines?.machines ?? [])
+
+    for (const { rates, uid } of present.readings?.machines?.machines ?? []) {
       if (rates) reported.set(`${node}/${uid}`, Math.round(rates.cpus * 1_000))
+    }
   }
+
   const next = new Map<string, Series>()
   for (const { meta, status } of state.virtualMachines.values()) {
     const { node, phase } = status
     if (phase !== 'Running' && phase !== 'Migrating') continue
+
     const before = window.get(meta.uid)
     const fresh = reported.get(`${node}/${meta.uid}`)
     const missed = fresh === undefined ? (before?.missed ?? 0) + 1 : 0
     const millis = fresh ?? before?.samples[0]
     if (millis === undefined || missed > MAX_MISSED) continue
+
     next.set(meta.uid, {
       node,
       missed,
@@ -44,5 +49,6 @@ export function withNextSample(
       samplesOnNode: before?.node === node ? before.samplesOnNode + 1 : 1,
     })
   }
+
   return next
 }

@@ -9,6 +9,7 @@ export async function refreshVmSnapshots(deps: OperationDeps): Promise<void> {
   const stale = [...pipeline.state.table('vmSnapshot').values()].filter((snapshot) =>
     isVmSnapshotStale(pipeline.state, snapshot),
   )
+
   await Promise.all(
     stale.map(({ meta: { name } }) =>
       isolate(deps, `vm-snapshot/${name}`, () =>

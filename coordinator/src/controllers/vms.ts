@@ -39,19 +39,25 @@ export function createVmController(deps: VmDeps): () => Promise<void> {
   const inTurn = createRoundRobin<string>(VMS_PER_PASS)
   const searching = createRoundRobin<string>(SEARCHES_PER_PASS)
   let lookedUpTo: number | undefined
+
   return async () => {
-    for (const name of searching(vmsNeedingFailover(state)))
+    for (const name of searching(vmsNeedingFailover(state))) {
       await isolate(deps, `vm/${name}`, () => failOver(deps, { name, isOutvoted: false }))
-    for (const node of nodesAwaitingVms(state))
+    }
+
+    for (const node of nodesAwaitingVms(state)) {
       await isolate(deps, `node/${node}`, () =>
         pipeline.submit(admission.plain('ReturnVms', ACTOR, { node })),
       )
+    }
+
     const names = state.virtualMachines.sortedIds()
     const judged = inTurn(names)
     const { position } = state.journal
     const stale = await findInBatches(clock, touchedSince(state, lookedUpTo) ?? names, (some) =>
       some.filter((name) => tryInspectRecord(deps, `vm/${name}`, () => hasStalePhase(state, name))),
     )
+
     await refreshVms(deps, [...new Set([...stale, ...judged])])
     lookedUpTo = position
   }
@@ -89,6 +95,7 @@ function touchedSince(
     if (kind === 'node') return [...state.nodeIndex.vmsOn(id)]
     return kind === 'virtualMachine' ? [id] : []
   })
+
   // These wait for their volumes.
   return touched && [...touched, ...going(state.virtualMachines).map(({ meta }) => meta.name)]
 }

@@ -31,16 +31,21 @@ export function createVolumeController(deps: VolumeStateDeps): () => Promise<voi
     const names = new Set<string>()
     for (const { meta, status } of state.nodes.values()) {
       if (status.phase === 'Online') continue
-      for (const volume of state.nodeIndex.volumesOn(meta.name))
-        if (tryInspectRecord(deps, `volume/${volume}`, () => needsRefresh(state, volume)))
+
+      for (const volume of state.nodeIndex.volumesOn(meta.name)) {
+        if (tryInspectRecord(deps, `volume/${volume}`, () => needsRefresh(state, volume))) {
           names.add(volume)
+        }
+      }
     }
+
     return [...names]
   }
 
   async function moveVote(name: string): Promise<void> {
     const move = misplacedTiebreaker(state, name)
     if (!move) return
+
     try {
       await pipeline.submit(admission.plain('MoveReplica', ACTOR, { ...move, toPool: '' }))
     } catch (error) {

@@ -25,6 +25,7 @@ const clock = createFakeClock({ now: 1_000 })
 const admission = createAdmission({ clock, rng: seededRng(1) })
 
 const named = { name: 'data', labels: {}, dryRun: false }
+
 const refused = (call: () => unknown, message: string, code = 'INVALID_ARGUMENT') => {
   expect(call).toThrow(expect.objectContaining({ code }))
   expect(call).toThrow(message)
@@ -62,12 +63,16 @@ describe('names', () => {
         createUserTokenCommand(admission, 'a', TOKEN, { user, role: 'admin', validForMs: 0 }),
     ],
   ]
+
   it.each(creations)('of a new %s are DNS labels', (kind, create) => {
     for (const good of ['a', 'a-1', '1a', 'a'.repeat(63)]) expect(() => create(good)).not.toThrow()
     refused(() => create(''), `${kind} name is empty`)
     refused(() => create('a'.repeat(64)), 'has 64 characters, at most 63')
-    for (const bad of ['A', '-a', 'a-', 'a.b', 'a b', 'ä', 'a\n'])
+
+    for (const bad of ['A', '-a', 'a-', 'a.b', 'a b', 'ä', 'a\n']) {
       refused(() => create(bad), `${kind} name "${bad}" is not a DNS label`)
+    }
+
     const tenant = ['volume', 'snapshot'].includes(kind) ? 'shop/' : ''
     expect(() => create(`${tenant}a`)).not.toThrow()
     refused(() => create(`${tenant}a/b`), `${kind} name "a/b" is not a DNS label`)
@@ -82,12 +87,14 @@ const VOLUME: VolumeSpec = {
   nodes: [],
   sourceSnapshot: '',
 }
+
 const POOL: StoragePoolSpec = {
   node: 'n1',
   kind: 'FILE_THIN',
   path: '/srv/pool',
   overcommitPercent: 0,
 }
+
 const CLASS: StorageClassSpec = {
   replicas: 0,
   pool: '',
@@ -96,6 +103,7 @@ const CLASS: StorageClassSpec = {
   failureDomain: '',
   failureDomainMode: 'PreferDifferent',
 }
+
 const ENROLL = {
   node: 'n1',
   labels: {},
@@ -103,17 +111,20 @@ const ENROLL = {
   joinSecretSha256: 'hash',
   machineKeySha256: 'hash',
 }
+
 const TOKEN = { id: 't1', text: 'secret text', secretHash: 'hash' }
 
 describe('sizes', () => {
   const create = (sizeBytes: number) =>
     createVolumeCommand(admission, 'a', named, { ...VOLUME, sizeBytes }).spec.sizeBytes
+
   const sizes: [asked: number, given: number][] = [
     [2 ** 20, 2 ** 20],
     [2 ** 20 + 1, 2 ** 20 + 4096],
     [10 ** 9, 1_000_001_536],
     [2 ** 50, 2 ** 50],
   ]
+
   it.each(sizes)('%d becomes %d, a multiple of 4096', (asked, given) => {
     expect(create(asked)).toBe(given)
   })
@@ -124,6 +135,7 @@ describe('sizes', () => {
     [4096, 'size 4096 bytes is below the smallest volume, 1 MiB'],
     [2 ** 50 + 1, 'is above the largest volume, 1 PiB'],
   ]
+
   it.each(bad)('%d is refused', (sizeBytes, message) => {
     refused(() => create(sizeBytes), message)
     refused(
@@ -152,6 +164,7 @@ describe('a volume', () => {
   it('has at most 8 replicas', () => {
     const create = (replicas: number) =>
       createVolumeCommand(admission, 'a', named, { ...VOLUME, replicas }).spec.replicas
+
     expect(create(8)).toBe(8)
     refused(() => create(9), '9 replicas requested, at most 8 are possible')
   })
@@ -182,6 +195,7 @@ describe('a class', () => {
     ['a failure domain that is no label', { failureDomain: 'no good' }, 'label key "no good"'],
     ['a pool that is no name', { pool: 'No' }, 'pool name "No" is not a DNS label'],
   ]
+
   it.each(bad)('with %s is refused', (_name, spec, message) => {
     refused(() => createClassCommand(admission, 'a', named, { ...CLASS, ...spec }), message)
   })
@@ -190,12 +204,14 @@ describe('a class', () => {
 describe('pool paths', () => {
   const path = (text: string) =>
     createPoolCommand(admission, 'a', named, { ...POOL, path: text }).spec.path
+
   const paths: [given: string, clean: string][] = [
     ['/srv/pool', '/srv/pool'],
     ['/srv/pool/', '/srv/pool'],
     ['//srv///pool//', '/srv/pool'],
     ['/srv/./pool/../other', '/srv/other'],
   ]
+
   it.each(paths)('%s is %s', (given, clean) => {
     expect(path(given)).toBe(clean)
   })
@@ -207,6 +223,7 @@ describe('pool paths', () => {
     ['/srv/..', 'the root directory cannot be a pool'],
     ['/proc/keelson', '"/proc/keelson" is on a kernel pseudo file system and cannot hold a pool'],
   ]
+
   it.each(bad)('"%s" is refused', (given, message) => {
     refused(() => path(given), message)
   })
@@ -229,6 +246,7 @@ describe('pool paths', () => {
     ['LVM', '', ['/dev/sdb', '/dev/sdb'], 'disk "/dev/sdb" is named twice'],
     ['LVM', '', ['--force'], '"--force" is not a disk path or serial'],
   ]
+
   it.each(places)('of %s, "%s" with disks %j: %s', (kind, text, disks, wanted) => {
     const make = () =>
       createPoolCommand(admission, 'a', named, { ...POOL, kind, path: text, disks })
@@ -245,6 +263,7 @@ describe('options of replication', () => {
     ['handlers.split-brain', '/bin/sh', 'must have the form options.NAME, net.NAME or disk.'],
     ['disk.c-max-rate', '100M; }', 'cannot have the value'],
   ]
+
   it.each(options)('%s %s: %s', (name, value, message) => {
     const replication = { options: { [name]: value } }
     const make = () => createClassCommand(admission, 'a', named, { ...CLASS, replication })
@@ -263,6 +282,7 @@ describe('overcommit', () => {
   const overcommit = (kind: 'FILE' | 'FILE_THIN', overcommitPercent: number) =>
     createPoolCommand(admission, 'a', named, { ...POOL, kind, overcommitPercent }).spec
       .overcommitPercent
+
   const cases: [kind: 'FILE' | 'FILE_THIN', asked: number, given: number | string][] = [
     ['FILE', 0, 100],
     ['FILE', 100, 100],
@@ -274,6 +294,7 @@ describe('overcommit', () => {
     ['FILE_THIN', 99, 'overcommit 99 % is outside 100 to 10000 %'],
     ['FILE_THIN', 10_001, 'overcommit 10001 % is outside'],
   ]
+
   it.each(cases)('of %s: %d gives %s', (kind, asked, given) => {
     if (typeof given === 'number') expect(overcommit(kind, asked)).toBe(given)
     else refused(() => overcommit(kind, asked), given)
@@ -286,6 +307,7 @@ describe('tokens', () => {
     const any = createJoinTokenCommand(admission, 'a', TOKEN, request)
     expect(any).toMatchObject({ id: 't1', secretSha256: 'hash', expiresAt: 1_500, node: '' })
     expect('uses' in any).toBe(false)
+
     const one = createJoinTokenCommand(admission, 'a', TOKEN, { ...request, uses: 1, node: 'n1' })
     expect(one).toMatchObject({ uses: 1, node: 'n1' })
     refused(

@@ -56,6 +56,7 @@ export function decideWithCopySpace(
 
     // A clone has to start in the pool of its source.
     if (shortages.some(({ pool }) => pool === shortage.pool)) break
+
     shortages.push(shortage)
 
     try {
@@ -99,6 +100,7 @@ function withVerdicts(
     const reason = shortages.find(({ pool }) => pool === poolId(verdict.node, verdict.pool))?.why
     return reason ? { ...verdict, rejectedBy: 'copy-space', reason } : verdict
   })
+
   return { ...outcome, report: { ...outcome.report, nodes } }
 }
 
@@ -114,12 +116,14 @@ function withReservations(state: StateView, decided: readonly Write[]): readonly
 
     const { status } = write.value
     const estimate = estimatorFor(state, writes, write.value)
-    if (!estimate || !status.replicas.some((one) => isDiskful(one) && estimate(one) > 0))
+    if (!estimate || !status.replicas.some((one) => isDiskful(one) && estimate(one) > 0)) {
       return write
+    }
 
     const replicas = status.replicas.map((one) =>
       isDiskful(one) ? { ...one, expectedBytes: estimate(one) } : one,
     )
+
     return { ...write, value: { ...write.value, status: { ...status, replicas } } }
   })
 }
@@ -169,6 +173,7 @@ function estimatorFor(
   // leaves the rest for healing, and stops if the pool runs short.
   const shares = 2 * writes.filter(({ kind }) => kind === 'volume').length
   const policy = effectivePolicy(state, demandOfVolume(volume))
+
   return ({ node, pool }) => {
     const spareBytes = spareCopyBytes(state.nodeIndex.candidate(poolId(node, pool))!, policy)
     return Math.min(sizeBytes, Math.floor(spareBytes / shares))
@@ -199,6 +204,7 @@ function sharesBlocks(state: StateView, { node, pool }: PoolLocation): boolean {
 function findShortage(state: StateView, writes: readonly Write[]): Shortage | undefined {
   const neededBytes = new Map<string, number>()
   const receivers = new Map<string, Volume>()
+
   const add = (id: string, bytes: number): void => {
     neededBytes.set(id, (neededBytes.get(id) ?? 0) + bytes)
   }
@@ -209,10 +215,12 @@ function findShortage(state: StateView, writes: readonly Write[]): Shortage | un
         add(poolId(copy.node, copy.pool), incomingSnapshotBytes(value, copy))
       }
     }
+
     if (kind !== 'volume' || !value || state.volumes.has(id) || value.status.temporaryFor) continue
 
     for (const { expectedBytes, node, pool } of value.status.replicas) {
       if (!expectedBytes) continue
+
       add(poolId(node, pool), expectedBytes)
       receivers.set(poolId(node, pool), value)
     }
@@ -223,5 +231,6 @@ function findShortage(state: StateView, writes: readonly Write[]): Shortage | un
     const why = whyCopyDoesNotFit(state.nodeIndex.candidate(pool)!, policy, neededBytes.get(pool)!)
     if (why !== null) return { pool, volume: volume.meta.name, why }
   }
+
   return undefined
 }

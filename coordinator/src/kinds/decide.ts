@@ -70,11 +70,13 @@ const DECISIONS: Decisions<Command['type']> = Object.assign(
 export function decide(state: StateView, command: Command): Decision {
   const { stamp } = command
   enforcePreconditions(state, stamp)
+
   // Node reports and controller repairs concern existing resources, so quotas do not apply.
   const isRequest = stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine'
   const decision = isRequest
     ? withConsent(state, command, withDeletions(state, decideChecked(state, command, true)))
     : decideUnchecked(state, command)
+
   const counted = withUsageCounted(state, stamp, decision)
   return withIdempotencyKey(state, stamp, withFormerNames(state, stamp, counted))
 }
@@ -94,6 +96,7 @@ function decideChecked(state: StateView, command: Command, hasQuota: boolean): D
   enforceTenantState(state, decision.writes)
   protectTemporaryVolumes(state, decision.writes)
   if (hasQuota) enforceQuotas(state, decision.writes, decision.outcome.temporaryVolume)
+
   enforceLimits(state, decision.writes)
   refuseAllocations(state, decision.writes)
   return decision

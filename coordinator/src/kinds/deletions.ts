@@ -83,6 +83,7 @@ export function withDeletions(state: StateView, decision: Decision): Decision {
     ...writes.flatMap((write) => removalsBy(after, write)),
     ...byMoves(outcome.drain?.moves ?? []),
   ]
+
   const volumes: string[] = []
   const snapshots = writes.filter((write) => deletesSnapshot(state, write)).map(({ id }) => id)
 
@@ -100,6 +101,7 @@ export function withDeletions(state: StateView, decision: Decision): Decision {
     const all = [...own, ...leavingReplicas(volume), ...(pending.get(name) ?? [])]
     const replicas = volume.status.replicas.filter((one) => all.every(({ keeps }) => keeps?.(one)))
     if (own.some(({ keeps }) => !keeps)) volumes.push(name)
+
     snapshots.push(...sweptSnapshots(state, withStatus(volume, { replicas })))
   }
 
@@ -113,8 +115,10 @@ export function withDeletions(state: StateView, decision: Decision): Decision {
 }
 
 function deletesSnapshot(state: StateView, { id, kind, value }: Write): boolean {
-  if (kind !== 'snapshot' || state.snapshots.get(id)?.meta.deletionRequestedAt !== undefined)
+  if (kind !== 'snapshot' || state.snapshots.get(id)?.meta.deletionRequestedAt !== undefined) {
     return false
+  }
+
   return !value || value.meta.deletionRequestedAt !== undefined
 }
 

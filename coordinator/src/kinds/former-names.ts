@@ -42,15 +42,20 @@ export function withFormerNames(state: StateView, { now }: Stamp, decision: Deci
     const owned = value === undefined ? OWNED_KINDS.get(kind) : undefined
     const record = owned && state.table(owned.kind).get(id)
     // Generated names would push out those that users chose.
-    if (!record || isHidden(id) || isImageCopy(id) || EXPENDABLE_LABEL in record.meta.labels)
+    if (!record || isHidden(id) || isImageCopy(id) || EXPENDABLE_LABEL in record.meta.labels) {
       continue
+    }
+
     const tenant = ownerOf(state, owned.kind, record)
     const key = `${kind}/${localName(id)}@${tenant}`
     added.push({ kind: 'formerName', id: key, value: { tenant, time: now } })
   }
+
   if (added.length === 0) return decision
+
   const { written } = storedSchemaVersions(state.cluster.get('info'))
   if (!RECORD_SCHEMAS.has('formerName', written)) return decision
+
   const spare = Math.max(0, MAXIMUM_WRITES - decision.writes.length)
   return { ...decision, writes: [...decision.writes, ...added.slice(0, spare)] }
 }

@@ -34,6 +34,7 @@ export function findResource(word: string): AnyResource {
   const resources = KINDS.flatMap(({ resource }) => resource ?? [])
   const resource = resources.find(({ noun }) => noun === word)
   if (resource) return resource
+
   const nouns = resources.map(({ noun }) => noun)
   throw new KeelsonError(
     'INVALID_ARGUMENT',
@@ -52,32 +53,47 @@ export function decideUpdateLabels(state: StateView, command: CommandOf<'UpdateL
   const id = find?.(state, name, '') ?? name
   const record = requireFound(table.get(id), word, name)
   checkVersion(word, name, record.meta, command.expectedResourceVersion)
+
   // Label changes on nodes and VMs need additional handling.
   if (kind === 'node') return decideUpdateNode(state, { ...command, type: 'UpdateNode', node: id })
-  if (kind === 'virtualMachine')
+
+  if (kind === 'virtualMachine') {
     return decideUpdateVirtualMachine(state, { ...command, type: 'UpdateVirtualMachine' })
+  }
+
   const before = record.meta.labels
   const labels: Record<string, string> = { ...before, ...command.setLabels }
   for (const key of command.removeLabels) delete labels[key]
+
   // A snapshot that is pinned against retention must survive a drain too.
   if (SCHEDULE_LABEL in before && !(SCHEDULE_LABEL in labels)) delete labels[EXPENDABLE_LABEL]
+
   checkLabels(labels)
+
   // Otherwise a tenant could keep a scratch volume that exceeds its quota.
-  if (kind === 'volume' && isScratchVolume(record.meta))
+  if (kind === 'volume' && isScratchVolume(record.meta)) {
     refusePrecondition(
       `volume "${name}" belongs to a restore test`,
       'to keep the data, restore the backup',
     )
+  }
+
   const draft = createDraft(state, stamp)
   const keys = Object.keys(labels)
   const isSame = keys.length === Object.keys(before).length
-  if (isSame && keys.every((key) => labels[key] === before[key]))
+  if (isSame && keys.every((key) => labels[key] === before[key])) {
     return draft.decision({ name: id })
+  }
+
   draft.put(kind, id, { ...record, meta: { ...record.meta, labels } } as never)
+
   // Labels decide whether a snapshot is expendable, so all its parts must agree.
-  if (kind === 'vmSnapshot')
-    for (const member of volumeSnapshotsOf(state, findVmSnapshot(state, id)))
+  if (kind === 'vmSnapshot') {
+    for (const member of volumeSnapshotsOf(state, findVmSnapshot(state, id))) {
       draft.put('snapshot', member.meta.name, { ...member, meta: { ...member.meta, labels } })
+    }
+  }
+
   draft.event('Normal', 'Labelled', `${word}/${id}`, JSON.stringify(labels))
   return draft.decision({ name: id })
 }

@@ -44,6 +44,7 @@ function lostParts(before: Newer, after: Newer): string[] {
   const parts = (['meta', 'spec', 'status'] as const).filter(
     (part) => before[part] && !after[part]?.newer,
   )
+
   const nodes = new Set(before.status?.replicas?.map(({ node }) => node))
   const replicas = after.status?.replicas?.filter(({ newer, node }) => nodes.has(node) && !newer)
   return [
@@ -62,28 +63,35 @@ const recordsOf = (state: StateView) =>
 it('what a newer version has added to records stays when this one changes them', () => {
   const keeps = fc.property(arbitraryWalks(30), (actions) => {
     const world = createPopulatedWorld()
-    for (const action of actions)
+    for (const action of actions) {
       for (const command of actionToCommands(world, action)) {
         const before = recordsOf(world.state).map((one) => ({
           ...one,
           value: withNewer(one.value),
         }))
+
         world.state.apply(before as unknown as Write[], world.state.revision)
+
         try {
           world.decide(command)
         } catch (error) {
           if (!(error instanceof KeelsonError)) throw error
         }
+
         for (const { id, kind, value } of before) {
           const after = world.state.table(kind).get(id) as Newer | undefined
           if (after?.meta.uid !== value.meta.uid) continue
+
           // Whoever sends a whole spec replaces it.
           const isMeant = (part: string) =>
             part === 'spec' && command.type === 'UpdateVirtualMachine'
+
           const lost = lostParts(value, after).filter((part) => !isMeant(part))
           expect(lost, `${command.type} of ${kind}/${id}`).toEqual([])
         }
       }
+    }
   })
+
   fc.assert(keeps, walkRunOptions(60))
 })

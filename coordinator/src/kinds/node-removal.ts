@@ -20,10 +20,12 @@ export function decideDeleteEmptyNode(
   const { node } = command
   const things = Map.groupBy(desiredItems(state, node), ({ kind }) => kind)
   if (things.size === 0) return withoutReferences(state, node, decision)
+
   const carried = [...things].map(
     ([kind, { length }]) =>
       `${length} ${kind === 'bgp' ? 'BGP speaker' : kind}${length > 1 ? 's' : ''}`,
   )
+
   const speakerHint = "a BGP speaker ends with the node's bridge, or the label that selects it"
   throw new KeelsonError(
     'FAILED_PRECONDITION',
@@ -46,12 +48,16 @@ export function decideCleanUpLostNode(
   command: CommandOf<'ForgetNode'>,
 ): Decision {
   const decision = decideForgetNode(state, command)
-  if (!decision.writes.some(({ kind, value }) => kind === 'node' && value === undefined))
+  if (!decision.writes.some(({ kind, value }) => kind === 'node' && value === undefined)) {
     return decision
+  }
+
   const draft = createDraft(state, command.stamp)
   // A node can carry more than one transaction holds, so these go first, one at a time.
   if (removeOneTrackedAssignment(draft, command.node)) return draft.decision(decision.outcome)
+
   removeDirectAssignments(draft, command.node)
+
   const writes = [...decision.writes, ...draft.decision(decision.outcome).writes]
   return withoutReferences(state, command.node, { ...decision, writes })
 }
@@ -66,8 +72,10 @@ function withoutReferences(state: StateView, node: string, decision: Decision): 
     const { lastNode, ...status } = vm.status
     return lastNode === node ? { kind: 'virtualMachine', id, value: { ...vm, status } } : []
   })
+
   const token = state.joinTokens.get(state.hostKeys.get(node)?.joinTokenId ?? '')
   if (token) writes.unshift({ kind: 'joinToken', id: token.id, value: undefined })
+
   const space = Math.max(0, MAXIMUM_WRITES - decision.writes.length)
   return { ...decision, writes: [...decision.writes, ...writes.slice(0, space)] }
 }

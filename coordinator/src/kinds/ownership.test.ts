@@ -11,8 +11,9 @@ const SPEC = {
 }
 
 function report(world: World): void {
-  for (const node of world.state.nodes.sortedIds())
+  for (const node of world.state.nodes.sortedIds()) {
     world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
+  }
 }
 
 it('events and operations say whose they are, also when what they are about is gone', () => {
@@ -25,16 +26,20 @@ it('events and operations say whose they are, also when what they are about is g
   report(world)
   world.run('CreateSnapshot', 'daily', { ...named, name: 'daily', volume: 'data' })
   report(world)
+
   const restored = { ...named, snapshot: 'daily', sizeBytes: 0 }
   world.run('RestoreSnapshot', 'copy', { ...restored, volume: 'copy' })
   world.run('RestoreSnapshot', 'given', { ...restored, volume: 'given', tenant: 'bank' })
   report(world)
   for (const name of ['copy', 'given', 'own']) world.run('DeleteVolume', name, { name })
   report(world)
+
   const owners = new Map<string, Set<string>>()
   const told = [...state.events.values()].filter(({ sequence }) => sequence > first)
-  for (const { subject, tenant = '' } of told)
+  for (const { subject, tenant = '' } of told) {
     owners.set(subject, (owners.get(subject) ?? new Set()).add(tenant))
+  }
+
   expect(Object.fromEntries([...owners].map(([subject, all]) => [subject, [...all]]))).toEqual({
     'volume/data': ['shop'],
     'volume/own': [''],
@@ -42,10 +47,12 @@ it('events and operations say whose they are, also when what they are about is g
     'volume/copy': ['shop'],
     'volume/given': ['bank'],
   })
+
   const operations = [...state.operations.values()].map(({ meta, subject }) => [
     subject,
     meta.tenant,
   ])
+
   expect(Object.fromEntries(operations)).toEqual({
     'snapshot/daily': 'shop',
     'volume/copy': 'shop',

@@ -72,16 +72,20 @@ export function withOwners(state: StateView, decision: Decision): Decision {
   const read: ReadRecord = (kind, id) =>
     (writes.find((one) => one.kind === kind && one.id === id)?.value ??
       state.table(kind).get(id)) as never
+
   return { ...decision, writes: writes.map((write) => withOwner(read, write)) }
 }
 
 function withOwner(read: ReadRecord, write: Write): Write {
   if (write.value === undefined) return write
+
   if (write.kind === 'event') {
     const tenant = ownerOfSubject(read, write.value.subject)
     return tenant === undefined ? write : { ...write, value: { ...write.value, tenant } }
   }
+
   if (write.kind !== 'operation' || write.value.meta.tenant !== undefined) return write
+
   const tenant = ownerOfSubject(read, write.value.subject)
   if (tenant === undefined) return write
   return { ...write, value: { ...write.value, meta: { ...write.value.meta, tenant } } }
@@ -91,6 +95,7 @@ function ownerOfSubject(read: ReadRecord, subject: string): string | undefined {
   const [word, name] = splitSubject(subject)
   if (word === 'tenant') return name
   if (word === 'app') return tenantOfNamespace(name.split('/')[0]!) || undefined
+
   const kind = ownedKindOf(word)
   const record = kind && read(kind, name)
   return record && readOwner(read, kind, record)

@@ -33,6 +33,7 @@ function begin(seed: number, neighbours = true): RandomCluster {
     clusterId: 'c1',
     authority: { certificatePem: '', privateKeyPem: '' },
   })
+
   return cluster
 }
 
@@ -43,11 +44,13 @@ function broken(cluster: RandomCluster, name: string): string[] {
     `vm/${name}`,
     ...[name, `${name}-d0`, `${name}-d1`].map((v) => `volume/${v}`),
   ])
+
   const kept: Guarantee = {
     failureDomain: guarantee.replace('hosts', ''),
     losses: 1,
     mode: 'Enforce',
   }
+
   return [
     ...brokenPlacement(state, fresh),
     ...(guarantee === '' ? [] : brokenStandbys(state, kept)),
@@ -62,9 +65,11 @@ function fill(cluster: RandomCluster, seed: number): number {
     const name = `${volume ? 'v' : 'm'}${wish}`
     const command = volume ? cluster.wantVolume(name) : cluster.wantVm(name)
     if (!attempt(cluster, command)) continue
+
     granted++
     expect(broken(cluster, name), `seed ${seed}, ${name}`).toEqual([])
   }
+
   return granted
 }
 
@@ -84,10 +89,12 @@ describe('no rule is ever broken', () => {
       for (const [index, wish] of wishes.entries()) {
         const plan = plans[index]!
         if (plan.node === '' || !attempt(cluster, { ...wish, plan })) continue
+
         granted++
         expect(broken(cluster, wish.name), `seed ${seed}, ${wish.name}`).toEqual([])
       }
     }
+
     expect(granted).toBeGreaterThan(CLUSTERS / 3)
   })
 
@@ -105,6 +112,7 @@ describe('no rule is ever broken', () => {
         labelSelector: '',
         seed,
       })
+
       for (const move of moves) {
         carryOut(cluster, move)
         moved++
@@ -113,6 +121,7 @@ describe('no rule is ever broken', () => {
         )
       }
     }
+
     expect(moved).toBeGreaterThan(CLUSTERS / 30)
   })
 })
@@ -136,6 +145,7 @@ function carryOut({ state, write }: RandomCluster, move: Move): void {
     write({ kind: 'virtualMachine', id: name, value: { ...vm, status } })
     return
   }
+
   const volume = state.volumes.get(name)!
   const replicas = volume.status.replicas
     // A tie-breaker that is in the way goes elsewhere with the move.
@@ -143,5 +153,6 @@ function carryOut({ state, write }: RandomCluster, move: Move): void {
     .map((one) =>
       one.node === move.fromNode ? { ...one, node: move.toNode, pool: move.toPool } : one,
     )
+
   write({ kind: 'volume', id: name, value: { ...volume, status: { ...volume.status, replicas } } })
 }

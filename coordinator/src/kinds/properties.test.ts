@@ -44,11 +44,13 @@ type Property = (state: StateView, command: Command) => (step: Step) => void
 
 function walk(actions: readonly WalkAction[], property: Property): World {
   const world = createPopulatedWorld()
-  for (const action of actions)
+  for (const action of actions) {
     for (const command of actionToCommands(world, action)) {
       const check = property(world.state, command)
       check({ world, command, decision: attempt(() => world.decide(command)) })
     }
+  }
+
   return world
 }
 
@@ -58,6 +60,7 @@ function attempt<T>(decision: () => T): T | undefined {
     return decision()
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
+
     expect(error.code, error.message).not.toBe('INTERNAL')
     return undefined
   }
@@ -66,17 +69,25 @@ function attempt<T>(decision: () => T): T | undefined {
 /** What hosts have, or are to have: a rollback takes the old content from one after the other. */
 function places(state: StateView): Map<string, string> {
   const found = new Map<string, string>()
-  for (const volume of state.volumes.values())
-    for (const { node, phase } of volume.status.replicas)
-      if (phase === 'Deleting' || !isClearingForRollback(volume))
+  for (const volume of state.volumes.values()) {
+    for (const { node, phase } of volume.status.replicas) {
+      if (phase === 'Deleting' || !isClearingForRollback(volume)) {
         found.set(`${contentUidOf(volume)} ${node}`, phase)
-  for (const { meta, spec, status } of state.snapshots.values())
+      }
+    }
+  }
+
+  for (const { meta, spec, status } of state.snapshots.values()) {
     for (const copy of status.replicas) {
       const isUnwanted = isUnwantedCopy(state.volumes.get(spec.volume), copy)
       found.set(`${meta.uid} ${copy.node}`, isUnwanted ? 'Deleting' : copy.phase)
     }
-  for (const { meta, spec, status } of state.pools.values())
+  }
+
+  for (const { meta, spec, status } of state.pools.values()) {
     found.set(`${meta.uid} ${spec.node}`, status.phase)
+  }
+
   return found
 }
 
@@ -104,9 +115,12 @@ const NO_REPORT = { node: '', observed: reportOf({}) }
 /** Memory set aside on each host. */
 function memoryTaken(state: StateView): Map<string, number> {
   const taken = new Map<string, number>()
-  for (const { status } of state.virtualMachines.values())
-    if (status.reserved)
+  for (const { status } of state.virtualMachines.values()) {
+    if (status.reserved) {
       taken.set(status.node, (taken.get(status.node) ?? 0) + status.reserved.memoryBytes)
+    }
+  }
+
   return taken
 }
 
@@ -115,9 +129,11 @@ function marks(state: StateView): Map<string, boolean> {
   const found = new Map<string, boolean>()
   for (const node of state.nodes.sortedIds()) {
     const { replicas, snapshots } = deriveDesiredState(state, node)
-    for (const item of [...replicas.map((r) => ({ ...r, uid: r.volumeUid })), ...snapshots])
+    for (const item of [...replicas.map((r) => ({ ...r, uid: r.volumeUid })), ...snapshots]) {
       if (item.intent === 'Present') found.set(`${item.uid} ${node}`, item.provisioned)
+    }
   }
+
   return found
 }
 
@@ -134,20 +150,25 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
   'a replica, snapshot or pool goes only after its deletion was asked for and its host said Absent':
     (state, command) => {
       const before = places(state)
+
       return ({ world }) => {
         const after = places(world.state)
         for (const [place, phase] of before) {
           if (after.has(place)) continue
+
           const [uid, node] = place.split(' ')
           if (command.type === 'ForgetNode' && command.node === node) continue
           if (command.type !== 'RecordObserved') throw new Error(`${command.type} drops ${place}`)
+
           expect(phase, place).toBe('Deleting')
+
           const { pools, replicas, snapshots } = command.observed
           const items = [
             ...pools,
             ...snapshots,
             ...replicas.map((r) => ({ ...r, uid: r.volumeUid })),
           ]
+
           expect(command.node).toBe(node)
           expect(items.find((item) => item.uid === uid)?.phase).toBe('Absent')
         }
@@ -156,9 +177,11 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
 
   'what is to go is never wanted again': (state) => {
     const before = places(state)
+
     return ({ world }) => {
-      for (const [place, phase] of places(world.state))
+      for (const [place, phase] of places(world.state)) {
         if (before.get(place) === 'Deleting') expect(phase, place).toBe('Deleting')
+      }
     }
   },
 
@@ -168,12 +191,15 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
       generation: state.generations.get(node)?.generation ?? 0,
       document: wanted(state, node),
     }))
+
     return ({ world }) => {
       for (const { node, generation, document } of before) {
         const now = world.state.generations.get(node)?.generation ?? 0
         expect(now, node).toBeGreaterThanOrEqual(generation)
-        if (wanted(world.state, node) !== document)
+
+        if (wanted(world.state, node) !== document) {
           expect(now, `document of ${node}`).toBeGreaterThan(generation)
+        }
       }
     }
   },
@@ -181,11 +207,16 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
   'what a host has made is marked so in its document from then on': (state, command) => {
     const made = [...marks(state)].flatMap(([place, provisioned]) => (provisioned ? place : []))
     const { node, observed } = command.type === 'RecordObserved' ? command : NO_REPORT
-    for (const { volumeUid, phase, sizeBytes } of observed.replicas)
-      if (phase === 'Ready' && sizeBytes > 0 && holdsData(state, volumeUid, node))
+    for (const { volumeUid, phase, sizeBytes } of observed.replicas) {
+      if (phase === 'Ready' && sizeBytes > 0 && holdsData(state, volumeUid, node)) {
         made.push(`${volumeUid} ${node}`)
-    for (const { uid, phase, method } of observed.snapshots)
+      }
+    }
+
+    for (const { uid, phase, method } of observed.snapshots) {
       if (phase === 'Ready' && method !== undefined) made.push(`${uid} ${node}`)
+    }
+
     return ({ world }) => {
       const after = marks(world.state)
       for (const place of made) expect(after.get(place) ?? true, place).toBe(true)
@@ -199,8 +230,10 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
       const replicas = volumes.flatMap(({ meta, status }) =>
         status.replicas.map((replica) => ({ volume: meta.uid, ...replica })),
       )
+
       const once = (what: string, keys: readonly unknown[]) =>
         expect(new Set(keys).size, what).toBe(keys.length)
+
       const numbered = replicas.filter((replica) => replica.drbdMinor !== undefined)
       once(
         'minors',
@@ -218,6 +251,7 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
         'replicas',
         replicas.map(({ volume, node }) => `${volume} ${node}`),
       )
+
       const snapshots = [...state.snapshots.values()]
       once(
         'uids',
@@ -230,31 +264,42 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
   ) => {
     const before = places(state)
     const lacking = new Set([...state.volumes.values()].filter(isShort).map(({ meta }) => meta.uid))
+
     return ({ command, world }) => {
       for (const volume of world.state.volumes.values()) {
         // A host that was forgotten has left it without.
-        if (isShort(volume) && (lacking.has(volume.meta.uid) || command.type === 'ForgetNode'))
+        if (isShort(volume) && (lacking.has(volume.meta.uid) || command.type === 'ForgetNode')) {
           continue
+        }
+
         const { meta, spec, status } = volume
         if (meta.deletionRequestedAt !== undefined || status.rollback) continue
+
         const all = status.replicas.filter(({ phase }) => phase !== 'Deleting')
         const kept = all.filter(isDiskful)
         expect(kept.length, meta.name).toBeGreaterThanOrEqual(spec.replicas)
+
         const votes = all.filter(({ role }) => role === 'TieBreaker').length
         expect(votes, meta.name).toBeLessThanOrEqual(status.move ? 2 : 1)
+
         // A vote stays until the replica that makes it superfluous is there.
         const changes =
           status.move ?? world.state.runningOperation('ReplicaAdd', `volume/${meta.name}`)
         if (kept.length % 2 === 1 && !changes) expect(votes, meta.name).toBe(0)
+
         const place = `${contentUidOf(volume)} ${status.move?.fromNode}`
         if (before.get(place) === 'Deleting' || kept.length > spec.replicas) continue
+
         // A vote that moves takes no copy with it.
         const leaving = status.replicas.find((one) => one.node === status.move?.fromNode)
         if (!leaving || !isDiskful(leaving)) continue
+
         // An offline copy has a size once it is verified, and becomes Ready after the switch.
-        if (status.move?.offline)
+        if (status.move?.offline) {
           expect(kept.map(({ sizeBytes }) => sizeBytes >= spec.sizeBytes)).toEqual([true])
-        else expect(new Set(kept.map(({ phase }) => phase)), meta.name).toEqual(new Set(['Ready']))
+        } else {
+          expect(new Set(kept.map(({ phase }) => phase)), meta.name).toEqual(new Set(['Ready']))
+        }
       }
     }
   },
@@ -262,20 +307,25 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
   'no volume is wanted smaller than a host has it':
     () =>
     ({ world }) => {
-      for (const { meta, spec, status } of world.state.volumes.values())
-        for (const replica of status.replicas)
+      for (const { meta, spec, status } of world.state.volumes.values()) {
+        for (const replica of status.replicas) {
           expect(spec.sizeBytes, meta.name).toBeGreaterThanOrEqual(replica.sizeBytes)
+        }
+      }
     },
 
   'a new promise fits the pool it is made in': (state, command) => {
     const before = new Map(
       state.nodeIndex.candidates().map(({ pool, promisedBytes }) => [pool.meta.uid, promisedBytes]),
     )
+
     return ({ world }) => {
       // What hosts have grown late is a fact, not a promise made.
       if (command.type === 'RecordObserved') return
+
       for (const { pool, promisedBytes } of world.state.nodeIndex.candidates()) {
         if (promisedBytes <= (before.get(pool.meta.uid) ?? 0)) continue
+
         const limit = (pool.status.totalBytes * pool.spec.overcommitPercent) / 100
         expect(promisedBytes, pool.meta.name).toBeLessThanOrEqual(limit)
       }
@@ -289,13 +339,18 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
     const before = memoryTaken(state)
     const reported = command.type === 'ReportVirtualMachine' ? command.name : ''
     const placedOn = state.virtualMachines.get(reported)?.status.node
+
     return ({ world }) => {
       for (const [node, bytes] of memoryTaken(world.state)) {
         if (bytes <= (before.get(node) ?? 0)) continue
+
         expect(command.type).toMatch(/VirtualMachine/)
+
         // A VM that its engine reports on another node is counted there, whether it fits or not.
-        if (placedOn !== node && world.state.virtualMachines.get(reported)?.status.node === node)
+        if (placedOn !== node && world.state.virtualMachines.get(reported)?.status.node === node) {
           continue
+        }
+
         const { capacity } = world.state.nodes.get(node)!.status
         expect(bytes, node).toBeLessThanOrEqual(capacity?.memoryBytes ?? 0)
       }
@@ -304,15 +359,19 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
 
   'a new volume is placed where its machine can reach it': (state) => {
     const known = new Set(state.virtualMachines.sortedIds())
+
     return ({ world }) => {
       for (const { meta, spec, status } of world.state.virtualMachines.values()) {
         if (known.has(meta.name) || status.node === '') continue
+
         for (const { source } of spec.disks) {
           if (source.type === 'Volume') continue
+
           const { name, spec: wanted } = source.newVolume
           const { replicas } = world.state.volumes.get(name)!.status
           expect(replicas.filter(isDiskful).length).toBe(wanted.replicas)
           if (replicas.length > 1) continue
+
           expect(replicas.map(({ node }) => node)).toEqual([status.node])
         }
       }
@@ -323,14 +382,18 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
     const before = new Map(
       [...state.virtualMachines.values()].map(({ meta, status }) => [meta.uid, status.node]),
     )
+
     return ({ world }) => {
       for (const { meta, status } of world.state.virtualMachines.values()) {
         const node = before.get(meta.uid)
         if (node === undefined || node === status.node) continue
+
         const causes = ['MoveVirtualMachine', 'UpdateVirtualMachine', 'ReportVirtualMachine']
         expect(causes).toContain(command.type)
-        if (command.type === 'UpdateVirtualMachine')
+
+        if (command.type === 'UpdateVirtualMachine') {
           expect(node === '' || status.node === '', meta.name).toBe(true)
+        }
       }
     }
   },
@@ -339,6 +402,7 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
     () =>
     ({ world, command, decision }) => {
       if (!decision || !REPEATABLE.has(command.type)) return
+
       const again = { ...command, stamp: world.stamp('again') }
       expect(decide(world.state, again).writes).toEqual([])
     },
@@ -347,6 +411,7 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
     () =>
     ({ decision }) => {
       if (!decision) return
+
       const keys = decision.writes.map(({ kind, id }) => `${kind}/${id}`)
       expect(keys.length).toBeLessThanOrEqual(MAXIMUM_WRITES)
       expect(new Set(keys).size).toBe(keys.length)
@@ -354,10 +419,12 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
 
   'events are numbered in order, one by one': (state) => {
     const before = state.lastEventSequence
+
     return ({ decision }) => {
       const numbers = (decision?.writes ?? []).flatMap((write) =>
         write.kind === 'event' && write.value ? write.value.sequence : [],
       )
+
       expect(numbers).toEqual(numbers.map((_, index) => before + 1 + index))
     }
   },
@@ -400,18 +467,29 @@ describe('at the end of every walk', () => {
       fc.property(arbitraryWalks(100), (actions) => {
         const world = walk(actions, () => () => undefined)
         settle(world)
+
         const { state } = world
-        for (const volume of state.volumes.values())
+        for (const volume of state.volumes.values()) {
           if (!isShort(volume)) expect(volume.status.phase, volume.meta.name).toBe('Ready')
-        for (const { meta, status } of state.snapshots.values())
+        }
+
+        for (const { meta, status } of state.snapshots.values()) {
           expect(status.phase, meta.name).toBe('Ready')
-        for (const { meta, status } of state.pools.values())
+        }
+
+        for (const { meta, status } of state.pools.values()) {
           expect(status.phase, meta.name).toBe('Ready')
-        for (const { meta, status } of state.virtualMachines.values())
-          if (status.node !== '' || status.phase !== 'Pending')
+        }
+
+        for (const { meta, status } of state.virtualMachines.values()) {
+          if (status.node !== '' || status.phase !== 'Pending') {
             expect(['Starting', 'Running', 'Stopped'], meta.name).toContain(status.phase)
-        for (const { subject, phase } of state.operations.values())
+          }
+        }
+
+        for (const { subject, phase } of state.operations.values()) {
           expect(phase, subject).not.toBe('Running')
+        }
       }),
       walkRunOptions(60),
     )
@@ -427,16 +505,24 @@ function settle(world: World): void {
     const hello = replicatingHello(node, generation)
     world.run('RecordHello', node, { hello, address: '' })
   }
+
   // A replica that is used stays until it is detached, and so does its move.
-  for (const volume of world.state.volumes.sortedIds())
+  for (const volume of world.state.volumes.sortedIds()) {
     attempt(() => world.run('DetachVolume', volume, { volume, node: '' }))
+  }
+
   for (let round = 0; round < 4; round++) {
-    for (const node of nodes)
+    for (const node of nodes) {
       world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
+    }
+
     for (const name of steppedOperations(world.state)) world.run('AdvanceOperation', name, { name })
   }
-  for (const vm of [...world.state.virtualMachines.values()])
+
+  for (const vm of [...world.state.virtualMachines.values()]) {
     if (vm.status.engine) world.run('ReportVirtualMachine', vm.meta.name, convergedEngineReport(vm))
+  }
+
   const machines = world.state.virtualMachines.sortedIds()
   world.run('RefreshVirtualMachines', 'all', { machines })
 }
@@ -455,14 +541,17 @@ describe('the fullest report', () => {
       nodes: [],
       sourceSnapshot: '',
     }
+
     world.run('CreateVolume', 'source', { name: 'source', labels: {}, spec })
     settle(world)
     world.run('CreateSnapshot', 'source', { name: 'source', volume: 'source', labels: {} })
     settle(world)
+
     for (const volume of names) {
       world.run('RestoreSnapshot', volume, { snapshot: 'source', volume, sizeBytes, labels: {} })
       world.run('ResizeVolume', volume, { name: volume, sizeBytes: 2 * sizeBytes })
     }
+
     const report = (node: string, reached: number) => {
       const observed = convergedReport(world.state, node)
       const replicas = observed.replicas.map((replica) => ({ ...replica, sizeBytes: reached }))
@@ -470,11 +559,14 @@ describe('the fullest report', () => {
       const stamp = world.stamp(node)
       return world.decide({ type: 'RecordObserved', stamp, ...command }).writes.length
     }
+
     // The first three are done; the last ends restore and growth of every volume at once.
     for (const node of nodes.slice(0, 3)) report(node, 2 * sizeBytes)
     expect(report('n3', 2 * sizeBytes)).toBeGreaterThanOrEqual(6 * MAX_REPORT_ITEMS)
+
     // Grown past what is wanted, every volume changes the documents of all its hosts.
     expect(report('n3', 3 * sizeBytes)).toBeLessThanOrEqual(MAXIMUM_WRITES)
+
     // With as many hosts as a volume can have there are nineteen for each.
     expect(19 * MAX_REPORT_ITEMS + 1).toBeLessThanOrEqual(MAXIMUM_WRITES)
   })

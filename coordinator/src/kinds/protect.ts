@@ -27,20 +27,26 @@ export function decideSetDeletionProtection(
   const draft = createDraft(state, stamp)
   if (deletionProtection === enabled) return draft.decision({ name })
   if (meta.deletionRequestedAt !== undefined) refuseStillDeleting(noun, name)
-  if (kind === 'volume' && isImageCopy(name))
+
+  if (kind === 'volume' && isImageCopy(name)) {
     refusePrecondition(
       `volume "${name}" is a cached image, which Keelson deletes and recreates as needed`,
     )
-  if (kind === 'virtualMachine' && meta.kubernetes && enabled)
+  }
+
+  if (kind === 'virtualMachine' && meta.kubernetes && enabled) {
     refusePrecondition(
       `VM "${name}" is managed by Kubernetes, where Keelson cannot prevent its deletion`,
       'protect its volumes instead: keelson volume protection enable',
     )
+  }
+
   draft.put(kind, name, {
     ...record,
     meta: { ...meta, generation: meta.generation + 1 },
     spec: enabled ? { ...spec, deletionProtection: true } : spec,
   } as typeof record)
+
   const message = `deletion protection is ${enabled ? 'on' : 'off'}`
   draft.event('Normal', 'DeletionProtectionChanged', `${noun.toLowerCase()}/${name}`, message)
   return draft.decision({ name })

@@ -61,16 +61,19 @@ export function randomCluster(seed: number, neighbours = true): RandomCluster {
   const scene = createPlacementFixture()
   const nodeCount = addNodes(scene, dice)
   const guarantee = pick(['', '', 'hosts', RACK_LABEL])
-  if (guarantee !== '')
+  if (guarantee !== '') {
     scene.policy({
       guarantees: [{ failureDomain: guarantee.replace('hosts', ''), losses: 1, mode: 'Enforce' }],
     })
+  }
+
   const { machineSpec, volumeSpec } = wishesOf(dice, nodeCount, neighbours)
   const creation = (name: string) => ({
     name,
     labels: { app: pick(['x', 'y', 'z']) },
     stamp: { now: 1, actor: 'user/test', uid: `uid of ${name}` },
   })
+
   return {
     ...scene,
     chance,
@@ -106,6 +109,7 @@ function addNodes(scene: PlacementFixture, { below, chance, pick }: Dice): numbe
     scene.pool(name, 'p', 10 + below(40))
     if (chance() < 0.2) scene.pool(name, 'q', 10 + below(20))
   }
+
   return nodeCount
 }
 
@@ -122,6 +126,7 @@ function wishesOf({ below, chance, pick }: Dice, nodeCount: number, neighbours: 
     strength: pick(['Required', 'Required', 'Preferred']),
     weight: 1,
   })
+
   const rules = (): PlacementRules => ({
     ...NO_RULES,
     ...some(0.15, () => ({ nodeSelector: `disk=${pick(['fast', 'slow'])}` })),
@@ -131,11 +136,13 @@ function wishesOf({ below, chance, pick }: Dice, nodeCount: number, neighbours: 
     ...some(neighbours ? 0.3 : 0, () => ({ affinities: [affinity()] })),
     ...some(neighbours ? 0.2 : 0, () => ({ groups: [pick(GROUPS)] })),
   })
+
   const replicaRule = (): ReplicaRule => ({
     failureDomain: pick([RACK_LABEL, 'disk']),
     mode: pick(['Different', 'PreferDifferent', 'Same']),
     maximumPerDomain: 1 + below(2),
   })
+
   const volumeSpec = (): VolumeSpec => ({
     storageClass: '',
     pool: '',
@@ -146,6 +153,7 @@ function wishesOf({ below, chance, pick }: Dice, nodeCount: number, neighbours: 
     rules: rules(),
     ...some(0.3, () => ({ replicaRules: [replicaRule()] })),
   })
+
   const machineSpec = (name: string): VirtualMachineSpec => ({
     runPolicy: 'Always',
     interfaces: [],
@@ -166,5 +174,6 @@ function wishesOf({ below, chance, pick }: Dice, nodeCount: number, neighbours: 
     })) as unknown as VirtualMachineSpec['disks'],
     volumeLocality: pick(['Required', 'Preferred', 'Ignored']),
   })
+
   return { machineSpec, volumeSpec }
 }

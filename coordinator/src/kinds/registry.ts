@@ -45,7 +45,6 @@ import { vmImport } from './vms/vm-import/index.ts'
 import { vmRollbacks } from './vms/vm-rollback/index.ts'
 import { vmSnapshot } from './vms/vm-snapshot/index.ts'
 
-/** All kinds. */
 export const KINDS = [
   cluster,
   node,

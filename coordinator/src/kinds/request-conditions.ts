@@ -33,26 +33,31 @@ interface ResourceReference {
 /** Raises FAILED_PRECONDITION for another UID, and ABORTED for another generation. */
 export function enforcePreconditions(state: StateView, { conditions }: Stamp): void {
   if (!conditions?.expected) return
+
   const { generation, id, noun, uid } = conditions.expected
   const kind: NamedKind = findResource(noun).kind
   const { meta } = requireFound(state.table(kind).get(id), noun, id)
-  if (uid !== '' && uid !== meta.uid)
+  if (uid !== '' && uid !== meta.uid) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `${noun} "${id}" is not the expected resource: its UID is ${meta.uid}`,
       { reason: 'uid-mismatch', details: ['the name now belongs to another resource'] },
     )
-  if (generation !== 0 && generation !== meta.generation)
+  }
+
+  if (generation !== 0 && generation !== meta.generation) {
     throw new KeelsonError(
       'ABORTED',
       `${noun} "${id}" has changed: its generation is ${meta.generation}, expected ${generation}`,
       { details: ['read it again and retry the change'] },
     )
+  }
 }
 
 /** The key is in the transaction of the change, so neither is ever stored without the other. */
 export function withIdempotencyKey(state: StateView, stamp: Stamp, decision: Decision): Decision {
   if (!stamp.conditions?.key) return decision
+
   const { id, kinds, requestHash, tenant } = stamp.conditions.key
   const value: AppliedRequest = {
     requestHash,
@@ -61,6 +66,7 @@ export function withIdempotencyKey(state: StateView, stamp: Stamp, decision: Dec
     operation: decision.outcome.operation ?? '',
     resources: kinds.flatMap((kind) => resultOf(state, decision, kind) ?? []),
   }
+
   return { ...decision, writes: [...decision.writes, { kind: 'idempotencyKey', id, value }] }
 }
 
@@ -73,6 +79,7 @@ function resultOf(
   const kind = recordKind as NamedKind
   const write = writes.find((one) => one.kind === kind && one.id === id)
   if (!write && writes.length > 0) return undefined
+
   const stored = state.table(kind).get(id)
   const record = (write?.value as typeof stored) ?? stored
   return record && { kind, id, uid: record.meta.uid }

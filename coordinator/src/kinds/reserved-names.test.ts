@@ -6,9 +6,11 @@ it('an older volume keeps a name that no new one gets', () => {
   const spec = { sizeBytes: 2 ** 20, storageClass: '', pool: '', replicas: 1, nodes: [] }
   const create = (name: string) =>
     world.run('CreateVolume', name, { name, labels: {}, spec: { ...spec, sourceSnapshot: '' } })
+
   expect(() => create('all')).toThrow('the volume name "all" is reserved')
 
   create('old')
+
   const old = world.state.volumes.get('old')!
   const renamed = { ...old, meta: { ...old.meta, name: 'all' } }
   world.state.apply(

@@ -49,6 +49,7 @@ export function expiredRecords(state: StateView, now: number): Write[] {
       if (expired.length === MAXIMUM_WRITES) return expired
     }
   }
+
   return expired.length > 0 ? expired : surplusNames(state).slice(0, MAXIMUM_WRITES)
 }
 

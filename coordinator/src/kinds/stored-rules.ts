@@ -51,6 +51,7 @@ export function whyInvalid<K extends RecordKind>(
 ): string | undefined {
   const record = state.table(kind).get(id)
   if (record === undefined) return undefined
+
   try {
     OWNED_KINDS.get(kind)?.resource.written?.admit(
       (record as object as { readonly spec: object }).spec,

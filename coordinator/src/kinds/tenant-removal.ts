@@ -38,20 +38,25 @@ export function decideRemoveTenant(
   const draft = createDraft(state, stamp)
   includeDecision(draft, () => decideDeleteTenant(state, command, owned))
   recordDeletion(draft, name)
+
   const references = [groupMappings, policy, schedules, peerings, affinities].flatMap((find) =>
     find(state, name),
   )
+
   const subjects = references.map(({ id, kind }) => `${kind}/${id}`)
-  if (references.length > MAX_REFERENCES && !force)
+  if (references.length > MAX_REFERENCES && !force) {
     refuseOccupied(
       `${references.length} objects refer to tenant "${name}", and a deletion can update ${MAX_REFERENCES}`,
       `remove some references first, such as that of ${subjects.at(-1)}`,
       'or use --force, and do not reuse the name',
     )
+  }
+
   if (references.length > 0) {
     const message = `removed tenant ${name} from ${subjects.slice(0, MAX_REFERENCES).join(', ')}`
     draft.event('Normal', 'TenantReferencesRemoved', 'cluster/info', message)
   }
+
   // A token that does not fit is refused anyway, because it is older than any namesake.
   const removals = [...references, ...tokens(state, name)].slice(0, MAX_REFERENCES)
   const { outcome, writes } = draft.decision({ name })
@@ -61,6 +66,7 @@ export function decideRemoveTenant(
 function recordDeletion(draft: Draft, tenant: string): void {
   const { written } = storedSchemaVersions(draft.get('cluster', 'info'))
   if (!RECORD_SCHEMAS.has('deletedTenant', written)) return
+
   const deletedAt = draft.stamp.now
   const day = formatIsoDay(deletedAt)
   const lastDayUsage = draft.get('tenantUsage', usageId(tenant, day))?.days[day] ?? {}
@@ -72,6 +78,7 @@ function recordDeletion(draft: Draft, tenant: string): void {
 function groupMappings(state: StateView, tenant: string): Write[] {
   const provider = oidcProviderOf(state)
   if (!provider?.settings.groups.some((one) => one.tenant === tenant)) return []
+
   const groups = provider.settings.groups.filter((one) => one.tenant !== tenant)
   const value = { ...provider, settings: { ...provider.settings, groups } }
   return [{ kind: 'oidcProvider', id: OIDC_PROVIDER, value }]
@@ -86,6 +93,7 @@ function policy(state: StateView, tenant: string): Write[] {
 function schedules(state: StateView, tenant: string): Write[] {
   return [...state.table('schedule').entries()].flatMap(([id, schedule]): Write | [] => {
     if (!schedule.spec.sourceTenants.includes(tenant)) return []
+
     const sourceTenants = schedule.spec.sourceTenants.filter((one) => one !== tenant)
     const changed = withSpec(schedule, { ...schedule.spec, sourceTenants })
     const value = { ...changed, specRevision: state.revision }
@@ -101,8 +109,10 @@ function peerings(state: StateView, tenant: string): Write[] {
     const wasOwned = (peer: string): boolean =>
       deleted.some((one) => one.name === peer && one.tenant === tenant) &&
       !status.connectedPeers?.includes(peer)
+
     const peers = named.filter((peer) => scopeOf(peer) !== tenant && !wasOwned(peer))
     if (peers.length === named.length) return []
+
     const changed = withSpec(router, peers.length > 0 ? { ...spec, peers } : spec)
     const deletedPeers = deleted.filter((one) => one.tenant !== tenant)
     return { kind: 'router', id, value: { ...changed, deletedPeers } }
@@ -114,16 +124,20 @@ function affinities(state: StateView, tenant: string): Write[] {
   const writes: Write[] = []
   for (const [id, vm] of state.virtualMachines.entries()) {
     const rules = withoutTenant(vm.spec.rules, tenant)
-    if (rules)
+    if (rules) {
       writes.push({ kind: 'virtualMachine', id, value: withSpec(vm, { ...vm.spec, rules }) })
+    }
   }
+
   for (const [id, volume] of state.volumes.entries()) {
     const { rules: before, ...spec } = volume.spec
     const rules = before && withoutTenant(before, tenant)
     if (!rules) continue
+
     const value = withSpec(volume, isUnconstrained(rules) ? spec : { ...spec, rules })
     writes.push({ kind: 'volume', id, value })
   }
+
   return writes
 }
 
@@ -133,8 +147,10 @@ function withoutTenant(rules: PlacementRules, tenant: string): PlacementRules | 
     const names = rule.names.filter(
       (one) => (rule.target === 'Tenant' ? one : scopeOf(one)) !== tenant,
     )
+
     return names.length === 0 && rule.names.length > 0 ? [] : { ...rule, names }
   })
+
   return sameData(kept, rules.affinities) ? undefined : { ...rules, affinities: kept }
 }
 

@@ -12,16 +12,19 @@ export function enforceUniqueNames(state: StateView, writes: readonly Write[]): 
   for (const { id, kind, value } of writes) {
     const owned = OWNED_KINDS.get(kind)
     if (!owned || !value || state.table(kind).has(id)) continue
+
     const { tenant = '' } = (value as RecordTypes[NamedKind]).meta
     const flat = flatName(id)
     const conflict =
       flatNames.has(`${kind}/${flat}`) || idOfFlatName(state, owned.kind, flat)
         ? `another ${owned.noun} is called ${flat} on the nodes`
         : conflictInTenant(state, owned.kind, id, tenant)
-    if (conflict)
+    if (conflict) {
       throw new KeelsonError('ALREADY_EXISTS', `the ${owned.noun} name "${id}" is taken`, {
         details: [`${conflict}: choose another name`],
       })
+    }
+
     flatNames.add(`${kind}/${flat}`)
   }
 }

@@ -22,15 +22,19 @@ export function claimsOn(state: StateView, subject: string): readonly HeldClaim[
   const ended = Object.values(types)
     .flatMap((type) => type.awaitingCleanup?.(state) ?? [])
     .flatMap((name) => state.operations.get(name) ?? [])
+
   const prefix = `${kindOfSubject(subject)}/`
   const held: HeldClaim[] = []
   for (const operation of [...state.runningOperations(), ...ended]) {
     const isSibling = operation.subject !== subject && operation.subject.startsWith(prefix)
     if (isSibling && !types[operation.kind].claimsOwnKind) continue
+
     const record = recordOfOperation(state, operation)
-    for (const claim of record ? types[operation.kind].claims(record, state) : [])
+    for (const claim of record ? types[operation.kind].claims(record, state) : []) {
       if (claim.subject === subject) held.push({ ...claim, operation })
+    }
   }
+
   return held.sort((a, b) => (a.operation.meta.name < b.operation.meta.name ? -1 : 1))
 }
 
@@ -59,10 +63,12 @@ export function requireNoConflict(
 ): void {
   const conflict = findConflict(state, subject, intent)
   if (!conflict) return
+
   const { description, operation } = conflict
   const kind = kindOfSubject(subject)
   const object =
     kind === subject ? `the ${kind}` : `${NOUNS[kind] ?? kind} "${subjectName({ subject })}"`
+
   throw new KeelsonError('FAILED_PRECONDITION', `${object} ${problem}: ${description}`, {
     reason: 'in-use',
     details: adviceOn(state, operation),
@@ -71,8 +77,10 @@ export function requireNoConflict(
 
 function adviceOn(state: StateView, operation: Operation): readonly string[] {
   const { kind, meta, phase, waiting } = operation
-  if (waiting?.remedy)
+  if (waiting?.remedy) {
     return [`operation ${meta.name} is waiting for ${waiting.reason}`, waiting.remedy]
+  }
+
   const transitions = operationTypes()[kind].stages[stageOfOperation(state, operation) ?? '']
   const canCancel = phase === 'Running' && transitions?.Cancelled !== undefined
   return [`wait for operation ${meta.name}${canCancel ? ', or cancel it' : ''}`]
@@ -91,14 +99,19 @@ export function preemptOperations(
   for (const { activity, operation } of claimsOn(draft.state, subject)) {
     const { supersededBy, yieldsTo } = CONFLICTS[activity]
     if (draft.get('operation', operation.meta.name)?.phase !== 'Running') continue
-    if (supersededBy === intent)
+
+    if (supersededBy === intent) {
       endOperation(draft, operation, 'Cancelled', `superseded by ${cause}`)
+    }
+
     if (!yieldsTo?.includes(intent)) continue
+
     const type = operationTypes()[operation.kind]
     const message = `interrupted by ${cause}`
     const record = type.find(draft, operation)
     const next = type.onPreempted?.(draft, record, message) ?? record
     if (next !== record) type.put(draft, next)
+
     endOperation(draft, operation, 'Failed', message)
   }
 }

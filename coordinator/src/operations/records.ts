@@ -75,6 +75,7 @@ export function recordProgress(
 ): void {
   const operation = draft.get('operation', name)
   if (operation?.phase !== 'Running') return
+
   const { message = operation.message, progressPercent = 0 } = progress
   if (progressPercent > operation.progressPercent) {
     const waiting = operation.waiting && { ...operation.waiting, since: draft.stamp.now }
@@ -84,7 +85,9 @@ export function recordProgress(
       progressPercent,
       ...(waiting && { waiting }),
     })
-  } else if (message !== operation.message) draft.put('operation', name, { ...operation, message })
+  } else if (message !== operation.message) {
+    draft.put('operation', name, { ...operation, message })
+  }
 }
 
 /** Fails all operations on a subject that is being removed. */
@@ -104,6 +107,7 @@ export function endOperation(
 ): void {
   const { name } = operation.meta
   if (!draft.get('operation', name)) return
+
   draft.put('operation', name, finishOperation(operation, phase, message, draft.stamp.now))
   const type = phase === 'Failed' ? 'Warning' : 'Normal'
   draft.event(type, `${operation.kind}${phase}`, operation.subject, message)

@@ -25,5 +25,6 @@ export function withHeldDeletionHint(state: StateView, wait: Wait | undefined): 
 
   const remedy =
     'check for deletions that are held since the restore: keelson cluster deletions list'
+
   return { ...wait, remedy }
 }

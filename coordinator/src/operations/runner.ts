@@ -25,10 +25,12 @@ export function takeStep<T>(
   for (const [next, step] of Object.entries(type.stages[type.stageOf(record)] ?? {})) {
     const result = next === 'Cancelled' ? undefined : step?.(draft, record, operation)
     if (!result) continue
+
     const [after, message = ''] = result
     if (next === 'Succeeded' || next === 'Failed') endOperation(draft, operation, next, message)
     return after
   }
+
   const progressPercent = type.percentOf?.(record, draft.state) ?? 0
   recordProgress(draft, operation.meta.name, { progressPercent })
   return record
@@ -39,13 +41,14 @@ export function advanceOperation(draft: Draft, operation: Operation, policy: Nod
   const type = operationTypes()[operation.kind]
   const record = type.find(draft, operation)
   // A deletion can wait for an offline node indefinitely.
-  if (!record)
+  if (!record) {
     return endOperation(
       draft,
       operation,
       'Failed',
       `the ${operation.subject.split('/')[0]} was deleted`,
     )
+  }
 
   const reports = waitForReports(draft.state, operation)
   if (reports) return recordWait(draft, operation, reports, () => false)
@@ -55,14 +58,18 @@ export function advanceOperation(draft: Draft, operation: Operation, policy: Nod
   if (next !== record) type.put(draft, next)
   if (current().phase !== 'Running') return
   if (type.find(draft, operation) !== record) return type.advance?.(draft, next, current())
+
   const wait = reactOrWait(draft, type, operation, record, policy)
   if (wait === 'reacted') return
+
   type.advance?.(draft, record, current())
+
   const stored = draft.get('operation', operation.meta.name)
-  if (stored?.phase === 'Running')
+  if (stored?.phase === 'Running') {
     recordWait(draft, stored, withHeldDeletionHint(draft.state, wait), () =>
       canCancel(draft, operation),
     )
+  }
 }
 
 /** Applies the first reaction that changes something. Otherwise returns the most urgent wait. */
@@ -82,15 +89,19 @@ function reactOrWait<T>(
     const timeoutMs = isOff
       ? 0
       : (type.nodeTimeoutMs?.(record, node, state) ?? policy.healingDelayMs(state, node))
+
     const loss = lossOf(draft, node, timeoutMs)
     if (!loss) {
       urgent ??= wait.remedy ? wait : boundedOfflineWait(node, timeoutMs, !!type.blocksWorkload)
       continue
     }
+
     const reaction = react(draft, type, operation, record, loss)
     if (reaction.action !== 'wait') return 'reacted'
+
     urgent ??= reaction.wait ?? (wait.remedy ? wait : offlineWait(node))
   }
+
   return urgent ?? waits[0]
 }
 
@@ -115,13 +126,16 @@ function react<T>(
   const reaction = type.onNodeLost[type.stageOf(record)]!(draft, record, loss)
   if (reaction.action === 'wait') return reaction
   if (reaction.record !== record) type.put(draft, reaction.record)
-  if (reaction.action !== 'continue')
+
+  if (reaction.action !== 'continue') {
     endOperation(
       draft,
       operation,
       reaction.action === 'fail' ? 'Failed' : 'Succeeded',
       reaction.message,
     )
+  }
+
   return reaction
 }
 
@@ -141,14 +155,17 @@ export function cancelOperation(draft: Draft, operation: Operation): void {
   const record = type.find(draft, operation)
   if (record) {
     const undone = type.stages[type.stageOf(record)]?.Cancelled?.(draft, record, operation)
-    if (!undone)
+    if (!undone) {
       throw new KeelsonError(
         'FAILED_PRECONDITION',
         type.whyNotCancellable?.(record, operation) ??
           `the operation on ${operation.subject} can no longer be cancelled`,
       )
+    }
+
     if (undone[0] !== record) type.put(draft, undone[0])
   }
+
   endOperation(draft, operation, 'Cancelled', `cancelled by ${draft.stamp.actor}`)
 }
 
@@ -165,11 +182,14 @@ function canCancel({ stamp, state }: Draft, operation: Operation): boolean {
 /** The waits of a child operation, for a parent that waits for it. */
 export function waitsOfChild(child: Operation | undefined): readonly Wait[] {
   if (child?.phase !== 'Running') return []
+
   const { meta, subject, waiting } = child
   const reason = `operation ${meta.name} on ${subject}`
+
   // The child reports its own lack of progress.
   const expectedMs = Number.POSITIVE_INFINITY
   if (!waiting?.remedy) return [{ reason, expectedMs }]
+
   const { node, remedy } = waiting
   return [{ reason: `${reason}, which needs ${waiting.reason}`, node, remedy, expectedMs }]
 }

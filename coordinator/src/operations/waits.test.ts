@@ -50,6 +50,7 @@ it('keeps a rollback waiting while healing is off, until the node is confirmed o
   const cluster = await prepareCluster({
     prepare: ['settings heal=false', 'snapshot create s --volume v'],
   })
+
   await cluster.script('snapshot rollback s', 'node offline b')
   cluster.wait(600)
   expect(waitOf(cluster)?.remedy).toContain('keelson node delete b --lost')

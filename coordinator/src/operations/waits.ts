@@ -28,8 +28,10 @@ export function boundedOfflineWait(node: string, timeoutMs: number, endsWhenOff:
   const shortcut = endsWhenOff ? `; if it is powered off: keelson node confirm-off ${node}` : ''
   const wait = offlineWait(node)
   if (!Number.isFinite(timeoutMs)) return { ...wait, remedy: wait.remedy + shortcut }
+
   const period =
     timeoutMs < 120_000 ? `${timeoutMs / 1_000} s` : `${Math.round(timeoutMs / 60_000)} min`
+
   const remedy = `bring ${node} back, or wait: it counts as lost after ${period} offline`
   return { ...wait, remedy: remedy + shortcut }
 }
@@ -50,17 +52,21 @@ export function recordWait(
   const { createdAt, name } = operation.meta
   const { now } = draft.stamp
   if (!wait) return before && draft.put('operation', name, rest)
+
   const { expectedMs = 0, node = '', reason } = wait
   const isOffline = isForOfflineNode(draft.state, wait)
   if (!before && !isOffline && now - createdAt < RECORD_AFTER_MS) return
+
   const offlineSince = draft.state.nodes.get(node)?.status.offlineSince ?? createdAt
   const unchangedSince = before?.reason === reason ? before.since : now
   const since = isOffline ? Math.max(offlineSince, createdAt) : unchangedSince
   const stalled =
     now - since >= (isOffline ? STALLED_AFTER_OFFLINE_MS : STALLED_AFTER_MS + expectedMs)
+
   const remedies = wait.remedy ? [wait.remedy] : []
   if (stalled && !wait.remedy && node) remedies.push(`check the node: keelson node show ${node}`)
   if (stalled && canCancel()) remedies.push(`to give up: keelson operation cancel ${name}`)
+
   const waiting: OperationWait = { reason, node, since, remedy: remedies.join('; '), stalled }
   if (!sameData(waiting, before)) draft.put('operation', name, { ...rest, waiting })
 }

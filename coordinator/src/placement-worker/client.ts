@@ -36,25 +36,34 @@ export function createPlacementWorker({ idleMs = IDLE_MS } = {}): PlacementWorke
   let keptRevision = 0
   let last: Promise<unknown> = Promise.resolve()
   let isOver = false
+
   const close = () => {
     copy?.close()
     copy = undefined
   }
+
   async function answer(state: StateView, request: WorkerRequest): Promise<unknown> {
     if (isOver) throw stopping()
+
     if (state !== news?.state) {
       close()
       kept.clear()
       news = newsOf(state)
     }
+
     const { revision } = state
     if (revision !== keptRevision) kept.clear()
+
     keptRevision = revision
+
     const key = JSON.stringify(request)
     if (kept.has(key)) return kept.get(key)
+
     clearTimeout(idle)
+
     const writes = copy ? news.changed() : news.everything()
     copy ??= createCopy()
+
     try {
       await copy.take(writes, revision)
       const answered = await copy.ask(request)
@@ -68,6 +77,7 @@ export function createPlacementWorker({ idleMs = IDLE_MS } = {}): PlacementWorke
       idle = setTimeout(close, idleMs).unref()
     }
   }
+
   return {
     close() {
       isOver = true
@@ -78,7 +88,9 @@ export function createPlacementWorker({ idleMs = IDLE_MS } = {}): PlacementWorke
         signal?.throwIfAborted()
         return answer(state, { question, asked } as WorkerRequest)
       })
+
       last = turn.catch(() => undefined)
+
       // The compiler does not see that the answer is to this question.
       return (signal ? unlessAborted(turn, signal) : turn) as never
     },
@@ -99,6 +111,7 @@ type Copy = ReturnType<typeof createCopy>
 function createCopy() {
   const worker = new Worker(new URL('./worker.ts', import.meta.url))
   worker.unref()
+
   const end = Promise.withResolvers<never>()
   end.promise.catch(() => undefined)
   worker.once('error', end.reject)
@@ -108,6 +121,7 @@ function createCopy() {
         worker.postMessage({ writes: writes.slice(start, start + RECORDS_AT_ONCE), revision })
         await setImmediate()
       }
+
       worker.postMessage({ writes: [], revision })
     },
     async ask(request: WorkerRequest): Promise<unknown> {
@@ -132,6 +146,7 @@ function newsOf(state: StateView) {
     const table = state.table(kind)
     return { kind, table, changed: table.follow!() }
   })
+
   /** What others refer to comes first and goes last. */
   const writesOf = (idsOf: (of: (typeof tables)[number]) => Iterable<string>) => {
     const writes = tables.flatMap((one) => {
@@ -140,9 +155,11 @@ function newsOf(state: StateView) {
       changed.clear()
       return found
     })
+
     const removed = writes.filter(({ value }) => value === undefined)
     return [...writes.filter(({ value }) => value !== undefined), ...removed.reverse()]
   }
+
   return {
     state,
     /** Since this or the other was last called. */

@@ -31,16 +31,19 @@ export function checkGuarantees(
 /** The guarantees that would not hold under a policy for what is placed already. */
 export function guaranteesBrokenBy(state: StateView, policy: PlacementPolicy): GuaranteeCheck[] {
   if (inForce(policy.guarantees).length === 0) return []
+
   const { fleet, guarantees, rules } = buildClusterModel(fleetView(state)).change({
     type: 'SetPolicy',
     policy,
   })
+
   const { name: owner, scope } = policy
   const checked = inForce(scope === 'Tenant' ? policy.guarantees : guarantees)
   const checks =
     scope === 'Tenant'
       ? verifyOwned(state, fleet, rules, { owner, guarantees: checked })
       : checked.flatMap((one) => checkGuarantee(fleet, rules, one, 1 / checked.length))
+
   return checks.filter(({ holds }) => !holds)
 }
 
@@ -77,6 +80,7 @@ function verifyOwned(
       return ownerOf(state, `vm/${name}`) === owner ? rule : { ...rule, standby: 'None' }
     },
   }
+
   return guarantees
     .flatMap((guarantee) => checkGuarantee(fleet, owned, guarantee, 1 / guarantees.length))
     .map((check) => ofTenant(state, check, owner))
@@ -89,8 +93,10 @@ function inForce(guarantees: readonly Guarantee[]): Guarantee[] {
 /** The check as far as it concerns what one tenant owns. */
 function ofTenant(state: StateView, check: GuaranteeCheck, tenant: string): GuaranteeCheck {
   if (check.holds) return check
+
   const breaks = check.breaks.filter(({ subject }) => ownerOf(state, subject) === tenant)
   if (breaks.length > 0) return { ...check, breaks, breakCount: breaks.length }
+
   const summary = `no resource of tenant "${tenant}" would be affected, but ${check.summary}`
   return { ...check, holds: true, summary, breaks, breakCount: 0, shortages: [] }
 }

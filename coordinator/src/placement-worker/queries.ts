@@ -59,11 +59,8 @@ export const QUERIED_KINDS = [
   'ovsBridge',
 ] satisfies readonly RecordKind[]
 
-/** The name of a query. */
 export type PlacementQueryName = keyof typeof PLACEMENT_QUERIES
-/** The input of a query. */
 export type QueryInput<Q extends PlacementQueryName> = Parameters<(typeof PLACEMENT_QUERIES)[Q]>[1]
-/** The result of a query. */
 export type QueryResult<Q extends PlacementQueryName> = ReturnType<(typeof PLACEMENT_QUERIES)[Q]>
 
 /** A result, with the revision of the state that it was computed on. */

@@ -31,12 +31,14 @@ const flavors: Flavor[] = [
   { name: 'machine', demand: { type: 'VirtualMachine', virtualMachine: vmDemand() } },
   { name: 'volume', demand: { type: 'Volume', volume: volumeDemand({ replicas: 2 }) } },
 ]
+
 const capacity = { flavors, failureDomain: RACK, labelSelector: '' }
 const steps: WhatIfStep[] = [{ type: 'FailNode', node: 'n0' }]
 const guarantees = {
   guarantees: [{ failureDomain: RACK, losses: 1, mode: 'Warn' as const }],
   tenant: '',
 }
+
 const rebalance = {
   objective: 'Spread' as const,
   budgetBytes: 0,
@@ -66,6 +68,7 @@ describe('a thread aside', () => {
     scene.vm('brief', 'n2')
     scene.write({ kind: 'virtualMachine', id: 'brief', value: undefined })
     expect(await answers(aside.ask, scene)).toEqual(await answers(runQueryInline, scene))
+
     const other = sceneOf(4)
     expect(await answers(aside.ask, other)).toEqual(await answers(runQueryInline, other))
   })
@@ -83,10 +86,12 @@ describe('a thread aside', () => {
   it('leaves this one to others meanwhile', async () => {
     aside = createPlacementWorker()
     let turns = 0
+
     const count = () => {
       turns++
       counting = setImmediate(count)
     }
+
     let counting = setImmediate(count)
     await Promise.all([1, 2].map(() => aside.ask(sceneOf(60).state, 'capacity', capacity)))
     clearImmediate(counting)
@@ -103,6 +108,7 @@ describe('a thread aside', () => {
     const second = aside.ask(other, 'whatIf', steps, gone.signal)
     await Promise.resolve()
     gone.abort(new Error('the client went away'))
+
     const left = { status: 'rejected', reason: new Error('the client went away') }
     expect(await Promise.allSettled([first, second])).toEqual([left, left])
     expect((await aside.ask(state, 'capacity', capacity)).answer).toHaveLength(2)
@@ -115,8 +121,10 @@ describe('a thread aside', () => {
     const unknown: WhatIfStep[] = [{ type: 'FailNode', node: 'nobody' }]
     await expect(aside.ask(state, 'whatIf', unknown)).rejects.toMatchObject({ code: 'NOT_FOUND' })
     expect((await aside.ask(state, 'whatIf', steps)).answer).toHaveLength(1)
+
     const cut = [1, 2].map(() => aside.ask(state, 'capacity', capacity))
     setImmediate(aside.close)
+
     const refused = { status: 'rejected', reason: expect.objectContaining({ code: 'CANCELLED' }) }
     expect(await Promise.allSettled(cut)).toEqual([refused, refused])
   })

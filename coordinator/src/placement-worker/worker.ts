@@ -14,11 +14,16 @@ const state = createClusterState()
 port.on('message', async (message: WorkerUpdate | WorkerRequest) => {
   if ('writes' in message) {
     // What came and went between two questions was never here.
-    for (const write of message.writes)
-      if (write.value !== undefined || state.table(write.kind).has(write.id))
+    for (const write of message.writes) {
+      if (write.value !== undefined || state.table(write.kind).has(write.id)) {
         state.apply([write], versionOf(write.value) ?? message.revision)
+      }
+    }
+
     if (message.writes.length === 0) state.apply([], message.revision)
-  } else port.postMessage(await replyTo(message))
+  } else {
+    port.postMessage(await replyTo(message))
+  }
 })
 
 /** The revision a record was written at, for those that carry it. */
@@ -32,6 +37,7 @@ async function replyTo({ asked, question }: WorkerRequest): Promise<WorkerReply>
     return { answered: await runQueryInline(state, question, asked) }
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
+
     const { code, details, message, reason, report } = error
     return { error: { code, message, details, ...(reason && { reason }), report } }
   }

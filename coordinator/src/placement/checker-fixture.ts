@@ -44,18 +44,25 @@ export function brokenStandbys(state: StateView, { failureDomain }: Guarantee): 
     const domain = domainOf(state, status.node, failureDomain)
     const lone = status.disks.some(({ volume }) => dataNodes(state.volumes.get(volume)!).length < 2)
     if (lone || status.node === '') continue
-    if (status.standbyNode === '') broken.push(`vm/${meta.name} has no standby`)
-    else if (domainOf(state, status.standbyNode, failureDomain) === domain)
+
+    if (status.standbyNode === '') {
+      broken.push(`vm/${meta.name} has no standby`)
+    } else if (domainOf(state, status.standbyNode, failureDomain) === domain) {
       broken.push(`vm/${meta.name} and its standby are both in ${domain}`)
+    }
+
     const key = `${status.standbyNode} ${domain}`
     kept.set(key, (kept.get(key) ?? 0) + spec.compute.memoryBytes)
   }
+
   for (const [key, bytes] of kept) {
     const [node = ''] = key.split(' ')
     const needed = memoryUsed(state, node) + bytes
-    if (node !== '' && needed > memoryOf(state, node))
+    if (node !== '' && needed > memoryOf(state, node)) {
       broken.push(`${node} cannot take over from ${key.slice(node.length + 1)}: ${needed} bytes`)
+    }
   }
+
   return broken
 }
 
@@ -96,6 +103,7 @@ function brokenSelection(state: StateView, { nodes, id, rules }: Standing): stri
     if (node?.status.phase !== 'Online' || !node.spec.schedulable) return say('takes nothing new')
     if (untolerated(node, rules)) return say('has a taint')
     if (!rules) return []
+
     const { excludedNodes, nodeSelector, nodes } = rules
     if (nodes.length > 0 && !nodes.includes(host)) return say('is not one of its hosts')
     if (excludedNodes.includes(host)) return say('is excluded')
@@ -123,16 +131,22 @@ function brokenReplicas(state: StateView, volume: Volume): string[] {
   const broken: string[] = []
   const wanted = spec.replicas || 1
   if (nodes.length !== wanted) broken.push(`${nodes.length} of ${wanted} replicas`)
+
   const all = status.replicas.map(({ node }) => node)
   if (new Set(all).size !== all.length) broken.push(`two replicas on one of ${all}`)
+
   for (const { failureDomain, maximumPerDomain, mode } of spec.replicaRules ?? []) {
     if (mode === 'PreferDifferent' || nodes.length < 2) continue
+
     const domains = nodes.map((node) => domainOf(state, node, failureDomain))
     const most = Math.max(...domains.map((one) => domains.filter((other) => other === one).length))
-    if (domains.includes(undefined)) broken.push(`a host without ${failureDomain}`)
-    else if (mode === 'Same' ? most < nodes.length : most > maximumPerDomain)
+    if (domains.includes(undefined)) {
+      broken.push(`a host without ${failureDomain}`)
+    } else if (mode === 'Same' ? most < nodes.length : most > maximumPerDomain) {
       broken.push(`${mode} ${maximumPerDomain} of ${failureDomain}: ${domains}`)
+    }
   }
+
   return broken.map((problem) => `volume/${meta.name}: ${problem}`)
 }
 
@@ -152,8 +166,10 @@ function memoryOf(state: StateView, node: string): number {
 
 function memoryUsed(state: StateView, node: string): number {
   let bytes = 0
-  for (const { spec, status } of state.virtualMachines.values())
+  for (const { spec, status } of state.virtualMachines.values()) {
     if (status.node === node) bytes += spec.compute.memoryBytes
+  }
+
   return bytes
 }
 
@@ -162,19 +178,30 @@ function brokenCapacity(state: StateView): string[] {
   for (const [node, { status }] of state.nodes.entries()) {
     const used = memoryUsed(state, node)
     if (used > memoryOf(state, node)) broken.push(`${node}: ${used} bytes of memory`)
+
     let cpuMillis = 0
-    for (const vm of state.virtualMachines.values())
+    for (const vm of state.virtualMachines.values()) {
       if (vm.status.node === node) cpuMillis += (vm.spec.compute.vcpus * 1000) / 4
+    }
+
     if (cpuMillis > (status.capacity?.cpuMillis ?? 0)) broken.push(`${node}: ${cpuMillis} of CPU`)
   }
+
   const promised = new Map<string, number>()
-  for (const { status } of state.volumes.values())
-    for (const { node, pool, role, sizeBytes } of status.replicas)
-      if (role === 'Diskful')
+  for (const { status } of state.volumes.values()) {
+    for (const { node, pool, role, sizeBytes } of status.replicas) {
+      if (role === 'Diskful') {
         promised.set(`${node}/${pool}`, (promised.get(`${node}/${pool}`) ?? 0) + sizeBytes)
-  for (const [id, bytes] of promised)
-    if (bytes > (state.pools.get(id)?.status.totalBytes ?? 0))
+      }
+    }
+  }
+
+  for (const [id, bytes] of promised) {
+    if (bytes > (state.pools.get(id)?.status.totalBytes ?? 0)) {
       broken.push(`pool ${id} has promised ${bytes}`)
+    }
+  }
+
   return broken
 }
 
@@ -186,17 +213,23 @@ function brokenAffinities(
 ): string[] {
   return (subject.rules?.affinities ?? []).flatMap((rule) => {
     if (rule.strength !== 'Required' || subject.nodes.length === 0) return []
+
     const others = all.filter(
       (other) => other.id !== subject.id && other.nodes.length > 0 && isMeant(rule, other),
     )
+
     const domains = (one: Standing) =>
       one.nodes.map((node) => domainOf(state, node, rule.failureDomain) ?? `no label on ${node}`)
+
     const own = domains(subject)
-    if (rule.relation === 'Apart')
+    if (rule.relation === 'Apart') {
       return others
         .filter((other) => domains(other).some((domain) => own.includes(domain)))
         .map((other) => `${subject.id} is not apart from ${other.id}`)
+    }
+
     if (!fresh || others.length === 0) return []
+
     const sets = rule.names.length > 0 ? others.map(domains) : [others.flatMap(domains)]
     const beside = own.every((domain) => sets.every((set) => set.includes(domain)))
     return beside ? [] : [`${subject.id} is not together with ${rule.names}${rule.labelSelector}`]
@@ -215,12 +248,16 @@ function brokenGroups(state: StateView, all: readonly Standing[]): string[] {
     ),
     ({ rule }) => rule.name,
   )
+
   return [...members].flatMap(([name, list]) => {
     const { failureDomain, maximumPerDomain, relation, strength } = list[0]!.rule
     if (strength !== 'Required') return []
+
     const inDomains = Map.groupBy(list, ({ node }) => domainOf(state, node, failureDomain) ?? node)
-    if (relation === 'Together')
+    if (relation === 'Together') {
       return inDomains.size > 1 ? [`group ${name} is in ${[...inDomains.keys()]}`] : []
+    }
+
     return [...inDomains].flatMap(([domain, inside]) =>
       new Set(inside.map(({ id }) => id)).size > maximumPerDomain
         ? [`group ${name} has too many in ${domain}`]

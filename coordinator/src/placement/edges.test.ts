@@ -34,6 +34,7 @@ function three(change: (scene: PlacementFixture) => void = () => undefined): Pla
 
 const place = ({ state }: PlacementFixture, demand = volumeDemand()) =>
   placeVolume(state, SUBJECT, demand, BRIEF)
+
 const run = ({ state }: PlacementFixture, demand = vmDemand()) =>
   placeVm(state, SUBJECT, demand, [], BRIEF)
 
@@ -41,6 +42,7 @@ const flavors = [
   { name: 'vm', demand: { type: 'VirtualMachine' as const, virtualMachine: vmDemand() } },
   { name: 'volume', demand: { type: 'Volume' as const, volume: volumeDemand({ replicas: 2 }) } },
 ]
+
 const counts = ({ state }: PlacementFixture) =>
   flavors.map(
     createFlavorCounter(fleetView(state), { failureDomain: RACK_LABEL, labelSelector: '' }),
@@ -84,6 +86,7 @@ describe('a cluster that has no place for anything says so in every answer', () 
     const scene = three((s) => {
       for (const [index, name] of ['n0', 'n1', 'n2'].entries()) s.node(name, `r${index}`, change)
     })
+
     expect(place(scene).report.groups![0]!.example).toContain(word)
     expect(run(scene).report.groups![0]!.example).toContain(word)
     expect(counts(scene).map(({ now }) => now.count)).toEqual([0, 0])
@@ -104,6 +107,7 @@ describe('a pool that shrinks below what it has promised', () => {
     const scene = shrunk()
     const { places } = place(scene, volumeDemand({ sizeBytes: 2 ** 20, replicas: 2 }))
     expect(places.map(({ node }) => node).sort()).toEqual(['n1', 'n2'])
+
     const { report } = place(scene, volumeDemand({ sizeBytes: 2 ** 20, replicas: 3 }))
     expect(report.placeable).toBe(false)
     expect(report.closestMiss).not.toMatch(/-\d/)
@@ -113,11 +117,14 @@ describe('a pool that shrinks below what it has promised', () => {
   it('is counted as full, verified and moved away from', () => {
     const scene = shrunk()
     const [, volume] = counts(scene)
+
     // Two replicas on n1, which has 20 GiB left, and on n2, which has 100.
     expect(volume!.now).toMatchObject({ count: 2, upperBound: 2 })
     expect(verify(scene).every(({ holds }) => holds)).toBe(true)
+
     const { moves } = plan(scene)
     expect(moves.every(({ toNode }) => toNode !== 'n0')).toBe(true)
+
     const steps = [{ type: 'DrainNode' as const, node: 'n0' }]
     const [result] = simulateSteps(buildClusterModel(fleetView(scene.state)), steps)
     expect(result!.moves.map(({ toNode }) => toNode)).toEqual(['n2', 'n2', 'n2', 'n2'])
@@ -136,10 +143,12 @@ describe('a host whose memory shrinks below what it has given away', () => {
   it('gets no machine, and the rest of the cluster goes on', () => {
     const scene = shrunk()
     expect(run(scene).node).not.toBe('n0')
+
     const only = vmDemand({ rules: { nodes: ['n0'] }, compute: { memoryBytes: 2 ** 20 } })
     const { report } = run(scene, only)
     expect(report.placeable).toBe(false)
     expect(JSON.stringify(report)).not.toMatch(/NaN|-\d+(\.\d+)? [KMGT]?iB/)
+
     const others = createPlacementFixture()
     for (const name of ['n1', 'n2']) others.node(name, 'r1')
     expect(counts(scene)[0]!.now.count).toBe(counts(others)[0]!.now.count)
@@ -156,6 +165,7 @@ describe('rules between a machine and the volumes made with it', () => {
     strength: 'Required' as const,
     weight: 1,
   }
+
   const withVolumes = (relation: 'Apart' | 'Together', locality: 'Required' | 'Ignored') =>
     vmDemand({
       newVolumes: [
@@ -164,6 +174,7 @@ describe('rules between a machine and the volumes made with it', () => {
       ],
       volumeLocality: locality,
     })
+
   const make = (demand: ReturnType<typeof withVolumes>) =>
     placeVm(three().state, SUBJECT, demand, ['a', 'b'], BRIEF)
 
@@ -198,6 +209,7 @@ describe('many at once', () => {
   it('256 of one name get no more than there is', () => {
     const all = Array.from({ length: 256 }, () => wanted('same'))
     const placed = placeVms(three().state, all).filter(({ node }) => node !== '')
+
     // 4 GiB each on three hosts with 64.
     expect(placed.length).toBeLessThanOrEqual(48)
   })
@@ -211,6 +223,7 @@ describe('many at once', () => {
           rules: { groups: [{ ...group, strength: 'Required', maximumPerDomain }] },
         }),
       )
+
     const [first, second] = placeVms(three().state, [member('a', 1), member('b', 2)])
     expect(first!.node).not.toBe('')
     expect(second!.report.summary).toContain('different rules for group "g"')

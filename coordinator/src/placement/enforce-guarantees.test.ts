@@ -11,8 +11,10 @@ const FEED = 'power/feed'
 /** Hosts in racks a, b, c; the feeds cut across them. */
 function createCluster(nodes: readonly (readonly [name: string, rack: string, feed: string])[]) {
   const scene = createPlacementFixture()
-  for (const [name, rack, feed] of nodes)
+  for (const [name, rack, feed] of nodes) {
     scene.node(name, rack, { labels: { [RACK]: rack, [FEED]: feed } })
+  }
+
   return scene
 }
 
@@ -22,6 +24,7 @@ function guarantee(scene: PlacementFixture, labels: Readonly<Record<string, Guar
     losses: 1,
     mode,
   }))
+
   scene.policy({ guarantees })
 }
 
@@ -39,6 +42,7 @@ describe('guarantees about labels that cut across each other', () => {
   it('put a standby into another domain of each', () => {
     const scene = createCluster(four)
     guarantee(scene, { [RACK]: 'Enforce', [FEED]: 'Enforce', '': 'Enforce' })
+
     const opposite: Record<string, string> = { n1: 'n4', n2: 'n3', n3: 'n2', n4: 'n1' }
     for (const { meta } of scene.state.nodes.values()) {
       const demand = vmDemand({ rules: { nodes: [meta.name, opposite[meta.name]!] } })
@@ -47,6 +51,7 @@ describe('guarantees about labels that cut across each other', () => {
       const on = rescheduleVmOn(scene.state, SUBJECT, vmDemand(), meta.name, BRIEF)
       expect(on.standbyNode).toBe(opposite[meta.name])
     }
+
     scene.vm('old', 'n1')
     expect(planStandbys(scene.state)).toEqual([{ vm: 'old', standbyNode: 'n4' }])
   })
@@ -54,6 +59,7 @@ describe('guarantees about labels that cut across each other', () => {
   it('refuse, with the reason, where no host is outside all of them', () => {
     const scene = createCluster(four.slice(0, 3))
     guarantee(scene, { [RACK]: 'Enforce', [FEED]: 'Enforce' })
+
     const demand = vmDemand({ rules: { nodes: ['n1', 'n3'] } })
     const { node, report } = placeVm(scene.state, SUBJECT, demand, [], BRIEF)
     expect(node).toBe('')
@@ -69,6 +75,7 @@ describe('a guarantee about replicas', () => {
     ['n2', 'a', '1'],
     ['n3', 'b', '1'],
   ] as const
+
   const place = (scene: PlacementFixture, replicas: number, nodes: readonly string[] = []) =>
     placeVolume(scene.state, SUBJECT, volumeDemand({ replicas, rules: { nodes } }), BRIEF)
 
@@ -81,6 +88,7 @@ describe('a guarantee about replicas', () => {
     ['Warn', 3, [], true],
     ['Off', 3, [], true],
   ]
+
   it.each(cases)('%s, %i replicas on %j: %s', (mode, replicas, nodes, placed) => {
     const scene = createCluster(three)
     guarantee(scene, { [RACK]: mode })
@@ -93,6 +101,7 @@ describe('a guarantee about replicas', () => {
     const scene = createCluster(three.slice(0, 2))
     scene.node('n4', '')
     guarantee(scene, { [RACK]: 'Enforce' })
+
     const { report } = place(scene, 2)
     expect(report.placeable).toBe(false)
     expect(report.suggestedFix).toBe(`keelson node label n4 ${RACK}=…`)

@@ -28,8 +28,10 @@ export function chooseWithinGuarantees(
   vm: CompiledVm,
 ): GuaranteedChoice {
   if (vm.contradictions.length > 0) return { choice: null }
+
   const kept = fleet.columns.some(({ standby }) => standby)
   if (!kept) return { choice: chooser.choose(vm.request) }
+
   const breaches = createBreachCheck(view, fleet, vm)
   let { request } = vm
   let refusal: string | undefined
@@ -38,13 +40,17 @@ export function chooseWithinGuarantees(
     const found = choice && breaches(choice)
     if (!choice || !found) return { choice: null, ...(refusal !== undefined && { refusal }) }
     if (found.length === 0) return { choice }
+
     const other = otherStandby(fleet, vm, choice, breaches)
     if (other) return { choice: other }
+
     refusal ??= `a guarantee forbids ${fleet.nodes[choice.node]!.name}: ${found[0]}`
+
     const nodes = request.nodes?.slice() ?? new Uint8Array(fleet.nodeCount).fill(1)
     nodes[choice.node] = 0
     request = { ...request, nodes }
   }
+
   return { choice: null, ...(refusal !== undefined && { refusal }) }
 }
 
@@ -72,6 +78,7 @@ export function crossingLabels({ state }: FleetView, fleet: Fleet): string[] {
   const all = [...vmGuarantees(state).values()].flatMap((guarantees) =>
     guaranteedLabels({ guarantees }, 'Enforce'),
   )
+
   return [...new Set(all)].filter((label) => cutsAcross(fleet, label))
 }
 
@@ -79,6 +86,7 @@ export function crossingLabels({ state }: FleetView, fleet: Fleet): string[] {
 function cutsAcross(fleet: Fleet, label: string): boolean {
   const { lossDomains, lossLabel } = fleet
   if (label === '' || label === lossLabel) return false
+
   const seen = new Map<number, number>()
   return fleet.domainsOf(label).some((domain, node) => {
     const known = seen.get(domain) ?? lossDomains[node]!
@@ -96,16 +104,20 @@ function otherStandby(
 ): PlacementChoice | undefined {
   const { amounts, attached, standby: mode } = request
   if (mode === 'None') return undefined
+
   const domain = fleet.lossDomains[choice.node]!
   const beside = [
     ...attached,
     ...choice.pools.map((rows) => rows.map((row) => fleet.poolNode[row]!)),
   ]
+
   for (let row = 0; row < fleet.nodeCount; row++) {
     if (mask.open[row] === 0 || !canStandBy(fleet, amounts, row, domain)) continue
     if (mode === 'Replica' && !beside.every((rows) => rows.includes(row))) continue
+
     const other = { ...choice, standby: row }
     if (breaches(other).length === 0) return other
   }
+
   return undefined
 }

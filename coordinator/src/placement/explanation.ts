@@ -30,7 +30,6 @@ export interface ExplainOptions {
   readonly full: boolean
 }
 
-/** An explanation. */
 export interface Explanation {
   readonly report: PlacementReport
   /** Details for the requested node; absent if none was requested. */
@@ -66,6 +65,7 @@ export function explainVolume(
       volume.contradictions.length > 0
         ? null
         : view.chooser(volume.policy.weights).chooseVolume(volume.request, volume.seed)
+
     const rows = existing ? poolRowsOf(view, existing) : []
     const placed = rows.length > 0 ? rows : (best ?? [])
     const better = (best ?? []).filter((row) => !placed.includes(row))
@@ -73,6 +73,7 @@ export function explainVolume(
     const witness = existing
       ? standingTiebreaker(existing)
       : createTiebreakerChooser(view).choose(demand, volume.seed, nodesOf(fleet, placed)).remark
+
     const anew = existing && remarkOf(best !== null, names, rows.length > 0)
     const remark = [placed.length > 0 ? witness : '', anew ?? ''].filter(Boolean).join('; ')
     const options = { explain: true, full }
@@ -102,9 +103,11 @@ export function explainVm(
     const node = fleet.nodeRow(existing?.status.node ?? '')
     const placed: PlacementChoice | null =
       node < 0 ? best : { node, standby: -1, pools: [], cost: 0 }
+
     const better = best && best.node !== node ? [fleet.nodes[best.node]!.name] : []
     const remark =
       existing && (node < 0 ? 'it is not placed yet' : remarkOf(best !== null, better, true))
+
     const options = { explain: true, full }
     const extra = { also, remark }
     const report = vmReport(view, fleet, vm, demand.compute, placed, options, extra)
@@ -126,6 +129,7 @@ function rowsOf(
   rows: (host: number) => readonly number[],
 ): readonly number[] {
   if (node === '') return []
+
   const host = view.fleet.nodeRow(node)
   if (host < 0) throw new KeelsonError('NOT_FOUND', `node "${node}" does not exist`)
   return rows(host)
@@ -157,7 +161,9 @@ function poolName({ nodes, pools }: Fleet, row: number): string {
 function withoutVm<T>(fleet: Fleet, name: string | undefined, run: () => T): T {
   const placed = name === undefined ? undefined : fleet.vms.get(name)
   if (!placed) return run()
+
   fleet.removeVm(placed.name)
+
   try {
     return run()
   } finally {
@@ -168,7 +174,9 @@ function withoutVm<T>(fleet: Fleet, name: string | undefined, run: () => T): T {
 function withoutVolume<T>(fleet: Fleet, name: string | undefined, run: () => T): T {
   const placed = name === undefined ? undefined : fleet.volumes.get(name)
   if (!placed) return run()
+
   fleet.removeVolume(placed.name)
+
   try {
     return run()
   } finally {

@@ -49,19 +49,24 @@ export function hasStandbys(state: StateView): boolean {
  */
 export function planStandbys(state: StateView): readonly StandbyChange[] {
   if (!hasStandbys(state)) return []
+
   const view = fleetView(state)
   const rules = enforcedRules(view)
   const fleet = view.fleet.clone()
   const changes: StandbyChange[] = []
   const isNeedless = ({ name, standby }: PlacedVm) =>
     standby >= 0 && rules.vm(name).standby === 'None'
+
   for (const vm of fleet.vms.byName(isNeedless)) {
     changes.push({ vm: vm.name, standbyNode: '' })
     fleet.putVm({ ...vm, standby: -1 })
   }
+
   const { assigned, impossible } = assignStandbys(fleet, rules)
-  for (const { vm, standby } of assigned)
+  for (const { vm, standby } of assigned) {
     changes.push({ vm, standbyNode: fleet.nodes[standby]!.name })
+  }
+
   for (const vm of impossible) changes.push({ vm, standbyNode: '' })
   return changes
 }
@@ -90,11 +95,13 @@ export function revalidateStandbys(
   const standbys = placed.map(({ vm: name, standbyNode }): StandbyChange => {
     const vm = fleet.vms.get(name)!
     if (rules.vm(name).standby === 'None') return { vm: name, standbyNode: '' }
+
     const standby = settled(fleet, rules, vm, fleet.nodeRow(standbyNode))
     if (standby < 0) without.push(vm)
     else fleet.putVm({ ...vm, standby })
     return { vm: name, standbyNode: standby < 0 ? '' : fleet.nodes[standby]!.name }
   })
+
   return { standbys, shortages: shortagesOf(fleet, rules, without) }
 }
 
@@ -113,11 +120,14 @@ export function enforcedRules(view: FleetView, only?: string): PlacedRules {
       const own = rules.vm(name)
       const record = state.virtualMachines.get(name)
       if (!record || !isCovered(state, record)) return { ...own, standby: 'None' }
+
       const { tenant = '' } = record.meta
       const labels = guaranteedLabels(view.policy({ tenant }), 'Enforce')
       if (only !== undefined && !labels.includes(only)) return { ...own, standby: 'None' }
+
       const apart = crossing.filter((label) => labels.includes(label))
       if (apart.length === 0) return own
+
       const from = fleet.nodeRow(record.status.node)
       return { ...own, nodes: outside(fleet, own.nodes, apart, from) }
     },
@@ -133,8 +143,10 @@ function outside(
 ): Uint8Array {
   const domains = labels.map((label) => fleet.domainsOf(label))
   const nodes = mask?.slice() ?? new Uint8Array(fleet.nodeCount).fill(1)
-  for (let row = 0; row < fleet.nodeCount; row++)
+  for (let row = 0; row < fleet.nodeCount; row++) {
     if (domains.some((of) => of[row] === of[from])) nodes[row] = 0
+  }
+
   return nodes
 }
 
@@ -145,6 +157,7 @@ function settled(fleet: Fleet, rules: PlacedRules, vm: PlacedVm, wanted: number)
     wanted >= 0 &&
     mayStandBy(fleet, rules, vm, wanted) &&
     canStandBy(fleet, amounts, wanted, domain)
+
   return fits ? wanted : bestStandby(fleet, rules, vm, rules.gone!)
 }
 
@@ -153,6 +166,7 @@ const MOST_TOLD = 3
 
 function shortagesOf(fleet: Fleet, rules: PlacedRules, without: readonly PlacedVm[]): string[] {
   if (without.length === 0) return []
+
   const { lossLabel } = fleet
   const domains = createDomains(fleet, rules, lossLabel)
   const lost = [...new Set(without.map(({ node }) => domains.of[node]!))]
@@ -160,6 +174,7 @@ function shortagesOf(fleet: Fleet, rules: PlacedRules, without: readonly PlacedV
     const domain = domains.list[index]!
     const { holds, summary } = evaluateLoss(fleet, rules, combinedDomainLoss(domains, [domain]))
     if (!holds) return summary
+
     const one = without.find(({ node }) => domains.of[node] === index)!
     const outside = `outside ${domainName(lossLabel, domain.value)}`
     return `no node ${outside} can reserve ${describeVmNeeds(fleet, one)} for vm/${one.name}`

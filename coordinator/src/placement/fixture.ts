@@ -128,6 +128,7 @@ export function createPlacementFixture(): PlacementFixture {
         gaps: [],
         collectedAt: 1,
       }
+
       const value = { name: section, meta, facts } as never
       write({ kind: 'inventory', id: `${node}/${section}`, value })
     },
@@ -140,6 +141,7 @@ export function createPlacementFixture(): PlacementFixture {
         failureDomain: RACK_LABEL,
         failureDomainMode: 'PreferDifferent' as const,
       }
+
       const value = { meta: metaOf(name), spec: { ...defaults, ...spec } }
       write({ kind: 'class', id: name, value })
     },
@@ -152,6 +154,7 @@ export function createPlacementFixture(): PlacementFixture {
         guarantees: [],
         ...changes,
       }
+
       const id = policyId(policy.scope, policy.name)
       write({ kind: 'policy', id, value: { versions: [policy] } })
     },
@@ -162,6 +165,7 @@ export function createPlacementFixture(): PlacementFixture {
       write({ kind: 'virtualMachine', id: name, value: vmOf(name, node, compute, rules) })
     },
   }
+
   return scene
 }
 

@@ -16,9 +16,12 @@ export function oversubscribedLinks(
   return linkAmounts(state, fleet, links, parts).flatMap(({ column }) => {
     const { capacity, name, used } = fleet.columns[column]!
     if (used[node]! <= capacity[node]!) return []
+
     const link = `link ${fleet.nodes[node]!.links?.[name]} of ${fleet.nodes[node]!.name}`
-    if (capacity[node] === 0)
+    if (capacity[node] === 0) {
       return `${link} is down, but ${formatBitRate(used[node]!)} are reserved`
+    }
+
     const { numbers, unit } = inOneUnit(used[node]!, capacity[node]!)
     return `${link} has a capacity of ${numbers[1]} ${unit}, but ${numbers[0]} are reserved`
   })
@@ -36,18 +39,23 @@ export function checkBandwidthInPlace(
   const { fleet, links, state } = view
   const before = networkReservations(state.virtualMachines.get(vm)?.spec.interfaces ?? [])
   if (parts.length === 0 || sameData(parts, before)) return
+
   const wanted = linkAmounts(state, fleet, links, parts)
   const placed = fleet.vms.get(vm)
   const coming = fleet.vms.get(migrationName(vm))
   for (const one of [placed, coming]) {
     if (!one) continue
+
     for (const part of parts) {
       const problem = linkRule(view, part).check(one.node)
       if (problem !== null) refuse(problem)
     }
+
     checkLinks(view, one, one.node, wanted, (column) => remainingCapacity(fleet, one.node, column))
   }
+
   if (!placed || placed.standby < 0) return
+
   const domain = fleet.lossDomains[placed.node]!
   checkLinks(view, placed, placed.standby, wanted, (column) =>
     fleet.columns[column]!.standby
@@ -67,6 +75,7 @@ function checkLinks(
     const has = amounts.find((one) => one.column === column)?.amount ?? 0
     const free = Math.max(0, left(column) + has)
     if (amount <= has || amount <= free) continue
+
     const { links, name } = fleet.nodes[node]!
     const { capacity, name: row } = fleet.columns[column]!
     const { numbers, unit } = inOneUnit(free, capacity[node]!, amount)

@@ -51,12 +51,14 @@ const creation = (name: string, gbits?: string) => ({
 const VERBS: Readonly<Record<string, (world: World, words: readonly string[]) => string>> = {
   node(world, [name = '', ...ports]) {
     if (!world.state.nodes.has(name)) join(world, name)
+
     const links = ports.map((text): NetworkLink => {
       const [port = '', gbits] = text.split('=')
       const carrier = gbits !== '0'
       const speedMbps = Number(gbits) * 1000
       return { name: port, kind: 'PHYSICAL', carrier, ...(carrier && { speedMbps }) }
     })
+
     const slaves = links.map((link) => link.name)
     const facts = {
       links: [
@@ -65,12 +67,14 @@ const VERBS: Readonly<Record<string, (world: World, words: readonly string[]) =>
         ...links,
       ],
     }
+
     const meta = { name: 'nics', sha256: ports.join(), collectMs: 1, status: 'OK', gaps: [] }
     const section = { name: 'nics', meta: { ...meta, collectedAt: world.now() }, facts }
     world.run('RecordInventory', name, {
       node: name,
       sections: [section as unknown as HardwareSection],
     })
+
     return ''
   },
   create: (world, [name = '', gbits]) =>
@@ -81,6 +85,7 @@ const VERBS: Readonly<Record<string, (world: World, words: readonly string[]) =>
       stamp: world.stamp(name),
       ...creation(name, gbits),
     }))
+
     const places = planVirtualMachines(world.state, commands).map((plan) => plan?.node || 'nowhere')
     return places.sort().join(' ')
   },
@@ -120,15 +125,18 @@ function join(world: World, node: string): void {
   const expiresAt = world.now() + 60_000
   world.run('CreateJoinToken', id, { id, secretSha256: id, expiresAt, node })
   world.run('EnrollNode', node, { node, labels: {}, joinTokenId: id, ...secret })
+
   const hello = helloOf(node, { capabilities: ['file', 'kvm', 'network'] })
   world.run('RecordHello', node, { hello, address: '' })
 }
 
 function createHandler(): ScriptHandler {
   const world = createWorld()
+
   return ({ text, words: [verb = '', ...words] }) => {
     const work = VERBS[verb]
     if (!work) throw new Error(`"${text}": no such command`)
+
     try {
       return work(world, words)
     } catch (error) {

@@ -39,21 +39,25 @@ const port = (name: string, speedMbps?: number, more: Partial<NetworkLink> = {})
   ...(speedMbps !== undefined && { speedMbps }),
   ...more,
 })
+
 const bridge = (name: string, ...ports: string[]): NetworkLink => ({
   name,
   kind: 'BRIDGE',
   bridge: { ports },
 })
+
 const bond = (name: string, mode: string, ...slaves: string[]): NetworkLink => ({
   name,
   kind: 'BOND',
   bond: { mode, slaves },
 })
+
 const vlan = (name: string, parent: string): NetworkLink => ({
   name,
   kind: 'VLAN',
   vlan: { id: 7, parent },
 })
+
 const DOWN = { carrier: false }
 
 /** Two ports of 25 Gbit/s in a bond, below the bridge "lan". */
@@ -88,6 +92,7 @@ function network(
     subnets: [],
     ...spec,
   }
+
   const value = { meta: { name, uid: name, generation: 1 }, spec: all, status: {} } as never
   scene.write({ kind: 'network', id: name, value })
 }
@@ -128,11 +133,13 @@ function stand(
       reservedBitsPerSecond: gbits * GBIT,
     }),
   )
+
   const value = {
     ...vm,
     spec: { ...vm.spec, interfaces },
     status: { ...vm.status, ...status },
   }
+
   scene.write({ kind: 'virtualMachine', id: name, value })
 }
 
@@ -186,6 +193,7 @@ describe('the links of a host', () => {
     ],
     ['a link without signal', [bridge('lan', 'eth0'), port('eth0', undefined, DOWN)], 1, 'is down'],
   ]
+
   it.each(cases)('%s', (_what, links, asked, said) => {
     const scene = createPlacementFixture()
     wire(scene, 'n1', links)
@@ -213,18 +221,22 @@ describe('the links of a host', () => {
   it('are those that a bridge of ours is to have, as its bonds use them', () => {
     const scene = createPlacementFixture()
     wire(scene, 'n1', [port('eth0', 10_000), port('eth1', 10_000)])
+
     const keep = (mode: BondMode) => {
       const bonds = [{ name: 'up', links: ['eth0', 'eth1'], mode, lacp: 'Active' }]
       const spec = { node: 'n1', ports: [], datapath: 'System', bonds }
       const value = { meta: { name: 'br-lan' }, spec, status: { phase: 'Ready' } } as never
       scene.write({ kind: 'ovsBridge', id: 'n1/br-lan', value })
     }
+
     const mapping = { nodeSelector: '', bridge: 'br-lan' }
     network(scene, 'lan', { physicalNetwork: 'x', bridgeMappings: [mapping] })
+
     const ask = () => {
       const parts = [{ network: 'lan', bitsPerSecond: 15 * GBIT }]
       return reasonOf(scene, vmDemand({ networkReservations: parts }))
     }
+
     expect(ask()).toContain('link of n1 for network "lan" is not known')
     keep('BalanceTcp')
     expect(ask()).toBe('on n1')
@@ -238,6 +250,7 @@ describe('the links of a host', () => {
       const own = bridge(`br-${node + 10}`, 'eth0')
       wire(scene, `n${node + 10}`, [bridge('lan', 'eth0'), own, port('eth0', 10_000)])
     }
+
     const { columns } = fleetView(scene.state).fleet
     expect(columns.length).toBeLessThan(70)
     expect(reasonOf(scene, demandOf(['lan', 10]))).toMatch(/^on n/)
@@ -301,6 +314,7 @@ describe('parts of links', () => {
         newVolumes: [],
       })),
     )
+
     expect(placed.map(({ node }) => node).sort()).toEqual(['', '', 'n1', 'n2'])
   })
 
@@ -316,10 +330,13 @@ describe('parts of links', () => {
     for (const [name, node] of [
       ['a', 'n1'],
       ['b', 'n2'],
-    ] as const)
+    ] as const) {
       stand(scene, name, node, [['lan', 8]])
+    }
+
     const again = (gbits: number) =>
       rescheduleVm(scene.state, { name: 'a', uid: 'a' }, demandOf(['lan', gbits]), BRIEF).node
+
     expect([again(10), again(11)]).toEqual(['n1', ''])
   })
 
@@ -331,6 +348,7 @@ describe('parts of links', () => {
       name: 'f',
       demand: { type: 'VirtualMachine', virtualMachine },
     })
+
     expect([now.count, now.upperBound, now.bindingResource]).toEqual([6, 6, 'links'])
     expect(withNodeLoss.count).toBe(3)
   })
@@ -339,6 +357,7 @@ describe('parts of links', () => {
     const scene = two()
     stand(scene, 'a', 'n1', [['lan', 6]])
     stand(scene, 'b', 'n2', [['lan', 1]])
+
     const demand = vmDemand({ ...demandOf(['lan', 6]), rules: { nodes: ['n1'] } })
     const { report } = place(scene, 'new', demand)
     const out = { node: 'n1', rejectedBy: 'link' }
@@ -349,6 +368,7 @@ describe('parts of links', () => {
   it('are kept on standbys, too', () => {
     const scene = two()
     scene.policy({ guarantees: [{ failureDomain: '', losses: 1, mode: 'Enforce' }] })
+
     const { node, standbyNode } = place(scene, 'a', demandOf(['lan', 6]))
     expect([node, standbyNode].sort()).toEqual(['n1', 'n2'])
     stand(scene, 'a', node, [['lan', 6]], { standbyNode })
@@ -363,6 +383,7 @@ describe('parts of links', () => {
     for (let index = 0; index < 10; index++) stand(scene, `m${index}`, 'n1', [['lan', 4]])
     const limits = { budgetBytes: 0, maximumMoves: 10, labelSelector: '', seed: 1 }
     const { moves } = planMoves(scene.state, { objective: 'Spread', ...limits })
+
     // Half of them would make the hosts equal, and 10 Gbit/s are enough for two.
     expect(moves.map(({ toNode }) => toNode)).toEqual(['n2', 'n2'])
   })
@@ -371,8 +392,10 @@ describe('parts of links', () => {
     const scene = two()
     stand(scene, 'a', 'n2', [['lan', 3]])
     stand(scene, 'b', 'n2', [['lan', 5]])
+
     const check = (...parts: readonly [network: string, gbits: number][]) =>
       checkRules(scene.state, { name: 'a', uid: 'a' }, demandOf(...parts))
+
     check(['lan', 5])
     expect(() => check(['lan', 6])).toThrow(
       'not enough bandwidth on link eth0 of node n2: 5 of 10 Gbit/s available, 6 are requested',
@@ -385,6 +408,7 @@ describe('parts of links', () => {
     wire(scene, 'n1', BONDED('802.3ad'))
     stand(scene, 'a', 'n1', [['lan', 20]])
     stand(scene, 'b', 'n1', [['lan', 20]])
+
     const broken = () => brokenRules(scene.state, scene.state.virtualMachines.get('a')!)
     expect(broken()).toEqual([])
     scene.facts('n1', 'nics', { links: BONDED('802.3ad', DOWN) })
@@ -401,6 +425,7 @@ describe('no link is promised twice', () => {
     speeds: fc.tuple(fc.integer({ min: 0, max: 9 }), fc.integer({ min: 1, max: 9 })),
     ways: fc.tuple(fc.integer({ min: 0, max: 1 }), fc.integer({ min: 0, max: 1 })),
   })
+
   const part = fc.tuple(fc.constantFrom(...NETWORKS), fc.integer({ min: 1, max: 6 }))
   const vm = fc.array(part, { minLength: 1, maxLength: 3 })
   const batches = fc.array(fc.array(vm, { minLength: 1, maxLength: 4 }), { maxLength: 5 })
@@ -426,6 +451,7 @@ describe('no link is promised twice', () => {
         .filter(([name]) => ways[NETWORKS.indexOf(name)] === link)
         .reduce((sum, [, gbits]) => sum + gbits, 0),
     )
+
   const fits = (node: Wiring, vms: readonly Parts[]) =>
     taken(node, vms).every((gbits, link) => gbits <= node.speeds[link]!)
 
@@ -441,20 +467,29 @@ describe('no link is promised twice', () => {
             demand: demandOf(...parts),
             newVolumes: [],
           }))
+
           const placed =
             batch.length > 1
               ? placeVms(scene.state, wanted)
               : [placeVm(scene.state, wanted[0]!.subject, wanted[0]!.demand, [], BRIEF)]
+
           for (const [index, { node }] of placed.entries()) {
             if (node === '') continue
+
             on[Number(node.slice(1))]!.push(batch[index]!)
             stand(scene, wanted[index]!.subject.name, node, batch[index]!)
           }
+
           for (const [index, node] of nodes.entries()) expect(fits(node, on[index]!)).toBe(true)
-          for (const [index, { node }] of placed.entries())
-            if (node === '')
-              for (const [row, host] of nodes.entries())
+
+          for (const [index, { node }] of placed.entries()) {
+            if (node === '') {
+              for (const [row, host] of nodes.entries()) {
                 expect(fits(host, [...on[row]!, batch[index]!])).toBe(false)
+              }
+            }
+          }
+
           const [kept, anew] = [fleetView(scene.state), createFleetView(scene.state)]
           expect(kept.fleet.columns).toEqual(anew.fleet.columns)
         }

@@ -33,11 +33,14 @@ export function chooseWithMutualAffinity(
     const kept = chooseWithinGuarantees(view, fleet, chooser, { ...vm, request })
     const broken = kept.choice && brokenBetween(view, vm, partsOf(kept.choice))
     if (!kept.choice || !broken) return refusal === undefined ? kept : { choice: null, refusal }
+
     refusal ??= broken
+
     const nodes = request.nodes?.slice() ?? new Uint8Array(fleet.nodeCount).fill(1)
     nodes[kept.choice.node] = 0
     request = { ...request, nodes }
   }
+
   return { choice: null, refusal: refusal! }
 }
 
@@ -49,15 +52,19 @@ function brokenBetween(
 ): string | undefined {
   const bound = parts.some(({ rules }) => rules.affinities.length + rules.groups.length > 0)
   if (parts.length < 2 || !bound) return undefined
+
   const shared = policy.missingLabelAction === 'Warn'
   for (const part of parts) {
     const others = parts.filter((other) => other !== part)
-    for (const { check } of compileAffinityRules(view, part, shared, others).rules)
+    for (const { check } of compileAffinityRules(view, part, shared, others).rules) {
       for (const node of part.nodes) {
         const reason = check(node)
-        if (reason !== null)
+        if (reason !== null) {
           return `${affinitySubjectId(part)} would be on ${view.fleet.nodes[node]!.name}: ${reason}`
+        }
       }
+    }
   }
+
   return undefined
 }

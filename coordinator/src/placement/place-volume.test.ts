@@ -65,17 +65,20 @@ function stateOf(nodes: readonly TestNode[]): StateView {
   const state = createClusterState()
   for (const host of nodes) {
     state.apply([{ kind: 'node', id: host.name, value: node(host) }], 1)
+
     for (const [index, sizeGib] of host.pools.entries()) {
       const id = `${host.name}/p${index}`
       state.apply([{ kind: 'pool', id, value: pool(host.name, `p${index}`, sizeGib) }], 1)
     }
   }
+
   for (const failureDomainMode of ['Different', 'PreferDifferent', 'Same'] as const) {
     const rest = { pool: '', poolKinds: [], poolSelector: '', failureDomain: RACK_LABEL }
     const spec = { replicas: 1, failureDomainMode, ...rest }
     const value = { meta: meta(failureDomainMode), spec }
     state.apply([{ kind: 'class', id: failureDomainMode, value }], 7)
   }
+
   return state
 }
 
@@ -147,6 +150,7 @@ describe('failure domains', () => {
     ['Same', 2, 'x1 x2', ''],
     ['Same', 1, 'x1', '-'],
   ]
+
   it.each(cases)('%s, %d replicas over "%s": "%s"', (failureDomainMode, replicas, text, racks) => {
     const state = stateOf(nodes(text))
     const { places, report } = place(state, { failureDomainMode, replicas })
@@ -159,8 +163,10 @@ describe('failure domains', () => {
 /** Every way to take `count` of the items. */
 function* choices<T>(items: readonly T[], count: number): Generator<T[]> {
   if (count === 0) return yield []
-  for (const [index, item] of items.entries())
+
+  for (const [index, item] of items.entries()) {
     for (const rest of choices(items.slice(index + 1), count - 1)) yield [item, ...rest]
+  }
 }
 
 /** All choices the rules allow, found by trying every one. */
@@ -174,9 +180,11 @@ function allowed(state: StateView, asked: Asked): PoolLocation[][] {
       if (status.freeBytes < sizeBytes || (binding && !labelled)) return []
       return [{ node: host!.meta.name, pool: named.name }]
     })
+
   const distinct = (keys: readonly unknown[]) => new Set(keys).size
   return [...choices(fit, replicas)].filter((chosen) => {
     if (distinct(chosen.map((one) => one.node)) < chosen.length) return false
+
     const domains = distinct(chosen.map((one) => rackOf(state, one)))
     if (replicas === 1 || failureDomainMode === 'PreferDifferent') return true
     return domains === (failureDomainMode === 'Same' ? 1 : chosen.length)
@@ -188,6 +196,7 @@ describe('every small cluster', () => {
     rack: fc.constantFrom('', 'r0', 'r1', 'r2'),
     pools: fc.array(fc.constantFrom(1, 2, 4, 8), { maxLength: 2 }),
   })
+
   const scenario = fc.record({
     nodes: fc
       .array(anyNode, { maxLength: 7 })
@@ -203,6 +212,7 @@ describe('every small cluster', () => {
       seed: fc.nat(),
     }),
   })
+
   const check = (
     property: (
       placement: VolumePlacement,
@@ -231,9 +241,11 @@ describe('every small cluster', () => {
   it('is given the best place: of Different and Same none scores higher', () => {
     check(({ places, report }, options, _state, { failureDomainMode }) => {
       if (places.length === 0 || failureDomainMode === 'PreferDifferent') return
+
       const scores = new Map(report.nodes.map((v) => [`${v.node}/${v.pool}`, v.totalScore]))
       const total = (choice: readonly PoolLocation[]) =>
         where(choice).reduce((sum, id) => sum + scores.get(id)!, 0)
+
       expect(total(places)).toBeCloseTo(Math.max(...options.map(total)), 5)
     })
   })
@@ -241,8 +253,10 @@ describe('every small cluster', () => {
   it('is spread as far as its racks allow under PreferDifferent', () => {
     check(({ places }, options, state, { failureDomainMode }) => {
       if (places.length < 2 || failureDomainMode !== 'PreferDifferent') return
+
       const racks = (choice: readonly PoolLocation[]) =>
         new Set(choice.flatMap((one) => rackOf(state, one) ?? [])).size
+
       expect(racks(places)).toBe(Math.max(...options.map(racks)))
     })
   })
@@ -260,13 +274,16 @@ describe('every small cluster', () => {
       expect(report.nodes.length).toBe(count)
       expect(report.nodes.filter((verdict) => verdict.chosen).length).toBe(places.length)
       for (const verdict of rejected) expect(verdict.reason).not.toBe('')
+
       for (const { scores, totalScore } of report.nodes) {
         expect(totalScore).toBe(scores.reduce((sum, part) => sum + part.value * part.weight, 0))
         for (const { value } of scores) expect(value >= 0 && value <= 1).toBe(true)
       }
+
       const remaining = report.funnel.map((step) => step.remaining)
       expect(remaining).toEqual(remaining.toSorted((a, b) => b - a))
       expect([remaining.at(0), remaining.at(-1)]).toEqual([count, count - rejected.length])
+
       const grouped = report.groups!.reduce((sum, group) => sum + group.count, 0)
       expect(grouped).toBe(rejected.length)
       expect([report.subject, report.resourceVersion]).toEqual(['volume/data', 7])
@@ -280,6 +297,7 @@ describe('preferences', () => {
       { name: 'small', rack: 'a', pools: [10] },
       { name: 'large', rack: 'b', pools: [10, 100] },
     ])
+
     expect(where(place(state).places)).toEqual(['large/p1'])
   })
 
@@ -291,6 +309,7 @@ describe('preferences', () => {
       expect(where(place(state, { seed }).places)).toEqual([first])
       counts.set(first, (counts.get(first) ?? 0) + 1)
     }
+
     for (const count of counts.values()) expect(count).toBeGreaterThan(60)
     expect(counts.size).toBe(3)
   })
@@ -333,6 +352,7 @@ describe('a refusal', () => {
       },
     ],
   ]
+
   it.each(refusals)('%s', (_name, some, changes, report) => {
     expect(place(stateOf(some), changes).report).toMatchObject({ placeable: false, ...report })
   })

@@ -65,12 +65,14 @@ export function findVolumePlaces(
   const chooser = view.chooser(volume.policy.weights)
   const { fleet } = view
   const rows = possible(volume) ? chooser.chooseVolume(volume.request, volume.seed) : null
-  if (!rows)
+  if (!rows) {
     return {
       places: [],
       tieBreaker: '',
       tell: () => volumeReport(view, fleet, volume, [], options),
     }
+  }
+
   const nodes = rows.map((row) => fleet.poolNode[row]!)
   const { node, remark } = createTiebreakerChooser(view).choose(demand, volume.seed, nodes)
   return {
@@ -94,6 +96,7 @@ export function placeVm(
   const found = chooseWithMutualAffinity(view, view.fleet, chooser, vm, (choice) =>
     thingsOf(view, subject, demand, vm, choice, undefined),
   )
+
   return decisionToPlacement({ view, fleet: view.fleet, vm, demand, ...found, others: [] }, options)
 }
 
@@ -112,51 +115,65 @@ export function placeVms(state: StateView, wanted: readonly VmToPlace[]): readon
   const others: PlacedAffinitySubject[] = []
   const compile = ({ demand, newVolumes, subject }: VmToPlace) =>
     compileVm(view, subject, demand, newVolumes, { others })
+
   const finish = (index: number, vm: CompiledVm, kept: GuaranteedChoice) => {
     const { demand, subject } = wanted[index]!
     const { choice } = kept
     const found = decisionToPlacement({ view, fleet, vm, demand, ...kept, others }, BRIEF)
     placements[index] = found
     if (!choice) return
+
     applyChoice(fleet, vm.request, choice)
     others.push(...thingsOf(view, subject, demand, vm, choice, found.reserved))
   }
+
   const attempt = (index: number, work: () => void) => {
     try {
       work()
     } catch (error) {
       if (!(error instanceof KeelsonError)) throw error
+
       placements[index] = refusal(view, wanted[index]!.subject, error.message)
     }
   }
 
   const free: { readonly index: number; readonly vm: CompiledVm }[] = []
-  for (const [index, one] of wanted.entries())
+  for (const [index, one] of wanted.entries()) {
     if (!isTied(one.demand)) attempt(index, () => free.push({ index, vm: compile(one) }))
+  }
+
   const { choices, order } = placeFree(fleet, free)
   for (const at of order) finish(free[at]!.index, free[at]!.vm, { choice: choices[at]! })
-  for (const [at, { index, vm }] of free.entries())
+
+  for (const [at, { index, vm }] of free.entries()) {
     if (!choices[at]) finish(index, vm, { choice: null })
+  }
 
   const choosers = new Map<string, Chooser>()
-  for (const [index, one] of wanted.entries())
-    if (isTied(one.demand))
+  for (const [index, one] of wanted.entries()) {
+    if (isTied(one.demand)) {
       attempt(index, () => {
         const vm = compile(one)
         const { weights } = vm.policy
         const key = JSON.stringify(weights)
         const chooser = choosers.get(key) ?? createChooser(fleet, weights)
         choosers.set(key, chooser)
+
         const partsOf = (choice: PlacementChoice) =>
           thingsOf(view, one.subject, one.demand, vm, choice, undefined)
+
         finish(index, vm, chooseWithMutualAffinity(view, fleet, chooser, vm, partsOf))
       })
+    }
+  }
+
   return placements.map((placement) => placement!)
 }
 
 /** Jointly places the VMs that no rule ties to others in the batch. */
 function placeFree(fleet: Fleet, free: readonly { readonly vm: CompiledVm }[]) {
   if (free.length === 0) return { choices: [], order: [] }
+
   const first = free[0]!.vm
   const possibly = free.flatMap(({ vm }, at) => (possible(vm) ? [at] : []))
   const batch = placeBatch(
@@ -164,6 +181,7 @@ function placeFree(fleet: Fleet, free: readonly { readonly vm: CompiledVm }[]) {
     possibly.map((at) => free[at]!.vm.request),
     { seed: first.request.seed, weights: first.policy.weights },
   )
+
   const choices: (PlacementChoice | null)[] = free.map(() => null)
   for (const [index, at] of possibly.entries()) choices[at] = batch.choices[index]!
   return { choices, order: batch.order.map((index) => possibly[index]!) }
@@ -211,17 +229,20 @@ export function decisionToPlacement(
 ): VmPlacement {
   const { choice, demand, fleet, vm, refusal, view } = decided
   const { compute } = demand
-  if (!choice)
+  if (!choice) {
     return {
       ...NOWHERE,
       report: vmReport(view, fleet, vm, compute, null, options, { remark: refusal }),
     }
+  }
+
   const tiebreakers = createTiebreakerChooser(view)
   const { newVolumes } = options.asked ?? demand
   const witnesses = choice.pools.map((rows, index) => {
     const nodes = rows.map((row) => fleet.poolNode[row]!)
     return tiebreakers.choose(newVolumes[index]!, vm.request.seed, nodes)
   })
+
   const ofVolumes = witnesses.map(({ remark }) => remark)
   return {
     node: fleet.nodes[choice.node]!.name,
@@ -242,12 +263,14 @@ function reservationOf(
   const { cpuPolicy, devices, numaPolicy } = compute
   const plain = reservationFor(compute, cpuOvercommitPercent)
   if (numaPolicy === 'Any' && cpuPolicy === 'Shared' && devices.length === 0) return plain
+
   const { name } = vm.request
   const assigned = assignmentsOn(view, node, name, others)
   const fit =
     numaPolicy === 'Any'
       ? { cells: assignCpus(view, node, compute, assigned) }
       : fitNuma(view, node, compute, cpuOvercommitPercent, name, others)
+
   const numaNodes = 'cells' in fit ? fit.cells : []
   return { ...plain, numaNodes, devices: assignDevices(view, node, compute, assigned) }
 }
@@ -294,5 +317,6 @@ function refusal({ state }: FleetView, { name }: PlacementSubject, summary: stri
     suggestedFix: '',
     resourceVersion: state.revision,
   }
+
   return { ...NOWHERE, report }
 }

@@ -6,8 +6,10 @@ import { placeVm, placeVolume } from './index.ts'
 /** Hosts with the major version of their DRBD: "a:8 b:9". */
 function sceneOf(nodes: string): PlacementFixture {
   const scene = createPlacementFixture()
-  for (const [name = '', major = ''] of nodes.split(' ').map((word) => word.split(':')))
+  for (const [name = '', major = ''] of nodes.split(' ').map((word) => word.split(':'))) {
     scene.node(name, name, { status: { replication: drbd(major === '8') } })
+  }
+
   return scene
 }
 
@@ -35,6 +37,7 @@ describe('volumes by the DRBD of their hosts', () => {
     ['a:8 b:9 c:9 d:9', 3, ['b c d'], ''],
     ['a:8 b:9', 2, [], '2 replicas in one version of DRBD need 2 nodes there'],
   ]
+
   it.each(cases)('%s with %i replicas: %j %s', (hosts, replicas, allowed, summary) => {
     for (let seed = 0; seed < 8; seed++) {
       const { places, report, tieBreaker } = place(sceneOf(hosts), replicas, seed)
@@ -42,7 +45,9 @@ describe('volumes by the DRBD of their hosts', () => {
       if (allowed.length === 0) {
         expect(nodes).toEqual([])
         expect(report.summary).toContain(summary)
-      } else expect(allowed).toContain([...nodes, tieBreaker && `+${tieBreaker}`].join(' ').trim())
+      } else {
+        expect(allowed).toContain([...nodes, tieBreaker && `+${tieBreaker}`].join(' ').trim())
+      }
     }
   })
 

@@ -25,6 +25,7 @@ export function rescheduleVm(
   const vm = compileVm(view, subject, demand, [])
   const fleet = view.fleet.clone()
   withoutVm(fleet, subject.name)
+
   const found = chooseWithinGuarantees(view, fleet, createChooser(fleet, vm.policy.weights), vm)
   return decisionToPlacement({ view, fleet, vm, demand, ...found, others: [] }, options)
 }
@@ -41,19 +42,24 @@ export function rescheduleFailedVm(
 ): VmPlacement {
   const guaranteed = rescheduleVm(state, subject, demand, options)
   if (guaranteed.node !== '') return guaranteed
+
   const view = fleetView(state)
   const own = view.fleet.vms.get(subject.name)
   const compiled = compileVm(view, subject, demand, [])
-  if (!own || compiled.contradictions.length > 0 || compiled.request.standby === 'None')
+  if (!own || compiled.contradictions.length > 0 || compiled.request.standby === 'None') {
     return guaranteed
+  }
+
   const fleet = view.fleet.clone()
   const { lossDomains } = fleet
   const sharing = fleet.vms.byName(
     ({ node, standby }) =>
       standby >= 0 && standby === own.standby && lossDomains[node] !== lossDomains[own.node],
   )
+
   for (const other of sharing) fleet.putVm({ ...other, standby: -1 })
   withoutVm(fleet, subject.name)
+
   const vm: CompiledVm = { ...compiled, request: { ...compiled.request, standby: 'None' } }
   const choice = createChooser(fleet, vm.policy.weights).choose(vm.request)
   return decisionToPlacement({ view, fleet, vm, demand, choice, others: [] }, options)
@@ -75,6 +81,7 @@ export function rescheduleVmOn(
   const fleet = view.fleet.clone()
   const before = fleet.vms.get(subject.name)
   withoutVm(fleet, subject.name)
+
   const on = fleet.nodeRow(node)
   const nodes = vm.mask.open.map((open, row) => (row === on ? open : 0))
   const alone = { ...vm, request: { ...vm.request, nodes, standby: 'None' as const } }
@@ -84,6 +91,7 @@ export function rescheduleVmOn(
     createChooser(fleet, vm.policy.weights),
     alone,
   ).choice
+
   const breaches = createBreachCheck(view, fleet, vm)
   const keeps = (standby: number) => seat !== null && breaches({ ...seat, standby }).length === 0
   const standby = seat ? standbyFor(fleet, vm, seat.node, before?.standby ?? -1, keeps) : undefined
@@ -91,6 +99,7 @@ export function rescheduleVmOn(
     const choice = { ...seat, standby }
     return decisionToPlacement({ view, fleet, vm, demand, choice, others: [] }, options)
   }
+
   // On failure, report as for a VM that is pinned to this node.
   const bound = { ...demand, rules: { ...demand.rules, nodes: [node] } }
   return rescheduleVm(state, subject, bound, options)
@@ -106,6 +115,7 @@ function standbyFor(
 ): number | undefined {
   const { amounts, attached, standby } = request
   if (standby === 'None') return -1
+
   const domain = fleet.lossDomains[node]!
   const { capacity, standby: book, used } = fleet.columns[MEMORY]!
   const free = (row: number) => capacity[row]! - used[row]! - (book?.reserve[row] ?? 0)
@@ -117,6 +127,7 @@ function standbyFor(
     if (row === before) return row
     if (best === undefined || free(row) > free(best)) best = row
   }
+
   return best
 }
 
@@ -151,6 +162,7 @@ export function brokenRules(state: StateView, vm: VirtualMachine): readonly stri
   const view = fleetView(state)
   const node = view.fleet.nodeRow(status.node)
   if (node < 0) return []
+
   try {
     const demand = demandOfVm(vm)
     const { moving, standing } = vmRules(view, meta, demand)
@@ -159,6 +171,7 @@ export function brokenRules(state: StateView, vm: VirtualMachine): readonly stri
       ...rules.flatMap(({ check }) => check(node) ?? []),
       ...oversubscribedLinks(view, demand.networkReservations ?? [], node),
     ]
+
     return spec.volumeLocality === 'Required' ? [...broken, ...remoteDisks(state, vm)] : broken
   } catch (error) {
     if (error instanceof KeelsonError) return [error.message]
@@ -172,6 +185,7 @@ function remoteDisks(state: StateView, { status }: VirtualMachine): string[] {
     const here = replicas.some(
       ({ node, phase, role }) => node === status.node && role === 'Diskful' && phase !== 'Failed',
     )
+
     return here ? [] : `volume "${volume}" has no data on ${status.node}`
   })
 }

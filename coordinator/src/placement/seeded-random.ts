@@ -11,11 +11,13 @@ export interface SeededRandom {
 /** Generates numbers by mixing the bits of a counter. */
 export function createSeededRandom(seed: number): SeededRandom {
   let counter = seed >>> 0
+
   const next = () => {
     counter = (counter + 0x9e3779b9) >>> 0
     let mixed = Math.imul(counter ^ (counter >>> 16), 0x85ebca6b)
     mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35)
     return ((mixed ^ (mixed >>> 16)) >>> 0) / 2 ** 32
   }
+
   return { next, below: (limit) => Math.floor(next() * limit) }
 }

@@ -19,8 +19,10 @@ function sceneOf(
   changes: Readonly<Record<string, NodeOverrides>> = {},
 ): PlacementFixture {
   const scene = createPlacementFixture()
-  for (const [name = '', rack = ''] of nodes.split(' ').map((word) => word.split(':')))
+  for (const [name = '', rack = ''] of nodes.split(' ').map((word) => word.split(':'))) {
     scene.node(name, rack, changes[name])
+  }
+
   return scene
 }
 
@@ -84,6 +86,7 @@ describe('the host of a tie-breaker', () => {
     ['is none if none is wanted', ALL, 'a1 b1', '', { tieBreakerMode: 'Never' }],
     ['is none if no host is left', 'a1:a b1:b', 'a1 b1', '', {}],
   ]
+
   it.each(cases)('%s', (_name, hosts, copies, wanted, demand, changes) => {
     const scene = sceneOf(hosts, changes)
     const nodes = copies.split(' ')
@@ -109,22 +112,27 @@ describe('the host of a tie-breaker', () => {
       c1: zone('x'),
       d1: zone('z'),
     })
+
     const replicaRules: VolumeDemand['replicaRules'] = [
       { failureDomain: 'zone', mode: 'Different', maximumPerDomain: 1 },
     ]
+
     const demand = volumeDemand({ replicas: 2, replicaRules })
     expect(placeTiebreaker(scene.state, { uid: 'u' }, demand, ['a1', 'b1'])).toBe('d1')
   })
 
   it('is the one with the fewest volumes, and by seed one of equals', () => {
     const scene = sceneOf('a1:a b1:b c1:c d1:d e1:e')
+
     const among = () => {
       const demand = volumeDemand({ replicas: 2 })
       const some = Array.from({ length: 60 }, (_, seed) =>
         placeTiebreaker(scene.state, { uid: `uid ${seed}` }, demand, ['a1', 'b1']),
       )
+
       return [...new Set(some)].sort().join(' ')
     }
+
     expect(among()).toBe('c1 d1 e1')
     scene.volume('v1', 1, ['c1'])
     expect(among()).toBe('d1 e1')
@@ -135,15 +143,20 @@ describe('the host of a tie-breaker', () => {
     const newVolumes = Array.from({ length: 3 }, () =>
       volumeDemand({ replicas: 2, rules: { nodes: ['a1', 'b1', 'c1', 'd1', 'e1'] } }),
     )
+
     const names = newVolumes.map((_, index) => `data${index}`)
     const subject = { name: 'vm', uid: 'vm' }
     const demand = vmDemand({ newVolumes })
     const { tiebreakers, volumes } = placeVm(state, subject, demand, names, {
       explain: false,
     })
+
     expect(tiebreakers).toHaveLength(3)
-    for (const [index, node] of tiebreakers.entries())
+
+    for (const [index, node] of tiebreakers.entries()) {
       expect(volumes[index]!.map((one) => one.node)).not.toContain(node)
+    }
+
     expect(new Set(tiebreakers).size).toBeGreaterThan(1)
   })
 
@@ -170,6 +183,7 @@ describe('the report', () => {
     ],
     ['says nothing if none is wanted', { tieBreakerMode: 'Never' }, /^2 × 10 GiB on \S+, \S+$/],
   ]
+
   it.each(cases)('%s', (_name, demand, remark) => {
     const scene = sceneOf(ALL)
     expect(place(scene, demand).report.summary).toMatch(remark)
@@ -198,6 +212,7 @@ function make(scene: PlacementFixture, { places, tieBreaker }: VolumePlacement):
     10,
     places.map(({ node }) => node),
   )
+
   const volume = scene.state.volumes.get('data')!
   const [copy] = volume.status.replicas
   const witness: Replica = { ...copy!, node: tieBreaker, pool: '', role: 'TieBreaker' }
@@ -215,14 +230,18 @@ describe('a volume with a tie-breaker', () => {
         const nodes = sizes.flatMap((size, rack) =>
           Array.from({ length: size }, (_, index) => `h${rack}${index}:r${rack}`),
         )
+
         const scene = sceneOf(nodes.join(' '))
         const placement = place(scene, { replicas }, seed)
         expect(placement.tieBreaker).not.toBe('')
         make(scene, placement)
+
         const view = fleetView(scene.state)
-        for (const label of [RACK_LABEL, ''])
-          for (const { breaks } of verifyLoss(view.fleet, placedRules(view), label).checks)
+        for (const label of [RACK_LABEL, '']) {
+          for (const { breaks } of verifyLoss(view.fleet, placedRules(view), label).checks) {
             expect(breaks).toEqual([])
+          }
+        }
       }),
       { numRuns: 60, seed: 7 },
     )

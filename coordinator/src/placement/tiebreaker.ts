@@ -41,8 +41,10 @@ export function createTiebreakerChooser(view: FleetView): TiebreakerChooser {
     choose(demand, seed, nodes) {
       const request = compileTiebreaker(view, demand)
       if (!request || !nodes.every((host) => knowsVotes(view, host))) return UNWANTED
+
       const host = bestNode(view, request, seed, nodes, chosen)
       if (host < 0) return MISSING
+
       const node = view.fleet.nodes[host]!.name
       chosen.set(node, (chosen.get(node) ?? 0) + 1)
       return { node, remark: remarkOf(view, request, nodes, host) }
@@ -80,15 +82,18 @@ export function betterTiebreaker(state: StateView, volume: Volume): string {
   const vote = staying.find(({ role }) => role === 'TieBreaker')
   const copies = staying.filter(isDiskful)
   if (!vote) return ''
+
   const view = fleetView(state)
   const demand = { ...demandOfVolume(volume), replicas: copies.length }
   const request = compileTiebreaker(view, demand)
   const nodes = copies.map(({ node }) => view.fleet.nodeRow(node))
   const now = view.fleet.nodeRow(vote.node)
   if (!request || now < 0 || !nodes.every((node) => knowsVotes(view, node))) return ''
+
   const crowdingOf = (node: number) =>
     request.spread.reduce((sum, rule) => sum + crowding(rule, nodes, node), 0)
   if (crowdingOf(now) === 0) return ''
+
   const others = staying.filter((one) => !isDiskful(one) && one !== vote)
   const taken = new Set(others.map(({ node }) => view.fleet.nodeRow(node)))
   const open = request.mask.open.map((isOpen, node) => (taken.has(node) ? 0 : isOpen))
@@ -120,17 +125,22 @@ function bestNode(
     const node = (seed + step) % nodeCount
     if (mask.open[node] === 0 || nodes.includes(node)) continue
     if (takesMajority(request, nodes, node)) continue
+
     const domains = spread.reduce((sum, rule) => sum + crowding(rule, nodes, node), 0)
     if (least && domains > least[0]) continue
+
     const disliked = dislikes(node) ? 1 : 0
     if (domains + disliked === 0) flawless++
+
     const { name } = fleet.nodes[node]!
     const volumes = state.nodeIndex.volumesOn(name).size + (chosen.get(name) ?? 0)
     const flaws: Flaws = [domains, disliked, volumes]
     if (least && !isLess(flaws, least)) continue
+
     best = node
     least = flaws
   }
+
   return best
 }
 
@@ -152,7 +162,10 @@ function takesMajority(
 /** How many of the nodes share the domain of `host`. */
 function countIn(domains: Int32Array, nodes: readonly number[], node: number): number {
   let count = 0
-  for (const other of nodes) if (domains[other] === domains[node]) count++
+  for (const other of nodes) {
+    if (domains[other] === domains[node]) count++
+  }
+
   return count
 }
 
@@ -185,8 +198,10 @@ function remarkOf(
     const left = nodes.length - countIn(domains, nodes, node)
     return mode !== 'Same' && domains[node]! >= 0 && !isMajority(left, nodes.length + 1)
   })
+
   const alone = `tie-breaker on ${name}`
   if (!risky) return alone
+
   const short = shortLabel(risky.label)
   const value = labels[risky.label]
   const domain = value === undefined ? `the nodes without a ${short}` : `${short} ${value}`

@@ -51,6 +51,7 @@ export function brokenVolumeRules(state: StateView, volume: Volume): readonly Br
   const copies = volume.status.replicas.filter(
     (replica) => isDiskful(replica) && replica.phase !== 'Deleting',
   )
+
   try {
     const demand = demandOfVolume(volume)
     const { moving, standing } = volumeRules(view, volume.meta, demand)
@@ -60,6 +61,7 @@ export function brokenVolumeRules(state: StateView, volume: Volume): readonly Br
       const why = row < 0 ? undefined : rules.flatMap(({ check }) => check(row) ?? [])[0]
       return why === undefined ? [] : [{ why: `its replica on ${node}: ${why}`, nodes: [node] }]
     })
+
     const nodes = copies.map(({ node }) => node)
     const spread = withClass(view, demand).replicaRules
     return [...misplaced, ...spread.flatMap((rule) => brokenSpread(view, rule, nodes) ?? [])]
@@ -85,6 +87,7 @@ export function brokenTenantRule(state: StateView, { meta, status }: Volume): st
     const why = row < 0 ? undefined : isolation?.check(row)
     if (why) return why
   }
+
   return undefined
 }
 
@@ -96,26 +99,32 @@ function brokenSpread(
 ): BrokenRule | undefined {
   const { failureDomain, maximumPerDomain, mode } = rule
   if (mode === 'PreferDifferent' || failureDomain === '' || nodes.length < 2) return undefined
+
   const { domains } = domainRule(view, rule, true)
   const inside = new Map<number, string[]>()
   for (const node of nodes) {
     const domain = domains[view.fleet.nodeRow(node)] ?? -1
     inside.set(domain, [...(inside.get(domain) ?? []), node])
   }
+
   const short = shortLabel(failureDomain)
   const nameOf = ([node]: readonly string[]) =>
     view.state.nodes.get(node!)?.meta.labels[failureDomain] ?? 'unknown'
+
   const groups = [...inside.values()].sort((a, b) => b.length - a.length)
   const [most = [], ...others] = groups
   if (mode === 'Same') {
     if (others.length === 0) return undefined
+
     const names = groups.map(nameOf).join(' and ')
     return {
       why: `its replicas are in ${short} ${names}, but must share one`,
       nodes: others.flat(),
     }
   }
+
   if (most.length <= maximumPerDomain) return undefined
+
   const why = `${most.length} of its ${nodes.length} replicas are in ${short} ${nameOf(most)}`
   return { why: `${why}, at most ${maximumPerDomain} allowed`, nodes: most }
 }

@@ -46,6 +46,7 @@ export function vmWarnings(
     return volumeWarnings(state, newVolumes[index]!, volume, nodes)
   })
   if (labels.length === 0 || placement.node === '') return volumes
+
   const after = withVm(view, subject, demand, newVolumes, placement)
   return [...volumes, ...labels.flatMap((label) => newlyBroken(view, after, label))]
 }
@@ -68,6 +69,7 @@ function withVm(
   const vm = compileVm(view, subject, demand, newVolumes)
   const fleet = view.fleet.clone()
   withoutVm(fleet, name)
+
   const choice: PlacementChoice = {
     node: fleet.nodeRow(node),
     standby: fleet.nodeRow(standbyNode),
@@ -76,9 +78,12 @@ function withVm(
     ),
     cost: 0,
   }
+
   applyChoice(fleet, vm.request, choice)
+
   const placed = fleet.vms.get(name)!
   fleet.putVm({ ...placed, volumes: [...demand.volumes, ...newVolumes] })
+
   const rules = placedRules(view)
   const own: VmRules = {
     nodes: vm.request.nodes,
@@ -86,6 +91,7 @@ function withVm(
     standby: standbyMode(view, demand, vm.volumes, 'Warn'),
     priority: 0,
   }
+
   return {
     fleet,
     rules: { ...rules, vm: (other) => (other === name ? own : rules.vm(other)) },
@@ -106,11 +112,13 @@ function newlyBroken(view: FleetView, { fleet, node, rules }: World, label: stri
   return judged.flatMap((index) => {
     const verdict = evaluateLoss(fleet, rules, combinedDomainLoss(after, [after.list[index]!]))
     if (verdict.holds) return []
+
     const held = evaluateLoss(
       view.fleet,
       rules,
       combinedDomainLoss(before, [before.list[index]!]),
     ).holds
+
     return held ? [verdict.summary] : []
   })
 }

@@ -41,8 +41,10 @@ export async function writeAdminContext(
   const { options, clock, rng, log } = deps
   const { cliContext } = options
   if (cliContext === '') return
+
   const { admission, pipeline } = term
   await listener.keyring.refresh(pipeline)
+
   let token = await readContextToken(cliContext)
   try {
     if (token !== undefined) authenticate(term, clock, token)
@@ -50,6 +52,7 @@ export async function writeAdminContext(
     log.warn({ path: cliContext }, 'the CLI context has a token of another cluster; replacing it')
     token = undefined
   }
+
   if (token === undefined) {
     const issued = deriveAdminToken(pipeline.state.authority.get('ca')!, createUserToken(rng).id)
     await pipeline.submit(
@@ -61,6 +64,7 @@ export async function writeAdminContext(
     )
     token = issued.text
   }
+
   await writeContext(cliContext, contextOf(token, deps, listener))
 }
 
@@ -74,13 +78,16 @@ export async function writeAdminContextAsStandby(
   const { clock, log, options } = deps
   // Without --servers, the context would name only this standby.
   if (options.cliContext === '' || options.servers.length === 0) return
+
   const standby = new AbortController()
   const end = () => standby.abort()
   leading.then(end, end)
+
   try {
     for (;;) {
       await sleep(clock, STANDBY_INTERVAL_MS, standby.signal)
       if ((await readContextToken(options.cliContext)) !== undefined) return
+
       const state = recall()?.pipeline.state
       const token = state && findDerivedToken(state)
       if (token) return await createContext(options.cliContext, contextOf(token, deps, listener))
@@ -96,10 +103,12 @@ export async function syncContextCaBundle(
   { log, options: { cliContext } }: CoordinatorDeps,
 ): Promise<void> {
   if (cliContext === '') return
+
   const update = ({ bundlePem }: LoadedCas) =>
     updateContextAuthority(cliContext, bundlePem).catch((err) =>
       log.warn({ err }, 'cannot update the CA certificates in the CLI context'),
     )
+
   keyring.onNewBundle(update)
   const { next, rotated } = keyring.current().record
   if (next ?? rotated) await update(keyring.current())

@@ -16,19 +16,24 @@ const OFTEN = { interval: 0 }
 it('refuses a flood, and still serves users, nodes and probes from its address', async () => {
   const site = createCoordinatorTestbed()
   onTestFinished(site.remove)
+
   const flags = ['--anonymous-rate-limit', '1', '--cli-context', site.contextFile]
   const coordinator = await site.start('a', ...flags)
   onTestFinished(() => coordinator.stop())
+
   const { admin, ca } = await site.readContext()
   const server = `127.0.0.1:${coordinator.port}`
   const channel = createChannel({ servers: [server], authorityPem: ca })
   onTestFinished(() => channel.close())
+
   const post = (method: string, body = {}, token = '', localAddress = '127.0.0.1') => {
     const headers = token ? { authorization: `Bearer ${token}` } : {}
     return send(`https://${server}/keelson.v1.${method}`, { ca, headers, localAddress }, body)
   }
+
   const statusOf = async (...args: Parameters<typeof post>) =>
     (await post(...args)).resume().statusCode
+
   const exhaust = (...args: Parameters<typeof post>) =>
     expect.poll(() => statusOf(...args), OFTEN).toBe(429)
 
@@ -44,6 +49,7 @@ it('refuses a flood, and still serves users, nodes and probes from its address',
   await exhaust('NodeService/WatchNodes')
   expect(await callUnary(channel, HealthService.check, { service: '' })).toEqual({ status: 1 })
   await exhaust('NodeService/ListNodes', {}, 'wrong')
+
   const created = await json(await post('ClusterService/CreateJoinToken', {}, admin))
   const request = {
     joinToken: (created as { token: string }).token,
@@ -52,7 +58,9 @@ it('refuses a flood, and still serves users, nodes and probes from its address',
     labels: {},
     machineKey: 'k'.repeat(32),
   }
+
   await exhaust('NodeService/ListNodes')
+
   const { certificatePem } = await callUnary(channel, EnrollmentServiceService.enroll, request)
   expect(certificatePem).toContain('BEGIN CERTIFICATE')
 })

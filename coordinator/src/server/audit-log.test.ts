@@ -11,6 +11,7 @@ const CLIENT = '127.0.0.9'
 it('records the real client of forwarded calls, and keeps entries at a leader change', async () => {
   const site = createCoordinatorTestbed()
   onTestFinished(site.remove)
+
   await using etcd = await startEtcd()
   const [first, second] = [await freePort(), await freePort()]
   const flags = ['--store', `etcd://${etcd.endpoint}/audit`, '--listen']
@@ -21,28 +22,37 @@ it('records the real client of forwarded calls, and keeps entries at a leader ch
     '--cli-context',
     site.contextFile,
   )
+
   const { admin, ca } = await site.readContext()
   const next = site.start('b', ...flags, `127.0.0.1:${second}`)
+
   async function call(port: number, method: string, body: object, token = admin): Promise<unknown> {
     const headers = {
       ...(token && { authorization: `Bearer ${token}` }),
       'keelson-client': `192.0.2.66 ${'0'.repeat(64)}`,
       'x-forwarded-for': '192.0.2.66',
     }
+
     const url = `https://127.0.0.1:${port}/keelson.v1.${method}`
     return json(await send(url, { ca, headers, localAddress: CLIENT }, body))
   }
+
   await expect.poll(() => call(second, 'ClusterService/GetIdentity', {})).toHaveProperty('user')
 
   await call(first, 'TenantService/CreateTenant', { name: 'direct', spec: { quota: {} } })
   await call(second, 'TenantService/CreateTenant', { name: 'forwarded', spec: { quota: {} } })
+
   const tokenId = admin.split('.')[1]
   await call(second, 'NodeService/ListNodes', {}, `kut.${tokenId}.${'0'.repeat(64)}`)
   await call(second, 'ClusterService/SignIn', { token: admin }, '')
+
   const file = { sha256: hash('sha256', 'aaaa'), sizeBytes: 4, data: btoa('a') }
-  for (const offsetBytes of [0, 1, 2, 3])
+  for (const offsetBytes of [0, 1, 2, 3]) {
     await call(second, 'ImageService/UploadImageFile', { ...file, offsetBytes })
+  }
+
   await leader.stop()
+
   const successor = await next
   const listed = await call(second, 'AuditService/ListAuditEntries', { address: CLIENT })
   await successor.stop()

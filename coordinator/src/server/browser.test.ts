@@ -29,9 +29,11 @@ beforeAll(async () => {
     ipAddresses: [],
     validForMs: 3_600_000,
   })
+
   const [cert, key] = [join(site.path, 'cert.pem'), join(site.path, 'key.pem')]
   await writeFile(cert, certificatePem)
   await writeFile(key, privateKeyPem)
+
   const files = ['--console-cert', cert, '--console-key', key]
   coordinator = await site.start('alone', '--cli-context', site.contextFile, ...files)
   ;({ admin, ca } = await site.readContext())
@@ -46,6 +48,7 @@ afterAll(async () => {
 function openBrowser(port = coordinator.port) {
   const origin = `https://127.0.0.1:${port}`
   let cookie: string | undefined
+
   return async (
     path: string,
     body: object = {},
@@ -57,8 +60,10 @@ function openBrowser(port = coordinator.port) {
       { ca, headers: { origin, ...kept, ...headers } },
       body,
     )
+
     const [set] = response.headers['set-cookie'] ?? []
     if (set !== undefined) cookie = set.split(';')[0]
+
     const said = await text(response)
     return { status: response.statusCode, set, answer: JSON.parse(said || '{}') }
   }
@@ -73,15 +78,19 @@ describe('signing in', () => {
   it('works once with a code, and gives a cookie that only this page can use', async () => {
     const ask = openBrowser()
     expect(await ask(`${CLUSTER}/GetIdentity`)).toMatchObject({ status: 401 })
+
     const code = await codeFor(admin)
     const entered = await ask(`${CLUSTER}/SignIn`, { code })
     expect(entered).toMatchObject({ status: 200, answer: { expiresAt: expect.any(String) } })
     expect(entered.set).toMatch(/^__Host-keelson-\w{8}=kut\..*; HttpOnly; Secure; SameSite=Strict$/)
+
     const { answer } = await ask(`${CLUSTER}/GetIdentity`)
     expect(answer).toMatchObject({ user: 'admin', role: 'ROLE_ADMIN' })
     expect(answer.methods).toEqual(expect.arrayContaining(['DrainNode', 'ListVolumes']))
+
     const other = await ask(`${CLUSTER}/GetIdentity`, {}, { origin: 'https://elsewhere.test' })
     expect(other).toMatchObject({ status: 403 })
+
     const again = await openBrowser()(`${CLUSTER}/SignIn`, { code })
     expect(again.answer.message).toMatch(/^the sign-in link has expired/)
   })
@@ -92,6 +101,7 @@ describe('signing in', () => {
     const made = await openBrowser()(`${CLUSTER}/CreateUserToken`, wanted, headers)
     const ask = openBrowser()
     await ask(`${CLUSTER}/SignIn`, { token: made.answer.token })
+
     const { answer } = await ask(`${CLUSTER}/GetIdentity`)
     expect(answer).toMatchObject({ user: 'eve', role: 'ROLE_VIEWER' })
     expect(answer.methods).not.toContain('DrainNode')
@@ -110,6 +120,7 @@ describe('signing in', () => {
 describe('access through a token', () => {
   const callAs = (token: string, method: string, body: object = {}) =>
     openBrowser()(`${CLUSTER}/${method}`, body, { authorization: `Bearer ${token}` })
+
   const createToken = async (validForSeconds = 0) =>
     (await callAs(admin, 'CreateUserToken', { user: 'kim', role: 'viewer', validForSeconds }))
       .answer
@@ -118,6 +129,7 @@ describe('access through a token', () => {
     const { token, userToken } = await createToken()
     const ask = openBrowser()
     await ask(`${CLUSTER}/SignIn`, { token })
+
     const code = await codeFor(token)
     const url = `https://127.0.0.1:${coordinator.port}/keelson.v1.VolumeService/WatchVolumes`
     const idle = await send(url, { ca, headers: { authorization: `Bearer ${token}` } }, {})
@@ -133,6 +145,7 @@ describe('access through a token', () => {
     const ask = openBrowser()
     const { answer, set } = await ask(`${CLUSTER}/SignIn`, { token })
     expect(answer.expiresAt).toBe(userToken.expiresAt)
+
     const session = /=(kut[^;]*)/.exec(set!)![1]
     expect(await ask(`${CLUSTER}/SignIn`, { token: session })).toMatchObject({ status: 403 })
     expect(await ask(`${CLUSTER}/CreateSignInCode`)).toMatchObject({ status: 403 })
@@ -144,12 +157,15 @@ describe('access through a token', () => {
     while (codes.length < 32) codes.push(await codeFor(token))
     expect((await callAs(token, 'CreateSignInCode')).answer.message).toContain('32 unused')
     expect(await callAs(admin, 'CreateSignInCode')).toMatchObject({ status: 200 })
+
     const first = openBrowser()
     await first(`${CLUSTER}/SignIn`, { token })
     for (const code of codes) await openBrowser()(`${CLUSTER}/SignIn`, { code })
     expect(await first(`${CLUSTER}/GetIdentity`)).toMatchObject({ status: 401 })
+
     const tokens: { parentId?: string }[] = (await callAs(admin, 'ListUserTokens')).answer
       .userTokens
+
     expect(tokens.filter(({ parentId }) => parentId === userToken.id)).toHaveLength(32)
   })
 })
@@ -162,12 +178,14 @@ it('says which kinds have changed, and begins with where it stands', async () =>
   const next = async () => JSON.parse((await lines.next()).value ?? '').result
   const first = await next()
   expect(first.kinds).toBeUndefined()
+
   const storageClass = { name: 'fast', spec: { replicas: 2 } }
   await send(
     `${origin}/keelson.v1.StorageClassService/CreateStorageClass`,
     { ca, headers },
     storageClass,
   )
+
   const { kinds, resourceVersion } = await next()
   expect(kinds).toEqual(expect.arrayContaining(['class', 'event']))
   expect(Number(resourceVersion)).toBeGreaterThan(Number(first.resourceVersion))
@@ -183,8 +201,10 @@ it('shows the certificate for browsers to who comes by its name, and nobody else
         socket.destroy()
         resolve(issuer.CN?.toString())
       })
+
       socket.on('error', reject)
     })
+
   expect(await issuerFor(CONSOLE)).toBe('Others')
   expect(await issuerFor('localhost')).toMatch(/^Keelson /)
   expect(await issuerFor()).toMatch(/^Keelson /)
@@ -195,6 +215,7 @@ it('refuses a certificate for a name that hosts use', async () => {
     `--console-${one}`,
     join(site.path, `${one}.pem`),
   ])
+
   const started = site.start('wrong', ...files, '--advertise', CONSOLE)
   await expect(started).rejects.toThrow(`the console certificate covers ${CONSOLE}`)
 })
@@ -206,7 +227,9 @@ it('any of several coordinators answers a page, by asking the one that leads', a
   const context = ['--cli-context', site.contextFile]
   const leader = await site.start('first', ...store, ...context, '--listen', `127.0.0.1:${first}`)
   const own = { admin, ca }
+
   ;({ admin, ca } = await site.readContext())
+
   const next = site.start('second', ...store, '--listen', `127.0.0.1:${second}`)
   const ask = openBrowser(second)
   const enter = () =>
@@ -214,11 +237,15 @@ it('any of several coordinators answers a page, by asking the one that leads', a
       ({ status }) => status,
       () => 0,
     )
+
   await expect.poll(enter).toBe(200)
+
   const { answer } = await ask(`${CLUSTER}/GetClusterStatus`)
   expect(answer.status.leader).toBe(`127.0.0.1:${first}`)
   await leader.stop()
+
   const leading = await next
+
   // The page stays signed in: its token is in the store that both share.
   const status = await ask(`${CLUSTER}/GetClusterStatus`)
   expect(status.answer.status.leader).toBe(`127.0.0.1:${second}`)

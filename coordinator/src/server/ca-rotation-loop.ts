@@ -33,12 +33,16 @@ export function startCaRotationLoop(
     async pass() {
       const known = term() ?? recall()
       if (!known) return
+
       const { admission, isRecalled, pipeline } = known
       const authorities = await keyring.refresh(pipeline)
       if (isRecalled) return
+
       nodeSessions.notify(pipeline.state, authorities)
-      if (canReissue(pipeline.state))
+
+      if (canReissue(pipeline.state)) {
         await pipeline.submit(admission.plain('ReissueCertificates', 'controller/authority', {}))
+      }
     },
     onError: (err) => log.warn({ err }, 'cannot follow the CA rotation; retrying'),
   })

@@ -52,11 +52,13 @@ export function startCatalogDownloads(
     async pass(signal) {
       const term = leaderTerm()
       if (!term) return
+
       const { state } = term.pipeline
       const [image] = queued(state.table('image')).toSorted(
         (a, b) => a.meta.createdAt - b.meta.createdAt,
       )
       if (!image) return
+
       const files = uploads.of(fileOwnerOf(state, image.meta.tenant))
       const download = { term, image, files, signal }
       try {
@@ -95,19 +97,28 @@ async function fetchImage(download: Download): Promise<void> {
     if (state.table('image').get(name)?.meta.uid !== uid) fail('the image was deleted')
     if (sizeBytes === 0) fail(`${url} is served without a Content-Length`)
     if (tenant && offsetBytes === 0) refuseOverQuota(state, tenant, 'storageBytes', sizeBytes)
+
     hash.update(data)
+
     // The last chunk completes the file, so it is written only after the verification.
-    if (offsetBytes + data.length === sizeBytes && hash.digest('hex') !== expected)
+    if (offsetBytes + data.length === sizeBytes && hash.digest('hex') !== expected) {
       fail(`checksum mismatch: ${url} does not match ${entry.checksumFile}`)
+    }
+
     const { sha256 } = await files.writeById(uploadIdOf(image), { data, offsetBytes, sizeBytes })
     if (sha256) return record(download, { phase: 'Downloaded', sha256, fileBytes: sizeBytes })
+
     offsetBytes += data.length
+
     const percent = 10 * Math.floor((10 * offsetBytes) / sizeBytes)
     if (percent === reportedPercent) continue
+
     reportedPercent = percent
+
     const message = `downloading ${formatSize(sizeBytes)}: ${percent} %`
     await record(download, { phase: 'Pending', message })
   }
+
   fail(`${url} is empty or incomplete`)
 }
 
@@ -117,6 +128,7 @@ async function fetchChecksum(url: string, file: string, signal: AbortSignal): Pr
     list += data.toString()
     if (list.length > MAX_LIST_BYTES) fail(`${url} is too large for a checksum list`)
   }
+
   return findChecksum(list, file) ?? fail(`${url} has no checksum for ${file}`)
 }
 
@@ -137,13 +149,16 @@ async function* chunksOf(
       parts.push(part)
       bufferedBytes += part.length
       if (bufferedBytes < CHUNK_BYTES) continue
+
       bufferedBytes = 0
       yield { data: Buffer.concat(parts.splice(0)), sizeBytes }
     }
+
     if (parts.length > 0) yield { data: Buffer.concat(parts), sizeBytes }
   } catch (error) {
     if (error instanceof KeelsonError) throw error
     if (stalled.signal.aborted) fail(`${url} has sent nothing for ${STALL_MS / 1_000} s`)
+
     fail(`${url} cannot be read: ${(error as Error).message}`)
   } finally {
     clearTimeout(timer)

@@ -61,9 +61,11 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
     onServing: (serving) => front?.health.set(serving),
     onOutdated: outdated.resolve,
   })
+
   try {
     const state = await firstState(starting, recall, clock)
     deps.onLoaded?.()
+
     const opened = await openEndpoints(
       deps,
       state,
@@ -78,17 +80,22 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
         term: () => (terms?.isLeading() ? terms.current() : undefined),
       },
     )
+
     front = opened
     await writeAdminContextAsStandby(recall, starting, deps, opened)
+
     const started = await starting
     terms = started
     opened.health.set(started.isLeading())
     opened.noteStart(clock.now() - (turnAt() ?? deps.startedAt))
+
     const written = runInTerm(started, clock, (term) => writeAdminContext(term, deps, opened))
+
     // If the first term ends too early, this coordinator may stay a standby.
     const recallAsStandby: LastKnownTerm = () => (started.isLeading() ? undefined : recall())
     await writeAdminContextAsStandby(recallAsStandby, written, deps, opened)
     await written
+
     const handover = address ? startLeaderHandover(deps, started, address) : undefined
     return {
       port: opened.port,
@@ -122,7 +129,9 @@ async function firstState(
   for (;;) {
     const state = recall()?.pipeline.state
     if (state?.authority.has('ca')) return state
-    if (await Promise.race([isStarted, sleep(clock, RECALL_INTERVAL_MS).then(() => false)]))
+
+    if (await Promise.race([isStarted, sleep(clock, RECALL_INTERVAL_MS).then(() => false)])) {
       return runInTerm(await starting, clock, ({ pipeline }) => pipeline.state)
+    }
   }
 }

@@ -7,7 +7,6 @@ import type { StartedPort } from '@keelson/shared/port'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import type { DataDirectory, RunOptions } from '../config/index.ts'
 
-/** The dependencies of a coordinator. */
 export interface CoordinatorDeps {
   readonly options: RunOptions
   readonly data: DataDirectory

@@ -79,12 +79,14 @@ export async function openEndpoints(
   const keys = state.authority.get('ca')
   assert(clusterId && keys, 'a term has a cluster and its authority')
   await checkOwner(data, clusterId)
+
   const keyring = await openKeyring(keys, { clock, rng })
   const caExpiresAt = () => keyring.current().expiresAt
   const clientTrust = createClientTrust()
   const nodeSessions = createNodeSessions()
   const identity = await serverIdentity(keyring, options, deps)
   await syncContextCaBundle(keyring, deps)
+
   const trust = { certificates: identity.source, clientTrust, keyring }
   let among: PeerTasks | undefined
   let coordinators: readonly string[] = []
@@ -102,6 +104,7 @@ export async function openEndpoints(
         : { address, authorityPem: keyring.current().bundlePem }
     },
   })
+
   let startMs = 0
   let address = ''
   const uploads = openUploads(join(data.path, 'images'))
@@ -129,8 +132,10 @@ export async function openEndpoints(
     startMs: () => startMs,
     address: () => address,
   })
+
   const port = await server.listen()
   address = advertisedAddress(options, port)
+
   const metrics = await offerMetrics(deps, {
     ...source,
     authorityExpiresAt: caExpiresAt,
@@ -139,6 +144,7 @@ export async function openEndpoints(
     onRefused: server.auditRefusal,
     authenticate: (token) => authenticateClusterWide(termFor(acceptsLastKnown), clock, token),
   })
+
   among = startPeerTasks(deps, {
     address,
     keyring,
@@ -151,12 +157,14 @@ export async function openEndpoints(
     behindMs: server.behindMs,
     isLeading: () => source.term() !== undefined,
   })
+
   const registration =
     register &&
     startRegistration(deps, register, (addresses) => {
       coordinators = addresses
       nodeSessions.announce(addresses)
     })
+
   const downloads = startCatalogDownloads(deps, uploads, source.term)
   const notifications = startNotifications(deps, source.term, caExpiresAt)
   const authorityLoop = startCaRotationLoop(deps, {
@@ -165,6 +173,7 @@ export async function openEndpoints(
     recall,
     term: source.term,
   })
+
   return {
     keyring,
     health,
@@ -192,12 +201,14 @@ async function offerMetrics(
     Pick<MetricsServerOptions, 'authenticate' | 'certificate' | 'onRefused'>,
 ): Promise<MetricsServer | undefined> {
   if (options.metricsListen === '') return undefined
+
   const server = await serveMetrics({
     ...source,
     listen: options.metricsListen,
     render: () => renderMetrics({ ...source, version }),
     onError: (err) => log.warn({ err }, 'the metrics cannot be read'),
   })
+
   log.info({ port: server.port }, 'serving metrics')
   return server
 }
@@ -205,9 +216,11 @@ async function offerMetrics(
 /** The directory belongs to one cluster for good. */
 async function checkOwner(data: DataDirectory, clusterId: string): Promise<void> {
   if (data.clusterId === undefined) return data.remember(clusterId)
-  if (data.clusterId !== clusterId)
+
+  if (data.clusterId !== clusterId) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `${data.path} belongs to cluster ${data.clusterId}, its store to ${clusterId}`,
     )
+  }
 }

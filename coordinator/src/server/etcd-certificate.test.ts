@@ -23,6 +23,7 @@ it.each([{ address: '127.0.0.1' }, { address: '192.0.2.1', withLoopback: true }]
       ...inDays(-400),
       name: 'etcd',
     })
+
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
     const keyPem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
     const authorityPem = certificatePem + privateKeyPem
@@ -31,6 +32,7 @@ it.each([{ address: '127.0.0.1' }, { address: '192.0.2.1', withLoopback: true }]
       certificateFile: file('member.pem'),
       keyFile: file('member.key'),
     }
+
     await writeFile(file('ca.key'), authorityPem)
     await writeFile(tls.authorityFile, certificatePem)
     await writeFile(tls.keyFile, keyPem)
@@ -38,11 +40,14 @@ it.each([{ address: '127.0.0.1' }, { address: '192.0.2.1', withLoopback: true }]
       tls.certificateFile,
       await issueEtcdCertificate(authorityPem, { ...subject, keyPem }, inDays(-360)),
     )
+
     await using etcd = await startSecureEtcd(tls, tls)
+
     async function problem(): Promise<string | undefined> {
       const client = await createEtcdClient({ endpoints: [etcd.endpoint], tls })
       return (await readMembership(client).finally(client.close)).members[0]?.problem
     }
+
     const renew = (days: number): Promise<string> =>
       renewEtcdCertificate(directory.path, inDays(days))
 
@@ -50,6 +55,7 @@ it.each([{ address: '127.0.0.1' }, { address: '192.0.2.1', withLoopback: true }]
     expect(await renew(0)).toMatch(/^renewed/)
     await expect.poll(problem).toBe('')
     expect(await renew(200)).toMatch(/is valid until/)
+
     // The clock is wrong, and is then corrected.
     await expect(renew(-5_000)).rejects.toThrow('the etcd CA is not valid')
     expect(await renew(1_000)).toMatch(/^renewed/)

@@ -22,18 +22,24 @@ export async function renewEtcdCertificate(
   const path = join(directory, 'member.pem')
   const current = await read(path)
   const now = options.clock.now()
-  if (now >= validityOf(current).notBefore && now < renewalTime(current))
+  if (now >= validityOf(current).notBefore && now < renewalTime(current)) {
     return `${path} is valid until ${expiryOf(current)}`
+  }
+
   const names = new X509Certificate(current).subjectAltName ?? ''
   const [, address, loopback] = /^IP Address:(\S+)(, IP Address:127\.0\.0\.1)?$/.exec(names) ?? []
-  if (address === undefined)
+  if (address === undefined) {
     throw new KeelsonError('FAILED_PRECONDITION', `${path} was not issued by Keelson`)
+  }
+
   const authorityPem = await read(join(directory, 'ca.key'))
   const { notAfter, notBefore } = validityOf(authorityPem)
-  if (now < notBefore || now > notAfter)
+  if (now < notBefore || now > notAfter) {
     throw new KeelsonError('FAILED_PRECONDITION', 'the etcd CA is not valid at this time', {
       details: [`it expires at ${expiryOf(authorityPem)}; check this server's clock`],
     })
+  }
+
   const subject = { address, keyPem: current, withLoopback: loopback !== undefined }
   const renewed = await issueEtcdCertificate(authorityPem, subject, options)
   await writeFileDurably(path, renewed, { mode: 0o644 })

@@ -25,10 +25,13 @@ it('the probe finds a coordinator that leads or stands by, and none where there 
     ipAddresses: [],
     validForMs: 60_000,
   }
+
   const pair = await issueServerCertificate(authority, request)
+
   const refuse = () => {
     throw new KeelsonError('UNAUTHENTICATED', 'nobody is known')
   }
+
   const server = createServer({
     listen: '127.0.0.1:0',
     certificates: createCertificateSource(authority.certificatePem, pair),
@@ -36,6 +39,7 @@ it('the probe finds a coordinator that leads or stands by, and none where there 
     log: { error: () => undefined },
     rng: systemRng,
   })
+
   const health = serveHealth(server)
   const port = await server.listen()
   expect(await probe(port)).toBe('0 ')

@@ -11,8 +11,10 @@ const REQUEST = Buffer.alloc(5)
 
 const end = (problem?: unknown) => {
   if (problem !== undefined) process.stderr.write(`no answer: ${String(problem)}\n`)
+
   process.exit(problem === undefined ? 0 : 1)
 }
+
 setTimeout(() => end(`nothing within ${TIMEOUT_MS} ms`), TIMEOUT_MS)
 
 // The process on this loopback port is the one to probe, so there is no identity to verify.
@@ -24,6 +26,7 @@ const call = session.request({
   'content-type': 'application/grpc',
   te: 'trailers',
 })
+
 call.on('error', end)
 call.on('trailers', ({ 'grpc-status': status }) => end(status === '0' ? undefined : status))
 call.resume().end(REQUEST)

@@ -12,12 +12,16 @@ const LOOK_MS = 10_000
  */
 export function tuneGarbageCollector(): { readonly loaded: () => void } {
   if (!process.versions.v8.startsWith('13.')) return { loaded: () => undefined }
+
   const grow = (percent: number) => setFlagsFromString(`--heap-growing-percent=${percent}`)
+
   const follow = () => {
     const percent = Math.round((100 * GROWTH_BYTES) / getHeapStatistics().used_heap_size)
     grow(Math.max(LEAST_PERCENT, Math.min(MOST_PERCENT, percent)))
   }
+
   setFlagsFromString('--external-memory-accounted-in-global-limit')
+
   // Little of what is loaded is garbage.
   grow(MOST_PERCENT)
   return {

@@ -34,11 +34,13 @@ export function startImageFileCopies(deps: ImageFileCopiesDeps): ReconcileLoop {
         servers: [address],
         certificates: await deps.certificates(),
       })
+
       try {
         return await copyFile(channel, file, uploads.of(owner), signal)
       } catch (err) {
         signal.throwIfAborted()
         if (warned.has(sha256) || EXPECTED.some((code) => isCode(err, code))) continue
+
         warned.add(sha256)
         log.warn({ address, sha256, err }, 'cannot copy an image file from another coordinator')
       } finally {
@@ -53,12 +55,15 @@ export function startImageFileCopies(deps: ImageFileCopiesDeps): ReconcileLoop {
     rng,
     periodMs: PERIOD_MS,
     async pass(signal) {
-      for (const owner of await uploads.owners())
+      for (const owner of await uploads.owners()) {
         await uploads
           .of(owner)
           .sweep(clock.now() - UNUSED_FILE_MS, checksumsInUse(deps.state(), owner))
-      for (const file of imageFiles(deps.state()))
+      }
+
+      for (const file of imageFiles(deps.state())) {
         if (!(await uploads.of(file.owner).has(file.sha256))) await copyFromAny(file, signal)
+      }
     },
   })
 }
@@ -74,6 +79,7 @@ async function copyFile(
     const piece = await callUnary(channel, CoordinatorServiceService.readUploadedFile, request, {
       signal,
     })
+
     sizeBytes = Number(piece.sizeBytes)
     offsetBytes = await target.write({
       sha256: file.sha256,

@@ -28,9 +28,11 @@ function recalledTerm(
 ): Term {
   const feed = createFeed(state.revision, 0)
   feed.end(noLeader())
+
   const refuse = (): never => {
     throw noLeader()
   }
+
   const refuseLater = async () => refuse()
   return {
     clock,

@@ -19,9 +19,11 @@ export function startLeaderHandover(
 
   async function pass(): Promise<void> {
     if (!terms.isLeading()) return
+
     const term = terms.current()
     const { state } = term.pipeline
     if (![...state.nodes.values()].some(({ status }) => status.maintenanceUntil)) return
+
     const { running } = await readControlPlane(term)
     const node = running.find((one) => one.address === address)?.node ?? ''
     const maintenanceUntil = state.nodes.get(node)?.status.maintenanceUntil
@@ -30,6 +32,7 @@ export function startLeaderHandover(
     if (!running.some((one) => one.revision > 0 && staysUp(state, one.node))) return
     if (attempts.maintenanceUntil !== maintenanceUntil) attempts = { maintenanceUntil, count: 0 }
     if (attempts.count++ >= MAX_ATTEMPTS) return
+
     log.info({ node }, 'handing leadership over for maintenance')
     terms.stepDown()
   }

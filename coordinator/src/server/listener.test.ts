@@ -14,6 +14,7 @@ const METHODS = Object.entries(api as Readonly<Record<string, unknown>>)
   .flatMap(([, service]) => Object.values(service as ServiceMethods))
   .map(({ path }) => path)
   .filter((path) => path.startsWith('/keelson.v1.'))
+
 /** The methods that a person calls to get a token. */
 const SINGLE_SIGN_ON = /\.OidcService\/(GetSignInOptions|(Begin|Finish)(Browser|Device)SignIn)$/
 
@@ -48,6 +49,7 @@ function post(
     ...(token !== undefined && { authorization: `Bearer ${token}` }),
     ...(more.recall !== undefined && { [LAST_KNOWN_HEADER]: more.recall }),
   }
+
   return send(`https://127.0.0.1:${port}${path}`, { ca, headers }, body)
 }
 
@@ -58,9 +60,12 @@ async function ask(path: string, body: object, token?: string) {
 
 it('every method of the contract is there, and needs a token unless it signs a user in', async () => {
   expect(METHODS.length).toBeGreaterThan(80)
+
   for (const path of METHODS) {
-    if (!SINGLE_SIGN_ON.test(path))
+    if (!SINGLE_SIGN_ON.test(path)) {
       expect(await ask(path, {}), path).toMatchObject({ status: 401, answer: { code: 16 } })
+    }
+
     const misspelt = await ask(path, { nonsense: 1 }, admin)
     expect(misspelt.answer.message, path).toMatch(/^in the body nonsense is not known/)
   }
@@ -69,8 +74,10 @@ it('every method of the contract is there, and needs a token unless it signs a u
 it('describes every method in its OpenAPI document', async () => {
   const { answer } = await ask('/openapi.json', {})
   expect(Object.keys(answer.paths).sort()).toEqual(METHODS.toSorted())
-  for (const [, name] of JSON.stringify(answer).matchAll(/#\/components\/schemas\/(\w+)/g))
+
+  for (const [, name] of JSON.stringify(answer).matchAll(/#\/components\/schemas\/(\w+)/g)) {
     expect(answer.components.schemas[name!], name).toBeDefined()
+  }
 })
 
 it('an admin changes things, a viewer reads them', async () => {
@@ -80,11 +87,13 @@ it('an admin changes things, a viewer reads them', async () => {
     { user: 'eve', role: 'viewer' },
     admin,
   )
+
   const viewer = token.answer.token
   const wanted = { name: 'fast', spec: { replicas: 2 } }
   const create = (by: string) => ask(`${classes}/CreateStorageClass`, wanted, by)
   expect(await create(viewer)).toMatchObject({ status: 403, answer: { code: 7 } })
   expect(await create(admin)).toMatchObject({ status: 200 })
+
   const listed = await ask(`${classes}/ListStorageClasses`, {}, viewer)
   expect(listed.answer.storageClasses).toMatchObject([{ meta: { name: 'fast' } }])
 
@@ -94,6 +103,7 @@ it('an admin changes things, a viewer reads them', async () => {
     lines.push(JSON.parse(line))
     if (lines.length === 2) break
   }
+
   watch.destroy()
   expect(lines).toMatchObject([
     { result: { type: 'WATCH_TYPE_ADDED', storageClass: { meta: { name: 'fast' } } } },
@@ -104,11 +114,14 @@ it('an admin changes things, a viewer reads them', async () => {
 it('the token of a tenant sees what the tenant owns, and is told of nothing else', async () => {
   const createTenant = () =>
     ask('/keelson.v1.TenantService/CreateTenant', { name: 'shop', spec: { quota: {} } }, admin)
+
   // The coordinator makes the root by itself when it begins.
   await expect.poll(async () => (await createTenant()).status).toBe(200)
+
   const limited = { user: 'lee', role: 'admin', tenant: 'shop' }
   const { answer } = await ask('/keelson.v1.ClusterService/CreateUserToken', limited, admin)
   expect(answer.userToken.tenant).toBe('shop')
+
   const path = '/keelson.v1.VolumeService/CreateVolume'
   const request = { name: 'cart', spec: { sizeBytes: 1024 ** 3, replicas: 1 } }
   const refused = await ask(path, request, answer.token)
@@ -120,9 +133,11 @@ it('the token of a tenant sees what the tenant owns, and is told of nothing else
     status: 403,
     answer: { code: 7 },
   })
+
   // The next tenant of that name is somebody else.
   await ask('/keelson.v1.TenantService/DeleteTenant', { name: 'shop' }, admin)
   await createTenant()
+
   const late = await ask('/keelson.v1.VolumeService/ListVolumes', {}, answer.token)
   expect(late).toMatchObject({ status: 401 })
 })
@@ -145,19 +160,23 @@ it('one that stands by says so, and tells what it last knew to who takes that', 
   const store = ['--store', `etcd://${etcd.endpoint}/http`]
   const leader = await start('leader', ...store, '--cli-context', contextFile)
   await readContext()
+
   const port = await freePort()
   const next = start('next', ...store, '--listen', `127.0.0.1:${port}`)
   const classes = '/keelson.v1.StorageClassService/ListStorageClasses'
   const ready = () => post('/readyz', {}, undefined, { port }).then(text, () => '')
   await expect.poll(ready).toBe('this coordinator is a standby, not the leader\n')
+
   const refused = await post(classes, {}, admin, { port })
   expect(refused.resume().statusCode).toBe(503)
+
   const recalled = await post(classes, {}, admin, { port, recall: '1' })
   expect(recalled.resume()).toMatchObject({
     statusCode: 200,
     headers: { [REVISION_HEADER]: expect.stringMatching(/^\d+$/) },
   })
   await leader.stop()
+
   const leading = await next
   expect(await ready()).toBe('ready\n')
   await leading.stop()

@@ -72,8 +72,10 @@ export function createTermSelector(
   return (header) => {
     try {
       const leading = terms()
-      if (leading === undefined)
+      if (leading === undefined) {
         throw new KeelsonError('UNAVAILABLE', 'this coordinator is a standby, not the leader')
+      }
+
       return leading.current()
     } catch (error) {
       const term = header?.(LAST_KNOWN_HEADER) === undefined ? undefined : recall()
@@ -95,8 +97,9 @@ interface ListenerTrust {
 /** A connection outlives its handshake, and a standby may not know of a retirement yet. */
 function refuseRetiredCa(der: Uint8Array, keyring: Keyring): void {
   const { record, trusted } = keyring.current()
-  if (record.rotated && !findIssuer(new X509Certificate(der), trusted))
+  if (record.rotated && !findIssuer(new X509Certificate(der), trusted)) {
     throw new KeelsonError('UNAUTHENTICATED', 'client certificate refused: its CA was retired')
+  }
 }
 
 interface AuditedServer extends Server {
@@ -114,24 +117,30 @@ export function createApiListener(
 ): AuditedServer {
   const term = (): Term | undefined => termIfAny(termFor)
   const recorder = options.auditDays > 0 ? createRecorder({ clock, log, term }) : undefined
+
   const onLimited = (tenant = ''): void => {
     const counts = term()?.rateLimited
     counts?.set(tenant, (counts.get(tenant) ?? 0) + 1)
   }
+
   const limit = createRateLimit(clock, options.tenantRateLimit, onLimited)
   const scheduler = createTenantScheduler(clock, options.tenantRateLimit, onLimited)
   const limitAddress = createAnonymousLimit(clock, options.anonymousRateLimit, onLimited)
   const limitAnonymous = (call: Pick<CallContext, 'header' | 'peer'>): void =>
     limitAddress(clientAddress(call, term()?.pipeline.state))
+
   const auditRefusal: AuditedServer['auditRefusal'] = (call, error) => {
     recorder?.failed(recorder.begin({ ...call, identity: { kind: 'anonymous' } }, {}), error)
+
     // An agent must learn why its certificate is refused, so that it can enroll again.
     if (call.header('authorization') !== undefined) limitAnonymous(call)
   }
+
   function vouchFor(peer: string): Record<string, string> {
     const state = termIfAny(termFor, acceptsLastKnown)?.pipeline.state
     return state ? forwardingHeaders(state, peer) : {}
   }
+
   const server = createServer({
     listen: options.listen,
     keepalive: SERVER_KEEPALIVE,
@@ -146,6 +155,7 @@ export function createApiListener(
       node(der) {
         refuseRetiredCa(der, keyring)
         if (isCoordinatorCertificate(der, web.clusterId, clock)) return { kind: 'coordinator' }
+
         // An agent goes on to the next coordinator at once if this one does not let it in.
         const { state } = termFor().pipeline
         return identityOf(der, web.clusterId, clock, (node) => certificateOwner(state, node))
@@ -168,6 +178,7 @@ export function createApiListener(
       forwardingHeaders: vouchFor,
     }),
   })
+
   const audited = withInterceptors(server, { limit, limitAnonymous, recorder, scheduler })
   return { ...withIdempotencyKeys(audited, () => termFor()), auditRefusal }
 }

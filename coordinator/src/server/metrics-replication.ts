@@ -43,6 +43,7 @@ export function startMetricsReplication(deps: MetricsReplicationDeps): Reconcile
     async pass(signal) {
       const addresses = await others()
       if (addresses.length === 0) return
+
       const certificates = await deps.certificates()
       for (const address of addresses) {
         const channel = createChannel({ servers: [address], certificates })
@@ -52,8 +53,10 @@ export function startMetricsReplication(deps: MetricsReplicationDeps): Reconcile
         } catch (error) {
           // An unreachable or older coordinator is not a metrics problem.
           if (isCode(error, 'UNAVAILABLE') || isCode(error, 'UNIMPLEMENTED')) continue
+
           const problem = errorChain(error)
           if (signal.aborted || problems.get(address) === problem) continue
+
           problems.set(address, problem)
           log.warn({ address, problem }, 'readings cannot be copied from there')
         } finally {

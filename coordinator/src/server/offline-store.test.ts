@@ -29,6 +29,7 @@ afterAll(async () => {
 
 const records = async (store: Store) =>
   (await readAll(store, '')).records.map(({ key, value }) => [key, value])
+
 const put = (store: Store, key: string, value = `value of ${key}`) =>
   store.commit({ guards: [], operations: [{ type: 'put', key, value }] })
 
@@ -36,13 +37,16 @@ it('leaves a cluster alone when a newer version has written the backup', async (
   const [dataDirectory, file] = [join(root, 'kept'), join(root, 'newer.backup')]
   const own = await openLmdbStore({ directory: join(dataDirectory, 'store') })
   await own.close()
+
   const newer = createMemoryStore()
   await put(newer, 'cluster/info', '{"v":99,"r":{}}')
   await writeBackup(newer, file, systemClock)
+
   const restoring = restoreClusterStore(
     { command: 'restore', dataDirectory, file },
     () => undefined,
   )
+
   await expect(restoring).rejects.toMatchObject({ reason: 'newer-records' })
   expect(await readdir(dataDirectory)).toEqual(['store'])
 })
@@ -59,6 +63,7 @@ it('makes watches list again after a restore, and after a second one of the same
     const store = await openLmdbStore({ directory: join(dataDirectory, 'store'), create: false })
     const feed = createFeed(store.revision, 10)
     feed.publish({ revision: seen + 1, changes: [] })
+
     const resumed = feed.follow(seen, new AbortController().signal)
     await expect(resumed.next()).rejects.toMatchObject({ code: 'OUT_OF_RANGE' })
     seen = store.revision
@@ -71,6 +76,7 @@ it('moves a cluster into etcd and back, and leaves none behind that could be use
   const own = await openLmdbStore({ directory: join(dataDirectory, 'store') })
   await put(own, 'volume/a')
   await own.close()
+
   const said: string[] = []
   const order = { command: 'migrate', dataDirectory, etcd: { endpoints: [etcd.endpoint] } } as const
   const move = (back: boolean) =>
@@ -95,16 +101,19 @@ it('moves a cluster into etcd and back, and leaves none behind that could be use
   await move(true)
   await expect(lead()).rejects.toThrow(`this cluster was moved to ${dataDirectory}`)
   await expect(move(true)).rejects.toThrow(`${dataDirectory} holds a cluster already`)
+
   const again = await openLmdbStore({ directory: join(dataDirectory, 'store'), create: false })
   expect(await records(again)).toEqual([
     ['volume/a', 'value of volume/a'],
     ['volume/b', 'value of volume/b'],
   ])
   await again.close()
+
   const elsewhere = migrateClusterStore(
     { ...order, dataDirectory: join(root, 'other'), back: true },
     () => {},
   )
+
   await expect(elsewhere).rejects.toThrow(`this cluster was moved to ${dataDirectory}`)
   client.close()
 })

@@ -41,6 +41,7 @@ type RestoreOrder = Extract<OfflineStoreCommand, { command: 'restore' }>
  */
 export async function restoreClusterStore(order: RestoreOrder, tell: Tell): Promise<void> {
   if (!order.from) return restoreFile(order, tell)
+
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-restore-'))
   const file = join(directory.path, 'backup')
   const { cluster, createdAt, images } = await downloadClusterBackup(order.from, order.file, file)
@@ -58,6 +59,7 @@ async function restoreFile(
   try {
     if (etcd) await withEtcd(etcd, (store) => intoEtcd(file, store, data, tell, asRestored))
     else await intoDirectory(file, data, tell, asRestored)
+
     for (const warning of await restoreImageFiles(file, data.path, images)) tell(warning)
   } finally {
     await data.close()
@@ -78,11 +80,14 @@ export async function recoverClusterStore(
     await withEtcd(etcd, async (store, location) => {
       // After an interruption, the file has the only complete copy.
       if (await isUsable(store)) {
-        if (!(await store.get(CLUSTER_INFO)))
+        if (!(await store.get(CLUSTER_INFO))) {
           throw new KeelsonError('FAILED_PRECONDITION', `${location} holds no cluster`)
+        }
+
         await rm(file, { force: true })
         await writeBackup(store, file, systemClock)
       }
+
       await checkReadable(file)
       await intoEtcd(file, store, data, tell, asRestored)
       await rm(file)
@@ -104,6 +109,7 @@ export function asRestored(key: string, text: string): string {
   const isRecovered =
     kind === 'node' || kind === 'virtualMachine' || kind === 'schedule' || kind === 'operation'
   if (!isRecovered && !kind.startsWith('dataBackup')) return text
+
   const stored = JSON.parse(text)
   const r = isRecovered ? markRestored(kind, stored.r) : markInterrupted(kind, stored.r)
   return JSON.stringify({ ...stored, r })
@@ -124,11 +130,13 @@ export async function migrateClusterStore(
     await rm(file, { force: true })
     await withEtcd(etcd, async (store, location) => {
       const isTaken = back ? data.hasStore : store.revision > 0 && (await isUsable(store))
-      if (isTaken)
+      if (isTaken) {
         throw new KeelsonError(
           'FAILED_PRECONDITION',
           `${back ? data.path : location} holds a cluster already`,
         )
+      }
+
       if (back) {
         await checkRestored(store)
         await writeBackup(store, file, systemClock)
@@ -136,6 +144,7 @@ export async function migrateClusterStore(
         await retireStore(store, `this cluster was moved to ${data.path}`)
         return
       }
+
       const own = await openLmdbStore({ directory: data.storePath, create: false })
       await writeBackup(own, file, systemClock).finally(() => own.close())
       await intoEtcd(file, store, data, tell)
@@ -173,6 +182,7 @@ async function intoDirectory(
   const aside = await data.setStoreAside(Date.now())
   // Printed first: if the rest fails, the user must know where the previous store is.
   if (aside) tell(`the previous store is kept at ${aside}`)
+
   const store = await openLmdbStore({ directory: data.storePath })
   try {
     const info = await restoreBackup(file, store, { edit, minRevision: unusedRevision() })
@@ -197,11 +207,13 @@ async function intoEtcd(
     await writeBackup(store, aside, systemClock)
     tell(`the previous store is kept at ${aside}`)
   }
+
   const info = await restoreBackup(file, store, {
     replace: true,
     edit,
     minRevision: unusedRevision(),
   })
+
   tell(`restored ${info.records} records of revision ${info.clusterRevision}`)
 }
 
@@ -214,12 +226,14 @@ async function withEtcd(
   try {
     await checkOneCluster(client)
     const leader = await findLeader(client)
-    if (leader !== undefined)
+    if (leader !== undefined) {
       throw new KeelsonError('FAILED_PRECONDITION', `the coordinator at ${leader} is running`, {
         details: [
           "stop every coordinator first; a crashed leader's lease expires after two seconds",
         ],
       })
+    }
+
     const parts = { clock: systemClock, rng: systemRng, name: 'a restore', version: '' }
     const shared = createSharedStore(client, { ...parts, restores: true })
     const { store } = await shared.lead(new AbortController().signal)

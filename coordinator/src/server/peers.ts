@@ -37,10 +37,12 @@ export function startPeerTasks(
 ): PeerTasks {
   const { address, behindMs, isLeading, leader, readings, recall, termFor } = member
   const certificates = () => clientIdentity(member.keyring.current(), member.clusterId)
+
   async function others(): Promise<readonly string[]> {
     const { coordinators = [] } = await termFor(acceptsLastKnown).store.status()
     return coordinators.flatMap((one) => (one.address === address ? [] : [one.address]))
   }
+
   const copying = { certificates, clock, log, others, rng }
   const copies = startMetricsReplication({ ...copying, readings })
   const imageFiles =
@@ -50,6 +52,7 @@ export function startPeerTasks(
       uploads: member.uploads,
       state: () => termFor(acceptsLastKnown).pipeline.state,
     })
+
   let nodeCount = 0
   const forwarding =
     options.etcd &&
@@ -67,6 +70,7 @@ export function startPeerTasks(
         return nodeCount >= options.spreadFromNodes
       },
     })
+
   return {
     forwarding,
     stop: async () =>

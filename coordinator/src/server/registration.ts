@@ -24,6 +24,7 @@ export function startRegistration(
     recordForm: RECORD_SCHEMAS.newest,
     ...(node !== '' && { node }),
   }
+
   return startReconcileLoop({
     name: 'registration',
     clock,

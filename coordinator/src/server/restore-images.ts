@@ -19,10 +19,12 @@ export async function restoreImageFiles(
   const owners = new Map<string | undefined, string>()
   const info = await verifyBackup(backupFile, ({ key, value }) => {
     if (!/^(image|tenant)\//.test(key)) return
+
     const { id, kind } = parseRecordKey(key)
     if (kind === 'image') images.push(RECORD_SCHEMAS.decode(kind, id, value))
     else owners.set(id, RECORD_SCHEMAS.decode('tenant', id, value).meta.uid)
   })
+
   const uploads = openUploads(join(dataDirectory, 'images'), KEPT_BYTES)
   const errors = await restoreImages(uploads, [...appendedImages(info), ...downloaded])
   const warnings: string[] = []
@@ -30,10 +32,12 @@ export async function restoreImageFiles(
     const sha256 = status.sha256 ?? spec.sha256
     if (spec.url !== '' || status.phase !== 'Ready') continue
     if (await uploads.of(owners.get(meta.tenant) ?? '').has(sha256)) continue
+
     const cause = errors.get(sha256) ?? 'the backup does not contain it'
     warnings.push(
       `warning: the file of image "${meta.name}" is missing: ${cause}; unless another coordinator has it, upload it again with "keelson image create"`,
     )
   }
+
   return warnings
 }

@@ -20,6 +20,7 @@ let admin: string
 
 const clientOf = (...args: Parameters<typeof channelOf>): Services =>
   servicesOf({ channel: channelOf(...args), timeoutMs: 120_000, onInterruption: () => undefined })
+
 const classNamed = (name: string) => ({ name, spec: { replicas: 1 } })
 
 beforeAll(async () => {
@@ -33,14 +34,18 @@ beforeAll(async () => {
   stopLeader = () => (stopped ??= leader.stop())
   standby = site.start('standby', ...flags, `127.0.0.1:${port}`)
   cleanup.defer(() => stopLeader().then(async () => (await standby).stop()))
+
   // Gives the client another address than the coordinators.
   const proxy = createServer((socket) => {
     const upstream = connect({ host: '127.0.0.1', port, localAddress: CLIENT_ADDRESS })
     pipeline(socket, upstream, socket, () => undefined)
   }).listen(proxyPort, '127.0.0.1')
+
   cleanup.defer(() => void proxy.close())
+
   const credentials = await site.readContext()
   admin = credentials.admin
+
   const target = { servers: [`127.0.0.1:${proxyPort}`], authorityPem: credentials.ca }
   channelOf = (token, acceptsForwarding = true) =>
     cleanup.adopt(createChannel({ ...target, acceptsForwarding, ...(token && { token }) }), (one) =>
@@ -61,10 +66,12 @@ it('is authorized and audited as itself', async () => {
   await expect(create()).rejects.toMatchObject({ code: 'UNAUTHENTICATED' })
   await expect(create(token)).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
   await create(admin)
+
   async function callers(): Promise<string[]> {
     const { entries } = await audit.listAuditEntries({ method: 'CreateStorageClass' })
     return entries.map(({ address, role }) => `${role}@${address}`).sort()
   }
+
   await expect
     .poll(callers)
     .toEqual(['', 'admin', 'viewer'].map((role) => `${role}@${CLIENT_ADDRESS}`))
@@ -75,9 +82,11 @@ it("gets the leader's error details and reflection, but the standby's health", a
   await expect(clientOf(admin).volumes.createVolume(request)).rejects.toMatchObject({
     reason: 'not-placeable',
   })
+
   const { serverReflectionInfo } = api.ServerReflectionService
   const session = await openSession(channelOf(admin), serverReflectionInfo)
   session.offer(api.ServerReflectionRequest.fromJSON({ listServices: '*' }))
+
   const { value } = await session[Symbol.asyncIterator]().next()
   expect(JSON.stringify(value)).toContain('keelson.v1.VolumeService')
   session.close()
@@ -95,18 +104,23 @@ it('keeps its watch and its idempotency keys when the standby takes over', async
   // More than the flow control window.
   const names = Array.from({ length: 80 }, (_, index) => `c${index}`)
   await Promise.all(names.map((name) => storageClasses.createStorageClass(classNamed(name))))
+
   const remove = () => storageClasses.deleteStorageClass({ name: 'c0' }, { idempotencyKey: 'k' })
   await remove()
+
   const seen = new Set<string | undefined>()
   for await (const { storageClass, type } of storageClasses.watchStorageClasses()) {
     if (type === api.WatchType.WATCH_TYPE_DELETED) break
+
     const isFirstBookmark = !storageClass && !seen.has(undefined)
     seen.add(storageClass?.meta?.name)
     if (!isFirstBookmark) continue
+
     expect([...seen]).toEqual(expect.arrayContaining(names.slice(1)))
     await stopLeader()
     await standby
     await storageClasses.deleteStorageClass({ name: 'c1' })
   }
+
   expect(await remove()).toEqual({})
 })

@@ -46,8 +46,10 @@ export async function createStoreOpener(deps: CoordinatorDeps): Promise<StoreOpe
     const open = async () => ({
       store: await openLmdbStore({ directory: data.storePath, create: isNew(), history }),
     })
+
     return { open, turnAt: () => undefined, leader: () => undefined, recall: () => undefined }
   }
+
   const client = await createEtcdClient(options.etcd)
   const name = advertisedAddress(options, Number(/\d+$/.exec(options.listen)?.[0]))
   const shared = createSharedStore(client, {
@@ -63,6 +65,7 @@ export async function createStoreOpener(deps: CoordinatorDeps): Promise<StoreOpe
     async checkRecords(get) {
       // An existing cluster keeps serving, and reports separate etcd clusters as a finding.
       if (isNew() || !(await get('cluster/info'))) await checkOneCluster(client)
+
       await checkSchemaVersions(get)
     },
     onWaiting(name) {
@@ -71,6 +74,7 @@ export async function createStoreOpener(deps: CoordinatorDeps): Promise<StoreOpe
     },
     onCompacted() {
       if (!options.defragmentsEtcd) return
+
       defragmentNext(client).then(
         (endpoint) => endpoint && log.info({ endpoint }, 'defragmented an etcd member'),
         (err) => log.warn({ err }, 'cannot defragment etcd'),
@@ -79,18 +83,23 @@ export async function createStoreOpener(deps: CoordinatorDeps): Promise<StoreOpe
     onTrouble: (err) => log.warn({ err }, 'etcd does not answer; trying again'),
     onUnwell: ({ endpoint, problem }) => log.warn({ endpoint, problem }, 'etcd is not well'),
   })
+
   let turnAt: number | undefined
   let leader: string | undefined
+
   const open = async (signal: AbortSignal) => {
     const owned = await shared.lead(signal)
     turnAt ??= clock.now()
     leader = undefined
     log.info({ name }, 'leading')
     if (isNew() || owned.store.revision > 0) return owned
+
     await owned.store.close()
+
     const problem = `${client.location} is empty, but should hold cluster ${data.clusterId}`
     throw new KeelsonError('DATA_LOSS', problem)
   }
+
   const recall = createLastKnownTerm(shared, { clock, rng })
   return {
     open,

@@ -21,8 +21,10 @@ function bench(disk: MemoryDisk = createMemoryDisk(), lost?: AbortSignal) {
   let opened = 0
   const statusErrors: KeelsonError[] = []
   const openStore = async () => ({ store: await openDisk(), ...(lost && { lost }) })
+
   async function openDisk(): Promise<Store> {
     if (faults.open) throw faults.open
+
     opened++
     const store = openMemoryStore(disk, { faults: { beforeCommit: () => faults.commit } })
     return {
@@ -40,6 +42,7 @@ function bench(disk: MemoryDisk = createMemoryDisk(), lost?: AbortSignal) {
       },
     }
   }
+
   const start = async (forms = RECORD_SCHEMAS) => {
     terms = await startTerms({
       forms,
@@ -53,8 +56,10 @@ function bench(disk: MemoryDisk = createMemoryDisk(), lost?: AbortSignal) {
       onServing: (now) => serving.push(now),
       onOutdated: (error) => outdated.push(error),
     })
+
     return terms
   }
+
   const createClass = (name: string): Command => ({
     type: 'CreateClass',
     stamp: stamps.stamp(name),
@@ -69,6 +74,7 @@ function bench(disk: MemoryDisk = createMemoryDisk(), lost?: AbortSignal) {
       failureDomainMode: 'Same',
     },
   })
+
   return {
     clock,
     disk,
@@ -97,6 +103,7 @@ describe('the first term', () => {
     const { cluster, authority } = (await first.start()).current().pipeline.state
     expect(authority.get('ca')?.certificatePem).toBe('certificate')
     await terms?.stop()
+
     const second = bench(first.disk)
     const again = (await second.start()).current().pipeline.state
     expect(again.cluster.get('info')).toEqual(cluster.get('info'))
@@ -143,6 +150,7 @@ describe('a store with records of a newer version', () => {
     expect(current().pipeline.state.cluster.get('info')?.forms?.written).toBe(2)
     await terms?.stop()
     await expect(bench(disk).start(OLDER)).rejects.toMatchObject(newer)
+
     // Also where what is not known is met first.
     const store = openMemoryStore(disk)
     const operations = [{ type: 'put', key: 'aardvark/a', value: '{"v":2,"r":{}}' }] as const
@@ -175,6 +183,7 @@ describe('when the store refuses a transaction', () => {
     const first = current()
     await first.pipeline.submit(createClass('durable'))
     faults.commit = new KeelsonError('UNAVAILABLE', 'the cable is out')
+
     const lost = first.pipeline.submit(createClass('lost'))
     await expect(lost).rejects.toMatchObject({ code: 'UNAVAILABLE' })
     expect(classes(first)).toEqual(['durable', 'lost'])
@@ -202,12 +211,14 @@ describe('when the store refuses a transaction', () => {
     await pipeline.submit(createClass('lost')).catch(() => undefined)
     await watched
     await clock.advance(0)
+
     const session = dispatcher.accept({
       node: 'n0',
       address: '',
       offer: () => true,
       close: () => undefined,
     })
+
     const hello = { node: 'n0', clusterId: '', ledgerGeneration: 0 }
     const said = session.receive({ type: 'hello', hello: hello as never })
     await expect(said).rejects.toMatchObject({ code: 'UNAVAILABLE' })
@@ -217,6 +228,7 @@ describe('when the store refuses a transaction', () => {
     const { clock, faults, start, createClass } = bench()
     const leading = await start()
     faults.commit = new KeelsonError('UNAVAILABLE', 'the leader lease was lost')
+
     const submit = ({ pipeline }: Term) => pipeline.submit(createClass('wanted'))
     const done = runInTerm(leading, clock, submit)
     await clock.advance(500)
@@ -230,6 +242,7 @@ describe('when the store refuses a transaction', () => {
     const { clock, faults, start, createClass } = bench()
     const { current } = await start()
     faults.commit = new KeelsonError('RESOURCE_EXHAUSTED', '0 B free')
+
     const lost = current().pipeline.submit(createClass('lost'))
     await expect(lost).rejects.toMatchObject({ code: 'RESOURCE_EXHAUSTED' })
     expect(current).toThrow(
@@ -250,6 +263,7 @@ describe('when the store refuses a transaction', () => {
       .catch(() => undefined)
     await clock.advance(60_000)
     expect(current).toThrow(expect.objectContaining({ code: 'UNAVAILABLE' }))
+
     const tries = lines.filter((line) => line.includes('trying again')).length
     expect(tries).toBeGreaterThan(10)
     expect(tries).toBeLessThan(40)
@@ -286,6 +300,7 @@ describe('stopping', () => {
     await clock.advance(60_000)
     expect(opened()).toBe(1)
     expect(clock.nextTimerAt()).toBeUndefined()
+
     // The disk is free for the next process.
     await openMemoryStore(disk).close()
   })

@@ -67,7 +67,6 @@ export const DEFAULT_LIMITS: TermLimits = {
 /** A store, and how long it is this coordinator's; without the rest it is for good. */
 export type TermStore = Pick<OwnedStore, 'store'> & Partial<OwnedStore<ClusterState>>
 
-/** What terms need. */
 export interface TermsOptions {
   readonly clock: Clock
   readonly rng: Rng
@@ -129,6 +128,7 @@ export async function runInTerm<T>(
     } catch (error) {
       if (!isCode(error, 'UNAVAILABLE')) throw error
     }
+
     await sleep(clock, WAITING_MS)
   }
 }
@@ -147,9 +147,11 @@ export async function startTerms(options: TermsOptions): Promise<Terms> {
   const { clock, rng, log } = options
   const abort = new AbortController()
   options.signal?.addEventListener('abort', () => abort.abort(options.signal?.reason))
+
   let term: RunningTerm | undefined
   let failure: KeelsonError | undefined
   let restarting: Promise<void> | undefined
+
   /** Terms in a row that did not live long, so that a full disk is not tried in a fast loop. */
   let short = 0
   let begunAt = clock.now()
@@ -170,9 +172,13 @@ export async function startTerms(options: TermsOptions): Promise<Terms> {
     const ending = term
     term = undefined
     options.onServing?.(false)
-    if (ending)
+
+    if (ending) {
       await endTerm(ending).catch((err) => log.error({ err }, 'the store did not close well'))
+    }
+
     if (clock.now() - begunAt > LONG_TERM_MS) short = 0
+
     while (!abort.signal.aborted) {
       try {
         short++
@@ -184,8 +190,10 @@ export async function startTerms(options: TermsOptions): Promise<Terms> {
         return
       } catch (error) {
         if (abort.signal.aborted) return
+
         failure = KeelsonError.from(error, 'UNAVAILABLE', 'the store cannot be opened')
         if (failure.reason === 'newer-records') return options.onOutdated?.(failure)
+
         log.error({ err: failure }, 'the state cannot be loaded; trying again')
       }
     }
@@ -198,6 +206,7 @@ export async function startTerms(options: TermsOptions): Promise<Terms> {
     abort.abort(error)
     throw error
   }
+
   options.onServing?.(true)
   return {
     isLeading: () => term?.isHeld() === true,
@@ -205,6 +214,7 @@ export async function startTerms(options: TermsOptions): Promise<Terms> {
       // What a deposed leader remembers may be old.
       if (term?.isHeld()) return term
       if (failure?.reason === 'newer-records') throw failure
+
       const full = failure?.code === 'RESOURCE_EXHAUSTED'
       throw new KeelsonError(
         full ? 'RESOURCE_EXHAUSTED' : 'UNAVAILABLE',
@@ -246,6 +256,7 @@ async function startTerm(
     await checkSchemaVersions(store.get, forms)
     const state = copy ?? (await loadState(store, forms))
     if (state.volumes.size + state.virtualMachines.size > FEW) await runYielding(prepareView(state))
+
     const admission = createAdmission({ clock, rng })
     const { checked } = options
     const pipeline = createPipeline({
@@ -257,11 +268,15 @@ async function startTerm(
       // Before that it is this function that fails, and its caller who tries again.
       onFailure: (error) => hasBegun && onFailure(error),
     })
+
     pipeline.feed.subscribe(() => catchUpFleetView(state))
     if (!state.cluster.has('info')) await createCluster(options, pipeline, admission)
+
     // Also true after a crash that followed the cluster's first commit.
     if (state.revision === 1) await selectFirstSchema(pipeline, admission, store)
+
     lost?.throwIfAborted()
+
     const dispatcher = createDispatcher({
       pipeline,
       admission,
@@ -269,6 +284,7 @@ async function startTerm(
       heartbeatIntervalMs: limits.heartbeatIntervalMs,
       onError: (node, message) => log.warn({ node, message }, 'session error'),
     })
+
     const controllers = startControllers({
       store,
       pipeline,
@@ -288,7 +304,9 @@ async function startTerm(
       ...limits,
       onError: (controller, err) => log.warn({ controller, err }, 'controller failed'),
     })
+
     lost?.addEventListener('abort', () => onFailure(lost.reason), { once: true })
+
     const servingSince = clock.now()
     const layers = createLayerConnections(clock)
     const power = startPowerControl({
@@ -299,6 +317,7 @@ async function startTerm(
       startGraceMs: limits.startGraceMs,
       onError: (err) => log.warn({ err }, 'power control failed'),
     })
+
     audit = startAuditLog(pipeline, clock, { ...DEFAULT_RETENTION, ...options.auditRetention })
     hasBegun = true
     return {
@@ -318,9 +337,11 @@ async function startTerm(
     }
   } catch (error) {
     await store.close()
+
     // After a lost lease or an etcd timeout, a leader stands for election again. Exiting on the
     // first start would add the cost of a restart to a server that is already slow.
     if (!lost || !(lost.aborted || isCode(error, 'DEADLINE_EXCEEDED'))) throw error
+
     log.warn({ err: error }, 'the term did not start in time; trying again')
     return startTerm(options, onFailure, signal)
   }
@@ -343,10 +364,12 @@ async function selectFirstSchema(
   store: Store,
 ): Promise<void> {
   if (state.cluster.get('info')?.forms) return
+
   const { coordinators = [] } = await store.status()
   const written = Math.min(forms.newest, ...coordinators.map(({ recordForm }) => recordForm))
-  if (written > 1)
+  if (written > 1) {
     await submit(admission.plain('SetRecordForms', START_ACTOR, { forms: { oldest: 1, written } }))
+  }
 }
 
 async function endTerm(term: Term): Promise<void> {

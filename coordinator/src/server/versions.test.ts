@@ -22,6 +22,7 @@ const NEW = createRecordSchemas([
     downgrade: (value) => ({ ...(value as object), tier: undefined }),
   },
 ])
+
 const SETTLE_MS = 2_000
 
 let etcd: TestEtcd
@@ -41,6 +42,7 @@ const parts = { clock: systemClock, rng: systemRng }
 function start(name: string, forms: RecordSchemas): Promise<Terms> {
   const checkRecords = (get: Parameters<typeof checkSchemaVersions>[0]) =>
     checkSchemaVersions(get, forms)
+
   const options = { ...parts, name, version: '', recordForm: forms.newest, checkRecords }
   const copier = stateCopier(forms)
   return startTerms({
@@ -88,30 +90,38 @@ const looks = ({ current }: Terms, passes: number) =>
 it('lead by turns, until all know the new form; then the old one does not stand', async () => {
   const first = await start('old', OLD)
   await createClass(first, 'a')
+
   const upgraded = start('new', NEW)
   await first.stop()
+
   const newer = await upgraded
+
   // The other one was only restarted.
   const restarted = start('old', OLD)
   await createClass(newer, 'b')
   await looks(newer, 3)
+
   // Neither in earnest nor on trial, and without harm to what follows.
   const tooEarly = { code: 'FAILED_PRECONDITION' }
   await expect(changeSettings(newer, true)).rejects.toMatchObject(tooEarly)
   await expect(changeSettings(newer)).rejects.toMatchObject(tooEarly)
   expect(newer.current().pipeline.state.classes.get('a')).toMatchObject({ tier: 'none' })
+
   const texts = Object.values(await stored(newer))
   expect(texts.filter((text) => !text.startsWith('{"v":1,'))).toEqual([])
   await newer.stop()
 
   const older = await restarted
   expect(older.current().pipeline.state.classes.sortedIds()).toEqual(['a', 'b'])
+
   const again = start('new', NEW)
   await older.stop()
+
   const last = await again
   await expect
     .poll(async () => (await stored(last))['cluster/info'])
     .toContain('"forms":{"oldest":3,"written":3}')
+
   const { 'authority/ca': authority, 'class/a': a, 'class/b': b } = await stored(last)
   expect([a, b, authority].map((text) => JSON.parse(text!).v)).toEqual([3, 3, 1])
   expect(JSON.parse(a!).r.tier).toBe('none')

@@ -21,6 +21,7 @@ const PLAIN = [
   'outsideAddresses',
   'routedPrefixes',
 ] as const satisfies readonly Plain[]
+
 const GROUPS = ['classStorageBytes', 'devices', 'extended'] as const
 
 /** Key of the storage of a class. */
@@ -40,9 +41,13 @@ export function amountsOf(resources: TenantResources): Amounts {
     const amount = resources[key]
     if (amount !== undefined) amounts.set(key, amount)
   }
-  for (const group of GROUPS)
-    for (const [name, amount] of Object.entries(resources[group]))
+
+  for (const group of GROUPS) {
+    for (const [name, amount] of Object.entries(resources[group])) {
       amounts.set(`${group}/${name}`, amount)
+    }
+  }
+
   return amounts
 }
 
@@ -55,6 +60,7 @@ export function amountsToResources(amounts: Amounts): TenantResources {
     if (name === undefined) resources[key] = amount
     else Object.assign(groups[group as keyof typeof groups], { [name]: amount })
   }
+
   return { ...resources, ...groups }
 }
 

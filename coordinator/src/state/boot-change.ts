@@ -59,6 +59,7 @@ const RESCUE_DISK = 'keelson.rescue'
 /** The rescue disk, if the VM has one. It is the last of `status.disks`, and not in the spec. */
 export function rescueDisks({ rescue }: VirtualMachineStatus): readonly VirtualMachineDisk[] {
   if (!rescue) return []
+
   const source = { type: 'Volume', volume: rescue.volume } as const
   return [{ name: RESCUE_DISK, source, bus: 'Virtio', readOnly: false }]
 }

@@ -33,11 +33,14 @@ describe('applying', () => {
         labels: {},
         spec: { ...spec, sourceSnapshot: '' },
       })
+
       writes.push(...decision.writes)
     }
+
     const together = createPopulatedWorld().state
     const revision = together.revision + 1
     together.apply(writes, revision)
+
     const singly = createPopulatedWorld().state
     for (const write of writes) singly.apply([write], revision)
     expect(fingerprint(singly)).toBe(fingerprint(together))
@@ -50,6 +53,7 @@ describe('the running operation', () => {
     for (const write of writes) state.apply([write], state.revision + 1)
     return state.runningOperation('VolumeResize', 'volume/data')?.meta.name
   }
+
   const cases: [name: string, writes: Write[], running: string | undefined][] = [
     ['is the one that runs', [operation('a', 'Running')], 'a'],
     ['is none once it has ended', [operation('a', 'Running'), operation('a', 'Failed')], undefined],
@@ -61,6 +65,7 @@ describe('the running operation', () => {
       'b',
     ],
   ]
+
   it.each(cases)('%s', (_name, writes, running) => {
     expect(find(writes)).toBe(running)
   })
@@ -80,6 +85,7 @@ describe('events', () => {
         ? { sequence, time: 0, type: 'Normal', reason: 'R', subject: 's', message: '', actor: 'a' }
         : undefined,
     })
+
     state.apply([event(4), event(5)], 1)
     state.apply([event(4, false)], 2)
     expect([state.lastEventSequence, state.events.size]).toEqual([5, 1])

@@ -111,6 +111,7 @@ export function createClusterState(): ClusterState {
     createTenantIndex(),
     createNetworkIndex(),
   ]
+
   return stateOf({ nodeIndex, tenancy, plugged, running: new Map() }, undefined)
 }
 
@@ -138,6 +139,7 @@ export function createTrialState(state: StateView): ClusterState {
     plugged: plugged.forTrial(),
     running: new Map(running),
   }
+
   return stateOf(indexes, state)
 }
 
@@ -151,6 +153,7 @@ function stateOf(indexes: Indexes, origin: StateView | undefined): ClusterState 
   const tables = Object.fromEntries(
     RECORD_KINDS.map((kind) => [kind, createTable(origin?.table(kind))]),
   ) as unknown as Tables
+
   const begunAt = origin?.journal.position
   const journal = createJournal()
   const shareFacts = createFactDeduplicator()
@@ -159,6 +162,7 @@ function stateOf(indexes: Indexes, origin: StateView | undefined): ClusterState 
 
   function forget(operation: Operation | undefined): void {
     if (operation?.phase !== 'Running') return
+
     const key = runningKey(operation)
     if (running.get(key) === operation.meta.name) running.delete(key)
   }
@@ -171,15 +175,20 @@ function stateOf(indexes: Indexes, origin: StateView | undefined): ClusterState 
         ? { ...write, value: shareFacts(write.value, before as HardwareSection | undefined) }
         : withVersion(write, atRevision)
     if (isIndexed(stamped)) nodeIndex.replace(stamped, before)
+
     tenancy.replace(stamped, before)
     plugged.replace(stamped)
+
     if (stamped.kind === 'operation') {
       const operation = stamped.value
       if (operation?.phase === 'Running') running.set(runningKey(operation), id)
       else forget(before as Operation | undefined)
     }
-    if (stamped.kind === 'event')
+
+    if (stamped.kind === 'event') {
       lastEventSequence = Math.max(lastEventSequence, stamped.value?.sequence ?? 0)
+    }
+
     tables[kind].set(id, stamped.value as never)
   }
 
@@ -223,13 +232,16 @@ function stateOf(indexes: Indexes, origin: StateView | undefined): ClusterState 
     runningOperations: () => Array.from(running.values(), (id) => tables.operation.get(id)!),
     apply(writes, atRevision) {
       assert(origin?.journal.position === begunAt, 'the origin of a trial has changed')
+
       for (const write of writes) {
         applyOne(write, atRevision)
         journal.record({ kind: write.kind, id: write.id })
       }
+
       revision = Math.max(revision, atRevision)
     },
   }
+
   madeOf.set(state, { indexes, origin })
   return state
 }

@@ -19,7 +19,6 @@ export interface ImportedDisk extends ImportedDiskProgress {
   readonly isClosed?: boolean
 }
 
-/** An import. */
 export interface DiskImport {
   readonly stage: 'Preparing' | 'Copying' | 'Closing'
   /** Identifies the one client that may write. */

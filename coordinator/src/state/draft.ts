@@ -58,6 +58,7 @@ export interface Draft {
 export function createDraft(state: StateView, stamp: Stamp): Draft {
   const writes: Write[] = []
   let sequence = state.lastEventSequence
+
   // There are few: going through them is quicker than making a key.
   const written = (kind: RecordKind, id: string) =>
     writes.find((one) => one.kind === kind && one.id === id)
@@ -79,6 +80,7 @@ export function createDraft(state: StateView, stamp: Stamp): Draft {
     remove: (kind, id) => write(kind, id, undefined),
     touchNode(node) {
       if (written('generation', node)) return
+
       const before = state.generations.get(node)?.generation ?? 0
       write('generation', node, { generation: before + 1 })
     },
@@ -93,6 +95,7 @@ export function createDraft(state: StateView, stamp: Stamp): Draft {
         message: eventMessage(message),
         actor: stamp.actor,
       }
+
       write('event', eventId(sequence), event)
     },
     decision(outcome) {

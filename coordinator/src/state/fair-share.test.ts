@@ -11,6 +11,7 @@ const findSurplus = createSurplusFinder<Entry>({
   orderOf: ([, order]) => order,
   totalFactor: 3,
 })
+
 const tenants = { has: (name: string): boolean => !name.includes('gone') }
 const state = { table: () => tenants } as unknown as StateView
 

@@ -28,6 +28,7 @@ export function isAllowanceUsed(
   for (const [other, count] of counts) {
     if (other.startsWith(top) && topLevelTenant(other) === top) total += count
   }
+
   return total >= limit
 }
 
@@ -117,6 +118,7 @@ function divide(
     if (name === '') cuts.push({ shares, surplus: count - kept })
     else cuts.push(...divide(shares, depth + 1, kept))
   }
+
   return cuts
 }
 

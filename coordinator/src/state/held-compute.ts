@@ -8,9 +8,12 @@ import type { ComputeDemand, DeviceDemand, VirtualMachine } from '@keelson/share
 export function heldCompute({ spec: { compute }, status }: VirtualMachine): ComputeDemand {
   const had = status.reserved?.heldCompute
   if (!had) return compute
+
   const devices = byType(compute.devices)
-  for (const [type, device] of byType(had.devices))
+  for (const [type, device] of byType(had.devices)) {
     if (device.count > (devices.get(type)?.count ?? 0)) devices.set(type, device)
+  }
+
   return {
     ...compute,
     vcpus: Math.max(compute.vcpus, had.vcpus),
@@ -25,5 +28,6 @@ function byType(devices: readonly DeviceDemand[]): Map<string, DeviceDemand> {
     const type = device.resource || device.pciId
     sums.set(type, { ...device, count: device.count + (sums.get(type)?.count ?? 0) })
   }
+
   return sums
 }

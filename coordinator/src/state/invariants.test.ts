@@ -23,13 +23,20 @@ function soundWorld(): World {
     nodes: [],
     sourceSnapshot: '',
   }
-  for (const name of ['data', 'more'])
+
+  for (const name of ['data', 'more']) {
     world.run('CreateVolume', name, { name, labels: {}, spec: { ...spec, replicas: 4 } })
+  }
+
   world.run('CreateVolume', 'moved', { name: 'moved', labels: {}, spec: { ...spec, replicas: 2 } })
-  for (const node of world.state.nodes.sortedIds())
+
+  for (const node of world.state.nodes.sortedIds()) {
     world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
+  }
+
   world.run('CreateSnapshot', 's1', { name: 's1', labels: {}, volume: 'data' })
   world.run('ResizeVolume', 'more', { name: 'more', sizeBytes: 2 ** 21 })
+
   const [{ node: fromNode } = { node: '' }] = world.state.volumes.get('moved')!.status.replicas
   world.run('MoveReplica', 'moved', { volume: 'moved', fromNode, toNode: '', toPool: '' })
   world.run('ApplyRebalance', 'rebalance', { plan: PLAN, limits: NO_LIMITS })
@@ -43,6 +50,7 @@ const NO_LIMITS = {
   bandwidthBytesPerSecond: 0,
   windows: [],
 }
+
 const PLAN: RebalancePlan = {
   id: 'plan',
   objective: 'Spread',
@@ -93,6 +101,7 @@ describe('a state that is not sound', () => {
     ...volume,
     status: { ...volume.status, replicas: change(volume.status.replicas) },
   })
+
   const first = (fields: Partial<Replicas[number]>) =>
     replicas(([one, ...rest]) => [{ ...one!, ...fields }, ...rest])
 
@@ -255,6 +264,7 @@ describe('a state that is not sound', () => {
       const other = state.volumes
         .get('more')
         ?.status.replicas.find((replica) => replica.node === one?.node)
+
       return first({ [field]: other?.[field] })(volume)
     }
   }

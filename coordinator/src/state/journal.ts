@@ -41,6 +41,7 @@ export function createJournal(): WritableJournal {
     record(change) {
       changes.push(change)
       if (changes.length < 2 * KEPT) return
+
       changes = changes.slice(KEPT)
       dropped += KEPT
     },

@@ -26,14 +26,18 @@ function multimapOf<V>(sets: MapLike<string, Set<V>>, again: MapLike<string, V[]
     else if (again.has(key)) again.get(key)!.push(member)
     else again.set(key, [member])
   }
+
   function remove(key: string, member: V): void {
     const more = again.get(key)
     const set = sets.get(key)
     if (more?.includes(member)) {
       more.splice(more.indexOf(member), 1)
       if (more.length === 0) again.delete(key)
-    } else if (set?.delete(member) && set.size === 0) sets.delete(key)
+    } else if (set?.delete(member) && set.size === 0) {
+      sets.delete(key)
+    }
   }
+
   return {
     get: (key) => sets.get(key) ?? empty,
     update: (key, member, sign) => (sign > 0 ? add : remove)(key, member),

@@ -133,6 +133,7 @@ function seatsOfVm({ meta, spec, status }: VirtualMachine): readonly Seat[] {
     isUp,
     limitBitsPerSecond: spec.interfaces.find((one) => one.name === name)?.limitBitsPerSecond,
   })
+
   return status.interfaces.flatMap(({ portKey: key, ...one }) =>
     key === undefined
       ? []
@@ -176,6 +177,7 @@ const SEATS = {
   router: seatsOfRouter,
   virtualMachine: seatsOfVm,
 } as const
+
 type Seated = keyof typeof SEATS
 
 /** The record kinds that have allocations in networks. */
@@ -223,6 +225,7 @@ function indexOver(below: Seating | undefined): WritableNetworkIndex {
       if (others.length > 0) macAddresses.set(mac, others)
       else macAddresses.delete(mac)
     }
+
     const macs = vm?.status.interfaces.flatMap(({ macAddress }) => macAddress || []) ?? []
     for (const mac of macs) macAddresses.set(mac, [...vmsWithMac(mac), name])
     if (macs.length > 0) macsOfVms.set(name, macs)
@@ -234,6 +237,7 @@ function indexOver(below: Seating | undefined): WritableNetworkIndex {
     of(network) {
       const known = kept.get(network)
       if (known) return known
+
       const own = networks.get(network)
       const plugged = own ? addedUp([...own]) : NOTHING
       if (own) kept.set(network, plugged)
@@ -244,15 +248,18 @@ function indexOver(below: Seating | undefined): WritableNetworkIndex {
     replace({ id, kind, value }) {
       if (kind === 'virtualMachine') indexMacs(id, value)
       if (!isSeated(kind)) return
+
       const key = `${kind}/${id}`
       const was = seats.get(key) ?? []
       const is = value === undefined ? [] : SEATS[kind](value as never)
       // VM records are written on every engine report, but their ports rarely change.
       if (sameData(was, is)) return
+
       for (const seat of was) release(seat)
       for (const seat of is) take(seat)
       if (is.length > 0) seats.set(key, is)
       else seats.delete(key)
+
       for (const { network } of [...was, ...is]) kept.delete(network)
     },
   }

@@ -174,13 +174,18 @@ function indexOf(kept: Kept): WritableNodeIndex {
     if (sign > 0) volumeByUid.set(uid, name)
     // A storage migration swaps the content of two records in one transaction.
     else if (volumeByUid.get(uid) === name) volumeByUid.delete(uid)
+
     for (const replica of volume.status.replicas) {
       volumesOn.update(replica.node, name, sign)
+
       if (replica.staleContentUid !== undefined) {
-        if (sign > 0) volumeByUid.set(replica.staleContentUid, name)
-        else if (volumeByUid.get(replica.staleContentUid) === name)
+        if (sign > 0) {
+          volumeByUid.set(replica.staleContentUid, name)
+        } else if (volumeByUid.get(replica.staleContentUid) === name) {
           volumeByUid.delete(replica.staleContentUid)
+        }
       }
+
       if (replica.role === 'Diskful') {
         const promisedBytes = volume.spec.sizeBytes
         const { allocatedBytes, sizeBytes } = replica
@@ -189,6 +194,7 @@ function indexOf(kept: Kept): WritableNodeIndex {
         const item = { promisedBytes, allocatedBytes, unmadeBytes, incomingBytes, replicaCount: 1 }
         add(poolId(replica.node, replica.pool), item, sign)
       }
+
       if (replica.drbdMinor !== undefined) minorsOn.update(replica.node, replica.drbdMinor, sign)
       if (replica.drbdPort !== undefined) portsOn.update(replica.node, replica.drbdPort, sign)
     }
@@ -198,7 +204,9 @@ function indexOf(kept: Kept): WritableNodeIndex {
     const { name, uid } = snapshot.meta
     if (sign > 0) snapshotByUid.set(uid, name)
     else snapshotByUid.delete(uid)
+
     snapshotsOf.update(snapshot.spec.volume, name, sign)
+
     for (const replica of snapshot.status.replicas) {
       snapshotsOn.update(replica.node, name, sign)
       const promisedBytes = snapshotPromise(snapshot)
@@ -212,8 +220,10 @@ function indexOf(kept: Kept): WritableNodeIndex {
 
   function indexVm(vm: VirtualMachine, sign: 1 | -1): void {
     const { meta, status } = vm
-    for (const node of [status.node, status.targetNode, status.standbyNode])
+    for (const node of [status.node, status.targetNode, status.standbyNode]) {
       if (node !== '') vmsOn.update(node, meta.name, sign)
+    }
+
     for (const { volume } of status.disks) vmsOf.update(volume, meta.name, sign)
 
     const incoming = incomingCompute(vm)
@@ -228,19 +238,24 @@ function indexOf(kept: Kept): WritableNodeIndex {
 
   function indexPool(id: string, pool: StoragePool | undefined, before: StoragePool | undefined) {
     if (before) poolsOn.update(before.spec.node, id, -1)
+
     const known = candidates.get(id)
     if (!pool) {
       if (known) orphans.set(id, sumsOf(known))
+
       candidates.delete(id)
       candidateList = undefined
       return
     }
+
     poolsOn.update(pool.spec.node, id, 1)
+
     const node = nodes.get(pool.spec.node)
     if (known) {
       Object.assign(known, { pool, ...summaryOf(pool, node) })
       return
     }
+
     candidates.set(id, {
       pool,
       node,
@@ -255,6 +270,7 @@ function indexOf(kept: Kept): WritableNodeIndex {
   function indexNode(name: string, node: Node | undefined): void {
     if (node) nodes.set(name, node)
     else nodes.delete(name)
+
     for (const id of poolsOn.get(name)) {
       const candidate = candidates.get(id)
       if (candidate) Object.assign(candidate, { node, ...summaryOf(candidate.pool, node) })

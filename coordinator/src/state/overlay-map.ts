@@ -23,18 +23,28 @@ export function createOverlayMap<K, V>(
   copy?: (value: V) => V,
 ): MapLike<K, V> {
   if (!below) return new Map()
+
   /** Undefined for what was removed. */
   const own = new Map<K, V | undefined>()
   const has = (key: K) => (own.has(key) ? own.get(key) !== undefined : below.has(key))
+
   const get = (key: K): V | undefined => {
     if (own.has(key)) return own.get(key)
+
     const value = below.get(key)
     return value !== undefined && copy ? own.set(key, copy(value)).get(key) : value
   }
+
   const entries = function* (): Generator<readonly [K, V]> {
-    for (const [key] of below.entries()) if (has(key)) yield [key, get(key)!]
-    for (const [key, value] of own) if (value !== undefined && !below.has(key)) yield [key, value]
+    for (const [key] of below.entries()) {
+      if (has(key)) yield [key, get(key)!]
+    }
+
+    for (const [key, value] of own) {
+      if (value !== undefined && !below.has(key)) yield [key, value]
+    }
   }
+
   return {
     get,
     has,

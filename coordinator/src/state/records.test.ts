@@ -4,14 +4,17 @@ import { parseRecordKey, RECORD_KINDS } from './schema-versions.ts'
 
 describe('keys', () => {
   it.each(RECORD_KINDS)('of kind %s can be read back, also with slashes in the id', (kind) => {
-    for (const id of ['a', poolId('n1', 'local'), 'n1/cpu'])
+    for (const id of ['a', poolId('n1', 'local'), 'n1/cpu']) {
       expect(parseRecordKey(recordKey(kind, id))).toEqual({ kind, id })
+    }
   })
 
   it('are of one kind each: no kind is the beginning of another', () => {
-    for (const kind of RECORD_KINDS)
-      for (const other of RECORD_KINDS)
+    for (const kind of RECORD_KINDS) {
+      for (const other of RECORD_KINDS) {
         if (kind !== other) expect(`${other}/`.startsWith(`${kind}/`)).toBe(false)
+      }
+    }
   })
 
   it.each(['volume', 'volume/', '', '/a'])('"%s" is none', (key) => {

@@ -200,7 +200,6 @@ export function poolId(node: string, name: string): string {
   return `${node}/${name}`
 }
 
-/** Id of a task of a disk. */
 export function diskTaskId({ id, node }: Pick<DiskTask, 'id' | 'node'>): string {
   return `${node}/${id}`
 }

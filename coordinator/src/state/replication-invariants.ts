@@ -13,16 +13,23 @@ type Report = (rule: string, subject: string, message: string) => void
 function fewMayWrite(volume: Volume, report: Report): void {
   const { attachments = [], replicas } = volume.status
   if (attachments.length === 0) return
+
   const subject = `volume/${volume.meta.name}`
   const nodes = attachments.map(({ node }) => node)
   const lasting = attachments.filter(({ expiresAt }) => expiresAt === undefined)
-  if (lasting.length > 1 || attachments.length > 2)
+  if (lasting.length > 1 || attachments.length > 2) {
     report('attached-once', subject, `attached on ${nodes.join(', ')}`)
-  if (new Set(nodes).size !== nodes.length)
+  }
+
+  if (new Set(nodes).size !== nodes.length) {
     report('attached-once', subject, `attached twice on ${nodes[0]}`)
-  for (const node of nodes)
-    if (!replicas.some((one) => one.node === node && one.phase !== 'Deleting'))
+  }
+
+  for (const node of nodes) {
+    if (!replicas.some((one) => one.node === node && one.phase !== 'Deleting')) {
       report('attached-to-replica', subject, `attached on ${node}, which has none`)
+    }
+  }
 }
 
 /** What a volume is in the middle of, and what there cannot be meanwhile. */
@@ -33,19 +40,24 @@ function statusIsOneStory({ meta, status }: Volume, report: Report): void {
   const there = found.flatMap(([name, value]) => (value ? name : []))
   const subject = `volume/${meta.name}`
   if (rollback && there.length > 1) report('rollback-alone', subject, there.join(', '))
-  if (meta.deletionRequestedAt !== undefined && (attachments || move || rollback))
+
+  if (meta.deletionRequestedAt !== undefined && (attachments || move || rollback)) {
     report('deleted-alone', subject, there.join(', '))
+  }
 }
 
 /** If at most two nodes can connect, no third one does, and the parked replica is not attached. */
 function pairsAreTwo(state: StateView, volume: Volume, report: Report): void {
   if (!isLimitedToTwoNodes(state, volume)) return
+
   const subject = `volume/${volume.meta.name}`
   const connected = connectedReplicas(state, volume).map(({ node }) => node)
   if (connected.length > 2) report('pair-connects-two', subject, connected.join(', '))
+
   const parked = parkedNode(state, volume)
-  if (parked !== undefined && volume.status.attachments?.some(({ node }) => node === parked))
+  if (parked !== undefined && volume.status.attachments?.some(({ node }) => node === parked)) {
     report('parked-not-attached', subject, `attached on ${parked}, which takes no part`)
+  }
 }
 
 /** All replicas of a volume have DRBD's numbers, or its only one has none. */
@@ -53,8 +65,9 @@ function replicasAreAlike(volume: Volume, report: Report): void {
   const { meta, status } = volume
   const kept = countedReplicas(volume).filter(({ phase }) => phase !== 'Deleting')
   const plain = status.replicas.filter(({ drbdNodeId }) => drbdNodeId === undefined)
-  if (plain.length > 0 && (kept.length > 1 || plain.length < status.replicas.length))
+  if (plain.length > 0 && (kept.length > 1 || plain.length < status.replicas.length)) {
     report('replicas-replicate', `volume/${meta.name}`, `not on ${plain[0]!.node}`)
+  }
 }
 
 /** Nodes identify volumes by their content UID. */
@@ -65,8 +78,11 @@ function contentsAreUnique(state: StateView, report: Report): void {
     const other = seen.get(uid)
     const subject = `volume/${volume.meta.name}`
     if (other !== undefined) report('content-unique', subject, `${uid} is also that of ${other}`)
-    if (state.nodeIndex.volumeByUid(uid) !== volume.meta.name)
+
+    if (state.nodeIndex.volumeByUid(uid) !== volume.meta.name) {
       report('content-index', subject, `${uid} leads to ${state.nodeIndex.volumeByUid(uid)}`)
+    }
+
     seen.set(uid, volume.meta.name)
   }
 }

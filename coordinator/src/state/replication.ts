@@ -27,6 +27,7 @@ const UNLIMITED: ReplicationProfile = {
  */
 export function replicationProfileOf(node: Node | undefined): ReplicationProfile | undefined {
   if (!node) return undefined
+
   const { capabilities, replication } = node.status
   return replication ?? (capabilities.includes(REPLICATION_CAPABILITY) ? UNLIMITED : undefined)
 }
@@ -46,9 +47,12 @@ export function replicationProblem(
 ): string | undefined {
   const profile = replicationProfileOf(node)
   if (!profile) return 'node cannot replicate (no DRBD)'
+
   const { maximumReplicas, moduleVersion } = profile
-  if (hosts > maximumReplicas)
+  if (hosts > maximumReplicas) {
     return `the node's DRBD ${moduleVersion} connects at most ${maximumReplicas} nodes`
+  }
+
   if (quorum && !profile.quorum) return `the node's DRBD ${moduleVersion} does not support quorum`
   return replicationAddressProblem(node)
 }
@@ -56,8 +60,10 @@ export function replicationProblem(
 /** Why peers cannot connect to the node; undefined if they can. Simulated nodes share a host. */
 export function replicationAddressProblem(node: Node | undefined): string | undefined {
   const address = node?.status.replication?.address
-  if (address === undefined || node?.status.simulated || !isLocalOnlyAddress(address))
+  if (address === undefined || node?.status.simulated || !isLocalOnlyAddress(address)) {
     return undefined
+  }
+
   return `peers cannot reach the node at ${address}; start its agent with --replication-address`
 }
 
@@ -84,6 +90,7 @@ export function parkedNode(state: StateView, volume: Volume): string | undefined
   const { move, replicas } = volume.status
   const count = replicas.filter(({ phase }) => phase !== 'Deleting').length
   if (!move || count <= 2 || !isLimitedToTwoNodes(state, volume)) return undefined
+
   const joining = replicas.find(({ node }) => node === move.toNode)
   return joining?.phase === 'Deleting' ? undefined : move.fromNode
 }
@@ -112,6 +119,7 @@ export function firstReplica({ status }: Volume): Replica | undefined {
   const kept = status.replicas.filter(
     ({ phase, role }) => role === 'Diskful' && phase !== 'Deleting',
   )
+
   return kept.reduce<Replica | undefined>(
     (first, one) => ((one.drbdNodeId ?? 0) < (first?.drbdNodeId ?? Infinity) ? one : first),
     undefined,
@@ -121,8 +129,10 @@ export function firstReplica({ status }: Volume): Replica | undefined {
 /** Nodes that have a replica of a volume of this node. */
 export function replicationPeerNodes(state: StateView, node: string): readonly string[] {
   const peers = new Set<string>()
-  for (const name of state.nodeIndex.volumesOn(node))
+  for (const name of state.nodeIndex.volumesOn(node)) {
     for (const replica of state.volumes.get(name)?.status.replicas ?? []) peers.add(replica.node)
+  }
+
   peers.delete(node)
   return [...peers].sort()
 }

@@ -31,8 +31,11 @@ export const NEW_IN_SCHEMA_17: NewFeatures = {
     spec.interfaceLimitBitsPerSecond ? 'tenant with a bandwidth limit' : undefined,
   virtualMachine({ spec }) {
     if (spec.compute.guestOs) return 'VM with Windows settings'
-    if (spec.interfaces.some((one) => one.model ?? one.limitBitsPerSecond))
+
+    if (spec.interfaces.some((one) => one.model ?? one.limitBitsPerSecond)) {
       return 'VM with an interface model or bandwidth limit'
+    }
+
     return spec.deletionProtection ? 'VM with deletion protection' : undefined
   },
   volume: ({ spec }) => (spec.deletionProtection ? 'volume with deletion protection' : undefined),
@@ -72,9 +75,11 @@ export const NEW_IN_SCHEMA_20: NewFeatures = {
     if (stopGrace) return 'VM stop with a grace period'
     if (relocation) return 'clone on other nodes than its source'
     if (!takesTraffic(meta.labels)) return 'VM that load balancers ignore'
+
     const own = spec.disks.filter(
       (one) => one.source.type === 'NewVolume' && one.bus !== 'Firmware',
     )
+
     return own.length > 8 ? 'VM with more than 8 new volumes' : undefined
   },
   volume: ({ spec }) => (spec.encrypted ? 'volume that requires encryption' : undefined),

@@ -22,6 +22,7 @@ describe('texts', () => {
       `has schema version ${RECORD_SCHEMAS.newest + 1}, but this release reads up to`,
     ],
   ]
+
   it.each(unreadable)('with %s are refused by name', (_name, text, code, message) => {
     const read = () => RECORD_SCHEMAS.decode('generation', 'n1', text)
     expect(read).toThrow(expect.objectContaining({ code }))
@@ -32,6 +33,7 @@ describe('texts', () => {
 it('a token of a role that older versions do not know waits for all coordinators', () => {
   const token = (role: string, form: number) =>
     RECORD_SCHEMAS.encode({ kind: 'userToken', value: { role } }, form)
+
   expect(() => token('kubernetes', 2)).toThrow(
     'no token of the role kubernetes can be stored until all coordinators are upgraded',
   )
@@ -44,6 +46,7 @@ it('a token of a role that older versions do not know waits for all coordinators
 it('a token of one tenant waits for all coordinators: older ones take it for an unlimited one', () => {
   const token = (form: number, limit: object) =>
     RECORD_SCHEMAS.encode({ kind: 'userToken', value: { role: 'admin', ...limit } }, form)
+
   expect(() => token(3, { tenant: 'shop' })).toThrow(
     'no token of tenant "shop" can be stored until all coordinators are upgraded',
   )
@@ -54,6 +57,7 @@ it('a token of one tenant waits for all coordinators: older ones take it for an 
 it('a machine is taken to another host once all coordinators know such operations', () => {
   const operation = (kind: string, form: number) =>
     RECORD_SCHEMAS.encode({ kind: 'operation', value: { kind } }, form)
+
   expect(() => operation('VirtualMachineMove', 4)).toThrow(
     'no operation of the kind VirtualMachineMove can be stored until all coordinators are upgraded',
   )
@@ -64,6 +68,7 @@ it('a machine is taken to another host once all coordinators know such operation
 it('a bridge with bonds waits for all coordinators: older ones would have them taken away', () => {
   const bridge = (form: number, more: object) =>
     RECORD_SCHEMAS.encode({ kind: 'ovsBridge', value: { spec: { node: 'n1', ...more } } }, form)
+
   expect(() => bridge(7, { bonds: [{ name: 'bond0' }] })).toThrow('no bridge with bonds')
   expect(bridge(8, { mtuBytes: 9_000 })).toBe('{"v":8,"r":{"spec":{"node":"n1","mtuBytes":9000}}}')
   expect(bridge(7, {})).toBe('{"v":7,"r":{"spec":{"node":"n1"}}}')
@@ -83,6 +88,7 @@ describe('forms that follow each other', () => {
       downgrade: (value) => (value as { in: unknown }).in,
     },
   ])
+
   const value = { in: { generation: '7' } }
 
   it.each([
@@ -112,6 +118,7 @@ describe('kinds that older versions do not know', () => {
       downgrade: (value) => (value as { in: unknown }).in,
     },
   ])
+
   const value = { in: {} }
 
   it('are not written before all coordinators do', () => {
@@ -151,6 +158,7 @@ describe('kinds that older versions do not know', () => {
     'joinToken',
     'userToken',
   ]
+
   const added = RECORD_KINDS.filter((kind) => !FIRST.includes(kind))
 
   it('each have the form that adds them', () => {
@@ -161,6 +169,7 @@ describe('kinds that older versions do not know', () => {
         return false
       }
     }
+
     expect(added.filter(writable)).toEqual([])
     expect(FIRST.filter((kind) => !RECORD_KINDS.includes(kind))).toEqual([])
   })

@@ -92,13 +92,16 @@ export function createRecordSchemas(changes: readonly SchemaChange[]): RecordSch
   const newest = changes.length + 1
   const between = (from: number, to: number) =>
     changes.slice(from - 1, to - 1).filter((change) => 'kinds' in change)
+
   const concerning = (kind: RecordKind, from: number, to: number) =>
     from === to ? [] : between(from, to).filter(({ kinds }) => kinds.includes(kind))
+
   const bornIn = new Map(
     changes.flatMap((change, index) =>
       'adds' in change ? change.adds.map((kind) => [kind, index + 2] as const) : [],
     ),
   )
+
   const has = (kind: RecordKind, form: number) => form >= (bornIn.get(kind) ?? 1)
   const parseSection = createSectionParser()
   return {
@@ -106,10 +109,12 @@ export function createRecordSchemas(changes: readonly SchemaChange[]): RecordSch
     has,
     encode({ kind, value }, form) {
       if (!has(kind, form)) throw notYet(kind)
+
       const old = concerning(kind, form, newest).reduceRight<unknown>(
         (newer, { downgrade }) => downgrade(newer, kind),
         value,
       )
+
       return `{"v":${form},"r":${JSON.stringify(old)}}`
     },
     decode<K extends RecordKind>(kind: K, id: string, text: string) {
@@ -117,14 +122,18 @@ export function createRecordSchemas(changes: readonly SchemaChange[]): RecordSch
       const { r, v } = parse(key, () =>
         kind === 'inventory' ? parseSection(id, text) : JSON.parse(text),
       )
-      if (typeof v !== 'number' || typeof r !== 'object')
+      if (typeof v !== 'number' || typeof r !== 'object') {
         throw new KeelsonError('DATA_LOSS', `record ${key} lacks a schema version or content`)
-      if (v > newest)
+      }
+
+      if (v > newest) {
         throw new KeelsonError(
           'FAILED_PRECONDITION',
           `record ${key} has schema version ${v}, but this release reads up to ${newest}`,
           NEWER_RECORDS,
         )
+      }
+
       return concerning(kind, v, newest).reduce<unknown>(
         (older, { upgrade }) => upgrade(older, kind),
         r,
@@ -273,8 +282,10 @@ const CHANGES: readonly SchemaChange[] = [
     // A coordinator that does not know these settings would make the node remove them.
     downgrade(value) {
       const { accessVlans, bonds, mtuBytes, trial } = (value as Bridge).spec
-      if (accessVlans ?? bonds ?? mtuBytes ?? trial)
+      if (accessVlans ?? bonds ?? mtuBytes ?? trial) {
         throw notYet('bridge with bonds, VLANs, an MTU or trial mode')
+      }
+
       return value
     },
   },
@@ -288,8 +299,11 @@ const CHANGES: readonly SchemaChange[] = [
       if (quota?.outsideAddresses !== undefined) throw notYet('quota for external addresses')
       if (domain ?? metadata) throw notYet('network with DNS or the metadata service')
       if (peers !== undefined) throw notYet('router with peers')
-      if (interfaces?.some((one) => one.reservedBitsPerSecond !== undefined))
+
+      if (interfaces?.some((one) => one.reservedBitsPerSecond !== undefined)) {
         throw notYet('VM with a bandwidth reservation')
+      }
+
       return value
     },
   },
@@ -316,6 +330,7 @@ const CHANGES: readonly SchemaChange[] = [
         if ((value as Image).spec.url === '') throw notYet('image from a file')
         return value
       }
+
       const { spec, status } = value as VirtualMachine
       if (status.poweredOn) throw notYet('VM that is started manually')
       if (spec.disks.some(({ bus }) => bus === 'Firmware')) throw notYet('VM with a TPM')
@@ -329,10 +344,13 @@ const CHANGES: readonly SchemaChange[] = [
     downgrade(value, kind) {
       if (kind === 'volume') {
         const { move } = (value as Volume).status
-        if (move?.transferPool !== undefined || move?.toNode === '')
+        if (move?.transferPool !== undefined || move?.toNode === '') {
           throw notYet('move of snapshots or of an unreplicated volume')
-      } else if ((value as Snapshot).status.replicas.some((copy) => copy.transferOperation))
+        }
+      } else if ((value as Snapshot).status.replicas.some((copy) => copy.transferOperation)) {
         throw notYet('snapshot transfer')
+      }
+
       return value
     },
   },
@@ -342,8 +360,11 @@ const CHANGES: readonly SchemaChange[] = [
     // An older coordinator would choose the engine by tokens, and drop the ceiling in an update.
     downgrade(value, kind) {
       if (kind === 'cluster' && (value as ClusterInfo).vmEngine) throw notYet('VM engine setting')
-      if (kind === 'tenant' && (value as RecordTypes['tenant']).spec.maxPriority !== undefined)
+
+      if (kind === 'tenant' && (value as RecordTypes['tenant']).spec.maxPriority !== undefined) {
         throw notYet('tenant with a priority ceiling')
+      }
+
       return value
     },
   },
@@ -377,8 +398,10 @@ export const RECORD_SCHEMAS = createRecordSchemas(CHANGES)
  */
 export function parseRecordKey(key: string): { readonly kind: RecordKind; readonly id: string } {
   const [, kind, id] = /^([a-zA-Z]+)\/(.+)$/.exec(key) ?? []
-  if (kind === undefined || id === undefined)
+  if (kind === undefined || id === undefined) {
     throw new KeelsonError('DATA_LOSS', `store key "${key}" is not <kind>/<id>`)
+  }
+
   if (RECORD_KINDS.includes(kind as RecordKind)) return { kind: kind as RecordKind, id }
   throw new KeelsonError(
     'FAILED_PRECONDITION',

@@ -13,10 +13,13 @@ it('says what a look at all records would, whatever was written since the first 
     const value = Math.floor(rng.next() * 8)
     table.set(`r${Math.floor(rng.next() * 30)}`, value === 7 ? undefined : value)
     if (step < 50) continue
+
     const all = table.sortedIds().map((id) => table.get(id)!)
     expect(small(table)).toEqual(all.filter((one) => one < 3))
+
     const groups = [...Map.groupBy(all, String)]
     expect(tally(table)).toEqual(new Map(groups.map(([key, same]) => [key, same.length])))
   }
+
   expect(looks).toBeLessThanOrEqual(500)
 })

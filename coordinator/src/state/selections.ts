@@ -23,6 +23,7 @@ export function createEntrySelection<T>(
       else if (test(record)) chosen.set(id, record)
     },
   )
+
   return (table) => [...chosenOf(table)].sort(([a], [b]) => (a < b ? -1 : 1))
 }
 
@@ -54,6 +55,7 @@ export function createGrouping<T>(
       else if (group.delete(id) && group.size === 0) groups.delete(key)
     },
   )
+
   return (table, key) => [...(groupsOf(table).get(key)?.values() ?? [])]
 }
 
@@ -67,11 +69,14 @@ function createSummary<T, S>(
   take: (summary: S, id: string, record: T, sign: 1 | -1) => void,
 ): (table: ReadonlyTable<T>) => S {
   const known = new WeakMap<ReadonlyTable<T>, S>()
+
   return (table) => {
     if (known.has(table)) return known.get(table)!
+
     const summary = empty()
     for (const [id, record] of table.entries()) take(summary, id, record, 1)
     if (!table.listen) return summary
+
     table.listen((id, before, now) => {
       if (before !== undefined) take(summary, id, before, -1)
       if (now !== undefined) take(summary, id, now, 1)

@@ -6,6 +6,7 @@ import { createSectionParser } from './shared-facts.ts'
 
 function createNodes() {
   const state = createClusterState()
+
   return (node: string, cpus: string | undefined) => {
     const id = `${node}/numa`
     const section = { name: 'numa', meta: { sha256: 'same' }, facts: { nodes: [{ cpus }] } }
@@ -39,6 +40,7 @@ it('reads the facts that stored sections have in common once', () => {
     expect(section).toEqual(value)
     return section.facts
   }
+
   const first = read('n1', '0-7')
   expect(read('n2', '0-7')).toBe(first)
   expect(read('n3', '0-3')).not.toBe(first)
@@ -63,5 +65,6 @@ it.each([
 it('takes damaged facts for data loss', () => {
   const damaged = () =>
     RECORD_SCHEMAS.decode('inventory', 'n1/cpu', '{"v":1,"r":{"a":1,"facts":{}}')
+
   expect(damaged).toThrow(expect.objectContaining({ code: 'DATA_LOSS' }))
 })

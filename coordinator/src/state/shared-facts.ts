@@ -25,9 +25,11 @@ export function createFactDeduplicator(): DeduplicateFacts {
   return (section, before) => {
     if (before) release(before)
     if (!section || !ALIKE.has(section.name)) return section
+
     const shared = known.get(section.meta.sha256) ?? { facts: section.facts, users: 0 }
     // The hash comes from a node, and one node's report must not affect another's facts.
     if (!sameData(shared.facts, section.facts)) return section
+
     shared.users++
     known.set(section.meta.sha256, shared)
     return { ...section, facts: shared.facts } as HardwareSection
@@ -55,6 +57,7 @@ export function createSectionParser(): (id: string, text: string) => unknown {
   return (id, text) => {
     const at = ALIKE.has(id.slice(id.indexOf('/') + 1) as SectionName) ? text.indexOf(FACTS) : -1
     if (at < 0 || !text.endsWith('}}')) return JSON.parse(text)
+
     try {
       const stored = JSON.parse(`${text.slice(0, at)}}}`)
       stored.r.facts = factsOf(text.slice(at + FACTS.length, -2))

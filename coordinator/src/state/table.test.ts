@@ -14,16 +14,20 @@ describe('a table', () => {
           table.set(key, value)
           if (value === undefined) model.delete(key)
           else model.set(key, value)
+
           // Asked for now and then, so that the list that is kept is also the one that is grown.
           if (index % every === 0) expect(table.sortedIds()).toEqual([...model.keys()].sort())
         }
+
         expect(table.size).toBe(model.size)
         expect(new Map(table.entries())).toEqual(model)
         expect([...table.values()]).toEqual([...model.values()])
+
         for (const { id: key } of writes) {
           expect(table.get(key)).toBe(model.get(key))
           expect(table.has(key)).toBe(model.has(key))
         }
+
         expect(table.idsWithPrefix(prefix)).toEqual(
           [...model.keys()].filter((key) => key.startsWith(prefix)).sort(),
         )
@@ -43,6 +47,7 @@ describe('lowerBound', () => {
     ['f', 2],
     ['g', 3],
   ]
+
   it.each(cases)('of "%s" is %d', (id, index) => {
     expect(lowerBound(ids, id)).toBe(index)
   })

@@ -58,15 +58,19 @@ export function createTable<T>(below?: ReadonlyTable<T>): Table<T> {
     set(id, value) {
       const before = rows.get(id)
       for (const listener of listeners) listener(id, before, value)
+
       if (value === undefined) {
         if (rows.delete(id)) ids.remove(id)
       } else {
         if (before === undefined) ids.add(id)
+
         rows.set(id, value)
       }
+
       table.size += Number(value !== undefined) - Number(before !== undefined)
     },
   }
+
   return table
 }
 
@@ -84,23 +88,30 @@ function createIds(first: string[]) {
     inOrder(): readonly string[] {
       const changes = added.size + removed.size
       if (gone > 0 || changes > 0) sorted = sorted.slice(gone)
+
       gone = 0
+
       if (changes <= FEW) {
         for (const id of removed) sorted.splice(lowerBound(sorted, id), 1)
         for (const id of added) sorted.splice(lowerBound(sorted, id), 0, id)
-      } else sorted = [...sorted.filter((id) => !removed.has(id)), ...added].sort(compare)
+      } else {
+        sorted = [...sorted.filter((id) => !removed.has(id)), ...added].sort(compare)
+      }
+
       added.clear()
       removed.clear()
       return sorted
     },
     add(id: string) {
       if (removed.delete(id)) return
+
       // Events and operations come in order: appending keeps the sorted list.
       if (sorted.length === gone || sorted.at(-1)! < id) sorted.push(id)
       else added.add(id)
     },
     remove(id: string) {
       if (added.delete(id)) return
+
       // Events go oldest first: forgetting from the front keeps the sorted list, too.
       if (sorted[gone] === id) gone++
       else removed.add(id)
@@ -117,6 +128,7 @@ export function lowerBound(ids: readonly string[], id: string): number {
     if (ids[middle]! < id) low = middle + 1
     else high = middle
   }
+
   return low
 }
 

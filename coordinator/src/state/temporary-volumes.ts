@@ -17,6 +17,7 @@ export function successorOf(state: StateView, { meta, status }: Volume): string 
     const goal = state.table('virtualMachine').get(name)?.bootChange?.goal
     if (goal?.type === 'Reinstall' && goal.oldVolume.uid === meta.uid) return goal.volume.name
   }
+
   return undefined
 }
 

@@ -100,12 +100,14 @@ export function unusedNamespaceGrant(
 /** What a tenant uses itself of every sort, pods and claims of its namespace included. */
 export function totalOwnUsage(standing: TenantAccount): Map<string, number> {
   const used = new Map<string, number>()
-  for (const part of [standing.direct, standing.drawn, standing.usedThere])
+  for (const part of [standing.direct, standing.drawn, standing.usedThere]) {
     for (const key of part.keys()) {
       const amount = ownResourceUsage(standing, key) - unusedNamespaceGrant(standing, key)
       const there = Math.max(amount, standing.usedThere.get(key) ?? 0)
       if (there > 0) used.set(key, there)
     }
+  }
+
   return used
 }
 
@@ -120,9 +122,11 @@ function useOfVolume(volume: Volume): RecordUsage | undefined {
   const { meta, spec } = volume
   const { kubernetes, tenant } = meta
   if (tenant === undefined) return undefined
+
   const { sizeBytes, storageClass } = spec
   const bytes = new Map([['storageBytes', sizeBytes]])
   if (storageClass !== '') bytes.set(classKey(storageClass), sizeBytes)
+
   const count = new Map([['volumes', 1]])
 
   const incomingClass = incomingClassOf(volume)
@@ -136,10 +140,12 @@ function useOfVolume(volume: Volume): RecordUsage | undefined {
 function useOfSnapshot({ meta, status }: Snapshot): RecordUsage | undefined {
   const { name, tenant } = meta
   if (tenant === undefined || isHidden(name)) return undefined
+
   const direct = new Map([
     ['snapshots', 1],
     ['snapshotBytes', status.sizeBytes],
   ])
+
   return { tenant, direct, drawn: NOTHING }
 }
 
@@ -148,20 +154,24 @@ function useOfVm(vm: RecordTypes['virtualMachine']): RecordUsage | undefined {
   const { meta, spec, status } = vm
   const { tenant } = meta
   if (tenant === undefined) return undefined
+
   const outside = status.interfaces.filter((one) => one.outside)
   const addresses = outside.flatMap(({ ipAddresses }) => ipAddresses).length
   const direct = new Map([['virtualMachines', 1], ...outsideAddresses(addresses)])
   const isOff = spec.runPolicy === 'Halted' && status.node === '' && !vm.pendingStart
   if (isOff) return { tenant, direct, drawn: NOTHING }
+
   const { devices, memoryBytes, vcpus } = heldCompute(vm)
   const room = new Map([
     ['cpuMillis', vcpus * 1000],
     ['memoryBytes', memoryBytes],
   ])
+
   for (const { count, pciId, resource } of devices) {
     const key = deviceKey(resource || pciId)
     room.set(key, (room.get(key) ?? 0) + count)
   }
+
   return { tenant, direct, drawn: room }
 }
 
@@ -227,6 +237,7 @@ const USES = {
   floatingIp: ({ meta }: FloatingIp) => useOfOutside(meta.tenant, 1),
   loadBalancer: useOfBalancer,
 } as const
+
 type Counted = keyof typeof USES
 
 /** Kinds that use up quota. */
@@ -257,6 +268,7 @@ function indexOf(
   const standingOf = (tenant: string): Own => {
     const known = standings.get(tenant)
     if (known) return known
+
     const fresh: Own = {
       direct: new Map(),
       drawn: new Map(),
@@ -265,11 +277,14 @@ function indexOf(
       quota: new Map(),
       children: new Map(),
     }
+
     standings.set(tenant, fresh)
     return fresh
   }
+
   const loadOf = (standing: TenantAccount, key: string) =>
     ownResourceUsage(standing, key) + (standing.children.get(key) ?? 0)
+
   const chargeOf = (standing: TenantAccount, key: string) =>
     Math.max(standing.quota.get(key) ?? 0, loadOf(standing, key))
 
@@ -278,14 +293,18 @@ function indexOf(
     const standing = standingOf(tenant)
     const before = [...new Set(keys)].map((key) => [key, chargeOf(standing, key)] as const)
     apply(standing)
+
     const parent = parentTenant(tenant)
     const grown = new Map<string, number>()
     for (const [key, charge] of before) {
       const more = chargeOf(standing, key) - charge
       if (more !== 0) grown.set(key, more)
     }
-    if (parent !== '' && grown.size > 0)
+
+    if (parent !== '' && grown.size > 0) {
       change(parent, grown.keys(), ({ children: sum }) => addAmounts(sum, grown, 1))
+    }
+
     if (Object.values(standing).every(({ size }) => size === 0)) standings.delete(tenant)
   }
 
@@ -300,19 +319,23 @@ function indexOf(
     const siblings = children.get(parentTenant(name)) ?? new Set()
     if (tenant && !before) children.set(parentTenant(name), siblings.add(name))
     else if (!tenant) siblings.delete(name)
+
     const level = tenant?.spec.isolationLevel
     if (level === 'Host' || level === 'Storage') isolated.add(name)
     else isolated.delete(name)
+
     const { granted, used } = tenant?.status.kubernetesGrant ?? {}
     const next = {
       quota: tenant ? amountsOf(tenant.spec.quota) : NOTHING,
       granted: granted ? amountsOf(granted) : NOTHING,
       usedThere: used ? amountsOf(used) : NOTHING,
     }
+
     const known = standings.get(name) ?? NO_STANDING
     const keys = [next.quota, next.granted, known.quota, known.granted].flatMap((amounts) => [
       ...amounts.keys(),
     ])
+
     change(name, keys, (standing) => {
       for (const part of ['quota', 'granted', 'usedThere'] as const) {
         standing[part].clear()
@@ -335,6 +358,7 @@ function indexOf(
       ),
     replace(write, before) {
       if (write.kind === 'tenant') return indexTenant(write.id, write.value, before !== undefined)
+
       const was = quotaUsedByRecord({ kind: write.kind, value: before } as Write)
       const is = quotaUsedByRecord(write)
       if (was && is && isSame(was, is)) return
@@ -350,6 +374,10 @@ function isSame(a: RecordUsage, b: RecordUsage): boolean {
 
 function isEqual(a: Amounts, b: Amounts): boolean {
   if (a.size !== b.size) return false
-  for (const [key, amount] of a) if (b.get(key) !== amount) return false
+
+  for (const [key, amount] of a) {
+    if (b.get(key) !== amount) return false
+  }
+
   return true
 }

@@ -12,14 +12,18 @@ type Report = (rule: Violation['rule'], subject: string, message: string) => voi
 function sumsAreRight(state: StateView, report: Report): void {
   const { tenancy } = state
   const anew = createTenantIndex()
-  for (const kind of ['tenant', ...QUOTA_KINDS] as const)
-    for (const [id, value] of state.table(kind).entries())
+  for (const kind of ['tenant', ...QUOTA_KINDS] as const) {
+    for (const [id, value] of state.table(kind).entries()) {
       anew.replace({ kind, id, value } as Parameters<typeof anew.replace>[0], undefined)
+    }
+  }
+
   for (const name of new Set([...anew.names(), ...tenancy.names()])) {
     const [kept, right] = [tenancy, anew].map((index) => index.standing(name))
     const keys = [kept!, right!].flatMap((one) =>
       Object.values(one).flatMap((amounts) => [...amounts.keys()]),
     )
+
     for (const key of new Set(keys)) {
       const [load, sum] = [tenancy, anew].map((index) => index.load(name, key))
       if (load !== sum) report('tenant-sums', `tenant/${name}`, `${key} is ${load}, not ${sum}`)
@@ -30,9 +34,11 @@ function sumsAreRight(state: StateView, report: Report): void {
 /** Names make the tree, so each of them has to be there. */
 function ancestorsAreThere(state: StateView, report: Report): void {
   const tenants = state.table('tenant')
-  for (const name of tenants.sortedIds())
-    for (const above of tenantAncestry(name))
+  for (const name of tenants.sortedIds()) {
+    for (const above of tenantAncestry(name)) {
       if (!tenants.has(above)) report('tenant-parent-exists', `tenant/${name}`, `no "${above}"`)
+    }
+  }
 }
 
 /** Checked with all others. */

@@ -10,6 +10,7 @@ export function allowedClasses(state: StateView, tenant: string): ReadonlySet<st
   const lists = tenantAncestry(tenant)
     .map((name) => state.table('tenant').get(name)?.spec.allowedStorageClasses ?? [])
     .filter((list) => list.length > 0)
+
   return lists[0] && new Set(lists[0].filter((name) => lists.every((list) => list.includes(name))))
 }
 
@@ -24,6 +25,7 @@ export function maxPriorityOf(state: StateView, tenant: string): number {
   const own = state.table('tenant').get(tenant)?.spec.maxPriority
   const parent = parentTenant(tenant)
   if (parent === '') return own ?? DEFAULT_MAX_PRIORITY
+
   const inherited = maxPriorityOf(state, parent)
   return parent === ROOT_TENANT ? (own ?? inherited) : Math.min(own ?? inherited, inherited)
 }
@@ -34,5 +36,6 @@ export function effectiveInterfaceLimit(state: StateView, tenant: string, own = 
     .map((name) => state.table('tenant').get(name)?.spec.interfaceLimitBitsPerSecond ?? 0)
     .concat(own)
     .filter((limit) => limit > 0)
+
   return limits.length > 0 ? Math.min(...limits) : 0
 }

@@ -28,6 +28,7 @@ function contentOf(state: StateView) {
     nodeIndex.minorsOn,
     nodeIndex.portsOn,
   ]
+
   return structuredClone({
     counts: [state.revision, state.lastEventSequence],
     tables: RECORD_KINDS.map((kind) => {
@@ -53,6 +54,7 @@ function expectTrialOf(all: readonly Transaction[], first: number): void {
     for (const transaction of transactions) state.apply(...transaction)
     return state
   }
+
   const origin = stateAfter(all.slice(0, first))
   const before = contentOf(origin)
   const trial = createTrialState(origin)
@@ -79,6 +81,7 @@ function vm(key: number): Write {
       interfaces: [{ ...port, ipAddresses: [`10.0.0.${key}`] }],
     },
   }
+
   return { kind: 'virtualMachine', id: `m${key}`, value: value as unknown as VirtualMachine }
 }
 
@@ -92,13 +95,17 @@ describe('a trial', () => {
           const entries = [...state.table(kind).entries()]
           return [entries.map(([id, value]) => ({ kind, id, value }) as Write), state.revision]
         })
-        for (const action of actions)
-          for (const command of actionToCommands(world, action))
+
+        for (const action of actions) {
+          for (const command of actionToCommands(world, action)) {
             try {
               all.push([world.decide(command).writes, state.revision])
             } catch (error) {
               if (!(error instanceof KeelsonError)) throw error
             }
+          }
+        }
+
         expectTrialOf(all, cut % all.length)
       }),
       walkRunOptions(40),

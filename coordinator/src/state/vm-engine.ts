@@ -17,6 +17,7 @@ export function vmEngineStatus(
   // The layer of 0.2.0 does not report KubeVirt, but the VMs that it runs prove it.
   const kubevirtInstalled =
     info?.kubevirtInstalled ?? countByEngine(state.virtualMachines).has('KubeVirt')
+
   const engine = info?.vmEngine ?? (kubevirtInstalled ? 'KubeVirt' : 'libvirt')
   return { setting: info?.vmEngine ?? 'auto', kubevirtInstalled, engine }
 }
@@ -33,6 +34,7 @@ export function needsLibvirt({ cloudInit, compute, disks }: VirtualMachineSpec):
 export function boundEngine({ meta, spec, status }: VirtualMachine): string | undefined {
   if (status.engine) return status.engine.name
   if (meta.kubernetes) return 'KubeVirt'
+
   // KubeVirt reports a VM until it is deleted. Agents stop reporting one when it is halted.
   return status.startedAt !== undefined || needsLibvirt(spec) ? 'libvirt' : undefined
 }

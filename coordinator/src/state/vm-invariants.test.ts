@@ -10,16 +10,19 @@ function soundWorld(): World {
   const world = createPopulatedWorld()
   const spec = { sizeBytes: 2 ** 20, storageClass: '', pool: '', nodes: [], sourceSnapshot: '' }
   world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec: { ...spec, replicas: 4 } })
+
   for (const [name, readOnly] of [
     ['web', false],
     ['db', true],
-  ] as const)
+  ] as const) {
     world.run('CreateVirtualMachine', name, {
       name,
       labels: {},
       volumeUids: [],
       spec: vmSpec({ disks: [volumeDisk('data', readOnly)] }),
     })
+  }
+
   return world
 }
 
@@ -33,6 +36,7 @@ const status = (fields: Partial<Vm['status']>) => (vm: Vm) => ({
   ...vm,
   status: { ...vm.status, ...fields },
 })
+
 const spec = (fields: Partial<Vm['spec']>) => (vm: Vm) => ({
   ...vm,
   spec: { ...vm.spec, ...fields },
@@ -90,6 +94,7 @@ describe('machines', () => {
         }),
     ],
   ]
+
   it.each(broken)('that are not: %s', (rule, break_) => {
     const world = soundWorld()
     break_(world)

@@ -29,16 +29,19 @@ describe('backups', () => {
     other = createMemoryStore()
   })
   afterEach(() => rm(directory, { recursive: true }))
+
   const withoutRevisions = async (from: Store) =>
     (await readAll(from, '')).records.map(({ key, value }) => [key, value])
 
   async function fill(): Promise<void> {
-    for (let start = 0; start < 300; start += 100)
+    for (let start = 0; start < 300; start += 100) {
       await store.commit(
         writes(
           ...Array.from({ length: 100 }, (_, i) => put(`k/${start + i}`, `{"größe":"\u2028${i}"}`)),
         ),
       )
+    }
+
     await store.commit(writes(put('large', 'x'.repeat(1_000_000))))
     await store.commit(writes(put('larger', 'y'.repeat(1_400_000))))
   }
@@ -47,6 +50,7 @@ describe('backups', () => {
     await fill()
     const written = await writeBackup(store, path, systemClock)
     expect(written).toMatchObject({ path, clusterRevision: store.revision, records: 302 })
+
     const { size, mode } = await stat(path)
     expect(written.sizeBytes).toBe(size)
     expect(mode & 0o777).toBe(0o600)
@@ -63,20 +67,25 @@ describe('backups', () => {
     const commits = (async () => {
       for (let index = 0; busy; index++) {
         await store.commit(writes(put('k/7', `new ${index}`)))
+
         // An engine without I/O would never let the file system have its turn.
         await new Promise((resolve) => setImmediate(resolve))
       }
     })()
+
     const { clusterRevision } = await writing
     busy = false
     await commits
     expect(store.revision).toBeGreaterThan(clusterRevision)
     await restoreBackup(path, other)
+
     const restored = await withoutRevisions(other)
     expect(restored.length).toBe(expected.length)
+
     const changed = restored.filter(
       ([key, value], i) => value !== expected[i]?.[1] && key !== 'k/7',
     )
+
     expect(changed).toEqual([])
   })
 
@@ -99,6 +108,7 @@ describe('backups', () => {
   it('that are damaged are refused with the line and change nothing', async () => {
     await store.commit(writes(...['a', 'b', 'c'].map((key) => put(key, `value ${key}`))))
     await writeBackup(store, path, systemClock)
+
     const whole = await readFile(path, 'utf8')
     const lines = whole.split('\n')
     const cases: [string, string, string][] = [
@@ -121,6 +131,7 @@ describe('backups', () => {
       ['more after the end', `${whole}{}\n`, 'line 6 comes after the end'],
       ['empty', '', 'line 1 is missing'],
     ]
+
     for (const [name, content, message] of cases) {
       await writeFile(path, content)
       const error = await restoreBackup(path, other).catch((reason) => reason)
@@ -151,8 +162,10 @@ describe('backups', () => {
         }
       },
     }
+
     await expect(writeBackup(failing, path, systemClock)).rejects.toBe(damage)
     expect(await readdir(directory)).toEqual([])
+
     const nowhere = join(directory, 'none', 'backup')
     expect(await outcomeOf(writeBackup(store, nowhere, systemClock))).toBe('UNAVAILABLE')
   })
@@ -160,6 +173,7 @@ describe('backups', () => {
   it('that were restored in part make the store refuse to open', async () => {
     await fill()
     await writeBackup(store, path, systemClock)
+
     let commits = 0
     const failing: Store = {
       ...other,
@@ -168,6 +182,7 @@ describe('backups', () => {
           ? Promise.reject(new KeelsonError('UNAVAILABLE', 'power cut'))
           : other.commit(transaction),
     }
+
     expect(await outcomeOf(restoreBackup(path, failing))).toBe('UNAVAILABLE')
     expect(await outcomeOf(checkRestored(other))).toBe('FAILED_PRECONDITION')
     expect(await outcomeOf(restoreBackup(path, other))).toBe('FAILED_PRECONDITION')

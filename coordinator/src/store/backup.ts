@@ -71,6 +71,7 @@ export async function writeBackup(
   files: readonly AppendedFile[] = [],
 ): Promise<BackupInfo> {
   if (existsSync(path)) throw new KeelsonError('ALREADY_EXISTS', `${path} exists already`)
+
   const partial = `${path}.partial`
   try {
     const file = await open(partial, 'w', 0o600)
@@ -101,21 +102,25 @@ async function writeLines(
   let clusterRevision: number | undefined
   let records = 0
   let sizeBytes = 0
+
   const write = async (lines: readonly object[]) => {
     const bytes = Buffer.from(lines.map((line) => `${JSON.stringify(line)}\n`).join(''))
     hash.update(bytes)
     sizeBytes += bytes.length
     await file.appendFile(bytes)
   }
+
   for await (const page of store.range('')) {
     if (clusterRevision === undefined) {
       clusterRevision = page.revision
       const header: Header = { format: FORMAT, version: 1, clusterRevision, createdAt }
       await write([files.length > 0 ? { ...header, version: VERSION, files } : header])
     }
+
     await write(page.records.map((record) => ({ ...record, crc32: checksum(record) })))
     records += page.records.length
   }
+
   await write([{ records, sha256: hash.copy().digest('hex') }])
   return { clusterRevision: clusterRevision ?? 0, createdAt, records, sizeBytes }
 }
@@ -130,9 +135,11 @@ export async function verifyBackup(
   look: (record: KeyValue) => void = () => undefined,
 ): Promise<BackupInfo> {
   let info: BackupInfo | undefined
-  for await (const item of readBackup(path))
+  for await (const item of readBackup(path)) {
     if ('path' in item) info = item
     else look(item)
+  }
+
   // The reader raises before it ends without a trailer.
   return info as BackupInfo
 }
@@ -159,15 +166,21 @@ export async function restoreBackup(
 ): Promise<BackupInfo> {
   const info = await verifyBackup(path)
   const present: string[] = []
-  for await (const page of store.range('')) for (const { key } of page.records) present.push(key)
-  if (present.length > 0 && !replace)
+  for await (const page of store.range('')) {
+    for (const { key } of page.records) present.push(key)
+  }
+
+  if (present.length > 0 && !replace) {
     throw new KeelsonError('FAILED_PRECONDITION', 'the store to restore into is not empty')
+  }
+
   const why = `the restore of ${JSON.stringify(path)} was interrupted: restore again`
   await store.commit({
     guards: replace ? [] : [{ key: CLOSED_KEY, modRevision: 0 }],
     operations: [{ type: 'put', key: CLOSED_KEY, value: why }],
     minRevision: minRevision === undefined ? 0 : Math.max(minRevision, info.clusterRevision + 1),
   })
+
   const old = present.filter((key) => key !== CLOSED_KEY)
   await commitAll(
     store,
@@ -179,9 +192,11 @@ export async function restoreBackup(
 }
 
 async function* recordsOf(path: string, edit: RestoreOptions['edit']): AsyncGenerator<Operation> {
-  for await (const item of readBackup(path))
-    if (!('path' in item))
+  for await (const item of readBackup(path)) {
+    if (!('path' in item)) {
       yield { type: 'put', key: item.key, value: edit?.(item.key, item.value) ?? item.value }
+    }
+  }
 }
 
 /** Commits in as few transactions as their limits allow. */
@@ -202,9 +217,11 @@ async function commitAll(
       operations = []
       sizeBytes = 0
     }
+
     operations.push(operation)
     sizeBytes += itemBytes
   }
+
   await store.commit({ guards: [], operations })
 }
 
@@ -224,6 +241,7 @@ export async function checkRestored(store: Store): Promise<void> {
 /** The records in their order, then the facts; everything yielded has been checked. */
 async function* readBackup(path: string): AsyncGenerator<KeyValue | BackupInfo> {
   if (!existsSync(path)) throw new KeelsonError('NOT_FOUND', `there is no backup ${path}`)
+
   const hash = createHash('sha256')
   let header: Header | undefined
   let trailer: { records: number; sha256: string } | undefined
@@ -233,26 +251,39 @@ async function* readBackup(path: string): AsyncGenerator<KeyValue | BackupInfo> 
   for await (const bytes of linesOf(path)) {
     line++
     sizeBytes += bytes.length
+
     const value = parseLine(bytes)
     if (trailer) throw damagedLine(path, line, 'comes after the end')
-    if (!header) header = checkHeader(path, value)
-    else if (isTrailer(value)) trailer = value
-    else if (isRecord(value)) {
+
+    if (!header) {
+      header = checkHeader(path, value)
+    } else if (isTrailer(value)) {
+      trailer = value
+    } else if (isRecord(value)) {
       records++
       yield { key: value.key, value: value.value, modRevision: value.modRevision }
-    } else throw damagedLine(path, line, 'fails its checksum')
+    } else {
+      throw damagedLine(path, line, 'fails its checksum')
+    }
+
     if (!trailer) hash.update(bytes)
     else if (header.files) break
   }
+
   if (!header || !trailer) throw damagedLine(path, line + 1, 'is missing: the file is truncated')
-  if (trailer.records !== records)
+
+  if (trailer.records !== records) {
     throw damagedLine(
       path,
       line,
       `declares ${trailer.records} records, but the file has ${records}`,
     )
-  if (trailer.sha256 !== hash.digest('hex'))
+  }
+
+  if (trailer.sha256 !== hash.digest('hex')) {
     throw damagedLine(path, line, 'has a checksum that does not match the preceding lines')
+  }
+
   const { clusterRevision, createdAt, files } = header
   yield { path, clusterRevision, createdAt, records, sizeBytes, ...(files && { files }) }
 }
@@ -274,15 +305,18 @@ async function* linesOf(path: string): AsyncGenerator<Buffer> {
       rest = []
       start = end + 1
     }
+
     rest.push(chunk.subarray(start))
     if (rest.length * chunk.length > LONGEST_LINE_BYTES) break
   }
+
   const last = Buffer.concat(rest)
   if (last.length > 0) yield last
 }
 
 function parseLine(bytes: Buffer): unknown {
   if (bytes.at(-1) !== 10) return undefined
+
   try {
     return JSON.parse(bytes.toString())
   } catch {
@@ -292,14 +326,18 @@ function parseLine(bytes: Buffer): unknown {
 
 function checkHeader(path: string, value: unknown): Header {
   const header = value as Partial<Header> | undefined
-  if (header?.format !== FORMAT || typeof header.version !== 'number')
+  if (header?.format !== FORMAT || typeof header.version !== 'number') {
     throw damagedLine(path, 1, 'is not the beginning of a Keelson backup')
-  if (header.version > VERSION)
+  }
+
+  if (header.version > VERSION) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `${path} has backup version ${header.version}, but this release reads up to ${VERSION}`,
       NEWER_RECORDS,
     )
+  }
+
   return header as Header
 }
 

@@ -51,14 +51,17 @@ function createModel() {
     records,
     apply(step: number, round: number, { guards, operations }: ModelTransaction): Effect[] {
       if (!guards.every(({ holds }) => holds)) return []
+
       const effects: Effect[] = []
       for (const operation of operations) {
         const { key } = operation
         const value = operation.type === 'put' ? operation.value : undefined
         if (value !== undefined) records.set(key, { value, step })
         else if (!records.delete(key)) continue
+
         effects.push({ step, round, key, value })
       }
+
       return effects
     },
   }
@@ -83,6 +86,7 @@ export async function checkAgainstModel(
 ): Promise<void> {
   let { store } = fixture
   const model = createModel()
+
   // A revision, or the code the step was refused with.
   const results: Promise<number | string>[] = []
   let effects: Effect[] = []
@@ -98,33 +102,43 @@ export async function checkAgainstModel(
       const actual = record ? await revisionOf(record.step) : 0
       found.push({ key, modRevision: holds ? actual : actual === 0 ? 1 : 0 })
     }
+
     return found
   }
 
   async function checkWatch(): Promise<void> {
     const expected: Change[] = []
-    for (const { step, key, value } of effects)
+    for (const { step, key, value } of effects) {
       expected.push({ revision: await revisionOf(step), key, value })
+    }
+
     const { signal } = new AbortController()
     await store.commit({ guards: [], operations: [{ type: 'put', key: END, value: '' }] })
+
     const seen: Change[] = []
     for await (const batch of store.watch('', watchFrom, signal)) {
       seen.push(...batch)
       if (seen.at(-1)?.key === END) break
     }
+
     seen.pop()
+
     const shown = expected.filter((change, index) => {
       const isSeen = seen.some((other) => isDeepStrictEqual(other, change))
       return isSeen || !mayBeAbsent(effects, index)
     })
+
     deepStrictEqual(seen, shown, 'SAFETY: a watch shows every change once and in order')
   }
 
   async function checkRecords(): Promise<void> {
     const expected = []
-    for (const [key, { value, step }] of [...model.records].sort(([a], [b]) => (a < b ? -1 : 1)))
+    for (const [key, { value, step }] of [...model.records].sort(([a], [b]) => (a < b ? -1 : 1))) {
       expected.push({ key, value, modRevision: await revisionOf(step) })
+    }
+
     await Promise.all(results)
+
     const { records } = await readAll(store, '')
     const known = records.filter(({ key }) => key !== END)
     deepStrictEqual(known, expected, 'SAFETY: transactions are atomic and durable')
@@ -133,27 +147,35 @@ export async function checkAgainstModel(
   for (const [index, step] of run.entries()) {
     const transaction = { guards: await guardsOf(step), operations: step.operations }
     results.push(store.commit(transaction).catch((error) => error.code))
+
     const made = model.apply(index, round, step)
     effects.push(...made)
     if (!step.wait && !step.reopen) continue
+
     await Promise.all(results)
     round++
-    if (made.length > 0)
+
+    if (made.length > 0) {
       ok((await revisionOf(index)) > acknowledged, 'SAFETY: a later change has a later revision')
+    }
+
     acknowledged = store.revision
     if (!step.reopen) continue
+
     await checkWatch()
     store = await fixture.reopen()
     effects = []
     watchFrom = store.revision + 1
     await checkRecords()
   }
+
   const settled = await Promise.all(results)
   deepStrictEqual(
     settled.map((result) => result === 'ABORTED'),
     run.map(({ guards }) => guards.some(({ holds }) => !holds)),
     'SAFETY: exactly the transactions with a guard that does not hold are refused',
   )
+
   const revisions = settled.filter((result) => typeof result === 'number')
   deepStrictEqual(
     revisions,

@@ -41,6 +41,7 @@ const guarded = (guards: readonly Guard[], ...operations: Operation[]): Transact
   guards,
   operations,
 })
+
 const absent = (key: string): Guard => ({ key, modRevision: 0 })
 
 /** The error's code, or `ok`. */
@@ -60,6 +61,7 @@ export function storeConformance(name: string, open: () => Promise<StoreFixture>
       store = fixture.store
     })
     afterEach(() => fixture.dispose())
+
     const use: Use = {
       store: () => store,
       reopen: async () => {
@@ -67,6 +69,7 @@ export function storeConformance(name: string, open: () => Promise<StoreFixture>
         return store
       },
     }
+
     describe('transactions', () => describeTransactions(use))
     describe('snapshots', () => describeSnapshots(use))
     describe('watches', () => describeWatches(use))
@@ -85,6 +88,7 @@ function describeTransactions({ store, reopen }: Use): void {
   it('puts, gets and deletes', async () => {
     const first = await store().commit(writes(put('a', '1'), put('b', 'größe ✓')))
     expect(await store().get('b')).toEqual({ key: 'b', value: 'größe ✓', modRevision: first })
+
     const second = await store().commit(writes(put('a', '2'), remove('b')))
     expect(second).toBeGreaterThan(first)
     expect(store().revision).toBe(second)
@@ -101,10 +105,12 @@ function describeTransactions({ store, reopen }: Use): void {
       [absent('z'), 'ok'],
       [{ key: 'z', modRevision: 1 }, 'ABORTED'],
     ]
+
     for (const [index, [guard, outcome]] of cases.entries()) {
       const value = String(index)
       const transaction = guarded([guard], put('a', value), put(`b${index}`, value))
       expect(await outcomeOf(store().commit(transaction)), JSON.stringify(guard)).toBe(outcome)
+
       const applied = outcome === 'ok'
       expect((await store().get('a'))?.value === value).toBe(applied)
       expect((await store().get(`b${index}`)) !== undefined).toBe(applied)
@@ -118,6 +124,7 @@ function describeTransactions({ store, reopen }: Use): void {
       outcomeOf(store().commit(writes(remove('name')))),
       outcomeOf(store().commit(guarded([absent('name')], put('name', 'third')))),
     ])
+
     expect(outcomes).toEqual(['ok', 'ABORTED', 'ok', 'ok'])
     expect((await store().get('name'))?.value).toBe('third')
   })
@@ -126,8 +133,10 @@ function describeTransactions({ store, reopen }: Use): void {
     const calls = Array.from({ length: 300 }, (_, index) =>
       store().commit(writes(put('last', String(index)), put(`k${index}`, 'x'))),
     )
+
     const revisions = await Promise.all(calls)
     expect(revisions).toEqual(revisions.toSorted((a, b) => a - b))
+
     const { records } = await readAll(store(), 'k')
     const written = new Map(records.map(({ key, modRevision }) => [key, modRevision]))
     expect(revisions.map((_, index) => written.get(`k${index}`))).toEqual(revisions)
@@ -142,8 +151,10 @@ function describeTransactions({ store, reopen }: Use): void {
   })
 
   it('shows the same records and revision after it is reopened', async () => {
-    for (let index = 0; index < 50; index++)
+    for (let index = 0; index < 50; index++) {
       await store().commit(writes(put(`k${index % 20}`, `v${index}`), remove(`k${index - 3}`)))
+    }
+
     const before = await readAll(store(), '')
     const reopened = await reopen()
     expect(await readAll(reopened, '')).toEqual(before)
@@ -158,6 +169,7 @@ function describeTransactions({ store, reopen }: Use): void {
     await closing
     await store().close()
     expect(await outcomeOf(pending)).toBe('ok')
+
     const closed = store()
     const { signal } = new AbortController()
     const calls: [string, () => Promise<unknown>][] = [
@@ -168,8 +180,11 @@ function describeTransactions({ store, reopen }: Use): void {
       ['compact', () => closed.compact(0)],
       ['status', () => closed.status()],
     ]
-    for (const [method, call] of calls)
+
+    for (const [method, call] of calls) {
       expect([method, await outcomeOf(call())]).toEqual([method, 'UNAVAILABLE'])
+    }
+
     expect((await (await reopen()).get('a'))?.value).toBe('1')
   })
 
@@ -187,8 +202,10 @@ function describeSnapshots({ store }: Use): void {
   it('gives the records under a prefix in the order of their keys', async () => {
     const keys = ['b/2', 'a', 'b/10', 'b/', 'b', 'b0', 'c/~', 'B/1', 'b/2/x']
     await store().commit(writes(...keys.map((key) => put(key, `value of ${key}`))))
+
     const under = async (prefix: string) =>
       (await readAll(store(), prefix)).records.map((record) => record.key)
+
     expect(await under('')).toEqual([...keys].sort())
     expect(await under('b/')).toEqual(['b/', 'b/10', 'b/2', 'b/2/x'])
     expect(await under('b/2')).toEqual(['b/2', 'b/2/x'])
@@ -203,23 +220,28 @@ function describeSnapshots({ store }: Use): void {
 
   it('is consistent over many pages while commits go on', async () => {
     const size = 5000
-    for (let start = 0; start < size; start += 100)
+    for (let start = 0; start < size; start += 100) {
       await store().commit(
         writes(...Array.from({ length: 100 }, (_, i) => put(`k/${start + i}`, 'old'))),
       )
+    }
+
     const { revision } = store()
     const seen: string[] = []
     let pages = 0
     for await (const page of store().range('k/')) {
       pages++
       expect(page.revision).toBe(revision)
+
       for (const record of page.records) {
         expect(record.value).toBe('old')
         seen.push(record.key)
       }
+
       await store().commit(writes(put('k/0', 'new'), remove('k/4999'), put(`k/zz${pages}`, 'new')))
       await store().commit(writes(...Array.from({ length: 100 }, (_, i) => put(`k/${i}`, 'new'))))
     }
+
     expect(pages).toBeGreaterThan(1)
     expect(seen).toEqual(Array.from({ length: size }, (_, i) => `k/${i}`).sort())
     expect((await store().get('k/0'))?.value).toBe('new')
@@ -227,10 +249,12 @@ function describeSnapshots({ store }: Use): void {
 
   it('can be left early', async () => {
     await store().commit(writes(put('a', '1')))
+
     for await (const page of store().range('')) {
       expect(page.records.length).toBe(1)
       break
     }
+
     expect(await store().commit(writes(put('a', '2')))).toBe(store().revision)
   })
 }
@@ -242,6 +266,7 @@ async function take(watch: AsyncIterable<readonly Change[]>, count: number): Pro
     changes.push(...batch)
     if (changes.length >= count) break
   }
+
   return changes
 }
 
@@ -251,6 +276,7 @@ function describeWatches({ store, reopen }: Use): void {
     abort = new AbortController()
   })
   afterEach(() => abort.abort())
+
   const watch = (prefix: string, from: number) => store().watch(prefix, from, abort.signal)
 
   it('shows every change from a revision on, old and new, under its prefix', async () => {
@@ -259,6 +285,7 @@ function describeWatches({ store, reopen }: Use): void {
     const first = await commit(put('v/a', '1'), put('n/x', '1'), put('v/b', '1'))
     const changes = take(watch('v/', base + 1), 5)
     await commit(put('n/y', '2'))
+
     const third = await commit(remove('v/a'), remove('v/none'))
     const fourth = await commit(put('v/b', '4'), put('v/c', '4'))
     expect(await changes).toEqual([
@@ -280,31 +307,39 @@ function describeWatches({ store, reopen }: Use): void {
 
   it('continues a snapshot without a gap or a repeat', async () => {
     const commits: Promise<number>[] = []
-    for (let index = 0; index < 40; index++)
+    for (let index = 0; index < 40; index++) {
       commits.push(store().commit(writes(put(`k${index % 7}`, String(index)))))
+    }
+
     await commits[5]
+
     const { revision, records } = await readAll(store(), '')
     const revisions = await Promise.all(commits)
     const state = new Map(records.map(({ key, value }) => [key, value]))
     const rest = revisions.filter((committed) => committed > revision)
     rest.push(await store().commit(writes(put('end', 'x'))))
+
     const seen: number[] = []
     for await (const batch of watch('', revision + 1)) {
       for (const { key, value } of batch) state.set(key, value as string)
       seen.push(...batch.map((change) => change.revision))
       if (state.has('end')) break
     }
+
     expect(seen).toEqual(rest.filter((committed) => seen.includes(committed)))
+
     const now = await readAll(store(), '')
     expect([...state].sort()).toEqual(now.records.map(({ key, value }) => [key, value]))
   })
 
   it('never divides a revision', async () => {
     const from = store().revision + 1
-    for (let index = 0; index < 60; index++)
+    for (let index = 0; index < 60; index++) {
       await store().commit(
         writes(...Array.from({ length: 100 }, (_, i) => put(`k${i}`, String(index)))),
       )
+    }
+
     let revisions = 0
     for await (const batch of watch('', from)) {
       expect(batch.length % 100).toBe(0)
@@ -319,6 +354,7 @@ function describeWatches({ store, reopen }: Use): void {
       store().commit(writes(remove('a'), put('b', '1'))),
       store().commit(writes(remove('a'), put('c', '1'))),
     ])
+
     const changes = await take(watch('', from), 3)
     expect(changes.filter(({ key }) => key === 'a')).toEqual([
       { revision: first, key: 'a', value: undefined },
@@ -333,12 +369,15 @@ function describeWatches({ store, reopen }: Use): void {
 
   it('refuses compacted revisions and goes on after them', async () => {
     const revisions: number[] = []
-    for (const value of ['1', '2', '3', '4'])
+    for (const value of ['1', '2', '3', '4']) {
       revisions.push(await store().commit(writes(put('a', value))))
+    }
+
     const [first = 0, , third = 0, fourth = 0] = revisions
     await store().compact(third)
     await store().compact(first)
     expect((await store().status()).compactedRevision).toBe(third)
+
     const refused = take(watch('', first), 1)
     await expect(refused).rejects.toMatchObject({ code: 'OUT_OF_RANGE', reason: 'compacted' })
     expect(await take(watch('', fourth), 1)).toHaveLength(1)
@@ -375,14 +414,18 @@ function describeLimits({ store }: Use): void {
     ['a key written twice', writes(put('k', '1'), remove('k')), 'INVALID_ARGUMENT'],
     ['a negative guard', guarded([{ key: 'k', modRevision: -1 }]), 'INVALID_ARGUMENT'],
   ]
+
   it.each(cases)('%s', async (_, transaction, outcome) => {
     const before = store().revision
     expect(await outcomeOf(store().commit(transaction))).toBe(outcome)
     expect(store().revision > before).toBe(outcome === 'ok')
+
     for (const operation of transaction.operations) {
       if (outcome !== 'ok' || operation.type !== 'put') continue
+
       expect((await store().get(operation.key))?.value === operation.value).toBe(true)
     }
+
     expect(await outcomeOf(store().commit(writes(put('after', 'x'))))).toBe('ok')
   })
 }
@@ -395,10 +438,13 @@ function describeBackups({ reopen, store }: Use, open: () => Promise<StoreFixtur
         store().commit({ ...writes(put(`k${minRevision}`, '')), minRevision }),
       ),
     )
+
     expect(revisions.slice(1)).toEqual([far, far + 1])
+
     const watch = store()
       .watch('', far + 1, new AbortController().signal)
       [Symbol.asyncIterator]()
+
     expect((await watch.next()).value).toMatchObject([{ key: 'k5', revision: far + 1 }])
     await watch.return?.()
     expect(await (await reopen()).commit(writes(put('next', '')))).toBe(far + 2)
@@ -410,11 +456,14 @@ function describeBackups({ reopen, store }: Use, open: () => Promise<StoreFixtur
     const other = await open()
     const contents = async (from: Store) =>
       (await readAll(from, '')).records.map(({ key, value }) => [key, value])
+
     try {
-      for (const group of ['a', 'b', 'c'])
+      for (const group of ['a', 'b', 'c']) {
         await store().commit(
           writes(...Array.from({ length: 100 }, (_, i) => put(`${group}/${i}`, `größe ${i}`))),
         )
+      }
+
       const written = await writeBackup(store(), path, systemClock)
       expect(written).toMatchObject({ clusterRevision: store().revision, records: 300 })
       expect(await restoreBackup(path, other.store)).toEqual(written)
@@ -436,6 +485,7 @@ function describeProperties(open: () => Promise<StoreFixture>): void {
         await fixture.dispose()
       }
     })
+
     // A slow engine also fails with its reason: looking for the smallest case may take for ever.
     await fc.assert(property, { numRuns: 25, interruptAfterTimeLimit: 90_000 })
   })

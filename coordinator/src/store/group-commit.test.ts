@@ -16,6 +16,7 @@ function start() {
     succeed(): void
     fail(error: unknown): void
   }[] = []
+
   let revision = 0
   const history = createHistory(0)
   const queue = createGroupCommit({
@@ -30,11 +31,14 @@ function start() {
           resolve(group.map(() => ({ type: 'committed', revision: ++revision, idle: [] }))),
         fail: reject,
       })
+
       return promise
     },
   })
+
   return { queue, groups, history }
 }
+
 const turn = () => new Promise((resolve) => setImmediate(resolve))
 
 describe('group commit', () => {
@@ -42,6 +46,7 @@ describe('group commit', () => {
     const { queue, groups } = start()
     const first = [queue.commit(put('a')), queue.commit(put('b'))]
     await turn()
+
     const second = [queue.commit(put('c')), queue.commit(put('d')), queue.commit(put('e'))]
     await turn()
     expect(groups.map(({ keys }) => keys)).toEqual([['a', 'b']])
@@ -65,10 +70,12 @@ describe('group commit', () => {
     const calls = Array.from({ length: count }, (_, index) =>
       queue.commit(put(`k${index}`, 'x'.repeat(sizeBytes))),
     )
+
     for (let group = 0; group < expected.length; group++) {
       await turn()
       groups[group]?.succeed()
     }
+
     await Promise.all(calls)
     expect(groups.map(({ keys }) => keys.length)).toEqual(expected)
   })
@@ -78,6 +85,7 @@ describe('group commit', () => {
     const failure = new KeelsonError('RESOURCE_EXHAUSTED', 'disk full')
     const first = queue.commit(put('a'))
     await turn()
+
     const second = queue.commit(put('b'))
     groups[0]?.fail(failure)
     await expect(first).rejects.toBe(failure)
@@ -89,6 +97,7 @@ describe('group commit', () => {
     })
     expect(queue.failure).toBe(failure)
     expect(groups).toHaveLength(1)
+
     const watch = history.watch('', 1, new AbortController().signal)[Symbol.asyncIterator]()
     await expect(watch.next()).rejects.toBe(failure)
   })
@@ -97,6 +106,7 @@ describe('group commit', () => {
     const { queue, groups } = start()
     const commit = queue.commit(put('a'))
     await turn()
+
     const crash = new KeelsonError('UNAVAILABLE', 'crashed')
     queue.stop(crash)
     groups[0]?.succeed()
@@ -119,14 +129,17 @@ describe('group commit', () => {
   it('takes a commit called in the very turn in which it runs dry', async () => {
     const { queue, groups } = start()
     const done: number[] = []
+
     const chain = async () => {
       for (let n = 0; n < 5; n++) done.push(await queue.commit(put(`k${n}`)))
     }
+
     const running = chain()
     for (let n = 0; n < 5; n++) {
       await turn()
       groups[n]?.succeed()
     }
+
     await running
     expect(done).toEqual([1, 2, 3, 4, 5])
   })
@@ -135,6 +148,7 @@ describe('group commit', () => {
     const { queue, groups } = start()
     const commit = queue.commit(put('a'))
     await turn()
+
     const cause = new Error('EIO')
     groups[0]?.fail(cause)
     await expect(commit).rejects.toMatchObject({ code: 'UNAVAILABLE', cause })

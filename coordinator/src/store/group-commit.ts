@@ -71,6 +71,7 @@ export function createGroupCommit(options: GroupCommitOptions): GroupCommit {
   const { history, write, gather } = options
   let { revision } = options
   let failure: KeelsonError | undefined
+
   // What a new commit is refused with, if it is.
   let refusal: KeelsonError | undefined
   let queue: Waiting[] = []
@@ -82,8 +83,10 @@ export function createGroupCommit(options: GroupCommitOptions): GroupCommit {
     for (const waiting of queue) {
       sizeBytes += waiting.sizeBytes
       if (count > 0 && (sizeBytes > GROUP_BYTES || count === GROUP_TRANSACTIONS)) break
+
       count++
     }
+
     const fitting = options.fitting?.(queue.slice(0, count).map(({ transaction }) => transaction))
     return queue.splice(0, fitting ?? count)
   }
@@ -93,6 +96,7 @@ export function createGroupCommit(options: GroupCommitOptions): GroupCommit {
       reject(conflictError(transaction, outcome))
       return
     }
+
     if (outcome.revision > revision) {
       revision = outcome.revision
       history.append(
@@ -100,13 +104,16 @@ export function createGroupCommit(options: GroupCommitOptions): GroupCommit {
         transaction.minRevision,
       )
     }
+
     resolve(outcome.revision)
   }
 
   function stop(error: KeelsonError): void {
     if (failure) return
+
     failure = error
     refusal ??= stoppedError(error)
+
     const refused = queue
     queue = []
     for (const waiting of refused) waiting.reject(error)
@@ -115,21 +122,26 @@ export function createGroupCommit(options: GroupCommitOptions): GroupCommit {
 
   async function run(): Promise<void> {
     await gather()
+
     while (queue.length > 0) {
       const group = takeGroup()
       try {
         const outcomes = await write(group.map((waiting) => waiting.transaction))
         // A store that was stopped meanwhile acknowledges nothing, even what became durable.
         if (failure) throw failure
+
         assert(outcomes.length === group.length, 'every transaction has an outcome')
-        for (const [index, waiting] of group.entries())
+
+        for (const [index, waiting] of group.entries()) {
           settle(waiting, outcomes[index] as TransactionOutcome)
+        }
       } catch (error) {
         const known = KeelsonError.from(error, 'UNAVAILABLE', 'commit failed')
         for (const waiting of group) waiting.reject(known)
         stop(known)
       }
     }
+
     // In the same turn as the last look at the queue, so that no commit is left in between.
     running = undefined
   }
@@ -145,6 +157,7 @@ export function createGroupCommit(options: GroupCommitOptions): GroupCommit {
       return new Promise((resolve, reject) => {
         const sizeBytes = checkTransaction(transaction)
         if (refusal) throw refusal
+
         queue.push({ transaction, sizeBytes, resolve, reject })
         running ??= run()
       })
@@ -167,9 +180,11 @@ function changesOf(
   const changes: Change[] = []
   for (const [index, operation] of transaction.operations.entries()) {
     if (idle.includes(index)) continue
+
     const value = operation.type === 'put' ? operation.value : undefined
     changes.push({ revision, key: operation.key, value })
   }
+
   return changes
 }
 

@@ -16,6 +16,7 @@ describe('a history', () => {
     const history = createHistory(7)
     expect(history.compactedRevision).toBe(7)
     history.append([change(8)])
+
     const early = history.watch('', 7, forEver)[Symbol.asyncIterator]()
     await expect(early.next()).rejects.toMatchObject({ code: 'OUT_OF_RANGE', reason: 'compacted' })
     expect(await next(history.watch('', 8, forEver)[Symbol.asyncIterator]())).toEqual([8])
@@ -41,6 +42,7 @@ describe('a history', () => {
   it('tells a watcher that reads too slowly, instead of leaving a gap', async () => {
     const history = createHistory(0, { maxChanges: 5 })
     history.append([change(1)])
+
     const slow = history.watch('', 1, forEver)[Symbol.asyncIterator]()
     expect(await next(slow)).toEqual([1])
     for (let revision = 2; revision <= 8; revision++) history.append([change(revision)])
@@ -53,20 +55,24 @@ describe('a history', () => {
     const waiting = watch.next()
     history.append([change(1), change(1, 'b')])
     history.compact(1)
+
     // The watcher has not run since, and its change is gone.
     await expect(waiting).rejects.toMatchObject({ reason: 'compacted' })
   })
 
   it('hands out a long history in batches of whole revisions', async () => {
     const history = createHistory(0)
-    for (let revision = 1; revision <= 5; revision++)
+    for (let revision = 1; revision <= 5; revision++) {
       history.append(Array.from({ length: 700 }, (_, index) => change(revision, `k${index}`)))
+    }
+
     const watch = history.watch('', 1, forEver)[Symbol.asyncIterator]()
     const sizes = [
       (await next(watch)).length,
       (await next(watch)).length,
       (await next(watch)).length,
     ]
+
     expect(sizes).toEqual([1400, 1400, 700])
   })
 
@@ -80,6 +86,7 @@ describe('a history', () => {
     history.end(new KeelsonError('UNAVAILABLE', 'later'))
     expect(await first).toEqual([1])
     await expect(waiting.next()).rejects.toBe(error)
+
     const late = history.watch('', 1, forEver)[Symbol.asyncIterator]()
     expect(await next(late)).toEqual([1])
     await expect(late.next()).rejects.toBe(error)

@@ -54,6 +54,7 @@ export function createHistory(revision: number, limits: HistoryLimits = {}): His
     compacted++
     first++
     if (first < 1024 || first * 2 < transactions.length) return
+
     transactions = transactions.slice(first)
     first = 0
   }
@@ -69,6 +70,7 @@ export function createHistory(revision: number, limits: HistoryLimits = {}): His
         signal.removeEventListener('abort', resume)
         resolve()
       }
+
       waiting.add(resume)
       signal.addEventListener('abort', resume, { once: true })
     })
@@ -82,11 +84,14 @@ export function createHistory(revision: number, limits: HistoryLimits = {}): His
     let next = fromRevision
     while (!signal.aborted) {
       if (next <= compacted) throw compactedError(next, compacted)
+
       const batch: Change[] = []
       for (; next <= newest() && batch.length < BATCH_CHANGES; next++) {
-        for (const change of transactions[first + next - compacted - 1] ?? [])
+        for (const change of transactions[first + next - compacted - 1] ?? []) {
           if (change.key.startsWith(prefix)) batch.push(change)
+        }
       }
+
       if (batch.length > 0) yield batch
       else if (ended) throw ended
       else await untilChanged(signal)
@@ -102,6 +107,7 @@ export function createHistory(revision: number, limits: HistoryLimits = {}): His
         while (compacted < newest()) dropOldest()
         compacted = minRevision - 1
       }
+
       const revision = newest() + 1
       for (const change of changes) assert(change.revision === revision, 'revisions have no gaps')
       transactions.push(changes)
@@ -111,11 +117,13 @@ export function createHistory(revision: number, limits: HistoryLimits = {}): His
       wake()
     },
     compact(revision) {
-      if (revision > newest())
+      if (revision > newest()) {
         throw new KeelsonError(
           'OUT_OF_RANGE',
           `cannot compact up to revision ${revision}, the newest is ${newest()}`,
         )
+      }
+
       while (compacted < revision) dropOldest()
       wake()
     },

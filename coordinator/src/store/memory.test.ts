@@ -28,10 +28,12 @@ describe('a memory disk', () => {
     const disk = createMemoryDisk()
     const store = openMemoryStore(disk)
     await store.commit(put('a', 'durable'))
+
     const lost = store.commit(put('b', 'under way'))
     disk.crash()
     await expect(lost).rejects.toMatchObject({ code: 'UNAVAILABLE' })
     await expect(store.get('a')).rejects.toMatchObject({ code: 'UNAVAILABLE' })
+
     const next = openMemoryStore(disk)
     expect((await readAll(next, '')).records.map(({ key }) => key)).toEqual(['a'])
     await store.close()
@@ -50,6 +52,7 @@ describe('a memory disk', () => {
     const disk = createMemoryDisk()
     const store = openMemoryStore(disk)
     await store.commit(put('a', '1'))
+
     const copy = openMemoryStore(disk.clone())
     await store.commit(put('a', '2'))
     expect(await copy.get('a')).toEqual({ key: 'a', value: '1', modRevision: 1 })
@@ -65,13 +68,18 @@ describe('a fault in the memory engine', () => {
     const disk = createMemoryDisk()
     const failsOn = (value: string) => (transaction: Transaction) =>
       transaction.operations.some((o) => o.type === 'put' && o.value === value) ? full : undefined
+
     const store = openMemoryStore(disk, { faults: { beforeCommit: failsOn('bad') } })
     await store.commit(put('a', 'good'))
+
     const codes = await Promise.allSettled(
       ['good', 'bad', 'good'].map((v) => store.commit(put('b', v))),
     )
-    for (const result of codes)
+
+    for (const result of codes) {
       expect(result).toMatchObject({ status: 'rejected', reason: { code: 'RESOURCE_EXHAUSTED' } })
+    }
+
     await expect(store.commit(put('c', 'good'))).rejects.toMatchObject({
       code: 'RESOURCE_EXHAUSTED',
       message: 'the store stopped and must be reopened',
@@ -79,6 +87,7 @@ describe('a fault in the memory engine', () => {
     expect((await store.status()).failure).toBe('disk full')
     expect((await readAll(store, '')).records.map(({ key }) => key)).toEqual(['a'])
     await store.close()
+
     const reopened = openMemoryStore(disk)
     expect(await reopened.commit(put('b', 'good'))).toBe(2)
   })
@@ -96,11 +105,14 @@ describe('a fault in the memory engine', () => {
     const store = createMemoryStore({
       faults: { beforeCommit: () => (failing ? error : undefined) },
     })
+
     const seen: string[] = []
     const watching = (async () => {
-      for await (const batch of store.watch('', 1, new AbortController().signal))
+      for await (const batch of store.watch('', 1, new AbortController().signal)) {
         seen.push(...batch.map(({ value }) => value ?? ''))
+      }
     })()
+
     await store.commit(put('a', '1'))
     await store.commit(put('a', '2'))
     failing = true
@@ -121,12 +133,14 @@ describe('a delayed memory store', () => {
         return { cancel() {} }
       },
     }
+
     const turn = () => new Promise((resolve) => setImmediate(resolve))
     const store = createMemoryStore({ delay: { clock, delayMs: () => 5 } })
     const done: number[] = []
     const commit = (value: string) => store.commit(put('a', value)).then((r) => done.push(r))
     const first = commit('1')
     await turn()
+
     const others = [commit('2'), commit('3')]
     await turn()
     expect([done, timers.map(({ at }) => at), store.revision]).toEqual([[], [5], 0])

@@ -69,6 +69,7 @@ function diskWith(records: Map<string, KeyValue>, revision: number): MemoryDisk 
     },
     attach(callback) {
       if (onCrash) throw new KeelsonError('FAILED_PRECONDITION', 'the disk is open in a store')
+
       onCrash = callback
     },
     detach() {
@@ -98,15 +99,19 @@ export function openMemoryStore(disk: MemoryDisk, options: MemoryStoreOptions = 
     gather: () => Promise.resolve(),
     async write(group) {
       if (delay) await sleep(delay.clock, delay.delayMs())
+
       // A group becomes durable as a whole, so a fault before any of it leaves nothing of it.
       for (const transaction of group) raise(faults?.beforeCommit?.(transaction))
       assertOpen()
+
       const outcomes = group.map((transaction) => apply(disk, transaction))
       for (const [index, transaction] of group.entries()) {
         const outcome = outcomes[index]
-        if (outcome?.type === 'committed')
+        if (outcome?.type === 'committed') {
           raise(faults?.afterCommit?.(transaction, outcome.revision))
+        }
       }
+
       return outcomes
     },
   })
@@ -160,6 +165,7 @@ export function openMemoryStore(disk: MemoryDisk, options: MemoryStoreOptions = 
     async close() {
       await queue.close()
       if (state !== 'open') return
+
       state = 'closed'
       disk.detach()
     },
@@ -181,15 +187,20 @@ function apply(disk: MemoryDisk, transaction: Transaction): TransactionOutcome {
     const modRevision = disk.records.get(guard.key)?.modRevision ?? 0
     if (modRevision !== guard.modRevision) return { type: 'conflict', guard: index, modRevision }
   }
+
   const idle: number[] = []
   const revision = nextRevision(disk.revision, transaction)
   for (const [index, operation] of operations.entries()) {
     const { key } = operation
-    if (operation.type === 'put')
+    if (operation.type === 'put') {
       disk.records.set(key, { key, value: operation.value, modRevision: revision })
-    else if (!disk.records.delete(key)) idle.push(index)
+    } else if (!disk.records.delete(key)) {
+      idle.push(index)
+    }
   }
+
   if (idle.length < operations.length) disk.revision = revision
+
   assert(disk.revision <= Number.MAX_SAFE_INTEGER, 'revisions stay exact')
   return { type: 'committed', revision: disk.revision, idle }
 }

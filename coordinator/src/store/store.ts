@@ -202,27 +202,38 @@ export function checkPrefix(prefix: string): void {
 export function checkTransaction(transaction: Transaction): number {
   const { guards, operations } = transaction
   const items = guards.length + operations.length
-  if (items > MAX_TRANSACTION_ITEMS)
+  if (items > MAX_TRANSACTION_ITEMS) {
     invalid(`transaction has ${items} guards and operations, at most ${MAX_TRANSACTION_ITEMS}`)
+  }
+
   let sizeBytes = items * ITEM_OVERHEAD_BYTES
   for (const guard of guards) {
     checkKey(guard.key)
-    if (!Number.isSafeInteger(guard.modRevision) || guard.modRevision < 0)
+
+    if (!Number.isSafeInteger(guard.modRevision) || guard.modRevision < 0) {
       invalid(`guard of ${guard.key} demands revision ${guard.modRevision}`)
+    }
+
     sizeBytes += guard.key.length
   }
+
   const written = new Set<string>()
   for (const operation of operations) {
     checkKey(operation.key)
     if (written.has(operation.key)) invalid(`transaction writes ${operation.key} twice`)
+
     written.add(operation.key)
     sizeBytes += operation.key.length
     if (operation.type === 'delete') continue
     if (!operation.value.isWellFormed()) invalid(`value of ${operation.key} is not Unicode text`)
+
     sizeBytes += Buffer.byteLength(operation.value)
   }
-  if (sizeBytes > MAX_TRANSACTION_BYTES)
+
+  if (sizeBytes > MAX_TRANSACTION_BYTES) {
     invalid(`transaction has ${sizeBytes} bytes, at most ${MAX_TRANSACTION_BYTES}`)
+  }
+
   return sizeBytes
 }
 
@@ -234,6 +245,7 @@ export async function readAll(store: Store, prefix: string): Promise<Page> {
     revision = page.revision
     for (const record of page.records) records.push(record)
   }
+
   return { revision, records }
 }
 

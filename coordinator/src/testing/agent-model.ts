@@ -150,6 +150,7 @@ function reportItem(item: DesiredItem, behavior: NodeBehavior): ObservedItem {
     ...(kind === 'machine' && vmStatus(item, behavior)),
     ...(intent === 'Present' && behavior.finishesTasks && taskResult(item)),
   }
+
   return { kind, uid, phase: phaseOf(item), message: '', status, ...behavior.item?.(item) }
 }
 

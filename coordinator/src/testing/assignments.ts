@@ -20,5 +20,6 @@ export function pendingAssignments(state: StateView): readonly AssignmentKey[] {
       .sortedIds()
       .map((name) => ({ kind, name })),
   )
+
   return [...staleAssignments(state, things), ...unwantedAssignments(state)]
 }

@@ -10,6 +10,7 @@ export function convergedEngineReport({
 }: VirtualMachine): Fields<'ReportVirtualMachine'> {
   const { name } = meta
   if (meta.deletionRequestedAt !== undefined) return { name }
+
   const node = spec.runPolicy === 'Halted' ? '' : status.targetNode || status.node
   const phase = node === '' ? 'Stopped' : 'Running'
   return { name, report: { name: 'KubeVirt', phase, node, message: '', addresses: [] } }

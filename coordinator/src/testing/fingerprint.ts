@@ -12,12 +12,14 @@ export function fingerprint(state: StateView): string {
     const table = state.table(kind)
     return [kind, table.sortedIds().map((id) => [id, table.get(id)])]
   })
+
   const pools = nodeIndex
     .candidates()
     .map(({ pool, node, promisedBytes, replicaCount }) =>
       JSON.stringify([pool, node, promisedBytes, replicaCount]),
     )
     .sort()
+
   const nodes = state.nodes
     .sortedIds()
     .map((node) => [
@@ -29,6 +31,7 @@ export function fingerprint(state: StateView): string {
       sorted(nodeIndex.minorsOn(node)),
       sorted(nodeIndex.portsOn(node)),
     ])
+
   const volumes = state.volumes
     .sortedIds()
     .map((name) => [
@@ -40,12 +43,14 @@ export function fingerprint(state: StateView): string {
       state.runningOperation('SnapshotRestore', `volume/${name}`)?.meta.name,
       state.runningOperation('VolumeMove', `volume/${name}`)?.meta.name,
     ])
+
   const snapshots = state.snapshots
     .sortedIds()
     .map((name) => [
       nodeIndex.snapshotByUid(state.snapshots.get(name)!.meta.uid),
       state.runningOperation('SnapshotCreate', `snapshot/${name}`)?.meta.name,
     ])
+
   const numbers = [state.revision, state.lastEventSequence]
   return JSON.stringify([numbers, tables, pools, nodes, volumes, snapshots])
 }

@@ -52,6 +52,7 @@ export function replicationState(
   }: ReplicationFaults = {},
 ): ReplicationState | undefined {
   if (!replication) return undefined
+
   const disk = role !== 'Diskful' ? 'Diskless' : replication.parked ? 'Unconfigured' : 'UpToDate'
   return {
     role: flaws.role ?? (replication.primary ? 'Primary' : 'Secondary'),
@@ -63,6 +64,7 @@ export function replicationState(
       const unknown = { role: 'Unknown', disk: 'DUnknown', replication: 'Off' }
       const missing = apart.get(node)
       if (missing !== undefined) return { node, connection, ...unknown, outOfSyncBytes: missing }
+
       const isSource = syncing?.[0] === node
       const isTarget = filling?.[0] === node
       const [, outOfSyncBytes] = (isSource ? syncing : isTarget ? filling : undefined) ?? [node, 0]

@@ -75,10 +75,12 @@ export function parseItems(
 function flawed(state: StateView, node: string, name: string, text: Item['text']) {
   const replica = deriveDesiredState(state, node).replicas.find(({ volume }) => volume === name)
   if (!replica) return undefined
+
   const bytes = (key: string) => {
     const [peer = '', size = '0'] = text(key).split(':')
     return peer === '' ? undefined : ([peer, parseSize(size)] as const)
   }
+
   const [peers, differing] = bytes('apart') ?? ['', 0]
   const filling = bytes('filling')
   const syncing = bytes('syncing')
@@ -98,6 +100,7 @@ function parseItem(text: string): Item {
   const match =
     /^(hold|pool|volume|snapshot)\/([^=]+)=(Pending|Ready|Failed|Absent)((?:,.*)?)$/.exec(text)
   if (!match) throw new Error(`"${text}" is not KIND/NAME=PHASE[,key=value…]`)
+
   const [, kind = '', name = '', phase = '', rest = ''] = match
   const entries = rest.split(',').map((pair) => pair.split('=') as [string, string?])
   const values = new Map(entries.map(([key, value = '']) => [key, value]))

@@ -14,7 +14,6 @@ import { convergedReport } from './agent-model.ts'
 import { reportOf } from './report.ts'
 import { list, recordReport, submit, type Verb } from './script-tools.ts'
 
-/** See above. */
 export const BRIDGE_VERBS: Readonly<Record<string, Verb>> = {
   'bridge create': (world, { flag }, [name = '']) =>
     submit(world, 'CreateBridge', name, { name, labels: {}, spec: specOf(flag) }),
@@ -32,6 +31,7 @@ export const BRIDGE_VERBS: Readonly<Record<string, Verb>> = {
     const items = (report.items ?? []).map((item) =>
       item.kind === 'bridge' ? { ...item, ...bridge } : item,
     )
+
     return recordReport(world, node, { ...report, items })
   },
   failed: (world, _command, [node = '', ...words]) => {

@@ -14,7 +14,6 @@ import { reportOf } from './report.ts'
 import { recordReport, submit, type Verb } from './script-tools.ts'
 import { stampedCommand, type World } from './world.ts'
 
-/** See above. */
 export const DISK_VERBS: Readonly<Record<string, Verb>> = {
   health: (world, _command, [node = '', ...verdicts]) =>
     submit(world, 'RecordInventory', node, { node, sections: [healthOf(verdicts)] }),
@@ -63,6 +62,7 @@ function drain(world: World, node: string, pool: string): string {
     ...stampedCommand(world, 'DrainPool', `${node}/${pool}`, fields),
     dryRun: true,
   }).outcome
+
   return [
     submit(world, 'DrainPool', `${node}/${pool}`, fields),
     ...(drain?.moves ?? []).map(({ subject, toNode }) => `  ${subject} to ${toNode}`),
@@ -76,6 +76,7 @@ function healthOf(verdicts: readonly string[]): HardwareSection {
     const reasons = verdict === 'OK' ? [] : [{ code: 'x', message: 'it predicts its failure' }]
     return { id: `disk-${name}`, verdict: verdict as HealthVerdict, reasons }
   })
+
   const times = { collectMs: 1, collectedAt: 0, sha256: verdicts.join() }
   return {
     name: 'health',

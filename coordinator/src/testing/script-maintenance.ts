@@ -18,7 +18,6 @@ import { showDecision } from './show.ts'
 import { healingCommands } from './walk-commands.ts'
 import { stampedCommand, type World } from './world.ts'
 
-/** See above. */
 export const MAINTENANCE_VERBS: Readonly<Record<string, Verb>> = {
   heal: (world) => heal(world),
   settings: (world, _command, pairs) => {
@@ -28,6 +27,7 @@ export const MAINTENANCE_VERBS: Readonly<Record<string, Verb>> = {
         return [name, JSON.parse(value) as number | boolean]
       }),
     )
+
     return submit(world, 'UpdateReplicationSettings', 'settings', { settings })
   },
   resyncs(world) {
@@ -38,6 +38,7 @@ export const MAINTENANCE_VERBS: Readonly<Record<string, Verb>> = {
       const turn = hasTurn ? '>' : ' '
       return `${turn} ${volume} ${fromNode} to ${toNode}: ${words.filter(Boolean).join(', ')}`
     })
+
     return [showDecision(decision, world.state), ...queue].join('\n')
   },
   'volume resync': (world, { flag, has }, [volume = '']) => {
@@ -104,13 +105,15 @@ export const MAINTENANCE_VERBS: Readonly<Record<string, Verb>> = {
   'node restore': (world, _command, [node = '']) => submit(world, 'RestoreNode', node, { node }),
   rebalance: (world) => {
     const lines: string[] = []
-    for (const operation of world.state.rebalances.sortedIds())
+    for (const operation of world.state.rebalances.sortedIds()) {
       for (let wrote = true; wrote; ) {
         const stamp = world.stamp(`advance ${operation}`)
         const decision = world.decide({ type: 'AdvanceRebalance', stamp, operation })
         wrote = decision.writes.length > 0
         if (wrote) lines.push(...showDecision(decision, world.state).split('\n').slice(1))
       }
+    }
+
     return lines.join('\n') || 'nothing is due'
   },
   'node lose': (world, { has }, [node = '']) => {
@@ -126,5 +129,6 @@ function heal(world: World): string {
     const decision = world.decide(command)
     if (decision.writes.length > 0) lines.push(showDecision(decision, world.state))
   }
+
   return lines.join('\n') || 'nothing to heal'
 }

@@ -44,7 +44,6 @@ import { convergedReport } from './agent-model.ts'
 import { pendingAssignments } from './assignments.ts'
 import { list, pairs, submit, type Verb } from './script-tools.ts'
 
-/** See above. */
 export const NETWORK_VERBS: Readonly<Record<string, Verb>> = {
   'network create': (world, { flag, has }, [name = '']) => {
     const tenant = flag('tenant')
@@ -90,6 +89,7 @@ export const NETWORK_VERBS: Readonly<Record<string, Verb>> = {
     const items = (report.items ?? []).map((item) =>
       item.uid === uid ? { ...item, status: { silent } } : item,
     )
+
     return submit(world, 'RecordObserved', node, { node, observed: { ...report, items } })
   },
   'router show'({ state }, _command, [name = '']) {
@@ -119,6 +119,7 @@ export const NETWORK_VERBS: Readonly<Record<string, Verb>> = {
     const vms = backendVms(state, balancer).map(
       (one) => `  ${one.name} ${one.address}${one.message && `: ${one.message}`}`,
     )
+
     return [balancer.status.address, ...vms].join('\n')
   },
   trace({ state }, { flag }, [from = '', to = '']) {
@@ -160,8 +161,10 @@ function routerOf(flag: ScriptCommand['flag']): RouterSpec {
     const [virtualMachine = '', address = ''] = one.split('=')
     return { virtualMachine, address }
   })
+
   const exit =
     network === undefined ? {} : { exit: { network, keepSources: false, floatingAddresses } }
+
   const peers = list(flag('peers'))
   return admitRouterSpec({ networks: list(flag('networks')), ...exit, peers })
 }
@@ -172,6 +175,7 @@ function balancerOf(flag: ScriptCommand['flag']): LoadBalancerSpec {
     const protocol = PROTOCOLS[name as keyof typeof PROTOCOLS]
     return { protocol, port: Number(port), targetPort: Number(target) }
   })
+
   return admitLoadBalancerSpec({
     router: flag('router') ?? '',
     network: flag('network') ?? '',
@@ -198,6 +202,7 @@ function groupOf(flag: ScriptCommand['flag']): SecurityGroupSpec {
       groups: isAddress || peer === '' ? [] : [peer],
     }
   })
+
   return admitSecurityGroupSpec({ machineSelector: flag('select') ?? '', rules })
 }
 

@@ -71,6 +71,7 @@ export const REPLICATION_VERBS: Readonly<Record<string, Verb>> = {
       ...(version.includes('.') && { moduleVersion: version }),
       ...(address && { address }),
     }
+
     const hello = helloOf(node, {
       bootId,
       capabilities,
@@ -79,6 +80,7 @@ export const REPLICATION_VERBS: Readonly<Record<string, Verb>> = {
       ...(address && { simulated: false }),
       ...(transferAddress && { transferAddress }),
     })
+
     world.run('RecordHello', node, { hello, address: source })
     world.run('RefreshDocuments', node, { nodes: replicationPeerNodes(state, node) })
     return address ? `replicates at ${state.nodes.get(node)?.status.replication?.address}` : ''
@@ -92,6 +94,7 @@ export const REPLICATION_VERBS: Readonly<Record<string, Verb>> = {
       status: 'OK',
       gaps: [],
     } as const
+
     const section = { name: 'disks', meta: { ...meta, collectedAt: world.now() }, facts: { disks } }
     return submit(world, 'RecordInventory', node, { node, sections: [section as HardwareSection] })
   },

@@ -22,7 +22,6 @@ import { type Amounts, amountsOf, amountsToResources } from '../state/index.ts'
 import { list, pairs, submit, type Verb } from './script-tools.ts'
 import type { World } from './world.ts'
 
-/** See above. */
 export const TENANT_VERBS: Readonly<Record<string, Verb>> = {
   'tenant create': (world, command, [name = '']) =>
     submit(world, 'CreateTenant', name, {
@@ -46,6 +45,7 @@ export const TENANT_VERBS: Readonly<Record<string, Verb>> = {
       name,
       uid: world.stamp(name).uid,
     }))
+
     return submit(world, 'MakeTenants', 'tenants', { tenants })
   },
   grant(world, { flag }, [tenant = '']) {
@@ -56,6 +56,7 @@ export const TENANT_VERBS: Readonly<Record<string, Verb>> = {
       stamp: world.stamp(tenant),
       ...command,
     }).outcome
+
     return `limits ${words(amountsOf(limits!))}`
   },
   hold(world, _command, [tenant = '', text = '']) {
@@ -94,6 +95,7 @@ function resources(text: string | undefined) {
     if (key === 'storage' && name) return [`classStorageBytes/${name}`, number] as const
     return [KEYS[key] ?? word, number] as const
   })
+
   return amountsToResources(new Map(amounts))
 }
 

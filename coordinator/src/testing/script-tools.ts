@@ -23,8 +23,10 @@ export function submit<T extends Command['type']>(
 /** Records a report as dispatch does: with the steps of operations that it makes due. */
 export function recordReport(world: World, node: string, observed: ObservedState): string {
   const lines = [submit(world, 'RecordObserved', node, { node, observed })]
-  for (const name of operationsDueAfterReport(world.state, observed))
+  for (const name of operationsDueAfterReport(world.state, observed)) {
     lines.push(...stepOperation(world, name))
+  }
+
   return lines.join('\n')
 }
 
@@ -33,6 +35,7 @@ export function stepOperation(world: World, name: string): string[] {
   const stamp = world.stamp(`advance ${world.state.operations.get(name)?.subject}`)
   const decision = world.decide({ type: 'AdvanceOperation', stamp, name })
   if (decision.writes.length === 0) return []
+
   const { kind, subject, waiting } = world.state.operations.get(name)!
   const wait = waiting && decision.writes.length === 1 ? ` waits for ${waiting.reason}` : ''
   return [

@@ -51,6 +51,7 @@ export function createDecideScript(world: World = createWorld()): ScriptHandler 
     const two = VERBS[`${first} ${second}`]
     const verb = two ?? VERBS[first]
     if (!verb) throw new Error(`"${command.text}": no such command`)
+
     try {
       return verb(world, command, command.words.slice(two ? 2 : 1))
     } catch (error) {
@@ -78,6 +79,7 @@ const VERBS: Readonly<Record<string, Verb>> = {
   node(world, { flag, has }, [name = '', ...labels]) {
     const capabilities = list(flag('capabilities') ?? 'file,drbd')
     enroll(world, name, { labels: pairs(labels) })
+
     const transfers = has('transfers') && { transferAddress: '198.18.0.1' }
     const hello = helloOf(name, { capabilities, ...transfers })
     world.run('RecordHello', name, { hello, address: '' })
@@ -116,6 +118,7 @@ const VERBS: Readonly<Record<string, Verb>> = {
       clusterId: flag('cluster') ?? '',
       bootId: flag('boot') ?? 'boot-1',
     }
+
     const { transferAddress } = world.state.nodes.get(node)?.status ?? {}
     const hello = helloOf(node, { ...changes, ...(transferAddress && { transferAddress }) })
     return submit(world, 'RecordHello', node, { hello, address: '' })
@@ -162,6 +165,7 @@ const VERBS: Readonly<Record<string, Verb>> = {
     const freeBytes = parseSize(flag('free') ?? size)
     const spec = { ...poolSpec(node, name, flag), kind: kind as StoragePoolKind }
     world.run('CreatePool', subject, { name, labels: pairs(list(flag('labels'))), spec })
+
     const pools = [observedPool(uidOf(world, subject), { totalBytes, freeBytes })]
     world.run('RecordObserved', subject, { node, observed: reportOf({ pools }) })
     return ''

@@ -30,7 +30,6 @@ import { list, longKey, pairs, submit, type Verb } from './script-tools.ts'
 import { showDecision } from './show.ts'
 import type { Fields, World } from './world.ts'
 
-/** The verbs. */
 export const VM_VERBS: Readonly<Record<string, Verb>> = {
   'vm create': (world, command, [name = '']) =>
     submit(world, 'CreateVirtualMachine', name, creation(world, command, name)),
@@ -153,6 +152,7 @@ function createBatch(world: World, command: ScriptCommand, names: readonly strin
     stamp: world.stamp(name),
     ...creation(world, command, name),
   }))
+
   const plans = planVirtualMachines(world.state, commands)
   return commands
     .map((one, index) => {
@@ -274,6 +274,7 @@ export function newDisk(
     keep,
     spec: { sizeBytes, storageClass: '', pool: '', replicas, nodes: [], sourceSnapshot: '' },
   }
+
   return { name, source: { type: 'NewVolume', newVolume }, bus: 'Virtio', readOnly: false }
 }
 

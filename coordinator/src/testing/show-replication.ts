@@ -8,12 +8,14 @@ export function showPeers({ replicas }: DesiredState): string {
       .filter((word) => word !== undefined)
       .join(' '),
   )
+
   return lines.join('\n') || 'none'
 }
 
 function showReplication(replication: DesiredReplication): string {
   const { discardChanges, firstSync, parked, peers, primary, protocol, quorum, useOldData } =
     replication
+
   const { syncPaused, twoPrimariesUntil, verifyToken } = replication
   const words = [
     peers.length === 0 ? 'alone' : `with ${peers.map(({ node }) => node).join(' ')}`,
@@ -29,5 +31,6 @@ function showReplication(replication: DesiredReplication): string {
     replication.quorumOverride !== undefined && 'quorum overridden',
     useOldData && 'old data will do',
   ]
+
   return words.filter(Boolean).join(', ')
 }

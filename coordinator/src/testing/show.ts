@@ -19,10 +19,14 @@ import { amountsOf, type StateView } from '../state/index.ts'
 /** A decision's outcome and events, and the nodes whose desired state changes. */
 export function showDecision({ outcome, writes }: Decision, state: StateView): string {
   const lines = [`ok ${outcome.name}${writes.length === 0 ? ' (nothing to write)' : ''}`]
-  if (outcome.operation !== undefined)
+  if (outcome.operation !== undefined) {
     lines.push(`  operation ${state.operations.get(outcome.operation)?.subject}`)
-  for (const write of writes)
+  }
+
+  for (const write of writes) {
     if (write.kind === 'event' && write.value) lines.push(`  ${showEvent(write.value)}`)
+  }
+
   const documents = writes.flatMap((write) =>
     write.kind === 'generation' ? `${write.id}=${write.value?.generation}` : [],
   )
@@ -34,17 +38,20 @@ export function showDecision({ outcome, writes }: Decision, state: StateView): s
 export function showPlacement({ outcome }: Decision): string {
   const { report } = outcome
   if (!report) return `would be ${outcome.name}`
+
   const lines = [`would be ${outcome.name}: ${report.summary}`]
   for (const verdict of report.nodes) {
     const why = verdict.chosen ? 'chosen' : verdict.reason || 'fits'
     lines.push(`  ${verdict.node}/${verdict.pool} ${why}`)
   }
+
   return lines.join('\n')
 }
 
 /** A refusal: code, reason, message, details. Anything else is the test's own failure. */
 export function showRefusal(error: unknown): string {
   if (!(error instanceof KeelsonError)) throw error
+
   const reason = error.reason === undefined ? '' : ` (${error.reason})`
   return [
     `error ${error.code}${reason}: ${error.message}`,
@@ -140,10 +147,12 @@ function showTenant({ meta, status }: Tenant): string[] {
     left: status.available,
     ...(status.kubernetesGrant && { granted: status.kubernetesGrant.granted }),
   }
+
   const texts = Object.entries(parts).flatMap(([name, resources]) => {
     const amounts = [...amountsOf(resources)].map(([key, amount]) => `${key}=${amount}`)
     return amounts.length > 0 ? `  ${name} ${amounts.join(' ')}` : []
   })
+
   const over = status.conditions.find(({ type }) => type === 'WithinQuota')?.message
   return [words(meta.name, over && `"${over}"`), ...texts]
 }
@@ -153,6 +162,7 @@ function showVolume({ meta, spec, status }: Volume): string[] {
     formatSize(spec.sizeBytes),
     status.actualSizeBytes !== spec.sizeBytes && `(has ${formatSize(status.actualSizeBytes)})`,
   )
+
   const source = spec.sourceSnapshot && `of ${spec.sourceSnapshot}`
   const attached = (status.attachments ?? []).map((one) => one.node).join(' and ')
   const lost = status.discardingNode

@@ -45,9 +45,11 @@ export function* populate(
     expiresAt: Number.MAX_SAFE_INTEGER,
     node: '',
   })
+
   // Walks are short: who does not answer for three steps is gone.
   const settings = { healAfterMs: 3_000, healMaximumOfflinePercent: 60 }
   yield stampedCommand(scene, 'UpdateReplicationSettings', 'settings', { settings })
+
   for (let index = 0; index < nodeCount; index++) {
     const node = `n${index}` as (typeof NODES)[number]
     yield* actionToCommands(scene, { does: 'enroll', node })
@@ -56,8 +58,10 @@ export function* populate(
     yield* actionToCommands(scene, { does: 'createPool', node, pool: 'p0', kind: 'FILE_THIN' })
     yield* actionToCommands(scene, { does: 'report', node })
   }
-  for (const name of CLASSES)
+
+  for (const name of CLASSES) {
     yield* actionToCommands(scene, { does: 'createClass', storageClass: name })
+  }
 }
 
 /** A world that is populated. */
@@ -74,8 +78,10 @@ export function* actionToCommands(
 ): Generator<Command, void, undefined> {
   if (step.does === 'heal') return yield* healingCommands(scene)
   if (step.does !== 'reportAll') return yield* withSteps(scene, commandOf(scene, step))
+
   for (const node of NODES) {
     if (!scene.state.nodes.has(node)) continue
+
     yield commandOf(scene, { does: 'hello', node, ledger: 0 })
     yield* withSteps(scene, commandOf(scene, { does: 'report', node }))
   }
@@ -84,19 +90,27 @@ export function* actionToCommands(
 /** What the controller submits in one pass. */
 export function* healingCommands(scene: CommandContext): Generator<Command, void, undefined> {
   const { state } = scene
-  for (const { meta } of [...state.nodes.values()])
+  for (const { meta } of [...state.nodes.values()]) {
     for (let before = -1; before < state.revision && state.nodes.has(meta.name); ) {
       before = state.revision
       if (meta.deletionRequestedAt === undefined) break
+
       yield stampedCommand(scene, 'ForgetNode', meta.name, { node: meta.name })
     }
+  }
+
   const lost = lostNodes(state, scene.now()).map(({ meta }) => meta.name)
   for (const node of lost) yield stampedCommand(scene, 'JudgeLostNode', node, { node })
-  for (const volume of underReplicatedVolumes(state))
+
+  for (const volume of underReplicatedVolumes(state)) {
     yield stampedCommand(scene, 'HealVolume', volume, { volume, node: '' })
-  for (const node of lost)
-    for (const volume of lostReplicas(state, node))
+  }
+
+  for (const node of lost) {
+    for (const volume of lostReplicas(state, node)) {
       yield stampedCommand(scene, 'HealVolume', volume, { volume, node })
+    }
+  }
 }
 
 /** A report with the steps of operations that it makes due, as dispatch records it. */
@@ -106,8 +120,10 @@ export function* withSteps(
 ): Generator<Command, void, undefined> {
   yield command
   if (command.type !== 'RecordObserved') return
-  for (const name of operationsDueAfterReport(scene.state, command.observed))
+
+  for (const name of operationsDueAfterReport(scene.state, command.observed)) {
     yield stampedCommand(scene, 'AdvanceOperation', name, { name })
+  }
 }
 
 function commandOf(
@@ -170,6 +186,7 @@ type Rest = Exclude<
 
 function userCommand(scene: CommandContext, step: Rest): Command | undefined {
   const labels = {}
+
   switch (step.does) {
     case 'createVolume':
       return stampedCommand(scene, 'CreateVolume', step.volume, {
@@ -279,6 +296,7 @@ const CLASS_SPEC = {
   poolSelector: '',
   failureDomain: RACK_LABEL,
 }
+
 const MODES: Readonly<Record<string, FailureDomainMode>> = {
   different: 'Different',
   prefer: 'PreferDifferent',
@@ -370,10 +388,12 @@ const PHASES: readonly ItemPhase[] = ['Pending', 'Ready', 'Failed', 'Absent']
 function oddReport(state: StateView, name: string, oddness: readonly number[]): ObservedState {
   const honest = convergedReport(state, name)
   let at = 0
+
   const bend = <T extends { readonly phase: ItemPhase }>(item: T): T => {
     const odd = oddness[at++]
     return odd === undefined ? item : { ...item, phase: PHASES[odd % 4]!, message: `odd ${odd}` }
   }
+
   const sizes = [0, GIB, 3 * GIB]
   return {
     ...honest,

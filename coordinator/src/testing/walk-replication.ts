@@ -6,6 +6,7 @@ import { type CommandContext, stampedCommand } from './world.ts'
 /** The command of an action about replicas; undefined for another. */
 export function replicationCommand(scene: CommandContext, step: WalkAction): Command | undefined {
   const { state } = scene
+
   switch (step.does) {
     case 'attachVolume': {
       const { force, node, shared, volume } = step

@@ -52,6 +52,7 @@ function creation(scene: CommandContext, step: Of<'createMachine'>): Command {
       ...disksOf(scene, step.volumes, step.readOnly),
     ],
   })
+
   const command: CommandOf<'CreateVirtualMachine'> = {
     type: 'CreateVirtualMachine',
     stamp: scene.stamp(`CreateVirtualMachine ${machine}`),
@@ -61,6 +62,7 @@ function creation(scene: CommandContext, step: Of<'createMachine'>): Command {
     volumeUids: step.made.map((_, index) => scene.stamp(`${machine} volume ${index}`).uid),
   }
   if (!step.planned) return command
+
   const [plan] = planVirtualMachines(scene.state, [command])
   return { ...command, ...(plan && plan.node !== '' && { plan }) }
 }
@@ -96,6 +98,7 @@ function report(
   const told = phase !== 'gone' && {
     report: { name: 'KubeVirt', phase, node, message, addresses: [] },
   }
+
   return stampedCommand(scene, 'ReportVirtualMachine', name, { name, ...told })
 }
 
@@ -105,8 +108,10 @@ function update(scene: CommandContext, step: Of<'updateMachine'>): Command {
   const name = oneThatExists(scene, machine)
   const fields = { name, setLabels: {}, removeLabels: [], expectedResourceVersion: 0 }
   const before = scene.state.virtualMachines.get(name)
-  if (!before || (vcpus === 0 && volumes.length === 0))
+  if (!before || (vcpus === 0 && volumes.length === 0)) {
     return stampedCommand(scene, 'UpdateVirtualMachine', name, { ...fields, runPolicy })
+  }
+
   const { compute, disks } = before.spec
   const own = disks.filter(({ source }) => source.type === 'NewVolume')
   const spec = {
@@ -115,5 +120,6 @@ function update(scene: CommandContext, step: Of<'updateMachine'>): Command {
     compute: { ...compute, vcpus: vcpus || compute.vcpus },
     disks: volumes.length > 0 ? [...own, ...disksOf(scene, volumes, false)] : disks,
   }
+
   return stampedCommand(scene, 'UpdateVirtualMachine', name, { ...fields, spec })
 }

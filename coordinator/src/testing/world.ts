@@ -91,9 +91,12 @@ export function createWorld(): World {
     decide(command) {
       const strayed = createTransitionCheck(state, command)
       const decision = decide(state, command)
-      if (!command.dryRun && decision.writes.length > 0)
+      if (!command.dryRun && decision.writes.length > 0) {
         state.apply(decision.writes, state.revision + 1)
+      }
+
       world.advance(1_000)
+
       const broken = [...checkInvariants(state), ...strayed()]
       assert(broken.length === 0, `${command.type} breaks ${JSON.stringify(broken)}`)
       return decision
@@ -103,6 +106,7 @@ export function createWorld(): World {
       return world.decide(command).outcome
     },
   }
+
   world.decide(initializeCluster(world))
   return world
 }

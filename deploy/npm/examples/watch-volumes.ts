@@ -7,11 +7,14 @@ process.once('SIGINT', () => stop.abort())
 using keelson = await connect({
   onInterruption: ({ message }) => process.stderr.write(`${message}; looking for another\n`),
 })
+
 try {
   for await (const step of keelson.volumes.watchVolumes({}, { signal: stop.signal })) {
     if (step.type === WatchType.WATCH_TYPE_BOOKMARK) process.stdout.write('that is all so far\n')
+
     const { meta, spec, status } = step.volume ?? {}
     if (!meta) continue
+
     const isReady = status?.phase === VolumePhase.VOLUME_PHASE_READY
     const isGone = step.type === WatchType.WATCH_TYPE_DELETED
     const state = isGone ? 'gone' : isReady ? 'ready' : 'not ready'

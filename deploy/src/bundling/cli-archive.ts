@@ -15,10 +15,15 @@ export const cliArchive: Plugin = {
     const chunks = Object.values(bundle).filter((file) => file.type === 'chunk')
     const entry = chunks.find(({ facadeModuleId }) => facadeModuleId?.endsWith(CLI_SOURCE))
     if (!entry) return this.error(`${CLI_SOURCE} is not an entry point`)
+
     const members = chunks.map(wrapChunk).join(',\n')
     const source = toAscii(`({ entry: './${entry.fileName}', chunks: {\n${members}\n} })\n`)
     this.emitFile({ type: 'asset', fileName: 'cli-chunks.js', source })
-    for (const chunk of chunks) if (chunk !== entry) delete bundle[chunk.fileName]
+
+    for (const chunk of chunks) {
+      if (chunk !== entry) delete bundle[chunk.fileName]
+    }
+
     entry.code = readFileSync(new URL('./cli-loader.cjs', import.meta.url), 'utf8')
   },
 }

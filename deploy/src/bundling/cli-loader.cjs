@@ -12,6 +12,7 @@ const {
   rmSync,
   writeFileSync,
 } = require('node:fs')
+
 const { dirname, join } = require('node:path')
 const { Script } = require('node:vm')
 const { crc32 } = require('node:zlib')
@@ -30,6 +31,7 @@ function cacheName(words) {
   const isCompletion = words[0] === '__complete'
   const isHelp =
     isCompletion || words.length < 2 || words.some((word) => /^(-h|--help)$/.test(word))
+
   const finishedWords = isCompletion ? words.slice(1, -1) : words
   const noun = finishedWords.find((word) => /^[a-z][a-z-]{1,20}$/.test(word)) ?? 'top'
   return isHelp ? `${noun}-help` : noun
@@ -69,8 +71,10 @@ function compile(filename) {
   const file = directory && join(directory, `cli-${process.getuid()}`, name)
   const cachedData = file && readCache(file, checksum)
   const script = new Script(source.toString('latin1'), { filename, cachedData })
-  if (file && (!cachedData || script.cachedDataRejected))
+  if (file && (!cachedData || script.cachedDataRejected)) {
     process.once('exit', (code) => code === 0 && writeCache(file, checksum, script))
+  }
+
   return script
 }
 
@@ -79,11 +83,13 @@ const modules = new Map()
 
 function requireChunk(name) {
   if (!Object.hasOwn(chunks, name)) return require(name)
+
   if (!modules.has(name)) {
     const loaded = { exports: {} }
     modules.set(name, loaded)
     chunks[name](loaded.exports, requireChunk, loaded, __filename, __dirname)
   }
+
   return modules.get(name).exports
 }
 

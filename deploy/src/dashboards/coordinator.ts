@@ -5,6 +5,7 @@ import { EXPECT_YES, EXPECT_ZERO, FEW, lines, orZero, stat, table } from './pane
 
 const commits = (part: string) =>
   `histogram_quantile(${part}, sum by (le) (rate(keelson_commit_duration_seconds_bucket[5m])))`
+
 /** Every process has these metrics. */
 const OURS = 'and on (job, instance) keelson_coordinator_leading'
 

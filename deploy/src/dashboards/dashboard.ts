@@ -53,6 +53,7 @@ export function renderDashboard(dashboard: Dashboard): unknown {
       })),
     }))
   })
+
   return {
     uid,
     title: `Keelson: ${title}`,

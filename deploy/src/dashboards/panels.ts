@@ -206,9 +206,11 @@ export function table(
 ): Panel {
   const queries = [query, ...Object.values(columns).map((column) => column.query)]
   const targets = queries.map((expr) => ({ expr, format: 'table', instant: true }))
+
   // The value of a single query has no letter.
   const [rows = '', ...values] =
     queries.length === 1 ? ['Value'] : queries.map((_, index) => `Value #${queryRefId(index)}`)
+
   const titles = Object.keys(columns)
   const shown = { ...labels, ...Object.fromEntries(values.map((one, at) => [one, titles[at]!])) }
   return panel({
@@ -265,6 +267,7 @@ function cellOf(column: TableColumn) {
   const cell = column.isBar
     ? { type: 'gauge', mode: 'basic', valueDisplayMode: 'text' }
     : { type: column.colours ? 'color-text' : 'auto' }
+
   return { ...defaultsOf(column), 'custom.cellOptions': cell }
 }
 

@@ -10,7 +10,6 @@ export const DISK_WEAR: ValueFormat = {
   decimals: 0,
   colours: ['green', [0.8, 'orange'], [0.95, 'red']],
 }
-/** Temperature of a disk. */
 export const DISK_TEMPERATURE: ValueFormat = {
   unit: 'celsius',
   colours: ['green', [60, 'orange'], [70, 'red']],

@@ -17,6 +17,7 @@ import { FULL } from './queries.ts'
 function share(resource: string): string {
   const of = (what: string) =>
     `max by (tenant, resource) (keelson_tenant_${what}{resource=~"${resource}"})`
+
   return `${of('used_in_tree')} / (${of('quota')} > 0)`
 }
 

@@ -120,12 +120,14 @@ export function createApiServer(
       resourceVersion: from,
       timeoutSeconds: String(seconds),
     }
+
     for await (const line of lines({ path: collectionPath(kind), query, signal })) {
       const { object, type } = line as Told<T>
       if (type === 'ERROR') {
         const code = object.code === 410 ? 'OUT_OF_RANGE' : 'UNAVAILABLE'
         throw new KeelsonError(code, object.message ?? 'the Kubernetes watch was interrupted')
       }
+
       yield {
         type: WatchType[`WATCH_TYPE_${type}`],
         item: type === 'BOOKMARK' ? undefined : lean(object),
@@ -144,8 +146,10 @@ export function createApiServer(
       }: { namespace?: string; query?: Readonly<Record<string, string>> } = {},
     ) {
       const all: T[] = []
-      for await (const { items } of pages<T>(collectionPath(kind, namespace), query))
+      for await (const { items } of pages<T>(collectionPath(kind, namespace), query)) {
         all.push(...items)
+      }
+
       return all
     },
     async apply(kind, object) {
@@ -168,6 +172,7 @@ export function createApiServer(
       const path = part
         ? `${pathOfKey(kind, keyOf(object))}/${part}`
         : collectionPath(kind, object.metadata.namespace)
+
       const body = { apiVersion: kind.apiVersion, kind: kind.kind, ...object }
       const made = await ask({ method: 'POST', path, query: { fieldManager: MANAGER }, body })
       if (!part) onMade?.(kind, keyOf(made as KubeObject))
@@ -178,6 +183,7 @@ export function createApiServer(
       const path = isNew
         ? collectionPath(kind, object.metadata.namespace)
         : pathOfKey(kind, keyOf(object))
+
       const query = { fieldManager: MANAGER, ...(isDry && DRY) }
       const body = { ...object, apiVersion: kind.apiVersion, kind: kind.kind }
       return ask({
@@ -205,23 +211,32 @@ export function createApiServer(
       let since = String(from)
       let isListed = from !== 0n
       try {
-        if (!isListed)
+        if (!isListed) {
           for await (const { items, metadata } of pages<T>(collectionPath(kind), {}, signal)) {
             const resourceVersion = BigInt(metadata.resourceVersion)
-            for (const item of items)
+            for (const item of items) {
               yield { type: WatchType.WATCH_TYPE_ADDED, item: lean(item), resourceVersion }
+            }
+
             since = metadata.resourceVersion
-            if (!metadata.continue)
+
+            if (!metadata.continue) {
               yield { type: WatchType.WATCH_TYPE_BOOKMARK, item: undefined, resourceVersion }
+            }
           }
+        }
+
         isListed = true
-        for (;;)
+
+        for (;;) {
           for await (const step of changes<T>(kind, since, signal)) {
             since = String(step.resourceVersion)
             yield step
           }
+        }
       } catch (cause) {
         signal.throwIfAborted()
+
         // Anything else may heal: a right that is granted, a definition that is installed.
         if (isListed && isCode(cause, 'OUT_OF_RANGE')) throw cause
         throw new KeelsonError('UNAVAILABLE', `${kind.plural} cannot be watched`, { cause })
@@ -243,6 +258,7 @@ function lean<T extends KubeObject>(object: T): T {
     readonly managedFields?: unknown
   }
   if (metadata.annotations?.[LAST_APPLIED] === undefined) return { ...object, metadata }
+
   const { [LAST_APPLIED]: __, ...annotations } = metadata.annotations
   return { ...object, metadata: { ...metadata, annotations } }
 }

@@ -16,16 +16,19 @@ const answers: Record<string, [status: number, body: string]> = {
   '/lines': [200, '{"a":1}\n\n{"a":"\\u2028ü"}\n'],
   '/gone': [410, '{"message":"too old"}'],
 }
+
 const server = createServer((request, response) => {
   const [status, body] = answers[request.url!.split('?')[0]!] ?? [404, 'no such page']
   response.writeHead(status).end(body)
 })
+
 let directory: string
 let connection: Connection
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'keelson-kubeconfig-'))
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+
   const { port } = server.address() as { port: number }
   const cluster = { server: `http://127.0.0.1:${port}/`, 'insecure-skip-tls-verify': true }
   const config = {
@@ -34,6 +37,7 @@ beforeAll(async () => {
     clusters: [{ name: 'x', cluster }],
     users: [{ name: 'x', user: {} }],
   }
+
   // As a shell on Windows saves it.
   const text = `\uFEFF${JSON.stringify(config, undefined, 2).replaceAll('\n', '\r\n')}`
   await writeFile(join(directory, 'config'), text, 'utf16le')
@@ -76,5 +80,6 @@ it('reads what the server warns of', () => {
   const header = Buffer.from('299 - "spec.a is not known; did you mean \\"b\\"? …"').toString(
     'latin1',
   )
+
   expect(parseWarningHeader(header)).toBe('spec.a is not known; did you mean "b"? …')
 })

@@ -47,25 +47,30 @@ export async function connectToApiServer(kubeconfig: string | 'in-cluster'): Pro
   const { KubeConfig } = await import('@kubernetes/client-node')
   const config = new KubeConfig()
   try {
-    if (kubeconfig === 'in-cluster') config.loadFromCluster()
-    else {
+    if (kubeconfig === 'in-cluster') {
+      config.loadFromCluster()
+    } else {
       config.loadFromString(decodeText(await readFile(kubeconfig)))
       config.makePathsAbsolute(dirname(kubeconfig))
     }
   } catch (cause) {
     throw new KeelsonError('INVALID_ARGUMENT', `cannot use kubeconfig ${kubeconfig}`, { cause })
   }
+
   const server = config.getCurrentCluster()?.server
-  if (!server)
+  if (!server) {
     throw new KeelsonError('INVALID_ARGUMENT', `kubeconfig ${kubeconfig} has no current cluster`)
+  }
 
   async function send({ body, method = 'GET', path, query = {}, type, signal }: KubeRequest) {
     const url = new URL(`${server!.replace(/\/$/, '')}${path}`)
     for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value)
     const options: RequestOptions = {}
     await config.applyToHTTPSOptions(options)
+
     // All requests share one HTTP agent, which would otherwise repeat the handshake for each.
     Object.assign(options.agent ?? {}, { keepAlive: true })
+
     const text = body === undefined ? undefined : JSON.stringify(body)
     const headers = {
       ...(options.headers as Record<string, string>),
@@ -76,6 +81,7 @@ export async function connectToApiServer(kubeconfig: string | 'in-cluster'): Pro
         'content-type': type ?? 'application/json',
       }),
     }
+
     const request = url.protocol === 'http:' ? requestPlain : requestTls
     return new Promise<IncomingMessage>((resolve, reject) => {
       const call = request(url, { ...options, headers, method, ...(signal && { signal }) }, resolve)
@@ -99,17 +105,21 @@ export async function connectToApiServer(kubeconfig: string | 'in-cluster'): Pro
       const patience = AbortSignal.timeout(ANSWER_MS)
       const signal = asked.signal ? AbortSignal.any([asked.signal, patience]) : patience
       const response = await answer({ ...asked, signal })
-      for (const header of response.headersDistinct.warning ?? [])
+      for (const header of response.headersDistinct.warning ?? []) {
         asked.onWarning?.(parseWarningHeader(header))
+      }
+
       const text = await textOf(response)
       return text === '' ? undefined : JSON.parse(text)
     },
     async *lines(asked) {
       const response = await answer(asked)
       response.setTimeout(SILENCE_MS, () => response.destroy(new Error('nothing was heard')))
+
       try {
-        for await (const line of createInterface({ input: response }))
+        for await (const line of createInterface({ input: response })) {
           if (line !== '') yield JSON.parse(line)
+        }
       } finally {
         response.destroy()
       }

@@ -43,5 +43,6 @@ export function buildEvent(
     lastTimestamp: time,
     source: { component: 'keelson' },
   }
+
   return event
 }

@@ -25,6 +25,7 @@ export function finalizerNamed(name: string): Finalizer {
     const change = { metadata: { finalizers: [...others, ...own], resourceVersion } }
     await api.patch(kind, keyOf({ metadata }), change)
   }
+
   return {
     isHeld: ({ metadata: { finalizers = [] } }) => finalizers.includes(name),
     hold: (api, kind, object) => set(api, kind, object, [name]),

@@ -12,7 +12,6 @@ export interface ObjectKind {
   readonly namespaced?: boolean
 }
 
-/** Pods. */
 export const PODS: ObjectKind = {
   apiVersion: 'v1',
   kind: 'Pod',
@@ -20,7 +19,6 @@ export const PODS: ObjectKind = {
   namespaced: true,
 }
 
-/** Secrets. */
 export const SECRETS: ObjectKind = {
   apiVersion: 'v1',
   kind: 'Secret',
@@ -28,7 +26,6 @@ export const SECRETS: ObjectKind = {
   namespaced: true,
 }
 
-/** Services. */
 export const SERVICES: ObjectKind = {
   apiVersion: 'v1',
   kind: 'Service',
@@ -36,7 +33,6 @@ export const SERVICES: ObjectKind = {
   namespaced: true,
 }
 
-/** ConfigMaps. */
 export const CONFIG_MAPS: ObjectKind = {
   apiVersion: 'v1',
   kind: 'ConfigMap',
@@ -44,7 +40,6 @@ export const CONFIG_MAPS: ObjectKind = {
   namespaced: true,
 }
 
-/** Namespaces. */
 export const NAMESPACES: ObjectKind = { apiVersion: 'v1', kind: 'Namespace', plural: 'namespaces' }
 
 /** What every object has. */

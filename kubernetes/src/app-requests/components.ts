@@ -34,9 +34,11 @@ export async function readFluxComponents({
           (await api.list(kind)).map((object) => ({ ...object, apiVersion, kind: kind.kind })),
         ),
       )
+
       return lists.flat()
     }),
   )
+
   const flux = found.flat() as readonly KubeObject[]
   const namespaces = new Set(deriveComponentStatuses(flux).map(({ namespace }) => namespace))
   const lists = await Promise.all([...namespaces].map((namespace) => api.list(PODS, { namespace })))

@@ -48,7 +48,10 @@ export function createAppRequestHandlers(
   const { api } = world
 
   function appCalled(name: string): ManagedApp {
-    for (const app of catalogue.values()) if (app.kind === name) return app
+    for (const app of catalogue.values()) {
+      if (app.kind === name) return app
+    }
+
     throw new KeelsonError('NOT_FOUND', `unknown app kind "${name}"`, {
       details: [`kinds are ${[...catalogue.values()].map(({ kind }) => kind).join(', ')}`],
     })
@@ -58,6 +61,7 @@ export function createAppRequestHandlers(
     const app = appCalled(kind)
     checkName('namespace', namespace)
     if (name.length > LONGEST_NAME) throw tooLong(name)
+
     for (const part of name.split('.')) checkName('app', part)
     if (!isWithin(tenantOf(namespace), tenant)) throw missing(kind, `${namespace}/${name}`)
     return { app, kind: appKind(app.kind, app.plural), key: `${namespace}/${name}` }
@@ -66,17 +70,20 @@ export function createAppRequestHandlers(
   /** Admins of tenants order what their role in Kubernetes lets them. */
   function placeToChange(request: Named, tenant: string): Place {
     const place = placeOf(request, tenant)
-    if (tenant !== '' && !isForTenants(place.app.plural))
+    if (tenant !== '' && !isForTenants(place.app.plural)) {
       throw new KeelsonError(
         'PERMISSION_DENIED',
         `only cluster administrators can create or delete ${request.kind} apps`,
       )
+    }
+
     return place
   }
 
   async function orderAt({ app, key, kind }: Place): Promise<AppResource> {
     const order = await api.get<AppResource>(kind, key)
     if (order) return order
+
     await checkServed(kind)
     throw missing(app.kind, key)
   }
@@ -107,6 +114,7 @@ export function createAppRequestHandlers(
         api.get<Service>(SERVICES, `${namespace}/${name}`),
       ),
     )
+
     return presentAppDetails(
       app,
       order,
@@ -120,6 +128,7 @@ export function createAppRequestHandlers(
       app,
       there: world.objects<AppResource>(appKind(app.kind, app.plural)),
     }))
+
     await allListed(lists.map(({ app, there }) => [app.plural, there.listed]))
     const orders = lists.flatMap(({ app, there }) =>
       [...there.all().values()].map((order) => {
@@ -127,6 +136,7 @@ export function createAppRequestHandlers(
         return [`${namespace}/${app.kind}/${name}`, [app, order]] as const
       }),
     )
+
     return new Map(orders)
   }
 
@@ -145,6 +155,7 @@ export function createAppRequestHandlers(
       const keys = [...orders.keys()]
         .filter((key) => key > pageToken && isWithin(tenantOf(key.split('/')[0]!), tenant))
         .sort()
+
       const page = keys.slice(0, PAGE)
       return {
         apps: page.map((key) => presentAppSummary(...orders.get(key)!)),
@@ -164,13 +175,16 @@ export function createAppRequestHandlers(
       const warnings: string[] = []
       const spec = specIn(text)
       const before = expectedGeneration === 0n ? undefined : await orderAt(place)
-      if (before && BigInt(before.metadata.generation ?? 0) !== expectedGeneration)
+      if (before && BigInt(before.metadata.generation ?? 0) !== expectedGeneration) {
         throw new KeelsonError('ABORTED', `${named.kind} ${name} was modified concurrently`, {
           details: ['read it again and retry the change'],
         })
+      }
+
       const order: AppResource = before
         ? { ...before, spec }
         : { metadata: { name, namespace }, spec }
+
       const onWarning = (text: string) => void warnings.push(text.replace(POLICY, ''))
       const trial = { isDry: dryRun, onWarning }
       return { app: await shown(place, await write(place, order, trial)), warnings }
@@ -183,21 +197,28 @@ export function createAppRequestHandlers(
     },
     async getAppSecret({ secret, ...named }, tenant) {
       const { status } = await orderAt(placeOf(named, tenant))
-      if (!status?.secrets?.includes(secret))
+      if (!status?.secrets?.includes(secret)) {
         throw new KeelsonError('NOT_FOUND', `${named.kind} ${named.name} has no Secret "${secret}"`)
+      }
+
       const found = await api.get<Secret>(SECRETS, `${named.namespace}/${secret}`)
       if (!found) throw new KeelsonError('NOT_FOUND', `Secret "${secret}" has not been created yet`)
+
       const entries = Object.entries(found.data ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))
       return { entries: entries.map(([key, value]) => ({ key, value: textIn(value) })) }
     },
     async createKubeconfig(request, tenant) {
-      if (tenant !== '')
+      if (tenant !== '') {
         throw new KeelsonError('PERMISSION_DENIED', 'a kubeconfig requires a cluster-wide token')
+      }
+
       return issueKubeconfig(api, request)
     },
     async listBundleComponents(_, tenant) {
-      if (tenant !== '')
+      if (tenant !== '') {
         throw new KeelsonError('PERMISSION_DENIED', 'bundles require a cluster-wide token')
+      }
+
       return { components: await readFluxComponents(world) }
     },
   }
@@ -231,6 +252,7 @@ function specIn(text: string): Readonly<Record<string, unknown>> {
       `spec is not valid JSON: ${(error as Error).message}`,
     )
   }
+
   if (typeof spec === 'object' && spec !== null && !Array.isArray(spec)) return { ...spec }
   throw new KeelsonError('INVALID_ARGUMENT', 'spec must be a JSON object')
 }

@@ -42,15 +42,17 @@ export async function issueKubeconfig(
 ): Promise<CreateKubeconfigResponse> {
   const namespace = namespaceOfTenant(checkName('tenant', request.tenant))
   const expirationSeconds = request.validForSeconds || DEFAULT_SECONDS
-  if (expirationSeconds < SHORTEST_SECONDS)
+  if (expirationSeconds < SHORTEST_SECONDS) {
     throw new KeelsonError('INVALID_ARGUMENT', 'a kubeconfig must be valid for at least 10 minutes')
+  }
 
   const server = request.apiServer || (await advertisedServer(api))
-  if (URL.parse(server)?.protocol !== 'https:')
+  if (URL.parse(server)?.protocol !== 'https:') {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `the API server "${server}" is not a URL such as https://192.0.2.1:6443`,
     )
+  }
 
   const caPem = await awaitNamespace(api, namespace)
   if (request.dryRun) return { kubeconfig: '', expiresAt: undefined }
@@ -61,6 +63,7 @@ export async function issueKubeconfig(
     metadata: { name: namespace, namespace },
     spec: { expirationSeconds },
   }
+
   const { expirationTimestamp, token } = (await api.create(ACCOUNTS, tokenRequest, 'token')).status!
 
   const name = namespace
@@ -72,6 +75,7 @@ export async function issueKubeconfig(
     contexts: [{ name, context: { cluster: name, user: name, namespace } }],
     'current-context': name,
   }
+
   return {
     kubeconfig: `${JSON.stringify(config, null, 2)}\n`,
     expiresAt: new Date(expirationTimestamp),
@@ -99,6 +103,7 @@ async function awaitNamespace(api: ApiServer, namespace: string): Promise<string
     const account = await api.get(ACCOUNTS, `${namespace}/${namespace}`)
     const ca = await api.get<RootCa>(CONFIG_MAPS, `${namespace}/kube-root-ca.crt`)
     if (account && ca) return ca.data['ca.crt']
+
     await sleep(systemClock, POLL_MS)
   }
 

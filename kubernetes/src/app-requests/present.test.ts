@@ -33,6 +33,7 @@ it('finds where a service answers', () => {
     spec: { ports: [{ port: 5432 }], externalIPs: ['192.0.2.1'] },
     status: { loadBalancer: { ingress: [{ ip: '192.0.2.1' }, { ip: '2001:db8::1' }] } },
   }
+
   expect(serviceEndpoints(service)).toEqual([
     'db-rw.tenant-shop.svc:5432',
     '192.0.2.1:5432',

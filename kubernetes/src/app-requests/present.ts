@@ -46,9 +46,12 @@ const PERSON_NEEDED: readonly (string | undefined)[] = [
 /** How far an app is, by its condition Ready. */
 export function appPhase({ metadata, status }: AppResource): AppPhase {
   if (metadata.deletionTimestamp) return AppPhase.APP_PHASE_DELETING
+
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')
-  if ((status?.observedGeneration ?? Infinity) < (metadata.generation ?? 0))
+  if ((status?.observedGeneration ?? Infinity) < (metadata.generation ?? 0)) {
     return AppPhase.APP_PHASE_PROGRESSING
+  }
+
   if (ready?.status === 'True') return AppPhase.APP_PHASE_READY
   if (PERSON_NEEDED.includes(ready?.reason)) return AppPhase.APP_PHASE_BLOCKED
   return AppPhase.APP_PHASE_PROGRESSING
@@ -123,6 +126,7 @@ export function serviceEndpoints({ metadata, spec, status }: Service): readonly 
     hostOf(metadata.name, metadata.namespace ?? ''),
     ...[...outside, ...(spec?.externalIPs ?? [])].filter((host) => host !== undefined),
   ]
+
   return [...new Set(hosts)].flatMap((host) =>
     (spec?.ports ?? []).map(({ port }) => `${host.includes(':') ? `[${host}]` : host}:${port}`),
   )

@@ -28,9 +28,11 @@ it('says why there is no answer, and keeps what only logs should have', async ()
   expect(await refuse(new Error('password=x'))).toMatchObject({
     value: { code: 2, message: 'unexpected failure' },
   })
+
   const none = async () => undefined
   expect(await told(none, 'FlyApp')).toMatchObject({ value: { code: 12 } })
   expect(await told(none, 'constructor')).toMatchObject({ value: { code: 12 } })
+
   const schema = 'x'.repeat(4_000_001)
   const long = { kind: '', description: '', forTenants: true, schema, example: '' }
   expect(await told(async () => ({ appKind: long }))).toMatchObject({ value: { code: 8 } })

@@ -52,17 +52,21 @@ export async function serveAppRequests(
     const begunAt = clock.now()
     try {
       const session = await openSession(channel, LayerServiceService.answerQuestions, { signal })
-      for await (const question of session)
+      for await (const question of session) {
         void handleAppRequest(answers, question).then((answer) =>
           // Once the call has ended, the answer is no longer needed.
           session.send(answer).catch(() => undefined),
         )
+      }
     } catch (error) {
       if (signal.aborted) return
+
       const known = KeelsonError.from(error)
       if (isCode(known, 'UNIMPLEMENTED')) waitMs = OLDER_MS
+
       options.onInterruption(known)
     }
+
     failures = clock.now() - begunAt > RETRY.maximumMs ? 1 : failures + 1
     await sleep(clock, waitMs || backoffMs(failures, RETRY, rng), signal).catch(() => undefined)
   }
@@ -75,23 +79,29 @@ export async function handleAppRequest(
 ): Promise<AnswerQuestionsRequest> {
   try {
     const name = `${method.charAt(0).toLowerCase()}${method.slice(1)}`
-    if (!Object.hasOwn(answers, name))
+    if (!Object.hasOwn(answers, name)) {
       throw new KeelsonError('UNIMPLEMENTED', `the Kubernetes layer does not support ${method}`, {
         details: ['it is older than the coordinator: upgrade it'],
       })
+    }
+
     const { requestDeserialize, responseSerialize } = AppServiceService[
       name as keyof Methods
     ] as UnaryMethod<unknown, unknown>
+
     const answer = answers[name as keyof AppRequestHandlers] as (
       asked: unknown,
       tenant: string,
     ) => Promise<unknown>
+
     const response = responseSerialize(await answer(requestDeserialize(request), tenant))
-    if (response.length > LARGEST_BYTES)
+    if (response.length > LARGEST_BYTES) {
       throw new KeelsonError(
         'RESOURCE_EXHAUSTED',
         `the response has ${response.length} bytes, at most ${LARGEST_BYTES} are possible`,
       )
+    }
+
     return { id, result: { $case: 'response', value: response } }
   } catch (error) {
     const { code, detail, message } = publicStatus(KeelsonError.from(error))

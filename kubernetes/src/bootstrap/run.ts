@@ -33,6 +33,7 @@ export async function runBootstrap(
       log.warn({ err }, 'cannot check the token Secrets; retrying')
       pauseMs = RETRY_MS
     }
+
     await sleep(systemClock, pauseMs, signal).catch(() => undefined)
   }
 }
@@ -43,8 +44,10 @@ async function refreshAll(api: ApiServer, cliContext: string, log: Logger): Prom
   try {
     const onInterruption = (err: unknown) => log.warn({ err }, 'the coordinator is unreachable')
     const { cluster } = servicesOf({ channel, onInterruption, timeoutMs: CALL_TIMEOUT_MS })
-    for (const secret of tokenSecrets(cluster, authority, systemClock.now()))
+    for (const secret of tokenSecrets(cluster, authority, systemClock.now())) {
       if (await refreshSecret(api, secret)) log.info({ name: secret.key }, 'stored a new token')
+    }
+
     if (await refreshCaBundle(api, cluster)) log.info({}, 'stored new CA certificates')
   } finally {
     channel.close()

@@ -15,8 +15,10 @@ function fixture() {
     get: async () => secret,
     async patch(_: unknown, __: string, change: typeof secret & { stringData: { token: string } }) {
       const { resourceVersion } = secret.metadata
-      if (change.metadata.resourceVersion !== resourceVersion)
+      if (change.metadata.resourceVersion !== resourceVersion) {
         throw new KeelsonError('ABORTED', 'conflict')
+      }
+
       const data = { token: btoa(change.stringData.token) }
       secret = { metadata: { resourceVersion: resourceVersion + 1 }, data }
     },
@@ -34,8 +36,10 @@ function fixture() {
       },
       deleteJoinToken: async ({ id }: { id: string }) => tokens.delete(id),
     } as unknown as Services['cluster']
+
     return refreshSecret(api, tokenSecrets(cluster, '', now)[1]!)
   }
+
   return { refreshAt, stored: () => atob(secret.data.token), tokens }
 }
 
@@ -64,8 +68,11 @@ it("updates the layer's CA certificates only when they change, and keeps its tok
     get: async () => ({ metadata, data: { 'ca.pem': btoa('old') } }),
     patch: async (_: unknown, key: string, change: object) => patches.push([key, change]),
   } as unknown as ApiServer
-  for (const bundlePem of ['old', 'old and new'])
+
+  for (const bundlePem of ['old', 'old and new']) {
     await refreshCaBundle(api, { getCaBundle: async () => ({ bundlePem }) })
+  }
+
   expect(patches).toEqual([
     ['keelson-csi/keelson-access', { metadata, stringData: { 'ca.pem': 'old and new' } }],
   ])

@@ -33,6 +33,7 @@ export function tokenSecrets(
     },
     revoke: (id) => cluster.deleteUserToken({ id }),
   }
+
   const join: TokenSecret = {
     key: 'keelson-agent/keelson-join-token',
     async validIds() {
@@ -48,6 +49,7 @@ export function tokenSecrets(
     },
     revoke: (id) => cluster.deleteJoinToken({ id }),
   }
+
   return [access, join]
 }
 
@@ -57,10 +59,13 @@ export async function refreshSecret(
   { issue, key, revoke, validIds }: TokenSecret,
 ): Promise<boolean> {
   const secret = await api.get<KubeObject & { data?: { token?: string } }>(SECRETS, key)
-  if (!secret)
+  if (!secret) {
     throw new KeelsonError('NOT_FOUND', `Secret ${key} is missing; helm upgrade recreates it`)
+  }
+
   const stored = Buffer.from(secret.data?.token ?? '', 'base64').toString()
   if ((await validIds()).includes(idOf(stored))) return false
+
   const stringData = await issue()
   const metadata = { resourceVersion: secret.metadata.resourceVersion }
   try {
@@ -84,9 +89,11 @@ export async function refreshCaBundle(
     ACCESS_SECRET,
   )
   if (!secret) return false
+
   try {
     const { bundlePem } = await cluster.getCaBundle({})
     if (secret.data?.['ca.pem'] === btoa(bundlePem)) return false
+
     const metadata = { resourceVersion: secret.metadata.resourceVersion }
     await api.patch(SECRETS, ACCESS_SECRET, { metadata, stringData: { 'ca.pem': bundlePem } })
     return true

@@ -9,6 +9,7 @@ it('finds tenants and names on both sides', () => {
     'tenant-root',
     'tenant-root',
   ])
+
   const name = recordName('VMInstance', 'tenant-a', 'b-c')
   expect(name).toMatch(/^a-b-c-[0-9a-f]{8}$/)
   expect(recordName('VMInstance', 'tenant-a-b', 'c')).not.toBe(name)

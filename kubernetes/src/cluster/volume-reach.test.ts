@@ -6,6 +6,7 @@ const replicas = [
   { node: 'replica', role: ReplicaRole.REPLICA_ROLE_DISKFUL, drbdNodeId: 0 },
   { node: 'other', role: ReplicaRole.REPLICA_ROLE_DISKLESS, drbdNodeId: 1 },
 ]
+
 const volume = Volume.fromPartial({ meta: { name: 'data' }, status: { replicas } })
 
 function nodeOf(name: string, moduleVersion: string, address = '192.0.2.1'): Node {

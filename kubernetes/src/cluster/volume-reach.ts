@@ -58,6 +58,7 @@ export function whyCannotAttach(
   const { name } = volume.meta!
   if (!hasDrbd(node)) return `the node has no DRBD, which volume ${name} needs`
   if (hasReplicaOn(volume, node.meta!.name)) return undefined
+
   const isOnOldDrbd = volume.status!.replicas.some((one) => refusesClients(nodes.get(one.node)))
   if (!needsLocalReplica(node) && !isOnOldDrbd) return undefined
   return `the node has no replica of volume ${name}, and cannot be its diskless client`
@@ -77,9 +78,11 @@ export function reachLabelsOfNode(
 ): readonly string[] {
   if (!node || !hasDrbd(node)) return []
   if (!needsLocalReplica(node) && !hasOldPeers) return [ANY_VOLUME]
+
   // A label for every volume in the cluster could exceed the size limit of a Node object.
   const isMember = ({ status }: Volume): boolean =>
     status!.replicas.some((replica) => replica.node === node.meta!.name)
+
   return [...volumes]
     .filter((one) => isReplicated(one) && isMember(one) && !whyCannotAttach(node, one, nodes))
     .map(labelOf)

@@ -80,15 +80,18 @@ export function parseInvocation(
 ): Invocation {
   const { positionals, values } = parse(args)
   if (values.version) return { command: 'version' }
+
   const [command, unexpected] = positionals
   if (values.help || command === undefined) return { command: 'help' }
   if (command !== 'run' && command !== 'bootstrap') throw usage(`unknown command "${command}"`)
   if (unexpected !== undefined) throw usage(`unexpected "${unexpected}"`)
+
   const fileOf = (flag: 'ca' | 'cli-context' | 'token-file') => {
     const path = values[flag]
     if (path) return resolve(path)
     throw usage(`--${flag} is missing; see --help`)
   }
+
   const kubernetes = kubernetesOf(values)
   const logPretty = values['log-pretty']
   if (command === 'bootstrap') {
@@ -96,6 +99,7 @@ export function parseInvocation(
     if (kubeconfig === undefined) throw usage('bootstrap needs --kubeconfig or --in-cluster')
     return { command, options: { cliContext: fileOf('cli-context'), kubeconfig, logPretty } }
   }
+
   return {
     command,
     options: {
@@ -117,28 +121,40 @@ function kubernetesOf({
   kubeconfig: file,
   'scheduler-port': port,
 }: ReturnType<typeof parse>['values']): Pick<RunOptions, 'kubeconfig' | 'schedulerPort'> {
-  if (isInCluster && file !== undefined)
+  if (isInCluster && file !== undefined) {
     throw usage('--kubeconfig and --in-cluster are mutually exclusive')
+  }
+
   if (file === '') throw usage('--kubeconfig needs a file name')
+
   const kubeconfig = isInCluster ? 'in-cluster' : file && resolve(file)
   if (port === undefined) return { kubeconfig, schedulerPort: undefined }
-  if (kubeconfig === undefined)
+
+  if (kubeconfig === undefined) {
     throw usage('--scheduler-port needs --kubeconfig or --in-cluster: claims are looked up there')
+  }
+
   return { kubeconfig, schedulerPort: portOf('--scheduler-port', port) }
 }
 
 function portOf(flag: string, port: string | undefined): number | undefined {
   if (port === undefined) return undefined
-  if (!/^\d{1,5}$/.test(port) || Number(port) < 1 || Number(port) > 65_535)
+
+  if (!/^\d{1,5}$/.test(port) || Number(port) < 1 || Number(port) > 65_535) {
     throw usage(`${flag} "${port}" is not a port from 1 to 65535`)
+  }
+
   return Number(port)
 }
 
 function leaseOf(lease: string | undefined, kubeconfig: string | undefined): string | undefined {
   if (lease === undefined) return undefined
   if (kubeconfig === undefined) throw usage('--leader-lease needs --kubeconfig or --in-cluster')
-  if (!/^[a-z0-9-]+\/[a-z0-9.-]+$/.test(lease))
+
+  if (!/^[a-z0-9-]+\/[a-z0-9.-]+$/.test(lease)) {
     throw usage(`--leader-lease "${lease}" is not of the form NAMESPACE/NAME`)
+  }
+
   return lease
 }
 

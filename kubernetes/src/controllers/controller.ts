@@ -43,6 +43,7 @@ export function runControllers(
       turns,
       onFailure: (key, error, failures) => onFailure(name, key, error, failures),
     })
+
     follow(queue.add)
   }
 }

@@ -25,10 +25,12 @@ function setup(concurrency = 2) {
     },
     onFailure: (key, { message }, count) => failures.push(`${key} ${message} ${count}`),
   })
+
   const end = async (key: string, how?: number | Error) => {
     under.get(key)!(how)
     await clock.advance(0)
   }
+
   return { clock, end, failures, looks, queue, stop }
 }
 
@@ -59,12 +61,14 @@ it('looks at few side by side, and at the others in their turn', async () => {
 it('comes back to what failed ever more slowly, and at once to what changes then', async () => {
   const { clock, end, failures, looks, queue } = setup()
   queue.add('a')
+
   const full = new KeelsonError('RESOURCE_EXHAUSTED', 'full')
   for (let times = 1; times <= 3; times++) {
     await end('a', full)
     expect(looks).toHaveLength(times)
     await clock.advance(60_000)
   }
+
   expect(failures).toEqual(['a full 1', 'a full 2', 'a full 3'])
   await end('a', full)
   queue.add('a')

@@ -44,9 +44,11 @@ export function createQueue(options: QueueOptions): Queue {
 
   function add(key: string): void {
     if (signal.aborted) return
+
     const entry = entries.get(key)
     if (entry?.state === 'running') entry.state = 'again'
     if (entry && !entry.timer) return
+
     entry?.timer?.cancel()
     entries.set(key, { state: 'waiting', failures: entry?.failures ?? 0, timer: undefined })
     ready.push(key)
@@ -60,6 +62,7 @@ export function createQueue(options: QueueOptions): Queue {
         void later.then(start)
         return
       }
+
       running++
       void run(ready.shift()!)
     }
@@ -68,6 +71,7 @@ export function createQueue(options: QueueOptions): Queue {
   async function run(key: string): Promise<void> {
     const entry = entries.get(key)!
     entry.state = 'running'
+
     let nextMs: number | undefined
     try {
       nextMs = await options.look(key)
@@ -77,17 +81,21 @@ export function createQueue(options: QueueOptions): Queue {
       nextMs = backoffMs(entry.failures, RETRY, rng)
       if (!signal.aborted) onFailure(key, KeelsonError.from(error), entry.failures)
     }
+
     running--
+
     const isAgain = (entry.state as Entry['state']) === 'again'
     // What failed and changed meanwhile still waits: the change may be its own.
     if (isAgain && entry.failures === 0) nextMs = 0
     if (nextMs === undefined) entries.delete(key)
     else if (!signal.aborted) entry.timer = clock.after(nextMs, () => add(key))
+
     start()
   }
 
   signal.addEventListener('abort', () => {
     for (const { timer } of entries.values()) timer?.cancel()
   })
+
   return { add }
 }

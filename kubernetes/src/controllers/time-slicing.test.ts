@@ -8,10 +8,12 @@ it('lets others work when some work took long', async () => {
   const turns = createTimeSlicer({ ...createFakeClock(), elapsed: () => elapsedMs })
   const order: string[] = []
   void setImmediate().then(() => order.push('other'))
+
   for (let work = 0; work < 8; work++) {
     await turns()
     order.push(`${work}`)
     elapsedMs++
   }
+
   expect(order.slice(0, 5)).toEqual(['0', '1', '2', 'other', '3'])
 })

@@ -15,6 +15,7 @@ const LONGEST_MS = 3
 export function createTimeSlicer(clock: Clock): TimeSlicer {
   const elapsed = () => clock.elapsed?.() ?? clock.now()
   let turn: { readonly began: number; readonly over: Promise<void> } | undefined
+
   return () => {
     turn ??= {
       began: elapsed(),
@@ -22,6 +23,7 @@ export function createTimeSlicer(clock: Clock): TimeSlicer {
         turn = undefined
       }),
     }
+
     return elapsed() - turn.began < LONGEST_MS ? undefined : turn.over
   }
 }

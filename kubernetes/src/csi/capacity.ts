@@ -9,7 +9,6 @@ import type { Cluster } from '../cluster/index.ts'
 import { parseClassParameters } from './request.ts'
 import { storageClassRules } from './wait.ts'
 
-/** Creates the handler. */
 export function capacityHandlers(cluster: Cluster): Pick<ServiceHandlers<Methods>, 'getCapacity'> {
   return {
     async getCapacity({ accessibleTopology, parameters }) {
@@ -19,6 +18,7 @@ export function capacityHandlers(cluster: Cluster): Pick<ServiceHandlers<Methods
         (pageSize, pageToken) => cluster.api.storagePools.listStoragePools({ pageSize, pageToken }),
         ({ storagePools }) => storagePools,
       )
+
       const pool = wish.pool || rules?.pool || ''
       const isSelected = parseSelector(rules?.poolSelector ?? '')
       const open = pools.filter(
@@ -30,6 +30,7 @@ export function capacityHandlers(cluster: Cluster): Pick<ServiceHandlers<Methods
           (!rules?.encrypted || spec!.encryption !== undefined) &&
           isSelected(meta!.labels),
       )
+
       const copies = wish.replicas || rules?.replicas || 1
       const node = accessibleTopology?.segments[NODE_SEGMENT]
       const bytes = largestVolume(open, copies, copies === 1 ? node : undefined)
@@ -46,6 +47,7 @@ function largestVolume(pools: readonly StoragePool[], copies: number, node?: str
     if (node !== undefined && spec!.node !== node) continue
     if (room > (rooms.get(spec!.node) ?? 0n)) rooms.set(spec!.node, room)
   }
+
   const sorted = [...rooms.values()].sort((a, b) => (a > b ? -1 : 1))
   return sorted[copies - 1] ?? 0n
 }

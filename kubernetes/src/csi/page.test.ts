@@ -8,8 +8,10 @@ const names = (items: readonly Resource[]) => items.map(({ meta }) => meta?.name
 it('goes on after the last item, whatever was added or removed meanwhile', () => {
   const first = paginateByName(things('c', 'a', 'b', 'd'), 2, '')
   expect(names(first.items)).toEqual(['a', 'b'])
+
   const second = paginateByName(things('aa', 'c', 'd', 'e'), 2, first.nextToken)
   expect(names(second.items)).toEqual(['c', 'd'])
+
   const last = paginateByName(things('e'), 0, second.nextToken)
   expect([names(last.items), last.nextToken]).toEqual([['e'], ''])
 })

@@ -15,13 +15,17 @@ export function paginateByName<T extends Resource>(
   most: number,
   token: string,
 ): { readonly items: readonly T[]; readonly nextToken: string } {
-  if (token !== '' && !token.startsWith(AFTER))
+  if (token !== '' && !token.startsWith(AFTER)) {
     throw new KeelsonError('ABORTED', `invalid page token "${token}"; list again from the start`)
+  }
+
   if (most < 0) throw new KeelsonError('INVALID_ARGUMENT', 'max_entries is negative')
+
   const nameOf = ({ meta }: T) => meta?.name ?? ''
   const rest = items
     .filter((item) => nameOf(item) > token.slice(AFTER.length))
     .sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))
+
   const page = most === 0 ? rest : rest.slice(0, most)
   const isLast = page.length === rest.length
   return { items: page, nextToken: isLast ? '' : `${AFTER}${nameOf(page.at(-1)!)}` }

@@ -27,7 +27,6 @@ const CONCURRENCY = 64
 /** Why a volume must not be attached on a second node; undefined if it may be. */
 export type DualAttachGuard = (volume: Volume) => Promise<string | undefined>
 
-/** Creates the handlers. */
 export function publishHandlers({ api, volumes }: Cluster, guard?: DualAttachGuard): Handlers {
   const queue = createKeyedQueue(CONCURRENCY)
 
@@ -36,6 +35,7 @@ export function publishHandlers({ api, volumes }: Cluster, guard?: DualAttachGua
     const { volume } = await api.volumes.getVolume({ name })
     const attached = volume!.status!.attachments.map((one) => one.node)
     if (attached.length === 0 || attached.includes(node)) return
+
     const reason = await guard?.(volume!)
     if (!reason) return
     throw new KeelsonError(
@@ -49,16 +49,19 @@ export function publishHandlers({ api, volumes }: Cluster, guard?: DualAttachGua
       const name = requiredName('volume_id', volumeId)
       const node = requiredName('node_id', nodeId)
       parseVolumeCapability(volumeCapability)
+
       const sharedMs = allowsDualAttach(volumeCapability!) ? BigInt(MOVING_MS) : 0n
       const { volume } = await queue.run(name, async () => {
         if (sharedMs > 0n) await checkDualAttach(name, node)
         return api.volumes.attachVolume({ volume: name, node, sharedMs })
       })
+
       const isUsable = (item: Volume | undefined) =>
         item === undefined ||
         item.status!.replicas.some(
           (one) => one.node === node && one.phase === ReplicaPhase.REPLICA_PHASE_READY,
         )
+
       const revision = volume?.meta?.resourceVersion
       const settling = { ...volumeWaitTarget(name), revision, isSettled: isUsable }
       if (await waitForResource(volumes, settling, context)) return { publishContext: {} }
@@ -74,7 +77,9 @@ export function publishHandlers({ api, volumes }: Cluster, guard?: DualAttachGua
     async validateVolumeCapabilities({ volumeCapabilities, volumeId, ...given }) {
       const name = requiredName('volume_id', volumeId)
       if (volumeCapabilities.length === 0) parseVolumeCapability(undefined)
+
       await api.volumes.getVolume({ name })
+
       const { parameters, volumeContext } = given
       const problem = volumeCapabilities.map(findCapabilityProblem).find((one) => one !== undefined)
       if (problem !== undefined) return { confirmed: undefined, message: problem }

@@ -18,6 +18,7 @@ it('keeps the names that Kubernetes gives, and makes names of all others', () =>
   const names = ['Upper', 'x'.repeat(128), 'global', 'minor-7', 'a b', '$(reboot)'].map(
     toKeelsonName,
   )
+
   expect(new Set(names).size).toBe(names.length)
   for (const name of names) expect(name).toMatch(/^csi-[0-9a-f]{40}$/)
 })
@@ -27,6 +28,7 @@ it('knows whose volumes are, by the namespaces of their claims', () => {
     'csi.storage.k8s.io/pvc/namespace': namespace,
     'csi.storage.k8s.io/pvc/name': 'db-0',
   })
+
   const tenants = new Map([['acme', {}]])
   expect(resolveVolumeOwner('pvc-0f9c', claim('tenant-acme'), tenants)).toEqual({
     tenant: 'acme',
@@ -37,8 +39,10 @@ it('knows whose volumes are, by the namespaces of their claims', () => {
       uid: '0f9c',
     },
   })
-  for (const namespace of ['default', 'tenant-other', ''])
+
+  for (const namespace of ['default', 'tenant-other', '']) {
     expect(resolveVolumeOwner('pvc-0f9c', claim(namespace), tenants)).toEqual({})
+  }
 })
 
 describe('a class', () => {
@@ -61,6 +65,7 @@ describe('a class', () => {
 it('leads from a volume to its claim, unless that has a name no label can have', () => {
   const of = (name: string) =>
     claimLabels({ 'csi.storage.k8s.io/pvc/name': name, 'csi.storage.k8s.io/pvc/namespace': 'shop' })
+
   expect(of('db-0')).toEqual({
     'csi.keelson.io/claim-name': 'db-0',
     'csi.keelson.io/claim-namespace': 'shop',

@@ -45,13 +45,17 @@ export function parseClassParameters(
   const stranger = Object.keys(parameters).find(
     (key) => !KNOWN.includes(key) && !key.startsWith(ADDED),
   )
-  if (stranger !== undefined)
+  if (stranger !== undefined) {
     throw new KeelsonError('INVALID_ARGUMENT', `parameter "${stranger}" is not known`, {
       details: [`a StorageClass can have ${KNOWN.join(', ')}`],
     })
+  }
+
   const { class: storageClass = '', pool = '', replicas = '0' } = parameters
-  if (!/^[0-8]$/.test(replicas))
+  if (!/^[0-8]$/.test(replicas)) {
     throw new KeelsonError('INVALID_ARGUMENT', `replicas "${replicas}" is not a number from 1 to 8`)
+  }
+
   return { storageClass, pool, replicas: Number(replicas) }
 }
 
@@ -67,6 +71,7 @@ export function claimLabels(parameters: Readonly<Record<string, string>>): Recor
     [CLAIM_NAMESPACE, namespace],
     [CLAIM_NAME, name],
   ] as const
+
   const known = Object.fromEntries(labels.filter(([, value]) => value !== ''))
   return isValid(() => checkLabels(known)) ? known : {}
 }
@@ -90,6 +95,7 @@ export function resolveVolumeOwner(
   const [namespace = '', name = ''] = requestedClaim(parameters)
   const tenant = tenantNameOf(namespace)
   if (!isTenantNamespace(namespace) || !tenants.has(tenant)) return {}
+
   const uid = asked.replace(/^pvc-/, '')
   return { tenant, kubernetes: { kind: 'PersistentVolumeClaim', name, namespace, uid } }
 }
@@ -102,12 +108,15 @@ const SMALLEST_BYTES = 2n ** 20n
 /** Size to make, `leastBytes` or more. Raises OUT_OF_RANGE if none will do. */
 export function chooseSizeBytes(range: CapacityRange | undefined, leastBytes = 0n): bigint {
   const { limitBytes = 0n, requiredBytes = 0n } = range ?? {}
-  if (limitBytes < 0n || requiredBytes < 0n)
+  if (limitBytes < 0n || requiredBytes < 0n) {
     throw new KeelsonError('INVALID_ARGUMENT', 'capacity_range must not be negative')
+  }
+
   const asked = requiredBytes || leastBytes || DEFAULT_BYTES
   const needed = [leastBytes, SMALLEST_BYTES].reduce((a, b) => (a > b ? a : b), asked)
   const sizeBytes = ((needed + BLOCK_BYTES - 1n) / BLOCK_BYTES) * BLOCK_BYTES
   if (limitBytes === 0n || sizeBytes <= limitBytes) return sizeBytes
+
   const [size, limit] = [sizeBytes, limitBytes].map((bytes) => formatSize(Number(bytes)))
   throw new KeelsonError(
     'OUT_OF_RANGE',
@@ -124,11 +133,14 @@ export function candidateNodeSets(
 ): readonly (readonly string[])[] {
   const names = (list: TopologyRequirement['preferred'] = []) =>
     list.flatMap(({ segments }) => segments[NODE_SEGMENT] ?? [])
+
   const [preferred, requisite] = [names(wanted?.preferred), names(wanted?.requisite)]
+
   // The first is where the pod is to run.
   const sets = [preferred.slice(0, 1), requisite.length > 0 ? requisite : preferred]
   const tried = sets.filter(
     (set, index) => set.length > 0 && set.join() !== sets[index - 1]?.join(),
   )
+
   return tried.length > 0 ? tried : [[]]
 }

@@ -17,7 +17,6 @@ type Handlers = Pick<
 /** A copy may take hours; until then Kubernetes asks again whether it is ready. */
 const SOON_MS = 10_000
 
-/** Creates the handlers. */
 export function snapshotHandlers({ api, snapshots }: Cluster): Handlers {
   return {
     async createSnapshot(request, context) {
@@ -29,6 +28,7 @@ export function snapshotHandlers({ api, snapshots }: Cluster): Handlers {
       const ready = await waitForResource(snapshots, taken, { ...context, deadlineMs }).catch(
         () => undefined,
       )
+
       return { snapshot: csiSnapshot(ready ?? snapshot!) }
     },
 
@@ -46,6 +46,7 @@ export function snapshotHandlers({ api, snapshots }: Cluster): Handlers {
           (snapshotId === '' || meta?.name === snapshotId) &&
           (sourceVolumeId === '' || spec?.volume === sourceVolumeId),
       )
+
       const { items, nextToken } = paginateByName(there, maxEntries, startingToken)
       return { entries: items.map((item) => ({ snapshot: csiSnapshot(item) })), nextToken }
     },

@@ -18,6 +18,7 @@ it('keeps long names apart as well', () => {
   const [one, other] = ['a', 'b'].map((end) =>
     statefulSetSpread('shop', `${'x'.repeat(70)}${end}-0`),
   )
+
   expect(one).not.toEqual(other)
   expect(one!.labels['csi.keelson.io/set']).toHaveLength(40)
 })

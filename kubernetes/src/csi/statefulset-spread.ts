@@ -13,17 +13,20 @@ const LONGEST_LABEL = 63
 export function statefulSetSpread(namespace: string, claim: string) {
   const [, set] = /^(.+)-\d+$/.exec(claim) ?? []
   if (set === undefined || namespace === '') return { labels: {}, rules: undefined }
+
   const name = `${namespace}.${set}`
   const value =
     name.length <= LONGEST_LABEL
       ? name
       : createHash('sha256').update(name).digest('hex').slice(0, 40)
+
   const rule = {
     target: AffinityTarget.AFFINITY_TARGET_VOLUME,
     labelSelector: `${SET}=${value}`,
     relation: RuleRelation.RULE_RELATION_APART,
     strength: RuleStrength.RULE_STRENGTH_PREFERRED,
   }
+
   return {
     labels: { [SET]: value },
     rules: { affinities: [{ ...rule, failureDomain: RACK_LABEL }, rule] },

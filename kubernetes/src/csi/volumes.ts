@@ -40,13 +40,13 @@ type Handlers = Pick<
   'controllerExpandVolume' | 'createVolume' | 'deleteVolume' | 'listVolumes'
 >
 
-/** Creates the handlers. */
 export function volumeHandlers(cluster: Cluster, labelsNodes: boolean): Handlers {
   const { api, volumes } = cluster
   return {
     async createVolume(request, context) {
       const name = toKeelsonName(requiredName('name', request.name))
       if (request.volumeCapabilities.length === 0) parseVolumeCapability(undefined)
+
       for (const capability of request.volumeCapabilities) parseVolumeCapability(capability)
       const source = await sourceOf(cluster, request.volumeContentSource)
       const wanted: Wanted = {
@@ -57,15 +57,18 @@ export function volumeHandlers(cluster: Cluster, labelsNodes: boolean): Handlers
         owner: resolveVolumeOwner(request.name, request.parameters, cluster.tenants.all()),
         sizeBytes: chooseSizeBytes(request.capacityRange, source?.sizeBytes),
       }
+
       const { replicas, storageClass } = wanted.wish
       const copies = replicas || (await storageClassRules(cluster, storageClass))?.replicas || 1
       const places = copies > 1 ? [[]] : candidateNodeSets(request.accessibilityRequirements)
       await make(cluster, wanted, places)
+
       const volume = await waitForResource(
         volumes,
         { ...volumeWaitTarget(name), isSettled: isReady },
         context,
       )
+
       const created = csiVolume(volume!, labelsNodes)
       return { volume: { ...created, contentSource: request.volumeContentSource } }
     },
@@ -84,23 +87,27 @@ export function volumeHandlers(cluster: Cluster, labelsNodes: boolean): Handlers
         volume: csiVolume(volume, labelsNodes),
         status: { publishedNodeIds: [...volumeWriterNodes(volume)] },
       }))
+
       return { entries, nextToken }
     },
 
     async controllerExpandVolume({ capacityRange, volumeCapability, volumeId }, context) {
       const name = requiredName('volume_id', volumeId)
       if (!capacityRange) throw new KeelsonError('INVALID_ARGUMENT', 'capacity_range is missing')
+
       const { volume } = await api.volumes.getVolume({ name })
       const sizeBytes = chooseSizeBytes(capacityRange, volume?.spec?.sizeBytes)
       const grown = await api.volumes.resizeVolume({ name, sizeBytes }).catch(refuseSize)
       const hasGrown = (item: Volume | undefined) =>
         item === undefined || item.status!.actualSizeBytes >= sizeBytes
+
       const revision = grown.volume?.meta?.resourceVersion
       await waitForResource(
         volumes,
         { ...volumeWaitTarget(name), revision, isSettled: hasGrown },
         context,
       )
+
       const nodeExpansionRequired = volumeCapability?.accessType?.$case !== 'block'
       return { capacityBytes: sizeBytes, nodeExpansionRequired }
     },
@@ -110,6 +117,7 @@ export function volumeHandlers(cluster: Cluster, labelsNodes: boolean): Handlers
 /** Without free space, nothing was resized. Only this code lets a claim lower its request again. */
 function refuseSize(error: unknown): never {
   if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+
   const { details, message } = KeelsonError.from(error)
   throw new KeelsonError('OUT_OF_RANGE', message, { details })
 }
@@ -131,7 +139,9 @@ async function sourceOf(
     const { snapshot } = await api.snapshots.getSnapshot({ name })
     return { kind: 'snapshot', name, sizeBytes: snapshot!.status!.sizeBytes }
   }
+
   if (type === undefined) return undefined
+
   const name = requiredName('volume_id', type.value.volumeId)
   const { volume } = await api.volumes.getVolume({ name })
   return { kind: 'volume', name, sizeBytes: volume!.spec!.sizeBytes }
@@ -166,17 +176,21 @@ async function make(
   const { pool, replicas, storageClass } = wish
   const copy = { ...owner, labels, replicas, sizeBytes, storageClass }
   try {
-    if (source?.kind === 'snapshot')
+    if (source?.kind === 'snapshot') {
       await api.snapshots.restoreSnapshot({ ...copy, snapshot: source.name, volume: name })
-    else if (source) await api.volumes.cloneVolume({ ...copy, volume: source.name, name })
-    else {
+    } else if (source) {
+      await api.volumes.cloneVolume({ ...copy, volume: source.name, name })
+    } else {
       const spec = { nodes: [...nodes], pool, replicas, rules, sizeBytes, storageClass }
       await api.volumes.createVolume({ ...owner, labels, name, spec, omitReport: true })
     }
   } catch (error) {
-    if (isCode(error, 'RESOURCE_EXHAUSTED') && others.length > 0)
+    if (isCode(error, 'RESOURCE_EXHAUSTED') && others.length > 0) {
       return make(cluster, wanted, others)
+    }
+
     if (!isCode(error, 'ALREADY_EXISTS')) throw error
+
     // The pod may have been scheduled to another node since the first attempt.
     const { volume } = await api.volumes.getVolume({ name })
     if (!isSame(volume!, wanted)) throw error
@@ -211,6 +225,7 @@ function csiVolume(volume: Volume, labelsNodes: boolean): CsiVolume {
   const places = isReplicated(volume)
     ? labels.map((label) => ({ [label]: 'true' }))
     : volume.status!.replicas.map(({ node }) => ({ [NODE_SEGMENT]: node }))
+
   return {
     capacityBytes: volume.spec!.sizeBytes,
     volumeId: volume.meta!.name,

@@ -15,21 +15,27 @@ async function startElection() {
   async function serve({ body, method }: KubeRequest): Promise<unknown> {
     if (method !== 'POST' && !server.lease) throw new KeelsonError('NOT_FOUND', 'no lease')
     if (!method) return server.lease
+
     const lease = body as KubeObject
-    if (lease.metadata.resourceVersion !== server.lease?.metadata.resourceVersion)
+    if (lease.metadata.resourceVersion !== server.lease?.metadata.resourceVersion) {
       throw new KeelsonError(method === 'POST' ? 'ALREADY_EXISTS' : 'ABORTED', 'conflict')
+    }
+
     server.lease = { ...lease, metadata: { name: 'layer', resourceVersion: `${++server.version}` } }
     return server.lease
   }
+
   async function campaign(identity: string): Promise<void> {
     const connection = { ask: (asked: KubeRequest) => faults.get(identity)?.() ?? serve(asked) }
     const candidate = { clock, connection, identity, lease: 'system/layer', onError() {} }
     const leadership = await acquireLease(candidate, stop.signal)
     if (!leadership) return
+
     leaders.set(identity, leadership)
     await leadership.lost
     leaders.delete(identity)
   }
+
   /** The sets of leaders that follow each other while time passes. */
   async function observe(seconds: number): Promise<string[]> {
     const history: string[] = []
@@ -38,8 +44,10 @@ async function startElection() {
       const names = [...leaders.keys()].join('+')
       if (history.at(-1) !== names) history.push(names)
     }
+
     return history
   }
+
   const [, standby] = ['a', 'b'].map(campaign)
   await clock.advance(3_000)
   return { clock, faults, leaders, observe, server, standby, stop }

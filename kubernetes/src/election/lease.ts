@@ -19,6 +19,7 @@ const LEASES: ObjectKind = {
   plural: 'leases',
   namespaced: true,
 }
+
 const DURATION_SECONDS = 15
 const RENEW_DEADLINE_MS = 10_000
 const RETRY_MS = 2_000
@@ -60,13 +61,16 @@ export async function acquireLease(
 ): Promise<Leadership | undefined> {
   const { clock, identity, onError } = candidate
   let seen = { version: '', at: 0 }
+
   const isAvailable = (lease: Lease | undefined): boolean => {
     const { holderIdentity, leaseDurationSeconds = DURATION_SECONDS } = lease?.spec ?? {}
     if (!lease || !holderIdentity || holderIdentity === identity) return true
+
     const version = lease.metadata.resourceVersion ?? ''
     if (version !== seen.version) seen = { version, at: elapsedMs(clock) }
     return elapsedMs(clock) - seen.at >= leaseDurationSeconds * 1_000
   }
+
   while (!signal.aborted) {
     try {
       const lease = await read(candidate)
@@ -76,8 +80,10 @@ export async function acquireLease(
     } catch (error) {
       if (!isCode(error, 'ABORTED') && !isCode(error, 'ALREADY_EXISTS')) onError(error)
     }
+
     await sleep(clock, RETRY_MS, signal).catch(() => undefined)
   }
+
   return undefined
 }
 
@@ -90,30 +96,36 @@ function hold(candidate: Candidate, acquiredAt: number): Leadership {
   const { clock, identity, onError } = candidate
   const lost = Promise.withResolvers<KeelsonError>()
   const ended = new AbortController()
+
   const lose = (cause: string): void => {
     ended.abort()
     lost.resolve(new KeelsonError('ABORTED', `lost the leader Lease ${candidate.lease}: ${cause}`))
   }
+
   const deadlineFrom = (renewedAt: number) =>
     clock.after(renewedAt + RENEW_DEADLINE_MS - elapsedMs(clock), () =>
       lose(`it could not be renewed for ${RENEW_DEADLINE_MS / 1_000} s`),
     )
+
   let deadline = deadlineFrom(acquiredAt)
 
   async function renew(): Promise<void> {
     const lease = await read(candidate)
     const holder = lease?.spec?.holderIdentity
     if (holder && holder !== identity) return lose(`${holder} holds it`)
+
     const renewedAt = await write(candidate, lease, identity)
     deadline.cancel()
     deadline = deadlineFrom(renewedAt)
   }
+
   async function keepRenewing(): Promise<never> {
     for (;;) {
       await sleep(clock, RETRY_MS, ended.signal)
       await renew().catch(onError)
     }
   }
+
   const renewing = keepRenewing().catch(() => deadline.cancel())
 
   return {
@@ -121,6 +133,7 @@ function hold(candidate: Candidate, acquiredAt: number): Leadership {
     async release() {
       ended.abort()
       await renewing
+
       try {
         const lease = await read(candidate)
         if (lease?.spec?.holderIdentity === identity) await write(candidate, lease, '')
@@ -145,6 +158,7 @@ async function write(
 ): Promise<number> {
   const [namespace, name] = lease.split('/')
   const sentAt = elapsedMs(clock)
+
   // The API server requires microseconds.
   const renewTime = new Date(clock.now()).toISOString().replace('Z', '000Z')
   await connection.ask({
@@ -156,6 +170,7 @@ async function write(
     },
     signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
   })
+
   return sentAt
 }
 

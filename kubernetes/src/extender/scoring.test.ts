@@ -9,6 +9,7 @@ const volume = (name: string, ...replicas: [string, ReplicaRole, ReplicaPhase][]
     meta: { name },
     status: { replicas: replicas.map(([node, role, phase]) => ({ node, role, phase })) },
   })
+
 const db = volume('db', ['n1', full, ready], ['n2', full, copying], ['n3', none, ready])
 const log = volume('log', ['n1', full, ready], ['n3', full, ready])
 
@@ -25,6 +26,7 @@ it.each([
 it('says why a host cannot mount', () => {
   const host = (phase: NodePhase) =>
     Node.fromPartial({ status: { phase, offlineSince: new Date(Date.UTC(2026, 0, 1)) } })
+
   expect(whyCannotMount('n1', host(NodePhase.NODE_PHASE_ONLINE))).toBeUndefined()
   expect(whyCannotMount('n1', host(NodePhase.NODE_PHASE_OFFLINE))).toMatch(/2026-01-01T00:00:00Z/)
   expect(whyCannotMount('n1', undefined)).toMatch(/no Keelson agent/)

@@ -11,12 +11,15 @@ const BEST = 10
  */
 export function localityScores(volumes: readonly Volume[]): ReadonlyMap<string, number> {
   const parts = new Map<string, number>()
-  for (const { status } of volumes)
+  for (const { status } of volumes) {
     for (const { node, phase, role } of status?.replicas ?? []) {
       if (role !== ReplicaRole.REPLICA_ROLE_DISKFUL) continue
+
       const part = phase === ReplicaPhase.REPLICA_PHASE_READY ? 1 : 0.5
       parts.set(node, (parts.get(node) ?? 0) + part)
     }
+  }
+
   return new Map([...parts].map(([host, sum]) => [host, Math.round((BEST * sum) / volumes.length)]))
 }
 
@@ -24,6 +27,7 @@ export function localityScores(volumes: readonly Volume[]): ReadonlyMap<string, 
 export function whyCannotMount(name: string, host: Node | undefined): string | undefined {
   if (!host) return `node ${name} has no Keelson agent to mount the pod's volumes`
   if (host.status?.phase === NodePhase.NODE_PHASE_ONLINE) return undefined
+
   const since = host.status?.offlineSince
   const silence = since ? ` since ${since.toISOString().slice(0, 19)}Z` : ''
   return `the Keelson agent on node ${name} is unreachable${silence}`

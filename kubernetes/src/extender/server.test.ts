@@ -12,6 +12,7 @@ const replica = {
   role: ReplicaRole.REPLICA_ROLE_DISKFUL,
   phase: ReplicaPhase.REPLICA_PHASE_READY,
 }
+
 const db = Volume.fromPartial({ meta: { name: 'db' }, status: { replicas: [replica] } })
 const online = Node.fromPartial({ status: { phase: NodePhase.NODE_PHASE_ONLINE } })
 const claimed = {
@@ -31,17 +32,21 @@ it('answers once it knows where the data is, and by the nodes that were asked fo
     hosts: () => new Map([['host-1', online]]),
     hostOf: (node: string) => node.replace('node', 'host'),
   }
+
   await serveScheduler(port, picture, stop.signal)
+
   const ask = async (path: string, claimName: string): Promise<unknown> => {
     const volumes = [{ name: 'a', persistentVolumeClaim: { claimName } }]
     const pod = { metadata: { name: 'web', namespace: 'acme' }, spec: { volumes } }
     const body = JSON.stringify({ Pod: pod, NodeNames: ['node-1', 'node-2'] })
     return (await fetch(`http://127.0.0.1:${port}/${path}`, { method: 'POST', body })).json()
   }
+
   let isAnswered = false
   const early = ask('prioritize', 'data').finally(() => {
     isAnswered = true
   })
+
   expect(await ask('else', 'data')).toEqual({ Error: 'unknown path; use /filter or /prioritize' })
   expect(isAnswered).toBe(false)
   resolve()

@@ -42,6 +42,7 @@ export async function serveScheduler(
       (error) => send(response, 400, { Error: KeelsonError.from(error).message }),
     )
   })
+
   await new Promise<void>((resolve, reject) => {
     server.once('error', (cause) =>
       reject(new KeelsonError('FAILED_PRECONDITION', `cannot listen on port ${port}`, { cause })),
@@ -60,29 +61,39 @@ function send(response: ServerResponse, status: number, body: object): void {
 }
 
 async function answer(request: IncomingMessage, picture: ExtenderState): Promise<object> {
-  if (request.url !== '/filter' && request.url !== '/prioritize')
+  if (request.url !== '/filter' && request.url !== '/prioritize') {
     throw new KeelsonError('INVALID_ARGUMENT', 'unknown path; use /filter or /prioritize')
+  }
+
   const parts: Buffer[] = []
   let size = 0
   for await (const part of request as AsyncIterable<Buffer>) {
     size += part.length
-    if (size > LARGEST_BYTES)
+
+    if (size > LARGEST_BYTES) {
       throw new KeelsonError('INVALID_ARGUMENT', 'the scheduler extender request is too large')
+    }
+
     parts.push(part)
   }
+
   const question = JSON.parse(Buffer.concat(parts).toString('utf8')) as Question
   const names = question.NodeNames ?? question.Nodes?.items.map(({ metadata }) => metadata.name)
-  if (!names || !question.Pod)
+  if (!names || !question.Pod) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       'a scheduler extender request needs Pod, and NodeNames or Nodes',
     )
+  }
+
   await picture.listed
+
   const volumes = findPodVolumes(question.Pod, picture.claimed())
   if (request.url === '/prioritize') {
     const scores = localityScores(volumes)
     return names.map((node) => ({ Host: node, Score: scores.get(picture.hostOf(node)) ?? 0 }))
   }
+
   const refusals = new Map<string, string>()
   if (volumes.length > 0) {
     const hosts = picture.hosts()
@@ -94,6 +105,7 @@ async function answer(request: IncomingMessage, picture: ExtenderState): Promise
       if (refusal !== undefined) refusals.set(node, refusal)
     }
   }
+
   const fits = (node: string) => !refusals.has(node)
   return {
     // In the same format as the request.

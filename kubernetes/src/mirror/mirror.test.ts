@@ -32,6 +32,7 @@ function setup() {
     onInterruption: () => undefined,
     async *watch(from) {
       opened.push(from)
+
       for (;;) {
         const next = queue.shift()
         if (next instanceof KeelsonError) throw next
@@ -40,11 +41,13 @@ function setup() {
       }
     },
   })
+
   const tell = async (...steps: (Step | KeelsonError)[]) => {
     queue.push(...steps)
     wake()
     await clock.advance(5_000)
   }
+
   return { mirror, opened, stop, tell }
 }
 
@@ -82,8 +85,11 @@ it('tells of what was made and removed while it did not hear', async () => {
   mirror.onChange((key) => told.push(key))
   await tell(step(WATCH_TYPE_BOOKMARK, 7))
   mirror.expect('brief')
-  for (const revision of [20, 30])
+
+  for (const revision of [20, 30]) {
     await tell(new KeelsonError('OUT_OF_RANGE', 'too old'), step(WATCH_TYPE_BOOKMARK, revision))
+  }
+
   expect(told).toEqual(['brief'])
 })
 
@@ -91,6 +97,7 @@ it('resolves when a thing is as wanted, and believes nothing that is too old', a
   const { mirror, tell } = setup()
   const { signal } = new AbortController()
   await tell(step(WATCH_TYPE_ADDED, 7, thing('a')), step(WATCH_TYPE_BOOKMARK, 7))
+
   const grown = mirror.until('a', 0n, (item) => item?.size === 2, signal)
   let isGone = false
   const gone = mirror.until('b', 9n, (item) => item === undefined, signal)

@@ -72,8 +72,10 @@ export function createMirror<T>(options: MirrorOptions<T>): Mirror<T> {
   const waiting = new Set<() => void>()
   const listeners: ((key: string) => void)[] = []
   let items = new Map<string, T>()
+
   /** A list that is not complete yet. */
   let coming: Map<string, T> | undefined
+
   /** Made, and not heard of yet. */
   const expected = new Set<string>()
   let revision = -1n
@@ -82,21 +84,28 @@ export function createMirror<T>(options: MirrorOptions<T>): Mirror<T> {
     const { WATCH_TYPE_BOOKMARK, WATCH_TYPE_DELETED } = WatchType
     const key = item && options.keyOf(item)
     const target = coming ?? items
-    if (key !== undefined)
+    if (key !== undefined) {
       if (type === WATCH_TYPE_DELETED) target.delete(key)
       else target.set(key, item!)
+    }
+
     let changed = key === undefined ? [] : [key]
     if (coming) {
       if (type !== WATCH_TYPE_BOOKMARK) return
+
       changed = [...new Set([...items.keys(), ...coming.keys(), ...expected])]
       items = coming
       coming = undefined
       listed.resolve()
     }
+
     revision = resourceVersion
     for (const one of changed) expected.delete(one)
     for (const look of waiting) look()
-    for (const one of changed) for (const listen of listeners) listen(one)
+
+    for (const one of changed) {
+      for (const listen of listeners) listen(one)
+    }
   }
 
   async function run(): Promise<KeelsonError | undefined> {
@@ -115,6 +124,7 @@ export function createMirror<T>(options: MirrorOptions<T>): Mirror<T> {
         },
         onInterruption: (error) => options.onInterruption(error),
       })
+
       for await (const step of steps) take(step)
       return new KeelsonError('UNAVAILABLE', 'the watch stream has ended')
     } catch (error) {
@@ -137,17 +147,22 @@ export function createMirror<T>(options: MirrorOptions<T>): Mirror<T> {
           waiting.delete(look)
           signal.removeEventListener('abort', giveUp)
         }
+
         const look = () => {
           const item = items.get(key)
           if (revision < since || !isWanted(item)) return
+
           leave()
           resolve(item)
         }
+
         const giveUp = () => {
           leave()
           reject(signal.reason)
         }
+
         if (signal.aborted) return giveUp()
+
         signal.addEventListener('abort', giveUp)
         waiting.add(look)
         look()

@@ -15,9 +15,11 @@ const instanceOf = ({ example }: App, fields: Partial<Instance> = {}): Instance 
   passwords: {},
   ...fields,
 })
+
 /** What objects of an app are told apart by. */
 const namesOf = (app: App, name: string) =>
   [...app.render(instanceOf(app, { name })).objects.values()].map(({ metadata }) => metadata.name)
+
 const dataOf = (object: object | undefined) =>
   Object.fromEntries(
     Object.entries((object as { readonly data?: object })?.data ?? {}).map(([key, text]) => [
@@ -34,10 +36,14 @@ describe.each(files)('%s', (file) => {
       unknownFields(app.example, app.schema),
       findIgnoredFields(app.example, app.schema),
     ]).toEqual([[], []])
+
     const { objects } = app.render(instanceOf(app))
     expect(objects.size).toBeGreaterThan(0)
-    for (const { apiVersion, kind } of objects.values())
+
+    for (const { apiVersion, kind } of objects.values()) {
       expect([apiVersion, kind].every(Boolean)).toBe(true)
+    }
+
     // Names begin with that of the order, or are made of its hash.
     const [own, others] = ['a', 'b'].map((name) => namesOf(app, name))
     const odd = own!.filter((name) => !name.startsWith(`${app.prefix}a`))
@@ -66,6 +72,7 @@ it('keeps passwords that were made, and text of users as it is', () => {
   const first = postgres.render(instanceOf(postgres, { spec: { users } }))
   const { ann = '', bob } = dataOf(first.objects.get('credentials'))
   expect([ann.length, bob]).toEqual([20, password])
+
   const { passwords } = first
   const again = postgres.render(instanceOf(postgres, { spec: { users }, passwords }))
   expect(dataOf(again.objects.get('user-ann'))).toEqual({ username: 'ann', password: ann })
@@ -76,10 +83,12 @@ it('waits for what operators make, and says when all is ready', () => {
   const early = postgres.render(instanceOf(postgres, { spec }))
   expect([...early.waiting]).toEqual([['ca', 'live.operatorCa.data["ca.crt"]']])
   expect([early.isReady, early.progress]).toEqual([false, '0 of 2 servers are ready'])
+
   const live = {
     operatorCa: { data: { 'ca.crt': 'Q0E=', 'ca.key': 'c2VjcmV0' } },
     cluster: { status: { readyInstances: 2, conditions: [{ type: 'Ready', status: 'True' }] } },
   }
+
   const late = postgres.render(instanceOf(postgres, { spec, live }))
   expect([late.waiting.size, late.isReady, dataOf(late.objects.get('ca'))]).toEqual([
     0,
@@ -104,10 +113,12 @@ it('refuses names that would be one object', () => {
 it('makes Kafka as its operator has it, and never changes how a cluster keeps its topics', () => {
   const kafka = appOf('kafka.yaml')
   const definition = { spec: { versions: [{ name: 'v1' }] } }
+
   const kindsOf = (live: object) => {
     const { objects } = kafka.render(instanceOf(kafka, { spec: {}, live: { ...live } }))
     return [...objects.values()].map((one) => `${one.apiVersion} ${one.kind}`.split('/')[1])
   }
+
   const own = { metadata: { annotations: { 'apps.keelson.io/controllers': 'own' } } }
   const pools = ['v1 KafkaNodePool', 'v1 KafkaNodePool', 'v1 Kafka']
   expect(kindsOf({})).toEqual([undefined, ...pools.map((kind) => kind.replace('v1', 'v1beta2'))])
@@ -155,12 +166,15 @@ it('counts servers of ClickHouse that run, whatever its operator completed, and 
   const containers = [{ resources: { limits: { cpu: '500m', memory: '256Mi' } } }]
   const running = { spec: { template: { spec: { containers } } }, status: { readyReplicas: 1 } }
   const live = { installation: completed, keeper: completed, [first]: running, [second]: {} }
+
   const see = (more: object) => {
     const { isReady, objects, progress } = clickhouse.render(
       instanceOf(clickhouse, { spec, passwords, live: { ...live, ...more } }),
     )
+
     return [isReady, progress, [...objects.keys()].filter((id) => id.startsWith('disk-'))]
   }
+
   const keeper = { 'chk-clickhouse-a-keeper-cluster1-0-0': running }
   const disk = { [`disk-${first}`]: { metadata: { name: `data-volume-template-${first}-0` } } }
   expect(see({})).toEqual([false, '1 of 2 servers and 0 of 1 keepers are ready', []])
@@ -210,14 +224,17 @@ objects:
         \${user}: \${spec.size + 1}
 ready: "true"
 `
+
   const details = () => {
     try {
       loadApp(text, 'cache.yaml')
     } catch (error) {
       return (error as { readonly details: readonly string[] }).details
     }
+
     return []
   }
+
   expect(details()).toEqual([
     'cache.yaml:6:15: spec.size.is: unknown field type "quantitiy"; did you mean "quantity"?',
     'cache.yaml:15:9: objects.config.data.$for user in spec.usres: No such key: usres in $' +

@@ -131,6 +131,7 @@ const COMMON: VariableTypes = {
   live: 'map<string, dyn>',
   platform: 'map<string, dyn>',
 }
+
 const OPTIONS = { homogeneousAggregateLiterals: false, enableOptionalTypes: true } as const
 
 /**
@@ -141,6 +142,7 @@ export function loadApp(text: string, file: string): App {
   const { content, refuse } = parseYamlFile(text, file)
   const source = content as Source
   refuse(mistakesOfKeys(source))
+
   const mistakes: YamlDiagnostic[] = []
   const app = build(source, mistakes)
   refuse(mistakes)
@@ -164,14 +166,18 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
   const inFields: YamlDiagnostic[] = []
   const whole = { properties: source.spec, old: source.old, ...rules }
   const schema = expandSchema(whole, ['spec'], inFields)
+
   // Fields stand in `spec` itself.
-  for (const { message, path } of inFields)
+  for (const { message, path } of inFields) {
     mistakes.push({ message, path: path.filter((_, at) => at !== 1) })
+  }
+
   // One render goes from start to end without a pause, so its passwords can live here.
   let keyring = createKeyring({})
   const password = (name: string) => keyring.get(name)
   const typed = withFunctions(new Environment(OPTIONS), password)
   typed.registerVariable('spec', registerCelType(schema, 'Spec', typed))
+
   const untyped = new Environment({ ...OPTIONS, unlistedVariablesAreDyn: true })
   const templates = createTemplates(typed, withFunctions(untyped, password))
 
@@ -181,6 +187,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
     types = { ...types, [name]: 'dyn' }
     return [name, render] as const
   })
+
   const reads = templates.tree(source.reads ?? {}, ['reads'], types)
   const refusals = templates.tree(source.refusals ?? [], ['refusals'], types)
   const objects = templates.entries(source.objects, ['objects'], types)
@@ -192,8 +199,10 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
   const monitoring = templates.tree(source.monitoring, ['monitoring'], types)
   const cleanup = templates.tree(source.cleanup ?? [], ['cleanup'], IDENTITY)
   mistakes.push(...templates.mistakes)
-  if (source.testStatus !== undefined && !TEST_STATUSES.includes(source.testStatus))
+
+  if (source.testStatus !== undefined && !TEST_STATUSES.includes(source.testStatus)) {
     mistakes.push({ path: ['testStatus'], message: `must be one of ${TEST_STATUSES.join(', ')}` })
+  }
 
   const identityOf = ({ name, namespace }: Pick<Instance, 'name' | 'namespace'>) => ({
     name: `${prefix}${name}`,
@@ -213,6 +222,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
         spec: toCelValueWithDefaults(spec, schema),
       }),
     )
+
     for (const [key, render] of values) variables.set(key, render(variables))
     return variables
   }
@@ -234,6 +244,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
         const variables = variablesOf(instance)
         const [refusal] = refusals(variables) as readonly string[]
         if (refusal) throw new Error(refusal)
+
         const labels = labelsOf(kind, instance.name)
         const made = objects(variables)
         const shown = show(variables) as Partial<
@@ -241,6 +252,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
             Record<'secrets' | 'services', readonly string[]> & Record<AppRuntimeSummary, string>
           >
         >
+
         const { lastBackup = '', neededBy = '', secrets = [], storage = '', version = '' } = shown
         const section = monitoring(variables) as Monitoring | undefined
         const all = [...made, ...standardObjects(kind, instance, secrets, section)]
@@ -251,6 +263,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
             ? []
             : [[id, finished(object, instance, labels, id)] as const],
         )
+
         checkNames(finals)
         return {
           objects: new Map(finals),
@@ -287,6 +300,7 @@ function standardObjects(
   const objectName = `${name}.${kind.toLowerCase()}.app`
   const role = credentialsRole(objectName, secrets, (platform.tenants ?? []) as readonly string[])
   if (!section || !platform.monitoring) return role
+
   const grafana = (platform.tenant as Readonly<Record<string, string>> | undefined)?.monitoring
   return [...role, ...monitoringObjects(section, { grafana, kind, name, namespace, objectName })]
 }
@@ -350,6 +364,7 @@ function checkNames(objects: readonly (readonly [string, AppObject])[]): void {
     const whole = `${apiVersion} ${kind} ${metadata.name}`
     const other = ids.get(whole)
     if (other) throw new Error(`${other} and ${id} would both be the ${kind} "${metadata.name}"`)
+
     ids.set(whole, id)
   }
 }

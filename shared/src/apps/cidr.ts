@@ -26,6 +26,7 @@ export function ipVersion(text: string): number {
 export function cidrsOverlap(first: string, second: string): boolean {
   const [a, b] = [parse(first), parse(second)]
   if (!a || !b || a.family !== b.family) return false
+
   const wider = new BlockList()
   wider.addSubnet(a.address, Math.min(a.prefix, b.prefix), a.family)
   return wider.check(b.address, b.family)

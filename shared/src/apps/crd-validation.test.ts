@@ -12,6 +12,7 @@ const spec = {
     anything: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
   },
 } as const
+
 const judge = createCrdValidator([
   {
     spec: {
@@ -23,6 +24,7 @@ const judge = createCrdValidator([
     },
   },
 ])
+
 const judged = (fields: object, kind = 'Cluster') =>
   judge({ apiVersion: 'db.example.org/v1', kind, metadata: { name: 'a' }, spec: fields })
 

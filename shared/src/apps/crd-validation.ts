@@ -29,9 +29,11 @@ export function createCrdValidator(definitions: readonly Definition[]): CrdValid
       ]),
     ),
   )
+
   return (object) => {
     const schema = schemas.get(`${object.apiVersion} ${object.kind}`)
     if (!schema) return []
+
     const { errors } = new Validator(plain(schema) as Schema, '2019-09', false).validate(object)
     return [...leavesOf(errors), ...strangers(object, schema, '')]
   }
@@ -41,13 +43,19 @@ export function createCrdValidator(definitions: readonly Definition[]): CrdValid
 function plain(schema: AppSchema): unknown {
   const { default: _, nullable, format, ...rest } = schema
   const entries = Object.entries(rest).map(([key, value]) => {
-    if (key === 'properties')
+    if (key === 'properties') {
       return [key, mapValues(value as Readonly<Record<string, AppSchema>>, plain)] as const
+    }
+
     if (key === 'items' || key === 'not') return [key, plain(value as AppSchema)] as const
-    if (key === 'additionalProperties' && typeof value === 'object')
+
+    if (key === 'additionalProperties' && typeof value === 'object') {
       return [key, plain(value as AppSchema)] as const
+    }
+
     return [key, value] as const
   })
+
   const whole = Object.fromEntries(entries)
   if (schema['x-kubernetes-int-or-string']) whole.type = ['integer', 'string']
   return nullable ? { anyOf: [whole, { type: 'null' }] } : whole
@@ -75,17 +83,23 @@ function leavesOf(errors: readonly OutputUnit[]): string[] {
 
 /** Fields that the API server would drop without a word. */
 function strangers(value: unknown, schema: AppSchema, path: string): string[] {
-  if (schema['x-kubernetes-preserve-unknown-fields'] || schema['x-kubernetes-embedded-resource'])
+  if (schema['x-kubernetes-preserve-unknown-fields'] || schema['x-kubernetes-embedded-resource']) {
     return []
-  if (Array.isArray(value))
+  }
+
+  if (Array.isArray(value)) {
     return value.flatMap((item, index) => strangers(item, schema.items ?? {}, `${path}.${index}`))
+  }
+
   if (typeof value !== 'object' || value === null) return []
+
   const { additionalProperties, properties } = schema
   if (!properties && !additionalProperties) return []
   return Object.entries(value).flatMap(([key, inside]) => {
     const at = path === '' ? key : `${path}.${key}`
     // The API server knows these by itself.
     if (path === '' && ['apiVersion', 'kind', 'metadata'].includes(key)) return []
+
     const known = properties?.[key] ?? additionalProperties
     if (known) return strangers(inside, known, at)
     return [`${at}: is not known${suggestion(key, Object.keys(properties ?? {}))}`]

@@ -13,6 +13,7 @@ export function credentialsRole(
 ): [string, object][] {
   // A rule without resource names would cover every Secret.
   if (secrets.length === 0 || tenants.length === 0) return []
+
   const common = { apiVersion: `${RBAC}/v1`, metadata: { name } }
   const rule = {
     apiGroups: [''],
@@ -20,10 +21,12 @@ export function credentialsRole(
     resourceNames: secrets,
     verbs: ['get', 'list', 'watch'],
   }
+
   const subjects = tenants.flatMap((tenant) => [
     { kind: 'ServiceAccount', name: tenant, namespace: tenant },
     ...LEVELS.map((level) => ({ apiGroup: RBAC, kind: 'Group', name: `${tenant}-${level}` })),
   ])
+
   const roleRef = { apiGroup: RBAC, kind: 'Role', name }
   return [
     ['keelson:role', { ...common, kind: 'Role', rules: [rule] }],

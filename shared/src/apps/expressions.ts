@@ -44,6 +44,7 @@ export function createExpressionCompiler(
   function environmentOf(types: VariableTypes): Environment {
     const known = environments.get(types)
     if (known) return known
+
     const fresh = typed.clone()
     for (const [name, type] of Object.entries(types)) fresh.registerVariable(name, type)
     environments.set(types, fresh)
@@ -57,8 +58,10 @@ export function createExpressionCompiler(
       mistakes.push({ path, message: problem })
       return { compute: () => undefined, type: 'dyn' }
     }
+
     const run = untyped.parse(source)
     const [variable, ...fields] = FIELDS.exec(source)?.[1]?.split('.') ?? []
+
     // Made once: an error takes longer than many expressions.
     const waiting = /\blive\b/.test(source) ? new ValueNotReady(source.trim()) : undefined
     return {
@@ -68,12 +71,14 @@ export function createExpressionCompiler(
           // CEL has the last word on what is not there.
           const quick =
             variable === undefined ? undefined : fieldOf(variables.get(variable), fields)
+
           const value: unknown = quick ?? run(variables)
           if (!(value instanceof Optional)) return value
           return value.hasValue() ? value.value() : ABSENT
         } catch (error) {
           const isMissing = error instanceof EvaluationError && error.code === 'no_such_key'
           if (isMissing && waiting) throw waiting
+
           const summary = error instanceof EvaluationError ? error.summary : String(error)
           throw new Error(`${path.join('.')}: ${summary}`, { cause: error })
         }
@@ -86,8 +91,10 @@ function fieldOf(variable: unknown, fields: readonly string[]): unknown {
   let value = variable
   for (const field of fields) {
     if (!isMap(value) || !Object.hasOwn(value, field)) return undefined
+
     value = value[field]
   }
+
   return value
 }
 

@@ -51,9 +51,12 @@ function isEmpty(value: unknown): boolean {
 /** The first with what the second has, map by map; lists and all else are replaced as a whole. */
 export function deepMergeMaps(under: unknown, over: unknown): unknown {
   if (!isMap(under) || !isMap(over)) return over
+
   const result = { ...under }
-  for (const [key, value] of Object.entries(over))
+  for (const [key, value] of Object.entries(over)) {
     result[key] = key in under ? deepMergeMaps(under[key], value) : value
+  }
+
   return result
 }
 
@@ -64,6 +67,7 @@ function kebab(text: string): string {
     .replaceAll(/[^A-Za-z0-9.]+/g, '-')
     .toLowerCase()
   if (!/^\.|[.-]$|\.[.-]|-\./.test(name)) return name
+
   // Kubernetes would refuse it. The hash keeps apart names that differ only in dropped characters.
   const hash = createHash('sha256').update(text).digest('hex').slice(0, 8)
   return [...name.split(/[.-]/).filter(Boolean), hash].join('-')
@@ -78,9 +82,11 @@ export function shortenObjectName(name: string): string {
 /** Completes the name of a Service, for servers whose resolver ignores the DNS search path. */
 function fqdn(host: string, namespace: string, clusterDomain: string): string {
   if (host.includes(':')) return host.startsWith('[') ? host : `[${host}]`
+
   const [, second, ...rest] = host.split('.')
   if (second === undefined) return `${host}.${namespace}.svc.${clusterDomain}`
   if (host.endsWith('.svc')) return `${host}.${clusterDomain}`
+
   const last = rest.at(-1) ?? second
   return last === namespace || last.startsWith('tenant-') ? `${host}.svc.${clusterDomain}` : host
 }

@@ -19,7 +19,6 @@ export interface Monitoring {
   readonly panels?: Readonly<Record<string, { readonly expr: string; readonly unit?: string }>>
 }
 
-/** The monitored app. */
 export interface MonitoredApp {
   readonly kind: string
   readonly name: string
@@ -36,6 +35,7 @@ const DOWN: Alert = {
   for: '10m',
   severity: 'critical',
 }
+
 const PANEL = { w: 12, h: 8 }
 
 /** The objects by ID. */
@@ -55,6 +55,7 @@ function alertRules({ alerts }: Monitoring, app: MonitoredApp, query: (expr: str
     labels: { severity: alert.severity ?? 'warning', namespace: app.namespace, app: app.name },
     annotations: { summary: `${app.kind} ${app.namespace}/${app.name}: ${alert.summary}` },
   }))
+
   return {
     apiVersion: 'operator.victoriametrics.com/v1beta1',
     kind: 'VMRule',
@@ -80,6 +81,7 @@ function dashboard({ panels }: Monitoring, app: MonitoredApp, query: (expr: stri
       targets: [{ refId: 'A', expr: query(expr), legendFormat: '__auto' }],
     })),
   }
+
   return {
     apiVersion: 'grafana.integreatly.org/v1beta1',
     kind: 'GrafanaDashboard',

@@ -78,6 +78,7 @@ describe('Kafka', () => {
       'v1beta2/kafka-a-kafka': { status: { readyPods: brokers } },
       'v1beta2/kafka-a-zookeeper': { status: { readyPods: nodes } },
     }
+
     const progress = `${brokers} of 3 brokers and ${nodes} of 3 metadata nodes are ready`
     expect(render({}, live)).toMatchObject({ isReady, progress })
   })
@@ -150,10 +151,12 @@ describe('MariaDB', () => {
       { metadata: { name: 'kept', uid: '1' }, spec },
       { metadata: { name: 'demoted', uid: '2', deletionTimestamp: 'now' }, spec },
     ]
+
     const privileges = expect.arrayContaining(['INSERT', 'SHOW CREATE ROUTINE'])
     expect(render({}, { grants: { items } }).patches).toMatchObject([
       { metadata: { name: 'demoted', uid: '2' }, spec: { privileges } },
     ])
+
     const older = render({ version: 'v10.11' }, { grants: { items } })
     expect(JSON.stringify(older.patches)).not.toContain('SHOW CREATE')
   })
@@ -164,6 +167,7 @@ describe('MariaDB', () => {
     const first = render(spec)
     expect([...first.objects.keys()]).toEqual(['credentials', 'cluster', 'copy', 's3'])
     expect(text(first, 'cluster')).toContain('"s3.example.org","bucket":"backups","prefix":"a/b"')
+
     const later = render(spec, { ...applied(first), restoreDone: {} })
     expect(text(later, 'cluster')).toBe(text(first, 'cluster'))
     expect(text(later, 'backup')).toContain(`"ephemeral-storage":"${30 * 2 ** 30}"`)
@@ -184,6 +188,7 @@ describe('MariaDB', () => {
     const existing = render({}, { cluster: {} })
     expect(text(existing, 'cluster')).toContain('max_allowed_packet=64M\\n"')
     expect(existing.warnings).toEqual([expect.stringContaining('set binlogRetentionHours')])
+
     const changed = render({ binlogRetentionHours: 1 }, applied(existing))
     expect(text(changed, 'cluster')).toContain('logs_seconds=3600')
   })
@@ -202,6 +207,7 @@ describe('MariaDB', () => {
     const live = { 'disk-1': claim, 'disk-2': claim, servers: { spec: { replicas: 2 } } }
     expect(render({}, live).objects.has('disk-2')).toBe(false)
     expect(render({ replicas: 3 }, live).progress).toBe('')
+
     const message = 'Scale out error: storage PVCs already exist'
     const cluster = { status: { conditions: [{ type: 'ScaledOut', message }] } }
     expect(render({ replicas: 3 }, { ...live, cluster }).progress).toMatch(
@@ -222,9 +228,12 @@ describe('RabbitMQ', () => {
     const second = render(withPassword('new'), { ...applied(first), ...copy('old') })
     const retry = render(withPassword('new'), { ...applied(second), ...copy('old') })
     const name = 'rabbitmq-a-ann-user-credentials'
-    for (const { patches } of [second, retry])
+    for (const { patches } of [second, retry]) {
       expect(patches).toMatchObject([{ metadata: { name }, data: { password: btoa('new') } }])
+    }
+
     expect(text(second, 'user-ann')).toBe(text(first, 'user-ann'))
+
     const third = render(withPassword('new'), { ...applied(second), ...copy('new') })
     expect(third.patches).toEqual([])
     expect(text(third, 'user-ann')).not.toBe(text(first, 'user-ann'))
@@ -253,6 +262,7 @@ describe('RabbitMQ', () => {
     const spec = { override: { statefulSet: { spec: { template: { metadata: { labels } } } } } }
     const before = applied(render({})).cluster
     expect(applied(render({}, { before })).cluster).toMatchObject({ spec })
+
     const upgraded = render({}, { before: { spec: {} } })
     expect(applied(upgraded).cluster).not.toMatchObject({ spec })
   })
@@ -375,6 +385,7 @@ it('owns the claims of current and removed ClickHouse Keepers', () => {
     const keeper = `chk-clickhouse-a-keeper-cluster1-0-${index}`
     return [`disk-${keeper}`, { metadata: { name: `default-${keeper}-0` } }]
   })
+
   const live = Object.fromEntries(claims)
   expect(applied(renderer('clickhouse')({}, live))).toMatchObject(live)
 })
@@ -385,6 +396,7 @@ it("sends alerts to each Alertmanager, and reports the operator's failures", () 
   const notifiers = [0, 1].map((index) => ({
     url: `http://vmalertmanager-a-${index}.vmalertmanager-a.tenant-shop.svc:9093`,
   }))
+
   expect(rendered.objects.get('rules')).toMatchObject({ spec: { notifiers } })
   expect(rendered.warnings).toEqual(['the operator cannot apply agent: bad URL'])
 })

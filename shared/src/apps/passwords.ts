@@ -40,7 +40,10 @@ export function createKeyring(stored: Passwords): Keyring {
       return password
     },
     finish(removedUsers) {
-      for (const key of removedUsers.map(keyOf)) if (!used.has(key)) passwords.set(key, generate())
+      for (const key of removedUsers.map(keyOf)) {
+        if (!used.has(key)) passwords.set(key, generate())
+      }
+
       return Object.fromEntries(passwords)
     },
   }

@@ -50,6 +50,7 @@ const SCRATCH_PER_REQUEST = 40
 export function containerResources(own: Partial<Preset>, preset: string) {
   const known = PRESETS[preset]
   if (!known) throw new RangeError(`there is no preset "${preset}"`)
+
   const limits = { cpu: own.cpu || known.cpu, memory: own.memory || known.memory }
   return {
     limits: { ...limits, 'ephemeral-storage': formatBytes(SCRATCH_BYTES) },

@@ -18,6 +18,7 @@ const UNITS: Readonly<Record<string, number>> = {
   Pi: 2 ** 50,
   Ei: 2 ** 60,
 }
+
 const QUANTITY = /^([+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?)([numk]|[MGTPE]i?|Ki)?$/
 
 /** The number that a quantity such as "500m" or "10Gi" stands for; raises a RangeError. */
@@ -29,7 +30,9 @@ export function parseQuantity(quantity: string): number {
 
 /** Bytes as the shortest quantity that says them exactly. */
 export function formatBytes(bytes: number): string {
-  for (const unit of ['Ti', 'Gi', 'Mi', 'Ki'] as const)
+  for (const unit of ['Ti', 'Gi', 'Mi', 'Ki'] as const) {
     if (bytes % UNITS[unit]! === 0 && bytes > 0) return `${bytes / UNITS[unit]!}${unit}`
+  }
+
   return String(Math.floor(bytes))
 }

@@ -22,6 +22,7 @@ function cloudNativePg(): Fields {
     spec: { containers: [{ name: 'postgres', resources }] },
     status: { conditions },
   }
+
   return { cluster, database: cluster, gateways: statefulSet({}), 'pod-a-7': pod }
 }
 

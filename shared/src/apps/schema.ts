@@ -120,6 +120,7 @@ const PLAIN_KEYS = [
   'maxItems',
   'maxProperties',
 ]
+
 const OWN_KEYS = ['is', 'old', 'properties', 'additionalProperties', 'items', 'orMapByName']
 
 /** A field that older manifests have and nothing reads. */
@@ -132,35 +133,44 @@ const IDLE: AppSchema = {
 export function expandSchema(short: Short, path: YamlPath, mistakes: YamlDiagnostic[]): AppSchema {
   const { additionalProperties, is, items, old, orMapByName, properties, ...own } = short
   const known = [...OWN_KEYS, ...PLAIN_KEYS]
-  for (const key of Object.keys(own))
-    if (!known.includes(key) && !key.startsWith('x-kubernetes-'))
+  for (const key of Object.keys(own)) {
+    if (!known.includes(key) && !key.startsWith('x-kubernetes-')) {
       mistakes.push({ path: [...path, key], message: `is not known${suggestion(key, known)}` })
+    }
+  }
+
   if (is !== undefined && !Object.hasOwn(SHARED, String(is))) {
     const names = suggestion(String(is), Object.keys(SHARED))
     mistakes.push({ path: [...path, 'is'], message: `unknown field type "${is}"${names}` })
   }
+
   const shared = SHARED[String(is)]
   const whole: Record<string, unknown> = { ...shared, ...own }
   if (shared?.[RULES] && own[RULES]) whole[RULES] = [shared[RULES], own[RULES]].flat()
+
   const inner = (value: unknown, ...more: (number | string)[]) =>
     expandSchema((value ?? {}) as Short, [...path, ...more], mistakes)
   if (properties) {
     const fields = Object.entries(properties as Short).map(
       ([name, value]) => [name, inner(value, 'properties', name)] as const,
     )
+
     const idle = ((old ?? []) as readonly string[]).map((name) => [name, IDLE] as const)
     whole.type = 'object'
     whole.properties = Object.fromEntries([...fields, ...idle])
   }
+
   if (additionalProperties) {
     whole.type = 'object'
     whole.additionalProperties = withoutDefault(inner(additionalProperties, 'additionalProperties'))
   }
+
   if (items) {
     whole.type = 'array'
     whole.items = withoutDefault(inner(items, 'items'))
     whole.default ??= []
   }
+
   if (whole.type === 'object' && !whole.required) whole.default ??= defaultOf(whole)
   return orMapByName ? withMapForm(whole) : whole
 }
@@ -198,44 +208,63 @@ function withoutDefault({ default: _, ...schema }: AppSchema): AppSchema {
 export function registerCelType(schema: AppSchema, name: string, environment: Environment): string {
   if (schema['x-kubernetes-int-or-string']) return 'string'
   if (schema.items) return `list<${registerCelType(schema.items, `${name}Item`, environment)}>`
-  if (schema.additionalProperties)
+
+  if (schema.additionalProperties) {
     return `map<string, ${registerCelType(schema.additionalProperties, `${name}Value`, environment)}>`
+  }
+
   if (schema.properties) {
     const fields = Object.entries(schema.properties).map(
       ([key, field]) => [key, registerCelType(field, `${name}_${key}`, environment)] as const,
     )
+
     environment.registerType(name, { fields: Object.fromEntries(fields) })
     return name
   }
+
   const plain: Readonly<Record<string, string>> = {
     string: 'string',
     integer: 'int',
     boolean: 'bool',
     number: 'double',
   }
+
   return plain[schema.type ?? ''] ?? 'dyn'
 }
 
 /** A value with its defaults, as the API server fills them in, and with the types of CEL. */
 export function toCelValueWithDefaults(value: unknown, schema: AppSchema = {}): unknown {
-  if (value === undefined || value === null)
+  if (value === undefined || value === null) {
     return schema.default === undefined ? undefined : toCelValueWithDefaults(schema.default, schema)
+  }
+
   if (schema['x-kubernetes-int-or-string']) return String(value)
-  if (schema.items && schema.additionalProperties)
+
+  if (schema.items && schema.additionalProperties) {
     return asNamedList(value).map((item) => toCelValueWithDefaults(item, schema.items))
+  }
+
   if (Array.isArray(value)) return value.map((item) => toCelValueWithDefaults(item, schema.items))
+
   if (typeof value === 'object') {
     const { additionalProperties, properties = {} } = schema
     const fields = value as Readonly<Record<string, unknown>>
     const result: Record<string, unknown> = {}
+
     const enter = (name: string) => {
       const inside = toCelValueWithDefaults(fields[name], properties[name] ?? additionalProperties)
       if (inside !== undefined) result[name] = inside
     }
+
     for (const name in fields) enter(name)
-    for (const name in properties) if (!Object.hasOwn(fields, name)) enter(name)
+
+    for (const name in properties) {
+      if (!Object.hasOwn(fields, name)) enter(name)
+    }
+
     return result
   }
+
   const isWhole = typeof value === 'number' && Number.isInteger(value) && schema.type !== 'number'
   return isWhole ? BigInt(value) : value
 }
@@ -260,10 +289,12 @@ function eachField(
   path: string,
   judge: (name: string, fields: Readonly<Record<string, AppSchema>>) => readonly string[],
 ): string[] {
-  if (Array.isArray(value))
+  if (Array.isArray(value)) {
     return items
       ? value.flatMap((item, index) => eachField(item, items, `${path}[${index}]`, judge))
       : []
+  }
+
   if (typeof value !== 'object' || value === null) return []
   return Object.entries(value).flatMap(([name, inside]) => {
     const at = `${path}.${name}`

@@ -54,6 +54,7 @@ export function createTemplates(typed: Environment, untyped: Environment): Templ
     <T>(compute: (variables: Variables) => T) =>
     (scope: Scope | Variables) =>
       compute(scope instanceof Map ? scope : new Map(Object.entries(scope)))
+
   return {
     mistakes,
     tree: (node, path, types) => open(trees.tree(node, path, types)),
@@ -83,24 +84,32 @@ function createTrees(
   function text(source: string, path: YamlPath, types: VariableTypes): Evaluator {
     const parts = partsOf(source)
     if (!parts) return wrong(path, `"${source}" has no closing }`)
+
     const pieces = parts.map((part) =>
       typeof part === 'string' ? part : compile(part.expression, path, types).compute,
     )
+
     const [only] = pieces
-    if (pieces.length === 1 && typeof only === 'function')
+    if (pieces.length === 1 && typeof only === 'function') {
       return (variables) => convert(only(variables))
+    }
+
     if (pieces.every((part) => typeof part === 'string')) {
       const plain = pieces.join('')
       return () => plain
     }
+
     return (variables) => {
       let whole = ''
       for (const part of pieces) {
         const value = typeof part === 'string' ? part : part(variables)
-        if (typeof value === 'object' || typeof value === 'symbol')
+        if (typeof value === 'object' || typeof value === 'symbol') {
           throw new Error(`${path.join('.')}: "${source}" needs texts or numbers`)
+        }
+
         whole += String(value)
       }
+
       return whole
     }
   }
@@ -111,10 +120,13 @@ function createTrees(
     if (condition !== undefined) {
       const { compute, type } = compile(condition, path, types)
       if (type !== 'bool' && type !== 'dyn') wrong(path, `${condition} is ${type}, not bool`)
+
       const each: Each = (variables, visit) => compute(variables) === true && visit()
       return { each, types }
     }
+
     if (over === undefined || first === undefined) return undefined
+
     const { compute, type } = compile(over, path, types)
     const inner = /^(?:list<(?<item>.+)>|map<string, (?<value>.+)>)$/.exec(type)?.groups ?? {}
     const isMap = inner.value !== undefined
@@ -130,6 +142,7 @@ function createTrees(
           for (const [at, item] of Object.entries(value)) {
             variables.set(first, isList ? item : at)
             if (second !== undefined) variables.set(second, item)
+
             visit()
           }
         } finally {
@@ -149,15 +162,19 @@ function createTrees(
           wrong(at, 'needs "$if …" or "$for x in …", and keys below it')
           return () => undefined
         }
+
         const inner = parts(value, at, found.types, put)
+
         return (variables, into) => {
           found.each(variables, () => {
             for (const part of inner) part(variables, into)
           })
         }
       }
+
       const compute = tree(value, at, types)
       if (isPlain(key)) return (variables, into) => put(into, key, compute, variables)
+
       const nameOf = text(key, at, types)
       return (variables, into) => put(into, String(nameOf(variables)), compute, variables)
     })
@@ -172,7 +189,9 @@ function createTrees(
         const compute = tree(node, at, types)
         return (variables, into) => void into.push(compute(variables))
       }
+
       const compute = tree((node as Scope)[key], [...at, key], found.types)
+
       return (variables, into) => {
         found.each(variables, () => {
           const value = compute(variables)
@@ -182,6 +201,7 @@ function createTrees(
         })
       }
     })
+
     return (variables) => {
       const result: unknown[] = []
       for (const item of items) item(variables, result)
@@ -193,7 +213,9 @@ function createTrees(
     if (isPlain(node)) return () => node
     if (typeof node === 'string') return text(node, path, types)
     if (Array.isArray(node)) return list(node, path, types)
+
     const all = parts(node as Scope, path, types, putField)
+
     return (variables) => {
       const result: Record<string, unknown> = {}
       for (const part of all) part(variables, result)
@@ -205,6 +227,7 @@ function createTrees(
     tree,
     entries(node: unknown, path: YamlPath, types: VariableTypes) {
       const all = parts(isMap(node) ? node : {}, path, types, putEntry)
+
       return (variables: Variables) => {
         const result = new Map<string, unknown>()
         for (const part of all) part(variables, result)
@@ -226,6 +249,7 @@ const putEntry: Put<Map<string, unknown>> = (into, key, compute, variables) => {
     if (value !== ABSENT) into.set(key, value)
   } catch (error) {
     if (!(error instanceof ValueNotReady)) throw error
+
     into.set(key, error)
   }
 }
@@ -245,9 +269,12 @@ export function celToJson(value: unknown): unknown {
   if (typeof value === 'bigint') return Number(value)
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(celToJson)
+
   const result: Record<string, unknown> = {}
-  for (const [key, inner] of value instanceof Map ? value : Object.entries(value))
+  for (const [key, inner] of value instanceof Map ? value : Object.entries(value)) {
     result[key] = celToJson(inner)
+  }
+
   return result
 }
 
@@ -266,11 +293,15 @@ function partsOf(text: string): readonly TextPart[] | undefined {
       const end = endOf(text, at + 2)
       if (end < 0) return undefined
       if (plain !== '') parts.push(plain)
+
       plain = ''
       parts.push({ expression: text.slice(at + 2, end) })
       at = end + 1
-    } else plain += text[at++]
+    } else {
+      plain += text[at++]
+    }
   }
+
   if (plain !== '' || parts.length === 0) parts.push(plain)
   return parts
 }
@@ -284,9 +315,14 @@ function endOf(text: string, start: number): number {
     if (quote !== '') {
       if (char === '\\') at++
       else if (char === quote) quote = ''
-    } else if (char === '"' || char === "'") quote = char
-    else if (char === '{') depth++
-    else if (char === '}' && --depth === 0) return at
+    } else if (char === '"' || char === "'") {
+      quote = char
+    } else if (char === '{') {
+      depth++
+    } else if (char === '}' && --depth === 0) {
+      return at
+    }
   }
+
   return -1
 }

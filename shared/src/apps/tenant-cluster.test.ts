@@ -8,14 +8,18 @@ const app = loadApp(readFileSync(file, 'utf8'), 'kubernetes.yaml')
 const withStatus = (status: object): object => ({ metadata: { generation: 2 }, status })
 const release = (status: string, observedGeneration = 2): object =>
   withStatus({ conditions: [{ type: 'Ready', status, observedGeneration, message: 'detail' }] })
+
 const nodes = (readyReplicas: number, updatedReplicas = 1): object =>
   withStatus({ observedGeneration: 2, replicas: 1, readyReplicas, updatedReplicas })
+
 const controlPlane = (version: string): object =>
   withStatus({ ready: true, readyReplicas: 2, version })
+
 const failing = (type: string): object => ({
   metadata: { name: 'worker' },
   status: { conditions: [{ type, status: 'False', message: 'denied by a webhook' }] },
 })
+
 const AVAILABLE = withStatus({
   observedGeneration: 2,
   replicas: 1,
@@ -23,6 +27,7 @@ const AVAILABLE = withStatus({
   readyReplicas: 1,
   availableReplicas: 1,
 })
+
 const RUNNING = {
   controlPlane: controlPlane('v1.35.6'),
   cluster: withStatus({ phase: 'Provisioned' }),
@@ -94,6 +99,7 @@ it('starts no pod before Kamaji has issued the kubeconfig', () => {
 it('checks the CSI node plugin only once a node is ready', () => {
   const isChecked = (ready: number): boolean =>
     render({ 'group-md0': nodes(ready) }).objects.has('csi-check')
+
   expect([0, 1].map(isChecked)).toEqual([false, true])
 })
 
@@ -139,6 +145,7 @@ it('gives an ambiguous name its own keys in etcd, unless the cluster already has
     app
       .render({ ...INSTANCE, name: 'kubernetes-a', live: { currentControlPlane } })
       .objects.get('controlPlane')
+
   const created = after()
   expect(created).toHaveProperty('spec.dataStoreSchema', 'tenant-shop.kubernetes-kubernetes-a')
   expect(after(created)).toEqual(created)

@@ -25,8 +25,10 @@ describe('Bucket', () => {
     spec: { bucketAccessClassName: namespace },
     status: { accessGranted },
   })
+
   const render = (users: Fields, items: readonly object[], live: Fields = {}): Rendered =>
     renderBucket({ name: 'a', spec: { users }, live: { currentAccesses: { items }, ...live } })
+
   const BOTH = { ann: {}, bob: {} }
 
   it.each([
@@ -67,11 +69,13 @@ describe('SeaweedFS', () => {
       metadata: { name: 'static' },
       spec: { bucketClaim, driverName },
     }))
+
     const live = { allBuckets: { items } }
 
     expect(render({ live }).glance.neededBy).toBe('tenant-shop-dev/photos, tenant-shop/static')
     expect(render({ live, name: 'archive' }).glance.neededBy).toBe('')
   })
+
   const [KEPT, REMOVED] = ['1'.repeat(36), '2'.repeat(36)]
 
   it.each([
@@ -100,6 +104,7 @@ describe('SeaweedFS', () => {
         printf '/etc/iam/identities/%s.json\\n' admin ba-${KEPT} ba-${REMOVED}
         echo total 3
       }\n`
+
     const output = execFileSync('sh', ['-c', fakes + containers.at(-1).command.at(-1)])
     expect(output.toString().match(/fs.rm.*/g)).toEqual(expected)
   })
@@ -180,6 +185,7 @@ describe('Monitoring', () => {
     const { data } = JSON.parse(
       text(render({ spec: { alerta: { alerts: { slack } } } }), 'alertConfig'),
     )
+
     const { route } = JSON.parse(atob(data['alertmanager.yaml']))
     expect(route.routes[0].matchers).toEqual([`severity!~"${pattern}"`])
   })

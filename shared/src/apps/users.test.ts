@@ -16,6 +16,7 @@ function history(file: string, ...specs: Record<string, unknown>[]): Rendered[] 
       passwords: last?.passwords ?? {},
       previousUsers: last?.users ?? [],
     })
+
     return last
   })
 }
@@ -41,6 +42,7 @@ it('takes the roles of a MongoDB user that is removed or in no database', () => 
     { name: 'bob', roles },
     { name: 'ann', roles, passwordSecretRef: { name } },
   ]
+
   expect(later!.objects.get('cluster')).toMatchObject({ spec: { users } })
   expect(later!.secrets).not.toContain(name)
 })
@@ -50,6 +52,7 @@ it('keeps authentication on when the last NATS user is removed', () => {
     const data = objects.get('config')!.data as Record<string, string>
     return 'accounts' in JSON.parse(atob(data['nats.conf']!))
   })
+
   expect(hasAccounts).toEqual([false, true, true, true])
 })
 

@@ -6,6 +6,7 @@ const file = new URL('../../../bundles/apps/virtualprivatecloud.yaml', import.me
 const app = loadApp(readFileSync(file, 'utf8'), 'virtualprivatecloud.yaml')
 const render = (spec: Instance['spec'], name = 'a', live: Instance['live'] = {}): Rendered =>
   app.render({ name, namespace: 'tenant-shop', spec, live, passwords: {} })
+
 const WEB = { name: 'web', cidr: '10.1.0.0/24' }
 
 it('renders a map of subnets like the list', () => {
@@ -67,6 +68,7 @@ it('lets a subnet grow but not move', () => {
   const [, id = ''] = /web is network (\S+)/.exec(render({ subnets: [WEB] }).progress) ?? []
   const change = (cidr: string): Rendered =>
     render({ subnets: { web: { cidr } } }, 'a', { [id]: { spec: { gateway: '10.1.0.1' } } })
+
   expect(change('10.1.0.0/23').objects.get('subnet-web')?.metadata.name).toBe(id)
   expect(() => change('10.2.0.0/24')).toThrow('must keep its gateway 10.1.0.1')
 })
@@ -93,6 +95,7 @@ it('leaves a subnet alone while it is being deleted', () => {
       spec: { gateway: '10.9.0.1' },
     },
   })
+
   expect([isReady, ...objects.keys()]).toEqual([false, 'vpc'])
   expect(progress).toContain('the previous web is being deleted')
 })

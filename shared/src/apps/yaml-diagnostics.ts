@@ -22,21 +22,25 @@ export interface ParsedYamlFile {
 export function parseYamlFile(text: string, file: string): ParsedYamlFile {
   const lines = new LineCounter()
   const document = parseDocument(text, { lineCounter: lines, merge: true })
+
   const fail = (details: readonly string[]): never => {
     const count = details.length === 1 ? 'a mistake' : `${details.length} mistakes`
     throw new KeelsonError('INVALID_ARGUMENT', `${file} has ${count}`, { details })
   }
+
   // Those that follow come from the first.
   const [error] = document.errors
   if (error) {
     const { col, line } = lines.linePos(error.pos[0])
     fail([`${file}:${line}:${col}: ${error.message.split('\n')[0]}`])
   }
+
   return {
     content: (document.toJS() ?? {}) as Readonly<Record<string, unknown>>,
     refuse(mistakes) {
-      if (mistakes.length > 0)
+      if (mistakes.length > 0) {
         fail(mistakes.map((mistake) => placeOf(mistake, document, lines, file)))
+      }
     },
   }
 }
@@ -52,8 +56,10 @@ function placeOf(
   for (let depth = path.length; depth >= 0; depth--) {
     const node = depth === 0 ? document.contents : document.getIn(path.slice(0, depth), true)
     if (!isNode(node) || !node.range) continue
+
     const { col, line } = lines.linePos(node.range[0])
     return `${file}:${line}:${col}: ${where}${message}`
   }
+
   return `${file}: ${where}${message}`
 }

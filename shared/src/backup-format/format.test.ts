@@ -11,6 +11,7 @@ it('lets the data key open volumes and VMs, but not the cluster state', () => {
   const key = 'ab'.repeat(32)
   const opens = (name: string): boolean =>
     sourceAccess(dataKeyOf(key), name).password === repositoryAccess(key, name).password
+
   expect(['vm-1', 'volume-1', 'cluster-state'].map(opens)).toEqual([true, true, false])
 })
 

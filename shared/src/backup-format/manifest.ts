@@ -59,13 +59,16 @@ export type BackupManifest = Readonly<v.InferOutput<typeof backupManifest>>
 /** Throws FAILED_PRECONDITION for a newer version, and DATA_LOSS for anything else unreadable. */
 export function parseManifest(json: string): BackupManifest {
   const parsed = v.safeParse(v.pipe(v.string(), v.parseJson()), json).output
-  if (v.is(v.object({ version: integer(MANIFEST_VERSION + 1) }), parsed))
+  if (v.is(v.object({ version: integer(MANIFEST_VERSION + 1) }), parsed)) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `the backup's manifest has version ${parsed.version}; upgrade Keelson to read it`,
     )
+  }
+
   const result = v.safeParse(backupManifest, parsed)
   if (result.success) return result.output
+
   const field = v.getDotPath(result.issues[0]) ?? 'content'
   throw new KeelsonError('DATA_LOSS', `the backup's manifest is damaged: invalid ${field}`)
 }

@@ -31,10 +31,12 @@ export function parseS3Credentials(content: string, path: string): S3Credentials
 function setting(content: string, name: string, path: string): string {
   const assignment = new RegExp(`^(?:export )?${name}[ \\t]*=(.+)`, 'i')
   const values = content.split('\n').flatMap((line) => assignment.exec(line.trim())?.[1] ?? [])
-  if (values.length !== 1)
+  if (values.length !== 1) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${path} must have one line ${name}=…, but has ${values.length}`,
     )
+  }
+
   return values[0]!.trim().replace(/^(["'])(.*)\1$/, '$2')
 }

@@ -10,14 +10,17 @@ const UNITS = ['bit/s', 'kbit/s', 'Mbit/s', 'Gbit/s', 'Tbit/s']
 export function parseBitRate(text: string): number {
   const match = /^\s*(\d+(?:\.\d+)?)\s*([^\s\d]+)\s*$/.exec(text)
   const power = UNITS.indexOf(match?.[2] ?? '')
+
   // Rounded, as 4.1 * 10^9 is no whole number to a computer; what is left over was written so.
   const exact = Number(match?.[1]) * 1000 ** power
   const rate = Math.round(exact)
-  if (power < 0 || rate < 1 || Math.abs(exact - rate) > 1e-3 || !Number.isSafeInteger(rate))
+  if (power < 0 || rate < 1 || Math.abs(exact - rate) > 1e-3 || !Number.isSafeInteger(rate)) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `"${text}" is not a rate; write 2Gbit/s, 500Mbit/s or 64kbit/s`,
     )
+  }
+
   return rate
 }
 

@@ -20,7 +20,9 @@ it.each(['distro-full', 'distro-hosted', 'paas-full', 'paas-hosted', 'platform']
       enable,
       settings: name === 'platform' ? {} : settings,
     })
+
     expect(chosen).toHaveLength(bundle.components.size)
+
     const seen = new Set<string>()
     for (const { component, dependsOn } of chosen) {
       expect(dependsOn.filter((other) => !seen.has(other))).toEqual([])
@@ -39,6 +41,7 @@ it('has the operators of all apps in a platform', () => {
     const order = { name: 'a', namespace: 'b', spec: example, live, passwords: {} }
     return [...render(order).objects.values()].map(({ apiVersion }) => apiVersion.split('/')[0]!)
   })
+
   const served = (api: string) => !api.includes('.') || api.endsWith('.k8s.io') || apis.has(api)
   expect(new Set(made).size).toBeGreaterThan(10)
   expect([...new Set(made)].filter((api) => !served(api))).toEqual([])
@@ -49,6 +52,7 @@ it('takes components from a bundle that takes its own from another', () => {
     mine: 'from: distro-full\ncomponents: { cilium: {}, velero: { optional: false } }',
     round: 'from: round',
   }
+
   const load = (name: string) => loadBundle(name, (one) => texts[one] ?? read(one))
   const { components } = load('mine')
   expect([...components.values()].map(({ chart, optional }) => [chart, optional])).toEqual([
@@ -61,14 +65,17 @@ it('takes components from a bundle that takes its own from another', () => {
 it('names every mistake with its place', () => {
   const part = '{ chart: c, version: v, address: https://a.b, namespace: n'
   const load = (text: string) => () => loadBundle('own', () => text)
+
   const details = (text: string) => {
     try {
       load(text)()
     } catch (error) {
       return (error as { readonly details: readonly string[] }).details
     }
+
     return []
   }
+
   expect(details(`components:\r\n  a: ${part}, dependOn: [b] }\r\n  b: { chart: c }\r\n`)).toEqual([
     'own.yaml:2:76: components.a.dependOn: is not known; did you mean "dependsOn"?',
     'own.yaml:3:6: components.b: "version" is missing',

@@ -89,6 +89,7 @@ const OPTIONAL = [
   'ignore',
   'when',
 ]
+
 const PART_KEYS = [...REQUIRED, ...OPTIONAL, 'values', 'objects', 'patches']
 const TYPES = { settings: 'map<string, string>', chosen: 'list<string>' } as const
 const PATCH_TYPES = { ...TYPES, values: 'map<string, dyn>' } as const
@@ -104,17 +105,25 @@ export function loadBundle(name: string, read: (name: string) => string): Bundle
   for (const [name, part] of Object.entries(source.components)) {
     const path = ['components', name]
     mistakes.push(...unknownKeys(part, PART_KEYS, path))
-    for (const key of REQUIRED)
-      if (typeof part[key] !== 'string' && !(key === 'address' && part.registry))
+
+    for (const key of REQUIRED) {
+      if (typeof part[key] !== 'string' && !(key === 'address' && part.registry)) {
         mistakes.push({ path, message: `"${key}" is missing` })
-    for (const other of listOf(part.dependsOn))
-      if (!known.has(other))
+      }
+    }
+
+    for (const other of listOf(part.dependsOn)) {
+      if (!known.has(other)) {
         mistakes.push({
           path: [...path, 'dependsOn'],
           message: `"${other}" is not a component${suggestion(other, [...known])}`,
         })
+      }
+    }
   }
+
   file.refuse(mistakes)
+
   const options = { homogeneousAggregateLiterals: false } as const
   const untyped = new Environment({ ...options, unlistedVariablesAreDyn: true })
   const templates = createTemplates(new Environment(options), untyped)
@@ -141,14 +150,17 @@ export function loadBundle(name: string, read: (name: string) => string): Bundle
         objects: templates.tree(part.objects ?? [], [...path, 'objects'], TYPES),
         patches: templates.tree(part.patches ?? [], [...path, 'patches'], PATCH_TYPES),
       }
+
       return [name, component as Component] as const
     }),
   )
+
   const circle = circleOf(components)
   file.refuse([
     ...templates.mistakes,
     ...(circle ? [{ path: ['components'], message: `have a circular dependency: ${circle}` }] : []),
   ])
+
   return {
     name,
     description: String(source.description ?? ''),
@@ -172,24 +184,31 @@ interface Whole {
 
 function wholeOf(content: Source, read: (name: string) => string, way: readonly string[]): Whole {
   const own = (content.components ?? {}) as Readonly<Record<string, Source>>
-  if (typeof content.from !== 'string')
+  if (typeof content.from !== 'string') {
     return { source: { ...content, components: own }, known: new Set(Object.keys(own)) }
+  }
+
   const { from } = content
-  if (way.includes(from))
+  if (way.includes(from)) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${way[0]}.yaml includes its own components recursively`,
     )
+  }
+
   const base = wholeOf(parseYamlFile(read(from), `${from}.yaml`).content, read, [...way, from])
   const theirs = base.source.components
+
   // In their order, with what differs; then what is new.
   const names = [
     ...Object.keys(theirs).filter((name) => name in own),
     ...Object.keys(own).filter((name) => !(name in theirs)),
   ]
+
   const components = Object.fromEntries(
     names.map((name) => [name, { ...theirs[name], ...own[name] }]),
   )
+
   return {
     source: { ...base.source, ...content, components },
     known: new Set([...base.known, ...names]),
@@ -219,19 +238,24 @@ function listOf(value: unknown): readonly string[] {
 /** "a, b, a" if components wait for each other. */
 function circleOf(components: ReadonlyMap<string, Component>): string | undefined {
   const done = new Set<string>()
+
   const follow = (name: string, way: readonly string[]): string | undefined => {
     if (way.includes(name)) return [...way.slice(way.indexOf(name)), name].join(', ')
     if (done.has(name)) return undefined
+
     for (const other of components.get(name)?.dependsOn ?? []) {
       const circle = follow(other, [...way, name])
       if (circle) return circle
     }
+
     done.add(name)
     return undefined
   }
+
   for (const name of components.keys()) {
     const circle = follow(name, [])
     if (circle) return circle
   }
+
   return undefined
 }

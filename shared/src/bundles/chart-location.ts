@@ -13,6 +13,7 @@ export function resolveChartLocation(address: string, mirror: string): ChartLoca
   const kind = address.endsWith('.git') ? 'GitRepository' : 'HelmRepository'
   const [, scheme = '', path = ''] = /^(\w+):\/\/(.+)$/.exec(address) ?? []
   if (mirror === '') return { kind, url: address, insecure: false }
+
   const [, given, host = ''] = /^(?:(\w+):\/\/)?(.+?)\/*$/.exec(mirror) ?? []
   const insecure = given === 'http'
   const used = scheme === 'oci' ? scheme : insecure ? 'http' : 'https'

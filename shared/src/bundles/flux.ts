@@ -53,6 +53,7 @@ export function prerequisiteObjects(
       },
     },
   })
+
   return [
     namespace(BUNDLE_NAMESPACE, false),
     ...[...spaces].map(([name, all]) =>
@@ -91,6 +92,7 @@ export function renderFluxObjects(
       name: nameOf(component.address),
       namespace: BUNDLE_NAMESPACE,
     }
+
     const isGit = place.kind === 'GitRepository'
     sources.set(sourceRef.name, {
       apiVersion: 'source.toolkit.fluxcd.io/v1',
@@ -98,6 +100,7 @@ export function renderFluxObjects(
       metadata: { name: sourceRef.name, namespace: BUNDLE_NAMESPACE, labels },
       spec: isGit ? gitSpec(place, version, chosen) : helmSpec(place),
     })
+
     const again = component.stateful ? RETRY_STATEFUL : retry
     return {
       apiVersion: 'helm.toolkit.fluxcd.io/v2',
@@ -127,6 +130,7 @@ export function renderFluxObjects(
       },
     }
   })
+
   return [...sources.values(), ...releases]
 }
 

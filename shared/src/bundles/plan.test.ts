@@ -26,6 +26,7 @@ components:
   site: { address: "https://db.io", chart: site, version: 6.0.0, namespace: d, dependsOn: [db], values: { host: '\${settings["host"]}' } }
 `,
 )
+
 const wishes = { ...NO_BUNDLE_OPTIONS, settings: { host: 'example.org' } }
 const bare: BundleClusterState = {
   version: 'v1.34.3',
@@ -35,12 +36,14 @@ const bare: BundleClusterState = {
   drivers: ['csi.keelson.io'],
   objects: [],
 }
+
 const withFlux: BundleClusterState = {
   ...bare,
   nodes: [{ name: 'a', isReady: true, system: 'Debian GNU/Linux 13 (trixie)' }],
   apis: new Set(['helm.toolkit.fluxcd.io']),
   installed: new Set(['n/net', 'f/flux']),
 }
+
 const outcomes = (found: BundleClusterState, wanted = wishes) =>
   planBundle(bundle, wanted, found).steps.map(({ action, component }) => `${component} ${action}`)
 
@@ -49,6 +52,7 @@ it('chooses what is wanted, and nobody waits for what is left out', () => {
     selectComponents(bundle, { ...wishes, ...change }).map(
       ({ component, dependsOn }) => `${component.name}(${dependsOn.join()})`,
     )
+
   expect(names({ disable: ['net'] })).toEqual(['flux()', 'db()', 'site(db)'])
   expect(names({ enable: ['backup'] })).toEqual([
     'net()',
@@ -81,8 +85,10 @@ it('leaves alone what others have, until somebody says otherwise', () => {
     ['net', 'the cluster has another CNI plugin'],
     ['db', 'db.io is served already'],
   ])
+
   const site = releases.find(({ metadata }) => metadata.name === 'site')
   expect(site?.spec.dependsOn).toBeUndefined()
+
   const consent = { takeOver: ['db'], replace: false }
   const { steps: taken } = planBundle(bundle, wishes, others, consent)
   expect(taken.find(({ component }) => component === 'db')?.action).toBe('create')
@@ -98,19 +104,23 @@ it('changes nothing twice, and says what a change is', () => {
       status: {},
     }),
   )
+
   const after = { ...withFlux, objects }
   const again = planBundle(bundle, wishes, after)
   expect([again.foundation, again.releases]).toEqual([[], []])
+
   const older = objects.map((object) =>
     object.metadata.name === 'db'
       ? { ...object, spec: { ...object.spec, chart: { spec: { version: '2.9.0' } } } }
       : object,
   )
+
   const { steps } = planBundle(
     bundle,
     { ...wishes, disable: ['site'], values: { db: { size: 2 } } },
     { ...after, objects: older },
   )
+
   expect(steps.map(({ action, component, message }) => [component, action, message])).toEqual([
     ['net', 'keep', ''],
     ['flux', 'keep', ''],
@@ -134,6 +144,7 @@ it('says what the cluster lacks', () => {
       },
     ],
   }
+
   expect(planBundle(bundle, wishes, old).lacks).toEqual([
     { what: 'Kubernetes is v1.30.9, and v1.31 is needed', isFatal: true },
     { what: 'a has Talos v1.9.5, not v1.10', isFatal: true },
@@ -151,6 +162,7 @@ it("reads Cozystack's answers, and its own", () => {
     'telemetry-enabled': 'true',
     'values-db': 'db:\r\n  size: 2\r\nother: 1\r\n',
   }
+
   const read = readSettings(data, bundle, true)
   expect(read).toMatchObject({
     bundle: 'paas-full',
@@ -160,6 +172,7 @@ it("reads Cozystack's answers, and its own", () => {
     settings: { host: 'example.org', 'cluster-domain': 'cozy.local' },
     ignored: ['telemetry-enabled', 'values-db: other', 'bundle-enable: dashboard'],
   })
+
   const again = { ...wishes, enable: ['store'], values: { db: { size: 2 } }, mirror: 'm:5000' }
   expect(readSettings(writeSettings('small', again), bundle, false)).toEqual({
     ...again,
@@ -204,6 +217,7 @@ it('retries a failed release without uninstalling it, if Flux can', () => {
     expect(upgrade).toEqual(install)
     return [install.strategy?.name, install.remediation?.retries]
   }
+
   expect(retries(withFlux)).toEqual(['RetryOnFailure', undefined])
   expect(retries({ ...withFlux, isFluxOld: true })).toEqual([undefined, -1])
 })

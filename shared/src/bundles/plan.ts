@@ -99,6 +99,7 @@ export function planBundle(
       return why === '' ? [] : [[component.name, why] as const]
     }),
   )
+
   const chosen = selectComponents(bundle, wishes, new Set(left.keys()))
   const first = chosen.filter((one) => needsHelm(one, found, live))
   const settings: KubeObject = {
@@ -111,6 +112,7 @@ export function planBundle(
     },
     data: writeSettings(bundle.name, wishes),
   }
+
   const differs = (object: KubeObject) => !isUpToDate(live.get(kubeObjectKey(object)), object)
   const releases = renderFluxObjects(bundle, chosen, found.isFluxOld)
   const wanted = new Map(releases.map((release) => [kubeObjectKey(release), release]))
@@ -119,12 +121,15 @@ export function planBundle(
     const key = kubeObjectKey({ kind: 'HelmRelease', metadata: { name, namespace } })
     const [before, after] = [live.get(key), wanted.get(key)]
     const step = { component: name, namespace, version }
-    if (first.some((one) => one.component === component))
+    if (first.some((one) => one.component === component)) {
       return { ...step, action: 'first', message: 'with Helm, since Flux needs it' }
+    }
+
     if (!before || !after) return { ...step, action: 'create', message: '' }
     if (isUpToDate(before, after)) return { ...step, action: 'keep', message: '' }
     return { ...step, action: 'change', message: changesOf(before, after) }
   })
+
   const wished = requiredComponentNames(bundle, wishes)
   return {
     lacks: [...lacksOf(bundle, found, replace), ...storageLacks(bundle, chosen, found)],
@@ -156,8 +161,10 @@ function needsHelm(
   const { first, name, namespace, release } = component
   if (!first) return false
   if (!found.apis.has(FLUX)) return true
+
   const known = live.get(kubeObjectKey({ kind: 'HelmRelease', metadata: { name, namespace } }))
   if (!known || known.status?.lastAttemptedRevision) return false
+
   const isChanged = !covers(known.spec.values ?? {}, values, true)
   return isChanged && found.installed.has(`${namespace}/${release}`)
 }
@@ -169,11 +176,14 @@ function ownerOf(
   live: ReadonlyMap<string, KubeObject>,
 ): string {
   const known = live.get(kubeObjectKey({ kind: 'HelmRelease', metadata: { name, namespace } }))
-  if (known)
+  if (known) {
     return known.metadata.labels?.[BUNDLE_LABEL]
       ? ''
       : 'another Flux HelmRelease already provides it'
+  }
+
   if (found.installed.has(`${namespace}/${release}`)) return ''
+
   const served = apis.find((api) => found.apis.has(api))
   if (served) return `${served} is served already`
   return network && found.nodes.some(({ isReady }) => isReady)
@@ -191,8 +201,10 @@ function sparesOf(
       object.kind !== 'HelmRelease' ||
       !labels?.[BUNDLE_LABEL] ||
       wanted.has(kubeObjectKey(object))
-    )
+    ) {
       return []
+    }
+
     const message = `keeps running; kubectl delete helmrelease -n ${namespace} ${name} removes it`
     return [
       {
@@ -213,20 +225,26 @@ function lacksOf(
 ): MissingPrerequisite[] {
   const lacks: MissingPrerequisite[] = []
   const { kubernetes, talos } = needs
-  if (kubernetes && isOlder(version, kubernetes))
+  if (kubernetes && isOlder(version, kubernetes)) {
     lacks.push({ what: `Kubernetes is ${version}, and ${kubernetes} is needed`, isFatal: true })
+  }
+
   for (const node of nodes) {
     const [, running] = /^Talos \((v[^)]+)\)/.exec(node.system) ?? []
-    if (running && talos && isOlder(running, talos))
+    if (running && talos && isOlder(running, talos)) {
       lacks.push({ what: `${node.name} has Talos ${running}, not ${talos}`, isFatal: true })
+    }
   }
+
   const other = objects.find((one) => kubeObjectKey(one) === `ConfigMap ${BUNDLE_NAMESPACE}/bundle`)
     ?.data?.['bundle-name']
-  if (other && other !== name)
+  if (other && other !== name) {
     lacks.push({
       what: `the cluster has the bundle ${other}: --replace changes it`,
       isFatal: !replace,
     })
+  }
+
   return lacks
 }
 
@@ -237,6 +255,7 @@ function storageLacks(
 ): MissingPrerequisite[] {
   if (drivers.some((driver) => STORAGE.includes(driver))) return []
   if (chosen.some(({ component }) => component.name === KEELSON_COMPONENT)) return []
+
   const setting = bundle.components.get(KEELSON_COMPONENT)?.registry
   const hint = setting ? `; --set ${setting}=ADDRESS installs Keelson with the bundle` : ''
   const what = `the Keelson CSI driver is not installed: databases wait for their disks until it is${hint}`
@@ -270,12 +289,14 @@ function removedFields(live: KubeObject | undefined, wanted: KubeObject): readon
 
 /** Whether an object is as wanted. Kubernetes adds fields, but never to values and data. */
 function covers(live: unknown, wanted: unknown, exactly = false): boolean {
-  if (Array.isArray(wanted))
+  if (Array.isArray(wanted)) {
     return (
       Array.isArray(live) &&
       live.length === wanted.length &&
       wanted.every((value, index) => covers(live[index], value, exactly))
     )
+  }
+
   if (!isMap(wanted)) return live === wanted
   if (!isMap(live)) return false
   if (exactly && Object.keys(live).length !== Object.keys(wanted).length) return false
@@ -289,6 +310,7 @@ function changesOf(before: KubeObject, after: KubeObject): string {
   const changed = Object.keys(after.spec).filter(
     (key) => !covers(before.spec?.[key], after.spec[key], key === 'values'),
   )
+
   const others = [...changed, ...removedFields(before, after)]
   if (from === to) return others.join(', ')
   return [`version ${from} to ${to}`, ...others.filter((key) => key !== 'chart')].join(', ')

@@ -9,6 +9,7 @@ import { NO_BUNDLE_OPTIONS } from './settings.ts'
 
 const read = (path: string): string =>
   readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8')
+
 const HOST = { 'root-host': 'example.org' }
 const KEELSON = 'HelmRelease keelson/keelson'
 const CILIUM = 'HelmRelease cozy-cilium/cilium'
@@ -28,6 +29,7 @@ function plan(
     drivers: [],
     objects: [],
   }
+
   return planBundle(bundle, { ...NO_BUNDLE_OPTIONS, settings: HOST, ...wishes }, found)
 }
 
@@ -45,8 +47,10 @@ it.each(['distro-full', 'distro-hosted', 'paas-full', 'paas-hosted'])(
     const without = plan({ settings: name === 'paas-full' ? HOST : {} }, name)
     expect(find(without, KEELSON)).toBeUndefined()
     expect(without.lacks[0]?.what).toContain('--set keelson-registry=ADDRESS')
+
     const given = plan(withRegistry('registry.example/k'), name)
     expect(given.lacks).toEqual([])
+
     const { spec } = find(given, KEELSON)!
     expect(spec.chart.spec.version).toBe(JSON.parse(read('package.json')).version)
     expect(spec.values.settings).toEqual({
@@ -54,6 +58,7 @@ it.each(['distro-full', 'distro-hosted', 'paas-full', 'paas-hosted'])(
       clusterDomain: 'cluster.local',
       defaultStorageClass: 'replicated',
     })
+
     // Remediation would uninstall the coordinators, or roll them back over a newer store.
     expect([spec.install.remediation, spec.upgrade.remediation]).toEqual([undefined, undefined])
   },
@@ -71,6 +76,7 @@ it.each([
       ...withRegistry(`${scheme}registry.example:5000/k`),
       mirror: 'm.example',
     })
+
     const { spec } = find(planned, 'HelmRepository keelson-bundle/keelson-registry')!
     expect([spec.url, spec.insecure]).toEqual(['oci://registry.example:5000/k', insecure])
     expect(find(planned, KEELSON)?.spec.values.image.registry).toBe('registry.example:5000/k')
@@ -94,6 +100,7 @@ it('gives Cilium the NICs, and the host firewall only with its policy', () => {
     forceDeviceDetection: true,
     hostFirewall: { enabled: true },
   })
+
   const { values } = find(plan({ disable: ['cilium-networkpolicy'] }), CILIUM)!.spec
   expect([values.hostFirewall, values.image]).toEqual([undefined, undefined])
 })
@@ -104,6 +111,7 @@ it('provides the namespaces and files that charts need', () => {
   expect(find(planned, 'Namespace cozy-system')?.metadata.labels).toMatchObject({
     'pod-security.kubernetes.io/enforce': 'privileged',
   })
+
   const source = find(planned, 'GitRepository keelson-bundle/github-com-cozystack-cozystack')
   expect(source?.spec.ignore).toBe('/*\n!/packages\n/packages/system/kamaji/.helmignore\n')
 })
@@ -117,9 +125,11 @@ it("removes the chart's vmagent unless the user configures it", () => {
 it('installs Flux without a download past the mirror, and without its open status page', () => {
   const release = (name: string, values = {}) =>
     find(plan({ values }), `HelmRelease cozy-fluxcd/${name}`)!.spec
+
   expect(release('fluxcd-operator').values.web.enabled).toBe(false)
   expect(release('fluxcd').values.instance.distribution.artifact).toBe('')
   expect(release('fluxcd').postRenderers).toHaveLength(1)
+
   const fluxcd = { instance: { distribution: { artifact: 'oci://m.example/flux' } } }
   expect(release('fluxcd', { fluxcd }).postRenderers).toBeUndefined()
 })

@@ -32,15 +32,19 @@ export function findPodProblem(pods: readonly KubeObject[]): PodProblem | undefi
     .filter(({ metadata }) => !('deletionTimestamp' in metadata))
     .filter(({ status }) => ['Pending', 'Running'].includes(status?.phase))
     .flatMap(problemsOf)
+
   return problems.find(({ isFailure }) => isFailure) ?? problems[0]
 }
 
 function problemsOf({ metadata, status }: KubeObject): readonly PodProblem[] {
   const pod = `pod ${metadata.namespace}/${metadata.name}`
   const { conditions = [], containerStatuses = [], initContainerStatuses = [] } = status
-  for (const { message, reason } of conditions)
-    if (reason === 'Unschedulable')
+  for (const { message, reason } of conditions) {
+    if (reason === 'Unschedulable') {
       return [{ message: `${pod} fits no node: ${message}`, isFailure: false }]
+    }
+  }
+
   return [...initContainerStatuses, ...containerStatuses].flatMap((container) => {
     const failure = containerFailure(container)
     return failure ? { message: `${pod}: ${failure}`, isFailure: true } : []
@@ -51,6 +55,7 @@ function containerFailure({ image, lastState, name, state }: ContainerStatus): s
   const { message = '', reason = '' } = state?.waiting ?? {}
   if (IMAGE_ERRORS.includes(reason)) return `cannot pull image ${image}: ${message}`
   if (START_ERRORS.includes(reason)) return `container ${name} cannot start: ${message}`
+
   const isLooping = reason === 'CrashLoopBackOff'
   const exit = isLooping ? lastState?.terminated : state?.terminated
   if (!exit || (exit.exitCode === 0 && !isLooping)) return undefined

@@ -40,12 +40,16 @@ export function selectComponents(
   const { components } = bundle
   const names = [...wishes.enable, ...wishes.disable, ...Object.keys(wishes.values)]
   refuseUnknown(names, [...components.keys()], `component of ${bundle.name}`)
-  for (const [name, values] of Object.entries(wishes.values))
-    if (!isMap(values))
+
+  for (const [name, values] of Object.entries(wishes.values)) {
+    if (!isMap(values)) {
       throw new KeelsonError(
         'INVALID_ARGUMENT',
         `values for component "${name}" must be a YAML mapping`,
       )
+    }
+  }
+
   const settings = settingsOf(bundle, wishes.settings)
   const wanted = requiredComponentNames(bundle, wishes, present)
   const scope = { settings, chosen: [...wanted] }
@@ -53,9 +57,10 @@ export function selectComponents(
     const component = components.get(name)
     return component?.isWanted(scope) ? [component] : []
   })
+
   const chosen = parts.map(({ name }) => name)
   const unanswered = new Set(parts.flatMap(({ asks }) => asks).filter((key) => !(key in settings)))
-  if (unanswered.size > 0)
+  if (unanswered.size > 0) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `bundle ${bundle.name} is missing required settings`,
@@ -65,6 +70,8 @@ export function selectComponents(
         ),
       },
     )
+  }
+
   return inOrder(chosen, (name) => components.get(name)?.dependsOn ?? []).map(
     (name): SelectedComponent => {
       const component = components.get(name)!
@@ -72,6 +79,7 @@ export function selectComponents(
         component.values({ settings, chosen }),
         wishes.values[name] ?? {},
       ) as Scope
+
       const registry = component.registry && settings[component.registry]
       return {
         component,
@@ -94,13 +102,18 @@ export function requiredComponentNames(
   present: ReadonlySet<string> = new Set(),
 ): ReadonlySet<string> {
   const wanted = new Set<string>()
+
   const want = (name: string) => {
     if (wanted.has(name) || disable.includes(name) || present.has(name)) return
+
     wanted.add(name)
     for (const other of components.get(name)?.dependsOn ?? []) want(other)
   }
-  for (const { name, optional } of components.values())
+
+  for (const { name, optional } of components.values()) {
     if (!optional || enable.includes(name)) want(name)
+  }
+
   return wanted
 }
 
@@ -111,12 +124,16 @@ function settingsOf(bundle: Bundle, given: BundleOptions['settings']): BundleOpt
   for (const [name, setting] of Object.entries(bundle.settings)) {
     const value = given[name] ?? setting.default
     if (value === undefined) continue
-    if (value !== '' && setting.pattern && !new RegExp(`^(?:${setting.pattern})$`).test(value))
+
+    if (value !== '' && setting.pattern && !new RegExp(`^(?:${setting.pattern})$`).test(value)) {
       throw new KeelsonError('INVALID_ARGUMENT', `invalid value "${value}" for setting ${name}`, {
         details: [setting.description],
       })
+    }
+
     settings[name] = value
   }
+
   return settings
 }
 
@@ -124,6 +141,7 @@ function refuseUnknown(names: readonly string[], known: readonly string[], what:
   const details = names
     .filter((name) => !known.includes(name))
     .map((name) => `"${name}" is not a ${what}${suggestion(name, known)}`)
+
   const [first, ...others] = details
   if (first) throw new KeelsonError('INVALID_ARGUMENT', first, { details: others })
 }
@@ -131,11 +149,14 @@ function refuseUnknown(names: readonly string[], known: readonly string[], what:
 /** Each after those that it depends on; otherwise in the order given. */
 function inOrder(names: readonly string[], before: (name: string) => readonly string[]): string[] {
   const placed = new Set<string>()
+
   const place = (name: string) => {
     if (placed.has(name) || !names.includes(name)) return
+
     for (const other of before(name)) place(other)
     placed.add(name)
   }
+
   for (const name of names) place(name)
   return [...placed]
 }

@@ -46,23 +46,32 @@ export function readSettings(
       if (name !== '' && !bundle.components.has(name)) ignored.push(`${key}: ${name}`)
       return bundle.components.has(name)
     })
+
   const isDomainAsked = isCozystack && 'cluster-domain' in bundle.settings
   const settings: Record<string, string> = isDomainAsked ? { 'cluster-domain': 'cozy.local' } : {}
   const values: Record<string, Scope> = {}
   for (const [key, text] of Object.entries(data)) {
     if ((Object.values(KEYS) as readonly string[]).includes(key) || key === MIRROR) continue
+
     const component = key.startsWith(VALUES) && bundle.components.get(key.slice(VALUES.length))
     if (component) {
       const given = parsed(text, key)
       const isOwnChart = component.address.endsWith('.git')
       const inner = isCozystack && !isOwnChart ? given[component.chart] : given
       values[component.name] = (inner ?? {}) as Scope
-      if (inner !== given)
-        for (const other of Object.keys(given))
+
+      if (inner !== given) {
+        for (const other of Object.keys(given)) {
           if (other !== component.chart) ignored.push(`${key}: ${other}`)
-    } else if (key in bundle.settings) settings[key] = text.trim()
-    else ignored.push(key)
+        }
+      }
+    } else if (key in bundle.settings) {
+      settings[key] = text.trim()
+    } else {
+      ignored.push(key)
+    }
   }
+
   return {
     bundle: (data[KEYS.name] ?? '').trim(),
     mirror: (data[MIRROR] ?? '').trim(),
@@ -93,6 +102,7 @@ export function writeSettings(bundle: string, wishes: BundleOptions): Settings {
 export function mergeBundleOptions(before: BundleOptions, now: BundleOptions): BundleOptions {
   const without = (names: readonly string[], others: readonly string[]) =>
     names.filter((name) => !others.includes(name))
+
   const all = (one: readonly string[], other: readonly string[]) => [...new Set([...one, ...other])]
   return {
     enable: all(without(before.enable, now.disable), now.enable),

@@ -9,6 +9,7 @@ const condition = (type: string, status: string, reason: string, message = reaso
   message,
   observedGeneration: 2,
 })
+
 const READY = condition('Ready', 'True', 'InstallSucceeded')
 const PROGRESSING = condition('Ready', 'Unknown', 'Progressing')
 const NO_CHART = condition('Ready', 'False', 'SourceNotReady')
@@ -55,12 +56,14 @@ it("lists a source's error first, and the components that wait for it", () => {
     metadata: { name: 'db', generation: 2 },
     status: { conditions: [condition('Ready', 'False', 'Failed', 'no such host')] },
   }
+
   const releases = [
     release('ok', [READY]),
     release('site', [BLOCKED], 'db', 'ok', 'gone'),
     release('db', [NO_CHART]),
     release('new', []),
   ]
+
   expect(rows(source, ...releases)).toEqual([
     'db failed no such host',
     'new starting Flux has not reconciled it yet',

@@ -43,25 +43,33 @@ export function deriveComponentStatuses(
   const releases = objects.filter(
     ({ kind, metadata }) => kind === 'HelmRelease' && metadata.labels?.[BUNDLE_LABEL],
   )
+
   const pods = objects.filter(({ kind }) => kind === 'Pod')
   const statuses = releases.map((release): ComponentStatus => {
     const { name, namespace = '' } = release.metadata
     const outcome = outcomeOf(release, all, podsOf(release, releases, pods))
     return { component: name, namespace, version: releaseChartVersion(release), ...outcome }
   })
+
   return statuses.toSorted((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state))
 }
 
 function outcomeOf(release: KubeObject, all: Objects, pods: readonly KubeObject[]): Outcome {
   if (release.spec.suspend === true) return { state: 'suspended', message: '' }
+
   const problem = findPodProblem(pods)
-  if (isReady(release))
+  if (isReady(release)) {
     return { state: problem?.isFailure ? 'failed' : 'ready', message: problem?.message ?? '' }
+  }
+
   const awaited = unreadyDependencies(release, all)
   if (awaited.length > 0) return { state: 'waiting', message: `for ${awaited.join(', ')}` }
+
   const failure = failureOf(release, all)
-  if (failure !== undefined || problem?.isFailure)
+  if (failure !== undefined || problem?.isFailure) {
     return { state: 'failed', message: [problem?.message, failure].filter(Boolean).join('; ') }
+  }
+
   const progress = problem ?? conditionOf(release, 'Ready')
   return { state: 'starting', message: progress?.message ?? 'Flux has not reconciled it yet' }
 }
@@ -112,12 +120,14 @@ function failureOf(release: KubeObject, all: Objects): string | undefined {
     kubeObjectKey({ kind: source.kind, metadata: source }),
     kubeObjectKey({ kind: 'HelmChart', metadata: { name, namespace } }),
   ]
+
   const failure = [
     // Ready loses Helm's error during a retry and after a rollback.
     conditionOf(release, 'Released'),
     ...keys.map((key) => conditionOf(all.get(key), 'Ready')),
     conditionOf(release, 'Ready'),
   ].find((one) => one?.status === 'False' && !WAITS.includes(one.reason ?? ''))
+
   // Helm names an invalid value only after the first line.
   return failure && (failure.message ?? '').replace(/\s+/g, ' ').trim().slice(0, MESSAGE_CHARACTERS)
 }

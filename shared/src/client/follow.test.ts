@@ -39,13 +39,16 @@ async function play(
     onInterruption: ({ message }) => interruptions.push(message),
     ...(options.lists === false ? {} : { endsListing: (step) => step.endsList === true }),
   })
+
   const run = (async () => {
     for await (const { at } of steps) seen.push(at)
   })()
+
   const ended = run.then(
     () => undefined,
     (error: KeelsonError) => error,
   )
+
   await clock.advance(60_000)
   return { error: await ended, opened, seen, interruptions }
 }
@@ -79,6 +82,7 @@ describe('following a stream', () => {
       ],
       options,
     )
+
     expect(played.error).toBe(compacted)
   })
 

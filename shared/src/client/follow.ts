@@ -43,26 +43,33 @@ export async function* follow<Step>(options: Follow<Step>): AsyncGenerator<Step,
     // A list that breaks off halfway has to be begun again: all of it is of one position.
     let listing = endsListing !== undefined && from === 0n
     if (listing) options.onListing?.()
+
     try {
       for await (const step of options.open(from, signal)) {
         connected = true
         failures = 0
         if (endsListing?.(step)) listing = false
         if (!listing) from = options.position(step)
+
         yield step
       }
+
       return
     } catch (error) {
       const known = KeelsonError.from(error)
       if (signal.aborted || !connected) throw known
+
       if (known.code === 'OUT_OF_RANGE' && endsListing && from !== 0n) {
         from = 0n
         continue
       }
+
       if (known.code !== 'UNAVAILABLE') throw known
       if (failures === 0) options.onInterruption(known)
+
       failures++
     }
+
     await sleep(clock, backoffMs(failures, RETRY, systemRng), signal)
   }
 }

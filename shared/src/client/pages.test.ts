@@ -4,6 +4,7 @@ import { listPages } from './pages.ts'
 /** A server with `total` items. */
 function server(total: number) {
   const asked: [size: number, token: string][] = []
+
   const fetch = async (pageSize: number, pageToken: string) => {
     asked.push([pageSize, pageToken])
     const start = Number(pageToken)
@@ -11,6 +12,7 @@ function server(total: number) {
     const items = Array.from({ length: end - start }, (_, index) => start + index)
     return { items, nextPageToken: end < total ? String(end) : '' }
   }
+
   return { asked, fetch }
 }
 

@@ -24,5 +24,6 @@ export async function listPages<Response extends Page, Item>(
     page = await fetch(Math.min(limit - items.length, PAGE_SIZE), page.nextPageToken)
     items.push(...itemsOf(page))
   }
+
   return { first, items, nextPageToken: page.nextPageToken }
 }

@@ -15,6 +15,7 @@ it('has every method of every service for users', () => {
           .map(([method]) => method)
       : [],
   )
+
   expect(wanted.length).toBeGreaterThan(50)
   expect(offered.sort()).toEqual(wanted.sort())
 })

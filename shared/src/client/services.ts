@@ -125,22 +125,27 @@ export function servicesOf(calling: Calling): Services {
       method,
       callOf(calling, method, definition),
     ])
+
     return [name, Object.fromEntries(calls)]
   })
+
   return Object.fromEntries(services) as unknown as Services
 }
 
 function callOf(calling: Calling, name: string, method: ServiceMethods[string]) {
   const { channel, timeoutMs } = calling
   const { fromPartial } = requestOf(name)
-  if (!method.responseStream)
+  if (!method.responseStream) {
     return async (given: object = {}, { idempotencyKey, signal }: CallSettings = {}) => {
       const unary = method as UnaryMethod<object, object>
       const metadata: Record<string, string> = {}
       if (idempotencyKey !== undefined) metadata[IDEMPOTENCY_KEY_HEADER] = idempotencyKey
+
       const options = { metadata, timeoutMs, ...(signal && { signal }) }
       return callUnary(channel, unary, fromPartial(given), options)
     }
+  }
+
   return (given: object = {}, { signal = new AbortController().signal }: CallSettings = {}) => {
     const request = fromPartial(given)
     const open = (changed: object, until: AbortSignal) =>

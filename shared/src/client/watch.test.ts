@@ -12,6 +12,7 @@ async function play(from: bigint, ...streams: string[]): Promise<string> {
     async *open() {
       for (const word of streams.shift()!.split(' ')) {
         if (word === '!') throw new KeelsonError('OUT_OF_RANGE', 'too old')
+
         yield Number(word)
           ? { type: WATCH_TYPE_BOOKMARK, resourceVersion: BigInt(word), volume: undefined }
           : { type: WATCH_TYPE_ADDED, resourceVersion: 0n, volume: { meta: { uid: word } } }
@@ -23,11 +24,14 @@ async function play(from: bigint, ...streams: string[]): Promise<string> {
     patient: false,
     onInterruption: () => undefined,
   })
+
   const words: string[] = []
-  for await (const { resourceVersion, type, volume } of steps)
+  for await (const { resourceVersion, type, volume } of steps) {
     words.push(
       `${(type as WatchType) === WATCH_TYPE_DELETED ? '-' : ''}${volume?.meta.uid ?? resourceVersion}`,
     )
+  }
+
   return words.join(' ')
 }
 

@@ -22,21 +22,28 @@ export async function* followWatch<Step extends WatchResponse>(
   const knownFrom = source.from === 0n ? 0n : await listInto(known, source)
   let reached = source.from
   let listing: Step[] | undefined
+
   function onListing(): void {
-    if (reached < knownFrom)
+    if (reached < knownFrom) {
       throw new KeelsonError('OUT_OF_RANGE', `changes after version ${reached} are not available`, {
         reason: 'compacted',
         details: ['list again and watch from there, or watch from version 0'],
       })
+    }
+
     listing = known.size > 0 ? [] : undefined
   }
+
   for await (const step of followSteps(source, onListing)) {
     if (step.resourceVersion > reached) reached = step.resourceVersion
+
     listing?.push(step)
     if (listing && step.type !== WATCH_TYPE_BOOKMARK) continue
+
     // Deletions go first, because a listed resource may have the name of a deleted one.
     const steps = listing ? [...deletions(known, listing), ...listing] : [step]
     listing = undefined
+
     for (const one of steps) {
       remember(known, one)
       yield one
@@ -64,10 +71,12 @@ async function listInto<Step extends WatchResponse>(
   for await (const step of followSteps({ ...source, from: 0n }, () => known.clear())) {
     remember(known, step)
     if (step.type !== WATCH_TYPE_BOOKMARK) continue
+
     // A version in the future is from before the cluster was restored.
     if (step.resourceVersion >= source.from) return step.resourceVersion
     break
   }
+
   return Number.POSITIVE_INFINITY
 }
 

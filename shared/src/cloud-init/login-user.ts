@@ -15,6 +15,7 @@ export function findLoginWarning(cloudInit: Login | undefined): string | undefin
 
   const { user, users = 'default' } = parseCloudConfig(userData) ?? {}
   const listed = accountNames(users)
+
   // "user" changes the default account, which is then created even if "users" omits it.
   const defaultName = (typeof user === 'string' ? user : nameOf(user)) || loginUser
   const hasDefault = Boolean(user) || listed.includes('default')

@@ -53,6 +53,7 @@ function ethernetOf(
     const subnet = network.spec.subnets.find(({ cidr }) => contains(cidr, address))
     return subnet ? [{ address, family: address.includes(':') ? 6 : 4, ...subnet }] : []
   })
+
   const fixed = subnets.filter(({ dhcp }) => !dhcp)
   const usesDhcp = (family: 4 | 6): boolean =>
     subnets.some((one) => one.dhcp && one.family === family)

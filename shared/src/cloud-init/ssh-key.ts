@@ -7,6 +7,7 @@ import { hash } from 'node:crypto'
 /** Optional options, the key type, the base64 blob and an optional comment. */
 const KEY_LINE =
   /(?:^|[ \t])((?:sk-)?(?:ssh-(?:rsa|dss|ed25519)|ecdsa-sha2-nistp\d{3})(?:-cert-v01)?(?:@openssh\.com)?)[ \t]+([A-Za-z0-9+/]{40,}={0,3})(?:[ \t]|$)/
+
 const CONTROL_CHARACTER = /[^\P{Cc}\t]/u
 
 /** Length-prefixed fields in the blob of each key type, including the type itself. */
@@ -16,6 +17,7 @@ const FIELD_COUNTS: Readonly<Record<string, number>> = {
   'ssh-dss': 5,
   'sk-ecdsa-sha2-nistp256@openssh.com': 4,
 }
+
 const ECDSA_FIELD_COUNT = 3
 
 /** Whether a line has the form of a public key. */
@@ -31,13 +33,17 @@ export function parseKeyType(blob: Buffer): string {
 /** Why sshd could not read this line; undefined if it can. */
 export function findKeyProblem(line: string): string | undefined {
   if (!isKeyLine(line)) return 'expected a public key on one line, such as "ssh-ed25519 AAAA… name"'
+
   const [, type = '', base64 = ''] = KEY_LINE.exec(line)!
   const blob = Buffer.from(base64, 'base64')
   if (parseKeyType(blob) !== type) return `the key data is not of type ${type}`
   if (type.includes('-cert-')) return undefined
+
   let offset = 0
-  for (let left = FIELD_COUNTS[type] ?? ECDSA_FIELD_COUNT; left > 0; left--)
+  for (let left = FIELD_COUNTS[type] ?? ECDSA_FIELD_COUNT; left > 0; left--) {
     offset += 4 + (offset + 4 <= blob.length ? blob.readUInt32BE(offset) : 0)
+  }
+
   if (offset === blob.length && base64.length % 4 === 0) return undefined
   return `the ${type} key is truncated or damaged; copy it again as one line`
 }

@@ -6,6 +6,7 @@ export const MAX_USER_DATA_BYTES = 32 * 1024
 
 const HEADER =
   /^[ \t\r\n]*(#cloud-config|#!|#include|#cloud-boothook|#part-handler|## template: jinja|#ps1|Content-Type:)/i
+
 const YAML_HEADER = /^\s*#cloud-config(?!-jsonp)/i
 const YAML_OPTIONS = {
   logLevel: 'error',
@@ -29,10 +30,13 @@ export function findFormatProblem(text: string): string | undefined {
 /** The first YAML syntax error of a cloud-config, with its line. Templates are not parsed. */
 export function findYamlProblem(text: string): string | undefined {
   if (!YAML_HEADER.test(text)) return undefined
+
   const { errors } = parseDocument(text, YAML_OPTIONS)
   const [error] = errors
   if (!error || isToleratedByPyYaml(error, text)) return undefined
+
   const line = text.slice(0, Math.min(error.pos[0], text.trimEnd().length)).split('\n').length
+
   // What follows a colon quotes the text, which may hold passwords.
   return `invalid cloud-config YAML in line ${line}: ${error.message.split(/: |; /)[0]}`
 }
@@ -40,6 +44,7 @@ export function findYamlProblem(text: string): string | undefined {
 /** The settings of a cloud-config; undefined for other formats, and if it cannot be parsed. */
 export function parseCloudConfig(text: string): Readonly<Record<string, unknown>> | undefined {
   if (!YAML_HEADER.test(text)) return undefined
+
   try {
     return parse(text, YAML_OPTIONS) ?? undefined
   } catch {
@@ -52,6 +57,7 @@ function isToleratedByPyYaml({ message, pos }: YAMLError, text: string): boolean
   const count = (character: string): number => text.slice(pos[0]).split(character).length - 1
   if (message.endsWith('end with a ]')) return count(']') > count('[')
   if (message.endsWith('end with a }')) return count('}') > count('{')
+
   const quote = /^Missing closing (["'])quote/.exec(message)?.[1]
   return quote ? count(quote) % 2 === 1 : message.startsWith('Comments must be separated')
 }

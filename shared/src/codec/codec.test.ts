@@ -34,6 +34,7 @@ const CODECS: Readonly<Record<string, unknown>> = {
   sessionRequestCodec: codecs.agentMessageCodec,
   sessionResponseCodec: codecs.coordinatorMessageCodec,
 }
+
 const GENERATED: Readonly<Record<string, unknown>> = { ...api, ...agent }
 
 describe('what was read is written as it came', () => {
@@ -145,6 +146,7 @@ describe('reading is strict', () => {
       'message: unknown message, newer coordinator',
     ],
   ]
+
   it.each(refused)('about %s', (_name, read, message) => {
     expect(read).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }))
     expect(read).toThrow(message)
@@ -175,6 +177,7 @@ describe('defaults and words', () => {
       }),
       'spec',
     )
+
     expect(spec).toMatchObject({ runPolicy: 'Always', volumeLocality: 'Preferred' })
     expect(spec.evictionPolicy).toBe('Migrate')
     expect(spec.compute).toMatchObject({ cpuPolicy: 'Shared', numaPolicy: 'Any' })
@@ -184,6 +187,7 @@ describe('defaults and words', () => {
     expect(spec.rules.affinities[0]).toMatchObject({ strength: 'Required', weight: 1 })
     expect(spec.rules.groups[0]).toMatchObject({ strength: 'Required', maximumPerDomain: 1 })
     expect(spec.rules.tolerations).toStrictEqual([{ key: '' }])
+
     const bare = virtualMachineSpecCodec.read(VirtualMachineSpec.fromPartial({ compute: {} }), 's')
     expect(bare.rules).toEqual(NO_RULES)
   })

@@ -33,14 +33,18 @@ export function anyMessage(
   message: DescMessage,
   above: readonly DescMessage[] = [],
 ): fc.Arbitrary<object> {
-  if (message.typeName === 'google.protobuf.Timestamp')
+  if (message.typeName === 'google.protobuf.Timestamp') {
     return fc.date({ min: new Date(0), max: new Date('2100-01-01'), noInvalidDate: true })
+  }
+
   if (message.typeName === 'google.protobuf.Struct') return fc.constant({ a: [1, { b: true }] })
+
   const inside = [...above, message]
   const members = message.members.map((member) => [
     member.localName,
     member.kind === 'oneof' ? anyChoice(member, inside) : anyField(member, inside),
   ])
+
   const any: fc.Arbitrary<object> = fc.record(Object.fromEntries(members))
   if (message.name !== 'HardwareSection') return any
   return (any as fc.Arbitrary<Section>).map(({ facts, meta }) => ({
@@ -58,21 +62,28 @@ function anyChoice({ fields }: DescOneof, above: readonly DescMessage[]): Arbitr
   const cases = fields.map((field) =>
     anyValue(field, above).map((value) => ({ $case: field.localName, value })),
   )
+
   return fc.oneof(...cases)
 }
 
 function anyField(field: DescField, above: readonly DescMessage[]): Arbitrary {
   const isDeep = above.filter((message) => message === field.message).length > 1
   if (isDeep) return fc.constant([])
+
   const value = anyValue(field, above)
-  if (field.fieldKind === 'map')
+  if (field.fieldKind === 'map') {
     return fc.dictionary(fc.stringMatching(/^[a-z][a-z0-9./]{0,7}$/), value, {
       maxKeys: 2,
       noNullPrototype: true,
     })
-  if (field.fieldKind !== 'list')
+  }
+
+  if (field.fieldKind !== 'list') {
     return field.proto.proto3Optional ? fc.option(value, { nil: undefined }) : value
+  }
+
   if (field.message?.name !== 'HardwareSection') return fc.array(value, { maxLength: 2 })
+
   const selector = (section: unknown) => (section as Section).meta.name
   return fc.uniqueArray(value, { maxLength: 4, selector })
 }
@@ -80,10 +91,13 @@ function anyField(field: DescField, above: readonly DescMessage[]): Arbitrary {
 function anyValue(field: DescField, above: readonly DescMessage[]): Arbitrary {
   if (field.enum) return fc.constantFrom(...field.enum.values.slice(1).map(({ number }) => number))
   if (field.message) return anyMessage(field.message, above)
+
   const name = `${field.parent.name}.${field.localName}`
   const words = TEXTS[STRING_ENUMS[name] ?? '']
   if (words) return fc.constantFrom(...words)
+
   const least = DEFAULTS[name] === undefined ? 0 : 1
+
   switch (field.scalar) {
     case ScalarType.BOOL:
       return fc.boolean()

@@ -13,7 +13,6 @@ export const profileSpecCodec: Codec<pb.HardwareProfile['spec'], HardwareProfile
   write: (value) => ({ ...value }),
 }
 
-/** HardwareProfile. */
 export const hardwareProfileCodec = record<pb.HardwareProfile, HardwareProfile>({
   meta: required(objectMetaCodec),
   spec: profileSpecCodec,

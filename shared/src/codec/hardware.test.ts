@@ -20,6 +20,7 @@ const meta = (name: SectionName) => ({
   gaps: [],
   collectedAt: 5,
 })
+
 const SECTIONS: readonly HardwareSection[] = [
   { name: 'numa', meta: meta('numa'), facts: { nodes: [] } },
   {
@@ -28,6 +29,7 @@ const SECTIONS: readonly HardwareSection[] = [
     facts: { totalBytes: 2 ** 40, dimms: [], emptySlots: [], hugePages: [] },
   },
 ]
+
 const INVENTORY: HardwareInventory = { node: 'n1', collectedAt: 5, sections: SECTIONS }
 const MESSAGE = hardwareInventoryCodec.write(INVENTORY)
 const [numa, memory] = MESSAGE.sections as [pb.HardwareSection, pb.HardwareSection]

@@ -44,6 +44,7 @@ export const hardwareSectionCodec: Codec<pb.HardwareSection, HardwareSection> = 
     const { name } = meta
     if (facts === undefined) return { name, meta }
     if (facts.$case !== name) invalid(path, `section ${name} has the facts of ${facts.$case}`)
+
     const codec = FACTS[name] as AnyCodec
     const value = codec.read(facts.value, `${path}.${name}`)
     return { name, meta, facts: value } as HardwareSection
@@ -69,7 +70,6 @@ export const hardwareSectionsCodec: Codec<pb.HardwareSection[], readonly Hardwar
   write: (sections) => list(hardwareSectionCodec).write(sections),
 }
 
-/** HardwareInventory. */
 export const hardwareInventoryCodec = record<pb.HardwareInventory, HardwareInventory>({
   node: text,
   collectedAt: time,

@@ -66,8 +66,10 @@ export const textMap: Codec<Record<string, string>, Readonly<Record<string, stri
 export const int64: Codec<bigint, number> = {
   read(value, path) {
     const near = Number(value)
-    if (Math.abs(near) > Number.MAX_SAFE_INTEGER)
+    if (Math.abs(near) > Number.MAX_SAFE_INTEGER) {
       invalid(path, `${value} does not fit 53 bits (largest: 9007199254740991)`)
+    }
+
     return near
   },
   write: (value) => BigInt(Math.trunc(value)),
@@ -79,7 +81,6 @@ export const int64Map: Codec<Record<string, bigint>, Readonly<Record<string, num
   write: (value) => mapValues(value, int64.write),
 }
 
-/** A map of numbers. */
 export const numberMap: Codec<Record<string, number>, Readonly<Record<string, number>>> = {
   read: (value) => value,
   write: (value) => ({ ...value }),
@@ -140,10 +141,12 @@ export function choice<P extends { readonly $case: string }, D extends { readonl
     codec,
     type: `${name[0]?.toUpperCase()}${name.slice(1)}`,
   }))
+
   return {
     read(message, path) {
       const found = cases.find(({ name }) => name === message?.$case)
       if (!found) return invalid(path, `is missing: ${cases.map(({ name }) => name).join(' or ')}`)
+
       const { value } = message as unknown as { readonly value: unknown }
       const read = found.codec.read(value, `${path}.${found.name}`)
       return { type: found.type, [found.name]: read } as unknown as D
@@ -214,6 +217,7 @@ export function oneOf<N extends number, D extends string>(
   const byNumber = new Map<number, D>(
     Object.entries<D>(table).map(([key, word]) => [Number(key), word]),
   )
+
   const byWord = new Map<D, N>([...byNumber].map(([key, word]) => [word, key as N]))
   return {
     read: (value, path) =>
@@ -238,6 +242,7 @@ export function record<P extends object, D extends object>(fields: Fields<P, D>)
   const table = Object.entries(fields as Record<string, Codec<unknown, unknown>>).map(
     ([name, { read, write }]) => ({ name, step: `.${name}`, read, write }),
   )
+
   return {
     fields: fields as Codec<P, D>['fields'] & object,
     read(message, path) {
@@ -247,6 +252,7 @@ export function record<P extends object, D extends object>(fields: Fields<P, D>)
         const value = read === itself ? told : read(told, path + step)
         if (value !== undefined) result[name] = value
       }
+
       return result as D
     },
     write(value) {
@@ -255,6 +261,7 @@ export function record<P extends object, D extends object>(fields: Fields<P, D>)
         const known = (value as Record<string, unknown>)[name]
         result[name] = write === itself ? known : write(known)
       }
+
       return result as P
     },
   }
@@ -270,6 +277,7 @@ export function called<P extends object, D>(
     const { [from]: value, ...others } = message as Record<string, unknown>
     return { ...others, [to]: value }
   }
+
   return {
     read: (message, path) => codec.read(moved(wire, name, message), path),
     write: (value) => moved(name, wire, codec.write(value) as object) as P,

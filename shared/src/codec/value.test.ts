@@ -13,6 +13,7 @@ const CODECS: Readonly<Record<string, unknown>> = { ...codecs }
 /** What JSON has there; a list for what is below one. */
 function inJson(json: unknown, path: readonly string[]): unknown {
   if (Array.isArray(json)) return json.flatMap((one) => inJson(one, path))
+
   const [name, ...rest] = path
   if (name === undefined || json === undefined) return json
   return inJson((json as Readonly<Record<string, unknown>>)[name], rest)
@@ -25,8 +26,11 @@ function plain(field: FieldPath, value: unknown): unknown {
     const present = value.map((one) => plain(field, one)).filter((one) => one !== undefined)
     return present.length > 0 ? present : undefined
   }
-  if (value === undefined || value === '' || type === 'text' || type === 'group')
+
+  if (value === undefined || value === '' || type === 'text' || type === 'group') {
     return value === '' ? undefined : value
+  }
+
   if (type === 'word') return typeof value === 'string' ? numberOf(value) : value
   if (type === 'time' && typeof value === 'string') return Date.parse(value)
   return hidesZero && Number(value) === 0 ? undefined : Number(value)
@@ -41,10 +45,12 @@ it.each(RESOURCES)('every field of a $name is read as JSON has it', (message) =>
   const { toJSON } = API[message.name] as api.MessageFns<object>
   const paths = pathsOf(message.typeName)
   expect(paths.length).toBeGreaterThan(5)
+
   const readers = paths.flatMap((path) => {
     const field = fieldAt(message.typeName, path)
     return field.type === 'group' ? [] : [{ path, field, read: createFieldReader(codec, field) }]
   })
+
   fc.assert(
     fc.property(anyMessage(message), (value) => {
       const record = codec.read(value, 'message')
@@ -54,6 +60,7 @@ it.each(RESOURCES)('every field of a $name is read as JSON has it', (message) =>
         path,
         plain(field, inJson(json, path.split('.'))),
       ])
+
       expect(found).toEqual(expected)
     }),
     { numRuns: 30 },
@@ -66,6 +73,7 @@ it('what users call as they like is no field of the language', () => {
       codecs.objectMetaCodec as codecs.Writer,
       fieldAt('keelson.v1.ObjectMeta', path),
     )(record)
+
   const labels = { 'example.com/rack': 'r1' }
   expect(read('labels.example.com/rack', { labels })).toBe('r1')
   expect(read('labels.constructor', { labels })).toBeUndefined()

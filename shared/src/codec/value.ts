@@ -35,20 +35,25 @@ function follow(
 ): Read {
   const [step, ...rest] = steps
   if (!step) return (value) => end(value, codec)
+
   const { choice, isKey, name } = step
   const isIndex = /^\d+$/.test(name)
+
   // The codec of a list has the fields of its entries.
   const inside = isIndex && codec?.fields ? codec : codec?.fields?.[name]
   if (codec && !(inside && choice === undefined)) {
     const read = follow(undefined, steps, end)
     return (value) => (value === undefined ? undefined : read(codec.write(value)))
   }
+
   const next = follow(inside, rest, end)
+
   const one: Read = (value) => {
     if (typeof value !== 'object' || value === null) return undefined
     if (choice !== undefined) return next(chosen(value, name, choice))
     return isKey && !Object.hasOwn(value, name) ? undefined : next((value as Fields)[name])
   }
+
   return isIndex ? one : (value) => (Array.isArray(value) ? valuesOf(value, one) : one(value))
 }
 
@@ -60,6 +65,7 @@ function valuesOf(entries: readonly unknown[], read: Read): Value {
     if (Array.isArray(value)) found.push(...value)
     else found.push(value)
   }
+
   return found
 }
 

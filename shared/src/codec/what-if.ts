@@ -9,7 +9,6 @@ import type * as pb from '../gen/keelson/v1/placement.ts'
 import type { WhatIfStep } from '../model/index.ts'
 import { type Codec, invalid } from './record.ts'
 
-/** WhatIfStep. */
 export const whatIfStepCodec: Codec<pb.WhatIfStep, WhatIfStep> = {
   read({ action }, path) {
     switch (action?.$case) {

@@ -11,6 +11,7 @@ const RESOURCES: readonly ResourceName[] = [
   'VirtualMachine',
   'Volume',
 ]
+
 const NOTHING = Buffer.alloc(0)
 
 describe.each(RESOURCES)('%s', (resource) => {
@@ -27,12 +28,15 @@ describe.each(RESOURCES)('%s', (resource) => {
       skip: 2,
       countTotal: true,
     }
+
     const asked = list.requestDeserialize(messagesOf(list).request.encode(page).finish() as Buffer)
     expect(asked).toMatchObject(page)
+
     const from = { labelSelector: 'a=b', resourceVersion: 7n }
     const watched = Buffer.from(messagesOf(watch).request.encode(from).finish())
     expect(watch.requestDeserialize(watched)).toMatchObject(from)
     expect(get.requestDeserialize(get.requestSerialize({ name: 'a' }))).toMatchObject({ name: 'a' })
+
     const gone = { name: 'a', dryRun: true }
     if (remove) expect(remove.requestDeserialize(remove.requestSerialize(gone))).toMatchObject(gone)
   })

@@ -34,10 +34,12 @@ export function copyFields<M extends CopiedMessage, T extends object>(
     renew: renewed,
     drop: DEFAULTS,
   }
+
   const copy: Record<string, unknown> = {}
   for (const field of Object.keys(COPY_RULES[message])) {
     const value: unknown = Reflect.get(origins[copyRule(message, field as FieldOf<M>, mode)], field)
     if (value !== undefined) copy[field] = value
   }
+
   return copy as T
 }

@@ -38,6 +38,7 @@ export async function servePlugin<Methods extends ServiceMethods>({
     name,
     tellingAll(handler as UnaryHandler<unknown, unknown>),
   ])
+
   server.serve(IdentityService, identityOf(version))
   server.serve(service, Object.fromEntries(told))
   await server.listen()
@@ -49,6 +50,7 @@ function identityOf(vendorVersion: string): ServiceHandlers<Identity> {
   const services = [CONTROLLER_SERVICE, VOLUME_ACCESSIBILITY_CONSTRAINTS].map((type) => ({
     type: { $case: 'service' as const, value: { type } },
   }))
+
   const { ONLINE } = PluginCapability_VolumeExpansion_Type
   const growth = { type: { $case: 'volumeExpansion' as const, value: { type: ONLINE } } }
   return {
@@ -65,6 +67,7 @@ function tellingAll<Req, Res>(handler: UnaryHandler<Req, Res>): UnaryHandler<Req
       return await handler(request, context)
     } catch (error) {
       if (!(error instanceof KeelsonError) || error.details.length === 0) throw error
+
       const { cause, code, details, message } = error
       throw new KeelsonError(code, [message, ...details].join('; '), { cause })
     }

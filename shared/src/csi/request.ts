@@ -18,6 +18,7 @@ export function required(what: string, text: string): string {
 export function requiredName(what: string, text: string): string {
   const bytes = Buffer.byteLength(required(what, text))
   if (bytes <= MAXIMUM_BYTES) return text
+
   const problem = `${what} has ${bytes} bytes, at most ${MAXIMUM_BYTES} are allowed`
   throw new KeelsonError('INVALID_ARGUMENT', problem)
 }
@@ -30,11 +31,14 @@ export type CsiVolumeAccess =
 /** Reads one way to use a volume; INVALID_ARGUMENT if there is none, or it is not possible. */
 export function parseVolumeCapability(capability: VolumeCapability | undefined): CsiVolumeAccess {
   const { accessMode, accessType } = capability ?? {}
-  if (!accessType || !accessMode)
+  if (!accessType || !accessMode) {
     throw new KeelsonError('INVALID_ARGUMENT', 'the volume capability is missing')
+  }
+
   const problem = findCapabilityProblem(capability!)
   if (problem !== undefined) throw new KeelsonError('INVALID_ARGUMENT', problem)
   if (accessType.$case === 'block') return { as: 'Device' }
+
   const { fsType, mountFlags } = accessType.value
   return { as: 'Directory', filesystem: fsType, options: mountFlags }
 }
@@ -56,8 +60,10 @@ export function findCapabilityProblem({
 }: VolumeCapability): string | undefined {
   const mode = accessMode?.mode ?? Mode.UNKNOWN
   const isAlone = mode === Mode.SINGLE_NODE_WRITER || mode === Mode.SINGLE_NODE_READER_ONLY
-  if (!isAlone && !allowsDualAttach({ accessMode, accessType }))
+  if (!isAlone && !allowsDualAttach({ accessMode, accessType })) {
     return 'a file system can be used on one node at a time: ask for ReadWriteOnce'
+  }
+
   const filesystem = accessType?.$case === 'mount' ? accessType.value.fsType : ''
   if (FILESYSTEMS.includes(filesystem)) return undefined
   return `file system "${filesystem}" is not one of ext4, xfs`

@@ -17,6 +17,7 @@ const mirror = createServer(({ headers, url = '' }, response) => {
   else if (route === 'ftp') redirect(`ftp://${address}/disk`)
   else response.end('disk')
 })
+
 let address: string
 
 async function listen(server: Server): Promise<string> {

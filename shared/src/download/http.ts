@@ -38,18 +38,24 @@ export async function openUrl(
     const response = await get(url, signal, env)
     const { headers, statusCode = 0 } = response
     if (statusCode === 200 || statusCode === 203) return response
+
     response.destroy()
+
     if (!REDIRECTS.includes(statusCode) || !headers.location) {
       const code = TRANSIENT_STATUSES.includes(statusCode) ? 'UNAVAILABLE' : 'FAILED_PRECONDITION'
       const status = `${statusCode} ${http.STATUS_CODES[statusCode] ?? ''}`.trim()
       throw new KeelsonError(code, `${displayUrl(url)} answers ${status}`)
     }
+
     // Node reads header bytes as Latin-1.
     const next = URL.parse(Buffer.from(headers.location, 'latin1').toString(), url.href)
-    if (!next || !/^https?:$/.test(next.protocol))
+    if (!next || !/^https?:$/.test(next.protocol)) {
       throw permanent(url, 'redirects to an address that is not HTTP or HTTPS')
+    }
+
     url = next
   }
+
   throw permanent(first, `redirects more than ${MAX_REDIRECTS} times`)
 }
 
@@ -62,8 +68,10 @@ async function get(
     const isSecure = url.protocol === 'https:'
     const agent = createHttpAgent(url, env)
     const request = (isSecure ? https : http).get(url, { agent, headers: HEADERS, signal })
+
     // Once there is a response, it reports errors itself.
     request.on('error', () => undefined)
+
     const [response] = await once(request, 'response')
     return response
   } catch (error) {
@@ -73,10 +81,12 @@ async function get(
       message,
       statusCode,
     } = error as NodeJS.ErrnoException & { statusCode?: number }
+
     // Errors about a proxy quote its URL, which may hold a password.
     const cause = code.startsWith('ERR_PROXY')
       ? `proxy error ${statusCode ?? code}`
       : message || code
+
     const isDenied = statusCode !== undefined && !TRANSIENT_STATUSES.includes(statusCode)
     if (isDenied || PERMANENT_ERRORS.test(code)) throw permanent(url, `cannot be read: ${cause}`)
     throw new KeelsonError('UNAVAILABLE', `${displayUrl(url)} cannot be read: ${cause}`)
@@ -89,6 +99,7 @@ export function createHttpAgent(url: URL, env: NodeJS.ProcessEnv = process.env):
     proxyEnv: proxyVariables(env),
     autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
   }
+
   return url.protocol === 'https:'
     ? new https.Agent({ ...options, ca: trustedCas() })
     : new http.Agent(options)
@@ -97,10 +108,12 @@ export function createHttpAgent(url: URL, env: NodeJS.ProcessEnv = process.env):
 /** Node ignores `all_proxy` and proxies without a scheme, both of which curl uses. */
 function proxyVariables(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const read = (name: string): string | undefined => env[name] || env[name.toUpperCase()]
+
   function proxy(name: string): string | undefined {
     const value = read(name) || read('all_proxy')
     return !value || value.includes('://') ? value : `http://${value}`
   }
+
   return {
     HTTP_PROXY: proxy('http_proxy'),
     HTTPS_PROXY: proxy('https_proxy'),

@@ -18,6 +18,7 @@ describe('an error', () => {
       details: ['needs 1 GiB'],
       report: { summary: 'x' },
     })
+
     expect(error).toMatchObject({
       name: 'KeelsonError',
       code: 'RESOURCE_EXHAUSTED',
@@ -63,6 +64,7 @@ describe('the chain of causes', () => {
     [undefined, ''],
     [null, ''],
   ]
+
   it.each(chains)('of %o reads "%s"', (error, text) => {
     expect(errorChain(error)).toBe(text)
   })
@@ -78,6 +80,7 @@ describe('a call about what does not exist', () => {
   it('gives nothing; every other failure stays one', async () => {
     const failing = (code: 'NOT_FOUND' | 'UNAVAILABLE') =>
       Promise.reject(new KeelsonError(code, 'no such volume'))
+
     expect(await ifFound(Promise.resolve(5))).toBe(5)
     expect(await ifFound(failing('NOT_FOUND'))).toBeUndefined()
     await expect(ifFound(failing('UNAVAILABLE'))).rejects.toThrow('no such volume')

@@ -119,6 +119,7 @@ export function errorChain(error: unknown): string {
     messages.push(at instanceof Error ? at.message || at.name : String(at))
     at = at instanceof Error ? at.cause : undefined
   }
+
   return messages.join(': ')
 }
 

@@ -16,6 +16,7 @@ export async function startCompanion(tool: Companion): Promise<ChildProcessWitho
   const child = spawn(wrapped[0] ?? '', [...wrapped.slice(1), ...tool.args], {
     env: { ...tool.env, PATH: toolPath(), LC_ALL: 'C' },
   })
+
   // That it reads no more shows by its end.
   child.stdin.on('error', () => undefined)
   return child

@@ -19,6 +19,7 @@ export async function writeFileDurably(
   const temporary = join(dirname(path), `.${basename(path)}.tmp`)
   // A leftover is removed rather than reused: it may carry a wider mode.
   await unlink(temporary).catch(() => undefined)
+
   const file = await open(temporary, 'wx', options.mode ?? 0o600)
   try {
     await file.writeFile(data)
@@ -27,6 +28,7 @@ export async function writeFileDurably(
   } finally {
     await file.close()
   }
+
   await rename(temporary, path)
   await syncDirectory(dirname(path))
 }

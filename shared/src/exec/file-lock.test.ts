@@ -15,9 +15,13 @@ async function waitForWaiter(path: string): Promise<void> {
   const isWaiting = async (pid: string) =>
     (await readFile(`/proc/${pid}/stat`, 'utf8')).includes('(flock) S') &&
     (await stat(`/proc/${pid}/fd/3`)).ino === ino
+
   for (;;) {
     const children = await readFile(`/proc/self/task/${process.pid}/children`, 'utf8')
-    for (const pid of children.split(' ')) if (await isWaiting(pid).catch(() => false)) return
+    for (const pid of children.split(' ')) {
+      if (await isWaiting(pid).catch(() => false)) return
+    }
+
     await delay(10)
   }
 }
@@ -42,6 +46,7 @@ describe('acquireFileLock', () => {
     })
     await lock.release()
     await lock.release()
+
     const next = await acquireFileLock(path)
     expect(await readFile(path, 'utf8')).toBe(`${process.pid}\n`)
     await next.release()
@@ -68,6 +73,7 @@ describe('acquireFileLock', () => {
     await waitForWaiter(path)
     await rename(path, `${path}.moved`)
     await first.release()
+
     const second = await waiting
     await expect(acquireFileLock(path)).rejects.toMatchObject({ reason: 'in-use' })
     await second.release()
@@ -82,11 +88,13 @@ describe('acquireFileLock', () => {
       await acquireFileLock(process.argv[1])
       process.kill(process.pid, 'SIGKILL')
     `
+
     const killed = createLocalRunner().run({
       file: process.execPath,
       args: ['--input-type=module-typescript', '-e', program, path],
       timeoutMs: 300_000,
     })
+
     await expect(killed).rejects.toThrow('was killed by SIGKILL')
     expect(await readFile(path, 'utf8')).toMatch(/^\d+\n$/)
     await (await acquireFileLock(path)).release()

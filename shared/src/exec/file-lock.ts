@@ -39,6 +39,7 @@ export async function acquireFileLock(
       await handle.close()
       throw error
     }
+
     // The file was replaced while we waited, so no other process would see this lock.
     await handle.close()
   }

@@ -10,8 +10,9 @@ import { KeelsonError } from '../errors/index.ts'
 export async function runInForeground(command: string, path: string): Promise<void> {
   const child = spawn('sh', ['-c', `${command} "$1"`, command, path], { stdio: 'inherit' })
   const [exitCode] = await once(child, 'close')
-  if (exitCode !== 0)
+  if (exitCode !== 0) {
     throw new KeelsonError('UNKNOWN', `${command} ended with ${exitCode ?? 'a signal'}`)
+  }
 }
 
 /** Runs a program on the user's terminal and returns its exit code, or 255 after a signal. */

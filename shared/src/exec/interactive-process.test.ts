@@ -11,6 +11,7 @@ async function openShell() {
       timeoutMs: 60_000,
       ...more,
     })
+
   return { ask, shell }
 }
 
@@ -31,6 +32,7 @@ it('is over when the tool ends, hangs, or is not waited for', async () => {
     const { ask, shell } = await openShell()
     const asked = ask(line, more)
     if ('signal' in more) stop.abort(new Error('enough'))
+
     await expect(asked).rejects.toMatchObject(expected)
     expect(shell.isSound()).toBe(false)
   }

@@ -9,7 +9,6 @@ export interface InteractiveOutput {
   readonly stderr: string
 }
 
-/** One command. */
 export interface InteractiveCommand {
   /** What the tool reads. */
   readonly text: string
@@ -39,22 +38,26 @@ export async function startInteractiveProcess(tool: Companion): Promise<Interact
   const said = { stdout: '', stderr: '' }
   let asking: { hear(): void; fail(error: unknown): void } | undefined
   let failure: KeelsonError | undefined
-  for (const stream of ['stdout', 'stderr'] as const)
+  for (const stream of ['stdout', 'stderr'] as const) {
     child[stream].setEncoding('utf8').on('data', (text: string) => {
       said[stream] += text
       asking?.hear()
     })
+  }
+
   void describeProcessExit(child).then((how) => {
     const details = said.stderr.split('\n').filter((line) => line !== '')
     failure = new KeelsonError('UNAVAILABLE', `${name} ${how}`, { details })
     asking?.fail(failure)
   })
+
   const end = () => void child.kill('SIGKILL')
 
   return {
     async ask({ isWhole, signal, text, timeoutMs }) {
       signal?.throwIfAborted()
       if (failure) throw failure
+
       const { promise, reject: fail, resolve } = Promise.withResolvers<InteractiveOutput>()
       const late = `${name} did not answer within ${timeoutMs / 1_000} s`
       const timer = setTimeout(() => fail(new KeelsonError('DEADLINE_EXCEEDED', late)), timeoutMs)
@@ -64,11 +67,13 @@ export async function startInteractiveProcess(tool: Companion): Promise<Interact
         fail,
         hear() {
           if (!isWhole(said)) return
+
           resolve({ ...said })
           Object.assign(said, { stdout: '', stderr: '' })
         },
       }
       child.stdin.write(text)
+
       try {
         return await promise
       } catch (error) {

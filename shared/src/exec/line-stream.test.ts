@@ -8,6 +8,7 @@ describe('a tool that is listened to', () => {
     const stream = await followLines({ file: 'sh', args: ['-c', script] }, (line) =>
       lines.push(line),
     )
+
     expect(await stream.ended).toMatchObject({ message: 'sh ended with 3', details: ['broken'] })
     expect(lines).toEqual(['one', 'two'])
   })
@@ -16,6 +17,7 @@ describe('a tool that is listened to', () => {
     const heard = new Promise<void>((resolve) => {
       stop = resolve
     })
+
     const stream = await followLines({ file: 'sh', args: ['-c', 'echo on; exec sleep 60'] }, stop)
     await heard
     stream.stop()

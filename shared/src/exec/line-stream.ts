@@ -30,12 +30,15 @@ export async function followLines(
 ): Promise<LineStream> {
   const child = await startCompanion(command)
   child.stdin.end()
+
   let errors = ''
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     errors = (errors + text).slice(-STDERR_TAIL)
   })
+
   const lines = createInterface({ input: child.stdout, crlfDelay: Number.POSITIVE_INFINITY })
   lines.on('line', onLine)
+
   const read = new Promise<void>((resolve) => lines.once('close', resolve))
   return {
     ended: Promise.all([describeProcessExit(child), read]).then(([how]) => {

@@ -7,19 +7,23 @@ import { createLocalRunner } from './local.ts'
 
 const runner = createLocalRunner()
 const shell = (script: string) => ({ file: 'sh', args: ['-c', script], timeoutMs: 300_000 })
+
 const rejection = async (promise: Promise<unknown>): Promise<KeelsonError> => {
   const error = await promise.then(
     () => new Error('resolved'),
     (reason) => reason,
   )
+
   expect(error).toBeInstanceOf(KeelsonError)
   return error
 }
+
 /** True until the process is gone or only waits for its parent to notice. */
 const isAlive = async (pid: number): Promise<boolean> => {
   const { stdout } = await runner.run(shell(`grep -s ^State: /proc/${pid}/status || true`))
   return stdout !== '' && !/State:\s+[ZX]/.test(stdout)
 }
+
 const waitUntilDead = async (pid: number): Promise<void> => {
   while (await isAlive(pid)) await delay(20)
 }
@@ -35,6 +39,7 @@ describe('a run', () => {
       args: ['%s|', '$(id)', 'a b', '*', '"'],
       timeoutMs: 300_000,
     })
+
     expect(stdout).toBe('$(id)|a b|*|"|')
   })
   it('gives the tool an empty stdin, the C locale and nothing of our environment', async () => {
@@ -117,6 +122,7 @@ describe('a run that does not end', () => {
     const run = runner.run({ ...shell('sleep 60'), signal: abort.signal })
     abort.abort(new KeelsonError('CANCELLED', 'operation cancelled'))
     expect(await rejection(run)).toMatchObject({ message: 'operation cancelled' })
+
     const late = runner.run({ ...shell('touch /nonexistent/x'), signal: abort.signal })
     expect(await rejection(late)).toMatchObject({ message: 'operation cancelled' })
   })
@@ -127,6 +133,7 @@ describe('a run that does not end', () => {
       createLocalRunner().run({ file: 'sh', timeoutMs: 60_000,
         args: ['-c', 'echo $$ > "$0"; kill -9 $PPID; exec sleep 60', process.argv[1]] })
     `
+
     const pidFile = `/tmp/keelson-runner-${process.pid}`
     const { stdout } = await runner.run({
       file: 'sh',
@@ -137,6 +144,7 @@ describe('a run that does not end', () => {
       ].concat([process.execPath, program, pidFile]),
       timeoutMs: 300_000,
     })
+
     expect(Number(stdout)).toBeGreaterThan(1)
     await waitUntilDead(Number(stdout))
     expect(existsSync(pidFile)).toBe(false)
@@ -148,6 +156,7 @@ describe('a run that does not end', () => {
       createLocalRunner().run({ file: 'sh', timeoutMs: 60_000, finishesAlone: true,
         args: ['-c', 'kill -9 $PPID; sleep 0.1; echo > "$0"', process.argv[1]] })
     `
+
     const done = `/tmp/keelson-runner-${process.pid}-done`
     const args = ['--input-type=module-typescript', '-e', program, done]
     const killed = runner.run({ file: process.execPath, args, timeoutMs: 300_000 })

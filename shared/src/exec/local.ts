@@ -31,11 +31,13 @@ export function createLocalRunner(options: { readonly clock?: Clock } = {}): Com
       assert(command.timeoutMs <= LONGEST_TIMER_MS, 'a timer of Node holds 24.8 days at most')
       command.signal?.throwIfAborted()
       setpriv ??= findTool('setpriv')
+
       const [file, wrapper] = await Promise.all([requireTool(command.file), setpriv])
       const line =
         wrapper === undefined || command.finishesAlone
           ? [file, ...command.args]
           : [wrapper, '--pdeathsig', 'KILL', file, ...command.args]
+
       command.signal?.throwIfAborted()
       return runChild(command, line, clock)
     },
@@ -58,8 +60,10 @@ async function runChild(
     detached: true,
     env: { ...command.env, PATH: toolPath(), LC_ALL: 'C' },
   })
+
   // A tool may exit without reading its input; its exit code says why.
   child.stdin?.on('error', () => undefined).end(command.input)
+
   const output = collectOutput(command, child)
   const { exitCode, signalName } = await superviseChild(command, child, output, clock, startedAt)
   const result = {
@@ -67,8 +71,10 @@ async function runChild(
     stderr: output.stderr.toString('utf8'),
     durationMs: clock.now() - startedAt,
   }
-  if (exitCode !== null && (command.acceptExitCodes ?? [0]).includes(exitCode))
+  if (exitCode !== null && (command.acceptExitCodes ?? [0]).includes(exitCode)) {
     return { ...result, exitCode }
+  }
+
   const how = exitCode === null ? `was killed by ${signalName}` : `exited with ${exitCode}`
   throw failure(command, command.failureCode ?? 'UNKNOWN', `${nameOf(command)} ${how}`, output)
 }
@@ -91,6 +97,7 @@ function collectOutput(command: Command, child: ChildProcess): Output {
     stderrBytes: 0,
     onOverflow: () => undefined,
   }
+
   child.stdout?.on('data', (chunk: Buffer) => {
     output.stdoutBytes += chunk.length
     if (output.stdoutBytes <= limit) output.stdout.push(chunk)
@@ -100,6 +107,7 @@ function collectOutput(command: Command, child: ChildProcess): Output {
     output.stderrBytes += chunk.length
     output.stderr = Buffer.concat([output.stderr, chunk]).subarray(-STDERR_TAIL_BYTES)
   })
+
   return output
 }
 
@@ -122,14 +130,17 @@ function superviseChild(
     let stopped: unknown
     const later = (delayMs: number, callback: () => void) =>
       timers.push(clock.after(delayMs, callback))
+
     const settle = (finish: () => void) => {
       for (const timer of timers) timer.cancel()
       command.signal?.removeEventListener('abort', onAbort)
       stopWatching()
       finish()
     }
+
     const stop = (reason: unknown) => {
       if (stopped !== undefined) return
+
       stopped = reason
       killGroup(child, 'SIGTERM')
       later(TERM_GRACE_MS, () => killGroup(child, 'SIGKILL'))
@@ -138,10 +149,13 @@ function superviseChild(
         settle(() => reject(withDetail(reason, `process ${child.pid} did not end when killed`)))
       })
     }
+
     const fail = (code: 'DEADLINE_EXCEEDED' | 'RESOURCE_EXHAUSTED', message: string) =>
       stop(failure(command, code, `${name} ${message}`, output))
+
     const end = (exitCode: number | null, signalName: string | null) =>
       settle(() => (stopped === undefined ? resolve({ exitCode, signalName }) : reject(stopped)))
+
     const onAbort = () => stop(abortReason(command, name))
 
     output.onOverflow = () =>
@@ -149,9 +163,11 @@ function superviseChild(
         'RESOURCE_EXHAUSTED',
         `printed more than ${command.maxOutputBytes ?? DEFAULT_OUTPUT_BYTES} bytes`,
       )
+
     const stopWatching = watchForStall(command, child, output, clock, startedAt, (stallMs) =>
       fail('DEADLINE_EXCEEDED', `stalled: no output, CPU time or I/O for ${seconds(stallMs)}`),
     )
+
     later(command.timeoutMs, () =>
       fail('DEADLINE_EXCEEDED', `was still working after ${seconds(command.timeoutMs)}`),
     )
@@ -176,20 +192,28 @@ function watchForStall(
   const { stallMs } = command
   const pid = child.pid
   if (stallMs === undefined || pid === undefined) return () => undefined
+
   const watch = createStallWatch(startedAt, stallMs)
   let timer: Timer | undefined
   let stopped = false
+
   const sample = async () => {
     const activity = await readProcessActivity(pid)
     if (stopped) return
-    if (watch.observe(clock.now(), `${output.stdoutBytes} ${output.stderrBytes}\n${activity}`))
+
+    if (watch.observe(clock.now(), `${output.stdoutBytes} ${output.stderrBytes}\n${activity}`)) {
       onStall(stallMs)
-    else schedule()
+    } else {
+      schedule()
+    }
   }
+
   const schedule = () => {
     timer = clock.after(Math.min(1_000, stallMs / 4), () => void sample())
   }
+
   schedule()
+
   return () => {
     stopped = true
     timer?.cancel()
@@ -205,6 +229,7 @@ function abandon(child: ChildProcess): void {
 
 function killGroup(child: ChildProcess, signal: 'SIGTERM' | 'SIGKILL'): void {
   if (child.pid === undefined) return
+
   try {
     process.kill(-child.pid, signal)
   } catch {
@@ -224,6 +249,7 @@ function abortReason(command: Command, name: string): KeelsonError {
 
 function withDetail(error: unknown, detail: string): unknown {
   if (!(error instanceof KeelsonError)) return error
+
   const details = [...error.details, detail]
   return new KeelsonError(error.code, error.message, { cause: error.cause, details })
 }

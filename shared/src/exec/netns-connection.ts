@@ -30,6 +30,7 @@ export function connectInNamespace(
     env: { PATH: toolPath() },
     signal,
   })
+
   child.on('message', (_, handle) => {
     const socket = handle as Socket | undefined
     if (signal.aborted) socket?.destroy()
@@ -40,6 +41,7 @@ export function connectInNamespace(
     if (code === 0) resolve(undefined)
     else reject(new KeelsonError('UNAVAILABLE', `the helper in ${namespace} exited with ${code}`))
   })
+
   return promise
 }
 
@@ -58,5 +60,6 @@ export async function handOverConnection({ address, port }: ListenEndpoint): Pro
       await sleep(RETRY_MS)
     }
   }
+
   process.disconnect()
 }

@@ -27,6 +27,7 @@ export function listenInNamespace(
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     env: { PATH: toolPath() },
   })
+
   let said = ''
   child.stderr!.setEncoding('utf8').on('data', (text: string) => {
     said = `${said}${text}`.slice(-1_000)
@@ -37,6 +38,7 @@ export function listenInNamespace(
     const message = `cannot listen on ${address}:${port} in ${namespace}: ${said.trim()}`
     reject(new KeelsonError('UNAVAILABLE', message))
   })
+
   return promise
 }
 
@@ -48,6 +50,7 @@ export async function handOver({ address, port }: ListenEndpoint): Promise<void>
     process.send!('open', server, {}, (error) => (error ? reject(error) : resolve(undefined))),
   )
   await promise
+
   // What is left open here would keep the process.
   server.close()
   process.disconnect()

@@ -54,6 +54,7 @@ export async function* authMethods(login: Authentication): AsyncGenerator<AnyAut
 
   for await (const method of keyMethods(login)) {
     if (!login.isAccepted('publickey')) break
+
     yield method
   }
 
@@ -108,6 +109,7 @@ function listAgentKeys(
   return new Promise((resolve) =>
     agent.getIdentities((error, keys = []) => {
       if (error) note(`the ssh-agent at ${agentSocket} does not answer`)
+
       resolve(keys as ParsedKey[])
     }),
   )
@@ -119,6 +121,7 @@ function offer({ ssh2, username }: Authentication, key: ParsedKey, sign: Sign): 
     getIdentities: (done: (error: null, keys: ParsedKey[]) => void) => done(null, [key]),
     sign: (_key: ParsedKey, ...request: Parameters<Sign>) => sign(...request),
   })
+
   return { type: 'agent', username, agent }
 }
 
@@ -148,6 +151,7 @@ async function unlock(
   const plain = ssh2.utils.parseKey(content)
   if (!(plain instanceof Error)) {
     if (plain.isPrivateKey()) return plain
+
     note(`${path} is a public key, and ssh-agent lacks its private key`)
     return undefined
   }
@@ -190,6 +194,7 @@ async function* promptMethods(login: Authentication): AsyncGenerator<AnyAuthMeth
       const question = `(${account}) ${prompt.replace(/\p{Cc}/gu, ' ')}`
       answers.push(await askSecret({ question, isRetry: false }))
     }
+
     return answers
   }
 
@@ -201,6 +206,7 @@ async function* promptMethods(login: Authentication): AsyncGenerator<AnyAuthMeth
         isRetry: attempt > 0,
       })
       if (password === '') return
+
       yield { type, username, password }
     } else {
       yield {

@@ -59,9 +59,11 @@ export async function runScript(
   const { skipped, stdout } = skipPreamble(channel, () => source.pipe(channel))
 
   let output = ''
-  if (onData) stdout.on('data', onData)
-  else if (onLine) createInterface({ input: stdout }).on('line', onLine)
-  else {
+  if (onData) {
+    stdout.on('data', onData)
+  } else if (onLine) {
+    createInterface({ input: stdout }).on('line', onLine)
+  } else {
     stdout.setEncoding('utf8').on('data', (text: string) => {
       output += text
     })
@@ -78,8 +80,9 @@ export async function runScript(
     })
   }).finally(() => source.destroy())
 
-  if (code === undefined)
+  if (code === undefined) {
     throw new KeelsonError('UNAVAILABLE', 'the connection ended while a script ran')
+  }
 
   // A forced command can exit with 0 although the script never ran.
   const preamble = skipped()
@@ -87,6 +90,7 @@ export async function runScript(
     const message = sudoPassword
       ? 'sudo does not run commands'
       : 'the account does not run commands'
+
     throw new KeelsonError('PERMISSION_DENIED', message, { details: linesOf(errors() || preamble) })
   }
 
@@ -135,6 +139,7 @@ function skipPreamble(
       if (!preamble) return done(null, chunk)
 
       preamble = Buffer.concat([preamble.subarray(-STDERR_CHARACTERS), chunk])
+
       const at = preamble.indexOf(`${START}\n`)
       if (at < 0) return done()
 
@@ -161,12 +166,14 @@ function readErrors(channel: ClientChannel, sudoPassword: SudoPassword | undefin
       hasStarted = true
       errors = errors.slice(at + START.length)
     }
+
     errors = errors.slice(-STDERR_CHARACTERS)
 
     // After the start, the password would become part of the script's input.
     if (hasStarted || !sudoPassword || !errors.includes(SUDO_PROMPT)) return
 
     errors = ''
+
     const password = await sudoPassword(attempts++).catch(() => undefined)
     if (password === undefined) channel.end()
     else channel.write(`${password}\n`)

@@ -33,14 +33,17 @@ describe('scripts over ssh', () => {
   it('tell line by line until they are stopped', async () => {
     const stop = new AbortController()
     const lines: string[] = []
+
     const onLine = (line: string) => {
       lines.push(line)
       if (lines.length === 2) stop.abort(new Error('seen enough'))
     }
+
     const run = host.run('echo a; echo b; while sleep 0.2; do echo c; done', {
       onLine,
       signal: stop.signal,
     })
+
     await expect(run).rejects.toThrow('seen enough')
     expect(lines.slice(0, 2)).toEqual(['a', 'b'])
   })
@@ -69,6 +72,7 @@ describe('a connection', () => {
       ['-c', 'd=$(mktemp -d); ssh-keygen -q -t ed25519 -N "" -f $d/k; cat $d/k; rm -r $d'],
       { encoding: 'utf8' },
     )
+
     await expect(
       connectSsh(server.address, options({ identities: [{ path: 'foreign', content: foreign }] })),
     ).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })

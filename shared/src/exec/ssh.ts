@@ -33,7 +33,6 @@ export interface SshOptions extends SshCredentials {
   readonly signal: AbortSignal
 }
 
-/** An open connection. */
 export interface SshConnection extends RemoteHost {
   /** The server's own end of the connection, which differs from the dialed one behind NAT. */
   readonly serverAddress: string
@@ -71,6 +70,7 @@ export async function connectSsh(address: SshAddress, options: SshOptions): Prom
     const [, , serverAddress = ''] = (await runScript(client, 'echo $SSH_CONNECTION', {})).split(
       ' ',
     )
+
     const sudoPassword =
       address.user === 'root' ? undefined : await testSudo(client, address, options)
 
@@ -128,6 +128,7 @@ async function logIn(client: Client, address: SshAddress, options: SshOptions): 
 
   client.once('ready', resolve)
   client.once('close', () => reject(new Error('the connection was closed')))
+
   // After a key has failed to sign, ssh2 continues with the next one.
   client.on('error', (error) => error.level === 'agent' || reject(error))
 
@@ -156,12 +157,14 @@ async function logIn(client: Client, address: SshAddress, options: SshOptions): 
     await promise
   } catch (cause) {
     if (cause instanceof KeelsonError) throw cause
+
     if (String(cause).includes('Too many authentication failures')) {
       throw rejection(where, username, [
         ...notes,
         'it allows no further attempts; set IdentityFile and IdentitiesOnly in ~/.ssh/config',
       ])
     }
+
     throw new KeelsonError('UNAVAILABLE', `no ssh connection to ${where}`, {
       cause,
       details: proxy?.errors() ?? [],
@@ -179,6 +182,7 @@ function hostKeyAlgorithms(preferredTypes: readonly string[]): ServerHostKeyAlgo
   const preferred = HOST_KEY_ALGORITHMS.filter((name) =>
     preferredTypes.includes(name.replace(/^rsa-.*/, 'ssh-rsa')),
   )
+
   return [...new Set([...preferred, ...HOST_KEY_ALGORITHMS])]
 }
 
@@ -209,6 +213,7 @@ async function testSudo(
         id: `sudo ${address.user}`,
         isRetry: attempt > 0,
       }
+
       password = (await askSecret?.(request)) || undefined
       return password
     })
@@ -222,6 +227,7 @@ async function testSudo(
             ...KeelsonError.from(error).details,
             'the user needs sudo for all commands; or log in as root',
           ]
+
     throw new KeelsonError('PERMISSION_DENIED', `${account} cannot become root`, { details })
   }
 

@@ -11,6 +11,7 @@ describe('a stall watch', () => {
       watch.observe(238, 'b'),
       watch.observe(239, 'b'),
     ]
+
     expect(seen).toEqual([false, false, false, false, true])
   })
 })
@@ -19,6 +20,7 @@ describe('the activity of a process', () => {
   it('changes when the process uses the CPU or does I/O', async () => {
     const before = await readProcessActivity(process.pid)
     const after = await readProcessActivity(process.pid)
+
     // Reading the first sample was I/O of this process.
     expect(after).not.toBe(before)
     expect(after).toMatch(/^\d+ \d+\nrchar: \d+/)

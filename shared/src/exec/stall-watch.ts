@@ -21,6 +21,7 @@ export function createStallWatch(startedAt: number, stallMs: number): StallWatch
         lastSample = sample
         changedAt = now
       }
+
       return now - changedAt >= stallMs
     },
   }

@@ -3,8 +3,10 @@ import { type StreamCommand, streamLines } from './streaming.ts'
 
 async function shell(script: string, options?: Partial<StreamCommand>): Promise<string[]> {
   const lines: string[] = []
-  for await (const line of streamLines({ file: 'sh', args: ['-c', script], ...options }))
+  for await (const line of streamLines({ file: 'sh', args: ['-c', script], ...options })) {
     lines.push(line)
+  }
+
   return lines
 }
 

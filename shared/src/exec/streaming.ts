@@ -28,6 +28,7 @@ const KILL_AFTER_MS = 5_000
 export async function* streamTool(command: StreamCommand): AsyncGenerator<Buffer> {
   const { explain = (failure) => failure, file, signal, stallMs = 3_600_000 } = command
   signal?.throwIfAborted()
+
   const child = await startCompanion(command)
   const ended = describeProcessExit(child)
   let stderr = ''
@@ -41,9 +42,11 @@ export async function* streamTool(command: StreamCommand): AsyncGenerator<Buffer
 
   function stop(reason?: unknown): void {
     stopReason ??= reason
+
     // restic releases its lock on SIGINT, but not on SIGTERM.
-    if (!killer && child.kill('SIGINT'))
+    if (!killer && child.kill('SIGINT')) {
       killer = setTimeout(() => child.kill('SIGKILL'), KILL_AFTER_MS)
+    }
   }
 
   function failure(code: 'DEADLINE_EXCEEDED' | 'UNKNOWN', problem: string): Error {
@@ -56,12 +59,14 @@ export async function* streamTool(command: StreamCommand): AsyncGenerator<Buffer
   const onAbort = (): void => stop(signal?.reason)
   signal?.addEventListener('abort', onAbort)
   if (signal?.aborted) onAbort()
+
   const fed = feed(child.stdin, command.input ?? [], () => watchdog.refresh()).catch(stop)
   try {
     for await (const chunk of child.stdout) {
       watchdog.refresh()
       yield chunk
     }
+
     const [ending, isComplete] = await Promise.all([ended, fed])
     if (stopReason !== undefined) throw stopReason
     if (child.exitCode !== 0) throw failure('UNKNOWN', ending)
@@ -80,8 +85,10 @@ async function feed(stdin: Writable, input: Chunks, onProgress: () => void): Pro
   for await (const chunk of input) {
     const error = await new Promise((resolve) => stdin.write(chunk, resolve))
     if (error) return false
+
     onProgress()
   }
+
   stdin.end()
   return true
 }
@@ -94,5 +101,6 @@ export async function* streamLines(command: StreamCommand): AsyncGenerator<strin
     rest = lines.pop() ?? ''
     yield* lines
   }
+
   if (rest !== '') yield rest
 }

@@ -93,6 +93,7 @@ export async function findTool(file: string): Promise<string | undefined> {
     : toolPath()
         .split(':')
         .map((directory) => join(directory, file))
+
   for (const candidate of candidates) {
     const found = await access(candidate, constants.X_OK).then(
       () => true,
@@ -100,6 +101,7 @@ export async function findTool(file: string): Promise<string | undefined> {
     )
     if (found) return candidate
   }
+
   return undefined
 }
 

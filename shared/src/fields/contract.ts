@@ -20,6 +20,7 @@ export function descriptors(): FileRegistry {
       readFileSync(new URL('../gen/descriptors.binpb', import.meta.url)),
     ),
   )
+
   return registry
 }
 

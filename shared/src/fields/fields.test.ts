@@ -64,6 +64,7 @@ it('short words become those of the contract, wherever they stand', () => {
     name: 'cluster',
     guarantees: [{ mode: 'enforce', failureDomain: 'warn' }, { mode: 2 }],
   }
+
   expect(expandEnumNames(POLICY, policy)).toEqual({
     scope: 'POLICY_SCOPE_STORAGE_CLASS',
     name: 'cluster',

@@ -47,12 +47,14 @@ it('every path there is leads to a field', () => {
 it('words are known in any case, with or without hyphens and prefix', () => {
   const { numberOf, words } = fieldAt('keelson.v1.StoragePool', 'spec.kind')
   expect(words).toContain('file-thin')
+
   const [number, ...others] = [
     'file-thin',
     'FILE_THIN',
     'FileThin',
     'STORAGE_POOL_KIND_FILE_THIN',
   ].map(numberOf)
+
   expect(number).toBeGreaterThan(0)
   expect(new Set([number, ...others]).size).toBe(1)
   expect(numberOf('unspecified')).toBeUndefined()

@@ -47,23 +47,34 @@ export function fieldAt(message: string, path: string): FieldPath {
     const key = parts[at]!
     const here = parts.slice(0, at + 1).join('.')
     if (!type) throw unknown(`${here} is not known: ${parts[at - 1]} has no fields`)
+
     field = type.fields.find((one) => one.jsonName === key)
-    if (!field)
+
+    if (!field) {
       throw unknown(`${here} is not known${suggestion(key, type.fields.map(fieldJsonName))}`)
+    }
+
     steps.push(stepTo(field))
     type = field.message
-    if (field.fieldKind === 'list' && /^\d+$/.test(parts[at + 1] ?? ''))
+
+    if (field.fieldKind === 'list' && /^\d+$/.test(parts[at + 1] ?? '')) {
       steps.push({ name: parts[++at]! })
+    }
+
     // Keys may have dots, and plain data any fields.
     const rest = parts.slice(at + 1)
-    if (field.fieldKind === 'map' && rest.length > 0)
+    if (field.fieldKind === 'map' && rest.length > 0) {
       return { ...leafOf(field), steps: [...steps, { name: rest.join('.'), isKey: true }] }
+    }
+
     if (type?.typeName === 'google.protobuf.Struct' && rest.length > 0) {
       const free = rest.map((name) => ({ name, isKey: true }) as const)
       return { ...NO_WORDS, type: 'text', hidesZero: false, steps: [...steps, ...free] }
     }
+
     if (type?.typeName === 'google.protobuf.Timestamp') type = undefined
   }
+
   return { ...(field?.fieldKind === 'map' ? GROUP : leafOf(field!)), steps }
 }
 
@@ -90,8 +101,11 @@ function leafOf(field: DescField): Omit<FieldPath, 'steps'> {
   const isOne = field.fieldKind === 'scalar' || field.fieldKind === 'enum'
   const hidesZero = isOne && field.presence === FeatureSet_FieldPresence.IMPLICIT
   if (field.enum) return { ...wordsOf(field.enum), type: 'word', hidesZero }
-  if (field.message?.typeName === 'google.protobuf.Timestamp')
+
+  if (field.message?.typeName === 'google.protobuf.Timestamp') {
     return { ...NO_WORDS, type: 'time', hidesZero }
+  }
+
   return field.message ? GROUP : { ...NO_WORDS, type: scalarType(field), hidesZero }
 }
 
@@ -110,6 +124,7 @@ function wordsOf(type: DescEnum): Pick<FieldPath, 'words' | 'numberOf'> {
       [plain(name), number],
     ]),
   )
+
   return {
     words: values.map(({ name }) => shortEnumName(type, name)),
     numberOf: (word) => numbers.get(plain(word)),

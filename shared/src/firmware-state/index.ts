@@ -32,6 +32,7 @@ export function encodeFirmwareSlot(saved: SavedFirmware): Buffer {
 export function decodeFirmwareSlot(slot: Buffer): SavedFirmware | 'Empty' | 'Damaged' {
   const [head, length, sum] = HEAD.exec(slot.toString('latin1', 0, 128)) ?? []
   if (head === undefined) return 'Empty'
+
   const body = slot.toString('utf8', head.length, head.length + Number(length))
   return sumOf(body) === sum ? JSON.parse(body) : 'Damaged'
 }

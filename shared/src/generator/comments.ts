@@ -5,9 +5,12 @@ import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/p
 /** Looks up the comment above a declaration; empty if it has none. */
 export function commentsOf(files: readonly DescFile[]): (declaration: AnyDesc) => string {
   const comments = new Map<unknown, string>()
-  for (const { proto } of files)
-    for (const { leadingComments, path } of proto.sourceCodeInfo?.location ?? [])
+  for (const { proto } of files) {
+    for (const { leadingComments, path } of proto.sourceCodeInfo?.location ?? []) {
       if (leadingComments) comments.set(declarationAt(proto, path), leadingComments)
+    }
+  }
+
   return ({ proto }) => comments.get(proto) ?? ''
 }
 
@@ -18,8 +21,10 @@ function declarationAt(file: FileDescriptorProto, path: readonly number[]): unkn
   for (let at = 0; at < path.length; at += 2) {
     const field = fields.find(({ number }) => number === path[at])
     if (field?.fieldKind !== 'list' || !field.message) return undefined
+
     declaration = (declaration as Record<string, unknown[]>)[field.localName]![path[at + 1]!]
     fields = field.message.fields
   }
+
   return declaration
 }

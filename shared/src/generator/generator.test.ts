@@ -75,18 +75,22 @@ export interface Note {
     const code = stripTypeScriptTypes(files.get('codec/note.ts') ?? '')
       .replace(/^import .*$/gm, '')
       .replaceAll('export const', 'const')
+
     const note = new Function('to', `${code}\nreturn noteCodec`)(record)
     const message = {
       meta: { name: 'a', createdAt: new Date(5), deletionRequestedAt: undefined },
       spec: { text: 'b', mostBytes: 4096n, audience: 2, subjects: ['c'] },
       status: undefined,
     }
+
     const domain = {
       meta: { name: 'a', createdAt: 5 },
       spec: { text: 'b', mostBytes: 4096, audience: 'OnCall', subjects: ['c'] },
     }
+
     expect(note.read(message, 'note')).toStrictEqual(domain)
     expect(note.write(domain)).toStrictEqual(message)
+
     const unset = { ...message, spec: { ...message.spec, audience: 0 } }
     expect(() => note.read(unset, 'note')).toThrow('note.spec.audience: is missing')
     expect(() => note.read({ ...message, meta: undefined }, 'note')).toThrow(
@@ -108,6 +112,7 @@ it('every exception is about something that the contract has', () => {
     ...enums.flatMap(({ values }) => values.map(({ name }) => name)),
     ...fields.flatMap(({ localName, parent }) => [localName, `${parent.name}.${localName}`]),
   ])
+
   const { ABSENT_WHEN_EMPTY, BY_HAND, IN_CAPITALS, ...others } = exceptions
   const named = [
     ...Object.entries(ABSENT_WHEN_EMPTY).flatMap(([message, names]) =>
@@ -117,6 +122,7 @@ it('every exception is about something that the contract has', () => {
     ...IN_CAPITALS,
     ...Object.values(others).flatMap((table) => Object.keys(table)),
   ]
+
   expect(named.filter((name) => !known.has(name))).toEqual([])
 })
 
@@ -126,13 +132,16 @@ it('what a released message got later may be absent: records of before lack it',
   const types = MESSAGES.filter(
     ({ name }) => !exceptions.BY_HAND.has(name) && !/(Request|Response)$/.test(name),
   )
+
   const late = types.flatMap((message) => {
     const before = released.getMessage(message.typeName)
     const fields = before
       ? mapMessageFields(message).filter(({ wire }) => wire.kind === 'field')
       : []
+
     return fields.filter(({ isOptional, wire }) => !isOptional && !before?.field[wire.localName])
   })
+
   // Make it `optional` in the contract, or a list absent when empty in exceptions.ts.
   expect(late.map(({ name, wire }) => `${wire.parent.name}.${name}`)).toEqual([])
 })

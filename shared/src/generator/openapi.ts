@@ -84,6 +84,7 @@ export function generateOpenApi(contract: readonly DescFile[]): string {
     `/${method.parent.typeName}/${method.name}`,
     { post: operationOf(method, describe) },
   ])
+
   const document = {
     openapi: '3.0.3',
     info: { title: 'Keelson API', version: 'v1' },
@@ -92,6 +93,7 @@ export function generateOpenApi(contract: readonly DescFile[]): string {
     paths: Object.fromEntries(paths),
     components: { ...SHARED_COMPONENTS, schemas: Object.fromEntries(schemas) },
   }
+
   return `${JSON.stringify(document, undefined, 1)}\n`
 }
 
@@ -105,6 +107,7 @@ function operationOf(method: DescMethod, describe: Describe): object {
         description: 'One object per line. An error ends the stream. Empty lines are keepalives.',
         content: { 'application/x-ndjson': { schema: line } },
       }
+
   const takesKey = isUnary && !/^(Batch|Get|List)/.test(name)
   return {
     operationId: name,
@@ -122,13 +125,16 @@ function jsonContent(name: string): object {
 
 function typeSchema(type: DescEnum | DescMessage, describe: Describe): Schema {
   const description = describe(type)
-  if (type.kind === 'enum')
+  if (type.kind === 'enum') {
     return { type: 'string', description, enum: type.values.map(({ name }) => name) }
+  }
+
   const properties = type.fields.map((field) => {
     const choices = field.oneof?.fields.map(({ jsonName }) => jsonName).join(', ')
     const text = choices ? `${describe(field)} Set only one of: ${choices}.` : describe(field)
     return [field.jsonName, { ...fieldSchema(field), description: text }]
   })
+
   return { type: 'object', description, properties: Object.fromEntries(properties) }
 }
 
@@ -139,6 +145,7 @@ function fieldSchema(field: DescField): Schema {
   if (!value) throw new Error(`${field} has a type without an OpenAPI schema`)
   if (field.fieldKind === 'list') return { type: 'array', items: value }
   if (field.fieldKind === 'map') return { type: 'object', additionalProperties: value }
+
   // OpenAPI 3.0 ignores a description beside a reference.
   return own ? { allOf: [own] } : value
 }

@@ -15,6 +15,7 @@ export function generateOptionTables(contract: readonly DescFile[]): string {
     .filter(({ proto }) => proto.package === 'keelson.v1')
     .flatMap((file) => file.messages)
     .sort((a, b) => (a.name < b.name ? -1 : 1))
+
   const resources = messages.filter(nounOf)
 
   function referencedType(field: DescField): string {
@@ -22,6 +23,7 @@ export function generateOptionTables(contract: readonly DescFile[]): string {
     if (references && !resources.some(({ name }) => name === references)) {
       throw new Error(`${field} references ${references}, which is not a resource type`)
     }
+
     return references
   }
 
@@ -54,6 +56,7 @@ function table(
     const row = rowOf(message)
     return Object.keys(row).length > 0 ? `  ${message.name}: ${JSON.stringify(row)},\n` : []
   })
+
   return `/** ${comment} */\nexport const ${name} = {\n${lines.join('')}} as const\n`
 }
 

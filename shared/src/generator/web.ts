@@ -18,12 +18,19 @@ export function generateWebModule(contract: readonly DescFile[]): string {
   const methods = contract
     .filter(({ proto }) => proto.package === 'keelson.v1')
     .flatMap(({ services }) => services.flatMap((service) => service.methods))
+
   const messages = new Set<DescMessage>()
+
   const add = (message: DescMessage) => {
     if (messages.has(message)) return
+
     messages.add(message)
-    for (const { message: inner } of message.fields) if (inner && !isWellKnown(inner)) add(inner)
+
+    for (const { message: inner } of message.fields) {
+      if (inner && !isWellKnown(inner)) add(inner)
+    }
   }
+
   for (const { output } of methods) add(output)
   const parts = [
     ...methods.map(
@@ -39,11 +46,13 @@ export function generateWebModule(contract: readonly DescFile[]): string {
       return `const ${shapeName(message)}: Shape = {\n${rows.join('')}}\n`
     }),
   ]
+
   const head = [
     '// Made of the contract by `make gen`.\n',
     "import type * as model from '../model/index.ts'\n",
     "import { type Method, PLAIN, type Shape, TIME } from '../web/shape.ts'\n",
   ]
+
   return `${head.join('')}\n${parts.join('\n')}`
 }
 
@@ -73,6 +82,7 @@ function interfaceOf(message: DescMessage): string {
     ({ isOptional, name, wire }) =>
       `  readonly ${name}${isOptional ? '?' : ''}: ${typeIn(wire as DescField)}\n`,
   )
+
   return `export interface ${message.name} {\n${rows.join('')}}\n`
 }
 
@@ -80,9 +90,11 @@ function interfaceOf(message: DescMessage): string {
 function questionOf({ fields }: DescMessage): string {
   const rows = fields.map((field) => {
     if (field.message?.name === 'FieldMask') return `readonly ${field.localName}?: string`
+
     const isObject = field.message && !isTime(field.message)
     return `readonly ${field.localName}?: ${isObject ? listed(field, 'object') : typeIn(field)}`
   })
+
   return rows.length === 0 ? 'object' : `{ ${rows.join('; ')} }`
 }
 
@@ -112,6 +124,7 @@ function rowsOf(message: DescMessage): readonly string[] {
       const cases = wire.fields.map((field) => `${field.localName}: ${valueShape(field)}`)
       return `${name}: { oneOf: { ${cases.join(', ')} } }`
     }
+
     const shape = isOptional ? `{ maybe: ${fieldShape(wire)} }` : fieldShape(wire)
     if (name === wire.localName) return `${name}: ${shape}`
     return `${name}: { from: '${wire.localName}', as: ${shape} }`
@@ -127,10 +140,12 @@ function fieldShape(field: DescField): string {
 /** A string, number or boolean is described by its default value. */
 function valueShape({ enum: words, localName, message, parent, scalar }: DescField): string {
   if (words) return enumShape(words)
+
   if (message) {
     if (isWellKnown(message)) return isTime(message) ? 'TIME' : 'PLAIN'
     return `() => ${shapeName(message)}`
   }
+
   const zero = { boolean: 'false', number: '0', string: "''" }[scalarType(scalar)]
   const fallback = DEFAULTS[`${parent.name}.${localName}`]
   return fallback === undefined ? zero : toTypeScriptLiteral(fallback)
@@ -141,6 +156,7 @@ function enumShape(type: DescEnum): string {
   const names = type.values.flatMap(({ name }) =>
     RENAMED[name] ? `${name}: '${RENAMED[name]}'` : [],
   )
+
   const fallback = DEFAULTS[type.name]
   const parts = [
     `after: '${type.values[0]?.name.replace(/UNSPECIFIED$/, '')}'`,
@@ -148,5 +164,6 @@ function enumShape(type: DescEnum): string {
     ...(names.length > 0 ? [`called: { ${names.join(', ')} }`] : []),
     ...(fallback === undefined ? [] : [`unset: ${toTypeScriptLiteral(fallback)}`]),
   ]
+
   return `{ ${parts.join(', ')} }`
 }

@@ -8,6 +8,7 @@ it('keeps the latest list across restarts, without invalid or configured address
   using directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-addresses-'))
   const path = join(directory.path, 'coordinators')
   writeFileSync(path, '\uFEFFb:1\r\nunix:/x:1\r\nc:0\r\nc:65536\r\n[::1]:1\r\n')
+
   const book = openAddressBook(['a:1'], path)
   expect(book.learned()).toEqual(['b:1', '[::1]:1'])
   book.learn(['a:1', 'd:1'])

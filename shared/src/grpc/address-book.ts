@@ -33,13 +33,16 @@ export function openAddressBook(
     [...new Set(addresses)]
       .filter((one) => isServerAddress(one) && !configured.includes(one))
       .slice(0, MAX_ADDRESSES)
+
   let learned = usable(path === undefined ? [] : load(path))
   return {
     learned: () => learned,
     learn(addresses) {
       const next = usable(addresses)
       if (next.join() === learned.join()) return
+
       learned = next
+
       try {
         if (path !== undefined) save(path, next)
       } catch (error) {

@@ -163,6 +163,7 @@ export function createCallRunner(options: HandlerOptions): CallRunner {
     call.header('authorization') === undefined
       ? undefined
       : watchRevocation(() => identify(call, authenticator), end)
+
   return {
     turns,
 
@@ -179,20 +180,24 @@ export function createCallRunner(options: HandlerOptions): CallRunner {
 
     async stream(handler, request, call, outlet) {
       const life = lifeOf(call)
+
       const fail = (error: KeelsonError) => {
         if (life.end(error)) outlet.end(error)
       }
+
       open.add(fail)
       let leave: (() => void) | undefined
       try {
         leave = enter(call.peer)
         const context = contextOf(call, options, life.signal)
         using token = watchToken(call, fail)
+
         for await (const response of handler(request, context)) {
           token?.check()
           if (!life.signal.aborted && !outlet.write(response)) await outlet.drained(life.signal)
           if (life.signal.aborted) break
         }
+
         if (life.end()) outlet.end()
       } catch (error) {
         fail(explained(error, call.method, life.signal, options))
@@ -205,9 +210,11 @@ export function createCallRunner(options: HandlerOptions): CallRunner {
     async hold(handler, { session, over }, call, letIn) {
       call.onGone(() => over(callEndedError(call)))
       open.add(session.close)
+
       try {
         await turns.next()
         session.signal.throwIfAborted()
+
         const context = contextOf(call, options, session.signal)
         using _token = watchToken(call, session.close)
         letIn()
@@ -236,8 +243,10 @@ function contextOf(
     const identity = identify(call, authenticator)
     return { deadlineMs, header, identity, method, peer, signal, tell, way }
   } catch (error) {
-    if (isCode(error, 'UNAUTHENTICATED') || isCode(error, 'PERMISSION_DENIED'))
+    if (isCode(error, 'UNAUTHENTICATED') || isCode(error, 'PERMISSION_DENIED')) {
       onUnauthenticated?.(call, error)
+    }
+
     throw error
   }
 }
@@ -254,10 +263,13 @@ function identify(call: IncomingCall, authenticator: Authenticator): Identity {
   const authorization = call.header('authorization')
   if (authorization !== undefined) {
     const token = bearerToken(authorization)
-    if (token === undefined)
+    if (token === undefined) {
       throw new KeelsonError('UNAUTHENTICATED', 'the authorization header has no bearer token')
+    }
+
     return authenticator.user(token, call.header)
   }
+
   const { certificate } = call
   return certificate ? authenticator.node(certificate) : { kind: 'anonymous' }
 }
@@ -272,16 +284,20 @@ interface Life {
 function lifeOf(call: IncomingCall): Life {
   const abort = new AbortController()
   let over = false
+
   const end = (error?: KeelsonError) => {
     if (over) return false
+
     over = true
     if (error) abort.abort(error)
     return true
   }
+
   // Some protocols report every call's end this way; only an end before the answer is news.
   call.onGone(() => {
     if (!over) end(callEndedError(call))
   })
+
   return { signal: abort.signal, end }
 }
 
@@ -302,6 +318,7 @@ function explained(
   const isAbort = error instanceof Error && error.name === 'AbortError'
   if (signal.aborted && (error === signal.reason || isAbort)) return signal.reason
   if (error instanceof KeelsonError && !OURS_TO_MEND.has(error.code)) return error
+
   const callId = rng.uuid()
   log.error({ err: error, callId, method }, 'call failed')
   if (error instanceof AssertionError) onAssertion(error)

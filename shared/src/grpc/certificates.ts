@@ -37,6 +37,7 @@ export function createCertificateSource(
     certificate: Buffer.from(pair.certificatePem),
     privateKey: Buffer.from(pair.privateKeyPem),
   })
+
   return {
     current: () => pair,
     replace(next, nextAuthorityPem = authorityPem) {
@@ -68,8 +69,10 @@ function usable(pair: KeyPairPem, authorityPem: string): KeyPairPem {
   try {
     new X509Certificate(authorityPem)
     const key = createPrivateKey(pair.privateKeyPem)
-    if (!new X509Certificate(pair.certificatePem).checkPrivateKey(key))
+    if (!new X509Certificate(pair.certificatePem).checkPrivateKey(key)) {
       throw new Error('the private key belongs to another certificate')
+    }
+
     return pair
   } catch (cause) {
     throw new KeelsonError('INVALID_ARGUMENT', 'unusable certificate', { cause })

@@ -81,6 +81,7 @@ export function createChannel(options: ChannelOptions): Channel {
     acceptsForwarding,
     racesConnections: options.racesConnections ?? false,
   }
+
   return addressBook ? withLearned(channel, addressBook, options) : channel
 }
 
@@ -91,13 +92,16 @@ function withLearned(channel: Channel, addressBook: AddressBook, options: Channe
     addressBook,
     connections() {
       const wanted = [...options.servers, ...addressBook.learned()]
-      for (const address of wanted)
-        if (!isClosed && !channel.connections().some((one) => one.address === address))
+      for (const address of wanted) {
+        if (!isClosed && !channel.connections().some((one) => one.address === address)) {
           // This appends the connection.
           channel.avoid({
             ...connection(address, options),
             connectTimeoutMs: LEARNED_CONNECT_TIMEOUT_MS,
           })
+        }
+      }
+
       return channel.connections().filter(({ address }) => wanted.includes(address))
     },
     close() {
@@ -115,8 +119,10 @@ export function channelOver(
     readonly reports?: ReportCodec | undefined
   } = {},
 ): Channel {
-  if (connections.length === 0)
+  if (connections.length === 0) {
     throw new KeelsonError('INVALID_ARGUMENT', 'no coordinator address is configured')
+  }
+
   let order = connections
   const others = (than: Connection) => order.filter((each) => each !== than)
   return {
@@ -151,11 +157,13 @@ function connectionWith(
   credentialsFor: (host: string) => grpc.ChannelCredentials,
 ): Connection {
   const [, host, port] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? []
-  if (!host || !(Number(port) >= 1 && Number(port) <= 65_535))
+  if (!host || !(Number(port) >= 1 && Number(port) <= 65_535)) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${JSON.stringify(address)} is not a valid address (host:port, with a port from 1 to 65535)`,
     )
+  }
+
   const client = new grpc.Client(address, credentialsFor(host), {
     ...transportLimits(options),
     'grpc.initial_reconnect_backoff_ms': 200,
@@ -166,6 +174,7 @@ function connectionWith(
     'grpc.use_local_subchannel_pool': 1,
     ...(isIP(host) ? { 'grpc.ssl_target_name_override': ADDRESS_NAME } : {}),
   })
+
   return { address, client }
 }
 
@@ -178,6 +187,7 @@ function credentials(options: ChannelOptions, host: string): grpc.ChannelCredent
   const verify: grpc.VerifyOptions = isIP(host)
     ? { checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate) }
     : {}
+
   const transport =
     'certificates' in options
       ? grpc.experimental.createCertificateProviderChannelCredentials(
@@ -187,12 +197,15 @@ function credentials(options: ChannelOptions, host: string): grpc.ChannelCredent
         )
       : grpc.credentials.createFromSecureContext(trusting(options.authorityPem), verify)
   if (token === undefined) return transport
+
   // The library would refuse it, too, and quote it.
-  if (!/^[\x20-\x7e]+$/.test(token))
+  if (!/^[\x20-\x7e]+$/.test(token)) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       'the token contains invalid characters; check that it was saved or pasted as plain text',
     )
+  }
+
   const { authorityPem } = 'certificates' in options ? options.certificates : options
   const trusted = bundleFingerprints(authorityPem).slice(-MAX_REPORTED_CAS).join(' ')
   return grpc.credentials.combineChannelCredentials(

@@ -21,6 +21,7 @@ async function nobody(): Promise<string> {
   const server = createTcpServer()
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
+
   const address = server.address()
   server.close()
   await once(server, 'close')
@@ -44,10 +45,11 @@ describe('trust', () => {
 
   it('refuses a token that cannot be one without quoting it', async () => {
     const { address } = await cluster.start(echo)
-    for (const token of ['kut.secret\n', 'kut.secr\u00e9t', 'k\0u\0t\0'])
+    for (const token of ['kut.secret\n', 'kut.secr\u00e9t', 'k\0u\0t\0']) {
       expect(() => cluster.channel({ servers: [address], token })).toThrow(
         /^the token contains invalid characters; check that it was saved or pasted as plain text$/,
       )
+    }
   })
 
   it('says when the certificate names another host', async () => {
@@ -56,6 +58,7 @@ describe('trust', () => {
       [{ ip: ['127.0.0.2'] }, '127.0.0.1'],
       [{ dns: ['elsewhere'] }, 'localhost'],
     ]
+
     for (const [hosts, called] of cases) {
       const pair = await cluster.serverCertificate(hosts)
       const certificates = createCertificateSource(authority.certificatePem, pair)
@@ -79,6 +82,7 @@ describe('trust', () => {
       cluster.authority.certificatePem,
       await cluster.agentCertificate('n1'),
     )
+
     const { address } = await cluster.start(echo, { certificates })
     await expect(
       callUnary(cluster.channel({ servers: [address] }), TestService.say, 'hi'),
@@ -125,6 +129,7 @@ describe('several servers', () => {
     const silent = createTcpServer((socket) => socket.resume())
     silent.listen(0, '127.0.0.1')
     await once(silent, 'listening')
+
     const silentAddress = silent.address()
     const standby = await cluster.start({
       say: () => Promise.reject(new KeelsonError('UNAVAILABLE', 'not the leader')),
@@ -133,21 +138,25 @@ describe('several servers', () => {
         throw new KeelsonError('UNAVAILABLE', 'not the leader')
       },
     })
+
     const leader = await cluster.start({
       ...echo,
       async *count(n: number) {
         yield { n }
       },
     })
+
     const servers = [
       await nobody(),
       `127.0.0.1:${typeof silentAddress === 'object' ? silentAddress?.port : 0}`,
       standby.address,
       leader.address,
     ]
+
     const channel = cluster.channel({ servers, connectTimeoutMs: 3_000 })
     expect(await callUnary(channel, TestService.say, 'hi')).toBe('hi')
     expect(channel.connections().map(({ address }) => address)[0]).toBe(leader.address)
+
     const fresh = cluster.channel({ servers, connectTimeoutMs: 3_000 })
     expect(await collect(callStream(fresh, TestService.count, 7))).toEqual([{ n: 7 }])
     channel.close()
@@ -159,23 +168,27 @@ describe('several servers', () => {
     let calls = 0
     const arrived = Promise.withResolvers<void>()
     const port = startPortHere()
+
     const say = () => {
       calls++
       arrived.resolve()
       return new Promise(() => undefined)
     }
+
     const dying = await cluster.start({ say }, { port })
     const other = await cluster.start({
       say: async () => {
         calls++
       },
     })
+
     const channel = cluster.channel({ servers: [dying.address, other.address] })
     const call = callUnary(channel, TestService.say, 'hi')
     const failure = expect(call).rejects.toMatchObject({
       code: 'UNAVAILABLE',
       message: expect.stringContaining('the request may have been applied'),
     })
+
     await arrived.promise
     port.line.close()
     await failure
@@ -187,6 +200,7 @@ describe('several servers', () => {
     const first = await cluster.start({
       say: () => Promise.reject(new KeelsonError('UNAVAILABLE', 'no answer', { reason })),
     })
+
     const second = await cluster.start(echo)
     const channel = cluster.channel({ servers: [first.address, second.address] })
     const call = callUnary(channel, TestService.say, 'hi')
@@ -197,6 +211,7 @@ describe('several servers', () => {
     const first = await cluster.start({
       say: () => Promise.reject(new KeelsonError('NOT_FOUND', 'no such volume')),
     })
+
     const second = await cluster.start(echo)
     const channel = cluster.channel({ servers: [first.address, second.address] })
     await expect(callUnary(channel, TestService.say, 'hi')).rejects.toMatchObject({
@@ -238,6 +253,7 @@ describe('streams', () => {
         for (let n = 0; n < to; n++) yield { n }
       },
     })
+
     const channel = cluster.channel({ servers: [address] })
     const numbers = await collect(callStream(channel, TestService.count, 200))
     expect(numbers.map(({ n }) => n)).toEqual(Array.from({ length: 200 }, (_, n) => n))
@@ -255,6 +271,7 @@ describe('streams', () => {
       },
       { maxStreams: 2 },
     )
+
     const channel = cluster.channel({ servers: [address] })
     const open = () => callStream(channel, TestService.count, 1)
     const streams = [open(), open()]
@@ -264,6 +281,7 @@ describe('streams', () => {
       message: 'this connection has reached its limit of 2 open streams',
     })
     expect(await callUnary(channel, TestService.say, 'others go on')).toBe('others go on')
+
     const another = cluster.channel({ servers: [address] })
     expect((await callStream(another, TestService.count, 1).next()).value).toEqual({ n: 0 })
     await streams[0]?.return()
@@ -289,6 +307,7 @@ describe('streams', () => {
         try {
           yield { n: 0 }
           if (kind === 3) throw new KeelsonError('DATA_LOSS', 'disk gone')
+
           await once(signal, 'abort')
         } finally {
           ended.push(signal.aborted ? signal.reason.code : 'open')
@@ -296,6 +315,7 @@ describe('streams', () => {
         }
       },
     })
+
     const channel = cluster.channel({ servers: [address] })
     for await (const _ of callStream(channel, TestService.count, 1)) break
     await finished[0]?.promise
@@ -303,6 +323,7 @@ describe('streams', () => {
     const abort = new AbortController()
     const stream = callStream(channel, TestService.count, 2, { signal: abort.signal })
     await stream.next()
+
     const waiting = expect(stream.next()).rejects.toMatchObject({ code: 'CANCELLED' })
     abort.abort()
     await waiting
@@ -325,12 +346,14 @@ describe('streams', () => {
         }
       },
     })
+
     const stream = callStream(cluster.channel({ servers: [address] }), TestService.count, 1)
     for (let read = 0; read < 200; read++) {
       await stream.next()
       for (let turn = 0; turn < 5; turn++) await new Promise(setImmediate)
       expect(produced - read).toBeLessThan(100)
     }
+
     await stream.return()
   })
 })
@@ -342,10 +365,12 @@ describe('sessions', () => {
   async function sessions() {
     const waiting: ((session: Session) => void)[] = []
     const port = startPortHere()
+
     const chat = async (session: Session) => {
       waiting.shift()?.(session)
       await once(session.signal, 'abort')
     }
+
     const started = await cluster.start({ chat }, { port })
     const channel = cluster.channel({ servers: [started.address] })
     return {
@@ -369,9 +394,11 @@ describe('sessions', () => {
       received.push(message)
       if (received.length === numbers.length) break
     }
+
     await sending
     expect(received).toEqual(numbers)
     expect(server.offer('welcome')).toBe(true)
+
     const replies = client[Symbol.asyncIterator]()
     expect((await replies.next()).value).toBe('welcome')
     client.close()
@@ -385,10 +412,13 @@ describe('sessions', () => {
     const [client, server] = await open()
     await server.send('last words')
     server.close(new KeelsonError('PERMISSION_DENIED', 'n1 may not speak for n2'))
+
     const received: string[] = []
+
     const loop = async () => {
       for await (const message of client) received.push(message)
     }
+
     const refused = { code: 'PERMISSION_DENIED', message: 'n1 may not speak for n2' }
     await expect(loop()).rejects.toMatchObject(refused)
     expect(received).toEqual(['last words'])
@@ -411,6 +441,7 @@ describe('sessions', () => {
     const [, abandoned] = await open(abort.signal)
     abort.abort()
     if (!abandoned.signal.aborted) await once(abandoned.signal, 'abort')
+
     expect(abandoned.signal.reason).toMatchObject({ code: 'CANCELLED' })
   })
 
@@ -435,6 +466,7 @@ describe('sessions', () => {
       expect(sent - read).toBeLessThan(100)
       await incoming.next()
     }
+
     await Promise.all(sending)
 
     let offered = 0
@@ -458,6 +490,7 @@ describe('sessions', () => {
         },
       },
     )
+
     const denied = cluster.channel({ servers: [refusing.address], token: 'x' })
     await expect(openSession(denied, TestService.chat)).rejects.toMatchObject({
       code: 'UNIMPLEMENTED',
@@ -466,14 +499,17 @@ describe('sessions', () => {
     const standby = await cluster.start({
       chat: () => Promise.reject(new KeelsonError('UNAVAILABLE', 'not the leader')),
     })
+
     const leader = await cluster.start({
       async chat(session) {
         await session.send('leader')
       },
     })
+
     const channel = cluster.channel({ servers: [await nobody(), standby.address, leader.address] })
     const first = await openSession(channel, TestService.chat)
     await expect(collect(first)).rejects.toMatchObject({ code: 'UNAVAILABLE' })
+
     const second = await openSession(channel, TestService.chat)
     expect(await collect(second)).toEqual(['leader'])
   })

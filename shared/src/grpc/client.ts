@@ -48,10 +48,14 @@ export function callUnary<Req, Res>(
       sentDeadline(deadline),
       (error, response) => (error ? reject(error) : resolve(response as Res)),
     )
+
     call.on('metadata', (headers) => learnFrom(channel, headers))
+
     const { onHeaders } = options
-    if (onHeaders)
+    if (onHeaders) {
       call.on('metadata', (headers) => onHeaders((name) => headers.get(name)[0]?.toString()))
+    }
+
     return cancelOnAbort(call, options.signal, promise)
   })
 }
@@ -71,6 +75,7 @@ export async function* callStream<Req, Res>(
   let call: grpc.ClientReadableStream<Res> | undefined
   const cancel = () => call?.cancel()
   options.signal?.addEventListener('abort', cancel, { once: true })
+
   try {
     const { responses, first } = await onFirstServer(channel, options, deadline, async (server) => {
       address = server.address
@@ -82,12 +87,15 @@ export async function* callStream<Req, Res>(
         metadataOf(channel, options),
         sentDeadline(deadline),
       )
+
       // The iterator reports errors; an error event without a listener would end the process.
       call.on('error', () => undefined)
       if (options.signal?.aborted) cancel()
+
       const responses: AsyncIterator<Res> = call.iterator({ destroyOnReturn: false })
       return { responses, first: await responses.next() }
     })
+
     for (let next = first; !next.done; next = await responses.next()) yield next.value
   } catch (error) {
     throw explain(error, address, channel, options)
@@ -116,23 +124,28 @@ export async function openSession<Out, In>(
       metadataOf(channel, options),
       sentDeadline(deadline),
     )
+
     // An error event without a listener would end the process.
     call.on('error', () => undefined)
+
     const { session, over } = createDuplexSession<In, Out>(call, {
       halfCloses: true,
       read: () => call.iterator({ destroyOnReturn: false }),
       write: (message) => void call.write(message),
       finish: (error) => (error ? call.cancel() : call.end()),
     })
+
     const cancel = () => session.close(cancelled(signal))
     session.signal.addEventListener('abort', () => signal?.removeEventListener('abort', cancel))
     signal?.addEventListener('abort', cancel, { once: true })
     if (signal?.aborted) cancel()
+
     await new Promise<void>((resolve, reject) => {
       call.once('metadata', () => resolve())
       call.on('error', (error: grpc.ServiceError) => {
         const known = explain(error, connection.address, channel, options)
         if (known.code === 'UNAVAILABLE') channel.avoid(connection)
+
         over(known)
         reject(error)
       })
@@ -141,6 +154,7 @@ export async function openSession<Out, In>(
         resolve()
       })
     })
+
     return session
   })
 }
@@ -165,6 +179,7 @@ async function onFirstServer<T>(
       return await onAnyServer(channel, options, deadline, attempt)
     } catch (error) {
       if (!(error instanceof NobodyThere) || Date.now() + AGAIN_MS > giveUpAt) throw error
+
       await delay(AGAIN_MS, undefined, options.signal && { signal: options.signal }).catch(() => {
         throw cancelled(options.signal)
       })
@@ -194,6 +209,7 @@ async function onAnyServer<T>(
     const { connection, outcome } = await race(
       channel.racesConnections ? untried : untried.slice(0, 1),
     )
+
     tried.add(connection)
 
     try {
@@ -207,14 +223,19 @@ async function onAnyServer<T>(
         ? isSafeToRetryElsewhere(error)
         : known.code === 'UNAVAILABLE'
       if (!elsewhere) throw known
+
       failures.push(known)
+
       // A standby's refusal names the other coordinators.
       if (isServiceError(error)) learnFrom(channel, error.metadata)
+
       for (const learned of channel.connections()) candidates.add(learned)
     }
   }
+
   const [first, ...more] = failures
   if (first && more.length === 0) throw first
+
   const distrusted = failures.every((failure) => failure.code === 'UNAUTHENTICATED')
   const details = failures.map((failure) => errorChain(failure))
   const problem = `none of ${failures.length} servers answered`
@@ -236,12 +257,15 @@ export async function connected(
   const started = Date.now()
   for (;;) {
     if (signal?.aborted) throw cancelled(signal)
+
     const state = channel.getConnectivityState(true)
     if (state === SHUTDOWN) throw new KeelsonError('CANCELLED', 'the channel is closed')
     if (state === READY || state === TRANSIENT_FAILURE) return
+
     const { promise: change, resolve, reject } = Promise.withResolvers<void>()
     channel.watchConnectivityState(state, limit, (late) => {
       if (!late) return resolve()
+
       const cause = new Error(`no connection within ${Date.now() - started} ms`)
       reject(new KeelsonError('UNAVAILABLE', `cannot reach ${address}`, { cause }))
     })
@@ -256,7 +280,9 @@ async function cancelOnAbort<T>(
 ): Promise<T> {
   const cancel = () => call.cancel()
   if (signal?.aborted) cancel()
+
   signal?.addEventListener('abort', cancel, { once: true })
+
   try {
     return await result
   } finally {
@@ -302,6 +328,7 @@ function metadataOf(channel: Channel, options: CallOptions): grpc.Metadata {
   metadata.set(TRAILER_LIMIT_HEADER, String(MAX_TRAILER_BYTES))
   if (!channel.acceptsForwarding) metadata.set(LEADER_ONLY_HEADER, 'yes')
   if (channel.addressBook) metadata.set(COORDINATORS_HEADER, 'yes')
+
   for (const [name, value] of Object.entries(options.metadata ?? {})) metadata.set(name, value)
   return metadata
 }

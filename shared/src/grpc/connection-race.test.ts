@@ -29,6 +29,7 @@ it('calls exactly one server, without waiting for a silent one', async () => {
     (await cluster.start({ say })).address,
     (await cluster.start({ say })).address,
   ]
+
   const channel = cluster.channel({ servers, connectTimeoutMs: 3_600_000, racesConnections: true })
 
   expect(await callUnary(channel, TestService.say, 'hi')).toBe('1')

@@ -47,6 +47,7 @@ export function createConnectionRace(
       if (running.length === candidates.length) break
 
       runner.headStart ??= delay(HEAD_START_MS, undefined, { ref: false })
+
       const winner = await Promise.race([...running, runner.headStart])
       if (winner) return winner
     }

@@ -35,8 +35,9 @@ export interface DrainableStream extends EventEmitter {
 
 /** Resolves when the buffer has space again, or `signal` aborts. */
 export async function waitForDrain(stream: DrainableStream, signal: AbortSignal): Promise<void> {
-  if (stream.writableNeedDrain && !signal.aborted)
+  if (stream.writableNeedDrain && !signal.aborted) {
     await once(stream, 'drain', { signal }).catch(() => undefined)
+  }
 }
 
 /** What differs between the two sides. */
@@ -71,14 +72,17 @@ export function createDuplexSession<In, Out>(
 
   function over(error?: KeelsonError): void {
     if (signal.aborted) return
+
     failure = error
     abort.abort(error ?? new KeelsonError('CANCELLED', 'the session has ended'))
   }
 
   async function sendInTurn(message: Out): Promise<void> {
     if (stream.writableNeedDrain) await waitForDrain(stream, signal)
+
     signal.throwIfAborted()
     if (closed) throw new KeelsonError('CANCELLED', 'this side has closed the session')
+
     ends.write(message)
   }
 
@@ -94,6 +98,7 @@ export function createDuplexSession<In, Out>(
     } catch (error) {
       if (!signal.aborted) throw KeelsonError.from(error, 'UNAVAILABLE', 'the session broke')
     }
+
     await ended()
   }
 
@@ -102,6 +107,7 @@ export function createDuplexSession<In, Out>(
       for await (const message of incoming()) await take(message)
       return
     }
+
     await ends.each(take)
     await ended()
   }
@@ -116,16 +122,19 @@ export function createDuplexSession<In, Out>(
     },
     offer(message) {
       if (closed || signal.aborted || stream.writableNeedDrain) return false
+
       ends.write(message)
       return true
     },
     signal,
     close(error) {
       if (closed || signal.aborted) return
+
       closed = true
       ends.finish(error)
       if (error || !ends.halfCloses) over(error)
     },
   }
+
   return { session, over }
 }

@@ -62,6 +62,7 @@ export function createCallForwarder(options: ForwardOptions): CallForwarder {
         if (upstream.calls.size === 0 && upstreams.delete(key)) upstream.channel.close()
       }, IDLE_MS).unref(),
     }
+
     upstreams.set(key, upstream)
     return upstream
   }
@@ -71,10 +72,12 @@ export function createCallForwarder(options: ForwardOptions): CallForwarder {
       const [head, lane] = call
       const target = options.elsewhere?.()
       if (!target || !isServerAddress(target.address) || !mayForward(head)) return false
+
       const { calls, channel, idle } = upstreamFor(target, head.peer)
       const abort = new AbortController()
       calls.add(abort)
       lane.on('gone', () => abort.abort())
+
       const headers = { ...head.headers, ...options.forwardingHeaders?.(head.peer) }
       void relay(channel, method, [{ ...head, headers }, lane, call[2]], abort.signal)
         .catch((cause) => lane.end(toPortFailure(leaderUnreachable(target.address, false, cause))))
@@ -82,6 +85,7 @@ export function createCallForwarder(options: ForwardOptions): CallForwarder {
           calls.delete(abort)
           idle.refresh()
         })
+
       return true
     },
     close() {
@@ -90,6 +94,7 @@ export function createCallForwarder(options: ForwardOptions): CallForwarder {
         clearTimeout(idle)
         channel.close()
       }
+
       upstreams.clear()
     },
   }
@@ -99,6 +104,7 @@ export function createCallForwarder(options: ForwardOptions): CallForwarder {
 export function leaderUnreachable(address: string, isSent: boolean, cause: unknown): KeelsonError {
   const message = `the leader at ${address} is not responding`
   if (!isSent) return new KeelsonError('UNAVAILABLE', message, { cause })
+
   const details = ['the change may still have been applied; check before retrying']
   return new KeelsonError('UNAVAILABLE', message, { cause, details, reason: 'outcome-unknown' })
 }
@@ -117,13 +123,17 @@ async function relay(
   signal: AbortSignal,
 ): Promise<void> {
   const metadata = new Metadata()
-  for (const [name, value] of Object.entries(headers))
+  for (const [name, value] of Object.entries(headers)) {
     if (CALLER_HEADER.test(name)) metadata.set(name, String(value))
+  }
+
   // One hop: two coordinators can briefly take each other for the leader.
   metadata.set(LEADER_ONLY_HEADER, 'yes')
+
   const connection = channel.connections()[0]!
   await connected(connection, Date.now() + channel.connectTimeoutMs, { signal })
   signal.throwIfAborted()
+
   const deadline = sentDeadline(deadlineMs)
   const call = connection.client.makeBidiStreamRequest(path, asIs, asIs, metadata, deadline)
   signal.addEventListener('abort', () => call.cancel(), { once: true })
@@ -140,6 +150,7 @@ async function relay(
       resolve()
     })
     call.on('end', resolve)
+
     // A paused stream that has all its messages emits nothing when it is cancelled.
     signal.addEventListener('abort', () => call.resume(), { once: true })
   })
@@ -151,15 +162,20 @@ async function send(
   call: ClientDuplexStream<Buffer, Buffer>,
   signal: AbortSignal,
 ): Promise<void> {
-  for await (const bytes of messages) if (!call.write(bytes)) await once(call, 'drain', { signal })
+  for await (const bytes of messages) {
+    if (!call.write(bytes)) await once(call, 'drain', { signal })
+  }
+
   call.end()
 }
 
 function failureOf(error: ServiceError, address: string): Failure {
   const { code, details, metadata } = error
   const isLost = code === status.UNAVAILABLE || code === status.CANCELLED
-  if (isFromServer(error) || !(isLost || fromServiceError(error, address).code === 'UNAVAILABLE'))
+  if (isFromServer(error) || !(isLost || fromServiceError(error, address).code === 'UNAVAILABLE')) {
     return { code, details, trailers: ownHeaders(metadata) }
+  }
+
   return toPortFailure(leaderUnreachable(address, !isSafeToRetryElsewhere(error), error))
 }
 

@@ -28,7 +28,6 @@ export interface ServedMethod {
   readonly session?: SessionHandler<unknown, unknown>
 }
 
-/** Dependencies of `dispatchCall`. */
 export interface CallDispatchDeps {
   readonly calls: CallRunner
   readonly log: Pick<Logger, 'error'>
@@ -57,32 +56,41 @@ export async function dispatchCall(
   const { calls, reports } = taking
   const call = incoming(head, lane, way)
   const addresses = addressHeader(taking, call)
+
   function end(error?: KeelsonError): void {
     const failure =
       error && toPortFailure(error, reports, trailerLimit(call.header(TRAILER_LIMIT_HEADER)))
+
     const hint = error?.code === 'UNAVAILABLE' && addresses
     lane.end(failure && { ...failure, trailers: { ...failure.trailers, ...hint } })
   }
+
   if (session) return hold(taking, session, { call, end, lane, method })
+
   let request: unknown
   let reduced: ReducedRequest<Buffer> | undefined
   try {
     const objection = taking.screen?.(method.path, bytes)
     if (objection) reduced = await calls.answer((_, context) => objection(context), undefined, call)
+
     request = method.requestDeserialize(reduced?.encoded ?? bytes)
   } catch (error) {
     if (error instanceof KeelsonError) return end(error)
     return lane.end({ code: CODES.INTERNAL, details: UNREADABLE, trailers: {} })
   }
-  if (stream)
+
+  if (stream) {
     return calls.stream(stream, request, call, {
       write: (response) => lane.write(method.responseSerialize(response)),
       drained: (signal) => waitForDrain(lane, signal),
       end,
     })
+  }
+
   try {
     const answer = await calls.answer(unary!, request, call)
     if (addresses) lane.head(200, addresses)
+
     lane.answer(reduced ? method.responseSerialize(reduced.complete(answer.answer)) : answer.bytes)
   } catch (error) {
     end(KeelsonError.from(error))
@@ -94,6 +102,7 @@ function addressHeader(
   call: IncomingCall,
 ): Record<string, string> | undefined {
   if (call.header(COORDINATORS_HEADER) === undefined) return undefined
+
   const addresses = coordinators?.().filter(isServerAddress).join(' ')
   return addresses ? { [COORDINATORS_HEADER]: addresses } : undefined
 }
@@ -111,6 +120,7 @@ function hold(
   { call, end, lane, method }: Held,
 ): Promise<void> {
   const fail = (problem: string): void => owned.session.close(new KeelsonError('INTERNAL', problem))
+
   function decode(bytes: Buffer): unknown {
     try {
       return method.requestDeserialize(bytes)
@@ -119,6 +129,7 @@ function hold(
       throw owned.session.signal.reason
     }
   }
+
   const owned = createDuplexSession<unknown, unknown>(lane, {
     halfCloses: false,
     finish: end,
@@ -136,6 +147,7 @@ function hold(
     },
     each: (take) => lane.each((bytes) => take(decode(bytes))),
   })
+
   // Headers go out now, so that the client knows it has been let in.
   return calls.hold(handler, owned, call, () => lane.head(200, {}))
 }

@@ -48,15 +48,19 @@ export function transportLimits(options: LimitOptions): ChannelOptions {
  */
 export function createStreamLimiter({ maxStreams: most = STREAMS_PER_CONNECTION }: LimitOptions) {
   const inside = new Map<string, number>()
+
   return (connection: string): (() => void) => {
     const before = inside.get(connection) ?? 0
-    if (before >= most)
+    if (before >= most) {
       throw new KeelsonError(
         'RESOURCE_EXHAUSTED',
         `this connection has reached its limit of ${most} open streams`,
         { details: ['watch more at once with each stream, or open another connection'] },
       )
+    }
+
     inside.set(connection, before + 1)
+
     return () => {
       const others = inside.get(connection)! - 1
       if (others > 0) inside.set(connection, others)

@@ -29,13 +29,16 @@ it('a port on a thread brings calls, streams and sessions, and who they are from
     },
     onThread(),
   )
+
   const pair = await cluster.agentCertificate('n1')
   const certificates = createCertificateSource(cluster.authority.certificatePem, pair)
   const channel = cluster.channel({ servers: [address], certificates })
   expect(await callUnary(channel, TestService.say, '')).toEqual({ kind: 'node', node: 'n1' })
+
   const numbers = Array.from({ length: 200 }, (_, n) => n)
   const counted = await collect(callStream(channel, TestService.count, numbers.length))
   expect(counted).toEqual(numbers.map((n) => ({ n })))
+
   const session = await openSession(channel, TestService.chat)
   const heard: string[] = []
   const hearing = session.each(async (said) => void heard.push(said))
@@ -72,6 +75,7 @@ it('it answers no pings for a server that hangs, which knows that it is behind',
     before = count()
     hang(1_000)
   }
+
   expect(rounds).toBeLessThan(60)
   await vi.waitUntil(() => count() > before && server.behindMs() < 3_000, PATIENCE)
 }, 400_000)

@@ -30,6 +30,7 @@ describe('the port', () => {
         resolve(error),
       )
     })
+
     plain.close()
     expect(failure?.code).toBe(grpc.status.UNAVAILABLE)
 
@@ -42,6 +43,7 @@ describe('the port', () => {
       maxVersion: 'TLSv1.1',
       ciphers: 'ALL:@SECLEVEL=0',
     })
+
     const [error] = await once(old, 'error')
     expect(error.code).toMatch(/^ERR_SSL|ECONNRESET/)
   })
@@ -65,6 +67,7 @@ describe('the port', () => {
     const stalled = Array.from({ length: MAX_HANDSHAKES_PER_ADDRESS + 10 }, () =>
       connectTcp(Number(port), host),
     )
+
     // The first byte of a handshake.
     await Promise.all(stalled.map((one) => new Promise((sent) => one.write('\x16', sent))))
     await presented(address)
@@ -80,12 +83,14 @@ describe('the port', () => {
       ['nobody.invalid:0', expect.stringContaining('nobody.invalid')],
       [':0', 'it names no address; 0.0.0.0 stands for all of them'],
     ]
-    for (const [listen, message] of refusals)
+
+    for (const [listen, message] of refusals) {
       await expect(cluster.start(whoAmI, { listen })).rejects.toMatchObject({
         code: 'FAILED_PRECONDITION',
         message: `cannot listen on ${listen}`,
         cause: { message },
       })
+    }
   })
 
   it('leaves complaints of the transport to our log', () => {
@@ -112,6 +117,7 @@ describe('the port', () => {
     const { address } = await cluster.start({ say: async (text) => text }, { certificates })
     const early = cluster.channel({ servers: [address] })
     await callUnary(early, TestService.say, 'before')
+
     const connection = early.connections()[0]?.client.getChannel()
 
     const second = await cluster.serverCertificate()
@@ -119,6 +125,7 @@ describe('the port', () => {
     expect(await presented(address)).toBe(second.certificatePem)
     expect(await callUnary(early, TestService.say, 'after')).toBe('after')
     expect(connection?.getConnectivityState(false)).toBe(grpc.connectivityState.READY)
+
     const late = cluster.channel({ servers: [address] })
     expect(await callUnary(late, TestService.say, 'new')).toBe('new')
 
@@ -141,6 +148,7 @@ describe('the port', () => {
       cluster.authority.certificatePem,
       await cluster.agentCertificate('n1'),
     )
+
     const channel = cluster.channel({ servers: [address], certificates })
     expect(await callUnary(channel, TestService.say, 'hi')).toMatchObject({ node: 'n1' })
     certificates.replace(await cluster.agentCertificate('n2'))
@@ -157,6 +165,7 @@ describe('the port', () => {
     const to = { host: host ?? '', port: Number(port), servername }
     const socket = connectTls({ ...to, ca, ALPNProtocols: ['h2'] })
     await once(socket, 'secureConnect')
+
     const leaf = socket.getPeerX509Certificate()?.toString()
     socket.destroy()
     return `${leaf}${ca}`

@@ -25,10 +25,12 @@ async function readAll(handler: ReturnType<typeof listing>, total: number, pageS
     const answer = withResponseLimit({ responseSerialize }, handler, LIMIT)
     const { bytes } = await answer({ pageSize, from: lengths.length }, {} as CallContext)
     expect(bytes.length).toBeLessThanOrEqual(LIMIT)
+
     const { items } = JSON.parse(bytes.toString()) as { items: string[] }
     pages.push(items.length)
     lengths.push(...items.map(({ length }) => length))
   }
+
   return { lengths, pages }
 }
 
@@ -39,8 +41,9 @@ describe('a page', () => {
     ['one large one among small ones', [...Array(20).fill(10), 950, ...Array(20).fill(10)], []],
     ['items beside another list', Array(12).fill(200), Array(30).fill('aaaaaaaaaa')],
   ])('of %s fits, and nothing is left out', async (_, sizes: number[], extra: string[]) => {
-    for (const pageSize of [0, 7, 1_000])
+    for (const pageSize of [0, 7, 1_000]) {
       expect((await readAll(listing(sizes, extra), sizes.length, pageSize)).lengths).toEqual(sizes)
+    }
   })
 
   it('is cut only when it has to be', async () => {
@@ -52,10 +55,12 @@ it('what cannot be cut is refused with its size', async () => {
   const refused = (handler: ReturnType<typeof listing>, request: Request) =>
     expect(withResponseLimit({ responseSerialize }, handler, LIMIT)(request, {} as CallContext))
       .rejects
+
   const error = {
     code: 'RESOURCE_EXHAUSTED',
     message: expect.stringMatching(/^the response has 2(.0)? KiB/),
   }
+
   await refused(listing([2_018]), { pageSize: 5 }).toMatchObject(error)
   await refused(listing([1_008, 1_007]), {}).toMatchObject(error)
 })

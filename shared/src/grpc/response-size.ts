@@ -31,8 +31,10 @@ export function withResponseLimit<Req, Res>(
       const bytes = method.responseSerialize(answer)
       if (bytes.length <= limitBytes) return { answer, bytes }
       if (!isPaged(asked)) throw tooLarge(bytes.length, limitBytes)
+
       const items = Math.min(longestList(answer), asked.pageSize || Number.POSITIVE_INFINITY)
       if (items < 2) throw tooLarge(bytes.length, limitBytes)
+
       const fits = Math.floor((items * FILL * limitBytes) / bytes.length)
       asked = { ...asked, pageSize: Math.max(1, fits) }
     }

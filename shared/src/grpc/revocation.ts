@@ -23,6 +23,7 @@ export function watchRevocation(
       if (isCode(error, 'UNAUTHENTICATED')) end(error as KeelsonError)
     }
   }
+
   const timer = setInterval(check, INTERVAL_MS).unref()
   return { check, [Symbol.dispose]: () => clearInterval(timer) }
 }

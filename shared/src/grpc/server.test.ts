@@ -48,6 +48,7 @@ describe('who is calling', () => {
     const { address } = await cluster.start(whoAmI)
     const say = (options: object) =>
       callUnary(cluster.channel({ servers: [address], ...options }), TestService.say, 'hi')
+
     expect(await say({ token: TOKEN })).toEqual({ kind: 'user', name: 'ada', role: 'admin' })
     expect(await say({})).toEqual({ kind: 'anonymous' })
     expect(await seenAs(address, await cluster.agentCertificate('n1'))).toEqual({
@@ -74,10 +75,12 @@ describe('who is calling', () => {
         yield { n }
       },
     })
+
     const channel = cluster.channel({ servers: [address] })
     await expect(
       callUnary(channel, TestService.say, 'hi', { metadata: { authorization } }),
     ).rejects.toMatchObject({ code: 'UNAUTHENTICATED', message })
+
     const counting = callStream(channel, TestService.count, 1, { metadata: { authorization } })
     await expect(counting.next()).rejects.toMatchObject({ code: 'UNAUTHENTICATED', message })
   })
@@ -89,6 +92,7 @@ describe('who is calling', () => {
         throw new Error('nothing here waits')
       },
     }
+
     const yesterday = await createTestCluster(past)
     const { address } = await cluster.start(whoAmI, {
       certificates: createCertificateSource(
@@ -96,6 +100,7 @@ describe('who is calling', () => {
         await cluster.serverCertificate(),
       ),
     })
+
     const expired = await yesterday.agentCertificate('n1')
     expect(await seenAs(address, expired)).toEqual({ kind: 'anonymous' })
   })
@@ -120,6 +125,7 @@ describe('who is calling', () => {
         },
       },
     })
+
     const pair = await cluster.agentCertificate('n1')
     await expect(seenAs(address, pair)).rejects.toMatchObject({ code: 'UNAUTHENTICATED' })
   })
@@ -142,6 +148,7 @@ describe('answers', () => {
       reason: 'not-placeable',
       details: ['needs 5 GiB, has 1 GiB'],
     })
+
     const { address, logged } = await cluster.start({ say: () => Promise.reject(error) })
     const channel = cluster.channel({ servers: [address] })
     await expect(callUnary(channel, TestService.say, 'hi')).rejects.toEqual(error)
@@ -159,6 +166,7 @@ describe('answers', () => {
         throw bug
       },
     })
+
     const channel = cluster.channel({ servers: [address] })
     for (const call of [
       () => callUnary(channel, TestService.say, 'hi'),
@@ -168,10 +176,12 @@ describe('answers', () => {
         () => expect.fail('no error'),
         (e) => e,
       )
+
       expect(error.code).toBe('INTERNAL')
       const callId = /^internal error (\S+); the server's log has the cause$/.exec(
         error.message,
       )?.[1]
+
       expect(logged.at(-1)).toEqual([
         { err: bug, callId, method: expect.stringContaining('/test.Test/') },
         'call failed',
@@ -189,11 +199,13 @@ describe('answers', () => {
       },
       { onAssertion: (error) => ended.push(error) },
     )
+
     const error = await callUnary(
       cluster.channel({ servers: [address] }),
       TestService.say,
       'hi',
     ).catch((e: KeelsonError) => e)
+
     expect(error).toMatchObject({ code: 'INTERNAL' })
     expect((error as KeelsonError).message).not.toContain('replicas')
     expect(ended).toEqual([new AssertionError('two replicas on n1')])
@@ -218,11 +230,13 @@ describe('answers', () => {
       ...whoAmI,
       chat: (session) => session.each(async () => undefined),
     })
+
     const channel = cluster.channel({ servers: [address] })
     const garbled = { requestSerialize: () => Buffer.from('{') }
     const refusal = { code: 'INTERNAL', message: 'Error deserializing request' }
     const saying = callUnary(channel, { ...TestService.say, ...garbled }, '')
     await expect(saying).rejects.toMatchObject(refusal)
+
     const session = await openSession(channel, { ...TestService.chat, ...garbled })
     await session.send('')
     await expect(collect(session)).rejects.toMatchObject(refusal)
@@ -235,6 +249,7 @@ describe('answers', () => {
         session.offer(5n as never)
       },
     })
+
     const session = await openSession(cluster.channel({ servers: [address] }), TestService.chat)
     await expect(collect(session)).rejects.toMatchObject({ code: 'INTERNAL' })
     expect(logged).toEqual([[expect.anything(), 'response cannot be encoded']])
@@ -245,6 +260,7 @@ describe('answers', () => {
       { say: async (text) => (text === 'big' ? 'x'.repeat(2000) : text.length) },
       { maxMessageBytes: 1000 },
     )
+
     const channel = cluster.channel({ servers: [address] })
     await expect(callUnary(channel, TestService.say, 'x'.repeat(1000))).rejects.toMatchObject({
       code: 'RESOURCE_EXHAUSTED',
@@ -264,6 +280,7 @@ describe('answers', () => {
     await expect(
       callUnary(channel, TestService.say, 'x'.repeat(5 * 1024 * 1024)),
     ).rejects.toMatchObject({ code: 'RESOURCE_EXHAUSTED' })
+
     const usual = cluster.channel({ servers: [address] })
     await expect(
       callUnary(usual, TestService.say, 'x'.repeat(5 * 1024 * 1024)),
@@ -276,6 +293,7 @@ describe('the context of a call', () => {
     const { address } = await cluster.start({
       say: async (_, { method, peer, deadlineMs }) => ({ method, peer, deadlineMs }),
     })
+
     const before = Date.now()
     const channel = cluster.channel({ servers: [address] })
     const seen = await callUnary(channel, TestService.say, 'hi', { timeoutMs: 20_000 })
@@ -283,6 +301,7 @@ describe('the context of a call', () => {
       method: '/test.Test/Say',
       peer: expect.stringMatching(/^127\.0\.0\.1:\d+$/),
     })
+
     const { deadlineMs } = seen as { deadlineMs: number }
     expect(Math.abs(deadlineMs - before - 20_000)).toBeLessThan(5_000)
   })
@@ -294,14 +313,17 @@ describe('the context of a call', () => {
       new Promise<never>((_, reject) =>
         signal.addEventListener('abort', () => reject(signal.reason)),
       )
+
     const { address, logged } = await cluster.start({
       async say(text, { signal }) {
         seen.push(signal)
         if (text === 'answer') return ''
+
         arrived.resolve()
         return aborted(signal)
       },
     })
+
     const channel = cluster.channel({ servers: [address] })
     await callUnary(channel, TestService.say, 'answer')
 
@@ -313,10 +335,12 @@ describe('the context of a call', () => {
     await expect(reasonOf(seen[1])).resolves.toMatchObject({ code: 'CANCELLED' })
 
     // On a busy machine a short deadline can pass before the call reaches the handler.
-    for (let timeoutMs = 50; seen.length < 3; timeoutMs *= 2)
+    for (let timeoutMs = 50; seen.length < 3; timeoutMs *= 2) {
       await expect(
         callUnary(channel, TestService.say, 'wait', { timeoutMs }),
       ).rejects.toMatchObject({ code: 'DEADLINE_EXCEEDED' })
+    }
+
     // The client may give up a moment before the deadline has passed here, too.
     const code = expect.stringMatching(/^(DEADLINE_EXCEEDED|CANCELLED)$/)
     await expect(reasonOf(seen[2])).resolves.toMatchObject({ code })
@@ -340,6 +364,7 @@ describe('a peer that falls silent', () => {
       near.pipe(far).pipe(near)
       for (const socket of [near, far]) sockets.push(socket.on('error', () => undefined))
     })
+
     server.listen(0, '127.0.0.1')
     await once(server, 'listening')
     return {
@@ -366,18 +391,22 @@ describe('a peer that falls silent', () => {
       },
       { keepalive },
     )
+
     const between = await proxy(address)
     const channel = cluster.channel({ servers: [between.address], keepalive })
     const session = await openSession(channel, TestService.chat)
     const serverSide = await seen.promise
     between.freeze()
+
     for (const [signal, code] of [
       [session.signal, 'UNAVAILABLE'],
       [serverSide, 'CANCELLED'],
     ] as const) {
       if (!signal.aborted) await once(signal, 'abort')
+
       expect(signal.reason).toMatchObject({ code })
     }
+
     between.close()
   })
 
@@ -404,6 +433,7 @@ describe('closing', () => {
         await once(signal, 'abort')
       },
     })
+
     const channel = cluster.channel({ servers: [address] })
     const call = callUnary(channel, TestService.say, 'hi')
     const stream = callStream(channel, TestService.count, 1)
@@ -428,6 +458,7 @@ describe('closing', () => {
         return new Promise(() => undefined)
       },
     })
+
     const call = callUnary(cluster.channel({ servers: [address] }), TestService.say, 'hi')
     const failure = expect(call).rejects.toMatchObject({ code: 'UNAVAILABLE' })
     await arrived.promise

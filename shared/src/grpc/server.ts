@@ -36,7 +36,6 @@ import { withResponseLimit } from './response-size.ts'
 import type { ReportCodec } from './status.ts'
 import { dispatchWebRequest, type WebListener } from './web.ts'
 
-/** What a server needs. */
 export interface ServerOptions
   extends HandlerOptions,
     ForwardOptions,
@@ -114,19 +113,23 @@ export function createServer(options: ServerOptions): Server {
     screen,
     ...(reports && { reports }),
   }
+
   const methods = new Map<string, ServedMethod>()
   const offered: PortMethod[] = []
   const web = options.web?.({ ...taking, limits: { keepalive, maxMessageBytes }, methods })
   const forwarder = createCallForwarder(options)
+
   function take(...call: CallArrival): void {
     const served = methods.get(call[0].path)!
     if (!forwarder.forward(served.method, call)) void dispatchCall(taking, served, call)
   }
+
   const takers: PortHandlers = {
     call: divert ? (...call) => divert(call[0], call[1], () => take(...call)) : take,
     request: web && ((head, lane) => dispatchWebRequest(web, head, lane)),
     certificateFor,
   }
+
   let port: OpenPort | undefined
 
   return {
@@ -152,6 +155,7 @@ export function createServer(options: ServerOptions): Server {
       const started = options.port ?? startPortHere()
       const opened = await openPort(started, { ...order, methods: offered }, takers)
       port = opened
+
       const show = () => opened.show(current(), certificates.authorityPem)
       certificates.onReplace(show)
       if (current() !== pair) show()
@@ -185,5 +189,6 @@ function servedMethod(
 export function adoptTransportLog(log: Pick<Logger, 'debug'>): void {
   const write = (...parts: unknown[]) =>
     log.debug({ transport: parts.map(String).join(' ') }, 'grpc')
+
   setLogger({ error: write, info: write, debug: write })
 }

@@ -42,6 +42,7 @@ export function createSocketServer({ log, path, rng }: SocketServerOptions): Soc
   const refuse = (): never => {
     throw NOBODY
   }
+
   const calls = createCallRunner({ authenticator: { user: refuse, node: refuse }, log, rng })
   const server = new grpc.Server()
   return {
@@ -50,6 +51,7 @@ export function createSocketServer({ log, path, rng }: SocketServerOptions): Soc
         name,
         answering(calls, handler as UnaryHandler<unknown, unknown>),
       ])
+
       server.addService(service, Object.fromEntries(implementation))
     },
 
@@ -92,6 +94,7 @@ function answering<Req, Res>(
         tell: (name, value) => call.sendMetadata(grpc.Metadata.fromHttp2Headers({ [name]: value })),
         onGone: (listener) => void call.on('cancelled', listener),
       })
+
       respond(null, answer)
     } catch (error) {
       respond(toServiceError(KeelsonError.from(error)))

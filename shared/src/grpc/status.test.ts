@@ -38,6 +38,7 @@ describe('errors over the wire', () => {
       details: ['needs 32 GiB, n7 has 21.4 GiB free', 'add a pool of 10.6 GiB'],
       report: { nodes: [{ name: 'n7', freeBytes: 5 }] },
     })
+
     expect(roundTrip(error, reports)).toEqual(error)
   })
 
@@ -46,6 +47,7 @@ describe('errors over the wire', () => {
     const plain = new KeelsonError('NOT_FOUND', 'x', { details: ['y'] })
     expect(roundTrip(error)).toEqual(plain)
     expect(fromServiceError(toServiceError(error, reports), 'host:1')).toEqual(plain)
+
     const other = { ...reports, typeUrl: 'type.googleapis.com/test.Other' }
     expect(fromServiceError(toServiceError(error, reports), 'host:1', other)).toEqual(plain)
   })
@@ -57,6 +59,7 @@ describe('errors over the wire', () => {
       reason: 'in-use',
       details: ['line'],
     })
+
     const outer = new KeelsonError('RESOURCE_EXHAUSTED', 'volume not created', { cause: inner })
     const received = roundTrip(outer)
     expect(received.message).toBe('volume not created: cannot write the ledger (ENOSPC)')
@@ -77,10 +80,13 @@ describe('errors over the wire', () => {
       details: Array.from({ length: 5000 }, (_, index) => `${index} ${'d'.repeat(1000)}`),
       report: 'r'.repeat(50_000),
     })
+
     const sent = toServiceError(error, reports, MAX_TRAILER_BYTES)
     expect(sent.details.length).toBe(2_000)
+
     const [trailer] = sent.metadata.get('grpc-status-details-bin')
     expect(trailer?.length).toBeLessThan(16_384)
+
     const received = fromServiceError(sent, 'host:1', reports)
     expect(received).toMatchObject({ code: 'NOT_FOUND', reason: 'in-use', report: undefined })
     expect(received.details).toHaveLength(21)
@@ -94,6 +100,7 @@ describe('errors of the connection', () => {
     'No connection established. Last error: Error: connect ECONNREFUSED 127.0.0.1:1. ' +
       'Resolution note: ',
   )
+
   it.each<[string, ServiceError, Partial<KeelsonError>, boolean]>([
     ['nobody there', refused, { code: 'UNAVAILABLE', message: 'cannot reach host:1' }, true],
     [

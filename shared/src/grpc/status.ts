@@ -15,6 +15,7 @@ const TRAILER = 'grpc-status-details-bin'
 /** How the transport says that a call never reached a server, and that its connection broke. */
 const UNSENT =
   /No connection established|Stream refused by server|^Name resolution failed|^Failed to parse DNS/
+
 const BROKEN = /^(Call cancelled|Received RST_STREAM)/
 /** How the transport, ours or an older server's, says that a message is over the limit. */
 const TOO_LARGE = /message (larger than max|with a size larger than)/
@@ -62,6 +63,7 @@ export function toServiceError(
   const { bytes, message } = fitStatus(status, limitBytes, (maxItems) =>
     encodeReport(report && reports?.shorten?.(report, maxItems), reports),
   )
+
   const metadata = new Metadata()
   metadata.set(TRAILER, bytes)
   return Object.assign(new Error(status.message), { code: status.code, details: message, metadata })
@@ -86,10 +88,12 @@ export function fromServiceError(
   const code = NAMES.get(error.code) ?? 'UNKNOWN'
   const detail = decodeStatus(error)
   if (detail === undefined) return localError(code, error, address)
+
   const report =
     detail.report && detail.report.typeUrl === reports?.typeUrl
       ? reports.decode(detail.report.value)
       : undefined
+
   return new KeelsonError(code, detail.message, {
     details: detail.lines,
     ...(detail.reason === '' ? {} : { reason: detail.reason as Reason }),
@@ -103,6 +107,7 @@ export function fromServiceError(
  */
 export function isSafeToRetryElsewhere(error: ServiceError): boolean {
   if (error.code !== status.UNAVAILABLE) return false
+
   const answer = decodeStatus(error)
   if (answer === undefined) return UNSENT.test(error.details)
   return answer.reason !== ('outcome-unknown' satisfies Reason)
@@ -117,27 +122,37 @@ export function isFromServer(error: ServiceError): boolean {
 function localError(code: Code, error: ServiceError, address: string): KeelsonError {
   const said = error.details || error.message
   const cause = new Error(/Last error: (?:Error: )?(.*?)\. Resolution note/.exec(said)?.[1] ?? said)
-  if (code === 'UNAVAILABLE' && /certificate|altnames/i.test(cause.message))
+  if (code === 'UNAVAILABLE' && /certificate|altnames/i.test(cause.message)) {
     return new KeelsonError(
       'UNAUTHENTICATED',
       `the server at ${address} cannot prove that it belongs to this cluster`,
       { cause },
     )
-  if (isSafeToRetryElsewhere(error))
+  }
+
+  if (isSafeToRetryElsewhere(error)) {
     return new KeelsonError(code, `cannot reach ${address}`, { cause })
-  if (code === 'UNAVAILABLE' || BROKEN.test(said))
+  }
+
+  if (code === 'UNAVAILABLE' || BROKEN.test(said)) {
     return new KeelsonError(
       'UNAVAILABLE',
       `lost the connection to ${address} before it responded; the request may have been applied`,
       { cause },
     )
-  if (TOO_LARGE.test(said))
+  }
+
+  if (TOO_LARGE.test(said)) {
     return new KeelsonError(code, 'the request exceeds the message size limit', {
       details: ['split it into smaller requests'],
       cause,
     })
-  if (code === 'DEADLINE_EXCEEDED')
+  }
+
+  if (code === 'DEADLINE_EXCEEDED') {
     return new KeelsonError(code, `no answer from ${address} in time`, { cause })
+  }
+
   return new KeelsonError(code, said)
 }
 
@@ -145,8 +160,10 @@ function localError(code: Code, error: ServiceError, address: string): KeelsonEr
 function publicMessage(error: KeelsonError): string {
   const messages: string[] = []
   let at: unknown = error
-  for (; at instanceof KeelsonError && messages.length < 16; at = at.cause)
+  for (; at instanceof KeelsonError && messages.length < 16; at = at.cause) {
     messages.push(at.message)
+  }
+
   const code = at instanceof Error ? (at as { code?: unknown }).code : undefined
   const system = typeof code === 'string' && /^E[A-Z0-9]{2,}$/.test(code) ? ` (${code})` : ''
   return messages.join(': ') + system
@@ -154,8 +171,10 @@ function publicMessage(error: KeelsonError): string {
 
 /** Reason, details and report: the outermost error that has any of them knows best. */
 function outermost(error: KeelsonError): KeelsonError {
-  for (let at: unknown = error; at instanceof KeelsonError; at = at.cause)
+  for (let at: unknown = error; at instanceof KeelsonError; at = at.cause) {
     if (at.reason !== undefined || at.details.length > 0 || at.report !== undefined) return at
+  }
+
   return error
 }
 
@@ -163,6 +182,7 @@ function outermost(error: KeelsonError): KeelsonError {
 function decodeStatus(error: ServiceError): (ErrorDetail & { message: string }) | undefined {
   const [bytes] = error.metadata?.get(TRAILER) ?? []
   if (!Buffer.isBuffer(bytes)) return undefined
+
   try {
     const { message, details } = RpcStatus.decode(bytes)
     const detail = details.find(({ typeUrl }) => typeUrl === DETAIL_TYPE)

@@ -32,6 +32,7 @@ async function say(name: string): Promise<never> {
   await sleep(systemClock, 10)
   throw ERRORS[name]
 }
+
 const { address } = await cluster.start({ say }, { reports })
 
 /** The trailers of a refused call, as they are on the wire. */
@@ -42,6 +43,7 @@ async function trailersOf(name: string, headers: object = {}): Promise<Record<st
   const grpc = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc' }
   const stream = session.request({ ...grpc, ...headers })
   stream.end(Buffer.concat([Buffer.from([0, 0, 0, 0, body.length]), body]))
+
   const [trailers] = await once(stream, 'response')
   session.destroy()
   return trailers
@@ -66,6 +68,7 @@ it('a stock client gets the start of a large report, and our client all of it', 
     TestService.say,
     'report',
   )
+
   await expect(call).rejects.toMatchObject({ report: lines('r') })
 })
 

@@ -46,9 +46,11 @@ export function fitStatus(
   while (encodedSize(message, bytes) > limitBytes) {
     const { value } = versions.next()
     if (!value) break
+
     message = value.message
     bytes = encode(value)
   }
+
   return { message, bytes }
 }
 
@@ -67,6 +69,7 @@ function* shorterVersions(
     const lines = [...detail.lines, note]
     yield { code, message, detail: { ...detail, lines, report: shortReport(maxItems) } }
   }
+
   for (let count = 20; count >= 0; count--) {
     const lines = [...detail.lines.slice(0, count).map((line) => shorten(line, 300)), note]
     const short = shorten(message, 400 + 80 * count)
@@ -78,6 +81,7 @@ function encode({ code, detail, message }: PublicStatus): Buffer {
   const details = [
     { typeUrl: DETAIL_TYPE, value: Buffer.from(ErrorDetail.encode(detail).finish()) },
   ]
+
   return Buffer.from(RpcStatus.encode({ code, message, details }).finish())
 }
 

@@ -41,6 +41,7 @@ export function dispatchWebRequest(
       done(null)
     },
   })
+
   const response = Object.assign(body, {
     headersSent: false,
     setHeader(name: string, value: string) {
@@ -51,6 +52,7 @@ export function dispatchWebRequest(
       lane.head(status, { ...told, ...headers })
     },
   })
+
   lane.on('gone', () => body.destroy())
   listener({ ...head, body: lane.incoming() }, response)
 }

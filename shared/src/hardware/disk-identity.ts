@@ -76,10 +76,12 @@ function soundIds<M extends DiskIdentifiers>(
     gap(`${where}.serial`, `"${serial}" is not a valid serial number`)
     serial = undefined
   }
+
   if (wwid !== undefined && isPlaceholder(wwid.replace(/^(naa|eui|uuid|t10)\./, ''))) {
     gap(`${where}.wwid`, `"${wwid}" is not a valid WWID`)
     wwid = undefined
   }
+
   return { members: [candidate], label, serial, wwid }
 }
 
@@ -92,11 +94,13 @@ function joinPaths<M extends DiskIdentifiers>(disks: readonly Known<M>[]): reado
       disk.wwid === undefined
         ? kernelName
         : JSON.stringify([disk.wwid, disk.serial, sizeBytes, namespaceId])
+
     const before = groups.get(key)
     const members = [...(before?.members ?? []), ...disk.members]
     members.sort((a, b) => byName(a.raw.kernelName, b.raw.kernelName))
     groups.set(key, { ...disk, members, label: before?.label ?? disk.label })
   }
+
   return [...groups.values()]
 }
 
@@ -111,16 +115,19 @@ function refuseDuplicates<M extends DiskIdentifiers>(
     serial: serialId,
     wwid: (disk) => disk.wwid,
   }
+
   return disks.map((disk) => {
     const kept = { ...disk }
     for (const name of Object.keys(ids) as IdName[]) {
       const id = ids[name](disk)
       const others = disks.filter((other) => other !== disk && ids[name](other) === id)
       if (id === undefined || others.length === 0) continue
+
       const names = others.map(nameOf).sort(byName).slice(0, 4).join(', ')
       gap(`disks[${nameOf(disk)}].${name}`, `"${disk[name]}" is also on ${names}`)
       kept[name] = undefined
     }
+
     return kept
   })
 }
@@ -129,6 +136,7 @@ function refuseDuplicates<M extends DiskIdentifiers>(
 function serialId({ serial, members }: Known<DiskIdentifiers>): string | undefined {
   const raw = members[0]!.raw
   if (serial === undefined) return undefined
+
   const model = raw.kernelModel ?? raw.transport?.toLowerCase() ?? 'disk'
   const namespace = raw.namespaceId === undefined ? '' : `:ns${raw.namespaceId}`
   return `${model}:${serial}${namespace}`.replaceAll(' ', '_')
@@ -146,6 +154,7 @@ export function hiddenDiskUid(
   serial: string | undefined,
 ): string | undefined {
   if (serial === undefined || isPlaceholder(serial)) return undefined
+
   const kernelModel = model?.slice(0, KERNEL_MODEL_CHARACTERS).replace(/ +/g, ' ').trim()
   return `serial:${kernelModel || 'disk'}:${serial}`.replaceAll(' ', '_')
 }
@@ -155,10 +164,13 @@ function bestId(disk: Known<DiskIdentifiers>): {
   readonly identity: DiskIdentity
 } {
   if (disk.label !== undefined) return { uid: `label:${disk.label}`, identity: 'LABEL' }
+
   const serial = serialId(disk)
   if (serial !== undefined) return { uid: `serial:${serial}`, identity: 'SERIAL' }
+
   if (disk.wwid !== undefined) {
     return { uid: `wwid:${disk.wwid.replaceAll(' ', '_')}`, identity: 'WWID' }
   }
+
   return { uid: `path:${disk.members[0]!.place}`, identity: 'PATH' }
 }

@@ -46,18 +46,23 @@ export function usageByHolders(input: UsageInput): UsageVerdict | undefined {
     .flatMap((each) => ({ device: each.kernelName, what: system.get(each.kernelName) }))
     .filter(({ what }) => what !== undefined)
     .sort((a, b) => (a.what ?? '').length - (b.what ?? '').length)
-  if (root?.what !== undefined)
+  if (root?.what !== undefined) {
     return { usage: 'OS', signature: on(root.what, root.device, kernelName) }
+  }
+
   const held = devices.flatMap((each) =>
     each.holders.map((holder) => ({ holder, device: each.kernelName })),
   )
+
   for (const kind of HOLDER_ORDER) {
     const found = held.find(({ holder }) => holder.kind === kind)
     if (found === undefined) continue
+
     const { holder, device } = found
     const signature = on(`${HOLDER_WORDS[kind]} ${holder.name}`, device, kernelName)
     return { usage: usageOf(holder), signature }
   }
+
   if (multipath) return { usage: 'MULTIPATH', signature: 'several paths, no multipath device' }
   return usageByMount(input)
 }
@@ -67,6 +72,7 @@ function usageByMount(input: UsageInput): UsageVerdict | undefined {
   const devices = [{ kernelName, mountPoint, content: fileSystem }, ...partitions]
   const mounted = devices.find((each) => each.mountPoint !== undefined)
   if (mounted === undefined) return undefined
+
   const what = `${mounted.content ?? 'file system'} at ${mounted.mountPoint}`
   return { usage: 'FOREIGN', signature: on(what, mounted.kernelName, kernelName) }
 }
@@ -145,22 +151,28 @@ export function usageByContent(
     ),
     ...content.signatures.map((name) => ({ name, device: kernelName })),
   ]
+
   for (const [signature, usage] of OWNERS) {
     const match = found.find(({ name }) => name === signature)
     if (match) return { usage, signature: on(signature, match.device, kernelName) }
   }
+
   const ceph = partitions.find(({ number }) =>
     CEPH_TYPES.has(content.partitions.get(number)?.type ?? ''),
   )
-  if (ceph)
+  if (ceph) {
     return { usage: 'CEPH', signature: on('Ceph partition type', ceph.kernelName, kernelName) }
+  }
+
   const [first] = found
   if (first) return { usage: 'FOREIGN', signature: on(first.name, first.device, kernelName) }
+
   if (content.table !== undefined || partitions.length > 0) {
     const count = partitions.length
     const table = content.table ?? 'partition'
     return { usage: 'FOREIGN', signature: `${table} table with ${count} partitions` }
   }
+
   return content.blank
     ? { usage: 'FREE', signature: '' }
     : { usage: 'FOREIGN', signature: 'unidentified data' }

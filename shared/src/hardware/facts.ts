@@ -17,6 +17,7 @@ export function pciAddressOf(sysfsPath: string | undefined): string | undefined 
   const addresses = sysfsPath?.match(
     /(?<=\/)[0-9a-f]{4,}:[0-9a-f]{2}:[0-9a-f]{2}\.[0-9a-f](?=\/|$)/g,
   )
+
   return addresses?.at(-1)
 }
 
@@ -29,8 +30,10 @@ export function factsHash(facts: unknown): string {
 export function canonicalJson(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(canonicalJson).join(',')}]`
   if (value === null || typeof value !== 'object') return JSON.stringify(value) ?? 'null'
+
   const entries = Object.entries(value)
     .filter(([, field]) => field !== undefined)
     .sort(([a], [b]) => (a < b ? -1 : 1))
+
   return `{${entries.map(([key, field]) => `${JSON.stringify(key)}:${canonicalJson(field)}`).join(',')}}`
 }

@@ -28,14 +28,19 @@ export function updateCounterGrowth(
   now: number,
 ): CounterGrowth {
   if (known === undefined) return { value, since: now, steps: [] }
+
   const steps = known.steps.filter(([at]) => now - at < KEPT_MS)
   const by = value - known.value
   if (by === 0) return steps.length === known.steps.length ? known : { ...known, steps }
   if (by < 0) return { ...known, value, steps }
+
   const last = steps.at(-1)
-  if (last !== undefined && now - last[0] < STEP_MS)
+  if (last !== undefined && now - last[0] < STEP_MS) {
     steps[steps.length - 1] = [last[0], last[1] + by]
-  else steps.push([now, by])
+  } else {
+    steps.push([now, by])
+  }
+
   return { ...known, value, steps }
 }
 

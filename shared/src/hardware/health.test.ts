@@ -45,6 +45,7 @@ describe('the verdict on a disk', () => {
       ['FAILED', 'disk-offline', 'disk-silent'],
     ],
   ]
+
   it.each(cases)('with %s', (_, evidence, expected) => {
     expect(told(assessDisk('d', { ...well, ...evidence }))).toEqual(expected)
   })
@@ -58,13 +59,16 @@ describe('the verdict on other parts', () => {
     kind: 'PHYSICAL',
     ...more,
   })
+
   const port = (more: Partial<NetworkLink>, sibling: Partial<NetworkLink> = {}, losses = 0) =>
     assessLink('a', { link: link(more), siblings: [link(sibling)], lossesWithinHour: losses })
+
   const pci = (linkGts: number, linkWidth: number, maxLinkWidth: number) =>
     assessPciDevice('p', {
       device: { address: 'p', linkGts, linkWidth, maxLinkGts: 16, maxLinkWidth: 16 },
       port: { maxLinkGts: 16, maxLinkWidth },
     })
+
   const cases: [what: string, judged: PartHealth, expected: readonly string[]][] = [
     ['memory with few corrected errors', assessMemoryModule('A1', module), ['OK']],
     [
@@ -100,6 +104,7 @@ describe('the verdict on other parts', () => {
       ['WARN', 'sensor-critical', 'event-log-full'],
     ],
   ]
+
   it.each(cases)('%s', (_, judged, expected) => expect(told(judged)).toEqual(expected))
 })
 

@@ -269,12 +269,14 @@ function judge<E>(rules: readonly Rule<E>[]): (id: string, evidence: E) => PartH
     const held = rules
       .filter(({ holds }) => holds(evidence))
       .sort((a, b) => RANK[a.verdict] - RANK[b.verdict])
+
     const reasons = held.map(
       ({ code, message }): HealthReason => ({
         code,
         message: typeof message === 'string' ? message : message(evidence),
       }),
     )
+
     return { id, verdict: held[0]?.verdict ?? 'OK', reasons }
   }
 }

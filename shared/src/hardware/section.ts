@@ -27,6 +27,7 @@ export function buildHardwareSection<N extends SectionName>(
   const left = sorted.length - MAX_GAPS
   const shown = sorted.slice(0, MAX_GAPS)
   if (left > 0) shown.push({ path: '', reason: `${left} further gaps are not listed` })
+
   const status = facts === undefined ? 'UNAVAILABLE' : shown.length > 0 ? 'PARTIAL' : 'OK'
   const meta = {
     name,
@@ -36,6 +37,7 @@ export function buildHardwareSection<N extends SectionName>(
     gaps: shown,
     collectedAt,
   } as const
+
   const section = facts === undefined ? { name, meta } : { name, meta, facts }
   return section as HardwareSection
 }

@@ -41,6 +41,7 @@ async function serve(volumes: Volumes, options: Partial<ServerOptions> = {}) {
     { web, ...options },
     (server) => server.serve(VolumeServiceService, volumes),
   )
+
   const { address } = started
   return {
     ...started,
@@ -54,6 +55,7 @@ function volume(name: string, labels: Record<string, string> = {}) {
   const meta = { name, uid: '', labels, generation: 0n, resourceVersion: 7n }
   return { spec: undefined, status: undefined, meta: { ...meta, ...NO_TIMES } }
 }
+
 const NO_TIMES = { tenant: undefined, createdAt: undefined, deletionRequestedAt: undefined }
 
 const echo: Volumes = {
@@ -65,6 +67,7 @@ const echo: Volumes = {
 describe('a call', () => {
   it('is answered in proto3 JSON, to whoever has a token, a certificate or neither', async () => {
     const { ask } = await serve(echo)
+
     const labelsFor = async (question: TestRequest) => {
       const { status, text } = await ask(GET, { body: { name: 'data' }, ...question })
       expect(status).toBe(200)
@@ -72,9 +75,11 @@ describe('a call', () => {
       expect(meta).toMatchObject({ name: 'data', resourceVersion: '7' })
       return meta.labels
     }
+
     const user = { kind: 'user', name: 'ada', role: 'admin' }
     expect(await labelsFor({ headers: AUTHORIZED })).toEqual(user)
     expect(await labelsFor({})).toEqual({ kind: 'anonymous' })
+
     const { certificatePem: cert, privateKeyPem: key } = await cluster.agentCertificate('n1')
     expect(await labelsFor({ cert, key })).toEqual({ kind: 'node', node: 'n1' })
     expect(await labelsFor({ cert, key, headers: AUTHORIZED })).toEqual(user)
@@ -104,6 +109,7 @@ describe('a call', () => {
         return late.promise
       },
     })
+
     const { status, text } = await ask(GET, { headers: { 'grpc-timeout': '20m' } })
     expect(status).toBe(504)
     expect(JSON.parse(text)).toMatchObject({ code: 4 })
@@ -121,11 +127,13 @@ describe('a call', () => {
         )
       },
     })
+
     const { answer, request } = send(GET)
     const signal = await arrived.promise
     request.destroy()
     await expect(answer).rejects.toThrow()
     if (!signal.aborted) await once(signal, 'abort')
+
     expect(signal.reason).toMatchObject({ code: 'CANCELLED' })
     expect(logged).toEqual([])
   })
@@ -163,6 +171,7 @@ describe('an error', () => {
         },
       },
     )
+
     const { status, text } = await ask(GET)
     expect(status).toBe(400)
     expect(JSON.parse(text)).toEqual({
@@ -270,24 +279,30 @@ describe('a stream', () => {
   it('is lines of JSON, also over HTTP/2, beside gRPC', async () => {
     const { address } = await serve({
       async *watchVolumes({ name }) {
-        for (const resourceVersion of [1n, 2n])
+        for (const resourceVersion of [1n, 2n]) {
           yield { type: 1, volume: volume(name), resourceVersion }
+        }
       },
     })
+
     const session = connect(`https://${address}`, trust)
     const stream = session.request({ ':method': 'POST', ':path': WATCH })
     stream.end('{"name":"data"}')
+
     const [headers] = await once(stream, 'response')
     expect(headers).toMatchObject({ ':status': 200, 'content-type': 'application/x-ndjson' })
+
     const lines = (await text(stream))
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line))
+
     expect(lines).toMatchObject([
       { result: { type: 'WATCH_TYPE_ADDED', volume: { meta: { name: 'data' } } } },
       { result: { resourceVersion: '2' } },
     ])
     session.close()
+
     const channel = cluster.channel({ servers: [address] })
     expect(await callUnary(channel, TestService.say, 'hi')).toBe('hi')
   })
@@ -299,9 +314,11 @@ describe('a stream', () => {
         throw new KeelsonError('OUT_OF_RANGE', 'too old', { reason: 'compacted' })
       },
     })
+
     const early = await ask(WATCH)
     expect(early).toMatchObject({ status: 400, headers: { 'content-type': 'application/json' } })
     expect(JSON.parse(early.text)).toMatchObject({ details: [{ reason: 'compacted' }] })
+
     const late = await ask(WATCH, { body: { name: 'data' } })
     expect(late.status).toBe(200)
     expect(JSON.parse(late.text.trim().split('\n').at(-1)!)).toEqual({
@@ -321,6 +338,7 @@ describe('a stream', () => {
       },
       { keepalive: { idleMs: 300, timeoutMs: 1_000 } },
     )
+
     const { answer, request } = send(WATCH)
     const response = await answer
     expect(response.statusCode).toBe(200)
@@ -333,17 +351,21 @@ describe('a stream', () => {
     let sent = 0
     const { send } = await serve({
       async *watchVolumes() {
-        for (; sent < 1_000; sent++)
+        for (; sent < 1_000; sent++) {
           yield { type: 1, volume: volume('x'.repeat(64 * 1024)), resourceVersion: 1n }
+        }
       },
     })
+
     const response = await send(WATCH).answer
     let before = -1
     while (sent > before) {
       before = sent
       await new Promise((resolve) => setTimeout(resolve, 100))
     }
+
     expect(sent).toBeLessThan(500)
+
     let lines = 0
     for await (const _ of createInterface({ input: response })) lines++
     expect(lines).toBe(1_000)
@@ -353,9 +375,11 @@ describe('a stream', () => {
 describe('the server', () => {
   it('tells whether it lives, and whether it answers', async () => {
     let problem: KeelsonError | undefined = new KeelsonError('UNAVAILABLE', 'it stands by')
+
     const checkReady = () => {
       if (problem) throw problem
     }
+
     const { ask } = await serve(echo, { web: createHttpApi({ clusterId: 'c1', checkReady }) })
     const get = { method: 'GET' }
     expect(await ask('/healthz', get)).toMatchObject({ status: 200, text: 'ok\n' })
@@ -380,11 +404,14 @@ describe('the server', () => {
     const { ask, send } = await serve(echo, { certificates })
     const agent = new Agent({ keepAlive: true, maxSockets: 1 })
     await ask(GET, { agent })
+
     const second = await cluster.serverCertificate()
     certificates.replace(second)
+
     const kept = send(GET, { agent })
     expect((await kept.answer).resume().statusCode).toBe(200)
     expect(kept.request.reusedSocket).toBe(true)
+
     const fresh = send(GET)
     const { socket } = await fresh.answer
     const shown = (socket as TLSSocket).getPeerX509Certificate()?.toString()
@@ -405,10 +432,12 @@ describe('the server', () => {
         await once(signal, 'abort')
       },
     })
+
     const agent = new Agent({ keepAlive: true })
     const watch = await send(WATCH, { agent }).answer
     const call = send(GET, { agent })
     await arrived.promise
+
     // Nothing may wait for the end of this grace time: the test would not live to see it.
     const closed = server.close(1_000_000)
     expect(await text(watch)).toMatch(/\n\{"error":\{"code":14,"message":"the server is shutting/)

@@ -47,14 +47,19 @@ export function createHttpApi(options: HttpApiOptions): (served: Served) => WebL
     if (path === '/readyz') return readiness(reply, options)
     if (path === '/openapi.json') return describeApi(reply)
     if (options.pages?.(request, response)) return
+
     try {
       checkOrigin(request)
       const elsewhere = options.elsewhere?.()
-      if (elsewhere && mayForward(request))
+      if (elsewhere && mayForward(request)) {
         return forwardRequest(request, reply, elsewhere, options.forwardingHeaders?.(request.peer))
+      }
+
       const method = methodAt(path, served.methods)
-      if (request.method !== 'POST')
+      if (request.method !== 'POST') {
         throw new HttpError(405, 'UNIMPLEMENTED', `${path} takes POST only`, { allow: 'POST' })
+      }
+
       const { clusterId } = options
       const incoming = createIncomingCall(request, response, { clusterId, method: path })
       await call(served, method, request, reply, incoming)
@@ -90,17 +95,19 @@ function readiness(reply: Reply, { checkReady }: HttpApiOptions): void {
 function checkOrigin({ headers }: WebRequest): void {
   const { origin } = headers
   const own = URL.parse(`https://${headers.host ?? headers[':authority']}`)?.origin
-  if (origin !== undefined && origin !== own)
+  if (origin !== undefined && origin !== own) {
     throw new HttpError(
       403,
       'PERMISSION_DENIED',
       `cross-origin requests from ${origin} are not allowed`,
     )
+  }
 }
 
 function methodAt(path: string, methods: Served['methods']): ServedMethod {
   const found = path.startsWith(PREFIX) ? methods.get(path) : undefined
   if (found) return found
+
   const known = [...methods.keys()].filter((one) => one.startsWith(PREFIX))
   const near = path.length > LONGEST_PATH ? '' : suggestion(path, known)
   throw new HttpError(404, 'NOT_FOUND', `there is nothing at this path${near}`)
@@ -128,23 +135,29 @@ async function call(
   // The message is read where the caller is known, and where what goes wrong is logged.
   if (unary) {
     incoming.onGone(() => reply.isOver() || reply.refuse(callEndedError(incoming)))
+
     const answer = async (_: undefined, context: Parameters<typeof unary>[1]) => {
       const response = (await unary(await read(context), context)).answer
       return writeMessage(method, reduced ? reduced.complete(response) : response)
     }
+
     const before = process.threadCpuUsage()
     const json = await calls.answer(answer, undefined, incoming)
     return reply.json(200, json, { 'server-timing': `cpu;dur=${cpuMsSince(before)}` })
   }
+
   if (stream) {
     const lines = createJsonLinesWriter(reply, { keepalive: limits.keepalive, reports })
     incoming.onGone(() => reply.isOver() || lines.end(callEndedError(incoming)))
+
     const answers = async function* (_: undefined, context: Parameters<typeof stream>[1]) {
       const message = await read(context)
       lines.start()
       for await (const response of stream(message, context)) yield writeMessage(method, response)
     }
+
     return calls.stream(answers, undefined, incoming, lines)
   }
+
   throw new HttpError(501, 'UNIMPLEMENTED', `${method.path.slice(1)} is not served over HTTP`)
 }

@@ -26,15 +26,18 @@ export function createIncomingCall(
   const headers: IncomingHttpHeaders = { ...shown, ...request.headers }
   const timeoutMs = timeoutOf(headers['grpc-timeout']?.toString())
   const listeners = new Set<() => void>()
+
   const end = () => {
     for (const listener of listeners) listener()
   }
+
   // A timer may be early by a part of a millisecond.
   const timer = timeoutMs < LONGEST_TIMER_MS ? setTimeout(end, timeoutMs + 1) : undefined
   response.on('close', () => {
     clearTimeout(timer)
     end()
   })
+
   return {
     method,
     peer,
@@ -50,6 +53,7 @@ export function createIncomingCall(
 
 function timeoutOf(text: string | undefined): number {
   if (text === undefined) return Number.POSITIVE_INFINITY
+
   const timeoutMs = parseTimeout(text)
   if (timeoutMs !== undefined) return timeoutMs
   throw new KeelsonError(

@@ -25,12 +25,14 @@ export function send(address: string, path: string, question: TestRequest = {}) 
     headers: { 'content-type': 'application/json', ...(headers as IncomingHttpHeaders) },
     ...options,
   })
+
   sent.on('response', resolve).on('error', reject)
   sent.end(
     body === undefined || typeof body === 'string' || Buffer.isBuffer(body)
       ? body
       : JSON.stringify(body),
   )
+
   return { answer: promise, request: sent }
 }
 

@@ -41,13 +41,17 @@ export function forwardRequest(
     ca: authorityPem,
     headers: { ...Object.fromEntries(own), ...added, host, [FORWARDED]: '1' },
   })
+
   sent.on('response', (answer) => {
     const kept = Object.entries(answer.headers).filter(([name]) => !OF_CONNECTION.test(name))
     if (reply.isOver()) return void answer.destroy()
+
     response.writeHead(answer.statusCode ?? 502, Object.fromEntries(kept))
+
     // Whatever breaks ends both sides; who reads sees a body that is cut off.
     pipeline(answer, response, () => undefined)
   })
+
   let isConnected = false
   sent.on('socket', (socket) => {
     isConnected = sent.reusedSocket

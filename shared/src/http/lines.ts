@@ -27,23 +27,28 @@ export function createJsonLinesWriter(
 ): JsonLinesWriter {
   const { response } = reply
   let hasRoom = true
+
   const write = (line: string) => {
     reply.begin('application/x-ndjson')
     hasRoom = response.write(`${line}\n`)
     return hasRoom
   }
+
   let opening: NodeJS.Timeout | undefined
   const beat = setInterval(() => {
     if (hasRoom) write('')
   }, keepalive.idleMs)
+
   response.on('close', () => {
     clearTimeout(opening)
     clearInterval(beat)
   })
+
   return {
     start() {
-      if (!reply.isOver())
+      if (!reply.isOver()) {
         opening = setTimeout(() => reply.begin('application/x-ndjson'), LET_IN_MS)
+      }
     },
     write: (json) => write(`{"result":${json}}`),
     async drained(signal) {
@@ -53,6 +58,7 @@ export function createJsonLinesWriter(
     end(error) {
       if (error && !response.headersSent) return reply.refuse(error)
       if (error) write(JSON.stringify({ error: statusJson(error, reports) }))
+
       reply.begin('application/x-ndjson')
       response.end()
     },

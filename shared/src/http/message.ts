@@ -36,29 +36,35 @@ async function readBody(request: WebRequest, limitBytes: number): Promise<Buffer
   const sizeBytes = Number(headers['content-length'])
   if (sizeBytes === 0) return Buffer.alloc(0)
   if (sizeBytes > limitBytes) throw tooLarge(limitBytes)
+
   const encoding = headers['content-encoding'] ?? 'identity'
-  if (encoding !== 'identity')
+  if (encoding !== 'identity') {
     throw new HttpError(
       415,
       'INVALID_ARGUMENT',
       `content encoding ${encoding} is not supported; send the body uncompressed`,
     )
+  }
+
   const type = headers['content-type'] ?? 'application/json'
   if (!JSON_TYPE.test(type)) {
     const wanted = 'send JSON in UTF-8 with the header Content-Type: application/json'
     throw new HttpError(415, 'INVALID_ARGUMENT', `the body is ${type}; ${wanted}`)
   }
+
   const chunks: Buffer[] = []
   let readBytes = 0
   try {
     for await (const chunk of request.body) {
       readBytes += chunk.length
       if (readBytes > limitBytes) break
+
       chunks.push(chunk)
     }
   } catch (cause) {
     throw new KeelsonError('CANCELLED', 'the request was interrupted', { cause })
   }
+
   if (readBytes > limitBytes) throw tooLarge(limitBytes)
   return Buffer.concat(chunks)
 }

@@ -30,19 +30,24 @@ export function createReply(response: WebResponse, reports: ReportCodec | undefi
   response.on('close', () => {
     isClosed = true
   })
+
   // The handler learns of a broken connection when the call ends.
   response.on('error', () => undefined)
+
   const send = (status: number, type: string, body: string, headers = {}) => {
     if (isClosed || response.headersSent) return
+
     const length = { 'content-length': Buffer.byteLength(body) }
     response.writeHead(status, { ...PROTECTION, 'content-type': type, ...length, ...headers })
     response.end(body)
   }
+
   const reply: Reply = {
     response,
     isOver: () => isClosed || response.writableEnded,
     begin(type) {
       if (isClosed || response.headersSent) return
+
       response.writeHead(200, { ...PROTECTION, 'content-type': type })
     },
     json: (status, text, headers) => send(status, 'application/json', `${text}\n`, headers),
@@ -52,5 +57,6 @@ export function createReply(response: WebResponse, reports: ReportCodec | undefi
       reply.json(status, JSON.stringify(statusJson(error, reports)), headers)
     },
   }
+
   return reply
 }

@@ -15,16 +15,19 @@ it('gives the files of a directory to browsers, and nothing else', async () => {
   mkdirSync(join(directory.path, HASH))
   writeFileSync(join(directory.path, 'index.html'), '<title>Keelson</title>')
   writeFileSync(join(directory.path, HASH, 'main.js'), 'let a = 1\n'.repeat(100))
+
   const pages = await loadStaticFiles(directory.path)
   await using server = createServer(({ headers, method = '', url = '' }, response) => {
     if (!pages({ headers, method, url }, response)) response.writeHead(404).end()
   })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+
   const { port } = server.address() as AddressInfo
   const ask = (path: string, headers = {}) =>
     new Promise<IncomingMessage>((resolve, reject) =>
       get({ host: '127.0.0.1', port, path, headers, agent: false }, resolve).on('error', reject),
     )
+
   const page = await ask('/?from=mail')
   expect(page.headers).toMatchObject({
     'cache-control': 'no-cache',
@@ -32,12 +35,15 @@ it('gives the files of a directory to browsers, and nothing else', async () => {
     'content-type': 'text/html; charset=utf-8',
   })
   expect(await text(page)).toBe('<title>Keelson</title>')
+
   const script = await ask(`/${HASH}/main.js`, { 'accept-encoding': 'br, gzip' })
   expect(script.headers['cache-control']).toContain('immutable')
   expect(Number(script.headers['content-length'])).toBeLessThan(100)
   expect(await text(script.pipe(createGunzip()))).toHaveLength(1_000)
-  for (const path of ['/nothing', '/../pages.ts', `/${HASH}/`, '/index.html/'])
+
+  for (const path of ['/nothing', '/../pages.ts', `/${HASH}/`, '/index.html/']) {
     expect((await ask(path)).resume().statusCode, path).toBe(404)
+  }
 })
 
 it('has no page where none was made', async () => {

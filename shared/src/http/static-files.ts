@@ -29,6 +29,7 @@ const PROTECTION = {
   'referrer-policy': 'no-referrer',
   'x-content-type-options': 'nosniff',
 }
+
 /** A directory of this name has the hash of what is in it: it never changes. */
 const HASHED = /^\/[0-9a-f]{12}\//
 
@@ -48,13 +49,16 @@ export async function loadStaticFiles(directory: string): Promise<StaticFileHand
     const type = TYPES[extname(path)] ?? 'application/octet-stream'
     files.set(`/${relative(directory, path).split(sep).join('/')}`, { type, raw })
   }
+
   return ({ headers, method, url }, response) => {
     const path = url.replace(/[?#].*/s, '')
     const file = files.get(path === '/' ? '/index.html' : path)
     if (!file || (method !== 'GET' && method !== 'HEAD')) return false
+
     const isZipped = /\bgzip\b/.test(String(headers['accept-encoding']))
     // Compressed on first request, to keep startup fast.
     if (isZipped) file.zipped ??= gzipSync(file.raw, { level: 9 })
+
     const body = (isZipped && file.zipped) || file.raw
     response.writeHead(200, {
       ...PROTECTION,

@@ -46,8 +46,10 @@ const STATUS: Readonly<Record<Code, number>> = {
 /** The status line and headers of an error. */
 export function errorResponseHead(error: KeelsonError): Pick<HttpError, 'status' | 'headers'> {
   if (error instanceof HttpError) return error
+
   const headers: Record<string, string> =
     error.code === 'UNAUTHENTICATED' ? { 'www-authenticate': 'Bearer' } : {}
+
   return { status: STATUS[error.code], headers }
 }
 
@@ -63,6 +65,7 @@ export function statusJson(error: KeelsonError, reports: ReportCodec | undefined
     ...(lines.length > 0 && { lines }),
     ...(report && { report: anyJson(report) }),
   }
+
   const hasDetail = Object.keys(said).length > 0
   return { code, message, ...(hasDetail && { details: [{ '@type': DETAIL_TYPE, ...said }] }) }
 }

@@ -45,8 +45,10 @@ describe('createLogger', () => {
       import { createLogger } from ${JSON.stringify(new URL('./logger.ts', import.meta.url).href)}
       createLogger({ process: 'agent', pretty: ${pretty} }).fatal('going down')
       process.kill(process.pid, 'SIGKILL')`
+
     const run = () =>
       execFileSync(process.execPath, ['--input-type=module', '-e', script], { stdio: 'pipe' })
+
     expect(run).toThrow(/going down/)
   })
 })
@@ -57,6 +59,7 @@ describe('errors in the log', () => {
     cause: new KeelsonError('INTERNAL', 'writing the header failed', { cause: root }),
     details: ['needs 4096 bytes'],
   })
+
   const logged = {
     type: 'KeelsonError',
     code: 'RESOURCE_EXHAUSTED',
@@ -92,6 +95,7 @@ describe('secrets', () => {
           .child({ [name]: 'hunter2', child: { [name]: 'hunter2' } })
           .info({ [name]: 'hunter2', a: [{ b: { c: { [name]: ['hunter2'] } } }] }, 'x'),
       )
+
       expect(line).not.toContain('hunter2')
       expect(JSON.parse(line ?? '')).toMatchObject({ [name]: '[redacted]' })
     },
@@ -129,6 +133,7 @@ describe('values', () => {
         loop,
       }),
     )
+
     expect(written).toMatchObject({
       size: '1152921504606846976',
       raw: '[9 bytes]',

@@ -78,6 +78,7 @@ function wrap(log: PinoLogger): Logger {
     (level: Exclude<LogLevel, 'silent'>): LogMethod =>
     (fields: LogFields | string, message?: string) => {
       if (!log.isLevelEnabled(level)) return
+
       const entry = typeof fields === 'string' ? {} : fields
       const text = typeof fields === 'string' ? fields : message
       log[level](
@@ -85,6 +86,7 @@ function wrap(log: PinoLogger): Logger {
         redactForLog(text) as string | undefined,
       )
     }
+
   return {
     trace: method('trace'),
     debug: method('debug'),
@@ -98,6 +100,7 @@ function wrap(log: PinoLogger): Logger {
 
 function standardError(): (line: string) => void {
   const stream = destination({ dest: 2, sync: true })
+
   return (line) => {
     stream.write(line)
   }
@@ -108,6 +111,7 @@ function readable(colorize: boolean): (line: string) => string {
   const require = createRequire(import.meta.url)
   // The packaged agent omits pino-pretty; its log is read by programs.
   if (!canResolve(require, 'pino-pretty')) return (line) => line
+
   const pretty = require('pino-pretty') as { prettyFactory: typeof prettyFactory }
   const format = pretty.prettyFactory({
     colorize,
@@ -117,6 +121,7 @@ function readable(colorize: boolean): (line: string) => string {
     // Several processes of the project often share one terminal.
     messageFormat: (entry, messageKey) => `${entry.process}: ${entry[messageKey] ?? 'error'}`,
   })
+
   return (line) => format(line) ?? line
 }
 

@@ -9,6 +9,7 @@ const SECRET_NAME = /(token|secret|password|authorization|key|privateKeyPem)$/i
 /** A token of ours, or a private key in PEM and what follows it, whole or cut short. */
 const SECRET_TEXT =
   /\bk[ju]t\.[0-9a-f]+\.[0-9a-f.]+|-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(-----END|$)/g
+
 /** Deeper values are cut off; nothing worth a log line is deeper. */
 const DEPTH_LIMIT = 8
 const ITEMS_LIMIT = 100
@@ -23,11 +24,16 @@ export function redactForLog(value: unknown, depth = 0): unknown {
   if (ArrayBuffer.isView(value)) return `[${value.byteLength} bytes]`
   if (depth >= DEPTH_LIMIT) return '[deeper]'
   if (value instanceof Map || value instanceof Set) return redactForLog([...value], depth)
-  if (Array.isArray(value))
+
+  if (Array.isArray(value)) {
     return value.slice(0, ITEMS_LIMIT).map((item) => redactForLog(item, depth + 1))
+  }
+
   const result: Record<string, unknown> = {}
-  for (const [name, field] of Object.entries(value))
+  for (const [name, field] of Object.entries(value)) {
     result[name] = SECRET_NAME.test(name) ? CENSORED : redactForLog(field, depth + 1)
+  }
+
   return result
 }
 
@@ -51,8 +57,11 @@ function asData(error: Error): Record<string, unknown> {
  */
 function unexpectedStack(error: Error): string | undefined {
   if (error instanceof KeelsonError && CODES[error.code] !== CODES.INTERNAL) return undefined
+
   let innermost = error
-  for (let depth = 0; innermost.cause instanceof Error && depth < 16; depth++)
+  for (let depth = 0; innermost.cause instanceof Error && depth < 16; depth++) {
     innermost = innermost.cause
+  }
+
   return innermost.stack
 }

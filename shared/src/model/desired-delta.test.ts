@@ -25,6 +25,7 @@ const pools = some('p', (name) =>
     intent,
   }),
 )
+
 const replicas = some('v', (name) =>
   fc.record<DesiredReplica>({
     // A volume that is emptied comes back under another uid and the same name.
@@ -38,6 +39,7 @@ const replicas = some('v', (name) =>
     provisioned: fc.boolean(),
   }),
 )
+
 const snapshots = some('s', (name) =>
   fc.record<DesiredSnapshot>({
     uid: fc.constant(`uid-${name}`),
@@ -48,6 +50,7 @@ const snapshots = some('s', (name) =>
     provisioned: fc.boolean(),
   }),
 )
+
 const items = some('s', (name) =>
   fc.record<DesiredItem>({
     kind: fc.constant('image'),
@@ -57,9 +60,11 @@ const items = some('s', (name) =>
     spec: fc.record({ ports: fc.constantFrom(['a'], ['a', 'b']) }),
   }),
 )
+
 const holds = fc.option(
   fc.constant([{ uid: 'm', volumeUids: ['uid-v0'], leaseMs: 1, intent: 'Present' as const }]),
 )
+
 const history = fc
   .array(fc.record({ pools, replicas, snapshots, items, holds }), { minLength: 2, maxLength: 6 })
   .map((steps) =>
@@ -108,9 +113,11 @@ describe('a delta', () => {
       replicas: [],
       snapshots: [],
     })
+
     const delta = deltaBetween(document(4), document(5))
     const refusal = (held: string) =>
       `received a delta for desired-state generation 4, but this session has ${held}`
+
     expect(() => withDelta(undefined, delta)).toThrow(refusal('none'))
     expect(() => withDelta(document(3), delta)).toThrow(refusal('3'))
     expect(() => withDelta(document(5), delta)).toThrow(refusal('5'))

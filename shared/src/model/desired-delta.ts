@@ -15,6 +15,7 @@ export function deltaBetween(base: DesiredState, next: DesiredState): DesiredDel
     ...removedUids(base.snapshots, next.snapshots, uidOfItem),
     ...removedUids(base.items ?? [], next.items ?? [], uidOfItem),
   ])
+
   // Objects can share a UID, as an image does with the snapshot that it was copied from. The
   // receiver drops everything with an unnamed or changed UID, so what remains is sent again.
   const changed = <T>(before: readonly T[], now: readonly T[], uidOf: (item: T) => string): T[] => {
@@ -23,6 +24,7 @@ export function deltaBetween(base: DesiredState, next: DesiredState): DesiredDel
       unnamed.has(uid) || !sameData(known.get(uid), group) ? group : [],
     )
   }
+
   const pools = changed(base.pools, next.pools, uidOfItem)
   const replicas = changed(base.replicas, next.replicas, uidOfReplica)
   const snapshots = changed(base.snapshots, next.snapshots, uidOfItem)
@@ -49,13 +51,16 @@ function removedUids<T>(
  */
 export function withDelta(base: DesiredState | undefined, delta: DesiredDelta): DesiredState {
   const { baseGeneration, next, unnamed } = delta
-  if (base?.generation !== baseGeneration)
+  if (base?.generation !== baseGeneration) {
     throw new KeelsonError(
       'OUT_OF_RANGE',
       `received a delta for desired-state generation ${baseGeneration}, but this session has ` +
         `${base?.generation ?? 'none'}`,
     )
+  }
+
   const gone = new Set(unnamed)
+
   const merged = <T>(
     before: readonly T[],
     news: readonly T[],
@@ -63,17 +68,21 @@ export function withDelta(base: DesiredState | undefined, delta: DesiredDelta): 
     nameOf: (item: T) => string,
   ): readonly T[] => {
     if (news.length === 0 && gone.size === 0) return before
+
     const replaced = new Set([...gone, ...news.map(uidOf)])
     const kept = before.filter((item) => !replaced.has(uidOf(item)))
+
     // The desired state is sorted by name.
     return [...kept, ...news].sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))
   }
+
   const whole = {
     ...next,
     pools: merged(base.pools, next.pools, uidOfItem, ({ name }) => name),
     replicas: merged(base.replicas, next.replicas, uidOfReplica, ({ volume }) => volume),
     snapshots: merged(base.snapshots, next.snapshots, uidOfItem, ({ name }) => name),
   }
+
   const kindAndUid = ({ kind, uid }: DesiredItem) => `${kind}/${uid}`
   return withItems(whole, merged(base.items ?? [], next.items ?? [], uidOfItem, kindAndUid))
 }

@@ -15,12 +15,15 @@ const FACTORS_MS: Readonly<Record<string, number>> = {
  */
 export function parseDuration(text: string): number {
   if (/^\d+(\.\d+)?$/.test(text)) return Number(text) * 1_000
+
   const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d)/gy)]
-  if (parts.length === 0 || parts.map(([part]) => part).join('') !== text)
+  if (parts.length === 0 || parts.map(([part]) => part).join('') !== text) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `"${text}" is not a duration; write 30s, 5m, 1h30m or 7d`,
     )
+  }
+
   return parts.reduce((sum, [, n, unit]) => sum + Number(n) * (FACTORS_MS[unit ?? ''] ?? 0), 0)
 }
 
@@ -30,7 +33,9 @@ export function formatDuration(durationMs: number): string {
   let text = ''
   for (const [unit, factorMs] of Object.entries(FACTORS_MS).reverse()) {
     if (restMs >= factorMs) text += `${Math.floor(restMs / factorMs)}${unit}`
+
     restMs %= factorMs
   }
+
   return text || '0s'
 }

@@ -11,6 +11,7 @@ describe('labels', () => {
     ['A_b.c-d', 'A_b.c-d'],
     ['k'.repeat(63), 'v'.repeat(63)],
   ]
+
   it.each(good)('%s=%s is one', (key, value) => {
     expect(checkLabels({ [key]: value })).toEqual({ [key]: value })
   })
@@ -31,6 +32,7 @@ describe('labels', () => {
     ['a', 'a\n'],
     ['__proto__', 'a'],
   ]
+
   it.each(bad)('%s=%s is none', (key, value) => {
     const labels = Object.fromEntries([[key, value]])
     expect(() => checkLabels(labels)).toThrow(invalid)
@@ -39,6 +41,7 @@ describe('labels', () => {
   it('are at most 64', () => {
     const many = (count: number) =>
       Object.fromEntries(Array.from({ length: count }, (_, index) => [`k${index}`, 'v']))
+
     expect(() => checkLabels(many(64))).not.toThrow()
     expect(() => checkLabels(many(65))).toThrow('65 labels, at most 64 are allowed')
   })
@@ -72,6 +75,7 @@ describe('a selector', () => {
     ['rack in (a,b),ssd,!zone', true],
     ['toString', false],
   ]
+
   it.each(selects)('"%s": %s', (text, selected) => {
     expect(parseSelector(text)(labels)).toBe(selected)
   })
@@ -90,6 +94,7 @@ describe('a selector', () => {
     '-a',
     'rack=ä',
   ]
+
   it.each(bad)('"%s" is refused', (text) => {
     expect(() => parseSelector(text)).toThrow(invalid)
   })

@@ -9,26 +9,33 @@ export function checkLabels(
   labels: Readonly<Record<string, string>>,
 ): Readonly<Record<string, string>> {
   const entries = Object.entries(labels)
-  if (entries.length > 64)
+  if (entries.length > 64) {
     throw new KeelsonError('INVALID_ARGUMENT', `${entries.length} labels, at most 64 are allowed`)
+  }
+
   for (const [key, value] of entries) {
     checkLabelKey(key)
     checkLabelValue(key, value)
   }
+
   return labels
 }
 
 /** Checks the value of a key; raises INVALID_ARGUMENT. */
 export function checkLabelValue(key: string, value: string): string {
-  if (!VALUE.test(value))
+  if (!VALUE.test(value)) {
     throw new KeelsonError('INVALID_ARGUMENT', `value "${value}" of label ${key} is not valid`)
+  }
+
   return value
 }
 
 /** Checks one key; raises INVALID_ARGUMENT. */
 export function checkLabelKey(key: string): string {
-  if (key.length > 317 || !KEY.test(key))
+  if (key.length > 317 || !KEY.test(key)) {
     throw new KeelsonError('INVALID_ARGUMENT', `label key "${key.slice(0, 80)}" is not valid`)
+  }
+
   return key
 }
 
@@ -49,11 +56,13 @@ const LONGEST_SELECTOR = 4096
 
 /** At the commas outside parentheses. */
 function splitTerms(text: string): string[] {
-  if (text.length > LONGEST_SELECTOR)
+  if (text.length > LONGEST_SELECTOR) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `label selector has ${text.length} characters, at most ${LONGEST_SELECTOR} are allowed`,
     )
+  }
+
   const terms: string[] = []
   let begin = 0
   let inside = false
@@ -61,17 +70,21 @@ function splitTerms(text: string): string[] {
     if (text[i] === '(') inside = true
     if (text[i] === ')') inside = false
     if (i < text.length && (text[i] !== ',' || inside)) continue
+
     terms.push(text.slice(begin, i).trim())
     begin = i + 1
   }
+
   return terms.filter((term) => term !== '')
 }
 
 function parseTerm(term: string): Selector {
   const set = /^(\S+)\s+(in|notin)\s+\(([^)]*)\)$/.exec(term)
   if (set) return hasValue(term, set[1] ?? '', (set[3] ?? '').split(','), set[2] === 'in')
+
   const compare = /^([^!=\s]+)\s*(==|=|!=)\s*(\S*)$/.exec(term)
   if (compare) return hasValue(term, compare[1] ?? '', [compare[3] ?? ''], compare[2] !== '!=')
+
   const negated = term.startsWith('!')
   const key = checkTerm(KEY, negated ? term.slice(1).trim() : term, term)
   return (labels) => Object.hasOwn(labels, key) !== negated
@@ -85,7 +98,9 @@ function hasValue(term: string, name: string, texts: readonly string[], wanted: 
 }
 
 function checkTerm(syntax: RegExp, text: string, term: string): string {
-  if (!syntax.test(text))
+  if (!syntax.test(text)) {
     throw new KeelsonError('INVALID_ARGUMENT', `"${term}" is not a label selector term`)
+  }
+
   return text
 }

@@ -18,8 +18,10 @@ export function setCondition(
     before?.status === next.status &&
     before.reason === next.reason &&
     before.message === next.message
-  )
+  ) {
     return conditions
+  }
+
   const lastTransitionAt = before?.status === next.status ? before.lastTransitionAt : now
   const others = conditions.filter((condition) => condition.type !== next.type)
   return [...others, { ...next, lastTransitionAt }]

@@ -33,6 +33,7 @@ describe('the phase of a volume', () => {
     [['Deleting'], 'Pending'],
     [[], 'Failed'],
   ]
+
   const copies = (phases: readonly ReplicaPhase[]) =>
     phases.map((phase) => ({ role: 'Diskful', phase }) as Replica)
 
@@ -52,6 +53,7 @@ describe('the phase of a volume', () => {
     [['Failed', 'Unknown'], 'Ready', 'Failed'],
     [['Failed', 'Failed'], 'Pending', 'Failed'],
   ]
+
   it.each(votes)('with replicas %s and a tie-breaker %s is %s', (phases, tiebreaker, phase) => {
     const witness = { role: 'TieBreaker', phase: tiebreaker } as Replica
     expect(volumePhase(false, [...copies(phases), witness])).toBe(phase)
@@ -63,6 +65,7 @@ describe('the phase of a volume', () => {
     ['finds out what differs', [{ connection: 'Connected', replication: 'WFBitMapT' }], 'Degraded'],
     ['knows of no connection yet', [], 'Degraded'],
   ]
+
   it.each(connections)('whose second replica %s', (_, peers, phase) => {
     const [first, second] = copies(['Ready', 'Ready'])
     const replication = { peers: peers.map((peer) => ({ ...peer, node: 'n1' })) }
@@ -70,6 +73,7 @@ describe('the phase of a volume', () => {
       { ...first, node: 'n1' },
       { ...second, node: 'n2', replication },
     ] as Replica[]
+
     expect(volumePhase(false, replicas)).toBe(phase)
   })
 })
@@ -81,6 +85,7 @@ describe('the phase of a snapshot', () => {
     [['Pending', 'Failed'], 'Failed'],
     [['Ready', 'Failed'], 'Failed'],
   ]
+
   it.each(cases)('with replicas %s is %s', (phases, phase) => {
     const replicas = phases.map((one) => ({ phase: one }) as SnapshotReplica)
     const snapshot = { meta: {}, status: { replicas } } as unknown as Snapshot
@@ -99,11 +104,13 @@ describe('an operation', () => {
     progressPercent: 40,
     message: 'growing',
   }
+
   it('ends once, with its progress as it was unless it succeeded', () => {
     const failed = finishOperation(operation, 'Failed', 'no space', 9)
     expect(failed).toMatchObject({ phase: 'Failed', message: 'no space', finishedAt: 9 })
     expect(failed.progressPercent).toBe(40)
     expect(finishOperation(operation, 'Succeeded', 'done', 9).progressPercent).toBe(100)
+
     for (const phase of ['Succeeded', 'Failed', 'Cancelled'] as const) {
       const ended = finishOperation(operation, phase, '', 9)
       expect(() => finishOperation(ended, 'Failed', '', 10)).toThrow(AssertionError)

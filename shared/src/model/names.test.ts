@@ -18,6 +18,7 @@ describe('a name', () => {
     ['a\n', 'is not a DNS label'],
     ['a'.repeat(64), 'has 64 characters, at most 63 are allowed'],
   ]
+
   it.each(bad)('"%s" is none', (name, message) => {
     expect(() => checkName('volume', name)).toThrow(
       expect.objectContaining({ code: 'INVALID_ARGUMENT' }),

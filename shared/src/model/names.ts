@@ -10,16 +10,21 @@ const DNS_LABEL = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/
 export function checkName(kind: string, name: string, maxLength = 63): string {
   const shown = name.length > 80 ? `${name.slice(0, 80)}…` : name
   if (name === '') throw new KeelsonError('INVALID_ARGUMENT', `${kind} name is empty`)
-  if (name.length > maxLength)
+
+  if (name.length > maxLength) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${kind} name "${shown}" has ${name.length} characters, at most ${maxLength} are allowed`,
     )
-  if (!DNS_LABEL.test(name))
+  }
+
+  if (!DNS_LABEL.test(name)) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${kind} name "${shown}" is not a DNS label (a-z, 0-9 and '-', no '-' at either end)`,
     )
+  }
+
   return name
 }
 
@@ -34,11 +39,13 @@ const RESERVED_FOR_DRBD = /^(all|global|minor-\d+)$/
  * INVALID_ARGUMENT.
  */
 export function checkNewVolumeName(name: string): void {
-  if (isStorageName(name))
+  if (isStorageName(name)) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `the name "${name}" is reserved for migrated volumes`,
     )
+  }
+
   if (!RESERVED_FOR_DRBD.test(name)) return
   throw new KeelsonError('INVALID_ARGUMENT', `the volume name "${name}" is reserved`, {
     details: ['the DRBD tools reserve "all", "global" and "minor-<number>"'],
@@ -65,5 +72,6 @@ export function nodeNameOf(hostName: string): string {
     .toLowerCase()
     .replaceAll(/[^a-z0-9-]/g, '-')
     .slice(0, 63)
+
   return label.replaceAll(/^-+|-+$/g, '')
 }

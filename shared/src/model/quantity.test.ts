@@ -21,6 +21,7 @@ describe('reading a size', () => {
     [' 10 GiB ', 10 * 2 ** 30],
     ['9007199254740991', Number.MAX_SAFE_INTEGER],
   ]
+
   it.each(sizes)('"%s" is %d', (text, sizeBytes) => {
     expect(parseSize(text)).toBe(sizeBytes)
   })
@@ -48,6 +49,7 @@ describe('reading a size', () => {
     ['constructor', 'is not a size'],
     ['1constructor', 'is not a size'],
   ]
+
   it.each(bad)('"%s" is refused', (text, message) => {
     expect(() => parseSize(text)).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }))
     expect(() => parseSize(text)).toThrow(message)
@@ -69,6 +71,7 @@ describe('showing a size', () => {
     [-(2 ** 30), '-1 GiB'],
     [10 * 2 ** 30 + 1, '10.0 GiB'],
   ]
+
   it.each(sizes)('%d is "%s"', (sizeBytes, text) => {
     expect(formatSize(sizeBytes)).toBe(text)
   })
@@ -79,9 +82,11 @@ describe('showing a size', () => {
         const text = formatSize(sizeBytes)
         expect(text).toMatch(/^\d{1,4}(\.\d)? ([KMGTP]i)?B$/)
         expect(text).not.toMatch(/^1024/)
+
         const [, value, unit] = /^(\S+) (\S+)$/.exec(text)!
         const shown =
           Number(value) * 1024 ** ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'].indexOf(unit!)
+
         expect(Math.abs(shown - sizeBytes)).toBeLessThanOrEqual(sizeBytes / 20)
       }),
     )
@@ -96,6 +101,7 @@ describe('aligning', () => {
     [4097, 4096, 8192],
     [2 ** 50 - 1, 4096, 2 ** 50],
   ]
+
   it.each(cases)('%d to %d is %d', (value, alignment, aligned) => {
     expect(alignUp(value, alignment)).toBe(aligned)
   })

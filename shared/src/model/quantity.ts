@@ -36,17 +36,24 @@ export function parseSize(text: string): number {
   const match = /^\s*(-?\d+(?:\.\d+)?)\s*([A-Za-z]*)\s*$/.exec(text)
   const unit = match?.[2] ?? ''
   const factor = Object.hasOwn(FACTORS, unit) ? FACTORS[unit] : undefined
-  if (!match || factor === undefined)
+  if (!match || factor === undefined) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `"${text}" is not a size; write 10GiB, 10G (10^9), 512MiB or plain bytes`,
     )
+  }
+
   const sizeBytes = Number(match[1]) * factor
   if (sizeBytes < 0) throw new KeelsonError('INVALID_ARGUMENT', `size "${text}" is negative`)
-  if (!Number.isInteger(sizeBytes))
+
+  if (!Number.isInteger(sizeBytes)) {
     throw new KeelsonError('INVALID_ARGUMENT', `size "${text}" is not a whole number of bytes`)
-  if (sizeBytes > Number.MAX_SAFE_INTEGER)
+  }
+
+  if (sizeBytes > Number.MAX_SAFE_INTEGER) {
     throw new KeelsonError('INVALID_ARGUMENT', `size "${text}" is larger than 8 PiB`)
+  }
+
   return sizeBytes
 }
 
@@ -56,11 +63,13 @@ const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB']
 export function formatSize(sizeBytes: number): string {
   let value = sizeBytes
   let unit = 0
+
   // What would be rounded to 1024.0 is one of the next unit.
   while (Math.abs(value) >= 1023.95 && unit < UNITS.length - 1) {
     value /= 1024
     unit++
   }
+
   const digits = unit === 0 || Number.isInteger(value) ? 0 : 1
   return `${value.toFixed(digits)} ${UNITS[unit]}`
 }

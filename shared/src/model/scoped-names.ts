@@ -25,6 +25,7 @@ export function qualifiedName(tenant: string | undefined, name: string): string 
 /** Checks "web", "shop/web" or "/web" and returns it. Raises INVALID_ARGUMENT. */
 export function checkScopedName(kind: string, name: string): string {
   if (scopeOf(name) !== '') checkName('tenant', scopeOf(name))
+
   checkName(kind, localName(name))
   return name
 }
@@ -42,8 +43,10 @@ export function matchesName(filter: string, id: string, tenant: string | undefin
 export function flatName(id: string): string {
   const tenant = scopeOf(id)
   if (tenant === '') return id
+
   const flat = `${tenant}--${localName(id)}`
   if (flat.length <= MAX_LENGTH && !tenant.includes('--')) return flat
+
   const suffix = `--${fnv1a(id)}`
   return flat.slice(0, MAX_LENGTH - suffix.length) + suffix
 }
@@ -51,7 +54,9 @@ export function flatName(id: string): string {
 /** Not collision-resistant: the coordinator refuses an object whose flat name is in use. */
 function fnv1a(text: string): string {
   let hash = 0xcbf29ce484222325n
-  for (const char of text)
+  for (const char of text) {
     hash = BigInt.asUintN(64, (hash ^ BigInt(char.charCodeAt(0))) * 0x100000001b3n)
+  }
+
   return hash.toString(16).padStart(16, '0')
 }

@@ -31,6 +31,7 @@ export function parseSizeInput(text: string, kind: SizeKind): number {
       `${number} has no unit, so it would be bytes; did you mean ${likely}?`,
     )
   }
+
   return parseSize(text)
 }
 

@@ -53,6 +53,7 @@ it('selects the valid Present items of a kind', () => {
     { ...item, uid: 'invalid', spec: {} },
     { ...item, uid: 'newer', kind: 'container' },
   ])
+
   expect([...specs.keys()]).toEqual(['valid'])
 })
 

@@ -28,6 +28,7 @@ export function decodeItem<K extends ItemKind, Part extends PartName>(
   const schema: v.GenericSchema = schemas[part] ?? NO_FIELDS
   const result = v.safeParse(schema, value, CONFIG)
   if (result.success) return result.output as ItemPart<K, Part>
+
   const subject = part === 'spec' ? schemas.noun : `${schemas.noun} ${part}`
   throw new KeelsonError('INVALID_ARGUMENT', `${subject} refused: ${describe(result.issues[0])}`)
 }
@@ -68,19 +69,23 @@ export function presentSpecs<K extends ItemKind>(
   const specs = new Map<string, ItemSpec<K>>()
   for (const item of items) {
     if (item.kind !== kind || item.intent !== 'Present') continue
+
     const result = v.safeParse(schemas.spec, item.spec, CONFIG)
     if (result.success) specs.set(item.uid, result.output as ItemSpec<K>)
   }
+
   return specs
 }
 
 function describe({ input, message, path }: v.GenericIssue): string {
   if (path === undefined) return message
+
   const field = path
     .map(({ key }) => (typeof key === 'number' ? `[${key}]` : `.${key}`))
     .join('')
     .slice(1)
   if (input === undefined) return `${field} is missing`
+
   // An object can contain cloud-init data, which must stay out of logs and events.
   if (typeof input === 'object' || path.at(-1)?.origin === 'key') return `${field} ${message}`
   return `${field} ${JSON.stringify(input).slice(0, MAX_VALUE_LENGTH)} ${message}`

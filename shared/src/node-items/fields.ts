@@ -53,7 +53,6 @@ export const cidr = text('CIDR', (value) => {
 /** Such as "02:00:00:00:00:01". */
 export const macAddress = text('MAC address', /^([\da-f]{2}:){5}[\da-f]{2}$/i)
 
-/** The name of a node. */
 export const nodeName = text('node name', /^[a-z\d][a-z\d.-]{0,252}$/)
 
 /** A DNS name. */

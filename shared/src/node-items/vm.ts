@@ -202,6 +202,7 @@ export const VM_HARDWARE_VERSION = 2
 export function addressBitsFor(memoryBytes: number): number | undefined {
   const withDevicesBytes = memoryBytes + 64 * 2 ** 30
   if (withDevicesBytes <= 2 ** 40) return undefined
+
   // With an AMD CPU, QEMU moves the memory above a reserved range that ends at 1 TiB.
   return Math.ceil(Math.log2(2 ** 40 + withDevicesBytes))
 }

@@ -55,6 +55,7 @@ describe('authority', () => {
     expect(certificate.subject).toBe('CN=rack 1.a_b')
     expect(certificate.publicKey.asymmetricKeyDetails).toEqual({ namedCurve: 'prime256v1' })
     expect(certificate.verify(certificate.publicKey)).toBe(true)
+
     const loaded = await loadAuthority(pair, options)
     expect(loaded.certificatePem).toBe(pair.certificatePem)
     expect(loaded.fingerprint).toBe(authorityFingerprint(pair.certificatePem))
@@ -72,14 +73,17 @@ describe('authority', () => {
     const two = await createAuthority({ name: 'keelson', ...options })
     const mixed = { certificatePem: one.certificatePem, privateKeyPem: two.privateKeyPem }
     await expect(loadAuthority(mixed, options)).rejects.toMatchObject({ code: 'DATA_LOSS' })
+
     const cut = { ...one, certificatePem: one.certificatePem.slice(0, 200) }
     await expect(loadAuthority(cut, options)).rejects.toMatchObject({ code: 'DATA_LOSS' })
+
     const leaf = await issueServerCertificate(await loadAuthority(one, options), {
       commonName: 'x',
       dnsNames: ['x'],
       ipAddresses: [],
       validForMs: DAY_MS,
     })
+
     await expect(loadAuthority(leaf, options)).rejects.toMatchObject({ code: 'DATA_LOSS' })
   })
 
@@ -91,6 +95,7 @@ describe('authority', () => {
       ipAddresses: ['127.0.0.1', '::1'],
       validForMs: DAY_MS,
     })
+
     const leaf = new X509Certificate(pair.certificatePem)
     expect(leaf.subjectAltName).toBe(
       'DNS:coordinator-1, DNS:localhost, IP Address:127.0.0.1, IP Address:0:0:0:0:0:0:0:1',
@@ -116,10 +121,12 @@ describe('authority', () => {
     const zeros = { ...seededRng(1), hex: (count: number) => '00'.repeat(count) }
     const unlucky = await loadAuthority(pair, { clock: options.clock, rng: zeros })
     expect(new X509Certificate(await agentCertificate(unlucky)).serialNumber).toMatch(/^40{31}$/)
+
     const ca = await loadAuthority(pair, options)
     const serials = [await agentCertificate(ca), await agentCertificate(ca)].map(
       (pem) => new X509Certificate(pem).serialNumber,
     )
+
     expect(new Set(serials).size).toBe(2)
   })
 })
@@ -148,6 +155,7 @@ describe('agent certificates', () => {
       nodeName: 'n2',
       clusterId: 'c1',
     })
+
     expect(new X509Certificate(pem).subject).toBe('CN=n2')
     expect(identityOf(der(pem), 'c1', options.clock)).toEqual({ kind: 'node', node: 'n2' })
   })
@@ -156,9 +164,11 @@ describe('agent certificates', () => {
   function strangersKey(): string {
     const spki = ({ privateKeyPem }: { privateKeyPem: string }) =>
       createPublicKey(privateKeyPem).export({ type: 'spki', format: 'der' })
+
     const mine = createSigningRequest('n1')
     const bytes = Buffer.from(mine.csrPem.replace(/-----.*-----/g, ''), 'base64')
     bytes.set(spki(createSigningRequest('n1')), bytes.indexOf(spki(mine)))
+
     const label = 'CERTIFICATE REQUEST-----'
     return `-----BEGIN ${label}\n${bytes.toString('base64')}\n-----END ${label}\n`
   }
@@ -170,6 +180,7 @@ describe('agent certificates', () => {
       modulusLength: 2048,
       publicExponent: new Uint8Array([1, 0, 1]),
     }
+
     const keys = await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify'])
     const signingAlgorithm = algorithm
     const csr = await Pkcs10CertificateRequestGenerator.create({ keys, signingAlgorithm })
@@ -223,6 +234,7 @@ describe('identityOf', () => {
     const certificate = der(await agentCertificate(await authority()))
     const joined = (createdAt: number) => () =>
       identityOf(certificate, 'c1', options.clock, () => ({ uid: 'u1', createdAt }))
+
     expect(joined(START)).not.toThrow()
     expect(joined(START + 2_000)).toThrow(/earlier node called n1/)
   })
@@ -233,6 +245,7 @@ describe('identityOf', () => {
     const certificate = der(await signAgentCertificate(await authority(), csrPem, request))
     const ask = (uid: string, createdAt: number) => () =>
       identityOf(certificate, 'c1', options.clock, () => ({ uid, createdAt }))
+
     expect(ask('u1', START + 3_600_000)).not.toThrow()
     expect(ask('u2', START - 3_600_000)).toThrow(
       expect.objectContaining({ code: 'PERMISSION_DENIED' }),
@@ -272,6 +285,7 @@ describe('identityOf', () => {
       false,
       ['sign', 'verify'],
     )
+
     const pem = await ca.sign({
       commonName: 'n1',
       publicKey,
@@ -279,6 +293,7 @@ describe('identityOf', () => {
       names,
       validForMs: DAY_MS,
     })
+
     expect(() => identityOf(der(pem), 'c1', options.clock)).toThrow(/refused: it names/)
   })
 
@@ -290,6 +305,7 @@ describe('identityOf', () => {
       ipAddresses: [],
       validForMs: DAY_MS,
     })
+
     const { publicKey } = new X509Certificate(pair.certificatePem)
     const server = await ca.sign({
       commonName: 'n1',
@@ -298,13 +314,16 @@ describe('identityOf', () => {
       names: [{ type: 'url', value: NODE_URI }],
       validForMs: DAY_MS,
     })
+
     expect(() => identityOf(der(server), 'c1', options.clock)).toThrow(
       /not valid for client authentication/,
     )
-    for (const bytes of [der(pair.certificatePem), der(ca.certificatePem), Buffer.from('x')])
+
+    for (const bytes of [der(pair.certificatePem), der(ca.certificatePem), Buffer.from('x')]) {
       expect(() => identityOf(bytes, 'c1', options.clock)).toThrow(
         expect.objectContaining({ code: 'UNAUTHENTICATED' }),
       )
+    }
   })
 })
 

@@ -83,6 +83,7 @@ export async function createAuthority(
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
     ],
   })
+
   return { certificatePem: toPem(certificate), privateKeyPem: await exportKey(keys.privateKey) }
 }
 
@@ -121,6 +122,7 @@ export async function loadAuthority(
           await x509.AuthorityKeyIdentifierExtension.create(issuer),
         ],
       })
+
       return toPem(certificate)
     },
   }
@@ -153,6 +155,7 @@ export async function issueServerCertificate(
     ],
     validForMs: request.validForMs,
   })
+
   return {
     certificatePem: leaf + authority.certificatePem,
     privateKeyPem: await exportKey(keys.privateKey),
@@ -173,6 +176,7 @@ export async function issueCoordinatorClient(
     names: [{ type: 'url', value: coordinatorUri(clusterId) }],
     validForMs,
   })
+
   return { certificatePem, privateKeyPem: await exportKey(keys.privateKey) }
 }
 
@@ -214,13 +218,17 @@ export async function verifiedRequestKey(csrPem: string): Promise<Uint8Array<Arr
   const x509 = await library()
   const problem = (why: string, cause?: unknown) =>
     new KeelsonError('INVALID_ARGUMENT', `certificate signing request refused: ${why}`, { cause })
-  if (csrPem.length > REQUEST_LIMIT_BYTES)
+  if (csrPem.length > REQUEST_LIMIT_BYTES) {
     throw problem(`${csrPem.length} bytes, more than ${REQUEST_LIMIT_BYTES}`)
+  }
+
   try {
     const csr = new x509.Pkcs10CertificateRequest(csrPem)
     const { name, namedCurve } = csr.publicKey.algorithm as webcrypto.EcKeyAlgorithm
-    if (name !== ALGORITHM.name || namedCurve !== ALGORITHM.namedCurve)
+    if (name !== ALGORITHM.name || namedCurve !== ALGORITHM.namedCurve) {
       throw problem(`its key is ${namedCurve ?? name}, not P-256`)
+    }
+
     if (!(await csr.verify())) throw problem('it is not signed with its own key')
     return new Uint8Array(csr.publicKey.rawData)
   } catch (error) {
@@ -234,8 +242,11 @@ async function readPair({ certificatePem, privateKeyPem }: KeyPairPem) {
     const certificate = new X509Certificate(certificatePem)
     const privateKey = createPrivateKey(privateKeyPem)
     if (!certificate.ca) throw new Error('the certificate is not an authority')
-    if (!certificate.checkPrivateKey(privateKey))
+
+    if (!certificate.checkPrivateKey(privateKey)) {
       throw new Error('the private key is not the certificate’s')
+    }
+
     const pkcs8 = new Uint8Array(privateKey.export({ type: 'pkcs8', format: 'der' }))
     return {
       issuer: new x509.X509Certificate(certificatePem),
@@ -258,11 +269,13 @@ function period(clock: Clock, validForMs: number, latest = Number.POSITIVE_INFIN
 
 /** A subject of one common name, without the characters that mean something inside such names. */
 function commonName(name: string): { CN: string[] }[] {
-  if (!/^[\w][\w .-]{0,63}$/.test(name))
+  if (!/^[\w][\w .-]{0,63}$/.test(name)) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${JSON.stringify(name)} is not a valid certificate name (letters, digits, ' ', '.', '_', '-')`,
     )
+  }
+
   return [{ CN: [name] }]
 }
 

@@ -23,26 +23,32 @@ export interface KeyPairPem {
 
 /** The only name in the certificate with which a coordinator calls others. INVALID_ARGUMENT. */
 export function coordinatorUri(clusterId: string): string {
-  if (!CLUSTER_ID.test(clusterId))
+  if (!CLUSTER_ID.test(clusterId)) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${JSON.stringify(clusterId)} is not a valid cluster ID`,
     )
+  }
+
   return `keelson://${clusterId}/coordinator`
 }
 
 /** The only name that counts in an agent's certificate: its URI. Raises INVALID_ARGUMENT. */
 export function nodeUri(clusterId: string, node: string): string {
-  if (!CLUSTER_ID.test(clusterId))
+  if (!CLUSTER_ID.test(clusterId)) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${JSON.stringify(clusterId)} is not a valid cluster ID`,
     )
-  if (!NODE_NAME.test(node))
+  }
+
+  if (!NODE_NAME.test(node)) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${JSON.stringify(node)} is not a valid node name (a-z, 0-9, '-' and '.', at most 63 characters)`,
     )
+  }
+
   return `keelson://${clusterId}/node/${node}`
 }
 
@@ -63,16 +69,20 @@ export function identityOf(
   const names = certificate.subjectAltName ?? ''
   const node = names.slice(names.lastIndexOf('/') + 1)
   // The CA writes exactly one name. Comparing the whole text rules out a second.
-  if (!NODE_NAME.test(node) || names !== `URI:${nodeUri(clusterId, node)}`)
+  if (!NODE_NAME.test(node) || names !== `URI:${nodeUri(clusterId, node)}`) {
     throw refused(`it names ${names || 'nobody'}, not a node of cluster ${clusterId}`)
+  }
+
   const notBefore = checkClient(certificate, clock)
   const record = recordOf(node)
-  if (record && !isOf(record, certificate.subject, notBefore))
+  if (record && !isOf(record, certificate.subject, notBefore)) {
     throw new KeelsonError(
       'PERMISSION_DENIED',
       `client certificate refused: it was issued to an earlier node called ${node}`,
       { details: ['to use this server as that node, join it again with a new token'] },
     )
+  }
+
   const generation = Number(/^generationQualifier=(\d+)$/m.exec(certificate.subject)?.[1] ?? 0)
   if (generation < (record?.certificateGeneration ?? 0)) throw certificateRevoked(node)
   return { kind: 'node', node }
@@ -89,14 +99,17 @@ export function isCoordinatorCertificate(
 ): boolean {
   const certificate = parseOnce(certificateDer)
   if (certificate.subjectAltName !== `URI:${coordinatorUri(clusterId)}`) return false
+
   checkClient(certificate, clock)
   return true
 }
 
 /** When a certificate begins that a client may show now; UNAUTHENTICATED for others. */
 function checkClient(certificate: X509Certificate, clock: Pick<Clock, 'now'>): number {
-  if (certificate.ca || !(certificate.keyUsage ?? []).includes(CLIENT_AUTH))
+  if (certificate.ca || !(certificate.keyUsage ?? []).includes(CLIENT_AUTH)) {
     throw refused('it is not valid for client authentication')
+  }
+
   const { notBefore, notAfter } = validityOf(certificate)
   const now = clock.now()
   if (now < notBefore) throw refused(`it is not valid before ${new Date(notBefore).toISOString()}`)
@@ -128,6 +141,7 @@ export function validityOf(certificate: string | X509Certificate): {
 } {
   const { validFromDate, validToDate } =
     typeof certificate === 'string' ? parse(certificate) : certificate
+
   return { notBefore: validFromDate.getTime(), notAfter: validToDate.getTime() }
 }
 
@@ -153,8 +167,10 @@ let last: { readonly der: Uint8Array; readonly certificate: X509Certificate } | 
 
 /** A caller's certificate is asked several things in a row, and takes 0.2 ms to read. */
 function parseOnce(der: Uint8Array): X509Certificate {
-  if (!last || Buffer.compare(last.der, der) !== 0)
+  if (!last || Buffer.compare(last.der, der) !== 0) {
     last = { der: Uint8Array.from(der), certificate: parse(der) }
+  }
+
   return last.certificate
 }
 

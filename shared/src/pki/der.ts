@@ -4,7 +4,6 @@
  */
 import { type KeyObject, sign } from 'node:crypto'
 
-/** ASN.1 tags. */
 export const ASN1_TAG = {
   boolean: 0x01,
   integer: 0x02,
@@ -57,6 +56,7 @@ export function der(tag: number, ...contents: readonly Uint8Array[]): Buffer {
       : body.length < 0x100
         ? [0x81, body.length]
         : [0x82, body.length >> 8, body.length & 0xff]
+
   return Buffer.concat([Buffer.from([tag, ...length]), body])
 }
 

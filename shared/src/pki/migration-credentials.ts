@@ -20,6 +20,7 @@ const VALIDITY = der(
   der(ASN1_TAG.utcTime, Buffer.from('700102000000Z')),
   der(ASN1_TAG.generalizedTime, Buffer.from('99991231235959Z')),
 )
+
 const VERSION_3 = der(ASN1_TAG.explicit0, der(ASN1_TAG.integer, Buffer.of(2)))
 const TRUE = der(ASN1_TAG.boolean, Buffer.of(0xff))
 /** 2.5.29.19 */
@@ -45,6 +46,7 @@ export function createMigrationCredentials(): Record<'server' | 'client', Migrat
       key.export({ type: 'spki', format: 'der' }),
       der(ASN1_TAG.explicit3, der(ASN1_TAG.sequence, ...extensions)),
     )
+
     return encodePem('CERTIFICATE', signDer(body, authority.privateKey))
   }
 
@@ -63,6 +65,7 @@ export function createMigrationCredentials(): Record<'server' | 'client', Migrat
     SUBJECT_ALT_NAME,
     der(ASN1_TAG.dnsName, Buffer.from(MIGRATION_SERVER_NAME)),
   )
+
   return { server: issue('target', name), client: issue('source') }
 }
 

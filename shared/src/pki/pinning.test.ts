@@ -46,6 +46,7 @@ async function coordinator(
     ipAddresses: [],
     validForMs: 3_600_000,
   })
+
   const leaf = forge(pair.certificatePem.slice(0, -signer.certificatePem.length))
   return listen(createTlsServer({ cert: leaf + presented, key: pair.privateKeyPem }))
 }
@@ -97,11 +98,12 @@ describe('fetchPinnedAuthority', () => {
     const ours = await authority()
     const forgedLeaf = await coordinator(ours, ours.certificatePem, withForgedSignature)
     const forgedAuthority = await coordinator(ours, withForgedSignature(ours.certificatePem))
-    for (const address of [forgedLeaf, forgedAuthority])
+    for (const address of [forgedLeaf, forgedAuthority]) {
       await expect(fetchPinnedAuthority(address, ours.fingerprint)).rejects.toMatchObject({
         code: 'UNAUTHENTICATED',
         message: expect.stringMatching(/presents the pinned CA, but .* not signed by it$/),
       })
+    }
   })
 
   it('says UNAVAILABLE when nobody listens, hangs up, or never answers', async () => {
@@ -110,12 +112,15 @@ describe('fetchPinnedAuthority', () => {
     refused.close()
     await once(refused, 'close')
     servers.length = 0
+
     const hangsUp = await listen(createTcpServer((socket) => socket.destroy()))
-    for (const address of [refusedAddress, hangsUp])
+    for (const address of [refusedAddress, hangsUp]) {
       await expect(fetchPinnedAuthority(address, '00')).rejects.toMatchObject({
         code: 'UNAVAILABLE',
         message: `cannot reach coordinator at ${address}`,
       })
+    }
+
     const silent = await listen(createTcpServer((socket) => socket.resume()))
     await expect(fetchPinnedAuthority(silent, '00', { timeoutMs: 50 })).rejects.toMatchObject({
       code: 'UNAVAILABLE',

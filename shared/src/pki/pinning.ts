@@ -38,17 +38,21 @@ export async function fetchPinnedAuthority(
   const leaf = chain[0]
   const authority = chain.find((certificate) => certificate.ca)
   const presents = authority ? `CA sha256:${authorityFingerprint(authority)}` : 'no CA'
-  if (!leaf || !authority || authorityFingerprint(authority) !== fingerprint)
+  if (!leaf || !authority || authorityFingerprint(authority) !== fingerprint) {
     throw new KeelsonError(
       'UNAUTHENTICATED',
       `coordinator at ${address} presents ${presents} ` +
         `but the join token pins sha256:${fingerprint}`,
     )
-  if (!authority.verify(authority.publicKey) || !leaf.verify(authority.publicKey))
+  }
+
+  if (!authority.verify(authority.publicKey) || !leaf.verify(authority.publicKey)) {
     throw new KeelsonError(
       'UNAUTHENTICATED',
       `coordinator at ${address} presents the pinned CA, but its certificates are not signed by it`,
     )
+  }
+
   return authority.toString()
 }
 
@@ -66,22 +70,28 @@ function presentedChain(address: string, options: PinningOptions): Promise<X509C
       rejectUnauthorized: false, // See the head of this file.
       ...(isIP(host) ? {} : { servername: host }),
     })
+
     const finish = (act: () => void) => {
       signal.removeEventListener('abort', onAbort)
       socket.destroy()
       act()
     }
+
     const unreachable = (cause: unknown) =>
       new KeelsonError('UNAVAILABLE', `cannot reach coordinator at ${address}`, { cause })
+
     const onAbort = () =>
       finish(() => {
         if (!timeout.aborted) return reject(new KeelsonError('CANCELLED', 'joining was cancelled'))
+
         reject(unreachable(new Error(`no TLS handshake within ${timeoutMs} ms`)))
       })
+
     socket.once('secureConnect', () => {
       const chain = readChain(socket)
       finish(() => resolve(chain))
     })
+
     // Stays for the socket's lifetime, so that an error after `destroy` is ignored.
     socket.on('error', (cause) => finish(() => reject(unreachable(cause))))
     socket.once('close', () => finish(() => reject(unreachable(new Error('connection closed')))))
@@ -93,11 +103,13 @@ function presentedChain(address: string, options: PinningOptions): Promise<X509C
 function readChain(socket: TLSSocket): X509Certificate[] {
   const chain: X509Certificate[] = []
   let at: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true)
+
   // The last certificate of a complete chain is its own issuer.
   while (at?.raw && chain.length < 8 && !chain.some((seen) => seen.raw.equals(at!.raw))) {
     chain.push(new X509Certificate(at.raw))
     at = at.issuerCertificate
   }
+
   return chain
 }
 
@@ -105,10 +117,12 @@ function splitAddress(address: string): { host: string; port: number } {
   const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(address)
   const host = match?.[1] ?? match?.[2]
   const port = Number(match?.[3])
-  if (!host || !(port > 0 && port < 65_536))
+  if (!host || !(port > 0 && port < 65_536)) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${JSON.stringify(address)} is not a valid address (host:port)`,
     )
+  }
+
   return { host, port }
 }

@@ -30,9 +30,14 @@ export function verifyRenewal(
   } catch {
     throw refused('the certificate cannot be read')
   }
-  if (!findIssuer(certificate, authorities))
+
+  if (!findIssuer(certificate, authorities)) {
     throw refused("the certificate is from a retired CA, or another cluster's")
-  if (!verify('sha256', Buffer.from(csrPem), certificate.publicKey, signature))
+  }
+
+  if (!verify('sha256', Buffer.from(csrPem), certificate.publicKey, signature)) {
     throw refused("the request is not signed with the certificate's key")
+  }
+
   return certificate
 }

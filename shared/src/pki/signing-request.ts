@@ -28,6 +28,7 @@ export function createSigningRequest(nodeName: string): SigningRequest {
     // No attributes.
     der(ASN1_TAG.explicit0),
   )
+
   return {
     csrPem: encodePem('CERTIFICATE REQUEST', signDer(info, privateKey)),
     privateKeyPem: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),

@@ -44,7 +44,6 @@ export function createJoinToken(rng: Rng, fingerprint: string): IssuedToken {
   return { id: token.id, text: formatJoinToken(token), secretHash: hashSecret(token.secret) }
 }
 
-/** Makes a user token. */
 export function createUserToken(rng: Rng): IssuedToken {
   const token = { id: rng.hex(ID_BYTES), secret: rng.hex(SECRET_BYTES) }
   return { id: token.id, text: formatUserToken(token), secretHash: hashSecret(token.secret) }
@@ -63,22 +62,26 @@ export function formatUserToken(token: UserToken): string {
 /** Reads a join token. Raises INVALID_ARGUMENT, which never quotes the text: it may be a secret. */
 export function parseJoinToken(text: string): JoinToken {
   const [, id, secret, fingerprint] = JOIN_TOKEN.exec(text.trim()) ?? []
-  if (id === undefined || secret === undefined || fingerprint === undefined)
+  if (id === undefined || secret === undefined || fingerprint === undefined) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `not a join token (expected kjt.<id>.<secret>.<fingerprint>, got ${text.length} characters)`,
     )
+  }
+
   return { id, secret, fingerprint }
 }
 
 /** Reads a user token. Raises INVALID_ARGUMENT, which never quotes the text. */
 export function parseUserToken(text: string): UserToken {
   const [, id, secret] = USER_TOKEN.exec(text.trim()) ?? []
-  if (id === undefined || secret === undefined)
+  if (id === undefined || secret === undefined) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `not a user token (expected kut.<id>.<secret>, got ${text.length} characters)`,
     )
+  }
+
   return { id, secret }
 }
 

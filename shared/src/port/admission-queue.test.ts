@@ -7,15 +7,18 @@ function slowWork() {
   let now = 0
   const turns = createAdmissionQueue(() => now)
   const done: string[] = []
+
   async function work(how: keyof AdmissionQueue, name: string): Promise<void> {
     await turns[how]()
     done.push(name)
     for (let step = 0; step < 10; step++) await undefined
     now += 8
   }
+
   const ask = (how: keyof AdmissionQueue, names: string) => {
     for (const name of names) void work(how, name)
   }
+
   const nextRound = () => nextLoop().then(() => done.splice(0).join(''))
   return { ask, nextRound }
 }

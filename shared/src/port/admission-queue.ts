@@ -29,14 +29,17 @@ export function createAdmissionQueue(now = () => performance.now()): AdmissionQu
 
   async function serve(): Promise<void> {
     const endsAt = now() + ROUND_MS
-    for (const queue of [inside, outside])
+    for (const queue of [inside, outside]) {
       for (const begin of queue) {
         queue.delete(begin)
         begin()
+
         // Comes when no promise has anything left to do.
         await new Promise((resolve) => queueMicrotask(() => nextTick(resolve)))
         if (now() >= endsAt) break
       }
+    }
+
     isDue = false
     if (inside.size + outside.size > 0) ask()
   }
@@ -46,5 +49,6 @@ export function createAdmissionQueue(now = () => performance.now()): AdmissionQu
       queue.add(begin)
       if (!isDue) ask()
     })
+
   return { next: waitIn(inside), last: waitIn(outside) }
 }

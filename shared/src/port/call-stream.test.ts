@@ -7,21 +7,25 @@ import type { ClientFrame, ServerFrame } from './frames.ts'
 function open() {
   const [lanes, sent]: [PortCallStreams, ServerFrame[]] = [new Map(), []]
   const lane = openPortCallStream(7, lanes, (note) => sent.push(note))
+
   const hear = (...notes: ClientFrame[]) => {
     for (const note of notes) lanes.get(7)?.(note)
   }
+
   return { hear, lane, lanes, sent }
 }
 
 it('asks for nothing before somebody reads, and for more only as it is taken', async () => {
   const { hear, lane, sent } = open()
   expect(sent).toEqual([])
+
   const gate = Promise.withResolvers<void>()
   const taken: string[] = []
   const reading = lane.each(async (bytes) => {
     taken.push(String(bytes))
     await gate.promise
   })
+
   const texts = Array.from({ length: FLOW_WINDOW.in }, (_, number) => String(number))
   hear(...texts.map((one): ClientFrame => ['data', 7, one]), ['end', 7])
   expect([taken, sent]).toEqual([['0'], [['room', 7, FLOW_WINDOW.in]]])
@@ -49,6 +53,7 @@ it.each(['the client', 'the server'])('never passes half for all when %s ends', 
   hear(['data', 7, '{"name":'])
   if (who === 'the client') hear(['gone', 7])
   else lane.end()
+
   await expect(reading).rejects.toThrow('over before its end')
   expect(lanes.size).toBe(0)
 })
@@ -57,6 +62,7 @@ it('is full until the port has sent some, and says nothing after its end', () =>
   const { hear, lane, sent } = open()
   const hadRoom = Array.from({ length: FLOW_WINDOW.out }, () => lane.write(Buffer.from([0, 255])))
   expect(hadRoom.indexOf(false)).toBe(FLOW_WINDOW.out - 1)
+
   let drains = 0
   lane.on('drain', () => drains++)
   hear(['room', 7, FLOW_WINDOW_STEP], ['room', 7, FLOW_WINDOW_STEP])

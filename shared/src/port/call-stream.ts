@@ -60,12 +60,15 @@ export function openPortCallStream(
   function say(note: ServerFrame): void {
     if (!isOver) send(note)
   }
+
   function finish(last?: ServerFrame): void {
     if (last) say(last)
+
     isOver = true
     lanes.delete(id)
     wake?.()
   }
+
   function hear(note: ClientFrame): void {
     switch (note[0]) {
       case 'data':
@@ -77,6 +80,7 @@ export function openPortCallStream(
       case 'room':
         room += note[2]
         if (!lane.writableNeedDrain || room <= 0) return
+
         lane.writableNeedDrain = false
         return void lane.emit('drain')
       case 'gone':
@@ -84,24 +88,33 @@ export function openPortCallStream(
         return void lane.emit('gone')
     }
   }
+
   /** The next message; null when none will come, undefined when none has come yet. */
   function next(): Buffer | null | undefined {
     if (isOver) return null
+
     const bytes = waiting.shift()
     if (bytes === undefined) return hasEnded ? null : undefined
     if (++taken % FLOW_WINDOW_STEP === 0) say(['room', id, FLOW_WINDOW_STEP])
     return unpackBytes(bytes)
   }
+
   async function* incoming(): AsyncGenerator<Buffer, void, undefined> {
     say(['room', id, FLOW_WINDOW.in])
-    for (let bytes = next(); bytes !== null; bytes = next())
+
+    for (let bytes = next(); bytes !== null; bytes = next()) {
       if (bytes) yield bytes
       else await new Promise<void>((resolve) => (wake = resolve))
-    if (!hasEnded || waiting.length > 0)
+    }
+
+    if (!hasEnded || waiting.length > 0) {
       throw new Error('the call was over before its end was read')
+    }
   }
+
   function each(take: (bytes: Buffer) => Promise<void>): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
+
     async function takeAll(): Promise<void> {
       wake = undefined
       let bytes = next()
@@ -109,6 +122,7 @@ export function openPortCallStream(
       if (bytes === null) resolve()
       else wake = goOn
     }
+
     const goOn = (): void => void takeAll().catch(reject)
     say(['room', id, FLOW_WINDOW.in])
     goOn()
@@ -131,6 +145,7 @@ export function openPortCallStream(
     each,
     pass: (listener: (note: ClientFrame) => void) => passOn(id, lanes, send, listener),
   })
+
   lanes.set(id, hear)
   return lane
 }
@@ -144,12 +159,16 @@ function passOn(
   listener: (note: ClientFrame) => void,
 ): ReturnType<PortCallStream['pass']> {
   if (!lanes.has(id)) return undefined
+
   lanes.set(id, (note) => {
     if (note[0] === 'gone') lanes.delete(id)
+
     listener(note)
   })
+
   return (note) => {
     if (LAST_NOTES.has(note[0])) lanes.delete(id)
+
     send(note)
   }
 }

@@ -27,6 +27,7 @@ const AS_BYTES = {
   responseSerialize: same,
   responseDeserialize: same,
 }
+
 const CUT: Failure = {
   code: status.INTERNAL,
   details: 'the response was interrupted',
@@ -36,6 +37,7 @@ const CUT: Failure = {
 /** Has `server` pass the calls of a method to `relay`. */
 export function addMethod(server: Server, method: PortMethod, relay: Relay): void {
   const { isServed, name, path, requestStream, responseStream } = method
+
   function pass(call: Unary | Stream | Session, respond?: sendUnaryData<Buffer>): void {
     const client = respond ? unaryClient(call, respond) : streamClient(call as Stream | Session)
     const request = 'request' in call ? packBytes(call.request) : ''
@@ -44,6 +46,7 @@ export function addMethod(server: Server, method: PortMethod, relay: Relay): voi
     const events: EventEmitter = call
     events.on('cancelled', leave)
   }
+
   const definition = { path, requestStream, responseStream, ...AS_BYTES }
   server.addService({ [name]: definition }, isServed ? { [name]: pass } : {})
 }
@@ -78,6 +81,7 @@ function unaryClient(call: Pick<Unary, 'sendMetadata'>, respond: sendUnaryData<B
 function streamClient(call: Stream | Session): Client {
   const end = (failure?: Failure) =>
     void (failure ? call.emit('error', errorOf(failure)) : call.end())
+
   return {
     head: (_, headers) => call.sendMetadata(metadataOf(headers)),
     write: (bytes, sent) => void call.write(bytes, sent),

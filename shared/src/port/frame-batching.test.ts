@@ -7,10 +7,12 @@ afterEach(() => void vi.useRealTimers())
 function open() {
   const bundles: number[][] = []
   const send = createFrameSender<number>({ postMessage: (bundle) => void bundles.push(bundle) })
+
   const after = (ms: number) => {
     vi.advanceTimersByTime(ms)
     return bundles.splice(0)
   }
+
   return { after, send }
 }
 

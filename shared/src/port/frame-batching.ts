@@ -15,26 +15,32 @@ export function createFrameSender<Note>(line: {
 }): SendFrame<Note> {
   let bundle: Note[] = []
   let isDue = false
+
   /** Runs from when a note that could wait was sent. */
   let rest: NodeJS.Timeout | undefined
 
   function flush(): void {
     if (bundle.length > 0) line.postMessage(bundle)
+
     bundle = []
   }
+
   function flushNow(): void {
     isDue = false
     flush()
   }
+
   function endRest(): void {
     rest = bundle.length > 0 ? rest?.refresh() : undefined
     flush()
   }
+
   return (note, canWait = false) => {
     if (bundle.push(note) === BUNDLE) flush()
     if (canWait && rest) return
     if (canWait) rest = setTimeout(endRest, PATIENCE_MS)
     if (!isDue) setImmediate(flushNow)
+
     isDue = true
   }
 }

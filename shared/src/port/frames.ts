@@ -94,7 +94,6 @@ export type FrameFromPort =
   | ['refused', cause: unknown]
   | ['pulse', readUntilMs: number]
 
-/** To the port. */
 export type FrameToPort =
   | ServerFrame
   | ['listen', order: PortConfig]

@@ -12,6 +12,7 @@ it('begins few with one address, the next as one ends or hangs, and those of oth
   const begun: number[] = []
   const begin = (remoteAddress: string, remotePort: number) =>
     handshakes.begin({ remoteAddress, remotePort }).then(() => begun.push(remotePort))
+
   const after = (ms: number) => clock.advance(ms).then(() => begun.splice(0))
 
   for (let port = 0; port < MAX_HANDSHAKES_PER_ADDRESS + 3; port++) void begin('10.0.0.1', port)

@@ -34,6 +34,7 @@ export function createHandshakeLimiter(clock: Clock): HandshakeLimiter {
     const line = lines.get(remoteAddress)
     line?.going.get(remotePort)?.cancel()
     if (!line?.going.delete(remotePort)) return
+
     const [next] = line.waiting
     next?.()
     if (line.going.size === 0) lines.delete(remoteAddress)
@@ -45,14 +46,17 @@ export function createHandshakeLimiter(clock: Clock): HandshakeLimiter {
       new Promise((resolve) => {
         const line: Line = lines.get(remoteAddress) ?? { going: new Map(), waiting: new Set() }
         lines.set(remoteAddress, line)
+
         const go = () => {
           line.waiting.delete(go)
           const timer = clock.after(HANDSHAKE_SLOT_TIMEOUT_MS, () =>
             end({ remoteAddress, remotePort }),
           )
+
           line.going.set(remotePort, timer)
           resolve()
         }
+
         if (line.going.size < MAX_HANDSHAKES_PER_ADDRESS) go()
         else line.waiting.add(go)
       }),

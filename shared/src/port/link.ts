@@ -69,16 +69,20 @@ export async function openPort(
     await turns.next()
     for (const note of notes) hear(note)
   })
+
   const closed = once(line, 'close').then(async () => {
     await turns.next()
     for (const [id, tell] of lanes) tell(['gone', id])
   })
+
   const offers = { asksNames: Boolean(takers.certificateFor), hasWeb: Boolean(takers.request) }
   send(['listen', { ...order, ...offers }])
+
   const number = await listening.promise.catch((error) => {
     line.close()
     throw error
   })
+
   return {
     number,
     show: (pair, authorityPem) => send(['certificate', pair, authorityPem]),

@@ -17,7 +17,6 @@ import { createAdmissionQueue } from './admission-queue.ts'
 import type { PortConfig } from './frames.ts'
 import { createHandshakeLimiter } from './handshakes.ts'
 
-/** What a listener needs. */
 export interface ListenerOptions
   extends Pick<PortConfig, 'listen' | 'authorityPem' | 'pair' | 'idleMs'> {
   /** Another certificate for who asks for this name; undefined for the usual one. */
@@ -47,7 +46,6 @@ const BACKLOG = 65_535
 /** Who has said nothing for so long is given up, as is a handshake that takes as long. */
 const SILENT_MS = 120_000
 
-/** Makes a listener. */
 export function createListener(options: ListenerOptions): Listener {
   const { authorityPem, contextFor, idleMs, listen, pair, protocols } = options
   const listeners: ReturnType<typeof createTcpServer>[] = []
@@ -64,6 +62,7 @@ export function createListener(options: ListenerOptions): Listener {
       SNICallback: async (name: string, done: Done) => done(null, await contextFor(name)),
     }),
   })
+
   tls.on('tlsClientError', (_, connection) => connection.destroy())
   tls.on('secureConnection', async (connection) => {
     // Handlers learn of a broken connection through their calls.
@@ -94,6 +93,7 @@ export function createListener(options: ListenerOptions): Listener {
       socket.on('close', () => connections.delete(socket))
       socket.on('error', () => undefined)
       socket.setTimeout(SILENT_MS, () => socket.destroy())
+
       // Its turn begins with its first word, or the words of thousands would be taken at once.
       socket.once('readable', () => {
         socket.setTimeout(0)
@@ -101,12 +101,14 @@ export function createListener(options: ListenerOptions): Listener {
         else void shakeHands(socket)
       })
     })
+
     // Later errors are of one connection, such as one file too many: the others go on.
     listener.on('error', reject)
     listener.listen({ host, port, backlog: BACKLOG }, () => {
       listeners.push(listener)
       resolve((listener.address() as AddressInfo).port)
     })
+
     return promise
   }
 
@@ -116,14 +118,16 @@ export function createListener(options: ListenerOptions): Listener {
       let port = Number(asked)
       const problems: unknown[] = []
       try {
-        for (const address of await addressesOf(host))
+        for (const address of await addressesOf(host)) {
           port = await listenOn(address, port).catch((error) => {
             problems.push(error)
             return port
           })
+        }
       } catch (error) {
         problems.push(error)
       }
+
       if (listeners.length > 0) return port
       throw listenCause(problems[0])
     },
@@ -135,6 +139,7 @@ export function createListener(options: ListenerOptions): Listener {
       const force = setTimeout(() => {
         for (const connection of connections) connection.destroy()
       }, graceMs)
+
       const closed = listeners.map((one) => new Promise<unknown>((resolve) => one.close(resolve)))
       await Promise.all(closed)
       clearTimeout(force)

@@ -58,10 +58,12 @@ export function createRelay(send: SendFrame<FrameFromPort>): Relay {
   function giveRoom(id: number, call: Call, source: Readable, messages: number): void {
     call.room += messages
     if (call.read) return void source.resume()
+
     call.read = (bytes) => {
       send(['data', id, packBytes(bytes)], call.client.isSession)
       if (--call.room <= 0) source.pause()
     }
+
     source.on('data', call.read).on('end', () => send(['end', id]))
   }
 
@@ -70,6 +72,7 @@ export function createRelay(send: SendFrame<FrameFromPort>): Relay {
       const id = ++begun
       calls.set(id, { client, sentCount: 0, room: 0 })
       send(opening(id))
+
       return () => {
         if (calls.delete(id)) send(['gone', id])
       }
@@ -78,7 +81,9 @@ export function createRelay(send: SendFrame<FrameFromPort>): Relay {
       const id = note[1]
       const call = calls.get(id)
       if (!call) return
+
       const { client } = call
+
       switch (note[0]) {
         case 'head':
           return client.head(note[2], note[3])

@@ -16,6 +16,7 @@ import { createHttpServers, relayHttpRequest } from './web.ts'
 export function servePort(line: MessagePort, heard?: HeartbeatCounter): void {
   const send = createFrameSender<FrameFromPort>(line)
   const relay = createRelay(send)
+
   /** Handshakes waiting for the certificate to present. */
   const asking = new Map<number, (context: SecureContext | undefined) => void>()
   let asked = 0
@@ -32,6 +33,7 @@ export function servePort(line: MessagePort, heard?: HeartbeatCounter): void {
     for (const method of order.methods) addMethod(grpc, method, relay)
     const web =
       order.hasWeb && createHttpServers((...exchange) => relayHttpRequest(relay, ...exchange), grpc)
+
     // The listener has done the handshake already.
     const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure())
     const listener = createListener({
@@ -39,10 +41,12 @@ export function servePort(line: MessagePort, heard?: HeartbeatCounter): void {
       contextFor: order.asksNames ? contextFor : undefined,
       protocols: { h2: injector.injectConnection, ...(web && { 'http/1.1': web.accept }) },
     })
+
     open = {
       show: listener.show,
       async close(graceMs) {
         if (web) web.close()
+
         const force = setTimeout(() => grpc.forceShutdown(), graceMs)
         grpc.tryShutdown(() => clearTimeout(force))
         await listener.close(graceMs)
@@ -52,6 +56,7 @@ export function servePort(line: MessagePort, heard?: HeartbeatCounter): void {
       (port) => send(['listening', port]),
       (cause) => send(['refused', cause]),
     )
+
     if (heard) sendThreadHeartbeats(heard, (readUntilMs) => send(['pulse', readUntilMs]))
   }
 
@@ -66,6 +71,7 @@ export function servePort(line: MessagePort, heard?: HeartbeatCounter): void {
         asking.get(id)?.(
           pair && createSecureContext({ cert: pair.certificatePem, key: pair.privateKeyPem }),
         )
+
         return void asking.delete(id)
       }
       case 'close':

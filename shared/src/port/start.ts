@@ -29,6 +29,7 @@ export function startPortThread(log: Pick<Logger, 'debug'>): StartedPort {
     workerData: { line: port2, heard: pulse.heard },
     transferList: [port2],
   })
+
   worker.on('message', (transport: string) => log.debug({ transport }, 'grpc'))
   worker.unref()
   return { line: port1, pulse }

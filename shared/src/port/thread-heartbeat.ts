@@ -49,10 +49,12 @@ export function sendThreadHeartbeats(
   setInterval(() => {
     const readUntilMs = beatenAt
     beatenAt = nowMs()
+
     for (let count = Atomics.load(heard, 0); sent - count > MOST_UNHEARD; ) {
       Atomics.wait(heard, 0, count)
       count = Atomics.load(heard, 0)
     }
+
     sent++
     send(readUntilMs)
   }, PERIOD_MS).unref()

@@ -14,6 +14,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   u: 1e-3,
   n: 1e-6,
 }
+
 const NEW_STREAMS = 'http2.server.stream.created'
 
 /** Milliseconds of a value such as "5S" or "100m"; undefined if it is malformed. */

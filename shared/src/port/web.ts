@@ -35,8 +35,10 @@ export function createHttpServers(listener: WebListener, grpc: Server): HttpServ
       if (closing) http1.closeIdleConnections()
     })
   })
+
   // It never listens itself, and counts connections and their time only from this event on.
   http1.emit('listening')
+
   const http2 = createHttp2Server(listener as never)
   http2.on('request', (request, response) =>
     response.on('finish', () => request.complete || request.stream.close()),
@@ -63,6 +65,7 @@ export function relayHttpRequest(
   const client: Client = {
     head(status, told) {
       response.writeHead(status, told)
+
       // A body of unknown length may be long in coming.
       if (told['content-length'] === undefined) response.flushHeaders()
     },
@@ -72,8 +75,10 @@ export function relayHttpRequest(
     cut: () => void response.destroy(),
     source: request,
   }
+
   const head = { method, url, headers, peer, certificate }
   const leave = relay.begin(client, (id) => ['request', id, head])
+
   // A broken connection is known by the end of its requests.
   response.on('close', leave).on('error', () => undefined)
 }
@@ -88,8 +93,10 @@ function divert(
   take: (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void,
 ): void {
   const doorkeeper = grpc as unknown as Doorkeeper
+
   doorkeeper._verifyContentType = (stream, headers) => {
     if (headers['content-type']?.startsWith('application/grpc')) return true
+
     take(stream, headers)
     return false
   }

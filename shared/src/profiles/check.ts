@@ -46,11 +46,12 @@ export async function checkProfileFile(document: unknown, source: string): Promi
 /** Checking takes time, and every list of profiles has all of each. */
 function checkSize(value: unknown, subject: string): void {
   const bytes = Buffer.byteLength(JSON.stringify(value) ?? '')
-  if (bytes > LARGEST_PROFILE_BYTES)
+  if (bytes > LARGEST_PROFILE_BYTES) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${subject} has ${formatSize(bytes)}, but a hardware profile is limited to ${formatSize(LARGEST_PROFILE_BYTES)}`,
     )
+  }
 }
 
 /** What no schema says: labels are labels, and sizes can be read. */
@@ -64,6 +65,7 @@ function checkWords(spec: HardwareProfileSpec): HardwareProfileSpec {
     pools = {},
     reserve,
   } = spec
+
   for (const key of Object.keys(spec.switchLabels ?? {})) checkLabelKey(key)
   const made = [...Object.values(pools), ...Object.values(bridges)]
   for (const set of [labels, ...made.map((one) => one.labels ?? {})]) checkLabels(set)
@@ -71,8 +73,11 @@ function checkWords(spec: HardwareProfileSpec): HardwareProfileSpec {
   const facts = Object.entries({ ...match, ...expect }).flatMap(([path, wish]) =>
     findFact(path)?.kind === 'Bytes' ? [wish] : [],
   )
-  for (const wish of [...roles, ...facts])
+
+  for (const wish of [...roles, ...facts]) {
     if (wish) describeExpectation('Bytes', normalizeExpectation(wish))
+  }
+
   if (reserve) parseSize(reserve.memory)
   return spec
 }
@@ -81,6 +86,7 @@ function checkWords(spec: HardwareProfileSpec): HardwareProfileSpec {
 export function profileDocument({ labels, name, spec }: ProfileFile) {
   const labelled: { readonly labels?: ProfileFile['labels'] } =
     Object.keys(labels).length > 0 ? { labels } : {}
+
   return {
     apiVersion: API_VERSION,
     kind: 'HardwareProfile',
@@ -101,6 +107,7 @@ async function validate(document: unknown, complaint: string): Promise<void> {
   validator ??= createValidator()
   const { errors, valid } = (await validator).validate(document)
   if (valid) return
+
   const mistakes = errors.flatMap(describe)
   const details = mistakes.slice(0, MOST_MISTAKES)
   const others = mistakes.length - details.length
@@ -119,6 +126,7 @@ const ABOUT_PARTS: ReadonlySet<string> = new Set([
 
 function describe({ error, instanceLocation, keyword, keywordLocation }: OutputUnit): string[] {
   if (ABOUT_PARTS.has(keyword)) return []
+
   const path = instanceLocation.replace(/^#\/?/, '').split('/').join(' → ')
   const say = (problem: string) => [path === '' ? problem : `${path}: ${problem}`]
   if (keyword === 'additionalProperties') {
@@ -128,10 +136,12 @@ function describe({ error, instanceLocation, keyword, keywordLocation }: OutputU
       ? say(`"${key}" is not known${suggestion(key, Object.keys(properties))}`)
       : []
   }
+
   if (keyword === 'type') {
     const expected = error.slice(error.indexOf('Expected ')).match(/\b\w+(?=")/g) ?? []
     return say(`must be ${expected.map((type) => TYPES[type] ?? type).join(' or ')}`)
   }
+
   return say(
     error
       .replace(/^Instance does not have required property (".*")\.$/s, '$1 is missing')

@@ -57,10 +57,12 @@ export function findDeviations(
       const fact = findFact(path)
       const actual = fact && difference(fact, path, wish, spec, sections)
       if (!fact || actual === undefined) return []
+
       const { severity: asked = 'warn' } = wish
       const severity = actual === NOT_KNOWN && asked === 'block' ? 'warn' : asked
       return [{ fact: path, expected: describeExpectation(fact.kind, wish), actual, severity }]
     })
+
   return found.sort((a, b) => RANK[a.severity] - RANK[b.severity])
 }
 
@@ -74,17 +76,23 @@ function difference(
 ): string | undefined {
   if (fact.of === 'Host') {
     const value = valueAtPath(sections, path)
-    if (value !== undefined)
+    if (value !== undefined) {
       return meetsExpectation(fact.kind, wish, value) ? undefined : describeValue(fact.kind, value)
+    }
+
     const total = path === 'memory.installedBytes' && valueAtPath(sections, 'memory.totalBytes')
     if (typeof total !== 'number') return NOT_KNOWN
     if (meetsExpectation(fact.kind, wish, total, KERNEL_LACK_PERCENT)) return undefined
     return `${describeValue(fact.kind, total)} usable`
   }
+
   const devices = inRole(fact, spec, sections)
   if (!devices) return NOT_KNOWN
-  if (fact.field === 'count')
+
+  if (fact.field === 'count') {
     return meetsExpectation('Number', wish, devices.length) ? undefined : String(devices.length)
+  }
+
   return deviceDifference(fact, wish, devices)
 }
 
@@ -96,6 +104,7 @@ function inRole(
 ): readonly Device[] | undefined {
   const all = reportedDevices(sections, list)
   if (role === undefined) return all
+
   const kind = list as keyof typeof ROLE_FACTS
   return all?.filter((device) => hasRole(device, kind, spec[kind]?.[role] ?? {}))
 }
@@ -121,8 +130,10 @@ function deviceDifference(
 ): string | undefined {
   const known = devices.filter((device) => device[field] !== undefined)
   const wrong = known.filter((device) => !meetsExpectation(kind, wish, device[field]))
-  if (wrong.length > 0)
+  if (wrong.length > 0) {
     return wrong.map((one) => named(one, describeValue(kind, one[field]))).join(', ')
+  }
+
   const values = known.map((device) => describeValue(kind, device[field]))
   if (wish.same && new Set(values).size > 1) return formatValueCounts(values)
   return known.length < devices.length ? NOT_KNOWN : undefined

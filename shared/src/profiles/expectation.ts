@@ -37,7 +37,9 @@ export function meetsExpectation(
       (max === undefined || actual <= numberOf(max))
     )
   }
+
   if (kind === 'Boolean') return is === undefined || is === value
+
   const wanted = (Array.isArray(is) ? is : is === undefined ? [] : [is]) as readonly string[]
   if (kind === 'Words') return wanted.every((word) => (value as readonly string[]).includes(word))
   return (
@@ -58,12 +60,15 @@ export function matchesWildcard(pattern: string, text: string): boolean {
   const last = others.pop()
   if (last === undefined) return text === pattern
   if (!text.startsWith(first)) return false
+
   let at = first.length
   for (const part of others) {
     const found = text.indexOf(part, at)
     if (found < 0) return false
+
     at = found + part.length
   }
+
   return text.length - at >= last.length && text.endsWith(last)
 }
 
@@ -81,6 +86,7 @@ export function describeExpectation(kind: FactKind, wish: FactExpectation): stri
     const text = all.map((one) => describeValue(kind, one)).join(kind === 'Words' ? ', ' : ' or ')
     parts.push(tolerancePercent ? `${text} ± ${tolerancePercent} %` : text)
   }
+
   const [low, high] = [min, max].map((one) => one !== undefined && describeValue(kind, one))
   if (low && high) parts.push(low === high ? low : `${low} to ${high}`)
   else if (low) parts.push(`at least ${low}`)

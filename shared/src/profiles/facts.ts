@@ -90,12 +90,14 @@ export type Fact =
 export function findFact(path: string): Fact | undefined {
   const kind = own(NODE_FACTS, path)
   if (kind) return { of: 'Host', kind }
+
   const words = path.split('.')
   const field = words.at(-1)!
   const list = words.slice(0, 2).join('.')
   const device = words.length === 3 ? own(DEVICE_FACTS, list) : undefined
   const deviceKind = device && fieldKind(device, field)
   if (deviceKind) return { of: 'Devices', kind: deviceKind, list, field }
+
   const [devices = '', role = ''] = words
   const inRole = words.length === 3 ? own(ROLE_FACTS, devices) : undefined
   const roleKind = inRole && fieldKind(inRole, field)
@@ -132,6 +134,7 @@ export function reportedDevices(
 ): readonly Device[] | undefined {
   if (list === 'disks') return valueAtPath(sections, 'disks.disks') as readonly Device[] | undefined
   if (list !== 'links') return valueAtPath(sections, list) as readonly Device[] | undefined
+
   const links = valueAtPath(sections, 'nics.links') as readonly Device[] | undefined
   return links?.filter(({ kind }) => kind === 'PHYSICAL')
 }

@@ -120,11 +120,14 @@ describe('a host', () => {
       narrow: { extends: 'wide', match: { 'memory.dimms.count': 2 } },
       base: {},
     }
+
     const profiles = Object.keys(specs).map((name) =>
       resolveProfile(name, (one) => specs[one as keyof typeof specs]),
     )
+
     const names = (dimms: Partial<Dimm>[]) =>
       matchingProfiles(profiles, node({ dimms })).map(({ name }) => name)
+
     expect(names([{}, {}])).toEqual(['narrow'])
     expect(names([{}])).toEqual(['wide'])
     expect(names([])).toEqual([])
@@ -150,6 +153,7 @@ describe('a file', () => {
       disks: { data: { transprt: 'NVME' } },
       pools: { fast: { kind: 'LVM', disks: 'data', size: 1 } },
     }
+
     await expect(file(spec, { name: 'Bad', lables: {} })).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
       message: 'bad.yaml is not a hardware profile',
@@ -187,6 +191,7 @@ describe('a file', () => {
     await expect(file({ description: 'x'.repeat(1_001) })).rejects.toMatchObject({
       details: ['spec → description: String is too long (1001 > 1000).'],
     })
+
     const wrong = Object.fromEntries(Array.from({ length: 50 }, (_, n) => [`wrong-${n}`, 1]))
     const { details } = await file({ expect: wrong }).catch((error) => error)
     expect([details.length, details.at(-1)]).toEqual([21, '… and 30 more'])

@@ -24,19 +24,24 @@ export function resolveProfile(name: string, find: FindProfile): ResolvedProfile
   const lineage: string[] = []
   let spec: HardwareProfileSpec = {}
   for (let next: string | undefined = name; next !== undefined; ) {
-    if (lineage.includes(next))
+    if (lineage.includes(next)) {
       throw new KeelsonError('INVALID_ARGUMENT', `profile "${next}" extends itself`, {
         details: [[...lineage, next].join(' → ')],
       })
+    }
+
     const found = find(next)
-    if (!found)
+    if (!found) {
       throw new KeelsonError('NOT_FOUND', `hardware profile "${next}" does not exist`, {
         details: lineage.length > 0 ? [`"${lineage.at(-1)}" extends it`] : [],
       })
+    }
+
     lineage.push(next)
     spec = inherit(spec, found)
     next = found.extends
   }
+
   checkRoles(name, spec)
   return { name, lineage, spec }
 }
@@ -57,8 +62,10 @@ const INHERITED = [
 function inherit(own: HardwareProfileSpec, base: HardwareProfileSpec): HardwareProfileSpec {
   const { extends: _, ...others } = base
   const merged = { ...others, ...own }
-  for (const key of INHERITED)
+  for (const key of INHERITED) {
     if (own[key] && base[key]) Object.assign(merged, { [key]: { ...base[key], ...own[key] } })
+  }
+
   return merged
 }
 
@@ -70,10 +77,15 @@ function checkRoles(name: string, spec: HardwareProfileSpec): void {
     if (fact?.of !== 'Devices' || fact.role === undefined) return []
     return { at: path, list: fact.list as keyof typeof ROLE_FACTS, role: fact.role }
   })
-  for (const [pool, { disks }] of Object.entries(spec.pools ?? {}))
+
+  for (const [pool, { disks }] of Object.entries(spec.pools ?? {})) {
     asked.push({ at: `pools.${pool}`, list: 'disks', role: disks })
-  for (const [bridge, { links }] of Object.entries(spec.bridges ?? {}))
+  }
+
+  for (const [bridge, { links }] of Object.entries(spec.bridges ?? {})) {
     asked.push({ at: `bridges.${bridge}`, list: 'links', role: links })
+  }
+
   const missing = asked.filter(({ list, role }) => !Object.hasOwn(spec[list] ?? {}, role))
   if (missing.length === 0) return
   throw new KeelsonError(
@@ -103,6 +115,7 @@ export function findProfileDeviations(
   const kind: FactExpectations = Object.fromEntries(
     Object.entries(match).filter(([path]) => !alsoExpected(path)),
   )
+
   return findDeviations(profile.spec, { ...kind, ...expect }, sections)
 }
 
@@ -119,6 +132,7 @@ export function matchingProfiles(
       Object.keys(one.spec.match ?? {}).length > 0 &&
       profileMismatchReasons(one, sections).length === 0,
   )
+
   const bases = new Set(found.flatMap(({ lineage }) => lineage.slice(1)))
   return found.filter(({ name }) => !bases.has(name))
 }

@@ -46,6 +46,7 @@ const TOLERANCE = {
   maximum: 50,
   description: 'Allowed deviation from `is`, in percent.',
 }
+
 const SAME = { const: true, description: 'All devices must have the same value.' }
 const SEVERITY = {
   enum: ['info', 'warn', 'block'],
@@ -96,6 +97,7 @@ function roles(devices: RoleDevices, description: string): Schema {
     'All conditions must hold.',
     Object.fromEntries(fields.map(([field, kind]) => [field, wish(kind)])),
   )
+
   return {
     description,
     type: 'object',
@@ -110,12 +112,14 @@ function wishes(description: string, judged: boolean): Schema {
   const devices = Object.entries(DEVICE_FACTS).flatMap(([list, fields]) =>
     deviceWishes(fields, judged).map(([field, schema]) => [`${list}.${field}`, schema]),
   )
+
   const inRoles = Object.entries(ROLE_FACTS).flatMap(([list, fields]) =>
     deviceWishes(fields, judged).map(([field, schema]) => [
       `^${list}\\.${NAME}\\.${field}$`,
       schema,
     ]),
   )
+
   return {
     description,
     type: 'object',
@@ -132,6 +136,7 @@ function deviceWishes(
   const facts = Object.entries(fields).map(
     ([field, kind]) => [field, wish(kind, { judged, ofMany: true })] as const,
   )
+
   return [['count', wish('Number', { judged })], ...facts]
 }
 

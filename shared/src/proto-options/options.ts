@@ -58,13 +58,15 @@ export function missingLimits(files: readonly DescFile[]): string[] {
 
   for (const message of messages) {
     for (const field of message.fields) {
-      if (field.message && !field.message.typeName.startsWith('google.'))
+      if (field.message && !field.message.typeName.startsWith('google.')) {
         messages.add(field.message)
+      }
 
       const options = missingOptions(field)
       if (options.length > 0) missing.push(`${message.name}.${field.name}: ${options.join(', ')}`)
     }
   }
+
   return missing
 }
 

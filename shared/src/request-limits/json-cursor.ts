@@ -52,6 +52,7 @@ function stringEnd(text: string, start: number): number {
     if (code === QUOTE) return at + 1
     if (code === BACKSLASH) at++
   }
+
   return text.length
 }
 
@@ -60,5 +61,6 @@ function literalEnd(text: string, start: number): number {
     const code = text.charCodeAt(at)
     if (isSeparator(code) || isClosing(code)) return at
   }
+
   return text.length
 }

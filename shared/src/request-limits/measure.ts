@@ -26,6 +26,7 @@ export function measureRequest(type: DescMessage, encoded: Buffer | string): Ove
     else scanProtobuf(rulesOf(type), encoded, meter)
   } catch (error) {
     if (error !== SCAN_ABANDONED && !(error instanceof SyntaxError)) throw error
+
     meter.items = undefined
   }
 
@@ -44,5 +45,6 @@ export function withoutOversizedItems<T extends Buffer | string>(
     const list = kept.map(({ end, start }) => encoded.slice(start, end)).join(',')
     return `${encoded.slice(0, items[0]!.start)}${list}${encoded.slice(items.at(-1)!.end)}` as T
   }
+
   return Buffer.concat(kept.map(({ end, start }) => (encoded as Buffer).subarray(start, end))) as T
 }

@@ -70,6 +70,7 @@ export class Meter {
 
     // JSON can repeat the list, and only the last one is decoded.
     if (index !== this.items?.length) this.items = undefined
+
     this.items?.push({ start, end, problem: this.itemProblem })
     this.itemProblem = undefined
   }

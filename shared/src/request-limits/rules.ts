@@ -42,6 +42,7 @@ export function rulesOf(message: DescMessage): MessageRules {
   const byNumber: FieldRule[] = []
   const byName = new Map<string, FieldRule>()
   const rules = { byName, byNumber, fieldCount: message.fields.length }
+
   // A message may contain itself.
   compiled.set(message, rules)
 
@@ -50,6 +51,7 @@ export function rulesOf(message: DescMessage): MessageRules {
     byNumber[field.number] = rule
     byName.set(field.name, rule).set(field.jsonName, rule)
   }
+
   return rules
 }
 

@@ -29,6 +29,7 @@ function scanMessage(scan: Scan, rules: MessageRules): void {
   for (let count = 1; advance(scan); count++) {
     const start = scan.at
     skipToken(scan)
+
     const key = tokenFrom(scan, start)
     meter.check(FIELD_NAME, key.length)
     if (!advance(scan)) return
@@ -102,6 +103,7 @@ function scanToken(scan: Scan, { items, length, type }: FieldRule): void {
     for (const path of paths) meter.check(length, path.length)
   } else {
     checkToken(scan, length)
+
     if (meter.isAtName() && scan.at - start <= length.max) {
       meter.name = tokenFrom(scan, start)
     }
@@ -142,12 +144,14 @@ function skipStray(scan: Scan, depth: number): void {
 function checkToken(scan: Scan, limit: Limit): void {
   const start = scan.at
   skipToken(scan)
+
   // Quotes and escapes only add length, so most tokens need no decoding.
   if (scan.at - start > limit.max) scan.meter.check(limit, tokenFrom(scan, start).length)
 }
 
 function enter(scan: Scan, bracket: '[' | '{'): boolean {
   if (scan.text[scan.at] !== bracket) return false
+
   scan.at++
   return true
 }

@@ -33,6 +33,7 @@ export function scanProtobuf(rules: MessageRules, bytes: Buffer, meter: Meter): 
 function scanMessage(scan: Scan, rules: MessageRules, end: number): void {
   const { meter, reader } = scan
   meter.checkDepth(meter.path.length)
+
   // By field number, because the entries of a list need not be adjacent.
   const counts: number[] = []
 
@@ -46,6 +47,7 @@ function scanMessage(scan: Scan, rules: MessageRules, end: number): void {
     meter.countValue()
     if (rule) counts[number] = scanField(scan, rule, counts[number] ?? 0, start, valueEnd)
     else meter.countStray()
+
     reader.pos = valueEnd
   }
 }
@@ -58,6 +60,7 @@ function scanField(scan: Scan, rule: FieldRule, index: number, start: number, en
 
   if (rule.container === 'single') {
     if (index > 0) meter.countStray()
+
     scanValue(scan, rule, end)
   } else if (rule.container === 'map') {
     meter.check(rule.items, count)
@@ -65,6 +68,7 @@ function scanField(scan: Scan, rule: FieldRule, index: number, start: number, en
   } else {
     // Packed numbers take at least a byte each, and the API's enums exactly one.
     if (rule.type === 'scalar') count = index + Math.max(1, end - reader.pos)
+
     meter.check(rule.items, count)
 
     meter.path.push(index)
@@ -85,6 +89,7 @@ function scanValue(scan: Scan, rule: FieldRule, end: number): void {
     scanMessage(scan, message, end)
   } else if (type === 'string') {
     checkString(scan, length, end)
+
     if (meter.isAtName() && end - reader.pos <= length.max) {
       meter.name = bytes.toString('utf8', reader.pos, end)
     }
@@ -115,6 +120,7 @@ function scanBuiltin(scan: Scan, rule: FieldRule, type: Builtin, end: number, de
     if (content === 'key') checkString(scan, rule.keyLength, valueEnd)
     else if (content === 'text') checkString(scan, rule.length, valueEnd)
     else if (content) scanBuiltin(scan, rule, content, valueEnd, depth + Number(type.isList))
+
     reader.pos = valueEnd
   }
 }

@@ -6,6 +6,7 @@ const TARGET = {
   accessKeyId: 'secret-id',
   secretAccessKey: 'secret-key',
 }
+
 const REPOSITORY = { name: 'vm-1', password: 'secret-password' }
 
 it('passes secrets only in the environment', () => {
@@ -20,10 +21,11 @@ it('passes secrets only in the environment', () => {
 })
 
 it.each(['accessKeyId', 'secretAccessKey'])('builds no S3 command without %s', (field) => {
-  for (const value of ['', undefined])
+  for (const value of ['', undefined]) {
     expect(() => resticCommand({ ...TARGET, [field]: value }, REPOSITORY, {}, [])).toThrow(
       'needs an access key ID and a secret key',
     )
+  }
 })
 
 it('does not round a small bandwidth limit down to unlimited', () => {

@@ -37,6 +37,7 @@ export function resticCommand(
     env.AWS_SECRET_ACCESS_KEY = secretAccessKey
     if (target.region) env.AWS_DEFAULT_REGION = target.region
   }
+
   const limitKiB = Math.ceil((target.bandwidthBytesPerSecond ?? 0) / 1024)
   const limits = limitKiB > 0 ? [`--limit-upload=${limitKiB}`, `--limit-download=${limitKiB}`] : []
   return {

@@ -78,6 +78,7 @@ export function explainFailure(error: KeelsonError, location: string): BackupErr
     const line = lines.findLast((candidate) => pattern.test(candidate))
     if (line !== undefined) return new BackupError(failure, message, { details: [line] })
   }
+
   return new BackupError('Other', lines[0]!, { details: lines.slice(1, 4) })
 }
 

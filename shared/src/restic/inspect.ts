@@ -48,9 +48,11 @@ export async function inspectRepository(
   const corruptPacks = await findCorruptPacks(repository, depth)
   const report = await checkStructure(repository)
   if (report === undefined && corruptPacks.length === 0) return undefined
+
   const snapshots = await repository.snapshots()
   const trees = corruptPacks.length === 0 ? treesWithIndexGaps(report ?? '') : []
   if (trees.length === 0) return traceDamage(repository, snapshots, corruptPacks)
+
   const broken = snapshots.filter(({ tree }) => trees.some((prefix) => tree.startsWith(prefix)))
   return {
     snapshots,
@@ -69,6 +71,7 @@ async function checkStructure(repository: Repository): Promise<string | undefine
     await repository.query(['check'], (text) => {
       if (report.length < MAX_REPORT_LENGTH) report += text
     })
+
     return undefined
   } catch (error) {
     if (report === '' || !isFailure(error, 'Damaged', 'Other')) throw error
@@ -107,6 +110,7 @@ async function isCorrupt(repository: Repository, path: string): Promise<boolean>
   const { name, options, target } = repository
   const hash = (): Promise<string | undefined> =>
     hashFile(target, `${name}/${path}`, options.signal)
+
   try {
     const sha256 = await hash().catch(hash)
     return sha256 !== undefined && !path.endsWith(sha256)
@@ -123,6 +127,7 @@ async function isBadSector(
 ): Promise<boolean> {
   const isIoError =
     isFailure(error, 'Unreachable') && /input\/output error/i.test(error.details.join())
+
   return isIoError && (await hashFile(target, `${name}/config`, options.signal)) !== undefined
 }
 
@@ -135,11 +140,14 @@ async function findCorruptPacks(repository: Repository, depth: ReadDepth): Promi
   const corrupt: string[] = []
   for (const [id, sizeBytes] of depth === 'All' ? all : sample) {
     if (depth === 'Sample' && sizeBytes > leftBytes) continue
+
     leftBytes -= sizeBytes
     if (await isCorrupt(repository, packPath(id))) corrupt.push(id)
+
     const { signal } = repository.options
     await delay((1_000 * sizeBytes) / bytesPerSecond, undefined, { signal })
   }
+
   return corrupt
 }
 
@@ -159,6 +167,7 @@ async function traceDamage(
     const isResized = sizes.has(id) && sizes.get(id) !== sizeBytes
     if (isResized && (await isCorrupt(repository, packPath(id)))) corrupt.add(id)
   }
+
   const states = blobStates(index, sizes, corrupt)
   const { defects, hasIndexGaps, needed } = await traceSnapshots(repository, snapshots, states)
   const salvage: string[] = []
@@ -168,6 +177,7 @@ async function traceDamage(
     if (blobs.some(({ type }) => type === 'tree')) corrupt.delete(id)
     else salvage.push(...blobs.map((blob) => blob.id))
   }
+
   const hasLostPack = [...index.packs.keys()].some((id) => !sizes.has(id))
   return {
     snapshots,
@@ -188,12 +198,14 @@ function blobStates(
   corrupt: ReadonlySet<string>,
 ): Map<string, BlobState> {
   const states = new Map<string, BlobState>()
-  for (const [pack, { blobs }] of packs)
+  for (const [pack, { blobs }] of packs) {
     for (const { id, length, offset } of blobs) {
       if (states.get(id) === 'Sound') continue
       if (offset + length > (sizes.get(pack) ?? 0)) states.set(id, states.get(id) ?? 'Lost')
       else states.set(id, corrupt.has(pack) ? 'Suspect' : 'Sound')
     }
+  }
+
   return states
 }
 
@@ -216,17 +228,21 @@ async function traceSnapshots(
   async function defectOf(tree: string): Promise<Defect | undefined> {
     hasIndexGaps ||= !states.has(tree)
     if (isLost(tree)) return 'Missing'
+
     const json = await readBlob(repository, tree)
     if (!json) return 'Corrupt'
+
     const { nodes }: { nodes: { content: string[] | null }[] } = JSON.parse(json.toString())
     const blobs = [tree, ...nodes.flatMap(({ content }) => content ?? [])]
     hasIndexGaps ||= blobs.some((blob) => !states.has(blob))
     if (blobs.some(isLost)) return 'Missing'
+
     const suspects = blobs.filter((blob) => states.get(blob) === 'Suspect')
     for (const blob of suspects) {
       if (!readable.has(blob)) readable.set(blob, !!(await readBlob(repository, blob)))
       if (!readable.get(blob)) return 'Corrupt'
     }
+
     for (const blob of suspects) needed.add(blob)
     return undefined
   }
@@ -235,6 +251,7 @@ async function traceSnapshots(
     const defect = await defectOf(tree)
     if (defect) defects.set(id, defect)
   }
+
   return { defects, hasIndexGaps, needed }
 }
 
@@ -252,7 +269,9 @@ async function corruptSnapshots(
   const read = new Set(readable.map(({ id }) => id))
   const unread = [...(await repository.snapshotIds())].filter((id) => !read.has(id))
   const paths: string[] = []
-  for (const id of unread)
+  for (const id of unread) {
     if (await isCorrupt(repository, `snapshots/${id}`)) paths.push(`snapshots/${id}`)
+  }
+
   return paths
 }

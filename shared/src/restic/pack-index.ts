@@ -33,13 +33,17 @@ export async function readPackIndex(repository: Repository): Promise<PackIndex> 
   const { name, options, target } = repository
   const packs = new Map<string, IndexedPack>()
   for (const file of (await listTarget(target, `${name}/index`, options.signal)).filter(isId)) {
-    if ((await hashFile(target, `${name}/index/${file}`, options.signal)) !== file)
+    if ((await hashFile(target, `${name}/index/${file}`, options.signal)) !== file) {
       return { isReadable: false, packs: new Map() }
+    }
+
     const json = (await repository.query(['cat', 'index', file])).toString()
     const index: { packs: { id: string; blobs: IndexedBlob[] }[] | null } = JSON.parse(json)
-    for (const { blobs, id } of index.packs ?? [])
+    for (const { blobs, id } of index.packs ?? []) {
       packs.set(id, { blobs, sizeBytes: blobs.reduce(addBlob, HEADER_BYTES) })
+    }
   }
+
   return { isReadable: true, packs }
 }
 

@@ -23,12 +23,15 @@ export async function repairRepository(repository: Repository, depth: ReadDepth)
   const { name, options, target } = repository
   const hasIndex = (await listTarget(target, `${name}/index`, options.signal)).length > 0
   if (!hasIndex && (await repository.snapshotIds()).size === 0) return false
+
   for (let round = 0; round <= MAX_ROUNDS; round++) {
     const damage = await inspectRepository(repository, depth)
     if (!damage) return round > 0
     if (!damage.hasStaleIndex && damage.corruptFiles.length === 0) return true
+
     await repair(repository, damage)
   }
+
   throw new BackupError(
     'Damaged',
     `repository ${repository.name} keeps losing data; check the disks of the backup target`,
@@ -45,8 +48,10 @@ export async function indexStrayPacks(
 ): Promise<boolean> {
   // A new index omits truncated packs, whose intact blobs only a repair saves.
   if (!hasIndexGaps || salvage.length > 0) return false
+
   const { packs } = await readPackIndex(repository)
   if ([...(await listPacks(repository)).keys()].every((id) => packs.has(id))) return false
+
   await repository.rebuildIndex()
   return true
 }
@@ -56,8 +61,10 @@ export async function pruneDespiteDamage(repository: Repository): Promise<void> 
   try {
     await repository.prune()
   } catch (error) {
-    if (!isFailure(error, 'Damaged', 'Other') || !(await repairRepository(repository, 'Sample')))
+    if (!isFailure(error, 'Damaged', 'Other') || !(await repairRepository(repository, 'Sample'))) {
       throw error
+    }
+
     if (!(await inspectRepository(repository, 'Sample'))) await repository.prune()
   }
 }
@@ -66,16 +73,22 @@ async function repair(repository: Repository, { corruptFiles, salvage }: Damage)
   const { name, options, target } = repository
   const prefix = join(options.temporaryDirectory ?? tmpdir(), 'salvage-')
   await using directory = await mkdtempDisposable(prefix)
-  for (const blob of salvage)
+
+  for (const blob of salvage) {
     await writeFile(join(directory.path, blob), await repository.query(['cat', 'blob', blob]))
+  }
+
   const aside = (path: string): string => `${name}/corrupt-${basename(path)}`
   try {
     for (const path of corruptFiles) await moveFile(target, `${name}/${path}`, aside(path))
     await rebuildIndex(repository)
+
     // A chunk that is stored as a file of its own becomes the same blob again.
     const carriers: string[] = []
-    for (const blob of salvage)
+    for (const blob of salvage) {
       carriers.push(await repository.store('salvage', [await readFile(join(directory.path, blob))]))
+    }
+
     await repository.forget(carriers)
   } catch (error) {
     for (const path of corruptFiles) await moveFile(target, aside(path), `${name}/${path}`)
@@ -91,6 +104,7 @@ async function rebuildIndex(repository: Repository): Promise<void> {
     } catch (error) {
       if (!isFailure(error, 'Locked') || attempt === LOCK_ATTEMPTS) throw error
     }
+
     await delay(randomInt(1_000, 5_000), undefined, { signal: repository.options.signal })
     if (!(await inspectRepository(repository, 'Sample'))?.hasStaleIndex) return
   }

@@ -79,6 +79,7 @@ export function openRepository(
 ): Repository {
   const list = (path: string): Promise<string[]> =>
     listTarget(target, `${access.name}/${path}`, options.signal)
+
   const exists = async (): Promise<boolean> => (await list('')).includes('config')
 
   function run(args: readonly string[], overrides?: Partial<StreamCommand>): Promise<string> {
@@ -87,14 +88,19 @@ export function openRepository(
 
   async function initialize(): Promise<void> {
     if (await exists()) return
-    if ((await list('snapshots')).length > 0 || (await list('index')).length > 0)
+
+    if ((await list('snapshots')).length > 0 || (await list('index')).length > 0) {
       throw new BackupError(
         'Damaged',
         `repository ${access.name} has lost its config file; restore the file, or move the repository out of the target to start a new one`,
       )
+    }
+
     // An interrupted init leaves a key that would not open the new repository.
-    for (const key of await list('keys'))
+    for (const key of await list('keys')) {
       await deleteFile(target, `${access.name}/keys/${key}`, options.signal)
+    }
+
     await run(['init'])
   }
 
@@ -114,10 +120,12 @@ export function openRepository(
       // restic retries for a long time if the lock has been released in the meantime.
       const json = await run(['cat', 'lock', id, '--no-lock'], { stallMs: 20_000 }).catch(() => '')
       if (json === '') continue
+
       const lock: { time: string; hostname: string; pid: number } = JSON.parse(json)
       const isRecent = Date.now() - Date.parse(lock.time) <= LOCK_EXPIRY_MS
       if (isRecent && lock.hostname === hostname() && existsSync(`/proc/${lock.pid}`)) return true
     }
+
     return false
   }
 
@@ -137,6 +145,7 @@ export function openRepository(
     async store(file, input, tags = []) {
       const args = ['backup', '--json', '--force', '--stdin', `--stdin-filename=${file}`]
       const output = await runLocking([...args, ...tags.map((tag) => `--tag=${tag}`)], { input })
+
       // restic 0.14 prints only the first digits.
       const prefix = /"snapshot_id":"([\da-f]+)"/.exec(output)?.[1]
       const matches = (await list('snapshots')).filter(
@@ -150,28 +159,34 @@ export function openRepository(
       const found: SnapshotJson[] | null = JSON.parse(
         await run(['snapshots', '--json', '--no-lock']),
       )
+
       return (found ?? []).map(toSnapshot).sort((a, b) => a.createdAt - b.createdAt)
     },
     read: (id, file) =>
       streamTool(resticCommand(target, access, options, ['dump', '--no-lock', id, `/${file}`])),
     async forget(ids) {
       if (ids.length === 0) return
+
       await runLocking(['forget', ...ids])
+
       // restic can exit with 0 although a snapshot was not removed.
-      if ((await list('snapshots')).some((id) => ids.includes(id)))
+      if ((await list('snapshots')).some((id) => ids.includes(id))) {
         throw new BackupError(
           'Denied',
           'the backup target did not delete the data; check its permissions',
         )
+      }
     },
     async prune() {
       try {
         await runLocking(['prune'], WHOLE_REPOSITORY)
       } catch (error) {
         if (!(error instanceof BackupError) || error.failure !== 'Full') throw error
+
         // Repacking needs free space, but deleting whole packs does not.
         await runLocking(['prune', '--max-repack-size=0'], WHOLE_REPOSITORY)
       }
+
       await deletePartialPacks(target, access.name, options.signal)
     },
   }

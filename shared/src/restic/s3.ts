@@ -53,22 +53,29 @@ export async function listObjects(
   const prefix = parts.map((part) => `${part}/`).join('')
   const query = new URLSearchParams({ 'list-type': '2', prefix })
   if (depth === 'Children') query.set('delimiter', '/')
+
   const sizes = new Map<string, number>()
   for (;;) {
     const url = `${origin}/${bucket}/?${query}`
     const page = parseBody((await send(target, { method: 'GET', url }, signal)).body)
     if (field(page, 'Code') === 'NoSuchBucket') return sizes
-    if (page?.name !== 'ListBucketResult')
+
+    if (page?.name !== 'ListBucketResult') {
       throw new BackupError('Other', "the backup target's URL is not an S3 endpoint")
+    }
+
     for (const entry of [...children(page, 'Contents'), ...children(page, 'CommonPrefixes')]) {
       const key = field(entry, 'Key') || field(entry, 'Prefix')
       const name = key.slice(prefix.length).replace(/\/$/, '')
       if (name !== '') sizes.set(name, Number(field(entry, 'Size')))
     }
+
     const token = field(page, 'NextContinuationToken')
     if (token === '') break
+
     query.set('continuation-token', token)
   }
+
   return sizes
 }
 
@@ -102,8 +109,9 @@ export async function putObject(
   // Buckets with object lock require the checksum.
   const headers = { 'content-md5': hash('md5', body, 'base64') }
   const request = { method: 'PUT', url, headers, body, timeoutMs: TRANSFER_TIMEOUT_MS }
-  if ((await send(target, request, signal)).status === 404)
+  if ((await send(target, request, signal)).status === 404) {
     throw new BackupError('Unreachable', "the backup target's bucket does not exist")
+  }
 }
 
 async function send(
@@ -119,14 +127,18 @@ async function send(
     region: target.region || 'us-east-1',
     service: 's3',
   })
+
   const headers = Object.fromEntries((await signer.sign()).headers)
   const { body, status } = await exchange({ ...request, headers }, signal)
   if (status < 300 || status === 404) return { body, status }
+
   const root = parseBody(body)
   const expected = field(root, 'Region')
   if (expected && !target.region) return send({ ...target, region: expected }, request, signal)
+
   const problem = `the S3 server responded with ${status} ${field(root, 'Code')}`
   if (status >= 500 && status !== 507) throw new BackupError('Unreachable', problem)
+
   const details = [field(root, 'Message') || 'check the URL and region of the backup target']
   throw explainFailure(new KeelsonError('UNKNOWN', problem, { details }), target.location)
 }
@@ -142,14 +154,17 @@ async function exchange(
     agent: false,
     signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
   }
+
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       // Trust the same CAs as restic, not those built into Node.js.
       const request = url.startsWith('https:')
         ? httpsRequest(url, { ...options, ca: getCACertificates('system') }, resolve)
         : httpRequest(url, options, resolve)
+
       request.on('error', reject).end(body)
     })
+
     return { status: response.statusCode ?? 500, body: await buffer(response) }
   } catch (error) {
     signal?.throwIfAborted()

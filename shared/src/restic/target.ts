@@ -27,8 +27,10 @@ export async function listTarget(
   path: string,
   signal?: AbortSignal,
 ): Promise<string[]> {
-  if (isS3Location(target.location))
+  if (isS3Location(target.location)) {
     return [...(await listObjects(target, path, 'Children', signal)).keys()]
+  }
+
   const output = await runOnFile(target, ['ls'], path, signal)
   return output.split('\n').filter(Boolean)
 }
@@ -43,6 +45,7 @@ export async function listFiles(
     const sizes = await listObjects(target, path, 'Descendants', signal)
     return new Map([...sizes].map(([key, sizeBytes]) => [basename(key), sizeBytes]))
   }
+
   const find = ['find', '-ignore_readdir_race', '-type', 'f', '-printf', '%s %f\\n'] as const
   const lines = (await runOnFile(target, find, `${path}/`, signal)).matchAll(/^(\d+) (.+)$/gm)
   return new Map(Array.from(lines, ([, size, name]) => [name!, Number(size)]))
@@ -54,10 +57,12 @@ export async function hashFile(
   path: string,
   signal?: AbortSignal,
 ): Promise<string | undefined> {
-  if (!isS3Location(target.location))
+  if (!isS3Location(target.location)) {
     return (
       (await runOnFile(target, ['sha256sum', '--zero'], path, signal)).slice(0, 64) || undefined
     )
+  }
+
   const data = await getObject(target, locate(target, path), signal)
   return data && hash('sha256', data)
 }
@@ -70,6 +75,7 @@ export async function writeFile(
   signal?: AbortSignal,
 ): Promise<void> {
   if (isS3Location(target.location)) return putObject(target, locate(target, path), data, signal)
+
   await text(
     streamTool({
       file: 'dd',
@@ -93,8 +99,10 @@ export async function moveFile(
     await runOnFile(target, ['mv', locate(target, to)], from, signal)
     return
   }
+
   const data = await getObject(target, locate(target, from), signal)
   if (data) await writeFile(target, to, data, signal)
+
   await deleteFile(target, from, signal)
 }
 
@@ -104,6 +112,7 @@ export async function targetBytes(
   signal?: AbortSignal,
 ): Promise<number> {
   if (isS3Location(target.location)) return Infinity
+
   const output = await runOnFile(target, ['stat', '--file-system', '--format=%b %S'], '', signal)
   const [blocks, blockBytes] = output.split(' ')
   return Number(blocks) * Number(blockBytes) || Infinity
@@ -126,6 +135,7 @@ export async function deletePartialPacks(
   signal?: AbortSignal,
 ): Promise<void> {
   if (isS3Location(target.location)) return
+
   await runOnFile(target, ['find', '-name', '*-tmp-*', '-delete'], `${repository}/data`, signal)
 }
 
@@ -140,9 +150,11 @@ export async function requireTarget(
   signal?: AbortSignal,
 ): Promise<void> {
   if (await isTarget(target, signal)) return
+
   const advice = isS3Location(target.location)
     ? 'check the bucket and prefix'
     : 'mount the same shared file system at that path on every node, or use S3'
+
   throw new BackupError('Unreachable', `no backup target was found at its location; ${advice}`)
 }
 
@@ -160,12 +172,16 @@ async function runOnFile(
     maxOutputBytes: MAX_LISTING_BYTES,
     signal,
   }
+
   try {
     return (await createLocalRunner().run(command)).stdout
   } catch (error) {
     signal?.throwIfAborted()
-    if (isCode(error, 'DEADLINE_EXCEEDED'))
+
+    if (isCode(error, 'DEADLINE_EXCEEDED')) {
       throw new BackupError('Unreachable', "the backup target's file system does not respond")
+    }
+
     const failure = KeelsonError.from(error)
     if (failure.details.at(-1)?.endsWith('No such file or directory')) return ''
     throw explainFailure(failure, target.location)

@@ -15,6 +15,7 @@ describe('a backoff', () => {
     [6, 2_500, 5_000],
     [1_000_000, 2_500, 5_000],
   ]
+
   it.each(cases)('after %d failures is between %d and %d ms', (failures, least, most) => {
     expect(backoffMs(failures, options, fixed(0))).toBe(least)
     expect(backoffMs(failures, options, fixed(1 - 2 ** -32))).toBe(most)

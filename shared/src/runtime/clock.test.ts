@@ -17,6 +17,7 @@ it('a steady clock goes on when the wall clock is set back, and follows it forwa
 
 it('waits for months, which is longer than a timer of Node can', () => {
   vi.useFakeTimers()
+
   try {
     const days = 24 * 3_600_000
     const fired: string[] = []
@@ -38,6 +39,7 @@ describe('sleeping', () => {
     const sleeping = sleep(clock, 100).then(() => {
       woke = clock.now()
     })
+
     await clock.advance(1_000)
     await sleeping
     expect(woke).toBe(100)

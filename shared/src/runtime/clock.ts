@@ -31,10 +31,12 @@ export const systemClock: Clock = {
   elapsed: () => Math.floor(performance.now()),
   after(delayMs, callback) {
     let timer: NodeJS.Timeout
+
     const wait = (leftMs: number) => {
       const end = leftMs > LONGEST_TIMER_MS ? () => wait(leftMs - LONGEST_TIMER_MS) : callback
       timer = setTimeout(end, Math.min(leftMs, LONGEST_TIMER_MS))
     }
+
     wait(Math.max(0, delayMs))
     return { cancel: () => clearTimeout(timer) }
   },
@@ -63,14 +65,17 @@ export function createSteadyClock(wall: Clock = systemClock): Clock {
 export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     if (signal?.aborted) return reject(signal.reason)
+
     const onAbort = () => {
       timer.cancel()
       reject(signal?.reason)
     }
+
     const timer = clock.after(delayMs, () => {
       signal?.removeEventListener('abort', onAbort)
       resolve()
     })
+
     signal?.addEventListener('abort', onAbort, { once: true })
   })
 }

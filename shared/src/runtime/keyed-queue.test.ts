@@ -5,14 +5,17 @@ import { createKeyedQueue } from './keyed-queue.ts'
 /** A task that begins, waits to be told, and ends. */
 function createTask(log: string[], name: string) {
   const { promise, resolve, reject } = Promise.withResolvers<string>()
+
   const run = async () => {
     log.push(`+${name}`)
+
     try {
       return await promise
     } finally {
       log.push(`-${name}`)
     }
   }
+
   return { run, end: () => resolve(name), fail: (error: Error) => reject(error) }
 }
 
@@ -66,6 +69,7 @@ describe('tasks', () => {
     const thrown = queue.run('a', () => {
       throw new Error('at once')
     })
+
     await expect(thrown).rejects.toThrow('at once')
     expect(await queue.run('b', async () => 'runs')).toBe('runs')
   })
@@ -92,12 +96,15 @@ describe('whatever is queued', () => {
             return index
           }),
         )
+
         const ended = await Promise.allSettled(results)
         expect(ended.map(({ status }) => status)).toEqual(
           all.map(({ fails }) => (fails ? 'rejected' : 'fulfilled')),
         )
-        for (const indexes of order.values())
+
+        for (const indexes of order.values()) {
           expect(indexes).toEqual(indexes.toSorted((a, b) => a - b))
+        }
       }),
       { numRuns: 50 },
     )

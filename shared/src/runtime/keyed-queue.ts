@@ -16,6 +16,7 @@ export function createKeyedQueue(concurrency: number): KeyedQueue {
   async function withSlot<T>(task: () => Promise<T>): Promise<T> {
     if (running >= concurrency) await new Promise<void>((resolve) => waiting.push(resolve))
     else running++
+
     try {
       return await task()
     } finally {
@@ -33,11 +34,13 @@ export function createKeyedQueue(concurrency: number): KeyedQueue {
         () => withSlot(task),
         () => withSlot(task),
       )
+
       const tail = result
         .catch(() => undefined)
         .finally(() => {
           if (tails.get(key) === tail) tails.delete(key)
         })
+
       tails.set(key, tail)
       return result
     },

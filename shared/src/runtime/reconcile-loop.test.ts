@@ -22,6 +22,7 @@ function start(pass: (signal: AbortSignal) => Promise<void> = async () => undefi
     },
     onError: (error) => errors.push(error),
   })
+
   return { clock, loop, startedAt, errors }
 }
 
@@ -83,10 +84,12 @@ describe('a loop', () => {
     const { clock, loop, startedAt } = start(pass, 4)
     await clock.advance(100)
     open()
+
     for (let i = 0; i < 10; i++) {
       await clock.advance(39)
       loop.trigger()
     }
+
     expect(startedAt).toEqual([0])
     await clock.advance(10)
     expect(startedAt).toEqual([0, 500])
@@ -100,16 +103,20 @@ describe('a pass that fails', () => {
     const { clock, loop, startedAt, errors } = start(async () => {
       throw new Error('no')
     })
+
     await clock.advance(0)
     loop.trigger()
     await clock.advance(3_000)
+
     const gaps = startedAt.slice(1).map((at, index) => at - startedAt[index]!)
     expect(gaps[0]).toBeGreaterThanOrEqual(50)
     expect(gaps[1]).toBeGreaterThanOrEqual(100)
+
     for (const gap of gaps.slice(2)) {
       expect(gap).toBeGreaterThanOrEqual(200)
       expect(gap).toBeLessThanOrEqual(400)
     }
+
     expect(errors.length).toBe(startedAt.length)
     expect(errors[0]).toMatchObject({ code: 'INTERNAL', message: 'test failed' })
     await loop.stop()
@@ -120,6 +127,7 @@ describe('a pass that fails', () => {
     const { clock, loop, errors } = start(async () => {
       throw error
     })
+
     await clock.advance(0)
     expect(errors).toEqual([error])
     expect(loop.status().lastError).toBe('no store')
@@ -131,10 +139,12 @@ describe('a pass that fails', () => {
     const { clock, loop, startedAt } = start(async () => {
       if (failing) throw new Error('no')
     })
+
     await clock.advance(1_000)
     failing = false
     await clock.advance(400)
     expect(loop.status().lastError).toBeUndefined()
+
     const passes = startedAt.length
     await clock.advance(2_000)
     expect(startedAt.length).toBe(passes + 2)
@@ -150,6 +160,7 @@ describe('stopping', () => {
           signal.addEventListener('abort', () => reject(signal.reason))
         }),
     )
+
     await clock.advance(10)
     await loop.stop()
     loop.trigger()
@@ -166,6 +177,7 @@ describe('stopping', () => {
     const stopping = loop.stop().then(() => {
       stopped = true
     })
+
     await clock.advance(1_000)
     expect(stopped).toBe(false)
     open()

@@ -36,7 +36,6 @@ export interface LoopOptions {
   readonly onError?: (error: KeelsonError) => void
 }
 
-/** A running loop. */
 export interface ReconcileLoop {
   /** Asks for a pass soon; calls before it starts are one. */
   trigger(): void
@@ -63,21 +62,25 @@ export function startReconcileLoop(options: LoopOptions): ReconcileLoop {
     timer?.cancel()
     timer = clock.after(delayMs, run)
   }
+
   /** How long the loop still has to rest. */
   function restMs(): number {
     const endedAt = (lastStartedAt ?? 0) + (lastDurationMs ?? 0)
     return Math.min(periodMs, Math.max(0, endedAt + rest * (lastDurationMs ?? 0) - clock.now()))
   }
+
   async function once(): Promise<void> {
     triggered = false
     lastStartedAt = clock.now()
     passes++
+
     try {
       await options.pass(abort.signal)
       failures = 0
       lastError = undefined
     } catch (error) {
       if (abort.signal.aborted) return
+
       failures++
       const known = KeelsonError.from(error, 'INTERNAL', `${name} failed`)
       lastError = known.message
@@ -86,8 +89,10 @@ export function startReconcileLoop(options: LoopOptions): ReconcileLoop {
       lastDurationMs = clock.now() - lastStartedAt
     }
   }
+
   function run(): void {
     if (abort.signal.aborted || current) return
+
     timer?.cancel()
     current = once().finally(() => {
       current = undefined
@@ -96,6 +101,7 @@ export function startReconcileLoop(options: LoopOptions): ReconcileLoop {
       else schedule(triggered ? restMs() : periodMs)
     })
   }
+
   run()
   return {
     trigger() {

@@ -8,8 +8,10 @@ const take = (rng: Rng) => [rng.next(), rng.uuid(), rng.hex(8), rng.next()]
 describe('a seeded generator', () => {
   it('gives the same for the same seed and something else for another', () => {
     expect(take(seededRng(7))).toEqual(take(seededRng(7)))
-    for (let seed = 1; seed < 50; seed++)
+
+    for (let seed = 1; seed < 50; seed++) {
       expect(take(seededRng(seed))).not.toEqual(take(seededRng(0)))
+    }
   })
 
   it('fills its range evenly', () => {
@@ -30,10 +32,12 @@ describe.each([
       const value = rng.next()
       expect(value).toBeGreaterThanOrEqual(0)
       expect(value).toBeLessThan(1)
+
       const uuid = rng.uuid()
       expect(uuid).toMatch(UUID)
       uuids.add(uuid)
     }
+
     expect(uuids.size).toBe(500)
     expect(rng.hex(16)).toMatch(/^[0-9a-f]{32}$/)
     expect(rng.hex(0)).toBe('')

@@ -27,6 +27,7 @@ export function seededRng(seed: number): Rng {
   let b = 0x243f6a88
   let c = 0xb7e15162
   let counter = 1
+
   const nextUint32 = () => {
     const result = (a + b + counter) | 0
     counter = (counter + 1) | 0
@@ -36,12 +37,15 @@ export function seededRng(seed: number): Rng {
     c |= 0
     return result >>> 0
   }
+
   for (let i = 0; i < 16; i++) nextUint32()
+
   const hex = (count: number) => {
     let text = ''
     for (let i = 0; i < count; i++) text += (nextUint32() & 0xff).toString(16).padStart(2, '0')
     return text
   }
+
   return {
     next: () => nextUint32() / 2 ** 32,
     hex,

@@ -44,6 +44,7 @@ describe('the fake clock', () => {
   it('lets chains of promises go on between timers', async () => {
     const clock = createFakeClock({ now: 0 })
     const seen: number[] = []
+
     async function walk() {
       for (let i = 0; i < 3; i++) {
         await sleep(clock, 10)
@@ -51,6 +52,7 @@ describe('the fake clock', () => {
         seen.push(clock.now())
       }
     }
+
     const walking = walk()
     await clock.advance(30)
     await walking
@@ -71,6 +73,7 @@ describe('the fake clock', () => {
         if (fail) throw new Error('no')
       },
     })
+
     await clock.advance(2_500)
     loop.trigger()
     await clock.advance(1)
@@ -85,10 +88,12 @@ describe('the fake clock', () => {
   it('refuses timers that keep an instant from ending', async () => {
     const clock = createFakeClock({ now: 0 })
     let count = 0
+
     const again = () => {
       count++
       if (count < 200_000) clock.after(0, again)
     }
+
     clock.after(0, again)
     await expect(clock.advance(1)).rejects.toThrow('never end')
   })

@@ -43,13 +43,17 @@ export function createFakeClock(options: { readonly now?: number } = {}): FakeCl
   /** The timer to fire next: earliest first, then the one created first. */
   function next(): { readonly id: number; readonly at: number } | undefined {
     let first: { id: number; at: number } | undefined
-    for (const [id, { at }] of timers) if (!first || at < first.at) first = { id, at }
+    for (const [id, { at }] of timers) {
+      if (!first || at < first.at) first = { id, at }
+    }
+
     return first
   }
 
   async function advance(durationMs: number): Promise<void> {
     assert(!advancing, 'the clock is being advanced already')
     advancing = true
+
     try {
       const end = now + durationMs
       await turn()
@@ -58,11 +62,13 @@ export function createFakeClock(options: { readonly now?: number } = {}): FakeCl
         firedAtThisInstant = timer.at > now ? 0 : firedAtThisInstant + 1
         assert(firedAtThisInstant < TIMERS_PER_INSTANT, 'timers that wait for nothing never end')
         now = Math.max(now, timer.at)
+
         const { callback } = timers.get(timer.id) ?? {}
         timers.delete(timer.id)
         callback?.()
         await turn()
       }
+
       now = end
     } finally {
       advancing = false

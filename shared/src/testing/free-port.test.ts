@@ -8,11 +8,13 @@ it('gives different ports to processes that begin to look at the same one', asyn
   const script = `Object.defineProperty(process, 'pid', { value: 7 })
     process.stdout.write(String(await (await import(${module})).freePort()))
     process.stdin.resume()`
+
   const ask = async () => {
     const child = spawn(process.execPath, ['--input-type=module', '-e', script])
     onTestFinished(() => void child.kill())
     return Number(await once(child.stdout, 'data'))
   }
+
   const first = await ask()
   expect(await ask()).not.toBe(first)
 })

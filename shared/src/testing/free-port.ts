@@ -21,6 +21,7 @@ export async function freePort(count = 1): Promise<number> {
     const ports = Array.from({ length: count }, (_, index) => first + index)
     if ((await Promise.all(ports.map(reserve))).every(Boolean)) return first
   }
+
   throw new Error(`no ${count} ports in a row are free from ${FIRST_PORT} on`)
 }
 
@@ -28,8 +29,10 @@ async function reserve(port: number): Promise<boolean> {
   // An abstract socket has one owner and goes with it, however that ends.
   const claim = await listen({ path: `\0keelson-test-port-${port}` })
   claim?.unref()
+
   const probe = claim && (await listen({ port, host: '127.0.0.1' }))
   if (!probe) return false
+
   await new Promise((resolve) => probe.close(resolve))
   return true
 }

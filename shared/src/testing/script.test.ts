@@ -39,6 +39,7 @@ describe('replaying a script', () => {
     ['a --size 1 b', 'a|b size=1'],
     ['a --dry-run --size 1', 'a size=1 dry'],
   ]
+
   it.each(words)('%s', async (text, output) => {
     expect(await replayScript(text, echo)).toBe(`${text}\n----\n${output}\n`)
   })
@@ -52,6 +53,7 @@ describe('replaying a script', () => {
     ['a flag without its value', 'a --size', echo, '--size needs a value'],
     ['output with an empty line', 'a', () => 'x\n\ny', 'prints an empty line'],
   ]
+
   it.each(refused)('refuses %s', async (_name, text, handler, message) => {
     await expect(replayScript(text, handler)).rejects.toThrow(message)
   })
@@ -73,10 +75,12 @@ describe('a script file', () => {
     writeFileSync(join(directory, 'notes.md'), '# no script\n')
     expect(listScripts(directory)).toEqual(['b.txt'])
     vi.stubEnv('UPDATE_GOLDEN', '')
+
     const played = await playScript(directory, 'b.txt', echo)
     expect(played).toEqual({ expected: 'a\n----\nold\n', actual: 'a\n----\na size=none\n' })
     expect(readFileSync(path, 'utf8')).toBe('a\n----\nold\n')
     vi.stubEnv('UPDATE_GOLDEN', '1')
+
     const rewritten = await playScript(directory, 'b.txt', echo)
     expect(rewritten.expected).toBe(rewritten.actual)
     expect(readFileSync(path, 'utf8')).toBe(played.actual)

@@ -54,6 +54,7 @@ export async function playScript(
   const expected = readFileSync(path, 'utf8')
   const actual = await replayScript(expected, handler)
   if (process.env.UPDATE_GOLDEN !== '1') return { expected, actual }
+
   writeFileSync(path, actual)
   return { expected: actual, actual }
 }
@@ -69,13 +70,17 @@ export async function replayScript(script: string, handler: ScriptHandler): Prom
       at++
       continue
     }
+
     const commands: string[] = []
-    while (at < lines.length && lines[at] !== '' && lines[at] !== '----')
+    while (at < lines.length && lines[at] !== '' && lines[at] !== '----') {
       commands.push(lines[at++]!)
+    }
+
     while (at < lines.length && lines[at] !== '') at++
     result.push(...commands, '----')
     for (const command of commands) result.push(...(await run(command, handler)))
   }
+
   return `${result.join('\n')}\n`
 }
 
@@ -85,6 +90,7 @@ async function run(text: string, handler: ScriptHandler): Promise<string[]> {
   const unknown = unread()
   assert(unknown.length === 0, `"${text}": no command reads --${unknown.join(' --')}`)
   if (output === '') return []
+
   const lines = output.split('\n')
   assert(!lines.includes(''), `"${text}" prints an empty line, which would end its output`)
   return lines
@@ -100,10 +106,12 @@ function parse(text: string): { command: ScriptCommand; unread: () => string[] }
       words.push(part)
       continue
     }
+
     const next = parts[at + 1]
     const value = next === undefined || next.startsWith('--') ? undefined : parts[++at]
     flags.set(part.slice(2), value)
   }
+
   const read = new Set<string>()
   const command: ScriptCommand = {
     text,
@@ -114,6 +122,7 @@ function parse(text: string): { command: ScriptCommand; unread: () => string[] }
         !flags.has(name) || flags.get(name) !== undefined,
         `"${text}": --${name} needs a value`,
       )
+
       return flags.get(name)
     },
     has(name) {
@@ -121,5 +130,6 @@ function parse(text: string): { command: ScriptCommand; unread: () => string[] }
       return flags.has(name)
     },
   }
+
   return { command, unread: () => [...flags.keys()].filter((name) => !read.has(name)) }
 }

@@ -43,15 +43,19 @@ export function startIsolatedSshServer(
     mount --bind /run/etc /etc
     ${prepare}
     exec "$@"`
+
   return launch(['unshare', '--mount', 'sh', '-ec', script, 'sh'], settings)
 }
 
 async function launch(wrapper: readonly string[], settings: readonly string[]): Promise<SshServer> {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-sshd-'))
   const file = (name: string) => join(directory, name)
-  for (const key of ['host', 'user'])
+  for (const key of ['host', 'user']) {
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', file(key)])
+  }
+
   const port = await freePort()
+
   // From version 9.8 on, sshd blocks a client after a few failed logins.
   const noPenalties = 'PerSourcePenalties no'
   const { stderr } = spawnSync('/usr/sbin/sshd', ['-t', '-f', '/dev/null', '-o', noPenalties])
@@ -65,20 +69,25 @@ async function launch(wrapper: readonly string[], settings: readonly string[]): 
     'StrictModes no',
     ...settings,
   ]
+
   writeFileSync(file('config'), `${config.join('\n')}\n`)
   mkdirSync('/run/sshd', { recursive: true })
+
   // sshd reads the authorized key as the user who logs in.
   chmodSync(directory, 0o711)
+
   const [program = '', ...args] = [...wrapper, '/usr/sbin/sshd', '-D', '-e', '-f', file('config')]
   const server = spawn(program, args, {
     stdio: ['ignore', 'ignore', 'pipe'],
   })
+
   const words = createInterface({ input: server.stderr })
   await new Promise<void>((resolve, reject) => {
     words.on('line', (line) => line.startsWith('Server listening') && resolve())
     server.once('exit', (code) => reject(new Error(`sshd ended with ${code}`)))
     server.once('error', reject)
   })
+
   const shown = execFileSync('ssh-keygen', ['-lf', file('host.pub')], { encoding: 'utf8' })
   return {
     address: { user: userInfo().username, host: '127.0.0.1', port },

@@ -13,6 +13,7 @@ export function decodeText(bytes: Uint8Array): string {
 function decode(bytes: Uint8Array): string {
   const wide = wideEncoding(bytes)
   if (wide) return new TextDecoder(wide).decode(bytes)
+
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
   } catch {

@@ -65,11 +65,13 @@ async function send(path: string, question: object, signal?: AbortSignal): Promi
     if (signal?.aborted) throw error
     throw new ApiCallError(CODE.unavailable, 'the coordinator does not answer')
   }
+
   const told = Date.parse(response.headers.get('date') ?? '')
   const isOff = Math.abs(told - serverNow()) > 2_000
   // An offset of about a second is not noticeable, and times must not jump.
   if (isOff) aheadMs = told - Date.now()
   if (response.ok) return response
+
   const said: unknown = await response.json().catch(() => ({ message: response.statusText }))
   throw refusalOf(said as StatusJson)
 }
@@ -120,15 +122,19 @@ export async function* follow<Question extends object, Answer>(
 ): AsyncGenerator<Answer, void, undefined> {
   const { body } = await send(method.path, question, signal)
   if (!body) return
+
   let rest = ''
   for await (const text of body.pipeThrough(new TextDecoderStream())) {
     onSign()
     const lines = `${rest}${text}`.split('\n')
     rest = lines.pop() ?? ''
+
     for (const line of lines) {
       if (line === '') continue
+
       const { error, result } = JSON.parse(line)
       if (error) throw refusalOf(error)
+
       yield readMessage(method.answer(), result) as Answer
     }
   }

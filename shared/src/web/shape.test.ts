@@ -18,11 +18,14 @@ function domainOf(response: (typeof MESSAGES)[number], message: Readonly<Record<
     const codec = codecFor(field.message?.name)
     const value = message[field.localName]
     if (!codec || field.fieldKind === 'map' || value === undefined) return []
+
     const read = Array.isArray(value)
       ? value.map((item) => codec.read(item, ''))
       : codec.read(value, '')
+
     return [[field.localName, read] as const]
   })
+
   return Object.fromEntries(values)
 }
 
@@ -31,12 +34,14 @@ it('a page gets the same domain values of JSON as programs do of messages', () =
   // The bytes of a backup are for programs.
   const methods = Object.entries(all).filter(([name]) => name !== 'backupCluster')
   expect(methods.length).toBeGreaterThan(100)
+
   let compared = 0
   for (const [name, method] of methods) {
     const response = MESSAGES.find(
       (one) => one.name.toLowerCase() === `${name}response`.toLowerCase(),
     )
     if (!response) throw new Error(`${name} has no response`)
+
     const toJson = messagesOf(method as never).response.toJSON
     fc.assert(
       fc.property(anyMessage(response), (message) => {
@@ -48,6 +53,7 @@ it('a page gets the same domain values of JSON as programs do of messages', () =
       { numRuns: 2, seed: 7 },
     )
   }
+
   expect(compared).toBeGreaterThan(100)
 })
 

@@ -53,6 +53,7 @@ export function readMessage(shape: Shape, json: unknown): object {
     const value = readField(field, message, name)
     if (value !== undefined) fields[name] = value
   }
+
   return fields
 }
 
@@ -60,9 +61,12 @@ function readField(shape: FieldShape, message: Json, name: string): unknown {
   if (typeof shape === 'object') {
     if ('from' in shape) return readField(shape.as, message, shape.from)
     if ('oneOf' in shape) return readChoice(shape.oneOf, message)
-    if ('maybe' in shape)
+
+    if ('maybe' in shape) {
       return message[name] === undefined ? undefined : readValue(shape.maybe, message[name])
+    }
   }
+
   return readValue(shape, message[name])
 }
 
@@ -90,21 +94,26 @@ function readValue(shape: FieldShape, value: unknown): unknown {
 }
 
 function readGroup(shape: FieldShape & object, value: unknown): unknown {
-  if (Array.isArray(shape))
+  if (Array.isArray(shape)) {
     return ((value ?? []) as readonly unknown[]).map((item) =>
       readValue(shape[0] as FieldShape, item),
     )
+  }
+
   if ('mapOf' in shape) {
     const entries = Object.entries((value ?? {}) as Json)
     return Object.fromEntries(entries.map(([key, item]) => [key, readValue(shape.mapOf, item)]))
   }
+
   return readWord(shape as WordShape, value as string | undefined)
 }
 
 function readWord({ after, called, inCapitals, unset }: WordShape, word: string | undefined) {
   if (word === undefined) return unset
+
   const own = called?.[word]
   if (own !== undefined) return own
+
   const rest = word.startsWith(after) ? word.slice(after.length) : word
   return inCapitals ? rest : rest.toLowerCase().split('_').map(upperFirst).join('')
 }

@@ -24,6 +24,7 @@ describe('the bound', () => {
     ['short of disk', () => generators.homogeneous('disk', 20), disk.std, 200],
     ['short of processors', () => generators.homogeneous('cpu', 20), cpu.std, 320],
   ]
+
   it.each(known)('of %s', async (_, make, wanted, count) => {
     expect((await upperBound(make(), wanted)).count).toBe(count)
   })
@@ -43,6 +44,7 @@ describe('the bound', () => {
       expect(count, `seed ${seed}`).toBeGreaterThanOrEqual(most)
       if (count === most) met++
     }
+
     expect(met).toBeGreaterThan(20)
   })
 
@@ -55,6 +57,7 @@ describe('the bound', () => {
         ? { ...node, role: 'offline' as const }
         : node,
     )
+
     const { count } = await upperBound({ ...over, nodes: without }, STD)
     expect(count).toBeGreaterThan(0)
     expect((await upperBound(over, STD)).count).toBe(count)
@@ -64,10 +67,12 @@ describe('the bound', () => {
     const cluster = generators.groups(20, 1)
     const { count } = await upperBound(cluster, STD)
     expect(count).toBeGreaterThanOrEqual(greedyContender.fill(cluster, STD).length)
+
     const closed = cluster.groups.map((group) => ({
       ...group,
       allocPolicy: 'unallocable' as const,
     }))
+
     expect(await upperBound({ ...cluster, groups: closed }, STD)).toMatchObject({ count: 0 })
     expect(await upperBound(cluster, request(8192, 81920, 1000))).toMatchObject({ count: 0 })
     expect(await upperBound({ ...cluster, nodes: [], instances: [] }, STD)).toMatchObject({
@@ -112,9 +117,11 @@ function exhaustive(ledger: Ledger, wanted: Request, from = 0): number {
   for (let pair = from; pair < count * count; pair++) {
     const [p, s] = [Math.floor(pair / count), pair % count]
     if (!ledger.fits(p, s, wanted)) continue
+
     const copy = structuredClone(ledger.nodes)
     ledger.put(p, s, wanted)
     most = Math.max(most, 1 + exhaustive(ledger, wanted, pair))
+
     for (const [index, node] of ledger.nodes.entries()) {
       const { reservedMibByPeer, ...rest } = copy[index]!
       node.reservedMibByPeer.clear()
@@ -122,5 +129,6 @@ function exhaustive(ledger: Ledger, wanted: Request, from = 0): number {
       Object.assign(node, rest)
     }
   }
+
   return most
 }

@@ -32,11 +32,13 @@ export async function upperBound(
       group.length <= mostNodesForPairs && price > 0
         ? Math.min(price, await boundFromPairs(group, wanted))
         : price
+
     bound = {
       count: bound.count + tighter,
       from: tighter < price ? 'pairs' : bound.from,
     }
   }
+
   return bound
 }
 
@@ -102,18 +104,21 @@ function mostPrimaries(room: Room, wanted: Request): number {
  */
 function boundFromNodes(group: readonly Room[], wanted: Request): number {
   if (group.length < 2) return 0
+
   const frontiers = group.map((room, self) => frontier(room, self, wanted))
   const value = (price: number) =>
     frontiers.reduce(
       (sum, points) => sum + Math.max(...points.map(([x, y]) => price * x + (1 - price) * y)),
       0,
     )
+
   let [low, high] = [0, 1]
   for (let round = 0; round < 60; round++) {
     const [left, right] = [low + (high - low) / 3, high - (high - low) / 3]
     if (value(left) <= value(right)) high = right
     else low = left
   }
+
   return Math.floor(Math.min(value((low + high) / 2), value(0), value(1)) + SLACK)
 }
 
@@ -122,8 +127,10 @@ function frontier(room: Room, self: number, wanted: Request): [number, number][]
   return Array.from({ length: mostPrimaries(room, wanted) + 1 }, (_, x) => {
     const left = room.freeMemMib - wanted.memMib * x
     let y = 0
-    for (const [peer, reserved] of room.reservedMibByPeer.entries())
+    for (const [peer, reserved] of room.reservedMibByPeer.entries()) {
       if (peer !== self) y += countBelow(left - reserved, wanted.memMib)
+    }
+
     // A node whose memory is already promised to others takes no secondary.
     if (left <= room.reservedMib) y = 0
     return [x, Math.min(y, disks - x)]
@@ -148,6 +155,7 @@ export async function boundBeside(
 ): Promise<number | undefined> {
   const groups = usableGroups(cluster, large)
   if (groups.length !== 1) return undefined
+
   const best = await solveMaximum(pairProgram(groups[0]!, [large, small], [[1, smallCount]]))
   return Number.isNaN(best) ? undefined : Math.floor(best + SLACK)
 }
@@ -164,6 +172,7 @@ function pairProgram(
 ): LinearProgram {
   const count = group.length
   const perSize = count * count
+
   // Where s is p the column holds the primaries of p.
   const column = (size: number, p: number, s: number) => size * perSize + p * count + s
   const unitMem = divisor(sizes.map(({ memMib }) => memMib))
@@ -171,7 +180,7 @@ function pairProgram(
   const rows: LinearProgram['rows'][number][] = []
   const others = (node: number) => [...group.keys()].filter((one) => one !== node)
   for (const [n, room] of group.entries()) {
-    for (const size of sizes.keys())
+    for (const size of sizes.keys()) {
       rows.push({
         terms: [
           ...others(n).map((s) => [column(size, n, s), 1] as const),
@@ -180,14 +189,19 @@ function pairProgram(
         least: 0,
         most: 0,
       })
+    }
+
     const primaries = (weight: (size: Request) => number) =>
       sizes.map((size, at) => [column(at, n, n), weight(size)] as const)
+
     const from = (p: number, weight: (size: Request) => number) =>
       sizes.map((size, at) => [column(at, p, n), weight(size)] as const)
+
     const disk = ({ diskMib }: Request) => diskMib / unitDisk
     const mem = ({ memMib }: Request) => memMib / unitMem
     const most = (terms: LinearProgram['rows'][number]['terms'], limit: number) =>
       rows.push({ terms, least: Number.NEGATIVE_INFINITY, most: Math.max(0, limit) })
+
     most(
       [...primaries(disk), ...others(n).flatMap((p) => from(p, disk))],
       countBelow(room.freeDiskMib, unitDisk),
@@ -198,18 +212,23 @@ function pairProgram(
       room.freeVcpus,
     )
     most(primaries(mem), countBelow(room.freeMemMib - room.reservedMib, unitMem))
-    for (const p of others(n))
+
+    for (const p of others(n)) {
       most(
         [...primaries(mem), ...from(p, mem)],
         countBelow(room.freeMemMib - room.reservedMibByPeer[p]!, unitMem),
       )
+    }
   }
-  for (const [size, total] of exactly)
+
+  for (const [size, total] of exactly) {
     rows.push({
       terms: [...group.keys()].map((n) => [column(size, n, n), 1] as const),
       least: total,
       most: total,
     })
+  }
+
   const gain = new Array<number>(sizes.length * perSize).fill(0)
   for (const n of group.keys()) gain[column(0, n, n)] = 1
   return { gain, rows }

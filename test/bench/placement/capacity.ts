@@ -25,9 +25,11 @@ export function withNew(
     const size = Array.isArray(wanted)
       ? (wanted as readonly Request[])[index]!
       : (wanted as Request)
+
     const name = `${prefix}-${String(index).padStart(5, '0')}`
     return pair === null ? [] : [newInstance(name, size, pair.primary, pair.secondary)]
   })
+
   return withInstances(cluster, [...cluster.instances, ...added])
 }
 
@@ -75,10 +77,12 @@ export async function capacityCase(
   const result = withNew(cluster, wanted, warm.result)
   const placed = warm.result.length
   const goals: Goal[] = []
-  if (options.goal !== undefined)
+  if (options.goal !== undefined) {
     goals.push(
       shareGoal('of the proven bound', bound.count === 0 ? 1 : placed / bound.count, options.goal),
     )
+  }
+
   return {
     task: 'capacity',
     case: name,
@@ -129,6 +133,7 @@ export async function fragmentationCase(
     const large = contender.fill(between, LARGE)
     return { small, large, result: withNew(between, LARGE, large, 'large') }
   })
+
   const missing = ours.small.filter((pair) => pair === null).length
   return {
     task: 'fragmentation',

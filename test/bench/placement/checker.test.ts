@@ -19,6 +19,7 @@ const nodes = base.nodes.slice(0, 3).map(
     spindles: 1,
   }),
 )
+
 const EMPTY: GanetiCluster = { ...base, nodes, instances: [] }
 const [A, B, C] = nodes.map(({ name }) => name) as [string, string, string]
 const vm = (
@@ -99,6 +100,7 @@ describe('a broken rule is found', () => {
     ],
     ['less than a policy allows', 'policy', [old, vm('x', C, B, size(127, 1024, 1))]],
   ]
+
   it.each(cases)('%s', (_, rule, instances) => {
     expect(rulesOf(start, instances)).toContain(rule)
   })
@@ -114,6 +116,7 @@ describe('a broken rule is found', () => {
       ...EMPTY,
       nodes: nodes.map((node, at) => (at ? node : { ...node, role: 'offline' as const })),
     }
+
     expect(rulesOf(dead, [vm('x', A, B)])).toEqual([`offline ${A}`])
     expect(rulesOf(dead, [vm('x', B, A)])).toEqual([`offline ${A}`])
   })
@@ -127,6 +130,7 @@ describe('a broken rule is found', () => {
       ],
       nodes: nodes.map((node, at) => (at === 2 ? { ...node, group: 'b' } : node)),
     }
+
     expect(rulesOf(two, [vm('x', A, C)])).toEqual(['group'])
     expect(rulesOf(two, [vm('x', C, A)])).toContain('policy')
   })
@@ -137,6 +141,7 @@ describe('a broken rule is found', () => {
       ...vm(name, on, to, size(100, 100, 1)),
       tags: ['web:1'],
     })
+
     const policies = tagged.policies.map((policy) => ({
       ...policy,
       bounds: policy.bounds.map((pair) => ({
@@ -144,6 +149,7 @@ describe('a broken rule is found', () => {
         min: { ...pair.min, memMib: 1, diskMib: 1 },
       })),
     }))
+
     const cluster = { ...tagged, policies }
     expect(rulesOf(cluster, [web('x', A, B), web('y', A, C)])).toEqual([`exclusion web:1 ${A}`])
     expect(rulesOf(cluster, [web('x', A, B), web('y', B, A)])).toEqual([])
@@ -161,6 +167,7 @@ describe('a broken rule is found', () => {
       ...EMPTY,
       nodes: nodes.map((node) => ({ ...node, exclusiveStorage: true, freeSpindles: 3 })),
     }
+
     const two = vm('x', A, B, { ...size(1000, 1024, 1), diskSpindles: 2 })
     expect(rulesOf(exclusive, [two])).toEqual([])
     expect(rulesOf(exclusive, [two, { ...two, name: 'y', primary: C }])).toEqual(['spindles'])

@@ -41,15 +41,18 @@ export function checkResult(start: GanetiCluster, result: GanetiCluster): Verdic
     ...checkInstances(result, old),
     ...checkNodes(result),
   ]
+
   const before = new Map(
     [...checkInstances(start, old), ...checkNodes(start)].map((one) => [keyOf(one), one.excess]),
   )
+
   const isInherited = (one: Violation) => (before.get(keyOf(one)) ?? 0) >= one.excess
   const added = result.instances.filter(({ name }) => !old.has(name))
   const kept = result.instances.flatMap((now) => {
     const was = old.get(now.name)
     return was === undefined ? [] : [{ was, now }]
   })
+
   return {
     violations: broken.filter((one) => !isInherited(one)),
     inherited: broken.filter(isInherited),
@@ -81,18 +84,25 @@ function violation(rule: string, subject: string, message: string, excess = 1): 
 function* checkIdentity(start: GanetiCluster, result: GanetiCluster): Iterable<Violation> {
   const found = new Map<string, GanetiInstance[]>()
   for (const one of result.instances) found.set(one.name, [...(found.get(one.name) ?? []), one])
-  for (const [name, all] of found)
-    if (all.length > 1)
+
+  for (const [name, all] of found) {
+    if (all.length > 1) {
       yield violation('duplicate', name, `is there ${all.length} times`, all.length)
+    }
+  }
+
   const place = (one: GanetiInstance) => JSON.stringify({ ...one, primary: '', secondary: '' })
   for (const was of start.instances) {
     const now = found.get(was.name)?.[0]
-    if (now === undefined) yield violation('lost', was.name, 'is missing')
-    else if (place(now) !== place(was))
+    if (now === undefined) {
+      yield violation('lost', was.name, 'is missing')
+    } else if (place(now) !== place(was)) {
       yield violation('changed', was.name, `was ${place(was)}, is ${place(now)}`)
-    else if ((now.secondary === '') !== (was.secondary === ''))
+    } else if ((now.secondary === '') !== (was.secondary === '')) {
       yield violation('changed', was.name, 'gained or lost its mirror')
+    }
   }
+
   const fixed = ({ groups, tags, policies, nodes }: GanetiCluster) =>
     JSON.stringify([
       groups,
@@ -100,8 +110,9 @@ function* checkIdentity(start: GanetiCluster, result: GanetiCluster): Iterable<V
       policies,
       nodes.map(({ name, role, group }) => [name, role, group]),
     ])
-  if (fixed(start) !== fixed(result))
+  if (fixed(start) !== fixed(result)) {
     yield violation('cluster', 'cluster', 'groups, nodes, tags or policies changed')
+  }
 }
 
 /** Free memory and disk have to change by exactly what instances came and went. */
@@ -110,13 +121,17 @@ function* checkColumns(start: GanetiCluster, result: GanetiCluster): Iterable<Vi
   for (const was of start.nodes) {
     const node = now.get(was.name)
     if (node === undefined) continue
+
     const difference = (used: (cluster: GanetiCluster) => number) => used(start) - used(result)
     const mem = was.freeMemMib + difference((cluster) => memoryOn(cluster, was.name))
-    if (node.freeMemMib !== mem)
+    if (node.freeMemMib !== mem) {
       yield violation('column', was.name, `free memory is ${node.freeMemMib}, should be ${mem}`)
+    }
+
     const disk = was.freeDiskMib + difference((cluster) => diskOn(cluster, was.name))
-    if (node.freeDiskMib !== disk)
+    if (node.freeDiskMib !== disk) {
       yield violation('column', was.name, `free disk is ${node.freeDiskMib}, should be ${disk}`)
+    }
   }
 }
 
@@ -130,18 +145,28 @@ function* checkInstances(
     const { name, primary, secondary } = instance
     const was = old.get(name)
     const [first, second] = [nodes.get(primary), nodes.get(secondary)]
-    if (first === undefined)
+    if (first === undefined) {
       yield violation('unknown', name, `is on "${primary}", which is no node`)
-    if (instance.template === 'drbd') {
-      if (second === undefined)
-        yield violation('mirror', name, `has no second node: "${secondary}"`)
-      if (primary === secondary) yield violation('mirror', name, `has ${primary} twice`)
-      if (first && second && first.group !== second.group)
-        yield violation('group', name, `is in two groups, on ${primary} and ${secondary}`)
     }
-    for (const node of [first, second])
-      if (node?.role === 'offline')
+
+    if (instance.template === 'drbd') {
+      if (second === undefined) {
+        yield violation('mirror', name, `has no second node: "${secondary}"`)
+      }
+
+      if (primary === secondary) yield violation('mirror', name, `has ${primary} twice`)
+
+      if (first && second && first.group !== second.group) {
+        yield violation('group', name, `is in two groups, on ${primary} and ${secondary}`)
+      }
+    }
+
+    for (const node of [first, second]) {
+      if (node?.role === 'offline') {
         yield violation(`offline ${node.name}`, name, `is on ${node.name}, which is offline`)
+      }
+    }
+
     if (was === undefined && first) yield* checkPolicy(cluster, instance, first)
   }
 }
@@ -153,8 +178,10 @@ function* checkPolicy(
   node: GanetiNode,
 ): Iterable<Violation> {
   const group = cluster.groups.find(({ uuid }) => uuid === node.group)
-  if (group?.allocPolicy === 'unallocable')
+  if (group?.allocPolicy === 'unallocable') {
     yield violation('policy', instance.name, `is new in ${group.name}, which is closed`)
+  }
+
   const { bounds } = policyFor(cluster, node)
   const allowed = bounds.some(
     ({ min, max }) =>
@@ -180,8 +207,10 @@ const LOCAL = new Set(['drbd', 'plain'])
 
 function memoryOn({ instances }: GanetiCluster, node: string): number {
   let sum = 0
-  for (const { primary, status, forthcoming, memMib } of instances)
+  for (const { primary, status, forthcoming, memMib } of instances) {
     if (primary === node && !STOPPED.has(status) && !forthcoming) sum += memMib
+  }
+
   return sum
 }
 
@@ -200,18 +229,24 @@ function diskOn(cluster: GanetiCluster, node: string): number {
 function* checkNodes(cluster: GanetiCluster): Iterable<Violation> {
   for (const node of cluster.nodes) {
     if (node.role === 'offline') continue
+
     yield* checkMemory(cluster, node)
     yield* checkDisk(cluster, node)
+
     const policy = policyFor(cluster, node)
     const primaries = cluster.instances.filter(
       ({ primary, forthcoming }) => primary === node.name && !forthcoming,
     )
+
     const vcpus = primaries
       .filter(({ status }) => status !== 'ADMIN_offline')
       .reduce((sum, one) => sum + one.vcpus, node.nodeVcpus)
+
     const most = policy.vcpuRatio * node.cores
-    if (vcpus > most && primaries.length > 0)
+    if (vcpus > most && primaries.length > 0) {
       yield violation('vcpus', node.name, `${vcpus} vcpus, at most ${most}`, vcpus - most)
+    }
+
     yield* checkExclusion(cluster, node, primaries)
   }
 }
@@ -223,33 +258,43 @@ function* checkMemory(cluster: GanetiCluster, node: GanetiNode): Iterable<Violat
   let holds = cluster.instances.some(({ primary }) => primary === name)
   for (const one of cluster.instances) {
     if (one.secondary !== name || one.forthcoming) continue
+
     holds = true
     if (!one.autoBalance || one.status === 'ADMIN_offline') continue
+
     comingFrom.set(one.primary, (comingFrom.get(one.primary) ?? 0) + one.memMib)
   }
+
   const [peer, reserve] = [...comingFrom].reduce(
     (most, one) => (one[1] > most[1] ? one : most),
     ['nobody', 0],
   )
-  if (holds && free <= reserve)
+  if (holds && free <= reserve) {
     yield violation(
       'n+1',
       name,
       `${free} MiB free, more than ${reserve} needed when ${peer} dies`,
       reserve - free + 1,
     )
+  }
 }
 
 function* checkDisk(cluster: GanetiCluster, node: GanetiNode): Iterable<Violation> {
   const local = localOn(cluster, node.name)
   if (local.length === 0) return
-  if (node.freeDiskMib <= 0)
+
+  if (node.freeDiskMib <= 0) {
     yield violation('disk', node.name, `${node.freeDiskMib} MiB free`, 1 - node.freeDiskMib)
+  }
+
   if (node.exclusiveStorage) {
-    if (node.freeSpindles < 0)
+    if (node.freeSpindles < 0) {
       yield violation('spindles', node.name, `${node.freeSpindles} free`, -node.freeSpindles)
+    }
+
     return
   }
+
   const use = local.reduce((sum, { spindleUse }) => sum + spindleUse, 0)
   const most = policyFor(cluster, node).spindleRatio * node.spindles
   if (use > most) yield violation('spindles', node.name, `${use} used of ${most}`, use - most)
@@ -263,16 +308,20 @@ function* checkExclusion(
   const marker = 'htools:iextags:'
   const prefixes = tags.filter((tag) => tag.startsWith(marker) && tag !== marker)
   const seen = new Map<string, string>()
-  for (const instance of primaries)
+  for (const instance of primaries) {
     for (const tag of instance.tags) {
       if (!prefixes.some((prefix) => tag.startsWith(prefix.slice(marker.length)))) continue
+
       const other = seen.get(tag)
-      if (other !== undefined)
+      if (other !== undefined) {
         yield violation(
           `exclusion ${tag} ${node.name}`,
           instance.name,
           `shares ${node.name} with ${other}`,
         )
+      }
+
       seen.set(tag, instance.name)
     }
+  }
 }

@@ -21,6 +21,7 @@ describe("Ganeti's choice in this process", () => {
     ['racks', () => generators.racks(20, 1), 489, '41.47597164'],
     ['short of memory', () => generators.homogeneous('mem', 20), 272, '3.58438649'],
   ]
+
   it.each(filled)('fills %s as hspace does', (_, make, count, score) => {
     const cluster = make()
     const wanted = standardRequest(cluster)
@@ -40,6 +41,7 @@ describe("Ganeti's choice in this process", () => {
       ...cluster,
       nodes: cluster.nodes.with(4, { ...cluster.nodes[4]!, role: 'offline' as const }),
     }
+
     const after = withInstances(dead, greedyContender.evacuate(dead, cluster.nodes[4]!.name))
     const verdict = checkResult(dead, after)
     expect(verdict.violations).toEqual([])
@@ -61,6 +63,7 @@ describe('steps of a rebalancing', () => {
     const nodes = statesOf(cluster, steps).map((states) =>
       states.map(({ instances }) => [instances[0]!.primary, instances[0]!.secondary]),
     )
+
     expect(nodes).toEqual([
       [[one!.secondary, one!.primary]],
       [
@@ -80,11 +83,13 @@ describe('steps of a rebalancing', () => {
     const points = trajectory(cluster, steps)
     expect(points.map(({ copiedGib }) => copiedGib)).toEqual([0, 0, one!.diskMib / 1024])
     expect(points[0]!.score).toBe(ganetiScore(cluster))
+
     const path = [
       { copiedGib: 0, score: 9 },
       { copiedGib: 10, score: 5 },
       { copiedGib: 30, score: 4 },
     ]
+
     expect([0, 10, 29, 1000].map((gib) => scoreAt(path, gib))).toEqual([9, 5, 5, 4])
     expect([9, 5, 4.5, 3].map((score) => gibToReach(path, score))).toEqual([0, 10, 30, undefined])
   })

@@ -63,10 +63,12 @@ export function createGanetiGreedy(cluster: GanetiCluster): OnlinePlacer {
   const locations = cluster.nodes.map((node) => locationTags(cluster, node))
   const shared = (first: number, second: number) =>
     locations[first]!.filter((tag) => locations[second]!.includes(tag)).length
+
   return {
     allocate(wanted) {
       const found = bestPair(ledger, wanted, shared)
       if (found === null) return null
+
       ledger.put(found[0], found[1], wanted)
       return namesOf(ledger, found)
     },
@@ -96,18 +98,22 @@ function bestPair(
       const grown = value + measure.onPrimary(first, wanted)
       return { measure, sum: sum + grown - value, squares: squares + grown ** 2 - value ** 2 }
     })
+
     for (const second of nodes) {
       if (!ledger.fits(first.index, second.index, wanted)) continue
+
       const score = scoreOf(half, second, wanted, nodes.length)
       const total =
         score +
         reserveScore(reserved, first, second, wanted, nodes.length) +
         shared(first.index, second.index)
       if (total > best) continue
+
       best = total
       found = [first.index, second.index]
     }
   }
+
   return found
 }
 
@@ -123,6 +129,7 @@ function spreadOf(nodes: readonly NodeLedger[], value: (node: NodeLedger) => num
     sum += at
     squares += at ** 2
   }
+
   return { sum, squares }
 }
 
@@ -143,6 +150,7 @@ function scoreOf(
     score +=
       measure.weight * deviation(sum + grown - value, squares + grown ** 2 - value ** 2, count)
   }
+
   return score
 }
 

@@ -34,6 +34,7 @@ describe('the score is what Ganeti prints', () => {
     ['is on storage elsewhere', { template: 'rbd', secondary: '' }, '17.68536003'],
     ['uses its disks seven times as much', { spindleUse: 7 }, '17.79591964'],
   ]
+
   // The columns of the nodes stay as they are, so what is missing is memory nobody accounts for.
   it.each(odd)('when one instance %s', (_, changes, printed) => {
     const cluster = generators.hetero(20, 1)
@@ -46,6 +47,7 @@ describe('the score is what Ganeti prints', () => {
     const node = cluster.nodes[12]!
     const changed = (changes: Partial<typeof node>) =>
       ganetiScore({ ...cluster, nodes: cluster.nodes.with(12, { ...node, ...changes }) }).toFixed(8)
+
     expect(changed({ role: 'offline' })).toBe('193.98517849')
     expect(changed({ freeMemMib: 90000, freeDiskMib: 3000000 })).toBe('17.79623419')
     expect(changed({ freeMemMib: 99000, freeDiskMib: 3100000 })).toBe('17.79637345')

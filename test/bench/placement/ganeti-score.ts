@@ -49,6 +49,7 @@ function planOf(cluster: GanetiCluster, { nodes, indexOf }: Ledger) {
     usedVcpus,
     spindleUse,
   }))
+
   for (const instance of cluster.instances) {
     const primary = planned[indexOf.get(instance.primary)!]!
     // Also for one that is stopped: it may be started.
@@ -56,13 +57,16 @@ function planOf(cluster: GanetiCluster, { nodes, indexOf }: Ledger) {
     if (!instance.forthcoming) continue
     if (usesVcpus({ ...instance, forthcoming: false })) primary.usedVcpus += instance.vcpus
     if (!usesLocalDisks(instance)) continue
+
     for (const name of [instance.primary, instance.secondary]) {
       const node = planned[indexOf.get(name) ?? -1]
       if (node === undefined) continue
+
       node.freeDiskMib -= instance.diskMib
       node.spindleUse += instance.spindleUse
     }
   }
+
   return planned
 }
 
@@ -75,18 +79,22 @@ function tagScore(cluster: GanetiCluster, { nodes, indexOf }: Ledger): number {
   for (const instance of cluster.instances) {
     const primary = indexOf.get(instance.primary)!
     if (!nodes[primary]!.online) continue
+
     const second = locations[indexOf.get(instance.secondary) ?? -1] ?? []
     const here = locations[primary]!
     if (!instance.forthcoming) {
       score += here.filter((tag) => second.includes(tag)).length
       score += desired(cluster, instance).filter((tag) => !here.includes(tag)).length
     }
+
     for (const tag of exclusionTags(cluster, instance)) {
       score += 2 * again(onNode, `${primary} ${tag}`)
       if (instance.forthcoming) continue
+
       for (const location of here) score += again(inLocation, `${location} ${tag}`)
     }
   }
+
   return score
 }
 
@@ -118,6 +126,7 @@ function sum(values: readonly number[]): number {
 /** Of the population. */
 function deviation(values: readonly number[]): number {
   if (values.length === 0) return 0
+
   const mean = sum(values) / values.length
   return Math.sqrt(sum(values.map((value) => (value - mean) ** 2)) / values.length)
 }

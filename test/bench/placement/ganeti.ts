@@ -124,6 +124,7 @@ const SMALLEST: InstanceSpec = {
   nics: 1,
   spindleUse: 1,
 }
+
 const LARGEST: InstanceSpec = {
   memMib: 32768,
   vcpus: 8,
@@ -153,6 +154,7 @@ export function policyOfGroup(cluster: GanetiCluster, uuid: string): GanetiPolic
 export function standardRequest({ policies }: GanetiCluster): Request {
   const { std } =
     policies.find(({ owner }) => owner === '') ?? policies.find(() => true) ?? DEFAULT_POLICY
+
   return { memMib: std.memMib, diskMib: std.diskMib, vcpus: std.vcpus }
 }
 

@@ -20,6 +20,7 @@ export type Draw = () => number
 /** The mulberry32 generator: 32 bits of state, the same numbers everywhere. */
 export function mulberry32(seed: number): Draw {
   let state = seed >>> 0
+
   return () => {
     state = (state + 0x6d2b79f5) >>> 0
     let mixed = Math.imul(state ^ (state >>> 15), state | 1)
@@ -43,6 +44,7 @@ const shape = (memMib: number, systemMib: number, diskMib: number, cores: number
   diskMib,
   cores,
 })
+
 /** An instance of this size. */
 export const request = (memMib: number, diskMib: number, vcpus: number): Request => ({
   memMib,
@@ -70,17 +72,20 @@ const SIZES: Classes = [
   ['m', shape(196608, 2500, 4194304, 32)],
   ['l', shape(524288, 4500, 8388608, 64)],
 ]
+
 const SHAPES: Classes = [
   ['c', shape(393216, 3500, 2097152, 64)],
   ['b', shape(196608, 2500, 4194304, 32)],
   ['t', shape(98304, 2000, 16777216, 16)],
 ]
+
 /** Memory without disk, disk without memory, and processors without either. */
 const EXTREMES: Classes = [
   ['m', shape(786432, 6000, 1048576, 48)],
   ['d', shape(65536, 1500, 33554432, 24)],
   ['p', shape(131072, 2000, 3145728, 128)],
 ]
+
 const LARGE = shape(524288, 4500, 16777216, 64)
 const MEDIUM = shape(262144, 3000, 8388608, 32)
 const STD = request(8192, 81920, 4)
@@ -101,6 +106,7 @@ export function flavour(draw: Draw): Request {
     left -= weight
     if (left < 0) return size
   }
+
   return FLAVOURS.at(-1)![0]
 }
 
@@ -160,6 +166,7 @@ export function fragmented(count: number, seed: number): GanetiCluster {
     memShare: 0.6,
     draw: () => small,
   })
+
   return withInstances(
     full,
     full.instances.filter(() => draw() < 0.5),
@@ -179,9 +186,11 @@ export function racks(count: number, seed: number): GanetiCluster {
     const tag = `service:s${index % services}`
     // Two of a service never share a primary, as Ganeti refuses to make such a cluster.
     if (index % 3 !== 0 || used.has(`${tag} ${instance.primary}`)) return instance
+
     used.add(`${tag} ${instance.primary}`)
     return { ...instance, tags: [tag] }
   })
+
   const tags = ['htools:iextags:service', 'htools:nlocation:rack']
   return { ...filled, instances, tags }
 }
@@ -200,11 +209,13 @@ export function groups(count: number, seed: number): GanetiCluster {
     })),
     policies: [...cluster.policies, { ...cluster.policies[0]!, owner: 'large' }],
   }
+
   const draw = mulberry32(seed * 1000003 + count * 31)
   const filled = scatter(parted, draw, { instances: count * 5 })
   const instances = filled.instances.map((instance, index) =>
     index % 9 === 0 ? { ...instance, secondary: '', template: 'plain' as const } : instance,
   )
+
   const result = withInstances(filled, instances)
   const dead = new Set([2, 3])
   return {
@@ -267,6 +278,7 @@ function emptyCluster(nodes: readonly GanetiNode[], std: Request): GanetiCluster
     nics,
     spindleUse,
   })
+
   const policy = {
     std: spec(std, 1, 1, 1),
     bounds: [
@@ -279,6 +291,7 @@ function emptyCluster(nodes: readonly GanetiNode[], std: Request): GanetiCluster
     vcpuRatio: 4,
     spindleRatio: 32,
   }
+
   return {
     groups: [{ name: 'default', uuid: GROUP, allocPolicy: 'preferred', tags: [], networks: [] }],
     nodes,
@@ -311,17 +324,20 @@ function scatter(cluster: GanetiCluster, draw: Draw, limits: Scatter): GanetiClu
   while (misses < MOST_MISSES) {
     if (instances.length >= (limits.instances ?? Number.POSITIVE_INFINITY)) break
     if (memMib >= (limits.memShare ?? Number.POSITIVE_INFINITY) * total) break
+
     const wanted = (limits.draw ?? flavour)(draw)
     const primary = Math.floor(draw() * count)
     const secondary = Math.floor(draw() * count)
-    if (!ledger.fits(primary, secondary, wanted)) misses++
-    else {
+    if (!ledger.fits(primary, secondary, wanted)) {
+      misses++
+    } else {
       misses = 0
       memMib += wanted.memMib
       ledger.put(primary, secondary, wanted)
       instances.push(nextInstance(ledger, instances.length, wanted, primary, secondary))
     }
   }
+
   assert(misses < MOST_MISSES, 'a generated cluster has room for what it is to hold')
   return withInstances(cluster, instances)
 }

@@ -12,8 +12,10 @@ export const greedyContender: PlacementContender = {
   fill(cluster, wanted) {
     const placer = createGanetiGreedy(cluster)
     const pairs: Pair[] = []
-    for (let pair = placer.allocate(wanted); pair !== null; pair = placer.allocate(wanted))
+    for (let pair = placer.allocate(wanted); pair !== null; pair = placer.allocate(wanted)) {
       pairs.push(pair)
+    }
+
     return pairs
   },
   place: createGanetiGreedy,
@@ -25,9 +27,11 @@ export const greedyContender: PlacementContender = {
     let instances = cluster.instances
     for (const [row, one] of instances.entries()) {
       if (one.primary !== node && one.secondary !== node) continue
+
       const survivor = one.primary === node ? one.secondary : one.primary
       instances = instances.with(row, mirrored(withInstances(cluster, instances), one, survivor))
     }
+
     return [...instances]
   },
   rebalance(cluster) {
@@ -35,8 +39,10 @@ export const greedyContender: PlacementContender = {
     for (let now = cluster; steps.length < 3; now = stepsOf(cluster, steps).at(-1)!) {
       const next = bestSwap(now)
       if (next === undefined) break
+
       steps.push(next)
     }
+
     return steps
   },
 }
@@ -55,14 +61,17 @@ function bestSwap(cluster: GanetiCluster): Step | undefined {
   let [best, found]: [number, Step | undefined] = [ganetiScore(cluster), undefined]
   for (const { name, template } of cluster.instances) {
     if (template !== 'drbd') continue
+
     const step: Step = { instance: name, moves: ['f'] }
     const [state] = stepsOf(cluster, [step])
     const ledger = createLedger(state!)
     const breaks = ledger.nodes.some((one) => one.freeMemMib <= one.reservedMib)
     const score = ganetiScore(state!)
     if (breaks || score >= best) continue
+
     best = score
     found = step
   }
+
   return found
 }

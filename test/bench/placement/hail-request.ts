@@ -27,6 +27,7 @@ export function hailJson(cluster: GanetiCluster, request: HailRequest): string {
   const policy = policyJson(
     cluster.policies.find(({ owner }) => owner === '') ?? policyOfGroup(cluster, ''),
   )
+
   return JSON.stringify({
     version: 2,
     cluster_name: 'bench',
@@ -72,6 +73,7 @@ function requestJson(cluster: GanetiCluster, request: HailRequest): object {
           (mode !== 'secondary-only' && primary === node) ||
           (mode !== 'primary-only' && secondary === node),
       )
+
       return { type: request.type, evac_mode: mode, instances: affected.map(({ name }) => name) }
     }
   }

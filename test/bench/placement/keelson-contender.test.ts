@@ -22,6 +22,7 @@ function odd(): GanetiCluster {
     { spindleUse: 40 },
     {},
   ]
+
   return withInstances(
     // Each node has room for few uses of its disks, and little memory is left.
     { ...cluster, nodes: cluster.nodes.map((node) => ({ ...node, spindles: 4 })) },
@@ -53,6 +54,7 @@ describe.each(CLUSTERS)('the engine keeps the rules of Ganeti: %s', (_, make) =>
     const placer = keelsonContender.place(start)
     const online = sequence.map((one) => placer.allocate(one))
     expect(checkResult(start, withNew(start, sequence, online)).violations).toEqual([])
+
     const few = sequence.slice(0, 40)
     const together = withNew(start, few, keelsonContender.batch(start, few))
     expect(checkResult(start, together).violations).toEqual([])

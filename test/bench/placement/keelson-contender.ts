@@ -28,6 +28,7 @@ export const keelsonContender: PlacementContender = {
 function fill(cluster: GanetiCluster, wanted: Request): Pair[] {
   const loaded = loadCluster(cluster, wanted)
   const masks = createMasks(cluster, loaded)
+
   // An instance stays in one group, so groups are filled one after the other.
   return masks.of(wanted).flatMap((tier) =>
     tier.flatMap((mask) =>
@@ -52,14 +53,17 @@ function batch(cluster: GanetiCluster, wanted: readonly Request[]): (Pair | null
     const placer = createPlacer(cluster)
     return wanted.map((one) => placer.allocate(one))
   }
+
   const masks = createMasks(cluster, loaded)
   const requests = wanted.map((one, index) => {
     const usable = masks.of(one).flat()
     const mask = Uint8Array.from(loaded.nodes, (_, host) =>
       usable.some((group) => group[host] === 1) ? 1 : 0,
     )
+
     return requestOf(one, mask, `keelson-new-${index}`, SEED, masks.sameGroup)
   })
+
   const { choices } = placeBatch(loaded.fleet, requests, { seed: SEED })
   return choices.map((choice) => choice && pairOf(loaded.nodes, choice))
 }
@@ -74,12 +78,15 @@ function createPlacer(cluster: GanetiCluster): OnlinePlacer {
     allocate(wanted) {
       const found = bestChoice(chooser, masks.of(wanted), wanted, `keelson-new-${count}`, count)
       if (found === undefined) return null
+
       count++
       applyChoice(fleet, found.request, found.choice)
+
       for (const host of [found.choice.node, found.choice.standby]) {
         spindleUse[host]!++
         masks.filled(host)
       }
+
       return pairOf(nodes, found.choice)
     },
   }
@@ -101,5 +108,6 @@ function bestChoice(
     })
     if (found.length > 0) return found.sort((a, b) => a.choice.cost - b.choice.cost)[0]
   }
+
   return undefined
 }

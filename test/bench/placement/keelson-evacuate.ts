@@ -21,25 +21,32 @@ export function evacuate(cluster: GanetiCluster, dead: string): GanetiInstance[]
     .filter(({ primary, secondary }) => primary === dead || secondary === dead)
     .filter(({ template }) => template === 'drbd')
     .toSorted((a, b) => b.memMib - a.memMib)
+
   const alone = (instance: GanetiInstance): GanetiInstance => {
     const primary = instance.primary === dead ? instance.secondary : instance.primary
     return { ...instance, primary, secondary: primary, autoBalance: false }
   }
+
   for (const instance of affected) putInstance(fleet, alone(instance))
   const pairs = new Map<string, Pair>()
   for (const [seed, instance] of affected.entries()) {
     const survivor = fleet.nodeRow(alone(instance).primary)
     fleet.removeVm(instance.name)
     fleet.removeVolume(instance.name)
+
     const preference = new Float64Array(nodes.length)
     preference[survivor] = STRONGLY
+
     const mask = masks.groupOf(survivor)
     const request = { ...requestOf(instance, mask, instance.name, seed), preference }
     const choice = chooser.choose(request)
     if (choice?.node === survivor || choice?.standby === survivor) {
       applyChoice(fleet, request, choice)
       pairs.set(instance.name, pairOf(nodes, choice))
-    } else putInstance(fleet, alone(instance))
+    } else {
+      putInstance(fleet, alone(instance))
+    }
   }
+
   return cluster.instances.map((instance) => ({ ...instance, ...pairs.get(instance.name) }))
 }

@@ -41,20 +41,25 @@ export function loadCluster(cluster: GanetiCluster, alike?: Request): Loaded {
   const diskMib = nodes.map(({ freeDiskMib }) => freeDiskMib - 1)
   const vcpus = nodes.map(({ vcpuLimit, usedVcpus }) => vcpuLimit - usedVcpus)
   const mirrored = cluster.instances.filter(({ template }) => template === 'drbd')
-  if (alike !== undefined)
-    for (const [index, { spindleLimit, spindleUse }] of nodes.entries())
+  if (alike !== undefined) {
+    for (const [index, { spindleLimit, spindleUse }] of nodes.entries()) {
       diskMib[index] = Math.min(
         diskMib[index]!,
         Math.max(0, Math.floor(spindleLimit - spindleUse)) * alike.diskMib,
       )
+    }
+  }
+
   // What an instance takes in the fleet is given to its host before; others stay subtracted.
   for (const instance of mirrored) {
     const [first, second] = [indexOf.get(instance.primary)!, indexOf.get(instance.secondary)!]
     memMib[first]! += instance.memMib
     if (!usesMemory(instance) && !reservesMemory(instance)) memMib[first]! -= instance.memMib
     if (usesVcpus(instance)) vcpus[first]! += instance.vcpus
+
     for (const index of [first, second]) diskMib[index]! += instance.diskMib
   }
+
   const fleet = createFleet({
     nodes: nodes.map(({ node }, index) => ({
       name: node.name,
@@ -69,8 +74,11 @@ export function loadCluster(cluster: GanetiCluster, alike?: Request): Loaded {
     standbyColumns: ['memory'],
     lossLabel: '',
   })
-  for (const instance of mirrored)
+
+  for (const instance of mirrored) {
     putInstance(fleet, instance, exclusionTags(cluster, instance).length > 0)
+  }
+
   const spindleUse = nodes.map((one) => one.spindleUse)
   return { fleet, nodes, spindleUse }
 }

@@ -38,6 +38,7 @@ export function rebalance(
       ? {}
       : { budgetBytes: Math.max(0, budgetGib - spentGib) * 2 ** 30 }),
   })
+
   return [...rescue, ...stepsFrom(loaded.fleet, rescued, moves)]
 }
 
@@ -47,14 +48,17 @@ function rescueSteps(cluster: GanetiCluster): Step[] {
   const steps: Step[] = []
   for (const { name: dead, role } of cluster.nodes) {
     if (role !== 'offline') continue
+
     const added = evacuate(now, dead).flatMap((after, at): Step[] => {
       const before = now.instances[at]!
       if (before.primary === after.primary && before.secondary === after.secondary) return []
       return [{ instance: after.name, moves: movesBetween(before, after, dead) }]
     })
+
     now = stepsOf(now, added).at(-1) ?? now
     steps.push(...added)
   }
+
   return steps
 }
 
@@ -77,8 +81,10 @@ function rulesOf(cluster: GanetiCluster, { fleet, nodes }: Loaded): MoveRules {
       ),
     ]),
   )
+
   const maskOf = (name: string) =>
     masks.get(nodes[fleet.nodeRow(instances.get(name)!.primary)]!.node.group)
+
   return {
     vmNodes: maskOf,
     volumePools: maskOf,
@@ -97,6 +103,7 @@ function ganetiObjective({ fleet, nodes }: Loaded): Objective {
     row((at) => nodes[at]!.node.totalMemMib * MIB),
     row((at) => nodes[at]!.node.totalDiskMib * MIB),
   ]
+
   const machines = countBy(fleet, ({ node }) => [node])
   const places = countBy(fleet, ({ node, standby }) => [node, standby])
   const count = (at: number) => nodes[at]!.primaries + nodes[at]!.secondaries
@@ -146,6 +153,7 @@ function ganetiObjective({ fleet, nodes }: Loaded): Objective {
       }),
     ),
   ]
+
   return {
     name: 'ganeti',
     terms,
@@ -158,8 +166,12 @@ function countBy(
   rows: (machine: { node: number; standby: number }) => readonly number[],
 ): Float64Array {
   const counts = new Float64Array(fleet.nodeCount)
-  for (const machine of fleet.vms.values())
-    for (const at of rows(machine)) if (at >= 0) counts[at]! += 1
+  for (const machine of fleet.vms.values()) {
+    for (const at of rows(machine)) {
+      if (at >= 0) counts[at]! += 1
+    }
+  }
+
   return counts
 }
 
@@ -171,6 +183,7 @@ function stepsFrom(fleet: Fleet, cluster: GanetiCluster, moves: readonly Planned
   const at = new Map(
     cluster.instances.map(({ name, primary, secondary }) => [name, { primary, secondary }]),
   )
+
   const steps: { readonly instance: string; readonly moves: Move[] }[] = []
   for (const { kind, subject, fromNode, toNode } of moves) {
     const { primary, secondary } = at.get(subject)!
@@ -178,12 +191,15 @@ function stepsFrom(fleet: Fleet, cluster: GanetiCluster, moves: readonly Planned
     if (kind === 'Standby' || to === undefined) continue
     if (kind === 'Migrate') assert(to === secondary, `${subject} goes to ${to}, which has its data`)
     else assert(from === secondary, `${subject} leaves ${from}, its mirror`)
+
     const swaps = kind === 'Migrate'
     at.set(subject, swaps ? { primary: to, secondary: primary } : { primary, secondary: to })
+
     const move: Move = swaps ? 'f' : `r:${to}`
     const last = steps.at(-1)
     if (last?.instance === subject) last.moves.push(move)
     else steps.push({ instance: subject, moves: [move] })
   }
+
   return steps
 }

@@ -54,14 +54,18 @@ export function requestOf(
 export function createMasks(cluster: GanetiCluster, { nodes, spindleUse }: Loaded) {
   const usable = ({ node, online, index, spindleLimit }: NodeLedger) =>
     online && !node.exclusiveStorage && spindleUse[index]! + 1 <= spindleLimit
+
   const maskOf = (uuid: string) =>
     Uint8Array.from(nodes, (one) => (one.node.group === uuid && usable(one) ? 1 : 0))
+
   const groups = cluster.groups.map((group) => ({ group, mask: maskOf(group.uuid) }))
   const domains = Int32Array.from(nodes, ({ node }) =>
     cluster.groups.findIndex(({ uuid }) => uuid === node.group),
   )
+
   const sameGroup: readonly DomainRule[] =
     groups.length > 1 ? [{ domains, mode: 'Same', maximumPerDomain: 2 }] : []
+
   return {
     sameGroup,
     /** For groups that take it, the preferred ones apart from the last resort. */
@@ -76,7 +80,10 @@ export function createMasks(cluster: GanetiCluster, { nodes, spindleUse }: Loade
     /** Looks again at a host that took something. */
     filled(host: number) {
       if (usable(nodes[host]!)) return
-      for (const one of groups) if (one.mask[host] === 1) one.mask = maskOf(one.group.uuid)
+
+      for (const one of groups) {
+        if (one.mask[host] === 1) one.mask = maskOf(one.group.uuid)
+      }
     },
   }
 }

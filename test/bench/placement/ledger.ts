@@ -49,13 +49,16 @@ export function createLedger(cluster: GanetiCluster): Ledger {
   for (const instance of cluster.instances) {
     const primary = indexOf.get(instance.primary)!
     if (usesMemory(instance)) memMib[primary]! += instance.memMib
+
     count(nodes, primary, indexOf.get(instance.secondary), instance)
   }
+
   for (const [index, one] of nodes.entries()) {
     const { totalMemMib, nodeMemMib, freeMemMib } = one.node
     // More free than the books say does not count; less free is memory nobody can account for.
     one.freeMemMib = Math.min(totalMemMib - nodeMemMib - memMib[index]!, freeMemMib)
   }
+
   return {
     nodes,
     indexOf,
@@ -93,25 +96,31 @@ export function withInstances(
         : node.freeSpindles,
     }
   })
+
   return { ...cluster, nodes, instances }
 }
 
 function holdings(instances: readonly GanetiInstance[]) {
   const held = new Map<string, { memMib: number; diskMib: number; spindles: number }>()
+
   const at = (name: string) => {
     const found = held.get(name) ?? { memMib: 0, diskMib: 0, spindles: 0 }
     held.set(name, found)
     return found
   }
+
   for (const instance of instances) {
     if (usesMemory(instance)) at(instance.primary).memMib += instance.memMib
     if (!usesLocalDisks(instance) || instance.forthcoming) continue
+
     for (const name of [instance.primary, instance.secondary]) {
       if (name === '') continue
+
       at(name).diskMib += instance.diskMib
       at(name).spindles += instance.diskSpindles ?? 0
     }
   }
+
   return held
 }
 
@@ -141,15 +150,19 @@ function count(
   instance: GanetiInstance,
 ): void {
   if (instance.forthcoming) return
+
   // Where spindles belong to one instance each, there is no use to share.
   const spindlesOn = ({ node }: NodeLedger) =>
     usesLocalDisks(instance) && !node.exclusiveStorage ? instance.spindleUse : 0
+
   const first = nodes[primary]!
   first.primaries++
   first.spindleUse += spindlesOn(first)
   if (usesVcpus(instance)) first.usedVcpus += instance.vcpus
+
   const second = secondary === undefined ? undefined : nodes[secondary]
   if (second === undefined) return
+
   second.secondaries++
   second.spindleUse += spindlesOn(second)
   if (reservesMemory(instance)) reserve(second, primary, instance.memMib)

@@ -45,10 +45,14 @@ export async function solveMaximum(program: LinearProgram): Promise<number> {
     (model) => {
       model.options.set({ output_flag: false })
       model.run()
+
       const status = model.getModelStatus()
       if (status === highs.constants.modelStatus.infeasible) return Number.NaN
-      if (status !== highs.constants.modelStatus.optimal)
+
+      if (status !== highs.constants.modelStatus.optimal) {
         throw new KeelsonError('INTERNAL', `the solver ended with status ${status}`)
+      }
+
       return model.getObjectiveValue()
     },
   )

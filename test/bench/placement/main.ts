@@ -36,16 +36,19 @@ print('node', process.version)
 await requirePeers()
 const cases =
   INPUTS === undefined ? madeCases(keelsonContender, options()) : await fileCases(INPUTS)
+
 const kept: CaseJson[] = []
 let title = ''
 for (const one of cases) {
   const row = await one.run().catch((error: unknown) => failed(one, error))
   if (row.task !== title) printHead(row.task)
+
   title = row.task
   printRow(row)
   kept.push(toJson(row))
   await keep()
 }
+
 const goals = kept.flatMap((one) => one.goals)
 const broken = kept.flatMap(({ notes }) => notes).filter((note) => note.startsWith('BROKEN'))
 const missed = goals.filter(({ met }) => !met).length
@@ -60,6 +63,7 @@ function options() {
 /** What was measured so far is kept, also when the run is stopped. */
 async function keep(): Promise<void> {
   if (OUT === undefined) return
+
   await mkdir(dirname(OUT), { recursive: true })
   const shown = INPUTS === undefined ? kept : byFile(kept)
   await writeFile(OUT, `${JSON.stringify({ cases: shown }, undefined, 2)}\n`)
@@ -115,6 +119,7 @@ async function coldFill(
       [COLD, 'fill', file, ...sizes],
       COLD_TIMEOUT_MS,
     )
+
     return { pairs: JSON.parse(stdout) as Pair[], cost }
   })
 }

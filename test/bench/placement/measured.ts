@@ -42,6 +42,7 @@ export async function runMeasured(
   const [wrapper, ...before] = gnu
     ? [GNU_TIME, '--quiet', '-f', 'cost %U %S %M', '-o', costFile]
     : ['bash', '-c', BASH_TIME, 'bash']
+
   const began = performance.now()
   const { stdout, stderr } = await runner.run({
     file: wrapper!,
@@ -50,6 +51,7 @@ export async function runMeasured(
     maxOutputBytes: 256 * 2 ** 20,
     acceptExitCodes,
   })
+
   const wallSeconds = (performance.now() - began) / 1000
   const report = gnu ? await readFile(costFile, 'utf8') : stderr
   return {
@@ -80,10 +82,14 @@ export function measure<Result>(work: () => Result): { result: Result; cost: Cos
 /** Installs a Debian package when this process may; else raises FAILED_PRECONDITION. */
 export async function requirePackage(tool: string, debianPackage: string): Promise<void> {
   if ((await findTool(tool)) !== undefined) return
+
   const command = `apt-get install ${debianPackage}`
-  if (process.getuid?.() !== 0)
+  if (process.getuid?.() !== 0) {
     throw new KeelsonError('FAILED_PRECONDITION', `${tool} is missing: ${command}`)
+  }
+
   const apt = ['DEBIAN_FRONTEND=noninteractive', 'apt-get', '-qq']
-  for (const rest of [['update'], ['install', '-y', debianPackage]])
+  for (const rest of [['update'], ['install', '-y', debianPackage]]) {
     await runner.run({ file: 'env', args: [...apt, ...rest], timeoutMs: 300_000 })
+  }
 }

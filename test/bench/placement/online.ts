@@ -31,10 +31,12 @@ function runStream(placer: OnlinePlacer): Stream {
     const next = flavour(draw)
     const pair = placer.allocate(next)
     if (pair === null && firstRefused < 0) firstRefused = wanted.length
+
     refused = pair === null ? refused + 1 : 0
     wanted.push(next)
     pairs.push(pair)
   }
+
   return { firstRefused, wanted, pairs }
 }
 
@@ -49,6 +51,7 @@ export async function streamCase(
   const results = [ours, peer].map(({ result: { wanted, pairs } }) =>
     withNew(cluster, wanted, pairs),
   )
+
   const used = results.map(memoryShare)
   const first = [ours, peer].map(({ result }) => result.firstRefused)
   return {
@@ -101,9 +104,11 @@ export async function latencyCase(
   const peer = options.peer
     ? await attempt(() => runHail(request, { capacityChecks: true }))
     : undefined
+
   const unchecked = options.peer
     ? await attempt(() => runHail(request, { capacityChecks: false }))
     : undefined
+
   const cold = await options.cold?.(request)
   const sequence = flavours(LATENCY_SEED, LATENCY_REQUESTS)
   const { result: placer, cost: loading } = measure(() => contender.place(cluster))
@@ -116,6 +121,7 @@ export async function latencyCase(
       return pair
     }),
   )
+
   const sorted = delays.toSorted((a, b) => a - b)
   const at = (share: number) => sorted[Math.floor((sorted.length - 1) * share)]!
   const perSecond = LATENCY_REQUESTS / (cost.cpuSeconds ?? cost.wallSeconds)
@@ -155,6 +161,7 @@ function rateGoal(perSecond: number, least: number): Goal {
 function hailNote(name: string, answer: HailResult | string | undefined): string[] {
   if (answer === undefined) return []
   if (typeof answer === 'string') return [`${name}: ${answer}`]
+
   const { cpuSeconds, peakMib } = answer.cost
   return [
     `${name}, cold: ${cpuSeconds?.toFixed(2)} s, ${peakMib?.toFixed(0)} MiB, ` +
@@ -174,16 +181,20 @@ export async function evacuationCase(
     ...cluster,
     nodes: cluster.nodes.map((one) => (one.name === node ? { ...one, role: 'offline' } : one)),
   }
+
   const on = (instances: GanetiCluster['instances']) =>
     instances.filter(({ primary, secondary }) => primary === node || secondary === node).length
+
   const modes = ['primary-only', 'secondary-only'] as const
   const peers: (HailResult | string)[] = []
-  for (const mode of options.peer ? modes : [])
+  for (const mode of options.peer ? modes : []) {
     peers.push(
       await attempt(() =>
         runHail(hailJson(cluster, { type: 'node-evacuate', node, mode }), { capacityChecks: true }),
       ),
     )
+  }
+
   const { result: instances, cost } = measure(() => contender.evacuate(dead, node))
   const result = withInstances(dead, instances)
   const verdict = checkResult(dead, result)

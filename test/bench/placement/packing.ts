@@ -8,6 +8,7 @@ import { fragmentationCases, rebalanceCases } from './tasks.ts'
 /** Large machines after small ones, and what a rebalance copies. */
 export async function benchPacking(note: Note): Promise<void> {
   await requirePeers()
+
   for (const { name, run } of fragmentationCases(keelsonContender)) {
     const value = Number.parseFloat((await run()).goals[0]!.reached)
     note({
@@ -18,6 +19,7 @@ export async function benchPacking(note: Note): Promise<void> {
       goal: 95,
     })
   }
+
   // The ends of hbal are known: it takes minutes to get there.
   for (const { name, run } of rebalanceCases(keelsonContender, { full: false, hbalSeconds: 0 })) {
     const { goals, notes } = await run()
@@ -29,6 +31,7 @@ export async function benchPacking(note: Note): Promise<void> {
       better: 'lower',
       goal: 40,
     })
+
     const bound = notes.find((one) => one.startsWith(EVEN_COUNTS))!.slice(EVEN_COUNTS.length)
     note({
       name: `copied by a rebalance, what even counts alone take, ${name}`,

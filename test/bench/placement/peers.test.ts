@@ -26,6 +26,7 @@ describe('what the programs print is read', () => {
         'Cluster score improved from 44.95326801 to 43.85539865',
       ].join('\n'),
     )
+
     expect(scores).toEqual([44.39726741, 43.1, 42])
     expect(steps).toEqual([
       { instance: 'vm-00158', moves: ['f', 'r:node-0013', 'f'] },
@@ -71,6 +72,7 @@ describe('a request for hail', () => {
     const node = 'node-0007'
     const names = (mode: 'primary-only' | 'secondary-only' | 'all') =>
       JSON.parse(hailJson(cluster, { type: 'node-evacuate', node, mode })).request.instances
+
     const { instances } = cluster
     expect(names('primary-only')).toEqual(
       instances.filter(({ primary }) => primary === node).map(({ name }) => name),
@@ -82,6 +84,7 @@ describe('a request for hail', () => {
     const { request } = JSON.parse(
       hailJson(cluster, { type: 'multi-allocate', wanted: [wanted, wanted] }),
     )
+
     expect(request.instances.map(({ name }: { name: string }) => name)).toEqual([
       'new-0000',
       'new-0001',

@@ -18,11 +18,13 @@ const HAIL = '/usr/lib/ganeti/iallocators/hail'
 /** Makes sure they are there: installs them as root, else raises FAILED_PRECONDITION. */
 export async function requirePeers(): Promise<void> {
   await requirePackage('hspace', 'ganeti-htools')
-  if ((await findTool(HAIL)) === undefined)
+
+  if ((await findTool(HAIL)) === undefined) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `${HAIL} is missing: apt-get install ganeti-htools`,
     )
+  }
 }
 
 /** What hspace found. */
@@ -59,10 +61,13 @@ export async function runHspace(
       PEER_TIMEOUT_MS,
       ANSWERS,
     )
+
     const facts = parseFacts(stdout)
     const placed = facts.get('ALLOC_INSTANCES')
-    if (facts.get('OK') !== '1' || placed === undefined)
+    if (facts.get('OK') !== '1' || placed === undefined) {
       throw new KeelsonError('FAILED_PRECONDITION', `no count: ${lastLine(stderr)}`)
+    }
+
     return {
       placed: Number(placed),
       score: Number(facts.get('FIN_SCORE')),
@@ -108,12 +113,14 @@ export async function runHbal(cluster: GanetiCluster, mostSteps?: number): Promi
     const run = await withFile(current, (file) =>
       runMeasured('hbal', ['-t', file, ...limit, ...choice], PEER_TIMEOUT_MS, ANSWERS),
     )
+
     const found = parseHbal(run.stdout)
     steps = [...steps, ...found.steps]
     scores = [...scores, ...found.scores]
     cost = addCost(cost, run.cost)
     current = stepsOf(cluster, steps).at(-1) ?? cluster
   }
+
   return { steps, scores, cost }
 }
 
@@ -122,6 +129,7 @@ export function parseHbal(stdout: string): { steps: Step[]; scores: number[] } {
   const lines = stdout.matchAll(
     /^\s*\d+\. (\S+)\s+\S+\s+=>\s+\S+\s+([\d.]+) a=((?:f|r:\S+)(?: (?:f|r:\S+))*)\s*$/gm,
   )
+
   const found = [...lines]
   return {
     steps: found.map(([, instance, , moves]) => ({
@@ -145,6 +153,7 @@ export async function runHinfo(cluster: GanetiCluster): Promise<Opinion> {
   const { stdout } = await withFile(cluster, (file) =>
     runMeasured('hinfo', ['-t', file], PEER_TIMEOUT_MS, ANSWERS),
   )
+
   return parseHinfo(stdout)
 }
 
@@ -171,6 +180,7 @@ export async function runHail(
   await using temporary = await temporaryDirectory()
   const file = join(temporary.path, 'request.json')
   await writeFile(file, requestJson)
+
   const args = capacityChecks ? [file] : ['--no-capacity-checks', file]
   const { stdout, cost } = await runMeasured(HAIL, args, PEER_TIMEOUT_MS, ANSWERS)
   return { ...parseHail(stdout), cost }
@@ -202,6 +212,7 @@ function addCost(a: Cost, b: Measured['cost']): Cost {
     y: number | undefined,
     join_: (x: number, y: number) => number,
   ) => (x === undefined || y === undefined ? undefined : join_(x, y))
+
   return {
     wallSeconds: a.wallSeconds + b.wallSeconds,
     cpuSeconds: both(a.cpuSeconds, b.cpuSeconds, (x, y) => x + y),

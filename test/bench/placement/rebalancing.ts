@@ -59,6 +59,7 @@ export async function rebalanceCase(
   const limits = budgetGib === undefined ? {} : { budgetGib }
   const peer =
     options.peerSeconds > 0 ? await attempt(() => boundedHbal(cluster, options)) : undefined
+
   const known = typeof peer === 'object' ? trajectory(cluster, peer.steps) : []
   const ours = contender.rebalance && measure(() => contender.rebalance!(cluster, limits))
   const points = ours ? trajectory(cluster, ours.result) : []
@@ -91,6 +92,7 @@ async function boundedHbal(cluster: GanetiCluster, { peerSeconds }: RebalanceOpt
   const first = await runHbal(cluster, FIRST_STEPS)
   const { cpuSeconds = first.cost.wallSeconds } = first.cost
   if (first.steps.length < FIRST_STEPS) return { ...first, whole: true, note: 'whole run' }
+
   // Steps cost about the same each, and the search that finds none is one more.
   const each = Math.max(cpuSeconds / (FIRST_STEPS + 1), 1e-3)
   const most = Math.max(FIRST_STEPS, Math.floor(peerSeconds / each) - 1)
@@ -112,6 +114,7 @@ function boundNote({ instances, nodes }: GanetiCluster, end: Point): string {
       .sort((a, b) => b - a)
       .slice(share)
   })
+
   const givenGib = givenMib.reduce((sum, mib) => sum + mib, 0) / 1_024
   return `${EVEN_COUNTS}${((100 * givenGib) / end.copiedGib).toFixed(1)} %`
 }
@@ -136,12 +139,15 @@ function goalsOf(
   { goals }: RebalanceOptions,
 ): Goal[] {
   if (goals === undefined) return []
+
   const start = ours[0]!.score
   const seconds = cost.cpuSeconds ?? cost.wallSeconds
   const time =
     goals.seconds === undefined ? [] : [limitGoal('CPU time', seconds, goals.seconds, 's')]
+
   const gain = start - (end?.score ?? start)
   if (end === undefined || gain <= 0) return time
+
   const best = Math.min(...ours.map(({ score }) => score))
   const needed = gibToReach(ours, start - goals.gain * gain)
   const share = needed === undefined ? Number.POSITIVE_INFINITY : needed / end.copiedGib
@@ -175,7 +181,9 @@ async function notesOf(
     const [first] = checkResult(cluster, states[broken]!).violations
     notes.push(`BROKEN after move ${broken + 1}: ${first!.message}`)
   }
+
   notes.push(...(await judge(cluster, last)))
+
   const end = points.at(-1)!
   if (peer.length > 0) {
     const equal = scoreAt(peer, end.copiedGib)
@@ -185,6 +193,7 @@ async function notesOf(
       `GiB to 1.1 times hbal's last score: ours ${reach(points, near)}, hbal ${reach(peer, near)}`,
     )
   }
+
   return notes
 }
 

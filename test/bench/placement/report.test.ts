@@ -19,6 +19,7 @@ describe('the cases of files', () => {
       peer: { score: 0.7, moves: 4, copiedGib: 20 },
       notes: ['limited'],
     })
+
     expect(byFile([filled, balanced].map(toJson))).toMatchObject([
       {
         case: 'a',

@@ -88,12 +88,14 @@ export function byFile(cases: readonly CaseJson[]): CaseJson[] {
     const before = files.get(one.case)
     files.set(one.case, before ? joined(before, one) : one)
   }
+
   return [...files.values()]
 }
 
 function joined(filled: CaseJson, balanced: CaseJson): CaseJson {
   const { copiedGib, moves, peerCopiedGib, peerMoves, peerScore, peerSeconds, score, seconds } =
     balanced
+
   const both = score !== null && peerScore !== null
   return {
     ...filled,
@@ -149,9 +151,13 @@ export function printRow({ case: name, ours, peer, bound, goals, notes }: Row): 
     ...both(({ moves }) => show(moves, 0)),
     ...both(({ copiedGib }) => show(copiedGib, 0)),
   ]
+
   process.stdout.write(`${line(cells)}\n`)
-  for (const { what, reached, goal, met } of goals)
+
+  for (const { what, reached, goal, met } of goals) {
     print(`  ${what}`, `${reached.padEnd(14)} goal ${goal.padEnd(12)} ${met ? 'ok' : 'MISS'}`)
+  }
+
   for (const note of notes) process.stdout.write(`  ${note}\n`)
 }
 

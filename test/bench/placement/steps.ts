@@ -25,8 +25,10 @@ export function statesOf(cluster: GanetiCluster, steps: readonly Step[]): Ganeti
   let instances = cluster.instances
   return steps.map(({ instance, moves }) => {
     const row = rows.get(instance)
-    if (row === undefined)
+    if (row === undefined) {
       throw new KeelsonError('INVALID_ARGUMENT', `a step moves ${instance}, which is not there`)
+    }
+
     return moves.map((move) => {
       instances = instances.with(row, moved(instances[row]!, move))
       return withInstances(cluster, instances)

@@ -49,6 +49,7 @@ function capacityCases(contender: PlacementContender, { cold, full }: TaskOption
         ...(goal === undefined ? {} : { goal }),
       }),
   })
+
   const sizes = full ? [20, 40, 80, 160] : [20, 40, 80]
   const seeds = full ? [1, 2, 3] : [1]
   const kinds = ['mem', 'disk', 'cpu'] as const
@@ -106,8 +107,10 @@ function latencyCases(contender: PlacementContender, options: TaskOptions): Case
     [200, 20, 2, 1000],
     [1000, 20, 5, 1000],
   ]
+
   return shapes.map(([nodes, each, p99Ms, perSecond]) => {
     const name = `dense-${nodes}-${each}`
+
     const run = () => {
       const cluster = generators.dense(nodes, each, 1)
       return latencyCase(name, cluster, standardRequest(cluster), contender, {
@@ -117,6 +120,7 @@ function latencyCases(contender: PlacementContender, options: TaskOptions): Case
         peer: nodes <= 200 || options.full,
       })
     }
+
     return { task: 'latency', name, run }
   })
 }
@@ -126,6 +130,7 @@ function evacuationCases(contender: PlacementContender, { full }: TaskOptions): 
     const name = `dense-${n}-10`
     const run = () =>
       evacuationCase(name, generators.dense(n, 10, 1), DEAD, contender, { peer: n <= 200 })
+
     return { task: 'evacuation', name, run }
   })
 }
@@ -150,6 +155,7 @@ export function rebalanceCases(
     [40, 5],
     [80, 60],
   ])
+
   const one = (name: string, n: number, cluster: GanetiCluster): Case => ({
     task: 'rebalance',
     name,
@@ -163,6 +169,7 @@ export function rebalanceCases(
       })
     },
   })
+
   return (full ? [20, 40, 80] : [20, 40]).flatMap((n) => [
     one(`skew-${n}`, n, generators.lopsided(n, 1)),
     one(`newnodes-${n}`, n, generators.newNodes(n, 1)),

@@ -20,8 +20,9 @@ function file(changes: Partial<Record<'group' | 'node' | 'instance' | 'tags' | '
 
 describe('a file', () => {
   it('comes back as it was', () => {
-    for (const text of [file({}), file({ tags: 'htools:iextags:a\nhtools:nlocation:b' })])
+    for (const text of [file({}), file({ tags: 'htools:iextags:a\nhtools:nlocation:b' })]) {
       expect(formatCluster(parseCluster(text))).toBe(text)
+    }
   })
 
   it('may lack the trailing columns, which get the values htools assumes', () => {
@@ -31,6 +32,7 @@ describe('a file', () => {
         instance: 'vm|100|200|1|running|Y|n1|n2|drbd|a,b',
       }),
     )
+
     expect(nodes[0]).toMatchObject({ spindles: 1, nodeVcpus: 1, cpuSpeed: 1, freeSpindles: 0 })
     expect(instances[0]).toMatchObject({ tags: ['a', 'b'], spindleUse: 1, forthcoming: false })
   })
@@ -47,14 +49,16 @@ describe('a file', () => {
     const { policies } = parseCluster(
       file({ policy: `default|${five}|${five};${SPEC};${SPEC};${SPEC}|drbd|2|8.5` }),
     )
+
     expect(policies[0]).toMatchObject({ owner: 'default', vcpuRatio: 2, spindleRatio: 8.5 })
     expect(policies[0]!.bounds).toHaveLength(2)
     expect(policies[0]!.std.spindleUse).toBe(1)
   })
 
   it('says offline for a node marked so, and for one that did not answer', () => {
-    for (const node of [NODE.replace('|M|', '|Y|'), NODE.replace('1000', '?')])
+    for (const node of [NODE.replace('|M|', '|Y|'), NODE.replace('1000', '?')]) {
       expect(parseCluster(file({ node })).nodes[0]!.role).toBe('offline')
+    }
   })
 
   it('may have an instance without a second node', () => {
@@ -90,6 +94,7 @@ describe('a malformed file is refused with its line', () => {
     ],
     ['a ratio that is none', file({ policy: POLICY.replace('4.0', 'four') }), 'line 9: vcpu ratio'],
   ]
+
   it.each(wrong)('%s', (_, text, message) => {
     expect(() => parseCluster(text)).toThrow(message)
   })
@@ -121,6 +126,7 @@ describe('made clusters', () => {
     ['new nodes 20', () => generators.newNodes(20, 1), 'a65cd8ea373f2da5bcf7d3b458a7d3b2'],
     ['homogeneous', () => generators.homogeneous('mem', 80), 'f14fe1117173407d0a3eba0e272c920e'],
   ]
+
   it.each(known)('%s is byte for byte the known one', (_, make, md5) => {
     expect(createHash('md5').update(formatCluster(make())).digest('hex')).toBe(md5)
   })
@@ -131,6 +137,7 @@ describe('made clusters', () => {
     ['groups', () => generators.groups(20, 3)],
     ['extremes', () => generators.extremes(20, 3)],
   ]
+
   it.each(own)('%s is written and read without loss, and is the same each time', (_, make) => {
     const text = formatCluster(make())
     expect(parseCluster(text)).toEqual(make())

@@ -26,12 +26,15 @@ export function parseCluster(text: string): GanetiCluster {
   const [groupRows, nodeRows, instanceRows, tagRows, policyRows] = splitSections(text)
   const groups = groupRows!.map(parseGroup)
   unique('group', groups, groupRows!)
+
   const uuids = new Set(groups.map(({ uuid }) => uuid))
   const nodes = nodeRows!.map((row) => parseNode(row, uuids))
   unique('node', nodes, nodeRows!)
+
   const names = new Set(nodes.map(({ name }) => name))
   const instances = instanceRows!.map((row) => parseInstance(row, names))
   unique('instance', instances, instanceRows!)
+
   const owners = new Set(['', ...groups.map(({ name }) => name)])
   return {
     groups,
@@ -51,6 +54,7 @@ export function formatCluster({ groups, nodes, instances, tags, policies }: Gane
     tags,
     policies.map(formatPolicy),
   ]
+
   return sections.map((lines) => lines.map((line) => `${line}\n`).join('')).join('\n')
 }
 
@@ -58,14 +62,19 @@ export function formatCluster({ groups, nodes, instances, tags, policies }: Gane
 function splitSections(text: string): Row[][] {
   const lines = text.split('\n')
   if (lines.at(-1) === '') lines.pop()
+
   const sections: Row[][] = [[]]
   for (const [index, line] of lines.entries()) {
     if (line === '') sections.push([])
     else sections.at(-1)!.push({ line: index + 1, fields: line.split('|') })
   }
+
   if (sections.length === SECTIONS.length - 1) sections.push([])
-  if (sections.length !== SECTIONS.length)
+
+  if (sections.length !== SECTIONS.length) {
     throw wrong(lines.length, `${sections.length} sections instead of 4 or 5`)
+  }
+
   return sections
 }
 
@@ -83,8 +92,10 @@ function parseGroup({ line, fields }: Row): GanetiGroup {
 
 function parseNode({ line, fields }: Row, uuids: ReadonlySet<string>): GanetiNode {
   if (fields.length < 9) throw wrong(line, `a node has 9 to 15 columns, not ${fields.length}`)
+
   const [name = '', , , , , , , role = '', group = ''] = fields
   if (!uuids.has(group)) throw wrong(line, `node ${name} is in the unknown group "${group}"`)
+
   // htools takes a node without figures for one that is offline and has nothing.
   const silent = fields.slice(1, 7).includes('?')
   const size = (at: number, what: string) => (silent ? 0 : integer(line, what, fields[at]!))
@@ -108,15 +119,21 @@ function parseNode({ line, fields }: Row, uuids: ReadonlySet<string>): GanetiNod
 }
 
 function parseInstance({ line, fields }: Row, nodes: ReadonlySet<string>): GanetiInstance {
-  if (fields.length < 10)
+  if (fields.length < 10) {
     throw wrong(line, `an instance has 10 to 13 columns, not ${fields.length}`)
+  }
+
   const [name = '', mem = '', disk = '', vcpus = '', status = '', balance = ''] = fields
   const [primary = '', secondary = '', template = '', tags = '', ...rest] = fields.slice(6)
   const [spindleUse = '1', spindles = '-', forthcoming = 'N'] = rest
-  for (const node of secondary === '' ? [primary] : [primary, secondary])
+  for (const node of secondary === '' ? [primary] : [primary, secondary]) {
     if (!nodes.has(node)) throw wrong(line, `instance ${name} is on the unknown node "${node}"`)
-  if (template === 'drbd' && primary === secondary)
+  }
+
+  if (template === 'drbd' && primary === secondary) {
     throw wrong(line, `instance ${name} has ${primary} as primary and as secondary`)
+  }
+
   return {
     name,
     memMib: integer(line, 'memory', mem),
@@ -136,11 +153,15 @@ function parseInstance({ line, fields }: Row, nodes: ReadonlySet<string>): Ganet
 
 function parsePolicy({ line, fields }: Row, owners: ReadonlySet<string>): GanetiPolicy {
   if (fields.length < 6) throw wrong(line, `a policy has 6 columns, not ${fields.length}`)
+
   const [owner = '', std = '', bounds = '', templates = '', vcpu = '', spindle = ''] = fields
   if (!owners.has(owner)) throw wrong(line, `the policy belongs to the unknown group "${owner}"`)
+
   const specs = bounds.split(';').map((spec) => parseSpec(line, spec))
-  if (specs.length % 2 === 1)
+  if (specs.length % 2 === 1) {
     throw wrong(line, `${specs.length} bounds; every minimum needs its maximum`)
+  }
+
   return {
     owner,
     std: parseSpec(line, std),
@@ -158,6 +179,7 @@ function parsePolicy({ line, fields }: Row, owners: ReadonlySet<string>): Ganeti
 function parseSpec(line: number, text: string): InstanceSpec {
   const values = text.split(',')
   if (values.length < 5) throw wrong(line, `"${text}" has ${values.length} values, not 5 or 6`)
+
   const value = (at: number, what: string) => integer(line, what, values[at] ?? '1')
   return {
     memMib: value(0, 'memory'),
@@ -273,6 +295,7 @@ function unique(
   for (const [index, { name }] of things.entries()) {
     if (name === '') throw wrong(rows[index]!.line, `the ${what} has no name`)
     if (seen.has(name)) throw wrong(rows[index]!.line, `${what} ${name} is there twice`)
+
     seen.add(name)
   }
 }

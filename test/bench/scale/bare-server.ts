@@ -19,6 +19,7 @@ const welcome = coordinatorMessageCodec.write({
   type: 'welcome',
   welcome: { clusterId: 'bench', heartbeatIntervalMs: 2_500, inventoryHashes: {} },
 })
+
 const server = new grpc.Server({ 'grpc.enable_channelz': 0 })
 server.addService(
   { session: { ...AgentServiceService.session, requestDeserialize: (bytes: Buffer) => bytes } },
@@ -29,6 +30,7 @@ server.addService(
     },
   },
 )
+
 const credentials = grpc.ServerCredentials.createSsl(
   Buffer.from(order.authorityPem),
   [
@@ -39,6 +41,7 @@ const credentials = grpc.ServerCredentials.createSsl(
   ],
   true,
 )
+
 server.bindAsync(`127.0.0.1:${order.port}`, credentials, (error) => {
   if (error) throw error
 })

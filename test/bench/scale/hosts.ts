@@ -40,15 +40,19 @@ export async function makeSessions(
     child.on('message', (report) => {
       reports[index] = report as SessionsReport
     })
+
     return child
   })
+
   await until(
     'the hosts to be made',
     () => (children.every((_, index) => reports[index]?.ready) ? true : undefined),
     600_000,
   )
+
   const sumOf = (key: 'attempts' | 'connected' | 'handshakes' | 'welcomes') =>
     reports.reduce((sum, one) => sum + one[key], 0)
+
   let welcomesBefore = 0
   return {
     dial() {

@@ -32,6 +32,7 @@ export async function benchJoining(note: Note): Promise<void> {
     const { id, kind } = parseRecordKey(key)
     write({ kind, id, value: RECORD_SCHEMAS.decode(kind, id, text) } as Write)
   }
+
   const model = fleetView(state).nodes[0]!
   const [keptMs, anewMs]: [number[], number[]] = [[], []]
   for (let round = 0; round < ROUNDS; round++) {
@@ -40,6 +41,7 @@ export async function benchJoining(note: Note): Promise<void> {
     keptMs.push(await timed(() => fleetView(state)))
     anewMs.push(await timed(() => createFleetView(state)))
   }
+
   note({
     name: 'placement takes in a host beside 10,000, and reads all records anew',
     value: median(keptMs),
@@ -52,12 +54,14 @@ export async function benchJoining(note: Note): Promise<void> {
     const stamp = { now: Date.now(), actor: 'user/bench', uid: randomUUID() }
     return decide(state, { type, stamp, ...fields } as unknown as Command)
   }
+
   const holds = async (what: string, work: (round: number) => unknown) => {
     const tookMs: number[] = []
     for (let round = 0; round < ROUNDS; round++) tookMs.push(await timed(() => work(round)))
     const name = `beside 10,000 hosts: ${what}`
     note({ name, value: median(tookMs), unit: 'ms', better: 'lower', goal: PAUSE_MS })
   }
+
   await holds('the drain of one is planned', (round) =>
     run('DrainNode', { node: hostName(round), concurrency: 0 }),
   )

@@ -55,6 +55,7 @@ async function measure(hosts: number, note: Note): Promise<void> {
   const token = { id, secretSha256: secretHash }
   await fill(etcd.endpoint, hosts, { clusterId, authority, token })
   await measureReading(etcd.endpoint, note)
+
   const pauses = watchPauses(directory.path)
 
   await using cluster = await createCluster({
@@ -66,6 +67,7 @@ async function measure(hosts: number, note: Note): Promise<void> {
   const ports = cluster.servers.map((server) => Number(server.split(':')[1]))
   const clients = cluster.servers.map((server) => connect(server, authority.certificatePem, text))
   const coordinators: Program[] = []
+
   const serve = (index: number): void => {
     coordinators[index] = cluster.startCoordinator(index)
   }
@@ -83,7 +85,9 @@ async function measure(hosts: number, note: Note): Promise<void> {
       for (const index of ports.keys()) serve(index)
       for (const client of clients) await until('a warm standby', () => isUp(client), 300_000)
     })
+
     const leader = await leaderOf(clients)
+
     // The others learn of it within a second.
     await delay(2_000)
     await measureDialling(coordinators, leader, { pauses, sessions }, note)
@@ -126,6 +130,7 @@ function leaderOf(clients: readonly PlainClient[]): Promise<number> {
   const request = { validForSeconds: 1, uses: 1, node: '' }
   const write = (client: PlainClient, index: number) =>
     client.call(ClusterServiceService.createJoinToken, request).then(() => index)
+
   return until('a leader', () => Promise.any(clients.map(write)).catch(() => undefined), 120_000)
 }
 
@@ -145,9 +150,11 @@ async function measureDialling(
   note({ name: 'longest pause of the hosts themselves', value: sessions.stillMs(), ...SOONER })
   for (const why of sessions.lastEnds()) process.stderr.write(`    one ended while ${why}\n`)
   await delay(10_000)
+
   const usedSeconds = () => Promise.all(coordinators.map((one) => one.cpuSeconds()))
   const before = await usedSeconds()
   await delay(WATCHED_MS)
+
   const used = (await usedSeconds()).map((after, at) => ((after - before[at]!) * 1e5) / WATCHED_MS)
   const standby = (leader + 1) % coordinators.length
   for (const [who, at] of Object.entries({ 'the leader': leader, 'a standby': standby })) {
@@ -155,10 +162,14 @@ async function measureDialling(
     note({ name, value: used[at]!, unit: '%', better: 'lower', goal: 50 })
     note({ ...(await memoryOf(coordinators[at]!, `memory of ${who}, all connected`)), goal: 1_536 })
   }
+
   note(await pauses.longest('while they dial and rest', dialled))
+
   const portMs = await pauses.longestOfPortMs(dialled)
-  if (portMs)
+  if (portMs) {
     note({ name: 'longest pause of a port meanwhile', value: portMs, goal: 100, ...SOONER })
+  }
+
   const collectionMs = await pauses.longestCollectionMs(dialled)
   note({ name: 'their bound: the longest collection of garbage', value: collectionMs, ...SOONER })
 }
@@ -181,12 +192,16 @@ async function measureTakeover(others: readonly PlainClient[], sessions: Session
     ...SOONER,
   })
   await sessions.connected()
+
   const stormMs = performance.now() - killed
   note({ name: 'the same, to all connected again', value: stormMs, goal: 60_000, ...SOONER })
+
   const handshakes = sessions.handshakes() - handshakesBefore
   note({ name: 'connections made anew for that', value: handshakes, ...FEWER })
+
   // Whoever is judged is judged by then.
   await delay(15_000)
+
   const judged = (await statusOf(next))?.counts['nodes.offline'] ?? 0n
   note({ name: 'wrongly judged offline', value: Number(judged), goal: 0, ...FEWER })
 }
@@ -204,11 +219,13 @@ async function measureBare(
     ipAddresses: ['127.0.0.1'],
     validForMs: 3_600_000,
   })
+
   const servers = ports.map((port) => {
     const order: BareOrder = { port, authorityPem: authority.certificatePem, ...pair }
     const environment = { ...pauses.environment, BENCH_BARE_SERVER: JSON.stringify(order) }
     return start('test/bench/scale/bare-server.ts', [], environment)
   })
+
   try {
     await delay(1_000)
     const began = Date.now()
@@ -216,6 +233,7 @@ async function measureBare(
     note({ name, value: await sessions.connected(), ...SOONER })
     await delay(10_000)
     note(await memoryOf(servers[0]!, 'memory of one of those, all connected'))
+
     const { value } = await pauses.longest('', began)
     note({ name: 'longest pause of those', value, ...SOONER })
   } finally {
@@ -233,13 +251,17 @@ async function fill(
   const store = await openEtcdStore(client, parts)
   let operations: { type: 'put'; key: string; value: string }[] = []
   let last: Promise<unknown> = Promise.resolve()
+
   const flush = async () => {
     await last
     last = store.commit({ guards: [], operations })
     operations = []
   }
-  for (const [key, value] of largeCluster(hosts, founders))
+
+  for (const [key, value] of largeCluster(hosts, founders)) {
     if (operations.push({ type: 'put', key, value }) === BATCH) await flush()
+  }
+
   await flush()
   await last
   await store.close()
@@ -253,11 +275,14 @@ async function measureReading(endpoint: string, note: Note): Promise<void> {
   const readMs = (take: (text: string) => unknown) =>
     timed(async () => {
       const kept: unknown[] = []
-      for await (const { records } of store.range(''))
+      for await (const { records } of store.range('')) {
         for (const { value } of records) kept.push(take(value))
+      }
     })
+
   // The first reading takes about twice as long, and the coordinator is spared it, too.
   await readMs(() => 0)
+
   const name = 'bound of a cold start: reading all records of etcd alone'
   note({ name, value: await readMs(() => 0), ...SOONER })
   note({ name: 'reading and parsing each of them', value: await readMs(JSON.parse), ...SOONER })

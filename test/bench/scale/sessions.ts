@@ -61,6 +61,7 @@ const { privateKeyPem } = createSigningRequest('everybody')
 const publicKey = new Uint8Array(
   createPublicKey(privateKeyPem).export({ type: 'spki', format: 'der' }),
 )
+
 const hosts: Awaited<ReturnType<typeof createHost>>[] = []
 for (let index = order.from; index < order.to; index++) hosts.push(await createHost(index))
 let [attempts, handshakes, welcomes] = [0, 0, 0]
@@ -77,6 +78,7 @@ const tell = () =>
     stillMs,
     connected: hosts.filter((host) => host.isActive()).length,
   })
+
 tell()
 process.once('message', () => {
   for (const host of hosts) host.start()
@@ -100,11 +102,13 @@ async function createHost(index: number) {
     names: [{ type: 'url', value: nodeUri(order.clusterId, node) }],
     validForMs: 3_600_000,
   })
+
   const { cpuCount, memoryBytes, readings } = simulateHardware(modelOf(index), Date.now())
   const ca = order.authority.certificatePem
   const secureContext = createSecureContext({ ca, cert, key: privateKeyPem })
   let session: ClientHttp2Session | undefined
   let stream: ClientHttp2Stream | undefined
+
   // Each of the orders in which agents try their coordinators is that of as many hosts.
   const ports = index % 2 === 0 ? order.ports : order.ports.toReversed()
   let server = Math.floor(index / 2)
@@ -117,39 +121,52 @@ async function createHost(index: number) {
     head.writeUInt32BE(bytes.length, 1)
     stream?.write(Buffer.concat([head, bytes]))
   }
+
   /** As agents do, it keeps a connection whose server has only asked it to call again. */
   function end(code?: unknown): void {
     if (stream === undefined) return
+
     stream.destroy()
     stream = undefined
     machine.failed(Date.now(), 'UNAVAILABLE')
     if (Number(code) === CODES.CANCELLED) return
+
     session?.destroy()
     session = undefined
     server++
   }
+
   function dial(): void {
     attempts++
     dialsLeft--
-    if (!session || session.closed || session.destroyed)
+
+    if (!session || session.closed || session.destroyed) {
       session = connectTo(ports[server % ports.length]!, secureContext)
+    }
+
     const headers = { 'content-type': 'application/grpc', te: 'trailers' }
     const own = session.request({ ':method': 'POST', ':path': path, ...headers })
     stream = own
+
     let said: IncomingHttpHeaders = {}
+
     const over = (cause?: unknown) => {
       if (stream !== own) return
+
       const why = decodeURIComponent(String(said['grpc-message'] ?? ''))
       lastEnd = `${machine.state()}: ${why || String(cause ?? 'closed')}`
       end(said['grpc-status'])
     }
+
     own.on('error', over).on('end', over).on('close', over)
     own.on('trailers', (trailers) => {
       said = trailers
     })
+
     let rest: Buffer = Buffer.alloc(0)
     own.on('data', (data: Buffer) => {
       rest = Buffer.concat([rest, data])
+
       while (rest.length >= 5 && rest.length >= 5 + rest.readUInt32BE(1)) {
         const length = rest.readUInt32BE(1)
         hear(rest.subarray(5, 5 + length))
@@ -158,6 +175,7 @@ async function createHost(index: number) {
     })
     send({ type: 'hello', hello: helloOf(node, { cpuCount, memoryBytes, ledgerGeneration }) })
   }
+
   function hear(bytes: Buffer): void {
     const message = coordinatorMessageCodec.read(responseDeserialize(bytes), 'message')
     if (message.type === 'welcome') {
@@ -169,18 +187,22 @@ async function createHost(index: number) {
       send({ type: 'observed', observed: modelReport(message.desired, { pool: () => POOL_SIZE }) })
     }
   }
+
   return {
     isActive: () => machine.state() === 'Active',
     start: () => machine.start(Date.now()),
     run(): void {
       if (dialsLeft <= 0 && machine.state() === 'Backoff') return
+
       const now = Date.now()
       const action = machine.run(now)
       if (action === 'Connect') dial()
       if (action === 'Disconnect') end()
       if (action !== 'Heartbeat') return
+
       const isDue = now - readAt >= READINGS_EVERY_MS
       if (isDue) readAt = now
+
       send({ type: 'heartbeat', ledgerGeneration, ...(isDue && { readings: readings(now, 0) }) })
     },
   }
@@ -195,7 +217,9 @@ function connectTo(port: number, secureContext: SecureContext): ClientHttp2Sessi
     ALPNProtocols: ['h2'],
     checkServerIdentity: () => undefined,
   })
+
   socket.once('secureConnect', () => handshakes++)
+
   // Reading the server's name is a tenth of a host's work here, and none of the server's.
   const createConnection = () => Object.assign(socket, { getPeerCertificate: () => ({}) })
   return connect(`https://127.0.0.1:${port}`, { createConnection }).on('error', () => undefined)

@@ -26,7 +26,6 @@ const TOKEN = { id: 'bench', secretSha256: 'x' }
 /** What every pool says of itself. */
 export const POOL_SIZE = { totalBytes: 100 * GIB, freeBytes: 100 * GIB }
 
-/** Name of a host. */
 export const hostName = (index: number) => `h${String(index).padStart(5, '0')}`
 
 /** What is written about the cluster itself. */
@@ -45,28 +44,32 @@ export function* largeCluster(
 ): Generator<[string, string]> {
   const state = decideModels(founders, volumesPerHost)
   const own: [string, string][][] = range(MODELS).map(() => [])
-  for (const kind of RECORD_KINDS)
+  for (const kind of RECORD_KINDS) {
     for (const id of state.table(kind).sortedIds()) {
       const value = state.table(kind).get(id)
       const record: [string, string] = [
         recordKey(kind, id),
         RECORD_SCHEMAS.encode({ kind, value }, RECORD_SCHEMAS.newest),
       ]
+
       const model = /^h\d{5}/.exec(id)
       if (model) own[Number(model[0].slice(1))]!.push(record)
       else yield record
     }
+  }
+
   for (let index = 0; index < hosts; index++) {
     const model = index % MODELS
     const rename = (text: string) => text.replaceAll(hostName(model), hostName(index))
     const mark = index.toString(16).padStart(8, '0')
-    for (const [key, text] of own[model]!)
+    for (const [key, text] of own[model]!) {
       yield [
         rename(key),
         rename(text)
           .replace(UUID, (uuid) => `${mark}${uuid.slice(8)}`)
           .replace(`"${rackOf(model)}"`, `"${rackOf(index)}"`),
       ]
+    }
   }
 }
 
@@ -84,30 +87,37 @@ function decideModels(
 ): ClusterState {
   const state = createClusterState()
   const rng = seededRng(1)
+
   const run = (type: Command['type'], fields: object) => {
     const stamp = { now: Date.now(), actor: 'user/bench', uid: rng.uuid() }
     const { writes } = decide(state, { type, stamp, ...fields } as unknown as Command)
     if (writes.length > 0) state.apply(writes, state.revision + 1)
   }
+
   run('InitializeCluster', { clusterId, authority })
   run('SetRecordForms', {
     forms: { oldest: RECORD_SCHEMAS.newest, written: RECORD_SCHEMAS.newest },
   })
   run('CreateUserToken', { ...token, user: 'admin', role: 'admin' })
   run('CreateJoinToken', { ...TOKEN, expiresAt: Number.MAX_SAFE_INTEGER, node: '' })
+
   for (const index of range(MODELS)) {
     const node = hostName(index)
     const machineKeySha256 = rng.hex(32)
     const join = { joinTokenId: TOKEN.id, joinSecretSha256: TOKEN.secretSha256, machineKeySha256 }
     run('EnrollNode', { node, labels: { [RACK_LABEL]: rackOf(index) }, ...join })
+
     const { cpuCount, inventory, memoryBytes } = simulateHardware(node, Date.now())
     run('RecordHello', { hello: helloOf(node, { cpuCount, memoryBytes }), address: '127.0.0.1' })
     run('RecordInventory', { node, sections: inventory.sections })
+
     const pool = { node, kind: 'FILE_THIN', path: '/srv/p', overcommitPercent: 1_000 }
     run('CreatePool', { name: 'p', labels: {}, spec: pool })
+
     const report = convergedReport(state, node)
     const pools = report.pools.map((one) => ({ ...one, ...POOL_SIZE }))
     run('RecordObserved', { node, observed: { ...report, pools } })
+
     for (const number of range(volumesPerHost)) {
       const spec = { sizeBytes: GIB, storageClass: '', pool: '', replicas: 1, sourceSnapshot: '' }
       run('CreateVolume', {
@@ -116,12 +126,15 @@ function decideModels(
         spec: { ...spec, nodes: [node] },
       })
     }
+
     for (const number of range(PER_HOST)) {
       const name = `${node}-${number}`
       const machine = vmSpec({ rules: { ...NO_RULES, nodes: [node] } })
       run('CreateVirtualMachine', { name, labels: {}, spec: machine, volumeUids: [] })
     }
+
     run('RecordObserved', { node, observed: convergedReport(state, node) })
   }
+
   return state
 }

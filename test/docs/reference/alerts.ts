@@ -13,7 +13,6 @@ interface Rule {
   readonly annotations: { readonly summary: string; readonly command: string }
 }
 
-/** One page for all alerts. */
 export function alertsPage(): Page {
   const { groups } = parse(readText(SOURCE)) as { groups: { rules: Rule[] }[] }
   return {

@@ -39,6 +39,7 @@ export function apiPages(api: Api): Page[] {
       typeFiles.map((file) => `- [${file.proto.name}](${pageOf(file)})`).join('\n'),
     ],
   }
+
   return [index, ...api.files.map((file) => filePage(api, file))]
 }
 
@@ -46,6 +47,7 @@ function filePage(api: Api, file: DescFile): Page {
   const types = [...nestedTypes(file)].filter(
     (one) => one.kind === 'message' || one.kind === 'enum',
   )
+
   return {
     path: `api/${pageOf(file)}`,
     title: file.proto.name,
@@ -80,11 +82,13 @@ function methodSection(api: Api, method: DescMethod): string[] {
 }
 
 function membersOf(api: Api, type: DescEnum | DescMessage): string {
-  if (type.kind === 'enum')
+  if (type.kind === 'enum') {
     return table(
       ['Value', 'Description'],
       type.values.map((one) => [code(one.name), api.commentOf(one)]),
     )
+  }
+
   return table(
     ['Field', 'Type', 'Description'],
     type.fields.map((field) => [
@@ -98,12 +102,14 @@ function membersOf(api: Api, type: DescEnum | DescMessage): string {
 function constraintsOf(api: Api, field: DescField): string[] {
   const { immutable, maxItems, maxKeyLength, maxLength, references, weakReference } =
     optionsOf(field)
+
   const unit = field.scalar === ScalarType.BYTES ? 'bytes' : 'characters'
   const limits = [
     maxItems && `${maxItems.toLocaleString('en')} entries`,
     maxKeyLength && `${maxKeyLength.toLocaleString('en')} characters per key`,
     maxLength && `${maxLength.toLocaleString('en')} ${unit}${maxItems ? ' per value' : ''}`,
   ].filter(Boolean)
+
   const target = api.files.flatMap((file) => file.messages).find(({ name }) => name === references)
 
   const sentences: string[] = []
@@ -117,8 +123,10 @@ function constraintsOf(api: Api, field: DescField): string[] {
 function typeOf(field: DescField): string {
   const named = field.message ?? field.enum
   const value = named ? linkTo(named) : ScalarType[field.scalar!].toLowerCase()
-  if (field.fieldKind === 'map')
+  if (field.fieldKind === 'map') {
     return `map of ${ScalarType[field.mapKey].toLowerCase()} to ${value}`
+  }
+
   if (field.fieldKind === 'list') return `repeated ${value}`
   if (field.oneof) return `${value} (oneof ${code(field.oneof.name)})`
   return field.proto.proto3Optional ? `optional ${value}` : value
@@ -140,9 +148,12 @@ function linkTo(type: Named): string {
 /** Parses a golden file that lists "  Method: roles" under each service name. */
 function readRoles(path: string): (method: DescMethod) => string {
   const roles = new Map<string, string>()
-  for (const [, service, lines = ''] of readText(path).matchAll(/^(\S+)\n((?: {2}.*\n)+)/gm))
-    for (const [, method, allowed = ''] of lines.matchAll(/(\w+): (.*)/g))
+  for (const [, service, lines = ''] of readText(path).matchAll(/^(\S+)\n((?: {2}.*\n)+)/gm)) {
+    for (const [, method, allowed = ''] of lines.matchAll(/(\w+): (.*)/g)) {
       roles.set(`${service}/${method}`, allowed)
+    }
+  }
+
   return ({ name, parent }) => {
     const allowed = roles.get(`${parent.typeName}/${name}`)
     // A new method reaches the golden file only after `make gen` and `make golden`.

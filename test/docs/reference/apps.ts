@@ -10,6 +10,7 @@ export function appPages(): Page[] {
     source,
     app: loadApp(readText(source), source),
   }))
+
   const index: Page = {
     path: 'apps/README.md',
     title: 'Managed app reference',
@@ -26,6 +27,7 @@ export function appPages(): Page[] {
       ),
     ],
   }
+
   return [index, ...apps.map(({ app, source }) => appPage(app, source))]
 }
 
@@ -40,6 +42,7 @@ function appPage(app: App, source: string): Page {
     metadata: { name: 'example', namespace: 'tenant-shop' },
     spec: app.example,
   }
+
   return {
     path: `apps/${fileOf(app)}`,
     title: app.kind,
@@ -69,11 +72,14 @@ function fieldRows(path: string, schema: AppSchema): string[][] {
 }
 
 function typeOf(schema: AppSchema): string {
-  if (Array.isArray(schema.enum))
+  if (Array.isArray(schema.enum)) {
     return schema.enum.map((value) => code(`${value}` || '""')).join(', ')
+  }
+
   if (schema.items) return `list of ${typeOf(schema.items)}`
   if (schema.additionalProperties) return `map of ${typeOf(schema.additionalProperties)}`
   if (schema['x-kubernetes-int-or-string']) return 'integer or string'
+
   const minimum = schema.minimum === undefined ? '' : `, at least ${schema.minimum}`
   const maximum = schema.maximum === undefined ? '' : `, at most ${schema.maximum}`
   return `${schema.type ?? 'any'}${minimum}${maximum}`

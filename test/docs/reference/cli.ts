@@ -29,6 +29,7 @@ export async function cliPages(): Promise<Page[]> {
       fenced('text', globalOptions),
     ],
   }
+
   return [index, vocabularyPage(), ...(await Promise.all(nouns.map(nounPage)))]
 }
 
@@ -44,8 +45,11 @@ async function nounPage(noun: Noun): Promise<Page> {
       ]),
     ),
   ]
-  for (const [name] of commands)
+
+  for (const [name] of commands) {
     blocks.push(`## ${name}`, fenced('text', (await helpOf(name)).replace(GLOBAL_OPTIONS, '')))
+  }
+
   return {
     path: `cli/${noun.name}.md`,
     title: `keelson ${noun.name}`,
@@ -91,5 +95,6 @@ async function helpOf(command: string): Promise<string> {
     stdout: { columns: 120, write: (text: string) => chunks.push(text) },
     openSession: () => assert.fail('help needs no session'),
   })
+
   return chunks.join('')
 }

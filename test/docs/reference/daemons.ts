@@ -14,7 +14,6 @@ const DAEMONS: Readonly<Record<string, string>> = {
   'keelson-sim-agent': SIM_HELP,
 }
 
-/** One page for all daemons. */
 export function daemonsPage(): Page {
   return {
     path: 'daemon-flags.md',

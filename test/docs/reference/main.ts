@@ -26,6 +26,7 @@ const pages = [
   settingsPage(),
   conflictsPage(),
 ]
+
 const wanted = new Map(pages.map((page) => [`docs/reference/${page.path}`, renderPage(page)]))
 const existing = new Map(
   findFiles('docs/reference/**/*.md')
@@ -36,6 +37,7 @@ const existing = new Map(
 for (const path of new Set([...wanted.keys(), ...existing.keys()])) {
   const text = wanted.get(path)
   if (text === existing.get(path)) continue
+
   const file = join(ROOT, path)
   if (check) {
     process.stderr.write(`error: ${path} is out of date; run: make reference\n`)

@@ -17,7 +17,6 @@ interface SingleValue {
   readonly value: object
 }
 
-/** One page for all metrics. */
 export async function metricsPage(api: Api): Promise<Page> {
   const standby = await renderMetrics({
     version: '',
@@ -26,6 +25,7 @@ export async function metricsPage(api: Api): Promise<Page> {
     forwardedCount: () => 0,
     term: () => undefined,
   })
+
   const cluster = await clusterMetrics(sampleTerm(), 0)
   const empty = cluster.filter(({ samples }) => samples.length === 0).map(({ name }) => name)
   assert(empty.length === 0, `the labels of ${empty} are unknown: add a value in sample-cluster.ts`)
@@ -61,6 +61,7 @@ function hardwareRows(api: Api): string[][] {
   const message = api.files
     .flatMap((file) => file.messages)
     .find(({ name }) => name === 'HardwareReadings')!
+
   return singleValues(message).flatMap(({ field, value }) =>
     nodeHardwareMetrics([value as HardwareReadings]).map(({ name, samples }) => [
       code(name),
@@ -75,8 +76,11 @@ function singleValues(message: DescMessage): SingleValue[] {
   return message.fields.flatMap((field): SingleValue[] => {
     const { localName, message: nested } = field
     if (field.enum || field.scalar === ScalarType.STRING) return []
-    if (!nested || nested.typeName === 'google.protobuf.Timestamp')
+
+    if (!nested || nested.typeName === 'google.protobuf.Timestamp') {
       return [{ field, value: { [localName]: 1 } }]
+    }
+
     // The first field of a list entry identifies the device.
     const key = nested.fields[0]!.localName
     return singleValues(nested).map((inner) => ({

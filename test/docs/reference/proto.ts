@@ -21,9 +21,11 @@ export function loadApi(): Api {
     ['build', '--as-file-descriptor-set', '--path', 'keelson/v1', '-o', '-'],
     { cwd: join(ROOT, 'proto'), maxBuffer: 2 ** 26 },
   )
+
   const files = [...createFileRegistry(fromBinary(FileDescriptorSetSchema, bytes)).files]
     .filter(({ name, proto }) => proto.package === 'keelson.v1' && name !== 'keelson/v1/options')
     .sort((a, b) => (a.name < b.name ? -1 : 1))
+
   const commentOf = commentsOf(files)
   return { files, commentOf: (declaration) => escapeText(commentOf(declaration)) }
 }

@@ -26,19 +26,23 @@ export function sampleTerm(): Term {
   const world = createPopulatedWorld()
   addStorage(world)
   addImage(world)
+
   const hypervisor = { accelerator: 'kvm', problem: '', cpuModels: [], cpuFeatures: [] }
   for (const [index, node] of world.state.nodes.sortedIds().entries()) {
     const hello = helloOf(node, {
       itemKinds: [ROUTED_NETWORKS],
       ...(node === NODE && { hypervisor }),
     })
+
     world.run('RecordHello', node, { hello, address: `10.0.0.${index + 1}` })
   }
+
   addNetworks(world)
   addTenantAndVm(world)
   addFailingHardware(world)
   addBackups(world)
   world.run('RecordNodePower', NODE, { node: NODE, power: { state: 'On' } })
+
   const presence = { connected: true, lastSeenAt: 0, readings: usageOf(world.state) }
   const members = [{ endpoint: 'etcd', hosts: [], problem: '', sizeBytes: 1, quotaBytes: 1 }]
   const coordinators = [{ address: 'coordinator:7443' }]
@@ -68,6 +72,7 @@ function addStorage(world: World): void {
     nodes: [],
     sourceSnapshot: '',
   }
+
   world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec })
   for (const command of actionToCommands(world, { does: 'reportAll' })) world.decide(command)
   const halted = vmSpec({
@@ -76,6 +81,7 @@ function addStorage(world: World): void {
       { name: 'root', source: { type: 'Volume', volume: 'data' }, bus: 'Virtio', readOnly: false },
     ],
   })
+
   world.run('CreateVirtualMachine', 'db', { name: 'db', labels: {}, spec: halted, volumeUids: [] })
   world.run('CreateVmSnapshot', 'daily', { name: 'daily', labels: {}, virtualMachine: 'db' })
 }
@@ -94,6 +100,7 @@ function addBackups({ run }: World): void {
     maxJobsPerNode: 2,
     readOnly: false,
   }
+
   const webhook = NotificationTargetSpec.fromPartial({ url: 'https://hooks.example.com' })
   run('CreateNotificationTarget', 'ops', {
     name: 'ops',
@@ -101,6 +108,7 @@ function addBackups({ run }: World): void {
     spec: notificationTargetSpecCodec.read(webhook, 'spec'),
   })
   run('CreateBackupTarget', 'nas', { name: 'nas', labels: {}, spec: target })
+
   const request = ScheduleSpec.fromPartial({ cron: '@daily', timeZone: 'UTC', target: 'nas' })
   const spec = scheduleSpecCodec.read(request, 'spec')
   run('CreateSchedule', 'nightly', { name: 'nightly', labels: {}, spec })
@@ -121,9 +129,12 @@ function addNetworks({ run }: World): void {
       subnets: [{ cidr: `${prefix}.0/24`, gateway: `${prefix}.1`, excludedRanges: [] }],
       ...overrides,
     })
+
     run('CreateNetwork', name, { name, labels: {}, spec })
   }
+
   add('lan', '10.1.0', {})
+
   const peers = [{ address: '192.0.2.1', asn: 64_500 }]
   const bgp = { asn: 64_512, peers, nodeSelector: '!silent', bfd: false, multihop: false }
   add('public', '192.0.2', {
@@ -132,6 +143,7 @@ function addNetworks({ run }: World): void {
     routedRanges: ['198.51.100.0/24'],
     bgp,
   })
+
   const exit = { network: 'public', keepSources: false, floatingAddresses: [] }
   run('CreateRouter', 'edge', { name: 'edge', labels: {}, spec: { networks: ['lan'], exit } })
 }
@@ -144,10 +156,12 @@ function addTenantAndVm({ run }: World): void {
     labels: {},
     spec: { parent: 'root', quota, nodeSelector: '', allowedStorageClasses: [] },
   })
+
   const spec = vmSpec({
     interfaces: [{ name: 'eth0', network: 'lan', macAddress: '', ipAddresses: [] }],
     rules: { ...NO_RULES, nodes: [NODE] },
   })
+
   run('CreateVirtualMachine', 'web', {
     name: 'web',
     labels: {},
@@ -161,6 +175,7 @@ function addFailingHardware({ run }: World): void {
   const failing = [
     { id: 'A1', verdict: 'FAILING', reasons: [{ code: 'worn', message: 'worn' }] },
   ] as const
+
   run('RecordInventory', NODE, {
     node: NODE,
     sections: [
@@ -186,6 +201,7 @@ function usageOf(state: StateView): HardwareReadings {
     diskReads: 1,
     diskWrites: 1,
   }))
+
   const ports = [...state.plugged.of('lan').ports.values()].map(({ id }) => ({
     ...traffic,
     id,
@@ -196,6 +212,7 @@ function usageOf(state: StateView): HardwareReadings {
     receivedErrors: 1,
     sentErrors: 1,
   }))
+
   return {
     ...NO_METRICS,
     node: NODE,

@@ -29,7 +29,6 @@ settings:
   vm.cpu-model: baseline
   vm.engine: null   # restores the default`
 
-/** One page for all settings. */
 export function settingsPage(): Page {
   return {
     path: 'settings.md',

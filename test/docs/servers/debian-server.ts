@@ -76,7 +76,10 @@ function surveyOf(server: DebianServer, script: string): Reply | undefined {
     const facts = known.find(([name]) => section.includes(`say ${name} `))?.[1]
     if (!facts) return undefined
 
-    for (const [name, value] of Object.entries(facts)) if (value) output += `${name}\t${value}\n`
+    for (const [name, value] of Object.entries(facts)) {
+      if (value) output += `${name}\t${value}\n`
+    }
+
     output += `\n${END_OF_SECTION}\n`
   }
 
@@ -163,6 +166,7 @@ function memberList({ coordinator }: DebianServer): Reply {
     ({ address, name }, id) =>
       `${id}, started, ${name}, https://${address}:2380, https://${address}:2379, false\n`,
   )
+
   return { output: lines.join('') }
 }
 

@@ -40,8 +40,10 @@ async function startNodes(): Promise<RunningCluster> {
   // High test load must not end the leader's lease.
   cluster = stack.use(await startCluster({ etcd: [etcd.endpoint], flags: ['--lease-seconds=300'] }))
 
-  for (const name of NODES)
+  for (const name of NODES) {
     agents.set(name, cluster.startAgent(name, `--data=${cluster.path(name)}`))
+  }
+
   await cluster.untilOnline(NODES.length)
 
   return {
@@ -56,6 +58,7 @@ async function startServers(running: RunningCluster): Promise<void> {
     const server = await startScriptedSsh((script) =>
       replyOf(serverFor(command, name, namesServer(name), running), script),
     )
+
     servers.set(name, stack.use(server))
   }
 

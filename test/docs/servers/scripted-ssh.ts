@@ -52,9 +52,11 @@ export async function startScriptedSsh(
     client.on('session', (open) =>
       open().on('exec', (accept, _, { command }) => answer(accept(), command)),
     )
+
     // The CLI drops its connections when a command ends.
     client.on('error', () => undefined)
   })
+
   await once(server.listen(0, '127.0.0.1'), 'listening')
 
   return {

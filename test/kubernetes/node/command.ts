@@ -20,6 +20,7 @@ export function runCommand(
     const child = execFile(program, args, options, (error, stdout) =>
       error ? reject(new Error(`${error.message}${stdout.slice(-2_000)}`)) : resolve(stdout),
     )
+
     // A program may exit without reading its input.
     child.stdin?.on('error', () => undefined).end(input)
   })

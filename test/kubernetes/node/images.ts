@@ -82,6 +82,7 @@ async function buildImage(target: Target, spec: ImageSpec): Promise<void> {
   const { cmd, conda, entrypoint, env, files = {}, name, path = [], script = '', user } = spec
   const prepare = async (program: string, packages: readonly string[]) =>
     (await runCommand(join(import.meta.dirname, program), packages)).trim()
+
   // Programs from conda-forge use the system's C library.
   const debian = spec.debian ?? (conda && ['libc6'])
   const suite = spec.suite ? [`--suite=${spec.suite}`] : []
@@ -90,6 +91,7 @@ async function buildImage(target: Target, spec: ImageSpec): Promise<void> {
     ...(conda && { '/opt/conda': await prepare('../programs/conda', conda) }),
     ...files,
   }
+
   const variables = Object.entries({ PATH: [...path, PATH].join(':'), ...env })
   const config = {
     Cmd: cmd,
@@ -98,6 +100,7 @@ async function buildImage(target: Target, spec: ImageSpec): Promise<void> {
     User: user?.toString(),
     WorkingDir: spec.workingDirectory,
   }
+
   await importLayer(target, name, { config, layers: [], diffIds: [] }, async (cwd) => {
     await copyInto(cwd, content)
     await runCommand('bash', ['-ec', `${BASE_FILES}\n${script}`], { cwd })
@@ -114,12 +117,15 @@ export async function extendImage(
 ): Promise<void> {
   const read = async (digest: string) =>
     JSON.parse(await node.exec('ctr', 'content', 'get', digest))
+
   const listing = await node.exec('ctr', 'images', 'list', `name==${from}`)
   const [digest] = /sha256:\w+/.exec(listing) ?? []
   if (!digest) throw new Error(`the test node has no image ${from}`)
+
   const manifest = await read(digest)
   const { config, rootfs } = await read(manifest.config.digest)
   Object.assign(config, overrides)
+
   const base = { config, layers: manifest.layers, diffIds: rootfs.diff_ids }
   await importLayer(nodeTarget(node), name, base, (directory) => copyInto(directory, files))
 }
@@ -142,8 +148,10 @@ async function importLayer(
   await using work = await mkdtempDisposable(join(target.directory, 'image-'))
   const at = (path: string) => join(work.path, path)
   for (const path of ['root', 'oci/blobs/sha256']) await mkdir(at(path), { recursive: true })
+
   async function addBlob(type: string, json?: object) {
     if (json) await writeFile(at('blob'), JSON.stringify(json))
+
     const sha256 = createHash('sha256')
     for await (const chunk of createReadStream(at('blob'))) sha256.update(chunk)
     const hex = sha256.digest('hex')
@@ -154,6 +162,7 @@ async function importLayer(
 
   await fill(at('root'))
   await runCommand('tar', ['--numeric-owner', '--xattrs', '-cf', at('blob'), '-C', at('root'), '.'])
+
   const layer = await addBlob('layer.v1.tar')
   const config = await addBlob('config.v1+json', {
     architecture: 'amd64',
@@ -161,6 +170,7 @@ async function importLayer(
     config: base.config,
     rootfs: { type: 'layers', diff_ids: [...base.diffIds, layer.digest] },
   })
+
   const layers = [...base.layers, layer]
   const manifest = await addBlob('manifest.v1+json', { schemaVersion: 2, config, layers })
   const manifests = [{ ...manifest, annotations: { 'io.containerd.image.name': name } }]

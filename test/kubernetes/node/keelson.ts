@@ -24,11 +24,13 @@ export async function addKeelsonImages(node: TestNode, checkout = ROOT): Promise
   const { version } = JSON.parse(await readFile(join(checkout, 'package.json'), 'utf8'))
   await using output = await mkdtempDisposable(join(node.root, 'tmp/keelson-'))
   await runCommand('env', ['FORMAT=docker', join(checkout, 'deploy/image/build'), output.path])
+
   for (const name of ['keelson-coordinator', 'keelson-agent']) {
     const image = `${name}:${version}`
     await node.exec('ctr', 'images', 'import', `/tmp/${basename(output.path)}/${name}.docker.tar`)
     await node.exec('ctr', 'images', 'tag', '--force', `${BUILT}/${image}`, `${REGISTRY}/${image}`)
   }
+
   for (const image of [BUSYBOX, ...(await sidecarImages())]) await addImage(node, image)
 }
 
@@ -40,12 +42,16 @@ export async function installKeelson(node: TestNode, checkout = ROOT): Promise<v
     await applySnapshotKinds(node)
     await applyChart(node, checkout, ['--wait', '--set=settings.defaultStorageClass=local'])
   }
+
   if ((await node.ask('GET', '/apis/keelson.io/v1alpha1/storagepools')).body.items?.length) return
+
   await waitForAgent(node)
   await mkdir(join(node.root, POOL_PATH), { recursive: true })
+
   const pool = [`--node=${NODE_NAME}`, '--kind=FILE_THIN', `--path=${POOL_PATH}`]
   await keelson(node, 'pool', 'create', 'fast', ...pool)
   await node.kubectl('wait', '--for=create', 'storageclass/local', '--timeout=5m')
+
   const isDefault = 'storageclass.kubernetes.io/is-default-class=true'
   await node.kubectl('annotate', '--overwrite', 'storageclass/local', isDefault)
 }
@@ -80,11 +86,13 @@ export async function updateLayer(node: TestNode): Promise<void> {
   await mkdir(join(ROOT, 'dist'), { recursive: true })
   const build = ['dist/npm.lock', process.execPath, 'deploy/npm/build.ts']
   await runCommand('flock', build, { cwd: ROOT })
+
   const paths = ['bundles', 'dist/npm', 'shared/src/gen/descriptors.binpb']
   const files = Object.fromEntries(paths.map((path) => [`/opt/keelson/${path}`, join(ROOT, path)]))
   const image = `keelson-coordinator:${manifest.version}`
   await extendImage(node, `${REGISTRY}/${image}`, `${BUILT}/${image}`, files)
   await upgradeChart(node)
+
   const layer = ['deployment/keelson-kubernetes', '--namespace=keelson-csi']
   await node.kubectl('rollout', 'restart', ...layer)
   await node.kubectl('rollout', 'status', '--timeout=10m', ...layer)

@@ -32,6 +32,7 @@ export async function shell(node: TestNode, script: string): Promise<string> {
     KUBECONFIG: join(node.root, 'etc/kubernetes/kubeconfig.yaml'),
     PATH: `${dirname(await kubernetesProgram('kubectl'))}:${process.env.PATH}`,
   }
+
   const lines = ['touch functions', '. ./functions', script, 'declare -f >functions']
   return node.run('bash', ['-eo', 'pipefail', '-c', lines.join('\n')], { cwd: node.directory, env })
 }

@@ -44,6 +44,7 @@ export async function startNode(kept = process.env.KEELSON_TEST_NODE): Promise<T
   try {
     const root = kept ? resolve(kept) : await temporaryRoot(resources)
     await runCommand(CTL, [root, 'start'])
+
     const node = await attach(root, resources)
     await addImage(node, PAUSE)
     await node.kubectl('wait', '--for=condition=Ready', `node/${NODE_NAME}`, '--timeout=5m')
@@ -62,9 +63,11 @@ export async function joinSecondNode(first: TestNode): Promise<WorkerNode> {
   await using starting = new AsyncDisposableStack()
   const root = process.env.KEELSON_TEST_NODE ? `${first.root}-2` : await temporaryRoot(starting)
   await runCommand(CTL, [root, 'join', first.root])
+
   const exec: TestNode['exec'] = (...command) => runCommand(CTL, [root, 'exec', ...command])
   await addImage({ exec, root }, PAUSE)
   await first.kubectl('wait', '--for=condition=Ready', 'node/node-2', '--timeout=5m')
+
   const resources = starting.move()
   return { exec, root, [Symbol.asyncDispose]: () => resources.disposeAsync() }
 }
@@ -77,12 +80,14 @@ async function temporaryRoot(resources: AsyncDisposableStack): Promise<string> {
     detached: true,
     stdio: ['pipe', 'ignore', 'inherit'],
   })
+
   const exited = once(watchdog, 'exit')
   resources.defer(async () => {
     watchdog.stdin.end()
     const [code] = await exited
     if (code !== 0) throw new Error(`cannot remove the test node in ${root}`)
   })
+
   return root
 }
 
@@ -95,8 +100,10 @@ async function attach(root: string, resources: AsyncDisposableStack): Promise<Te
     authority: await read('ca.crt'),
     token: (await read('tokens.csv')).split(',')[0]!,
   }
+
   const kubeconfig = join(directory, 'kubeconfig')
   await writeFile(kubeconfig, JSON.stringify(kubeconfigOf(access)), { mode: 0o600 })
+
   const ask = createAsk(access)
   return {
     ask,
@@ -142,6 +149,7 @@ async function relay(
     if (resources.disposed) socket.destroy()
     else resources.defer(() => void socket.destroy())
   })
+
   await once(server.listen(0, '127.0.0.1'), 'listening')
   resources.defer(() => void server.close())
   return (server.address() as AddressInfo).port

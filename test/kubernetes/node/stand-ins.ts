@@ -35,12 +35,15 @@ export async function sidecarImages(): Promise<ImageSpec[]> {
       join(import.meta.dirname, '../../../deploy/kubernetes', file),
       'utf8',
     )
+
     for (const [name, program] of text.matchAll(/(?<=image: )\S+\/(csi-[\w-]+):\S+/g)) {
       const path = program!.endsWith('registrar')
         ? await runCommand(join(import.meta.dirname, '../programs/registrar'), [])
         : await kubernetesProgram(program!)
+
       images.push(programImage(name, path.trim()))
     }
   }
+
   return images
 }

@@ -52,14 +52,17 @@ it('deploys three coordinators, each with a working CLI context', async () => {
   await writeFile(join(node.directory, 'kustomization.yaml'), tutorial.next('resources:') + patches)
   await sh("sed -i 's/node-[23]/node-1/' deploy/kubernetes/coordinator/volumes.yaml")
   await sh(tutorial.next('etcd-secret'))
+
   const status = tutorial.next('keelson cluster status')
-  for (const pod of ['coordinator-2', 'coordinator-1', 'coordinator-0'])
+  for (const pod of ['coordinator-2', 'coordinator-1', 'coordinator-0']) {
     await expect.poll(() => sh(status.replace('coordinator-0', pod)), SLOWLY).toContain('Leader:')
+  }
 })
 
 it("enrolls the node, and creates pools only outside the agent's container", async () => {
   await sh(tutorial.next('join-token create'))
   await waitForAgent(node)
+
   const create = tutorial.next('pool create').replace(' node-2 node-3', '')
   const at = (path: string) => create.replace(/LVM_THIN.*/, `FILE_THIN --path ${path}`)
   await expect(sh(at('/srv').replace('fast', 'lost'))).rejects.toThrow("the agent's container")
@@ -86,6 +89,7 @@ it("snapshots the latest writes after the agent's pod is replaced", async () => 
     kubectl -n keelson-agent rollout status daemonset`)
   await waitForAgent(node)
   await sh("kubectl exec app -- sh -c 'echo unsynced >/data/latest'")
+
   const block = withLocalClass(tutorial.next('VolumeSnapshot'))
   await sh(CAN_GROW ? block : block.replace('storage: 2Gi', 'storage: 1Gi'))
   await startPodWithClaim(node, 'default', 'copy', 'restored')
@@ -108,6 +112,7 @@ it('creates a tenant, and enforces Pod Security in its namespace', async () => {
   await sh(page.next('acme.kubeconfig'))
   expect(await sh('tenant get resourcequota')).toContain('tenant-quota')
   await expect(sh('tenant -n keelson-csi get secrets')).rejects.toThrow('Forbidden')
+
   const privileged = 'kubectl -n tenant-acme run root --image=busybox --privileged'
   await expect(sh(privileged)).rejects.toThrow('violates PodSecurity')
 })
@@ -116,18 +121,22 @@ it("serves a client through the tenant's TCPBalancer, and removes it", async () 
   await addImage(node, HAPROXY)
   await sh(`kubectl -n tenant-acme run web --image=busybox --port=8080 --expose -- \\
     sh -c 'echo hello >/tmp/index.html; httpd -f -p 8080 -h /tmp'`)
+
   const httpAndHttps = {
     endpoints: ['web.tenant-acme.svc.cluster.local'],
     targetPorts: { http: 8080 },
   }
+
   const app = {
     apiVersion: 'apps.cozystack.io/v1alpha1',
     kind: 'TCPBalancer',
     metadata: { name: 'front' },
     spec: { replicas: 1, httpAndHttps },
   }
+
   await sh(`tenant create -f - <<<'${JSON.stringify(app)}'
     tenant wait --for=condition=Ready tcpbalancer/front --timeout=5m`)
+
   const { body } = await node.ask('GET', '/api/v1/namespaces/tenant-acme/services')
   const address = body.items[0].spec.clusterIP
   expect(body.items[0].metadata.name).toContain('tcp-balancer-front')

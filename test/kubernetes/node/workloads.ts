@@ -18,6 +18,7 @@ export async function startPodWithClaim(
     command: ['sleep', 'infinity'],
     volumeMounts: [{ name: 'data', mountPath: '/data' }],
   }
+
   await node.apply({
     apiVersion: 'v1',
     kind: 'Pod',
@@ -44,6 +45,7 @@ export async function installSnapshotController(node: TestNode): Promise<void> {
   const image = `registry.example/${name}:1`
   await applySnapshotKinds(node)
   await addImage(node, programImage(image, await kubernetesProgram(name)))
+
   const metadata = { name, namespace: 'kube-system' }
   await node.apply(
     { apiVersion: 'v1', kind: 'ServiceAccount', metadata },

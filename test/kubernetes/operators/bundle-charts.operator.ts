@@ -37,11 +37,13 @@ async function startCluster(): Promise<void> {
   kubernetes = await startControlPlane()
   await kubernetes.kill('kube-controller-manager')
   await kubernetes.kill('kube-scheduler')
+
   const labels = { 'node-role.kubernetes.io/control-plane': '', 'kubernetes.io/hostname': 'a' }
   await kubernetes.ask('POST', '/api/v1/nodes', {
     metadata: { name: 'a', labels },
     status: { addresses: [{ type: 'InternalIP', address: '127.0.0.1' }] },
   })
+
   // Their operators install these CRDs at run time.
   const kinds = ['VirtualMachineClusterInstancetype', 'VirtualMachineClusterPreference']
   await applyDocuments(kubernetes, 'default', kinds.map(instanceTypeDefinition))
@@ -63,6 +65,7 @@ function instanceTypeDefinition(kind: string): string {
 
 function withBaseline(object: KubeObject): KubeObject {
   if (object.kind !== 'Namespace') return object
+
   const labels = { ...BASELINE, ...object.metadata.labels }
   return { ...object, metadata: { ...object.metadata, labels } }
 }
@@ -76,9 +79,11 @@ async function install({
   const key = JSON.stringify([name, values])
   const known = applied.get(key)
   if (known) return known
+
   const directory = registry
     ? join(ROOT, 'deploy/kubernetes')
     : await copyChart(chart, kubernetes.directory, ignore)
+
   const documents = await renderChart(kubernetes, { directory, name, namespace, patches, values })
   await applyDocuments(kubernetes, namespace, documents)
   applied.set(key, documents)
@@ -102,6 +107,7 @@ describe.skipIf(lacksCharts('bundle charts'))('with the charts in KEELSON_CHARTS
     const foundation = prerequisiteObjects(bundle, chosen).map((object) =>
       stringify(withBaseline(object)),
     )
+
     beforeAll(() => applyDocuments(kubernetes, 'default', foundation))
 
     // Loki is licensed under the AGPL, so no test uses its chart.
@@ -134,13 +140,16 @@ function tenantObjects(): void {
       .filter((text) => fieldOf(text, 'kind') === 'CustomResourceDefinition')
       // Without pods, there is no conversion webhook.
       .map((text) => text.replace(/^ {2}conversion:\n( {4}.*\n)+/m, ''))
+
     await applyDocuments(kubernetes, 'default', definitions)
     await kubernetes.ask('POST', '/api/v1/namespaces', {
       metadata: { name: SPACE, labels: BASELINE },
     })
+
     const documents = objects
       .filter(({ apiVersion }) => !apiVersion.includes('fluxcd.io'))
       .map((object) => stringify(object, { version: '1.1', aliasDuplicateObjects: false }))
+
     await applyDocuments(kubernetes, SPACE, [...new Set(documents)])
     expect(await kubernetes.kubectl('get', 'machinedeployments', '-n', SPACE)).toContain(
       'example-web',
@@ -154,6 +163,7 @@ function tenantObjects(): void {
   ])('add-on %s applies', async (name, { chart, targetNamespace, values }) => {
     const namespace = `tenant-${targetNamespace}`
     await kubernetes.ask('POST', '/api/v1/namespaces', { metadata: { name: namespace } })
+
     const directory = await copyChart(chart.spec.chart, kubernetes.directory)
     const documents = await renderChart(kubernetes, { directory, name, namespace, values })
     expect(documents.length).toBeGreaterThan(0)

@@ -77,6 +77,7 @@ async function expectIssuedCertificate(name: string): Promise<void> {
     { ...common, kind: 'Certificate', spec },
   )
   await ready(`certificate/${name}`)
+
   const { data } = (await node.ask('GET', `/api/v1/namespaces/default/secrets/${name}`)).body
   expect(new X509Certificate(atob(data['tls.crt'])).subjectAltName).toBe(`DNS:${name}.example.org`)
 }
@@ -109,6 +110,7 @@ function installation(): void {
   it('changes nothing the second time', async () => {
     const revisions = async () =>
       (await list(RELEASES)).map((one) => [one.metadata.generation, one.status.history[0].version])
+
     const before = await revisions()
     expect((await apply()).stdout.match(/as it is/g)).toHaveLength(3)
     expect(await revisions()).toEqual(before)
@@ -133,9 +135,11 @@ function failures(): void {
   it('names a chart that the mirror lacks, and ignores it once it is disabled', async () => {
     await apply('--no-wait', '--enable=metrics-server')
     await expect.poll(() => statusOf('metrics-server'), POLL).toMatch(/^failed: .*no chart name/)
+
     const { code, stderr } = await bundle('apply', '--timeout=1s')
     expect(code).not.toBe(0)
     expect(stderr).toMatch(/1 component is not ready yet\s+metrics-server: .*no chart name/)
+
     const { stdout } = await apply('--disable=metrics-server')
     expect(stdout).toMatch(/^metrics-server +\S+ +left over/m)
   })
@@ -151,8 +155,11 @@ function failures(): void {
     const deployments = () => list('/apis/apps/v1/namespaces/cozy-redis-operator/deployments')
     const { stdout } = await apply('--disable=redis-operator')
     expect(await deployments()).toMatchObject([{ status: { readyReplicas: 1 } }])
-    for (const [command] of stdout.matchAll(/(?<=kubectl ).+(?= removes it)/g))
+
+    for (const [command] of stdout.matchAll(/(?<=kubectl ).+(?= removes it)/g)) {
       await node.kubectl(...command.split(' '))
+    }
+
     expect(await deployments()).toEqual([])
     expect((await bundle('status')).stdout).toContain('3 of 3 components are ready')
   })
@@ -167,6 +174,7 @@ async function addKeelson(): Promise<void> {
     `--set=keelson-registry=${MIRROR}`,
     await valuesFlag('keelson', { image: { registry: REGISTRY }, layer: { replicas: 1 } }),
   )
+
   const host = ['tenant/root', '--namespace=tenant-root', '--output=jsonpath={.status.host}']
   expect(await node.kubectl('get', ...host)).toBe('example.org')
   expect(await node.kubectl('get', 'storageclasses')).toContain('replicated (default)')
@@ -180,6 +188,7 @@ async function renderPlatform(): Promise<void> {
   await writeFile(join(cwd, 'platform.yaml'), rendered)
   await runCommand('tar', ['-czf', 'platform.tgz', 'platform.yaml'], { cwd })
   mirror.registry.add('platform', 'v1', await readFile(join(cwd, 'platform.tgz')))
+
   const metadata = { name: 'platform' }
   const url = `oci://${new URL(MIRROR).host}/platform`
   const patch = JSON.stringify([{ op: 'add', path: '/spec/suspend', value: true }])
@@ -203,6 +212,7 @@ async function renderPlatform(): Promise<void> {
     },
   )
   await ready('kustomization/platform')
+
   const kinds = (await list(RELEASES)).map(({ spec }) => spec.chart.spec.sourceRef.kind)
   expect(kinds.filter((kind) => kind === 'GitRepository').length).toBeGreaterThan(20)
   await ready('gitrepositories', '--all', '--namespace=keelson-bundle')

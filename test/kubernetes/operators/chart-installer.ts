@@ -51,6 +51,7 @@ export async function renderChart(
 ): Promise<readonly string[]> {
   const file = (name: string): string => join(kubernetes.directory, name)
   await writeFile(file('values.json'), JSON.stringify(values))
+
   const { groups } = (await kubernetes.ask('GET', '/apis')).body
   const apis = groups.map((group: KubeObject) => group.preferredVersion.groupVersion)
   const text = await run(
@@ -68,11 +69,13 @@ export async function renderChart(
     '--skip-tests',
   )
   if (patches.length === 0) return documentsOf(text)
+
   await writeFile(file('chart.yaml'), text)
   await writeFile(
     file('kustomization.yaml'),
     JSON.stringify({ resources: ['chart.yaml'], patches }),
   )
+
   return documentsOf(await run(kubernetes, 'kubectl', 'kustomize', kubernetes.directory))
 }
 
@@ -85,15 +88,19 @@ export async function applyDocuments(
   // Unlike --namespace, a context's namespace allows objects that name another one.
   const config = parse(await readFile(kubernetes.kubeconfig, 'utf8'))
   config.contexts[0].context.namespace = namespace
+
   const kubeconfig = join(kubernetes.directory, 'release.kubeconfig')
   await writeFile(kubeconfig, JSON.stringify(config))
+
   const stages = Object.groupBy(documents, (document) => {
     const kind = fieldOf(document, 'kind')
     if (kind === 'CustomResourceDefinition') return 'definitions'
     return NEEDS_PODS.test(kind) ? 'validated' : 'objects'
   })
+
   for (const stage of ['definitions', 'objects', 'validated'] as const) {
     if (!stages[stage]) continue
+
     const file = join(kubernetes.directory, `${stage}.yaml`)
     await writeFile(file, stages[stage].join('\n---\n'))
     const applied = await run(
@@ -114,12 +121,14 @@ export async function applyDocuments(
 
 /** Waits until the server lists the CRDs in the output of `kubectl apply --output=name`. */
 async function awaitDiscovery({ ask }: Cluster, applied: string): Promise<void> {
-  for (const [, plural, group] of applied.matchAll(/\/([^.]+)\.(\S+)/g))
+  for (const [, plural, group] of applied.matchAll(/\/([^.]+)\.(\S+)/g)) {
     await until(`${plural}.${group}`, async () => {
       for (const { groupVersion } of (await ask('GET', `/apis/${group}`)).body.versions ?? []) {
         const { resources = [] } = (await ask('GET', `/apis/${groupVersion}`)).body
         if (resources.some(({ name }: KubeObject) => name === plural)) return true
       }
+
       return undefined
     })
+  }
 }

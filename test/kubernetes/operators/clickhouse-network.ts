@@ -30,6 +30,7 @@ relay(api.asked, api.real)
 createServer(async (request, response) => {
   response.end(answer(await text(request)))
 }).listen(PORT, '127.0.0.1')
+
 // However this process ends, the operator ends with it.
 const args = ['--pdeathsig', 'KILL', operator.program, ...operator.args]
 startContainer({ ...operator, program: 'setpriv', args })
@@ -39,6 +40,7 @@ process.once('SIGTERM', () => process.exit())
 function answer(query: string): string {
   if (/^select 1$/i.test(query)) return '1\nUInt8\n1\n'
   if (query.includes('version()')) return `version\nString\n${version}\n`
+
   // Each server knows the cluster that it belongs to.
   if (query.includes('system.clusters')) return 'count\nUInt64\n1\n'
   if (/^\s*SELECT\s+(count|sum)\(/.test(query)) return 'count\nUInt64\n0\n'

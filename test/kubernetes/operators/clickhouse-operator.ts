@@ -46,6 +46,7 @@ export async function startClickHouseOperator(
   for (const group of GROUPS) await installCrds(kubernetes, group)
   const hosts = join(directory, 'hosts')
   await writeFile(hosts, '')
+
   const asked: Place = { host: '127.0.0.1', port: Number(new URL(server).port) }
   const real: Place = { path: join(directory, 'api.sock') }
   const way = relay(real, asked)
@@ -65,6 +66,7 @@ export async function startClickHouseOperator(
       log: join(directory, 'clickhouse-operator.log'),
     },
   }
+
   const container = startContainer({
     program: '/usr/bin/unshare',
     args: [
@@ -77,10 +79,12 @@ export async function startClickHouseOperator(
     environment: {},
     log: join(directory, 'clickhouse-network.log'),
   })
+
   const timer = setInterval(() => {
     // What is not there yet is there at the next look.
     Promise.all([nameServices(kubernetes, hosts), startPods(kubernetes, namespace)]).catch(() => {})
   }, PERIOD_MS)
+
   return {
     async [Symbol.asyncDispose]() {
       clearInterval(timer)
@@ -98,6 +102,7 @@ async function nameServices({ ask }: ControlPlane, hosts: string): Promise<void>
     .map(({ metadata: { labels, namespace } }) => {
       return `127.0.0.1 ${labels['kubernetes.io/service-name']}.${namespace}.svc.cluster.local\n`
     })
+
   await writeFile(hosts, lines.join(''))
 }
 
@@ -107,6 +112,7 @@ async function startPods({ ask }: ControlPlane, namespace: string): Promise<void
   for (const { metadata, status } of (await ask('GET', pods)).body.items as readonly Pod[]) {
     const containers = status.containerStatuses ?? []
     if (containers.every(({ started }) => started)) continue
+
     const containerStatuses = containers.map((one) => ({ ...one, started: true }))
     await ask('PATCH', `${pods}/${metadata.name}/status`, { status: { containerStatuses } })
   }

@@ -41,6 +41,7 @@ it('is ready when the operator has made servers and keepers', async () => {
 it('goes on running while it gets a user', async () => {
   const shown = (what: string, path: string) =>
     tenant.kubectl('get', what, '-o', `jsonpath={.items[*].${path}}`)
+
   const servers = await shown('pods', 'metadata.uid')
   const done = await shown('chi', 'status.taskIDsCompleted')
   await tenant.order({ ...SPEC, shards: 2, users: { ann: {}, bob: {} } })
@@ -58,6 +59,7 @@ it('is not ready while a server is down', async () => {
   const path = `/api/v1/namespaces/${SPACE}/pods/${pod}/status`
   const say = (status: 'False' | 'True') =>
     driver.kubernetes.ask('PATCH', path, { status: { conditions: [{ type: 'Ready', status }] } })
+
   await say('False')
   await tenant.shows(/^events +False +1 of 2 servers are ready/)
   await say('True')
@@ -67,9 +69,11 @@ it('is not ready while a server is down', async () => {
 it('keeps the data of a shard that goes, as long as the app', async () => {
   const data = 'data-volume-template-chi-clickhouse-events-clickhouse-1-0-0'
   await tenant.order({ ...SPEC, shards: 1 })
+
   // The operator takes disks last, those for logs after those for data.
   await tenant.shows(/NotFound/, 'get', 'pvc', data.replace('data', 'log'))
   await tenant.shows(/^events +True +1 of 1 servers are ready/)
+
   const conditions = ['clickhouse', 'events', '-o', 'jsonpath={.status.conditions}']
   await tenant.shows(new RegExp(`no server uses ${data} now`), 'get', ...conditions)
   await tenant.shows(/^Bound$/, 'get', 'pvc', data, '-o', 'jsonpath={.status.phase}')

@@ -46,7 +46,6 @@ export const PLATFORM_FLUX_PARTS: readonly string[] = [
   'helm-controller',
 ]
 
-/** Their images. */
 export function platformFluxImages(): ImageSpec[] {
   return PLATFORM_FLUX_PARTS.map((part) => imageOf(part, IMAGES[part]!))
 }
@@ -60,9 +59,12 @@ function imageOf(part: string, name: string): ImageSpec {
     entrypoint: ['/program', ...(name.includes('fluxcd/') ? LONG_LEASE : [])],
     user: 65532,
   }
-  if (part === 'helm-controller')
+  if (part === 'helm-controller') {
     return { ...image, entrypoint: ['/program', ...LONG_LEASE, CANCEL_ATTEMPTS] }
+  }
+
   if (part !== 'flux-operator') return image
+
   // The operator expects FIPS mode and two files of its official image.
   return {
     ...image,
@@ -84,11 +86,13 @@ export async function relaxLivenessProbes(node: TestNode): Promise<void> {
       livenessProbe: Object.spec.containers.livenessProbe{periodSeconds: 30, timeoutSeconds: 30}
     })
   }}`
+
   const spec = {
     matchConstraints: { resourceRules: [rule] },
     reinvocationPolicy: 'Never',
     mutations: [{ patchType: 'ApplyConfiguration', applyConfiguration: { expression } }],
   }
+
   const binding = { policyName: metadata.name }
   await node.apply(
     { apiVersion, kind: 'MutatingAdmissionPolicy', metadata, spec },
@@ -105,11 +109,14 @@ export async function startMirror(
   const { directory, root } = node
   const charts = await Promise.all(names.map((name) => copyChart(name, directory)))
   charts.push(join(import.meta.dirname, '../../../deploy/kubernetes'))
+
   const mirror = resources.use(await startChartRepository(charts, await commitCharts(directory)))
+
   // A Unix socket is reachable from both networks.
   const path = join(directory, 'mirror.sock')
   const outside = relay({ path }, { host: '127.0.0.1', port: Number(new URL(mirror.address).port) })
   resources.defer(() => void outside.close())
+
   const { hostname, port } = new URL(MIRROR)
   const listen = `TCP-LISTEN:${port},bind=${hostname},fork,reuseaddr`
   const inside = startContainer({
@@ -118,6 +125,7 @@ export async function startMirror(
     environment: {},
     log: join(directory, 'mirror.log'),
   })
+
   resources.defer(() => inside.stop())
   return mirror
 }

@@ -21,6 +21,7 @@ let node: TestNode
 const get = async (path: string) => (await node.ask('GET', path)).body
 const secret = async (namespace: string, name: string) =>
   (await get(`/api/v1/namespaces/${namespace}/secrets/${name}`)).data
+
 const inPod = (pod: string, script: string) =>
   node.kubectl('exec', '-n', NAMESPACE, pod, '--', 'sh', '-c', script)
 
@@ -40,11 +41,15 @@ async function signalLeader(lease: string, signal: string, container?: string): 
     '--all',
     '--timeout=5m',
   )
+
   const pod = (await holderOf(lease)).split('_')[0]!
   const { status } = await get(`/api/v1/namespaces/keelson-csi/pods/${pod}`)
-  for (const { containerID, name } of status.containerStatuses)
-    if (name === (container ?? name))
+  for (const { containerID, name } of status.containerStatuses) {
+    if (name === (container ?? name)) {
       await node.exec('ctr', 'tasks', 'kill', `--signal=${signal}`, containerID.split('//')[1])
+    }
+  }
+
   return pod
 }
 
@@ -73,11 +78,13 @@ afterAll(async () => {
 it('attaches a volume after the leading pod dies without releasing its Leases', async () => {
   await createVolume('data')
   await inPod('data', 'echo kept >/data/file')
+
   const claim = await get(`/api/v1/namespaces/${NAMESPACE}/persistentvolumeclaims/data`)
   const attachment = async () =>
     (await get('/apis/storage.k8s.io/v1/volumeattachments')).items.find((item: object) =>
       JSON.stringify(item).includes(claim.spec.volumeName),
     )
+
   await node.kubectl('delete', 'pod', '-n', NAMESPACE, 'data')
   await expect.poll(attachment, SLOWLY).toBeUndefined()
 
@@ -85,16 +92,20 @@ it('attaches a volume after the leading pod dies without releasing its Leases', 
   const pod = await signalLeader(ATTACHER_LEASE, 'SIGSTOP')
   const killedAt = performance.now()
   await node.ask('DELETE', `/api/v1/namespaces/keelson-csi/pods/${pod}?gracePeriodSeconds=1`)
+
   const started = startPodWithClaim(node, NAMESPACE, 'data', 'data')
   await expect
     .poll(attachment, { ...SLOWLY, interval: 250 })
     .toMatchObject({ status: { attached: true } })
+
   const seconds = (performance.now() - killedAt) / 1_000
   process.stdout.write(`attached ${seconds.toFixed(1)} s after the leading pod died\n`)
   await started
   expect(await inPod('data', 'cat /data/file')).toBe('kept\n')
-  for (const lease of [ATTACHER_LEASE, LAYER_LEASE])
+
+  for (const lease of [ATTACHER_LEASE, LAYER_LEASE]) {
     await expect.poll(() => holderOf(lease), SLOWLY).not.toContain(pod)
+  }
 })
 
 it('moves the controllers off a layer that hangs, and restarts it', async () => {
@@ -109,6 +120,7 @@ it('moves the controllers off a layer that hangs, and restarts it', async () => 
       '-o',
       'jsonpath={.status.containerStatuses[?(@.name=="keelson")].restartCount}',
     )
+
   const before = await restarts()
   const host = '/apis/keelson.io/v1alpha1/hosts/node-1'
   expect(await node.ask('DELETE', host)).toMatchObject({ status: 200 })
@@ -120,6 +132,7 @@ it('moves the controllers off a layer that hangs, and restarts it', async () => 
 it('keeps certificates, tokens and the state volumes in an upgrade', async () => {
   const secrets = () =>
     Promise.all([secret('keelson', 'keelson-etcd'), secret('keelson-csi', 'keelson-access')])
+
   const before = await secrets()
   await upgradeChart(node, '--wait')
   expect(await secrets()).toEqual(before)
@@ -131,6 +144,7 @@ it('keeps certificates, tokens and the state volumes in an upgrade', async () =>
 it("replaces the layer's token after it is revoked", async () => {
   const tokenId = async () =>
     atob((await secret('keelson-csi', 'keelson-access')).token).split('.')[1]!
+
   const revoked = await tokenId()
   await keelson(node, 'cluster', 'token', 'delete', revoked)
   await expect.poll(tokenId, SLOWLY).not.toBe(revoked)
@@ -148,6 +162,7 @@ it("installs the udev rules on the node from the agent's pod", async () => {
     readinessProbe: { exec: { command: ['test', '-S', '/run/udev/control'] } },
     volumeMounts: [{ name: 'run', mountPath: '/run/udev' }],
   }
+
   const volumes = [{ name: 'run', hostPath: { path: '/run/udev', type: 'DirectoryOrCreate' } }]
   const pod = ['pod/udevd', '--namespace=kube-system']
   await node.apply({
@@ -156,12 +171,14 @@ it("installs the udev rules on the node from the agent's pod", async () => {
     metadata: { name: 'udevd', namespace: 'kube-system' },
     spec: { containers: [udevd], hostPID: true, volumes },
   })
+
   try {
     await node.kubectl('wait', '--for=condition=Ready', '--timeout=5m', ...pod)
     await node.kubectl('delete', 'pods', '--all', '--namespace=keelson-agent')
     await expect
       .poll(() => node.kubectl('logs', ...pod), { ...SLOWLY, interval: 3_000 })
       .toContain('Reading rules file: /run/udev/rules.d/59-keelson.rules')
+
     const persistent = join(node.root, 'etc/udev/rules.d/59-keelson.rules')
     expect(await readFile(persistent, 'utf8')).toContain('keelson_volume')
   } finally {

@@ -20,6 +20,7 @@ function realmFor(origin: string): object {
     protocolMapper: 'oidc-group-membership-mapper',
     config: { 'claim.name': 'groups', 'full.path': 'true', 'id.token.claim': 'true' },
   }
+
   const client = {
     clientId: 'keelson',
     secret: SECRET,
@@ -30,6 +31,7 @@ function realmFor(origin: string): object {
       'pkce.code.challenge.method': 'S256',
     },
   }
+
   const users = Object.entries(GROUP_OF).map(([username, group]) => ({
     username,
     enabled: true,
@@ -39,6 +41,7 @@ function realmFor(origin: string): object {
     groups: [group],
     credentials: [{ type: 'password', value: PASSWORD }],
   }))
+
   const groups = Object.values(GROUP_OF).map((name) => ({ name }))
   return { realm: 'main', enabled: true, clients: [client], groups, users }
 }
@@ -56,11 +59,13 @@ it.skipIf(lacksParts('Keycloak', 'keycloak'))('signs in to the console and the C
   await cp(suppliedPart('keycloak'), home, { recursive: true, dereference: true })
   await mkdir(join(home, 'data/import'), { recursive: true })
   await writeFile(join(home, 'data/import/main.json'), JSON.stringify(realmFor(programs.origin)))
+
   const port = await freePort()
   const flags = ['start-dev', '--import-realm', '--http-host=127.0.0.1', `--http-port=${port}`]
   const keycloak = start(join(home, 'bin/kc.sh'), flags, {
     JAVA_OPTS_APPEND: '-XX:TieredStopAtLevel=1',
   })
+
   await using _running = { [Symbol.asyncDispose]: () => keycloak.stop() }
   const issuer = `http://127.0.0.1:${port}/realms/main`
   await until('Keycloak', () =>
@@ -69,8 +74,10 @@ it.skipIf(lacksParts('Keycloak', 'keycloak'))('signs in to the console and the C
       () => undefined,
     ),
   )
+
   const secretFile = join(directory.path, 'secret')
   await writeFile(secretFile, SECRET)
+
   const client = ['--issuer', issuer, '--client-id', 'keelson', '--client-secret-file', secretFile]
   await programs.keelson('cluster', 'oidc', 'set', ...client, '--group', 'ops=admin')
   await programs.keelson('tenant', 'create', 'shop')
@@ -88,6 +95,7 @@ it.skipIf(lacksParts('Keycloak', 'keycloak'))('signs in to the console and the C
     await authenticate(device, 'lee')
     await device.getByRole('button', { name: 'Yes' }).click()
   })
+
   const identity = JSON.parse(await programs.keelson('whoami', '-o', 'json'))
   expect(identity).toMatchObject({ user: 'oidc:lee', role: 'ROLE_OPERATOR', tenant: 'shop' })
 })

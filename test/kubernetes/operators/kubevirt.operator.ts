@@ -40,8 +40,10 @@ const disks = (...names: readonly string[]): object[] => names.map((name) => ({ 
 async function order(kind: 'VMDisk' | 'VMInstance', name: string, spec: object): Promise<void> {
   const path = `${APPS}/${kind.toLowerCase()}s`
   let answer = await platform.ask('PATCH', `${path}/${name}`, { spec })
-  if (answer.status === 404)
+  if (answer.status === 404) {
     answer = await platform.ask('POST', path, { apiVersion: GROUP, kind, metadata: { name }, spec })
+  }
+
   expect(answer.status, answer.body.message).toBeLessThan(300)
 }
 
@@ -93,6 +95,7 @@ async function askGuestAgent(execute: string, parameters: object): Promise<Json>
     '--',
     ...virsh,
   )
+
   return JSON.parse(output).return
 }
 
@@ -121,10 +124,13 @@ async function volumeOf(disk: string): Promise<Json> {
 
 const fileOf = async (disk: string): Promise<string> =>
   dataFile(platform.node, (await volumeOf(disk)).meta.uid)
+
 const deviceOf = async (disk: string): Promise<string> =>
   (await runCommand('losetup', ['-nO', 'NAME', '--associated', await fileOf(disk)])).trim()
+
 const attachmentsOf = async (disk: string): Promise<string[]> =>
   (await volumeOf(disk)).status.attachments.map(({ node }: Json) => node)
+
 const writing = (word: string): string => `echo ${word} | dd of=$(disk extra) conv=fsync`
 
 /** Writes to the hotplugged disk in the guest, and reads the volume outside. */
@@ -187,6 +193,7 @@ async function startRival(disk: string): Promise<AsyncDisposable> {
     command: ['sh', '-c', 'exec sleep infinity 3<>/dev/disk'],
     volumeDevices: [{ name: 'disk', devicePath: '/dev/disk' }],
   }
+
   const spec = {
     nodeName: 'node-2',
     terminationGracePeriodSeconds: 1,
@@ -213,6 +220,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     const { phase, progress } = (
       await get(`/apis/cdi.kubevirt.io/v1beta1/namespaces/${NAMESPACE}/datavolumes/vm-disk-root`)
     ).status
+
     await record('imported', { phase, progress })
   })
 
@@ -220,8 +228,10 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     const { node, virtctl } = platform
     await order('VMDisk', 'extra', { storage: '128Mi', source: { upload: {} } })
     await reaches(`${APPS}/vmdisks/extra`, /UploadReady/)
+
     const file = join(node.directory, 'upload.img')
     await writeFile(file, Buffer.alloc(2 ** 20, 'uploaded'))
+
     const proxy = await node.serviceAddress('cozy-kubevirt-cdi', 'cdi-uploadproxy')
     const flags = ['--no-create', '--insecure', `--uploadproxy-url=https://${proxy}`]
     await virtctl('tenant', 'image-upload', 'dv', 'vm-disk-extra', `--image-path=${file}`, ...flags)
@@ -233,6 +243,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     await order('VMInstance', 'web', { instanceType: 'u1.nano', disks: disks('root') })
     await reaches(WEB, /^False .*KubeVirt refuses the VM/)
     await keelson('node', 'uncordon', 'node-1')
+
     const { message } = await conditionOf(WEB, 'Ready')
     await record('vm-refusal', /the VM: (.*); change instanceType/.exec(message)![1])
   })
@@ -252,6 +263,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     ).toEqual('Ready')
     await eventually(() => inGuest('head -c 8 "$(disk extra)"')).toEqual('uploaded')
     await reaches(WEB, /^True Running: $/)
+
     const { spec, status } = await get(INSTANCE)
     const extra = (list: readonly Json[]): Json => list.find(({ name }) => name === 'disk-extra')
     const {
@@ -260,6 +272,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
       phase,
       reason,
     } = extra(status.volumeStatus)
+
     await record('hotplugged', {
       volume: extra(spec.volumes),
       status: { name, persistentVolumeClaimInfo: { claimName }, phase, reason },
@@ -279,11 +292,13 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
       await truncate(await fileOf('extra'), bytes)
       await runCommand('losetup', ['--set-capacity', await deviceOf('extra')])
     }
+
     await resize(0)
     await startInGuest(`sleep 1; ${writing('delayed')}`)
     await reaches(WEB, /^False Paused: paused by an I\/O error/)
     await record('io-error', await conditionOf(INSTANCE, 'Paused'))
     await resize(DISK_BYTES)
+
     // KubeVirt resumes the guest by itself.
     await reaches(WEB, /^True/)
     await writeAndVerify('resumed')
@@ -340,6 +355,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
 
   it('starts with virtctl start, but not while a pod has its disk', async () => {
     await keelson('node', 'cordon', 'node-1')
+
     {
       await using _ = await startRival('root')
       await reaches(`${CORE}/pods/rival`, /^True/)
@@ -348,6 +364,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
       await reaches(WEB, /^False .*pod rival can still write to the volume/)
       expect(await guestCount(platform.second)).toBe(0)
     }
+
     await runsOn('node-2')
   })
 
@@ -355,6 +372,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     await keelson('node', 'uncordon', 'node-1')
     await keelson('backup', 'restore', 'monday', '--name=copy')
     await reaches(COPY, /^False Stopped/)
+
     const spec = { instanceProfile: 'alpine', disks: disks('copy-root', 'copy-extra') }
     expect((await get(COPY)).spec).toMatchObject(spec)
 
@@ -381,6 +399,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     const { second } = platform
     const pidOf = async (program: string) =>
       (await second.exec('pgrep', '-f', `^/usr/bin/${program} .*--name ${NAME}`)).trim()
+
     // Without its shim, the kubelet cannot kill the pod.
     const shim = await second.exec('ps', '-o', 'ppid=', await pidOf('virt-launcher-monitor'))
     const hung = [shim.trim(), await pidOf('virt-launcher')]
@@ -416,9 +435,11 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
   it('starts no second guest after a force-deletion during a migration', async () => {
     const { node, second } = platform
     await reserveFailoverNode()
+
     // Either of them would end the old guest.
     await second.exec('sh', '-c', 'kill -STOP $(pgrep -x "kubelet|virt-handler")')
     await node.kubectl('cordon', 'node-2')
+
     // With this selector, the layer leaves the migration to KubeVirt.
     await platform.virtctl('admin', 'migrate', NAME, '--addedNodeSelector=kubernetes.io/os=linux')
     await eventually(async () => (await get(INSTANCE)).status.migrationState.targetNode).toEqual(
@@ -443,6 +464,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
       deviceOf: () => device,
       cluster: { isHeard: () => false, standings: () => new Map([['root', standing]]) },
     })
+
     await fence()
     await clock.advance(WATCHDOG_MS)
     await fence()
@@ -452,6 +474,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
   it('fails over when its node loses quorum', async () => {
     await runCommand(CTL, [platform.second.root, 'stop'])
     await platform.keelson.agents.get('node-2')!.stop()
+
     // The test cluster would notice only after an hour.
     const status = { conditions: [{ type: 'Ready', status: 'Unknown' }] }
     await platform.node.ask('PATCH', '/api/v1/nodes/node-2/status', { status })
@@ -465,14 +488,17 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     for (const path of [
       WEB,
       ...['root', 'extra', 'restored'].map((name) => `${APPS}/vmdisks/${name}`),
-    ])
+    ]) {
       expect((await platform.ask('DELETE', path)).status).toBe(200)
+    }
+
     const lists = [
       `${APPS}/vmdisks`,
       `${KUBEVIRT}/virtualmachines`,
       `${CORE}/pods`,
       '/api/v1/persistentvolumes',
     ]
+
     for (const path of lists) await eventually(async () => (await get(path)).items).toEqual([])
     expect(platform.keelson.cluster.virtualMachines.all().size).toBe(0)
   })

@@ -19,13 +19,16 @@ export async function copyChart(
   const vendored = globSync(join(CHARTS, 'packages/system/*/charts', chart))
   const source = [join(CHARTS, chart), ...vendored].find((path) => existsSync(path))
   if (!source) throw new Error(`chart ${chart} is missing: unpack it in ${CHARTS}`)
+
   const copy = await mkdtemp(join(parent, 'chart-'))
   await cp(source, copy, { recursive: true, dereference: true })
   for (const file of ignore) await rm(join(copy, file))
+
   // Copies from source repositories lack the subcharts that are off by default.
   if (!chart.includes('/') && !existsSync(join(copy, 'charts'))) {
     const { dependencies: _, ...metadata } = parse(await readFile(join(copy, 'Chart.yaml'), 'utf8'))
     await writeFile(join(copy, 'Chart.yaml'), stringify(metadata))
   }
+
   return copy
 }

@@ -55,6 +55,7 @@ it("serves the CLI at the node's address", async () => {
     'cat',
     '/var/lib/keelson/coordinator/config.yaml',
   )
+
   await writeFile(join(node.directory, 'config.yaml'), context, { mode: 0o600 })
 
   await eventually(() => keelson('node show node-1 -o json')).toMatch('"bridge"')

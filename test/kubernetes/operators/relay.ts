@@ -13,5 +13,6 @@ export function relay(from: Place, to: Place): Server {
     // Whichever side ends, the other ends with it.
     pipeline(near, connect(to), near, () => undefined)
   })
+
   return server.listen(from)
 }

@@ -13,8 +13,10 @@ export function suppliedPart(name: string): string {
 /** Whether a test must be skipped for lack of these parts. Prints the reason. */
 export function lacksParts(test: string, ...names: readonly string[]): boolean {
   const missing = names.filter((name) => !PARTS || !existsSync(suppliedPart(name)))
-  if (missing.length > 0)
+  if (missing.length > 0) {
     process.stderr.write(`skipping ${test}: KEELSON_PARTS has no ${missing.join(', ')}\n`)
+  }
+
   return missing.length > 0
 }
 

@@ -27,6 +27,7 @@ const PARTS = [
   'kubevirt-csi-driver',
   ...Object.keys(PROVIDERS),
 ]
+
 const NAME = 'kubernetes-shop'
 const WORKERS = {
   minReplicas: 0,
@@ -35,6 +36,7 @@ const WORKERS = {
   resources: { cpu: 1, memory: '2Gi' },
   roles: ['web'],
 }
+
 const SPEC = {
   version: FORMER_VERSION,
   // Debian's etcd does not send the progress notifications that WatchList needs.
@@ -72,6 +74,7 @@ async function blockSystemPods(): Promise<void> {
   const scope = { scopeName: 'PriorityClass', operator: 'In', values: ['system-cluster-critical'] }
   const spec = { hard: { pods: '0' }, scopeSelector: { matchExpressions: [scope] } }
   await apply('ResourceQuota', { name: 'test', namespace: 'kube-system' }, spec)
+
   const system = '--namespace=kube-system'
   await kubectl([
     'wait',
@@ -86,6 +89,7 @@ async function blockSystemPods(): Promise<void> {
 describe.skipIf(lacksCharts(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () => {
   beforeAll(async () => {
     platform = await startPlatform()
+
     // Only the first node gets the images.
     await platform.node.ask('PATCH', '/api/v1/nodes/node-2', { spec: { unschedulable: true } })
   }, 3_600_000)
@@ -148,6 +152,7 @@ describe.skipIf(lacksCharts(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () => 
       { name: 'data' },
       { accessModes: ['ReadWriteOnce'], resources },
     )
+
     const container = {
       name: 'writer',
       image: 'busybox',
@@ -155,6 +160,7 @@ describe.skipIf(lacksCharts(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () => 
       command: ['sh', '-ec', 'echo "written by $(id -u)" >/data/note; sync'],
       volumeMounts: [{ name: 'data', mountPath: '/data' }],
     }
+
     await apply(
       'Pod',
       { name: 'writer' },
@@ -177,10 +183,12 @@ describe.skipIf(lacksCharts(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () => 
       'GET',
       `${CORE}/persistentvolumeclaims/${inner.spec.volumeName}`,
     )
+
     const { body } = await platform.node.ask(
       'GET',
       `/api/v1/persistentvolumes/${outer.body.spec.volumeName}`,
     )
+
     const volume = platform.keelson.cluster.volumes.all().get(body.spec.csi.volumeHandle)!
     const file = dataFile(platform.node, volume.meta!.uid)
     expect(await runCommand('grep', ['-ao', 'written by [0-9]*', file])).toMatch('written by 1000')
@@ -189,6 +197,7 @@ describe.skipIf(lacksCharts(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () => 
   it('leaves nothing after deletion', async () => {
     const keys = (): Promise<string> => etcdctl(platform.node, 'get / --prefix --keys-only')
     expect(await keys()).toMatch('/namespaces/default')
+
     const deleteEtcd = (): Promise<string> => manage('delete', 'etcd/etcd', '--dry-run=server')
     await expect(deleteEtcd()).rejects.toThrow(`it holds the data of ${NAMESPACE}/${NAME}`)
     await manage('delete', 'kubernetes/shop', '--timeout=15m')
@@ -200,6 +209,7 @@ describe.skipIf(lacksCharts(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () => 
       .trim()
       .split('\n')
       .filter((kind) => !kind.startsWith('events'))
+
     await eventually(async () => platform.keelson.cluster.volumes.all().size).toEqual(0)
     await eventually(async () => {
       const objects = await manage(
@@ -207,6 +217,7 @@ describe.skipIf(lacksCharts(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () => 
         `${lasting},clusterroles,clusterrolebindings,pv`,
         '--show-labels',
       )
+
       return objects.split('\n').filter((line) => /shop|pvc-[0-9a-f]{8}/.test(line))
     }).toEqual([])
   })

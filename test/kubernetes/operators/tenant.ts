@@ -36,18 +36,23 @@ export async function createTenant(
       }),
     async shows(expected, ...args) {
       let text = ''
+
       const look = async () => {
         text = await tenant
           .kubectl(...(args.length > 0 ? args : app))
           .catch((error) => error.message)
+
         return expected.test(text) || undefined
       }
+
       await until(String(expected), look, PATIENCE_MS).catch(({ message }) =>
         expect.fail(`${message}; it shows ${text}`),
       )
     },
   }
+
   await kubernetes.kubectl('create', 'namespace', SPACE)
+
   // Before its kind is there, the answer is another.
   await tenant.shows(/NotFound/)
   return tenant

@@ -43,6 +43,7 @@ const PARTS = [
   'rabbitmq-cluster-operator',
   'rabbitmq-topology-operator',
 ]
+
 const KCAT = 'registry.example/kcat:1'
 const SERVER = { replicas: 1, size: '3Gi' }
 const ACCESS = { roles: { admin: ['ann'] } }
@@ -117,11 +118,16 @@ const appOf = (kind: string) => testApp(() => tenant, kind, 'old')
 /** The Secrets that the apps show to the tenant, and the volume of each claim. */
 async function credentialsAndVolumes(): Promise<Record<string, unknown>> {
   const found: Record<string, unknown> = {}
-  for (const { kind } of APPS)
-    for (const name of (await appOf(kind).status()).secrets)
+  for (const { kind } of APPS) {
+    for (const name of (await appOf(kind).status()).secrets) {
       found[name] = await readSecret(tenant, name)
-  for (const { metadata, spec } of await list(tenant, 'persistentvolumeclaims', ''))
+    }
+  }
+
+  for (const { metadata, spec } of await list(tenant, 'persistentvolumeclaims', '')) {
     found[metadata.name] = spec.volumeName
+  }
+
   return found
 }
 
@@ -135,8 +141,10 @@ describe.skipIf(lacksMariaDb(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () =>
     await updateTenant(node, NAMESPACE, { ingress: true })
 
     await installRedis(node, 'redis-operator-spotahome')
-    for (const install of [installCloudNativePg, installMariaDb, installRabbitMq, installKafka])
+
+    for (const install of [installCloudNativePg, installMariaDb, installRabbitMq, installKafka]) {
       await install(node)
+    }
 
     await addImage(node, { name: KCAT, debian: ['kcat'], cmd: ['sleep', 'infinity'] })
     await node.kubectl('run', 'kcat', '-n', NAMESPACE, `--image=${KCAT}`)
@@ -152,6 +160,7 @@ describe.skipIf(lacksMariaDb(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () =>
     const before = await credentialsAndVolumes()
     await addKeelsonImages(node)
     await upgradeChart(node, '--wait')
+
     const images = ['pods', '-A', '-ojsonpath={.items[*].spec.containers[*].image}']
     await eventually(() => node.kubectl('get', ...images)).toEqual(
       expect.not.stringMatching(/keelson-\w+:0\.4\.0/),

@@ -10,6 +10,7 @@ async function measureBoot(
   act: () => Promise<unknown>,
 ): Promise<number> {
   await host.reboot()
+
   // Nothing may be there yet, and following the kernel needs its module.
   await host.ok('vgchange --quiet --activate n; modprobe drbd')
   const began = performance.now()

@@ -32,6 +32,7 @@ export async function createByHand(lab: Lab, numbers: readonly number[]): Promis
     drbdadm --config-file /run/v${number}.conf create-md --force v${number}
     drbdadm --config-file /run/v${number}.conf up v${number}`,
   )
+
   const begin = numbers.map(
     (number) => `
     drbdadm --config-file /run/v${number}.conf wait-connect v${number}
@@ -39,9 +40,11 @@ export async function createByHand(lab: Lab, numbers: readonly number[]): Promis
     until drbdadm --config-file /run/v${number}.conf dstate v${number} | grep -qx UpToDate/UpToDate
     do sleep 0.05; done`,
   )
+
   const write = numbers.map(
     (number, index) => `cat >/run/v${number}.conf <<'END'\n${configurations[index]}END\n`,
   )
+
   const script = (lines: readonly string[]) => `set -e\n${write.join('')}${lines.join('')}`
   await Promise.all([
     first.ok(script([...create, ...begin]), LONG),
@@ -61,6 +64,7 @@ export async function removeByHand(lab: Lab, numbers: readonly number[]): Promis
     drbdsetup down v${number}
     lvremove --quiet --yes ${GROUP}/v${number}`,
   )
+
   await eachHost(lab, (host) => host.ok(`set -e\n${remove.join('')}`, LONG))
 }
 
@@ -96,5 +100,6 @@ function configurationOf(hosts: readonly LabHost[], number: number): string {
     }
   }`,
   )
+
   return `global { usage-count no; }\nresource v${number} {${sides.join('')}\n}\n`
 }

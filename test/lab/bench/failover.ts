@@ -28,18 +28,23 @@ export async function measureFailovers(
   for (let round = 0; ; round++) {
     const [from, to] = [hosts[round % 2]!, hosts[(round + 1) % 2]!]
     await from.waitFor(WRITE)
+
     const durationMs = await timed(async () => {
       await from.powerCut()
       await cluster.untilNode(from.name, 'OFFLINE')
+
       const off = ConfirmNodeOffRequest.fromPartial({ name: from.name })
-      if (!hasQuorum)
+      if (!hasQuorum) {
         await untilAccepted('confirm-off', () =>
           client.call(NodeServiceService.confirmNodeOff, off),
         )
+      }
+
       await untilAccepted('the attach', () => attachVolume(client, VOLUME, to.name))
       await to.waitFor(WRITE)
     })
     if (durations.push(durationMs) >= rounds) return durations
+
     await from.boot()
     await cluster.startAgent(from.name)
     await cluster.untilNode(from.name, 'ONLINE')

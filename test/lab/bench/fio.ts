@@ -19,14 +19,20 @@ export async function compareWrites(
 ): Promise<void> {
   const iops = async (device: string, flags: string): Promise<number> =>
     JSON.parse(await host.ok(`fio ${COMMON} --filename=${device} ${flags}`)).jobs[0].write.iops
+
   const sides = ['keelson', 'byHand'] as const
+
   // Allocates the thin blocks, so that no round pays for it.
   for (const side of sides) await iops(devices[side], WORKLOADS[1].flags)
+
   for (const { flags, name, unit } of WORKLOADS) {
     const found = { keelson: [] as number[], byHand: [] as number[] }
-    for (let round = 0; round < rounds; round++)
-      for (const side of round % 2 === 0 ? sides : sides.toReversed())
+    for (let round = 0; round < rounds; round++) {
+      for (const side of round % 2 === 0 ? sides : sides.toReversed()) {
         found[side].push(await iops(devices[side], `${flags} --time_based --runtime=${RUN_MS}ms`))
+      }
+    }
+
     const [value, peer] = [median(found.keelson), median(found.byHand)]
     note({ name: `fio, ${name}`, value, peer, unit, better: 'higher', goal: 0.97 })
   }

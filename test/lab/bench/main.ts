@@ -49,11 +49,14 @@ export async function benchStorage(note: Note): Promise<void> {
   const all = Object.keys(ROWS)
   const names = process.env.BENCH_ROWS?.split(',') ?? all
   const unknown = names.find((name) => !all.includes(name))
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     throw new Error(`BENCH_ROWS has no "${unknown}"; choose from ${all.join(', ')}`)
+  }
+
   const rows = all.filter((name) => names.includes(name)).map((name) => ROWS[name]!)
   const paired = rows.filter((row) => row !== benchFailover)
   if (paired.length > 0) await inLab(2, paired, note)
+
   // Quorum needs a third node, which would add a tie-breaker to the volumes of the other rows.
   if (rows.includes(benchFailover)) await inLab(HAS_QUORUM ? 3 : 2, [benchFailover], note)
 }
@@ -63,7 +66,7 @@ async function inLab(hosts: number, rows: readonly Row[], note: Note): Promise<v
   await using cluster = await startLabCluster(lab)
   const { server, authority, token } = await access(cluster.config)
   const client = connect(server, authority, token)
-  for (const { name, disk } of lab.hosts)
+  for (const { name, disk } of lab.hosts) {
     await cluster.ask(
       'pool',
       'create',
@@ -77,6 +80,8 @@ async function inLab(hosts: number, rows: readonly Row[], note: Note): Promise<v
       '--timeout',
       '5m',
     )
+  }
+
   await prepareByHand(lab)
   for (const measure of rows) await measure({ client, cluster, lab, note })
   client.close()
@@ -89,6 +94,7 @@ async function benchFio({ client, cluster, lab, note }: Bench): Promise<void> {
   await host.waitFor('drbdadm role fio | grep -q ^Primary')
   await createByHand(lab, [FIO_BY_HAND])
   await promoteByHand(host, FIO_BY_HAND)
+
   const byHand = `/dev/drbd${minorOf(FIO_BY_HAND)}`
   await compareWrites(host, { keelson: '/run/keelson/volumes/fio', byHand }, ROUNDS, note)
   await removeByHand(lab, [FIO_BY_HAND])
@@ -107,6 +113,7 @@ async function benchFailover({ client, cluster, note }: Bench): Promise<void> {
 async function benchSingle({ client, lab, note }: Bench): Promise<void> {
   const ours: number[] = []
   const byHand: number[] = []
+
   // The first round warms what is compiled and cached, on both sides.
   for (let round = 0; round <= ROUNDS; round++) {
     byHand.push(await timed(() => createByHand(lab, [round])))
@@ -114,6 +121,7 @@ async function benchSingle({ client, lab, note }: Bench): Promise<void> {
     await removeByHand(lab, [round])
     await deleteVolumes(client, [`single-${round}`])
   }
+
   const [value, peer] = [median(ours.slice(1)), median(byHand.slice(1))]
   note({ name: 'one volume until both replicas are equal', value, peer, goal: 1.5, ...SOONER })
 }
@@ -132,17 +140,22 @@ async function benchBoot({ client, cluster, lab, note }: Bench): Promise<void> {
     client,
     Array.from({ length: AFTER_BOOT }, (_, index) => nameOf(100 + index)),
   )
+
   const host = lab.hosts[0]!
   const peer = await bootByHand(host, AFTER_BOOT)
+
   // An agent runs the same tools, and not before Node has started.
   const leastMs = peer + (await timed(() => host.ok('/opt/keelson/node --eval 0')))
   note({ name: 'bound of a boot: bare Node, then the tools', value: leastMs, peer, ...SOONER })
   await cluster.untilNode(host.name, 'OFFLINE')
+
   const startMs = await timed(async () => {
     await cluster.startAgent(host.name)
     await cluster.untilNode(host.name, 'ONLINE')
   })
+
   note({ name: 'start of an agent after a boot, with all up already', value: startMs, ...SOONER })
+
   const value = await bootWithAgent(cluster, host, AFTER_BOOT)
   note({
     name: `${AFTER_BOOT} replicated volumes up after a boot`,
@@ -158,13 +171,16 @@ async function benchPauses({ client, cluster, lab, note }: Bench): Promise<void>
   await cluster.untilNode(host.name, 'ONLINE')
   await createVolumes(client, [nameOf(100)])
   await createByHand(lab, [BY_HAND])
+
   const byHand = median(await measurePausesByHand(lab, host, BY_HAND, SNAPSHOTS))
   note({ name: 'pause of writes by a snapshot by hand', value: byHand, ...SOONER })
+
   const all = await measurePauses(client, host, nameOf(100), SNAPSHOTS)
   const pauses = all.filter((pause) => pause !== undefined)
   const name = `of ${SNAPSHOTS} snapshots given up, as writes would have waited too long`
   note({ name, value: all.length - pauses.length, unit: '', better: 'lower' })
   if (pauses.length === 0) return
+
   const value = median(pauses) - byHand
   note({ name: 'pause of writes by a snapshot, beyond by hand', value, goal: 500, ...SOONER })
 }

@@ -55,6 +55,7 @@ async function whileWriting<T>(
     while [ -e /run/writing ]; do
       dd if=/dev/urandom of=${device} bs=64k count=64 oflag=direct conv=notrunc status=none
     done </dev/null >/dev/null 2>&1 &`)
+
   const results: T[] = []
   for (let number = 1; number <= count; number++) results.push(await act(number))
   await host.ok('rm /run/writing')
@@ -68,6 +69,7 @@ async function takeSnapshot(
 ): Promise<number | undefined> {
   const request = CreateSnapshotRequest.fromPartial({ name, volume })
   await client.call(SnapshotServiceService.createSnapshot, request)
+
   const look = async () => {
     const answer = client.call(SnapshotServiceService.getSnapshot, { name })
     const { snapshot } = await answer.catch((error) => {
@@ -75,9 +77,11 @@ async function takeSnapshot(
       throw error
     })
     if (snapshot === undefined) return []
+
     const { stage, heldMs = {} } = snapshot?.status?.moment ?? {}
     return stage === SnapshotStage.SNAPSHOT_STAGE_TAKEN ? Object.values(heldMs) : undefined
   }
+
   const held = await until(`snapshot ${name}`, look, WAIT_MS)
   return held.length === 0 ? undefined : Math.max(...held.map(Number))
 }

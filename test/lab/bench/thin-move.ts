@@ -32,10 +32,12 @@ export async function benchThinMove(note: Note): Promise<void> {
   for (let round = 0; round < ROUNDS; round++) {
     const pool = round % 2 === 0 ? 'd2' : 'd1'
     sparse.push(await timed(() => ask(`volume migrate sparse --pool ${pool}`)))
+
     if (round === 0) {
       const value = await usedMibOf(n1, pool)
       note({ name: `${name}, allocated`, value, unit: 'MiB', better: 'lower', goal: 150 })
     }
+
     full.push(await timed(() => ask(`volume migrate full --pool ${pool}`)))
   }
 

@@ -58,10 +58,12 @@ async function untilVolumes(
   isTrue: (volumes: ReadonlyMap<string, Volume>) => boolean,
 ): Promise<void> {
   const page = ListVolumesRequest.fromPartial({ pageSize: 1000 })
+
   const look = async () => {
     const { volumes } = await client.call(VolumeServiceService.listVolumes, page)
     return isTrue(new Map(volumes.map((volume) => [volume.meta!.name, volume]))) || undefined
   }
+
   await until(what, look, LONG.timeoutMs)
 }
 

@@ -20,8 +20,10 @@ export async function createLabHarness(
   const [first, second] = await Promise.all(
     ['n1', 'n2'].map((name) => openReplicationHost(lab.host(name), onWarning)),
   )
-  if (first === undefined || second === undefined)
+  if (first === undefined || second === undefined) {
     throw new Error('the lab has less than two hosts')
+  }
+
   return {
     hosts: [first, second],
     patience: 400,
@@ -45,6 +47,7 @@ export async function openReplicationHost(
 ): Promise<ReplicationNode & { close(): Promise<void> }> {
   const shells = await openShells(guest)
   await shells.ok('modprobe loop')
+
   const base = await mkdtemp(join(tmpdir(), `keelson-drbd-${guest.name}-`))
   const stateDirectory = join(base, 'drbd')
   const start = () =>
@@ -55,6 +58,7 @@ export async function openReplicationHost(
       deviceDirectory: join(base, 'volumes'),
       warn: onWarning ?? ((message) => process.stderr.write(`${guest.name}: ${message}\n`)),
     })
+
   let driver = await start()
   return {
     name: guest.name,
@@ -86,6 +90,7 @@ export async function openReplicationHost(
     },
     async close() {
       await driver.stop()
+
       // Whatever a failed test left behind must not reach the next one. A host whose data the other
       // one needs goes second.
       await shells.ok(

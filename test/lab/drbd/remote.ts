@@ -20,10 +20,13 @@ export function createRemoteRunner(shells: GuestShells, stateDirectory: string):
       const [flag, path = ''] = command.args
       const upload =
         command.file === 'drbdadm' && flag === '-c' ? makeDirectory + (await uploadOf(path)) : ''
+
       const line = [command.file, ...command.args].map(quote).join(' ')
       const { exitCode, stdout, stderr } = await shells.sh(`${upload}${line}`)
-      if ((command.acceptExitCodes ?? [0]).includes(exitCode))
+      if ((command.acceptExitCodes ?? [0]).includes(exitCode)) {
         return { stdout, stderr, exitCode, durationMs: Date.now() - startedAt }
+      }
+
       throw failureOf(command, exitCode, stderr)
     },
   }
@@ -57,11 +60,13 @@ async function followRemotely(
 ): Promise<LineStream> {
   const ended = Promise.withResolvers<KeelsonError>()
   let rest = ''
+
   const onData = (data: string) => {
     const lines = (rest + data).split('\n')
     rest = lines.pop() ?? ''
     lines.forEach(onLine)
   }
+
   const onEnd = () => ended.resolve(new KeelsonError('UNAVAILABLE', 'drbdsetup has ended'))
   const stop = await shells.follow(`drbdsetup ${args.join(' ')}`, onData, onEnd)
   return { ended: ended.promise, stop }

@@ -30,10 +30,13 @@ export async function openShells(guest: LabHost): Promise<GuestShells> {
   const server = createServer((socket) => {
     all.add(socket)
     socket.on('error', () => socket.destroy())
+
     // Whoever comes in says first what it was started for.
     socket.once('data', (data) => expected.get(data[0] ?? 0)?.(socket))
   })
+
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+
   const address = server.address()
   const port = typeof address === 'object' ? address?.port : undefined
 
@@ -45,17 +48,20 @@ export async function openShells(guest: LabHost): Promise<GuestShells> {
     await guest.ok(`setsid bash -c ${quote(program)} >/dev/null 2>&1 </dev/null &`)
     return socket
   }
+
   const start = async (body: string): Promise<Socket> => {
     const socket = await call(body)
     socket.write('\n')
     return socket
   }
+
   const sh = async (script: string): Promise<ShellResult> => {
     const socket = idle.pop() ?? (await start(SERVE))
     const result = await ask(socket, script)
     idle.push(socket)
     return result
   }
+
   return {
     sh,
     async ok(script) {
@@ -81,13 +87,16 @@ export async function openShells(guest: LabHost): Promise<GuestShells> {
 function ask(socket: Socket, script: string): Promise<ShellResult> {
   return new Promise((resolve, reject) => {
     let answer = ''
+
     const onData = (data: Buffer) => {
       answer += data.toString('utf8')
       const [stdout = '', exitCode, stderr = '', end] = answer.split('\u0001')
       if (end === undefined) return
+
       socket.off('data', onData).off('close', onClose)
       resolve({ stdout, exitCode: Number(exitCode), stderr })
     }
+
     const onClose = () => reject(new Error('the guest is gone'))
     socket.on('data', onData).once('close', onClose)
     socket.write(`${Buffer.byteLength(script)}\n${script}`)

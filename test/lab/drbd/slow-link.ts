@@ -27,6 +27,7 @@ export async function delayStateMessages(host: LabHost): Promise<StateDelay> {
     tc class add dev ${link} parent 1: classid 1:1 htb rate 10mbit
     tc qdisc add dev ${link} parent 1:1 netem
     tc filter add dev ${link} parent 1: protocol ip u32 ${STATE_MESSAGE} flowid 1:1`)
+
   return {
     set: (delayMs) => host.ok(`tc qdisc change dev ${link} parent 1:1 netem delay ${delayMs}ms`),
     count: async () => Number(/(\d+) pkt/.exec(await host.ok(`tc -s class show dev ${link}`))?.[1]),

@@ -29,10 +29,12 @@ const tool = (name: string, args: string[], env = {}) =>
 
 beforeAll(async () => {
   installTools(['test/lab/scenarios/api-tools'])
+
   if (!['ansible', 'openapi-python-client'].every((one) => existsSync(join(VENV, 'bin', one)))) {
     await exec('/usr/bin/python3', ['-m', 'venv', VENV])
     await exec(join(VENV, 'bin/pip'), ['install', '--quiet', '--no-compile', ...PACKAGES])
   }
+
   directory = started.use(await temporaryDirectory()).path
   cluster = started.use(await startCluster())
 })
@@ -44,6 +46,7 @@ it('ansible-inventory reads VMs of the same name in two tenants', async () => {
     await cluster.ok(`network create ${tenant}/lan --subnet 10.${index}.0.0/24`)
     await cluster.ok(`vm create ${tenant}/web --cpu 1 --memory 1GiB --network lan --label app=a-b`)
   }
+
   await cluster.ok(
     'apply',
     `networks:
@@ -62,8 +65,10 @@ it('ansible-inventory reads VMs of the same name in two tenants', async () => {
       networks: [lan]
       exit: {network: out, floatingAddresses: [{virtualMachine: web, address: 192.0.2.9}]}`,
   )
+
   const script = `#!/bin/sh\nexec '${join(ROOT, 'keelson')}' vm inventory\n`
   await writeFile(join(directory, 'inventory'), script, { mode: 0o755 })
+
   const env = { KEELSON_CONFIG: cluster.config, ANSIBLE_HOME: directory }
   const { stderr, stdout } = await tool('ansible-inventory', ['-i', 'inventory', '--list'], env)
   expect(stderr).not.toContain('WARNING]')
@@ -85,8 +90,10 @@ it('a client generated from /openapi.json creates and updates a VM', async () =>
   await writeFile(join(directory, 'openapi.json'), served)
   await writeFile(join(directory, 'ca.pem'), authority)
   await writeFile(join(directory, 'unformatted.yaml'), 'post_hooks: []')
+
   const generate = 'generate --path openapi.json --meta none --config unformatted.yaml'
   await tool('openapi-python-client', generate.split(' '))
+
   const example = (name: string) =>
     tool('python', [join(ROOT, 'docs/examples/create_vm_openapi.py'), name], {
       PYTHONPATH: directory,
@@ -94,6 +101,7 @@ it('a client generated from /openapi.json creates and updates a VM', async () =>
       KEELSON_CA: 'ca.pem',
       KEELSON_TOKEN: token,
     })
+
   expect((await example('generated')).stdout).toBe('generated has 2 vCPUs\n')
   expect((await cluster.show('vm', 'generated')).spec).toMatchObject({
     runPolicy: 'RUN_POLICY_HALTED',

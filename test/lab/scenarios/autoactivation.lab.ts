@@ -18,6 +18,7 @@ const DISKS = [...PLAIN_POOLS, ...ADDED_DISKS, 'vault'].map((name) => ({
   name,
   sizeBytes: 2 ** 28,
 }))
+
 const LVM_SETTINGS = new URL('../../../deploy/image/lvmlocal.conf', import.meta.url)
 
 /** Prints the disk of a Talos guest. The node has no sfdisk. */
@@ -53,6 +54,7 @@ async function startAgent(): Promise<void> {
     KEELSON_CONTAINER=1 setsid unshare --ipc --mount sh -c 'mount --bind /run/image /etc/lvm &&
       exec /opt/keelson/keelson-agent run --node n1 --server ${cluster.address} --join-token-file /etc/token
     ' </dev/null >>/var/log/keelson-agent.log 2>&1 &`
+
   await n1.ok(script, { input: await readFile(LVM_SETTINGS, 'utf8') })
 }
 
@@ -68,8 +70,11 @@ async function write(volume: string, image: string): Promise<void> {
 
 async function expectContents(): Promise<void> {
   await n1.waitFor(`cd ${DEVICES} && ls ${[...contents.keys()].join(' ')} || ! sleep 2`)
-  for (const [volume, image] of contents)
+
+  for (const [volume, image] of contents) {
     await n1.ok(`cmp -n 8M /var/${image} ${DEVICES}/${volume}`)
+  }
+
   expect(await n1.ok('udevadm settle; ls /dev/mapper')).not.toMatch(/guest|p1$/m)
 }
 
@@ -84,7 +89,9 @@ beforeAll(async () => {
   const lab = stack.use(
     await startLab({ name: 'autoactivation', hosts: 1, image: 'encryption', disks: DISKS }),
   )
+
   n1 = lab.host('n1')
+
   const input = execFileSync('sh', ['-ec', MAKE_GPT], { cwd: lab.directory, encoding: 'utf8' })
   await n1.ok(MAKE_IMAGES, { input })
   cluster = stack.use(await startLabCluster(lab, { joining: false }))
@@ -92,11 +99,13 @@ beforeAll(async () => {
   await writeToken('/etc/token')
   await startAgent()
   await cluster.untilDisksAreKnown('n1')
+
   for (const pool of PLAIN_POOLS) {
     const kind = pool === 'thin' ? 'LVM_THIN' : 'LVM'
     await keelson(
       `pool create ${pool} --node n1 --kind ${kind} --disks ${n1.disk(pool)} --wipe --yes`,
     )
+
     for (const image of ['gpt', 'pv']) {
       await keelson(`volume create ${pool}-${image} --size 8MiB --replicas 1 --pool ${pool}`)
       await write(`${pool}-${image}`, image)
@@ -111,6 +120,7 @@ it.each(PLAIN_POOLS)('snapshots, clones, rolls back and resizes a %s volume', as
   await write(volume, 'pv')
   await keelson(`volume clone ${volume} --to ${pool}-clone`)
   contents.set(`${pool}-clone`, 'pv')
+
   // A busy emulated node does not report in time whether the volume is in use.
   await expect.poll(() => keelson(`snapshot rollback ${pool}-before`)).toBeDefined()
   contents.set(volume, 'gpt')
@@ -180,10 +190,13 @@ it('removes a pool, and gives an adopted thin pool back to the host', async () =
   await n1.ok(
     `vgcreate -q own ${n1.disk('vault')} && lvcreate -q -T -L 64M own/thin && vgchange -q -an own`,
   )
+
   const flag = (): Promise<string> =>
     n1.ok('lvs --noheadings --binary -o lv_skip_activation own/thin | xargs')
+
   await keelson('pool create own --node n1 --kind LVM_THIN --path own/thin')
   await expect.poll(flag).toBe('1')
+
   // No volume activates an empty pool.
   await cluster.stopAgent('n1')
   await n1.ok('vgchange -q -an own')

@@ -49,10 +49,12 @@ it('restores a full backup of thick LVM to thick LVM and ZFS', async () => {
   const lvm = await createNode('LVM')
   await lvm.write(8192, 100_000, 'thick')
   await createClient(lvm, target).backUp('thick', SIZE)
-  for (const node of [lvm, await createNode('ZFS')])
+
+  for (const node of [lvm, await createNode('ZFS')]) {
     expect(await createClient(node, target).restore('thick', SIZE)).toBe(
       await lvm.checksum(SOURCE, SIZE),
     )
+  }
 })
 
 it("releases the thin pool's metadata snapshot only if a crashed agent reserved it", async () => {

@@ -18,6 +18,7 @@ const START_GUESTS = `
     ip -n g$i address add 198.51.100.$i/24 dev eth0
     ip -n g$i link set eth0 up
   done`
+
 const PING = 'ip netns exec g1 ping -c 1 -W 5 198.51.100.2'
 /** A bond with an address, as hosts with two cables have it. */
 const START_BOND = `
@@ -31,10 +32,12 @@ it('a bridge carries packets, also after a power cut without a coordinator', TIM
   await using cluster = await startLabCluster(lab)
   const n1 = lab.host('n1')
   await n1.ok(`${START_SWITCH}; ${START_GUESTS}; ${START_BOND}`)
+
   const node = () => cluster.ask('node', 'show', 'n1').then((shown) => shown.node.status)
   await expect.poll(node).toMatchObject({
     capabilities: expect.arrayContaining(['bridge']),
   })
+
   const ports = ['--port', 'p1', '--port', 'p2']
   await cluster.ask('bridge', 'create', 'br-lan', '--node', 'n1', ...ports, '--timeout', '5m')
   await n1.waitFor(PING)
@@ -45,6 +48,7 @@ it('a bridge carries packets, also after a power cut without a coordinator', TIM
     ['br-b', 'bond0', 'port bond0 is in use: 203.0.113.7 would become unreachable'],
     ['br-c', 'd0', 'port d0 is in bond0 of the kernel'],
   ] as const
+
   for (const [name, port, message] of refusals) {
     await cluster.ask('bridge', 'create', name, '--node', 'n1', '--port', port, '--no-wait')
     const shown = () => cluster.ask('bridge', 'show', `n1/${name}`)

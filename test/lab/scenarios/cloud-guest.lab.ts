@@ -22,6 +22,7 @@ async function ssh(address: string, command: string) {
     'BatchMode=yes',
     'ConnectTimeout=60',
   ].map((option) => `-o${option}`)
+
   const ran = await node.outside('ssh', '-Fnone', ...options, `debian@${address}`, command)
   if (ran.code !== 0) throw new Error(`${command}: ${ran.stderr}`)
   return ran.stdout.trim()
@@ -32,6 +33,7 @@ async function waitForBoot(address: string) {
     timeout: 1_100_000,
     interval: 10_000,
   })
+
   expect(JSON.parse(result).v1.errors).toEqual([])
 }
 
@@ -60,8 +62,10 @@ beforeAll(async () => {
   installTools(['test/lab', 'test/machines'])
   const image = cloudGuestImage()
   node = await startNamespaceNode()
+
   const key = join(node.directory, 'key')
   execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key])
+
   for (const command of [
     'tenant create shop',
     'bridge create br-public --node n1 --port eth1 --datapath userspace',
@@ -71,8 +75,9 @@ beforeAll(async () => {
     `image create debian --from ${image}`,
     `vm create web --tenant shop --image debian --cpu 1 --memory 384MiB --firmware uefi --disk 1280MiB --disk 32MiB --network lan --ssh-key ${key}.pub`,
     `router update edge --tenant shop --floating-ip web=${WEB}`,
-  ])
+  ]) {
     await node.ask(`${command} --timeout 15m`)
+  }
 })
 afterAll(() => node?.[Symbol.asyncDispose]())
 
@@ -111,10 +116,12 @@ it('gives a clone the same data and a new identity', async () => {
   await waitForBoot(CLONE)
   expect(await read(CLONE)).toEqual(['four', 'four', 'four'])
   expect(await ssh(CLONE, 'hostname')).toBe('copy')
+
   for (const file of [
     '/sys/class/net/e*/address',
     '/etc/ssh/ssh_host_ed25519_key.pub',
     '/var/lib/cloud/data/instance-id',
-  ])
+  ]) {
     expect(await ssh(CLONE, `cat ${file}`)).not.toBe(await ssh(WEB, `cat ${file}`))
+  }
 })

@@ -41,18 +41,22 @@ it('keeps the guest running, and the display reconnects', { timeout: 2_400_000 }
   await page.locator('main h1').first().waitFor()
   await page.goto(new URL('#/machines/web', page.url()).href)
   await page.getByRole('button', { name: 'Open display' }).click()
+
   const canvas = page.locator('.vnc canvas:focus')
+
   async function typeLine() {
     await canvas.waitFor()
     const before = count()
     await page.keyboard.type('hello vm\n', { delay: 200 })
     await expect.poll(count).toBe(before + 1)
   }
+
   await typeLine()
 
   const source = await untilPhase(ask, 'web', 'RUNNING')
   const first = await canvas.elementHandle()
   await ask('vm move web --timeout 15m')
+
   const target = await untilPhase(ask, 'web', 'RUNNING')
   expect(target.node).not.toBe(source.node)
   expect(cluster.hosts.get(source.node)!.running()).toEqual([])

@@ -66,6 +66,7 @@ export async function cutLeaderWithVm(
   const leader = await leaderOf(cluster)
   const host = lab.hosts.find(({ address }) => leader === `${address}:7443`)!
   if ((await nodeOfVm(cluster)) !== host.name) await keelson(`vm move web --to ${host.name}`)
+
   await untilRedundant(cluster)
   await writer.untilWriting()
   assert.equal(await leaderOf(cluster), leader)
@@ -85,6 +86,7 @@ export async function reinstallNode(
   const drbdFlags = drbdPackages.map((path) => `--drbd-package ${path}`).join(' ')
   await host.reinstall()
   await installServer(host, workstation)
+
   const before = await host.ok(groupId)
   await keelson(
     `node add ssh://${host.name} --reinstalled --host-key ${await hostKeyOf(host)} ${drbdFlags} ${setupFlags} --yes`,
@@ -101,6 +103,7 @@ export async function cutAllPower(cluster: FreshCluster, writer: GuestWriter): P
   await Promise.all(hosts.map((host) => host.boot()))
   await writer.verify()
   await untilRedundant(cluster)
+
   const guests = await Promise.all(hosts.map((host) => host.ok('virsh list --uuid')))
   assert.equal(guests.filter((list) => list.trim() !== '').length, 1)
 }

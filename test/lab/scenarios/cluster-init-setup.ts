@@ -11,6 +11,7 @@ const TUTORIAL = readFileSync(
   new URL('../../../docs/tutorial/first-cluster.md', import.meta.url),
   'utf8',
 )
+
 const SERVERS = 'ssh://n1 ssh://n2 ssh://n3'
 
 /** By default, a node reserves its only CPU for itself. */
@@ -40,15 +41,18 @@ export async function checkPreflight(cluster: FreshCluster): Promise<void> {
   await n2.ok(`echo ${machineId} >/run/id && mount --bind /run/id /etc/machine-id && hostname n1`)
   await n2.setClockAhead(900_000)
   lab.cut('n1', 'n2')
+
   const keys = [await hostKeyOf(n1), await hostKeyOf(n2)]
   const { code, output } = await workstation.run(
     `./keelson cluster init ${SERVERS} --host-key ${keys} --drbd 8.4 --disks blank --yes`,
   )
+
   lab.heal('n1', 'n2')
   await n2.setClockAhead(0)
   await n2.ok('umount /etc/machine-id && hostname n2')
   assert.equal(await n1.ok(`head -c 4 ${n1.disk('d1')} && blkdiscard ${n1.disk('d1')}`), 'data')
   assert.equal(code, 6, output)
+
   for (const problem of [
     /n3: its SSH host key is unknown/,
     /same name/,
@@ -56,8 +60,10 @@ export async function checkPreflight(cluster: FreshCluster): Promise<void> {
     /clock: .* ahead/,
     /cannot reach .* tcp\/7000.* udp\/6091/,
     /no blank disk/,
-  ])
+  ]) {
     assert.match(output, problem)
+  }
+
   await onAll(cluster, '! test -e /etc/keelson && ! command -v etcd')
 }
 
@@ -74,11 +80,14 @@ export async function initCluster({
     answers: { 'Trust these': 'y', 'DRBD source': drbdPackages.join(' '), 'Apply this plan': 'y' },
     killWhen(text) {
       // Emulated nodes miss heartbeats.
-      if (text.includes('using the context'))
+      if (text.includes('using the context')) {
         tuning ??= keelson('cluster settings set node.offline-after=90s vm.failover-after=2m')
+      }
+
       return false
     },
   })
+
   await tuning
   assert.equal(code, 0, output.slice(-3_000))
   assert.match(output, /New VMs fail over automatically/)
@@ -109,6 +118,7 @@ export async function createFirstVm(cluster: FreshCluster): Promise<void> {
   for (const { name } of lab.hosts) await keelson(`profile apply ${name} --profile one-cpu --yes`)
   const created = await workstation.run(tutorialCommand('vm create'))
   assert.equal(created.code, 0, created.output)
+
   const shell = await workstation.run(`echo hostname | ${tutorialCommand('vm ssh')}`)
   assert.match(shell.stdout, /^web$/m, shell.output)
 }
@@ -118,6 +128,7 @@ export async function checkNat({ keelson, lab }: FreshCluster): Promise<void> {
   const download = await keelson(
     `vm ssh web -- 'wget -qO- http://${WEB_SERVER}/debian-13/SHA512SUMS'`,
   )
+
   assert.match(download, /debian-13-generic/)
   const targets = [`${GATEWAY} 80`, ...lab.hosts.map(({ address }) => `${address} 2379`)]
   const probes = targets.map((target) => `! nc -w 10 ${target} -e true || echo ${target}`)
@@ -147,6 +158,7 @@ export async function checkRepeat(cluster: FreshCluster): Promise<void> {
       find /etc/keelson /etc/systemd/system -type f -printf '%p %T@\\n'`,
     )),
   ]
+
   const before = await snapshot()
   assert.match(
     await cluster.keelson('cluster init ssh://n3 ssh://n1 ssh://n2'),
@@ -166,5 +178,6 @@ export async function bridgeUplink({ keelson, workstation }: FreshCluster): Prom
   const { output, stdout } = await workstation.run(
     `ssh -F none ${options} debian@10.77.0.105 hostname`,
   )
+
   assert.equal(stdout, 'web\n', output)
 }

@@ -14,8 +14,10 @@ it('creates, changes and deletes an app by its forms, and by their copied comman
   const { kubeconfig, kubectl } = driver.kubernetes
   const ask = async (line: string) =>
     (await driver.keelson.keelson(...line.split(' '), '-o', 'json')).json()
+
   await kubectl('create', 'namespace', 'tenant-shop')
   await ask('tenant create shop')
+
   const { token } = await ask('cluster token create --user ada --role admin --tenant shop')
   const user = await signIn(browser, (await ask('console')).url, token)
   const env = {
@@ -23,10 +25,12 @@ it('creates, changes and deletes an app by its forms, and by their copied comman
     HOME: dirname(kubeconfig),
     KUBECONFIG: kubeconfig,
   }
+
   async function runCommand(): Promise<void> {
     execFileSync('/bin/sh', ['-c', await user.command()], { env })
     await user.cancel()
   }
+
   const replicas = (): Promise<string> =>
     kubectl('get', 'postgres', '-n', 'tenant-shop', '-o', 'jsonpath={.items[*].spec.replicas}')
 
@@ -46,17 +50,21 @@ it('creates, changes and deletes an app by its forms, and by their copied comman
     await finish((await user.dialog.locator('.confirm b').textContent()) ?? '')
     await expect.poll(replicas).toBe('')
   }
+
   expect(user.errors).toEqual([])
 
   await ask('tenant create bank --memory 1GiB')
+
   const admin = await signIn(
     browser,
     (await ask('console')).url,
     (await ask('cluster token create --user lee --role admin')).token,
   )
+
   await admin.visit('tenants/bank')
   await admin.page.getByRole('button', { name: 'More', exact: true }).last().click()
   await admin.open('Download kubeconfig', { 'API server URL': driver.kubernetes.server })
+
   const [download] = await Promise.all([admin.page.waitForEvent('download'), admin.submit()])
   expect(await kubectl('--kubeconfig', await download.path(), 'get', 'quota')).toContain(
     'tenant-quota',

@@ -18,6 +18,7 @@ async function createTarget(admin: User, cluster: Cluster): Promise<void> {
     'Recovery key': 'new',
   })
   await admin.dialog.getByText(/^To continue.*: Key saved outside the cluster/).waitFor()
+
   const download = admin.page.waitForEvent('download')
   await press(admin.dialog.getByRole('link', { name: 'Download the key' }))
   await admin.fill({ 'Key saved outside the cluster': true })
@@ -26,6 +27,7 @@ async function createTarget(admin: User, cluster: Cluster): Promise<void> {
   await admin.submit()
   await admin.visit('backup-targets/nas')
   await shows(admin, /Ready/)
+
   // A Ready target refuses any key but its own.
   await cluster.ok(`backup-target update nas --key-file ${await (await download).path()}`)
   await admin.open('Edit')
@@ -66,14 +68,17 @@ it('an administrator adds a target, and a tenant backs up, schedules and restore
   const { url } = JSON.parse(await cluster.ok('console -o json'))
   const tokenOf = async (flags: string): Promise<string> =>
     JSON.parse(await cluster.ok(`cluster token create --role admin -o json ${flags}`)).token
+
   const admin = await signIn(browser, url, await tokenOf('--user root'))
   await createTarget(admin, cluster)
   await cluster.ok('pool create local --node sim-a-01 --kind FILE_THIN --path /pool')
   await cluster.ok('tenant create shop')
   await cluster.ok('vm create web --tenant shop --cpu 1 --memory 1GiB --disk 4MiB,replicas=1')
   await cluster.ok('volume create data --tenant shop --size 4MiB --replicas 1')
+
   const token = await tokenOf('--user ada --tenant shop')
   const user = await signIn(browser, url, token)
+
   async function submit(confirmation?: string): Promise<void> {
     await cluster.ok(
       `${(await user.command()).replace('keelson ', '')} --dry-run`,

@@ -60,6 +60,7 @@ function setUp(names: string, killAt?: RegExp): Promise<CommandResult> {
   const servers = [...names].map(
     (name) => `${name}=${lab.server(name).address}=${name === 'w' ? 'witness' : ''}`,
   )
+
   return lab.exec(
     [
       process.execPath,
@@ -77,6 +78,7 @@ async function expectControlPlane(names: string): Promise<void> {
     names[0]!,
     "keelson-etcdctl member list | awk -F', ' '{ print $3, $6 }' | sort",
   )
+
   expect(voters.split('\n')).toEqual([...names].map((name) => `${name} false`))
   await expect
     .poll(
@@ -128,8 +130,10 @@ describe('two servers and a witness', () => {
   withServers('a', 'b', 'c', 'w')
 
   it('are set up although the command is killed at each step and a learner dies', async () => {
-    for (const step of [/installing/, /creating/, /b: joining/, /b: promoting/])
+    for (const step of [/installing/, /creating/, /b: joining/, /b: promoting/]) {
       expect((await setUp('abw', step)).stderr).toMatch(step)
+    }
+
     await lab.server('b').kill()
     await on('a', 'keelson-etcdctl put probe 1')
     await lab.server('b').boot()
@@ -156,6 +160,7 @@ describe('two servers and a witness', () => {
     await cp(join(lab.server('b').root, 'etc/keelson-etcd'), join(lab.server('a').root, 'old'), {
       recursive: true,
     })
+
     const readAsB = 'keelson-etcdctl --cert /old/member.pem --key /old/member.key get probe'
     await on('a', readAsB)
     await keelson('cluster coordinator rotate-etcd-ca', /c: issuing/)
@@ -167,6 +172,7 @@ describe('two servers and a witness', () => {
   it('roll a broken release back, and upgrade to a working one', async () => {
     const link = (name: string, which: string): Promise<string> =>
       on(name, `readlink /opt/keelson-coordinator/${which}`)
+
     const before = await link('a', 'current')
     await run('cluster upgrade --release broken.tgz', /checking the coordinator/)
     await refused('cluster upgrade --release broken.tgz', /was rolled back.*no luck/s)
@@ -213,6 +219,7 @@ describe('two servers and a witness', () => {
 
 describe('a single coordinator and a node from the packages of the last release', () => {
   withServers('a', 'b', 'n')
+
   /** The process ID of the guest, which has no disk and idles in its firmware. */
   let guest: string
   const guests = (): Promise<string> => on('n', "pgrep -f '^[^ ]*qemu.* guest=' || true")
@@ -223,6 +230,7 @@ describe('a single coordinator and a node from the packages of the last release'
     await installPrevious('a')
     await copyContext('a')
     await keelson('tenant create shop')
+
     const { root } = lab.server('n')
     await cp(build('test/lab/image/previous-release'), join(root, 'root'), { recursive: true })
     await writeFile(
@@ -245,6 +253,7 @@ describe('a single coordinator and a node from the packages of the last release'
     await expect.poll(guests).not.toBe('')
     guest = await guests()
     await refused('cluster upgrade --no-agents --release broken.tgz', /was rolled back/)
+
     const result = JSON.parse(await keelson('cluster upgrade --release this.tgz -o json'))
     expect(result.version).not.toBe('0.3.0')
     expect(result.nodes).toEqual(['n'])
@@ -287,10 +296,14 @@ describe('coordinators of the last release on a hand-made etcd', () => {
       `printf 'ETCD_%s_CLIENT_URLS=http://${endpoint}\\n' LISTEN ADVERTISE >/etc/default/etcd
       systemctl unmask etcd && systemctl start etcd`,
     )
+
     const servers = [...'ab'].map((name) => `${lab.server(name).address}:7443`)
-    for (const name of 'ab')
+    for (const name of 'ab') {
       await installPrevious(name, `--servers ${servers} --store etcd://${endpoint}`)
+    }
+
     await copyContext('a')
+
     const { leader } = JSON.parse(await keelson('cluster status -o json')).status
     const result = JSON.parse(await keelson('cluster upgrade --release this.tgz -o json'))
     expect(`${result.servers[1]}:7443`).toBe(leader)

@@ -22,6 +22,7 @@ export async function followCounter(host: LabHost, port: number): Promise<() => 
   lines.on('line', (line) => {
     if (/^[0-7]{11}$/.test(line)) count = Number.parseInt(line, 8)
   })
+
   // A power cut can reset the connection.
   lines.on('error', () => socket.destroy())
 

@@ -10,6 +10,7 @@ export async function write(host: LabHost, volume: string, seed: string): Promis
     openssl enc -aes-256-ctr -K ${key} -iv 0 -in /dev/zero 2>/dev/null | head -c 8M |
       dd of=${DEVICES}/${volume} bs=1M iflag=fullblock oflag=direct \\
         conv=notrunc,nocreat,fsync status=none`)
+
   return readSum(host, volume)
 }
 

@@ -11,6 +11,7 @@ export async function replaceCoordinator(cluster: FreshCluster, host: LabServer)
   const members = await host.ok(
     '/usr/local/sbin/keelson-etcdctl --dial-timeout 1m --command-timeout 1m member list',
   )
+
   assert.equal(members.match(/ started, .*false$/gm)?.length, 3, members)
 }
 
@@ -20,6 +21,7 @@ export async function shutDownAndStart({ keelson, lab }: FreshCluster): Promise<
     const lists = await Promise.all(lab.hosts.map((host) => host.ok('virsh list --uuid')))
     return lists.filter((list) => list.trim() !== '').length
   }
+
   await keelson('cluster shutdown --yes')
   while (lab.hosts.some((host) => host.pid !== undefined)) await delay(5_000)
   for (const host of lab.hosts.toReversed()) await host.boot()

@@ -36,6 +36,7 @@ it('starts a VM with a tenant network and a cloud-init seed', async () => {
   const userData = join(cluster.lab.directory, 'user-data')
   await writeFile(userData, '#cloud-config\nhostname: web\n')
   await ask('network create lan --subnet 10.1.0.0/24')
+
   const devices = `--volume root --network lan --user-data ${userData}`
   await ask(`vm create web --cpu 1 --memory 16MiB ${devices}`)
   await expectConfined('web')
@@ -56,7 +57,9 @@ it('hot-plugs a disk and takes a screenshot', async () => {
   await ask('volume create extra --size 16MiB --replicas 1')
   await ask('vm update web --volume extra')
   await n1.waitFor('virsh domblklist "$(virsh -q list --name)" | grep volumes/extra')
+
   const file = join(cluster.lab.directory, 'screen.png')
+
   // An emulated node can exceed the agent's time limit for a screenshot.
   await vi.waitFor(() => ask(`vm screen web --file ${file}`), {
     timeout: 180_000,
@@ -71,6 +74,7 @@ it('starts a VM with UEFI and a TPM, also from its saved firmware state', async 
     await ask(`vm update ${name} --run-policy halted`)
     await n1.waitFor('pkill qemu-system; [ -z "$(virsh -q list --all --name)" ]')
   }
+
   await stop('web')
   await ask(
     'vm create sealed --cpu 1 --memory 128MiB --firmware uefi --tpm --disk 16MiB,replicas=1',

@@ -19,11 +19,13 @@ const SITE = [
 /** Runs a command in the guest, from a client outside the cluster. Waits for the guest to boot. */
 function inGuest(node: NamespaceNode, command: string): Promise<string> {
   const client = `echo "$0 && echo done; exit" | timeout 120 busybox nc -w 20 ${FLOATING_IP} 2323`
+
   const attempt = async (): Promise<string> => {
     const { stdout } = await node.outside('sh', '-c', client, command)
     expect(stdout).toContain('done')
     return stdout
   }
+
   return vi.waitFor(attempt, { timeout: 300_000, interval: 3_000 })
 }
 
@@ -56,9 +58,11 @@ it("boots a tenant's VM on a new cluster, with its data, identity and networks",
   await write(lost, 64)
   await lost.ask('backup create first --vm web')
   await write(lost, 2)
+
   const { backup } = await lost.ask('backup create second --vm web')
   expect(backup.status.disks).toMatchObject([{ layers: 2 }, { layers: 2 }])
   expect(Number(backup.status.disks[1].layerBytes)).toBeLessThan(2 ** 20)
+
   const expected = await inGuest(lost, IDENTIFY)
   expect(expected).toMatch(/^[0-9a-f]{64} .*instance-id/s)
   await write(lost, 1)

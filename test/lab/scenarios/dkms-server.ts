@@ -55,6 +55,7 @@ export async function prepareServer(server: Container): Promise<string> {
   for (const [path, script] of Object.entries(STAND_INS)) {
     writeFileSync(join(server.root, path), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
   }
+
   return await server.ok(`ls /lib/modules | tee ${RELEASE_FILE}`)
 }
 
@@ -66,6 +67,7 @@ export function publishLinbitPackages(server: Container): string {
   for (const name of ['drbd-dkms', 'drbd-utils'] as const) {
     copyFileSync(linbitPackage(name), join(directory, `${name}.deb`))
   }
+
   return shell(directory, PUBLISH)
 }
 

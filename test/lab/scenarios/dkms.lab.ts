@@ -121,6 +121,7 @@ describe('the setup', { timeout: 3_600_000 }, () => {
         "Apply this plan" { send "y\r"; exp_continue }
         eof { exit [lindex [wait] 3] }
       }`
+
     const { code, stdout } = await site.exec(['expect', '-c', dialog])
 
     expect(code, stdout.slice(-3_000)).toBe(0)

@@ -55,21 +55,26 @@ describe('a bare host', () => {
   let login: string[]
   const file = (name: string) => join(lab.directory, name)
   const pid = () => host.ok('systemctl show -P MainPID keelson-agent')
+
   const enroll = (...more: string[]) => {
     const url = `ssh://root@127.0.0.1:${host.portTo(22)}`
     const server = ['--coordinator', cluster.address]
     return cluster.run('node', 'enroll', url, ...server, ...login, ...more)
   }
+
   /** Ports of a switch at the two ends of the bond, until the host shows what it should. */
   const cabled = async (ports: readonly string[], shows: RegExp) => {
     await expect
       .poll(async () => {
-        for (const [index, port] of ports.entries())
+        for (const [index, port] of ports.entries()) {
           lab.announce(`eth${index}`, { system: 'tor-a', port })
+        }
+
         return (await cluster.run('node', 'hardware', 'n1', '--section', 'nics')).stdout
       })
       .toMatch(shows)
   }
+
   const changes = async () => (await cluster.run('node', 'hardware', 'n1', '--history')).stdout
 
   beforeAll(async () => {
@@ -86,6 +91,7 @@ describe('a bare host', () => {
     cluster = await startLabCluster(lab, { joining: false })
     await promisify(execFile)('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', file('key')])
     await host.write('/root/.ssh/authorized_keys', await readFile(file('key.pub')))
+
     const shown = await host.ok('ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub')
     login = ['--identity-file', file('key'), '--host-key', shown.split(' ')[1] ?? '']
     await host.ok('systemctl unmask lldpd && systemctl start lldpd')
@@ -121,11 +127,15 @@ describe('a bare host', () => {
     const { hardware } = await cluster.ask('node', 'hardware', 'n1')
     const section = (name: string) =>
       hardware.sections.find((each: { meta: { name: string } }) => each.meta.name === name)
+
     expect(section('system')).toMatchObject({ system: { product: 'PowerEdge R660' } })
     expect(section('numa').numa.nodes).toHaveLength(2)
+
     const disks = section('disks').disks.disks
-    for (const { identity } of R660_DISKS)
+    for (const { identity } of R660_DISKS) {
       expect(disks.map((disk: { serial?: string }) => disk.serial)).toContain(identity?.serial)
+    }
+
     const links = section('nics').nics.links as { name: string; bond?: { slaves: string[] } }[]
     expect(links.find(({ name }) => name === 'bond0')?.bond?.slaves).toHaveLength(2)
     await expect
@@ -170,11 +180,14 @@ describe('a bare host', () => {
       file('agent'),
     ])
     await appendFile(file('agent'), '\n')
+
     const good = await cluster.run('node', 'upgrade', 'n1', '--agent', file('agent'), ...login)
     expect([good.code, good.stderr]).toEqual([0, expect.stringContaining('1 volumes ready')])
+
     const digest = await host.ok(`sha256sum ${AGENT}`)
 
     await writeFile(file('broken'), '#!/bin/sh\n[ "$1" = --version ]\n')
+
     const bad = await cluster.run(
       'node',
       'upgrade',
@@ -185,6 +198,7 @@ describe('a bare host', () => {
       '30s',
       ...login,
     )
+
     expect([bad.code, bad.stderr]).toEqual([
       6,
       expect.stringContaining('node/n1 failed, and was rolled back'),
@@ -210,11 +224,14 @@ describe('a bare host', () => {
       '5m',
     )
     await host.yankDisk('sas')
+
     const create = ['volume', 'create', 'late', '--pool', 'fast', '--size', '64MiB', '--dry-run']
     await expect
       .poll(async () => (await cluster.run(...create)).code, { timeout: 20_000, interval: 1_000 })
       .toBe(3)
+
     const disks = ['node', 'hardware', 'n1', '--section', 'disks']
+
     // The pool may have been missed before the disk was.
     await expect.poll(async () => (await cluster.run(...disks)).stdout).not.toContain(serial)
     await cluster.ask('pool', 'delete', 'n1/fast', '--lost')
@@ -229,7 +246,9 @@ describe('a bare host', () => {
         identity: { serial },
       }),
     )
+
     await host.plugDisk(old!)
+
     const shown = async () => (await cluster.run('disk', 'list', '--node', 'n1')).stdout
     await expect.poll(shown).toMatch(/FREE.* OLD0001/)
     await cluster.ask(
@@ -245,24 +264,30 @@ describe('a bare host', () => {
       '--disks',
       'OLD0001',
     )
+
     const replacing = cluster.run('disk', 'replace', 'n1/OLD0001', '--yes')
     await host.waitFor('! vgs keelson-bulk')
     await host.yankDisk('old0001')
     await host.plugDisk(fresh!)
+
     const { code, stdout } = await replacing
     expect([code, stdout]).toEqual([0, expect.stringMatching(/^bulk +n1 +LVM_THIN +Ready/m)])
   })
 
   it('has a used disk erased and taken into the pool, which grows by it', async () => {
     const serial = 'S64HNE0R500123'
+
     const sizeOf = async () => {
       const { storagePool } = await cluster.ask('pool', 'show', 'n1/bulk')
       return Number(storagePool.status.totalBytes)
     }
+
     const before = await sizeOf()
     await host.ok(`mkfs.ext4 -q ${host.disk('nvme')} && udevadm settle`)
+
     const disk = async () => (await cluster.run('disk', 'show', `n1/${serial}`)).stdout
     await expect.poll(disk).toMatch(/Contents: +ext4/)
+
     const refused = await cluster.run('disk', 'adopt', `n1/${serial}`, '--pool', 'bulk')
     expect(refused.stderr).toContain('keelson disk wipe n1/nvme0n1')
     await cluster.ask('disk', 'wipe', 'n1/nvme0n1', '--yes', '--timeout', '2m')
@@ -294,11 +319,15 @@ describe('a bare host', () => {
       expect.stringContaining('n1 has 1 volumes, 0 VMs, 2 pools'),
     ])
     await cluster.ask('volume', 'delete', 'data', '--timeout', '5m')
-    for (const pool of ['local', 'bulk'])
+
+    for (const pool of ['local', 'bulk']) {
       await cluster.ask('pool', 'delete', pool, '--timeout', '5m')
+    }
+
     const left = await cluster.run('node', 'unenroll', 'n1', ...login)
     expect([left.code, left.stdout]).toEqual([0, 'node/n1 removed; its agent is uninstalled\n'])
     expect((await cluster.ask('node', 'list')).nodes).toEqual([])
+
     const files = "find / -xdev -iname '*keelson*' -not -path '/proc/*' -not -path '/tmp/*'"
     expect(await host.ok(files)).toBe('')
     expect((await host.sh('systemctl list-unit-files "keelson*" --no-legend')).stdout).toBe('')

@@ -32,6 +32,7 @@ async function setConnected(host: LabHost, isConnected: boolean): Promise<void> 
 async function expectLiveMigration(from: LabHost, to: LabHost): Promise<void> {
   const before = await untilCounting(from)
   await ask(`vm move web --to ${to.name}`)
+
   const after = await untilCounting(to)
   expect(after).toMatchObject({ surprises: 0, bootCount: before.bootCount })
   expect(after.count).toBeGreaterThan(before.count)
@@ -62,6 +63,7 @@ async function expectFailover(from: LabHost): Promise<LabHost> {
   const last = await from.ok("grep -axE '[0-7]{11}' /run/acks | tail -n 1")
   const { bootCount, surprises } = await untilCounting(to)
   expect(surprises).toBe(0)
+
   // One more write may have reached the replicas without being acknowledged.
   expect(bootCount - Number.parseInt(last, 8)).toBeOneOf([0, 1])
   return to
@@ -84,6 +86,7 @@ it('lets the old node rejoin without a reboot, and run the guest again', async (
   await setConnected(partitioned, true)
   await cluster.untilNode(partitioned.name, 'ONLINE')
   await untilRejoined(partitioned)
+
   // The old node must first report that it has removed its instance of the VM.
   const dryRun = ['vm', 'move', 'web', '--to', partitioned.name, '--dry-run']
   await expect.poll(() => cluster.run(...dryRun), { interval: 5_000 }).toMatchObject({ code: 0 })
@@ -100,6 +103,7 @@ it('reports the VM as not ready and restarts it when only replication fails', as
     status: 'CONDITION_STATUS_FALSE',
     message: expect.stringContaining('quorum'),
   })
+
   await expect
     .poll(async () => (await ask('vm show web')).virtualMachine.status)
     .toMatchObject({ node: partitioned.name, conditions: expect.arrayContaining([notReady]) })
@@ -111,6 +115,7 @@ it('reports the VM as not ready and restarts it when only replication fails', as
 
 it('leaves three identical replicas', async () => {
   await ask('vm update web --run-policy halted')
+
   // The guest ignores the power button.
   await successor.waitFor('pkill qemu-system; drbdadm role root | grep -x Secondary')
   const read = 'dd if=$(drbdadm sh-ll-dev root) bs=1M count=16 iflag=direct status=none | md5sum'

@@ -28,6 +28,7 @@ beforeAll(async () => {
   installTools(['test/fencing'])
   lab = started.use(await startLab({ ...VM_NODES, hosts: 2, name: 'fencing' }))
   cluster = started.use(await startVmCluster(lab))
+
   for (const host of lab.hosts) {
     const uuid = await host.ok('cat /sys/class/dmi/id/product_uuid')
     const pids = `$(cat ${pidFile(host)})`
@@ -36,6 +37,7 @@ beforeAll(async () => {
     bmcs[host.name] = { address: started.use(bmc).address, password: IPMI_PASSWORD }
     writeFileSync(pidFile(host), String(host.pid))
   }
+
   await createCounterVolume(cluster)
   await ask('vm create web --cpu 1 --memory 16MiB --volume root')
   first = lab.host((await untilPhase(ask, 'web', 'RUNNING')).node)
@@ -51,6 +53,7 @@ async function runFencer(): Promise<void> {
     { ...(await access(cluster.config)), token },
     bmcs,
   )
+
   fencer = started.adopt(program, () => program.stop())
 }
 
@@ -79,6 +82,7 @@ async function expectFailover(from: LabHost, to: LabHost): Promise<number> {
   )
   expect(from.pid).toBeUndefined()
   await to.waitFor(`sleep 0.5; grep -qs "<domstatus state='running'" /run/libvirt/qemu/*.xml`)
+
   const startedAt = Date.now()
   const { bootCount, surprises } = await untilCounting(to)
   expect(surprises).toBe(0)
@@ -127,6 +131,7 @@ it('completes the failover after the fencer is killed between power-off and conf
   await expect.poll(() => second.pid).toBeUndefined()
   await untilShown(`node show ${second.name}`, /Not fenced: +no fencer is connected/)
   expect(await first.ok('drbdadm role root')).toMatch(/^Secondary/)
+
   // The process IDs may be reused.
   writeFileSync(pidFile(second), '')
   await runFencer()

@@ -54,6 +54,7 @@ it('restores the firmware state of a running and of a stopped VM', async () => {
   await lost.ask(`${connect} --save-key ${key} --timeout 10m`)
   await lost.ask('vm create web --cpu 1 --memory 128MiB --disk 8MiB --firmware uefi --tpm')
   await untilPhase(lost.ask, 'web', 'RUNNING')
+
   const original = await firmwareFiles(lost, 'web')
   const identity = await tpmIdentity(original.tpm)
   await using variables = await open(original.uefi, 'r+')
@@ -62,6 +63,7 @@ it('restores the firmware state of a running and of a stopped VM', async () => {
   await lost.ask('backup create running --vm web')
   await powerOff(lost, 'web')
   await lost.ask('backup create stopped --vm web')
+
   const saved = await readVolume(lost, 'web-firmware')
   await lost[Symbol.asyncDispose]()
 
@@ -70,9 +72,11 @@ it('restores the firmware state of a running and of a stopped VM', async () => {
   await fresh.ask('backup restore running --to web')
   await fresh.ask('backup restore stopped --to copy')
   expect(saved.equals(await readVolume(fresh, 'copy-firmware'))).toBe(true)
+
   for (const vm of ['web', 'copy']) {
     await fresh.ask(`vm start ${vm}`)
     await untilPhase(fresh.ask, vm, 'RUNNING')
+
     const { tpm, uefi } = await firmwareFiles(fresh, vm)
     expect((await readFile(uefi)).indexOf(MARKER), vm).toBe(MARKER_OFFSET)
     expect(await tpmIdentity(tpm), vm).toBe(identity)

@@ -31,6 +31,7 @@ async function firstBoot(mirror: string, cloudConfig: string): Promise<void> {
 
   await guest.kill()
   await guest.boot()
+
   const status = JSON.parse(await guest.ok('cloud-init status --wait --format json || true'))
   expect(status).toMatchObject({ status: 'done', datasource: 'nocloud', errors: [] })
 }
@@ -51,6 +52,7 @@ it("starts the agent, beside the user's own packages, commands and accounts", as
 
   await expect.poll(agentState).toBe('active')
   expect(await guest.ok('cat /root/ran')).toBe('Hello, world!')
+
   // This is what the warning about the login user predicts.
   expect(await guest.ok('ls /home')).toBe('deploy')
 })

@@ -18,6 +18,7 @@ const MAKE_IMAGES = `
   mdadm --create /dev/md9 --run --force --level 1 --raid-devices 1 $device
   udevadm settle && mdadm --stop /dev/md9
   udevadm settle && vgchange -q -an && mdadm --stop --scan && losetup --detach-all`
+
 const ACTIVATED = "udevadm settle; ls /dev/mapper /sys/block | grep -E 'guest|^md' || true"
 
 const started = new AsyncDisposableStack()
@@ -33,6 +34,7 @@ beforeAll(async () => {
   await ask('pool create file --node n1 --kind FILE_THIN --path /srv/pool')
   await ask(`pool create lvm --node n1 --kind LVM_THIN --path main/thin --disks ${n1.disk('d1')}`)
   await ask(`pool create zfs --node n1 --kind ZFS_THIN --path tank --disks ${n1.disk('d2')}`)
+
   for (const volume of VOLUMES) {
     const [pool, content] = volume.split('-')
     await ask(`volume create ${volume} --size 16MiB --replicas 1 --pool ${pool}`)
@@ -46,6 +48,7 @@ async function probed(): Promise<string[]> {
   const names = await n1.ok(`
     udevadm settle; cd /run/keelson/volumes
     for name in *; do ! udevadm info $(realpath $name) | grep -q ID_FS_TYPE || echo $name; done`)
+
   return names.split('\n').filter(Boolean)
 }
 

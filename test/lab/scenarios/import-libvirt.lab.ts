@@ -28,6 +28,7 @@ else
   reset -s
 endif
 `
+
 /** The certificate of a TPM's endorsement key in hexadecimal, up to and including that key. */
 const CERTIFICATE = /3082.{4}3082.{4}a003020102.{800}/
 
@@ -62,6 +63,7 @@ beforeAll(async () => {
     /usr/sbin/sshd -f /dev/null -h $PWD/host -o ListenAddress=127.0.0.1 -o StrictModes=no \\
       -o AuthorizedKeysFile=$PWD/user.pub -o SetEnv=HOME=$PWD
     ssh-keygen -lf host.pub`).split(' ')
+
   from = `--from ssh://root@127.0.0.1 --identity-file ${path('user')} --host-key ${fingerprint}`
 })
 afterAll(() => started.disposeAsync())
@@ -76,10 +78,12 @@ it('imports a Linux guest, which answers from its MAC address', async () => {
     `<disk><driver type='qcow2'/><source file="${disk}"/><target dev='vda'/></disk>
     <interface type='bridge'><source bridge='br0'/><mac address='${MAC}'/><model type='virtio'/></interface>`,
   )
+
   const uuid = source.virsh('list', '--all', '--uuid').trim()
   source.virsh('snapshot-create-as', uuid, 'installed')
   await node.ask('bridge create br-public --node n1 --port eth1 --datapath userspace')
   await node.ask('network create lan --physical public --bridge br-public --subnet 10.1.0.0/24')
+
   const command = `vm import web ${from} --source ${uuid} --network lan=10.1.0.11 --start`
 
   source.virsh('start', '--paused', uuid)
@@ -90,6 +94,7 @@ it('imports a Linux guest, which answers from its MAC address', async () => {
 
   const sourceState = (): string =>
     source.virsh('dumpxml', uuid) + onSource('sha256sum "$1" guest/guest.img', disk)
+
   const before = sourceState()
   const { notKept } = await node.ask(command)
   expect(notKept.join()).toMatch(/snapshots: installed.*i440FX/)
@@ -115,6 +120,7 @@ it('keeps the TPM and the UEFI variables, also of the 2 MiB firmware', async () 
     `<disk><source file='${path('efi.img')}'/><target dev='vda'/></disk>
     <tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm>`,
   )
+
   const unstarted = await node.ask(`vm import efi ${from} --dry-run`)
   expect(unstarted.notKept.join()).toMatch(/UEFI variables.*empty TPM/)
   source.virsh('start', 'efi')
@@ -126,6 +132,7 @@ it('keeps the TPM and the UEFI variables, also of the 2 MiB firmware', async () 
   await expect
     .poll(() => readFileSync(`/proc/${node.pid}/root${devicePath}`).includes(VALUE))
     .toBe(true)
+
   const original = tpmIdentity(source.pid, source.virsh('domuuid', 'efi').trim())
   expect(tpmIdentity(node.pid, virtualMachine.meta.uid)).toBe(original)
 })
@@ -133,12 +140,15 @@ it('keeps the TPM and the UEFI variables, also of the 2 MiB firmware', async () 
 it("reads OVMF's templates, and TPM state in the format that Proxmox uses", () => {
   const template = (suffix: string): Buffer => readFileSync(`/usr/share/OVMF/OVMF_VARS${suffix}.fd`)
   expect(readUefiVariables(template(''))!.equals(template('_4M'))).toBe(true)
+
   const stores = ['', '.ms', '_4M', '_4M.ms'].map((suffix) => readUefiVariables(template(suffix))!)
   expect(stores.map(enforcesSecureBoot)).toEqual([false, true, false, true])
 
   onSource(`truncate -s 4M linear; mkdir tpm
     swtpm_setup --tpm2 --tpmstate file://$PWD/linear --pcr-banks sha1`)
+
   const input = readTpmState(readFileSync(path('linear')))!
+
   // Reconfiguring needs a state that swtpm can load.
   const load = 'cat >tpm/tpm2-00.permall; swtpm_setup --tpm2 --tpmstate tpm --reconfigure'
   const output = execFileSync('sh', ['-ec', load], { cwd: node.directory, input, encoding: 'utf8' })

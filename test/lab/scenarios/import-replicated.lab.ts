@@ -26,6 +26,7 @@ async function startSshd(host: LabHost, key: string): Promise<string> {
     ssh-keygen -q -t ed25519 -N '' -f /run/host-key
     /usr/sbin/sshd -f /dev/null -h /run/host-key
     ssh-keygen -lf /run/host-key.pub`
+
   const [, fingerprint] = (await host.ok(script, { input: readFileSync(`${key}.pub`) })).split(' ')
   return `--from ssh://root@127.0.0.1:${host.portTo(22)} --identity-file ${key} --host-key ${fingerprint}`
 }
@@ -38,6 +39,7 @@ async function defineGuest(host: LabHost, bootSector: Buffer): Promise<string> {
     truncate --size 15M /tmp/disk; head --bytes 1M /dev/urandom >>/tmp/disk
     mkdir /srv/guests; qemu-img convert -O qcow2 /tmp/disk ${IMAGE}
     virsh 'pool-create-as guests dir --target /srv/guests; define /tmp/db.xml'`
+
   await host.ok(script, { input: DOMAIN })
   return host.ok('md5sum </tmp/disk')
 }
@@ -50,6 +52,7 @@ it('copies the disk to both replicas, and the guest boots with its MAC address',
     defineGuest(source, assemble(lab.directory, 'mac-address')),
     n1.ok('modprobe tun; /usr/share/openvswitch/scripts/ovs-ctl --system-id=random start'),
   ])
+
   await using cluster = await startVmCluster(lab, ['node.offline-after=5m'])
   const ask = askerOf((...args) => cluster.run(...args, '--timeout', '10m'))
   await Promise.all([
@@ -68,6 +71,7 @@ it('copies the disk to both replicas, and the guest boots with its MAC address',
   expect(Number(sentBytes)).toBeLessThanOrEqual(2 * 2 ** 20)
   expect(await sourceState()).toBe(before)
   await cluster.untilVolume('db-vda', isEqual)
+
   const read = 'dd if=$(drbdadm sh-ll-dev db-vda) bs=1M iflag=direct status=none'
   for (const host of lab.hosts) expect(await host.ok(`${read} count=16 | md5sum`)).toBe(checksum)
 

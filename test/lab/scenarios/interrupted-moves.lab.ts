@@ -23,6 +23,7 @@ const MOVES = [
 let storage: StorageCluster
 beforeAll(async () => {
   storage = await startStorageCluster('interrupted-moves', { hosts: 4, poolKind: 'FILE_THIN' })
+
   // At this rate a copy takes about 100 s, so the power fails in the middle of it.
   await storage.keelson(
     `class create slow --replicas 3 ${PATIENT} --drbd-option disk.c-max-rate=250k`,
@@ -42,8 +43,11 @@ async function startMoves(): Promise<void> {
     await keelson(`volume resync ${volume} --pause`)
     await keelson(`volume move ${volume} --from ${from} --to ${to} --no-wait`)
   }
-  for (const { to, volume } of MOVES)
+
+  for (const { to, volume } of MOVES) {
     await cluster.untilVolume(volume, (found) => isFullyConnected(found, to))
+  }
+
   await Promise.all(
     MOVES.map(async ({ to, volume }) => {
       await keelson(`volume resync ${volume} --resume`)
@@ -51,20 +55,24 @@ async function startMoves(): Promise<void> {
       await lab.host(to).ok(`until ${isSyncing}; do sleep 3; done`)
     }),
   )
-  for (const { to, volume } of MOVES)
+
+  for (const { to, volume } of MOVES) {
     expect(await lab.host(to).ok(`drbdsetup status ${volume}`)).toContain(' disk:Inconsistent')
+  }
 }
 
 it('keeps every write when the source, the target or a third replica loses power', async () => {
   const { cluster, keelson, lab } = storage
   const writer = lab.host(WRITER)
   await keelson('cluster settings set replication.heal-after=1m replication.resyncs-per-node=8')
+
   const journals = MOVES.map(({ volume }) => createJournal(volume, false, WRITE_PAUSE_SECONDS))
   for (const { to, volume } of MOVES) {
     await keelson(`node cordon ${to}`)
     await keelson(`volume create ${volume} --size 40MiB --class slow --no-wait`)
     await keelson(`node uncordon ${to}`)
   }
+
   for (const { volume } of MOVES) {
     await cluster.untilVolume(volume, isEqual)
     await storage.takeOver(volume, WRITER)
@@ -72,16 +80,20 @@ it('keeps every write when the source, the target or a third replica loses power
       `dd if=/dev/urandom of=/run/keelson/volumes/${volume} bs=1M seek=2 count=38 iflag=fullblock oflag=direct`,
     )
   }
+
   for (const journal of journals) await journal.start(writer)
 
   await startMoves()
   await storage.whilePoweredOff(VICTIM, async () => {
     for (const journal of journals) await journal.progress()
-    for (const { volume } of MOVES)
+
+    for (const { volume } of MOVES) {
       await cluster.untilVolume(
         volume,
         (found) => !found.status.move && isDeepStrictEqual(upToDateNodes(found), SURVIVORS),
       )
+    }
+
     await expect.poll(runningOperations, { interval: 5_000 }).toEqual([])
     for (const journal of journals) await journal.progress()
   })
@@ -105,6 +117,7 @@ it('finishes a move whose target first meets the node that skipped the initial s
   await keelson('node cordon n4')
   await keelson('volume create refused --size 8MiB --class slow')
   await keelson('node uncordon n4')
+
   const [first = '', ...others] = diskfulNodes(await cluster.untilVolume('refused', isEqual))
   const [writer, target] = [lab.host(others[0]!), lab.host('n4')]
   const journal = createJournal('refused', false, WRITE_PAUSE_SECONDS)

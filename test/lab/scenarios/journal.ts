@@ -40,6 +40,7 @@ export function createJournal(volume: string, isMounted: boolean, pauseSeconds =
   const pathOf = (name: string) => (isMounted ? `/mnt/${name}/journal` : device(name))
   const mount = (name: string) =>
     isMounted ? `mount --mkdir ${device(name)} /mnt/${name} && touch ${pathOf(name)}` : 'true'
+
   const unmount = (name: string) => `! grep -q ' /mnt/${name} ' /proc/mounts || umount /mnt/${name}`
   const journal: Journal = {
     volume,
@@ -47,14 +48,18 @@ export function createJournal(volume: string, isMounted: boolean, pauseSeconds =
     async start(host) {
       await journal.expectRecords(host, volume, [...acknowledged])
       await host.ok(mount(volume))
+
       const shells = await openShells(host)
       closers.set(host.name, shells.close)
+
       let rest = ''
+
       const onData = (data: string) => {
         const lines = (rest + data).split('\n')
         rest = lines.pop() ?? ''
         acknowledged.push(...lines.map(Number))
       }
+
       const first = Math.max(0, ...acknowledged) + GAP
       const command = `perl -e '${WRITER}' ${pathOf(volume)} ${first} ${pauseSeconds}`
       await shells.follow(command, onData, () => undefined)
@@ -73,10 +78,12 @@ export function createJournal(volume: string, isMounted: boolean, pauseSeconds =
       const bytes = 512 * (Math.max(0, ...numbers) + 1)
       const text = await host.ok(`${mount(name)} || exit 1
         head -c ${bytes} ${pathOf(name)} | tr -d '\\0'; ${unmount(name)}`)
+
       const found = new Set(text.match(/(?<=^record )\d+/gm)?.map(Number))
       const missing = numbers.filter((number) => !found.has(number))
       expect(missing, `acknowledged writes that ${name} lacks on ${host.name}`).toEqual([])
     },
   }
+
   return journal
 }

@@ -21,15 +21,18 @@ export interface Tang extends AsyncDisposable {
 export async function startTang(directory: string): Promise<Tang> {
   mkdirSync(directory)
   execFileSync('/usr/libexec/tangd-keygen', [directory, 'sign', 'exchange'])
+
   const args = ['jwk', 'thp', '-a', 'S256', '-i', join(directory, 'sign.jwk')]
   const thumbprint = execFileSync('jose', args, { encoding: 'utf8' }).trim()
   const server = createServer((socket) => {
     if (!tang.isUp) return void socket.destroy()
+
     const tangd = spawn('/usr/libexec/tangd', [directory], { stdio: ['pipe', 'pipe', 'ignore'] })
     socket.on('error', () => tangd.kill())
     socket.pipe(tangd.stdin).on('error', () => socket.destroy())
     tangd.stdout.pipe(socket)
   })
+
   const port = await freePort()
   const tang: Tang = {
     url: `http://${OUTSIDE}:${port}`,
@@ -37,6 +40,7 @@ export async function startTang(directory: string): Promise<Tang> {
     isUp: true,
     [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
   }
+
   await once(server.listen(port, '127.0.0.1'), 'listening')
   return tang
 }
@@ -51,6 +55,7 @@ export async function startTpm(directory: string): Promise<Tpm> {
   const socket = join(directory, 'socket')
   mkdirSync(directory, { recursive: true })
   rmSync(socket, { force: true })
+
   const args = ['--tpm2', `--tpmstate=dir=${directory}`, `--ctrl=type=unixio,path=${socket}`]
   const swtpm = spawn('setpriv', ['--pdeathsig', 'KILL', 'swtpm', 'socket', ...args])
   const ended = once(swtpm, 'exit')

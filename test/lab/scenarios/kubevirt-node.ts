@@ -56,6 +56,7 @@ async function copyImages(lab: Lab, host: LabHost, node: TestNode): Promise<void
     chmod +x /tmp/launcher${QEMU}
     mksquashfs /tmp/launcher /tmp/launcher.squashfs -noI -noD -noF -noX -noappend -quiet
     ctr images unmount --rm /tmp/launcher`
+
   await node.exec('sh', '-ec', `mkdir -p /tmp/launcher; ${pack}`)
 
   const disk = join(lab.directory, host.name, 'disks/launcher')
@@ -64,11 +65,13 @@ async function copyImages(lab: Lab, host: LabHost, node: TestNode): Promise<void
 
   const archive = join(lab.directory, 'empty.tar')
   await saveImage(archive, { name: launcher, user: 0, script: 'rm -r bin' })
+
   const script = `set -e
     export CONTAINERD_NAMESPACE=k8s.io
     ctr images import -
     ctr images tag ${launcher} ${kubeVirtImage('handler')}
     mount -o ro ${host.disk('launcher')} ${SNAPSHOTS}/2/fs`
+
   await host.ok(script, { input: await readFile(archive) })
 }
 

@@ -67,6 +67,7 @@ async function startImageMirror(): Promise<string> {
 
   started.defer(() => server.close().closeAllConnections())
   await once(server.listen(0, '127.0.0.1'), 'listening')
+
   const { port } = server.address() as AddressInfo
 
   // The coordinator, outside the lab, and the agents use the same URL.
@@ -117,6 +118,7 @@ describe.skipIf(lacksParts(TITLE, 'kubevirt') || lacksCharts(TITLE))(TITLE, () =
         `pool create main --node ${name} --kind LVM_THIN --disks ${disk('d1')} --wipe --yes`,
       )
     }
+
     await ask(`class create replicated --replicas 2 ${PATIENT}`)
     await createBackupTarget()
 
@@ -161,7 +163,9 @@ describe.skipIf(lacksParts(TITLE, 'kubevirt') || lacksCharts(TITLE))(TITLE, () =
       metadata: { name: 'db', namespace: NAMESPACE },
       spec,
     })
+
     const source = { volume: { name: 'seed' } }
+
     // A booting guest slows the emulated node until snapshots time out.
     const runStrategy = 'Halted'
     const manifests = [
@@ -174,12 +178,14 @@ describe.skipIf(lacksParts(TITLE, 'kubevirt') || lacksCharts(TITLE))(TITLE, () =
         sshKeys,
       }),
     ]
+
     const field = (name: string) => kubectl('get', 'vminstance/db', `-ojsonpath={.${name}}`)
 
     await ask('backup restore apps/monday --disk root --name seed')
     await node.apply(...manifests)
     await eventually(() => field('status.phase')).toEqual('Stopped')
     await kubectl('wait', 'vmdisk/db', '--for=condition=Ready', '--timeout=10m')
+
     const vm = await field('status.machine')
     const spec = await field('spec')
     await ask(`backup create tuesday --vm ${vm}`)
@@ -190,6 +196,7 @@ describe.skipIf(lacksParts(TITLE, 'kubevirt') || lacksCharts(TITLE))(TITLE, () =
 
     await eventually(() => field('spec')).toEqual(spec)
     expect(await checksumOf(vm)).toBe(checksum)
+
     // The immutable fields are as before, so the tenant's own manifests still apply.
     await node.apply(...manifests)
 

@@ -28,9 +28,11 @@ export async function configureKvmNodes({ lab, run }: LabCluster): Promise<void>
   const ask = askerOf(run)
   // An emulated node misses heartbeats while it starts a guest.
   await ask('cluster settings set node.offline-after=5m')
+
   const file = join(lab.directory, 'one-cpu.yaml')
   await writeFile(file, PROFILE)
   await ask(`profile create ${file}`)
+
   for (const { name } of lab.hosts) {
     // This fails until the node has reported its hardware.
     const apply = ['profile', 'apply', name, '--profile', 'one-cpu', '--yes']
@@ -46,6 +48,7 @@ export async function untilAccelerator(
 ): Promise<void> {
   const read = async (): Promise<unknown> =>
     (await cluster.ask('node', 'show', node)).node.status.hypervisor
+
   await expect.poll(read, { interval: 5_000 }).toMatchObject({ accelerator })
 }
 

@@ -16,6 +16,7 @@ resource r0 {
   on n2 { address 10.77.0.2:7100; }
 }
 `
+
 const SUM = 'dd if=/dev/drbd1000 bs=1M count=8 iflag=direct status=none | sha256sum'
 
 describe('three hosts', () => {
@@ -50,8 +51,10 @@ describe('three hosts', () => {
         drbdadm create-md --force r0
         drbdadm up r0`)
     }
+
     await Promise.all([prepare(n1), prepare(n2)])
     await n1.waitFor('drbdadm cstate r0 | grep -x Connected')
+
     // Both are empty, so there is nothing to copy.
     await n1.ok('drbdadm -- --clear-bitmap new-current-uuid r0 && drbdadm primary r0')
     await n1.ok('dd if=/dev/urandom of=/dev/drbd1000 bs=1M count=8 oflag=direct status=none')
@@ -68,6 +71,7 @@ describe('three hosts', () => {
     await n1.boot()
     await n1.ok('modprobe drbd && vgchange -q -ay vg && drbdadm up r0')
     await n1.waitFor('drbdadm dstate r0 | grep -x UpToDate/UpToDate')
+
     const changed = await n2.ok(SUM)
     expect(changed).not.toBe(written)
     await n2.ok('drbdadm secondary r0')

@@ -30,8 +30,10 @@ it('survives a crash at every step, and never formats a disk of the pool again',
     wipe: true,
     encryption: sealedTo(tang.thumbprint),
   }
+
   const prepare = (changes: Partial<PoolConfig> = {}) =>
     luks({ method: 'preparePool', pool: { ...pool, ...changes }, stateDirectory: STATE })
+
   const signatures = () => n1.ok(`wipefs --noheadings -O TYPE ${d1} ${d2} | sort -u`)
   const group = () => n1.ok('vgs --noheadings -o vg_uuid,pv_name vault')
   const lock = () =>
@@ -56,6 +58,7 @@ it('survives a crash at every step, and never formats a disk of the pool again',
     'pool recorded',
   ])
   expect(await signatures()).toBe('crypto_LUKS')
+
   const created = await group()
   expect(created.match(/\/dev\/mapper\/luks-/g)).toHaveLength(2)
 

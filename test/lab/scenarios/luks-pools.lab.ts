@@ -58,6 +58,7 @@ beforeAll(async () => {
   installTools(['test/lab/scenarios/luks'])
   stack.defer(() => rm(TPM_STATE, { recursive: true }))
   tpm = stack.use(await startTpm(TPM_STATE))
+
   const shape = () => tpm.qemuArgs
   lab = stack.use(
     await startLab({ name: 'luks', hosts: 1, image: 'encryption', disks: DISKS, shape }),
@@ -73,16 +74,21 @@ afterAll(() => stack.disposeAsync())
 it('leaves a marker on the raw disk only without encryption', async () => {
   const create = (name: string, flags: string) =>
     keelson(`pool create ${name} --node n1 --disks ${n1.disk(name)} ${flags}`)
+
   const servers = [spareTang, tang].map(({ thumbprint, url }) => `--tang ${url}=${thumbprint}`)
   await create('plain', '--kind LVM_THIN')
+
   const vault = await create('vault', `--kind LVM_THIN --encrypted ${servers.join(' ')}`)
   recoveryKey = vault.recoveryKey
   spareTang.isUp = false
   await create('tank', '--kind ZFS_THIN --encrypted')
   await keelson('class create secure --replicas 1 --encrypted')
   await keelson('volume create plain --size 8MiB --pool plain')
-  for (const pool of ['vault', 'tank'])
+
+  for (const pool of ['vault', 'tank']) {
     await keelson(`volume create ${pool} --size 8MiB --pool ${pool} --class secure`)
+  }
+
   const pools = ['plain', 'vault', 'tank']
   for (const pool of pools) await writeMarker(pool)
   await n1.ok('zpool sync')
@@ -112,10 +118,12 @@ it('boots unattended without a coordinator, and waits for Tang', async () => {
 it('reports a pool as locked while Tang is away, and unlocks it with the recovery key', async () => {
   tang.isUp = false
   await powerCycle()
+
   const locked = { reason: 'PoolLocked', message: expect.stringContaining(tang.url) }
   await expect
     .poll(() => statusOf('vault'), { interval: 5_000 })
     .toMatchObject({ phase: 'STORAGE_POOL_PHASE_PENDING', conditions: [locked] })
+
   const [replica] = (await keelson('volume show vault')).volume.status.replicas
   expect(replica).toMatchObject({ phase: 'REPLICA_PHASE_PENDING' })
   expect(await refusal('pool delete n1/vault --lost')).toContain('is locked, not lost')
@@ -146,7 +154,9 @@ it('encrypts a replacement disk, with a new recovery key', async () => {
   await n1.plugDisk({ name: 'old', sizeBytes: 2 ** 28, bus: 'scsi' })
   await untilFree('old')
   await keelson('class create replaced --replicas 1 --pool thick --encrypted')
+
   const before = await keelson('pool create thick --node n1 --kind LVM --disks n1-old --encrypted')
+
   async function swap(): Promise<void> {
     await expect
       .poll(async () => (await cluster.run('pool', 'show', 'thick')).code, { interval: 5_000 })
@@ -155,6 +165,7 @@ it('encrypts a replacement disk, with a new recovery key', async () => {
     await expect.poll(() => usageOf('old'), { interval: 5_000 }).toBeUndefined()
     await n1.plugDisk({ name: 'new', sizeBytes: 2 ** 28, bus: 'scsi' })
   }
+
   const [after] = await Promise.all([keelson('disk replace n1/n1-old --yes'), swap()])
   expect(after.recoveryKey).not.toBe(before.recoveryKey)
   await n1.ok(`cryptsetup open --test-passphrase ${n1.disk('new')}`, { input: after.recoveryKey })

@@ -21,6 +21,7 @@ it('hides a marker on both disks and on the link, also after an unattended reboo
   })
   const frames: Buffer[] = []
   lab.capture((frame) => void frames.push(Buffer.from(frame)))
+
   await using tang = await startTang(join(lab.directory, 'tang'))
   await using cluster = await startLabCluster(lab)
   const [n1, n2] = [lab.host('n1'), lab.host('n2')]
@@ -38,9 +39,11 @@ it('hides a marker on both disks and on the link, also after an unattended reboo
     await cluster.untilVolume(name, isEqual)
     await keelson(`volume attach ${name} --node n1`)
   }
+
   const write = (volume: string, marker: string) =>
     n1.ok(`yes ${marker} | dd of=/run/keelson/volumes/${volume} bs=64K count=1 \\
       iflag=fullblock oflag=direct conv=nocreat,fsync status=none`)
+
   const placesOf = (disk: string, marker: string) => [
     ...['n1', 'n2'].filter((node) =>
       readFileSync(join(lab.directory, node, 'disks', disk)).includes(marker),
@@ -64,6 +67,7 @@ it('hides a marker on both disks and on the link, also after an unattended reboo
   await n2.boot()
   await cluster.startAgent('n2')
   await n1.waitFor('sleep 2; drbdadm dstate vault | grep -x UpToDate/UpToDate')
+
   const read = 'dd if=$(drbdadm sh-ll-dev vault) bs=4K count=1 iflag=direct status=none | head -1'
   expect(await n2.ok(read)).toBe('resynced-marker')
   expect(placesOf('vault', 'resynced-marker')).toEqual([])

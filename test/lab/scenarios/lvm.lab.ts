@@ -77,8 +77,10 @@ describe('a volume group made of disks', () => {
     await driver.preparePool(pool)
     const [ours = '', theirs = ''] = h.disks
     await h.run('vgreduce', h.group, theirs)
+
     const filter = `devices { global_filter=["r|${ours}$|"] }`
     await h.run('vgcreate', '--config', filter, h.group, theirs)
+
     const message = `several volume groups of this node are called ${h.group}`
     await expectError(driver.listPool(pool), { code: 'FAILED_PRECONDITION', message })
     await h.run('vgremove', '--config', filter, h.group)
@@ -87,8 +89,10 @@ describe('a volume group made of disks', () => {
     await driver.preparePool(pool)
     const volume = await driver.ensureVolume(pool, DATA)
     await h.write(volume, 0, TEXT)
+
     const [, second = ''] = h.disks
     await h.run('losetup', '--detach', second)
+
     const { state, volumes } = await driver.listPool(pool)
     expect(state.warnings[0]).toMatch(/lacks 1 of its disks/)
     expect(volumes).toMatchObject([{ uid: DATA.uid, ready: true }])
@@ -106,8 +110,10 @@ describe('a volume that owns its space', () => {
     await h.run('lvcreate', '--yes', '-l', '100%FREE', '-n', 'all', h.group)
     await h.run('dd', 'if=/dev/urandom', `of=/dev/${all}`, 'bs=1M', 'count=120', 'conv=fsync')
     await h.run('lvremove', '--yes', all)
+
     const zeros = async (path: string) =>
       (await h.run('cmp', '-n', '32M', path, '/dev/zero')) === ''
+
     const volume = await driver.ensureVolume(pool, DATA)
     const next = await driver.ensureVolume(pool, OTHER)
     const grown = await driver.ensureVolume(pool, { ...DATA, sizeBytes: 32 * MIB })
@@ -121,14 +127,17 @@ describe('a volume that owns its space', () => {
     await driver.preparePool(pool)
     const volume = await driver.ensureVolume(pool, { ...DATA, sizeBytes: 64 * MIB })
     await h.write(volume, 60 * MIB, TEXT)
+
     const progress: number[] = []
     const copying = driver.createSnapshot(pool, SNAP, {
       onProgress: ({ copiedBytes }) => progress.push(copiedBytes),
     })
+
     while (!(await h.names()).includes(`cow.${SNAP.uid}`));
     await h.write(volume, 60 * MIB, TEXT.toUpperCase())
     await copying
     expect(progress.length).toBeGreaterThan(0)
+
     const wanted = { ...OTHER, sizeBytes: 64 * MIB, sourceSnapshotUid: SNAP.uid }
     const restored = await driver.ensureVolume(pool, wanted)
     expect(await h.read(restored, 60 * MIB, TEXT.length)).toBe(TEXT)
@@ -167,12 +176,15 @@ describeInFull('a thin pool', () => {
   it('fails writes when it is full, warns before, and works again with more room', async () => {
     const { warnings } = await driver.preparePool(pool)
     expect(warnings.filter((text) => text.includes('thin pool'))).toEqual([])
+
     const volume = await driver.ensureVolume(pool, { ...DATA, sizeBytes: 600 * MIB })
     const fill = h.run('dd', 'if=/dev/zero', `of=${volume.devicePath}`, 'bs=1M', 'oflag=direct')
     await expect(fill).rejects.toThrow()
+
     // The kernel writes down what is taken once a second.
     const freeBytes = async () => (await driver.listPool(pool)).state.freeBytes
     await expect.poll(freeBytes).toBeLessThan(MIB)
+
     const { state } = await driver.listPool(pool)
     expect(state.warnings.join('\n')).toMatch(/100 % of thin pool .* is used/)
     await driver.removeVolume(pool, DATA.uid)
@@ -189,15 +201,19 @@ describeInFull('a pool that gets one more disk', () => {
     const before = await driver.preparePool(pool)
     const volume = await driver.ensureVolume(pool, DATA)
     await h.write(volume, 0, TEXT)
+
     // Large enough for the metadata to grow too; of the file there is only what is written.
     const image = '/run/one-more'
     await h.run('truncate', '--size', '8G', image)
+
     const added = await h.run('losetup', '--find', '--show', image)
     const larger = { ...pool, disks: [...h.disks, added] }
     expect((await driver.listPool(larger)).state.repair).toBe(`${added} is not part of it yet`)
+
     const crash = () => h.createCrashingDriver().preparePool(larger).then(String, String)
     while ((await crash()).includes('crash after'));
     await driver.preparePool(larger)
+
     const { state, volumes } = await driver.listPool(larger)
     expect(state).not.toHaveProperty('repair')
     expect(state.totalBytes).toBeGreaterThan(before.totalBytes + 7.9 * 1024 * MIB)
@@ -219,13 +235,16 @@ describeInFull('many volumes at once', () => {
   it('take one command each, and few readings', async () => {
     await driver.preparePool(pool)
     await h.toolsRun()
+
     const volumes = Array.from({ length: 10 }, (_, index) => ({
       uid: `volume-${index}`,
       name: `data-${index}`,
       sizeBytes: 64 * MIB,
     }))
+
     const made = await Promise.all(volumes.map((volume) => driver.ensureVolume(pool, volume)))
     expect(made.every((volume) => volume.ready)).toBe(true)
+
     const ran = await h.toolsRun()
     expect(ran.filter((file) => file === 'lvcreate')).toHaveLength(10)
     expect(ran.length).toBeLessThanOrEqual(12)
@@ -252,6 +271,7 @@ function testCrashes(kind: 'LVM' | 'LVM_THIN'): void {
       (driver) => driver.removeVolume(pool, OTHER.uid),
       (driver) => driver.removePool(pool),
     ]
+
     let crashes = 0
     for (const call of life) {
       const next = () =>
@@ -259,10 +279,12 @@ function testCrashes(kind: 'LVM' | 'LVM_THIN'): void {
           () => 'done',
           (error: Error) => error.message,
         )
+
       let ending = await next()
       for (; ending.includes('crash after'); ending = await next()) crashes++
       expect(ending).toBe('done')
     }
+
     expect(crashes).toBeGreaterThan(12)
     expect(await groups()).not.toContain(h.group)
     expect(await h.areDisksFree()).toBe(true)

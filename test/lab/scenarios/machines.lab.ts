@@ -50,14 +50,17 @@ describe('a guest on two hosts with DRBD', () => {
           'guests 1 Primary Connected UpToDate/UpToDate 0',
         ],
       ])
+
     const { node } = await untilPhase(ask, 'web', 'RUNNING')
     const host = lab.host(node)
+
     const read = async () => {
       const { count, surprises } = await readCounter(host)
       expect({ surprises, isBack: count < counted }).toEqual({ surprises: 0, isBack: false })
       counted = count
       return counted
     }
+
     for (const first = await read(); (await read()) === first; ) await delay(1_000)
     return [host, lab.hosts.find((other) => other !== host)!]
   }
@@ -66,20 +69,25 @@ describe('a guest on two hosts with DRBD', () => {
     await cluster.stopAgent(name, 'KILL')
     await cluster.startAgent(name)
   }
+
   const killLibvirt = (host: LabHost) =>
     host.ok('pkill -9 -x libvirtd; while pgrep -x libvirtd; do sleep 0.2; done; libvirtd --daemon')
+
   const killGuest = (host: LabHost) => host.sh('pkill -9 qemu-system')
+
   const cutPower = async (host: LabHost) => {
     await host.powerCut()
     await host.boot()
     await cluster.startAgent(host.name)
   }
+
   /** Long enough for everybody to notice. */
   const forAWhile = async (set: (isUp: boolean) => unknown) => {
     await set(false)
     await delay(20_000)
     await set(true)
   }
+
   type Fault = (from: LabHost, to: LabHost, operation: string) => Promise<unknown>
   const faults: Readonly<Record<string, Fault>> = {
     'the old agent is killed': killAgent,
@@ -97,11 +105,13 @@ describe('a guest on two hosts with DRBD', () => {
     'the old host loses power': cutPower,
     'the new host loses power': (_, to) => cutPower(to),
   }
+
   // Each has its turn before one comes again.
   const shuffled = () =>
     Object.keys(faults)
       .map((name) => [rng.next(), name] as const)
       .sort(([a], [b]) => a - b)
+
   const chosen = Array.from({ length: ROUNDS }, shuffled).flat().slice(0, ROUNDS)
 
   it('moves while it runs', async () => {
@@ -113,6 +123,7 @@ describe('a guest on two hosts with DRBD', () => {
       moveMs = Date.now() - begin
       expect(virtualMachine.status).toMatchObject({ node: to.name, startedAt: before.startedAt })
     }
+
     await settled()
   })
 

@@ -14,6 +14,7 @@ export async function expectFilesInSnapshot(
 ): Promise<void> {
   const sizeBytes = 64 * MIB
   await driver.preparePool(pool)
+
   const { devicePath } = await driver.ensureVolume(pool, { ...DATA, sizeBytes })
   const written = await run(
     'sh',
@@ -21,7 +22,9 @@ export async function expectFilesInSnapshot(
     `mkdir -p /mnt/used /mnt/copy && mkfs.ext4 -q ${devicePath} && mount ${devicePath} /mnt/used &&
       head -c 4M /dev/urandom >/mnt/used/letter && sha256sum </mnt/used/letter`,
   )
+
   await driver.createSnapshot(pool, SNAP)
+
   const wanted = { ...OTHER, sizeBytes, sourceSnapshotUid: SNAP.uid }
   const copy = await driver.ensureVolume(pool, wanted)
   const kept = await run(
@@ -30,5 +33,6 @@ export async function expectFilesInSnapshot(
     `mount ${copy.devicePath} /mnt/copy && sha256sum </mnt/copy/letter
       umount /mnt/copy; touch /mnt/used/more && umount /mnt/used`,
   )
+
   expect(kept).toBe(written)
 }

@@ -30,9 +30,11 @@ describe('moves between thin LVM on n1 and ZFS on n2', () => {
     await keelson(
       'class create drbd --replicas 1 --always-replicated --drbd-option net.ping-timeout=40',
     )
+
     // LVM rounds this size up to whole extents, and ZFS does not.
     await keelson('volume create plain --size 30MiB')
     await keelson('volume create mirrored --size 30MiB --class drbd')
+
     for (const name of ['plain', 'mirrored'] as const) {
       await keelson(`volume attach ${name} --node n1`)
       sums[`${name}-old`] = await write(lab.host('n1'), name, `old ${name}`)
@@ -40,6 +42,7 @@ describe('moves between thin LVM on n1 and ZFS on n2', () => {
       sums[name] = await write(lab.host('n1'), name, `new ${name}`)
       await keelson(`volume detach ${name}`)
     }
+
     await createPool('n2', 'fast', 'ZFS_THIN', 'd1')
   })
   afterAll(async () => {
@@ -52,6 +55,7 @@ describe('moves between thin LVM on n1 and ZFS on n2', () => {
     ['n2', 'n1'],
   ])('drains %s to %s', async (from, to) => {
     await keelson(`node drain ${from}`)
+
     for (const name of ['plain', 'mirrored'] as const) {
       expect(await checksum(to, name)).toBe(sums[name])
       const { replicas } = (await keelson(`snapshot show ${name}-old`)).snapshot.status
@@ -61,6 +65,7 @@ describe('moves between thin LVM on n1 and ZFS on n2', () => {
       expect(await checksum(to, 'restored')).toBe(sums[`${name}-old`])
       await keelson('volume delete restored')
     }
+
     await keelson(`node restore ${from}`)
   })
 

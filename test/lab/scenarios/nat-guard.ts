@@ -22,6 +22,7 @@ export async function checkNatGuard({
 }: NatGuardSite): Promise<number> {
   const lines = async (file: string): Promise<string[]> =>
     (await inGuest(`cat ${file}`)).split('\n').filter(Boolean)
+
   const connections = async (): Promise<number> => (await lines('outside.log')).length
 
   await inGuest(`touch probing node.log outside.log
@@ -39,6 +40,7 @@ export async function checkNatGuard({
   await expect.poll(connections).toBeGreaterThan(0)
 
   await onGateway('nft -f /etc/nftables.conf')
+
   const before = await connections()
   await expect.poll(connections).toBeGreaterThan(before + 1)
 

@@ -35,18 +35,23 @@ describe('machines of two tenants with the same addresses', () => {
     ;[n1, n2] = lab.hosts as [LabHost, LabHost]
     await Promise.all(lab.hosts.map((host) => host.ok(START_HOST)))
     cluster = started.use(await startLabCluster(lab))
+
     // The nodes have no libvirt, and network namespaces stand in for the guests.
     await cluster.ask('cluster', 'vm-engine', 'set', 'KubeVirt')
-    for (const { name } of lab.hosts)
+
+    for (const { name } of lab.hosts) {
       await vi.waitFor(async () => {
         const { capabilities } = (await cluster.ask('node', 'show', name)).node.status
         expect(capabilities).toEqual(expect.arrayContaining(['kvm', 'network']))
       }, PATIENCE)
+    }
+
     for (const tenant of ['red', 'blue']) {
       await cluster.ask('tenant', 'create', tenant)
       const subnet = ['--subnet', '10.1.0.0/24', '--tenant', tenant]
       await cluster.ask('network', 'create', `${tenant}-lan`, ...subnet)
     }
+
     const places = [
       ['web', 'red', '10.1.0.2', 'n1'],
       ['db', 'red', '10.1.0.3', 'n2'],
@@ -54,13 +59,17 @@ describe('machines of two tenants with the same addresses', () => {
       // While it is there, its host has the network.
       ['log', 'red', '10.1.0.4', 'n2'],
     ] as const
+
     for (const [name, tenant, address, node] of places) {
       const network = ['--network', `${tenant}-lan=${address}`, '--tenant', tenant]
       await cluster.ask('vm', 'create', name, '--cpu', '1', '--memory', '64MiB', ...network)
       await cluster.ask('vm', 'move', name, '--to', node)
     }
-    for (const tenant of ['red', 'blue'])
+
+    for (const tenant of ['red', 'blue']) {
       await cluster.ask('network', 'wait', `${tenant}-lan`, '--timeout', '5m')
+    }
+
     ports = { ...(await portsOf(cluster, 'red-lan')), ...(await portsOf(cluster, 'blue-lan')) }
     await Promise.all(places.map(([name, , , node]) => plugIn(lab.host(node), ports[name]!)))
   }, 1_800_000)
@@ -70,9 +79,11 @@ describe('machines of two tenants with the same addresses', () => {
     await expect.poll(() => ask(n1, 'web', addressOf('db')), PATIENCE).toBe('db on n2')
     await expect.poll(() => ask(n2, 'db', addressOf('web')), PATIENCE).toBe('web on n1')
     expect(await n1.ok('ovs-vsctl get bridge br-keelson datapath_type')).toMatch(/^"?system"?$/)
+
     const flows = await n1.ok(
       `ip netns exec web ping -c 2 -W 5 ${addressOf('db')} && ovs-dpctl dump-flows`,
     )
+
     expect(flows).toMatch(/set\(tunnel\(.*dst=10\.77\.0\.2,/)
     expect((await cluster.run('network', 'trace', 'web', 'db', '--port', 'tcp:80')).code).toBe(0)
   })
@@ -92,6 +103,7 @@ describe('machines of two tenants with the same addresses', () => {
       const { answered } = await callDuring(n1, 'web', addressOf('db'), `db on ${to.name}`, () =>
         cluster.ask('vm', 'move', 'db', '--to', to.name),
       )
+
       expect(answered).toEqual([`db on ${from.name}`, `db on ${to.name}`])
       await unplug(from, ports.db!)
     }
@@ -100,6 +112,7 @@ describe('machines of two tenants with the same addresses', () => {
   it('are reached at once where they run on, while they move', async () => {
     const { authority, server, token } = await access(cluster.config)
     const client = connect(server, authority, token)
+
     /** As an engine that moves the guest: it runs here now. */
     const runsOn = ({ name }: LabHost) => {
       const phase = VirtualMachinePhase.VIRTUAL_MACHINE_PHASE_RUNNING
@@ -107,7 +120,9 @@ describe('machines of two tenants with the same addresses', () => {
       const { reportVirtualMachine } = VirtualMachineServiceService
       return client.call(reportVirtualMachine, { name: 'db', report, gone: false })
     }
+
     await runsOn(n2)
+
     for (const [from, to] of [
       [n2, n1],
       [n1, n2],
@@ -116,6 +131,7 @@ describe('machines of two tenants with the same addresses', () => {
       await cluster.ask('network', 'wait', 'red-lan', '--timeout', '5m')
       await plugIn(to, ports.db!)
       await connectAt(to, ports.db!, 'down', 0)
+
       const { answered, gapMs } = await callDuring(
         n1,
         'web',
@@ -127,14 +143,17 @@ describe('machines of two tenants with the same addresses', () => {
             connectAt(from, ports.db!, 'down', at),
             connectAt(to, ports.db!, 'up', at),
           ]
+
           await Promise.all([down, up])
         },
       )
+
       process.stderr.write(`from ${from.name} to ${to.name}: ${Math.round(gapMs)} ms\n`)
       expect(answered).toEqual([`db on ${from.name}`, `db on ${to.name}`])
       await runsOn(to)
       await unplug(from, ports.db!)
     }
+
     client.close()
   })
 
@@ -145,6 +164,7 @@ describe('machines of two tenants with the same addresses', () => {
     await n2.boot()
     await n2.ok(START_HOST)
     await cluster.startAgent('n2')
+
     // Open vSwitch may have lost a bridge that was made just before the cut.
     await n2.waitFor('ovs-vsctl br-exists br-keelson')
     await plugIn(n2, ports.db!)

@@ -33,10 +33,13 @@ const DELAYS_MS = [
 it(`keeps the first write to ${VOLUMES} new volumes`, { timeout: VOLUMES * WAIT_MS }, async () => {
   await using started = new AsyncDisposableStack()
   const lab = started.use(await startLab({ name: 'new-volumes', hosts: 2 }))
+
   // udev would run several programs for each device event, and nothing here needs its links.
   await Promise.all(lab.hosts.map((host) => host.ok('udevadm control --exit')))
+
   const h = await createLabHarness(lab)
   started.defer(h.close)
+
   const delays = await Promise.all(lab.hosts.map(delayStateMessages))
   const slots: ReplicaPair[] = []
   while (slots.length < BATCH_SIZE) slots.push({ h, wanted: await newVolume(h) })
@@ -49,12 +52,15 @@ it(`keeps the first write to ${VOLUMES} new volumes`, { timeout: VOLUMES * WAIT_
     const batch = slots.slice(0, VOLUMES - first).map(async (slot, index) => {
       const number = first + index
       const text = `first write to volume ${number}`
+
       // n1 skips the initial sync, so it is the more exposed writer.
       const read = await writeAndHandOver(volumeIn(slot, number), number % 3 === 2 ? 1 : 0, text)
       if (read !== text) differing.push(`volume ${number}, delays ${delaysMs.join(' and ')} ms`)
     })
+
     await Promise.all(batch)
   }
+
   expect(differing).toEqual([])
   expect(await delays[1]!.count()).toBeGreaterThan(0)
 })
@@ -70,6 +76,7 @@ function volumeIn(slot: ReplicaPair, number: number): ReplicaPair {
     const volume = { uid: name, name, blankBytes: sizeBytes + MIB, ...numbers }
     setDesiredConfig(pair, node, volume, { peers, options: SLOW_LINK_OPTIONS })
   }
+
   return pair
 }
 
@@ -77,10 +84,12 @@ function volumeIn(slot: ReplicaPair, number: number): ReplicaPair {
 async function writeAndHandOver(pair: ReplicaPair, writer: 0 | 1, text: string): Promise<string> {
   const { hosts } = pair.h
   const reader = writer === 0 ? 1 : 0
+
   const setRole = async (node: 0 | 1, role: string): Promise<void> => {
     setDesiredConfig(pair, node, {}, { primary: role === 'Primary' })
     await until(pair, () => findState(pair, node)?.role === role)
   }
+
   const done = new AbortController()
   const attached = setRole(writer, 'Primary')
   const agents = NODES.map((node) => reconcile(pair, node, done.signal))
@@ -88,9 +97,11 @@ async function writeAndHandOver(pair: ReplicaPair, writer: 0 | 1, text: string):
     await attached
     await hosts[writer].write(stateOf(pair, writer), 0, text)
     await setRole(writer, 'Secondary')
+
     // The coordinator does not attach a replica that is disconnected from newer data.
     await until(pair, () => NODES.every((node) => stateOf(pair, node).peers.every(isLinked)))
     await setRole(reader, 'Primary')
+
     const read = await hosts[reader].read(stateOf(pair, reader), 0, text.length)
     await setRole(reader, 'Secondary')
     return read

@@ -21,27 +21,33 @@ export function networkTests(): void {
     await keelson(
       'network create nat --physical nat --bridge br-nat --subnet 198.19.255.0/24 --share',
     )
+
     const routers: Record<string, string> = {}
     for (const tenant of ['shop', 'bank']) {
       await keelson(`network create lan --subnet 10.1.0.0/24 --tenant ${tenant}`)
       const created = await keelson(
         `router create exit --network lan --external-network nat --tenant ${tenant} -o json`,
       )
+
       routers[tenant] = JSON.parse(created).router.status.exitAddress
     }
 
     const target = (await credentials()).endpoints.find((one: string) =>
       one.startsWith('192.0.2.2'),
     )
+
     const service = await kubectl(
       '-n tenant-shop get service postgres-db-vms -o jsonpath={.spec.clusterIP}',
     )
+
     const pod = await kubectl('-n tenant-shop get pod postgres-db-1 -o jsonpath={.status.podIP}')
 
     for (const gateway of ['a', 'b']) {
       await expect.poll(() => reachesFromVm(gateway, routers.shop!, target), SLOWLY).toBe(true)
-      for (const closed of [target, `${service}:5432`, `${pod}:5432`])
+
+      for (const closed of [target, `${service}:5432`, `${pod}:5432`]) {
         expect(await reachesFromVm(gateway, routers.bank!, closed), closed).toBe(false)
+      }
     }
   })
 
@@ -74,6 +80,7 @@ export function networkTests(): void {
 
     // Pausing kube-router keeps its rules away for the whole probe.
     await site.server('a').ok('pkill -STOP -f run-service-prox[y]; nft flush ruleset')
+
     const open = await reachable('bank', [shop, shared, child, ...nodes])
     await site.server('a').ok('pkill -CONT -f run-service-prox[y]')
     expect(open).toEqual([])

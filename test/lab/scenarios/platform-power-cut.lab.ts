@@ -39,6 +39,7 @@ beforeAll(async () => {
   )
 
   const agentFlags = [...FOR_PODS, '--label', 'machine.keelson.io/emulation=true']
+
   // Emulated nodes miss heartbeats.
   const settings = ['node.offline-after=60s', 'vm.failover-after=90s']
   cluster = started.use(await startLabCluster(lab, { agentFlags, settings }))
@@ -57,6 +58,7 @@ async function untilDatabaseServes(hosts: readonly LabHost[]): Promise<LabHost> 
     const { spec, status } = await get('pods/db-0')
     return status?.phase === 'Running' ? spec.nodeName : undefined
   }
+
   await expect.poll(runningOn, SLOWLY).toBeOneOf(hosts.map(({ name }) => name))
 
   const host = lab.host(await runningOn())
@@ -70,6 +72,7 @@ async function untilVmRuns(hosts: readonly LabHost[]): Promise<LabHost> {
     const { node, phase } = (await ask('vm show web')).virtualMachine.status
     return phase === 'VIRTUAL_MACHINE_PHASE_RUNNING' ? node : undefined
   }
+
   await expect.poll(runningOn, SLOWLY).toBeOneOf(hosts.map(({ name }) => name))
 
   return lab.host(await runningOn())

@@ -40,6 +40,7 @@ export async function startSite(resources: AsyncDisposableStack): Promise<void> 
     'TCP-LISTEN:5000,fork',
     `UNIX-CONNECT:${path}`,
   ])
+
   resources.defer(() => void outside.close())
   resources.defer(() => void inside.kill())
 
@@ -82,6 +83,7 @@ export async function startPod(
     nodeName,
     containers: [{ name, image: 'busybox', imagePullPolicy: 'Never', command }],
   }
+
   await save(
     'pod.json',
     JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { name, labels }, spec }),
@@ -140,5 +142,6 @@ export async function reachesFromVm(
     ip -n routers address add ${router}/24 dev uplink
     ip -n routers route replace default via 198.19.255.1
     ! nsenter --net=/run/netns/routers timeout 3 bash -c '</dev/tcp/${target.replace(':', '/')}' || echo open`)
+
   return answer === 'open'
 }

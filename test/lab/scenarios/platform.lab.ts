@@ -29,6 +29,7 @@ const TUTORIAL = readFileSync(
   new URL('../../../docs/tutorial/first-app.md', import.meta.url),
   'utf8',
 )
+
 const YES = '--yes --timeout 4m'
 const INSTALL = `${tutorialCommand('platform install')} -f lab.yaml ${YES}`
 const SETUP = `--emulation ${YES}`
@@ -39,6 +40,7 @@ const resources = new AsyncDisposableStack()
 const status = () => keelson('cluster status')
 const addNode = (name: string) =>
   keelson(`node add ${site.server(name).url} --pool-directory /mnt/${name} ${SETUP}`)
+
 const saveAdminConfig = async () => save('admin.conf', await keelson('platform kubeconfig show'))
 
 /** The arguments of one of the tutorial's commands. */
@@ -103,6 +105,7 @@ function installation(): void {
     await a.ok(
       'touch /var/lib/kubelet/other; systemd-run -qu taken systemd-socket-activate -l 6443 true',
     )
+
     const { stderr } = await attempt(`${INSTALL} --pod-subnet 10.100.0.0/16`)
     await a.ok('rm /var/lib/kubelet/other; systemctl stop taken')
 
@@ -127,6 +130,7 @@ function installation(): void {
       'waiting for Kubernetes',
       'applying the bundle',
     ]
+
     for (const step of steps) {
       const { code, stderr } = await attempt(INSTALL, new RegExp(step))
       expect(code, stderr).toBeNull()
@@ -160,6 +164,7 @@ function installation(): void {
       .ok(
         'ps -o rss= $(systemctl show -P MainPID keelson-kubernetes) $(pgrep -f "^/program .*csi-address")',
       )
+
     const sizesMiB = sizes.split(/\s+/).map((kib) => Math.round(Number(kib) / 1_024))
     await annotate(`resident MiB: ${sizesMiB.join(', ')}`)
 
@@ -179,6 +184,7 @@ function oneServer(): void {
     const a = site.server('a')
     const serial = () =>
       a.ok('openssl s_client -connect 192.0.2.11:6443 </dev/null | openssl x509 -noout -serial')
+
     const scheduler = () => a.ok('pgrep -x kube-scheduler')
     const [oldSerial, oldScheduler] = [await serial(), await scheduler()]
 
@@ -232,13 +238,16 @@ function twoServers(): void {
   it("resizes the placeholder for the VMs' memory in place", async () => {
     const field = (path: string) =>
       kubectl(`-n keelson-csi get pod vm-memory-b -o 'jsonpath={${path}}'`)
+
     const granted = async () =>
       quantityOrZero(await field('.status.containerStatuses[0].resources.requests.memory'))
+
     const create = (name: string) =>
       keelson(`vm create ${name} --cpu 1 --memory 1GiB --no-default-network --node b`)
 
     await create('one')
     await expect.poll(granted, SLOWLY).toBeGreaterThan(0)
+
     const [uid, before] = [await field('.metadata.uid'), await granted()]
 
     await create('two')
@@ -258,6 +267,7 @@ function threeServers(): void {
 
   it('grows the control plane with the coordinators', async () => {
     for (const name of ['b', 'c']) await keelson(`cluster coordinator add ${site.server(name).url}`)
+
     // The first server's layer must find a leader that was added after it.
     await site.server('a').ok('systemctl restart keelson-coordinator')
     await expect.poll(() => site.server('a').ok('ss -Hltn sport 7443'), SLOWLY).toContain('LISTEN')
@@ -274,15 +284,19 @@ function threeServers(): void {
       (
         await a.ok('pgrep -ox postgres; systemctl show -P MainPID kubelet keelson-kubernetes-etcd')
       ).split(/\s+/)
-    for (const name of ['a', 'b', 'c'])
+
+    for (const name of ['a', 'b', 'c']) {
       await site
         .server(name)
         .ok('sed -i s/v1.34.3/v1.34.2/ /etc/keelson/platform.json /etc/keelson-kubernetes/joined')
+    }
+
     await site.exec([
       'sh',
       '-c',
       `for sum in $(cut -c-64 downloads/SHA256SUMS); do rm ${a.root}/opt/keelson-kubernetes/installed/$sum; done`,
     ])
+
     const before = await pids()
 
     expect((await attempt(`platform upgrade ${YES}`, /b: upgrading to/)).code).toBeNull()

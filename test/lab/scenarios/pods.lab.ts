@@ -20,8 +20,10 @@ describe('a database on a replicated volume', () => {
   let lab: Lab
   let cluster: LabCluster
   let kubernetes: ControlPlane
+
   /** Where the pod runs. */
   let user: LabHost
+
   /** All rows that were confirmed before the database last went away. */
   const confirmed: string[] = []
   let writing = Promise.resolve<string[]>([])
@@ -33,6 +35,7 @@ describe('a database on a replicated volume', () => {
     kubernetes = started.use(await startControlPlane())
     cluster = started.use(await startLabCluster(lab, { agentFlags: FOR_PODS }))
     started.use(await startLayer(kubernetes, cluster))
+
     for (const host of lab.hosts) {
       const pool = ['pool', 'create', 'fast', '--node', host.name, '--kind', 'LVM_THIN']
       await cluster.ask(...pool, '--disks', host.disk('d1'), '--timeout', '5m')
@@ -50,14 +53,17 @@ describe('a database on a replicated volume', () => {
       const { metadata, spec, status } = await get(POD)
       return status?.phase === 'Running' && !metadata.deletionTimestamp ? spec.nodeName : undefined
     }
+
     await expect.poll(placeOf).toMatch(host?.name ?? /^n/)
     user = lab.host(await placeOf())
     await expect.poll(() => isServing(user)).toBe(true)
     confirmed.push(...(await writing))
     writing = writeRows(user)
+
     const count = async () => (await readRows(user)).length
     await expect.poll(count).toBeGreaterThan(confirmed.length + 50)
   }
+
   const expectEveryRow = async () => {
     expect(confirmed.length).toBeGreaterThan(50)
     const kept = new Set(await readRows(user))
@@ -83,6 +89,7 @@ describe('a database on a replicated volume', () => {
     await cluster.startAgent(user.name)
     await kubernetes.kubectl('cordon', user.name)
     await kubernetes.ask('DELETE', POD)
+
     const left = user
     await untilItWrites(other())
     await expectEveryRow()
@@ -93,8 +100,10 @@ describe('a database on a replicated volume', () => {
   it('waits when its host loses power, until somebody says that the host is off', async () => {
     const lost = user
     await lost.powerCut()
+
     const events = async () => JSON.stringify(await get(EVENTS))
     await expect.poll(events).toContain(`keelson node confirm-off ${lost.name}`)
+
     const { volumeName } = (await get(CLAIM)).spec
     const careless = await cluster.run('volume', 'attach', volumeName, '--node', other().name)
     expect(careless.stderr).toContain(`last used on ${lost.name}`)
@@ -111,6 +120,7 @@ describe('a database on a replicated volume', () => {
     await Promise.all(lab.hosts.map(({ name }) => cluster.startAgent(name)))
     await untilItWrites(user)
     await expectEveryRow()
+
     // What lies below the mounts, on the host's own disk.
     expect(await user.ok(`mount --bind / /mnt && find /mnt${POD_VOLUMES} -mindepth 1`)).toBe('')
   })

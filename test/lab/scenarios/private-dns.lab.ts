@@ -15,6 +15,7 @@ const SPEC = {
   isolatePorts: true,
   domain: 'cloud.internal',
 }
+
 const VMS = {
   'shop/web': '10.1.0.11',
   'bank/web': '10.1.0.12',
@@ -25,18 +26,26 @@ const VMS = {
 it("resolves a tenant's own and the owner's VMs, and no others", async () => {
   installTools(['agent/src/networks/ovn'])
   await using cluster = await startCluster({ nodeCount: 1 })
-  for (const name of ['shop', 'bank'])
+
+  for (const name of ['shop', 'bank']) {
     await cluster.call('CreateTenant', { name, spec: { quota: {} } })
+  }
+
   await cluster.call('CreateNetwork', { name: 'cloud', spec: SPEC })
-  for (const [name, address] of Object.entries(VMS))
+
+  for (const [name, address] of Object.entries(VMS)) {
     await cluster.call('CreateVirtualMachine', { ...vm('any', nic('cloud', address)), name })
+  }
+
   const world = await createTestNodes(1)
   onTestFinished(() => world.stop())
+
   const items = () => cluster.agents[0]!.desired()!.items!.filter(({ kind }) => kind !== 'machine')
   const apply = () =>
     world.want(({ node, tunnelAddress }) =>
       items().map((item) => ({ ...item, spec: { ...item.spec, node, tunnelAddress } })),
     )
+
   await apply()
 
   /** Starts a guest. Its lookups try the name in each search domain from DHCP, then as it is. */
@@ -49,17 +58,21 @@ it("resolves a tenant's own and the owner's VMs, and no others", async () => {
       macAddress,
       addresses: [`${address}/24`],
     })
+
     const { dns = '', search = '' } = await guest.askDhcp()
     await guest.run('ip', 'route', 'add', dns, 'dev', 'eth0')
+
     return async (host: string): Promise<string | undefined> => {
       const type = host.endsWith('.arpa') ? '-type=ptr' : '-type=a'
       const names = [...search.split(' ').map((domain) => `${host}.${domain}`), host]
       const answers = await Promise.all(
         names.map((one) => guest.run('busybox', 'nslookup', type, one, dns).catch(() => '')),
       )
+
       return /(?:Address: |name = )(10\.\S+|[a-z]\S+)/.exec(answers.join('\n'))?.[1]
     }
   }
+
   const shop = await resolverOf('shop', VMS['shop/web'])
   const bank = await resolverOf('bank', VMS['bank/web'])
   const names = ['payroll', 'payroll.bank', 'payroll.bank.cloud.internal']

@@ -53,11 +53,13 @@ describe('three replicas', () => {
     lab.cut('n1', 'n2')
     lab.cut('n1', 'n3')
     await host('n1').waitFor('drbdsetup status data --verbose | grep -q quorum:no')
+
     let isWritten = false
     const writing = write(host('n1'), 'data', 'after the cut').then((written) => {
       isWritten = true
       sum = written
     })
+
     await host('n2').waitFor('drbdsetup status data --verbose | grep -q quorum:yes')
     expect(isWritten).toBe(false)
     lab.heal('n1', 'n2')
@@ -94,6 +96,7 @@ describe('a mounted volume with a writer', () => {
     await storage.takeOver('files', 'n1')
     await journal.start(host('n1'))
     await cluster.untilVolume('files', hasNoDifferences)
+
     const before = [...journal.acknowledged]
     await storage.takeSnapshot('live', 'files')
     await journal.progress()
@@ -120,6 +123,7 @@ describe('a mounted volume with a writer', () => {
       await storage.takeOver('files', 'n2')
       await journal.start(host('n2'))
     })
+
     const { status } = await cluster.untilVolume('files', isEqual)
     expect(JSON.stringify(status.conditions)).not.toContain('SplitBrain')
     await journal.stop(host('n1'))
@@ -130,6 +134,7 @@ describe('a mounted volume with a writer', () => {
   it('is not detached under a read-only mount, and the mount is named', async () => {
     await host('n2').ok('mount -o ro /run/keelson/volumes/files /mnt/files')
     await keelson('volume detach files --no-wait')
+
     const refusal = async () => (await run('volume attach files --node n1')).stderr
     await expect.poll(refusal).toContain('mounted at /mnt/files')
     await host('n2').ok('umount /mnt/files')
@@ -158,6 +163,7 @@ describe('two replicas and a witness', () => {
     await keelson('volume create pair --size 32MiB --class pair')
     const volume = await cluster.untilVolume('pair', isEqual)
     expect(volume.status.replicas).toHaveLength(3)
+
     const [user = '', other = ''] = diskfulNodes(volume)
     await keelson(`volume attach pair --node ${user}`)
     await storage.whilePoweredOff(other, async () => {
@@ -194,6 +200,7 @@ describe('a paused resync', () => {
     const [node = ''] = diskfulNodes(await cluster.untilVolume('paused', isEqual))
     await keelson('volume resync paused --pause')
     await keelson('volume replica add paused --no-wait')
+
     const status = 'drbdsetup status paused --verbose'
     await host(node).waitFor(`[ $(${status} | grep -c resync-suspended:user) = 2 ]`)
     await keelson('volume resync paused --resume')

@@ -25,10 +25,12 @@ it(`keeps every acknowledged write through ${FAULTS} faults of seed ${SEED}`, {
 
   await keelson('volume create files --size 32MiB --class ext4')
   await keelson('volume create pair --size 32MiB --class pair')
+
   const clients = [
     { journal: createJournal('files', true), node: 'n1' },
     { journal: createJournal('pair', false), node: 'n2' },
   ]
+
   for (const { journal, node } of clients) {
     await storage.takeOver(journal.volume, node)
     await journal.start(lab.host(node))
@@ -43,6 +45,7 @@ it(`keeps every acknowledged write through ${FAULTS} faults of seed ${SEED}`, {
         await storage.takeOver(client.journal.volume, client.node)
         await client.journal.start(lab.host(client.node))
       }
+
       for (const { journal } of clients) await journal.progress()
     })
     for (const { journal } of affected) await journal.stop(lab.host(node))
@@ -52,6 +55,7 @@ it(`keeps every acknowledged write through ${FAULTS} faults of seed ${SEED}`, {
     async 'cut link'(node: string) {
       const peer = otherThan(node)
       lab.cut(node, peer)
+
       // DRBD notices only the longer cuts.
       await delay(rng.next() * 20_000)
       lab.heal(node, peer)
@@ -72,11 +76,14 @@ it(`keeps every acknowledged write through ${FAULTS} faults of seed ${SEED}`, {
       await storage.takeSnapshot('live', journal.volume)
       await keelson('snapshot restore live --to copy')
       await storage.expectEqualBytes('copy')
+
       const node = pick(diskfulNodes(await cluster.untilVolume('copy', isEqual)))
       await keelson(`volume attach copy --node ${node}`)
       await journal.expectRecords(lab.host(node), 'copy', before)
-      for (const command of ['volume detach copy', 'volume delete copy', 'snapshot delete live'])
+
+      for (const command of ['volume detach copy', 'volume delete copy', 'snapshot delete live']) {
         await keelson(command)
+      }
     },
   }
 
@@ -85,6 +92,7 @@ it(`keeps every acknowledged write through ${FAULTS} faults of seed ${SEED}`, {
     const node = pick(NODES)
     process.stdout.write(`${new Date().toISOString()} fault ${round}: ${what} (${node})\n`)
     await inject(node)
+
     for (const { journal } of clients) {
       await journal.progress()
       await cluster.untilVolume(journal.volume, isEqual)
@@ -96,6 +104,7 @@ it(`keeps every acknowledged write through ${FAULTS} faults of seed ${SEED}`, {
     await journal.expectRecords(lab.host(node), journal.volume, journal.acknowledged)
     await keelson(`volume detach ${journal.volume}`)
     await storage.expectEqualBytes(journal.volume)
+
     const volume = await cluster.untilVolume(journal.volume, hasNoDifferences)
     expect(JSON.stringify(volume.status.conditions)).not.toContain('SplitBrain')
     process.stdout.write(`${journal.volume}: ${journal.acknowledged.length} acknowledged writes\n`)

@@ -17,15 +17,18 @@ it('hosts reboot one after the other, and their volume is whole again', TIMEOUT,
   await using cluster = await startLabCluster(lab, { joining: false })
   const key = join(lab.directory, 'key')
   await promisify(execFile)('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key])
+
   const loginOf = async (host: LabHost) => {
     const shown = await host.ok('ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub')
     return ['--identity-file', key, '--host-key', shown.split(' ')[1] ?? '']
   }
+
   for (const host of lab.hosts) {
     await host.write('/root/.ssh/authorized_keys', await readFile(`${key}.pub`))
     const url = `ssh://root@127.0.0.1:${host.portTo(22)}`
     const where = ['--name', host.name, '--coordinator', cluster.address]
     await cluster.ask('node', 'enroll', url, ...where, ...(await loginOf(host)))
+
     // Only the second network of a lab leads from host to host.
     await host.ok(`
       sed -i 's/^OPTIONS=.*/& --replication-address ${host.address}/' /etc/keelson/agent.env
@@ -44,6 +47,7 @@ it('hosts reboot one after the other, and their volume is whole again', TIMEOUT,
       '5m',
     )
   }
+
   const size = ['--size', '64MiB', '--replicas', '2', '--timeout', '5m']
   await cluster.ask('volume', 'create', 'data', ...size)
 
@@ -61,6 +65,7 @@ it('hosts reboot one after the other, and their volume is whole again', TIMEOUT,
   ])
   expect(code).toBe(0)
   expect((await cluster.run('event', 'list')).stdout).not.toContain('SplitBrain')
+
   const { nodes } = await cluster.ask('node', 'list')
   for (const { meta, spec } of nodes) {
     expect(spec.schedulable).toBe(true)
@@ -75,5 +80,6 @@ async function bootAgain(host: LabHost): Promise<void> {
       () => 'booted',
       (error) => String(error),
     )
+
   await expect.poll(boot).toBe('booted')
 }

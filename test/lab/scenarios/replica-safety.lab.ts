@@ -23,6 +23,7 @@ async function refusalOf(command: string): Promise<string> {
 it('refuses a second writer after a detach that the first never acknowledged', async () => {
   const { cluster, keelson, lab } = storage
   await keelson('volume create silent --size 16MiB --class pair --no-tie-breaker')
+
   const [first = '', second = ''] = diskfulNodes(await cluster.untilVolume('silent', isEqual))
   const writer = lab.host(first)
 
@@ -31,6 +32,7 @@ it('refuses a second writer after a detach that the first never acknowledged', a
     const { status } = (await cluster.ask('node', 'show', first)).node
     return status.appliedGeneration === status.desiredGeneration
   }
+
   await expect.poll(isApplied, { interval: 1_000, timeout: 300_000 }).toBe(true)
 
   // The node still receives the attachment, but cannot report its promotion.
@@ -44,12 +46,14 @@ it('refuses a second writer after a detach that the first never acknowledged', a
   // The session can time out before the promotion, which then needs the peer. So the link is cut
   // only now, and the detach waits until no report shows a primary.
   lab.cut(first, second)
+
   const { status } = await cluster.untilVolume('silent', connectedTo(first, false))
   expect(JSON.stringify(status.replicas)).not.toContain('"Primary"')
   await keelson('volume detach silent --no-wait')
 
   const attachElsewhere = `volume attach silent --node ${second} --no-wait`
   expect(await refusalOf(attachElsewhere)).toContain(first)
+
   const sum = await write(writer, 'silent', 'after the detach')
   await cluster.untilNode(first, 'OFFLINE')
   expect(await refusalOf(attachElsewhere)).toContain('may still write')
@@ -69,6 +73,7 @@ it('refuses a second writer after a detach that the first never acknowledged', a
 it('keeps the only current replica until a move has copied its writes', async () => {
   const { cluster, keelson, lab } = storage
   await keelson('volume create alone --size 16MiB --class pair')
+
   const [current = '', stale = ''] = diskfulNodes(await cluster.untilVolume('alone', isEqual))
   const tiebreaker = lab.hosts.find(({ name }) => name !== current && name !== stale)!.name
   await storage.takeOver('alone', current)
@@ -95,6 +100,7 @@ it('keeps the only current replica until a move has copied its writes', async ()
   rejoin(lab, current)
   await cluster.untilVolume('alone', isEqual)
   await keelson(move)
+
   const moved = await cluster.untilVolume('alone', (found) => !found.status.move && isEqual(found))
   expect(diskfulNodes(moved).sort()).toEqual([stale, tiebreaker].sort())
 

@@ -58,6 +58,7 @@ export function isEqual(volume: Volume): boolean {
   const diskful = diskfulNodes(volume)
   const isCurrent = ({ disk, node }: { readonly disk?: string; readonly node: string }) =>
     disk === 'UpToDate' || !diskful.includes(node)
+
   return (
     phase === 'VOLUME_PHASE_READY' &&
     replicas.every(({ node, replication }) => isCurrent({ ...replication, node })) &&

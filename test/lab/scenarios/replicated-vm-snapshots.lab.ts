@@ -28,6 +28,7 @@ async function contentOf(node: LabHost, device: string): Promise<Content> {
     dd if=${device} of=/tmp/disk bs=1M count=16 iflag=direct status=none
     od -An -tu4 -j512 -N4 /tmp/disk
     tail -c +1025 /tmp/disk | md5sum`)
+
   const [count, sum] = text.trim().split(/\s+/)
   return { count: Number(count), sum: sum! }
 }
@@ -47,6 +48,7 @@ async function overwrite(): Promise<Content> {
   await host.ok(`set -e; for mib in 1 7 15; do
     dd if=/dev/urandom of=${device} bs=1M seek=$mib count=1 iflag=fullblock oflag=direct conv=fsync
   done`)
+
   return contentOf(host, device)
 }
 
@@ -54,6 +56,7 @@ async function overwrite(): Promise<Content> {
 async function expectCurrent(copy: () => Promise<Content>): Promise<Content> {
   await untilCounting(host)
   await cluster.untilVolume('root', isEqual)
+
   const before = await overwrite()
   const content = await copy()
   const after = await untilCounting(host)
@@ -90,6 +93,7 @@ it('takes snapshots under constant reads, and leaves no reader hanging', async (
     await cluster.untilVolume('root', isEqual)
     await ask(`snapshot create ${name} --volume root`)
   }
+
   await host.ok('touch /run/done')
   await readers
   expect(await untilCounting(host)).toMatchObject({ surprises: 0 })
@@ -121,6 +125,7 @@ it('rolls both replicas back to a VM snapshot, and boots from it', async () => {
     await ask('vm clone --snapshot saved --to old')
     return readReplicas('old-root')
   })
+
   await ask('vm stop web')
   await ask('vm rollback web saved')
   expect(await readReplicas('root')).toEqual(saved)

@@ -20,6 +20,7 @@ const LVM_USED = "dmsetup status --target thin | awk '{ print $5 * 512 }'"
 describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
   let lab: Lab
   let cluster: LabCluster
+
   /** Checksum of what was written last. */
   let sum: string
 
@@ -86,6 +87,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     sum = await write(host('n1'), 'data', 'before the cut')
     await host('n1').powerCut()
     await cluster.untilNode('n1', 'OFFLINE')
+
     const careful = await cluster.run('volume', 'attach', 'data', '--node', 'n2')
     expect(careful.code).not.toBe(0)
     await keelson('volume attach data --node n2 --force')
@@ -108,6 +110,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
       String(192 * 2 ** 20),
     )
     expect(await readSum(host('n2'), 'data')).toBe(sum)
+
     // What was added is copied once, in the background.
     await cluster.untilVolume('data', isEqual)
   })
@@ -138,6 +141,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     await cluster.untilVolume('safe', isEqual)
     await keelson('volume attach safe --node n2')
     expect(await readSum(host('n2'), 'safe')).toBe(written)
+
     for (const volume of ['safe', 'alone']) {
       await keelson(`volume detach ${volume}`)
       await keelson(`volume delete ${volume}`)
@@ -147,34 +151,43 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
   itInFull('is kept with its files in a snapshot while it is mounted', async () => {
     await keelson('volume create files --size 64MiB --replicas 2 --pool fast')
     await keelson('volume attach files --node n1')
+
     const written = await host('n1').ok(`
       set -e; cd /run/keelson/volumes; mkdir -p /mnt/used /mnt/copy
       mkfs.ext4 -q files; mount files /mnt/used
       head -c 4M /dev/urandom >/mnt/used/letter; sha256sum </mnt/used/letter`)
+
     await takeSnapshot('mounted', 'files')
     await keelson('snapshot restore mounted --to copy')
     await keelson('volume attach copy --node n1')
+
     const kept = await host('n1').ok(`
       mount /run/keelson/volumes/copy /mnt/copy && sha256sum </mnt/copy/letter
       umount /mnt/copy; touch /mnt/used/more && umount /mnt/used`)
+
     expect(kept).toBe(written)
     for (const volume of ['copy', 'files']) await keelson(`volume detach ${volume}`)
-    for (const gone of ['volume delete copy', 'snapshot delete mounted', 'volume delete files'])
+
+    for (const gone of ['volume delete copy', 'snapshot delete mounted', 'volume delete files']) {
       await keelson(gone)
+    }
   })
 
   itInFull('moves to another host, and the old one keeps nothing', async () => {
     await makePool('n3')
     const began = Date.now()
     await keelson('volume move data --from n1 --to n3')
+
     // Every 100 ms the module cuts a request short, and that chunk is written although it is zeros.
     const cutBytes = ((Date.now() - began) / 100) * 64 * 1024
     await keelson('volume detach data')
     await keelson('volume attach data --node n3')
     expect(await readSum(host('n3'), 'data')).toBe(sum)
     expect((await host('n1').sh('test -e /dev/drbd/by-res/data')).exitCode).toBe(1)
+
     // Of 192 MiB only some 20 were ever written, and the copy takes no more room.
     const mostBytes = Math.min(48 * 2 ** 20 + cutBytes, 160 * 2 ** 20)
+
     // The pool is asked, because agents do not report a change of less than 16 MiB.
     const allocatedBytes = Number(await host('n3').ok(kind.startsWith('ZFS') ? ZFS_USED : LVM_USED))
     expect(allocatedBytes).toBeGreaterThan(0)
@@ -193,7 +206,9 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
   it('is deleted everywhere', async () => {
     await keelson('volume detach data')
     await keelson('volume delete data')
-    for (const { name } of lab.hosts)
+
+    for (const { name } of lab.hosts) {
       expect(await host(name).ok('find /run/keelson/volumes -type l || true')).toBe('')
+    }
   })
 })

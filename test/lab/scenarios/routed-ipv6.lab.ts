@@ -67,6 +67,7 @@ beforeAll(async () => {
     })
     world.vm(name, GATEWAYS[0]!, [name])
   }
+
   world.router('edge', { networks: names, exit: EXIT })
   world.tell()
   await nodes.want(({ node }) => deriveDesiredState(world.state, node).items ?? [])
@@ -74,8 +75,9 @@ beforeAll(async () => {
   for (const { destination, nextHop } of upstreamRoutes(
     world.state,
     world.state.table('router').get('edge')!,
-  ))
+  )) {
     await upstream.router.run('ip', 'route', 'add', destination, 'via', nextHop)
+  }
 })
 afterAll(() => Promise.all([site?.stop(), nodes?.stop(), upstream?.stop()]))
 
@@ -89,6 +91,7 @@ it.each(MODES)('gets its address and default route by $name', async ({ name }) =
     ...vm,
     spec: { ...vm.spec, cloudInit: { userData: '', sshKeys: [] } },
   })!
+
   await mkdir(seed, { recursive: true })
   for (const [file, content] of Object.entries(files)) await writeFile(join(seed, file), content)
   await writeFile(join(guest.root, 'etc/systemd/system/own-links.service'), OWN_LINKS)
@@ -101,6 +104,7 @@ it.each(MODES)('gets its address and default route by $name', async ({ name }) =
   const connect = `ip link add ${name} up type veth peer eth0 \
       address ${macAddress} netns ${namespace}
     ip netns exec ${namespace} ethtool -K eth0 tx off`
+
   await runner.run({ file: 'sh', args: ['-ec', connect], timeoutMs: 300_000 })
   vsctl(
     'add-port',

@@ -29,6 +29,7 @@ async function connect(text: string): Promise<ControlPlaneServer> {
     { user: 'root', host: address, port: 22 },
     { identities, isTrusted: async () => true, connectTimeoutMs: 20_000, signal },
   )
+
   await lockServer(host, name)
   return { name, address, host, role: witness ? 'witness' : 'coordinator' }
 }
@@ -38,6 +39,7 @@ const { authorityPem, changed, servers, token } = await setUpControlPlane(sessio
   release: await findRelease(session, file),
   report: (server, text) => process.stderr.write(`${server}: ${text}\n`),
 })
+
 const contexts = [{ name: 'default', servers, authority: authorityPem, token }]
 await writeFile('.config/keelson/config.yaml', JSON.stringify({ contexts }), { mode: 0o600 })
 process.stdout.write(changed ? 'changed' : 'unchanged')

@@ -32,6 +32,7 @@ async function keelson(line: string): Promise<string> {
 beforeAll(async () => {
   installTools(['test/lab', 'test/machines'])
   site = await startFreshContainers(['a'])
+
   const { directory, namespace } = site
   const www = join(directory, 'www')
   await mkdir(www)
@@ -48,10 +49,12 @@ it('sets up the server from an answers file', async () => {
   const server = site.server('a')
   const answers = `{ servers: ["${server.url}"], pool-directory: /mnt/pool, emulation: true }`
   await writeFile(join(site.directory, 'cluster.yaml'), answers)
+
   async function useUserspaceDatapath(): Promise<void> {
     await expect.poll(() => server.ok('ovs-vsctl list-br'), { interval: 5_000 }).toContain('br-nat')
     await keelson('bridge update a/br-nat --datapath userspace --no-wait')
   }
+
   await Promise.all([keelson('cluster init -f cluster.yaml --yes'), useUserspaceDatapath()])
   await server.ok(ADAPT)
 })
@@ -80,6 +83,7 @@ it('keeps the guest from its node while a firewall is applied', async ({ annotat
     nodeAddress: server.address,
     outside: `${WORKSTATION} 80`,
   })
+
   await annotate(`outside access returned after ${outageSeconds.toFixed(1)} s`)
 })
 
@@ -88,6 +92,7 @@ it('replaces the NAT unit of release 0.4.0, which stopped with nftables', async 
   const unit = join(server.root, 'etc/systemd/system/keelson-nat.service')
   await copyFile(join(import.meta.dirname, 'testdata/keelson-nat-0.4.0.service'), unit)
   await server.ok('systemctl reenable -q keelson-nat')
+
   const linkIndex = (): Promise<string> => server.ok('ip -o link show keelson-nat | cut -d: -f1')
   const before = await linkIndex()
 

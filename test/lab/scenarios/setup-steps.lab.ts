@@ -28,6 +28,7 @@ async function initUntil(step: string, ...args: string[]): Promise<void> {
     ['cluster', 'init', ...args, ...initFlags],
     new RegExp(step),
   )
+
   expect(code, `${step}: ${stderr}`).toBeNull()
 }
 
@@ -67,8 +68,10 @@ it('finishes one server after being killed at each step', async () => {
     'storing the defaults',
     'testing a volume',
     'backing up',
-  ])
+  ]) {
     await initUntil(step, url('a'))
+  }
+
   expect(await keelson('cluster', 'init', url('a'), ...initFlags)).toContain('do not fail over')
   expect(await keelson('volume', 'list', '-o', 'name')).toBe('')
   expect(await keelson('cluster', 'init', url('a'), ...initFlags)).toContain('nothing was changed')
@@ -79,6 +82,7 @@ it('resets an unfinished cluster, unless it has a volume', async () => {
   const merged = await site.run(['cluster', 'init', url('a'), url('b'), ...initFlags])
   expect(merged.stderr).toContain('b: belongs to another cluster')
   await keelson('volume', 'create', 'data', '--size', '8MiB', '--timeout', '4m')
+
   const reset = ['cluster', 'reset', url('b'), '--yes', '--timeout', '4m']
   expect((await site.run(reset)).stderr).toContain('has the volume "data"')
   await keelson('volume', 'delete', 'data', '--timeout', '4m')
@@ -95,8 +99,11 @@ it('adds that server once the first cluster reaches it, and shields its subnet f
   expect((await site.run(add)).stderr).toContain('a: cannot reach b on tcp/7000')
   await b.ok('nft delete table inet lab')
   expect(await keelson(...add)).toBe('node/b is ready\n')
-  for (const before of ['true', 'nft flush ruleset; systemctl reload keelson-nat'])
+
+  for (const before of ['true', 'nft flush ruleset; systemctl reload keelson-nat']) {
     expect(await a.ok(`${before}; nft list ruleset`)).toContain('{ 192.0.2.0/24, 198.51.100.0/24 }')
+  }
+
   expect(await keelson(...add)).toBe('node/b is already set up\n')
 })
 
@@ -106,6 +113,7 @@ it('upgrades a fencer, after a rollback', async () => {
   const { token } = JSON.parse(
     await keelson(...words('cluster token create --user fencer --role fencer -o json')),
   )
+
   const postinst = await readFile(new URL('../../../deploy/deb/postinst', import.meta.url), 'utf8')
   await a.ok(`ln -s keelson-coordinator/current /opt/keelson
     cp /opt/keelson/deploy/systemd/keelson-fencer.service /etc/systemd/system
@@ -119,9 +127,11 @@ it('upgrades a fencer, after a rollback', async () => {
   await expect
     .poll(() => keelson(...words('node show b -o json')), { interval: 3_000, timeout: 240_000 })
     .toContain('redfish://')
+
   const upgrade = words(`cluster upgrade --no-agents --release ${release} --timeout 4m -o json`)
   const program = (): Promise<string> =>
     a.ok('readlink /proc/$(systemctl show -P MainPID keelson-fencer)/exe')
+
   // The fencer's user cannot start a release in this directory.
   await a.ok('mkdir -m 700 /opt/keelson-fencer')
   expect((await site.run(upgrade)).stderr).toContain('fencer a failed, and was rolled back')
@@ -135,8 +145,10 @@ it('upgrades a fencer, after a rollback', async () => {
 })
 
 it('grows to two coordinators and a witness', async () => {
-  for (const step of ['learner', 'testing a volume'])
+  for (const step of ['learner', 'testing a volume']) {
     await initUntil(step, url('a'), url('b'), '--witness', url('c'))
+  }
+
   const show = async (...args: string[]) => JSON.parse(await keelson(...args, '-o', 'json'))
   const { status } = await show('cluster', 'status')
   expect([status.coordinators.length, status.storeMembers.length]).toEqual([2, 3])

@@ -125,6 +125,7 @@ export async function callDuring(
   await host.waitFor(`test -s ${file}`)
   await happen()
   await host.waitFor(`tail -n 1 ${file} | grep -q ' ${last}$'`)
+
   const told = await host.ok(`kill $(<${file}.pid); cat ${file}`)
   const calls = told.split('\n').map((line) => line.split(/ (.*)/) as [string, string])
   const times = calls.map(([seconds]) => Number(seconds) * 1_000)

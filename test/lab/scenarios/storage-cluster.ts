@@ -44,17 +44,20 @@ export async function startStorageCluster(
   const lab = stack.use(await startLab({ name, hosts }))
   const cluster = stack.use(await startLabCluster(lab))
   const keelson = (command: string) => cluster.ask(...command.split(' '), '--timeout', '5m')
+
   // A busy emulated node misses heartbeats, and may time out while it examines its empty disk.
   await keelson('cluster settings set node.offline-after=45s')
   await Promise.all(
     lab.hosts.map(({ disk, name: node }) => {
       const place =
         poolKind === 'FILE_THIN' ? `--path ${FILE_POOL}` : `--disks ${disk('d1')} --wipe --yes`
+
       return keelson(`pool create fast --node ${node} --kind ${poolKind} ${place}`)
     }),
   )
   await keelson(`class create ext4 --replicas 3 --filesystem ext4 ${PATIENT}`)
   await keelson(`class create pair --replicas 2 ${PATIENT}`)
+
   const owned = stack.move()
   return {
     lab,
@@ -74,6 +77,7 @@ export async function startStorageCluster(
           volume,
         )
         if (code === 0) return
+
         expect(tries, stderr).toBeLessThan(6)
         await cluster.run('snapshot', 'delete', snapshot, '--timeout', '5m')
       }
@@ -99,6 +103,7 @@ export async function startStorageCluster(
       const found = await cluster.untilVolume(volume, isEqual)
       const script = `set -o pipefail; dd if=$(drbdadm sh-ll-dev ${volume}) bs=1M \\
         count=${found.spec.sizeBytes} iflag=direct,count_bytes status=none | md5sum`
+
       const sums = await Promise.all(diskfulNodes(found).map((node) => lab.host(node).ok(script)))
       expect(sums, `replicas of ${volume}`).toEqual(Array(found.spec.replicas).fill(sums[0]))
     },

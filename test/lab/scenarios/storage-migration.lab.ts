@@ -28,12 +28,14 @@ function reader(node: string, volume: string): () => Promise<Buffer> {
   return async () => {
     const parts: Buffer[] = []
     await lab.host(node).waitFor(`test -e ${DEVICES}/${volume}`)
+
     do {
       const read = `dd if=${DEVICES}/${volume} bs=1M skip=${parts.length} count=1 iflag=direct status=none`
       parts.push(
         Buffer.from(await lab.host(node).ok(`set -o pipefail; ${read} | base64`), 'base64'),
       )
     } while (parts.at(-1)!.some((byte) => byte !== 0))
+
     return Buffer.concat(parts)
   }
 }
@@ -63,6 +65,7 @@ async function checksumsOf(volume: string): Promise<string[]> {
   await cluster.untilVolume(volume, isEqual)
   const script = `set -o pipefail; dd if=$(drbdadm sh-ll-dev $(readlink ${DEVICES}/${volume})) \\
     bs=1M count=16 iflag=direct status=none | md5sum`
+
   return Promise.all(lab.hosts.map((host) => host.ok(script)))
 }
 
@@ -94,6 +97,7 @@ async function prepareNode(name: string, mainFlags: string): Promise<void> {
   await ask(`pool create tank --node ${name} --kind ZFS_THIN ${disks}`)
   const runsVms = async (): Promise<boolean> =>
     (await ask(`node show ${name}`)).node.status.capabilities.includes('machine')
+
   await vi.waitUntil(runsVms, { timeout: WAIT_MS, interval: 5_000 })
 }
 
@@ -116,6 +120,7 @@ it('goes from thin LVM to two replicas on ZFS, with the agent killed around the 
   await createDisk('web')
   await startGuest('web')
   await n1.ok(`echo before --pivot >${TRIGGER}`)
+
   const migrated = ask('volume migrate web --class pair')
   await Promise.race([n1.waitFor(`test ! -e ${TRIGGER}`), migrated])
   expect((await ask('volume show web')).volume.spec.pool).toBe('main')
@@ -135,6 +140,7 @@ it.runIf(process.env.LAB_DRBD9_KO)(
   async () => {
     await createDisk('solo')
     await ask('snapshot create empty --volume solo')
+
     const sum = `dd if=${DEVICES}/solo bs=1M iflag=direct status=none | md5sum`
     const saved = await lab.host('n1').ok(sum)
     await startGuest('solo')

@@ -19,6 +19,7 @@ it('replaces a wiped member, but not two at once', async () => {
   await using stack = new AsyncDisposableStack()
   const { path: cwd } = stack.use(await temporaryDirectory())
   await run('sh', ['-c', MAKE_CERTIFICATE], { cwd })
+
   const ports = [await freePort(), await freePort(), await freePort()]
   const manifest = parse(await readFile('deploy/kubernetes/coordinator/statefulset.yaml', 'utf8'))
   const [program, ...flags]: string[] = manifest.spec.template.spec.containers[0].command
@@ -26,6 +27,7 @@ it('replaces a wiped member, but not two at once', async () => {
 
   function ensureRunning(index: number): void {
     if (members[index]?.running) return
+
     const local = flags.map((flag) =>
       flag
         .replace('$(POD_NAME)', `keelson-coordinator-${index}`)
@@ -35,16 +37,19 @@ it('replaces a wiped member, but not two at once', async () => {
         .replace('/var/lib/keelson/etcd', join(cwd, `data-${index}`))
         .replace('/etc/keelson/etcd', cwd),
     )
+
     members[index] = stack.adopt(start(`deploy/image/${program}`, local), (member) =>
       member.stop('SIGKILL'),
     )
   }
+
   /** Restarts the member first if it has exited, as the kubelet does. */
   async function etcdctl(index: number, line: string): Promise<string> {
     ensureRunning(index)
     const access = `--endpoints=https://127.0.0.1${index}:${ports[0]} --cacert=ca.crt --cert=tls.crt --key=tls.key`
     return (await run('etcdctl', `${access} ${line}`.split(' '), { cwd })).stdout
   }
+
   async function wipe(index: number): Promise<void> {
     await members[index]!.stop('SIGKILL')
     await rm(join(cwd, `data-${index}`), { recursive: true })
@@ -52,12 +57,15 @@ it('replaces a wiped member, but not two at once', async () => {
 
   ensureRunning(0)
   await expect.poll(() => etcdctl(1, 'put key value')).toBe('OK\n')
+
   // The third pod starts late.
   await expect.poll(() => etcdctl(2, 'get key')).toContain('value')
+
   const before = await etcdctl(0, 'member list')
 
   await wipe(1)
   await expect.poll(() => etcdctl(1, 'get key')).toContain('value')
+
   const after = await etcdctl(1, 'member list')
   expect(after).not.toBe(before)
   expect(after.match(/, started,/g)).toHaveLength(3)

@@ -12,21 +12,27 @@ it('schedules pods only on nodes that can attach their volumes', async () => {
   const driver = stack.use(await startDriver())
   const { apply, kubectl } = driver.kubernetes
   const { directory, port } = driver.keelson
+
   async function keelson(line: string) {
     const ran = await driver.keelson.keelson(...line.split(' '), '--timeout=5m', '-o', 'json')
     expect(ran.code, ran.stderr).toBe(0)
     return ran.json()
   }
+
   const addPool = (node: string) =>
     keelson(`pool create fast --node ${node} --kind FILE_THIN --path /pool`)
+
   const show = (object: string, path: string) =>
     kubectl('get', object, `--output=jsonpath={${path}}`)
 
   await keelson('cluster settings set node.offline-after=45s')
+
   const { token } = await keelson('cluster join-token create')
   const options = { directory, server: `127.0.0.1:${port}`, token, moduleVersion: '9.2.16' }
-  for (const { name } of await startSimulatedNodes(stack, options))
+  for (const { name } of await startSimulatedNodes(stack, options)) {
     await register(driver.kubernetes, name)
+  }
+
   for (const node of ['n1', 'n2']) await expect.poll(() => addPool(node)).toBeDefined()
 
   const data = { name: 'data', mib: 64, storageClass: 'replicated' }
@@ -43,6 +49,7 @@ it('schedules pods only on nodes that can attach their volumes', async () => {
 
   // A PersistentVolume without a node affinity, as earlier releases created them.
   await keelson('volume create old --size 64MiB --replicas 2')
+
   const old = { ...data, name: 'old' }
   const spec = {
     accessModes: ['ReadWriteOnce'],
@@ -51,12 +58,14 @@ it('schedules pods only on nodes that can attach their volumes', async () => {
     csi: { driver: DRIVER, volumeHandle: 'old' },
     storageClassName: 'replicated',
   }
+
   await apply(
     { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name: 'old' }, spec },
     claimOf(old),
   )
   await expect.poll(() => show('pv/old', '.spec.nodeAffinity')).not.toBe('')
   await apply(podOf('third', [old]))
+
   // Those two nodes are n3 and the test machine, which has no replica either.
   await expect
     .poll(() => show('pod/third', '.status.conditions[0].message'))

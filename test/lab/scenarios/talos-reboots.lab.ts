@@ -26,6 +26,7 @@ const safely = (...nodes: string[]) =>
 async function nextBootId(name: string, previous: string): Promise<string> {
   const read = async (): Promise<string> =>
     (await json(`node show ${name}`)).node.status.bootId ?? ''
+
   await vi.waitFor(async () => expect(await read()).not.toBe(previous), POLLING)
   return read()
 }
@@ -39,8 +40,10 @@ beforeAll(async () => {
     ),
   )
   keelson = stack.use(await createWorkstation(talos.talosconfig))
+
   const cluster = stack.use(await startCluster({ directory: keelson.path('') }))
   await json('cluster settings set node.offline-after=45s')
+
   // The DRBD of Talos 1.12, which has no diskless clients.
   const agents = await startSimulatedNodes(stack, {
     directory: keelson.path(''),
@@ -48,9 +51,11 @@ beforeAll(async () => {
     token: cluster.joinToken,
     moduleVersion: '9.2.16',
   })
+
   for (const [index, agent] of agents.entries()) {
     const node = talos.nodes[index]!
     node.bootId = await nextBootId(agent.name, '')
+
     node.powerCycle = async () => {
       const volume = (await json('volume show data')).volume.status.phase
       shutdowns.push({
@@ -63,8 +68,10 @@ beforeAll(async () => {
       await agent.start()
       return nextBootId(agent.name, node.bootId)
     }
+
     await json(`pool create fast --node ${agent.name} --kind FILE_THIN --path /pool`)
   }
+
   await json('volume create data --size 64MiB --replicas 2')
   await json('vm create web --cpu 1 --memory 1GiB --volume data')
 })
@@ -77,6 +84,7 @@ it('names a missing role or the wrong server before any change', async () => {
   talos.role = 'os:reader'
   expect((await keelson.run('node reboot n1 --rolling')).stderr).toContain('os:admin')
   talos.role = 'os:admin'
+
   const { nodes } = talos
   talos.nodes = [createFakeNode('192.0.2.1')]
   expect((await keelson.run('node reboot n1 --rolling')).stderr).toContain('a different server')

@@ -49,6 +49,7 @@ export async function startVm(cluster: LabCluster, volumes: readonly string[]): 
   const deadline = Date.now() + WAIT_MS
   while (!(await ask('node show n1')).node.status.capabilities.includes('machine')) {
     if (Date.now() > deadline) throw new Error('n1 cannot run VMs')
+
     await delay(5_000)
   }
 
@@ -63,6 +64,7 @@ export async function usedMibOf(host: LabHost, disk: string): Promise<number> {
   const text = await host.ok(`
     lvs --noheadings --nosuffix --units m -o lv_size,data_percent -S segtype=thin-pool \\
       $(pvs --noheadings -o vg_name ${host.disk(disk)})`)
+
   const [sizeMib, percent] = text.trim().split(/\s+/).map(Number)
   return (sizeMib! * percent!) / 100
 }

@@ -92,11 +92,13 @@ itWithDrbd9(
     await n1.ok(`virsh blockjob ${domain} sda --bandwidth=1024 --bytes`)
     await runGuestIo('write -z 4k 512k')
     await runGuestIo('discard 32M 1M')
+
     const original = checksum
     checksum = await checksumOf(n1)
     expect(checksum).not.toBe(original)
 
     await n1.ok(`virsh blockjob ${domain} sda --bandwidth=0`)
+
     const watched = await cluster.run('operation', 'watch', operation, '--timeout', '20m')
     expect(watched.code, watched.stderr).toBe(0)
     await expectThin(test, await usedMibOf(n1, 'd2'))

@@ -32,8 +32,10 @@ it.each(RECORDINGS.map((path) => [basename(path), path]))(
         rejoin(lab, name)
         await sh('drbdsetup secondary data --force=yes')
       }
+
       await Promise.all(hosts.map((host) => host.close()))
     })
+
     const harness: TransitionHarness = {
       hosts,
       settleMs: isRecording ? 12_000 : 2_000,
@@ -45,6 +47,7 @@ it.each(RECORDINGS.map((path) => [basename(path), path]))(
       pause: () => delay(250),
       now: Date.now,
     }
+
     const played = await playTransitions(harness, recording)
     if (isRecording) await writeFile(path, played)
     else expect(played).toBe(recording)

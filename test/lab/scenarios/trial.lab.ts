@@ -16,10 +16,12 @@ it('a host stays reachable over its bridge, after a boot too, or comes back', TI
   await using cluster = await startLabCluster(lab)
   const n1 = lab.host('n1')
   await n1.ok(START_SWITCH)
+
   const node = () => cluster.ask('node', 'show', 'n1').then((shown) => shown.node.status)
   await expect.poll(node).toMatchObject({
     capabilities: expect.arrayContaining(['bridge']),
   })
+
   const device = async () => (await n1.ok(WAY)).match(/ dev (\S+)/)?.[1]
   const link = (await device()) ?? ''
   const before = await n1.ok(`ip -4 -o address show ${link}; ip route show dev ${link}`)
@@ -30,6 +32,7 @@ it('a host stays reachable over its bridge, after a boot too, or comes back', TI
   await n1.powerCut()
   await n1.boot()
   await cluster.startAgent('n1')
+
   // From here on nobody hears the host until its agent has moved everything.
   await n1.ok(`(sleep 1; ${START_SWITCH}) </dev/null >/dev/null 2>&1 &`)
   await n1.waitFor(`${WAY} | grep br-host`)
@@ -43,6 +46,7 @@ it('a host stays reachable over its bridge, after a boot too, or comes back', TI
     ip link set ${link} down
   ) </dev/null >/dev/null 2>&1 &`)
   await cluster.ask(...make, '--no-wait')
+
   const shown = () => cluster.ask('bridge', 'show', 'n1/br-host')
   await expect
     .poll(async () => (await shown()).bridge.status.message)

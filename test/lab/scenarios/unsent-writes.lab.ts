@@ -28,10 +28,13 @@ beforeEach(async () => {
   warnings = []
   const h = await createLabHarness(lab, (message) => warnings.push(message))
   pair = { h, wanted: await newVolume(h) }
+
   const { firstSync: _, ...replication } = pair.wanted[0].replication
   pair.wanted[0] = { ...pair.wanted[0], replication }
-  for (const node of [0, 1] as const)
+
+  for (const node of [0, 1] as const) {
     setDesiredConfig(pair, node, {}, { options: SLOW_LINK_OPTIONS })
+  }
 
   // Skip the initial sync while the last message of n2's handshake is under way.
   const n1 = lab.host('n1')
@@ -68,11 +71,13 @@ it('keeps the write for a manual repair once the other node is primary', async (
   await lab.host('n1').ok('drbdsetup secondary 1000')
   await lab.host('n2').waitFor('drbdsetup primary 1001')
   await expect.poll(() => warnings.join()).toContain('needs a manual repair')
+
   // The coordinator relies on the marks being on the writer only.
   expect(peerOfN1()).toMatchObject({ disk: 'UpToDate', outOfSyncBytes: 4096 })
   expect(stateOf(pair, 1).peers[0]?.outOfSyncBytes).toBe(0)
 
   await lab.host('n2').ok('drbdsetup secondary 1001 && drbdsetup invalidate 1001')
+
   // The delayed message has left this TCP connection very slow, so let the driver make a new one.
   const ends = pair.wanted.map(({ port, replication }) => `ipv4:${replication.address}:${port}`)
   await lab.host('n1').waitFor('drbdsetup cstate 1000 | grep -Ex "SyncSource|Connected"')

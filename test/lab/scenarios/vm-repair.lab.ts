@@ -28,6 +28,7 @@ while :; do
   last=$hash; sleep 2
 done
 `
+
 const FIELDS = ['system', 'previous', 'instanceId', 'mac', 'rootDevice', 'hash'] as const
 const PASSWORD = `--pä'ss "w;rd" \\$(x):!`
 
@@ -41,6 +42,7 @@ const path = (name: string): string => join(node.directory, name)
 
 function reportWith(expected: Partial<Report>): Promise<Report> {
   const dd = ['dd', `if=${reportDevice}`, 'iflag=direct', 'bs=4096', 'count=1', 'status=none']
+
   const read = (): Report => {
     const block = execFileSync('nsenter', ['--all', `--target=${node.pid}`, ...dd]).toString()
     const words = block.split(/[\n\0]/)[0]!.split(' ')
@@ -48,6 +50,7 @@ function reportWith(expected: Partial<Report>): Promise<Report> {
     expect(report).toMatchObject(expected)
     return report as Report
   }
+
   return vi.waitFor(read, { timeout: WAIT_MS, interval: 2_000 })
 }
 
@@ -75,6 +78,7 @@ beforeAll(async () => {
   await createImages(['old', 'new'])
   writeFileSync(path('workload'), WORKLOAD)
   await node.ask('network create lan --subnet 10.7.0.0/24')
+
   const disks = '--disk 32MiB,name=root --disk 4MiB,name=report'
   await node.ask(
     `vm create web --cpu 1 --memory 128MiB --image old ${disks} --network lan --user-data ${path('workload')}`,
@@ -91,12 +95,15 @@ afterAll(() => node?.[Symbol.asyncDispose]())
 it('sets a password, and explains why it cannot for an unknown account', async () => {
   writeFileSync(path('password'), `\uFEFF${PASSWORD}\r\n`)
   await node.ask(`vm reset-password web --user root --password-file ${path('password')}`)
+
   const { hash } = await reportWith({ hash: expect.stringMatching(/.{13}/) })
   const crypt = ['-e', 'print crypt(<STDIN>, $ARGV[0])', hash]
   expect(execFileSync('perl', crypt, { input: PASSWORD }).toString()).toBe(hash)
   await expect(node.ask('vm reset-password web --user absent')).rejects.toThrow('account exists')
-  for (const log of ['agent.log', 'coordinator.log'])
+
+  for (const log of ['agent.log', 'coordinator.log']) {
     expect(readFileSync(path(log), 'utf8')).not.toContain('w;rd')
+  }
 })
 
 it('boots a rescue system with the disks in place, and then its own system again', async () => {

@@ -34,6 +34,7 @@ async function counters(vm: string): Promise<readonly [number, number]> {
 function countsPast(count: number): Promise<void> {
   const check = async (): Promise<void> =>
     expect(Number(await firstLine('web-second'))).toBeGreaterThan(count)
+
   return vi.waitFor(check, { timeout: WAIT_MS, interval: 3_000 })
 }
 
@@ -43,6 +44,7 @@ beforeAll(async () => {
   mkdirSync(image)
   writeFileSync(script, WORKLOAD)
   await node.ask(`image create guest --from ${makeGuestImage(image)}`)
+
   const disks = ['boot', 'first', 'second'].map((name) => `--disk 4MiB,name=${name}`).join(' ')
   await node.ask(
     `vm create web --cpu 1 --memory 128MiB --tpm --image guest --disk 32MiB ${disks} --user-data ${script}`,
@@ -65,6 +67,7 @@ it.each(['one', 'two', 'three'])(
 it('boots from the snapshot after a rollback, and so does its clone, with the TPM state', async () => {
   await node.ask('vm snapshot create web saved')
   await node.ask('vm clone --snapshot saved --to copy')
+
   const [first, second] = await counters('copy')
   await countsPast(first + 1)
   await node.ask('vm rollback web saved --restart')

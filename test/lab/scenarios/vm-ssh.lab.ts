@@ -61,6 +61,7 @@ async function startAgent(host: TestNode, server: string, token: string): Promis
     datapath: () => 'netdev',
     clusterId: () => 'c1',
   }
+
   const dial = createSshDialer({
     runner: vswitch.runner,
     directory: runDirectory,
@@ -68,6 +69,7 @@ async function startAgent(host: TestNode, server: string, token: string): Promis
     isUserspace: () => true,
     helper: [process.execPath, AGENT, 'connect'],
   })
+
   const agent = createSimulatedNode({
     name: node,
     rack: node,
@@ -92,8 +94,10 @@ async function startAgent(host: TestNode, server: string, token: string): Promis
       capture: async () => new Uint8Array(),
     },
   })
+
   started.defer(agent.stop)
   await agent.start()
+
   // The simulated nodes have different CPUs.
   const label = `node label ${node} cpu-model.node.kubevirt.io/qemu64=true`
   await until(node, () => ask(label).catch(() => undefined))
@@ -107,6 +111,7 @@ async function plug(vm: string): Promise<Guest> {
   const name = vm.replace('/', '-')
   const addresses = ipAddresses.map((one: string) => `${one}/${one.includes(':') ? 64 : 24}`)
   writeFileSync(path(`${name}.keys`), spec.cloudInit.sshKeys.join('\n'))
+
   const host = nodes.find(({ node }) => node === status.node)!
   return host.plug({ name, addresses, macAddress, port: `${meta.uid}-eth0` })
 }
@@ -120,6 +125,7 @@ function startSshd({ name, serve }: Guest): void {
     'ClientAliveInterval=20',
     'StrictModes=no',
   ]
+
   serve(
     '/usr/sbin/sshd',
     '-D',
@@ -139,16 +145,22 @@ async function createVm(name: string, network = 'lan'): Promise<Guest> {
 beforeAll(async () => {
   directory = started.use(await temporaryDirectory()).path
   mkdirSync('/run/sshd', { recursive: true })
-  for (const key of ['host', 'user'])
+
+  for (const key of ['host', 'user']) {
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', path(key)])
+  }
+
   const { joinToken: token, servers } = started.use(await startCluster({ directory }))
   const server = servers[0]!
   await ask('cluster settings set node.offline-after=2m')
+
   const world = await createTestNodes(2)
   started.defer(world.stop)
   nodes = world.hosts
+
   // Both tenants' guests start on the first node, with the same address.
   await startAgent(nodes[0]!, server, token)
+
   for (const tenant of ['shop', 'blog']) {
     await ask(`tenant create ${tenant}`)
     await ask(`ssh-key create laptop --from user.pub --tenant ${tenant}`)
@@ -158,6 +170,7 @@ beforeAll(async () => {
       (await ask(`cluster token create --user ${tenant} --role admin --tenant ${tenant}`)).token,
     )
   }
+
   tokens.set('viewer', (await ask('cluster token create --user viewer --role viewer')).token)
   shopGuest = await createVm('shop/web')
   startSshd(await createVm('blog/web'))
@@ -173,6 +186,7 @@ it('explains a silent guest, and waits for its sshd', async () => {
   const { stderr } = await ssh('shop', 'web', 'true', '--timeout', '10s')
   expect(stderr).toContain('did not answer on port 22')
   await expect.poll(relayPorts).toEqual([])
+
   const login = ssh('shop', 'web', 'echo $GUEST; exit 42')
   await expect.poll(relayPorts).toHaveLength(1)
   startSshd(shopGuest)
@@ -194,8 +208,10 @@ it('passes a closed security group, which still stops other guests', async () =>
   await ask('node cordon h2')
   const neighbor = await createVm('shop/other')
   await ask('node uncordon h2')
+
   const banner = (): Promise<string> =>
     neighbor.run('timeout', '3', 'bash', '-c', 'head -c 3 </dev/tcp/10.1.0.2/22').catch(() => '')
+
   await expect.poll(banner).toBe('SSH')
   await ask('security-group create closed --in tcp:443 --out tcp:22 --tenant shop')
   await expect.poll(banner).toBe('')
@@ -205,6 +221,7 @@ it('passes a closed security group, which still stops other guests', async () =>
 it('carries more than the flow control window in both directions', async () => {
   const data = randomBytes(3 << 20)
   writeFileSync(path('sent'), data)
+
   const keelson = join(import.meta.dirname, '../../../keelson')
   const options = `-F/dev/null -oUserKnownHostsFile=${path('known_hosts')} -i ${path('user')}`
   const line = `${keelson} vm ssh shop/web -- ${options} cat <${path('sent')} >${path('received')}`

@@ -26,6 +26,7 @@ const INSTALL = `set -e
 it('outlives the agent and its own hang, and kills only the VM without quorum', async () => {
   const containers = await startContainers({ names: ['s1'] })
   onTestFinished(containers.stop)
+
   const host = containers.server('s1')
 
   await build({

@@ -48,6 +48,7 @@ const relay = createServer({ noDelay: true }, (socket) => {
     '127.0.0.1',
     '7443',
   ])
+
   socket.on('close', () => nc.kill())
   void Promise.allSettled([pipeline(socket, nc.stdin), pipeline(nc.stdout, socket)])
 })
@@ -56,6 +57,7 @@ async function signInAs(role: string, tenant: string): Promise<User> {
   const { token } = await node.ask(
     `cluster token create --user ada --role ${role} --tenant ${tenant}`,
   )
+
   return signIn(browser, `https://127.0.0.1:${(relay.address() as AddressInfo).port}`, token)
 }
 
@@ -65,13 +67,16 @@ beforeAll(async () => {
   node = await startNamespaceNode()
   await mkdir(join(node.directory, 'image'))
   image = makeGuestImage(join(node.directory, 'image'))
+
   for (const command of [
     'tenant create shop --cpu 4 --memory 4GiB --storage 4GiB',
     'tenant create bank',
     'bridge create br-public --node n1 --port eth1 --datapath userspace',
     'network create public --physical public --bridge br-public --subnet 192.0.2.0/24 --share',
-  ])
+  ]) {
     await node.ask(command)
+  }
+
   await once(relay.listen(0, '127.0.0.1'), 'listening')
   browser = await startBrowser()
   user = await signInAs('admin', 'shop')
@@ -131,6 +136,7 @@ it('uploads an image, and creates a network, a router, a security group and a VM
   await user.visit('security-groups')
   await act('New security group', { Name: 'http', Ports: '80' })
   await user.visit('machines')
+
   const result = await act('New VM', {
     Name: 'web',
     'Virtual CPUs': '1',
@@ -143,6 +149,7 @@ it('uploads an image, and creates a network, a router, a security group and a VM
     'Floating IP': 'edge',
     'User data': USER_DATA,
   })
+
   floatingIp = /(192\.0\.2\.\d+) reaches web/.exec(result)![1]!
   await expect.poll(() => download('cpus')).toBe('1')
   expect(await download('cpus', 81)).toBe('')
@@ -182,6 +189,7 @@ it('resizes the VM', async () => {
 it('sends mouse buttons and movement to the guest', async () => {
   await openDisplay()
   const canvas = user.dialog.locator('canvas')
+
   // A packet has the buttons in the low bits of its first byte, then the movement in x and y.
   await canvas.click({ position: { x: 100, y: 100 } })
   await expect.poll(() => download('mouse')).toMatch(/^090000$/m)
@@ -192,6 +200,7 @@ it('sends mouse buttons and movement to the guest', async () => {
 
 it('reboots the guest with Ctrl-Alt-Del', async () => {
   await writeOnDisplay('third')
+
   // The guest reads the word from its disk only when it boots.
   await expect.poll(() => download('disk')).toBe('first')
   await openDisplay()

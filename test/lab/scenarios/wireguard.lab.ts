@@ -13,6 +13,7 @@ const START_HOST = `
   [ -e /dev/kvm ] || mknod /dev/kvm c 10 232
   echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter
   /usr/share/openvswitch/scripts/ovs-ctl --system-id=random start`
+
 const PLAIN = ['geneve', 'guest data', 'marker', 'tcp']
 
 const stack = new AsyncDisposableStack()
@@ -32,6 +33,7 @@ function keelson(command: string): ReturnType<LabCluster['ask']> {
 function inspect(frame: Buffer): void {
   if (frame.includes(MARKER)) seen.add('marker')
   if (frame.includes('db on n2')) seen.add('guest data')
+
   const isIpv4 = frame.readUInt16BE(12) === 0x800
   const hasPorts = isIpv4 && (frame.readUInt16BE(20) & 0x1fff) === 0
   if (hasPorts && frame[23] === 6) seen.add('tcp')
@@ -81,6 +83,7 @@ beforeAll(async () => {
   n1 = lab.host('n1')
   n2 = lab.host('n2')
   cluster = stack.use(await startLabCluster(lab, { joining: false }))
+
   // The nodes have no libvirt, and network namespaces stand in for the guests.
   await cluster.ask('cluster', 'vm-engine', 'set', 'KubeVirt')
   await Promise.all(
@@ -94,6 +97,7 @@ beforeAll(async () => {
   await keelson('volume create data --size 16MiB --class pair')
   await keelson('volume attach data --node n1')
   await keelson('network create lan --subnet 10.1.0.0/24')
+
   for (const [name, address, node] of [
     ['web', '10.1.0.2', 'n1'],
     ['db', '10.1.0.3', 'n2'],
@@ -107,7 +111,9 @@ beforeAll(async () => {
     await keelson(`vm create ${name} --cpu 1 --memory 64MiB --network lan=${address}`)
     await keelson(`vm move ${name} --to ${node}`)
   }
+
   await keelson('network wait lan')
+
   const ports = await portsOf(cluster, 'lan')
   dbPort = ports.db!
   await Promise.all([plugIn(n1, ports.web!), plugIn(n2, dbPort)])
@@ -160,10 +166,12 @@ it('a node that joins without wg replicates only once it is installed', async ()
   await keelson('node cordon n2')
   await keelson('volume create late --size 16MiB --class pair --no-wait')
   await n3.waitFor('drbdadm cstate late | grep -E "WFConnection|Connecting"')
+
   const { status } = await keelson('cluster transit-encryption show')
   expect(status.nodes[2].problem).toContain('wireguard-tools')
   await n3.ok('mv /usr/bin/wg.away /usr/bin/wg')
   await cluster.untilVolume('late', isEqual)
+
   // n3 has no overlay, and answers with an ICMP error that quotes the packet.
   const probe = await n1.sh(`echo ${MARKER} | socat -t 60 - UDP:${n3.address}:6091`)
   expect(probe.stderr).toContain('Connection refused')
@@ -175,6 +183,7 @@ it('a node that joins without wg replicates only once it is installed', async ()
 it('disabling keeps DRBD connected and leaves nothing behind', async () => {
   await switchWhileWriting('disable')
   expect([...seen].sort()).toEqual(PLAIN)
+
   for (const host of lab.hosts) {
     const left = await host.ok(`ip link; ip rule; ip route show table all; ls ${AGENT_DATA}`)
     expect(left).not.toMatch(/keelson-wg|(table|lookup) 609|wireguard/)

@@ -21,6 +21,7 @@ const DISKS = [
   { name: 'zfs', sizeBytes: 256 * MIB },
   { name: 'zfs-thin', sizeBytes: 256 * MIB },
 ]
+
 const POOLS = [
   ['thick', 'LVM'],
   ['adopted', 'LVM_THIN'],
@@ -32,6 +33,7 @@ const POOLS = [
   ['luks-thin', 'LVM_THIN'],
   ['thin', 'LVM_THIN'],
 ] as const
+
 /** An emulated pool can miss its deadline, and reports freed space only with its next scan. */
 const TEMPORARY = /has not answered|cannot be placed/
 const MAX_ATTEMPTS = 20
@@ -46,6 +48,7 @@ beforeAll(async () => {
   const lab = stack.use(
     await startLab({ name: 'zeroing', hosts: 1, image: 'encryption', disks: DISKS }),
   )
+
   n1 = lab.host('n1')
   tang = stack.use(await startTang(join(lab.directory, 'tang')))
   cluster = stack.use(await startLabCluster(lab))
@@ -60,8 +63,11 @@ async function keelson(command: string): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     const { code, stderr } = await cluster.run(...command.split(' '), '--timeout', '9m')
     if (code === 0) return
-    if (attempt === MAX_ATTEMPTS || !TEMPORARY.test(stderr))
+
+    if (attempt === MAX_ATTEMPTS || !TEMPORARY.test(stderr)) {
       throw new Error(`${command}: ${stderr}`)
+    }
+
     await delay(10_000)
   }
 }
@@ -69,6 +75,7 @@ async function keelson(command: string): Promise<void> {
 function placeOf(pool: string): string {
   if (pool === 'adopted') return '--path old/thin'
   if (pool.startsWith('file')) return `--path /srv/${pool}`
+
   const disks = `--disks ${n1.disk(pool)}`
   return pool.startsWith('luks')
     ? `${disks} --encrypted --tang ${tang.url}=${tang.thumbprint}`
@@ -84,6 +91,7 @@ async function showsMarker(device: string, sizeMib: number): Promise<boolean> {
     done
     dd if=${device} of=/tmp/read bs=1M count=${sizeMib} iflag=direct status=none
     grep -acFm1 ${MARKER} /tmp/read || true`)
+
   return count !== '0'
 }
 
@@ -107,9 +115,11 @@ async function leaveMarker(pool: string, kind: string): Promise<void> {
   await keelson(`volume create bank/secret --size 32MiB --pool ${pool}`)
   await fill(`${DEVICES}/bank--secret`)
   await keelson('volume delete bank/secret')
+
   const isLvm = kind.startsWith('LVM')
   const list = isLvm ? 'lvs' : kind.startsWith('ZFS') ? 'zfs list' : 'find /srv -type f'
   await n1.waitFor(`sleep 10; ! ${list} | grep trash`)
+
   const disk = pool.startsWith('luks') ? '/dev/mapper/luks-*' : isLvm && n1.disk(pool)
   if (disk) await n1.ok(`dd if=$(ls ${disk}) bs=1M iflag=direct | grep -aqF ${MARKER}`)
 }
@@ -120,6 +130,7 @@ async function attachDuringResize(): Promise<void> {
     touch /tmp/zeroing
     while [ ! -e /tmp/go ]; do sleep 3; done
     exec /root/blkdiscard "$@"`
+
   await n1.ok('tool=$(command -v blkdiscard); cp $tool /root && cat >$tool', { input: heldTool })
   await keelson('volume detach shop/replicated')
   await keelson('volume resize shop/replicated --size 10MiB --no-wait')
@@ -134,6 +145,7 @@ async function attachDuringResize(): Promise<void> {
 
 it.each(POOLS)('hides deleted data from new and grown volumes in pool %s', async (pool, kind) => {
   if (pool === 'adopted') await createLeakingThinPool()
+
   await keelson(`pool create ${pool} --node n1 --kind ${kind} ${placeOf(pool)}`)
   await leaveMarker(pool, kind)
   if (pool === 'adopted') await n1.ok('lvchange --zero n old/thin')
@@ -143,11 +155,14 @@ it.each(POOLS)('hides deleted data from new and grown volumes in pool %s', async
   await keelson(`volume create shop/replicated --size 4MiB --pool ${pool} --class drbd`)
   await keelson('volume attach shop/replicated --node n1')
   expect(await n1.ok(`realpath ${DEVICES}/shop--replicated`)).toContain('drbd')
+
   for (const name of names) {
     expect(await showsMarker(`${DEVICES}/shop--${name}`, 4), `new ${name}`).toBe(false)
     await n1.ok('cmp -n 4M /tmp/read /dev/zero')
   }
+
   if (pool === 'thick') await attachDuringResize()
+
   for (const name of names) {
     await keelson(`volume resize shop/${name} --size 10MiB`)
     expect(await showsMarker(`${DEVICES}/shop--${name}`, 10), `grown ${name}`).toBe(false)

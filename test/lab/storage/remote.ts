@@ -31,8 +31,10 @@ export async function openHarnesses(
   const likeDisks = 'KERNEL=="loop*", ENV{LVM_LOOP_PV_ACTIVATED}="1"\n'
   await host.write('/etc/udev/rules.d/68-loop-disks.rules', likeDisks)
   await host.ok('udevadm control --reload')
+
   const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
+
   const address = server.address()
   const port = typeof address === 'object' ? address?.port : undefined
   const program = '/opt/keelson/lib/serve-storage.js'
@@ -41,8 +43,10 @@ export async function openHarnesses(
   await host.ok(
     `modprobe -a loop ${modules.join(' ')}; setsid node ${program} ${OUTSIDE} ${port} ${output} &`,
   )
+
   const [socket] = (await connected) as [Socket]
   server.close()
+
   const { backupNode, luks, lvm, zfs } = await join<typeof HARNESSES>(socket)
   return {
     backupNode,
@@ -55,9 +59,12 @@ export async function openHarnesses(
 /** A harness that answers at once where suites expect it to. */
 function nearHarness<H extends StorageHarness>(harness: H): H {
   const near = { ...harness }
-  for (const [name, method] of Object.entries(harness))
-    if (name.startsWith('create'))
+  for (const [name, method] of Object.entries(harness)) {
+    if (name.startsWith('create')) {
       Object.assign(near, { [name]: (...args: unknown[]) => nearDriver(method(...args)) })
+    }
+  }
+
   return near
 }
 
@@ -66,10 +73,14 @@ function nearDriver(driver: Promise<StorageDriver>): StorageDriver {
   const methods = METHODS.map((name) => [
     name,
     async (...args: readonly (string | CallOptions)[]) => {
-      for (const arg of args) if (typeof arg !== 'string') arg.signal?.throwIfAborted()
+      for (const arg of args) {
+        if (typeof arg !== 'string') arg.signal?.throwIfAborted()
+      }
+
       const method = (await driver)[name] as (...args: unknown[]) => Promise<unknown>
       return method(...args)
     },
   ])
+
   return Object.fromEntries(methods)
 }

@@ -31,15 +31,19 @@ export async function join<T>(socket: Socket, offer: object = {}): Promise<T> {
     if (!isPlain(value)) return value
     return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, pack(item)]))
   }
+
   const unpack = (value: unknown): unknown => {
     if (Array.isArray(value)) return value.map(unpack)
     if (!isPlain(value)) return value
+
     if (typeof value.$function === 'number') {
       const target = value.$function
       return (...args: unknown[]) => call(target, args)
     }
+
     return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, unpack(item)]))
   }
+
   const call = (target: number, args: readonly unknown[]) => {
     const id = ++calls
     const answer = Promise.withResolvers<unknown>()
@@ -47,6 +51,7 @@ export async function join<T>(socket: Socket, offer: object = {}): Promise<T> {
     send({ call: id, target, args: args.map(pack) })
     return answer.promise
   }
+
   const serve = async (id: number, target: number, args: readonly unknown[]) => {
     try {
       const value = await functions[target]?.(...args.map(unpack))
@@ -55,9 +60,11 @@ export async function join<T>(socket: Socket, offer: object = {}): Promise<T> {
       send({ answer: id, error: packError(error) })
     }
   }
+
   createInterface({ input: socket }).on('line', (line) => {
     const message = deserialize(Buffer.from(line, 'base64')) as Message
     if ('call' in message) return void serve(message.call, message.target, message.args)
+
     const answer = waiting.get(message.answer)
     waiting.delete(message.answer)
     if (message.error === undefined) answer?.resolve(unpack(message.value))
@@ -66,6 +73,7 @@ export async function join<T>(socket: Socket, offer: object = {}): Promise<T> {
   once(socket, 'close').then(() => {
     for (const answer of waiting.values()) answer.reject(new Error('the other process is gone'))
   })
+
   return (await call(0, [])) as T
 }
 
@@ -82,8 +90,10 @@ interface PackedError extends ErrorOptions {
 }
 
 function packError(error: unknown): PackedError {
-  if (!(error instanceof KeelsonError))
+  if (!(error instanceof KeelsonError)) {
     return { message: '', text: String((error as Error)?.stack ?? error) }
+  }
+
   const { code, message, reason, details, cause } = error
   const rest = { ...(reason && { reason }), ...(cause !== undefined && { cause: String(cause) }) }
   return { code, message, details, ...rest }

@@ -38,10 +38,12 @@ export function createDeletionCheck(): DeletionCheck {
           .table(kind)
           .sortedIds()
           .filter((id) => id.startsWith(caller))
+
         for (const name of deletions?.[`${kind}s`] ?? []) {
           allowed.add(`${kind}/${visible.find((id) => localName(id) === name) ?? name}`)
         }
       }
+
       for (const subject of deletionPlan?.resources ?? []) allowed.add(subject)
     },
 
@@ -57,6 +59,7 @@ export function createDeletionCheck(): DeletionCheck {
       // Naming a VM snapshot names the snapshots of its disks.
       for (const { meta, status } of state.table('vmSnapshot').values()) {
         if (!allowed.has(`vm-snapshot/${meta.name}`)) continue
+
         for (const { snapshot } of status.disks) allowed.add(`snapshot/${snapshot}`)
       }
 
@@ -75,6 +78,7 @@ function* resourcesOf(state: StateView): Generator<[string, ObjectMeta, holdsDat
   for (const { meta, status } of state.virtualMachines.values()) {
     yield ['vm', meta, status.phase === 'Running']
   }
+
   for (const { meta, status } of state.volumes.values()) {
     const isInternal = isImageCopy(meta.name) || status.temporaryFor !== undefined
     const isRestoring = status.conditions.some(({ type }) => type === 'Restoring')
@@ -84,9 +88,11 @@ function* resourcesOf(state: StateView): Generator<[string, ObjectMeta, holdsDat
       status.phase === 'Ready' && isFinished(meta) && !isInternal && !isRestoring,
     ]
   }
+
   for (const { meta, status } of state.snapshots.values()) {
     yield ['snapshot', meta, status.phase === 'Ready' && !isHidden(meta.name)]
   }
+
   for (const { meta, status } of state.table('dataBackup').values()) {
     yield ['backup', meta, status.phase === 'Ready']
   }

@@ -56,6 +56,7 @@ export async function explore(world: TestCluster, name: string, seed: number): P
       throw new Error(`run ${index}:\n${run.log.join('\n')}`, { cause })
     }
   }
+
   return exploration.accepted
 }
 
@@ -80,6 +81,7 @@ async function runBatch(run: Run, exploration: Exploration): Promise<void> {
   for (const occupant of occupantsOf(state).filter(({ name }) => name === subject.vm)) {
     await contestPlace(run, occupant)
   }
+
   await contestNewPlaces()
   await contestQuota(run, subject.tenant)
 
@@ -108,6 +110,7 @@ async function reach(run: Run, exploration: Exploration): Promise<Subject | unde
     exploration.length = step
     return undefined
   }
+
   return subject
 }
 
@@ -134,6 +137,7 @@ async function request(
     if (caller && refusal?.code === 'PERMISSION_DENIED') refusal = await run.send(drawn)
     if (!refusal) return true
   }
+
   return false
 }
 

@@ -29,6 +29,7 @@ export async function finishRun(
   const liftAt = run.pick([0, 3, 15])
   for (let step = 0; step < MAX_STEPS && (step < 2 || isBusy()); step++) {
     if (step >= liftAt) await actAsUsers(run)
+
     await run.step()
     await afterStep()
   }
@@ -39,6 +40,7 @@ export async function finishRun(
     ...duplicateDevices(cluster),
     ...notCarriedOut(cluster),
   ]
+
   ok(problems.length === 0, problems.join('\n'))
 }
 
@@ -50,6 +52,7 @@ async function actAsUsers({ cluster, send }: Run): Promise<void> {
   for (const { meta, status } of [...state.table('tenant').values()]) {
     if (status.suspension) await send(['ResumeTenant', { name: meta.name }])
   }
+
   for (const fields of [...finishedCopies(state)]) await send(['RecordImportProgress', fields])
 
   if ([...state.table('node').values()].some(({ protectedData }) => protectedData)) {
@@ -77,6 +80,7 @@ function unfinished(state: StateView, running: readonly string[]): readonly stri
     // The administrator has moved its disk away, and its status says so.
     const { hold } = vmRunState(state, vm)
     if (hold?.kind === 'DisksElsewhere') return []
+
     // Only its owner can choose between the snapshot and another restore.
     if (hold?.kind === 'PartialRestore') return []
     return `VM ${name} is ${vm.status.phase}, although nobody stopped it (${hold?.message})`

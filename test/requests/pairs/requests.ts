@@ -181,6 +181,7 @@ function snapshotOf({ cluster, pick }: Run, volume: string): string {
   const snapshots = [...cluster.state.snapshots.values()].filter(
     ({ meta, spec }) => spec.volume === volume && !isHidden(meta.name),
   )
+
   return pick(snapshots)?.meta.name ?? 'missing'
 }
 

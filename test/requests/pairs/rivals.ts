@@ -26,12 +26,14 @@ export function createPlaceRival(run: Run): () => Promise<void> {
 /** Asks for a place as the other tenant, and as another member of the occupant's group. */
 export async function contestPlace(run: Run, occupant: Occupant): Promise<void> {
   const { kind, node, pool, rules, tenant: owner } = occupant
+
   const request = (tenant: string | undefined, groupRules: object): Request => {
     const name = run.newName()
     if (kind === 'VM') {
       const spec = { rules: { ...groupRules, nodes: [node] } }
       return ['CreateVirtualMachine', { ...vm(name, spec), tenant }]
     }
+
     const spec = { sizeBytes: SMALL_BYTES, pool, nodes: [node], rules: groupRules }
     return ['CreateVolume', { name, tenant, spec }]
   }
@@ -50,10 +52,12 @@ export async function contestQuota(run: Run, owner: string): Promise<void> {
     'CreateVolume',
     { name: run.newName(), tenant, spec: { storageClass, sizeBytes, replicas: 1 } },
   ]
+
   const vmWith = (cpuMillis: number): Request => {
     const compute = { vcpus: cpuMillis / 1_000, memoryBytes: 2 ** 26 }
     return ['CreateVirtualMachine', { ...vm(run.newName(), { compute }), tenant }]
   }
+
   const resources: readonly [key: string, unit: number, ask: (amount: number) => Request][] = [
     ['class gold', SMALL_BYTES, (bytes) => volume('gold', bytes)],
     ['storageBytes', SMALL_BYTES, (bytes) => volume('standard', bytes)],

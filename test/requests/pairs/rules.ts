@@ -62,6 +62,7 @@ function representedBy(state: StateView, volume: Volume): readonly [Volume, Volu
     const old = state.volumes.get(goal.oldVolume.name)
     if (old) return [old, { ...old.spec, storageClass: volume.spec.storageClass }]
   }
+
   return [volume, volume.spec]
 }
 
@@ -84,6 +85,7 @@ export function brokenRules(state: StateView): readonly string[] {
     const neighbors = occupants.filter(
       ({ kind, name, node }) => kind === one.kind && node === one.node && name !== one.name,
     )
+
     const problems = [...ownRules(state, one, neighbors), ...tenantRules(state, one, neighbors)]
     return problems.map((problem) => `${one.kind} ${one.name} on ${one.node} ${problem}`)
   })

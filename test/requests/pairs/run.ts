@@ -32,6 +32,7 @@ const WITHOUT_DRY_RUN = [
   'CreateVolume',
   'CreateVirtualMachine',
 ]
+
 const CHECKED_KINDS = ['volume', 'snapshot', 'virtualMachine', 'dataBackup', 'tenant']
 
 /** Begins to check a cluster. */
@@ -67,6 +68,7 @@ export function createRun(cluster: TestCluster, rng: Rng): Run {
     const dryRun = WITHOUT_DRY_RUN.includes(method)
       ? {}
       : await attempt(cluster, [method, { ...fields, dryRun: true }], caller)
+
     deepStrictEqual(cluster.state.revision, revision, 'the dry run changed the state')
 
     // A user does not send a request whose dry run was refused.
@@ -95,6 +97,7 @@ export function createRun(cluster: TestCluster, rng: Rng): Run {
     const busy = cluster.agents.filter((agent) => agent.hasNews())
     const reporting = busy.length > 0 ? busy.filter(() => chance(0.8)) : cluster.agents
     if (busy.length === 0) await cluster.clock.advance(1_000)
+
     for (const agent of reporting) await agent.report()
 
     await cluster.clock.settle()
@@ -116,6 +119,7 @@ async function attempt(cluster: TestCluster, request: Request, caller: string): 
       const stream = (response as AsyncIterable<object>)[Symbol.asyncIterator]()
       await Promise.race([stream.next(), new Promise(setImmediate)])
     }
+
     return response
   } catch (error) {
     if (error instanceof KeelsonError && error.code !== 'INTERNAL') return error

@@ -64,6 +64,7 @@ const HOLDS: Readonly<Record<VmHoldKind, Enter>> = {
   async DisksElsewhere(run, { tenant }) {
     const subject = { tenant, vm: `${tenant}/db`, volume: `${tenant}/db-root` }
     await stopWith(run, subject, suspension(subject))
+
     const entered = await sending(OPERATION_REQUESTS.VolumeMove)(run, subject)
     if (!entered) {
       // Frees the nodes that the disk's anti-affinity rules out, for the next attempt.

@@ -17,9 +17,11 @@ export function quotaOf(state: StateView, tenant: string): Usage {
   for (const [key, limit] of Object.entries(quota ?? {})) {
     if (typeof limit === 'number') limits.set(key, limit)
   }
+
   for (const [name, limit] of Object.entries(quota?.classStorageBytes ?? {})) {
     limits.set(`class ${name}`, limit)
   }
+
   return limits
 }
 
@@ -28,6 +30,7 @@ export function usageOf(state: StateView, tenant: string): Usage {
   const usage = new Map<string, number>()
   const add = (key: string, amount: number): unknown =>
     usage.set(key, (usage.get(key) ?? 0) + amount)
+
   const counts = ({ meta }: { readonly meta: ObjectMeta }): boolean =>
     isInTree(meta.tenant, tenant) && meta.deletionRequestedAt === undefined
 
@@ -55,6 +58,7 @@ export function usageOf(state: StateView, tenant: string): Usage {
       if (isTemporary) allowance.set(key, Math.max(allowance.get(key) ?? 0, amount))
     }
   }
+
   for (const [key, amount] of allowance) add(key, -amount)
 
   return usage

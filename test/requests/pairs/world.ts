@@ -71,6 +71,7 @@ export async function startWorld(seed: number): Promise<TestCluster> {
     checked: false,
     capabilities: CAPABILITIES,
   })
+
   const { call, wait } = cluster
 
   for (const agent of cluster.agents) await agent.reportInventory(diskInventory(agent.node))
@@ -83,6 +84,7 @@ export async function startWorld(seed: number): Promise<TestCluster> {
       const spec = { node, kind: 'STORAGE_POOL_KIND_LVM_THIN', path: `vg-${name}/thin` }
       await call('CreateStoragePool', { name, spec })
     }
+
     await createWorkloads(cluster, tenant)
   }
 
@@ -106,6 +108,7 @@ async function createSharedResources({ call }: TestCluster): Promise<void> {
   await call('UpdateNode', { name: 'n5', setLabels: { reserved: 'true' } })
   await call('CreateTenant', { name: 'shop', spec: { quota: QUOTA, nodeSelector: '!reserved' } })
   await call('CreateTenant', { name: 'shop-web', spec: { quota: {} } })
+
   const isolationLevel = 'ISOLATION_LEVEL_STORAGE'
   await call('CreateTenant', { name: 'bank', spec: { quota: QUOTA, isolationLevel } })
 }
@@ -150,6 +153,7 @@ function diskInventory(node: string): HardwareSection {
         : { usage: 'LVM_PV', signature: '', holders: [{ kind: 'LVM', name: `vg-${name}` }] }),
     }),
   )
+
   return {
     name: 'disks',
     meta: { name: 'disks', sha256: node, status: 'OK', gaps: [], collectMs: 1, collectedAt: 0 },

@@ -11,6 +11,7 @@ const coordinator = (path: string, permit?: unknown): Guard => ({
   file: `coordinator/src/kinds/${path}.ts`,
   permit,
 })
+
 const agent = (path: string, permit?: unknown): Guard => ({ file: `agent/src/${path}.ts`, permit })
 
 /** The guards by function name. */
@@ -52,7 +53,6 @@ export const GUARDS = {
   hasMigratedAway: agent('vms/migration/plan', true),
 } satisfies Record<string, Guard>
 
-/** The name of a guard. */
 export type GuardName = keyof typeof GUARDS
 
 /** The guards that each bug disables, by the mix that has to find it. */

@@ -45,6 +45,7 @@ export function instrumentGuards(): void {
         `import { wrapGuard } from ${JSON.stringify(import.meta.url)}`,
         ...names.map((name) => `${name} = wrapGuard('${name}', ${name})`),
       ]
+
       return { ...loaded, source: source.join('\n') }
     },
   })

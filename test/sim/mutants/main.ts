@@ -15,6 +15,7 @@ const { values } = parseArgs({
     only: { type: 'string', default: '' },
   },
 })
+
 const print = (line: string): boolean => process.stdout.write(`${line}\n`)
 
 instrumentGuards()
@@ -49,6 +50,7 @@ async function hunt(mix: string, survivors: Map<string, readonly GuardName[]>): 
     const run = `MIX=${mix} SEED=${seed}`
     const ownViolation = await findViolation(mix, seed, [])
     for (const guard of reached) unreached.delete(guard)
+
     if (ownViolation) {
       fail(`${run} fails without a mutant: ${ownViolation}`)
       continue
@@ -71,4 +73,5 @@ async function hunt(mix: string, survivors: Map<string, readonly GuardName[]>): 
 for (const [mix, mutants] of Object.entries(MUTANTS)) {
   await hunt(mix, new Map(Object.entries(mutants).filter(([name]) => name.match(values.only))))
 }
+
 print(`guards that no seed reached: ${[...unreached].join(', ') || 'none'}`)

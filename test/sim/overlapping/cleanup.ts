@@ -15,8 +15,10 @@ export async function finishTransfers({ admin, world }: Run): Promise<void> {
   for (const { phase, uid } of [...state.table('volumeExport').values()]) {
     if (phase === 'Sending') await admin.send('EndExport', { uid, isComplete: true })
   }
-  for (const progress of [...finishedCopies(state)])
+
+  for (const progress of [...finishedCopies(state)]) {
     await admin.send('RecordImportProgress', progress)
+  }
 }
 
 /** A move waits while its volume is in use on the source node, by an application or a VM. */
@@ -32,6 +34,7 @@ export async function releaseVolumes({ admin, volumes, world }: Run): Promise<vo
       waiting?.remedy?.match(/^keelson vm (migrate|rescue disable) (\S+) ?(\S+)?$/) ?? []
 
     if (verb === 'rescue disable') await admin.send('UnrescueVirtualMachine', { name })
+
     if (verb === 'migrate') {
       await admin.send('MoveVirtualMachine', {
         name,
@@ -67,6 +70,7 @@ export async function deleteDestroyedNode({ admin, world }: Run, node: string): 
     const { replicas } = state.volumes.get(name)!.status
     return lost.includes(name) || replicas.every((one) => one.node === node)
   })
+
   for (const name of volumes.flatMap((volume) => [...state.nodeIndex.vmsOf(volume)])) {
     await admin.send('DeleteVirtualMachine', { name, keepVolumes: true, force: true })
   }
@@ -85,6 +89,7 @@ export async function deleteVolumes(
     for (const name of [...(world.state()?.nodeIndex.snapshotsOf(volume) ?? [])]) {
       await admin.send('DeleteSnapshot', { name })
     }
+
     await admin.send('DeleteVolume', { name: volume })
   }
 }

@@ -87,6 +87,7 @@ function witnessesOf({ wasRestored, world }: Run, node: string): string[] {
       !network.mute.has(name) &&
       !network.reportDelays.has(name),
   )
+
   return reporting.flatMap(({ name, replicated }) =>
     replicated
       .list()
@@ -110,11 +111,13 @@ async function reinstall({ admin, faults, host, newName }: Run, node: string): P
   await admin.sendCommand((admission) =>
     enrollNodeCommand(admission, { node, labels: {}, ...proof }),
   )
+
   return powerOn
 }
 
 async function destroy(run: Run, node: string): Promise<undefined> {
   if (run.destroyedNode !== undefined) return
+
   run.destroyedNode = node
   run.faults.destroy(node)
 
@@ -133,6 +136,7 @@ async function shutDown(run: Run, late: string): Promise<Repair> {
     faults.stopCoordinator(),
     ...world.hosts.map(({ name }) => faults.powerOff(name)),
   ])
+
   await pause(run, 5_000)
   powerOn()
 
@@ -159,6 +163,7 @@ async function restore(run: Run): Promise<undefined> {
 
   await pause(run, 60_000)
   if (!world.state() || run.wasRestored) return
+
   run.wasRestored = true
   run.restoredVms = run.vms.filter((vm) => describesStorageOf(vm, backup, world.disk))
   faults.restore(backup)

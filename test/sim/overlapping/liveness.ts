@@ -48,6 +48,7 @@ export async function fenceIfRequired(run: Run, broken: string): Promise<void> {
       (one) => !one.hasQuorum,
     )
   }
+
   const needsFencing = ({ status }: VirtualMachine): boolean =>
     status.conditions.some(({ message }) => message.includes(`confirm-off ${broken}`)) &&
     status.disks.some(({ volume }) => mayWriteAlone(state.volumes.get(volume)!))
@@ -74,8 +75,10 @@ function awaitsEvidence(state: StateView, { status }: VirtualMachine, broken: st
   const isUnproven = status.disks.some(({ volume }) =>
     dataReplicas(state.volumes.get(volume)!).every((one) => one.node === broken || !isCurrent(one)),
   )
+
   const explanation =
     /(may lack|may have writes|may be outdated).*(keelson|bring|reconnect|restore|resync)/
+
   return isUnproven && status.conditions.some(({ message }) => explanation.test(message))
 }
 
@@ -95,6 +98,7 @@ function hasQuorumWithout({ world }: Run, volume: Volume | undefined, broken: st
   const voters = volume?.status.replicas.filter(
     ({ node, phase, role }) => node !== broken && role !== 'Diskless' && phase !== 'Deleting',
   )
+
   return (
     (voters?.length ?? 0) >= 2 &&
     resources.some(({ disk, quorum }) => quorum && disk === 'UpToDate')
@@ -134,6 +138,7 @@ function checkVolume({ host, world }: Cluster, volume: Volume): string[] {
     const replicas = status.replicas.map(
       ({ message, node, phase }) => `${node} ${phase} ${message}`,
     )
+
     return [`volume not ready: ${meta.name} is ${status.phase} (${replicas.join('; ')})`]
   }
 

@@ -81,6 +81,7 @@ export const OPERATIONS: Readonly<Record<OperationKind, Action>> = {
       nodeSelector: '',
       allowedStorageClasses: [],
     }
+
     const spec = admitTenantSpec(name, { parent: 'root', ...limits })
     await admin.send('CreateTenant', { name, labels, spec })
     await admin.createVolume(`${name}-data`, { replicas: 2, tenant: name })
@@ -176,6 +177,7 @@ export async function cancelOperation(run: Run): Promise<void> {
 
   const running = world.state()?.runningOperations() ?? []
   if (running.length === 0) return
+
   await admin.send('CancelOperation', { name: pick(world.rng, running).meta.name })
 }
 
@@ -233,6 +235,7 @@ async function rebalance({ admin, world }: Run, { node }: Subject): Promise<void
       ...admission.plain('DrainNode', ACTOR, { node, concurrency: 0 }),
       dryRun: true,
     }
+
     const { copiedBytes = 0, moves = [] } = decide(world.state()!, dryRun).outcome.drain ?? {}
 
     const scores = { imbalanceBefore: 1, imbalanceAfter: 0, summary: '', resourceVersion: 0 }

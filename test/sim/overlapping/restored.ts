@@ -20,6 +20,7 @@ function storageOf(vm: string, store: MemoryDisk): readonly unknown[] | undefine
       drbdPort,
       phase === 'Deleting',
     ])
+
     return [volume && contentUidOf(volume), replicas]
   })
 }

@@ -47,6 +47,7 @@ export async function repeat(run: Run, maxGapMs: number, step: () => Promise<voi
   for (;;) {
     await pause(run, maxGapMs)
     if (run.signal.aborted) return
+
     await step()
   }
 }

@@ -56,6 +56,7 @@ export async function simulateOverlapping(
 
   const onCrash = (error: unknown): void =>
     world.report(`unexpected: ${error instanceof Error ? error.stack : error}`)
+
   process.on('unhandledRejection', onCrash)
   await runPhases(run, mix, faultMs, end).catch(onCrash)
   process.off('unhandledRejection', onCrash)
@@ -98,12 +99,14 @@ async function runPhases(run: Run, mix: Mix, faultMs: number, end: AbortControll
   if (run.wasRestored) await clock.run(FAILOVER_MS)
   else await expectFailover(run, broken, { mayAwaitProof: true })
   if (problems.size > 0) return
+
   const awaitedProof =
     !run.wasRestored && !run.isSafetyOnly && checkMajority(run, broken).length > 0
 
   faults.repair()
   world.note('everything is repaired')
   await clock.run(STABLE_MS)
+
   const lost = run.destroyedNode ? await complete(deleteDestroyedNode(run, broken)) : []
   await expectEventually(run, async () => {
     await Promise.all([finishTransfers(run), releaseVolumes(run), deleteVolumes(run, lost)])
@@ -112,6 +115,7 @@ async function runPhases(run: Run, mix: Mix, faultMs: number, end: AbortControll
     await startRestoredVms(run)
     return checkRestored(run)
   })
+
   if (problems.size > 0 || !awaitedProof || run.destroyedNode) return
 
   // Only overlapping faults excuse a wait for proof, so the same fault alone must not cause one.
@@ -140,6 +144,7 @@ async function createWorkloads(run: Run): Promise<void> {
     ...volumes.map((name) => admin.createVolume(name, { replicas: replicas() })),
     ...vms.map((name) => admin.createVm(name, replicas())),
   ])
+
   for (const refusal of refusals) {
     if (refusal) throw refusal
   }
@@ -156,14 +161,17 @@ function startActors(run: Run): Promise<unknown> {
     ...drawSubset(rng, keysOf(FAULTS), 0.15),
     ...drawSubset(rng, ['powerOff', 'isolate', 'cutReplication', 'cutLink'] as const, 0.4),
   ]
+
   const actions = [
     ...drawSubset(rng, keysOf(ACTIONS), 0.12),
     ...drawSubset(rng, ['VolumeMove', 'VirtualMachineMove'] as const, 0.4),
   ]
+
   const [gapMs, durationMs] = [
     pick(rng, [10_000, 25_000, 60_000]),
     pick(rng, [10_000, 30_000, 90_000]),
   ]
+
   const cancelChance = pick(rng, [0, 0.2, 0.7])
   world.note(`DRBD ${world.drbd}; faults: ${[...new Set(faults)]}; work: ${[...new Set(actions)]}`)
 
@@ -196,6 +204,7 @@ function startActors(run: Run): Promise<unknown> {
     const subject = pickSubject(run)
     if (rng.next() < cancelChance) void cancelOperation(run)
     if (subject) await ACTIONS[pick(rng, actions)](run, subject)
+
     await finishTransfers(run)
   }
 
@@ -212,6 +221,7 @@ function busyNode(run: Run): string {
   const busy = hosts.filter(({ replicated }) =>
     replicated.list().some(({ role }) => role === 'Primary'),
   )
+
   return pick(rng, busy.length > 0 ? busy : hosts).name
 }
 
@@ -243,6 +253,7 @@ function noteFinalState({ world }: Run): void {
       const links = peers.map(
         (peer) => `${peer.node}:${peer.connection}/${peer.replication}/${peer.outOfSyncBytes}`,
       )
+
       world.note(
         `DRBD ${name} on ${host.name}: ${role} ${disk} quorum=${quorum} ${links.join(' ')}`,
       )

@@ -95,6 +95,7 @@ function drawStorageRun(run: Run): StorageRun {
     async act(volume: string) {
       const record = state()?.volumes.get(volume)
       if (!record || run.signal.aborted) return
+
       await pick(rng, actions)(run, { volume, record, vm: '', node: anyNode(run) })
     },
     async when(condition: () => boolean) {
@@ -160,6 +161,7 @@ async function leaveStaleReplica(run: StorageRun, volume: string): Promise<void>
 
   const secondaries = nodesWhere(run, volume, (one) => isUpToDate(one) && !isPrimary(one))
   if (secondaries.length === 0 || signal.aborted) return
+
   const stale = pick(rng, secondaries)
   const repairStale = run.partition(stale)
   await pause(run, 4 * WRITE_MS)
@@ -182,6 +184,7 @@ async function leaveStaleReplica(run: StorageRun, volume: string): Promise<void>
     await pause(run, WRITE_MS)
     await run.act(volume)
   }
+
   await pause(run, 2 * WRITE_MS)
   await Promise.all([changeWriter(run, volume), ...outages])
 }
@@ -258,6 +261,7 @@ async function interruptRollback(run: StorageRun, volume: string): Promise<void>
 
   await admin.send('DetachVolume', { volume, node: '' })
   await pause(run, WRITE_MS)
+
   const refusal = await admin.send('RollbackSnapshot', { snapshot: named.name })
   if (refusal || signal.aborted) return
 

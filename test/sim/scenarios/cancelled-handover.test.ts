@@ -7,11 +7,13 @@ it.each([1_500, 10_000])('keeps what the target wrote alone for %i ms before its
     const { createVm, faults, guestsOf, host, isWriting, run, state, until, wait } = scenario
     const source = await createVm('web', 2)
     await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+
     const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
     const target = state().virtualMachines.get('web')!.status.targetNode
 
     await until(() => host(source).vms.guests.size === 0, 1)
     await until(() => guestsOf('web').includes(target), 1)
+
     const reconnect = faults.cutLink(source, target)
     await run('CancelOperation', { name })
     await wait(ms)
@@ -27,12 +29,15 @@ it.each([1_500, 10_000])('keeps what the target wrote alone for %i ms before its
 it("does not take a target's release after an earlier attempt for that of the latest", () =>
   runScenario({}, async ({ createVm, faults, guestsOf, isWriting, run, state, until, wait }) => {
     const vm = () => state().virtualMachines.get('web')!.status
+
     const cancel = () => {
       const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
       return run('CancelOperation', { name })
     }
+
     const first = await createVm('web', 3)
     await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+
     const second = vm().targetNode
 
     // The first node removes the VM at once, but its confirmation is late.

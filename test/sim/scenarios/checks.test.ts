@@ -16,6 +16,7 @@ async function isolateWriter({ createVolume, faults, run, wait }: Scenario): Pro
 
 it('migrates a writing guest, and restarts it after a power cut, the same way each time', async () => {
   const histories: string[][] = []
+
   async function script({
     createVm,
     faults,

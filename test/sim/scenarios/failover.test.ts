@@ -42,6 +42,7 @@ it.each([
   withVm(3, async ({ faults, guestsOf, isWriting, state, wait }, home) => {
     const startedAt = () => state().virtualMachines.get('web')!.status.startedAt
     await wait(2_000)
+
     const before = startedAt()
 
     const repair = faults[fault](home)
@@ -83,9 +84,11 @@ it.each([
     const { faults, state, until, wait } = scenario
     const node = () => state().virtualMachines.get('web')!.status.node
     faults.cutControl(home)
+
     const heal = fate === 'rebooted' ? faults.powerOff(home) : faults.cutReplication(home)
 
     await until(() => node() !== home, 1)
+
     const startAgent = faults.killAgent(node())
     await wait(1_000)
     heal()
@@ -119,6 +122,7 @@ it('says why the volume of a starting VM cannot be attached', () =>
     const { virtualMachines } = state()
     const ready = () =>
       virtualMachines.get('web')!.status.conditions.find((c) => c.type === 'Ready')
+
     await until(() => ready()?.reason === 'AttachRefused')
     expect(ready()?.message).toMatch(/may be outdated.*keelson volume attach web-root .* --force/)
   }))

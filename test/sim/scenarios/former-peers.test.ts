@@ -23,6 +23,7 @@ it.each(CASES)(
       const { createVolume, faults, host, run, state, until, wait, world } = scenario
       const status = () => state().volumes.get('v')!.status
       await createVolume('v', { replicas })
+
       const [replaced = '', survivor = ''] = status().replicas.map(({ node }) => node)
       await run('AttachVolume', { ...ATTACH, node: replaced })
       await wait(3_000)
@@ -31,6 +32,7 @@ it.each(CASES)(
         await run('MoveReplica', { volume: 'v', fromNode: replaced, toNode: '', toPool: '' })
         await wait(10_000)
       }
+
       const backup = world.disk.clone()
 
       faults.isolate(replaced)
@@ -39,10 +41,15 @@ it.each(CASES)(
       await run('AttachVolume', { ...ATTACH, node: survivor })
       await wait(3_000)
       if (use === 'detached') await run('DetachVolume', { volume: 'v', node: survivor })
+
       await wait(1_000)
 
       if (obstacle === 'an unreachable peer') faults.isolate(status().replicas.at(-1)!.node)
-      if (obstacle === 'a power cut') for (const { name } of world.hosts) faults.powerOff(name)
+
+      if (obstacle === 'a power cut') {
+        for (const { name } of world.hosts) faults.powerOff(name)
+      }
+
       await wait(1_000)
       faults.restore(backup)
       await wait(5_000)
@@ -52,6 +59,7 @@ it.each(CASES)(
       const connections = host(replaced)
         .replicated.list()
         .flatMap(({ peers }) => peers.map(({ connection }) => connection))
+
       expect(connections.length).toBeGreaterThan(0)
       expect(connections).not.toContain('Connected')
       expect(status().replicas[0]!.quorumHistory).toBe('Absent')
@@ -80,8 +88,10 @@ it.each(['before', 'after'])(
     runScenario({ nodes: 4 }, async ({ createVolume, faults, run, state, until, wait, world }) => {
       const status = () => state().volumes.get('v')!.status
       await createVolume('v', { replicas: 3 })
+
       const members = status().replicas.map(({ node }) => node)
       await run('MoveReplica', { volume: 'v', fromNode: members[0]!, toNode: '', toPool: '' })
+
       const { operation, toNode } = status().move!
       const backup = world.disk.clone()
 
@@ -103,6 +113,7 @@ it('reconnects unchanged replicas that report before DRBD is up', () =>
   runScenario({}, async ({ createVolume, faults, run, state, until, wait, world }) => {
     const status = () => state().volumes.get('v')!.status
     await createVolume('v', { replicas: 2 })
+
     const backup = world.disk.clone()
     await run('AttachVolume', { ...ATTACH, node: status().replicas[0]!.node })
     await wait(3_000)

@@ -15,19 +15,24 @@ describe.each(['Secondary', 'Primary'])('when a link fails while the target is %
         await run('MoveVirtualMachine', { name: 'web', toNode: target })
         await until(() => volume().attachments?.length === 2, 1)
         await until(() => host(target).replicated.list()[0]?.role === role, 1)
+
         const reconnect = faults.cutLink(source, target)
         await wait(20_000)
         expect(scenario.guestsOf('web')).toEqual([source])
 
         const powerOn = faults.powerOff(source)
         if (fate === 'reinstalled') host(source).eraseSystem()
+
         await wait(10_000)
+
         if (fate === 'fenced') {
           await run('ConfirmNodeOff', { node: source, why: 'powered off' })
           await wait(60_000)
+
           // The source has reported its unsent writes, so only --force gives them up.
           expect(isWriting('web')).toBe(false)
         }
+
         powerOn()
         await wait(60_000)
 
@@ -42,6 +47,7 @@ it('fails a migration whose source reboots, and restarts the VM', () =>
     const source = await createVm('web', 3)
     const powerOn = faults.powerOff(source)
     await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+
     const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
 
     powerOn()
@@ -53,6 +59,7 @@ it('restarts a VM whose target fails after the source has given up the guest', (
   runScenario({}, async ({ createVm, faults, host, isWriting, run, state, until }) => {
     const source = await createVm('web', 3)
     await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+
     const { targetNode } = state().virtualMachines.get('web')!.status
 
     await until(() => host(source).vms.guests.size === 0, 1)
@@ -83,11 +90,13 @@ it('keeps the guest on the source if DRBD demotes the target during the copy', (
     const source = await createVm('web', 3)
     const [guest] = host(source).vms.guests.values()
     await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+
     const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
     const target = host(state().virtualMachines.get('web')!.status.targetNode)
 
     guest!.isBusy = true
     await until(() => target.vms.guests.size > 0, 1)
+
     const reconnect = faults.cutReplication(target.name)
     host(source).vms.write()
     reconnect()
@@ -109,6 +118,7 @@ it('does not call a VM Ready while its target fails to take it over', () =>
     await run('MoveVirtualMachine', { name: 'web', toNode: '' })
 
     await until(() => host(source).vms.guests.size === 0, 1)
+
     const startAgent = faults.killAgent(vm().targetNode)
     await wait(5_000)
     expect(ready()).toMatchObject({ status: 'False', reason: 'Paused' })
@@ -126,6 +136,7 @@ it('says why the dead target of a cancelled migration is not outvoted', () =>
     const fromNode = replicas.find(({ role }) => role === 'TieBreaker')!.node
 
     await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+
     const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
     const { targetNode } = vm()
     await until(() => host(source).vms.guests.size === 0, 1)

@@ -7,9 +7,11 @@ it('attaches the disk again after the source has returned while the target was a
     const status = () => state().volumes.get('web-root')!.status
     const source = await createVm('web', 2)
     await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+
     const target = state().virtualMachines.get('web')!.status.targetNode
 
     await until(() => guestsOf('web').includes(target), 1)
+
     const reconnectSource = faults.cutControl(source)
     await until(() => state().virtualMachines.get('web')!.status.node === target)
 

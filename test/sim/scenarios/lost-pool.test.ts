@@ -16,6 +16,7 @@ async function reinstallWithoutDisk(scenario: Scenario, node: string): Promise<(
   await scenario.until(() =>
     [...nodeIndex.poolsOn(node)].every((id) => records.get(id)?.status.phase === 'Failed'),
   )
+
   return () => {
     for (const [path, pool] of pools) disk.pools.set(path, pool)
   }
@@ -39,6 +40,7 @@ async function deleteAsLost({ run, state, until }: Scenario, node: string): Prom
   for (const id of [...state().nodeIndex.poolsOn(node)]) {
     await run('DeletePool', { node, name: state().pools.get(id)!.meta.name, lost: true })
   }
+
   await until(() => state().nodeIndex.poolsOn(node).size === 0)
 }
 
@@ -62,6 +64,7 @@ describe.each([8, 9] as const)('DRBD %i', (drbd) => {
 
       if (fate === 'returns') putBack()
       else await deleteAsLost(scenario, lost)
+
       await scenario.until(() => nodesIn(scenario, 'Deleting').length === 0)
       expect(nodesIn(scenario, 'Ready')).toHaveLength(2)
     }),
@@ -71,6 +74,7 @@ describe.each([8, 9] as const)('DRBD %i', (drbd) => {
     runScenario({ drbd, nodes: 4 }, async (scenario) => {
       const { faults, run, wait } = scenario
       await scenario.createVolume('v', { replicas: 2 })
+
       const [writer, stale] = nodesIn(scenario, 'Ready') as [string, string]
       await run('AttachVolume', { volume: 'v', node: writer, sharedMs: 0, force: false })
       await wait(3_000)
@@ -79,6 +83,7 @@ describe.each([8, 9] as const)('DRBD %i', (drbd) => {
       await wait(20_000)
       await run('DetachVolume', { volume: 'v', node: writer })
       await wait(3_000)
+
       const putBack = await reinstallWithoutDisk(scenario, writer)
       faults.repair()
 

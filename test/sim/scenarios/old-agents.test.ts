@@ -19,6 +19,7 @@ function downgradeAgents(
   nodes: readonly string[],
 ): () => void {
   const { transport } = network
+
   function restartWith(replacement: typeof transport): void {
     network.transport = replacement
     for (const node of nodes) faults.killAgent(node)()
@@ -38,6 +39,7 @@ function downgradeAgents(
       }
     },
   }))
+
   return () => restartWith(transport)
 }
 
@@ -55,6 +57,7 @@ it.each([[NODES], [['n1', 'n2']], [['n3', 'n4']]])(
         await run('MoveVirtualMachine', { name: 'web', toNode: '' })
         await until(() => state().runningOperations().length === 0)
         await wait(5_000)
+
         const target = guestsOf('web')[0]!
         expect(target).not.toBe(source)
 

@@ -21,6 +21,7 @@ it('keeps a cancelled clone whose guest has started unreported', () =>
     const home = await createVm('web', 1)
     faults.delayReports(home, 2_000)
     await run('CloneVirtualMachine', { ...CLONE, start: true, nodes: [home] })
+
     const { name } = state().runningOperation('VirtualMachineClone', 'vm/twin')!.meta
 
     await until(() => guestsOf('twin').length > 0, 10)
@@ -42,10 +43,12 @@ it.each([
     const secondary = replicas.find(
       ({ node, role }) => role === 'Diskful' && node !== primary,
     )!.node
+
     const target = world.hosts.find(({ name }) => replicas.every(({ node }) => node !== name))!
 
     if (kind === 'ReplicaAdd') await run('AddReplica', { volume, node: target.name, pool: '' })
     else await run('MoveReplica', { volume, fromNode: secondary, toNode: target.name, toPool: '' })
+
     const { name } = state().runningOperation(kind, `volume/${volume}`)!.meta
     await wait(500)
 
@@ -66,6 +69,7 @@ it('names the commands that end a move whose source is used by a VM in rescue mo
     await enterRescue(scenario)
 
     await run('MoveReplica', { volume: 'web-root', fromNode, toNode: '', toPool: '' })
+
     const move = () => state().runningOperation('VolumeMove', 'volume/web-root')
     await until(() => move()?.waiting?.remedy === 'keelson vm rescue disable web')
     await run('UnrescueVirtualMachine', { name: 'web' })
@@ -101,12 +105,14 @@ it('rolls back to a snapshot that was taken after a cancelled resize', () =>
   runScenario({}, async (scenario) => {
     const { admin, complete, createVolume, faults, run, state, until, wait } = scenario
     await createVolume('data', { replicas: 3 })
+
     const { sizeBytes } = state().volumes.get('data')!.spec
 
     // The backing devices grow, but DRBD's device cannot.
     const reconnect = faults.cutReplication('n3')
     await run('ResizeVolume', { name: 'data', sizeBytes: 2 * sizeBytes })
     await wait(5_000)
+
     const { name } = state().runningOperation('VolumeResize', 'volume/data')!.meta
     await run('CancelOperation', { name })
     await wait(1_000)
@@ -131,12 +137,15 @@ it('finishes a move to a tiebreaker whose peers refuse its disk at first', () =>
   runScenario({}, async ({ createVolume, faults, host, run, state, until, wait }) => {
     const status = () => state().volumes.get('v')!.status
     await createVolume('v', { replicas: 2 })
+
     const [fromNode = '', , toNode = ''] = status().replicas.map(({ node }) => node)
 
     let isRefused = false
+
     const beforeCall = async () => {
       if (isRefused) throw new KeelsonError('UNAVAILABLE', 'refused', { reason: 'peer-not-ready' })
     }
+
     const { replicated } = host(toNode)
     const { createDriver } = replicated
     replicated.createDriver = (options) => createDriver({ ...options, beforeCall })
@@ -145,6 +154,7 @@ it('finishes a move to a tiebreaker whose peers refuse its disk at first', () =>
 
     isRefused = true
     await run('MoveReplica', { volume: 'v', fromNode, toNode, toPool: '' })
+
     const { operation } = status().move!
     await wait(5_000)
     expect(status().replicas[2]).toMatchObject({ phase: 'Pending', message: 'refused' })

@@ -11,11 +11,13 @@ const statusOf = ({ state }: Scenario) => state().volumes.get('v')!.status
 async function failPoolDuringMove(scenario: Scenario) {
   const { createVolume, faults, host, run, until, wait } = scenario
   await createVolume('v', { replicas: 2 })
+
   const [source = '', writer = ''] = statusOf(scenario).replicas.map(({ node }) => node)
   await run('AttachVolume', { ...ATTACH, node: writer })
   await wait(3_000)
 
   await run('MoveReplica', { volume: 'v', fromNode: source, toNode: '', toPool: '' })
+
   const { toNode } = statusOf(scenario).move!
   const reconnect = faults.cutLink(writer, toNode)
   await wait(2_000)
@@ -27,6 +29,7 @@ async function failPoolDuringMove(scenario: Scenario) {
     host(writer).diskFaults = 0
     reconnect()
   }
+
   return { repair, source, writer }
 }
 
@@ -63,6 +66,7 @@ it('waits for the source to report after a restore', () =>
   runScenario({ drbd: 8 }, async (scenario) => {
     const { createVolume, faults, run, wait, world } = scenario
     await createVolume('v', { replicas: 2 })
+
     const source = statusOf(scenario).replicas[0]!.node
     await run('MoveReplica', { volume: 'v', fromNode: source, toNode: '', toPool: '' })
 
@@ -83,12 +87,14 @@ it.each([
     const { attempt, createVolume, faults, run, wait, world } = scenario
     const move = (fromNode: string, toNode: string) =>
       run('MoveReplica', { volume: 'v', fromNode, toNode, toPool: '' })
+
     await createVolume('v', { replicas: 2 })
     expect(statusOf(scenario).replicas.map(({ node }) => node)).toEqual(['n1', 'n2'])
 
     faults.cutReplication('n3')
     await move('n1', 'n3')
     await wait(1_000)
+
     const backup = world.disk.clone()
     const { operation } = statusOf(scenario).move!
     await run('CancelOperation', { name: operation })
@@ -101,6 +107,7 @@ it.each([
     await wait(3_000)
 
     faults.cutLink('n1', 'n2')
+
     const reconnect = reports ? undefined : faults.cutControl('n1')
     faults.restore(backup)
     await wait(10_000)
@@ -109,6 +116,7 @@ it.each([
     await wait(10_000)
 
     expect(statusOf(scenario).discardingNode).toBeUndefined()
+
     const refusal = await attempt('AttachVolume', { ...ATTACH, node: 'n2' })
     expect(refusal?.message).toMatch('outdated')
   }),

@@ -33,6 +33,7 @@ type Pair = readonly [a: string, b: string, c: string]
 async function createPair(scenario: Scenario): Promise<Pair> {
   await scenario.run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
   await scenario.createVolume('v', { replicas: 2 })
+
   // By then, the agents have acknowledged their desired state.
   await scenario.wait(1_000)
 
@@ -55,6 +56,7 @@ describe.each([8, 9] as const)('DRBD %i without quorum', (drbd) => {
 
       expect((await attempt('AttachVolume', { ...ATTACH, node: b }))?.reason).toBe('in-use')
       await wait(30_000)
+
       const refusal = await attempt('AttachVolume', { ...ATTACH, node: b })
       expect(refusal?.message).toContain('may still write')
 
@@ -113,6 +115,7 @@ describe('a primary that has written alone and is cut off from replication', () 
       await wait(20_000)
 
       expect(host(c).replicated.list()[0]?.quorum).toBe(true)
+
       for (const node of [b, c]) {
         expect((await attempt('AttachVolume', { ...ATTACH, node }))?.message).toContain('outdated')
       }
@@ -171,10 +174,12 @@ it.each(['own', 'other'])("starts a VM after a shutdown without its %s replica's
   runScenario({}, async (scenario) => {
     const { createVm, faults, guestsOf, isWriting, run, until, wait } = scenario
     await run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
+
     const own = await createVm('web', 2)
     const missing = dataNodes(scenario, 'web-root').find(
       (node) => (node === own) === (which === 'own'),
     )!
+
     const connectedNodes = ['n1', 'n2', 'n3'].filter((node) => node !== missing)
 
     await run('ShutDownCluster', { force: false })
@@ -199,10 +204,12 @@ it('restarts a VM after a power cut once the node of its other replica is fenced
   runScenario({}, async (scenario) => {
     const { createVm, faults, isWriting, run, until, wait } = scenario
     await run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
+
     const own = await createVm('web', 2)
     const missing = dataNodes(scenario, 'web-root').find((node) => node !== own)!
 
     faults.powerOff(missing)
+
     const powerOn = faults.powerOff(own)
     await wait(10_000)
     powerOn()
@@ -230,6 +237,7 @@ it('does not override quorum on the word of a restored cluster state', () =>
     const { attempt, faults, run, wait, world } = scenario
     const [a, b] = await createPair(scenario)
     await wait(1_000)
+
     const backup = world.disk.clone()
 
     const powerOn = faults.powerOff(b)
@@ -263,6 +271,7 @@ describe('a diskless client on the only free node', () => {
       if (cause === 'add') await run('AddReplica', { volume: 'v', node: client, pool: '' })
       if (cause === 'drain') await run('DrainNode', { node: other, concurrency: 0 })
       if (cause === 'healing') faults.powerOff(other)
+
       await until(() => host(client).replicated.list()[0]?.disk === 'UpToDate')
       await until(() => state().runningOperations().length === 0)
       await untilWritten(scenario)
@@ -338,6 +347,7 @@ it('keeps the replica of a writer that rejoined its peers while no coordinator r
   runScenario({ nodes: 4 }, async (scenario) => {
     const { createVolume, faults, run, state, until, wait } = scenario
     await createVolume('v', { replicas: 2 })
+
     const writer = dataNodes(scenario)[0]!
     await run('AttachVolume', { ...ATTACH, node: writer })
     await untilWritten(scenario)
@@ -346,6 +356,7 @@ it('keeps the replica of a writer that rejoined its peers while no coordinator r
     await until(() => state().nodes.get(writer)!.status.phase === 'Offline')
     await run('MoveReplica', { ...MOVE, fromNode: writer, toNode: '' })
     await wait(5_000)
+
     const restart = faults.stopCoordinator()
     reconnect()
     await wait(20_000)
@@ -378,6 +389,7 @@ it.each(['reporting', 'silent'])(
       await run('AttachVolume', { ...ATTACH, node: client })
       await untilWritten(scenario)
       if (kind === 'silent') faults.cutControl(b)
+
       const powerOn = faults.powerOff(b)
       await untilWritten(scenario)
 

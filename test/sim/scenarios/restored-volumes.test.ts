@@ -13,15 +13,19 @@ it.each([
     const status = () => state().volumes.get('v')!.status
     await run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
     await createVolume('v', { replicas: 2 })
+
     const [earlier = '', peer = ''] = status().replicas.map(({ node }) => node)
     await run('AttachVolume', { ...ATTACH, node: earlier })
     await wait(3_000)
+
     const backup = world.disk.clone()
 
     if (hasMoved) await run('MoveReplica', { volume: 'v', fromNode: peer, toNode: '', toPool: '' })
+
     await until(() => !status().move)
     await run('DetachVolume', { volume: 'v', node: earlier })
     await wait(3_000)
+
     const later = status().replicas.at(-1)!.node
     await run('AttachVolume', { ...ATTACH, node: later })
     await wait(3_000)
@@ -46,9 +50,11 @@ it('does not promote a returning writer whose replica was rebuilt and used elsew
     const { createVolume, faults, run, state, until, wait, world } = scenario
     const status = () => state().volumes.get('v')!.status
     await createVolume('v', { replicas: 2 })
+
     const earlier = status().replicas[0]!.node
     await run('AttachVolume', { ...ATTACH, node: earlier })
     await wait(3_000)
+
     const backup = world.disk.clone()
 
     const powerOn = faults.powerOff(earlier)
@@ -71,6 +77,7 @@ it('attaches a volume while the deletion of its former primary is held', () =>
     await createVolume('v', { replicas: 3 })
     await run('AttachVolume', { ...ATTACH, node: replicas()[0]!.node })
     await wait(3_000)
+
     const powerOn = faults.powerOff(replicas()[0]!.node)
     await until(() => replicas()[0]!.phase === 'Deleting')
     await wait(3_000)
@@ -88,6 +95,7 @@ it('does not heal from a replica without quorum while its peer has not reported'
     const status = () => state().volumes.get('v')!.status
     await createVolume('v', { replicas: 2 })
     await wait(1_000)
+
     const [stale = '', writer = ''] = status().replicas.map(({ node }) => node)
     const backup = world.disk.clone()
 
@@ -107,6 +115,7 @@ it('puts no replica on a node that has not reported what it has', () =>
   runScenario({ nodes: 4 }, async ({ attempt, createVolume, faults, run, wait, world }) => {
     const add = { volume: 'v', node: 'n4', pool: '' }
     await createVolume('v', { replicas: 3 })
+
     const backup = world.disk.clone()
     await run('AddReplica', add)
     await wait(5_000)
@@ -133,11 +142,13 @@ it('does not take a replica that was retired before the backup for a new writer'
   runScenario({ nodes: 4 }, async ({ createVolume, faults, run, state, until, wait, world }) => {
     const replicas = () => state().volumes.get('v')!.status.replicas
     await createVolume('v', { replicas: 3 })
+
     const [retired = '', other = ''] = replicas().map(({ node }) => node)
 
     // Its bitmap for the move's target is never cleared.
     await run('MoveReplica', { volume: 'v', fromNode: retired, toNode: '', toPool: '' })
     await wait(600)
+
     const reconnect = faults.isolate(retired)
     await until(() => replicas()[0]!.phase === 'Deleting')
     await wait(2_000)
@@ -155,14 +166,17 @@ it.each(['reports', 'is silent'])(
       const { createVolume, faults, run, state, until, wait, world } = scenario
       const status = () => state().volumes.get('v')!.status
       await createVolume('v', { replicas: 2 })
+
       const [earlier = '', peer = '', tiebreaker = ''] = status().replicas.map(({ node }) => node)
       await run('AttachVolume', { ...ATTACH, node: earlier })
       await wait(3_000)
+
       const backup = world.disk.clone()
 
       const reconnect = faults.isolate(earlier)
       await until(() => status().replicas[0]!.phase === 'Deleting')
       await wait(5_000)
+
       const rebuilt = status().replicas.findLast(({ role }) => role === 'Diskful')!.node
       await run('AttachVolume', { ...ATTACH, node: tiebreaker })
       await wait(3_000)
@@ -177,6 +191,7 @@ it.each(['reports', 'is silent'])(
 
       if (primary === 'reports') letPrimaryReport!()
       else faults.powerOff(tiebreaker)
+
       reconnect()
       await wait(10_000)
       faults.repair((nodes) => nodes.includes(peer))
@@ -191,6 +206,7 @@ it('restarts a VM that had migrated to its tiebreaker, which was then unreachabl
   runScenario({ nodes: 4 }, async (scenario) => {
     const { createVm, faults, guestsOf, isWriting, run, state, until, wait, world } = scenario
     await createVm('web', 2)
+
     const { replicas } = state().volumes.get('web-root')!.status
     const toNode = replicas.find(({ role }) => role === 'TieBreaker')!.node
     const backup = world.disk.clone()
@@ -201,6 +217,7 @@ it('restarts a VM that had migrated to its tiebreaker, which was then unreachabl
     const reconnect = faults.isolate(toNode)
     faults.restore(backup)
     await wait(50_000)
+
     const blocked = state().volumes.get('web-root')!.status.conditions
     expect(JSON.stringify(blocked)).toContain(`${toNode} has not reported since the restore`)
 
@@ -212,6 +229,7 @@ it('keeps the replica of an unreachable guest while its deletion would be held',
   runScenario({ nodes: 5 }, async (scenario) => {
     const { createVm, createVolume, faults, isWriting, run, state, until, wait, world } = scenario
     await run('UpdateSettings', { values: { 'vm.failover-after': 90_000 } })
+
     const home = await createVm('web', 3)
     const { replicas } = state().volumes.get('web-root')!.status
     const spare = world.hosts.find(({ name }) => replicas.every(({ node }) => node !== name))!.name

@@ -38,13 +38,16 @@ it('demotes a replaced primary although the only current replica has no quorum',
   runScenario({}, async ({ createVolume, faults, host, run, state, until, wait }) => {
     const attach = { volume: 'data', sharedMs: 0, force: false }
     await createVolume('data', { replicas: 2 })
+
     const [old = '', next = ''] = state()
       .volumes.get('data')!
       .status.replicas.map(({ node }) => node)
+
     await run('AttachVolume', { ...attach, node: old })
     await wait(4_000)
 
     faults.killAgent(old)
+
     const reconnect = faults.cutReplication(old)
     await wait(10_000)
     await run('AttachVolume', { ...attach, node: next })
@@ -67,15 +70,18 @@ it.each([2, 3])(
         const volume = () => state().volumes.get('web-root')!.status
         const isRetiring = () => volume().replicas.some(({ phase }) => phase === 'Deleting')
         faults.cutControl(home)
+
         const reconnect = faults.cutReplication(home)
         await wait(9_000)
         await run('MoveReplica', { volume: 'web-root', fromNode: home, toNode: '', toPool: '' })
 
         // The old primary regains quorum before its peers hear of its removal.
         await until(isRetiring, 1)
+
         const starts = world.hosts
           .filter(({ name }) => name !== home)
           .map(({ name }) => faults.killAgent(name))
+
         reconnect()
         await until(() => isWriting('web'))
         for (const start of starts) start()

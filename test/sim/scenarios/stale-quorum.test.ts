@@ -77,6 +77,7 @@ it.each(['a replica', 'the coordinator'])('resumes a rebooted diskless writer wi
     await startDisklessWriter(scenario)
     if (lost === 'a replica') faults.powerOff('n1')
     else faults.stopCoordinator()
+
     await untilWritten(scenario)
 
     faults.powerOff('n4')()
@@ -93,6 +94,7 @@ it.each(['reports once', 'is silent'])(
       const { attempt, createVolume, faults, host, run, state, until, wait, world } = scenario
       const replicas = () => state().volumes.get('v')!.status.replicas
       await createVolume('v', { replicas: 2 })
+
       const [stale = '', fromNode = '', toNode = ''] = replicas().map(({ node }) => node)
       const backup = world.disk.clone()
 
@@ -102,6 +104,7 @@ it.each(['reports once', 'is silent'])(
       await untilWritten(scenario)
 
       if (kind === 'is silent') faults.cutControl(toNode)
+
       faults.cutControl(stale)
       faults.restore(backup)
       await wait(3_000)
@@ -120,6 +123,7 @@ it('resends a suspended write of a diskless writer to the replica that missed it
   runScenario({}, async (scenario) => {
     const { createVolume, faults, run, state, wait, world } = scenario
     await createVolume('v', { replicas: 2 })
+
     const { replicas } = state().volumes.get('v')!.status
     const [a = '', b = '', writer = ''] = replicas.map(({ node }) => node)
     await run('AttachVolume', { ...ATTACH, node: writer })
@@ -127,9 +131,11 @@ it('resends a suspended write of a diskless writer to the replica that missed it
 
     world.replication.dropPackets(writer, a)
     await wait(3_000)
+
     const repairs = [faults.cutLink(writer, b), faults.cutLink(writer, a)]
     await wait(1_000)
     faults.cutLink(a, b)
+
     for (const repair of repairs) {
       repair()
       await wait(1_000)
@@ -149,6 +155,7 @@ it('resyncs a write that a migration target lost with its link to a diskless sou
     const [other = '', source = ''] = volume().replicas.flatMap(({ node }) =>
       node === target ? [] : node,
     )
+
     await run('MoveVirtualMachine', { name: 'web', toNode: source })
     await until(() => guestsOf('web').includes(source) && volume().attachments?.length === 1)
     await wait(2_000)
@@ -158,6 +165,7 @@ it('resyncs a write that a migration target lost with its link to a diskless sou
     await until(() => host(target).vms.guests.size > 0)
     world.replication.dropPackets(source, target)
     await wait(2_000)
+
     const reconnect = faults.cutLink(source, target)
     await wait(3_000)
     reconnect()

@@ -44,6 +44,7 @@ it('records that healing discards what a fenced writer wrote alone', () =>
   runScenario({ drbd: 8 }, async ({ createVolume, faults, run, state, until, wait }) => {
     const status = () => state().volumes.get('v')!.status
     await createVolume('v', { replicas: 2, nodes: ['n1', 'n2', 'n3'] })
+
     const { node } = status().replicas[0]!
     await run('AttachVolume', { ...ATTACH, node })
     await wait(3_000)

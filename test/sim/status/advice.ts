@@ -96,6 +96,7 @@ async function confirmOff(run: Run, node: string): Promise<void> {
   const announced = volumesAtRiskOn(state, node).map((name) =>
     contentUidOf(state.volumes.get(name)!),
   )
+
   const refusal = await run.admin.send('ConfirmNodeOff', fields)
   for (const uid of refusal ? [] : announced) giveUpUnreplicatedWrites(run, uid, node)
 }
@@ -119,5 +120,6 @@ function startCluster(run: Run): Promise<void> {
   const connectedNodes = run.world.hosts
     .filter((host) => host.isConnected())
     .map(({ name }) => name)
+
   return send(run, 'StartCluster', { connectedNodes, withoutNodes: [] })
 }

@@ -43,6 +43,7 @@ export async function outlastDelays(run: Run, fault: LastingFault): Promise<void
     await followAdvice(run)
     await sleep(clock, ROUND_MS)
   }
+
   repair()
 }
 

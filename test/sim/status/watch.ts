@@ -27,6 +27,7 @@ export function watchStatus(run: Run): void {
 
     // Each leader has to wait for the agents anew.
     if (status?.state !== leader) firstSeen.clear()
+
     leader = status?.state
 
     for (const [text, toleratedMs] of status ? differences(run, status) : []) {
@@ -64,6 +65,7 @@ function* idleVms(run: Run, status: Status): Iterable<Difference> {
     if (vm.status.conditions.some((one) => one.type === 'Ready' && one.status === 'True')) {
       yield [`${subject} is down, but Ready`, REPORT_MS]
     }
+
     if (vm.spec.runPolicy === 'Always') yield* unreported(status, subject, status.tolerance()?.vms)
   }
 }
@@ -76,6 +78,7 @@ function* unavailableVolumes(run: Run, status: Status): Iterable<Difference> {
 
     const subject = `volume/${name}`
     if (volume.status.phase === 'Ready') yield [`${subject} is down, but Ready`, REPORT_MS]
+
     yield* unreported(status, subject, status.tolerance()?.data)
   }
 }
@@ -96,9 +99,11 @@ function* unreported(
 /** The run goes on for a while, so its final state may no longer show the difference. */
 function noteStatus({ world }: Run, { findings, state }: Status): void {
   for (const { effect, summary } of findings) world.note(`SHOWN ${summary}: ${effect}`)
+
   for (const { kind, subject, waiting } of state.runningOperations()) {
     world.note(`SHOWN ${kind} of ${subject} waits for ${waiting?.reason}`)
   }
+
   for (const { meta, status } of [...state.volumes.values(), ...state.virtualMachines.values()]) {
     world.note(`RECORD ${meta.name} ${JSON.stringify(status)}`)
   }

@@ -93,6 +93,7 @@ export function createHypervisor(options: HypervisorOptions): Hypervisor {
   function openDisk(config: ObservedVmDisk): GuestDisk {
     const device = requireDevice(config.device)
     device.setOpen(true)
+
     // A rescue system's own disk is temporary by design.
     if (device.name.includes('-rescue')) journal.deletable.add(device.uid)
 
@@ -102,6 +103,7 @@ export function createHypervisor(options: HypervisorOptions): Hypervisor {
 
   function setPaused(guest: Guest, pausedBy: Guest['pausedBy']): void {
     if (!isAlive(guest) || guest.pausedBy === pausedBy) return
+
     guest.pausedBy = pausedBy
     note(`guest ${guest.name} on ${node} ${pausedBy ? `is paused (${pausedBy})` : 'resumes'}`)
     emit(guest.uid)
@@ -109,6 +111,7 @@ export function createHypervisor(options: HypervisorOptions): Hypervisor {
 
   async function writeOnce(guest: Guest, disk: GuestDisk): Promise<void> {
     disk.isWriting = true
+
     try {
       await journal.write(disk.device, () => isAlive(guest))
       disk.writtenAt = clock.now()
@@ -116,6 +119,7 @@ export function createHypervisor(options: HypervisorOptions): Hypervisor {
       // The disks have the error policy "stop".
       setPaused(guest, guest.pausedBy ?? 'Disk')
     }
+
     disk.isWriting = false
   }
 
@@ -147,6 +151,7 @@ export function createHypervisor(options: HypervisorOptions): Hypervisor {
       if (!guest) return
 
       guests.delete(uid)
+
       for (const { device, mirror } of guest.disks) {
         device.setOpen(false)
         mirror?.device.setOpen(false)
@@ -154,6 +159,7 @@ export function createHypervisor(options: HypervisorOptions): Hypervisor {
 
       const domain = domains.get(uid)
       if (domain) domain.shutoffReason = reason
+
       note(`guest ${guest.name} on ${node} ends (${reason})`)
       emit(uid)
     },

@@ -58,6 +58,7 @@ export function createLibvirt(options: LibvirtOptions): Libvirt {
 
       clock.after(rng.next() * MAX_SHUTDOWN_MS, () => {
         if (!guest || !hypervisor.isAlive(guest) || guest.pausedBy) return
+
         // A guest cannot unmount a disk that hangs.
         if (guest.disks.every(({ device }) => device.acceptsWrites())) {
           hypervisor.stop(uid, 'ShutDown')
@@ -103,6 +104,7 @@ async function runCommand(
 
   if (command === 'define') return define(hypervisor, xml)
   if (command === 'undefine') return void domains.delete(uid)
+
   if (command === 'start') {
     const domain = domains.get(uid)
     if (!domain) throw new KeelsonError('NOT_FOUND', 'failed to get domain')
@@ -111,6 +113,7 @@ async function runCommand(
 
   const guest = requireGuest(hypervisor, uid)
   const disk = guest.disks.find(({ config }) => config.target === target)!
+
   switch (command) {
     case 'destroy':
       return hypervisor.stop(uid, 'Destroyed')
@@ -169,12 +172,14 @@ function startMirror(options: LibvirtOptions, guest: Guest, disk: GuestDisk, pat
 
   clock.after(rng.next() * MAX_COPY_MS, async () => {
     if (disk.mirror !== mirror || !hypervisor.isAlive(guest)) return
+
     try {
       await copyBlocks(disk.device, mirror.device)
       mirror.isReady = true
     } catch {
       if (disk.mirror === mirror) await controlMirror(disk, '--abort')
     }
+
     hypervisor.emit(guest.uid)
   })
 }
@@ -232,6 +237,7 @@ function withTimeout(clock: Clock, command: Promise<void>): Promise<void> {
     const timer = clock.after(TIMEOUT_MS, () =>
       reject(new KeelsonError('DEADLINE_EXCEEDED', 'virsh timed out')),
     )
+
     command.then(resolve, reject).finally(() => timer.cancel())
   })
 }

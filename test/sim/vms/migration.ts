@@ -79,6 +79,7 @@ export function createPeerNetwork(
         signal.throwIfAborted()
 
         await travel(peer)
+
         // The response can be lost after the request has taken effect.
         return peer.handlers.answer(agent.node, path).finally(() => travel(peer))
       },
@@ -133,8 +134,11 @@ async function runMigration(clock: Clock, rng: Rng, migration: Migration): Promi
 
   async function round(): Promise<void> {
     await sleep(clock, rng.next() * ROUND_MS)
-    if (isConnected() && source.isAlive(guest) && target.isAlive(copy) && !job.signal.aborted)
+
+    if (isConnected() && source.isAlive(guest) && target.isAlive(copy) && !job.signal.aborted) {
       return
+    }
+
     throw new KeelsonError('ABORTED', 'the migration job has failed')
   }
 
@@ -148,6 +152,7 @@ async function runMigration(clock: Clock, rng: Rng, migration: Migration): Promi
   } catch (error) {
     if (target.isAlive(copy)) target.stop(uid, 'Failed')
     if (guest.pausedBy === 'Libvirt') source.setPaused(guest, undefined)
+
     guest.migration = undefined
     throw error
   }
@@ -155,6 +160,7 @@ async function runMigration(clock: Clock, rng: Rng, migration: Migration): Promi
   target.domains.set(uid, { ...domain })
   copy.migration = undefined
   await sleep(clock, rng.next() * ROUND_MS)
+
   // Without the reply to Finish, libvirt leaves both sides paused.
   if (!isConnected() || !source.isAlive(guest)) {
     guest.migration = undefined

@@ -14,7 +14,6 @@ import { createLibvirt } from './libvirt.ts'
 import type { PeerNetwork } from './migration.ts'
 import { simulateWatchdog } from './watchdog.ts'
 
-/** What the VMs of a node need. */
 export interface VmNodeOptions extends HypervisorOptions {
   readonly rng: Rng
   readonly peers: PeerNetwork

@@ -45,6 +45,7 @@ export function simulateWatchdog(
       kill: (uids) => kill(isAlive() ? uids : []),
       publish(next) {
         if (!isAlive()) return
+
         lease = next
         service ??= startWatchdog({
           clock,

@@ -62,6 +62,7 @@ function createRepository(...steps: Step[]): string {
     versions: ['node'],
     leavesOut: 'zsh',
   }
+
   const catalog: Catalog = {
     steps,
     sections: [{ title: 'All', prefix: '', declarations: [declaration] }],
@@ -121,6 +122,7 @@ it('fails, and names a failed, a skipped and an outdated suite', () => {
   commit()
 
   expect(check(['--only=broken,partial,good']).status).toBe(1)
+
   const { status, stdout } = check(['--minutes=0'])
 
   expect(status).toBe(1)

@@ -51,6 +51,7 @@ export async function checkRelease(
     args,
     options: { minutes: { type: 'string' }, only: { type: 'string' }, since: { type: 'string' } },
   })
+
   const deadline = Date.now() + parseBudgetMs(values.minutes)
   const suites = selectSuites(catalog.steps, values.only)
 
@@ -75,14 +76,18 @@ export async function checkRelease(
   print(
     `${suites.length - left.length} of ${suites.length} ${scope} have passed since ${since.slice(0, 8)}.`,
   )
+
   if (left.length > 0) print(describeRemaining(left))
   return left.length === 0
 }
 
 function parseBudgetMs(minutes: string | undefined): number {
   if (minutes === undefined) return Number.POSITIVE_INFINITY
-  if (!/^\d+(\.\d+)?$/.test(minutes))
+
+  if (!/^\d+(\.\d+)?$/.test(minutes)) {
     throw new Error(`MINUTES: "${minutes}" is not a number of minutes`)
+  }
+
   return Number(minutes) * 60_000
 }
 
@@ -106,6 +111,7 @@ async function runPending(pending: readonly Remaining[], run: Run): Promise<void
 
     const changed = changedFiles(run.commit)
     hasCheckoutChanged ||= changed.length > 0
+
     if (hasCheckoutChanged) {
       print(`${step.name} is not recorded, because the checkout has changed: ${changed.join(', ')}`)
       return

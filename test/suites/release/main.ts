@@ -17,5 +17,6 @@ try {
 
 function prepare(steps: readonly Step[], tier: string): void {
   if (tier !== 'test') checkPrerequisites(steps)
+
   installToolsOf(steps, tier === 'test' ? 'test' : 'integration')
 }

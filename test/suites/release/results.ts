@@ -38,6 +38,7 @@ export function latestResults(records: readonly RunRecord[]): Results {
   const sorted = records.toSorted(
     (a, b) => rank(a) - rank(b) || Date.parse(a.endedAt) - Date.parse(b.endedAt),
   )
+
   return new Map(sorted.map((record) => [record.suite, record]))
 }
 
@@ -59,6 +60,7 @@ function parseRecord(line: string): RunRecord | undefined {
       record.result === resultOf(record) &&
       /^[0-9a-f]{40,}$/.test(record.commit) &&
       Number.isFinite(Date.parse(record.endedAt))
+
     return isValid ? record : undefined
   } catch {
     return undefined

@@ -32,12 +32,14 @@ const MAKE_DISKS = `
 const SHELL_IMAGE = `
   install -D /bin/busybox bin/busybox
   printf '#!/bin/busybox sh\\n%s\\n' "$2" | install -D /dev/stdin "$1"`
+
 /** Talos checks only the kubelet's health endpoint. */
 const KUBELET = 'echo ok >/healthz; exec /bin/busybox httpd -f -h / -p 127.0.0.1:10248'
 const ETCD_IMAGE = `${SHELL_IMAGE}
   for file in /usr/bin/etcd $(ldd /usr/bin/etcd | grep -o '/[^ ]*'); do
     install -D "$file" ".$file"
   done`
+
 /** Debian's etcd lacks some of the experimental flags that Talos passes. */
 const ETCD = 'exec /usr/bin/etcd $(printf "%s\\n" "$@" | /bin/busybox grep -v experimental)'
 
@@ -68,6 +70,7 @@ export async function startTalosGuest(directory: string): Promise<TalosGuest> {
     powerOff.abort()
     return stopped
   })
+
   const running = stack.move()
   return {
     talosctl,
@@ -102,12 +105,14 @@ async function qemuArguments(
 ): Promise<string[]> {
   const [kernel, initramfs] = TALOS_PARTS.map(suppliedPart) as [string, string]
   const accelerator = withInstructionClock(await chooseAccelerator(kernel, directory))
+
   // With restrict=on, QEMU drops all traffic except the two forwarded ports.
   const network = [
     'user,model=virtio-net-pci,restrict=on,ipv6=off',
     `hostfwd=tcp:127.0.0.1:${apiPort}-${GUEST_ADDRESS}:50000`,
     `guestfwd=tcp:${REGISTRY}-cmd:busybox nc 127.0.0.1 ${registryPort}`,
   ]
+
   return [
     accelerator.args,
     ['-nodefaults', '-no-user-config', '-display', 'none'],

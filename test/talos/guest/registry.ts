@@ -20,9 +20,11 @@ export async function startRegistry(directory: string): Promise<Registry> {
   const server = createServer((request, response) => {
     const file = files.get(request.url!.split('?')[0]!)
     if (!file) return response.writeHead(404).end()
+
     const headers = { 'content-type': file.type, 'content-length': file.content.length }
     return response.writeHead(200, headers).end(file.content)
   })
+
   await once(server.listen(0, '127.0.0.1'), 'listening')
 
   function addBlob(prefix: string, kind: string, data: Buffer | object) {
@@ -39,8 +41,10 @@ export async function startRegistry(directory: string): Promise<Registry> {
       const [, repository = '', tag] = name.split(/[/:]/)
       const cwd = join(directory, repository)
       await mkdir(cwd)
+
       const pack = `umask 022; chmod 755 .\n${script}\ntar --numeric-owner -cf "$PWD.tar" .`
       await runCommand('sh', ['-ec', pack, 'sh', ...args], { cwd })
+
       const blobs = `/v2/${repository}/blobs`
       const manifests = `/v2/${repository}/manifests`
       const layer = addBlob(blobs, 'layer.v1.tar', await readFile(`${cwd}.tar`))
@@ -49,6 +53,7 @@ export async function startRegistry(directory: string): Promise<Registry> {
         os: 'linux',
         rootfs: { type: 'layers', diff_ids: [layer.digest] },
       })
+
       const manifest = { schemaVersion: 2, config, layers: [layer] }
       const { digest } = addBlob(manifests, 'manifest.v1+json', manifest)
       files.set(`${manifests}/${tag}`, files.get(`${manifests}/${digest}`)!)

@@ -54,9 +54,11 @@ export async function startFakeCluster(
     ...disk('sda'),
     ...disk('nvme1n1'),
   ]
+
   const nodes = hostnames.map((hostname, index) =>
     createFakeNode(`127.0.0.${index + 5}`, { hostname, resources, version: VERSION }),
   )
+
   const servers = new Map<FakeNode, Server>()
   const endpoints = new Map<string, string>()
 
@@ -96,6 +98,7 @@ export async function startFakeCluster(
       await talosctl('validate --mode metal --config applied.yaml').catch(({ message }: Error) =>
         fail(status.INVALID_ARGUMENT, message),
       )
+
       if (dryRun) return
 
       const { ca, install } = parseAllDocuments(String(data))[0]!.toJS().machine
@@ -106,13 +109,16 @@ export async function startFakeCluster(
 
       // A worker has no CA key, and gets its certificate from a control plane node.
       if (ca.key) clusterCa = ca
+
       void serve(node, clusterCa).then(() => record(node, `installed on ${install.disk}`))
     },
   }
+
   const configured: Record<string, FakeMethod> = {
     bootstrap(node) {
       record(node, 'bootstrapped')
       if (!node.isEtcdWaiting) fail(status.ALREADY_EXISTS, 'etcd data directory is not empty')
+
       startEtcd()
     },
     async kubeconfig() {
@@ -135,6 +141,7 @@ export async function startFakeCluster(
       for (const server of servers.values()) server.forceShutdown()
     },
   }
+
   for (const node of nodes) await cluster.reset(node)
   return cluster
 }

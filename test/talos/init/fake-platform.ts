@@ -13,7 +13,6 @@ import { RELEASES } from '../../kubernetes/releases.ts'
 import { applyShippedRbac } from '../../kubernetes/shipped-rbac.ts'
 import { startCluster } from '../../programs/cluster.ts'
 
-/** The running platform. */
 export interface FakePlatform extends AsyncDisposable {
   readonly kubernetes: ControlPlane
   readonly hostnames: readonly string[]
@@ -25,10 +24,13 @@ export interface FakePlatform extends AsyncDisposable {
 export async function startFakePlatform(bin: string): Promise<FakePlatform> {
   await using starting = new AsyncDisposableStack()
   const kubernetes = starting.use(await startControlPlane({ kwok: true }))
+
   // The chart's node port, on the first node.
   const keelson = starting.use(await startCluster({ coordinators: ['127.0.0.5:30443'] }))
+
   // A simulated node's name selects its model. These four have NVMe disks.
   keelson.startSimulatedNodes(4, '--ephemeral', '--name-prefix=talos')
+
   const hostnames = await keelson.untilOnline(4)
   for (const name of hostnames) await register(kubernetes, name)
 
@@ -39,6 +41,7 @@ export async function startFakePlatform(bin: string): Promise<FakePlatform> {
       *' -- cat /var/lib/keelson/coordinator/config.yaml') exec cat ${keelson.config} ;;
     esac
     exec ${await kubernetesProgram('kubectl')} "$@"`
+
   await mkdir(bin)
   await writeFile(join(bin, 'kubectl'), script, { mode: 0o755 })
 
@@ -52,6 +55,7 @@ export async function startFakePlatform(bin: string): Promise<FakePlatform> {
       await installKubeVirt(kubernetes)
       running.use(playKubeVirt(kubernetes))
       await applyShippedRbac(kubernetes)
+
       for (const { stop } of (await startPod(kubernetes, keelson, ['keelson'])).values()) {
         running.defer(stop)
       }

@@ -37,6 +37,7 @@ function localize(line: string): string {
 /** The mirror keeps a chart download from leaving this machine. */
 const init = (flags = ''): string =>
   localize(`${INIT} --mirror registry.example --timeout 3m --yes ${flags}`)
+
 const configOf = (index: number) => parseAllDocuments(talos.nodes[index]!.config)[0]!.toJS()
 
 beforeAll(async () => {
@@ -114,6 +115,7 @@ it('finishes after an interruption at each change, and makes no change twice', a
     allowSchedulingOnControlPlanes: true,
     network: { cni: { name: 'none' }, serviceSubnets: ['10.96.0.0/16'] },
   })
+
   for (const file of ['kubeconfig', 'secrets.yaml', 'talosconfig']) {
     expect((await stat(keelson.path(`talos/talos/${file}`))).mode & 0o777).toBe(0o600)
   }
@@ -131,8 +133,10 @@ it("has pushed a chart that serves the CLI's addresses, and the images that it n
 
   expect(objects).toContain('nodePort: 30443')
   expect(objects).toContain('--advertise=127.0.0.7')
+
   const images = new Set(objects.match(/(?<=image: )127\S+/g))
   expect(images.size).toBe(2)
+
   for (const image of images) {
     await runCommand('skopeo', ['inspect', '--tls-verify=false', `docker://${image}`])
   }
@@ -146,6 +150,7 @@ it('runs the remaining commands, up to a running VM', async () => {
 
   const status = async () =>
     JSON.parse(await keelson.ok('vm show web -o json')).virtualMachine.status
+
   await expect.poll(status).toMatchObject({
     phase: 'VIRTUAL_MACHINE_PHASE_RUNNING',
     engine: { name: 'KubeVirt' },

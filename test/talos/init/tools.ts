@@ -27,6 +27,7 @@ export async function startInitTools(directory: string): Promise<InitTools> {
     await kubernetesProgram('helm'),
     await kubernetesProgram('kubectl'),
   ]
+
   vi.stubEnv('PATH', [join(directory, 'bin'), ...programs.map(dirname), process.env.PATH].join(':'))
 
   await writeArtifacts(join(directory, 'dist'))
@@ -34,12 +35,14 @@ export async function startInitTools(directory: string): Promise<InitTools> {
   const registry = `127.0.0.1:${await freePort()}`
   const config = join(directory, 'registry.yaml')
   await writeFile(config, `{ version: 0.1, http: { addr: "${registry}" }, storage: inmemory }`)
+
   const server = startContainer({
     program: 'docker-registry',
     args: ['serve', config],
     environment: {},
     log: join(directory, 'registry.log'),
   })
+
   await until('the registry', () => fetch(`http://${registry}/v2/`).catch(() => undefined))
 
   return { registry, [Symbol.asyncDispose]: () => server.stop() }
@@ -48,6 +51,7 @@ export async function startInitTools(directory: string): Promise<InitTools> {
 /** In place of `make image`, which takes minutes: the real chart, and images with only BusyBox. */
 async function writeArtifacts(dist: string): Promise<void> {
   await mkdir(dist)
+
   for (const name of ['keelson-coordinator', 'keelson-agent']) {
     await saveImage(join(dist, `${name}.oci.tar`), { name })
   }

@@ -51,6 +51,7 @@ function start(
     rng: seededRng(1),
     log: silent,
   })
+
   open.push(credentials)
   return credentials
 }
@@ -68,8 +69,10 @@ describe('the credentials of a host', () => {
     expect(request).toMatchObject({ node: 'n1', labels: { rack: 'a' }, joinToken: token })
     expect(machineKey).toMatch(/^[0-9a-f]{64}$/)
     expect(await stored()).toMatchObject({ node: 'n1', clusterId: CLUSTER, ...source.current() })
-    for (const file of ['identity.json', 'machine.key'])
+
+    for (const file of ['identity.json', 'machine.key']) {
       expect((await stat(join(directory, file))).mode & 0o777).toBe(0o600)
+    }
   })
 
   it('need no token once they are there', async () => {
@@ -156,6 +159,7 @@ describe('the credentials of a host', () => {
     await start().source(signal)
     token = undefined
     await clock.advance(2 * HOUR_MS)
+
     const later = start()
     await expect(later.source(signal)).rejects.toMatchObject({
       code: 'UNAUTHENTICATED',
@@ -165,6 +169,7 @@ describe('the credentials of a host', () => {
     coordinator.validForMs = 10 * HOUR_MS
     await later.source(signal)
     expect(coordinator.enrolled).toHaveLength(2)
+
     const [first, second] = coordinator.enrolled
     expect(second?.machineKey).toBe(first?.machineKey)
   })
@@ -188,8 +193,10 @@ describe('the credentials of a host', () => {
     const credentials = start(undefined, () =>
       readJoinToken({ joinToken: undefined, joinTokenFile }),
     )
+
     await expect(credentials.source(signal)).rejects.toThrow('cannot read the join token from')
     await writeFile(joinTokenFile, coordinator.token)
+
     const source = await credentials.source(signal)
     await rm(joinTokenFile)
     credentials.disowned()
@@ -205,6 +212,7 @@ describe('the credentials of a host', () => {
   ])('of %j are reported as damaged and left where they are', async (text, problem) => {
     const path = join(directory, 'identity.json')
     await writeFile(path, text)
+
     const source = start().source(signal)
     await expect(source).rejects.toThrow(problem)
     await expect(source).rejects.toMatchObject({ code: 'DATA_LOSS' })

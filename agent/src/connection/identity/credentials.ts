@@ -23,7 +23,6 @@ import {
 import { enroll, renew, reportTrust, trustedCasOf } from './enrollment.ts'
 import type { Identity, IdentityStore } from './identity.ts'
 
-/** What credentials need. */
 export interface CredentialsOptions {
   readonly store: IdentityStore
   readonly node: string
@@ -71,6 +70,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
     ...options.servers,
     ...(options.addressBook?.learned() ?? []),
   ]
+
   const queue = createKeyedQueue(1)
   let identity: Identity | undefined
   let source: CertificateSource | undefined
@@ -86,6 +86,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
   function use(next: Identity): CertificateSource {
     if (source !== undefined && identity?.authorityPem === next.authorityPem) source.replace(next)
     else source = createCertificateSource(next.authorityPem, next)
+
     identity = next
     return source
   }
@@ -100,15 +101,19 @@ export function createCredentials(options: CredentialsOptions): Credentials {
       const stored = await store.load()
       if (stored !== undefined) use(stored)
     }
+
     if (identity === undefined) return join(signal, notJoined())
     if (isExpired(identity)) return recover(identity, signal)
+
     const text = isDisowned ? await joinToken() : undefined
-    if (text !== undefined && parseJoinToken(text).id !== identity.joinTokenId)
+    if (text !== undefined && parseJoinToken(text).id !== identity.joinTokenId) {
       return join(signal, notJoined()).catch((error) => {
         // A useless token must not keep the node from trying its certificate again.
         isDisowned = isCode(error, 'UNAVAILABLE')
         throw error
       })
+    }
+
     return source ?? use(identity)
   }
 
@@ -130,6 +135,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
       servers: servers(),
       signal,
     })
+
     const renewed = await take(next)
     log.info({ until: endOf(next) }, 'certificate renewed')
     return renewed
@@ -138,6 +144,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
   async function join(signal: AbortSignal, otherwise: KeelsonError): Promise<CertificateSource> {
     const token = await joinToken()
     if (token === undefined) throw otherwise
+
     const machineKey = await store.machineKey()
     const clusterId = options.heldCluster()
     const { labels } = options
@@ -155,6 +162,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
 
   async function renewIfDue(signal: AbortSignal): Promise<void> {
     if (identity === undefined) return
+
     const handled = notice
     const isOutdated = handled !== undefined && !sameData(handled.wanted, trustedCasOf(identity))
     if (isOutdated || isDue(identity, clock.now())) await replace(identity, signal)
@@ -171,6 +179,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
     pass: (signal) => queue.run('identity', () => renewIfDue(signal)),
     onError: (error) => log.warn({ err: error }, 'certificate not renewed'),
   })
+
   return {
     async source(signal) {
       // A reconnect does not wait for a renewal, which may hang on a lost leader.

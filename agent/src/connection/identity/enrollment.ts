@@ -50,6 +50,7 @@ export async function enroll(request: EnrollmentRequest): Promise<Identity> {
   const authorityPem = await firstAnswer(servers, (server) =>
     fetchPinnedAuthority(server, token.fingerprint, { signal }),
   )
+
   const { csrPem, privateKeyPem } = createSigningRequest(node)
   const { machineKey, labels } = request
   const joinToken = request.joinToken.trim()
@@ -59,13 +60,16 @@ export async function enroll(request: EnrollmentRequest): Promise<Identity> {
     { joinToken, node, csrPem, labels: { ...labels }, machineKey },
     signal,
   )
+
   const { caPem, clusterId, certificatePem } = response
-  if (request.clusterId !== '' && request.clusterId !== clusterId)
+  if (request.clusterId !== '' && request.clusterId !== clusterId) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `this node holds data of cluster ${request.clusterId}, but the join token is for ${clusterId}`,
       { details: ['to join another cluster, start with another data directory'] },
     )
+  }
+
   const identity = { node, clusterId, certificatePem, privateKeyPem, authorityPem: caPem }
   checkUsable(identity)
   return { ...identity, joinTokenId: token.id }
@@ -101,6 +105,7 @@ export async function renew(
         { csrPem, machineKey },
         signal,
       )
+
   const next = { ...identity, certificatePem, privateKeyPem, authorityPem: caPem }
   checkUsable(next)
   return next
@@ -160,9 +165,11 @@ async function firstAnswer<T>(
     } catch (error) {
       const known = KeelsonError.from(error)
       if (known.code !== 'UNAVAILABLE') throw known
+
       failures.push(known)
     }
   }
+
   const [first] = failures
   if (first !== undefined && failures.length === 1) throw first
   throw new KeelsonError('UNAVAILABLE', `none of ${failures.length} coordinators answers`, {

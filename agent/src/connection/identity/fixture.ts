@@ -30,7 +30,6 @@ export interface RecordedSession {
   readonly stream: DuplexSession<SessionRequest, SessionResponse>
 }
 
-/** A coordinator for one test. */
 export interface TestCoordinator {
   readonly address: string
   readonly authority: CertificateAuthority
@@ -59,6 +58,7 @@ export async function startTestCoordinator(): Promise<TestCoordinator> {
     ipAddresses: ['127.0.0.1'],
     validForMs: HOUR_MS,
   })
+
   const server = createServer({
     listen: '127.0.0.1:0',
     certificates: createCertificateSource(authority.certificatePem, pair),
@@ -71,29 +71,37 @@ export async function startTestCoordinator(): Promise<TestCoordinator> {
     log: { error: () => undefined },
     rng: systemRng,
   })
+
   const tokens = new Set<string>()
+
   const issueToken = () => {
     const { text } = createJoinToken(systemRng, authority.fingerprint)
     tokens.add(text)
     return text
   }
+
   const sign = (csrPem: string, nodeName: string) =>
     signAgentCertificate(authority, csrPem, {
       nodeName,
       clusterId: CLUSTER,
       validForMs: coordinator.validForMs,
     })
+
   server.serve(EnrollmentServiceService, {
     async enroll(request) {
       parseJoinToken(request.joinToken)
-      if (!tokens.has(request.joinToken))
+
+      if (!tokens.has(request.joinToken)) {
         throw new KeelsonError('UNAUTHENTICATED', 'the join token is not known')
+      }
+
       coordinator.enrolled.push(request)
       const certificatePem = await sign(request.csrPem, request.node)
       return { certificatePem, caPem: authority.certificatePem, clusterId: CLUSTER }
     },
     async renewCertificate({ csrPem }, { identity }) {
       if (identity.kind !== 'node') throw new KeelsonError('UNAUTHENTICATED', 'not a node')
+
       coordinator.renewed.push(identity.node)
       const certificatePem = await sign(csrPem, identity.node)
       return { certificatePem, caPem: authority.certificatePem }
@@ -103,10 +111,12 @@ export async function startTestCoordinator(): Promise<TestCoordinator> {
     async session(stream, { identity, peer }) {
       if (identity.kind !== 'node') throw new KeelsonError('UNAUTHENTICATED', 'not a node')
       if (coordinator.refuse) throw coordinator.refuse
+
       coordinator.sessions.push({ node: identity.node, peer, stream })
       await new Promise((resolve) => stream.signal.addEventListener('abort', resolve))
     },
   })
+
   const port = await server.listen()
   const coordinator: TestCoordinator = {
     address: `127.0.0.1:${port}`,
@@ -120,5 +130,6 @@ export async function startTestCoordinator(): Promise<TestCoordinator> {
     refuse: undefined,
     close: () => server.close(0),
   }
+
   return coordinator
 }

@@ -46,6 +46,7 @@ export function createIdentityStore(directory: string, rng: Pick<Rng, 'hex'>): I
     async machineKey() {
       const known = (await readIfThere(keyPath))?.trim()
       if (known) return known
+
       const key = rng.hex(32)
       await writeFileDurably(keyPath, `${key}\n`)
       return key
@@ -68,20 +69,27 @@ function parseIdentity(path: string, text: string): Identity {
       cause,
       details: ['remove it and let the node join again; its volumes do not depend on it'],
     })
+
   let record: Partial<Record<string, unknown>>
   try {
     record = JSON.parse(text)
-    for (const field of FIELDS)
+
+    for (const field of FIELDS) {
       if (typeof record?.[field] !== 'string') throw new Error(`${field} is missing`)
+    }
+
     validityOf(String(record.certificatePem))
   } catch (cause) {
     throw damaged(cause)
   }
-  if (record.version !== VERSION)
+
+  if (record.version !== VERSION) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `${path} has version ${record.version}, this agent knows ${VERSION}`,
     )
+  }
+
   return Object.fromEntries(FIELDS.map((field) => [field, record[field]])) as unknown as Identity
 }
 

@@ -20,6 +20,7 @@ export async function readJoinToken(
 ): Promise<string | undefined> {
   const { joinToken, joinTokenFile: path } = source
   if (joinToken !== undefined || path === undefined) return joinToken
+
   const own = `${path}.${node}`
   try {
     return await readFile(node && (await exists(own)) ? own : path, 'utf8')

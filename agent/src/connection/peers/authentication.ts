@@ -40,11 +40,14 @@ export function authenticatePeer(
 ): string {
   const { raw } = socket.getPeerCertificate()
   if (!raw) throw new KeelsonError('UNAUTHENTICATED', 'the peer node presented no certificate')
-  if (!findIssuer(new X509Certificate(raw), parseBundle(authorityPem)))
+
+  if (!findIssuer(new X509Certificate(raw), parseBundle(authorityPem))) {
     throw new KeelsonError(
       'UNAUTHENTICATED',
       "the peer's certificate is not signed by the cluster CA",
     )
+  }
+
   return identityOf(raw, clusterId, clock, (node) => {
     const uid = uidOf(node)
     // A certificate that names no uid is of the first release, and as good as its name.

@@ -41,8 +41,10 @@ export async function callPeer(
 ): Promise<unknown> {
   const signal = AbortSignal.any([options.signal, AbortSignal.timeout(ANSWER_MS)])
   const response = await send(to, { path, method: 'POST', signal }, options, first)
-  if (!(response instanceof IncomingMessage))
+  if (!(response instanceof IncomingMessage)) {
     throw new KeelsonError('INTERNAL', 'the peer node sent a response instead of a stream')
+  }
+
   return JSON.parse(await text(response))
 }
 
@@ -54,8 +56,10 @@ export async function openPeerStream(
 ): Promise<Duplex> {
   const headers = { connection: 'upgrade', upgrade: 'raw' }
   const stream = await send(to, { path, headers, signal: options.signal }, options)
-  if (stream instanceof IncomingMessage)
+  if (stream instanceof IncomingMessage) {
     throw new KeelsonError('INTERNAL', 'the peer node sent a stream instead of a response')
+  }
+
   return stream
 }
 
@@ -75,18 +79,25 @@ async function send(
     // Who it is, is looked at below, before anything is sent.
     rejectUnauthorized: false,
   })
+
   call.on('error', () => undefined)
+
   try {
     const [socket] = (await once(call, 'socket')) as [TLSSocket]
     await once(socket, 'secureConnect')
+
     const found = authenticatePeer(socket, proof, clock, (name) =>
       name === node ? uid : undefined,
     )
-    if (found !== node)
+    if (found !== node) {
       throw new KeelsonError('UNAUTHENTICATED', `${found} answers at the address of ${node}`)
+    }
+
     await first?.()
+
     // A socket that has already closed emits no more events.
     if (socket.destroyed) throw new Error('the connection has ended')
+
     const answered = Promise.race([
       once(call, 'response') as Promise<[IncomingMessage]>,
       once(call, 'upgrade').then(([, stream, head]) => {
@@ -94,9 +105,12 @@ async function send(
         return [stream as Duplex]
       }),
     ])
+
     call.end()
+
     const [response] = await answered
     if (!(response instanceof IncomingMessage) || response.statusCode === 200) return response
+
     const { code, message } = JSON.parse(await text(response)) as { code: Code; message: string }
     throw new KeelsonError(code, `${node}: ${message}`)
   } catch (error) {

@@ -37,7 +37,6 @@ export interface PeerUpstream {
   readonly look?: ChunkInspector
 }
 
-/** A running listener. */
 export interface PeerListener {
   /** Ends what goes through it, too. */
   close(): Promise<void>
@@ -48,13 +47,17 @@ export async function listenForPeers(options: PeerListenerOptions): Promise<Peer
   const { address, clock, port = PEER_PORT, uidOf } = options
   let proof = await options.proof()
   const visitors = new Set<Duplex>()
+
   /** Throws for an unexpected peer. */
   const visitorOf = (socket: Duplex) => {
     const node = authenticatePeer(socket as TLSSocket, proof, clock, uidOf)
-    if (uidOf(node) === undefined)
+    if (uidOf(node) === undefined) {
       throw new KeelsonError('PERMISSION_DENIED', `no connection is expected from node ${node}`)
+    }
+
     return node
   }
+
   const server = createServer({ requestCert: true, rejectUnauthorized: true })
   const listener = createTcpServer({
     pauseOnConnect: true,
@@ -63,10 +66,12 @@ export async function listenForPeers(options: PeerListenerOptions): Promise<Peer
     keepAlive: true,
     keepAliveInitialDelay: SILENT_MS,
   })
+
   listener.on('connection', async (socket) => {
     visitors.add(socket)
     socket.once('close', () => visitors.delete(socket))
     socket.on('error', () => undefined)
+
     try {
       proof = await options.proof()
       server.setSecureContext(peerTlsOptions(proof))
@@ -79,33 +84,40 @@ export async function listenForPeers(options: PeerListenerOptions): Promise<Peer
     const answer = await Promise.resolve()
       .then(() => options.answer(visitorOf(request.socket), request.url ?? ''))
       .then((body) => ({ status: 200, body }), refusalOf)
+
     response.writeHead(answer.status, { 'content-type': 'application/json' })
     response.end(JSON.stringify(answer.body))
   })
   server.on('upgrade', async (request, socket, head) => {
     socket.on('error', () => undefined)
+
     try {
       const { look, stream } = await options.connect(visitorOf(socket), request.url ?? '')
       socket.write(
         'HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: raw\r\n\r\n',
       )
+
       if (head.length > 0) socket.unshift(head)
+
       joinStreams(socket, stream, look)
       return
     } catch (error) {
       const { body, status } = refusalOf(error)
       const text = JSON.stringify(body)
-      if (socket.writable)
+      if (socket.writable) {
         socket.end(
           `HTTP/1.1 ${status} No\r\nContent-Length: ${Buffer.byteLength(text)}\r\n\r\n${text}`,
         )
+      }
     }
+
     socket.end()
   })
   listener.listen(port, address)
   await once(listener, 'listening').catch((cause) => {
     throw new KeelsonError('UNAVAILABLE', `cannot listen at ${address} port ${port}`, { cause })
   })
+
   return {
     async close() {
       const closed = once(listener, 'close')

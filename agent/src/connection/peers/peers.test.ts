@@ -41,6 +41,7 @@ describe('hosts of a cluster', () => {
     const { certificatePem: authorityPem } = authority
     return { authorityPem, certificatePem, clusterId: 'cluster-1', privateKeyPem }
   }
+
   const askAs = async (proof: Promise<PeerCredentials>, to = n2) =>
     callPeer(to, '/machines/web/take', { proof: await proof, clock, signal })
 
@@ -70,8 +71,10 @@ describe('hosts of a cluster', () => {
     const call = { proof: await proofOf('n1'), clock, signal }
     const refusal = { code: 'NOT_FOUND', message: 'n2: the VM is not on the target node' }
     await expect(callPeer(n2, '/machines/web/other', call)).rejects.toMatchObject(refusal)
+
     const never = () => Promise.reject(new KeelsonError('ABORTED', 'not after all'))
     await expect(callPeer(n2, '/machines/web/take', call, never)).rejects.toThrow('not after all')
+
     const way = await openPeerStream(n2, '/machines/web/libvirt', call)
     way.end('there and back')
     expect(await text(way)).toBe('there and back')
@@ -81,12 +84,14 @@ describe('hosts of a cluster', () => {
     onTestFinished(() => {
       doorProof = undefined
     })
+
     const next = await newAuthority()
     const both = authority.certificatePem + next.certificatePem
     const issued = async (node: string, by: CertificateAuthority, authorityPem: string) => ({
       ...(await proofOf(node, {}, by)),
       authorityPem,
     })
+
     doorProof = issued('n2', authority, both)
     expect(await askAs(issued('n1', next, both))).toMatchObject({ node: 'n1' })
     doorProof = issued('n2', next, both)
@@ -100,11 +105,13 @@ describe('hosts of a cluster', () => {
     const way = await openPeerStream(n2, '/machines/web/libvirt', call)
     const much = 'memory'.repeat(2 ** 20)
     way.write(much)
+
     let back = ''
     for await (const chunk of way) {
       back += chunk
       if (back.length === much.length) way.write('forbidden')
     }
+
     expect(back === much).toBe(true)
   })
 
@@ -120,8 +127,10 @@ describe('hosts of a cluster', () => {
   it('say nothing to another host than they mean', async () => {
     const wrong = { code: 'UNAUTHENTICATED', message: 'n2 answers at the address of n4' }
     await expect(askAs(proofOf('n1'), { ...n2, node: 'n4' })).rejects.toMatchObject(wrong)
+
     const old = { ...n2, uid: 'uid-before' }
     await expect(askAs(proofOf('n1'), old)).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
+
     const nobody = { ...n2, address: address.replace(/9$/, '8') }
     await expect(askAs(proofOf('n1'), nobody)).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   })

@@ -25,10 +25,12 @@ function pump(from: Duplex, to: Duplex, look?: ChunkInspector): void {
       from.destroy()
       return void to.destroy(error as Error)
     }
+
     if (to.writableCorked === 0) {
       to.cork()
       setImmediate(() => to.uncork())
     }
+
     if (!to.write(chunk) && to.writableLength > AHEAD_BYTES) from.pause()
   })
 }

@@ -36,12 +36,15 @@ export function createMemoryLink(): { readonly link: SessionLink; readonly peer:
   const toAgent = createMailbox<CoordinatorMessage>()
   const toCoordinator = createMailbox<AgentMessage>()
   const abort = new AbortController()
+
   function end(error?: KeelsonError): void {
     if (abort.signal.aborted) return
+
     abort.abort(error ?? new KeelsonError('CANCELLED', 'the link has ended'))
     toAgent.end(error)
     toCoordinator.end(undefined)
   }
+
   return {
     link: {
       [Symbol.asyncIterator]: () => toAgent.messages(),
@@ -55,6 +58,7 @@ export function createMemoryLink(): { readonly link: SessionLink; readonly peer:
       [Symbol.asyncIterator]: () => toCoordinator.messages(),
       offer(message) {
         if (abort.signal.aborted) return false
+
         toAgent.put(message)
         return true
       },
@@ -82,6 +86,7 @@ function createMailbox<T>() {
         while (waiting.length > 0) yield waiting.shift() as T
         if (ended?.error) throw ended.error
         if (ended) return
+
         await new Promise<void>((resolve) => {
           wake = resolve
         })

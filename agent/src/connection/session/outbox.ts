@@ -32,6 +32,7 @@ export function createOutbox(content: SessionContent, welcome: Welcome): Outbox 
   function heartbeat(): AgentMessage[] {
     const ledgerGeneration = content.ledgerGeneration()
     if (!beatDue && ledgerGeneration <= sentGeneration) return []
+
     const readings = beatDue ? content.freshMetrics() : undefined
     beatDue = false
     sentGeneration = ledgerGeneration
@@ -47,18 +48,22 @@ export function createOutbox(content: SessionContent, welcome: Welcome): Outbox 
       sentSections.set(section.name, digest)
       return !known && before !== digest
     })
+
     return sections.length > 0 ? [{ type: 'inventory', sections }] : []
   }
 
   function observed(now: number): AgentMessage[] {
     const items = content.observed()
     if (items === undefined) return []
+
     const full = sentApplied === undefined
     const report = changesOf(items, sentItems)
     const { appliedGeneration } = items
     const isNews = Object.values(report).some((items) => items.length > 0)
     if (!full && !isNews && appliedGeneration === sentApplied) return []
+
     sentApplied = appliedGeneration
+
     const stored = full && welcome.wantsStored && content.stored?.()
     return [
       {
@@ -109,12 +114,20 @@ function changesOf(items: ObservedItems, sentItems: SentItems): ObservedLists {
     const news: object[] = []
     now.forEach((item, uid) => {
       if (sent.get(uid) === item) return
+
       sent.set(uid, item)
       news.push(item)
     })
-    if (sent.size > now.size) for (const uid of sent.keys()) if (!now.has(uid)) sent.delete(uid)
+
+    if (sent.size > now.size) {
+      for (const uid of sent.keys()) {
+        if (!now.has(uid)) sent.delete(uid)
+      }
+    }
+
     return [list, news] as const
   })
+
   const news = Object.fromEntries(changed.filter(([, list]) => list.length > 0))
   return { pools: [], replicas: [], snapshots: [], ...news }
 }

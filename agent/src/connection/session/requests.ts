@@ -56,6 +56,7 @@ export async function answerPoolKey(
   const empty = { type: 'poolKey', id: question.id, recoveryKey: '', refusal: '' } as const
   try {
     if (!content.usePoolKey) throw new Error('this node does not support encrypted pools')
+
     await link.send({ ...empty, recoveryKey: await content.usePoolKey(question) })
   } catch (error) {
     await link.send({ ...empty, refusal: errorChain(error) }).catch(() => undefined)
@@ -71,6 +72,7 @@ export async function answerGuestPassword(
   const done = { type: 'guestPassword', id: question.id, refusal: '' } as const
   try {
     if (!content.consoles?.setPassword) throw new Error('this node cannot reset passwords')
+
     await content.consoles.setPassword(question)
     await link.send(done)
   } catch (error) {

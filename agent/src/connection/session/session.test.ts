@@ -25,11 +25,13 @@ const replica = (volumeUid: string, message = ''): ObservedReplica => ({
   sizeBytes: 4096,
   allocatedBytes: 0,
 })
+
 const section = (name: 'cpu' | 'disks', sha256: string): HardwareSection =>
   ({
     name,
     meta: { name, sha256, collectMs: 1, status: 'UNAVAILABLE', gaps: [], collectedAt: 0 },
   }) as HardwareSection
+
 const document = (generation: number): DesiredState => ({
   clusterId: 'c1',
   node: 'n1',
@@ -53,6 +55,7 @@ function setup(options: { clusterId?: string; accept?: (peer: MemoryPeer) => voi
       inside.generation = desired.generation
     },
   }
+
   const content: SessionContent = {
     hello: () => ({
       node: 'n1',
@@ -86,6 +89,7 @@ function setup(options: { clusterId?: string; accept?: (peer: MemoryPeer) => voi
         items: new Map(),
       },
   }
+
   const peers: MemoryPeer[] = []
   const heard: AgentMessage[][] = []
   const transport = createMemoryTransport((peer) => {
@@ -93,10 +97,12 @@ function setup(options: { clusterId?: string; accept?: (peer: MemoryPeer) => voi
     const messages: AgentMessage[] = []
     peers.push(peer)
     heard.push(messages)
+
     void (async () => {
       for await (const message of peer) messages.push(message)
     })()
   })
+
   const rng = seededRng(1)
   const session = startSession({ transport, content, clock, rng, log: silent })
   const welcome = (inventoryHashes: Record<string, string> = {}) =>
@@ -104,6 +110,7 @@ function setup(options: { clusterId?: string; accept?: (peer: MemoryPeer) => voi
       type: 'welcome',
       welcome: { clusterId: 'c1', heartbeatIntervalMs: 2_000, inventoryHashes },
     })
+
   const take = () => heard.at(-1)?.splice(0) ?? []
   return { clock, inside, session, peers, take, welcome }
 }
@@ -122,6 +129,7 @@ describe('a session', () => {
     expect(kinds(take())).toEqual(['hello'])
     welcome({ cpu: 'known', disks: 'old' })
     await clock.settle()
+
     const first = take()
     expect(kinds(first)).toEqual(['inventory', 'observed'])
     expect(first[0]).toMatchObject({ sections: [{ name: 'disks' }] })
@@ -136,6 +144,7 @@ describe('a session', () => {
     session.poke()
     session.poke()
     await clock.advance(100)
+
     const second = take()
     expect(kinds(second)).toEqual(['observed'])
     expect(second[0]).toMatchObject({
@@ -146,6 +155,7 @@ describe('a session', () => {
     inside.sections = [section('cpu', 'other'), section('disks', 'new')]
     session.poke()
     await clock.advance(100)
+
     const third = take()
     expect(kinds(third)).toEqual(['inventory', 'observed'])
     expect(third[0]).toMatchObject({ sections: [{ name: 'cpu' }] })
@@ -201,11 +211,14 @@ describe('a session', () => {
     welcome()
     await clock.settle()
     take()
+
     const stored = Promise.withResolvers<void>()
+
     inside.store = async (desired) => {
       await stored.promise
       inside.generation = desired.generation
     }
+
     peers[0]?.offer({ type: 'desired', desired: document(7) })
     await clock.advance(100)
     expect(take()).toEqual([])
@@ -236,15 +249,19 @@ describe('a session', () => {
     welcome()
     await clock.settle()
     take()
+
     inside.store = async () => {
       throw new KeelsonError('FAILED_PRECONDITION', 'older than stored')
     }
+
     peers[0]?.offer({ type: 'desired', desired: document(1) })
     await clock.settle()
     expect(session.status()).toMatchObject({ state: 'Active', refusedDocuments: 1 })
+
     inside.store = async () => {
       throw new KeelsonError('UNAVAILABLE', 'no space left')
     }
+
     peers[0]?.offer({ type: 'desired', desired: document(1) })
     await clock.settle()
     expect(peers[0]?.signal.aborted).toBe(true)
@@ -259,16 +276,23 @@ describe('a session', () => {
     await clock.settle()
     expect(take()).toMatchObject([{ hello: { takesDeltas: true } }])
     welcome()
+
     const pool = { uid: 'p', name: 'p', kind: 'FILE', path: '/p', intent: 'Present' } as const
     const stored: DesiredState[] = []
+
     inside.store = async (desired) => {
       if (desired.generation === 2) throw new KeelsonError('FAILED_PRECONDITION', 'refused')
+
       stored.push(desired)
     }
+
     const documents = [document(1), { ...document(2), pools: [pool] }, document(3)]
     peers[0]?.offer({ type: 'desired', desired: documents[0]! })
-    for (const at of [1, 2])
+
+    for (const at of [1, 2]) {
       peers[0]?.offer({ type: 'delta', delta: deltaBetween(documents[at - 1]!, documents[at]!) })
+    }
+
     await clock.settle()
     expect(stored).toEqual([documents[0], documents[2]])
     expect(session.status()).toMatchObject({ state: 'Active', refusedDocuments: 1 })
@@ -331,6 +355,7 @@ describe('a session', () => {
       peers.at(-1)?.close(new KeelsonError('ABORTED', 'node "n1" has a newer session'))
       await clock.advance(2_000)
     }
+
     const error = await session.ended
     expect(error).toMatchObject({ message: 'another agent is connected as this node' })
     await clock.advance(1e6)
@@ -369,6 +394,7 @@ describe('a session', () => {
         if (refuse) throw new KeelsonError('UNAVAILABLE', 'still booting')
       },
     })
+
     await clock.advance(10_000)
     expect(session.status().state).toBe('Backoff')
     refuse = false
@@ -379,6 +405,7 @@ describe('a session', () => {
     inside.replicas = new Map()
     welcome()
     await clock.settle()
+
     // What is told to others is by the clock that they can see.
     expect(take()).toMatchObject([{ observed: { observedAt: clock.now() } }])
     expect(session.status().since).toBe(clock.now())
@@ -395,6 +422,7 @@ describe('a session', () => {
         if (refuse) throw new KeelsonError('UNAUTHENTICATED', 'expired')
       },
     })
+
     await clock.advance(1_000)
     expect(peers).toHaveLength(0)
     refuse = false

@@ -24,7 +24,6 @@ import {
 } from './state-machine.ts'
 import type { SessionLink, SessionTransport } from './transport.ts'
 
-/** What a session needs. */
 export interface SessionOptions {
   readonly transport: SessionTransport
   readonly content: SessionContent
@@ -89,17 +88,22 @@ export function startSession(options: SessionOptions): Session {
   function drive(): void {
     timer?.cancel()
     timer = undefined
+
     const action = machine.run(steady.now())
     if (action === 'Connect') void connect()
-    if (action === 'Disconnect')
+
+    if (action === 'Disconnect') {
       attempt?.abort(new KeelsonError('DEADLINE_EXCEEDED', 'the coordinator sent no welcome'))
+    }
+
     // Only a hello says what can be made here, and a session has one.
-    if (action === 'Heartbeat' && !sameData(announced, changingPartOf(content.hello())))
+    if (action === 'Heartbeat' && !sameData(announced, changingPartOf(content.hello()))) {
       attempt?.abort(new KeelsonError('CANCELLED', "the node's capabilities have changed"))
-    else if (action === 'Heartbeat') {
+    } else if (action === 'Heartbeat') {
       current?.outbox.beat()
       void flush()
     }
+
     const wakeAt = machine.wakeAt()
     if (wakeAt !== undefined) timer = steady.after(wakeAt - steady.now(), drive)
   }
@@ -107,6 +111,7 @@ export function startSession(options: SessionOptions): Session {
   async function connect(): Promise<void> {
     const abort = new AbortController()
     attempt = abort
+
     let link: SessionLink | undefined
     let failure: KeelsonError
     try {
@@ -120,10 +125,12 @@ export function startSession(options: SessionOptions): Session {
       const cause = abort.signal.aborted ? abort.signal.reason : error
       failure = KeelsonError.from(cause, 'UNAVAILABLE', 'the session broke')
     }
+
     link?.close()
     content.consoles?.closeAll()
     current = undefined
     if (attempt !== abort) return
+
     attempt = undefined
     over(failure)
   }
@@ -138,9 +145,11 @@ export function startSession(options: SessionOptions): Session {
       ...(content.consoles?.hasSsh && { opensSsh: true }),
       ...(content.consoles?.setPassword && { setsGuestPasswords: true }),
     }
+
     const hello = { ...content.hello(), ...abilities }
     announced = changingPartOf(hello)
     await link.send({ type: 'hello', hello })
+
     // The last desired state received, whether stored or rejected: the base of the next delta.
     let held: DesiredState | undefined
     for await (const message of link) {
@@ -189,16 +198,19 @@ export function startSession(options: SessionOptions): Session {
       await content.store(desired)
     } catch (error) {
       if (!(error instanceof KeelsonError) || error.code !== 'FAILED_PRECONDITION') throw error
+
       refusedDocuments++
       lastError = errorChain(error)
       log.error({ err: error, generation: desired.generation }, 'desired document refused')
     }
+
     // A desired state is usually applied at once, so one report covers its receipt and result.
     gather()
   }
 
   function gather(): void {
     if (current === undefined || gathering !== undefined) return
+
     gathering = clock.after(GATHER_MS, () => void flush())
   }
 
@@ -206,13 +218,17 @@ export function startSession(options: SessionOptions): Session {
   async function flush(): Promise<void> {
     gathering?.cancel()
     gathering = undefined
+
     const mine = current
     if (mine === undefined || mine.sending) return
+
     mine.sending = true
+
     try {
       while (current === mine) {
         const messages = mine.outbox.take(clock.now())
         if (messages.length === 0) break
+
         for (const message of messages) await mine.link.send(message)
       }
     } catch (error) {
@@ -225,15 +241,19 @@ export function startSession(options: SessionOptions): Session {
 
   function over(failure: KeelsonError): void {
     if (machine.state() === 'Closed') return
+
     machine.failed(steady.now(), failure.code)
     since = clock.now()
     lastError = errorChain(failure)
+
     if (machine.state() === 'Closed') {
       const message = 'another agent is connected as this node'
       end(new KeelsonError('ABORTED', message, { cause: failure }))
       return
     }
+
     const method = LOUD.has(failure.code) ? 'error' : 'warn'
+
     // A coordinator that is away for an hour is one line, not a thousand.
     log[failure.code === lastCode ? 'debug' : method]({ err: failure }, 'no session')
     lastCode = failure.code
@@ -270,17 +290,21 @@ export function startSession(options: SessionOptions): Session {
 
 /** The first message must be a welcome from the cluster whose data this node holds, if any. */
 function checkWelcome(message: CoordinatorMessage, clusterId: string): Welcome {
-  if (message.type !== 'welcome')
+  if (message.type !== 'welcome') {
     throw new KeelsonError(
       'INTERNAL',
       'protocol error: the coordinator sent a message before Welcome',
     )
+  }
+
   const { welcome } = message
-  if (clusterId !== '' && clusterId !== welcome.clusterId)
+  if (clusterId !== '' && clusterId !== welcome.clusterId) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `this node holds data of cluster ${clusterId}, but the coordinator belongs to ${welcome.clusterId}`,
     )
+  }
+
   return welcome
 }
 

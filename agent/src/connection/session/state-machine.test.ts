@@ -13,15 +13,23 @@ const longest = { next: () => 1 }
 function play(script: string): string {
   const machine = createConnectionStateMachine(longest, { connectTimeoutMs: 30_000 })
   const lines: string[] = []
+
   const note = (now: number, what: string) => {
     const wake = machine.wakeAt()
     const wait = wake === undefined ? 'waits for an event' : `wakes at ${wake}`
     lines.push(`${String(now).padStart(6)} ${what.padEnd(28)} ${machine.state()}, ${wait}`)
   }
+
   const runUntil = (until: number) => {
-    for (let wake = machine.wakeAt(); wake !== undefined && wake <= until; wake = machine.wakeAt())
+    for (
+      let wake = machine.wakeAt();
+      wake !== undefined && wake <= until;
+      wake = machine.wakeAt()
+    ) {
       note(wake, `  => ${machine.run(wake)}`)
+    }
   }
+
   for (const line of script.trim().split('\n')) {
     const [time = '', event = '', argument = ''] = line.trim().split(/\s+/)
     const now = Number(time)
@@ -31,9 +39,11 @@ function play(script: string): string {
     if (event === 'failed') machine.failed(now, argument as Code)
     if (event === 'hurry') machine.hurry(now)
     if (event === 'stop') machine.stop()
+
     note(now, `${event} ${argument}`)
     runUntil(now)
   }
+
   return `\n${lines.join('\n')}\n`
 }
 
@@ -149,6 +159,7 @@ describe('the connection machine', () => {
   it('does not take a lost contest after a long session for a second agent', () => {
     const machine = createConnectionStateMachine(longest)
     machine.start(0)
+
     for (let now = 0; now < 1e6; now += 100_000) {
       expect(machine.run(now + 50)).toBe('Connect')
       machine.welcomed(now + 50, 1_000)
@@ -165,6 +176,7 @@ describe('the connection machine', () => {
       machine.failed(0, 'UNAVAILABLE')
       return machine.wakeAt() ?? 0
     })
+
     expect(Math.min(...waits)).toBeGreaterThanOrEqual(100)
     expect(Math.max(...waits)).toBeLessThanOrEqual(200)
     expect(new Set(waits).size).toBeGreaterThan(40)

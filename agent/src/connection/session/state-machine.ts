@@ -28,7 +28,6 @@ export interface ConnectionLimits {
   readonly connectTimeoutMs?: number
 }
 
-/** The state machine of one connection. */
 export interface ConnectionStateMachine {
   state(): ConnectionState
   /** Ends of connections in a row, none of which stood for long. */
@@ -58,6 +57,7 @@ const LASTING: ReadonlySet<Code> = new Set<Code>([
   'UNIMPLEMENTED',
   'ALREADY_EXISTS',
 ])
+
 /** A connection that stood this long was a good one: the next try comes soon. */
 const STABLE_MS = 5_000
 /** A session ended in favour of a newer one this soon after its start counts as a contest. */
@@ -100,16 +100,20 @@ export function createConnectionStateMachine(
     },
     welcomed(now, intervalMs) {
       if (state !== 'Connecting') return
+
       heartbeatIntervalMs = Math.max(100, intervalMs)
       enter('Active', now, now + heartbeatIntervalMs)
     },
     failed(now, code) {
       if (state !== 'Connecting' && state !== 'Active') return
+
       const stoodMs = state === 'Active' ? now - enteredAt : 0
       if (stoodMs >= STABLE_MS) failures = 0
+
       failures++
       contestsLost = code === 'ABORTED' ? (stoodMs < CONTEST_MS ? contestsLost : 0) + 1 : 0
       if (contestsLost >= CONTESTS_LOST) return enter('Closed', now, undefined)
+
       const slow = { initialMs: slowRetryMs, maximumMs: slowRetryMs }
       const delayMs = backoffMs(failures, LASTING.has(code) ? slow : backoff, rng as Rng)
       enter('Backoff', now, now + delayMs)
@@ -122,6 +126,7 @@ export function createConnectionStateMachine(
     },
     run(now) {
       if (wakeAt === undefined || now < wakeAt) return undefined
+
       switch (state) {
         case 'Backoff':
           enter('Connecting', now, now + connectTimeoutMs)

@@ -41,13 +41,16 @@ describe('the session over gRPC', () => {
   it('shows whose it is, and carries messages both ways', async () => {
     const link = await transport.connect(signal)
     await link.send({ type: 'heartbeat', ledgerGeneration: 7 })
+
     const { node, stream } = coordinator.sessions[0]!
     expect(node).toBe('n1')
+
     const said = await stream[Symbol.asyncIterator]().next()
     expect(said.value.message).toMatchObject({
       $case: 'heartbeat',
       value: { ledgerGeneration: 7n },
     })
+
     // What a newer coordinator might say comes first, and is passed over.
     await stream.send({ message: undefined })
     await stream.send({
@@ -56,6 +59,7 @@ describe('the session over gRPC', () => {
         value: { clusterId: CLUSTER, heartbeatIntervalMs: 5, inventoryHashes: { cpu: 'x' } },
       },
     })
+
     const heard = await link[Symbol.asyncIterator]().next()
     expect(heard.value).toEqual({
       type: 'welcome',
@@ -77,9 +81,11 @@ describe('the session over gRPC', () => {
 
   it('tells the credentials when the coordinator does not know this host', async () => {
     coordinator.refuse = new KeelsonError('PERMISSION_DENIED', 'node "n1" is not enrolled here')
+
     const refusal = async () => {
       for await (const _ of await transport.connect(signal)) throw new Error('heard something')
     }
+
     await expect(refusal()).rejects.toMatchObject({
       code: 'PERMISSION_DENIED',
       message: 'node "n1" is not enrolled here',
@@ -92,6 +98,7 @@ describe('the session over gRPC', () => {
     await transport.connect(signal)
     source.replace(await certificate())
     await transport.connect(signal)
+
     const [first, second, third] = coordinator.sessions.map(({ peer }) => peer)
     expect(second).toBe(first)
     expect(third).not.toBe(first)
@@ -111,6 +118,7 @@ it('spreads hosts evenly over the orders of three coordinators, however they are
     expect(orderServersForNode({ node, servers: servers.toReversed() })).toEqual(order)
     return order.join()
   })
+
   const counts = [...Map.groupBy(orders, String).values()].map(({ length }) => length)
   expect(counts.map((count) => Math.abs(count - 500) < 75)).toEqual(Array(6).fill(true))
 })

@@ -26,7 +26,6 @@ export interface CredentialSource {
   follow(notice: TrustNotice): void
 }
 
-/** What a transport needs. */
 export interface GrpcTransportOptions {
   readonly node: string
   /** "host:port" of the coordinators. */
@@ -52,6 +51,7 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
   /** A connection shows the certificate it was made with, so a new certificate needs a new one. */
   function channelFor(source: CertificateSource): Channel {
     if (channel !== undefined && shown === source.current()) return channel
+
     channel?.close()
     shown = source.current()
     channel = createChannel({ addressBook, servers, certificates: source })
@@ -61,9 +61,11 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
   function noted(error: unknown): unknown {
     if (isCode(error, 'PERMISSION_DENIED') || isCode(error, 'UNAUTHENTICATED')) {
       credentials.disowned()
+
       // The server's verdict on a certificate lasts as long as the connection.
       shown = undefined
     }
+
     return error
   }
 
@@ -72,10 +74,14 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
       for await (const response of session) {
         // A newer coordinator may say things that this agent does not know yet.
         if (response.message === undefined) continue
-        if (response.message.$case === 'trust') credentials.follow(response.message.value)
-        else if (response.message.$case === 'coordinators')
+
+        if (response.message.$case === 'trust') {
+          credentials.follow(response.message.value)
+        } else if (response.message.$case === 'coordinators') {
           addressBook?.learn(response.message.value.addresses)
-        else yield coordinatorMessageCodec.read(response, 'message')
+        } else {
+          yield coordinatorMessageCodec.read(response, 'message')
+        }
       }
     } catch (error) {
       throw noted(error)
@@ -89,6 +95,7 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
         const session = await openSession(channelFor(source), AgentServiceService.session, {
           signal,
         })
+
         return {
           [Symbol.asyncIterator]: () => incoming(session),
           send: (message) => session.send(agentMessageCodec.write(withCapability(message))),
@@ -107,6 +114,7 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
     async writeExport(uid, { data, offsetBytes, sizeBytes }, signal) {
       const way = channelFor(await credentials.source(signal))
       const request = { uid, data, offsetBytes: BigInt(offsetBytes), sizeBytes: BigInt(sizeBytes) }
+
       // The call waits for the downloading client, which may be slow.
       const options = { signal, timeoutMs: 600_000 }
       const response = await callUnary(way, AgentServiceService.writeExport, request, options)
@@ -117,6 +125,7 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
       const options = { signal, timeoutMs: 60_000 }
       const { write } = await callUnary(way, AgentServiceService.pollImport, { result }, options)
       if (!write?.chunk) return undefined
+
       const { extents, lengthBytes, offsetBytes } = write.chunk
       return {
         id: write.id,
@@ -136,6 +145,7 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
 /** Trust notices end at this transport, so it announces the support for them. */
 function withCapability(message: AgentMessage): AgentMessage {
   if (message.type !== 'hello') return message
+
   const capabilities = [...message.hello.capabilities, CA_ROTATION_CAPABILITY]
   return { ...message, hello: { ...message.hello, capabilities } }
 }
@@ -150,6 +160,7 @@ export function orderServersForNode({
 }: Omit<GrpcTransportOptions, 'credentials'>): string[] {
   const rankOf = (server: string) =>
     createHash('sha256').update(`${node} ${server}`).digest().readUInt32BE()
+
   return servers.toSorted((one, other) => rankOf(one) - rankOf(other))
 }
 

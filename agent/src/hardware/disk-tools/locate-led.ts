@@ -14,6 +14,7 @@ const LEDCTL = 'ledctl'
 /** The file that lights a disk's bay; undefined where the kernel has none. */
 export function ledFile(reader: SysReader, { bay, paths }: PhysicalDisk): string | undefined {
   if (bay === undefined) return undefined
+
   const { enclosure, slot } = bay
   const places = enclosure
     ? [`/sys/class/enclosure/${enclosure}/${slot}/locate`]
@@ -23,6 +24,7 @@ export function ledFile(reader: SysReader, { bay, paths }: PhysicalDisk): string
         ),
         `/sys/bus/pci/slots/${slot}/attention`,
       ]
+
   return places.find((path) => reader.exists(path))
 }
 
@@ -34,7 +36,9 @@ export async function findLed(reader: SysReader, disk: PhysicalDisk): Promise<st
   const file = ledFile(reader, disk)
   if (file !== undefined) return file
   if (reader.live && (await findTool(LEDCTL))) return `/dev/${disk.kernelName}`
+
   const { bay, kernelName, serial } = disk
+
   // An enclosure names its slots in its own words, such as "Slot 03".
   const slot = bay && (/^\d/.test(bay.slot) ? `bay ${bay.slot}` : bay.slot)
   const place = slot ?? `the bay of ${kernelName}`
@@ -53,10 +57,12 @@ export async function setLed(
   led: string,
   isLit: boolean,
 ): Promise<void> {
-  if (led.startsWith('/sys/'))
+  if (led.startsWith('/sys/')) {
     return wrapSystemErrors(`${isLit ? 'light' : 'turn off'} the LED ${led}`, () =>
       writeFile(hostPath(led), isLit ? '1' : '0'),
     )
+  }
+
   // Without the option it puts out all others.
   const args = ['--listed-only', `${isLit ? 'locate' : 'locate_off'}=${led}`]
   await runner.run({ file: LEDCTL, args, timeoutMs: 30_000, failureCode: 'FAILED_PRECONDITION' })

@@ -34,6 +34,7 @@ describe('the locate LED of a disk', () => {
   ])('of %s is %s', async (uid, file) => {
     using tree = tempTree('r660-2s')
     tree.write(file, '0')
+
     const disks = disksOf(tree)
     const led = await disks.findLed(uid)
     expect(led).toBe(file)
@@ -63,6 +64,7 @@ describe('the LED of a disk that only ledctl knows', () => {
         return { stdout: '', stderr: '', exitCode: 0, durationMs: 0 }
       },
     }
+
     const reader = createSysReader('/')
     await setLed(reader, runner, '/dev/sdb', true)
     await setLed(reader, runner, '/dev/sdb', false)

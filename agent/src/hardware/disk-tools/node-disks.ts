@@ -9,7 +9,6 @@ import { collectInventory, createSysReader } from '../index.ts'
 import { findLed, setLed } from './locate-led.ts'
 import { createDiskTaskStore } from './task-records.ts'
 
-/** Options of `createNodeDiskTools`. */
 export interface NodeDiskToolsOptions {
   readonly runner: CommandRunner
   readonly clock: Clock
@@ -42,6 +41,7 @@ export function createNodeDiskTools(options: NodeDiskToolsOptions): DiskTools {
     async wipe(uid, signal) {
       const disk = await find(uid)
       checkErasable(disk)
+
       try {
         await wipeWithPartitions(runner, `/dev/${disk.kernelName}`, signal)
       } finally {
@@ -54,6 +54,7 @@ export function createNodeDiskTools(options: NodeDiskToolsOptions): DiskTools {
 /** Raises unless a disk may be wiped as far as the report knows; the kernel is asked afterwards. */
 export function checkErasable({ kernelName, signature, usage }: PhysicalDisk): void {
   if (usage !== 'OS' && usage !== 'MULTIPATH') return
+
   const why = usage === 'OS' ? 'carries the running system' : 'is one path of a multipath device'
   throw new KeelsonError('FAILED_PRECONDITION', `disk ${kernelName} ${why}: ${signature}`, {
     reason: 'in-use',

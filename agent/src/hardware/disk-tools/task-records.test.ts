@@ -22,6 +22,7 @@ describe('notes on disk tasks', () => {
     expect(await createDiskTaskStore(directory, clock).list()).toEqual([])
     expect(await createDiskTaskStore(directory, clock).read('w1')).toBeUndefined()
     await createDiskTaskStore(directory, clock).write(note)
+
     const notes = createDiskTaskStore(directory, clock)
     expect(await notes.read('w1')).toEqual(note)
     expect(await notes.list()).toEqual([note])

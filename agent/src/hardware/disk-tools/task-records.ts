@@ -20,6 +20,7 @@ export function createDiskTaskStore(directory: string, clock: Clock): DiskTaskSt
     if (/^[\w-]+$/.test(id)) return join(directory, id + SUFFIX)
     throw new KeelsonError('INVALID_ARGUMENT', `${JSON.stringify(id)} is not a valid task ID`)
   }
+
   async function read(id: string): Promise<DiskTaskRecord | undefined> {
     try {
       return await readJsonFile<DiskTaskRecord>(pathOf(id))
@@ -29,6 +30,7 @@ export function createDiskTaskStore(directory: string, clock: Clock): DiskTaskSt
       throw error
     }
   }
+
   async function forget(id: string): Promise<void> {
     const path = pathOf(id)
     const gone = await wrapSystemErrors(`remove ${path}`, () =>
@@ -36,6 +38,7 @@ export function createDiskTaskStore(directory: string, clock: Clock): DiskTaskSt
     )
     if (gone) await syncDirectory(directory)
   }
+
   return {
     read,
     forget,
@@ -51,12 +54,15 @@ export function createDiskTaskStore(directory: string, clock: Clock): DiskTaskSt
       const found: DiskTaskRecord[] = []
       for (const name of names ?? []) {
         if (name.startsWith('.') || !name.endsWith(SUFFIX)) continue
+
         const note = await read(name.slice(0, -SUFFIX.length))
         if (note === undefined) continue
+
         const isOld = note.until > 0 && clock.now() - note.until > KEPT_MS
         if (isOld && note.led === undefined) await forget(note.id)
         else found.push(note)
       }
+
       return found
     },
   }

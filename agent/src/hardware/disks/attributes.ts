@@ -71,6 +71,7 @@ export function readDisk(reader: SysReader, kernelName: string): RawDisk | undef
   const sysPath = reader.realPath(block)
   if (sysPath === undefined || reader.text(`${block}/hidden`) === '1') return undefined
   if (sysPath.includes('/virtual/') && !sysPath.includes('/nvme-subsystem/')) return undefined
+
   const text = (file: string) => nonEmptyText(reader.text(`${block}/${file}`))
   const device = (file: string) => nonEmptyText(reader.text(`${block}/device/${file}`))
   const controllers = kernelName.startsWith('nvme') ? nvmeControllers(reader, block, sysPath) : []
@@ -159,6 +160,7 @@ function diskSerial(reader: SysReader, block: string): string | undefined {
 function readBay(reader: SysReader, block: string): DiskBay | undefined {
   const link = reader.names(`${block}/device`).find((name) => name.startsWith('enclosure_device:'))
   if (link === undefined) return undefined
+
   const slotPath = reader.realPath(`${block}/device/${link}`)
   const enclosure = /\/enclosure\/([^/]+)\//.exec(slotPath ?? '')?.[1]
   const locatable = reader.exists(`${block}/device/${link}/locate`)
@@ -172,14 +174,17 @@ function readPciBay(
   kernelName: string,
 ): DiskBay | undefined {
   if (pciAddress === undefined || !kernelName.startsWith('nvme')) return undefined
+
   const slots = '/sys/bus/pci/slots'
   const own = pciAddress.replace(/\.\d$/, '')
   const slot = reader.names(slots).find((name) => reader.text(`${slots}/${name}/address`) === own)
   if (slot === undefined) return undefined
+
   // The LED is the slot's attention indicator, or one that the port controls itself (NPEM).
   const leds = reader
     .names('/sys/class/leds')
     .some((led) => led === `${pciAddress}:enclosure:locate`)
+
   return { enclosure: '', slot, locatable: leds || reader.exists(`${slots}/${slot}/attention`) }
 }
 
@@ -233,6 +238,7 @@ function transport({ kernelName, sysPath, controllers }: Place): DiskTransport |
     const fabric = controllers.some((each) => (each.transport ?? 'pcie') !== 'pcie')
     return fabric ? 'NVME_FABRIC' : 'NVME'
   }
+
   const known = PATH_TRANSPORTS.find(([pattern]) => pattern.test(`${sysPath}/`))?.[1]
   return known ?? (/^(sd|xvd)/.test(kernelName) ? 'SCSI' : undefined)
 }

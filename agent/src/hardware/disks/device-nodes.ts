@@ -13,6 +13,7 @@ export function watchDiskNodes(directory: string, onChange: () => void): () => v
     const watcher = watch(directory, { persistent: false }, (event, name) => {
       if (event === 'rename' && name !== null && DISK_NODE.test(name)) onChange()
     })
+
     watcher.on('error', () => watcher.close())
     return () => watcher.close()
   } catch {

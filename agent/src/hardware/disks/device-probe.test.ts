@@ -25,6 +25,7 @@ function hangingDevice(tree: TempTree, name: string): () => Promise<void> {
   tree.write('/dev/.keep', '')
   const path = join(tree.root, 'dev', name)
   execFileSync('mkfifo', [path])
+
   // It waits for the reader, which on a busy machine may not have come yet.
   return async () => (await open(path, 'w')).close()
 }
@@ -32,6 +33,7 @@ function hangingDevice(tree: TempTree, name: string): () => Promise<void> {
 it('reads a device once per generation', async () => {
   using tree = tempTree()
   tree.device('sda', SIZE)
+
   const probe = probeOf(tree)
   expect(await probe.examine(request('sda'))).toMatchObject({ content: { blank: true } })
   tree.device('sda', SIZE, [[0, Buffer.from('XFSB')]])
@@ -51,6 +53,7 @@ it.each<[string, (tree: TempTree) => void, string]>([
 ])('says why it cannot read and tries again: %s', async (_, prepare, reason) => {
   using tree = tempTree()
   prepare(tree)
+
   const probe = probeOf(tree)
   expect(await probe.examine(request('sda'))).toEqual({ problem: expect.stringContaining(reason) })
   tree.device('sda', SIZE)
@@ -71,14 +74,18 @@ it('gives up on a disk that does not answer, once, and leaves others alone after
   const clock = createFakeClock()
   const release = ['sda', 'sdb'].map((name) => hangingDevice(tree, name))
   tree.device('sdc', SIZE)
+
   const probe = probeOf(tree, clock)
   const first = probe.examine(request('sda'))
   await clock.advance(700)
+
   const problem = 'reading /dev/sda, begun at 2026-01-01T00:00:00.000Z, has not returned'
   expect(await first).toEqual({ problem })
+
   const again = probe.examine(request('sda'))
   await clock.advance(60_000)
   expect(await again).toEqual({ problem })
+
   const second = probe.examine(request('sdb'))
   await clock.advance(700)
   await second
@@ -97,6 +104,7 @@ it('takes the answer that came late', async () => {
   await clock.advance(700)
   expect(await first).toHaveProperty('problem')
   await release()
+
   // The fifo has no content, so the late answer is an error, which is an answer all the same.
   await expect
     .poll(async () => {

@@ -76,14 +76,18 @@ export function createDeviceProbe(options: DeviceProbeOptions): DeviceProbe {
       (content): ProbeResult => ({ content }),
       (error): ProbeResult => ({ problem: describe(kernelName, error) }),
     )
+
     const run = { since: clock.now(), result, overdue: false }
     running.set(kernelName, run)
     result.then((settled) => {
       running.delete(kernelName)
+
       // Failures may be transient and are not cached, but an overdue one is still reported once.
-      if ('content' in settled || run.overdue)
+      if ('content' in settled || run.overdue) {
         known.set(kernelName, { generation, result: settled })
+      }
     })
+
     return run
   }
 
@@ -94,13 +98,18 @@ export function createDeviceProbe(options: DeviceProbeOptions): DeviceProbe {
       const isCurrent = before?.generation === generation
       if (!isCurrent || 'problem' in before.result) known.delete(kernelName)
       if (isCurrent) return before.result
+
       const overdue = [...running].filter(([, run]) => run.overdue).map(([name]) => name)
-      if (overdue.length >= MAX_OVERDUE && !overdue.includes(kernelName))
+      if (overdue.length >= MAX_OVERDUE && !overdue.includes(kernelName)) {
         return { problem: `skipped because reads of ${overdue.join(' and ')} hang` }
+      }
+
       const run = running.get(kernelName) ?? start(request)
       const settled = await withPatience(clock, run.overdue ? 0 : patienceMs, run.result)
       if (settled !== undefined) return settled
+
       run.overdue = true
+
       const since = new Date(run.since).toISOString()
       return { problem: `reading /dev/${kernelName}, begun at ${since}, has not returned` }
     },
@@ -132,6 +141,7 @@ async function readDevice(
   const handle = await open(options.hostPath(`/dev/${request.kernelName}`), 'r')
   try {
     if (options.requireBlockDevice) await checkDevice(handle, request.deviceNumber)
+
     const sample = await readSample(handle, 0, request.sizeBytes)
     const table = readPartitionTable(sample)
     const partitions = new Map<number, PartitionContent>()
@@ -140,6 +150,7 @@ async function readDevice(
       const signatures = findSignatures(inside)
       partitions.set(each.number, { ...table?.entries.get(each.number), signatures })
     }
+
     const content = { signatures: findSignatures(sample), blank: isBlank(sample), partitions }
     return table === undefined ? content : { ...content, table: table.kind }
   } finally {
@@ -153,8 +164,10 @@ async function checkDevice(handle: FileHandle, deviceNumber: string): Promise<vo
   const major = ((stat.rdev >>> 8) & 0xfff) | (Math.floor(stat.rdev / 2 ** 32) & ~0xfff)
   const minor = (stat.rdev & 0xff) | ((stat.rdev >>> 12) & 0xfff00)
   if (!stat.isBlockDevice()) throw new Error('not a block device')
-  if (`${major}:${minor}` !== deviceNumber)
+
+  if (`${major}:${minor}` !== deviceNumber) {
     throw new Error(`its node is device ${major}:${minor}, not ${deviceNumber}`)
+  }
 }
 
 async function readSample(
@@ -175,7 +188,9 @@ async function readExactly(handle: FileHandle, start: number, length: number): P
   for (let done = 0; done < length; ) {
     const { bytesRead } = await handle.read(buffer, done, length - done, start + done)
     if (bytesRead === 0) throw new Error(`it ends at byte ${start + done}, before its size`)
+
     done += bytesRead
   }
+
   return buffer
 }

@@ -8,11 +8,13 @@ import { collectDisks } from './disks.ts'
 
 async function disksOf(root: string) {
   const { facts, gaps, section } = await readSection(root, 'disks')
+
   const disk = (name: string) => {
     const found = facts.disks.find((each) => each.kernelName === name)
     if (found === undefined) throw new Error(`no disk ${name}`)
     return found
   }
+
   const reasons = Object.fromEntries(gaps.map(({ path, reason }) => [path, reason]))
   return { disk, disks: facts.disks, reasons, section }
 }
@@ -193,6 +195,7 @@ describe('mounts and swap', () => {
       '22 1 7:0 / / ro - squashfs /dev/loop0 ro',
       '23 22 8:2 / /var rw - xfs /dev/sda2 rw',
     )
+
     const { disk } = await disksOf(tree.root)
     expect(disk('sda')).toMatchObject({ usage: 'OS', signature: '/var on sda2' })
   })
@@ -297,12 +300,14 @@ describe('identity', () => {
 /** Counts what a pass reads, names in listings excepted. */
 function counting(reader: SysReader) {
   let reads = 0
+
   const count =
     <A extends unknown[], R>(read: (...args: A) => R) =>
     (...args: A): R => {
       reads++
       return read(...args)
     }
+
   const counted: SysReader = {
     ...reader,
     text: count(reader.text),
@@ -312,6 +317,7 @@ function counting(reader: SysReader) {
     realPath: count(reader.realPath),
     exists: count(reader.exists),
   }
+
   return { counted, reads: () => reads }
 }
 
@@ -331,6 +337,7 @@ it('600 DRBD minors and 1200 logical volumes neither hide disks nor cost reads',
     tree.write(`/sys/devices/virtual/block/drbd${2000 + minor}/size`, '2048')
     tree.link(`/sys/block/drbd${2000 + minor}`, `../devices/virtual/block/drbd${2000 + minor}`)
   }
+
   const disk = 'sys/devices/pci0000:15/0000:15:01.0/0000:16:00.0/nvme/nvme0/nvme0n1'
   for (let minor = 100; minor < 1300; minor++) {
     const device = `/sys/devices/virtual/block/dm-${minor}`
@@ -340,8 +347,10 @@ it('600 DRBD minors and 1200 logical volumes neither hide disks nor cost reads',
     tree.link(`/sys/class/block/dm-${minor}`, `../../devices/virtual/block/dm-${minor}`)
     tree.link(`/${disk}/holders/dm-${minor}`, '../../../../../../../virtual/block/dm-0')
   }
+
   const after = await countReads(tree.root)
   expect(after.disks).toBe(before.disks)
+
   // A volume group's volumes are looked at up to a limit; they all say the same.
   expect(after.reads - before.reads).toBeLessThan(50)
 })

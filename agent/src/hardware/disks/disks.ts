@@ -42,17 +42,22 @@ export async function collectDisks(
     gap('', reader.problem('/sys/block'))
     return undefined
   }
+
   const mounts = readMounts(reader)
   if (!mounts.known) gap('disks.mountPoint', reader.problem('/proc/self/mountinfo'))
+
   const found: { raw: RawDisk; partitions: readonly DiskPartition[] }[] = []
   for (const name of diskNames(reader)) {
     await breathe()
     const raw = readDisk(reader, name)
     if (raw === undefined) continue
+
     // A card reader or optical drive without a medium is there with size 0.
     if (raw.sizeBytes === 0 && raw.removable) continue
+
     found.push({ raw, partitions: readPartitions(reader, raw, mounts) })
   }
+
   const identified = identifyDisks(
     found.map(({ raw, partitions }) => ({
       raw,
@@ -61,7 +66,9 @@ export async function collectDisks(
     })),
     gap,
   )
+
   const disks = new Array<PhysicalDisk>(identified.length)
+
   const lane = async (first: number) => {
     for (let index = first; index < identified.length; index += LANES) {
       const disk = identified[index]!
@@ -71,9 +78,13 @@ export async function collectDisks(
       await breathe()
     }
   }
+
   await Promise.all(Array.from({ length: LANES }, (_, first) => lane(first)))
-  for (const [index, problem] of behind.problems.entries())
+
+  for (const [index, problem] of behind.problems.entries()) {
     gap(`controllerDisks[${index}]`, problem)
+  }
+
   return behind.disks.length === 0 ? { disks } : { disks, controllerDisks: behind.disks }
 }
 
@@ -103,18 +114,22 @@ async function describeDisk(
     // NVMe joins the paths itself and shows one device, which is safe to use.
     multipath: disk.members.length > 1,
   }
+
   const where = `disks[${raw.kernelName}]`
   if (raw.sizeBytes === undefined) gap(`${where}.sizeBytes`, `${raw.sysPath}/size is not readable`)
+
   let verdict: UsageVerdict | undefined = usageByHolders(input)
   let content: DeviceContent | undefined
   if (verdict === undefined) {
     const result = await examine(reader, probe, raw, partitions)
-    if ('problem' in result) gap(`${where}.usage`, result.problem)
-    else {
+    if ('problem' in result) {
+      gap(`${where}.usage`, result.problem)
+    } else {
       content = result.content
       verdict = usageByContent(raw.kernelName, partitions, content)
     }
   }
+
   return compact({
     uid: disk.uid,
     identity: disk.identity,
@@ -182,8 +197,10 @@ async function examine(
   partitions: readonly DiskPartition[],
 ) {
   const { kernelName, deviceNumber, sizeBytes } = raw
-  if (deviceNumber === undefined || sizeBytes === undefined)
+  if (deviceNumber === undefined || sizeBytes === undefined) {
     return { problem: 'its device number or size is not known' }
+  }
+
   if (sizeBytes === 0) return { problem: 'its size is 0' }
   return probe.examine({
     kernelName,
@@ -213,10 +230,12 @@ function generationOf(
       : reader
           .names('/sys/block')
           .filter((name) => name === kernelName || hiddenPath(kernelName, namespace).test(name))
+
   const writes = devices.map((name) => {
     const counters = (reader.text(`/sys/block/${name}/stat`) ?? '').split(/\s+/)
     return `${counters[4]}/${counters[11]}`
   })
+
   const table = partitions.map((each) => `${each.number}@${each.startBytes}+${each.sizeBytes}`)
   const sequence = reader.text(`${block}/diskseq`)
   return [deviceNumber, sequence, sizeBytes, ...writes, ...table].join(' ')

@@ -31,20 +31,26 @@ export function readMounts(reader: SysReader): Mounts {
     const entry = parseMountinfo(line)
     const device = entry && deviceOf(reader, entry.deviceNumber, entry.source)
     if (entry === undefined || device === undefined) continue
+
     const { mountPoint, fileSystem } = entry
     const before = byDevice.get(device)
-    if (before === undefined || isBetter(mountPoint, before.mountPoint))
+    if (before === undefined || isBetter(mountPoint, before.mountPoint)) {
       byDevice.set(device, { mountPoint, fileSystem })
+    }
+
     if (SYSTEM_MOUNT.test(mountPoint)) markSystem(reader, system, device, mountPoint)
   }
+
   const swaps = new Set<string>()
   for (const line of (reader.text('/proc/swaps') ?? '').split('\n').slice(1)) {
     const [path, type] = line.split(/\s+/)
     const device = type === 'partition' && path ? deviceByPath(reader, path) : undefined
     if (device === undefined || /^(zram|zd)/.test(device)) continue
+
     swaps.add(device)
     markSystem(reader, system, device, 'swap')
   }
+
   return { known: text !== undefined, byDevice, swaps, system }
 }
 
@@ -56,8 +62,10 @@ function isBetter(candidate: string, current: string): boolean {
 
 function deviceOf(reader: SysReader, deviceNumber: string, source: string): string | undefined {
   // btrfs mounts have an anonymous device number, so only the source identifies the device.
-  if (deviceNumber.startsWith('0:'))
+  if (deviceNumber.startsWith('0:')) {
     return source.startsWith('/dev/') ? deviceByPath(reader, source) : undefined
+  }
+
   return reader.linkName(`/sys/dev/block/${deviceNumber}`)
 }
 
@@ -74,7 +82,10 @@ function markSystem(
   what: string,
 ): void {
   if (system.has(device)) return
+
   system.set(device, what)
-  for (const below of reader.names(`/sys/class/block/${device}/slaves`))
+
+  for (const below of reader.names(`/sys/class/block/${device}/slaves`)) {
     markSystem(reader, system, below, what)
+  }
 }

@@ -38,6 +38,7 @@ function readPartition(
   const path = `/sys/block/${disk.kernelName}/${kernelName}`
   const number = uint(reader.text(`${path}/partition`))
   if (number === undefined) return undefined
+
   const uevent = parseKeyValueLines(reader.text(`${path}/uevent`))
   const { properties } = readUdev(reader, nonEmptyText(reader.text(`${path}/dev`)))
   const mount = mounts.byDevice.get(kernelName)
@@ -72,6 +73,7 @@ export function readHolders(
     const holder = describeHolder(reader, name)
     holders.set(`${holder.kind} ${holder.name}`, holder)
   }
+
   if (mounts.swaps.has(kernelName)) holders.set('SWAP', { kind: 'SWAP', name: kernelName })
   return [...holders].sort(([a], [b]) => byName(a, b)).map(([, holder]) => holder)
 }
@@ -88,6 +90,7 @@ function describeHolder(reader: SysReader, kernelName: string): DiskHolder {
   if (kernelName.startsWith('drbd')) return { kind: 'DRBD', name: kernelName }
   if (kernelName.startsWith('bcache')) return { kind: 'BCACHE', name: kernelName }
   if (!kernelName.startsWith('dm-')) return { kind: 'OTHER', name: kernelName }
+
   const path = `/sys/class/block/${kernelName}/dm`
   const kind = MAPPER_KINDS[(reader.text(`${path}/uuid`) ?? '').split('-')[0] ?? ''] ?? 'OTHER'
   const name = reader.text(`${path}/name`) ?? kernelName

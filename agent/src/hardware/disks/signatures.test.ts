@@ -26,6 +26,7 @@ function sampleOf(sizeBytes: number, pieces: readonly Piece[]): DeviceSample {
       if (at >= sizeBytes - length) sample.tail[at - (sizeBytes - length)] = byte
     }
   }
+
   return sample
 }
 
@@ -43,6 +44,7 @@ const CAPTURES = JSON.parse(
 function captured(name: string): DeviceSample {
   const capture = CAPTURES[name]
   if (capture === undefined) throw new Error(`no capture ${name}`)
+
   const pieces = capture.pieces.map(([at, hex]) => [at, Buffer.from(hex, 'hex')] as const)
   return sampleOf(capture.sizeBytes, pieces)
 }
@@ -90,8 +92,9 @@ describe('signatures the real tools wrote', () => {
   })
 
   it('takes no boot sector of a file system for an MBR', () => {
-    for (const name of ['vfat', 'fat16', 'ntfs'])
+    for (const name of ['vfat', 'fat16', 'ntfs']) {
       expect(readPartitionTable(captured(name)), name).toBeUndefined()
+    }
   })
 
   it('finds a GPT by the copy at the end when the first is gone', () => {
@@ -152,6 +155,7 @@ describe('signatures by their published offsets', () => {
       [0, ext4.head],
       [ext4.sizeBytes - 4096 + 60, hex('8374026d')],
     ])
+
     expect(findSignatures(withDrbd)).toEqual(['drbd', 'ext4'])
   })
 })
@@ -163,9 +167,11 @@ describe('a device made by a tool of this host', () => {
   ])('is recognised: %s', (signature, tool, args) => {
     using tree = tempTree()
     tree.device('image', 64 * MiB)
+
     const path = join(tree.root, 'dev/image')
     const PATH = `${process.env.PATH}:/usr/sbin:/sbin`
     execFileSync(tool, [...args, path], { env: { ...process.env, PATH }, stdio: 'ignore' })
+
     const image = readFileSync(path)
     const head = image.subarray(0, SAMPLE_BYTES)
     const sample = { sizeBytes: image.length, head, tail: image.subarray(-SAMPLE_BYTES) }

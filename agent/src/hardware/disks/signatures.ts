@@ -86,6 +86,7 @@ export function sliceSample(
 ): Buffer | undefined {
   if (offset < 0 || offset + length > sample.sizeBytes) return undefined
   if (offset + length <= sample.head.length) return sample.head.subarray(offset, offset + length)
+
   const inTail = offset - (sample.sizeBytes - sample.tail.length)
   return inTail >= 0 ? sample.tail.subarray(inTail, inTail + length) : undefined
 }
@@ -96,9 +97,11 @@ export function findSignatures(sample: DeviceSample): readonly string[] {
   for (const format of FORMATS) {
     if (!found.has(format.name) && matches(sample, format)) found.add(format.name)
   }
+
   const names = [...found]
   // ZFS is found by its uberblocks; it goes before the file systems whose remains it may carry.
   if (hasUberblock(sample)) names.unshift('zfs_member')
+
   const ext = extVersion(sample)
   if (ext !== undefined) names.push(ext)
   return names
@@ -137,6 +140,7 @@ function hasUberblock(sample: DeviceSample): boolean {
       if (magic && UBERBLOCK_MAGICS.some((known) => known.equals(magic))) return true
     }
   }
+
   return false
 }
 
@@ -144,6 +148,7 @@ function hasUberblock(sample: DeviceSample): boolean {
 function extVersion(sample: DeviceSample): string | undefined {
   const superblock = sliceSample(sample, 1024, 256)
   if (superblock === undefined || superblock.readUInt16LE(56) !== 0xef53) return undefined
+
   const hasJournal = (superblock.readUInt32LE(92) & 0x4) !== 0
   const hasExtents = (superblock.readUInt32LE(96) & 0x40) !== 0
   if (hasExtents) return 'ext4'

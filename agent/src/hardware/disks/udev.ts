@@ -17,8 +17,10 @@ const NOTHING: UdevRecord = { links: [], properties: new Map() }
 /** The record of the block device with this number ("8:16"). */
 export function readUdev(reader: SysReader, deviceNumber: string | undefined): UdevRecord {
   if (deviceNumber === undefined) return NOTHING
+
   const text = reader.text(hostFile(reader, `/run/udev/data/b${deviceNumber}`))
   if (text === undefined) return NOTHING
+
   const links: string[] = []
   const properties = new Map<string, string>()
   for (const line of text.split('\n')) {
@@ -26,9 +28,12 @@ export function readUdev(reader: SysReader, deviceNumber: string | undefined): U
     const at = value.indexOf('=')
     // The sequence number of by-diskseq changes with every boot, so it is no fact of the disk.
     if (line.startsWith('S:disk/') && !value.includes('by-diskseq')) links.push(`/dev/${value}`)
-    if (line.startsWith('E:') && at > 0)
+
+    if (line.startsWith('E:') && at > 0) {
       properties.set(value.slice(0, at), unescapeUdev(value.slice(at + 1)))
+    }
   }
+
   return { links: links.sort(), properties }
 }
 

@@ -22,8 +22,10 @@ const IDENTIFY_OFFSET = 60
 
 /** The identification an ATA disk gave, from page 0x89. */
 export function vpdAta(page: Buffer | undefined): AtaIdentity | undefined {
-  if (page === undefined || page.length < IDENTIFY_OFFSET + 512 || page[1] !== 0x89)
+  if (page === undefined || page.length < IDENTIFY_OFFSET + 512 || page[1] !== 0x89) {
     return undefined
+  }
+
   const words = page.subarray(IDENTIFY_OFFSET, IDENTIFY_OFFSET + 512)
   const model = printableAscii(swapped(words, 27, 20))
   const firmware = printableAscii(swapped(words, 23, 4))

@@ -32,6 +32,7 @@ export async function readAdapterInfos(
         timeoutMs: 2000,
         signal,
       })
+
       infos.set(link, parseAdapterInfo(result.stdout))
     } catch (error) {
       signal?.throwIfAborted()
@@ -40,6 +41,7 @@ export async function readAdapterInfos(
       if (known.code === 'FAILED_PRECONDITION') return known.message
     }
   }
+
   return infos
 }
 

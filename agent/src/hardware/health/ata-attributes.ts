@@ -39,6 +39,7 @@ const LIFE_LEFT: readonly Percentage[] = [
   { names: /^Media_Wearout_Indicator$/i, id: 233 },
   { names: /^Wear_Leveling/i },
 ]
+
 /** The same for spare blocks. */
 const SPARE_LEFT: readonly Percentage[] = [
   { names: /^(Available|Perc_Avail)_Res(er)?vd_Space|Spares_Remain(ing)?_Perc/i },
@@ -82,6 +83,7 @@ export function parseAtaAttributes(json: Json): AtaAttributes {
         raw: row.at('raw', 'value').count(),
       }),
     )
+
   const life = percentage(rows, LIFE_LEFT)
   const spare = percentage(rows, SPARE_LEFT)
   return {
@@ -90,7 +92,9 @@ export function parseAtaAttributes(json: Json): AtaAttributes {
       const found = rows
         .filter(({ id = 0, name }) => (name === undefined ? ids.includes(id) : names.test(name)))
         .sort((a, b) => rankOf(ids, a) - rankOf(ids, b))
+
       const raw = found[0]?.raw
+
       // Makers pack further numbers into the upper bytes.
       return raw === undefined ? undefined : raw % 2 ** 32
     },
@@ -113,5 +117,6 @@ function percentage(rows: readonly Attribute[], wanted: readonly Percentage[]) {
         : [],
     ),
   )
+
   return found[0]
 }

@@ -37,6 +37,7 @@ const ENTITIES: Readonly<Record<number, string>> = {
   65: 'processor',
   66: 'system board',
 }
+
 /** Sensors of the whole server need no location. */
 const WHOLE_MACHINE = /^(system board|chassis) /
 
@@ -68,23 +69,29 @@ export function parseSensors(output: string): BmcSensors {
     const [name, number = '', status, entity = '', reading] = line
       .split('|')
       .map((one) => one.trim())
+
     return name && status && reading !== undefined
       ? [{ name, number, status, part: partOf(entity), reading }]
       : []
   })
+
   const sensors = rows.flatMap((row) => {
     const match = /^(-?\d+(?:\.\d+)?) ([^\d,][^,]*)/.exec(row.reading)
     if (match === null) return []
+
     const name = uniqueName(row, rows)
     return [compact({ name, value: Number(match[1]), unit: match[2]!, part: row.part })]
   })
+
   const critical = rows.flatMap((row) => {
     const faults = faultsOf(row.reading)
     const isBeyond = /cr|nr/.test(row.status)
     if (!isBeyond && faults.length === 0) return []
+
     const what = faults.length === 0 ? '' : `: ${faults.join(', ')}`
     return [`${fullName(row)}${what}`]
   })
+
   return { sensors, critical: [...new Set(critical)].sort(byName) }
 }
 

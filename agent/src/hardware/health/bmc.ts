@@ -24,6 +24,7 @@ export async function queryBmc(
   signal?: AbortSignal,
 ): Promise<BmcQueryResult> {
   const gaps = new Map<string, string>()
+
   const ask = async (path: string, ...args: readonly string[]) => {
     try {
       return (await runner.run({ file: 'ipmitool', args, timeoutMs: TIMEOUT_MS, signal })).stdout
@@ -33,9 +34,11 @@ export async function queryBmc(
       return ''
     }
   }
+
   const controller = await ask('firmware', 'mc', 'info')
   // What cannot be started, or is not answered at all, is not asked four times.
   if (controller === '') return { facts: { present: true }, sensors: [], critical: [], gaps }
+
   const lan = await ask('address', 'lan', 'print')
   const sensors = parseSensors(await ask('sensors', 'sdr', 'elist'))
   const log = colonLines(await ask('eventLog', 'sel', 'info'))
@@ -55,6 +58,7 @@ export function parseBmc(controller: string, lan: string): BmcFacts {
     text === undefined || /^(unknown\b.*|0\.0\.0\.0|[0:]+)$/i.test(text)
       ? undefined
       : nonEmptyText(text)
+
   const source = known(net.get('IP Address Source'))
   const vlan = net.get('802.1q VLAN ID')
   return compact({

@@ -27,6 +27,7 @@ export function parseDiskExceptions(json: Json): DiskExceptions {
     status.at('nvme', 'value').count()
   if (warning !== undefined) return nvmeExceptions(warning)
   if (status.at('passed').flag() !== false) return NONE
+
   const code = status.at('scsi', 'asc').count()
   if (code !== undefined) return scsiExceptions(code, status.at('scsi', 'ascq').count() ?? 0)
   return isOnlyHeat(json) ? TEMPERATURE : PREDICTS
@@ -39,6 +40,7 @@ function isOnlyHeat(json: Json): boolean {
     .list()
     .filter((row) => row.at('when_failed').text() === 'now')
     .filter((row) => row.at('flags', 'prefailure').flag() !== false)
+
   return (
     failed.length > 0 && failed.every((row) => /temperature/i.test(row.at('name').text() ?? ''))
   )
@@ -85,13 +87,17 @@ const WARNINGS: Readonly<Record<number, string>> = {
 function scsiExceptions(code: number, qualifier: number): DiskExceptions {
   if (code === FAILURE_PREDICTED && qualifier !== ONLY_A_TEST) return PREDICTS
   if (code === WARNING && TEMPERATURES.includes(qualifier)) return TEMPERATURE
+
   const known = code === WARNING ? WARNINGS[qualifier] : undefined
   if (known !== undefined) return { ...NONE, warnings: [known] }
-  if (code === FAILURE_PREDICTED)
+
+  if (code === FAILURE_PREDICTED) {
     return {
       ...NONE,
       warnings: ['its failure prediction is set to a test, which hides a real one'],
     }
+  }
+
   const hex = (value: number) => value.toString(16).toUpperCase().padStart(2, '0')
   return { ...NONE, warnings: [`its own warning ${hex(code)}h/${hex(qualifier)}h`] }
 }

@@ -46,13 +46,16 @@ function readModules(reader: SysReader, controllers: readonly string[]) {
         .map((module) => ({ controller, place: `${controller}/${module}` })),
     )
     .sort((a, b) => byName(a.place, b.place))
+
   const labels = places.map(({ place }) =>
     nonEmptyText(reader.text(`${CONTROLLERS}/${place}/dimm_label`)),
   )
+
   return places.flatMap(({ controller, place }, index) => {
     const count = (kind: string) => uint(reader.text(`${CONTROLLERS}/${place}/dimm_${kind}_count`))
     const [correctableErrors, uncorrectableErrors] = [count('ce'), count('ue')]
     if (correctableErrors === undefined || uncorrectableErrors === undefined) return []
+
     const label = labels[index]
     const isUnique = labels.filter((other) => other === label).length === 1
     const id = label !== undefined && isUnique ? label : place
@@ -71,6 +74,7 @@ function readController(
     const unplaced = uint(reader.text(`${CONTROLLERS}/${id}/${kind}_noinfo_count`))
     return hasModules ? unplaced : (all ?? unplaced)
   }
+
   const [correctableErrors, uncorrectableErrors] = [count('ce'), count('ue')]
   return correctableErrors === undefined && uncorrectableErrors === undefined
     ? []

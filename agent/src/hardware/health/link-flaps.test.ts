@@ -14,13 +14,16 @@ function watching() {
   const collector = createCollector({ sysroot: tree.root, clock })
   const path = '/sys/class/net/eno8303'
   let changes = 2
+
   const set = (carrier: boolean) => {
     tree.write(`${path}/carrier`, `${Number(carrier)}\n`)
     tree.write(`${path}/operstate`, carrier ? 'up\n' : 'down\n')
     tree.write(`${path}/carrier_changes`, `${++changes}\n`)
   }
+
   tree.write(`${path}/flags`, '0x1003\n')
   set(true)
+
   let last: readonly HardwareSection[] = []
   const reports = new Set<string>()
   return {
@@ -63,23 +66,28 @@ it('a link that is lost is told of until it is back, or nobody misses it', async
 it('one that comes and goes is told of once, with a count, until it was steady for an hour', async () => {
   using node = watching()
   await node.pass()
+
   for (let losses = 0; losses < 5; losses++) {
     node.set(false)
     await node.pass()
     node.set(true)
     await node.pass()
   }
+
   await node.pass()
   expect(node.said()).toEqual(['it is flapping: it lost carrier 5 times or more within a day'])
   expect(node.link().carrier).toBeUndefined()
   expect(node.gaps()).toContain('links[eno8303].carrier')
+
   const before = node.reports()
   for (let losses = 0; losses < 100; losses++) {
     node.set(losses % 3 > 0)
     node.set(losses % 3 === 0)
     await node.pass()
   }
+
   expect(node.said()).toEqual(['it is flapping: it lost carrier 100 times or more within a day'])
+
   // 10, 20, 50 and 100 times.
   expect(node.reports() - before).toBe(4)
   await node.clock.advance(HOUR_MS)

@@ -21,10 +21,12 @@ export function assessLinkHealth(
   return ports.map((link) => {
     const { master, name } = link
     recordLinkState(reader, book, link)
+
     const isBond = links.some((other) => other.name === master && other.kind === 'BOND')
     const siblings = isBond
       ? ports.filter((other) => other !== link && other.master === master)
       : []
+
     const health = assessLink(name, {
       link,
       siblings,
@@ -41,6 +43,7 @@ function withCount(health: PartHealth, losses: string): PartHealth {
       ? { ...reason, message: `it is flapping: it lost carrier ${losses} within a day` }
       : reason,
   )
+
   return { ...health, reasons }
 }
 

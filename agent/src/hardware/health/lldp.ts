@@ -32,6 +32,7 @@ export async function queryLldpNeighbours(
 export function parseNeighbours(output: string): LldpNeighbours | string {
   const json = parseJson(output)
   if (json.value === undefined) return 'lldpcli gave no readable answer'
+
   const heard = json
     .at('lldp')
     .list()
@@ -41,6 +42,7 @@ export function parseNeighbours(output: string): LldpNeighbours | string {
       const neighbour = neighbourOf(one)
       return link === undefined || neighbour === undefined ? [] : [{ link, neighbour }]
     })
+
   const byLink = Map.groupBy(heard, ({ link }) => link)
   return new Map([...byLink].map(([link, all]) => [link, all.map(({ neighbour }) => neighbour)]))
 }
@@ -49,10 +51,12 @@ function neighbourOf(one: Json): LinkNeighbour | undefined {
   const chassisId = one.at('chassis', 'id', 'value').text()
   const portId = one.at('port', 'id', 'value').text()
   if (chassisId === undefined || portId === undefined) return undefined
+
   const untagged = one
     .at('vlan')
     .list()
     .find((vlan) => vlan.at('pvid').text() === 'yes')
+
   return compact({
     chassisId,
     systemName: one.at('chassis', 'name', 'value').text(),

@@ -70,6 +70,7 @@ export function createToolResultCache(options: {
         const ports = options
           .links()
           .filter((name) => reader.exists(`/sys/class/net/${name}/device`))
+
         adapters = await readAdapterInfos(runner, ports, signal)
       },
     },
@@ -107,11 +108,15 @@ export function createToolResultCache(options: {
     bmc: () => bmc?.answer,
     bmcFacts({ gap }) {
       if (bmc === undefined) return undefined
+
       for (const [path, reason] of bmc.answer?.gaps ?? []) gap(path, reason)
       if (bmc.answer !== undefined) return bmc.answer.facts
+
       const table = reader.bytes(DMI_TABLE, 4 * 2 ** 20)
-      if (table !== undefined && hasManagementController(table))
+      if (table !== undefined && hasManagementController(table)) {
         gap('', 'the firmware lists a BMC: load the kernel modules ipmi_si and ipmi_devintf')
+      }
+
       return { present: false }
     },
     readings: () =>

@@ -32,6 +32,7 @@ function addHost(
   const pci = `/sys/devices/pci0000:00/0000:0${host}:00.0/host${host}`
   tree.write(`${pci}/scsi_host/host${host}/proc_name`, `${driver}\n`)
   tree.link(`/sys/class/scsi_host/host${host}`, `../../..${pci}/scsi_host/host${host}`)
+
   for (const [address, [type, generic]] of Object.entries(devices)) {
     tree.write(`${pci}/target/${address}/type`, `${type}\n`)
     tree.link(`/sys/bus/scsi/devices/${address}`, `../../../..${pci}/target/${address}`)
@@ -99,6 +100,7 @@ describe('disks behind a controller', () => {
   ])('%s', async (_, build, answers, expected) => {
     using tree = tempTree()
     build(tree)
+
     const reader = createSysReader(tree.root)
     const { devices, problems } = await scanRaidControllers(reader, smartctl({ ...answers }))
     expect(devices.map(({ path, type }) => `${path} ${type}`)).toEqual(expected)
@@ -130,6 +132,7 @@ describe('one disk', () => {
   async function watched(answer: object, shown: DiskFacts['disks'] = []) {
     using tree = tempTree()
     addHost(tree, 2, 'megaraid_sas')
+
     const scan = { devices: [{ name: '/dev/bus/2', type: 'megaraid,0' }] }
     const clock = createFakeClock()
     const watch = createSmartPoller({
@@ -138,6 +141,7 @@ describe('one disk', () => {
       book: createCounterHistory(clock),
       runner: smartctl({ '--scan': scan, 'megaraid,0': answer, '-j': answer }),
     })
+
     await watch.ask({ disks: shown })
     return watch
   }
@@ -174,9 +178,11 @@ describe('one disk', () => {
       serial: 'S9',
       ...rest,
     } as const
+
     const watch = await watched({ ...status, model_name: model, temperature: { current: 30 } }, [
       shown,
     ])
+
     expect(watch.controllerDisks()).toEqual([])
     expect(watch.readings().map((reading) => reading.uid)).toEqual([uid])
   })
@@ -191,6 +197,7 @@ describe('one disk', () => {
       smart_status: { passed: false },
       temperature: { current: 70 },
     }
+
     const watch = await watched(answer, [{ ...disk, model: 'ST2400MM0129', serial: 'S9' }])
     expect([watch.tells(uid), watch.controllerDisks()]).toEqual([true, []])
     expect(watch.evidence(uid, [])).toMatchObject({ predictsFailure: true, wasHot: true })

@@ -59,12 +59,14 @@ const cciss: Numbered = {
   first: 0,
   gap: 8,
 }
+
 const threeWare = (node: string): Numbered => ({
   path: (_, { rank }) => `/dev/${node}${rank}`,
   rows: [(number) => `3ware,${number}`],
   first: 0,
   gap: 24,
 })
+
 const NUMBERED: Readonly<Record<string, Numbered>> = {
   hpsa: cciss,
   smartpqi: cciss,
@@ -92,15 +94,20 @@ export async function scanRaidControllers(
 ): Promise<ControllerScan> {
   const scans: ControllerScan[] = []
   const hosts = raidHosts(reader)
-  if (hosts.some(({ driver }) => LISTED.test(driver)))
+  if (hosts.some(({ driver }) => LISTED.test(driver))) {
     scans.push(await scanListed(reader, runner, signal))
+  }
+
   for (const host of hosts) {
     const numbered = NUMBERED[host.driver]
     if (host.driver === 'aacraid') scans.push(scanAacraid(reader, host))
     if (numbered) scans.push(await scanNumbered(reader, host, numbered, runner, signal))
-    if (UNKNOWN.test(host.driver))
+
+    if (UNKNOWN.test(host.driver)) {
       scans.push(problem(host, 'smartctl does not know controllers of this kind'))
+    }
   }
+
   return {
     devices: scans.flatMap(({ devices }) => devices),
     problems: scans.flatMap(({ problems }) => problems),
@@ -118,8 +125,10 @@ function raidHosts(reader: SysReader): readonly RaidHost[] {
       const isRaid =
         LISTED.test(driver) || UNKNOWN.test(driver) || driver === 'aacraid' || driver in NUMBERED
       if (!isRaid) return []
+
       const rank = ranks.get(driver) ?? 0
       ranks.set(driver, rank + 1)
+
       const controller = pciAddressOf(reader.realPath(`${HOSTS}/${name}`))
       return [compact({ name, driver, rank, controller })]
     })
@@ -136,13 +145,16 @@ async function scanListed(
   signal: AbortSignal | undefined,
 ): Promise<ControllerScan> {
   const output = await smartctl(runner, ['--scan', '-j'], signal)
-  if (typeof output === 'string')
+  if (typeof output === 'string') {
     return { devices: [], problems: [`disks behind RAID controllers cannot be listed: ${output}`] }
+  }
+
   const devices = parseSmartctlScan(output).map((device) => {
     const host = /^\/dev\/bus\/(\d+)$/.exec(device.path)?.[1]
     const controller = pciAddressOf(host && reader.realPath(`${HOSTS}/host${host}`))
     return compact({ ...device, controller })
   })
+
   return { devices, problems: [] }
 }
 
@@ -169,6 +181,7 @@ async function scanNumbered(
 ): Promise<ControllerScan> {
   const path = pathOf(reader, host)
   if (path === undefined) return problem(host, 'load the kernel module sg')
+
   const devices: ControllerDevice[] = []
   let reason = 'none answered'
   for (const typeOf of rows) {
@@ -179,12 +192,15 @@ async function scanNumbered(
       // A controller that hangs, or no tool: the next number would fare no better.
       if (typeof answer === 'string') return problem(host, answer)
       if (isDisk(answer)) devices.push(compact({ path, type, controller: host.controller }))
+
       missed = isThere(answer) ? 0 : missed + 1
       reason = answer.at('smartctl', 'messages', 'string').text() ?? reason
     }
+
     // Enclosures are numbered without gaps, but the first may be the controller's own, and empty.
     if (known > 0 && devices.length === known) break
   }
+
   return devices.length === 0 ? problem(host, reason) : { devices, problems: [] }
 }
 
@@ -209,6 +225,7 @@ function scanAacraid(reader: SysReader, host: RaidHost): ControllerScan {
     return isRaw ? [`aacraid,${host.rank},${match[3]},${match[2]}`] : []
   })
   if (own.length === 0) return problem(host, 'its driver shows none')
+
   const { controller, rank } = host
   const path = `/dev/aac${rank}`
   return {
@@ -227,9 +244,11 @@ function genericDevice(
     .names(GENERIC)
     .toSorted(byName)
     .filter((name) => reader.realPath(`${GENERIC}/${name}/device`)?.includes(`/${host.name}/`))
+
   const found = types.flatMap((type) =>
     own.filter((name) => reader.text(`${GENERIC}/${name}/device/type`) === type),
   )
+
   return found[0] && `/dev/${found[0]}`
 }
 
@@ -238,6 +257,7 @@ function blockDevice(reader: SysReader, host: RaidHost): string | undefined {
   const name = reader
     .names('/sys/block')
     .find((one) => reader.realPath(`/sys/block/${one}`)?.includes(`/${host.name}/`))
+
   return name && `/dev/${name}`
 }
 

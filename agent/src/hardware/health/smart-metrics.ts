@@ -54,8 +54,10 @@ export function parseSmartMetrics(json: Json): SmartMetrics {
     },
     crcErrors: { attributes: attributes.count('crcErrors') },
   }
+
   const best = (counter: Counter) =>
     ERROR_SOURCES.map((source) => errors[counter][source]).find((count) => count !== undefined)
+
   const { sparePercent, spareLimitPercent } = spareOf(json, attributes)
   return compact({
     reading: compact({
@@ -99,6 +101,7 @@ function spareOf(json: Json, attributes: AtaAttributes) {
   if (sparePercent !== undefined) return { sparePercent, spareLimitPercent }
   if (!isWellKnown(json)) return {}
   if (attributes.sparePercent !== undefined) return attributes
+
   const spare = json.at('spare_available')
   return {
     sparePercent: spare.at('current_percent').count(),
@@ -122,6 +125,7 @@ function temperatureOf(json: Json, statistic: Statistic): number | undefined {
     .flatMap(([name, report]) =>
       name.startsWith('temperature') ? (celsius(report.at('current').count()) ?? []) : [],
     )
+
   return (
     celsius(json.at('temperature', 'current').count()) ??
     (reports.length > 0 ? Math.max(...reports) : undefined) ??
@@ -137,6 +141,7 @@ function warmestOf(json: Json): number | undefined {
     json.at('scsi_temperature', 'drive_trip'),
     json.at('temperature', 'op_limit_max'),
   ].flatMap((limit) => celsius(limit.count()) ?? [])
+
   return limits.length === 0 ? undefined : Math.min(...limits)
 }
 
@@ -148,6 +153,7 @@ function pendingOf(json: Json, { count }: AtaAttributes): number | undefined {
     json.at('scsi_pending_defects', 'count').count(),
     json.at('pending_defects', 'count').count(),
   ].filter((one) => one !== undefined)
+
   return known.length === 0 ? undefined : Math.max(...known)
 }
 
@@ -161,6 +167,7 @@ function bytesWritten(json: Json, statistic: Statistic): number | undefined {
       ? undefined
       : sectors * (json.at('logical_block_size').count() ?? 512)) ??
     (gigabytes === undefined ? undefined : Math.round(gigabytes * 1e9))
+
   return written !== undefined && written <= Number.MAX_SAFE_INTEGER ? written : undefined
 }
 
@@ -177,5 +184,6 @@ function scsiErrors(json: Json): number | undefined {
   const counts = ['read', 'write', 'verify'].flatMap(
     (kind) => json.at(SCSI_ERRORS, kind, 'total_uncorrected_errors').count() ?? [],
   )
+
   return counts.length === 0 ? undefined : counts.reduce((sum, count) => sum + count, 0)
 }

@@ -76,6 +76,7 @@ export function createSmartPoller(options: {
   const steady = createSteadyClock(clock)
   const asked = new Map<string, Asked>()
   let behind: ControllerScan = { devices: [], problems: [] }
+
   /** Uids of disks that the kernel shows, by all that they may be known by. */
   let shown: ReadonlyMap<string, string> = new Map()
   let scanDueAt = 0
@@ -83,8 +84,10 @@ export function createSmartPoller(options: {
 
   async function scan(signal?: AbortSignal): Promise<void> {
     if (steady.now() < scanDueAt) return
+
     scanDueAt = steady.now() + PERIOD_MS
     const found = await scanRaidControllers(reader, runner, signal)
+
     // Where disks are asked for by number, one that fell silent may have failed, or was pulled: it
     // is there until it was silent for long.
     const silent = behind.devices.filter((device) => {
@@ -93,6 +96,7 @@ export function createSmartPoller(options: {
       const { answeredAt = 0 } = asked.get(targetBehind(device).key) ?? {}
       return !isListed && isNumbered(device) && clock.now() - answeredAt < DAY_MS
     })
+
     behind = { devices: [...found.devices, ...silent], problems: found.problems }
   }
 
@@ -105,9 +109,11 @@ export function createSmartPoller(options: {
     for (const one of asked.values()) {
       const uid = shown.get(one.uid) ?? one.uid
       const known = answers.get(uid)
-      if (known === undefined || (known.answer === undefined && one.answer !== undefined))
+      if (known === undefined || (known.answer === undefined && one.answer !== undefined)) {
         answers.set(uid, one)
+      }
     }
+
     return answers
   }
 
@@ -119,12 +125,14 @@ export function createSmartPoller(options: {
       { path, ...(controller && { type: controller.type }) },
       signal,
     )
+
     const dueAt = steady.now() + PERIOD_MS
     const uid = target.uid ?? before?.uid ?? `path:${path}/${controller?.type}`
     if (result.kind === 'asleep') {
       const silence = before?.answer
         ? undefined
         : 'the disk is in standby and is not woken for a health check'
+
       asked.set(key, compact({ ...before, uid, dueAt, silence }))
     } else if (result.kind === 'silence') {
       // What it said last still counts: a disk that fails may fall silent before it is gone.
@@ -142,14 +150,22 @@ export function createSmartPoller(options: {
     async ask(facts, signal) {
       await scan(signal)
       shown = new Map(facts.disks.flatMap(namesOf))
+
       const targets = [...facts.disks.flatMap(targetOf), ...behind.devices.map(targetBehind)]
       const keys = new Set(targets.map(({ key }) => key))
-      for (const key of asked.keys()) if (!keys.has(key)) asked.delete(key)
-      for (const target of targets.filter(({ key }) => !asked.has(key)))
+      for (const key of asked.keys()) {
+        if (!keys.has(key)) asked.delete(key)
+      }
+
+      for (const target of targets.filter(({ key }) => !asked.has(key))) {
         await askOne(target, signal)
+      }
+
       isComplete = true
+
       const due = targets.toSorted((a, b) => dueOf(a) - dueOf(b))[0]
       if (due !== undefined && dueOf(due) <= steady.now()) await askOne(due, signal)
+
       await book.save()
     },
     isComplete: () => isComplete,
@@ -195,6 +211,7 @@ export function whyNoSmartData({ transport }: PhysicalDisk): string | undefined 
 function targetOf(disk: PhysicalDisk): readonly Target[] {
   const { kernelName, uid } = disk
   if (whyNoSmartData(disk) !== undefined) return []
+
   // The key includes the name, so a disk that reappears under another name is queried again.
   return [{ key: `${uid} ${kernelName}`, uid, path: `/dev/${kernelName}` }]
 }
@@ -212,8 +229,9 @@ function remember(book: CounterHistory, uid: string, answer: SmartReport): void 
   for (const count of answer.errorCounts) book.note(nameOf(uid, count), count.count)
   const { isBeyondTemperature, reading, warmestCelsius = Number.POSITIVE_INFINITY } = answer
   const limit = Math.min(warmestCelsius, HEALTH_LIMITS.diskWarnCelsius)
-  if (isBeyondTemperature || (reading.temperatureCelsius ?? 0) >= limit)
+  if (isBeyondTemperature || (reading.temperatureCelsius ?? 0) >= limit) {
     book.mark(`disk ${uid} hot`)
+  }
 }
 
 function nameOf(uid: string, { counter, source }: Pick<ErrorCount, 'counter' | 'source'>): string {
@@ -228,6 +246,7 @@ function grownWithinDay(book: CounterHistory, uid: string): DiskEvidence['grown'
     const all = [`disk ${uid} ${counter}`, ...names]
     return Math.max(...all.map((name) => book.grownWithin(name, DAY_MS)))
   }
+
   return {
     mediaErrors: grown('mediaErrors'),
     reallocatedSectors: grown('reallocatedSectors'),

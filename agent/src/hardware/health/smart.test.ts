@@ -19,6 +19,7 @@ describe('smartctl', () => {
       power_on_time: { hours: 41_000 },
       nvme_smart_health_information_log: log,
     })
+
     expect(answer).toMatchObject({
       kind: 'answer',
       answer: {
@@ -44,11 +45,13 @@ describe('smartctl', () => {
       { name: 'Logical Sectors Written', value: 1_000, flags: valid },
       { name: 'Percentage Used Endurance Indicator', value: 90, flags: { valid: false } },
     ]
+
     const answer = read({
       smart_status: { passed: true },
       ata_smart_attributes: { table },
       ata_device_statistics: { pages: [{ table: statistics }, null] },
     })
+
     expect(answer).toMatchObject({
       answer: {
         reading: {
@@ -75,6 +78,7 @@ describe('smartctl', () => {
         write: { total_uncorrected_errors: 2, gigabytes_processed: '12.5' },
       },
     })
+
     expect(answer).toMatchObject({
       answer: {
         reading: { mediaErrors: 3, reallocatedSectors: 3, bytesWritten: 12_500_000_000 },
@@ -106,6 +110,7 @@ async function verdictOn(...answers: readonly object[]) {
     book: createCounterHistory(clock),
     runner: { run: async () => ({ exitCode: 0, stdout: answer, stderr: '', durationMs: 1 }) },
   })
+
   const disk = { kernelName: 'sda', paths: [], links: [], partitions: [], holders: [] }
   let evidence: DiskEvidence | undefined
   for (const told of answers) {
@@ -114,6 +119,7 @@ async function verdictOn(...answers: readonly object[]) {
     evidence = watch.evidence('d', [])
     await clock.advance(3_600_000)
   }
+
   const { reasons, verdict } = assessDisk('d', evidence!)
   return [verdict, ...reasons.map(({ code }) => code)]
 }
@@ -123,14 +129,17 @@ describe('the verdict on a disk', () => {
     smart_status: { passed: false, scsi: { asc, ascq, ie_string: 'as the release words it' } },
     temperature: { current: 41, drive_trip: 60 },
   })
+
   const nvme = (critical_warning: number) => ({
     smart_status: { passed: critical_warning === 0, nvme: { value: critical_warning } },
     nvme_smart_health_information_log: { critical_warning },
   })
+
   const ata = (...table: readonly object[]) => ({
     smart_status: { passed: true },
     ata_smart_attributes: { table },
   })
+
   const row = (id: number, name: string, value: number, raw = 0) => ({
     id,
     name,
@@ -183,6 +192,7 @@ describe('the verdict on a disk', () => {
   it('does not take what one maker counts for the errors of another', async () => {
     const day = (used: number) =>
       ata(row(199, 'Host_Writes_GiB', 100, used), row(187, 'Total_Unc_NAND_Reads', 100, used))
+
     expect(await verdictOn(day(10), day(90))).toEqual(['OK'])
     const errors = (count: number) => ata(row(218, 'CRC_Error_Count', 100, count))
     expect(await verdictOn(errors(1), errors(2))).toEqual(['WARN', 'disk-crc-errors-grow'])
@@ -201,6 +211,7 @@ describe('the verdict on a disk', () => {
       ...ata(row(177, 'Wear_Leveling_Count', 1)),
       endurance_used: { current_percent: 99 },
     }
+
     expect(await verdictOn({ ...worn, in_smartctl_database: false })).toEqual(['OK'])
     expect(await verdictOn(worn)).toEqual(['FAILING', 'disk-worn-out'])
   })
@@ -214,6 +225,7 @@ describe('the numbers of a disk', () => {
     thresh,
     raw: { value: raw },
   })
+
   it.each<[string, object, object]>([
     [
       'temperature and pending sectors of SCSI since 7.4',

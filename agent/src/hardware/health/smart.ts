@@ -51,14 +51,17 @@ export async function querySmart(
 /** Reads `smartctl -j -x`. */
 export function parseSmart(output: string): SmartResult {
   const json = parseJson(output)
-  if (json.value === undefined)
+  if (json.value === undefined) {
     return { kind: 'silence', reason: 'smartctl gave no readable answer' }
+  }
+
   const numbers = parseSmartMetrics(json)
   const hasStatus = json.at('smart_status', 'passed').flag() !== undefined
   if (!hasStatus && Object.keys(numbers.reading).length === 0) {
     const message = json.at('smartctl', 'messages', 'string').text()
     return { kind: 'silence', reason: message ?? 'the disk does not report its health' }
   }
+
   const answer = { ...numbers, ...parseDiskExceptions(json), identity: identityOf(json) }
   return { kind: 'answer', answer }
 }
@@ -67,6 +70,7 @@ export function parseSmart(output: string): SmartResult {
 function identityOf(json: Json): SmartReport['identity'] {
   const first = (...keys: readonly string[]) =>
     keys.map((key) => json.at(key).text()).find((text) => text !== undefined)
+
   return compact({
     vendor: first('scsi_vendor', 'vendor'),
     // Of SCSI disks most releases write the maker into the name of the model.

@@ -24,8 +24,10 @@ export class Json {
     let value = this.value
     for (const key of keys) {
       if (Array.isArray(value)) value = value[0]
+
       value = isObject(value) ? fieldOf(value, key) : undefined
     }
+
     return new Json(value)
   }
 
@@ -46,6 +48,7 @@ export class Json {
     const { value } = this
     const isNumber =
       typeof value === 'number' || (typeof value === 'string' && /^\d+(\.\d+)?$/.test(value))
+
     const count = isNumber ? Number(value) : Number.NaN
     return count >= 0 && Number.isFinite(count) ? count : undefined
   }
@@ -65,9 +68,11 @@ export class Json {
 /** Releases of a tool write the same key as "Current value", "current value" or "current_value". */
 function fieldOf(fields: Readonly<Record<string, unknown>>, key: string): unknown {
   if (Object.hasOwn(fields, key)) return fields[key]
+
   const other = Object.keys(fields).find(
     (name) => name.toLowerCase().replace(/[^a-z0-9]+/g, '_') === key,
   )
+
   return other === undefined ? undefined : fields[other]
 }
 

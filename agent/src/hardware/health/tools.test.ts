@@ -20,10 +20,12 @@ describe('lldpcli', () => {
       { 'vlan-id': '100', pvid: 'yes', value: 'hosts' },
     ],
   })
+
   it('tells the port at the other end of each cable', () => {
     const output = JSON.stringify({
       lldp: [{ interface: [heard('eth0', 'Et1'), heard('eth1', 'Et2')] }],
     })
+
     const neighbours = parseNeighbours(output)
     expect(neighbours).toBeInstanceOf(Map)
     expect([...(neighbours as ReadonlyMap<string, unknown>).keys()]).toEqual(['eth0', 'eth1'])
@@ -51,11 +53,13 @@ IPMI Version              : 2.0
 Manufacturer ID           : 674
 Manufacturer Name         : DELL Inc
 Product Name              : Unknown (0x100)`
+
     const lan = `Set in Progress         : Set Complete
 IP Address Source       : DHCP Address
 IP Address              : 10.0.8.12
 MAC Address             : D0:8E:79:00:00:01
 802.1q VLAN ID          : Disabled`
+
     expect(parseBmc(controller, lan)).toEqual({
       present: true,
       address: '10.0.8.12',
@@ -77,6 +81,7 @@ Pump             | 11h | ok  | 99.1 | 910 RPM
 Power Supply 1   | 12h | ok  | 10.1 | 110 Watts, Presence detected
 Fan2             | 31h | ns  |  7.1 | No Reading
 `
+
     expect(parseSensors(output).sensors).toEqual([
       { name: 'Inlet Temp', value: 21, unit: 'degrees C', part: 'system board 1' },
       { name: 'Temp of processor 1', value: 55, unit: 'degrees C', part: 'processor 1' },
@@ -118,8 +123,11 @@ Fan2             | 31h | ns  |  7.1 | No Reading
 describe('errors of memory', () => {
   const errorsOf = (files: Readonly<Record<string, string | number>>) => {
     using tree = tempTree()
-    for (const [file, text] of Object.entries(files))
+
+    for (const [file, text] of Object.entries(files)) {
       tree.write(`/sys/devices/system/edac/mc/${file}`, `${text}\n`)
+    }
+
     const read = readMemoryErrors(createSysReader(tree.root))
     return omitErrorFreeControllers(read).map((one) => [
       one.id,
@@ -127,11 +135,13 @@ describe('errors of memory', () => {
       one.uncorrectableErrors,
     ])
   }
+
   const module = (place: string, label: string, ce: number) => ({
     [`${place}/dimm_label`]: label,
     [`${place}/dimm_ce_count`]: ce,
     [`${place}/dimm_ue_count`]: 0,
   })
+
   const controller = (name: string, all: number, unplaced: number) => ({
     [`${name}/ce_count`]: all,
     [`${name}/ue_count`]: all,
@@ -145,6 +155,7 @@ describe('errors of memory', () => {
       ...module('mc0/dimm10', 'same', 0),
       ...module('mc1/dimm2', 'same', 1),
     }
+
     expect(errorsOf({ ...modules, ...controller('mc0', 3, 0) })).toEqual([
       ['A1', 3, 0],
       ['mc0/dimm10', 0, 0],

@@ -55,11 +55,16 @@ export function assessNodeHealth(
     gap('', 'no part of this node could be read')
     return undefined
   }
+
   const memory = readMemoryErrors(reader)
-  for (const { correctableErrors, id } of memory)
+  for (const { correctableErrors, id } of memory) {
     sources.book.note(`memory ${id}`, correctableErrors)
-  if (memory.length === 0 && known.memory?.errorCorrection?.includes('ECC'))
+  }
+
+  if (memory.length === 0 && known.memory?.errorCorrection?.includes('ECC')) {
     gap('memoryModules', 'the kernel counts no memory errors here: it has no EDAC driver for it')
+  }
+
   // Without the gap a restart of the agent would look as if the controller's verdict had gone.
   if (sources.awaitsBmc) gap('bmc', 'the management controller has not answered yet')
   return compact({
@@ -80,13 +85,16 @@ function judgeDisks(facts: DiskFacts | undefined, { disks }: HealthSources): Par
     const silence = disks?.tells(disk.uid)
       ? undefined
       : (whyNoSmartData(disk) ?? (disks ? undefined : 'requires smartctl, which was not run'))
+
     const evidence = silence === undefined ? disks?.evidence(disk.uid, states) : undefined
     return assessDisk(disk.uid, evidence ?? compact({ states, silence, ...notAsked }))
   })
+
   const behind = (disks?.controllerDisks() ?? []).flatMap(({ uid }) => {
     const evidence = disks?.evidence(uid, [])
     return evidence ? [assessDisk(uid, evidence)] : []
   })
+
   return [...shown, ...behind]
 }
 
@@ -101,6 +109,7 @@ function judgePci(reader: SysReader, facts: PciFacts | undefined): PartHealth[] 
   const connected = (facts?.devices ?? []).filter(
     (device) => device.maxLinkWidth !== undefined && !BRIDGE_CLASS.test(device.class ?? ''),
   )
+
   return connected.map((device) =>
     assessPciDevice(device.address, { device, port: portLimits(reader, device.address) }),
   )

@@ -33,13 +33,17 @@ function scripted() {
     async run({ args }: Command) {
       const device = args.at(-1)!
       asked.push(device.replace('/dev/', ''))
+
       const answer = answers.get(device.replace('/dev/', '')) ?? healthy(0)
       if (answer instanceof Error) throw answer
+
       const [exitCode, stdout] =
         typeof answer === 'number' ? [answer, ''] : [0, JSON.stringify(answer)]
+
       return { exitCode, stdout, stderr: '', durationMs: 1 }
     },
   }
+
   return { asked, answers, runner }
 }
 
@@ -103,6 +107,7 @@ describe('the watch over disks', () => {
     answers.set('sda', new KeelsonError('DEADLINE_EXCEEDED', 'smartctl took longer than 30000 ms'))
     await clock.advance(600_000)
     await watch.ask(facts('sda'))
+
     const { predictsFailure, silence } = watch.evidence('serial:sda', [])
     expect([predictsFailure, silence]).toEqual([true, 'smartctl took longer than 30000 ms'])
   })
@@ -120,6 +125,7 @@ describe('the memory of growth', () => {
     book.mark('hot')
     await book.save()
     await clock.advance(HOUR_MS)
+
     const next = createCounterHistory(clock, path)
     expect(next.grownWithin('errors', 24 * HOUR_MS)).toBe(2)
     expect([1, 2].map((hours) => next.seenWithin('hot', hours * HOUR_MS))).toEqual([false, true])
@@ -132,6 +138,7 @@ it('a PCI link at rest is no slow one, until it was not seen faster for a day', 
   using tree = tempTree()
   const device = (address: string, file: string, text: string) =>
     tree.write(`/sys/bus/pci/devices/${address}/${file}`, text)
+
   const clock = createFakeClock()
   const book = createCounterHistory(clock)
   const context = {
@@ -139,11 +146,13 @@ it('a PCI link at rest is no slow one, until it was not seen faster for a day', 
     gap: () => undefined,
     breathe: async () => {},
   }
+
   const speed = async (now: string) => {
     device('0000:16:00.0', 'current_link_speed', now)
     const pci = await collectPci(context, book, () => new Map())
     return pci?.devices[0]?.linkGts
   }
+
   device('0000:16:00.0', 'max_link_speed', '16.0 GT/s PCIe')
   expect(await speed('2.5 GT/s PCIe')).toBeUndefined()
   expect(await speed('16.0 GT/s PCIe')).toBe(16)

@@ -7,11 +7,13 @@ import { parseOvsDatabase } from './ovs-database.ts'
 
 async function linksOf(root: string) {
   const { facts, gaps } = await readSection(root, 'nics')
+
   const link = (name: string) => {
     const found = facts.links.find((each) => each.name === name)
     if (found === undefined) throw new Error(`no link ${name}`)
     return found
   }
+
   return { link, links: facts.links, gaps }
 }
 
@@ -82,8 +84,11 @@ describe('the links of a two-socket server', () => {
     const { link } = await linksOf(fixture('r660-2s'))
     const port = link('eno8403')
     expect(port).toMatchObject({ adminUp: false, operstate: 'down', driver: 'tg3' })
-    for (const key of ['carrier', 'speedMbps', 'duplex', 'firmware'])
+
+    for (const key of ['carrier', 'speedMbps', 'duplex', 'firmware']) {
       expect(port).not.toHaveProperty(key)
+    }
+
     expect(port.driverVersion).toBe('3.137')
   })
 
@@ -119,8 +124,10 @@ describe('the links of a two-socket server', () => {
   it('a virtual adapter that does not know its speed says none', async () => {
     const { link } = await linksOf(fixture('no-dmi-vm'))
     expect(link('eth0')).toMatchObject({ kind: 'PHYSICAL', driver: 'virtio_net', carrier: true })
-    for (const key of ['speedMbps', 'duplex', 'numaNode'])
+
+    for (const key of ['speedMbps', 'duplex', 'numaNode']) {
       expect(link('eth0')).not.toHaveProperty(key)
+    }
   })
 })
 
@@ -148,16 +155,19 @@ describe('the database of Open vSwitch', () => {
         '"Port":{"p":{"name":"e1","interfaces":["uuid","i"]}},"Interface":{"i":{"name":"e1"}}}',
       '{"Bridge":{"a":{"ports":["uuid","p"]},"b":{"ports":["uuid","p"]}},"_is_diff":true}',
     ]
+
     const moved = records.map((json) => `OVSDB JSON ${json.length + 1} 0\n${json}\n`).join('')
     expect(parseOvsDatabase(moved)?.ports.get('e1')).toEqual({ bridge: 'br-b', port: 'e1' })
+
     // Were the first bridge to keep it, the order of bridges would decide.
     const back = moved + moved.slice(moved.lastIndexOf('OVSDB'))
     expect(parseOvsDatabase(back)?.ports.get('e1')).toEqual({ bridge: 'br-a', port: 'e1' })
   })
 
   it('ends at a record that a crash cut short, wherever that is', () => {
-    for (let length = 'OVSDB JSON '.length; length < log.length; length += 997)
+    for (let length = 'OVSDB JSON '.length; length < log.length; length += 997) {
       expect(parseOvsDatabase(log.slice(0, length))).toBeDefined()
+    }
   })
 })
 
@@ -186,10 +196,13 @@ describe('ethtool', () => {
       },
       ['eth0', 'eth1', 'eth2'],
     )
+
     expect([...(infos as ReadonlyMap<string, unknown>).keys()]).toEqual(['eth0', 'eth2'])
+
     const run = async () => {
       throw new KeelsonError('FAILED_PRECONDITION', 'ethtool is not installed')
     }
+
     expect(await readAdapterInfos({ run }, ['eth0'])).toBe('ethtool is not installed')
   })
 })

@@ -60,8 +60,10 @@ export async function collectNics(
     gap('', reader.problem(NET))
     return undefined
   }
+
   const ovs = ovsReader.read(reader)
   if (typeof ovs === 'string') gap('links.ovs', ovs)
+
   const known = typeof ovs === 'string' ? undefined : ovs
   const names = linkNames(reader, known)
   const shown = new Set(names)
@@ -78,16 +80,22 @@ export async function collectNics(
       links.push(lastingFactsOf(link))
       continue
     }
-    if (link.master === 'ovs-system' && ovs === undefined)
+
+    if (link.master === 'ovs-system' && ovs === undefined) {
       gap(`links[${name}].ovs`, 'the database of Open vSwitch is not readable here')
+    }
+
     const heard = typeof neighbours === 'string' ? [] : (neighbours.get(name) ?? [])
-    if (heard.length > 1)
+    if (heard.length > 1) {
       gap(
         `links[${name}].neighbour`,
         `${heard.length} LLDP neighbors are visible: a switch without LLDP is in between`,
       )
+    }
+
     links.push(heard.length === 1 ? { ...link, neighbour: heard[0]! } : link)
   }
+
   if (typeof adapters === 'string' && links.some(isAdapter)) gap('links.firmware', adapters)
   if (typeof neighbours === 'string' && links.some(isAdapter)) gap('links.neighbour', neighbours)
   return { links }
@@ -161,6 +169,7 @@ const DUPLEXES: Readonly<Record<string, LinkDuplex>> = { full: 'FULL', half: 'HA
 async function readSpeed(reader: SysReader, path: string) {
   const speed = uint(await reader.slowText(`${path}/speed`))
   const duplex = DUPLEXES[(await reader.slowText(`${path}/duplex`)) ?? '']
+
   // Drivers that do not know write -1, some of them as an unsigned number.
   const speedMbps = speed === undefined || speed === 0 || speed >= 0xffff_fffe ? undefined : speed
   return compact({ speedMbps, duplex })
@@ -171,11 +180,13 @@ function readDevice(reader: SysReader, path: string) {
   const pci = `/sys/bus/pci/devices/${pciAddress}`
   const pciText = (file: string) =>
     pciAddress === undefined ? undefined : nonEmptyText(reader.text(`${pci}/${file}`))
+
   const total = uint(pciText('sriov_totalvfs'))
   const sriov =
     total === undefined || total === 0
       ? undefined
       : compact({ totalFunctions: total, enabledFunctions: uint(pciText('sriov_numvfs')) })
+
   return compact({
     pciAddress,
     numaNode: uint(pciText('numa_node')),

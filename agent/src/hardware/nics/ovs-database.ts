@@ -18,6 +18,7 @@ const FILES = [
   '/var/lib/openvswitch/conf.db',
   '/usr/local/etc/openvswitch/conf.db',
 ]
+
 const MAX_BYTES = 32 * 2 ** 20
 
 /** Reads the database, again only when its file changed. */
@@ -34,14 +35,18 @@ export function createOvsReader(): OvsReader {
     read(reader) {
       const file = FILES.map((path) => hostFile(reader, path)).find((path) => reader.exists(path))
       if (file === undefined) return undefined
+
       const now = `${file} ${reader.stamp(file)}`
       if (now === stamp) return links
+
       stamp = now
+
       const raw = reader.bytes(file, MAX_BYTES)
       links =
         raw === undefined
           ? `${file} is not readable or larger than ${MAX_BYTES / 2 ** 20} MiB`
           : (parseOvsDatabase(raw.toString('utf8')) ?? `${file} is not a database of Open vSwitch`)
+
       return links
     },
   }
@@ -54,6 +59,7 @@ type Table = Map<string, Row>
 export function parseOvsDatabase(log: string): OvsLinks | undefined {
   const tables = replay(log)
   if (tables === undefined) return undefined
+
   const ports = new Map<string, LinkOvsPort>()
   const internal = new Set<string>()
   const portTable = tables.get('Port')
@@ -65,33 +71,40 @@ export function parseOvsDatabase(log: string): OvsLinks | undefined {
         const link = interfaceTable?.get(interfaceId)
         const name = link?.name
         if (typeof name !== 'string') continue
+
         const tag = port?.tag
         ports.set(name, {
           bridge: String(bridge.name),
           port: String(port?.name),
           ...(typeof tag === 'number' && { tag }),
         })
+
         // A bridge's own port is internal even where the type was left out.
         if (link?.type === 'internal' || name === bridge.name) internal.add(name)
       }
     }
   }
+
   return { ports, internal }
 }
 
 /** Applies every transaction of the log: each record is a header line and its JSON. */
 function replay(log: string): Map<string, Table> | undefined {
   if (!log.startsWith('OVSDB JSON ')) return undefined
+
   const tables = new Map<string, Table>()
   let isSchema = true
   for (const line of log.split('\n')) {
     if (!line.startsWith('{')) continue
+
     const record = parseRecord(line)
     // A record cut short by a crash ends the log.
     if (record === undefined) break
     if (!isSchema) applyTransaction(tables, record)
+
     isSchema = false
   }
+
   return tables
 }
 
@@ -107,8 +120,10 @@ function applyTransaction(tables: Map<string, Table>, record: Row): void {
   const isDiff = record._is_diff === true
   for (const [name, changes] of Object.entries(record)) {
     if (name.startsWith('_') || typeof changes !== 'object' || changes === null) continue
+
     const table = tables.get(name) ?? new Map<string, Row>()
     tables.set(name, table)
+
     for (const [id, change] of Object.entries(changes as Row)) {
       if (change === null) table.delete(id)
       else table.set(id, applyChange(table.get(id), change as Row, isDiff))
@@ -120,20 +135,25 @@ function applyTransaction(tables: Map<string, Table>, record: Row): void {
 function applyChange(row: Row | undefined, change: Row, isDiff: boolean): Row {
   const next: Row = { ...row, ...change }
   if (!isDiff || row === undefined) return next
+
   for (const column of ['ports', 'interfaces']) {
     if (!(column in change)) continue
+
     const members = new Set(uuidsOf(row[column]))
     for (const id of uuidsOf(change[column])) {
       if (!members.delete(id)) members.add(id)
     }
+
     next[column] = ['set', [...members].map((id) => ['uuid', id])]
   }
+
   return next
 }
 
 /** OVSDB writes one reference as ["uuid", id] and any other number as ["set", […]]. */
 function uuidsOf(value: unknown): readonly string[] {
   if (!Array.isArray(value)) return []
+
   const [kind, content] = value as [unknown, unknown]
   if (kind === 'uuid' && typeof content === 'string') return [content]
   return kind === 'set' && Array.isArray(content) ? content.flatMap(uuidsOf) : []

@@ -36,13 +36,16 @@ export interface RecordOptions {
 export async function recordNode(options: RecordOptions): Promise<number> {
   const { clock, directory, isRedacted, sysroot } = options
   const present = await wrapSystemErrors(`read ${directory}`, () => ifExists(readdir(directory)))
-  if (present !== undefined && present.length > 0)
+  if (present !== undefined && present.length > 0) {
     throw new KeelsonError('FAILED_PRECONDITION', `${directory} is not empty`)
+  }
+
   const { recording, sources } = recordSources(openSources(options))
   const report = await collectInventory({ sysroot, clock, node: 'recorded', sources })
   const redact = isRedacted
     ? createRedactor(findSecrets(report, recording), createPseudonymizer(randomBytes(32)))
     : (text: string) => text
+
   return wrapSystemErrors(`write ${directory}`, () => writeTree(directory, recording, redact))
 }
 
@@ -53,17 +56,25 @@ async function writeTree(root: string, recording: Recording, redact: Redact): Pr
     await mkdir(dirname(place(path)), { recursive: true })
     await writeFile(place(path), redact(content.toString('latin1')), 'latin1')
   }
+
   for (const [path, target] of links) {
     await mkdir(dirname(place(path)), { recursive: true })
     await symlink(redact(target), place(path))
   }
-  for (const path of names) if (!files.has(path)) await mkdir(place(path), { recursive: true })
-  for (const [path, changedAt] of times)
+
+  for (const path of names) {
+    if (!files.has(path)) await mkdir(place(path), { recursive: true })
+  }
+
+  for (const [path, changedAt] of times) {
     await utimes(place(path), changedAt / 1_000, changedAt / 1_000)
+  }
+
   // Texts are replaced one by one: within JSON a line's end would be a letter before a name.
   const redacted = JSON.parse(JSON.stringify(answers), (_, value) =>
     typeof value === 'string' ? redact(value) : value,
   )
+
   await writeFile(join(root, RECORDED_OUTPUTS_FILE), `${JSON.stringify(redacted, undefined, 1)}\n`)
   return files.size + 1
 }

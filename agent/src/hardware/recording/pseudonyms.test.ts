@@ -35,11 +35,13 @@ describe('a redactor', () => {
     ]),
     veil,
   )
+
   it('finds a serial number in all its forms', () => {
     const serial = veil.word('S6NA 001')
     expect(redact('by-id/nvme-X_S6NA_001-part1')).toBe(
       `by-id/nvme-X_${serial.replace(' ', '_')}-part1`,
     )
+
     const code = (text: string) => Buffer.from(text).toString('hex')
     expect(redact(`nvme.144d-${code('S6NA 001')}-00`)).toBe(`nvme.144d-${code(serial)}-00`)
   })
@@ -65,6 +67,7 @@ describe('what is recorded of a file', () => {
       '/etc/openvswitch/conf.db',
       log + JSON.stringify({ _date: 1, Interface: { a: row }, SSL: { b: { private_key: 'k' } } }),
     )
+
     expect(slim).toBe(
       'OVSDB JSON 9 0\n{}\nOVSDB JSON 9 0\n{"Interface":{"a":{"name":"gre0","type":"gre"}}}',
     )

@@ -41,6 +41,7 @@ export function createPseudonymizer(key: string | Buffer): Pseudonymizer {
     hex: (text, kept) => move(text, () => HEX, kept),
     ip(text) {
       if (text.includes(':')) return move(text, () => HEX, text.indexOf(':'))
+
       const [first = '', ...rest] = text.split('.')
       const groups = [first]
       for (const group of rest) {
@@ -49,6 +50,7 @@ export function createPseudonymizer(key: string | Buffer): Pseudonymizer {
         const moved = (Number(group) - least + distance(size, groups.join('.'))) % size
         groups.push(String(least + moved))
       }
+
       return groups.join('.')
     },
   }

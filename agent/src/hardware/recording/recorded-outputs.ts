@@ -44,15 +44,18 @@ export type RecordedProbe =
 /** A probe's result as it is recorded. */
 export function recordedProbe(result: ProbeResult): RecordedProbe {
   if ('problem' in result) return result
+
   const { partitions, ...content } = result.content
   return { ...content, partitions: Object.fromEntries(partitions) }
 }
 
 function probeResult(recorded: RecordedProbe): ProbeResult {
   if ('problem' in recorded) return recorded
+
   const partitions = Object.entries(recorded.partitions).map(
     ([number, content]) => [Number(number), content] as const,
   )
+
   return { content: { ...recorded, partitions: new Map(partitions) } }
 }
 
@@ -60,6 +63,7 @@ function probeResult(recorded: RecordedProbe): ProbeResult {
 export function readRecordedOutputs(reader: SysReader): RecordedOutputs | undefined {
   const text = reader.bytes(RECORDED_OUTPUTS_FILE, 64 * 2 ** 20)?.toString('utf8')
   if (text === undefined) return undefined
+
   try {
     return JSON.parse(text) as RecordedOutputs
   } catch (cause) {
@@ -75,13 +79,16 @@ export function replayRecordedOutputs(answers: RecordedOutputs): Omit<InventoryS
     async run({ args, file }: Command) {
       const line = [file, ...args].join(' ')
       const found = tools.find(({ command }) => command.join(' ') === line)
-      if (found === undefined)
+      if (found === undefined) {
         throw new KeelsonError('FAILED_PRECONDITION', `${line} was not recorded`)
+      }
+
       const { error, exitCode = 0, stdout = '' } = found
       if (error) throw new KeelsonError(error.code, error.message)
       return { exitCode, stdout, stderr: '', durationMs: 0 }
     },
   }
+
   return {
     runner,
     probe: {

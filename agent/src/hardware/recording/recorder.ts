@@ -40,6 +40,7 @@ export function recordSources(sources: InventorySources): {
     ...(runner && { tools }),
     disks,
   }
+
   return {
     recording: { ...recording, answers },
     sources: {
@@ -97,6 +98,7 @@ function recordReader(reader: SysReader) {
       if (target === undefined || ++passed > MAX_LINKS) place = next
       else ahead.unshift(...target.split('/').filter(Boolean))
     }
+
     return place
   }
 
@@ -108,6 +110,7 @@ function recordReader(reader: SysReader) {
         : undefined,
     )
     if (target === undefined) return undefined
+
     const directory = posix.dirname(path)
     const relative = target.startsWith('/') ? posix.relative(directory, target) || '.' : target
     links.set(path, relative)
@@ -115,12 +118,15 @@ function recordReader(reader: SysReader) {
   }
 
   function noteContent<T extends Buffer | string | undefined>(path: string, content: T): T {
-    if (content !== undefined)
+    if (content !== undefined) {
       files.set(
         follow(path),
         trimFile(path, typeof content === 'string' ? Buffer.from(content) : content),
       )
-    else if (reader.exists(path)) names.add(follow(path))
+    } else if (reader.exists(path)) {
+      names.add(follow(path))
+    }
+
     return content
   }
 
@@ -132,10 +138,12 @@ function recordReader(reader: SysReader) {
     names(path) {
       const found = reader.names(path)
       if (reader.exists(path)) names.add(follow(path))
+
       for (const name of found) {
         const entry = posix.join(follow(path), name)
         if (noteLink(entry) === undefined) names.add(entry)
       }
+
       return found
     },
     linkName(path) {
@@ -160,9 +168,11 @@ function recordReader(reader: SysReader) {
         names.add(place)
         times.set(place, changed)
       }
+
       return stamp
     },
   }
+
   return { reader: recording, recording: { files, links, names, times } }
 }
 

@@ -30,9 +30,11 @@ function everythingIn(directory: string): string {
   const texts = entries.map((entry) => {
     const path = join(directory, entry.name)
     if (entry.isDirectory()) return `${entry.name}\n${everythingIn(path)}`
+
     const content = entry.isSymbolicLink() ? readlinkSync(path) : readFileSync(path, 'latin1')
     return `${entry.name}\n${content}`
   })
+
   return texts.join('\n').toLowerCase()
 }
 
@@ -49,6 +51,7 @@ describe('a recorded host', () => {
   it('has nothing in it that tells which machine it is, when it is redacted', async () => {
     using copy = tempTree()
     await record(fixture('r660-2s'), copy.root, true)
+
     const everything = everythingIn(copy.root)
     const secrets = [
       '7XK2M04',
@@ -67,6 +70,7 @@ describe('a recorded host', () => {
       '7f3c0f52-4d0e',
       'r660-2s',
     ]
+
     expect(everythingIn(fixture('r660-2s'))).toContain(secrets[0]?.toLowerCase())
     expect(secrets.filter((one) => everything.includes(one.toLowerCase()))).toEqual([])
   })
@@ -74,6 +78,7 @@ describe('a recorded host', () => {
   it('keeps what belongs together when it is redacted', async () => {
     using copy = tempTree()
     await record(fixture('r660-2s'), copy.root, true)
+
     const { facts: before } = await readSection(fixture('r660-2s'), 'disks')
     const { facts: after } = await readSection(copy.root, 'disks')
     const shape = ({
@@ -84,31 +89,40 @@ describe('a recorded host', () => {
       usage,
       bay,
     }: (typeof before.disks)[0]) => ({ identity, kernelName, model, sizeBytes, usage, bay })
+
     expect(after.disks.map(shape)).toEqual(before.disks.map(shape))
+
     const [first, second] = after.disks.map(({ serial = '' }) => serial)
     expect(first).toHaveLength('7350A0QDT0A1'.length)
     expect(first?.slice(0, -1)).toBe(second?.slice(0, -1))
-    for (const { links, serial = '-' } of after.disks)
-      for (const link of links.filter((one) => one.includes('/ata-')))
+
+    for (const { links, serial = '-' } of after.disks) {
+      for (const link of links.filter((one) => one.includes('/ata-'))) {
         expect(link).toContain(serial)
+      }
+    }
   })
 
   it('says again what tools said, without passwords and addresses', async () => {
     using copy = tempTree()
     using node = tempTree('r660-2s')
     node.write('/dev/ipmi0', '')
+
     const outputs: Readonly<Record<string, string>> = {
       'ipmitool mc info': 'Firmware Revision : 7.10\nManufacturer Name : DELL\n',
       'ipmitool lan print':
         'IP Address : 10.20.30.40\nMAC Address : d0:8e:79:12:34:56\nSNMP Community String : hush\n',
     }
+
     const runner: CommandRunner = {
       async run({ args, file }) {
         const stdout = outputs[[file, ...args].join(' ')] ?? ''
         return { stdout, stderr: '', exitCode: 0, durationMs: 0 }
       },
     }
+
     await recordNode({ sysroot: node.root, clock, directory: copy.root, isRedacted: true, runner })
+
     const { facts } = await readSection(copy.root, 'bmc')
     expect(facts).toMatchObject({ present: true, firmware: '7.10', vendor: 'DELL' })
     expect(facts.address).toMatch(/^10\.\d\d\.\d\d\.\d\d$/)

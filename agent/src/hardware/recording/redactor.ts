@@ -16,12 +16,14 @@ const KEPT = { hex: 0, mac: 6, wwn: 7 } as const
 export function createRedactor(secrets: Secrets, veil: Pseudonymizer): Redact {
   const kinds = new Map<string, SecretKind | 'coded'>()
   const patterns: string[] = []
+
   // The longest first: one may be part of another.
   const all = [...secrets].sort(([a], [b]) => b.length - a.length)
   for (const [secret, kind] of all) {
     kinds.set(bare(secret), kind)
     patterns.push(patternOf(secret, kind))
     if (kind !== 'word') continue
+
     // NVMe disks without a name of their own are called by the codes of their serial number.
     const code = Buffer.from(secret, 'latin1').toString('hex')
     for (const form of [code, codeOf(secret.toUpperCase())]) {
@@ -29,11 +31,15 @@ export function createRedactor(secrets: Secrets, veil: Pseudonymizer): Redact {
       patterns.push(form)
     }
   }
+
   if (patterns.length === 0) return (text) => text
+
   const any = new RegExp(patterns.join('|'), 'gi')
   const known = new Map<string, string>()
+
   const replace = (found: string): string => {
     const kind = kinds.get(bare(found))
+
     switch (kind) {
       case 'hex':
       case 'mac':
@@ -47,6 +53,7 @@ export function createRedactor(secrets: Secrets, veil: Pseudonymizer): Redact {
         return veil.word(found)
     }
   }
+
   return (text) =>
     text.replace(any, (found) => {
       const replaced = known.get(found) ?? replace(found)
@@ -66,6 +73,7 @@ function bare(text: string): string {
 
 function patternOf(secret: string, kind: SecretKind): string {
   if (kind in KEPT) return (bare(secret).match(/../g) ?? []).join('[:-]?')
+
   const literal = secret.replace(/[^a-z0-9]/g, (char) => (char === ' ' ? '[ _]' : `\\${char}`))
   return kind === 'word' ? literal : `(?<![a-z0-9])${literal}(?![a-z0-9])`
 }

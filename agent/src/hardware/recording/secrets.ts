@@ -46,6 +46,7 @@ const SERIAL = /serial(?:_short|_number| number)?"?\s*[=:]\s*"?([^"\n]+)/gi
 /** Finds the secrets of a recording, given the report that was made of it. */
 export function findSecrets(report: HardwareInventory, recording: Recording): Secrets {
   const secrets = new Map<string, SecretKind>()
+
   const add = (kind: SecretKind, text: string) => {
     const lower = text.trim().toLowerCase()
     const isShort = kind === 'word' && lower.length < LEAST_CHARACTERS
@@ -53,28 +54,38 @@ export function findSecrets(report: HardwareInventory, recording: Recording): Se
     if (lower === '' || isShort || isCommon || isPlaceholder(lower.replaceAll(':', ''))) return
     if (!secrets.has(lower)) secrets.set(lower, kind)
   }
+
   const types = new Set<string>()
+
   const search = (text: string) => {
     for (const [, type = ''] of text.matchAll(TYPE)) types.add(type.toLowerCase())
     for (const [id] of text.matchAll(MAC)) add('mac', id)
     for (const [id] of text.matchAll(UUID)) add('hex', id)
     for (const [, id = ''] of text.matchAll(WWN)) add('wwn', id)
   }
+
   for (const [path, content] of recording.files) {
     const text = content.toString('latin1')
     search(text)
+
     const [, name] = /(?:address|_name|wwid|wwn)$/.test(path) ? (WHOLE_WWN.exec(text) ?? []) : []
     if (name !== undefined) add('wwn', name)
-    if (path.includes('/udev/data/'))
-      for (const [, serial = ''] of text.matchAll(/SERIAL_SHORT=(.+)|SCSI_SERIAL=(.+)/g))
+
+    if (path.includes('/udev/data/')) {
+      for (const [, serial = ''] of text.matchAll(/SERIAL_SHORT=(.+)|SCSI_SERIAL=(.+)/g)) {
         add(/^[0-9a-f]{16,32}$/.test(serial) ? 'wwn' : 'word', serial)
+      }
+    }
+
     if (path.endsWith('/cmdline') || path.endsWith('/mountinfo')) addAddresses(text, add)
   }
+
   for (const { stdout = '' } of recording.answers.tools ?? []) {
     search(stdout)
     addAddresses(stdout, add)
     for (const [, serial = ''] of stdout.matchAll(SERIAL)) add('word', serial)
   }
+
   search(JSON.stringify(recording.answers.disks))
   addFields(report, add)
   for (const type of types) secrets.delete(type)
@@ -83,6 +94,7 @@ export function findSecrets(report: HardwareInventory, recording: Recording): Se
 
 function addFields(value: unknown, add: (kind: SecretKind, text: string) => void): void {
   if (typeof value !== 'object' || value === null) return
+
   for (const [key, field] of Object.entries(value)) {
     const kind = FIELDS[key]
     if (typeof field !== 'string') addFields(field, add)

@@ -28,6 +28,7 @@ export function trimFile(path: string, content: Buffer): Buffer {
 export function trimOutput(file: string, stdout: string): string {
   if (file === 'ipmitool') return stdout.replace(/^SNMP Community String.*\n/m, '')
   if (file !== 'smartctl') return stdout
+
   try {
     // These are identities written as numbers, which no search for texts would find.
     const isNumbered = (key: string) => /^(wwn|eui64|nguid)$/.test(key)
@@ -65,6 +66,7 @@ const OVS_COLUMNS = /^(name|ports|interfaces|tag|type)$/
 /** Tunnels have their keys in the same database. */
 function slimTransaction(line: string): string {
   if (!line.startsWith('{')) return line
+
   try {
     const record = Object.entries(JSON.parse(line) as Record<string, unknown>)
     const tables = record.filter(([name]) => OVS_TABLES.test(name))
@@ -76,10 +78,12 @@ function slimTransaction(line: string): string {
 
 function slimRows(rows: unknown): unknown {
   if (typeof rows !== 'object' || rows === null) return rows
+
   const slim = Object.entries(rows).map(([id, row]) => [
     id,
     row && Object.fromEntries(Object.entries(row).filter(([column]) => OVS_COLUMNS.test(column))),
   ])
+
   return Object.fromEntries(slim)
 }
 

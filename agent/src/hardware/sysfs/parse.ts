@@ -8,6 +8,7 @@ export { byName } from '@keelson/shared/model'
 /** A whole number of decimal digits; undefined for anything else, negative numbers included. */
 export function uint(text: string | undefined): number | undefined {
   if (text === undefined || !/^\d{1,16}$/.test(text)) return undefined
+
   const value = Number(text)
   return Number.isSafeInteger(value) ? value : undefined
 }
@@ -26,6 +27,7 @@ export function nonEmptyText(text: string | undefined): string | undefined {
 /** Printable ASCII of a fixed-width field: padding and control characters go. */
 export function printableAscii(raw: Buffer | string | undefined): string | undefined {
   if (raw === undefined) return undefined
+
   const text = typeof raw === 'string' ? raw : raw.toString('latin1')
   return nonEmptyText(
     text
@@ -41,10 +43,12 @@ export function numberList(text: string | undefined): readonly number[] {
   for (const part of (text ?? '').split(',')) {
     const range = /^(\d+)(?:-(\d+))?$/.exec(part.trim())
     if (!range) continue
+
     const first = Number(range[1])
     const last = Math.min(Number(range[2] ?? range[1]), first + 65_535)
     for (let value = first; value <= last && numbers.length < 65_536; value++) numbers.push(value)
   }
+
   return numbers
 }
 
@@ -54,10 +58,12 @@ export function parseKeyValueLines(text: string | undefined): ReadonlyMap<string
   for (const line of (text ?? '').split('\n')) {
     const at = line.indexOf('=')
     if (at <= 0) continue
+
     const value = line.slice(at + 1).trim()
     const quoted = /^"(.*)"$/.exec(value) ?? /^'(.*)'$/.exec(value)
     values.set(line.slice(0, at).trim(), (quoted?.[1] ?? value).replace(/\\(["'$`\\])/g, '$1'))
   }
+
   return values
 }
 
@@ -68,6 +74,7 @@ export function colonLines(text: string | undefined): ReadonlyMap<string, string
     const at = line.indexOf(':')
     if (at > 0) values.set(line.slice(0, at).trim(), line.slice(at + 1).trim())
   }
+
   return values
 }
 

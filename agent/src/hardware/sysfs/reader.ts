@@ -51,6 +51,7 @@ export function createSysReader(sysroot: string): SysReader {
       }
     })
   }
+
   function realPath(path: string): string | undefined {
     const real = quietly(() => fs.realpathSync(hostPath(path)))
     if (real === undefined || root === '/') return real
@@ -83,6 +84,7 @@ export function createSysReader(sysroot: string): SysReader {
 function quietly<T>(read: () => T): T | undefined {
   const limit = Error.stackTraceLimit
   Error.stackTraceLimit = 0
+
   try {
     return read()
   } catch {
@@ -98,10 +100,13 @@ function readAll(fd: number, chunk: Buffer, maxBytes: number): Buffer | undefine
   for (;;) {
     const count = fs.readSync(fd, chunk, 0, chunk.length, null)
     if (count === 0) break
+
     total += count
     if (total > maxBytes) return undefined
+
     parts.push(Buffer.from(chunk.subarray(0, count)))
   }
+
   return parts.length === 1 ? parts[0] : Buffer.concat(parts)
 }
 
@@ -112,6 +117,7 @@ function problem(hostPath: string, path: string): string {
       const count = fs.readdirSync(hostPath).length
       return count === 0 ? `${path} is empty` : `${path} lacks it`
     }
+
     const fd = fs.openSync(hostPath, 'r')
     try {
       const count = fs.readSync(fd, Buffer.alloc(1), 0, 1, null)

@@ -23,6 +23,7 @@ describe('a section', () => {
       },
       options,
     )
+
     expect(plain.meta).toMatchObject({ status: 'OK', sha256: factsHash(facts) })
     expect(gapped.meta).toMatchObject({ status: 'PARTIAL', sha256: plain.meta.sha256 })
   })
@@ -35,6 +36,7 @@ describe('a section', () => {
       },
       options,
     )
+
     expect(section).not.toHaveProperty('facts')
     expect(section.meta).toMatchObject({
       status: 'UNAVAILABLE',
@@ -44,10 +46,12 @@ describe('a section', () => {
 
   it('tells how long it took although the clock is set meanwhile', async () => {
     const clock = createFakeClock()
+
     const setBack = async () => {
       clock.set(-2 * 3_600_000)
       return { nodes: [] }
     }
+
     const { meta } = await collectSection('numa', setBack, { reader, clock })
     expect(meta.collectedAt).toBe(clock.now())
     expect(meta.collectMs).toBeGreaterThanOrEqual(0)
@@ -63,6 +67,7 @@ describe('a section', () => {
       },
       options,
     )
+
     expect(section.meta.gaps).toHaveLength(201)
     expect(section.meta.gaps.at(-1)?.reason).toBe('4800 further gaps are not listed')
   })
@@ -80,6 +85,7 @@ it('a report of an empty tree has every section and no invented value', async ()
   using tree = tempTree()
   const inventory = await collectInventory({ sysroot: tree.root, clock: systemClock, node: 'n' })
   expect(inventory.sections.map((section) => section.name)).toEqual(SECTION_NAMES)
+
   for (const { name, meta } of inventory.sections) {
     expect(meta.status, name).not.toBe('OK')
     expect(meta.gaps.length, name).toBeGreaterThan(0)

@@ -46,10 +46,12 @@ export async function collectSection<N extends SectionName>(
     async breathe() {
       signal?.throwIfAborted()
       if (performance.now() - sliceStart < SLICE_MS) return
+
       await new Promise((resolve) => setImmediate(resolve))
       sliceStart = performance.now()
     },
   }
+
   let facts: FactsBySection[N] | undefined
   try {
     facts = await collect(context)
@@ -57,7 +59,9 @@ export async function collectSection<N extends SectionName>(
     signal?.throwIfAborted()
     context.gap('', `collector failed: ${error instanceof Error ? error.message : String(error)}`)
   }
+
   const collectedAt = clock.now()
+
   // Were the clock set meanwhile, the difference could be a number that no message can carry.
   const collectMs = Math.round(performance.now() - startedAt)
   const read = { facts, gaps: [...gaps.values()], startedAt: collectedAt - collectMs, collectedAt }

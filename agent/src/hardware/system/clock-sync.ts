@@ -34,6 +34,7 @@ export function readClockState(reader: SysReader): ClockState {
     if (stamp === undefined) return { service, synchronized: false }
     return { service, synchronized: true, lastSyncAt: Math.round(Number.parseFloat(stamp)) }
   }
+
   const service = SERVICES.find(([file]) => reader.exists(hostFile(reader, file)))?.[1]
   return service === undefined
     ? { service: '', problem: 'no time service was seen below /run, and the kernel has no file' }

@@ -27,9 +27,11 @@ export async function collectCpu(context: CollectContext): Promise<CpuFacts | un
     gap('', reader.problem(CPU))
     return undefined
   }
+
   const cpus = await readThreads(context, ids)
   const info = parseCpuinfo(await reader.slowText('/proc/cpuinfo'))
   if (info.length === 0) gap('packages', reader.problem('/proc/cpuinfo'))
+
   const online = cpus.filter((cpu) => cpu.online)
   const bits = /(\d+) bits physical, (\d+) bits virtual/.exec(info[0]?.get('address sizes') ?? '')
   const packages = readPackages(context, online, info)
@@ -76,6 +78,7 @@ async function readThreads(
     )
     await breathe()
   }
+
   return threads
 }
 
@@ -84,9 +87,12 @@ function numaNodes(reader: SysReader): ReadonlyMap<number, number> {
   for (const name of reader.names('/sys/devices/system/node')) {
     const node = uint(/^node(\d+)$/.exec(name)?.[1])
     if (node === undefined) continue
-    for (const cpu of numberList(reader.text(`/sys/devices/system/node/${name}/cpulist`)))
+
+    for (const cpu of numberList(reader.text(`/sys/devices/system/node/${name}/cpulist`))) {
       nodeOf.set(cpu, node)
+    }
   }
+
   return nodeOf
 }
 
@@ -114,8 +120,10 @@ function readPackages(
     const blocks = info.filter((block) => memberIds.has(block.get('processor') ?? ''))
     const block = blocks[0]
     const modelName = nonEmptyText(block?.get('model name'))
-    if (block !== undefined && modelName === undefined)
+    if (block !== undefined && modelName === undefined) {
       gap(`packages[${id}].modelName`, '/proc/cpuinfo does not name the model')
+    }
+
     const frequency = `${CPU}/cpu${first}/cpufreq`
     return compact({
       id,
@@ -172,13 +180,17 @@ async function readCaches(
       const kind = CACHE_KINDS[reader.text(`${path}/${index}/type`) ?? '']
       const sharedCpus = reader.text(`${path}/${index}/shared_cpu_list`) ?? String(id)
       if (level === undefined || kind === undefined) continue
+
       const key = `${level} ${kind} ${sharedCpus}`
       if (caches.has(key)) continue
+
       const size = sizeBytes(reader.text(`${path}/${index}/size`))
       caches.set(key, compact({ level, kind, sizeBytes: size, sharedCpus }))
     }
+
     await breathe()
   }
+
   if (caches.size === 0) gap('caches', reader.problem(`${CPU}/cpu0/cache`))
   return [...caches.entries()].sort(([a], [b]) => byName(a, b)).map(([, cache]) => cache)
 }

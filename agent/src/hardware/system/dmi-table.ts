@@ -34,15 +34,18 @@ const ASSET_TAG = 0x19
 export function parseMemoryTable(table: Buffer): MemoryTable | undefined {
   const structures = parseStructures(table)
   const arrays = structures.filter(({ type }) => type === MEMORY_ARRAY)
+
   // What is known to be of another array is left out; some firmware names arrays it does not have.
   const isOther = (device: Structure) => {
     const own = arrays.filter(({ body }) => body.readUInt16LE(2) === device.body.readUInt16LE(4))
     return own.length > 0 && own.every(({ body }) => OTHER_USES.includes(body[5] ?? 0))
   }
+
   const devices = structures.filter(
     (each) => each.type === MEMORY_DEVICE && each.body.length >= 0x15 && !isOther(each),
   )
   if (devices.length === 0) return undefined
+
   const present = devices.filter((device) => device.body.readUInt16LE(0x0c) !== 0)
   const empty = devices.filter((device) => device.body.readUInt16LE(0x0c) === 0)
   const correction = arrays.find(({ body }) => body[5] === USE_SYSTEM_MEMORY)?.body[6]
@@ -79,7 +82,9 @@ function parseStructures(table: Buffer): readonly Structure[] {
     const type = table.readUInt8(at)
     const length = table.readUInt8(at + 1)
     if (type === END_OF_TABLE || length < 4 || at + length > table.length) break
+
     const body = table.subarray(at, at + length)
+
     // The strings follow, each ended by a zero; one more zero ends them.
     let end = at + length
     while (end + 1 < table.length && (table[end] !== 0 || table[end + 1] !== 0)) end++
@@ -87,9 +92,11 @@ function parseStructures(table: Buffer): readonly Structure[] {
       .subarray(at + length, end)
       .toString('latin1')
       .split('\0')
+
     structures.push({ type, body, strings })
     at = end + 2
   }
+
   return structures
 }
 
@@ -148,9 +155,11 @@ const LOGICAL_NON_VOLATILE = 0x1f
 function persistentBytes(device: Structure, sizeBytes: number | undefined): number | undefined {
   const told = bytesAt(device, 0x34)
   if (told) return Math.min(told, sizeBytes ?? told)
+
   const { body } = device
   const canKeep = PERSISTENT.includes(body[0x28]) || body[0x12] === LOGICAL_NON_VOLATILE
   if (!canKeep || sizeBytes === undefined) return undefined
+
   const kept = sizeBytes - (bytesAt(device, 0x3c) ?? 0)
   return kept > 0 ? kept : undefined
 }
@@ -169,10 +178,12 @@ function known(value: number | undefined): number | undefined {
 function dimmBytes(device: Structure): number | undefined {
   const size = wordAt(device, 0x0c) ?? 0xffff
   if (size === 0xffff) return undefined
+
   if (size === 0x7fff) {
     const mebibytes = longAt(device, 0x1c)
     return mebibytes === undefined ? undefined : (mebibytes & 0x7fffffff) * 2 ** 20
   }
+
   return (size & 0x7fff) * (size & 0x8000 ? 2 ** 10 : 2 ** 20)
 }
 
@@ -180,6 +191,7 @@ function dimmBytes(device: Structure): number | undefined {
 function speed(device: Structure, offset: number, extended: number): number | undefined {
   const value = wordAt(device, offset)
   if (value !== 0xffff) return known(value)
+
   const long = longAt(device, extended)
   return long === undefined || long === 0 ? undefined : long & 0x7fffffff
 }

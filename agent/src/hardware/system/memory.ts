@@ -13,6 +13,7 @@ export async function collectMemory({ reader, gap }: CollectContext): Promise<Me
   const totalBytes = sizeBytes(meminfo.get('MemTotal'))
   if (totalBytes === undefined) gap('totalBytes', reader.problem('/proc/meminfo'))
   if (!reader.exists(HUGE_PAGES)) gap('hugePages', reader.problem(HUGE_PAGES))
+
   const raw = reader.bytes(DMI_TABLE, 4 * 2 ** 20)
   const table = raw && parseMemoryTable(raw)
   if (raw === undefined) gap('dimms', reader.problem(DMI_TABLE))
@@ -45,7 +46,9 @@ function installedBytes(table: MemoryTable, gap: CollectContext['gap']): number 
       gap('installedBytes', `the firmware does not report the size of ${dimm.locator}`)
       return undefined
     }
+
     sum += dimm.sizeBytes - (dimm.persistentBytes ?? 0)
   }
+
   return sum
 }

@@ -33,9 +33,11 @@ export async function collectNuma({ reader, gap }: CollectContext): Promise<Numa
     gap('', reader.problem(NODES))
     return undefined
   }
+
   // A single NUMA node has all the memory; its own total lags while a VM's memory grows.
   const whole =
     ids.length > 1 ? undefined : sizeBytes(colonLines(reader.text('/proc/meminfo')).get('MemTotal'))
+
   return { nodes: ids.map((id) => readNode(reader, gap, id, whole)) }
 }
 
@@ -48,6 +50,7 @@ function readNode(
   const path = `${NODES}/node${id}`
   const memoryBytes = whole ?? numaMemory(reader, id, 'MemTotal')
   if (memoryBytes === undefined) gap(`nodes[${id}].memoryBytes`, reader.problem(`${path}/meminfo`))
+
   const distances = (reader.text(`${path}/distance`) ?? '').split(/\s+/)
   return compact({
     id,

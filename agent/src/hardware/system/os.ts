@@ -30,11 +30,13 @@ interface InstalledModules {
 /** Reads the section. */
 export async function collectOs(context: CollectContext, index: ModuleIndex): Promise<OsFacts> {
   const { reader, gap } = context
+
   const read = (path: string, file: string) => {
     const text = nonEmptyText(hostText(reader, file))
     if (text === undefined) gap(path, reader.problem(file))
     return text
   }
+
   const kernelRelease = read('kernelRelease', '/proc/sys/kernel/osrelease')
   const release = parseKeyValueLines(read('distribution', '/etc/os-release'))
   return compact({
@@ -107,13 +109,16 @@ export function createModuleIndex(): ModuleIndex {
       const directory = hostFile(reader, `/lib/modules/${release}`)
       const now = `${release} ${reader.stamp(`${directory}/modules.dep`)}`
       if (now === stamp) return installed
+
       stamp = now
+
       const dependencies = reader.text(`${directory}/modules.dep`)
       const builtIn = reader.text(`${directory}/modules.builtin`)
       installed =
         dependencies === undefined && builtIn === undefined
           ? undefined
           : { available: modulesIn(dependencies), builtIn: modulesIn(builtIn) }
+
       return installed
     },
   }
@@ -127,6 +132,7 @@ function modulesIn(text: string | undefined): ReadonlySet<string> {
     const name = /([^/:]+)\.ko/.exec(line.split(':')[0] ?? '')?.[1]?.replaceAll('-', '_')
     if (name !== undefined && wanted.has(name)) found.add(name)
   }
+
   return found
 }
 
@@ -141,11 +147,13 @@ function readModules(
     const version = nonEmptyText(reader.text(`${path}/version`))
     return compact({ name, state: moduleState(reader, path, name, installed), version })
   })
+
   const unknown = modules.filter((each) => each.state === undefined).map((each) => each.name)
   if (unknown.length > 0) {
     const index = release === undefined ? 'the index of modules' : `/lib/modules/${release}`
     gap('modules', `${index} is not readable, so nothing is known of ${unknown.join(', ')}`)
   }
+
   return modules
 }
 
@@ -166,6 +174,7 @@ function readClock({ reader, gap }: CollectContext): ClockFacts {
   const source = nonEmptyText(
     reader.text('/sys/devices/system/clocksource/clocksource0/current_clocksource'),
   )
+
   const { service, synchronized, problem } = readClockState(reader)
   if (problem !== undefined) gap('clock.synchronized', problem)
   return compact({ source, service, synchronized })

@@ -28,16 +28,20 @@ export async function collectSystem(context: CollectContext): Promise<SystemFact
 function collectDmi(context: CollectContext): SystemFacts {
   const { reader } = context
   if (!reader.exists(DMI)) {
-    for (const path of ['vendor', 'product', 'serial', 'uuid', 'bios', 'board', 'chassis'])
+    for (const path of ['vendor', 'product', 'serial', 'uuid', 'bios', 'board', 'chassis']) {
       context.gap(path, reader.problem(DMI))
+    }
+
     return {}
   }
+
   const get = (path: string, file: string) => dmiText(context, path, `${DMI}/${file}`)
   const bios: Bios = compact({
     vendor: get('bios.vendor', 'bios_vendor'),
     version: get('bios.version', 'bios_version'),
     date: isoDate(context, get('bios.date', 'bios_date')),
   })
+
   const board: Board = compact({
     vendor: get('board.vendor', 'board_vendor'),
     name: get('board.name', 'board_name'),
@@ -45,12 +49,14 @@ function collectDmi(context: CollectContext): SystemFacts {
     serial: get('board.serial', 'board_serial'),
     assetTag: optionalText(reader, 'board_asset_tag'),
   })
+
   const chassis: Chassis = compact({
     vendor: get('chassis.vendor', 'chassis_vendor'),
     type: chassisType(get('chassis.type', 'chassis_type')),
     serial: optionalText(reader, 'chassis_serial'),
     assetTag: optionalText(reader, 'chassis_asset_tag'),
   })
+
   return compact({
     vendor: get('vendor', 'sys_vendor'),
     product: get('product', 'product_name'),
@@ -83,8 +89,10 @@ function optionalText(reader: SysReader, file: string): string | undefined {
 /** "09/11/2024" (month first, always, in SMBIOS) as "2024-09-11". */
 function isoDate(context: CollectContext, text: string | undefined): string | undefined {
   if (text === undefined) return undefined
+
   const match = /^(\d{2})\/(\d{2})\/(\d{4})$/.exec(text)
   if (match) return `${match[3]}-${match[1]}-${match[2]}`
+
   context.gap('bios.date', `"${text}" is not MM/DD/YYYY`)
   return undefined
 }
@@ -117,15 +125,18 @@ function collectBoot(context: CollectContext): { bootMode?: BootMode; secureBoot
   const { reader } = context
   if (!reader.exists(EFI)) {
     if (reader.exists(DMI)) return { bootMode: 'BIOS', secureBoot: false }
+
     context.gap('bootMode', `neither ${EFI} nor ${DMI} exists`)
     return {}
   }
+
   // An EFI variable is four bytes of attributes, then its value.
   const variable = reader.bytes(SECURE_BOOT)
   if (variable === undefined || variable.length < 5) {
     context.gap('secureBoot', reader.problem(SECURE_BOOT))
     return { bootMode: 'UEFI' }
   }
+
   return { bootMode: 'UEFI', secureBoot: variable[4] === 1 }
 }
 
@@ -135,11 +146,14 @@ function tpmVersion({ reader, gap }: CollectContext): string | undefined {
     gap('tpmVersion', reader.problem(path))
     return undefined
   }
+
   const [device] = reader.names(path)
   if (device === undefined) return ''
+
   const major = reader.text(`${path}/${device}/tpm_version_major`)
   if (major === '2') return '2.0'
   if (major === '1') return '1.2'
+
   gap('tpmVersion', reader.problem(`${path}/${device}/tpm_version_major`))
   return undefined
 }
@@ -163,14 +177,18 @@ async function hypervisor({ reader, gap }: CollectContext): Promise<string | und
   const flags = /^flags\s*:(.*)$/m.exec(cpuinfo ?? '')?.[1]
   const named = nonEmptyText(reader.text('/sys/hypervisor/type'))
   if (named !== undefined && named !== '(null)') return named
+
   if (flags === undefined) {
     gap('hypervisor', 'hypervisor detection requires an x86 CPU')
     return undefined
   }
+
   if (!/\shypervisor(\s|$)/.test(flags)) return ''
+
   const vendor = reader.text(`${DMI}/sys_vendor`) ?? ''
   const known = HYPERVISOR_VENDORS.find(([pattern]) => pattern.test(vendor))?.[1]
   if (known !== undefined) return known
+
   const clocks = reader.text('/sys/devices/system/clocksource/clocksource0/available_clocksource')
   if (/\bkvm-clock\b/.test(clocks ?? '')) return 'kvm'
   return /\bhyperv/.test(clocks ?? '') ? 'hyperv' : 'unknown'

@@ -38,6 +38,7 @@ const SESSION_LINE = /^(\w+) +BGP +\S+ +\w+ +[\d:.-]+(?: [\d:.]+)? *(\w*) *(.*?)
 export function createBird({ directory, runner }: BirdOptions): Bird {
   const configFile = join(directory, 'bird.conf')
   const socket = join(directory, 'bird.sock')
+
   /** Undefined until this agent has had BIRD load a configuration. */
   let loaded: string | undefined
 
@@ -63,14 +64,17 @@ export function createBird({ directory, runner }: BirdOptions): Bird {
     async ensure(config, signal) {
       const showProtocols = (): ReturnType<typeof askBird> =>
         askBird(socket, 'show protocols', signal)
+
       let lines = config === loaded ? await showProtocols() : undefined
       if (!lines) {
         await load(config, signal)
         lines = await showProtocols()
       }
 
-      if (!lines)
+      if (!lines) {
         throw new KeelsonError('UNAVAILABLE', 'BIRD has exited: see journalctl -t keelson-bird')
+      }
+
       return parseSessions(lines)
     },
 
@@ -95,5 +99,6 @@ function parseSessions(lines: readonly string[]): ReadonlyMap<string, Session> {
     const [, name, state, error = ''] = SESSION_LINE.exec(line) ?? []
     if (name) sessions.set(name, { isEstablished: state === 'Established', error })
   }
+
   return sessions
 }

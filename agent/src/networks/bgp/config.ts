@@ -34,6 +34,7 @@ export function renderConfig(networks: readonly BgpSpec[], isCurrent: boolean): 
       ...network.peers.flatMap((peer) => sessionLines(network, peer, med)),
     ]),
   ]
+
   return `${lines.join('\n')}\n`
 }
 
@@ -65,8 +66,9 @@ function sessionLines(
   med: number,
 ): readonly string[] {
   const { asn, bfd, multihop, password } = network
-  if (password !== undefined && !BGP_PASSWORD.test(password))
+  if (password !== undefined && !BGP_PASSWORD.test(password)) {
     throw new KeelsonError('INVALID_ARGUMENT', 'the BGP password has unsupported characters')
+  }
 
   const channel = `import none; export filter { bgp_med = ${med}; accept; }; next hop keep;`
   return [

@@ -29,14 +29,17 @@ export async function askBird(
       const [, code, text] = LAST_LINE.exec(received) ?? []
       if (code === undefined) continue
 
-      if (Number(code) >= FIRST_ERROR_CODE)
+      if (Number(code) >= FIRST_ERROR_CODE) {
         throw new KeelsonError('FAILED_PRECONDITION', `BIRD refused "${command}": ${text}`)
+      }
+
       if (isGreeted) return received.split('\n').map((line) => line.replace(/^(\d{4}[- ]| )/, ''))
 
       isGreeted = true
       received = ''
       socket.write(`${command}\n`)
     }
+
     throw new Error('it closed the connection')
   } catch (cause) {
     if (cause instanceof KeelsonError) throw cause

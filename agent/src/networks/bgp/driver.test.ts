@@ -21,6 +21,7 @@ function setUp() {
     ['peer_192_0_2_1', { isEstablished: true, error: '' }],
     ['peer_192_0_2_2', { isEstablished: false, error: 'Socket: Connection refused' }],
   ])
+
   const driver = createBgpDriver(
     {
       async ensure(config) {
@@ -40,6 +41,7 @@ function setUp() {
     await driver.apply!(new AbortController().signal)
     return items.map(driver.report!)[0]
   }
+
   return { apply, node }
 }
 

@@ -16,6 +16,7 @@ export function startBridges(node: TestSwitch): Runner {
   const { runner, socket } = node
   const driver: CreateDriver = ({ wake }) =>
     createBridgeDriver({ ...parts, runner, socket, readLinks, clusterId: () => 'c1' }, () => wake())
+
   return startRunner([driver], { ...parts, log: silent, onChange: () => undefined })
 }
 
@@ -47,8 +48,10 @@ export function readBridgeSettings({ vsctl }: TestSwitch, name: string): string 
     vsctl(...args)
       .split('\n')
       .filter(Boolean)
+
   const show = (table: keyof typeof SETTINGS, rows: readonly string[]) =>
     vsctl(`--columns=_uuid,${SETTINGS[table]}`, 'list', table, ...rows)
+
   const ports = lines('list-ports', name)
   const links = lines('list-ifaces', name)
   return show('Bridge', [name]) + show('Port', ports) + show('Interface', links)

@@ -22,6 +22,7 @@ const port = (name: string, ...columns: string[]) =>
     .vsctl('get', 'Port', name, ...columns)
     .trim()
     .split('\n')
+
 const linksOf = (name: string) => node.vsctl('list-ifaces', name).trim().split('\n')
 
 const bond = (over: object = {}) => ({
@@ -31,6 +32,7 @@ const bond = (over: object = {}) => ({
   lacp: 'Off',
   ...over,
 })
+
 const withPorts = (...ports: unknown[]) => bridgeItem('u1', 'br-lan', ports)
 
 beforeAll(async () => {
@@ -38,6 +40,7 @@ beforeAll(async () => {
   await node.start('server')
   await node.start('daemon')
   node.vsctl('--no-wait', 'init')
+
   for (const name of ['eth1', 'eth2', 'eth3']) {
     node.ip('link', 'add', name, 'type', 'veth', 'peer', 'name', `${name}-far`)
     node.ip('link', 'set', `${name}-far`, 'up')
@@ -71,6 +74,7 @@ describe('a bond', () => {
   it('agrees with a switch by LACP, and says so while it does not', async () => {
     const runner = agent()
     runner.offer([withPorts(bond({ mode: 'BalanceTcp', lacp: 'Active' }))])
+
     const lacks = 'LACP negotiation has failed on eth1 and eth2'
     await seen(runner, { phase: 'Pending', message: `bond bond0 carries no traffic: ${lacks}` })
     node.vsctl(
@@ -96,9 +100,11 @@ describe('a bond', () => {
     const runner = agent()
     // It takes no more than the link below it.
     node.ip('link', 'add', 'eth4', 'link', 'eth3', 'type', 'macvlan')
+
     const links = ['eth2', 'eth4']
     runner.offer([withPorts(bond({ links, mtuBytes: 9_000 }))])
     node.ip('link', 'set', 'eth3', 'up')
+
     const packets = 'eth4 has MTU 1500, not 9000'
     await seen(runner, { phase: 'Ready', message: packets })
     node.ip('link', 'set', 'eth2-far', 'down')
@@ -108,6 +114,7 @@ describe('a bond', () => {
     await seen(runner, { phase: 'Ready', message: '' })
     expect(node.vsctl('get', 'Interface', 'eth2', 'mtu_request')).toBe('[]\n')
     node.ip('link', 'delete', 'eth4')
+
     const error = 'port eth4 is gone: this node has no such device'
     await seen(runner, { phase: 'Failed', message: error })
   })
@@ -140,6 +147,7 @@ it('leaves alone what OVN has made, also when our own bridge goes', async () => 
     name,
     'external_ids:ovn-localnet-port=lan',
   ]
+
   node.vsctl('set', 'Open_vSwitch', '.', 'external_ids:ovn-bridge=br-int')
   node.vsctl(
     'add-br',
@@ -163,15 +171,18 @@ it('leaves alone what OVN has made, also when our own bridge goes', async () => 
     '--',
     ...patch('int-lan', 'lan-int'),
   )
+
   const before = readBridgeSettings(node, 'br-int')
   const runner = agent()
   runner.offer([withPorts(bond())])
+
   const owner = 'bond uplink of bridge br-int, which Keelson does not manage'
   await seen(runner, { phase: 'Failed', message: `port eth2 is in ${owner}` })
   runner.offer([withPorts('eth1')])
   await seen(runner, { phase: 'Ready' })
   node.vsctl('add-port', 'br-lan', 'lan-int', '--', ...patch('lan-int', 'int-lan'))
   runner.offer([absentBridgeItem(withPorts())])
+
   const message = 'bridge br-lan has ports that Keelson does not manage: lan-int'
   await seen(runner, { phase: 'Failed', message })
   node.vsctl('del-port', 'br-lan', 'lan-int')

@@ -25,8 +25,11 @@ beforeAll(async () => {
   node = await createTestSwitch()
   await node.start('server')
   await node.start('daemon')
-  for (const name of ['eth0', 'eth1', 'eth2', 'eth3'])
+
+  for (const name of ['eth0', 'eth1', 'eth2', 'eth3']) {
     node.ip('link', 'add', name, 'type', 'veth', 'peer', 'name', `${name}-far`)
+  }
+
   node.ip('address', 'add', '192.0.2.7/24', 'dev', 'eth0')
   node.ip('link', 'set', 'eth0', 'up')
   node.ip('link', 'set', 'eth0-far', 'up')
@@ -44,6 +47,7 @@ describe('a bridge', () => {
   it('waits for a database that nobody has set up yet', async () => {
     const runner = agent()
     runner.offer([lan])
+
     const message = 'Open vSwitch has not been set up: ovs-vsctl init'
     await seen(runner, { phase: 'Pending', message })
     node.vsctl('--no-wait', 'init')
@@ -53,6 +57,7 @@ describe('a bridge', () => {
   it('is made with its marks, its links are switched on, and it goes without a trace', async () => {
     const links = () => node.ip('-brief', 'link').match(/^\S+/gm)
     node.vsctl('add-br', 'br-ext', '--', 'set', 'Bridge', 'br-ext', 'datapath_type=netdev')
+
     const before = [node.vsctl('show'), links()]
     const runner = agent()
     await expect.poll(() => runner.capabilities()).toEqual(['bridge'])
@@ -63,6 +68,7 @@ describe('a bridge', () => {
     })
     node.ip('link', 'set', 'eth1-far', 'up')
     await seen(runner, { status: { ports: [{ name: 'eth1' }, { name: 'eth2' }] } })
+
     const marks = node.vsctl('get', 'Bridge', 'br-lan', 'external_ids')
     expect(marks.trim()).toBe('{keelson-cluster=c1, keelson-uid=u1}')
     await expect.poll(() => node.ip('link', 'show', 'eth1')).toMatch(/[<,]UP[,>]/)
@@ -78,12 +84,14 @@ describe('a bridge', () => {
     node.vsctl('del-port', 'br-lan', 'eth1')
     await expect.poll(() => node.vsctl('list-ports', 'br-lan')).toBe('eth1\neth2\n')
     node.vsctl('--no-wait', 'set', 'Bridge', 'br-lan', 'datapath_type=system')
+
     const type = () => node.vsctl('get', 'Bridge', 'br-lan', 'datapath_type').trim()
     await expect.poll(type).toBe('netdev')
     node.vsctl('add-port', 'br-lan', 'eth3')
     runner.offer([bridge('u1', 'br-lan', ['eth2'])])
     await expect.poll(() => node.vsctl('list-ports', 'br-lan')).toBe('eth2\neth3\n')
     runner.offer([absentBridgeItem(lan)])
+
     const message = 'bridge br-lan has ports that Keelson does not manage: eth3'
     await seen(runner, { phase: 'Failed', message })
     node.vsctl('del-port', 'br-lan', 'eth3')
@@ -93,6 +101,7 @@ describe('a bridge', () => {
   it('says which link is missing, and takes it in when it comes', async () => {
     const runner = agent()
     runner.offer([bridge('u1', 'br-lan', ['eth1', 'eth9'])])
+
     const error = 'could not open network device eth9 (No such device)'
     const ports = [{ name: 'eth1' }, { name: 'eth9', error }]
     await seen(runner, { phase: 'Failed', message: `port eth9: ${error}`, status: { ports } })
@@ -105,9 +114,11 @@ describe('a bridge', () => {
     const first = agent()
     first.offer([lan])
     await seen(first, { phase: 'Ready' })
+
     const before = readBridgeSettings(node, 'br-lan')
     await first.stop()
     await node.kill('daemon')
+
     const second = agent()
     second.offer([lan])
     await seen(second, { phase: 'Ready' })
@@ -145,6 +156,7 @@ describe('what is not ours', () => {
       'eth2',
       'eth3',
     )
+
     const before = readBridgeSettings(node, 'br-ext')
     const runner = agent()
     const cases: [DesiredItem, string][] = [
@@ -160,6 +172,7 @@ describe('what is not ours', () => {
         'bridge refused: ports[0] "a b" is not a valid interface name',
       ],
     ]
+
     runner.offer(cases.map(([item]) => item))
     await expect
       .poll(() => runner.observed())
@@ -193,6 +206,7 @@ describe('the way to the coordinator', () => {
   it('stays outside of bridges', async () => {
     const runner = agent()
     runner.offer([bridge('u1', 'br-lan', ['eth0'])])
+
     const way = 'port eth0 carries management traffic: the route to 192.0.2.1 is eth0'
     const message = `${way}; use --trial to move it with 192.0.2.7 and its routes, with automatic rollback`
     await seen(runner, { phase: 'Failed', message })
@@ -204,12 +218,14 @@ describe('the way to the coordinator', () => {
     node.ip('link', 'set', 'eth3', 'master', 'br-host')
     node.ip('link', 'set', 'br-host', 'up')
     node.ip('-6', 'address', 'add', '2001:db8::7/64', 'dev', 'br-host')
+
     const links = await node.readLinks(['[2001:db8::1]:7443', 'localhost:7443'])
     expect(links.lower.get('br-host')).toEqual(['eth3'])
     expect(links.master.get('eth3')).toBe('br-host')
     expect(links.addresses.get('eth0')).toEqual(['192.0.2.7'])
     expect(links.addresses.get('br-host')).toEqual(['2001:db8::7'])
     expect(links.coordinators).toEqual(expect.arrayContaining(['2001:db8::1', '127.0.0.1']))
+
     const route = { metric: expect.any(Number), link: 'br-host' }
     expect(links.routes).toEqual(
       expect.arrayContaining([

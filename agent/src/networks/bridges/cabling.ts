@@ -15,14 +15,17 @@ export function createCablingReader(
   clock: Clock,
 ): (bridges: readonly SwitchBridge[], signal: AbortSignal) => Promise<Cabling> {
   let last: { readonly at: number; readonly cabling: Cabling } | undefined
+
   return async (bridges, signal) => {
     const hasBond = ({ ports, uid }: SwitchBridge) =>
       uid !== undefined && ports.some(({ links }) => links.length > 1)
     if (!bridges.some(hasBond)) return NOTHING
+
     if (last === undefined || clock.now() - last.at >= FRESH_MS) {
       const heard = await queryLldpNeighbours(runner, signal)
       last = { at: clock.now(), cabling: typeof heard === 'string' ? NOTHING : heard }
     }
+
     return last.cabling
   }
 }

@@ -41,6 +41,7 @@ export function createBridgeDriver(
     rng,
     onChange: onNews,
   })
+
   const readCabling = createCablingReader(runner, clock)
   const settle = createGracePeriod(clock)
   const trials =
@@ -60,9 +61,11 @@ export function createBridgeDriver(
     const tables = database.tables()
     // Every bridge hangs on one row, which the service of Open vSwitch makes when it starts.
     if (tables?.get(OVS_DATABASE)?.size) return readSwitch(tables)
+
     const problem = tables
       ? 'has not been set up: ovs-vsctl init'
       : `is not responding at ${socket}`
+
     throw new KeelsonError('UNAVAILABLE', `Open vSwitch ${problem}`)
   }
 
@@ -74,8 +77,10 @@ export function createBridgeDriver(
     const way = isTrial && trials ? findManagementPort(step, links, bridges) : undefined
     const rest = way ? withoutPort(step, way.port) : step
     if (rest !== undefined) return changeNow(rest, links, bridges)
+
     const bridge = bridges.find(({ uid }) => 'uid' in step && uid === step.uid)
     if (!way || !bridge?.uid) return
+
     const others = way.port.links.filter((link) => link !== way.link)
     const set = [{ ...way.port, links: others }]
     checkStep({ type: 'Change', uid: bridge.uid, set, remove: [] }, links, bridges)
@@ -90,11 +95,15 @@ export function createBridgeDriver(
   ): Promise<void> {
     checkStep(step, links, bridges)
     const bridge = bridges.find(({ uid }) => 'uid' in step && uid === step.uid)
-    if (step.type === 'Make') await database.transact(makeBridge(step, clusterId()))
+    if (step.type === 'Make') {
+      await database.transact(makeBridge(step, clusterId()))
+    }
     // A bridge that was removed externally in the meantime is planned again.
-    else if (bridge && step.type === 'Change')
+    else if (bridge && step.type === 'Change') {
       await database.transact(changeBridge(step, bridge, clusterId()))
-    else if (bridge && step.type === 'Remove') await database.transact(removeBridge(bridge))
+    } else if (bridge && step.type === 'Remove') {
+      await database.transact(removeBridge(bridge))
+    }
   }
 
   async function enterAgain(
@@ -118,12 +127,14 @@ export function createBridgeDriver(
       })
       await database.transact(waitForLinkUpOperations(link))
     }
+
     const gone = links.find((name) => !names.includes(name))
-    if (gone !== undefined)
+    if (gone !== undefined) {
       throw new KeelsonError(
         'FAILED_PRECONDITION',
         `port ${gone} is gone: this node has no such device`,
       )
+    }
   }
 
   return {

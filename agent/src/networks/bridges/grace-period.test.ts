@@ -9,6 +9,7 @@ function seen(hasCarrier: boolean) {
   const ports = [
     portRow('bond0', [linkRow('eth1', { hasCarrier }), linkRow('eth2', { hasCarrier })]),
   ]
+
   return observeBridges([{ row: 'r', name: 'br-lan', datapathType: 'system', uid: 'u1', ports }])
 }
 

@@ -13,11 +13,16 @@ export function createGracePeriod(
   clock: Clock,
 ): (seen: ReadonlyMap<string, ObservedBridge>) => ReadonlyMap<string, ObservedBridge> {
   const since = new Map<string, number>()
+
   return (seen) => {
-    for (const uid of since.keys()) if (!seen.get(uid)?.mayPass) since.delete(uid)
+    for (const uid of since.keys()) {
+      if (!seen.get(uid)?.mayPass) since.delete(uid)
+    }
+
     return new Map(
       [...seen].map(([uid, bridge]) => {
         if (!bridge.mayPass || !bridge.trouble) return [uid, bridge]
+
         const began = since.get(uid) ?? clock.now()
         since.set(uid, began)
         if (clock.now() - began >= SETTLING_MS) return [uid, bridge]

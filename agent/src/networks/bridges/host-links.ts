@@ -58,6 +58,7 @@ export async function readNodeLinks(sources: LinkSources): Promise<NodeLinks> {
     const names = await readdir(links)
     const relations = await Promise.all(names.map((name) => readRelations(join(links, name))))
     const known = relations.map((relation, index) => [names[index]!, relation] as const)
+
     // A kernel without IPv6 has no table for it.
     const routes6 = await table('ipv6_route').catch(() => '')
     return {
@@ -112,6 +113,7 @@ export async function readAddresses(
         ({ dynamic, family, scope }) =>
           scope === 'global' && (withAutoconfigured || !(dynamic && family === 'inet6')),
       )
+
       return [ifname, kept.map(({ local }) => local)]
     }),
   )
@@ -127,6 +129,7 @@ function readRoutes4(table: string): readonly Route[] {
     .flatMap((line) => {
       const [link = '', destination = '', , flags = '', , , metric, mask = ''] = line.split('\t')
       if (mask === '' || (Number.parseInt(flags, 16) & REJECT) !== 0) return []
+
       // The bytes are in little-endian order.
       const bytes = Buffer.from(destination, 'hex').reverse()
       const prefixLength = Number.parseInt(mask, 16).toString(2).replaceAll('0', '').length
@@ -139,6 +142,7 @@ function readRoutes6(table: string): readonly Route[] {
     const [address = '', length = '', , , , metric = '', , , flags = '', link = ''] =
       line.split(/\s+/)
     if (link === '' || (Number.parseInt(flags, 16) & REJECT) !== 0) return []
+
     const prefixLength = Number.parseInt(length, 16)
     return { address: address6(address), prefixLength, metric: Number.parseInt(metric, 16), link }
   })
@@ -173,5 +177,6 @@ export async function resolveCoordinators(
     const known = await Promise.race([patience, lookup(host, { all: true }).catch(() => [])])
     return known.map(({ address }) => ({ address, port }))
   })
+
   return (await Promise.all(found).finally(() => timer.cancel())).flat()
 }

@@ -42,6 +42,7 @@ export function openBridgeDriver(
     servers,
     patienceMs: TRIAL_MS,
   }
+
   return createBridgeDriver({ ...parts, socket, readLinks, ...(trial && { trial }) }, () => wake())
 }
 

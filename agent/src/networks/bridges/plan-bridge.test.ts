@@ -8,9 +8,11 @@ import type { SwitchBridge, SwitchLink, SwitchPort } from './switch.ts'
 function port(name: string, rest: Partial<SwitchLink> = {}) {
   return portRow(name, [linkRow(name, rest)])
 }
+
 function there(ports: readonly SwitchPort[], rest: Partial<SwitchBridge> = {}): SwitchBridge {
   return { row: 'r1', name: 'br-lan', datapathType: 'system', uid: 'u1', ports, ...rest }
 }
+
 const spec = { name: 'br-lan', ports: ['eth1', 'eth2'], datapath: 'System' } as const
 const link = (name: string) => ({ name, links: [name] })
 const both = [port('eth1'), port('eth2')]
@@ -23,6 +25,7 @@ const bondSpec = {
   links: ['eth1', 'eth2'],
   bond: { mode: 'BalanceSlb', lacp: 'Active' },
 } as const
+
 const bondRow = (over: Partial<SwitchPort> = {}) =>
   portRow('bond0', [linkRow('eth2'), linkRow('eth1')], {
     bondMode: 'balance-slb',
@@ -124,6 +127,7 @@ describe('the next step', () => {
       wanted === 'Absent'
         ? { ...item, intent: 'Absent', spec: {} }
         : { ...item, spec: { ...spec, ...wanted } }
+
     expect(planBridge(desired, observeBridges(bridge ? [bridge] : []).get('u1'))).toEqual(step)
   })
 

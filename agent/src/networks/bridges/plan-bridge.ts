@@ -33,21 +33,25 @@ export function planBridge(
 ): BridgeStep | undefined {
   const { bridge, trial } = seen ?? {}
   if (trial?.state === 'Trying') return undefined
+
   const wanted = intent === 'Absent' ? undefined : readBridgeSpec(spec)
   const home = trial && wanted?.ports.find(({ links }) => links.includes(trial.link))
   if (trial && !home) return { type: 'Leave', uid }
   if (wanted === undefined) return bridge && { type: 'Remove', uid }
   if (bridge === undefined) return { type: 'Make', uid, spec: wanted }
+
   const { datapath, name, ports } = wanted
   if (bridge.name !== name) return { type: 'Remove', uid }
+
   const ours = bridge.ports.filter((port) => port.uid === uid)
   const set = ports.filter(
     (port) => !ours.some((own) => own.name === port.name && portMatchesSpec(own, port)),
   )
+
   const names = new Set(ports.map((port) => port.name))
   const remove = ours.map((port) => port.name).filter((port) => !names.has(port))
   const isWrong = datapathOf(bridge) !== datapath
-  if (set.length + remove.length > 0 || isWrong)
+  if (set.length + remove.length > 0 || isWrong) {
     return {
       type: 'Change',
       uid,
@@ -56,7 +60,10 @@ export function planBridge(
       ...(isWrong && { datapath }),
       ...(wanted.trial && { trial: true }),
     }
+  }
+
   if (home && trial?.isAstray) return { type: 'Enter', uid, port: home }
+
   const down = linksOf(ours).filter(({ isDown, number }) => isDown && number !== -1)
   if (down.length > 0) return { type: 'SwitchOn', links: down.map((link) => link.name) }
   return undefined
@@ -77,8 +84,10 @@ export function observeBridges(
   const ours = bridges.flatMap((bridge): [string, ObservedBridge][] =>
     bridge.uid ? [[bridge.uid, seenBridge(bridge, cabling)]] : [],
   )
+
   const seen = new Map(ours)
   if (trial === undefined) return seen
+
   const message = `port ${trial.link} was rolled back: its trial was not confirmed`
   return seen.set(trial.uid, {
     bridge: undefined,
@@ -98,20 +107,26 @@ function seenBridge(bridge: SwitchBridge, cabling: Cabling): ObservedBridge {
     const error = errorOf(link)
     return { name: link.name, ...(error !== undefined && { error }) }
   })
+
   const noCarrier = inOrder.length > 0 && !inOrder.some(({ hasCarrier }) => hasCarrier)
   const seen = { bridge, status: { ports, noCarrier: noCarrier || undefined } }
   const errors = ports.flatMap(({ error, name }) => (error ? `port ${name}: ${error}` : []))
-  if (errors.length > 0)
+  if (errors.length > 0) {
     return { ...seen, trouble: { phase: 'Failed', message: errors.join('; ') } }
-  if (linksOf(bridge.ports).some(({ error, number }) => number === undefined && !error))
+  }
+
+  if (linksOf(bridge.ports).some(({ error, number }) => number === undefined && !error)) {
     return {
       ...seen,
       trouble: { phase: 'Pending', message: 'ovs-vswitchd has not applied the configuration yet' },
     }
+  }
+
   const remarks = ours
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     .flatMap((port) => findPortWarnings(port, cabling))
   if (remarks.length === 0) return seen
+
   const message = remarks.map((remark) => remark.message).join('; ')
   const isDead = remarks.some((remark) => remark.isDead)
   return {

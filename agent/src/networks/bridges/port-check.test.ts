@@ -10,6 +10,7 @@ const way = (address: string, prefixLength: number, link: string, metric = 0) =>
   link,
   metric,
 })
+
 /** eth0 and eth1 are bond0, below VLAN 5 and a bridge of the kernel with the host's address. */
 const node: NodeLinks = {
   names: ['eth0', 'eth1', 'eth2', 'eth3', 'bond0', 'bond0.5', 'br0', 'lo'],
@@ -37,6 +38,7 @@ function refusal(links: Partial<NodeLinks>, port: string, bridges: readonly Swit
   } catch (error) {
     return (error as Error).message
   }
+
   return undefined
 }
 
@@ -109,6 +111,7 @@ describe('a bridge that the host itself uses', () => {
     const change = { type: 'Change', uid: 'u1', set: [], remove: [] } as const
     expect(() => checkStep({ type: 'Remove', uid: 'u1' }, links, [ours])).toThrow(message)
     expect(() => checkStep({ ...change, remove: ['eth2'] }, links, [ours])).toThrow(message)
+
     const other = { name: 'eth2', links: ['eth2'], vlanId: 7 }
     expect(() => checkStep({ ...change, set: [other] }, links, [ours])).toThrow(message)
     expect(() => checkStep({ ...change, datapath: 'Userspace' }, links, [ours])).toThrow(message)

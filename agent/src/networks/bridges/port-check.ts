@@ -20,12 +20,15 @@ export function checkStep(
   bridges: readonly SwitchBridge[],
 ): void {
   if (step.type === 'SwitchOn' || step.type === 'Enter' || step.type === 'Leave') return
+
   if (step.type === 'Make') {
     refuseIf(whyNoBridge(step.spec.name, links, bridges))
     return checkPorts(step.spec.ports, [], links, bridges)
   }
+
   const bridge = bridges.find(({ uid }) => uid === step.uid)
   if (bridge === undefined) return
+
   const { name, ports } = bridge
   const ours = ports.filter(({ uid }) => uid === step.uid)
   const isHarmless =
@@ -37,11 +40,13 @@ export function checkStep(
     const need = whyNeeded(name, links, bridges)
     refuseIf(need && `bridge ${name} ${need}`)
   }
+
   if (step.type === 'Remove') {
     const others = ports.filter((port) => port.uid === undefined && port.name !== name)
     const names = others.map((port) => port.name).join(', ')
     return refuseIf(names && `bridge ${name} has ports that Keelson does not manage: ${names}`)
   }
+
   // Manually added ports are adopted, and links may move between ports.
   const named = ports.filter((port) => step.set.some(({ name }) => name === port.name))
   checkPorts(step.set, [...ours, ...named], links, bridges)
@@ -67,15 +72,19 @@ export function findManagementPort(
     const link = port.links.find((one) => isWay(one, links) && !ownerOf(one, links, bridges))
     if (link !== undefined) return { port, link }
   }
+
   return undefined
 }
 
 /** The step without a port; undefined if nothing is left to do. */
 export function withoutPort(step: BridgeStep, port: PortSpec): BridgeStep | undefined {
   const others = (ports: readonly PortSpec[]) => ports.filter((one) => one !== port)
-  if (step.type === 'Make')
+  if (step.type === 'Make') {
     return { ...step, spec: { ...step.spec, ports: others(step.spec.ports) } }
+  }
+
   if (step.type !== 'Change') return step
+
   const set = others(step.set)
   return set.length + step.remove.length > 0 || step.datapath ? { ...step, set } : undefined
 }
@@ -97,10 +106,14 @@ function checkPorts(
   const others = bridges.flatMap(({ name, ports }) =>
     ports.filter((port) => !own.includes(port)).map((port) => ({ bridge: name, name: port.name })),
   )
+
   for (const { bond, links: names, name } of wanted) {
     const other = bond && others.find((port) => port.name === name)
     refuseIf(other && `the name ${name} is taken by a port of bridge ${other.bridge}`)
-    for (const link of names) if (!there.has(link)) refuseIf(whyNoLink(link, links, bridges))
+
+    for (const link of names) {
+      if (!there.has(link)) refuseIf(whyNoLink(link, links, bridges))
+    }
   }
 }
 
@@ -116,6 +129,7 @@ function whyNoBridge(
   const other = bridges.find((bridge) => bridge.name === name)
   if (other?.uid !== undefined) return `bridge ${name} already exists and belongs to ${other.uid}`
   if (other !== undefined) return `bridge ${name} already exists and is not managed by Keelson`
+
   const owner = ownerOf(name, links, bridges)
   if (owner !== undefined) return `the name ${name} is taken by a port of ${owner}`
   return links.names.includes(name) ? `this node already has an interface named ${name}` : undefined
@@ -138,7 +152,9 @@ function whyNoLink(
     const moved = links.addresses.get(link)?.join(', ')
     return `port ${link} ${way}; use --trial to move it with ${moved} and its routes, with automatic rollback`
   }
+
   if (way !== undefined) return `port ${link} ${way}`
+
   // VLANs on it get their packets before the bridge does.
   const [address] = links.addresses.get(link) ?? []
   return address && `port ${link} is in use: ${address} would become unreachable`
@@ -175,9 +191,11 @@ function whyNeeded(
   const users = pathsUp(link, links, bridges)
   for (const coordinator of links.coordinators) {
     const path = users.get(routeTo(coordinator, links.routes)?.link ?? '')
-    if (path !== undefined)
+    if (path !== undefined) {
       return `carries management traffic: the route to ${coordinator} is ${path}`
+    }
   }
+
   const exits = links.routes.filter(({ prefixLength }) => prefixLength === 0)
   const [exit] = exits
   if (exit === undefined || !exits.every((route) => users.has(route.link))) return undefined
@@ -195,10 +213,13 @@ function ownerOf(
       ({ links, name }) => name === link || links.some((each) => each.name === link),
     )
     if (port === undefined) continue
+
     const bond = port.name === link ? '' : `bond ${port.name} of `
     return `${bond}bridge ${bridge.name}${bridge.uid === undefined ? ', which Keelson does not manage' : ''}`
   }
+
   const above = master.get(link)
+
   // The kernel's name for all bridges of Open vSwitch, which it leaves only after a moment.
   return above === undefined || above === 'ovs-system' ? undefined : `${above} of the kernel`
 }
@@ -218,9 +239,12 @@ function pathsUp(
       const isIn = own.some(({ isInternal, name }) => name === below && !isInternal)
       return isIn ? own.filter(({ isInternal }) => isInternal).map(({ name }) => name) : []
     })
-    for (const above of [...kernels, ...switches])
+
+    for (const above of [...kernels, ...switches]) {
       if (!paths.has(above)) paths.set(above, `${above} → ${path}`)
+    }
   }
+
   return paths
 }
 
@@ -229,9 +253,11 @@ function routeTo(address: string, routes: readonly Route[]): Route | undefined {
   const family = isIPv6(address) ? 'ipv6' : 'ipv4'
   const fitting = routes.filter((route) => {
     if (isIPv6(route.address) !== isIPv6(address)) return false
+
     const list = new BlockList()
     list.addSubnet(route.address, route.prefixLength, family)
     return list.check(address, family)
   })
+
   return fitting.sort((a, b) => b.prefixLength - a.prefixLength || a.metric - b.metric)[0]
 }

@@ -12,11 +12,13 @@ const BOND_MODES: Readonly<Record<BondMode, string>> = {
   BalanceSlb: 'balance-slb',
   BalanceTcp: 'balance-tcp',
 }
+
 const LACP: Readonly<Record<LacpMode, string>> = {
   Active: 'active',
   Off: 'off',
   Passive: 'passive',
 }
+
 const NOTHING = setOf([])
 
 /** The value of the tag that lists the requested settings; empty if there are none. */

@@ -40,6 +40,7 @@ export function insertPort(
     external_ids: marksOf(port, owner),
     ...portColumns(port),
   }
+
   return [
     assertNoRow('Port', name),
     ...links.flatMap((link, each) => insertLink(port, link, `link${index}_${each}`, moving)),
@@ -60,11 +61,13 @@ export function updatePort(
   const gone = before.links.filter((link) => !kept.includes(link))
   const fresh = port.links.filter((name) => !kept.some((link) => link.name === name))
   const name = (each: number) => `link${index}_${each}`
+
   // A port without any link is refused, even for a moment.
   const moves: readonly Mutation[] = [
     ['interfaces', 'insert', setOf(fresh.map((_, each) => namedUuidRef(name(each))))],
     ['interfaces', 'delete', setOf(gone.map(({ row }) => uuidRef(row)))],
   ]
+
   return [
     ...fresh.flatMap((link, each) => insertLink(port, link, name(each), moving)),
     mutateOperation(

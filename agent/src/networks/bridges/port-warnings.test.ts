@@ -6,6 +6,7 @@ import type { SwitchLink, SwitchPort } from './switch.ts'
 const to = (chassisId: string, systemName?: string) => [
   { chassisId, portId: '1', ...(systemName && { systemName }) },
 ]
+
 const NOBODY: Cabling = new Map()
 
 /** A bond of eth1 and eth2, its links and settings with these differences. */
@@ -16,6 +17,7 @@ function bond(
 ) {
   return portRow('bond0', [linkRow('eth2', second), linkRow('eth1', first)], over)
 }
+
 const lacp = { lacp: 'active' }
 
 it.each<[string, SwitchPort, Cabling, string[]]>([

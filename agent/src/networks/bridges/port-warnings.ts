@@ -35,6 +35,7 @@ function bondRemarks({ lacp, links, name }: SwitchPort, cabling: Cabling): reado
     down.length > 0 && `${namesOf(down)} ${down.length > 1 ? 'are' : 'is'} down`,
     alone.length > 0 && `LACP negotiation has failed on ${namesOf(alone)}`,
   ].filter((one) => one !== false)
+
   const messages = [
     ...(lacks.length > 0
       ? [
@@ -48,12 +49,14 @@ function bondRemarks({ lacp, links, name }: SwitchPort, cabling: Cabling): reado
       message ? [{ message: `bond ${name}: ${message}`, isDead: false }] : [],
     ),
   ]
+
   return messages
 }
 
 function speedRemark(links: readonly SwitchLink[]): string | undefined {
   const known = links.filter(({ speedBps }) => speedBps !== undefined)
   if (new Set(known.map(({ speedBps }) => speedBps)).size < 2) return undefined
+
   const speeds = known.map((link) => `${link.name} has ${link.speedBps! / 1e9} Gbit/s`)
   return inOrder(speeds).join(', ')
 }
@@ -64,6 +67,7 @@ function switchRemark(links: readonly SwitchLink[], cabling: Cabling): string | 
     const [one, ...others] = cabling.get(name) ?? []
     return others.length === 0 ? (one?.systemName ?? one?.chassisId) : undefined
   })
+
   const [first] = switches
   if (first === undefined || switches.some((one) => one !== first)) return undefined
   return `all its links connect to ${first}`

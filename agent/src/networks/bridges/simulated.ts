@@ -75,6 +75,7 @@ export function simulateBridges(names: readonly string[]): SimulatedBridges {
       const way = isTrial ? findManagementPort(step, links, bridges) : undefined
       const checked = way ? withoutPort(step, way.port) : step
       if (checked) checkStep(checked, links, bridges)
+
       if (step.type === 'Make') {
         const { datapath, name, ports } = step.spec
         const empty = { row: name, name, uid: step.uid, datapathType: '', ports: [] }
@@ -82,9 +83,12 @@ export function simulateBridges(names: readonly string[]): SimulatedBridges {
         const made = change({ type: 'Change', uid, datapath, set: ports, remove: [] }, empty)
         bridges = [...bridges, made]
       }
+
       if (step.type === 'Remove') bridges = bridges.filter(({ uid }) => uid !== step.uid)
-      if (step.type === 'Change')
+
+      if (step.type === 'Change') {
         bridges = bridges.map((each) => (each.uid === step.uid ? change(step, each) : each))
+      }
     },
   }
 }

@@ -38,8 +38,10 @@ export function readBridgeSpec(spec: object): BridgeSpec {
   const { datapath, name, ports: listed, trial } = decodeItem('bridge', 'spec', spec)
   const ports = [...new Set(listed)].map(portOf)
   const links = ports.flatMap((port) => port.links)
-  if (links.includes(name) || ports.some((port) => port.name === name))
+  if (links.includes(name) || ports.some((port) => port.name === name)) {
     throw invalid(`${name} cannot be a port of itself`)
+  }
+
   const twice = links.find((link, index) => links.indexOf(link) !== index)
   if (twice !== undefined) throw invalid(`${twice} is in two of its ports`)
   return { name, ports, datapath, ...(trial && { trial }) }
@@ -47,6 +49,7 @@ export function readBridgeSpec(spec: object): BridgeSpec {
 
 function portOf(port: BridgePortSpec): PortSpec {
   if (typeof port === 'string') return { name: port, links: [port] }
+
   const { mtuBytes, name, vlanId } = port
   if (!('links' in port)) return { name, links: [name], vlanId, mtuBytes }
   return { name, links: port.links, bond: { mode: port.mode, lacp: port.lacp }, vlanId, mtuBytes }

@@ -1,7 +1,6 @@
 /** The type of one planned change to an Open vSwitch bridge. */
 import type { BridgeSpec, Datapath, PortSpec } from './spec.ts'
 
-/** One step. */
 export type BridgeStep =
   | { readonly type: 'Make'; readonly uid: string; readonly spec: BridgeSpec }
   | {

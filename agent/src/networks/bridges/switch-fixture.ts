@@ -13,7 +13,6 @@ import { type NodeLinks, readNodeLinks } from './host-links.ts'
 
 type Process = ReturnType<typeof spawn>
 
-/** A switch of a test. */
 export interface TestSwitch {
   /** Socket of its database server. */
   readonly socket: string
@@ -37,12 +36,14 @@ export interface TestSwitch {
 export async function createTestSwitch(): Promise<TestSwitch> {
   const server = await findTool('ovsdb-server')
   if (server === undefined) throw new Error('these tests need Debian’s openvswitch-switch')
+
   const directory = mkdtempSync(join(tmpdir(), 'keelson-switch-'))
   const schema = join(dirname(server), '../share/openvswitch/vswitch.ovsschema')
   const places = { OVS_RUNDIR: directory, OVS_LOGDIR: directory, OVS_DBDIR: directory }
   const env = { ...process.env, ...places, PATH: toolPath() }
   const run = (file: string, args: readonly string[]) =>
     execFileSync(file, args, { env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] })
+
   const socket = join(directory, 'db.sock')
   const sys = join(directory, 'sys')
   mkdirSync(sys)
@@ -54,6 +55,7 @@ export async function createTestSwitch(): Promise<TestSwitch> {
   const script = `${disks} | xargs -r umount -l; mount -t sysfs sysfs ${sys} && ip link set lo up && exec sleep 3600`
   const node = spawn('unshare', ['--net', '--mount', 'sh', '-c', script], { env, stdio: 'ignore' })
   await until(() => readlinkSync(`/proc/${node.pid}/exe`).endsWith('sleep'))
+
   const inside = ['--net', `--target=${node.pid}`]
   const ip = (...args: readonly string[]) => run('nsenter', [...inside, 'ip', ...args])
   const local = createLocalRunner({ clock: systemClock })
@@ -61,12 +63,14 @@ export async function createTestSwitch(): Promise<TestSwitch> {
     run: ({ file, args, ...rest }) =>
       local.run({ ...rest, file: 'nsenter', args: [...inside, file, ...args] }),
   }
+
   const running = new Map<string, Process>()
 
   async function kill(which: string): Promise<void> {
     const child = running.get(which)
     running.delete(which)
     if (child === undefined) return
+
     child.kill('SIGKILL')
     if (child.exitCode === null && child.signalCode === null) await once(child, 'exit')
   }
@@ -89,6 +93,7 @@ export async function createTestSwitch(): Promise<TestSwitch> {
       const answers = join(directory, `${which}.ctl`)
       // Left behind by one that was killed.
       rmSync(answers, { force: true })
+
       const control = `--unixctl=${answers}`
       const child =
         which === 'server'
@@ -104,6 +109,7 @@ export async function createTestSwitch(): Promise<TestSwitch> {
                 stdio: 'ignore',
               },
             )
+
       running.set(which, child)
       await until(() => existsSync(answers))
     },
@@ -126,7 +132,9 @@ export async function until(isSo: () => boolean): Promise<void> {
     } catch {
       // Not there yet.
     }
+
     await new Promise((resolve) => setTimeout(resolve, 10))
   }
+
   throw new Error('what a test waits for does not come')
 }

@@ -88,6 +88,7 @@ export function readSwitch(tables: OvsTables): readonly SwitchBridge[] {
       const row = tables.get(table)?.get(String(id))
       return row === undefined ? [] : [[String(id), row]]
     })
+
   return [...(tables.get('Bridge') ?? [])].map(([row, bridge]) => ({
     row,
     name: String(bridge.name),

@@ -36,6 +36,7 @@ export function makeBridge(
     ports: setOf([namedUuidRef('own'), ...rows]),
     external_ids: mapOf({ [UID_KEY]: uid, [CLUSTER_KEY]: clusterId }),
   }
+
   return [
     assertNoRow('Bridge', name),
     ...insertOwnPort(name),

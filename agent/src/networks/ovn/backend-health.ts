@@ -18,6 +18,7 @@ export function findUnhealthyBackends(
       const ports = new Set(
         interfaces.flatMap(({ network }) => network.ports.map((one) => one.uid)),
       )
+
       const own = silent.filter(({ logical_port }) => ports.has(String(logical_port)))
       return [uid, own.map(({ ip, port }) => formatEndpoint(String(ip), port)).sort()]
     }),

@@ -21,9 +21,12 @@ it('limits a port in both directions, until the limit is removed', async () => {
   const [h1, h2] = world.hosts
   const limit = (limitKbps?: number) =>
     world.want((node) => [red.network(node), red.port(11, h1!, { limitKbps }), red.port(12, h2!)])
+
   await limit(1_000_000)
+
   const [limited, peer] = await Promise.all([red.plug(11, h1!), red.plug(12, h2!)])
   await expect.poll(() => peer.ask('10.1.0.11')).toBe(limited.name)
+
   const directions = [
     () => flood(limited, peer, '10.1.0.12'),
     () => flood(peer, limited, '10.1.0.11'),
@@ -31,10 +34,12 @@ it('limits a port in both directions, until the limit is removed', async () => {
 
   // The burst allows 95 packets, and the rate one more every 11 s.
   await limit(1)
+
   for (const send of directions) {
     await expect.poll(send).toBeGreaterThan(50)
     for (let round = 0; round < 5; round++) expect(await send()).toBeLessThan(150)
   }
+
   await limit(undefined)
   for (const send of directions) await expect.poll(send).toBeGreaterThan(2 * PACKETS)
 })

@@ -57,16 +57,19 @@ export function createDaemons(options: DaemonOptions): Daemons {
     program: 'ovsdb-server',
     args: [fileOf(name), `--remote=punix:${inRun(`${name}.sock`)}`],
   })
+
   const northd: Daemon = {
     name: 'northd',
     program: 'ovn-northd',
     args: [`--ovnnb-db=unix:${inRun('nb.sock')}`, `--ovnsb-db=unix:${inRun('sb.sock')}`],
   }
+
   const controller: Daemon = {
     name: 'controller',
     program: 'ovn-controller',
     args: ['-n', chassisOf(node), `unix:${switchSocket}`],
   }
+
   const daemons: readonly Daemon[] = [server('nb'), server('sb'), northd, controller]
 
   /** Undefined if it does not run; its number may be that of another process by now. */
@@ -88,12 +91,14 @@ export function createDaemons(options: DaemonOptions): Daemons {
   async function prepare(name: string, signal: AbortSignal): Promise<void> {
     const tool = (...args: string[]) =>
       runner.run({ file: 'ovsdb-tool', args, timeoutMs: START_MS, signal })
+
     const file = fileOf(name)
     const schema = join(
       dirname(await requireTool('ovn-northd')),
       '../share/ovn',
       `ovn-${name}.ovsschema`,
     )
+
     try {
       const { stdout } = await tool('needs-conversion', file, schema)
       if (stdout.trim() === 'yes') await tool('convert', file, schema)
@@ -107,11 +112,15 @@ export function createDaemons(options: DaemonOptions): Daemons {
   async function start(daemon: Daemon, signal: AbortSignal): Promise<boolean> {
     const running = await pidOf(daemon)
     if (running !== undefined && !(await isOutdated(running))) return false
+
     // The controller leaves everything as it is for the next one.
     await end(daemon, daemon === controller ? ['--restart'] : [])
+
     const { args, name, program } = daemon
     if (program === 'ovsdb-server') await prepare(name, signal)
+
     const ways = ['--detach', '--no-chdir', '-vconsole:off', '-vsyslog:warn']
+
     // The controller finds the sockets of bridges beside that of their database.
     const switchDirectory = daemon === controller ? dirname(switchSocket) : runDirectory
     await runner.run({
@@ -121,19 +130,23 @@ export function createDaemons(options: DaemonOptions): Daemons {
       timeoutMs: START_MS,
       signal,
     })
+
     return true
   }
 
   async function end(daemon: Daemon, how: readonly string[] = []): Promise<void> {
     const asked = await pidOf(daemon)
     if (asked === undefined) return
+
     const ignore = () => undefined
     const path = inRun(`${daemon.program}.${asked}.ctl`)
     await connect({ path, clock, onNotice: ignore, onEnd: ignore })
       .then((connection) => connection.call('exit', how).finally(connection.close))
       .catch(ignore)
+
     for (let waitedMs = 0; (await pidOf(daemon)) === asked; waitedMs += POLL_MS) {
       if (waitedMs >= END_MS) process.kill(asked, 'SIGKILL')
+
       await sleep(clock, POLL_MS)
     }
   }
@@ -149,8 +162,10 @@ export function createDaemons(options: DaemonOptions): Daemons {
         () => false,
       ),
     async start(signal) {
-      for (const directory of [stateDirectory, runDirectory])
+      for (const directory of [stateDirectory, runDirectory]) {
         await mkdir(directory, { recursive: true, mode: 0o700 })
+      }
+
       const started: boolean[] = []
       for (const daemon of daemons) started.push(await start(daemon, signal))
       return started.includes(true)
@@ -158,8 +173,10 @@ export function createDaemons(options: DaemonOptions): Daemons {
     async remove() {
       // The controller tidies up in Open vSwitch, with the help of its database.
       for (const daemon of daemons.toReversed()) await end(daemon)
-      for (const directory of [runDirectory, stateDirectory])
+
+      for (const directory of [runDirectory, stateDirectory]) {
         await rm(directory, { recursive: true, force: true })
+      }
     },
   }
 }

@@ -20,6 +20,7 @@ it('gives each network its ports, and says which are here', () => {
     leaving,
     other,
   )
+
   const known = networks.map((network) => network.ports.map(({ isOurs, uid }) => [uid, isOurs]))
   expect(known).toEqual([
     [

@@ -70,7 +70,6 @@ export interface DesiredNetworking {
 
 /** Kinds of the items that are read here. */
 export const KINDS = ['network', 'port', 'router', 'securityGroup'] as const
-/** One of them. */
 export type NetworkKind = (typeof KINDS)[number]
 
 /** Decodes the desired items of `node`. */
@@ -80,12 +79,15 @@ export function readDesiredNetworking(
 ): DesiredNetworking {
   const refusals = new Map<string, string>()
   const unreached = new Map<string, string>()
+
   // Packets carry only numbers: what shares one would get what is meant for another.
   const claimKey = claims((key, owner) => `tunnel key ${key} is already used by ${owner}`)
+
   // OVN rejects a database in which two nodes have the same address.
   const claimEnd = claims((end, owner) => `tunnels to ${end} lead to node "${owner}"`)
   const present = (kind: NetworkKind) =>
     items.filter((item) => item.kind === kind && item.intent === 'Present')
+
   function read<T>(wanted: readonly DesiredItem[], readItem: (item: DesiredItem) => T): T[] {
     return wanted.flatMap((item) => {
       try {
@@ -96,6 +98,7 @@ export function readDesiredNetworking(
       }
     })
   }
+
   function checkNode(meant: string): void {
     if (meant !== node) throw new Error(`it is meant for node "${meant}"`)
   }
@@ -107,28 +110,37 @@ export function readDesiredNetworking(
     checkNode(known.node)
     claimKey(known.key, uid)
     claimEnd(known.tunnelAddress, node)
+
     const claimPort = claims((key, owner) => `tunnel key ${key} is already used by ${owner}`)
     claimsInside.set(uid, claimPort)
+
     const inside = read(ports.get(uid) ?? [], (port) => {
       const own = decodeItem('port', 'spec', port.spec)
       claimPort(own.key, port.uid)
       claimEnd(own.tunnelAddress, own.node)
       if (own.next) claimEnd(own.next.tunnelAddress, own.next.node)
+
       const isOurs = own.node === node || own.next?.node === node
       return { uid: port.uid, spec: own, isOurs }
     })
+
     // Errors of remote ports are not reported anywhere else.
     for (const port of ports.get(uid) ?? []) {
       const refusal = refusals.get(port.uid)
       if (refusal === undefined || specField('port', port.spec, 'node') === node) continue
+
       unreached.set(uid, `port ${specField('port', port.spec, 'name') ?? port.uid}: ${refusal}`)
     }
+
     return { uid, spec: known, ports: inside }
   })
+
   const byUid = new Map(networks.map((network) => [network.uid, network]))
-  for (const { spec, uid } of present('port'))
-    if (!refusals.has(uid) && !byUid.has(specField('port', spec, 'network') ?? ''))
+  for (const { spec, uid } of present('port')) {
+    if (!refusals.has(uid) && !byUid.has(specField('port', spec, 'network') ?? '')) {
       refusals.set(uid, 'its network is not on this node')
+    }
+  }
 
   const alone = read(present('router'), (item): Omit<Router, 'peers'> => {
     const { uid } = item
@@ -136,6 +148,7 @@ export function readDesiredNetworking(
     checkNode(spec.node)
     claimKey(spec.key, uid)
     if (exit) claimKey(exit.joinKey, `the exit of ${uid}`)
+
     let isReached = true
     try {
       if (exit) claimEnd(exit.tunnelAddress, exit.node)
@@ -143,12 +156,15 @@ export function readDesiredNetworking(
       isReached = false
       unreached.set(uid, `exit: ${(error as Error).message}`)
     }
+
     const interfaces = spec.interfaces.flatMap((each): RouterInterface[] => {
       try {
         const network = byUid.get(each.network)
         if (network === undefined) throw new Error('it is not on this host')
+
         // On a physical network, every node would respond as the router.
         if (network.spec.physical) throw new Error('it is on a wire')
+
         claimsInside.get(each.network)!(each.key, uid)
         return [{ network, spec: each }]
       } catch (error) {
@@ -156,13 +172,16 @@ export function readDesiredNetworking(
         return []
       }
     })
+
     return { uid, spec: { ...spec, ...(exit && isReached && { exit }) }, interfaces }
   })
+
   const routers = alone.map((router): Router => {
     const { peers = [] } = router.spec
     // Each has to name the other: one that does not know of it yet has no way back.
     const isPeer = (one: Omit<Router, 'peers'>) =>
       peers.includes(one.uid) && one.spec.peers?.includes(router.uid)
+
     return { ...router, peers: alone.filter(isPeer) }
   })
 
@@ -173,6 +192,7 @@ export function readDesiredNetworking(
     const [rules = []] = read([item], ({ spec }) => decodeItem('securityGroup', 'spec', spec).rules)
     return { uid: item.uid, ports: known, rules }
   })
+
   const leaving = items.filter(({ intent, kind }) => kind === 'network' && intent === 'Absent')
   return { networks, absent: leaving.map(({ uid }) => uid), routers, groups, refusals, unreached }
 }
@@ -182,6 +202,7 @@ type Claim = (thing: string | number, owner: string) => void
 
 function claims(refusal: (thing: string | number, owner: string) => string): Claim {
   const owners = new Map<string | number, string>()
+
   return (thing, owner) => {
     const first = owners.get(thing) ?? owner
     if (first !== owner) throw new Error(refusal(thing, first))

@@ -17,6 +17,7 @@ describe('networks of two hosts', () => {
   let world: TestNodes
   let [h1, h2]: readonly TestNode[] = []
   let guests: readonly Guest[]
+
   /** Blue has a guest on the first host only. */
   const document = (node: TestNode) => [
     red.network(node),
@@ -24,6 +25,7 @@ describe('networks of two hosts', () => {
     red.port(12, h2!),
     ...(node === h1 ? [blue.network(node), blue.port(11, node)] : []),
   ]
+
   const reached = () => Promise.all([guests[0]!.ask('10.1.0.12'), guests[1]!.ask('fd00:1::11')])
   const NAMES = ['red-12', 'red-11']
 
@@ -38,6 +40,7 @@ describe('networks of two hosts', () => {
   it('stay as they are when the agent is killed and starts again', async () => {
     await expect.poll(reached).toEqual(NAMES)
     await expect.poll(() => h1!.told().observed[1]?.status).toEqual({ plugged: true })
+
     const [daemons, version] = [h1!.daemons(), await h1!.written()]
     expect(daemons.size).toBe(4)
     await h1!.killAgent()
@@ -61,11 +64,15 @@ describe('networks of two hosts', () => {
     const [program, old] = [join(h1!.programs, 'ovn-controller'), h1!.daemons().get('controller')!]
     copyFileSync('/usr/bin/ovn-controller', program)
     process.kill(Number(old), 'SIGKILL')
+
     const isOther = (pid: string) =>
       expect.poll(() => h1!.daemons().get('controller')).not.toBe(pid)
+
     await isOther(old)
     await expect.poll(() => h1!.daemons().size).toBe(4)
+
     const before = h1!.daemons().get('controller')!
+
     // As a package is upgraded: another file of the same name.
     copyFileSync(program, `${program}.new`)
     renameSync(`${program}.new`, program)
@@ -101,10 +108,13 @@ describe('networks of two hosts', () => {
       red.port(12, h1!),
       ...(node === h1 ? [blue.network(node), blue.port(11, node)] : []),
     ]
+
     await world.want(moved)
+
     const guest = await red.plug(12, h1!)
     guests = [guests[0]!, guest]
     await expect.poll(reached).toEqual(NAMES)
+
     // Nobody whom the first host would need a tunnel to is left.
     await expect.poll(() => h1!.vswitch.vsctl('list-ports', 'br-keelson')).not.toContain('ovn-h2')
     await guest.unplug()
@@ -115,11 +125,14 @@ describe('networks of two hosts', () => {
 
   it('follow a host to another address', async () => {
     const [before, after] = [h2!.tunnelAddress, '10.77.0.22']
+
     const move = (from: string, to: string) => {
       h2!.vswitch.ip('address', 'del', `${from}/24`, 'dev', 'br-phy')
       h2!.vswitch.ip('address', 'add', `${to}/24`, 'dev', 'br-phy')
     }
+
     move(before, after)
+
     const there = { tunnelAddress: after }
     await world.want((node) => [
       red.network(node, node === h2 ? there : {}),
@@ -140,6 +153,7 @@ describe('networks of two hosts', () => {
       intent: 'Absent',
       spec: {},
     })
+
     const gone = ({ uid }: { uid: string }) => ({ kind: 'network', uid, phase: 'Absent' })
     h1!.want([leaving(blue), red.network(h1!), red.port(11, h1!), red.port(12, h2!)])
     await h1!.settled()
@@ -147,20 +161,24 @@ describe('networks of two hosts', () => {
     await expect.poll(reached).toEqual(NAMES)
 
     await Promise.all(guests.map((guest) => guest.unplug()))
+
     const running = [...h1!.daemons().values()]
     await world.want(() => [leaving(red)])
+
     for (const { runDirectory, stateDirectory, told, vswitch } of world.hosts) {
       expect(told().observed).toMatchObject([gone(red)])
       await expect.poll(() => vswitch.vsctl('list-br').trim()).toBe('br-phy')
       expect(vswitch.vsctl('get', 'Open_vSwitch', '.', 'external_ids').trim()).toBe('{}')
       expect([runDirectory, stateDirectory].filter(existsSync)).toEqual([])
     }
+
     await expect.poll(() => running.filter((pid) => existsSync(`/proc/${pid}`))).toEqual([])
   })
 
   it('leave an Open vSwitch to another OVN, unless both are wanted', async () => {
     h1!.vswitch.vsctl('set', 'Open_vSwitch', '.', 'external_ids:ovn-remote=unix:/other.sock')
     h1!.want([red.network(h1!)])
+
     const said = () => h1!.told().observed[0]
     const message = 'another OVN installation controls this Open vSwitch: unix:/other.sock'
     await expect.poll(said).toMatchObject({ phase: 'Failed', message })

@@ -23,6 +23,7 @@ describe('two tenants with the same addresses on three hosts', () => {
     world = await createTestNodes(3)
     const { hosts } = world
     await want()
+
     const all = (tenant: typeof red) => hosts.map((node, index) => tenant.plug(11 + index, node))
     reds = await Promise.all(all(red))
     blues = await Promise.all(all(blue))
@@ -31,11 +32,15 @@ describe('two tenants with the same addresses on three hosts', () => {
   afterAll(() => world.stop())
 
   it('reach their own guests', async () => {
-    for (const guests of [reds, blues])
-      for (const from of guests)
-        for (const { name } of guests)
-          for (const address of [`10.1.0.${name.slice(-2)}`, `fd00:1::${name.slice(-2)}`])
+    for (const guests of [reds, blues]) {
+      for (const from of guests) {
+        for (const { name } of guests) {
+          for (const address of [`10.1.0.${name.slice(-2)}`, `fd00:1::${name.slice(-2)}`]) {
             await expect.poll(() => from.ask(address)).toBe(name)
+          }
+        }
+      }
+    }
   })
 
   it('reach nobody else', async () => {
@@ -66,6 +71,7 @@ describe('two tenants with the same addresses on three hosts', () => {
     expect(await first!.ask('10.1.0.12')).toBe('')
     await want({ allowSpoofing: true })
     await expect.poll(() => first!.ask('10.1.0.12')).toBe(second!.name)
+
     const { macAddress } = decodeItem('port', 'spec', red.port(11, world.hosts[0]!).spec)
     await first!.run('ip', 'link', 'set', 'eth0', 'address', '02:00:00:00:00:99')
     await expect.poll(() => reds[2]!.ask('10.1.0.99')).toBe(first!.name)
@@ -81,6 +87,7 @@ describe('two tenants with the same addresses on three hosts', () => {
     const [alike, other] = [await red.plug(31, world.hosts[1]!), '10.1.0.11']
     await expect.poll(() => alike.ask(other)).toBe(first!.name)
     await want({ isolatePorts: true })
+
     const asked = [alike.ask(other), alike.ask('10.1.0.12'), second!.ask('fd00:1::31')]
     expect(await Promise.all(asked)).toEqual(['', '', ''])
     await expect.poll(() => blues[1]!.ask(other)).toBe(blues[0]!.name)
@@ -116,6 +123,7 @@ describe('two tenants with the same addresses on three hosts', () => {
     const green = createTenant('green', 54)
     const physical = { bridge: 'br-lan', vlanId: 7 }
     node.want([green.network(node, { physical }), green.port(11, node)])
+
     const told = () => node.told().observed.map(({ message, phase }) => [phase, message])
     await expect.poll(told).toEqual([
       ['Pending', 'there is no bridge br-lan yet'],
@@ -123,6 +131,7 @@ describe('two tenants with the same addresses on three hosts', () => {
     ])
     node.vswitch.vsctl('add-br', 'br-lan', '--', 'set', 'Bridge', 'br-lan', 'datapath_type=netdev')
     await node.settled()
+
     const guest = await green.plug(11, node)
     const others = [7, 8].map((vlanId) => ({
       name: `vlan-${vlanId}`,
@@ -131,6 +140,7 @@ describe('two tenants with the same addresses on three hosts', () => {
       macAddress: `02:00:00:00:00:0${vlanId}`,
       addresses: [`10.1.0.${vlanId}/24`],
     }))
+
     await Promise.all(others.map((other) => node.plug(other)))
     await expect.poll(() => guest.ask('10.1.0.7')).toBe('vlan-7')
     expect(await guest.ask('10.1.0.8')).toBe('')

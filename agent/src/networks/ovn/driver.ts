@@ -43,7 +43,6 @@ import {
   type ObservedNetworking,
 } from './status.ts'
 
-/** Dependencies of the OVN driver. */
 export interface OvnDriverDeps extends Omit<DaemonOptions, 'clock'> {
   /** UUID of the cluster whose desired state is applied; empty for none. */
   readonly clusterId: () => string
@@ -74,13 +73,16 @@ export function createOvnDriver(
     rng,
     onChange: onNews,
   })
+
   const progress = createOvnProgress()
   let isInstalled = false
+
   /** The daemons have been started, and have not counted yet. */
   let isFresh = false
   let items: Items = new Set()
   let wanted = readDesiredNetworking([], node)
   let known = NO_OBSERVED_NETWORKING
+
   /** How far OVN had come, and when that was last seen to be enough or more than before. */
   let last: { readonly step: number | undefined; readonly at: number } = {
     step: undefined,
@@ -106,17 +108,20 @@ export function createOvnDriver(
     const above = rowChanges(northTables, northboundRows(document, node), changing)
     const southTables = requireTables(south, SOUTHBOUND)
     const below = southboundChanges(southTables, remotePorts(document, node))
+
     // Nothing waits for ovn-controller until it has registered its chassis.
     const isCounted = hasChassis(southTables, node) && countsIn(north) !== undefined
     // OVN makes the one database out of the other: what it does not say yet would be taken back.
     if (above.length > 0) await north.transact(above)
     if (below.operations.length > 0) await south.transact(below.operations)
+
     const changes = above.length + below.operations.length
     if (changes > 0 || (isFresh && isCounted)) {
       await north.transact([COUNT])
       isFresh &&= !isCounted
       log.info({ networks: document.networks.length, changes }, 'networks written')
     }
+
     const counts = countsIn(north)
     if (!isCounted || counts === undefined) return NO_OBSERVED_NETWORKING.settled
     if (below.isWhole) progress.wrote(counts.written, all)
@@ -134,15 +139,19 @@ export function createOvnDriver(
       if (nodeSwitch.tables()) await changeSwitch(planSwitchCleanup)
       return { ...NO_OBSERVED_NETWORKING, settled: all }
     }
+
     // Objects that the desired state does not mention are left unchanged.
     const isNamed = networks.length > 0 || [...all].some(({ intent }) => intent === 'Absent')
     if (!isNamed) return NO_OBSERVED_NETWORKING
+
     await changeSwitch((tables, user) => planSwitchSetup(tables, user, document))
+
     const databases = await ovn.open(signal)
     if (databases.isFresh) {
       isFresh = true
       progress.reset()
     }
+
     const settled = await write(all, document, databases)
     const southTables = requireTables(databases.south, SOUTHBOUND)
     const plugged = pluggedPorts(southTables)
@@ -150,12 +159,14 @@ export function createOvnDriver(
     const isSettled = [...all].every((item) => settled.has(item))
     const step = countsIn(databases.north)?.carriedOut
     if (isSettled || step !== last.step) last = { step, at: clock.now() }
+
     const isLate = clock.now() - last.at > LATE_MS
     const missing = missingBridges(requireTables(nodeSwitch, SWITCH_DATABASE), document, node)
     if (isSettled && networkUidsWithRows(requireTables(databases.north, NORTHBOUND)).size === 0) {
       await ovn.remove()
       await changeSwitch(planSwitchCleanup)
     }
+
     return { settled, plugged, missing, silent, isLate }
   }
 

@@ -31,6 +31,7 @@ export const networkModule: DriverModule = {
       // ignores routing rules, and would bypass WireGuard.
       datapath: () => (existsSync(module) || node.requiresEncryption() ? 'system' : 'netdev'),
     }
+
     return (context) => createOvnDriver(parts, context)
   },
   simulated:

@@ -23,6 +23,7 @@ beforeAll(async () => {
   world = await createTestNodes(3)
   ;[h1, h2, h3] = world.hosts
   await world.want((node) => items(node, { node: 'h2', tunnelAddress: h2!.tunnelAddress }))
+
   const guests = [red.plug(21, h1!), red.plug(22, h2!), red.plug(23, h3!)]
   callers = await Promise.all(guests)
   places = [await plugAt(h1!), await plugAt(h2!)]
@@ -59,6 +60,7 @@ it('a guest is reached where it runs on, before any host is told that it has mov
   await after!.run('ip', 'link', 'set', 'eth0', 'up')
   await after!.run('ip', 'address', 'replace', 'fd00:1::12/64', 'dev', 'eth0', 'nodad')
   await expect.poll(answers).toEqual(Array(6).fill(after!.name))
+
   // Its security group is in force there, too.
   const blocked = await Promise.all(callers.map((caller) => caller.ask(ADDRESSES[0]!, 8080)))
   expect(blocked).toEqual(['', '', ''])

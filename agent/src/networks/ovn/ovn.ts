@@ -57,6 +57,7 @@ export function createOvn(options: OvnOptions): Ovn {
       const isFresh = await daemons.start(signal)
       // A copy that has lost its server waits longer and longer until it tries again.
       if (isFresh) await close()
+
       const follow = { clock, rng, onChange }
       copies ??= {
         north: openOvsDatabase({

@@ -65,6 +65,7 @@ const SETTINGS = [
   'ovn-monitor-all',
   'ct-zone-range',
 ] as const
+
 type Setting = (typeof SETTINGS)[number]
 
 /**
@@ -77,18 +78,22 @@ export function planSwitchSetup(
   wanted: Wires,
 ): readonly Operation[] {
   const bridge = findBridge(tables)
-  if (bridge && bridge.owner !== user.directory)
+  if (bridge && bridge.owner !== user.directory) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `bridge ${BRIDGE} already exists and is not managed by Keelson`,
     )
+  }
+
   // Who has a bridge here already goes on.
   const other = bridge ? undefined : otherOvn(tables)
-  if (other !== undefined && !wanted.networks.some(({ spec }) => spec.sharesSwitch))
+  if (other !== undefined && !wanted.networks.some(({ spec }) => spec.sharesSwitch)) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `another OVN installation controls this Open vSwitch: ${other}`,
     )
+  }
+
   return [
     ...changeSettings(settingsIn(tables, user), settingsOf(user, wanted)),
     ...(bridge ? [] : makeBridge(user)),
@@ -99,7 +104,9 @@ export function planSwitchSetup(
 export function planSwitchCleanup(tables: OvsTables, user: ChassisConfig): readonly Operation[] {
   const bridge = findBridge(tables)
   if (bridge && bridge.owner !== user.directory) return changeSettings(settingsIn(tables, user), {})
+
   const patches = findPatches(tables)
+
   // One port is its own.
   const isFree = bridge && bridge.ports.filter((port) => !patches.has(port)).length <= 1
   return [
@@ -114,6 +121,7 @@ function changeSettings(
   wanted: Readonly<Record<string, string>>,
 ): readonly Operation[] {
   if (sameData(there, wanted)) return []
+
   // What has another value has to go before it can be inserted.
   return [
     changeSwitch([
@@ -145,6 +153,7 @@ function settingsOf(
       'ovn-bridge-mappings': wires.map((name) => `${name}:${name}`).join(),
     }),
   }
+
   return Object.fromEntries(
     Object.entries(settings).map(([key, value]) => [`${key}-${chassisOf(node)}`, value]),
   )
@@ -189,6 +198,7 @@ function settingsIn(tables: OvsTables, { node }: ChassisConfig): Readonly<Record
 function findBridge(tables: OvsTables) {
   const [found] = [...(tables.get('Bridge') ?? [])].filter(([, { name }]) => name === BRIDGE)
   if (found === undefined) return undefined
+
   const [uuid, { external_ids, ports }] = found
   const owner = decodeStringMap(external_ids).get(UID_KEY)
   return { uuid, owner, ports: decodeSet(ports) }
@@ -205,6 +215,7 @@ function unplug(tables: OvsTables, ports: ReadonlySet<unknown>): readonly Operat
   return [...(tables.get('Bridge') ?? [])].flatMap(([uuid, row]) => {
     const gone = decodeSet(row.ports).filter((port) => ports.has(port))
     if (gone.length === 0) return []
+
     const rows = setOf(gone.map((port) => uuidRef(String(port))))
     return [mutateOperation('Bridge', [uuidCondition(uuid)], ['ports', 'delete', rows])]
   })
@@ -220,6 +231,7 @@ function makeBridge({ clusterId, datapath, directory }: ChassisConfig): readonly
     external_ids: marks,
     ports: namedUuidRef('port'),
   }
+
   return [
     assertNoRow('Bridge', BRIDGE),
     {

@@ -19,6 +19,7 @@ const guests = tenants.flatMap((tenant, index) =>
     macAddress: `02:00:00:00:${51 + index}:${number}`,
   })),
 )
+
 type Guest = (typeof guests)[number]
 type Protocol = 'Tcp' | 'Udp' | 'Icmp'
 
@@ -46,6 +47,7 @@ const rule: fc.Arbitrary<GroupRuleSpec> = fc
     toPort: toPort!,
     ...(known && { peers: known }),
   }))
+
 const group = fc.record({ members: fc.subarray(guests), rules: fc.array(rule, { maxLength: 3 }) })
 type Group = typeof group extends fc.Arbitrary<infer G> ? G : never
 const packet: fc.Arbitrary<Packet> = fc.record({
@@ -66,6 +68,7 @@ function isAmong(address: string, known: readonly string[]): boolean {
     const family = isIPv4(network!) ? 'ipv4' : 'ipv6'
     list.addSubnet(network!, Number(length ?? (family === 'ipv4' ? 32 : 128)), family)
   }
+
   return list.check(address, isIPv4(address) ? 'ipv4' : 'ipv6')
 }
 
@@ -93,6 +96,7 @@ function passes(
 it('pass exactly as the groups of both ends say, also through a router', async () => {
   const world = await createTestNodes(1)
   const [node] = world.hosts
+
   /** Whether the packet arrives by the flows that OVN has made. */
   async function arrives({ from, port, protocol, to, version }: Packet): Promise<boolean> {
     const isNear = from.tenant === to.tenant
@@ -100,6 +104,7 @@ it('pass exactly as the groups of both ends say, also through a router', async (
       protocol === 'Icmp'
         ? `icmp${version}.type == ${version === 4 ? 8 : 128}`
         : `${protocol.toLowerCase()}.dst == ${port}`
+
     const flow = [
       `inport == "${from.uid}"`,
       `eth.src == ${from.macAddress}`,
@@ -109,11 +114,13 @@ it('pass exactly as the groups of both ends say, also through a router', async (
       'ip.ttl == 64',
       kind,
     ].join(' && ')
+
     const database = `--db=unix:${node!.runDirectory}/sb.sock`
     const args = [database, '--minimal', ...Array(6).fill('--ct=new'), from.tenant.uid, flow]
     const { stdout } = await run('ovn-trace', args, { env: { ...process.env, PATH: toolPath() } })
     return stdout.includes(`output("${to.uid}")`)
   }
+
   try {
     const property = fc.asyncProperty(
       fc.array(group, { maxLength: 3 }),
@@ -124,16 +131,19 @@ it('pass exactly as the groups of both ends say, also through a router', async (
           routerItem(71, tenants, one),
           ...groups.map(({ members, rules }, index) => groupItem(index, members, rules)),
         ])
+
         const real = packets.filter(({ from, to }) => from !== to)
         const expected = real.map(
           (one) =>
             passes(groups, one.from, one.to, 'Egress', one) &&
             passes(groups, one.to, one.from, 'Ingress', one),
         )
+
         // Nobody says when a group that is not named any more has gone.
         await expect.poll(() => Promise.all(real.map(arrives))).toEqual(expected)
       },
     )
+
     await fc.assert(property, { seed: 1, numRuns: 12 })
   } finally {
     await world.stop()

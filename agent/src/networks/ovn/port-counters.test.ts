@@ -33,6 +33,7 @@ it('tells nothing of a host without a switch', async () => {
 it('counts as the machine sees it, and tells each count once', async () => {
   mkdirSync(join(root, 'run/openvswitch'), { recursive: true })
   symlinkSync(node.socket, join(root, 'run/openvswitch/db.sock'))
+
   const [one, other] = await Promise.all(
     [1, 2].map((number) =>
       plugGuest(node, join(root, `guest-${number}`), {
@@ -44,6 +45,7 @@ it('counts as the machine sees it, and tells each count once', async () => {
       }),
     ),
   )
+
   // Only the first sends so much: hardly anybody answers for a port that nobody reads.
   const flood = 'for i in {1..50}; do head -c 1000 /dev/zero >/dev/udp/10.9.0.2/9; done'
   await one!.run('busybox', 'ping', '-c1', '-W5', '10.9.0.2')
@@ -60,6 +62,7 @@ it('counts as the machine sees it, and tells each count once', async () => {
     )
     .toBe(true)
   await counters.probe.ask()
+
   const ports = counters.take()?.ports ?? []
   expect(ports.map(({ id }) => id)).toEqual([idOf(1), idOf(2)])
   expect(ports[0]!.receivedBytes).toBeLessThan(20_000)

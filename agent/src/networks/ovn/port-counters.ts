@@ -34,6 +34,7 @@ export function createPortCounters(reader: SysReader, clock: Clock): PortCounter
       async ask(signal) {
         problem = undefined
         if (!reader.exists(SOCKET)) return
+
         try {
           const rows = await askSwitch(reader.hostPath(SOCKET), clock)
           const ports = [...readPorts(rows), ...readGateways(rows)]
@@ -41,6 +42,7 @@ export function createPortCounters(reader: SysReader, clock: Clock): PortCounter
         } catch (error) {
           problem = KeelsonError.from(error).message
         }
+
         signal?.throwIfAborted()
       },
     },
@@ -60,6 +62,7 @@ async function askSwitch(path: string, clock: Clock): Promise<readonly OvsRow[]>
     const [answer] = (await connection.call('transact', ['Open_vSwitch', QUESTION])) as [
       { readonly rows?: readonly OvsRow[] } | undefined,
     ]
+
     return answer?.rows ?? []
   } finally {
     connection.close()

@@ -46,14 +46,18 @@ describe('routers of two tenants on three hosts', () => {
     ;[h1, h2, h3] = world.hosts
     await world.want((node) => items(node))
     const guests = [red.plug(11, h1!), red.plug(12, h2!), redToo.plug(13, h3!)]
+
     ;[first, second, third] = await Promise.all(guests)
   })
   afterAll(() => world.stop())
 
   it('connect the networks of their tenant, and no others', async () => {
-    for (const address of ['10.2.0.13', 'fd00:2::13'])
-      for (const from of [first!, second!])
+    for (const address of ['10.2.0.13', 'fd00:2::13']) {
+      for (const from of [first!, second!]) {
         await expect.poll(() => from.ask(address)).toBe(third!.name)
+      }
+    }
+
     const [blueGuest, lonely] = [await blue.plug(11, h1!), await blueToo.plug(21, h3!)]
     await expect.poll(() => blueGuest.ask('10.2.0.21')).toBe(lonely.name)
     expect(await Promise.all([first!.ask('10.2.0.21'), second!.ask('fd00:2::21')])).toEqual([
@@ -65,10 +69,12 @@ describe('routers of two tenants on three hosts', () => {
   it('advertise themselves again to guests that have lost their IPv6 route', async () => {
     const guests = [first!, second!, third!]
     for (const guest of guests) await guest.run('ip', '-6', 'route', 'flush', 'default')
-    for (const guest of guests)
+
+    for (const guest of guests) {
       await expect
         .poll(() => guest.run('ip', '-6', 'route', 'show', 'default'), { interval: 500 })
         .toContain('proto ra')
+    }
   })
 
   it('lead outside from every host, by the one that has the exit', async () => {
@@ -80,20 +86,26 @@ describe('routers of two tenants on three hosts', () => {
       macAddress: '02:00:00:00:00:01',
       addresses: ['192.0.2.1/24', '2001:db8::1/64'],
     })
-    for (const from of [first!, second!])
+
+    for (const from of [first!, second!]) {
       await expect.poll(() => from.shownTo('192.0.2.1')).toBe('192.0.2.10')
+    }
+
     await expect.poll(() => third!.shownTo('192.0.2.1')).toBe('192.0.2.11')
     await expect.poll(() => outside!.ask('192.0.2.11')).toBe(third!.name)
     await expect.poll(() => first!.ask('192.0.2.11')).toBe(third!.name)
+
     // Over IPv6 everybody keeps the own address, and whoever is outside knows the way.
     await outside!.run('ip', 'route', 'add', 'fd00::/16', 'via', '2001:db8::10')
     await expect.poll(() => first!.shownTo('2001:db8::1')).toBe('fd00:1::11')
 
     await outside!.run('ip', 'link', 'set', 'eth0', 'mtu', '1500')
+
     const largestPacket = async () => {
       await outside!.run('busybox', 'ping', '-c1', '-W1', '-s1460', '192.0.2.11').catch(() => '')
       return outside!.run('ip', 'route', 'get', '192.0.2.11')
     }
+
     await expect.poll(largestPacket).toContain('mtu 1442')
   })
 
@@ -103,6 +115,7 @@ describe('routers of two tenants on three hosts', () => {
       exists: () => true,
       hostPath: () => h1!.vswitch.socket,
     }
+
     const counters = createPortCounters(reader, systemClock)
     const flood = (from: Guest, to: string, kilobytes: number): Promise<string> =>
       from.run(
@@ -110,9 +123,11 @@ describe('routers of two tenants on three hosts', () => {
         '-c',
         `for i in {1..${kilobytes}}; do printf %1000s >/dev/udp/${to}/9; sleep 0.01; done`,
       )
+
     await flood(first!, '10.2.0.13', 100)
     await flood(second!, '192.0.2.1', 200)
     await flood(outside!, '192.0.2.11', 100)
+
     const hundredsOfKilobytes = async (): Promise<unknown> => {
       await counters.probe.ask()
       return counters
@@ -123,6 +138,7 @@ describe('routers of two tenants on three hosts', () => {
           Math.round(receivedBytes / 1e5),
         ])
     }
+
     await expect.poll(hundredsOfKilobytes, { interval: 500 }).toEqual([['router-71/gateway', 2, 1]])
   })
 
@@ -131,6 +147,7 @@ describe('routers of two tenants on three hosts', () => {
       (
         await run('ovn-sbctl', [`--db=unix:${h1!.runDirectory}/sb.sock`, '--bare', ...args])
       ).stdout.trim()
+
     const binding = () => sbctl('--columns=_uuid', 'find', 'MAC_Binding', 'ip=192.0.2.1')
     const learned = await binding()
     const sixMinutesAgo = Date.now() - 360_000
@@ -141,6 +158,7 @@ describe('routers of two tenants on three hosts', () => {
       'mac="02:00:00:00:00:99"',
       `timestamp=${sixMinutesAgo}`,
     )
+
     // ovn-northd has planned its next check by the real timestamp. The agent restarts it.
     process.kill(Number(h1!.daemons().get('northd')), 'SIGKILL')
     await expect.poll(binding).not.toBe(learned)
@@ -149,8 +167,11 @@ describe('routers of two tenants on three hosts', () => {
 
   it('lead outside again when another host has the exit', async () => {
     await world.want((node) => items(node, h2))
-    for (const from of [first!, second!])
+
+    for (const from of [first!, second!]) {
       await expect.poll(() => from.shownTo('192.0.2.1')).toBe('192.0.2.10')
+    }
+
     await expect.poll(() => outside!.ask('192.0.2.11')).toBe(third!.name)
   })
 
@@ -159,6 +180,7 @@ describe('routers of two tenants on three hosts', () => {
       red.network(node, { isolatePorts: true }),
       ...items(node, h2).slice(1),
     ]
+
     await first!.run('ip', 'route', 'add', '10.1.0.12', 'via', '10.1.0.1')
     await expect.poll(() => first!.ask('10.1.0.12')).toBe(second!.name)
     await world.want(isolated)
@@ -176,6 +198,7 @@ describe('routers of two tenants on three hosts', () => {
         outside!.ask('192.0.2.11'),
         first!.ask('10.1.0.12'),
       ])
+
     await expect.poll(ask).toEqual(['', '', '', second!.name])
   })
 
@@ -183,6 +206,7 @@ describe('routers of two tenants on three hosts', () => {
     await world.want((node) => items(node, h2))
     const portsOutside = () => h2!.vswitch.vsctl('list-ports', 'br-ext').trim().split('\n')
     await expect.poll(portsOutside).toHaveLength(2)
+
     const gone = { kind: 'network', intent: 'Absent', spec: {} } as const
     await world.want(() => [red, redToo, blue, blueToo].map(({ uid }) => ({ ...gone, uid })))
     await expect.poll(portsOutside).toEqual(['street'])

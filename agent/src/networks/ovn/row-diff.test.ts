@@ -33,11 +33,13 @@ const rule = fc.record({
   toPort: fc.constantFrom(0, 80),
   peers: some('10.1.0.0/24', '10.2.0.7', 'fd00:1::7'),
 })
+
 const special = fc.record({
   isolatePorts: fc.boolean(),
   allowSpoofing: fc.boolean(),
   physical: fc.constantFrom(undefined, { bridge: 'br-lan', vlanId: 7 }),
 })
+
 /** Documents of a host with up to two networks, and everything that can be in them. */
 const document: fc.Arbitrary<readonly DesiredItem[]> = fc
   .record({
@@ -52,6 +54,7 @@ const document: fc.Arbitrary<readonly DesiredItem[]> = fc
     const plugged = networks.flatMap(({ port }) =>
       Object.entries(ports).map(([number, where]) => port(Number(number), where)),
     )
+
     return [
       ...networks.map(({ network }) => network(h1, JSON.parse(JSON.stringify(special)))),
       ...plugged,
@@ -88,6 +91,7 @@ async function bring(items: readonly DesiredItem[]): Promise<void> {
   const rows = northboundRows(readDesiredNetworking(items, 'h1'), 'h1')
   const changes = rowChanges(database.tables()!, rows, ALL)
   if (changes.length > 0) await database.transact(changes)
+
   expect(rowChanges(database.tables()!, rows, ALL)).toEqual([])
 }
 
@@ -99,10 +103,12 @@ function content(): readonly string[] {
       [...rows].map(([uuid, row]) => [uuid, decodeStringMap(row.external_ids).get(UID_KEY)]),
     ),
   )
+
   const textOf = (value: unknown) => {
     const members = [...decodeSet(value), ...decodeStringMap(value)]
     return members.map((member) => marks.get(String(member)) ?? String(member)).toSorted()
   }
+
   return tables
     .flatMap(([table, rows]) =>
       [...rows.values()].map((row) => JSON.stringify([table, Object.values(row).map(textOf)])),
@@ -116,6 +122,7 @@ it('comes to the same, whatever the document said before', async () => {
     fc.asyncProperty(document, document, async (before, after) => {
       await bring(before)
       await bring(after)
+
       const changed = content()
       await bring([])
       await bring(after)

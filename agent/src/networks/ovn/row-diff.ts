@@ -45,12 +45,14 @@ interface KnownRow {
 /** Rows with our marks, by them. */
 function knownRows(tables: OvsTables): ReadonlyMap<string, KnownRow> {
   const known = new Map<string, KnownRow>()
-  for (const [table, rows] of tables)
+  for (const [table, rows] of tables) {
     for (const [uuid, row] of rows) {
       const marks = decodeStringMap(row.external_ids)
       const uid = marks.get(UID_KEY)
       if (uid !== undefined) known.set(uid, { table, uuid, row, network: marks.get(NETWORK_KEY) })
     }
+  }
+
   return known
 }
 
@@ -70,25 +72,32 @@ export function rowChanges(
 ): readonly Operation[] {
   const known = knownRows(tables)
   const marks = new Map([...known].map(([uid, { uuid }]) => [uuid, uid]))
+
   // What is wanted twice is there once.
   const rows = new Map(wanted.map((row) => [row.uid, row]))
   const names = new Map([...rows.keys()].map((uid, index) => [uid, `row${index}`]))
+
   const linkTo = (uid: string) => {
     const row = known.get(uid)
     return row ? uuidRef(row.uuid) : namedUuidRef(names.get(uid)!)
   }
+
   const changes = [...rows.values()].flatMap((row) => {
     const there = known.get(row.uid)
     if (there === undefined) return [insertRow(row, names.get(row.uid)!, linkTo)]
+
     const linkChanges = Object.entries(row.links ?? {}).flatMap(([name, uids]) => {
       const linked = decodeSet(there.row[name]).flatMap((uuid) => marks.get(String(uuid)) ?? [])
       return memberChanges(name, linked, uids, linkTo)
     })
+
     return changeRow(there, contentOf(row), linkChanges)
   })
+
   const leaving = [...known].filter(
     ([uid, { network }]) => !rows.has(uid) && (network === undefined || named.has(network)),
   )
+
   return [
     ...changes,
     ...leaving.map(([, { table, uuid }]) => ({
@@ -111,6 +120,7 @@ function insertRow(row: Row, name: string, linkTo: (uid: string) => unknown): Op
     column,
     setOf([...new Set(uids)].map(linkTo)),
   ])
+
   const content = Object.fromEntries([...values, ...links])
   return { op: 'insert', table: row.table, 'uuid-name': name, row: content }
 }
@@ -125,6 +135,7 @@ function changeRow(
   const mutations = different.flatMap(([name, value]) =>
     isMembers(value) ? memberChanges(name, decodeSet(row[name]), value) : [],
   )
+
   const whole = different.filter(([, value]) => !isMembers(value))
   const update = Object.fromEntries(whole.map(([name, value]) => [name, written(value)]))
   const all = [...mutations, ...linkChanges]
@@ -166,7 +177,9 @@ function isSame(there: unknown, value: Row['columns'][string]): boolean {
     const own = new Set<unknown>(value)
     return members.size === own.size && [...own].every((member) => members.has(member))
   }
+
   if (typeof value !== 'object') return there === value
+
   const texts = decodeStringMap(there)
   const entries = Object.entries(value)
   return texts.size === entries.length && entries.every(([key, text]) => texts.get(key) === text)

@@ -14,6 +14,7 @@ const red = createTenant('red', 51)
 function rule(direction: GroupRuleSpec['direction'], rest: Partial<GroupRuleSpec> = {}) {
   return { direction, protocol: 'Any', fromPort: 0, toPort: 0, ...rest } as const
 }
+
 const http = { protocol: 'Tcp', fromPort: 80, toPort: 80 } as const
 const everything = { protocol: 'Tcp', fromPort: 1, toPort: 65_535 } as const
 
@@ -29,6 +30,7 @@ describe('the groups of a port', () => {
     const ports = [red.port(11, h1!), red.port(12, h1!), red.port(13, h2!)]
     await world.want((node) => [red.network(node), ...ports, ...(node === h1 ? all : [])])
   }
+
   /** Which ports answer: of the guarded one when the others ask it, and of another when it asks. */
   async function answers() {
     const own = ['10.1.0.11', 'fd00:1::11']
@@ -37,6 +39,7 @@ describe('the groups of a port', () => {
       guarded!.ask('10.1.0.13', 80),
       guarded!.ask('fd00:1::13', 8080),
     ]
+
     return (await Promise.all(asked)).map((name) => (name === '' ? '-' : 'x')).join('')
   }
 
@@ -45,6 +48,7 @@ describe('the groups of a port', () => {
     ;[h1, h2] = world.hosts
     await want()
     const guests = [red.plug(11, h1!), red.plug(12, h1!), red.plug(13, h2!)]
+
     ;[guarded, near, far] = await Promise.all(guests)
   })
   afterAll(() => world.stop())

@@ -30,6 +30,7 @@ function balancer(address: string, numbers: readonly number[], network = web.uid
   const targets = numbers.map((number) =>
     isSix ? `[fd00:1::${number}]:80` : `10.1.0.${number}:80`,
   )
+
   const ports = [{ protocol: 'Tcp', port: 8080, targets }] as const
   return { uid: `balancer-${address}`, address, network, ports, isChecked: true }
 }
@@ -40,6 +41,7 @@ function withProbes(item: DesiredItem): DesiredItem {
     ...one,
     probeAddresses: [`10.${index + 1}.0.250`, `fd00:${index + 1}::250`],
   }))
+
   return { ...item, spec: { ...spec, interfaces } }
 }
 
@@ -47,6 +49,7 @@ describe('what networks do for their guests, on two hosts', () => {
   let world: TestNodes
   let [h1, h2]: readonly TestNode[] = []
   let [first, second, third, stranger]: readonly Guest[] = []
+
   /** Numbers of the guests that share the work. */
   let members: readonly number[] = [11, 12]
   let peers: readonly string[] = []
@@ -57,6 +60,7 @@ describe('what networks do for their guests, on two hosts', () => {
       balancer('fd00:1::200', members),
       balancer('192.0.2.12', members, ''),
     ]
+
     const farInterfaces = routerItem(72, [far], node, undefined, { peers: ['router-71'] })
     const [own] = decodeItem('router', 'spec', farInterfaces.spec).interfaces
     const interfaces = [{ ...own, addresses: ['10.3.0.1/24', 'fd00:3::1/64'] }]
@@ -78,7 +82,9 @@ describe('what networks do for their guests, on two hosts', () => {
     ;[h1, h2] = world.hosts
     connectBridges(h1!, h2!)
     await world.want(items)
+
     const guests = [web.plug(11, h1!), web.plug(12, h2!), data.plug(13, h1!), far.plug(21, h2!)]
+
     ;[first, second, third, stranger] = await Promise.all(guests)
   })
   afterAll(() => world.stop())
@@ -93,9 +99,11 @@ describe('what networks do for their guests, on two hosts', () => {
   it('an address of several guests is answered by all of them', async () => {
     const all = [first!.name, second!.name]
     // From the network that it is in, by one of those that answer, and from another network.
-    for (const address of ['10.1.0.200', 'fd00:1::200'])
-      for (const from of [first!, second!, third!])
+    for (const address of ['10.1.0.200', 'fd00:1::200']) {
+      for (const from of [first!, second!, third!]) {
         await expect.poll(() => answersTo(from, address)).toEqual(all)
+      }
+    }
   })
 
   it('an address outside, too', async () => {
@@ -105,6 +113,7 @@ describe('what networks do for their guests, on two hosts', () => {
       macAddress: '02:00:00:00:00:01',
       addresses: ['192.0.2.1/24'],
     })
+
     const all = [first!.name, second!.name]
     await expect.poll(() => answersTo(outside, '192.0.2.12')).toEqual(all)
     await expect.poll(() => answersTo(third!, '192.0.2.12')).toEqual(all)
@@ -115,6 +124,7 @@ describe('what networks do for their guests, on two hosts', () => {
     const lose = ['route', 'add', 'blackhole']
     await second!.run('ip', ...lose, '10.1.0.250')
     await second!.run('ip', '-6', ...lose, 'fd00:1::250')
+
     const told = () => h2!.told().observed.find(({ uid }) => uid === 'router-71')?.status
     const silent = ['10.1.0.12:80', '[fd00:1::12]:80']
     await expect.poll(told).toEqual({ silent })
@@ -137,8 +147,11 @@ describe('what networks do for their guests, on two hosts', () => {
     expect(await third!.ask('10.3.0.21')).toBe('')
     peers = ['router-72']
     await world.want(items)
-    for (const address of ['10.3.0.21', 'fd00:3::21'])
+
+    for (const address of ['10.3.0.21', 'fd00:3::21']) {
       await expect.poll(() => third!.ask(address)).toBe(stranger!.name)
+    }
+
     await expect.poll(() => stranger!.ask('10.1.0.11')).toBe(first!.name)
     peers = []
     await world.want(items)
@@ -148,6 +161,7 @@ describe('what networks do for their guests, on two hosts', () => {
   it('guests find each other by name', async () => {
     const lookUp = (name: string) =>
       third!.run('busybox', 'nslookup', name, '10.2.0.1').catch(String)
+
     await expect.poll(() => lookUp('web-11.shop.internal')).toContain('10.1.0.11')
     expect(await lookUp('web-12.shop.internal')).toContain('fd00:1::12')
     expect(await lookUp('10.1.0.12')).toContain('web-12.shop.internal')
@@ -156,6 +170,7 @@ describe('what networks do for their guests, on two hosts', () => {
     expect({ dns, search }).toEqual({ dns: '169.254.0.53', search: 'shop.internal' })
     expect(staticroutes).toContain('169.254.0.53/32 0.0.0.0')
     await first!.run('ip', 'route', 'add', dns!, 'dev', 'eth0')
+
     const told = await first!.run('busybox', 'nslookup', 'web-12.shop.internal', dns!)
     expect(told).toContain('10.1.0.12')
   })

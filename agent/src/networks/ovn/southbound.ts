@@ -64,9 +64,11 @@ export function remotePorts(
     .filter(({ spec }) => spec.physical === undefined)
     .flatMap(({ ports }) => ports)
     .map(({ spec, uid }) => ({ uid, ends: [spec, ...(spec.next ? [spec.next] : [])] }))
+
   const exits = routers.flatMap(({ spec: { exit }, uid }) =>
     exit ? [{ uid: gatewayTransitPortName(uid), ends: [exit] }] : [],
   )
+
   return [...guests, ...exits].flatMap(({ ends, uid }): RemotePort[] => {
     const others = ends.filter((end) => end.node !== here && end.tunnelAddress !== '')
     const isHere = ends.some(({ node }) => node === here)
@@ -85,12 +87,15 @@ export function southboundChanges(
       .flatMap(({ also, main }) => [main ?? [], also ?? []].flat())
       .map(({ node, tunnelAddress }) => [chassisOf(node), tunnelAddress]),
   )
+
   const names = new Map([...ends.keys()].map((chassis, index) => [chassis, `host${index}`]))
   const known = remoteNodes(tables)
+
   const linkTo = (chassis: string) => {
     const uuid = known.get(chassis)
     return uuid === undefined ? namedUuidRef(names.get(chassis)!) : uuidRef(uuid)
   }
+
   const nodes = [...ends].flatMap(([chassis, ip]) => {
     const uuid = known.get(chassis)
     const isSame = uuid !== undefined && endOf(tables, uuid) === ip
@@ -102,6 +107,7 @@ export function southboundChanges(
     const [second] = decodeSet(row.additional_chassis)
     return { uuid, port: String(row.logical_port), type: row.type, place, second }
   })
+
   const wishes = new Map(ports.map((port) => [port.uid, port]))
   const places = new Set<unknown>(known.values())
   const changes = bindings.flatMap(({ place, port, second, type, uuid }) => {
@@ -110,17 +116,24 @@ export function southboundChanges(
     if (main) {
       const chassis = chassisOf(main.node)
       // One that was here until now is still called ours; OVN itself takes a moment to notice.
-      if (type !== REMOTE || !place || place !== known.get(chassis))
+      if (type !== REMOTE || !place || place !== known.get(chassis)) {
         Object.assign(row, { type: REMOTE, chassis: linkTo(chassis) })
+      }
     }
     // Until something is plugged in here OVN would go on looking for it where it was.
-    else if (type === '' && places.has(place)) row.chassis = setOf([])
+    else if (type === '' && places.has(place)) {
+      row.chassis = setOf([])
+    }
+
     const next = also && chassisOf(also.node)
-    if (next === undefined ? places.has(second) : !second || second !== known.get(next))
+    if (next === undefined ? places.has(second) : !second || second !== known.get(next)) {
       row.additional_chassis = setOf(next === undefined ? [] : [linkTo(next)])
+    }
+
     if (Object.keys(row).length === 0) return []
     return [{ op: 'update', table: 'Port_Binding', where: [uuidCondition(uuid)], row }]
   })
+
   // Networks missing from the desired state also have remote ports.
   const used = new Set(bindings.flatMap(({ place, second }) => [place, second]))
   const leaving = [...known].filter(([chassis, uuid]) => !ends.has(chassis) && !used.has(uuid))

@@ -39,18 +39,22 @@ export function buildNetworkItemReport(
   const { intent, kind, spec, uid } = item
   const { isLate, missing, settled } = known
   if (kind === 'port' && specField('port', spec, 'node') !== node) return undefined
+
   const status = kind === 'port' ? portStatus(item, known) : routerStatus(item, known)
   const refusal = refusals.get(uid) ?? unreached.get(uid)
   if (refusal !== undefined) return { phase: 'Failed', message: refusal, status }
+
   const bridge = missing.get(uid)
   if (bridge !== undefined) {
     const message = `there is no bridge ${bridge} yet`
     return { phase: 'Pending', message, status }
   }
+
   if (!settled.has(item)) {
     const usual = intent === 'Absent' ? 'being removed' : 'being set up'
     return { phase: 'Pending', message: isLate ? LATE : usual, status }
   }
+
   return { phase: intent === 'Absent' ? 'Absent' : 'Ready', message: '', status }
 }
 

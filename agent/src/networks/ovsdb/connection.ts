@@ -11,7 +11,6 @@ export interface Connection {
   close(): void
 }
 
-/** What a connection needs. */
 export interface ConnectionOptions {
   /** Path of the server's socket. */
   readonly path: string
@@ -52,6 +51,7 @@ export async function connect(options: ConnectionOptions): Promise<Connection> {
     else if (error == null) questions.get(id)?.resolve(result)
     else questions.get(id)?.reject(new KeelsonError('INTERNAL', `refused: ${textOf(error)}`))
   }
+
   function send(message: object): void {
     socket.write(JSON.stringify(message))
   }
@@ -64,6 +64,7 @@ export async function connect(options: ConnectionOptions): Promise<Connection> {
       socket.destroy(new Error('it does not speak the protocol', { cause }))
     }
   })
+
   let failure: Error | undefined
   socket.on('error', (error) => {
     failure = error
@@ -79,10 +80,13 @@ export async function connect(options: ConnectionOptions): Promise<Connection> {
       const id = ++lastId
       const { promise, reject, resolve } = Promise.withResolvers<unknown>()
       if (socket.destroyed) throw new KeelsonError('UNAVAILABLE', `lost ${path}`)
+
       questions.set(id, { resolve, reject })
+
       const timer = clock.after(PATIENCE_MS, () =>
         socket.destroy(new Error(`no answer for ${PATIENCE_MS / 1_000} s`)),
       )
+
       send({ id, method, params })
       return promise.finally(() => {
         timer.cancel()
@@ -98,11 +102,13 @@ async function openSocket(path: string): Promise<Socket> {
   const { promise, reject, resolve } = Promise.withResolvers<void>()
   socket.once('connect', resolve)
   socket.once('error', reject)
+
   try {
     await promise
   } catch (cause) {
     throw new KeelsonError('UNAVAILABLE', `no database server answers at ${path}`, { cause })
   }
+
   socket.off('error', reject)
   return socket
 }

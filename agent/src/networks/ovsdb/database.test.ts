@@ -10,6 +10,7 @@ import { type OvsDatabase, openOvsDatabase } from './database.ts'
 import { mapOf } from './values.ts'
 
 let database: OvsDatabase | undefined
+
 function open(path: string): OvsDatabase {
   database = openOvsDatabase({
     path,
@@ -19,8 +20,10 @@ function open(path: string): OvsDatabase {
     rng: seededRng(1),
     onChange: () => undefined,
   })
+
   return database
 }
+
 afterEach(() => database?.stop())
 
 describe('a real server', () => {
@@ -47,12 +50,14 @@ describe('a real server', () => {
   it('does nothing of a transaction that it refuses in part', async () => {
     const db = open(host.socket)
     await db.tried
+
     const before = marks(db)
     const change = { ...row, row: { external_ids: mapOf({ mark: 'half' }) } }
     const columns = ['external_ids']
     const guard = { op: 'wait', table: 'Open_vSwitch', where: [], columns, until: '==', rows: [] }
     const code = (value: string) => expect.objectContaining({ code: value })
     await expect(db.transact([change, { ...guard, timeout: 0 }])).rejects.toEqual(code('ABORTED'))
+
     const wrong = { ...row, row: { no_such_column: 1 } }
     await expect(db.transact([change, wrong])).rejects.toEqual(code('FAILED_PRECONDITION'))
     expect(marks(db)).toEqual(before)
@@ -70,6 +75,7 @@ describe('a server that is played by the test', () => {
     server.close()
     rmSync(directory, { recursive: true })
   })
+
   const connection = async () => (await once(server, 'connection'))[0] as Socket
   const heard = async (socket: Socket) => JSON.parse(String((await once(socket, 'data'))[0]))
 
@@ -96,6 +102,7 @@ describe('a server that is played by the test', () => {
     socket.write(JSON.stringify({ id: 'probe', method: 'echo', params: [7] }))
     expect(await heard(socket)).toEqual({ id: 'probe', result: [7], error: null })
     expect(db.tables()?.size).toBe(0)
+
     const second = connection()
     socket.write('{rubbish}')
     await once(socket, 'close')

@@ -67,23 +67,28 @@ export function openOvsDatabase(options: OvsDatabaseOptions): OvsDatabase {
       clock,
       onNotice(method, params) {
         if (method !== 'update') return
+
         const update = params[1] as TableUpdates
-        if (tables === undefined) early.push(update)
-        else {
+        if (tables === undefined) {
+          early.push(update)
+        } else {
           apply(tables, update)
           onChange()
         }
       },
       onEnd() {
         if (connection !== next) return
+
         connection = undefined
         tables = undefined
         onChange()
         loop.trigger()
       },
     })
+
     const requests = Object.entries(columns).map(([table, names]) => [table, { columns: names }])
     connection = next
+
     try {
       const whole = await next.call('monitor', [name, null, Object.fromEntries(requests)])
       tables = [whole as TableUpdates, ...early].reduce(apply, new Map())
@@ -91,6 +96,7 @@ export function openOvsDatabase(options: OvsDatabaseOptions): OvsDatabase {
       next.close()
       throw error
     }
+
     onChange()
   }
 
@@ -111,17 +117,23 @@ export function openOvsDatabase(options: OvsDatabaseOptions): OvsDatabase {
     tables: () => tables,
     tried,
     async transact(operations) {
-      if (connection === undefined || tables === undefined)
+      if (connection === undefined || tables === undefined) {
         throw new KeelsonError('UNAVAILABLE', `no database server answers at ${path}`)
+      }
+
       const results = await connection.call('transact', [name, ...operations])
+
       // A transaction that was refused is an answer like any other, with an error in its list.
       const failure = (results as (Failure | null)[]).find((result) => result?.error)
       if (!failure) return
-      if (failure.error === 'timed out')
+
+      if (failure.error === 'timed out') {
         throw new KeelsonError(
           'ABORTED',
           `database ${name} changed concurrently or has not reached the expected state`,
         )
+      }
+
       const why = [failure.error, failure.details].filter(Boolean).join(': ')
       throw new KeelsonError('FAILED_PRECONDITION', `${name} refuses the change: ${why}`)
     },
@@ -143,10 +155,12 @@ function apply(tables: MutableTables, updates: TableUpdates): MutableTables {
   for (const [table, rows] of Object.entries(updates)) {
     const own = tables.get(table) ?? new Map<string, OvsRow>()
     tables.set(table, own)
+
     for (const [uuid, row] of Object.entries(rows)) {
       if (row?.new === undefined) own.delete(uuid)
       else own.set(uuid, row.new)
     }
   }
+
   return tables
 }

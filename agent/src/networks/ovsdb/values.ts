@@ -6,6 +6,7 @@ export type OvsRow = Readonly<Record<string, unknown>>
 /** The members of a column; none of an empty one. References are the UUIDs of rows. */
 export function decodeSet(value: unknown): readonly unknown[] {
   if (!Array.isArray(value)) return value === undefined ? [] : [value]
+
   const [kind, content] = value as [unknown, unknown]
   if (kind === 'set' && Array.isArray(content)) return content.flatMap(decodeSet)
   return kind === 'uuid' ? [content] : []

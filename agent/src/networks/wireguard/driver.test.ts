@@ -19,6 +19,7 @@ const runner: CommandRunner = {
   run: ({ args, file, ...rest }) =>
     local.run({ ...rest, file: 'nsenter', args: [namespace, file, ...args] }),
 }
+
 let namespace: string
 let dataDirectory: string
 
@@ -28,6 +29,7 @@ beforeEach(async () => {
   namespace = `--net=/proc/${holder.pid}/ns/net`
   dataDirectory = await mkdtemp(join(tmpdir(), 'keelson-wireguard-'))
   await runBatch(runner, ['link set lo up', 'route add default dev lo'])
+
   return async () => {
     holder.stdin.end()
     await Promise.all([once(holder, 'exit'), rm(dataDirectory, { recursive: true })])

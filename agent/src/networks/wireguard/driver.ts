@@ -45,9 +45,11 @@ export async function openWireguard(ledger: Ledger, host: WireguardNode): Promis
 
   async function block(desired: DesiredState | undefined): Promise<void> {
     if (!desired || !requiresEncryption(desired)) return
+
     const spec = decodeItem('wireguard', 'spec', wireguardItem(desired)!.spec)
     const commands = blockingCommands(spec, desired.replicas, controlPorts)
     if (sameData(commands, blocked)) return
+
     await runBatch(runner, commands).catch((cause) => {
       throw new KeelsonError('FAILED_PRECONDITION', 'cannot block unencrypted traffic', { cause })
     })
@@ -71,8 +73,10 @@ export async function openWireguard(ledger: Ledger, host: WireguardNode): Promis
         report = { phase: 'Absent', message: '', status: {} }
         return
       }
+
       const spec = decodeItem('wireguard', 'spec', item.spec)
       encrypts = spec.encrypts
+
       const status = await tunnel.ensure(spec)
       refuseUserspaceDatapath(ledger.current(), sysroot)
       report = { phase: 'Ready', message: '', status: { ...status, encrypts } }
@@ -88,8 +92,10 @@ export async function openWireguard(ledger: Ledger, host: WireguardNode): Promis
       ...ledger,
       store: (desired) =>
         queue.run('rules', async () => {
-          if (wireguardItem(desired) ?? wireguardItem(ledger.current()))
+          if (wireguardItem(desired) ?? wireguardItem(ledger.current())) {
             await block(mergeNextDesiredState(ledger.current(), desired, node))
+          }
+
           await ledger.store(desired)
         }),
     },
@@ -110,9 +116,10 @@ export async function openWireguard(ledger: Ledger, host: WireguardNode): Promis
 
 function refuseUserspaceDatapath(desired: DesiredState | undefined, sysroot: string): void {
   const hasNetworks = desired?.items?.some(({ kind }) => kind === 'network')
-  if (hasNetworks && !existsSync(join(sysroot, 'sys/module/openvswitch')))
+  if (hasNetworks && !existsSync(join(sysroot, 'sys/module/openvswitch'))) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       'the userspace datapath of Open vSwitch bypasses WireGuard: load the openvswitch module',
     )
+  }
 }

@@ -19,6 +19,7 @@ export const TIMEOUT_MS = 60_000
 /** Runs all commands. Adding what already exists is not an error. */
 export async function runBatch(runner: CommandRunner, commands: readonly string[]): Promise<void> {
   if (commands.length === 0) return
+
   const { exitCode, stderr } = await runner.run({
     file: 'ip',
     args: ['-4', '-force', '-batch', '-'],
@@ -26,8 +27,10 @@ export async function runBatch(runner: CommandRunner, commands: readonly string[
     acceptExitCodes: [0, 1],
     timeoutMs: TIMEOUT_MS,
   })
+
   const errors = stderr.replaceAll(/^.*File exists\nCommand failed.*$/gm, '').trim()
   if (exitCode === 0 || errors === '') return
+
   const command = commands[Number(/Command failed -:(\d+)/.exec(errors)?.[1]) - 1] ?? '-batch'
   throw new KeelsonError('FAILED_PRECONDITION', `ip ${command}: ${errors.split('\n')[0]}`)
 }
@@ -49,8 +52,10 @@ export async function removeRules(runner: CommandRunner): Promise<void> {
 /** Removes the interface and the routes. */
 export async function removeTunnel(runner: CommandRunner): Promise<void> {
   const links = await listLinks(runner)
-  if (links.some(({ ifname }) => ifname === INTERFACE))
+  if (links.some(({ ifname }) => ifname === INTERFACE)) {
     await runBatch(runner, [`link delete ${INTERFACE}`])
+  }
+
   const query = ['-4', 'route', 'show', 'table', 'all', 'type', 'unreachable']
   const routes = await list<InTable & { readonly dst: string }>(runner, query)
   await runBatch(

@@ -35,6 +35,7 @@ export async function ensureKeyPair(directory: string): Promise<KeyPair> {
     const { privateKey } = generateKeyPairSync('x25519')
     await writeFileDurably(path, privateKey.export({ type: 'pkcs8', format: 'pem' }))
   }
+
   const pem = await readFile(path)
   try {
     return {

@@ -8,7 +8,6 @@ import { GENEVE_PORT } from '../ovn/index.ts'
 
 /** Name of the WireGuard interface. */
 export const INTERFACE = 'keelson-wg'
-/** The routing tables. */
 export const ROUTING_TABLES = { overlay: 6091, drbd: 6094 } as const
 /** Before the rules of CNI plugins and VPN clients. */
 export const RULE_PRIORITY = 6
@@ -42,6 +41,7 @@ export function blockingCommands(
       .filter(({ port }) => controlPorts.includes(port))
       .map(({ address, port }) => `to ${address} dport ${port}`),
   ]
+
   const addresses = new Set([...spec.peers, ...drbdPeers].map(({ address }) => address))
   return [
     unreachable('default', ROUTING_TABLES.overlay),

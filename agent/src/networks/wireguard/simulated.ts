@@ -11,6 +11,7 @@ export function simulateWireguard(): BatchDriver<'wireguard'> {
     capabilities: () => ['wireguard'],
     report({ intent, spec }) {
       if (intent === 'Absent') return { phase: 'Absent', message: '', status: {} }
+
       const { encrypts, mesh } = decodeItem('wireguard', 'spec', spec)
       return { phase: 'Ready', message: '', status: { encrypts, mesh } }
     },

@@ -54,6 +54,7 @@ export function createTunnel({ clock, dataDirectory, runner, sysroot }: TunnelDe
     const recent = lines
       .map((line) => line.split('\t'))
       .filter(([, seconds]) => clock.now() - Number(seconds) * 1_000 < HANDSHAKE_AGE_MS)
+
     const reached = new Set(recent.map(([publicKey]) => publicKey))
     return peers.filter(({ publicKey }) => !reached.has(publicKey)).map(({ node }) => node)
   }
@@ -62,21 +63,28 @@ export function createTunnel({ clock, dataDirectory, runner, sysroot }: TunnelDe
     async ensure(spec) {
       const links = await listLinks(runner)
       const link = links.find((one) => one.addr_info.some(({ local }) => local === spec.address))
-      if (!link)
+      if (!link) {
         throw new KeelsonError(
           'FAILED_PRECONDITION',
           `no interface has the replication address ${spec.address}`,
         )
+      }
+
       if (!links.some(({ ifname }) => ifname === INTERFACE)) {
         loadedConfig = ''
         await runBatch(runner, [`link add ${INTERFACE} type wireguard`])
       }
+
       const { privateKey, publicKey } = await ensureKeyPair(directory)
       const config = renderConfig(spec, privateKey)
       if (config !== loadedConfig) await load(config)
+
       await runBatch(runner, tunnelCommands(spec, link.mtu))
-      if (!spec.encrypts)
+
+      if (!spec.encrypts) {
         for (const name of [link.ifname, INTERFACE]) await refuseStrictFilter(sysroot, name)
+      }
+
       const unreached = await findUnreached(spec)
       // The interface may have been changed manually.
       if (unreached.length > 0) loadedConfig = ''
@@ -109,9 +117,10 @@ function renderConfig({ peers }: ItemSpec<'wireguard'>, privateKey: string): str
 async function refuseStrictFilter(sysroot: string, link: string): Promise<void> {
   const read = async (name: string): Promise<number> =>
     Number(await readFile(join(sysroot, 'proc/sys/net/ipv4/conf', name, 'rp_filter'), 'utf8'))
-  if (Math.max(await read('all'), await read(link)) === 1)
+  if (Math.max(await read('all'), await read(link)) === 1) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `strict reverse-path filtering on ${link} would drop traffic: set net.ipv4.conf.all.rp_filter=2`,
     )
+  }
 }

@@ -8,6 +8,7 @@ it('keeps exactly the needed layers, whatever the order of deletions and interru
   const rng = seededRng(1)
   const pick = <T>(items: readonly T[]): T | undefined =>
     items[Math.floor(rng.next() * items.length)]
+
   const chains = new Map<string, readonly BackupLayer[]>()
   let stored: ResticSnapshot[] = []
   const storedIds = (): Set<string> => new Set(stored.map(({ id }) => id))
@@ -25,6 +26,7 @@ it('keeps exactly the needed layers, whatever the order of deletions and interru
       expect([...storedIds()]).toEqual(expect.arrayContaining([...neededIds()]))
       if (isInterrupted) return false
     }
+
     return true
   }
 
@@ -36,6 +38,7 @@ it('keeps exactly the needed layers, whatever the order of deletions and interru
       expect(storedIds()).toEqual(neededIds())
       continue
     }
+
     const backup = `backup-${step}`
     const below = pick([[], ...chains.values()])!
     const layer = { id: `layer-${step}`, lengthBytes: 1, sha256: '' }
@@ -69,5 +72,6 @@ it('keeps the base of an upload that has no manifest yet', () => {
     },
     { id: 'next', file: '1.qcow2', tags: ['backup=new', 'needs=full'], tree: '', createdAt: 0 },
   ]
+
   expect(planDeletion(stored, ['old']).flat()).toEqual(['manifest'])
 })

@@ -35,12 +35,15 @@ export function defectsOfBackups(
   defects: ReadonlyMap<string, Defect>,
 ): Map<string, Defect | undefined> {
   const stored = new Set(snapshots.map(({ id }) => id))
+
   function defectOf(manifest: ResticSnapshot): Defect | undefined {
     const found = [...withNeeded(snapshots, new Set([manifest]))]
       .flatMap((one) => [one.id, ...tagValues(one, 'needs=')])
       .map((id) => (stored.has(id) ? defects.get(id) : 'Missing'))
+
     return (['Invalid', 'Corrupt', 'Missing'] as const).find((defect) => found.includes(defect))
   }
+
   // The newest manifest of a backup decides, because an earlier one may be truncated.
   const manifests = snapshots.filter(({ file }) => file === MANIFEST_FILE)
   return new Map(manifests.map((manifest) => [backupOf(manifest), defectOf(manifest)]))
@@ -63,6 +66,7 @@ export function planDeletion(
     unused.filter((one) => !own.has(one)),
     unused.filter((one) => own.has(one) && one.file !== MANIFEST_FILE),
   ]
+
   return stages.map((stage) => stage.map(({ id }) => id))
 }
 
@@ -78,6 +82,7 @@ function withNeeded(
       if (needed) reached.add(needed)
     }
   }
+
   return reached
 }
 

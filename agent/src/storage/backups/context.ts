@@ -37,6 +37,7 @@ export function startProgress(
 ): (bytes: number) => void {
   let doneBytes = 0
   onProgress(activity, 0, totalBytes)
+
   return (bytes) => {
     doneBytes += bytes
     onProgress(activity, doneBytes, totalBytes)

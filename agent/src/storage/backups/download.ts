@@ -48,12 +48,14 @@ export async function* downloadLayer(
       ? new LayerError(id, 'Corrupt', error.message, error.details)
       : error
   }
-  if (hash.digest('hex') !== sha256)
+
+  if (hash.digest('hex') !== sha256) {
     throw new LayerError(
       id,
       'Invalid',
       `layer ${index} of disk "${disk.name}" has a wrong checksum`,
     )
+  }
 }
 
 /** Decodes everything that a restore would, and discards it. */

@@ -49,9 +49,11 @@ export function createBackupDriver(
     if (cluster?.isHeard() === false) return 'the coordinator'
     if (task.type === 'Upload' && !storage?.snapshot(task.snapshotUid)) return 'the snapshot'
     if (task.type === 'Restore' && !storage?.writableDevice(task.volumeUid)) return 'the volume'
+
     const others = [...running.values()]
       .map(({ spec }) => spec)
       .filter((spec) => spec.target.location === target.location)
+
     const bulk = others.filter((spec) => BULK_TASKS.has(spec.task.type))
     const isFull = BULK_TASKS.has(task.type) && bulk.length >= (target.maxJobs || DEFAULT_MAX_JOBS)
     return isFull || others.some((spec) => conflicts(spec.task, task))
@@ -63,14 +65,18 @@ export function createBackupDriver(
     assert(storage, "backup jobs need the node's storage")
     let progress: JobReport['status'] = {}
     let reportedAt = 0
+
     const onProgress: JobContext['onProgress'] = (message, doneBytes, totalBytes) => {
       progress = { doneBytes, totalBytes }
       if (doneBytes > 0 && clock.now() - reportedAt < PROGRESS_MS) return
+
       reportedAt = clock.now()
       reports.set(uid, { phase: 'Pending', message, status: progress })
       wake()
     }
+
     await mkdir(directory, { recursive: true, mode: 0o700 })
+
     const result = await runTask(spec, {
       signal,
       storage,
@@ -78,14 +84,17 @@ export function createBackupDriver(
       onProgress,
       temporaryDirectory: directory,
     })
+
     return { phase: 'Ready', message: '', status: { ...progress, ...result } }
   }
 
   async function run(uid: string, spec: JobSpec, signal: AbortSignal): Promise<void> {
     const report = await execute(uid, spec, signal).catch(failed)
     if (signal.aborted) return
+
     await results.write(uid, report)
     reports.set(uid, report)
+
     const fields = { job: uid, task: spec.task.type }
     if (report.phase === 'Ready') log.info(fields, 'backup job done')
     else log.warn({ ...fields, reason: report.message }, 'backup job failed')
@@ -95,12 +104,14 @@ export function createBackupDriver(
   async function advance({ spec: encoded, uid }: DesiredItem): Promise<JobReport> {
     const known = reports.get(uid) ?? (await results.read(uid))
     if (known && known.phase !== 'Pending') return known
+
     const spec = decodeItem('backupJob', 'spec', encoded)
     const obstacle = wanted?.has(uid) ? waitingFor(spec) : 'cancellation'
     if (obstacle) {
       poll ??= clock.after(QUEUE_POLL_MS, () => wake())
       return { phase: 'Pending', message: `waiting for ${obstacle}`, status: {} }
     }
+
     const abort = new AbortController()
     const ended = run(uid, spec, AbortSignal.any([abort.signal, context.signal]))
       .catch((error) => void reports.set(uid, failed(error)))
@@ -108,6 +119,7 @@ export function createBackupDriver(
         running.delete(uid)
         wake()
       })
+
     running.set(uid, { spec, abort, ended })
     return { phase: 'Pending', message: 'starting', status: {} }
   }
@@ -120,6 +132,7 @@ export function createBackupDriver(
     accept(items) {
       const present = items.filter(({ intent }) => intent === 'Present')
       wanted = new Map(present.map((item) => [item.uid, item]))
+
       for (const [uid, { abort }] of running) {
         if (!wanted.has(uid)) abort.abort(new KeelsonError('CANCELLED', 'the job was cancelled'))
       }
@@ -132,8 +145,13 @@ export function createBackupDriver(
       poll = undefined
       hasRestic ||= (await findTool('restic')) !== undefined
       if (!wanted) return
-      for (const uid of reports.keys()) if (!wanted.has(uid)) reports.delete(uid)
+
+      for (const uid of reports.keys()) {
+        if (!wanted.has(uid)) reports.delete(uid)
+      }
+
       await results.retain([...wanted.keys()])
+
       for (const [uid, item] of wanted) {
         if (!running.has(uid)) reports.set(uid, await advance(item).catch(failed))
       }

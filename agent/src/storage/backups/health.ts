@@ -22,6 +22,7 @@ export async function surveyRepository(repository: Repository, depth: ReadDepth)
   const isEmpty = (await repository.snapshotIds()).size === 0
   const damage = isEmpty ? undefined : await inspectRepository(repository, depth)
   const snapshots = damage?.snapshots ?? (await listSnapshots(repository))
+
   // A share that was unmounted in the meantime looks like lost data.
   await requireTarget(repository.target, repository.options.signal)
   return damage ?? { snapshots, defects: new Map(), hasIndexGaps: false, salvage: [] }
@@ -43,18 +44,25 @@ export function healthOf(
 /** Throws the error of a job that read a backup, with the other backups that share its damage. */
 export async function throwWithHealth(repository: Repository, error: unknown): Promise<never> {
   if (!isFailure(error, 'Damaged', 'WrongKey', 'Other')) throw error
+
   await requireTarget(repository.target, repository.options.signal)
-  if (!(await repository.exists()))
+
+  if (!(await repository.exists())) {
     throw new JobError(
       new BackupError('Damaged', "the backup's repository is missing from the target"),
       {
         health: [{ repository: repository.name, intact: [], damaged: [] }],
       },
     )
+  }
+
   if (error.failure !== 'Damaged') throw error
+
   const survey = await surveyRepository(repository, 'Sample').catch(() => Promise.reject(error))
   const defects = new Map(survey.defects)
-  if (error instanceof LayerError && !defects.has(error.layer))
+  if (error instanceof LayerError && !defects.has(error.layer)) {
     defects.set(error.layer, error.defect)
+  }
+
   throw new JobError(error, { health: [healthOf(repository, { ...survey, defects })] })
 }

@@ -26,12 +26,14 @@ export async function commitBackup(
 ): Promise<void> {
   await requireLayers(repository, manifest.disks)
   await repository.ensure()
+
   const tops = manifest.disks.flatMap(({ layers }) => layers.slice(-1))
   const tags = [
     `name=${manifest.name}`,
     `source=${manifest.source}`,
     ...tagsFor(manifest.uid, tops),
   ]
+
   const json = `${JSON.stringify(manifest, undefined, 2)}\n`
   await repository.store(MANIFEST_FILE, [Buffer.from(json)], tags)
 }
@@ -44,11 +46,12 @@ export async function requireLayers(
   const stored = await repository.snapshotIds()
   for (const { layers, name } of disks) {
     const index = layers.findIndex(({ id }) => !stored.has(id))
-    if (index >= 0)
+    if (index >= 0) {
       throw new BackupError(
         'Damaged',
         `layer ${index} of disk "${name}" is missing from the target`,
       )
+    }
   }
 }
 
@@ -70,9 +73,11 @@ export async function readManifest(
       return parseManifest(await text(repository.read(id, MANIFEST_FILE)))
     } catch (error) {
       if (!isCode(error, 'DATA_LOSS')) throw error
+
       failure = new BackupError('Damaged', error.message, { details: error.details })
     }
   }
+
   throw failure
 }
 
@@ -82,18 +87,23 @@ export async function deleteBackups(
   { backups, partialOnly }: BackupTask<'Delete'>,
 ): Promise<void> {
   if (!(await repository.exists())) return
+
   const snapshots = await listSnapshots(repository)
+
   // restic skips a snapshot that it cannot read, whose layers would then look unused.
   const read = new Set(snapshots.map(({ id }) => id))
   const findUnread = async (): Promise<string | undefined> =>
     [...(await repository.snapshotIds())].find((id) => !read.has(id))
   if (await findUnread()) await repairRepository(repository, 'Sample')
+
   const unread = await findUnread()
-  if (unread !== undefined)
+  if (unread !== undefined) {
     throw new BackupError(
       'Other',
       `nothing was deleted, because restic snapshot ${unread.slice(0, 8)} is unreadable; run "restic check"`,
     )
+  }
+
   const kept = partialOnly ? committedBackups(snapshots) : new Set<string>()
   const deleted = backups.filter((backup) => !kept.has(backup))
   for (const ids of planDeletion(snapshots, deleted)) await repository.forget(ids)

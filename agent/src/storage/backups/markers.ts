@@ -59,9 +59,11 @@ export async function requireWriter(
   context: JobContext,
 ): Promise<void> {
   if (!target.writer) return
+
   const writers = await readMarkers(target, 'writer-', context)
   const otherWriter = writers.find((writer) => writer !== target.writer)
   if (!otherWriter) return
+
   const error = new BackupError('Denied', 'another cluster writes to the backup target')
   throw new JobError(error, { otherWriter })
 }
@@ -74,6 +76,7 @@ export async function claimTarget(
   context: JobContext,
 ): Promise<void> {
   if (!takeOver) await requireWriter(target, context)
+
   const previous = takeOver ? await readMarkers(target, 'writer-', context) : []
   const replaced = previous.filter((one) => one !== writer).map((one) => [one, false] as const)
   await setMarkers(target, 'writer-', [[writer, true], ...replaced], context)
@@ -97,8 +100,10 @@ export async function testWrite(target: BackupTargetAccess, { signal }: JobConte
   const wantedBytes = Math.min(RESERVE_BYTES, shareBytes)
   const reservedBytes = (await listFiles(target, MARKER_REPOSITORY, signal)).get(RESERVE) ?? 0
   // Zeros would take no space on a file system that compresses.
-  if (reservedBytes < wantedBytes)
+  if (reservedBytes < wantedBytes) {
     await writeFile(target, pathOf(RESERVE), randomBytes(wantedBytes), signal)
+  }
+
   await writeFile(target, pathOf(PROBE), randomBytes(PROBE_BYTES), signal)
   await deleteFile(target, pathOf(PROBE), signal)
 }
@@ -114,7 +119,9 @@ export async function withReserve(
   } catch (error) {
     if (!isFailure(error, 'Full')) throw error
   }
+
   await deleteFile(target, pathOf(RESERVE), context.signal)
+
   try {
     await deletion()
   } catch (error) {
@@ -124,6 +131,7 @@ export async function withReserve(
       'the backup target is too full even for a deletion; add space, or remove other files from it',
     )
   }
+
   await testWrite(target, context).catch((err) =>
     context.log.debug({ err }, 'cannot refill the reserve'),
   )

@@ -37,18 +37,25 @@ export async function restoreDisk(
   const { disks } = await readManifest(repository, await listSnapshots(repository), task.backup)
   const disk = disks.find(({ name }) => name === task.disk)
   if (!disk) throw new KeelsonError('NOT_FOUND', `the backup has no disk "${task.disk}"`)
+
   await requireLayers(repository, [disk])
+
   const path = context.storage.writableDevice(task.volumeUid)
   if (!path) throw new KeelsonError('UNAVAILABLE', 'the new volume is no longer writable')
+
   await using device = await openBlockDevice(path, 'exclusive')
-  if ((await device.sizeBytes()) < disk.sizeBytes)
+
+  if ((await device.sizeBytes()) < disk.sizeBytes) {
     throw new KeelsonError('OUT_OF_RANGE', `the new volume is smaller than disk "${disk.name}"`)
+  }
 
   const whole = createClusterMap(disk.sizeBytes, BATCH_BYTES)
   whole.mark('Data', 0, disk.sizeBytes)
+
   if (!task.erasesFirst) {
     const compared = task.isZeroed ? createClusterMap(disk.sizeBytes) : whole
     if (await writeAndCompare(repository, disk, device, compared, context)) return
+
     // A pool that does not zero new blocks leaves old data where nothing was written.
     context.log.warn(
       { path },
@@ -88,8 +95,10 @@ async function writeAndCompare(
   const expected = await writeLayers(repository, disk, device, compared, context)
   await device.flush()
   let actual = 0
-  for await (const extent of readDevice(device, compared, 'reading back', context))
+  for await (const extent of readDevice(device, compared, 'reading back', context)) {
     actual = addChecksum(actual, extent)
+  }
+
   return actual === expected
 }
 
@@ -117,11 +126,13 @@ async function writeLayers(
     const chunks = downloadLayer(repository, disk, index, advance)
     const { clusterBytes, data, zero } = await readQcow2(chunks, disk.sizeBytes, write)
     if (index === 0) break
+
     const blocks = clusterBytes / BLOCK_BYTES
     for (const clusters of [data, zero]) {
       for (const [start, end] of clusters.runs()) covered.add(start * blocks, end * blocks)
     }
   }
+
   return checksum
 }
 
@@ -137,6 +148,7 @@ async function* readDevice(
   const advance = startProgress(context, activity, totalBytes)
   for await (const { extents } of readBatches(map, device)) {
     context.signal.throwIfAborted()
+
     for (const extent of extents) {
       yield extent
       advance(extent.data.length)
@@ -159,19 +171,23 @@ function withoutHoles(extent: Extent): Extent[] {
   for (let offset = 0; start < extent.data.length; offset += HOLE_BYTES) {
     if (!isZero(extent.data.subarray(offset, offset + HOLE_BYTES))) continue
     if (offset > start) parts.push(slice(extent, start, offset))
+
     start = offset + HOLE_BYTES
   }
+
   return parts
 }
 
 /** Sums a CRC of each non-zero block, seeded with its position, so the order does not matter. */
 function addChecksum(checksum: number, { data, offsetBytes }: Extent): number {
   if (isZero(data)) return checksum
+
   let sum = checksum
   for (let offset = 0; offset < data.length; offset += BLOCK_BYTES) {
     const block = data.subarray(offset, offset + BLOCK_BYTES)
     if (!isZero(block)) sum += crc32(block, ((offsetBytes + offset) / BLOCK_BYTES) >>> 0)
   }
+
   return sum % 2 ** 48
 }
 

@@ -46,10 +46,13 @@ export async function checkTarget(
     await requireDurable(target, context)
     await marker.ensure()
   }
+
   await requireTarget(target, context.signal)
   await marker.snapshots()
+
   const repositories = (await listRepositories(target, context)).length
   if (!target.writer) return { repositories }
+
   try {
     await requireDurable(target, context)
     await claimTarget(target, target.writer, task.takeOver ?? false, context)
@@ -58,6 +61,7 @@ export async function checkTarget(
     return { repositories }
   } catch (error) {
     if (!isFailure(error, 'Denied', 'Full', 'Other')) throw error
+
     const result = error instanceof JobError ? error.result : {}
     return { ...result, repositories, writeError: describeError(error) }
   }
@@ -77,6 +81,7 @@ export async function scanTarget(
   const deleted = new Set(await readMarkers(target, 'deleted-', context))
   const isFull = (): boolean =>
     found.length >= PAGE_BACKUPS || JSON.stringify([found, health]).length >= PAGE_BYTES
+
   let lastError = ''
 
   async function tolerate<T>(subject: string, read: () => Promise<T>): Promise<T | undefined> {
@@ -85,6 +90,7 @@ export async function scanTarget(
     } catch (error) {
       context.signal.throwIfAborted()
       if (isFailure(error, 'Unreachable')) throw error
+
       await requireTarget(target, context.signal)
       lastError = describeError(error)
       if (problems.length < MAX_PROBLEMS) problems.push(`${subject}: ${lastError}`)
@@ -94,24 +100,31 @@ export async function scanTarget(
 
   for (const name of await listRepositories(target, context)) {
     if (name < lastRepository || task.after === `${name}/${REPOSITORY_END}`) continue
+
     const repository = openRepository(target, sourceAccess(task.dataKey, name), context)
     const survey = await tolerate(name, () => surveyAndReindex(repository, task, context))
     const unreadable = { repository: name, intact: [], damaged: [], error: lastError }
     const state = survey ? healthOf(repository, survey) : unreadable
     health.push({ ...state, isSourceDeleted: deleted.has(name) })
+
     const snapshots = survey?.snapshots.filter(({ id }) => !survey.defects.has(id)) ?? []
     for (const backup of [...committedBackups(survey?.snapshots ?? [])].sort()) {
       if (known.has(backup) || (name === lastRepository && backup <= lastBackup)) continue
+
       await tolerate(`${name}/${backup}`, async () => {
         const manifest = await readManifest(repository, snapshots, backup)
         await requireLayers(repository, manifest.disks)
         found.push({ repository: name, manifest })
       })
+
       if (isFull()) return { found, health, problems, next: `${name}/${backup}` }
     }
-    if (isFull() || health.length >= PAGE_REPOSITORIES)
+
+    if (isFull() || health.length >= PAGE_REPOSITORIES) {
       return { found, health, problems, next: `${name}/${REPOSITORY_END}` }
+    }
   }
+
   await requireTarget(target, context.signal)
   return { found, health, problems }
 }
@@ -124,12 +137,14 @@ async function surveyAndReindex(
 ): Promise<Survey> {
   const readsAll = typeof readData === 'boolean' ? readData : readData.includes(repository.name)
   const depth = readsAll ? 'All' : 'Sample'
+
   // One killed restic must not make every backup of the repository count as unreadable.
   const survey = await surveyRepository(repository, depth).catch((error) => {
     if (!isFailure(error, 'Other')) throw error
     return surveyRepository(repository, depth)
   })
   if (!survey.hasIndexGaps || !repository.target.writer) return survey
+
   try {
     await requireWriter(repository.target, context)
     if (!(await indexStrayPacks(repository, survey))) return survey
@@ -137,6 +152,7 @@ async function surveyAndReindex(
     context.log.debug({ err }, 'cannot rebuild the index')
     return survey
   }
+
   return surveyRepository(repository, depth)
 }
 

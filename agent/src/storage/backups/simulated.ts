@@ -39,16 +39,22 @@ export function simulateBackups(): BatchDriver<'backupJob'> {
 }
 
 function simulate({ target: { location }, task }: ItemSpec<'backupJob'>): JobReport {
-  if (location.endsWith('/unreachable'))
+  if (location.endsWith('/unreachable')) {
     return failed('Unreachable', 'the backup target is unreachable')
+  }
+
   const target: SimulatedTarget = targets.get(location) ?? { backups: new Map() }
   targets.set(location, target)
   const stored = [...target.backups.values()]
+
   switch (task.type) {
     case 'Check':
       target.password ??= task.repository.password
-      if (target.password !== task.repository.password)
+
+      if (target.password !== task.repository.password) {
         return failed('WrongKey', 'the recovery key does not open the backup target')
+      }
+
       return ready({ repositories: new Set(stored.map(({ repository }) => repository)).size })
     case 'Scan':
       return ready({ found: stored.filter(({ manifest }) => !task.known?.includes(manifest.uid)) })
@@ -60,9 +66,11 @@ function simulate({ target: { location }, task }: ItemSpec<'backupJob'>): JobRep
         repository: task.repository.name,
         manifest: task.manifest,
       })
+
       return ready({})
     case 'Delete':
       if (task.partialOnly) return ready({})
+
       for (const backup of task.backups) target.backups.delete(backup)
       return ready({})
     case 'Restore':

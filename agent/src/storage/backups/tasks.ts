@@ -20,9 +20,12 @@ export async function runTask(
   context: JobContext,
 ): Promise<JobResult> {
   if (task.type === 'Check') return checkTarget(target, task, context)
+
   await requireTarget(target, context.signal)
   if (task.type === 'Scan') return scanTarget(target, task, context)
+
   const repository = openRepository(target, task.repository, context)
+
   switch (task.type) {
     case 'Upload':
       await requireDurable(target, context)
@@ -36,11 +39,13 @@ export async function runTask(
       await restoreDisk(repository, task, context).catch((error) =>
         throwWithHealth(repository, error),
       )
+
       return {}
     case 'Verify':
       await verifyBackup(repository, task.backup, context).catch((error) =>
         throwWithHealth(repository, error),
       )
+
       return {}
     case 'Delete':
       await requireWriter(target, context)

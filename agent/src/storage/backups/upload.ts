@@ -29,8 +29,10 @@ export async function uploadLayer(
 ): Promise<JobResult> {
   const snapshot = context.storage.snapshot(task.snapshotUid)
   if (!snapshot) throw new KeelsonError('NOT_FOUND', 'the snapshot to back up was deleted')
+
   await repository.ensure()
   context.onProgress('checking the target', 0, 0)
+
   const hasDamage = await repairRepository(repository, task.readData ? 'All' : 'Sample')
   const stored = hasDamage ? await intactSnapshots(repository) : await repository.snapshotIds()
   let result: JobResult = {}
@@ -38,14 +40,18 @@ export async function uploadLayer(
     const plan =
       (await planIncremental(snapshot, task, stored, context)) ??
       (await planFull(snapshot, task, context))
+
     const layer = await storeLayer(repository, task.backup, path, plan, context)
     result = { layers: [...plan.below, layer], canBeBase: plan.canBeBase }
   })
+
   if (!hasDamage && !task.readData && result.layers!.length > 1) return result
+
   // Earlier backups may be gone, or whole again now that their lost chunks were uploaded.
   const survey = hasDamage
     ? await surveyRepository(repository, 'Sample')
     : { snapshots: stored.size > 0 ? await listSnapshots(repository) : [], defects: new Map() }
+
   return { ...result, health: [healthOf(repository, survey)] }
 }
 
@@ -62,14 +68,18 @@ async function planIncremental(
 ): Promise<LayerPlan | undefined> {
   if (!base || base.sizeBytes > sizeBytes || base.layers.length >= MAX_LAYERS) return undefined
   if (!base.layers.every(({ id }) => stored.has(id))) return undefined
+
   const { signal } = context
   const map = createClusterMap(sizeBytes, clusterSizeFor(sizeBytes, 4096))
+
   const markGrowth: RangeSink = (kind, offsetBytes, lengthBytes) => {
     const start = Math.max(offsetBytes, base.sizeBytes)
     map.mark(kind, start, offsetBytes + lengthBytes - start)
   }
+
   try {
     await snapshot.scan({ baseUid: base.snapshotUid, onRange: map.mark, signal })
+
     // Growth exposes unchanged blocks that no earlier layer has, such as old DRBD metadata.
     if (sizeBytes > base.sizeBytes) await snapshot.scan({ onRange: markGrowth, signal })
     return { map, below: base.layers, canBeBase: true }
@@ -109,12 +119,16 @@ async function storeLayer(
   context: JobContext,
 ): Promise<BackupLayer> {
   await using device = await openBlockDevice(path, 'read')
-  if ((await device.sizeBytes()) < map.sizeBytes)
+
+  if ((await device.sizeBytes()) < map.sizeBytes) {
     throw new KeelsonError('FAILED_PRECONDITION', 'the snapshot is smaller than its volume')
+  }
+
   const backingFile = below.length === 0 ? undefined : layerFile(below.length - 1)
   const { chunks, lengthBytes } = writeQcow2(map, device, backingFile)
   const advance = startProgress(context, 'uploading', lengthBytes)
   const hash = createHash('sha256')
+
   async function* hashed(): AsyncGenerator<Buffer> {
     for await (const chunk of chunks) {
       hash.update(chunk)
@@ -122,6 +136,7 @@ async function storeLayer(
       advance(chunk.length)
     }
   }
+
   const id = await repository.store(layerFile(below.length), hashed(), tagsFor(backup, below))
   return { id, lengthBytes, sha256: hash.digest('hex') }
 }

@@ -49,6 +49,7 @@ export async function copyDevice(
     const startedAt = clock.now()
     const chunk = buffer.subarray(0, sizeBytes - offset)
     await source.read(chunk, offset)
+
     const writtenBytes = await writer.write(chunk, offset)
 
     const allowedMs = bytesPerSecond > 0 ? (1_000 * writtenBytes) / bytesPerSecond : 0

@@ -44,6 +44,7 @@ export function createCopyDriver({
         run.report = { ...PENDING, status: { percent } }
       },
     }
+
     try {
       await requireClosed(source)
       await copyDevice(source, target, options)
@@ -51,8 +52,10 @@ export function createCopyDriver({
       run.report = { phase: 'Ready', message: '', status: { percent: 100 } }
     } catch (error) {
       if (options.signal.aborted) return
+
       run.report = { phase: 'Failed', message: errorChain(error), status: {} }
     }
+
     wake(uid)
   }
 
@@ -63,21 +66,26 @@ export function createCopyDriver({
     accept(items) {
       for (const [uid, { cancel }] of runs) {
         if (items.get(uid)?.desired.intent === 'Present') continue
+
         cancel.abort()
         runs.delete(uid)
       }
     },
     async plan({ intent, spec, uid }) {
       if (intent === 'Absent') return { report: { ...PENDING, phase: 'Absent' } }
+
       const { bytesPerSecond, limitBytes, sourceUid, targetUid } = decodeItem(
         'volumeCopy',
         'spec',
         spec,
       )
+
       const [source, target] = [sourceUid, targetUid].map((one) => storage?.writableDevice(one))
       // After a restart, the stored order may be for a target that is the volume by now.
-      if (!runs.has(uid) && source && target && cluster?.isHeard())
+      if (!runs.has(uid) && source && target && cluster?.isHeard()) {
         return { step: { type: 'Copy', uid, source, target, bytesPerSecond, limitBytes } }
+      }
+
       return { report: runs.get(uid)?.report ?? PENDING, nextAt: clock.now() + POLL_MS }
     },
     async perform(step) {

@@ -10,7 +10,6 @@ export interface SparseWriter {
   zero(offsetBytes: number, lengthBytes: number): Promise<void>
 }
 
-/** Options of `createSparseWriter`. */
 export interface SparseWriterOptions {
   readonly sizeBytes: number
   /** The device is known to read as zeros, which saves reading it. */
@@ -52,6 +51,7 @@ export function createSparseWriter(
         `the copy needs more than the ${formatSize(limitBytes)} of free space that the new pool can spare`,
       )
     }
+
     allocatedBlocks[index]! |= bit
     allocatedBytes += BLOCK_BYTES
   }
@@ -68,6 +68,7 @@ export function createSparseWriter(
       if (last?.end === start) last.end = end
       else changes.push({ start, end })
     }
+
     return changes
   }
 
@@ -101,6 +102,7 @@ export function createSparseWriter(
         const part = data.subarray(start - offsetBytes, end - offsetBytes)
         writtenBytes += await writeInRegion(part, start)
       }
+
       return writtenBytes
     },
 

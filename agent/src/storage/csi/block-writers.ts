@@ -32,6 +32,7 @@ export function createBlockWriters(directory: string): BlockWriters {
     for (const { mountPoint } of await readOwnMounts()) {
       if (dirname(mountPoint) !== dirname(target)) continue
       if ((await ifExists(stat(mountPoint)))?.rdev !== rdev) continue
+
       pods.push((await ifExists(readFile(recordOf(mountPoint), 'utf8'))) ?? UNKNOWN)
     }
 

@@ -47,8 +47,9 @@ export async function mount(runner: CommandRunner, args: readonly string[]): Pro
 /** Takes away what is mounted at a place; FAILED_PRECONDITION while it is used. */
 export async function unmount(runner: CommandRunner, place: string): Promise<void> {
   const failureCode = 'FAILED_PRECONDITION'
-  while (await findMountAt(place))
+  while (await findMountAt(place)) {
     await runner.run({ file: 'umount', args: [place], timeoutMs: MOUNT_MS, failureCode })
+  }
 }
 
 /**
@@ -58,8 +59,11 @@ export async function unmount(runner: CommandRunner, place: string): Promise<voi
 export async function removeMountPoint(place: string): Promise<void> {
   const found = await ifExists(stat(place))
   if (found === undefined) return
-  if (found.isFile() && found.size > 0)
+
+  if (found.isFile() && found.size > 0) {
     throw new KeelsonError('FAILED_PRECONDITION', `${place} is a file with ${found.size} bytes`)
+  }
+
   await wrapSystemErrors(`remove ${place}`, () =>
     found.isDirectory() ? rmdir(place) : unlink(place),
   )
@@ -93,14 +97,16 @@ export async function checkSectorSize(runner: CommandRunner, device: string): Pr
       ({ stdout }) => Number.parseInt(stdout, 10),
       () => Number.NaN,
     )
+
   const needed = await read('blkid', '--probe', '--match-tag', 'BLOCK_SIZE', '--output', 'value')
   const actual = await read('blockdev', '--getss')
-  if (needed < actual)
+  if (needed < actual) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `the file system on ${device} needs sectors of at most ${needed} bytes, but this node's ` +
         `pool has ${actual}: move the replica to a pool with 512-byte sectors`,
     )
+  }
 }
 
 /** Lets a mounted file system have all of its device. */
@@ -112,5 +118,6 @@ export async function growFilesystem(
   const { filesystem } = (await findMountAt(place)) ?? {}
   const [file, args] =
     filesystem === 'xfs' ? ['xfs_growfs', ['-d', place]] : ['resize2fs', [device]]
+
   await runner.run({ file, args, timeoutMs: GROW_MS, failureCode: 'INTERNAL' })
 }

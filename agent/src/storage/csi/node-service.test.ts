@@ -54,6 +54,7 @@ async function stage(runner?: CommandRunner): Promise<void> {
       accessMode: { mode: Mode.SINGLE_NODE_WRITER },
     },
   })
+
   await service(runner).nodeStageVolume!(request, undefined as never)
 }
 
@@ -73,6 +74,7 @@ async function startPod(pod: string, readonly = false): Promise<AsyncDisposable>
       accessMode: { mode: Mode.MULTI_NODE_MULTI_WRITER },
     },
   })
+
   await service().nodePublishVolume!(request, undefined as never)
   return { [Symbol.asyncDispose]: () => unmount(local, request.targetPath) }
 }
@@ -87,6 +89,7 @@ async function openInQemu(...flags: string[]): Promise<AsyncDisposable> {
   await runTool('qemu-img', 'create', '-f', 'qcow2', device, '1M')
   await runTool('mount', '-t', 'tmpfs', 'none', place)
   await runTool('cp', '-a', device, join(place, 'disk'))
+
   const qemu = spawn('qemu-io', [...flags, join(place, 'disk')])
   await once(qemu.stdout, 'data')
   return {
@@ -108,6 +111,7 @@ it('gives no second writer the disk of a running VM', async () => {
     const unstaging = service().nodeUnstageVolume!(request, undefined as never)
     await expect(unstaging).rejects.toThrow('still writes to the volume')
   }
+
   expect(await publishDevice('virt-launcher-b')).toBe('block special file')
 })
 
@@ -169,6 +173,7 @@ it('does not report an expansion before the device has grown', async () => {
     volumePath: place,
     capacityRange: { requiredBytes: BigInt(1024 * MIB) },
   })
+
   const expanding = service().nodeExpandVolume!(request, undefined as never)
   await expect(expanding).rejects.toMatchObject({ code: 'UNAVAILABLE' })
 })
@@ -180,6 +185,7 @@ it('mounts its own file system on 4Kn sectors, and explains why another cannot b
     await expect.poll(claim).toBeUndefined()
     await runTool('losetup', '--sector-size', String(bytes), device)
   }
+
   await stage()
   await unmount(local, place)
   await setSectorSize(4096)

@@ -54,16 +54,17 @@ export interface NodeServiceOptions {
 /** Volumes worked on at once. */
 const AT_ONCE = 8
 
-/** Makes the handlers. */
 export function createNodeService(options: NodeServiceOptions): ServiceHandlers<Methods> {
   const { node, runner } = options
   const { run } = createKeyedQueue(AT_ONCE)
   const writers = createBlockWriters(options.directory)
+
   const find = (name: string): LocalVolume => {
     const volume = options.find(name)
     if (volume) return volume
     throw new KeelsonError('NOT_FOUND', `node "${node}" has no volume "${name}"`)
   }
+
   const capabilities = [Rpc.STAGE_UNSTAGE_VOLUME, Rpc.GET_VOLUME_STATS, Rpc.EXPAND_VOLUME]
 
   return {
@@ -75,13 +76,17 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
         const volume = find(name)
         if (use.as !== 'Device') await requireSharedMounts(await existing(path))
 
-        if (use.as === 'Device') deviceOf(name, volume)
-        else if (!(await isMounted(knownDeviceOf(name, volume), await existing(path))))
+        if (use.as === 'Device') {
+          deviceOf(name, volume)
+        } else if (!(await isMounted(knownDeviceOf(name, volume), await existing(path)))) {
           await stage(runner, deviceOf(name, volume), await existing(path), use)
+        }
         // The agent may have crashed between mounting and growing.
-        else if (volume.phase === 'Ready' && !use.options.includes('ro'))
+        else if (volume.phase === 'Ready' && !use.options.includes('ro')) {
           await growFilesystem(runner, volume.devicePath, await existing(path))
+        }
       })
+
       return {}
     },
 
@@ -96,6 +101,7 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
         const place = await resolveMountPath(path)
         if (place !== undefined) await unmount(runner, place)
       })
+
       return {}
     },
 
@@ -116,15 +122,19 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
           await writers.admit(device, place, pod, readonly)
           return showDevice(runner, device, place)
         }
+
         const device = knownDeviceOf(name, volume)
         const staged = await existing(required('staging_target_path', stagingTargetPath))
-        if (!(await isMounted(device, staged)))
+        if (!(await isMounted(device, staged))) {
           throw new KeelsonError(
             'FAILED_PRECONDITION',
             `volume "${name}" is not staged at ${staged} yet`,
           )
+        }
+
         await showDirectory(runner, device, staged, await existing(target), readonly)
       })
+
       return {}
     },
 
@@ -134,10 +144,12 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
       await run(name, async () => {
         const place = await resolveMountPath(target)
         if (place === undefined) return
+
         await unmount(runner, place)
         await writers.forget(place)
         await removeMountPoint(place)
       })
+
       return {}
     },
 
@@ -147,8 +159,10 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
       const { sizeBytes } = find(name)
       const place = await mountPointAt(path)
       // Only the consumer of a block device knows how much of it is used.
-      if ((await stat(place)).isBlockDevice())
+      if ((await stat(place)).isBlockDevice()) {
         return { usage: [usageOf(Unit.BYTES, { total: sizeBytes, used: 0, available: 0 })] }
+      }
+
       const { bavail, bfree, blocks, bsize, ffree, files } = await statfs(place)
       const bytes = { total: blocks, used: blocks - bfree, available: bavail }
       const inodes = { total: files, used: files - ffree, available: ffree }
@@ -160,13 +174,17 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
       const path = required('volume_path', volumePath)
       const volume = find(name)
       const place = await mountPointAt(path)
-      if (volume.sizeBytes < (capacityRange?.requiredBytes ?? 0))
+      if (volume.sizeBytes < (capacityRange?.requiredBytes ?? 0)) {
         throw new KeelsonError(
           'UNAVAILABLE',
           `volume "${name}" has not grown on node "${node}" yet`,
         )
-      if (!(await stat(place)).isBlockDevice())
+      }
+
+      if (!(await stat(place)).isBlockDevice()) {
         await run(name, () => growFilesystem(runner, deviceOf(name, volume), place))
+      }
+
       return { capacityBytes: BigInt(volume.sizeBytes) }
     },
 
@@ -185,6 +203,7 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
 /** Path of a volume's device; FAILED_PRECONDITION while it has none. */
 function deviceOf(name: string, { devicePath, message, phase }: LocalVolume): string {
   if (phase === 'Ready' && devicePath !== '') return devicePath
+
   const why = message === '' ? phase : `${phase}: ${message}`
   throw new KeelsonError('FAILED_PRECONDITION', `volume "${name}" is ${why}`)
 }
@@ -209,7 +228,9 @@ async function stage(
     await checkSectorSize(runner, device)
     throw error
   })
+
   if (options.includes('ro')) return
+
   // It may have been restored from a smaller volume. If it cannot grow, it is not staged.
   await growFilesystem(runner, device, place).catch(async (error: unknown) => {
     await unmount(runner, place)

@@ -26,9 +26,11 @@ export async function requireSharedMounts(place: string): Promise<void> {
 async function readKubeletMounts(): Promise<string[]> {
   const tables: string[] = []
   for (const pid of await readdir('/proc')) {
-    if ((await readProcessFile(pid, 'comm')) === 'kubelet\n')
+    if ((await readProcessFile(pid, 'comm')) === 'kubelet\n') {
       tables.push(await readProcessFile(pid, 'mountinfo'))
+    }
   }
+
   return tables
 }
 
@@ -41,6 +43,7 @@ function propagates(place: string, own: string, other: string): boolean {
   const mounts = own
     .split('\n')
     .map((line) => ({ line, path: parseMountinfo(line)?.mountPoint ?? '' }))
+
   const parent = mounts
     .filter(({ path }) => path !== '' && place.startsWith(join(path, '/')))
     .sort((a, b) => a.path.length - b.path.length)

@@ -35,6 +35,7 @@ async function adjustFile(shown: string | undefined, wanted: string) {
     },
     watch: { find: () => (shown === undefined ? undefined : {}) },
   }
+
   await adjustResource(context as unknown as DrbdContext, 'data')
   return { given, file }
 }

@@ -17,6 +17,7 @@ export async function adjustResource(
     ? withAttachedDiskSize(await tools.setup(['show', name], { signal }), wanted)
     : wanted
   if (text !== wanted) await files.write(name, text)
+
   try {
     await tools.adm(files.pathOf(name), ['adjust', name], { signal })
   } finally {

@@ -18,6 +18,7 @@ export function createBringUp(
         const names = take()
         const [first = ''] = names
         const path = names.length === 1 ? files.pathOf(first) : await files.gather(names)
+
         // Where nothing is yet the tools need not compare.
         await tools.adm(path, ['up', ...names], { resourceCount: names.length })
       }),

@@ -24,6 +24,7 @@ describe('configuration files', () => {
     directory = await mkdtemp(join(tmpdir(), 'keelson-drbd-'))
   })
   afterEach(() => rm(directory, { recursive: true }))
+
   const open = () => createConfigFiles(directory, createDrbdTools(runner))
 
   it('are accepted by the tools, and nobody else can read them', async () => {
@@ -32,8 +33,11 @@ describe('configuration files', () => {
     await files.check('data', text)
     await files.write('data', text)
     expect(await files.read('data')).toBe(text)
-    for (const file of await readdir(directory))
+
+    for (const file of await readdir(directory)) {
       expect((await stat(join(directory, file))).mode & 0o777).toBe(0o600)
+    }
+
     const args = ['-c', files.pathOf('data'), 'sh-resources']
     const { stdout } = await runner.run({ file: 'drbdadm', args, timeoutMs: 300_000 })
     expect(stdout.trim()).toBe('data')
@@ -50,6 +54,7 @@ describe('configuration files', () => {
       const context = { profile, hostName: hostname(), twoPrimaries: false }
       await files.write(name, renderResource(config, context))
     }
+
     const args = ['-c', await files.gather(['data', 'logs']), 'sh-resources']
     const { stdout } = await runner.run({ file: 'drbdadm', args, timeoutMs: 300_000 })
     expect(stdout.trim().split(/\s+/).sort()).toEqual(['data', 'logs'])
@@ -63,6 +68,7 @@ describe('configuration files', () => {
     const error = await open()
       .check('data', render(options))
       .catch((refusal) => refusal)
+
     expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' })
     expect(error.details.join('\n')).toMatch(reason)
     expect(error.details.join('\n')).not.toContain('a-secret')

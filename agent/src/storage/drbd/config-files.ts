@@ -37,6 +37,7 @@ export function createConfigFiles(directory: string, tools: DrbdTools): ConfigFi
       ...names.map((name) => `include "${resourceOf(name)}";`),
       '',
     ].join('\n')
+
   return {
     pathOf,
     async gather(names) {
@@ -49,10 +50,12 @@ export function createConfigFiles(directory: string, tools: DrbdTools): ConfigFi
       // No volume has a dot in its name.
       const draft = join(directory, `${name}.draft`)
       await writeFileDurably(draft, `global { usage-count no; }\n${text}`)
+
       try {
         await tools.adm(draft, ['-d', 'up', name], { signal, failureCode: 'INVALID_ARGUMENT' })
       } catch (error) {
         if (!(error instanceof KeelsonError) || error.code !== 'INVALID_ARGUMENT') throw error
+
         const details = error.details.filter((line) => !line.startsWith('command: '))
         const problem = `the configuration of volume ${name} is not accepted by DRBD's tools`
         throw new KeelsonError('INVALID_ARGUMENT', problem, { details })

@@ -18,6 +18,7 @@ export async function repairConfigLinks(
     const link = join(linkDirectory, file)
     const target = await ifExists(readlink(link))
     if (target === undefined || basename(target) !== BATCH_FILE) continue
+
     const draft = `${link}.new`
     await rm(draft, { force: true })
     await symlink(files.pathOf(name), draft)

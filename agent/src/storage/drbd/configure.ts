@@ -27,18 +27,22 @@ export async function configureResource(subject: ResourceContext): Promise<void>
   const { text, hash } = renderDesiredConfig(context, config)
   const returns = kernel() === undefined && record().wasUpToDate
   const gone = formerPeers(record(), config)
+
   // One that is simply brought up shows by itself that its metadata is gone.
   const isSimple = kernel() === undefined && gone.length === 0
   if (isSimple && config.disk !== undefined && record().hasMetadata) await relocateMetadata(subject)
   if (config.disk !== undefined && !isSimple && !isAttached(subject)) await checkMetadata(subject)
   if (kernel() === undefined && !config.replication.parked) await checkPort(config)
   if (config.disk !== undefined && config.discardsZeros) await limitDiscards(config.disk)
+
   const before = await files.read(config.name)
+
   // Only what people have chosen can be wrong in it, and only before it was applied once.
   const isChosen = Object.keys(config.replication.options).length > 0
   if (isChosen && text !== before) await files.check(config.name, text, signal)
   if (gone.length > 0) await partFrom(subject, gone)
   if (text !== before || gone.length > 0) await files.write(config.name, text)
+
   try {
     if (isSimple) await context.bringUp(config.name)
     else await adjustResource(context, config.name, signal)
@@ -47,10 +51,13 @@ export async function configureResource(subject: ResourceContext): Promise<void>
     if (isSimple && config.disk !== undefined) await explainFailure(subject)
     throw error
   }
+
   await repairConfigLinks(files, config)
   await subject.settle((state) => state?.device !== undefined)
   if (returns && config.replication.primary) await awaitPeers(subject)
+
   await ensureDeviceLink(context.deviceDirectory, config, `/dev/drbd${config.minor}`)
+
   const { twoPrimariesUntil = 0 } = config.replication
   await subject.remember({
     configHash: hash,
@@ -80,6 +87,7 @@ export async function awaitPeers({
 async function explainFailure(subject: ResourceContext): Promise<void> {
   const { context, config, kernel } = subject
   if (isAttached(subject)) return
+
   await checkMetadata(subject).catch(async (loss) => {
     // What the tools left behind has no disk; others could take it for a witness.
     if (kernel() !== undefined) await context.tools.setup(['down', config.name])
@@ -112,8 +120,10 @@ async function partFrom(subject: ResourceContext, gone: FormerPeers): Promise<vo
       if (isKnown) await tools.setup(['del-peer', config.name, id], { signal })
       if (config.disk !== undefined) await forgetPeer(subject, id)
     }
+
     return
   }
+
   const alone = { ...config, replication: { ...config.replication, peers: [] } }
   await files.write(config.name, renderDesiredConfig(context, alone).text)
   await adjustResource(context, config.name, signal)
@@ -124,18 +134,23 @@ async function partFrom(subject: ResourceContext, gone: FormerPeers): Promise<vo
       state.peers.every((peer) => peer.connection === 'StandAlone') &&
       !['Attaching', 'Negotiating'].includes(state.device.disk),
   )
-  if (['UpToDate', 'Consistent'].includes(kernel()?.device?.disk ?? ''))
+
+  if (['UpToDate', 'Consistent'].includes(kernel()?.device?.disk ?? '')) {
     await tools.setup(['new-current-uuid', String(config.minor)], { signal })
+  }
 }
 
 /** As long as the disk knows a former peer, that one has a vote. */
 async function forgetPeer(subject: ResourceContext, nodeId: string): Promise<void> {
   const { context, config, signal } = subject
-  if (isAttached(subject))
+  if (isAttached(subject)) {
     return void (await context.tools.setup(['forget-peer', config.name, nodeId], { signal }))
+  }
+
   const place = [String(config.minor), 'v09', config.disk as string, 'internal']
   const args = ['--node-id', nodeId, ...place, 'forget-peer']
   if ((await context.tools.meta(args, { signal })) !== undefined) return
+
   const problem = `cannot remove a former peer from the DRBD metadata of volume ${config.name}`
   throw new KeelsonError('FAILED_PRECONDITION', problem)
 }
@@ -172,9 +187,13 @@ async function downByName(
   const { profile, tools, watch } = context
   const kernel = watch.find(record.name)
   if (kernel === undefined) return
-  if (profile.canForceSecondary && isIsolatedPrimary(kernel))
+
+  if (profile.canForceSecondary && isIsolatedPrimary(kernel)) {
     await tools.setup(['secondary', record.name, '--force=yes'], { signal })
+  }
+
   if (kernel.role === 'Primary' || kernel.forcesIoFailures) await requireClosed(context, record)
+
   await tools.setup(['down', record.name], { signal })
 }
 
@@ -191,6 +210,7 @@ export async function expireDualPrimary(
   const { files, records } = context
   const before = await files.read(record.name)
   if (before === undefined) return records.save({ ...record, twoPrimariesUntil: 0 })
+
   const text = withoutTwoPrimaries(before)
   await files.write(record.name, text)
   await adjustResource(context, record.name)

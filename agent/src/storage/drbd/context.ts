@@ -124,8 +124,10 @@ export function renderDesiredConfig(context: DrbdContext, config: ResourceConfig
     { ...config, sizeBytes },
     { profile, hostName, twoPrimaries, linkSpeedMbps },
   ] as const
+
   const last = lastRendered.get(config.replication)
   if (last && sameData(last.of, of)) return last
+
   const text = renderResource(...of)
   const rendered = { text, hash: hashResourceConfig(text), of }
   lastRendered.set(config.replication, rendered)

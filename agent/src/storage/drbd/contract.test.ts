@@ -25,6 +25,7 @@ const KINDS = [
   },
   { kind: 'Full', profile: profileOf('9.2.19', '9.22.0'), adm: 'drbdadm', format: 'v09' },
 ] as const
+
 const MIB = 1024 * 1024
 
 let directory: string
@@ -41,6 +42,7 @@ describe.each(KINDS)('the tools of $kind', ({ kind, profile, adm, format }) => {
     const { stdout } = await runner.run({ file: adm, args, timeoutMs: 300_000 })
     return stdout.trim().split('\n')
   }
+
   const render = (peers: number, twoPrimaries = false) => {
     const options = { 'net.ping-int': '5', 'disk.c-plan-ahead': '10' }
     const config = configFixture(peers, {}, { options })
@@ -61,19 +63,23 @@ describe.each(KINDS)('the tools of $kind', ({ kind, profile, adm, format }) => {
   })
   it('accept as many hosts as the module can, and two primaries', async () => {
     expect((await plan(render(0), 'adjust')).join('\n')).toMatch(/attach 1000/)
+
     if (kind === 'Full') {
       const all = (await plan(render(3), 'adjust')).join('\n')
       expect(all).toMatch(/peer-device-options data 2 0 .*--bitmap=no/)
       expect(all.match(/ connect data /g)).toHaveLength(3)
     }
+
     expect((await plan(render(1, true), 'adjust')).join('\n')).toMatch(/--allow-two-primaries=yes/)
     expect(withoutTwoPrimaries(render(1, true))).toBe(render(1))
   })
   it.each([1, 64, 1000, 1024, 102_401, 3 * 1024 * 1024])(
     'leave as much of %i MiB as is computed',
     async (sizeMib) => {
-      for (const gross of [sizeMib * MIB, backingBytes(kind, sizeMib * MIB)])
+      for (const gross of [sizeMib * MIB, backingBytes(kind, sizeMib * MIB)]) {
         expect(dataBytes(kind, gross)).toBe(await measure(kind, format, gross))
+      }
+
       const enough = backingBytes(kind, sizeMib * MIB)
       expect(dataBytes(kind, enough)).toBeGreaterThanOrEqual(sizeMib * MIB)
       expect(dataBytes(kind, enough - 4096)).toBeLessThan(sizeMib * MIB)
@@ -85,8 +91,10 @@ it.each(KINDS)('the tool of $kind finds metadata again after its disk grew', asy
   const image = join(directory, `${format}-grown.img`)
   const run = async (file: string, ...args: string[]) =>
     (await runner.run({ file, args, timeoutMs: 30_000, acceptExitCodes: [0, 1, 255] })).exitCode
+
   await writeFile(image, '')
   await truncate(image, 64 * MIB)
+
   const attach = { file: 'losetup', args: ['--find', '--show', image], timeoutMs: 30_000 }
   const device = (await runner.run(attach)).stdout.trim()
   const meta = (...args: string[]) => run('drbdmeta', '--force', ...args)
@@ -99,6 +107,7 @@ it.each(KINDS)('the tool of $kind finds metadata again after its disk grew', asy
     expect(await meta(...node, ...place, 'get-gi')).not.toBe(0)
     expect(await meta(...place, 'check-resize')).toBe(0)
     expect(await meta(...node, ...place, 'get-gi')).toBe(0)
+
     const other = KINDS.find((one) => one.format !== format)!
     const context = { runner, profile: other.profile, tools: createDrbdTools(runner) }
     const config = configFixture(1, { disk: device, minor: 1_048_001, provisioned: true })
@@ -107,6 +116,7 @@ it.each(KINDS)('the tool of $kind finds metadata again after its disk grew', asy
       code: 'FAILED_PRECONDITION',
       message: expect.stringMatching(/has DRBD \S+ metadata, but this node runs \d/),
     })
+
     if (format === 'v09') expect(await meta('--node-id', '1', ...place, 'forget-peer')).toBe(0)
   } finally {
     await run('losetup', '--detach', device)
@@ -119,7 +129,9 @@ it.each(KINDS)(
     const image = join(directory, `${one.format}-restored.img`)
     const run = async (file: string, ...args: string[]) =>
       (await runner.run({ file, args, timeoutMs: 30_000 })).stdout.trim()
+
     await writeFile(image, Buffer.alloc(64 * MIB, 'x'))
+
     const device = await run('losetup', '--find', '--show', image)
     const place = ['1048002', one.format, device, 'internal']
     const slots = one.kind === 'Full' ? [String(peerSlots(one.kind))] : []
@@ -127,6 +139,7 @@ it.each(KINDS)(
       await run('drbdmeta', '--force', ...place, 'create-md', ...slots)
       await truncate(image, 80 * MIB)
       await run('losetup', '--set-capacity', device)
+
       const config = configFixture(1, { disk: device, snapshotBytes: 64 * MIB, minor: 1_048_002 })
       const context = { runner, profile: one.profile, tools: createDrbdTools(runner) }
       const subject = {
@@ -134,7 +147,9 @@ it.each(KINDS)(
         config,
         remember: async () => undefined,
       } as unknown as ResourceContext
+
       await makeMetadata(subject)
+
       const data = await readFile(image)
       const end = dataBytes(one.kind, 64 * MIB)
       expect(data.subarray(0, end).every((byte) => byte === 0x78)).toBe(true)
@@ -152,8 +167,10 @@ async function measure(kind: ProfileKind, format: string, grossBytes: number): P
   const image = join(directory, `${kind}.img`)
   await writeFile(image, '')
   await truncate(image, grossBytes)
+
   const run = async (file: string, ...args: string[]) =>
     (await runner.run({ file, args, timeoutMs: 30_000 })).stdout.trim()
+
   const device = await run('losetup', '--find', '--show', image)
   const slots = kind === 'Full' ? [String(peerSlots(kind))] : []
   try {

@@ -21,14 +21,17 @@ export async function makeMetadata(subject: ResourceContext): Promise<void> {
   const { config } = subject
   const disk = config.disk as string
   await checkSize(subject, disk)
+
   if (config.provisioned) {
     // While the disk is attached, the kernel has exclusive access to the metadata.
     if (!isAttached(subject)) await checkMetadata(subject)
   } else {
     if (config.blankBytes === undefined) await wipeMetadata(subject, disk)
     if (config.snapshotBytes !== undefined) await zeroMetadata(subject, disk, config.snapshotBytes)
+
     await createMetadata(subject, disk)
   }
+
   subject.hasSeenMetadata = true
   await subject.remember({ hasMetadata: true, ...(!config.provisioned && { origin: 'Created' }) })
 }
@@ -38,11 +41,14 @@ export async function resetMetadata(subject: ResourceContext): Promise<void> {
   const { context, config, signal } = subject
   const disk = config.disk as string
   const place = [String(config.minor), FORMATS.Full, disk, 'internal']
+
   // The UUID goes first: after a crash, the old one with a cleared bitmap would skip blocks.
   const peerId = String(config.replication.peers[0]!.nodeId)
   const args = ['--node-id', peerId, ...place, 'set-gi', JUST_CREATED_UUID]
-  if ((await context.tools.meta(args, { signal })) === undefined)
+  if ((await context.tools.meta(args, { signal })) === undefined) {
     throw new KeelsonError('FAILED_PRECONDITION', `cannot reset the DRBD metadata on ${disk}`)
+  }
+
   await createMetadata(subject, disk)
 }
 
@@ -53,8 +59,9 @@ async function createMetadata(
   const { kind } = context.profile
   const slots = kind === 'Full' ? [String(peerSlots(kind))] : []
   const args = [String(config.minor), FORMATS[kind], disk, 'internal', 'create-md', ...slots]
-  if ((await context.tools.meta(args, { signal })) === undefined)
+  if ((await context.tools.meta(args, { signal })) === undefined) {
     throw new KeelsonError('FAILED_PRECONDITION', `cannot create DRBD metadata on ${disk}`)
+  }
 }
 
 async function wipeMetadata(
@@ -62,9 +69,11 @@ async function wipeMetadata(
   disk: string,
 ): Promise<void> {
   const minor = String(config.minor)
-  for (const format of ['v08', 'v09'] as const)
-    if (await hasMetadata(context, config.minor, disk, format, signal))
+  for (const format of ['v08', 'v09'] as const) {
+    if (await hasMetadata(context, config.minor, disk, format, signal)) {
       await context.tools.meta([minor, format, disk, 'internal', 'wipe-md'], { signal })
+    }
+  }
 }
 
 /**
@@ -84,6 +93,7 @@ async function zeroMetadata(
     ? (/^VERSION=(v0[89])$/m.exec(found.stdout) ?? [])
     : []
   if (format === undefined) return
+
   const start = dataBytes(format === 'v09' ? 'Full' : 'TwoReplicas', snapshotBytes)
   const range = ['--offset', String(start), '--length', String(snapshotBytes - start)]
   await runner.run({ file: 'blkdiscard', args: ['--zeroout', ...range, disk], ...limits })
@@ -99,6 +109,7 @@ export async function relocateMetadata({
   signal,
 }: ResourceContext): Promise<void> {
   if (await matchesLastKnownSize(config.minor, config.disk as string)) return
+
   const place = [FORMATS[context.profile.kind], config.disk as string, 'internal']
   await context.tools.meta([String(config.minor), ...place, 'check-resize'], { signal })
 }
@@ -106,12 +117,14 @@ export async function relocateMetadata({
 /** Raises DATA_LOSS unless the disk of a known replica has its metadata. */
 export async function checkMetadata(subject: ResourceContext): Promise<void> {
   if (subject.hasSeenMetadata) return
+
   const { context, config, signal } = subject
   const disk = config.disk as string
   const format = FORMATS[context.profile.kind]
   await relocateMetadata(subject)
   subject.hasSeenMetadata = await hasMetadata(context, config.minor, disk, format, signal)
   if (subject.hasSeenMetadata) return
+
   const other = format === 'v09' ? 'v08' : 'v09'
   if (await hasMetadata(context, config.minor, disk, other, signal)) refuseFormat(subject, other)
   throw new KeelsonError(
@@ -163,6 +176,7 @@ async function checkSize(
   const grossBytes = config.blankBytes ?? Number((await context.runner.run(command)).stdout)
   const room = dataBytes(context.profile.kind, grossBytes)
   if (room >= config.sizeBytes) return
+
   const problem = `${disk} has room for ${room} bytes of volume ${config.name}`
   throw new KeelsonError('FAILED_PRECONDITION', `${problem}, not for ${config.sizeBytes}`)
 }

@@ -16,8 +16,9 @@ export async function limitDiscards(disk: string): Promise<void> {
   try {
     const name = basename(await realpath(disk))
     const path = `/sys/class/block/${name}/queue/discard_max_bytes`
-    if (Number(await readFile(path, 'utf8')) > LONGEST_BYTES)
+    if (Number(await readFile(path, 'utf8')) > LONGEST_BYTES) {
       await writeFile(path, String(LONGEST_BYTES))
+    }
   } catch {
     // The disk has no such limit, or is missing, which is reported elsewhere.
   }

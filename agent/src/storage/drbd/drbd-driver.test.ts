@@ -57,6 +57,7 @@ async function beginDriver(
       },
     },
   })
+
   return { clock, commands, driver, tell: await following.promise }
 }
 
@@ -64,6 +65,7 @@ it('lets writes go on that a killed agent held back, however late the kernel tel
   await (await openRecords(stateDirectory)).save(newRecord(configFixture()))
   const { clock, commands, driver, tell } = await beginDriver()
   await clock.advance(60_000)
+
   const { stop } = await driver
   expect(commands).toEqual([])
   tell(SUSPENDED)
@@ -80,12 +82,15 @@ it('does nothing any more once it is stopped, also if the time of two primaries 
   const record = { ...newRecord(configFixture()), twoPrimariesUntil: 1 }
   await (await openRecords(stateDirectory)).save(record)
   await writeFile(join(stateDirectory, 'data.res'), 'resource data {}\n')
+
   const tool = Promise.withResolvers<void>()
   const { clock, commands, driver, tell } = await beginDriver(() => tool.promise)
   tell('exists -')
+
   const { stop } = await driver
   await clock.advance(1)
   await expect.poll(() => commands).not.toEqual([])
+
   const stopped = stop()
   tool.reject(new KeelsonError('FAILED_PRECONDITION', 'both are still primary'))
   await stopped
@@ -101,11 +106,13 @@ it.each([
   async (_, next, last) => {
     const peers = [{ node: 'n2', nodeId: 1 }]
     await (await openRecords(stateDirectory)).save({ ...newRecord(configFixture()), peers })
+
     const { clock, commands, driver, tell } = await beginDriver(undefined, '9.3.3')
     const connection = 'connection name:data peer-node-id:1 conn-name:n2 connection:'
     tell('exists resource name:data role:Secondary suspended:no')
     tell(`exists ${connection}Timeout`)
     tell('exists -')
+
     const { list, stop } = await driver
     const reported = () => list()?.get('volume-a')?.peers[0]?.connection
 

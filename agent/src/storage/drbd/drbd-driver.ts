@@ -37,7 +37,6 @@ import { createSuspensions } from './suspend.ts'
 import { createDrbdTools } from './tools.ts'
 import { requireDrbdSupport, whyUnsupported } from './versions.ts'
 
-/** What the driver needs. */
 export interface DrbdDriverOptions {
   readonly runner: CommandRunner
   /** Directory of configurations and records, created if missing; survives reboots. */
@@ -70,10 +69,13 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
   const records = await openRecords(stateDirectory)
   const tools = createDrbdTools(runner)
   const files = createConfigFiles(stateDirectory, tools)
-  for (const record of records.all())
+  for (const record of records.all()) {
     await repairConfigLinks(files, record).catch((error) => warn(errorChain(error)))
+  }
+
   const problem = hostInclude && (await writeHostInclude(hostInclude, stateDirectory))
   if (problem) warn(problem)
+
   const links = await watchLinkSpeeds(clock, node.readLinkSpeeds, warn)
   const watch = watchKernel({
     tools,
@@ -89,6 +91,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     onComplete: () => suspensions.resumeLeftOver(),
     warn,
   })
+
   const context: DrbdContext = {
     runner,
     clock,
@@ -106,6 +109,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
         await syncFilesystems(runner, devices)
         return tools
       }
+
       const still = await createFreezingRunner(runner, devices)
       return still ? createDrbdTools(still) : tools
     },
@@ -118,6 +122,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     bringUp: createBringUp(clock, tools, files),
     warn,
   }
+
   const suspensions = createSuspensions(context)
   await watch.until(() => watch.isComplete(), FIRST_ACCOUNT_MS)
   return driverOf(context, suspensions, links.stop)
@@ -142,6 +147,7 @@ function driverOf(
     },
     async ensureResource(config, call = {}) {
       requireDrbdSupport(profile, config)
+
       // A call that failed half way may have allowed two primaries all the same.
       await queue.run(config.uid, () => ensure(context, config, call)).finally(sharing.follow)
     },
@@ -149,6 +155,7 @@ function driverOf(
       queue.run(uid, async () => {
         const record = records.get(uid)
         if (record === undefined) return
+
         await awaitAccount(context, signal)
         await removeRecorded(context, record, signal)
       }),
@@ -161,6 +168,7 @@ function driverOf(
     suspend: (uids, leaseMs) => suspensions.begin(uids, leaseMs),
     async stop() {
       stopLinkWatch()
+
       // A background task could otherwise bring up a resource that is taken down later.
       await Promise.all([sharing.stop(), endCare(), suspensions.end()])
       await watch.stop()
@@ -183,17 +191,20 @@ function lackOf(context: DrbdContext, config: ResourceConfig): PendingResourceSt
 /** Raises ALREADY_EXISTS when the name belongs to another volume, or to a resource not of ours. */
 function checkName({ records, watch }: DrbdContext, { uid, name, provisioned }: ResourceConfig) {
   requireFreeName(records.all(), { name, uid })
-  if (records.get(uid) === undefined && watch.find(name) !== undefined && !provisioned)
+
+  if (records.get(uid) === undefined && watch.find(name) !== undefined && !provisioned) {
     throw new KeelsonError(
       'ALREADY_EXISTS',
       `DRBD resource ${name} exists and is not managed by Keelson`,
     )
+  }
 }
 
 /** Without the kernel's account a resource that is up looks as if it were not there. */
 async function awaitAccount({ watch }: DrbdContext, signal?: AbortSignal): Promise<void> {
-  if (!(await watch.until(() => watch.isComplete(), FIRST_ACCOUNT_MS, signal)))
+  if (!(await watch.until(() => watch.isComplete(), FIRST_ACCOUNT_MS, signal))) {
     throw new KeelsonError('UNAVAILABLE', 'DRBD has not reported its state yet')
+  }
 }
 
 /** Each step at most once: what has to be done again waits for the next call. */
@@ -209,8 +220,10 @@ async function ensure(
   for (;;) {
     signal?.throwIfAborted()
     await awaitAccount(context, signal)
+
     const lack = lackOf(context, config)
     if (lack === undefined || done.has(lack.step)) return
+
     done.add(lack.step)
     await STEPS[lack.step](subject)
   }
@@ -228,39 +241,49 @@ function watchSharing(
   let timer: Timer | undefined
   let ending: Promise<unknown> = Promise.resolve()
   let isStopped = false
+
   const endAfter = (delayMs: number) => {
     timer?.cancel()
     if (isStopped) return
+
     timer = clock.after(delayMs, () => {
       ending = ending.then(endAll)
     })
   }
+
   const follow = () => {
     timer?.cancel()
     const ends = records.all().flatMap(({ twoPrimariesUntil: end }) => (end > 0 ? [end] : []))
     if (ends.length > 0) endAfter(Math.max(0, Math.min(...ends) - clock.now()))
   }
+
   const endAll = async () => {
     const over = records.all().filter(({ twoPrimariesUntil: end }) => end > 0 && end <= clock.now())
     let failed = false
-    for (const { uid, name } of over)
+    for (const { uid, name } of over) {
       await run(uid, async () => {
         const record = records.get(uid)
         // The permission may have been renewed in the meantime.
-        if (record && record.twoPrimariesUntil <= clock.now())
+        if (record && record.twoPrimariesUntil <= clock.now()) {
           await expireDualPrimary(context, record)
+        }
       }).catch((error) => {
         failed = true
         warn(`volume ${name} may still have two primaries: ${errorChain(error)}`)
       })
+    }
+
     if (failed) endAfter(RETRY_MS)
     else follow()
   }
+
   follow()
+
   const stop = async () => {
     isStopped = true
     timer?.cancel()
     await ending
   }
+
   return { follow, stop }
 }

@@ -14,6 +14,7 @@ import { findDisputedPeer } from './kernel/index.ts'
 export async function confirmFirstSync(subject: ResourceContext): Promise<void> {
   const [peer] = subject.kernel()?.peers.filter(isLinked) ?? []
   if (peer) await repeatHandshake(subject, peer.nodeId)
+
   await subject.remember({ needsHandshake: false })
 }
 
@@ -22,10 +23,12 @@ export async function resolveDispute(subject: ResourceContext): Promise<boolean>
   await subject.settle((kernel) => findDisputedPeer(kernel) === undefined)
   const peer = findDisputedPeer(subject.kernel())
   if (peer === undefined) return true
+
   subject.context.warn(
     `reconnecting volume ${subject.config.name}: its peer is Inconsistent, but no resync is running`,
   )
   await repeatHandshake(subject, peer.nodeId)
+
   // Back off, in case the resync fails and leaves the same state.
   return false
 }
@@ -41,6 +44,7 @@ export async function reconnect(
   // Only this connection, to keep quorum. A stuck peer may not answer a graceful disconnect.
   if (isDrbd9) await tools.setup(['disconnect', name, String(nodeId), '--force=yes'])
   else await tools.adm(files.pathOf(name), ['disconnect', name])
+
   await whileDisconnected?.()
   if (isDrbd9) await tools.setup(['connect', name, String(nodeId)])
   else await tools.adm(files.pathOf(name), ['connect', name])
@@ -51,12 +55,14 @@ export async function isUnwritten({ config, context, signal }: ResourceContext):
   const now = await context.tools.setup(['events2', '--now', '--statistics', config.name], {
     signal,
   })
+
   return now.match(/(?<= out-of-sync:)\d+/g)?.join() === '0'
 }
 
 async function repeatHandshake(subject: ResourceContext, nodeId: number): Promise<void> {
   await reconnect(subject.context, subject.config.name, nodeId, async () => {
     await protectUnsentWrites(subject)
+
     // Until its event arrives, the old connection would pass for the new one.
     await subject.settle(
       (kernel) =>
@@ -74,5 +80,6 @@ async function protectUnsentWrites(subject: ResourceContext): Promise<void> {
   const { config, context, kernel } = subject
   if (context.profile.kind === 'Full' || subject.record().needsHandshake) return
   if (kernel()?.role !== 'Primary' && (await isUnwritten(subject))) return
+
   await context.tools.setup(['new-current-uuid', String(config.minor)])
 }

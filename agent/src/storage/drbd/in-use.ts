@@ -12,6 +12,7 @@ type Device = Pick<ResourceRecord, 'name' | 'minor'>
  */
 export async function requireClosed(context: DrbdContext, device: Device): Promise<void> {
   if (context.profile.kind !== 'Full') return
+
   const holders = await context.findHolders(`/dev/drbd${device.minor}`)
   if (holders.length > 0) throw inUse(device, holders)
 }

@@ -64,6 +64,7 @@ async function loadModule(runner: CommandRunner): Promise<string> {
   } catch (cause) {
     throw new KeelsonError('FAILED_PRECONDITION', 'the kernel of this node has no DRBD', { cause })
   }
+
   const version = await readVersion()
   if (version !== undefined) return version
   throw new KeelsonError('FAILED_PRECONDITION', `DRBD is loaded, but ${VERSION} is not there`)
@@ -78,6 +79,7 @@ async function keepHelperAway(): Promise<string | undefined> {
     ['self', '1'].map((pid) => readlink(`/proc/${pid}/ns/mnt`).catch(() => undefined)),
   )
   if (own === node) return undefined
+
   const helper = (await ifExists(readFile(HELPER, 'utf8')))?.trim()
   if (helper === 'disabled') return undefined
   return writeFile(HELPER, 'disabled').then(

@@ -17,9 +17,11 @@ export async function readLinkSpeeds(): Promise<LinkSpeeds> {
   for (const [label, addresses = []] of Object.entries(networkInterfaces())) {
     const [link] = label.split(':')
     const speedMbps = await readFile(`/sys/class/net/${link}/speed`, 'utf8').then(Number, () => 0)
-    if (speedMbps > 0 && speedMbps < UNKNOWN_MBPS)
+    if (speedMbps > 0 && speedMbps < UNKNOWN_MBPS) {
       for (const { address } of addresses) speeds.set(address, speedMbps)
+    }
   }
+
   return speeds
 }
 
@@ -34,15 +36,19 @@ export async function watchLinkSpeeds(
 ): Promise<{ readonly speeds: LinkSpeeds; stop(): void }> {
   const speeds = new Map<string, number>()
   let timer: Timer
+
   const refresh = async (): Promise<void> => {
     timer = clock.after(REFRESH_MS, () => void refresh())
+
     try {
-      for (const [address, speedMbps] of await read())
+      for (const [address, speedMbps] of await read()) {
         speeds.set(address, Math.max(speedMbps, speeds.get(address) ?? 0))
+      }
     } catch (error) {
       warn(`cannot read link speeds: ${errorChain(error)}`)
     }
   }
+
   await refresh()
   return { speeds, stop: () => timer.cancel() }
 }

@@ -28,6 +28,7 @@ export function dataBytes(kind: ProfileKind, grossBytes: number): number {
 export function backingBytes(kind: ProfileKind, sizeBytes: number): number {
   const net = alignUp(sizeBytes, BLOCK_BYTES)
   let gross = net
+
   // The bitmap also covers itself: a few rounds until it does.
   while (dataBytes(kind, gross) < net) gross = net + metadataBytes(kind, gross)
   return gross

@@ -36,13 +36,19 @@ export function sortOptions(options: Readonly<Record<string, string>>): OptionTa
   const table: Record<OptionSection, Record<string, string>> = { options: {}, net: {}, disk: {} }
   for (const [key, value] of Object.entries(options)) {
     const [, section, name] = /^(options|net|disk)\.([a-z][a-z0-9-]*)$/.exec(key) ?? []
-    if (section === undefined || name === undefined)
+    if (section === undefined || name === undefined) {
       throw invalid(key, `must start with one of ${OPTION_SECTIONS.join('., ')}.`)
+    }
+
     if (RESERVED.has(key)) throw invalid(key, 'is set by Keelson and cannot be overridden')
-    if (!/^[A-Za-z0-9][A-Za-z0-9._:/+-]*$/.test(value))
+
+    if (!/^[A-Za-z0-9][A-Za-z0-9._:/+-]*$/.test(value)) {
       throw invalid(key, `cannot have the value ${JSON.stringify(value)}`)
+    }
+
     table[section as OptionSection][name] = value
   }
+
   return table
 }
 

@@ -11,8 +11,11 @@ import { isSyncPaused, isVerifying, peersToVerify } from './plan.ts'
 export async function setSyncPaused(subject: ResourceContext, paused: boolean): Promise<void> {
   const needsChange = (peer: KernelPeer): boolean =>
     peer.connection !== 'StandAlone' && isSyncPaused(peer) !== paused
-  for (const peer of subject.kernel()?.peers.filter(needsChange) ?? [])
+
+  for (const peer of subject.kernel()?.peers.filter(needsChange) ?? []) {
     await runForPeer(subject, paused ? 'pause-sync' : 'resume-sync', peer)
+  }
+
   await subject.settle((kernel) => !kernel?.peers.some(needsChange))
 }
 
@@ -21,12 +24,15 @@ export async function startOnlineVerify(subject: ResourceContext): Promise<boole
   const { config, context, kernel } = subject
   for (const peer of peersToVerify(config, context.profile, kernel())) {
     if (peer === undefined || isVerifying(peer)) continue
+
     await runForPeer(subject, 'verify', peer)
+
     // Until its event arrives, a verify that has just started looks like one that has finished.
     await subject.settle(
       (state) => !!state?.peers.some((one) => one.nodeId === peer.nodeId && isVerifying(one)),
     )
   }
+
   await subject.remember({ verifyToken: config.replication.verifyToken })
   return true
 }
@@ -37,7 +43,9 @@ async function runForPeer(
   { nodeId }: KernelPeer,
 ): Promise<void> {
   const { files, profile, tools } = context
-  if (profile.kind === 'Full')
+  if (profile.kind === 'Full') {
     await tools.setup([command, config.name, String(nodeId), '0'], { signal })
-  else await tools.adm(files.pathOf(config.name), [command, config.name], { signal })
+  } else {
+    await tools.adm(files.pathOf(config.name), [command, config.name], { signal })
+  }
 }

@@ -33,9 +33,11 @@ function kernel(text: string, change: Partial<KernelResource> = {}): KernelResou
     lowerPending: 0,
     upperPending: 0,
   }
+
   const peers = others.map((other, index): KernelPeer => {
     const [connection = '', replication = 'Off', peerRole = 'Unknown', peerDisk = 'DUnknown'] =
       other.split(' ')
+
     return {
       nodeId: index + 1,
       name: `n${index + 2}`,
@@ -48,6 +50,7 @@ function kernel(text: string, change: Partial<KernelResource> = {}): KernelResou
       inFlight: 0,
     }
   })
+
   return { name: 'data', role, suspended: [], forcesIoFailures: false, device, peers, ...change }
 }
 
@@ -131,9 +134,12 @@ describe('what is done in a state', () => {
     ['Secondary Inconsistent; Connected SyncTarget Secondary UpToDate', undefined],
   ])('the first sync of %s: %s', (state, step) => {
     const record = { ...RECORD, wasUpToDate: false }
-    for (const firstSync of ['Skip', 'Full'] as const)
+    for (const firstSync of ['Skip', 'Full'] as const) {
       expect(planResourceStep(situation(state, { firstSync }, { record }))?.step).toBe(step)
+    }
+
     expect(planResourceStep(situation(state, {}, { record }))?.step).toBe(undefined)
+
     // Whoever once had the data is not new, whatever its disk says now.
     expect(planResourceStep(situation(state, { firstSync: 'Full' }))?.step).toBe(undefined)
   })
@@ -159,16 +165,19 @@ describe('what is done in a state', () => {
   it('it grows when every disk is there and nothing is being copied', () => {
     const config = configFixture(1, { sizeBytes: 2 * SIZE })
     expect(planResourceStep(situation(HEALTHY, {}, { config }))?.step).toBe('resize')
+
     const copying = 'Secondary UpToDate; Connected SyncSource Secondary Inconsistent'
     expect(planResourceStep(situation(copying, {}, { config }))).toBe(undefined)
+
     const smaller = configFixture(1, { sizeBytes: SIZE / 2 })
     expect(planResourceStep(situation(HEALTHY, {}, { config: smaller }))).toBe(undefined)
   })
   it('what failed waits until it is due again', () => {
     const isDue = () => false
     const states = ['Secondary UpToDate; StandAlone', 'Secondary Diskless; Connecting']
-    for (const state of states)
+    for (const state of states) {
       expect(planResourceStep(situation(state, {}, { isDue }))).toBe(undefined)
+    }
   })
   it('without quorum nobody becomes primary', () => {
     const state = kernel(HEALTHY)
@@ -182,17 +191,20 @@ it('gives way to another primary when the time of two is over', () => {
   const both = 'Primary UpToDate; Connected Established Primary UpToDate'
   const step = (change: Partial<ResourcePlanInput> = {}) =>
     planResourceStep(situation(both, { primary: true }, change))?.step
+
   // Its configuration cannot change before that: the module refuses it.
   expect(step({ configHash: 'another' })).toBe('yield')
   expect(step({ isDue: (name) => name !== 'tryDemote' })).toBe('yield')
   expect(step({ twoPrimaries: true })).toBe(undefined)
   expect(step({ configHash: 'another', isDue: () => false })).toBe(undefined)
+
   const left = situation(both, { primary: false }, { configHash: 'another' })
   expect(planResourceStep(left)?.step).toBe('demote')
 })
 
 it('reconnects a primary that cannot be demoted', () => {
   const alone = 'Primary UpToDate; StandAlone'
+
   const stepWithout = (...delayed: string[]) => {
     const isDue = (step: string): boolean => !delayed.includes(step)
     return planResourceStep(situation(alone, { primary: false }, { isDue }))?.step
@@ -206,6 +218,7 @@ it('reconnects a primary that cannot be demoted', () => {
 it('takes no role on a lease while it hears nobody', () => {
   const step = (state: string) =>
     planResourceStep(situation(state, { primary: true }, { twoPrimaries: true }))?.step
+
   expect(step('Secondary UpToDate; Connecting')).toBe(undefined)
   expect(step('Secondary UpToDate; Connected Established Primary UpToDate')).toBe('promote')
 })
@@ -213,19 +226,23 @@ it('takes no role on a lease while it hears nobody', () => {
 describe('what is remembered', () => {
   const news = (state: string, wanted: Wanted, record: Partial<ResourceRecord> = {}) =>
     findRecordUpdates(situation(state, wanted, { record: { ...RECORD, ...record } }))
+
   it('an order to give up changes is good for one time', () => {
     expect(news(HEALTHY, { discardChanges: true })).toMatchObject({ discarded: true })
     const later = { ...RECORD, discarded: true }
     const apart = 'Secondary UpToDate; Connecting'
     const again = situation(apart, { discardChanges: true }, { record: later })
     expect(planResourceStep(again)).toBe(undefined)
+
     const alone = situation(
       'Secondary UpToDate; StandAlone',
       { discardChanges: true },
       { record: later },
     )
+
     expect(planResourceStep(alone)?.step).toBe('connect')
     expect(news(apart, {}, { discarded: true })).toMatchObject({ discarded: false })
+
     // The histories are still being compared.
     const early = 'Secondary UpToDate; Connected Off'
     expect(news(early, { discardChanges: true })).toBe(undefined)
@@ -243,6 +260,7 @@ describe('what is remembered', () => {
       twoPrimariesUntil: 9_000,
     })
     expect(news(HEALTHY, shared, shared)).toBe(undefined)
+
     // Its time was over, and the module has been told.
     expect(news(HEALTHY, shared)).toBe(undefined)
   })

@@ -67,10 +67,13 @@ export interface ResourcePlanInput {
 /** The first needed step that can run now, if any. */
 export function planResourceStep(situation: ResourcePlanInput): PendingResourceStep | undefined {
   const { config, kernel } = situation
-  if (config.replication.parked)
+  if (config.replication.parked) {
     return kernel && { step: 'takeDown', text: 'is parked, but still up' }
+  }
+
   if (isOverstay(situation)) return findWrongRole(situation) ?? findYield(situation)
   if (dropsWriter(situation)) return findWrongRole(situation)
+
   // Reconfiguring waits for I/O, which an isolated primary never completes.
   const demotion = needsForcedDemotion(situation) ? findWrongRole(situation) : undefined
   return (
@@ -111,13 +114,20 @@ function findMissing({
   kernel,
   isDue,
 }: ResourcePlanInput): PendingResourceStep | undefined {
-  if (config.disk !== undefined && !record?.hasMetadata)
+  if (config.disk !== undefined && !record?.hasMetadata) {
     return { step: 'makeMetadata', text: 'has no metadata yet' }
+  }
+
   if (kernel?.device === undefined) return { step: 'configure', text: 'is not up' }
-  if (record?.configHash !== configHash)
+
+  if (record?.configHash !== configHash) {
     return { step: 'configure', text: 'has an outdated configuration' }
-  if (config.disk !== undefined && kernel.device.disk === 'Diskless' && isDue('attach'))
+  }
+
+  if (config.disk !== undefined && kernel.device.disk === 'Diskless' && isDue('attach')) {
     return { step: 'attach', text: 'has lost its disk' }
+  }
+
   return undefined
 }
 
@@ -127,6 +137,7 @@ export function findRecordUpdates(
 ): Partial<ResourceRecord> | undefined {
   const { config, record, kernel } = situation
   if (record === undefined || kernel === undefined) return undefined
+
   const { discardChanges, quorumOverride, twoPrimariesUntil } = config.replication
   const { twoPrimariesUntil: sharedUntil } = record
   const discarded = discardChanges && (record.discarded || isInTouch(situation))
@@ -139,6 +150,7 @@ export function findRecordUpdates(
     wasShared: sharedUntil > 0 || (record.wasShared === true && !isInTouch(situation)),
     ...(quorumOverride !== undefined && kernel.role === 'Primary' && { quorumOverride }),
   }
+
   const known = { wasShared: false, ...record }
   const isNew = (Object.keys(news) as (keyof typeof news)[]).some((key) => news[key] !== known[key])
   return isNew ? news : undefined
@@ -152,6 +164,7 @@ function startedVerify(
   const { verifyToken } = config.replication
   const peers = peersToVerify(config, profile, kernel)
   if (verifyToken === '' || !peers.every((peer) => peer && isLinked(peer))) return ''
+
   const isStartedByPeer = profile.kind !== 'Full' && kernel?.peers.some(isVerifying)
   return isStartedByPeer ? verifyToken : record.verifyToken
 }
@@ -169,10 +182,13 @@ function findHandshake({
   kernel,
   isDue,
 }: ResourcePlanInput): PendingResourceStep | undefined {
-  if (record?.needsHandshake && kernel?.device?.disk === 'UpToDate')
+  if (record?.needsHandshake && kernel?.device?.disk === 'UpToDate') {
     return { step: 'confirmFirstSync', text: 'has not confirmed its initial sync' }
+  }
+
   const peer = findDisputedPeer(kernel)
   if (peer === undefined || !isDue('resolveDispute')) return undefined
+
   // DRBD 9 still replicates to such a peer, so only a promotion needs the dispute resolved.
   const awaitsPromotion = config.replication.primary && kernel?.role === 'Secondary'
   if (profile.kind === 'Full' && !awaitsPromotion) return undefined
@@ -219,12 +235,15 @@ function findUnconnected(situation: ResourcePlanInput): PendingResourceStep | un
       ? { step: 'disconnect', text: 'is waiting for a peer that it does not have' }
       : undefined
   }
+
   if (config.replication.discardChanges && !record?.discarded) {
     const text = 'has split-brain changes to discard'
     return isDue('discard') ? { step: 'discard', text } : undefined
   }
+
   const given = wanted.filter(({ nodeId }) => hasDropped(kernel, nodeId))
   if (given.length === 0 || !isDue('connect')) return undefined
+
   const names = given.map(({ node }) => node).join(' and ')
   return { step: 'connect', text: `has dropped its connection to ${names}` }
 }
@@ -238,8 +257,10 @@ function findRefusedSync(situation: ResourcePlanInput): PendingResourceStep | un
   if (profile.kind !== 'Full' || !record?.origin || record.wasUpToDate) return undefined
   if (kernel?.role !== 'Secondary' || kernel.device?.disk !== 'Inconsistent') return undefined
   if (record.origin === 'Reset' && kernel.peers.some(isSyncTarget)) return undefined
+
   // A move fails if its target loses the disk before it is provisioned.
   if (!config.provisioned || isDue('connect') || !isDue('restartSync')) return undefined
+
   const names = findRefusingPeers(config, kernel).map(({ node }) => node)
   if (names.length === 0) return undefined
   return { step: 'restartSync', text: `is refused by ${names.join(' and ')}` }
@@ -284,6 +305,7 @@ function findFirstSync({
   if (config.replication.firstSync === undefined) return undefined
   if (kernel?.device?.disk !== 'Inconsistent') return undefined
   if (record === undefined || record.wasUpToDate) return undefined
+
   const others = diskfulPeers(config, kernel)
   const areReady = others.every((peer) => peer && isLinked(peer) && peer.disk === 'Inconsistent')
   if (!areReady || others.some((peer) => peer?.replication !== 'Established')) return undefined
@@ -292,11 +314,14 @@ function findFirstSync({
 
 function findSize({ config, kernel, isDue }: ResourcePlanInput): PendingResourceStep | undefined {
   if (kernel?.device?.disk !== 'UpToDate') return undefined
+
   const { device } = kernel
   if (device.sizeBytes >= config.sizeBytes) return undefined
+
   const others = diskfulPeers(config, kernel)
   const areReady = others.every((peer) => peer?.replication === 'Established')
   if (!areReady || findDisputedPeer(kernel) || !isDue('resize')) return undefined
+
   const text = `has ${device.sizeBytes} bytes rather than ${config.sizeBytes}`
   return { step: 'resize', text }
 }
@@ -305,13 +330,16 @@ function findRole(situation: ResourcePlanInput): PendingResourceStep | undefined
   const { config, kernel, twoPrimaries, isDue } = situation
   if (!config.replication.primary || kernel?.role !== 'Secondary') return undefined
   if (findDisputedPeer(kernel)) return undefined
+
   const { device, peers } = kernel
   const hasData =
     device?.disk === 'UpToDate' ||
     device?.disk === 'Consistent' ||
     acceptsOutdatedData(situation) ||
     peers.some((peer) => isLinked(peer) && peer.disk === 'UpToDate')
+
   const isTaken = peers.some((peer) => peer.role === 'Primary') && !twoPrimaries
+
   // In dual-primary mode, a node with no connected peer cannot know that its data is current.
   const isUnsure = twoPrimaries && !peers.some(isLinked)
   const lacksQuorum = device?.quorum === false && !overridesQuorum(situation)
@@ -330,15 +358,22 @@ function findCopying({
   // Includes disconnected peers, so that no resync starts when they reconnect.
   const known = kernel?.peers.filter((peer) => peer.connection !== 'StandAlone') ?? []
   const paused = known.filter(isSyncPaused)
-  if (syncPaused && paused.length < known.length)
+  if (syncPaused && paused.length < known.length) {
     return { step: 'pauseSync', text: 'needs its resync paused' }
-  if (!syncPaused && paused.length > 0)
+  }
+
+  if (!syncPaused && paused.length > 0) {
     return { step: 'resumeSync', text: 'needs its resync resumed' }
-  if (verifyToken === '' || verifyToken === record?.verifyToken || !isDue('verify'))
+  }
+
+  if (verifyToken === '' || verifyToken === record?.verifyToken || !isDue('verify')) {
     return undefined
+  }
+
   const isReady = (peer: KernelPeer | undefined) =>
     peer?.disk === 'UpToDate' && (peer.replication === 'Established' || isVerifying(peer))
   if (kernel?.device?.disk !== 'UpToDate') return undefined
+
   // Stale marks would count as differences, so wait until a reconnect has cleared them.
   if (known.some((peer) => canClearOutOfSyncBlocks(kernel, peer))) return undefined
   if (!peersToVerify(config, profile, kernel).every(isReady)) return undefined

@@ -56,9 +56,11 @@ export async function openRecords(directory: string): Promise<RecordStore> {
   const records = new Map<string, ResourceRecord>()
   for (const file of await readdir(directory)) {
     if (!file.endsWith(SUFFIX) || file.startsWith('.')) continue
+
     const record = await readRecord(join(directory, file))
     records.set(record.uid, record)
   }
+
   const pathOf = (uid: string) => join(directory, `${uid}${SUFFIX}`)
   return {
     get: (uid) => records.get(uid),
@@ -69,6 +71,7 @@ export async function openRecords(directory: string): Promise<RecordStore> {
     },
     async remove(uid) {
       if (!records.has(uid)) return
+
       await unlink(pathOf(uid))
       await syncDirectory(directory)
       records.delete(uid)
@@ -83,5 +86,6 @@ async function readRecord(path: string): Promise<ResourceRecord> {
   } catch (cause) {
     throw new KeelsonError('DATA_LOSS', `${path} cannot be read`, { cause })
   }
+
   throw new KeelsonError('DATA_LOSS', `${path} is not a valid DRBD device record`)
 }

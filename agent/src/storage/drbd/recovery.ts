@@ -24,18 +24,22 @@ export function startRecoveryLoop(
   let timer: Timer
   let looking: Promise<void> | undefined
   let ended = false
+
   const check = (): ReturnType<typeof findHealthProblems> => {
     const resources = records.all().flatMap(({ name }) => watch.find(name) ?? [])
     return findHealthProblems(resources, history, clock.now())
   }
+
   const look = async () => {
     const all = records.all()
     const found = check()
     history = found.history
+
     for (const problem of found.problems) {
       const record = all.find(({ name }) => name === problem.resource)
       const key = `${record?.uid} ${problem.remedy} ${problem.nodeId}`
       if (record === undefined || !attempts.isDue(key)) continue
+
       attempts.note(key)
       warn(`volume ${record.name} ${problem.text}`)
       await run(record.uid, async () => {
@@ -46,6 +50,7 @@ export function startRecoveryLoop(
       })
     }
   }
+
   const next = () => {
     timer = clock.after(LOOK_MS, () => {
       looking = look()
@@ -53,7 +58,9 @@ export function startRecoveryLoop(
         .finally(() => void (ended || next()))
     })
   }
+
   next()
+
   return async () => {
     ended = true
     timer.cancel()
@@ -75,6 +82,7 @@ async function recover(
   const awaitDrop = async (): Promise<void> => void (await watch.until(isDropped, SETTLE_MS))
 
   reconnecting.add(record.uid)
+
   try {
     await applyRemedy(context, record, problem, awaitDrop)
     await watch.until(() => !isDropped(), SETTLE_MS)

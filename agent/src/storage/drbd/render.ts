@@ -49,6 +49,7 @@ export function renderResource(config: ResourceConfig, context: RenderContext): 
     ...(isFull ? connectedPeers(config).flatMap((peer) => renderLink(config, peer, context)) : []),
     '}',
   ]
+
   return `${lines.join('\n')}\n`
 }
 
@@ -94,6 +95,7 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
     quorum: replication.quorum ? 'majority' : 'off',
     'on-no-quorum': suspends ? 'suspend-io' : 'io-error',
   }
+
   return {
     options: {
       ...onNoData,

@@ -33,6 +33,7 @@ export function listResources(sources: ListSources): ReadonlyMap<string, Resourc
 
     return [record.uid, { ...state, peers: state.peers.map(asConnecting) }] as const
   })
+
   return new Map(states)
 }
 
@@ -74,6 +75,7 @@ function peersOf(record: ResourceRecord, kernel: KernelResource): PeerState[] {
   return record.peers.map(({ node, nodeId }) => {
     const peer = findPeer(kernel, nodeId)
     if (peer === undefined) return { node, ...GIVEN_UP }
+
     const { connection, role, disk, replication, outOfSyncBytes } = peer
     return { node, connection, role, disk, replication, outOfSyncBytes }
   })

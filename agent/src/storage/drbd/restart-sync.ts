@@ -19,6 +19,7 @@ export async function restartInitialSync(subject: ResourceContext): Promise<void
   const { files, tools, watch } = context
   const setup = (...args: (string | number)[]): Promise<string> =>
     tools.setup(args.map(String), { signal })
+
   const { peers } = config.replication
   const linked = kernel()?.peers.filter(isLinked) ?? []
   const first = peers.filter(({ nodeId }) => linked.every((peer) => peer.nodeId !== nodeId))
@@ -26,6 +27,7 @@ export async function restartInitialSync(subject: ResourceContext): Promise<void
 
   // All peers stay configured, so that the handshake marks every block for each of them.
   for (const { nodeId } of peers) await setup('disconnect', config.name, nodeId, '--force=yes')
+
   // The sync may have finished since this step was planned.
   if ((await watch.read(config.name))?.device?.disk === 'Inconsistent') {
     await setup('detach', config.minor)
@@ -33,12 +35,15 @@ export async function restartInitialSync(subject: ResourceContext): Promise<void
     await subject.remember({ origin: 'Reset' })
     await tools.adm(files.pathOf(config.name), ['attach', config.name], { signal })
   }
+
   for (const { nodeId } of first) await setup('connect', config.name, nodeId)
   const hasStarted = (): boolean =>
     kernel()?.device?.disk === 'UpToDate' ||
     first.some(({ nodeId }) => isSyncTarget(findPeer(kernel(), nodeId)))
+
   await watch.until(hasStarted, SYNC_START_MS, signal)
   for (const { nodeId } of linked) await setup('connect', config.name, nodeId)
+
   // Until their events arrive, these peers would pass for refusing ones.
   await subject.settle((state) =>
     linked.every(({ nodeId }) => findPeer(state, nodeId)?.connection !== 'StandAlone'),

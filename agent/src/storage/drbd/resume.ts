@@ -44,11 +44,14 @@ export function createIoResumer(
     try {
       const kernel = await watch.read(name)
       if (!kernel || !isUserSuspended(kernel)) return false
+
       // Without quorum, `resume-io` would start a data generation that the majority does not have.
       if (isLeased(uid) || isIsolatedPrimary(kernel)) return true
+
       // Disconnecting first is crash-safe: the next agent still finds I/O suspended.
       const reconnects = hasStuckRequests(profile, kernel) && !isDualPrimary(kernel)
       if (reconnects) await changeConnection('disconnect', name)
+
       await tools.setup(['resume-io', String(minor)])
       if (reconnects) await changeConnection('connect', name)
       return true
@@ -66,16 +69,19 @@ export function createIoResumer(
         retry?.cancel()
         if (!isStopped) retry = clock.after(RETRY_MS, sweep)
       })
+
     running.set(record.uid, result)
     return result
   }
 
   function sweep(): void {
     if (isStopped) return
+
     for (const record of records.all()) {
       const kernel = watch.find(record.name)
-      if (isUserSuspended(kernel) && !isLeased(record.uid) && !isIsolatedPrimary(kernel))
+      if (isUserSuspended(kernel) && !isLeased(record.uid) && !isIsolatedPrimary(kernel)) {
         void resume(record)
+      }
     }
   }
 

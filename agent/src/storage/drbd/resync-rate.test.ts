@@ -32,6 +32,7 @@ it('follows a link that gets faster, but not one that flaps', async () => {
     current.set('10.0.0.1', speedMbps)
     await clock.advance(60_000)
   }
+
   expect(watch.speeds.get('10.0.0.1')).toBe(20_000)
   watch.stop()
 })

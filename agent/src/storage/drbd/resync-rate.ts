@@ -17,6 +17,7 @@ export function resyncOptions(linkSpeedMbps = 0): Pick<OptionTable, 'disk' | 'ne
   const linkKibPerSecond = (linkSpeedMbps * 1e6) / 8 / 1024
   const kibPerSecond = Math.min(Math.floor(linkKibPerSecond / 2), HIGHEST_KIB_PER_SECOND)
   if (kibPerSecond <= DEFAULT_KIB_PER_SECOND) return { disk: {}, net: {} }
+
   // In each round, DRBD requests at most half of its buffers.
   const buffers = Math.ceil((2 * kibPerSecond) / REQUEST_ROUNDS_PER_SECOND / BUFFER_KIB)
   return {

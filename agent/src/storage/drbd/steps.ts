@@ -45,6 +45,7 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
   restartSync: (subject) =>
     patiently(subject, 'restartSync', async () => {
       await restartInitialSync(subject)
+
       // Back off, in case the peers refuse for another reason.
       return false
     }),
@@ -73,6 +74,7 @@ async function patiently(
   const key = stepRetryKey(subject.config.uid, step)
   const isInUse = subject.config.replication.primary
   attempts.note(key, isInUse ? CONNECT_IN_USE_MS : undefined)
+
   // A step that fails is the caller's to try again, and stays lacking so that the error is seen.
   const hadEffect = await action().catch((error) => {
     attempts.forget(key)
@@ -100,6 +102,7 @@ async function demote(subject: ResourceContext): Promise<void> {
     await requireClosed(context, config)
     await adm(subject, 'secondary').catch((error) => rethrowWithHolders(config, error))
   }
+
   await subject.settle((kernel) => kernel?.role === 'Secondary')
 }
 
@@ -133,13 +136,17 @@ async function connect(subject: ResourceContext): Promise<boolean> {
   const { config, context, kernel, record } = subject
   // One that has given up all its connections does not listen any more.
   if (isStandingAlone(kernel())) await checkPort(config)
+
   if (
     canAutoResolveSplitBrain({ config, kernel: kernel(), record: record() }) &&
     (await isUnwritten(subject))
-  )
+  ) {
     return discard(subject)
+  }
+
   // Connects what is not connected, and leaves the others as they are.
   await adjustResource(context, config.name, subject.signal)
+
   // A connection that is refused again ends within a moment of having been made.
   return subject.settle((kernel) => !!kernel?.peers.length && kernel.peers.every(isLinked))
 }
@@ -151,10 +158,12 @@ async function discard(subject: ResourceContext): Promise<boolean> {
     const problem = `volume ${config.name} is in use on this node, so its changes cannot be discarded`
     throw new KeelsonError('FAILED_PRECONDITION', problem, { reason: 'in-use' })
   }
+
   if (!isStandingAlone(kernel())) {
     await adm(subject, 'disconnect')
     await subject.settle(isStandingAlone)
   }
+
   await adm(subject, 'connect', '--discard-my-data')
   return subject.settle((state) => !!state?.peers.some((peer) => peer.replication !== 'Off'))
 }
@@ -166,12 +175,14 @@ async function firstSync(subject: ResourceContext): Promise<void> {
   const isAlone = !peers.some((peer) => peer.role === 'Diskful')
   if (wanted === 'Skip' && context.profile.canSkipFirstSync && !isAlone) {
     if (context.profile.kind !== 'Full') await subject.remember({ needsHandshake: true })
+
     const args = ['new-current-uuid', '--clear-bitmap', String(config.minor)]
     await context.tools.setup(args, { signal })
   } else {
     await adm(subject, 'primary', '--force')
     if (!primary) await adm(subject, 'secondary')
   }
+
   await subject.settle((kernel) => kernel?.device?.disk === 'UpToDate')
 }
 
@@ -187,6 +198,7 @@ async function resize(subject: ResourceContext): Promise<boolean> {
   const lowest = Math.min(config.nodeId, ...others.map(({ nodeId }) => nodeId))
   if (needsPrimary && lowest !== config.nodeId) return false
   if (needsPrimary) await adm(subject, 'primary')
+
   try {
     const size = `--size=${config.sizeBytes / 1024}k`
     // DRBD 8.4 keeps the size that it last agreed on with a peer, even if it has none.
@@ -196,6 +208,7 @@ async function resize(subject: ResourceContext): Promise<boolean> {
   } finally {
     if (needsPrimary) await adm(subject, 'secondary')
   }
+
   await context.watch.refresh()
   return subject.settle((state) => (state?.device?.sizeBytes ?? 0) >= config.sizeBytes)
 }

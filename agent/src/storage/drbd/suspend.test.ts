@@ -15,6 +15,7 @@ function setUp(suspendMs: number, kind = 'Full') {
     ...newRecord(configFixture(1, { uid, name: String(1000 + index), minor: 1000 + index })),
     peers: [{ node: 'n2', nodeId: 1 }],
   }))
+
   const heldMinors = new Set<string>()
   const kernel = {
     obeys: true,
@@ -23,6 +24,7 @@ function setUp(suspendMs: number, kind = 'Full') {
     upperPending: 0,
     peerRole: 'Secondary',
   }
+
   const commands: string[] = []
   const signals: AbortSignal[] = []
   const tools = {
@@ -30,12 +32,15 @@ function setUp(suspendMs: number, kind = 'Full') {
     async setup([command, minor]: readonly [string, string], call: { signal: AbortSignal }) {
       commands.push(`${command} ${minor}`)
       if (command === 'resume-io') return void heldMinors.delete(minor)
+
       signals.push(call.signal)
       await sleep(clock, suspendMs)
       if (kernel.obeys) heldMinors.add(minor)
+
       suspensions.resumeLeftOver()
     },
   }
+
   const find = (name: string) => ({
     role: 'Primary',
     suspended: heldMinors.has(name) ? ['user'] : [],
@@ -50,6 +55,7 @@ function setUp(suspendMs: number, kind = 'Full') {
     ],
     device: { lowerPending: 0, upperPending: kernel.upperPending, quorum: kernel.quorum },
   })
+
   const context = {
     clock,
     profile: { kind },
@@ -60,12 +66,15 @@ function setUp(suspendMs: number, kind = 'Full') {
     tools,
     toolsWhileStill: async () => tools,
   }
+
   const suspensions = createSuspensions(context as unknown as DrbdContext)
+
   const begin = async (waitMs = 1_000) => {
     const lease = suspensions.begin(['a', 'b'], LEASE_MS)
     await Promise.allSettled([lease, clock.advance(waitMs)])
     return lease
   }
+
   return { begin, clock, commands, heldMinors, kernel, signals, suspensions }
 }
 

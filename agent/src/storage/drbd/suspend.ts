@@ -33,12 +33,15 @@ export function createSuspensions(context: DrbdContext): Suspensions {
 
   async function suspendAll(records: readonly ResourceRecord[], signal: AbortSignal) {
     await resumer.idle()
+
     for (const { minor } of records) {
       const tools = await context.toolsWhileStill(minor)
       signal.throwIfAborted()
+
       // It waits for unreachable peers and holds a lock that `resume-io` needs: expiry kills it.
       await tools.setup(['suspend-io', String(minor)], { signal })
     }
+
     await Promise.all(records.map((record) => confirmSuspended(context, record, signal)))
   }
 
@@ -49,6 +52,7 @@ export function createSuspensions(context: DrbdContext): Suspensions {
       const expiry = Promise.withResolvers<never>()
       let isExpired = false
       let released: Promise<boolean> | undefined
+
       const release = async (): Promise<boolean> => {
         leases.delete(lease)
         timer.cancel()
@@ -56,6 +60,7 @@ export function createSuspensions(context: DrbdContext): Suspensions {
         const wereSuspended = await Promise.all(records.map(resumer.resume))
         return !isExpired && wereSuspended.every(Boolean)
       }
+
       const lease: SuspendLease = { resume: () => (released ??= release()) }
       const timer = context.clock.after(leaseMs, () => {
         isExpired = true
@@ -64,7 +69,9 @@ export function createSuspensions(context: DrbdContext): Suspensions {
         context.warn(`resuming I/O of ${uids.length} volume(s): the snapshot took too long`)
         void lease.resume()
       })
+
       leases.set(lease, uids)
+
       try {
         await Promise.race([expiry.promise, suspendAll(records, ending.signal)])
         return lease
@@ -90,13 +97,16 @@ async function confirmSuspended(
   for (;;) {
     signal.throwIfAborted()
     const kernel = await watch.read(record.name)
-    if (!kernel || !isUserSuspended(kernel))
+    if (!kernel || !isUserSuspended(kernel)) {
       throw new KeelsonError(
         'FAILED_PRECONDITION',
         `DRBD did not suspend I/O of volume ${record.name}; if its file system is frozen, thaw it and try again`,
       )
+    }
+
     requireSynced(record, kernel)
     if (isDrained(kernel)) return
+
     await sleep(clock, POLL_MS)
   }
 }
@@ -104,14 +114,18 @@ async function confirmSuspended(
 function findSuspendable({ profile, records, watch }: DrbdContext, uid: string): ResourceRecord {
   const record = records.get(uid)
   const kernel = record && watch.find(record.name)
-  if (!record || !kernel)
+  if (!record || !kernel) {
     throw new KeelsonError('NOT_FOUND', `volume ${uid} has no DRBD device on this node`)
+  }
+
   // Resuming can take a disconnect; see `hasStuckRequests`.
-  if (profile.kind === 'TwoReplicas' && isDualPrimary(kernel))
+  if (profile.kind === 'TwoReplicas' && isDualPrimary(kernel)) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `DRBD 8.4 cannot suspend volume ${record.name} while it is Primary on both nodes; try again after the live migration`,
     )
+  }
+
   requireSynced(record, kernel)
   return record
 }

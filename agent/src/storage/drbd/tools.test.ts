@@ -9,6 +9,7 @@ function metaExitingWith(code: number): Promise<string | undefined> {
     ...local,
     run: (command) => local.run({ ...command, file: 'sh', args: ['-c', `exit ${code}`] }),
   }
+
   return createDrbdTools(runner).meta(['get-gi'])
 }
 
@@ -30,6 +31,7 @@ it('recognizes a peer that still has this node as diskless', async () => {
     'additional info from kernel:',
     'Probably this node is marked as intentional diskless on a peer',
   ].join('\n')
+
   const local = createLocalRunner()
   const args = ['-c', 'echo "$0" >&2; exit 1', stderr]
   const tools = createDrbdTools({

@@ -45,6 +45,7 @@ export function createDrbdTools(runner: CommandRunner): DrbdTools {
       throw error instanceof KeelsonError ? explain(error) : error
     }
   }
+
   return {
     async adm(configPath, args, call = {}) {
       const timeoutMs = LIMITS.timeoutMs * (call.resourceCount ?? 1)
@@ -65,12 +66,14 @@ function explain(error: KeelsonError): KeelsonError {
   const details = error.details.map((line) =>
     line.replace(/(shared-secret[= ]"?)[^\s";]+/g, '$1(hidden)'),
   )
+
   const text = details.join('\n')
-  if (/\(-12\)|held open/.test(text))
+  if (/\(-12\)|held open/.test(text)) {
     return new KeelsonError('FAILED_PRECONDITION', 'another process has the device open', {
       reason: 'in-use',
       details,
     })
+  }
 
   // A tiebreaker can get its disk before its peers have applied the new configuration.
   if (/intentional diskless on a peer/.test(text)) {

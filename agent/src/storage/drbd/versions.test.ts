@@ -17,6 +17,7 @@ describe('what a version can do', () => {
     expect(profile.abilities.maximumReplicas).toBe(replicas)
     expect(profile.canSkipFirstSync).toBe(first === 'skip')
     expect(profile.canUseWithoutData).toBe(used === 'anywhere')
+
     const isLimited = first === 'copy' || used === 'data only'
     expect(profile.abilities.limits.length > 0).toBe(isLimited)
   })

@@ -38,6 +38,7 @@ const SKIP_IS_SAFE = [
   [9, 2, 17],
   [9, 3, 3],
 ]
+
 const FORCES_SECONDARY = { module: [9, 1, 7], tools: [9, 21, 0] }
 const FREEZES_ON_SUSPEND = [9, 3, 0]
 /** Earlier ones lack the quorum and the witnesses that everything here counts on. */
@@ -51,20 +52,26 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
   const module = numbersOf(moduleVersion)
   const versions = { moduleVersion, toolsVersion }
   if (module[0] === 8 && module[1] === 4) return twoReplicas(versions)
-  if (module[0] !== 9 || compare(module, OLDEST_FULL) < 0)
+
+  if (module[0] !== 9 || compare(module, OLDEST_FULL) < 0) {
     throw new KeelsonError('FAILED_PRECONDITION', `DRBD ${moduleVersion} is too old`, {
       details: ['8.4 supports two replicas; more need 9.1 or later, preferably 9.2.19 or later'],
     })
-  if (numbersOf(toolsVersion)[0] !== 9)
+  }
+
+  if (numbersOf(toolsVersion)[0] !== 9) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `drbd-utils ${toolsVersion} cannot control DRBD ${moduleVersion}`,
     )
+  }
+
   const canSkipFirstSync = isAtLeast(module, SKIP_IS_SAFE)
   const canUseWithoutData = supportsDisklessClients(moduleVersion)
   const canForceSecondary =
     compare(module, FORCES_SECONDARY.module) >= 0 &&
     compare(numbersOf(toolsVersion), FORCES_SECONDARY.tools) >= 0
+
   const freezesOnSuspend = compare(module, FREEZES_ON_SUSPEND) >= 0
   const limits = [
     canSkipFirstSync
@@ -79,6 +86,7 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
       ? undefined
       : 'forced demotion needs DRBD 9.1.7 and drbd-utils 9.21: reboot a partitioned primary after a failover',
   ].filter((limit) => limit !== undefined)
+
   const abilities = { ...versions, maximumReplicas: MAXIMUM_PEERS + 1, quorum: true, limits }
   return {
     kind: 'Full',
@@ -95,6 +103,7 @@ function twoReplicas(versions: { moduleVersion: string; toolsVersion: string }):
     `DRBD ${versions.moduleVersion} supports at most 2 replicas, without quorum or ` +
       'tie-breakers; these need DRBD 9',
   ]
+
   return {
     kind: 'TwoReplicas',
     abilities: { ...versions, maximumReplicas: 2, quorum: false, limits },
@@ -119,14 +128,19 @@ export function whyUnsupported(profile: DrbdProfile, config: ResourceConfig): st
   const { replication, disk } = config
   const { moduleVersion, maximumReplicas } = profile.abilities
   const others = replication.peers.filter((peer) => peer.role === 'Diskful').length
-  if (others + (disk === undefined ? 0 : 1) > maximumReplicas)
+  if (others + (disk === undefined ? 0 : 1) > maximumReplicas) {
     return `cannot have ${others + 1} replicas: DRBD ${moduleVersion} supports ${maximumReplicas}`
+  }
+
   if (profile.kind === 'Full') {
     if (disk !== undefined || !replication.primary || profile.canUseWithoutData) return undefined
     return `cannot be used on a node without a replica with DRBD ${moduleVersion}`
   }
-  if (disk === undefined || replication.peers.some((peer) => peer.role !== 'Diskful'))
+
+  if (disk === undefined || replication.peers.some((peer) => peer.role !== 'Diskful')) {
     return `cannot have a diskless peer: DRBD ${moduleVersion} does not support it`
+  }
+
   if (replication.quorum) return `cannot have a quorum: DRBD ${moduleVersion} does not support it`
   return undefined
 }
@@ -156,5 +170,6 @@ function compare(a: readonly number[], b: readonly number[]): number {
     const difference = (a[index] ?? 0) - (b[index] ?? 0)
     if (difference !== 0) return difference
   }
+
   return 0
 }

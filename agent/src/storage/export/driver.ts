@@ -31,21 +31,26 @@ export function createExportDriver(
     accept(items) {
       for (const [uid, { cancel }] of runs) {
         if (items.has(uid)) continue
+
         cancel.abort()
         runs.delete(uid)
       }
     },
     async plan(item) {
       const { intent, spec, uid } = item
-      if (intent === 'Absent' || runs.get(uid)?.isDone)
+      if (intent === 'Absent' || runs.get(uid)?.isDone) {
         return stepOrReport<'volumeExport', SendStep>(item, { status: {} }, undefined)
+      }
+
       return { step: { ...decodeItem('volumeExport', 'spec', spec), type: 'Send', uid } }
     },
     async perform({ sizeBytes, snapshotUid, uid }, context) {
       const snapshot = storage?.snapshot(snapshotUid)
       if (!snapshot) throw new KeelsonError('UNAVAILABLE', 'waiting for the snapshot')
+
       const run = { cancel: new AbortController(), isDone: false }
       runs.set(uid, run)
+
       const signal = AbortSignal.any([context.signal, run.cancel.signal])
       await sendSnapshot(snapshot, sizeBytes, (chunk) => write(uid, chunk, signal), {
         ...context,

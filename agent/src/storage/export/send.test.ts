@@ -21,10 +21,12 @@ const snapshot: SnapshotSource = {
 
 async function receive(start: Buffer): Promise<Buffer> {
   let file = start
+
   async function write({ data, offsetBytes }: ExportChunk): Promise<number> {
     if (offsetBytes === file.length) file = Buffer.concat([file, data])
     return file.length
   }
+
   await sendSnapshot(snapshot, 8 * MIB, write, context)
   return file
 }
@@ -33,8 +35,10 @@ it("leaves out zeros and DRBD's metadata, and resumes at any byte", async () => 
   const whole = await receive(Buffer.alloc(0))
   expect(whole.length).toBeLessThan(4 * MIB)
   expect(whole.subarray(-DATA.length).equals(DATA)).toBe(true)
-  for (const cut of [100, 65_536, MIB + 1, whole.length])
+
+  for (const cut of [100, 65_536, MIB + 1, whole.length]) {
     expect((await receive(whole.subarray(0, cut))).equals(whole), `from ${cut}`).toBe(true)
+  }
 })
 
 it('starts again if the receiver has lost its part', async () => {

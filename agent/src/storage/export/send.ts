@@ -27,14 +27,17 @@ export function sendSnapshot(
   return snapshot.read(async (path) => {
     await using device = await openBlockDevice(path, 'read')
     const allocated = createClusterMap(sizeBytes)
+
     // Not every kind of pool can list its allocated ranges.
     await snapshot
       .scan({ onRange: allocated.mark, signal: context.signal })
       .catch(() => allocated.mark('Data', 0, sizeBytes))
+
     const { chunks, lengthBytes } = writeQcow2(
       await withoutZeros(allocated, device, context),
       device,
     )
+
     let offsetBytes = 0
     let receivedBytes = 0
     for await (const chunk of chunks) {
@@ -44,9 +47,12 @@ export function sendSnapshot(
         const sentFrom = receivedBytes
         const data = chunk.subarray(sentFrom - offsetBytes)
         receivedBytes = await write({ data, offsetBytes: sentFrom, sizeBytes: lengthBytes })
-        if (receivedBytes <= sentFrom)
+
+        if (receivedBytes <= sentFrom) {
           throw new KeelsonError('UNAVAILABLE', 'the leader has changed; starting again')
+        }
       }
+
       offsetBytes = endBytes
     }
   })
@@ -63,12 +69,15 @@ async function withoutZeros(
   for (const { data, offsetBytes } of extentsOf(allocated)) {
     advance(context, 'scanning', offsetBytes / sizeBytes)
     await device.read(data, offsetBytes)
+
     for (let start = 0; start < data.length; start += clusterBytes) {
       const cluster = data.subarray(start, start + clusterBytes)
-      if (!cluster.equals(zeros.subarray(0, cluster.length)))
+      if (!cluster.equals(zeros.subarray(0, cluster.length))) {
         map.mark('Data', offsetBytes + start, cluster.length)
+      }
     }
   }
+
   return map
 }
 

@@ -43,6 +43,7 @@ export function openImageFileCache(directory: string): ImageFileCache {
     unlink(path).catch((error) => {
       if (error.code !== 'ENOENT') throw error
     })
+
   return {
     pathOf,
     hasFile: (uid) =>
@@ -56,6 +57,7 @@ export function openImageFileCache(directory: string): ImageFileCache {
         const notes = JSON.parse(await readFile(join(directory, name), 'utf8')) as CachedImageRecord
         return [name.slice(0, -NOTES.length), notes] as const
       })
+
       return new Map(await Promise.all(entries))
     },
     async write(uid, notes) {
@@ -67,9 +69,11 @@ export function openImageFileCache(directory: string): ImageFileCache {
       for (const suffix of ['.part', '.original', '', NOTES]) await drop(pathOf(uid) + suffix)
     },
     async evict(kept) {
-      for (const name of await names())
-        if (!name.includes(NOTES) && !kept.has(name.split('.')[0]!))
+      for (const name of await names()) {
+        if (!name.includes(NOTES) && !kept.has(name.split('.')[0]!)) {
           await drop(join(directory, name))
+        }
+      }
     },
     async sweep(before, kept) {
       for (const name of await names()) {

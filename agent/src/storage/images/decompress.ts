@@ -39,36 +39,48 @@ export async function decompress(
   const child = await startCompanion(
     await sandboxCommand(compression, ['--decompress', '--stdout']),
   )
+
   const ended = describeProcessExit(child)
   let stderr = ''
   child.stderr.on('data', (text) => (stderr = `${stderr}${text}`.slice(-300)))
+
   const input = createReadStream(from)
+
   // The exit code shows whether the tool received all of its input.
   pipeline(input, child.stdin).catch(() => undefined)
+
   const report = (): void =>
     onProgress(`being decompressed: ${Math.floor((100 * input.bytesRead) / size)} %`)
+
   const progress = setInterval(report, PROGRESS_MS)
   const timeoutMs = timeLimitMs(size * RATIO)
   const timeout = AbortSignal.timeout(timeoutMs)
   const stop = AbortSignal.any([signal, timeout])
   const kill = (): void => void child.kill('SIGKILL')
   stop.addEventListener('abort', kill)
+
   try {
     report()
+
     // Node discards the output of a child that exits before it has a reader.
     await writeSparse(child.stdout.pipe(new PassThrough()), job)
+
     const end = await ended
     signal.throwIfAborted()
-    if (timeout.aborted)
+
+    if (timeout.aborted) {
       throw new KeelsonError(
         'DEADLINE_EXCEEDED',
         `decompressing the image took more than ${timeoutMs / 60_000} minutes`,
       )
-    if (child.exitCode !== 0)
+    }
+
+    if (child.exitCode !== 0) {
       throw new KeelsonError(
         'DATA_LOSS',
         `the image is damaged or truncated: ${stderr.trim() || `${compression} ${end}`}`,
       )
+    }
   } finally {
     clearInterval(progress)
     stop.removeEventListener('abort', kill)
@@ -86,17 +98,23 @@ async function writeSparse(
   let offsetBytes = 0
   let storedBytes = 0
   for await (const chunk of output) {
-    if (offsetBytes + chunk.length > limit.bytes * OVERHEAD_FACTOR + OVERHEAD_BYTES)
+    if (offsetBytes + chunk.length > limit.bytes * OVERHEAD_FACTOR + OVERHEAD_BYTES) {
       throw invalidImageError(`it expands past the limit of ${limit.text}`)
+    }
+
     if (!chunk.equals(ZEROS.subarray(0, chunk.length))) {
       storedBytes += chunk.length
       requireFreeSpace(storedBytes, roomBytes)
-      for (let done = 0; done < chunk.length; )
+
+      for (let done = 0; done < chunk.length; ) {
         done += (await file.write(chunk, done, chunk.length - done, offsetBytes + done))
           .bytesWritten
+      }
     }
+
     offsetBytes += chunk.length
   }
+
   await file.truncate(offsetBytes)
   await file.sync()
 }

@@ -47,24 +47,31 @@ export async function download(wanted: Download): Promise<void> {
   try {
     const { parts, totalBytes: total } = await begin(wanted, either)
     requireFreeSpace(total, room)
+
     // Until the server answers, the error of the last attempt stays the image's message.
     onProgress(0)
+
     await using file = await open(path, 'w', 0o600)
+
     for await (const part of parts) {
       watch.refresh()
       hash.update(part)
       await file.writeFile(part)
       bytes += part.length
       requireFreeSpace(bytes, room)
+
       const percent = total > 0 ? Math.floor((100 * bytes) / total) : 0
       if (percent < told + STEP_PERCENT) continue
+
       told = percent
       onProgress(percent)
     }
+
     await file.sync()
   } catch (error) {
     signal.throwIfAborted()
     if (error instanceof KeelsonError) throw error
+
     const isStalled = stall.signal.aborted
     const why = isStalled ? `no data received for ${STALL_MS / 1_000} s` : (error as Error).message
     const got = bytes > 0 ? ` after ${formatSize(bytes)}` : ''
@@ -72,6 +79,7 @@ export async function download(wanted: Download): Promise<void> {
   } finally {
     clearTimeout(watch)
   }
+
   const found = hash.digest('hex')
   if (found === checksum) return
   throw new KeelsonError('DATA_LOSS', `checksum mismatch: ${url} has ${found}`, {
@@ -88,7 +96,9 @@ async function begin(
     const response = await openUrl(new URL(url), signal)
     return { totalBytes: Number(response.headers['content-length'] ?? 0), parts: response }
   }
+
   const first = await readUpload(checksum, 0, signal)
+
   async function* parts() {
     let offsetBytes = 0
     for (
@@ -100,6 +110,7 @@ async function begin(
       yield data
     }
   }
+
   return { totalBytes: first.sizeBytes, parts: parts() }
 }
 
@@ -112,6 +123,7 @@ export async function freeBytesAt(path: string): Promise<number> {
 /** Raises RESOURCE_EXHAUSTED if the bytes do not fit. */
 export function requireFreeSpace(bytes: number, room: number): void {
   if (bytes <= room) return
+
   const left = `only ${formatSize(Math.max(0, room))} free above its reserve of ${formatSize(KEPT_BYTES)}`
   throw new KeelsonError(
     'RESOURCE_EXHAUSTED',

@@ -52,11 +52,15 @@ export function createImageDriver(
     capabilities: () => (hasQemuImg ? ['image', 'image-sandbox'] : []),
     accept(items) {
       desiredUids = new Set(items.keys())
+
       // A deleted image must not keep the others waiting.
-      for (const [uid, step] of running) if (!items.has(uid)) step.abort()
+      for (const [uid, step] of running) {
+        if (!items.has(uid)) step.abort()
+      }
     },
     async scan() {
       if (Math.abs(clock.now() - sweptAt) < SWEEP_MS) return
+
       sweptAt = clock.now()
       hasQemuImg = (await findTool('qemu-img')) !== undefined
       await shelf
@@ -73,6 +77,7 @@ export function createImageDriver(
     },
     async perform(step, context) {
       if (step.type === 'Remove') return shelf.remove(step.uid)
+
       const dropped = new AbortController()
       running.set(step.uid, dropped)
       const call = { ...context, signal: AbortSignal.any([context.signal, dropped.signal]) }
@@ -95,6 +100,7 @@ async function findCached(
 ): Promise<CachedImage | undefined> {
   const notes = (await shelf.read()).get(uid)
   if (!notes) return undefined
+
   const { facts, refusal, written } = notes
   const isRefused = refusal && clock.now() < refusal.at + REFUSED_MS
   return {
@@ -110,6 +116,7 @@ function nextStep(
   cached: CachedImage | undefined,
 ): ImageStep | undefined {
   if (intent === 'Absent') return cached && { type: 'Remove', uid }
+
   const {
     maxSizeBytes,
     quotaBytes,
@@ -118,10 +125,12 @@ function nextStep(
     url,
     volumes,
   } = decodeItem('image', 'spec', spec)
+
   const checksum = sha512 || sha256
   const limit = sizeLimit(maxSizeBytes, quotaBytes)
   const fetch: ImageStep = { type: 'Fetch', uid, source: { url, checksum, limit } }
   if (cached?.notes.checksum !== checksum) return fetch
+
   const volume = volumes.find((one) => !cached.notes.written.includes(one.uid))
   // The same file would be refused again.
   if (!cached.notes.facts || (volume && !cached.hasFile)) return cached.trouble ? undefined : fetch

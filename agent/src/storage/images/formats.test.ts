@@ -24,6 +24,7 @@ const MIB = 2 ** 20
 const DISK = Buffer.alloc(4 * MIB)
   .fill('keelson', 0, MIB)
   .fill('end', 3 * MIB)
+
 DISK.writeUInt16BE(0x55aa, 510)
 const VOLUME = { name: 'image-00000001-00000002', uid: randomUUID() }
 const STREAM = 'vmdk -o subformat=streamOptimized'
@@ -52,6 +53,7 @@ async function fetchFile(file: Buffer) {
     deviceDirectory: directory,
     readUpload: async (_, offset) => ({ data: file.subarray(offset), sizeBytes: file.length }),
   }
+
   const checksum = createHash('sha256').update(file).digest('hex')
   await fetchImage(host, uid, { url: '', checksum, limit: sizeLimit(8 * MIB) }, context)
   return { host, uid, notes: (await shelf.read()).get(uid)! }
@@ -81,6 +83,7 @@ it.each([
   expect(notes.refusal).toBeUndefined()
   expect(notes.facts).toEqual({ format: format.split(' ')[0], sizeBytes: DISK.length, compression })
   writeFileSync(loop, Buffer.alloc(DISK.length, 'old'), { flush: true })
+
   // udev may still be probing the device.
   await expect.poll(() => writeImage(host, uid, VOLUME, context)).toBeUndefined()
   expect(readFileSync(join(directory, 'volume')).equals(DISK)).toBe(true)
@@ -136,6 +139,7 @@ it("runs tools without privileges, network or access to the agent's files", asyn
     timeoutMs: 300_000,
     acceptExitCodes: [1],
   })
+
   expect(stdout).toContain(`Uid:\t${SANDBOX_ID}\t${SANDBOX_ID}`)
   expect(stdout).toMatch(/CapEff:\t0+\nCapBnd:\t0+\n.*NoNewPrivs:\t1/s)
   expect(stdout).toMatch(/Max address space +2147483648/)

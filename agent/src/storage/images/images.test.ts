@@ -29,16 +29,19 @@ function startAgent() {
     execArgv: [],
     env,
   })
+
   const reports: (readonly ObservedItem[])[] = []
   child.on('message', (report: readonly ObservedItem[]) => reports.push(report))
   return { child, reports }
 }
+
 async function killAgent(): Promise<void> {
   const ended = agent && once(agent.child, 'exit')
   agent?.child.kill('SIGKILL')
   await ended
   agent = undefined
 }
+
 /** What an item says otherwise. */
 interface Change {
   readonly path?: string
@@ -47,6 +50,7 @@ interface Change {
   readonly url?: string
   readonly volumes?: readonly (typeof VOLUME)[]
 }
+
 function want(number: number, file: string, change: Change = {}): string {
   const uid = `00000000-0000-4000-8000-${String(number).padStart(12, '0')}`
   const { port } = server.address() as AddressInfo
@@ -57,22 +61,27 @@ function want(number: number, file: string, change: Change = {}): string {
     volumes: [],
     ...change,
   }
+
   const item: DesiredItem = { kind: 'image', uid, intent: 'Present', spec }
   agent ??= startAgent()
   agent.child.send([item])
   return uid
 }
+
 const told = (uid: string) => agent?.reports.at(-1)?.find((item) => item.uid === uid)
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'keelson-images-'))
   mkdirSync(join(directory, 'devices'))
+
   const raw = Buffer.alloc(64 * MIB)
+
   // Zeros in between, which a volume that had something else must have as well.
   raw
     .fill('keelson', 0, 20 * MIB)
     .fill('disk', 40 * MIB, 50 * MIB)
     .writeUInt16BE(0x55aa, 510)
+
   const paths = ['disk.raw', 'disk.qcow2', 'volume'].map((name) => join(directory, name))
   const [rawPath, qcowPath, volumePath] = paths as [string, string, string]
   writeFileSync(rawPath, raw)
@@ -106,11 +115,13 @@ it('are got, checked and written as a whole, also if the agent is killed in betw
   const known = { phase: 'Ready', status: { ...facts, written: [] } }
   await expect.poll(() => told(uid)).toMatchObject(known)
   want(1, 'disk.qcow2', { volumes: [VOLUME] })
+
   // The write can start and end between two polls.
   const messages = () => agent?.reports.flat().map(({ message }) => message)
   await expect.poll(messages).toContain(`being written to ${VOLUME.name}`)
   await killAgent()
   want(1, 'disk.qcow2', { volumes: [VOLUME] })
+
   const written = { phase: 'Ready', status: { ...facts, written: [VOLUME.uid] } }
   await expect.poll(() => told(uid)).toMatchObject(written)
   expect(readFileSync(loop).equals(files.get('disk.raw')!)).toBe(true)
@@ -143,6 +154,7 @@ it.each<[number, string, Change, string]>([
   const uid = want(number, file, change)
   await expect.poll(() => told(uid)?.message).toContain(message)
   expect(told(uid)?.phase).toBe('Failed')
+
   // What is not the image is not got again and again.
   const before = served
   await killAgent()

@@ -9,10 +9,14 @@ function qcow2(numbers: Readonly<Record<number, bigint>> = {}): Buffer {
   head.write('QFI\xfb', 'latin1')
   head.writeUInt32BE(3, 4)
   head.writeBigUInt64BE(BigInt(64 * MIB), 24)
-  for (const [offset, value] of Object.entries(numbers))
+
+  for (const [offset, value] of Object.entries(numbers)) {
     head.writeBigUInt64BE(value, Number(offset))
+  }
+
   return head
 }
+
 function disk(hex: string, offset: number, length = 1024): Buffer {
   const head = Buffer.alloc(length)
   head.write(hex, offset, 'hex')

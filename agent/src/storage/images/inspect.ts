@@ -80,24 +80,30 @@ export function sizeLimit(
 /** Raises INVALID_ARGUMENT for a disk that is empty or too large. */
 export function checkSize(sizeBytes: number, limit: SizeLimit): void {
   if (!(sizeBytes > 0)) throw invalidImageError('its disk is empty')
-  if (sizeBytes > limit.bytes)
+
+  if (sizeBytes > limit.bytes) {
     throw invalidImageError(
       `its disk has ${formatSize(sizeBytes)}, at most ${limit.text} is allowed`,
     )
+  }
 }
 
 /** Reads the begin of a file of so many bytes; raises INVALID_ARGUMENT for what is no image. */
 export function inspectImage(head: Buffer, fileBytes: number): ImageHeader {
   const start = head.toString('latin1', 0, SECTOR_BYTES)
   if (start.startsWith('KDMV')) return vmdk(head, fileBytes)
+
   // QEMU has no support for the parents of differencing VHDX images.
   if (start.startsWith('vhdxfile')) return { format: 'vhdx' }
-  if (start.includes('# Disk DescriptorFile'))
+
+  if (start.includes('# Disk DescriptorFile')) {
     throw invalidImageError(
       'it is a VMDK descriptor, and its data is in other files',
       'use its -flat.vmdk file',
       `or ${CONVERT}`,
     )
+  }
+
   const facts = start.startsWith('QFI\xfb') ? qcow2(head) : raw(head, fileBytes)
   checkSize(facts.sizeBytes, sizeLimit())
   return facts
@@ -105,32 +111,46 @@ export function inspectImage(head: Buffer, fileBytes: number): ImageHeader {
 
 function vmdk(head: Buffer, fileBytes: number): ImageHeader {
   if (head.length < SECTOR_BYTES) throw invalidImageError(`it has ${head.length} bytes only`)
+
   const bytesAt = (offset: number): number => Number(head.readBigUInt64LE(offset)) * SECTOR_BYTES
   // Without a capacity, QEMU opens the extent files that the descriptor lists.
-  if (bytesAt(12) === 0)
+  if (bytesAt(12) === 0) {
     throw invalidImageError('it is a VMware image whose data is in other files', CONVERT)
+  }
+
   const descriptor = head.toString('latin1', bytesAt(28), bytesAt(28) + bytesAt(36))
-  if (descriptor.includes('parentFileNameHint'))
+  if (descriptor.includes('parentFileNameHint')) {
     throw invalidImageError('it is a snapshot that needs its parent disk', CONVERT)
-  if (!/^createType\s*=\s*"(monolithicSparse|streamOptimized)"/im.test(descriptor))
+  }
+
+  if (!/^createType\s*=\s*"(monolithicSparse|streamOptimized)"/im.test(descriptor)) {
     throw invalidImageError('it is one part of a split VMDK', CONVERT)
+  }
+
   // QEMU would read the missing part of the last grain as zeros.
   const [capacityBytes, grainBytes, dataStart] = [bytesAt(12), bytesAt(20), bytesAt(64)]
   const isCompressed = head.readUInt16LE(77) !== 0
   const partialBytes = (fileBytes - dataStart) % grainBytes
-  if (!isCompressed && partialBytes !== 0 && partialBytes !== capacityBytes % grainBytes)
+  if (!isCompressed && partialBytes !== 0 && partialBytes !== capacityBytes % grainBytes) {
     throw invalidImageError('it is truncated: its last grain is incomplete')
+  }
+
   return { format: 'vmdk' }
 }
 
 function qcow2(head: Buffer): ImageFacts {
   if (head.length < 104) throw invalidImageError(`it has ${head.length} bytes only`)
+
   const version = head.readUInt32BE(4)
-  if (version !== 2 && version !== 3)
+  if (version !== 2 && version !== 3) {
     throw invalidImageError(`it is qcow2 of version ${version}, not 2 or 3`)
+  }
+
   const features = version === 3 ? head.readBigUInt64BE(72) : 0n
-  if (head.readBigUInt64BE(8) !== 0n)
+  if (head.readBigUInt64BE(8) !== 0n) {
     throw invalidImageError('it has a backing file', 'flatten it with qemu-img convert -O qcow2')
+  }
+
   if (features & EXTERNAL_DATA) throw invalidImageError('its data is in another file')
   if (features & CORRUPT) throw invalidImageError('it is marked as damaged')
   if (head.readUInt32BE(32) !== 0) throw invalidImageError('it is encrypted')
@@ -139,9 +159,12 @@ function qcow2(head: Buffer): ImageFacts {
 
 /** Everything could be a raw image; what can be booted from has marks. */
 function raw(head: Buffer, fileBytes: number): ImageFacts {
-  for (const [offset, hex, what, cure] of OTHERS)
-    if (head.subarray(offset, offset + hex.length / 2).toString('hex') === hex)
+  for (const [offset, hex, what, cure] of OTHERS) {
+    if (head.subarray(offset, offset + hex.length / 2).toString('hex') === hex) {
       throw invalidImageError(`it is ${what}`, cure)
+    }
+  }
+
   const isDisk = head.subarray(510, 512).toString('hex') === '55aa'
   const isDisc = head.subarray(32_769, 32_774).toString('latin1') === 'CD001'
   if (!isDisk && !isDisc) {
@@ -151,10 +174,13 @@ function raw(head: Buffer, fileBytes: number): ImageFacts {
       'VMDK, VHDX and ISO images are also supported',
     )
   }
-  if (fileBytes % SECTOR_BYTES !== 0)
+
+  if (fileBytes % SECTOR_BYTES !== 0) {
     throw invalidImageError(
       `it is truncated: ${fileBytes} bytes is not a multiple of the sector size ${SECTOR_BYTES}`,
     )
+  }
+
   return { format: 'raw', sizeBytes: fileBytes }
 }
 

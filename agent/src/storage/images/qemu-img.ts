@@ -29,9 +29,12 @@ export async function readVirtualSize(input: ImageInput): Promise<number> {
 export async function verifyImage(input: ImageInput, sizeBytes: number): Promise<void> {
   // A conversion alone would turn the missing end of a truncated file into zeros.
   const check = await run(input, ['check', '--output=json', sourceOf(input)], 0)
-  if (check.exitCode === CORRUPT)
+  if (check.exitCode === CORRUPT) {
     throw damaged(`${JSON.parse(check.stdout).corruptions} of its parts are missing`)
+  }
+
   if (check.exitCode !== 0 && check.exitCode !== LEAKS) throw damaged(causeOf(check))
+
   const discard = ['--target-is-zero', '--target-image-opts', `driver=null-co,size=${sizeBytes}`]
   const read = await run(input, ['convert', '-n', sourceOf(input), ...discard], sizeBytes)
   if (read.exitCode !== 0) throw damaged(causeOf(read))
@@ -46,8 +49,10 @@ export async function convertImage(
   await using target = await openForSandbox(input.runner, device)
   const args = ['convert', '-n', '-t', 'none', '-O', 'raw', sourceOf(input), '/proc/self/fd/4']
   const result = await run(input, args, sizeBytes, [target.fd])
-  if (result.exitCode !== 0)
+  if (result.exitCode !== 0) {
     throw new KeelsonError('UNAVAILABLE', `cannot write the image: ${causeOf(result)}`)
+  }
+
   await target.sync()
 }
 
@@ -74,8 +79,10 @@ async function run(
     acceptExitCodes: [0, 1, CORRUPT, LEAKS],
     failureCode: outputs.length > 0 ? 'UNAVAILABLE' : 'DATA_LOSS',
   })
-  if (/^(prlimit|unshare|setpriv): /.test(result.stderr))
+  if (/^(prlimit|unshare|setpriv): /.test(result.stderr)) {
     throw new KeelsonError('FAILED_PRECONDITION', `cannot confine qemu-img: ${causeOf(result)}`)
+  }
+
   return result
 }
 

@@ -19,6 +19,7 @@ export async function sandboxCommand(tool: string, args: readonly string[]): Pro
   const namespaces = ['unshare', '--net', '--ipc', '--pid', '--fork', '--kill-child']
   const user = [`--reuid=${SANDBOX_ID}`, `--regid=${SANDBOX_ID}`, '--clear-groups']
   const privileges = ['--no-new-privs', '--inh-caps=-all', '--bounding-set=-all']
+
   // Changing the user clears the parent-death signal.
   const confinement = [...namespaces, 'setpriv', ...user, ...privileges, '--pdeathsig=KILL']
   const isRoot = process.getuid?.() === 0

@@ -23,7 +23,6 @@ import {
 } from './inspect.ts'
 import { convertImage, readVirtualSize, verifyImage } from './qemu-img.ts'
 
-/** What the steps need. */
 export interface ImageStepDeps
   extends Pick<NodeDriverDeps, 'deviceDirectory' | 'readUpload' | 'runner'> {
   readonly clock: Clock
@@ -56,11 +55,13 @@ export async function fetchImage(
   const known = (await shelf.read()).get(uid)
   const { refusal: _, ...before } = known?.checksum === checksum ? known : { checksum, written: [] }
   await mkdir(dirname(path), { recursive: true, mode: 0o700 })
+
   let isDownloaded = await stat(original).then(Boolean, () => false)
   try {
     if (!isDownloaded) {
       const onProgress = (percent: number): void =>
         call.onProgress(`being downloaded: ${percent} %`)
+
       await download({
         ...source,
         readUpload: node.readUpload,
@@ -71,9 +72,12 @@ export async function fetchImage(
       await rename(path, original)
       isDownloaded = true
     }
+
     const compression = detectCompression(await readHead(original))
-    if (compression)
+    if (compression) {
       await decompress({ compression, from: original, to: path, limit: source.limit }, call)
+    }
+
     const plain = compression ? path : original
     const facts = { ...(await examine(node, plain, source.limit, call)), compression }
     await rename(plain, shelf.pathOf(uid))
@@ -84,6 +88,7 @@ export async function fetchImage(
     const isTooSlow = isDownloaded && isCode(error, 'DEADLINE_EXCEEDED')
     // After a missing tool or a full disk, the retry reuses the download.
     if (!isTooSlow && !PERMANENT.some((code) => isCode(error, code))) throw error
+
     await rm(original, { force: true })
     await shelf.write(uid, {
       ...before,
@@ -126,12 +131,18 @@ export async function writeImage(
   const device = join(deviceDirectory, volume.name)
   const target = await realpath(device).catch(() => '')
   if (target === '') throw new KeelsonError('UNAVAILABLE', `waits for volume ${volume.name}`)
-  if (!(await stat(target)).isBlockDevice())
+
+  if (!(await stat(target)).isBlockDevice()) {
     throw new KeelsonError('FAILED_PRECONDITION', `${device} is not a block device`)
+  }
+
   const [holder] = await findHolders(target)
-  if (holder !== undefined)
+  if (holder !== undefined) {
     throw new KeelsonError('UNAVAILABLE', `volume ${volume.name} is in use: ${holder}`)
+  }
+
   onProgress(`being written to ${volume.name}`)
+
   const { format, sizeBytes } = notes.facts!
   await convertImage({ runner, path: shelf.pathOf(uid), format, signal }, sizeBytes, target)
   await shelf.write(uid, { ...notes, written: [...notes.written, volume.uid] })

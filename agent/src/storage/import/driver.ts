@@ -39,9 +39,11 @@ export function createImportDriver(
     const { id, volumeUid } = chunk
     const path = writable.has(volumeUid) && storage?.writableDevice(volumeUid)
     if (!path) return { id, written: false, error: '' }
+
     const volume = open.get(volumeUid) ?? { device: openBlockDevice(path, 'write'), writers: 0 }
     open.set(volumeUid, volume)
     volume.writers++
+
     try {
       await writeChunk(await volume.device, chunk, buffer)
       return { id, written: true, error: '' }
@@ -66,6 +68,7 @@ export function createImportDriver(
         log.debug({ err: error }, 'cannot poll for imported chunks')
         return undefined
       })
+
       result = chunk && (await write(chunk, buffer))
       if (!chunk) await sleep(clock, RETRY_MS, signal).catch(() => undefined)
     }
@@ -78,6 +81,7 @@ export function createImportDriver(
     accept(items) {
       const present = [...items.values()].filter(({ desired }) => desired.intent === 'Present')
       writable = new Set(present.map(({ desired }) => desired.uid))
+
       if (writable.size === 0) {
         polling?.abort()
         polling = undefined

@@ -24,27 +24,37 @@ export async function writeChunk(
   }
 
   const extents = [...chunk.extents]
+
   // A hole has data if the source has changed since an earlier attempt. Others stay unallocated.
-  for (const hole of holesOf(chunk)) if (!(await readsAs(hole))) extents.push(hole)
+  for (const hole of holesOf(chunk)) {
+    if (!(await readsAs(hole))) extents.push(hole)
+  }
+
   for (const { data, offsetBytes } of extents) {
     buffer.set(data)
     await device.write(buffer.subarray(0, data.length), offsetBytes)
   }
+
   await device.flush()
-  for (const extent of extents)
-    if (!(await readsAs(extent)))
+
+  for (const extent of extents) {
+    if (!(await readsAs(extent))) {
       throw new KeelsonError(
         'DATA_LOSS',
         `the data at offset ${extent.offsetBytes} does not read back as it was written`,
       )
+    }
+  }
 }
 
 function* holesOf(chunk: ImportedChunk): Generator<Extent> {
   const end: Extent = { offsetBytes: chunk.offsetBytes + chunk.lengthBytes, data: Buffer.alloc(0) }
   let position = chunk.offsetBytes
   for (const { data, offsetBytes } of [...chunk.extents, end]) {
-    for (; position < offsetBytes; position += ZEROS.length)
+    for (; position < offsetBytes; position += ZEROS.length) {
       yield { offsetBytes: position, data: ZEROS.subarray(0, offsetBytes - position) }
+    }
+
     position = offsetBytes + data.length
   }
 }

@@ -7,15 +7,18 @@ import { batchCalls } from './batch-calls.ts'
 function createCalls(clock: Clock = systemClock) {
   const calls: string[] = []
   const queue = createKeyedQueue(1)
+
   const call = async (keys: readonly string[]) => {
     calls.push(keys.join(' '))
     if (keys.includes('broken')) throw new Error(`cannot do ${keys.join(' ')}`)
   }
+
   const ask = batchCalls({
     clock,
     together: (take) => queue.run('tool', () => call(take())),
     alone: (key) => queue.run('tool', () => call([key])),
   })
+
   return { ask, calls, queue }
 }
 
@@ -25,6 +28,7 @@ describe('calls for one thing become a call for many', () => {
     const before = queue.run('tool', async () => {
       calls.push('something else')
     })
+
     await Promise.all([ask('a'), ask('b'), before.then(() => undefined), ask('c')])
     await ask('d')
     expect(calls).toEqual(['something else', 'a b c', 'd'])
@@ -37,6 +41,7 @@ describe('calls for one thing become a call for many', () => {
       void ask(String(key))
       await clock.advance(7)
     }
+
     await clock.advance(100)
     expect(calls.map((keys) => keys.split(' ').length)).toEqual([29, 11])
   })

@@ -28,15 +28,19 @@ export function batchCalls({
   together,
 }: BatchedCall): (key: string) => Promise<void> {
   let open: { readonly keys: string[]; readonly done: Promise<void> } | undefined
+
   const begin = () => {
     const keys: string[] = []
+
     const take = () => {
       open = undefined
       return keys
     }
+
     open = { keys, done: lull(clock, keys).then(() => together(take)) }
     return open
   }
+
   return async (key) => {
     const { done, keys } = open ?? begin()
     keys.push(key)

@@ -32,6 +32,7 @@ export function createStorageByKind(
       `this node cannot provide pool ${name}: ${kind} is not supported`,
     )
   }
+
   return {
     preparePool: async (pool, options) => of(pool).preparePool(pool, options),
     async removePool(pool, options) {

@@ -24,6 +24,7 @@ export function checkVolume(volume: VolumeConfig): VolumeConfig {
     const problem = `volume ${volume.name} cannot have ${sizeBytes} bytes`
     throw new KeelsonError('INVALID_ARGUMENT', problem)
   }
+
   return { ...volume, sizeBytes: roundVolumeSize(sizeBytes) }
 }
 
@@ -37,6 +38,7 @@ export function checkSnapshot(snapshot: SnapshotConfig): void {
 /** A snapshot that is there already; raises ALREADY_EXISTS if its uid was given to another one. */
 export function sameSnapshot(state: SnapshotState, wanted: SnapshotConfig): SnapshotState {
   if (state.volumeUid === wanted.volumeUid && state.name === wanted.name) return state
+
   const problem = `snapshot ${wanted.uid} is ${state.name} of volume ${state.volumeUid}`
   throw new KeelsonError('ALREADY_EXISTS', problem)
 }
@@ -72,6 +74,7 @@ export function checkSpace(
   space: { readonly freeBytes: number; readonly trashBytes: number },
 ): void {
   if (neededBytes <= space.freeBytes + space.trashBytes) return
+
   const trash = space.trashBytes > 0 ? ` and ${formatSize(space.trashBytes)} in its trash` : ''
   throw new KeelsonError(
     'RESOURCE_EXHAUSTED',

@@ -9,6 +9,7 @@ it('shares a call among those who came before it began, and no others', async ()
     await new Promise<void>((resolve) => endings.push(resolve))
     return number
   })
+
   const first = [shared('tank'), shared('tank')]
   const other = shared('other')
   while (count < 2) await Promise.resolve()
@@ -20,6 +21,7 @@ it('shares a call among those who came before it began, and no others', async ()
   endings[2]?.()
   expect(await Promise.all(later)).toEqual([3, 3])
   expect(await other).toBe(2)
+
   const last = shared('tank')
   while (endings.length < 4) await Promise.resolve()
   endings[3]?.()

@@ -11,16 +11,20 @@
 export function coalesceCalls<T>(call: (key: string) => Promise<T>): (key: string) => Promise<T> {
   const running = new Map<string, Promise<T>>()
   const next = new Map<string, Promise<T>>()
+
   const start = (key: string) => {
     next.delete(key)
     const result = call(key)
     running.set(key, result)
+
     const end = () => {
       if (running.get(key) === result) running.delete(key)
     }
+
     result.then(end, end)
     return result
   }
+
   return (key) => {
     let shared = next.get(key)
     if (shared === undefined) {
@@ -29,6 +33,7 @@ export function coalesceCalls<T>(call: (key: string) => Promise<T>): (key: strin
       shared = (running.get(key) ?? Promise.resolve()).then(begin, begin)
       next.set(key, shared)
     }
+
     return shared
   }
 }

@@ -58,7 +58,9 @@ export async function ensureDeviceLink(
 ): Promise<void> {
   const target = await checkDeviceLink(deviceDirectory, volume)
   if (target === device) return
+
   await makePublicDirectory(deviceDirectory)
+
   const temporary = join(deviceDirectory, `.${volume.name}.tmp`)
   await ifExists(unlink(temporary))
   await symlink(device, temporary)
@@ -76,6 +78,7 @@ export async function removeDeviceLink(
   const path = devicePathOf(deviceDirectory, volume.name)
   const target = await readDeviceLink(path)
   if (target === undefined || REPLICATED_DEVICE.test(target)) return
+
   const owner = await ownerOf(target, volume.name)
   if (owner === undefined || owner === volume.uid) await ifExists(unlink(path))
 }

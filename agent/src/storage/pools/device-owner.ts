@@ -28,6 +28,7 @@ export async function findDeviceOwner(path: string, name: string): Promise<strin
     const volume = parseVolumeFileName(basename(loop.backingFile))
     return volume?.name === name ? volume.uid : undefined
   }
+
   const uid = parseVolumeDeviceName(basename(path))
   const isThere = uid !== undefined && (await ifExists(access(path).then(() => true)))
   return isThere ? uid : undefined

@@ -63,20 +63,23 @@ describe('a disk for a pool', () => {
       reason: 'in-use',
       message: `disk ${disk} is in use`,
     }
+
     await expect(checkDisksFree(runner, [disk], { wipe: true })).rejects.toMatchObject(refusal)
     await expect(wipeDisk(runner, disk)).rejects.toMatchObject(refusal)
   })
   it('is refused when it is no disk or named twice', async () => {
-    for (const disks of [['sdb'], [join(directory, 'image')], [disk, disk]])
+    for (const disks of [['sdb'], [join(directory, 'image')], [disk, disk]]) {
       await expect(checkDisksFree(runner, disks, { wipe: true })).rejects.toMatchObject({
         code: 'INVALID_ARGUMENT',
       })
+    }
   })
 })
 
 describe('a disk with partitions', () => {
   let directory: string
   let disk: string
+
   /** A table of one partition that begins at 1 MiB and is 32 MiB long. */
   const table = Buffer.alloc(512)
   table.set([0, 0, 0, 0, 0x83, 0, 0, 0], 446)
@@ -89,6 +92,7 @@ describe('a disk with partitions', () => {
     await writeFile(image, table)
     await truncate(image, 64 * 1024 * 1024)
     disk = await tool('losetup', '--find', '--show', '--partscan', image)
+
     // Some kernels do not read tables by themselves.
     await tool('partx', '--update', disk)
     await tool('mkfs.ext4', '-q', `${disk}p1`)
@@ -100,10 +104,12 @@ describe('a disk with partitions', () => {
 
   it('is wiped with them, unless anybody has one of them', async () => {
     await expect(wipeDisk(runner, disk)).rejects.toThrow('has partitions')
+
     {
       await using _claim = await open(`${disk}p1`, constants.O_RDONLY | constants.O_EXCL)
       await expect(wipeWithPartitions(runner, disk)).rejects.toMatchObject({ reason: 'in-use' })
     }
+
     const file = await open(`${disk}p1`)
     const reader = spawn('sleep', ['60'], { stdio: [file.fd, 'ignore', 'ignore'] })
     await file.close()
@@ -116,6 +122,7 @@ describe('a disk with partitions', () => {
     await tool('dd', 'if=/dev/urandom', `of=${disk}`, 'bs=64k', 'seek=1023', 'count=1')
     await wipeWithPartitions(runner, disk)
     expect(await checkDisksFree(runner, [disk], { wipe: false })).toEqual([disk])
+
     const content = await readFile(disk)
     const ends = [content.subarray(0, 2 ** 20), content.subarray(-(2 ** 20))]
     expect(ends.every((end) => end.equals(Buffer.alloc(2 ** 20)))).toBe(true)

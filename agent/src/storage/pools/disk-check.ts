@@ -43,14 +43,19 @@ export async function checkDisksFree(
   for (const disk of disks) {
     options.signal?.throwIfAborted()
     const device = await resolveDisk(disk)
-    if (devices.includes(device))
+    if (devices.includes(device)) {
       throw new KeelsonError('INVALID_ARGUMENT', `disk ${nameOf(disk, device)} is named twice`)
+    }
+
     devices.push(device)
     await checkUnused(disk, device)
+
     const signatures = await readSignatures(runner, device, options.signal)
     if (signatures.length > 0 && !options.wipe) throw signed(disk, device, signatures)
+
     await checkGroupIdle(runner, disk, device, signatures)
   }
+
   return devices
 }
 
@@ -87,18 +92,23 @@ export async function wipeWithPartitions(
     await checkUnclaimed(each, each)
     const openers = await findOpeners(each)
     if (openers.length > 0) throw inUse(each, each, openers)
+
     await checkGroupIdle(runner, each, each, await readSignatures(runner, each, signal))
   }
+
   for (const partition of partitions) {
     const left = await eraseSignatures(runner, partition, signal)
     // A nested partition table has no owner, and disappears with its partition.
     const owned = left.filter(({ type }) => !TABLES.has(type))
     if (owned.length > 0) throw signed(partition, partition, owned)
   }
+
   const left = await eraseSignatures(runner, device, signal)
   if (left.length > 0) throw signed(disk, device, left)
+
   await wrapSystemErrors(`write zeros to ${nameOf(disk, device)}`, () => blankEnds(device))
   if ((await listPartitions(device)).length === 0) return
+
   // The kernel keeps the partitions if the disk was open when wipefs requested a rescan.
   const args = ['--rereadpt', device]
   const failureCode = 'FAILED_PRECONDITION'
@@ -127,10 +137,12 @@ async function eraseSignatures(
   // Erasing one signature can bring out another that it covered.
   for (let tries = 0; tries < 3; tries++) {
     if ((await readSignatures(runner, device, signal)).length === 0) return []
+
     const args = ['--all', '--', device]
     const failureCode = 'FAILED_PRECONDITION'
     await runner.run({ file: 'wipefs', args, ...TOOL_LIMITS, failureCode, signal })
   }
+
   return readSignatures(runner, device, signal)
 }
 
@@ -147,12 +159,14 @@ export async function readSignatures(
     failureCode: 'FAILED_PRECONDITION',
     signal,
   })
+
   return parseSignatures(stdout)
 }
 
 /** Reads the output of `wipefs --json`, which is empty for a device without signatures. */
 export function parseSignatures(text: string): DiskSignature[] {
   if (text.trim() === '') return []
+
   const { signatures } = JSON.parse(text) as { signatures: { type: string; offset: string }[] }
   return signatures
     .map(({ type, offset }) => ({ type, offsetBytes: Number(offset) }))
@@ -160,8 +174,10 @@ export function parseSignatures(text: string): DiskSignature[] {
 }
 
 async function resolveDisk(disk: string): Promise<string> {
-  if (!isAbsolute(disk))
+  if (!isAbsolute(disk)) {
     throw new KeelsonError('INVALID_ARGUMENT', `disk ${JSON.stringify(disk)} is not a path`)
+  }
+
   const device = await wrapSystemErrors(`find disk ${disk}`, () => realpath(disk))
   const facts = await wrapSystemErrors(`look at disk ${disk}`, () => stat(device))
   if (facts.isBlockDevice()) return device
@@ -172,7 +188,7 @@ async function resolveDisk(disk: string): Promise<string> {
 async function checkUnused(disk: string, device: string): Promise<void> {
   const name = nameOf(disk, device)
   const partitions = await listPartitions(device)
-  if (partitions.length > 0)
+  if (partitions.length > 0) {
     throw new KeelsonError('FAILED_PRECONDITION', `disk ${name} has partitions`, {
       reason: 'in-use',
       details: [
@@ -180,6 +196,8 @@ async function checkUnused(disk: string, device: string): Promise<void> {
         'partitions are never removed automatically; delete them manually if they are unused',
       ],
     })
+  }
+
   await checkUnclaimed(disk, device)
 }
 
@@ -191,8 +209,10 @@ async function checkUnclaimed(disk: string, device: string): Promise<void> {
     const claim = await open(device, constants.O_RDWR | constants.O_EXCL)
     await claim.close()
   } catch (error) {
-    if (errnoOf(error) !== 'EBUSY')
+    if (errnoOf(error) !== 'EBUSY') {
       return wrapSystemErrors(`open disk ${name}`, () => Promise.reject(error))
+    }
+
     throw inUse(disk, device, await describeHolders(device))
   }
 }
@@ -205,6 +225,7 @@ async function checkGroupIdle(
   signatures: readonly DiskSignature[],
 ): Promise<void> {
   if (!signatures.some(({ type }) => type === 'LVM2_member')) return
+
   const uses = await describeGroupUse(runner, device)
   if (uses.length > 0) throw inUse(disk, device, uses)
 }
@@ -221,9 +242,11 @@ async function listPartitions(device: string): Promise<string[]> {
   const found: string[] = []
   for (const entry of entries) {
     if (!entry.startsWith(basename(device))) continue
+
     const number = await readFile(`${directory}/${entry}/partition`, 'utf8').catch(() => undefined)
     if (number !== undefined) found.push(entry)
   }
+
   return found.sort()
 }
 

@@ -4,7 +4,6 @@ import { type Clock, systemClock } from '@keelson/shared/runtime'
 import type { StorageDriver } from './driver.ts'
 import { wrapSystemErrors } from './errno.ts'
 
-/** What a driver needs. */
 export interface DriverOptions {
   /** Runs the tools of the driver's kind of storage. */
   readonly runner: CommandRunner

@@ -74,12 +74,13 @@ export function createFakeDisk(options: {
 
 /** Simulates a node reboot: all devices disappear, and all data remains. */
 export function rebootFakeDisk(disk: FakeDisk): void {
-  for (const pool of disk.pools.values())
+  for (const pool of disk.pools.values()) {
     for (const volume of pool.volumes.values()) {
       volume.attached = false
       volume.inUse = false
       volume.beingWritten = false
     }
+  }
 }
 
 /** Writes through a volume's device. A write at an offset replaces an earlier one there. */

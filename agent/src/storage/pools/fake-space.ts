@@ -43,6 +43,7 @@ function usedBy(disk: FakeDisk, pool: FakePool): number {
   let volumeBytes = 0
   for (const volume of pool.volumes.values()) volumeBytes += allocatedBytes(pool, volume)
   const snapshots = [...pool.snapshots.values()].map((snapshot) => snapshot.state)
+
   // A thin pool's reflinked snapshots share their blocks until the volume is rewritten.
   const counted = disk.supportsReflink && isThin(pool.config.kind) ? [] : snapshots
   return volumeBytes + total(counted) + total(pool.trash)

@@ -18,11 +18,13 @@ async function setup(kind: StoragePoolKind, supportsReflink: boolean): Promise<S
   const disk = createFakeDisk({ totalBytes: 256 * MIB, supportsReflink })
   const pool = poolOf(kind)
   let now = 1_000_000
+
   const volumeOf = (uid: string): FakeVolume => {
     const volume = disk.pools.get(pool.path)?.volumes.get(uid)
     if (volume === undefined) throw new Error(`no fake volume ${uid}`)
     return volume
   }
+
   return {
     pool,
     capacityBytes: disk.totalBytes,
@@ -40,6 +42,7 @@ async function setup(kind: StoragePoolKind, supportsReflink: boolean): Promise<S
     },
     async hold(volume) {
       volumeOf(volume.uid).inUse = true
+
       return async () => {
         volumeOf(volume.uid).inUse = false
       }
@@ -50,6 +53,7 @@ async function setup(kind: StoragePoolKind, supportsReflink: boolean): Promise<S
     async hidePool() {
       const hidden = disk.pools.get(pool.path)
       disk.pools.delete(pool.path)
+
       return async () => {
         if (hidden) disk.pools.set(pool.path, hidden)
       }
@@ -88,6 +92,7 @@ describe('the faults of a fake', () => {
           if (call.method === 'ensureVolume') throw new Error(`${hook} fault`)
         },
       })
+
     const sound = createFakeStorage({ disk, clock })
     await failing('beforeCall').preparePool(pool)
     await expect(failing('beforeCall').ensureVolume(pool, volume)).rejects.toThrow('beforeCall')
@@ -105,8 +110,10 @@ describe('the faults of a fake', () => {
     const driver = createFakeStorage({ disk, clock })
     await driver.preparePool(pool)
     await driver.ensureVolume(pool, volume)
+
     const stored = disk.pools.get(pool.path)?.volumes.get(volume.uid)
     if (stored) stored.beingWritten = true
+
     const snapshot = { uid: 'snap-a', name: 'snap', volumeUid: volume.uid }
     await expect(driver.createSnapshot(pool, snapshot)).rejects.toMatchObject({ reason: 'in-use' })
   })

@@ -72,18 +72,22 @@ export function createFakeStorage(options: FakeStorageOptions): StorageDriver {
     now: () => options.clock.now(),
     trashHoldMs: options.trashHoldMs ?? 30_000,
   }
+
   async function call<R>(about: FakeCall, signal: AbortSignal | undefined, effect: () => R) {
     signal?.throwIfAborted()
     await options.beforeCall?.(about)
     signal?.throwIfAborted()
+
     const result = effect()
     await options.afterCall?.(about)
     return result
   }
+
   const ofPool =
     <O extends CallOptions, R>(method: keyof StorageDriver, effect: Effect<[O], R>) =>
     (pool: PoolConfig, o = {} as O) =>
       call({ method, poolUid: pool.uid, uid: '' }, o.signal, () => effect(context, pool, o))
+
   const ofItem =
     <T extends string | { uid: string }, R>(
       method: keyof StorageDriver,
@@ -95,6 +99,7 @@ export function createFakeStorage(options: FakeStorageOptions): StorageDriver {
         effect(context, pool, item, o),
       )
     }
+
   return {
     preparePool: ofPool('preparePool', preparePool),
     removePool: ofPool<RemovePoolOptions, void>('removePool', removePool),
@@ -105,6 +110,7 @@ export function createFakeStorage(options: FakeStorageOptions): StorageDriver {
     createSnapshot: ofItem('createSnapshot', createSnapshot),
     async readSnapshot(pool, uid, read) {
       if (!openPool(context, pool).snapshots.has(uid)) throw missingSnapshotError(pool, uid)
+
       await read(`/dev/fake-${uid}`)
     },
     async scanSnapshot(pool) {
@@ -117,9 +123,11 @@ export function createFakeStorage(options: FakeStorageOptions): StorageDriver {
 function preparePool(context: FakeContext, config: PoolConfig): PoolState {
   const { disk } = context
   checkUid('pool', config.uid)
+
   const present = disk.pools.get(config.path)
   if (present === undefined) {
     if (config.provisioned || disk.prepared.has(config.uid)) throw vanishedPoolError(config)
+
     disk.pools.set(config.path, {
       config,
       volumes: new Map(),
@@ -128,6 +136,7 @@ function preparePool(context: FakeContext, config: PoolConfig): PoolState {
       trash: [],
     })
   }
+
   const pool = openPool(context, config)
   disk.prepared.add(config.uid)
   return poolState(context.disk, pool)
@@ -137,9 +146,11 @@ function removePool(context: FakeContext, config: PoolConfig, options: RemovePoo
   const { disk } = context
   if (!disk.pools.has(config.path)) {
     if (disk.prepared.has(config.uid) && !options.lost) throw vanishedPoolError(config)
+
     disk.prepared.delete(config.uid)
     return
   }
+
   const pool = openPool(context, config)
   checkPoolEmpty(config, pool.records.size, pool.snapshots.size)
   disk.pools.delete(config.path)
@@ -172,13 +183,16 @@ function ensureVolume(
   const pool = openPool(context, config)
   const volume =
     pool.volumes.get(volumeConfig.uid) ?? createVolume(context, pool, volumeConfig, options)
-  if (volume.name !== volumeConfig.name)
+  if (volume.name !== volumeConfig.name) {
     throw new KeelsonError('ALREADY_EXISTS', `volume ${volume.uid} is called ${volume.name}`)
+  }
+
   if (volumeConfig.sizeBytes > volume.sizeBytes) {
     const added = isThin(pool.config.kind) ? 0 : volumeConfig.sizeBytes - volume.sizeBytes
     takeSpace(context.disk, pool, `growing volume ${volume.name}`, added)
     volume.sizeBytes = volumeConfig.sizeBytes
   }
+
   volume.attached = true
   volume.unlinked = volumeConfig.unlinked ?? false
   volume.backing = volumeConfig.backing ?? false
@@ -191,15 +205,19 @@ function createVolume(
   wanted: VolumeConfig,
   options: CallOptions,
 ): FakeVolume {
-  if (wanted.provisioned || pool.records.has(wanted.uid))
+  if (wanted.provisioned || pool.records.has(wanted.uid)) {
     throw lostVolumeError(pool.config, wanted.uid, [])
+  }
+
   const sourceUid = wanted.sourceSnapshotUid
   const source = sourceUid === undefined ? undefined : pool.snapshots.get(sourceUid)
   if (sourceUid !== undefined && source === undefined) {
     const problem = `volume ${wanted.name} starts from snapshot ${sourceUid}, which is not in pool ${pool.config.name}`
     throw new KeelsonError('NOT_FOUND', problem)
   }
+
   if (source !== undefined) checkSource(wanted, source.state)
+
   const content: FakeContent = source?.content ?? new Map()
   const copiedBytes = context.disk.supportsReflink ? 0 : contentBytes(content)
   takeSpace(
@@ -208,8 +226,10 @@ function createVolume(
     `volume ${wanted.name}`,
     isThin(pool.config.kind) ? copiedBytes : wanted.sizeBytes,
   )
+
   const totalBytes = contentBytes(content)
   if (copiedBytes > 0) options.onProgress?.({ copiedBytes: totalBytes, totalBytes })
+
   const volume: FakeVolume = {
     uid: wanted.uid,
     name: wanted.name,
@@ -219,6 +239,7 @@ function createVolume(
     inUse: false,
     beingWritten: false,
   }
+
   pool.volumes.set(volume.uid, volume)
   pool.records.add(volume.uid)
   return volume
@@ -228,15 +249,18 @@ function removeVolume(context: FakeContext, config: PoolConfig, uid: string): vo
   checkUid('volume', uid)
   const pool = openPool(context, config)
   const volume = pool.volumes.get(uid)
-  if (volume?.inUse || volume?.beingWritten)
+  if (volume?.inUse || volume?.beingWritten) {
     throw new KeelsonError('FAILED_PRECONDITION', `volume ${volume.name} is in use`, {
       reason: 'in-use',
       details: ['held by the simulation'],
     })
+  }
+
   if (volume !== undefined) {
     const { allocatedBytes } = volumeState(pool, volume)
     pool.trash.push({ removedAt: context.now(), allocatedBytes })
   }
+
   pool.volumes.delete(uid)
   pool.records.delete(uid)
 }
@@ -250,16 +274,20 @@ function createSnapshot(
   const pool = openPool(context, config)
   const existing = pool.snapshots.get(wanted.uid)?.state
   if (existing !== undefined) return sameSnapshot(existing, wanted)
+
   const volume = pool.volumes.get(wanted.volumeUid)
   if (volume === undefined) {
     const problem = `volume ${wanted.volumeUid} is not in pool ${config.name}`
     throw new KeelsonError('NOT_FOUND', problem)
   }
+
   const shares = context.disk.supportsReflink
-  if (!shares && volume.beingWritten)
+  if (!shares && volume.beingWritten) {
     throw new KeelsonError('FAILED_PRECONDITION', `volume ${volume.name} is being written`, {
       reason: 'in-use',
     })
+  }
+
   const allocatedBytes = contentBytes(volume.content)
   takeSpace(
     context.disk,
@@ -267,6 +295,7 @@ function createSnapshot(
     `snapshot ${wanted.name}`,
     shares && isThin(pool.config.kind) ? 0 : allocatedBytes,
   )
+
   const { uid, name, volumeUid } = wanted
   const { sizeBytes } = volume
   const method = shares ? 'Reflink' : 'Copy'
@@ -281,6 +310,7 @@ function removeSnapshot(context: FakeContext, config: PoolConfig, uid: string): 
   const pool = openPool(context, config)
   const snapshot = pool.snapshots.get(uid)
   if (snapshot === undefined) return
+
   pool.trash.push({ removedAt: context.now(), allocatedBytes: snapshot.state.allocatedBytes })
   pool.snapshots.delete(uid)
 }
@@ -292,8 +322,10 @@ function reclaim(context: FakeContext, config: PoolConfig): ReclaimResult {
 function openPool(context: FakeContext, config: PoolConfig): FakePool {
   const pool = context.disk.pools.get(config.path)
   if (pool === undefined) throw vanishedPoolError(config)
+
   const { uid, clusterId, name, kind } = pool.config
   if (uid === config.uid && clusterId === config.clusterId && kind === config.kind) return pool
+
   const problem = `pool directory ${config.path} belongs to pool ${name} (${uid}) of cluster ${clusterId}`
   throw new KeelsonError('FAILED_PRECONDITION', problem)
 }

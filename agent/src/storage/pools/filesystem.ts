@@ -12,6 +12,7 @@ const MAKE: Readonly<Record<Filesystem, readonly string[]>> = {
   ext4: ['-q', '-E', 'nodiscard', '-b', '4096'],
   xfs: ['-q', '-K', '-s', 'size=4096'],
 }
+
 /** What blkid answers when it finds nothing. */
 const NOTHING_FOUND = 2
 
@@ -29,11 +30,14 @@ export async function ensureFilesystem(
   const isXfs = found === 'xfs' && filesystem === 'xfs'
   const isHalfMade = isXfs && (await isXfsHalfMade(runner, device, signal))
   if (found === filesystem && !isHalfMade) return
-  if (found !== undefined && !isHalfMade)
+
+  if (found !== undefined && !isHalfMade) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `cannot create ${filesystem} on ${device}: it already contains ${found}`,
     )
+  }
+
   const args = [...MAKE[filesystem], ...(isHalfMade ? ['-f'] : []), device]
   await runner.run({
     file: `mkfs.${filesystem}`,
@@ -77,5 +81,6 @@ async function isXfsHalfMade(
     acceptExitCodes: [0, 1],
     signal,
   })
+
   return stdout.trim() === 'inprogress = 1'
 }

@@ -39,6 +39,7 @@ export async function createFreezingRunner(
       const acceptExitCodes = [...(command.acceptExitCodes ?? [0]), TOO_LONG]
       const result = await runner.run({ ...standingStill(command, paths), acceptExitCodes })
       if (result.exitCode !== TOO_LONG) return result
+
       const problem = `${command.file} took more than ${LONGEST_SECONDS} s while writes were suspended`
       throw new KeelsonError('DEADLINE_EXCEEDED', problem)
     },
@@ -50,8 +51,9 @@ export async function syncFilesystems(
   runner: CommandRunner,
   devices: readonly string[],
 ): Promise<void> {
-  for (const path of await pathsOf(devices))
+  for (const path of await pathsOf(devices)) {
     await runner.run({ file: 'sync', args: ['--file-system', path], timeoutMs: 600_000 })
+  }
 }
 
 /** One mount path for each file system, preferring the host's. */

@@ -13,12 +13,15 @@ export async function findExclusiveWriter(device: string): Promise<number | unde
   const { rdev } = await stat(device)
   for (const pid of (await readdir('/proc')).map(Number).filter(Number.isInteger)) {
     if (!(await readProcessFile(pid, 'comm')).startsWith('qemu')) continue
+
     for (const fd of await readdir(`/proc/${pid}/fd`).catch(() => [])) {
       if (!isExclusiveWrite(await readProcessFile(pid, `fdinfo/${fd}`))) continue
+
       const file = await stat(`/proc/${pid}/fd/${fd}`).catch(() => undefined)
       if (file?.isBlockDevice() && file.rdev === rdev) return pid
     }
   }
+
   return undefined
 }
 

@@ -21,7 +21,9 @@ export async function findHolders(devicePath: string): Promise<string[]> {
   const keepers = await findKeepers(devicePath)
   const openers = await quiet(findOpeners(devicePath))
   if (openers.length === 0) return keepers
+
   await sleep(systemClock, LOOK_MS)
+
   const stayed = await quiet(findOpeners(devicePath))
   return [...keepers, ...openers.filter((opener) => stayed.includes(opener))]
 }
@@ -33,6 +35,7 @@ async function findKeepers(devicePath: string): Promise<string[]> {
     quiet(stackedDevices(devicePath)),
     quiet(readFile('/proc/swaps', 'utf8').then((text) => swapsOf(text, devicePath))),
   ])
+
   // The same mount is seen in every namespace that was copied from another.
   return [...new Set(found.flat())]
 }
@@ -57,16 +60,19 @@ export async function findOpeners(devicePath: string): Promise<string[]> {
     const batch = pids.splice(0, PROCESSES_PER_BATCH).map((pid) => describeOpener(pid, devicePath))
     found.push(...(await Promise.all(batch)).flat())
   }
+
   return found
 }
 
 async function describeOpener(pid: string, devicePath: string): Promise<string[]> {
   if (Number(pid) === process.pid) return []
+
   const descriptors = await readdir(`/proc/${pid}/fd`).catch(() => [])
   const targets = await Promise.all(
     descriptors.map((fd) => readlink(`/proc/${pid}/fd/${fd}`).catch(() => '')),
   )
   if (!targets.includes(devicePath)) return []
+
   const command = await readFile(`/proc/${pid}/comm`, 'utf8').catch(() => '?')
   return [`open by process ${pid} (${command.trim()})`]
 }

@@ -17,6 +17,7 @@ export async function createLoopDisks(count: number): Promise<LoopDisks> {
   const runner = createLocalRunner()
   const tool = async (...args: string[]) =>
     (await runner.run({ file: 'losetup', args, timeoutMs: 60_000 })).stdout.trim()
+
   const directory = await mkdtemp(join(tmpdir(), 'keelson-disks-'))
   const disks: string[] = []
   for (let index = 0; index < count; index++) {
@@ -25,6 +26,7 @@ export async function createLoopDisks(count: number): Promise<LoopDisks> {
     await truncate(image, SIZE_BYTES)
     disks.push(await tool('--find', '--show', image))
   }
+
   return {
     directory,
     disks,

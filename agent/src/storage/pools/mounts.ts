@@ -56,6 +56,7 @@ function parseMounts(mountinfo: string): MountEntry[] {
   return mountinfo.split('\n').flatMap((line) => {
     const entry = parseMountinfo(line)
     if (entry === undefined) return []
+
     const { deviceNumber: device, fileSystem: filesystem, mountPoint, source } = entry
     return [{ device, filesystem, mountPoint, source }]
   })
@@ -99,6 +100,7 @@ async function numbersOf(devicePath: string): Promise<string[]> {
       return isPartition ? (await readFile(`${directory}/${child}/dev`, 'utf8')).trim() : []
     }),
   )
+
   return [number, ...partitions.flat()]
 }
 
@@ -110,11 +112,14 @@ async function readMountTables(): Promise<{ mountinfo: string; root: string }[]>
   for (const pid of ['self', ...pids]) {
     const namespace = namespaceOf(pid)
     if (namespace === undefined || seen.has(namespace)) continue
+
     const mountinfo = await readFile(`/proc/${pid}/mountinfo`, 'utf8').catch(() => undefined)
     if (mountinfo === undefined) continue
+
     seen.add(namespace)
     tables.push({ mountinfo, root: pid === 'self' ? '' : `/proc/${pid}/root` })
   }
+
   return tables
 }
 

@@ -17,8 +17,10 @@ export async function listNodeDevices(): Promise<Set<string>> {
   const devices = new Set<string>()
   for (const name of await readdir('/sys/class/block')) {
     if (/^(drbd|zd)\d/.test(name) || loops.includes(`/dev/${/^loop\d+/.exec(name)}`)) continue
+
     const mapped = await ifExists(readFile(`/sys/class/block/${name}/dm/name`, 'utf8'))
     if (!LOGICAL_VOLUME.test(mapped ?? '')) devices.add(`/dev/${name}`)
   }
+
   return devices
 }

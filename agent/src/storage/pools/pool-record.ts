@@ -31,6 +31,7 @@ export async function readPoolRecord(
 /** Raises FAILED_PRECONDITION when the pool was prepared somewhere else. */
 export function checkPoolRecord(pool: PoolConfig, record: PoolRecord | undefined): void {
   if (record === undefined || record.path === pool.path) return
+
   const problem = `pool ${pool.name} was prepared at ${record.path}, not at ${pool.path}`
   throw new KeelsonError('FAILED_PRECONDITION', problem)
 }
@@ -52,6 +53,7 @@ export async function writePoolRecord(
   await wrapSystemErrors(`create ${stateDirectory}`, () =>
     mkdir(stateDirectory, { recursive: true, mode: 0o700 }),
   )
+
   const record: PoolRecord = { version: VERSION, path: pool.path, phase }
   await wrapSystemErrors(`record pool ${pool.name}`, () =>
     writeFileDurably(recordPath(stateDirectory, pool), `${JSON.stringify(record)}\n`),
@@ -72,6 +74,7 @@ function recordPath(stateDirectory: string, pool: PoolConfig): string {
 export async function readJsonFile<T extends object>(path: string): Promise<T | undefined> {
   const text = await wrapSystemErrors(`read ${path}`, () => ifExists(readFile(path, 'utf8')))
   if (text === undefined) return undefined
+
   let cause: unknown
   try {
     const value: unknown = JSON.parse(text)
@@ -79,5 +82,6 @@ export async function readJsonFile<T extends object>(path: string): Promise<T | 
   } catch (error) {
     cause = error
   }
+
   throw new KeelsonError('DATA_LOSS', `${path} is damaged`, { cause })
 }

@@ -9,6 +9,8 @@ import { dirname } from 'node:path'
 export async function makePublicDirectory(path: string): Promise<void> {
   const first = await mkdir(path, { recursive: true })
   if (first === undefined) return
-  for (let created = path; created.startsWith(first); created = dirname(created))
+
+  for (let created = path; created.startsWith(first); created = dirname(created)) {
     await chmod(created, 0o755)
+  }
 }

@@ -35,10 +35,12 @@ export async function takeSpace<T>(
 ): Promise<T> {
   checkSpace(pool, what, neededBytes, space)
   if (neededBytes > space.freeBytes) await emptyTrash()
+
   try {
     return await action()
   } catch (error) {
     if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+
     // Others took the space meanwhile, and some may have been removed since.
     const { removedCount } = await emptyTrash()
     if (removedCount === 0) throw error

@@ -37,8 +37,10 @@ export async function installUdevRules(
   warn: (error: unknown) => void,
 ): Promise<void> {
   if (!existsSync(join(sysroot, 'run/udev/control'))) return
+
   // /run is writable on every node, and shared with an agent in a container.
   await writeRules(join(sysroot, 'run/udev/rules.d'))
+
   // /etc covers the devices that appear at boot. A pod reaches it through the node's process 1.
   const hasChanged = await writeRules(join(sysroot, 'proc/1/root/etc/udev/rules.d')).catch(
     (error: unknown) => {
@@ -46,16 +48,19 @@ export async function installUdevRules(
       return true
     },
   )
+
   // udevadm takes a pod that shares the node's processes for a chroot, and would do nothing.
   const env = { SYSTEMD_IGNORE_CHROOT: '1' }
-  if (hasChanged)
+  if (hasChanged) {
     await runner.run({ file: 'udevadm', args: ['control', '--reload'], env, timeoutMs: 30_000 })
+  }
 }
 
 /** Returns whether the file has changed. */
 async function writeRules(directory: string): Promise<boolean> {
   const path = join(directory, FILE_NAME)
   if ((await ifExists(readFile(path, 'utf8'))) === RULES) return false
+
   await mkdir(directory, { recursive: true })
   await writeFileDurably(path, RULES, { mode: 0o644 })
   return true

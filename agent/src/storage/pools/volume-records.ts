@@ -23,8 +23,10 @@ export async function listRecords(keeper: Keeper, pool: PoolConfig): Promise<str
 export async function recordVolume(keeper: Keeper, pool: PoolConfig, uid: string): Promise<void> {
   const directory = recordsOf(keeper, pool)
   await wrapSystemErrors(`record volume ${uid}`, async () => {
-    if ((await mkdir(directory, { recursive: true, mode: 0o700 })) !== undefined)
+    if ((await mkdir(directory, { recursive: true, mode: 0o700 })) !== undefined) {
       await syncDirectory(keeper.stateDirectory)
+    }
+
     if (await createEmpty(join(directory, uid))) await syncDirectory(directory)
   })
 }
@@ -33,8 +35,9 @@ export async function recordVolume(keeper: Keeper, pool: PoolConfig, uid: string
 export async function forgetVolume(keeper: Keeper, pool: PoolConfig, uid: string): Promise<void> {
   const directory = recordsOf(keeper, pool)
   await wrapSystemErrors(`forget volume ${uid}`, async () => {
-    if (await ifExists(unlink(join(directory, uid)).then(() => true)))
+    if (await ifExists(unlink(join(directory, uid)).then(() => true))) {
       await syncDirectory(directory)
+    }
   })
 }
 

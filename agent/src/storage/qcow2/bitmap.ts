@@ -22,8 +22,10 @@ export function createBitmap(length: number): Bitmap {
   function find(value: boolean, start: number, end: number): number {
     const without = value ? 0 : 0xff
     let index = start
-    while (index < end && has(index) !== value)
+    while (index < end && has(index) !== value) {
       index += index % 8 === 0 && bytes[index / 8] === without ? 8 : 1
+    }
+
     return Math.min(index, end)
   }
 

@@ -48,10 +48,12 @@ export function createClusterMap(
     zero,
     mark(kind, offsetBytes, lengthBytes) {
       if (offsetBytes >= sizeBytes || lengthBytes <= 0) return
+
       const start = offsetBytes / clusterBytes
       const endBytes = offsetBytes + lengthBytes
       const end = endBytes >= sizeBytes ? count : endBytes / clusterBytes
       if (kind === 'Data') return data.add(Math.floor(start), Math.ceil(end))
+
       zero.add(Math.ceil(start), Math.floor(end))
       for (const edge of [start, end]) data.add(Math.floor(edge), Math.ceil(edge))
     },
@@ -85,11 +87,13 @@ export function* batchStoredClusters({
       usedBytes += lengthBytes
       buffer.fill(0, dataEnd, usedBytes)
       if (usedBytes < BATCH_BYTES) continue
+
       yield { buffer, extents }
       buffers.reverse()
       extents = []
       usedBytes = 0
     }
   }
+
   if (usedBytes > 0) yield { buffer: buffers[0]!.subarray(0, usedBytes), extents }
 }

@@ -28,6 +28,7 @@ async function qemuImg(...args: string[]): Promise<string> {
 async function encode(map: ClusterMap, disk: Buffer, backingFile?: string): Promise<Buffer> {
   const read = async (buffer: Buffer, offset: number): Promise<void> =>
     void disk.copy(buffer, 0, offset % disk.length)
+
   const { chunks, lengthBytes } = writeQcow2(map, { read }, backingFile)
   const copies: Buffer[] = []
   for await (const chunk of chunks) copies.push(Buffer.from(chunk))
@@ -37,8 +38,9 @@ async function encode(map: ClusterMap, disk: Buffer, backingFile?: string): Prom
 }
 
 async function* inPieces(image: Buffer): AsyncGenerator<Buffer> {
-  for (let offset = 0; offset < image.length; offset += 50_001)
+  for (let offset = 0; offset < image.length; offset += 50_001) {
     yield image.subarray(offset, offset + 50_001)
+  }
 }
 
 it.each([1, 2])(
@@ -53,14 +55,17 @@ it.each([1, 2])(
       const map = createClusterMap(sizeBytes, clusterBytes)
       // Enough clusters for several refcount blocks.
       if (index === 0) map.mark('Data', 0, sizeBytes)
+
       for (let count = 0; count < 12; count++) {
         const start = count === 0 ? sizeBytes - 512 : below(sizeBytes)
         const outputLength = Math.min(512 + below(MiB), sizeBytes - start)
         const kind = count % 3 === 2 ? 'Zero' : 'Data'
         if (kind === 'Zero') disk.fill(0, start, start + outputLength)
         else createHash('shake128', { outputLength }).update(rng.hex(4)).digest().copy(disk, start)
+
         map.mark(kind, start, outputLength)
       }
+
       const image = await encode(map, disk, index === 0 ? undefined : `${index - 1}.qcow2`)
       const path = join(directory, `${index}.qcow2`)
       await writeFile(path, image)
@@ -73,8 +78,11 @@ it.each([1, 2])(
       const { zero } = await readQcow2(inPieces(image), sizeBytes, async (extents) => {
         for (const { data, offsetBytes } of extents) data.copy(decoded, offsetBytes)
       })
-      for (const [start, end] of zero.runs())
+
+      for (const [start, end] of zero.runs()) {
         decoded.fill(0, start * clusterBytes, end * clusterBytes)
+      }
+
       expect(decoded.equals(disk)).toBe(true)
     }
   },
@@ -84,8 +92,10 @@ it('addresses the end of a 64 TiB disk', async () => {
   const sizeBytes = 64 * 2 ** 40
   const map = createClusterMap(sizeBytes, clusterSizeFor(sizeBytes, 4096))
   map.mark('Data', sizeBytes - 1, 1)
+
   const path = join(directory, 'large.qcow2')
   await writeFile(path, await encode(map, Buffer.alloc(2 * MiB, 1)))
+
   const ranges = JSON.parse(await qemuImg('map', '--output=json', path))
   expect(ranges.at(-1)).toMatchObject({ start: sizeBytes - 2 * MiB, data: true })
 })

@@ -38,10 +38,13 @@ export async function readQcow2(
   const map = await readMetadata(input, maxSizeBytes)
   let ready: readonly Extent[] = []
   for (const { buffer, extents } of batchStoredClusters(map)) {
-    for (const result of await Promise.allSettled([sink(ready), input.fill(buffer)]))
+    for (const result of await Promise.allSettled([sink(ready), input.fill(buffer)])) {
       if (result.status === 'rejected') throw result.reason
+    }
+
     ready = extents
   }
+
   check(await input.isAtEnd(), 'it has trailing data')
   await sink(ready)
   return map
@@ -55,6 +58,7 @@ async function readMetadata(input: ByteReader, maxSizeBytes: number): Promise<Cl
     header.readBigUInt64BE(HEADER_OFFSETS.incompatibleFeatures) === 0n,
     'it has unknown features',
   )
+
   const clusterBytes = 2 ** header.readUInt32BE(HEADER_OFFSETS.clusterBits)
   const sizeBytes = Number(header.readBigUInt64BE(HEADER_OFFSETS.size))
   check(clusterBytes >= 4096 && clusterBytes <= BATCH_BYTES, 'its cluster size is unsupported')
@@ -69,6 +73,7 @@ async function readMetadata(input: ByteReader, maxSizeBytes: number): Promise<Cl
   const l1 = await input.fill(Buffer.alloc(Math.ceil(l1Entries / perTable) * clusterBytes))
 
   let nextOffset = input.position()
+
   function expectNext(entry: bigint): void {
     check(entry === encodeTableEntry(nextOffset), 'its clusters are not in order')
     nextOffset += clusterBytes
@@ -80,10 +85,12 @@ async function readMetadata(input: ByteReader, maxSizeBytes: number): Promise<Cl
   for (const [table] of tables) {
     for (const [index, entry] of entriesOf(await input.fill(cluster))) {
       if (entry !== ZERO_ENTRY) expectNext(entry)
+
       const offsetBytes = (table * perTable + index) * clusterBytes
       map.mark(entry === ZERO_ENTRY ? 'Zero' : 'Data', offsetBytes, clusterBytes)
     }
   }
+
   return map
 }
 
@@ -103,8 +110,10 @@ function createByteReader(chunks: AsyncIterable<Buffer>): ByteReader {
     while (rest.length === 0) {
       const next = await iterator.next()
       if (next.done) return true
+
       rest = next.value
     }
+
     return false
   }
 
@@ -118,6 +127,7 @@ function createByteReader(chunks: AsyncIterable<Buffer>): ByteReader {
         rest = rest.subarray(copied)
         filled += copied
       }
+
       position += buffer.length
       return buffer
     },

@@ -47,12 +47,14 @@ export function writeQcow2(
   backingFile?: string,
 ): Qcow2Stream {
   const layout = layoutOf(map)
+
   async function* chunks(): AsyncGenerator<Buffer> {
     yield header(map, layout, backingFile)
     yield* refcounts(map, layout)
     yield* mappingTables(map, layout)
     for await (const { buffer } of readBatches(map, source)) yield buffer
   }
+
   return { lengthBytes: layout.end * map.clusterBytes, chunks: chunks() }
 }
 
@@ -63,17 +65,20 @@ function layoutOf({ clusterBytes, data, sizeBytes, zero }: ClusterMap): Layout {
     [data, zero].some(
       (bits) => !bits.runs(true, table * perTable, (table + 1) * perTable).next().done,
     )
+
   const tables = Array.from({ length: l1Entries }, (_, table) => table).filter(isUsed)
   let stored = 0
   for (const [start, end] of data.runs()) stored += end - start
+
   // The refcount blocks also count themselves.
   for (let blocks = 1; ; blocks++) {
     const refcountBlocks = 1 + Math.ceil(blocks / perTable)
     const l1 = refcountBlocks + blocks
     const l2 = l1 + Math.ceil(l1Entries / perTable)
     const end = l2 + tables.length + stored
-    if (end * REFCOUNT_ONE.length <= blocks * clusterBytes)
+    if (end * REFCOUNT_ONE.length <= blocks * clusterBytes) {
       return { l1Entries, tables, refcountBlocks, l1, l2, data: l2 + tables.length, end }
+    }
   }
 }
 
@@ -94,9 +99,11 @@ function header(
   buffer.writeUInt32BE(Math.log2(8 * REFCOUNT_ONE.length), HEADER_OFFSETS.refcountOrder)
   buffer.writeUInt32BE(HEADER_BYTES, HEADER_OFFSETS.headerLength)
   if (backingFile === undefined) return buffer
+
   const formatLength = buffer.write('qcow2', HEADER_BYTES + 8)
   buffer.writeUInt32BE(BACKING_FORMAT_EXTENSION, HEADER_BYTES)
   buffer.writeUInt32BE(formatLength, HEADER_BYTES + 4)
+
   const nameLength = buffer.write(backingFile, BACKING_FILE_OFFSET)
   buffer.writeBigUInt64BE(BigInt(BACKING_FILE_OFFSET), HEADER_OFFSETS.backingFileOffset)
   buffer.writeUInt32BE(nameLength, HEADER_OFFSETS.backingFileLength)
@@ -109,9 +116,12 @@ function* refcounts(
 ): Generator<Buffer> {
   const blocks = l1 - refcountBlocks
   const table = Buffer.alloc((refcountBlocks - 1) * clusterBytes)
-  for (let index = 0; index < blocks; index++)
+  for (let index = 0; index < blocks; index++) {
     table.writeBigUInt64BE(BigInt((refcountBlocks + index) * clusterBytes), index * ENTRY_BYTES)
+  }
+
   yield table
+
   const block = Buffer.alloc(clusterBytes, REFCOUNT_ONE)
   for (let index = 0; index < blocks; index++) {
     const remainingBytes = end * REFCOUNT_ONE.length - index * clusterBytes
@@ -124,23 +134,30 @@ function* mappingTables(
   layout: Layout,
 ): Generator<Buffer> {
   const l1 = Buffer.alloc((layout.l2 - layout.l1) * clusterBytes)
-  for (const [position, table] of layout.tables.entries())
+  for (const [position, table] of layout.tables.entries()) {
     l1.writeBigUInt64BE(
       encodeTableEntry((layout.l2 + position) * clusterBytes),
       table * ENTRY_BYTES,
     )
+  }
+
   yield l1
+
   const perTable = clusterBytes / ENTRY_BYTES
   const l2 = Buffer.alloc(clusterBytes)
   let next = layout.data
   for (const table of layout.tables) {
     l2.fill(0)
+
     for (let index = 0; index < perTable; index++) {
       const cluster = table * perTable + index
-      if (data.has(cluster))
+      if (data.has(cluster)) {
         l2.writeBigUInt64BE(encodeTableEntry(next++ * clusterBytes), index * ENTRY_BYTES)
-      else if (zero.has(cluster)) l2.writeBigUInt64BE(ZERO_ENTRY, index * ENTRY_BYTES)
+      } else if (zero.has(cluster)) {
+        l2.writeBigUInt64BE(ZERO_ENTRY, index * ENTRY_BYTES)
+      }
     }
+
     yield l2
   }
 }
@@ -156,8 +173,13 @@ export async function* readBatches(
       extents.map(({ data, offsetBytes }) => source.read(data, offsetBytes)),
     )
     if (ready) yield ready
-    for (const read of await reads) if (read.status === 'rejected') throw read.reason
+
+    for (const read of await reads) {
+      if (read.status === 'rejected') throw read.reason
+    }
+
     ready = { buffer, extents }
   }
+
   if (ready) yield ready
 }

@@ -35,6 +35,7 @@ export async function openBlockDevice(
       return open(path, flags)
     }),
   )
+
   return {
     async sizeBytes() {
       const stats = await file.stat()
@@ -45,6 +46,7 @@ export async function openBlockDevice(
       const result = await wrapSystemErrors(action, () =>
         file.read(buffer, 0, buffer.length, offsetBytes),
       )
+
       requireComplete(action, result.bytesRead, buffer)
     },
     async write(buffer, offsetBytes) {
@@ -52,6 +54,7 @@ export async function openBlockDevice(
       const result = await wrapSystemErrors(action, () =>
         file.write(buffer, 0, buffer.length, offsetBytes),
       )
+
       requireComplete(action, result.bytesWritten, buffer)
     },
     flush: () => wrapSystemErrors(`flush ${path}`, () => file.sync()),
@@ -60,6 +63,7 @@ export async function openBlockDevice(
 }
 
 function requireComplete(action: string, doneBytes: number, { length }: Buffer): void {
-  if (doneBytes !== length)
+  if (doneBytes !== length) {
     throw new KeelsonError('DATA_LOSS', `cannot ${action}: only ${doneBytes} of ${length} bytes`)
+  }
 }

@@ -25,6 +25,7 @@ function memoryDevice(data: Buffer) {
     flush: async () => undefined,
     [Symbol.asyncDispose]: async () => undefined,
   }
+
   return device
 }
 
@@ -50,6 +51,7 @@ function sparseData(seed: number): Buffer {
     const start = Math.floor(rng.next() * SIZE)
     data.fill(run, start, Math.min(SIZE, start + Math.ceil(rng.next() ** 4 * MIB)))
   }
+
   return data.fill(seed, SIZE - 1)
 }
 
@@ -74,9 +76,11 @@ describe('block sync', () => {
   it('discards freed segments, and zeroes what the discard leaves', async () => {
     const source = memoryDevice(Buffer.alloc(SIZE))
     const target = memoryDevice(Buffer.alloc(SIZE).fill(1, 0, 4 * MIB))
+
     const discard = async (offset: number, length: number) => {
       target.data.fill(0, offset + PAGE, offset + length)
     }
+
     await sync(source, target, { discard })
     expect([target.writtenBytes, target.data.equals(source.data)]).toEqual([PAGE, true])
   })
@@ -84,9 +88,11 @@ describe('block sync', () => {
   it('grows a target that is smaller than the source', async () => {
     const source = memoryDevice(sparseData(4))
     const target = memoryDevice(Buffer.alloc(MIB))
+
     const grow = async (sizeBytes: number) => {
       target.data = Buffer.alloc(sizeBytes)
     }
+
     await sync(source, target, { grow })
     expect(target.data.equals(source.data)).toBe(true)
   })

@@ -35,18 +35,23 @@ export async function sendBlocks(
 ): Promise<never> {
   const buffer = alignedBuffer(SEGMENT_BYTES)
   frames.send([encodeNumber(sizeBytes)])
+
   for (;;) {
     const request = await frames.receive()
     const offset = Number(request.readBigUInt64BE())
-    if (offset >= sizeBytes)
+    if (offset >= sizeBytes) {
       throw new KeelsonError('OUT_OF_RANGE', `offset ${offset} is past the end, ${sizeBytes}`)
+    }
+
     const segment = buffer.subarray(0, Math.min(SEGMENT_BYTES, sizeBytes - offset))
     await device.read(segment, offset)
+
     const digests = split(request.subarray(NUMBER_BYTES), DIGEST_BYTES)
     const reply = split(segment, BLOCK_BYTES).flatMap((block, index) => {
       if (digests[index]?.equals(digestOf(block))) return [Buffer.of(SAME)]
       return isZero(block) ? [Buffer.of(ZERO)] : [Buffer.of(DATA), block]
     })
+
     frames.send(reply)
   }
 }
@@ -68,6 +73,7 @@ export async function receiveBlocks(
 ): Promise<void> {
   const totalBytes = Number((await frames.receive()).readBigUInt64BE())
   if ((await device.sizeBytes()) < totalBytes) await grow(totalBytes)
+
   const count = Math.ceil(totalBytes / SEGMENT_BYTES)
   const offsets = Array.from({ length: count }, (_, index) => index * SEGMENT_BYTES)
   const written: number[] = []
@@ -79,19 +85,25 @@ export async function receiveBlocks(
         await discard(offset, local.length)
         await device.read(local, offset)
       }
+
       await writeChangedPages(device, offset, local, wanted)
       written.push(offset)
     }
+
     onProgress?.({ copiedBytes: offset + local.length, totalBytes })
   }
+
   await device.flush()
+
   const unverified = isMutable ? offsets : written
   for await (const { local, offset, reply } of compare(frames, device, unverified, totalBytes)) {
-    if (!isSame(reply, local))
+    if (!isSame(reply, local)) {
       throw new KeelsonError(
         'DATA_LOSS',
         `verification failed: the copy differs from its source after offset ${offset}`,
       )
+    }
+
     const note = `verifying, ${Math.floor((100 * offset) / totalBytes)} %`
     onProgress?.({ copiedBytes: totalBytes, totalBytes, note })
   }
@@ -119,6 +131,7 @@ async function* compare(
     inFlight.push({ offset, local })
     if (inFlight.length === WINDOW) yield { ...inFlight.shift()!, reply: await frames.receive() }
   }
+
   for (const segment of inFlight) yield { ...segment, reply: await frames.receive() }
 }
 
@@ -136,6 +149,7 @@ function applyReply(reply: Buffer, local: Buffer, buffer: Buffer): Buffer {
     if (tag === ZERO) block.fill(0)
     if (tag === DATA) position += reply.copy(block, 0, position, position + block.length)
   }
+
   return wanted
 }
 
@@ -147,6 +161,7 @@ async function writeChangedPages(
 ): Promise<void> {
   const differs = (at: number) =>
     at < local.length && local.compare(wanted, at, at + PAGE_BYTES, at, at + PAGE_BYTES) !== 0
+
   for (let end = 0; end < local.length; end += PAGE_BYTES) {
     const start = end
     while (differs(end)) end += PAGE_BYTES

@@ -29,16 +29,23 @@ export function createFakeTransferNetwork(
   function read({ transfer, uid }: PullRequest): FakeContent {
     const { node } = transfer.source
     const server = servers.get(node)
-    if (!server?.transfers.some(({ id }) => id === transfer.id))
+    if (!server?.transfers.some(({ id }) => id === transfer.id)) {
       throw new KeelsonError('UNAVAILABLE', `node ${node} does not answer`)
+    }
+
     if (transfer.volumeUid !== undefined) {
       const volume = volumeAt(server.disk, server.source.volumeDevice(transfer.volumeUid))
-      if (volume.inUse || volume.beingWritten)
+      if (volume.inUse || volume.beingWritten) {
         throw new KeelsonError('FAILED_PRECONDITION', sourceInUseMessage(node))
+      }
+
       if (uid === volume.uid) return volume.content
     }
-    for (const { snapshots } of server.disk.pools.values())
+
+    for (const { snapshots } of server.disk.pools.values()) {
       if (snapshots.has(uid)) return snapshots.get(uid)!.content
+    }
+
     throw new KeelsonError('NOT_FOUND', `snapshot ${uid} is not on node ${node}`)
   }
 
@@ -56,7 +63,9 @@ export function createFakeTransferNetwork(
           onProgress?.({ copiedBytes, totalBytes })
           await sleep(clock, TICK_MS, signal)
         }
+
         target.content = read(request)
+
         // A simulated disk is saved by calls to its driver.
         await request.grow(totalBytes)
       },
@@ -69,6 +78,9 @@ export function createFakeTransferNetwork(
 
 function volumeAt(disk: FakeDisk, device: string): FakeVolume {
   const uid = device.replace('/dev/fake-', '')
-  for (const { volumes } of disk.pools.values()) if (volumes.has(uid)) return volumes.get(uid)!
+  for (const { volumes } of disk.pools.values()) {
+    if (volumes.has(uid)) return volumes.get(uid)!
+  }
+
   throw new KeelsonError('NOT_FOUND', `${device} does not exist`)
 }

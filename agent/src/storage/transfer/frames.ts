@@ -36,9 +36,11 @@ export function createFrameStream(stream: Duplex, peer: string): FrameStream {
     for (let bytes = rest.length; bytes < length; ) {
       const { done, value } = await chunks.next().catch(connectionLost)
       if (done) connectionLost()
+
       parts.push(value)
       bytes += value.length
     }
+
     const all = parts.length === 1 ? rest : Buffer.concat(parts)
     rest = all.subarray(length)
     return all.subarray(0, length)
@@ -60,10 +62,13 @@ export function createFrameStream(stream: Duplex, peer: string): FrameStream {
     async receive() {
       const header = await take(HEADER_BYTES)
       const length = header.readUInt32BE()
-      if (length > MAXIMUM_PAYLOAD_BYTES)
+      if (length > MAXIMUM_PAYLOAD_BYTES) {
         throw new KeelsonError('INTERNAL', `node ${peer} sent a message of ${length} bytes`)
+      }
+
       const payload = await take(length)
       if (header.readUInt8(4) === DATA) return payload
+
       const { code, message } = JSON.parse(payload.toString()) as { code: Code; message: string }
       throw new KeelsonError(code, message)
     },

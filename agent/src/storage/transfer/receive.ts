@@ -31,7 +31,6 @@ export interface ReceiveRequest {
   readonly snapshot?: SnapshotConfig
 }
 
-/** Dependencies of `receive`. */
 export interface ReceiveTools {
   readonly driver: StorageDriver
   readonly transport: TransferTransport
@@ -46,8 +45,10 @@ export async function receiveTransfer(
 ): Promise<{ readonly volume: VolumeState; readonly snapshot?: SnapshotState }> {
   const { signal } = options
   let volume = await driver.ensureVolume(pool, config, { signal })
-  if (volume.kernelDevice === undefined)
+  if (volume.kernelDevice === undefined) {
     throw new KeelsonError('UNAVAILABLE', `volume ${config.name} has no device`)
+  }
+
   const request = {
     transfer,
     uid: snapshot?.uid ?? config.uid,
@@ -57,6 +58,7 @@ export async function receiveTransfer(
       volume = await driver.ensureVolume(pool, { ...config, sizeBytes }, { signal })
     },
   }
+
   await withReconnects(clock, options, (call) => transport.pull(request, call))
   if (!snapshot) return { volume }
   return { volume, snapshot: await driver.createSnapshot(pool, snapshot, { signal }) }
@@ -71,22 +73,27 @@ async function withReconnects(
   let progress: CopyProgress = { copiedBytes: 0, totalBytes: 0 }
   let progressAt = clock.now()
   let interruptions = 0
+
   const report = (next: CopyProgress) => {
     progress = next
     progressAt = clock.now()
     onProgress?.(next)
   }
+
   for (;;) {
     const before = progress
     try {
       return await pull({ signal, onProgress: report })
     } catch (error) {
       if (progress !== before) interruptions++
+
       const hasTimedOut = clock.now() - progressAt >= TRANSFER_TIMEOUT_MS
       if (hasTimedOut || interruptions > MAXIMUM_INTERRUPTIONS) throw error
       if (!isCode(error, 'UNAVAILABLE')) throw error
+
       onProgress?.({ ...progress, note: `retrying: ${errorChain(error)}` })
     }
+
     await sleep(clock, RETRY_MS, signal)
   }
 }

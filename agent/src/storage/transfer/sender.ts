@@ -26,13 +26,16 @@ export function createSender(transfer: DesiredTransfer, source: TransferSource):
   let sending = Promise.resolve()
 
   async function send(frames: FrameStream, uid: string): Promise<void> {
-    if (volumeUid !== undefined)
+    if (volumeUid !== undefined) {
       claim ??= await claimDevice(source.volumeDevice(volumeUid), transfer.source.node)
+    }
+
     const sendFrom = async (path: string) => {
       await using device = await openBlockDevice(path, 'read')
       const dataBytes = replicated ? snapshotSizesBytes[snapshotUids.indexOf(uid)] : undefined
       await sendBlocks(frames, device, dataBytes ?? (await device.sizeBytes()))
     }
+
     if (uid === volumeUid) await sendFrom(source.volumeDevice(uid))
     else await source.readSnapshot(uid, sendFrom)
   }
@@ -40,12 +43,16 @@ export function createSender(transfer: DesiredTransfer, source: TransferSource):
   return {
     transfer,
     connect(uid) {
-      if (uid !== volumeUid && !snapshotUids.includes(uid))
+      if (uid !== volumeUid && !snapshotUids.includes(uid)) {
         throw new KeelsonError('PERMISSION_DENIED', `${uid} is not part of transfer ${transfer.id}`)
+      }
+
       connection?.destroy()
+
       const [outer, inner] = duplexPair()
       outer.once('close', () => inner.destroy())
       connection = outer
+
       const frames = createFrameStream(inner, transfer.target.node)
       sending = sending.then(() => send(frames, uid)).catch(frames.sendError)
       return outer
@@ -62,9 +69,11 @@ export function createSender(transfer: DesiredTransfer, source: TransferSource):
 async function claimDevice(device: string, node: string): Promise<FileHandle> {
   const inUse = (holders: readonly string[]) =>
     new KeelsonError('FAILED_PRECONDITION', `${sourceInUseMessage(node)}: ${holders[0]}`)
+
   // QEMU and most other programs open a device without claiming it.
   const holders = await findHolders(device)
   if (holders.length > 0) throw inUse(holders)
+
   try {
     return await open(device, constants.O_RDONLY | constants.O_EXCL)
   } catch (error) {

@@ -42,6 +42,7 @@ async function transportOf(nodeName: string): Promise<TransferTransport> {
     clusterId: 'c1',
     privateKeyPem,
   }
+
   const runner = createLocalRunner({ clock })
   return createTlsTransport({
     address,

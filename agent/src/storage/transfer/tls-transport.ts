@@ -24,7 +24,6 @@ const TRANSFER_PORT = 6093
 /** The target reconnects after this long without traffic. */
 const STALL_MS = 60_000
 
-/** Dependencies of the transport. */
 export interface TlsTransportOptions {
   /** IP address to listen on. */
   readonly address: string
@@ -48,6 +47,7 @@ export function createTlsTransport(options: TlsTransportOptions): TransferTransp
       listener = undefined
       return
     }
+
     listener ??= await listenForPeers({
       address,
       port: TRANSFER_PORT,
@@ -60,8 +60,10 @@ export function createTlsTransport(options: TlsTransportOptions): TransferTransp
       async connect(node, path) {
         const [, id = '', uid = ''] = /^\/transfers\/([^/]+)\/([^/]+)$/.exec(path) ?? []
         const sender = senders.get(id)
-        if (sender?.transfer.target.node !== node)
+        if (sender?.transfer.target.node !== node) {
           throw new KeelsonError('PERMISSION_DENIED', `there is no transfer ${id} to node ${node}`)
+        }
+
         return { stream: sender.connect(uid) }
       },
     })
@@ -70,13 +72,18 @@ export function createTlsTransport(options: TlsTransportOptions): TransferTransp
   return {
     serve(transfers, source) {
       if (transfers.length === 0 && senders.size === 0) return
+
       for (const [id, sender] of senders) {
         if (transfers.some((transfer) => transfer.id === id)) continue
+
         senders.delete(id)
         sender.close().catch(warn)
       }
-      for (const transfer of transfers)
+
+      for (const transfer of transfers) {
         if (!senders.has(transfer.id)) senders.set(transfer.id, createSender(transfer, source))
+      }
+
       updating = updating.then(updateListener).catch(warn)
     },
     pull: (request, call) => pull(options, request, call),
@@ -99,17 +106,21 @@ async function pull(
   const stream = await openPeerStream(source, `/transfers/${transfer.id}/${uid}`, call).catch(
     (cause) => {
       if (!isCode(cause, 'PERMISSION_DENIED')) throw cause
+
       // The source may get its desired state later than the target.
       throw new KeelsonError('UNAVAILABLE', 'the source has not accepted the transfer', { cause })
     },
   )
+
   const frames = createFrameStream(stream, source.node)
   const socket = addAbortSignal(signal, stream as Socket)
   socket.setNoDelay().setTimeout(STALL_MS, () => socket.destroy())
 
   async function discard(offsetBytes: number, lengthBytes: number): Promise<void> {
     if (!isThin) return
+
     const args = ['--force', '--offset', `${offsetBytes}`, '--length', `${lengthBytes}`, path]
+
     // A device without discard support gets zeros written instead.
     await runner.run({ file: 'blkdiscard', args, timeoutMs: STALL_MS }).catch(() => undefined)
   }

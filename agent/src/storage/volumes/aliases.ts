@@ -12,18 +12,24 @@ export function createAliasLinker(
   directory: string,
 ): (replicas: readonly DesiredReplica[]) => Promise<void> {
   let applied: string | undefined
+
   return async (replicas) => {
     const wanted = aliasesOf(replicas)
     const key = JSON.stringify([...wanted])
     if (key === applied) return
+
     applied = undefined
     await makePublicDirectory(directory)
+
     for (const name of await readdir(directory)) {
       const target = await readlink(join(directory, name)).catch(() => '')
-      if (target === wanted.get(name)) wanted.delete(name)
-      else if (isStorageName(target) || wanted.has(name))
+      if (target === wanted.get(name)) {
+        wanted.delete(name)
+      } else if (isStorageName(target) || wanted.has(name)) {
         await rm(join(directory, name), { force: true })
+      }
     }
+
     for (const [name, target] of wanted) await symlink(target, join(directory, name))
     applied = key
   }
@@ -32,8 +38,10 @@ export function createAliasLinker(
 /** The old replica owns the path until it has been deleted. */
 function aliasesOf(replicas: readonly DesiredReplica[]): Map<string, string> {
   const aliases = new Map<string, string>()
-  for (const { alias, intent, volume } of replicas)
+  for (const { alias, intent, volume } of replicas) {
     if (alias !== undefined && intent === 'Present') aliases.set(alias, volume)
+  }
+
   for (const { volume } of replicas) aliases.delete(volume)
   return aliases
 }

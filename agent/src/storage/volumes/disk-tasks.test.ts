@@ -28,12 +28,14 @@ type TestNode = ReturnType<typeof createNode>
 /** Starts an agent; `fault` comes before and after whatever it does, and may raise or never end. */
 function startAgent(node: TestNode, fault: () => Promise<void> = async () => undefined) {
   const { clock, lit, notes, wiped } = node
+
   const done = async <T>(act: () => T): Promise<T> => {
     await fault()
     const result = act()
     await fault()
     return result
   }
+
   const tools: DiskTools = {
     findLed: (uid) => done(() => `led-${uid}`),
     setLed: (led, isLit) => done(() => void (isLit ? lit.add(led) : lit.delete(led))),
@@ -45,6 +47,7 @@ function startAgent(node: TestNode, fault: () => Promise<void> = async () => und
       forget: (id) => done(() => void notes.delete(id)),
     },
   }
+
   return createDiskTasks({ tools, clock, log: silent, onChange: () => undefined })
 }
 
@@ -126,6 +129,7 @@ describe('locating a disk', () => {
       log: silent,
       onChange: () => undefined,
     })
+
     tasks.offer([locate, wipe])
     await clock.settle()
     expect(phases(tasks)).toEqual([
@@ -145,6 +149,7 @@ describe('wiping a disk', () => {
     await node.clock.settle()
     first.offer([wipe])
     await first.stop()
+
     const second = startAgent(node)
     second.offer([wipe])
     await node.clock.settle()
@@ -155,11 +160,14 @@ describe('wiping a disk', () => {
   it('is refused after its time, also when the clock is set back then', async () => {
     const node = createNode()
     await node.clock.advance(60_000)
+
     const tasks = startAgent(node)
     tasks.offer([wipe])
     await node.clock.settle()
+
     const refusal = ['w1 Failed the disk task expired before it could start']
     expect(phases(tasks)).toEqual(refusal)
+
     const next = startAgent({ ...node, clock: createFakeClock({ now: 0 }) })
     next.offer([wipe])
     await node.clock.settle()
@@ -179,6 +187,7 @@ describe('wiping a disk', () => {
         await node.clock.settle()
         expect(node.wiped.length).toBeLessThanOrEqual(1)
         expect(phases(last)[0]).toMatch(/^w1 (Ready|Failed .+)$/)
+
         // Nobody is told that a disk is empty when nothing was done to it.
         if (phases(last)[0] === 'w1 Ready') expect(node.wiped).toEqual(['d1'])
       }),
@@ -199,6 +208,7 @@ async function live(
     if (isDead) await new Promise(() => undefined)
     if (next === 'error') throw new KeelsonError('UNAVAILABLE', 'the disk fails')
   })
+
   tasks.offer([wipe])
   await node.clock.settle()
 }

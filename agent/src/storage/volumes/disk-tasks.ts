@@ -71,7 +71,6 @@ export interface DiskTasks {
   stop(): Promise<void>
 }
 
-/** What disk tasks need. */
 export interface DiskTasksOptions {
   readonly tools: DiskTools
   readonly clock: Clock
@@ -102,6 +101,7 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
   function tell(id: string, phase: ItemPhase, message = ''): void {
     const task = tasks.get(id)
     if (task === undefined) return
+
     task.observed = { id, phase, message }
     onChange()
   }
@@ -115,20 +115,24 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
         tell(id, 'Failed', describeError(error))
       })
       .finally(() => running.delete(ended))
+
     running.add(ended)
   }
 
   async function locate({ diskUid, id, until }: DesiredDiskTask): Promise<void> {
     if (clock.now() >= until) return putOut(id)
+
     const led = lit.get(id)?.led ?? (await tools.findLed(diskUid))
     await notes.write({ id, until, state: 'Begun', message: '', led })
     keepLit(id, led, until)
+
     try {
       await tools.setLed(led, true)
     } catch (error) {
       await putOut(id).catch(() => undefined)
       throw error
     }
+
     tell(id, 'Ready')
   }
 
@@ -142,22 +146,29 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
     const own = lit.get(id)
     own?.timer.cancel()
     lit.delete(id)
+
     if (own !== undefined) {
       const isShared = [...lit.values()].some(({ led }) => led === own.led)
       if (!isShared) await tools.setLed(own.led, false)
+
       await notes.forget(id)
     }
+
     tell(id, 'Absent')
   }
 
   async function wipe({ diskUid, id, until }: DesiredDiskTask): Promise<void> {
     const before = await notes.read(id)
     if (before !== undefined) return tellNoted(before)
+
     const note: DiskTaskRecord = { id, until, state: 'Begun', message: '' }
     await notes.write(note)
+
     try {
-      if (clock.now() >= until)
+      if (clock.now() >= until) {
         throw new KeelsonError('FAILED_PRECONDITION', 'the disk task expired before it could start')
+      }
+
       await tools.wipe(diskUid, stopping.signal)
     } catch (error) {
       // Without this the next agent would call it broken off, which is no worse.
@@ -166,6 +177,7 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
         .catch(() => undefined)
       throw error
     }
+
     log.info({ task: id, disk: diskUid }, 'disk wiped')
     await notes
       .write({ ...note, state: 'Done' })
@@ -174,15 +186,18 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
   }
 
   function tellNoted({ id, message, state }: DiskTaskRecord): void {
-    if (state === 'Done') tell(id, 'Ready')
-    else
+    if (state === 'Done') {
+      tell(id, 'Ready')
+    } else {
       tell(id, 'Failed', state === 'Failed' ? message : 'the disk task was interrupted; try again')
+    }
   }
 
   /** Takes over the previous agent's LEDs, regardless of the desired state. */
   async function takeOver(): Promise<void> {
-    for (const { id, led, until } of await notes.list())
+    for (const { id, led, until } of await notes.list()) {
       if (led !== undefined) keepLit(id, led, until)
+    }
   }
 
   void queue
@@ -192,12 +207,16 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
   return {
     offer(wanted) {
       const named = new Set(wanted.map(({ id }) => id))
-      for (const id of tasks.keys()) if (!named.has(id)) tasks.delete(id)
+      for (const id of tasks.keys()) {
+        if (!named.has(id)) tasks.delete(id)
+      }
+
       for (const task of wanted) {
         const { id, type, until } = task
         const known = tasks.get(id)
         // Turning an LED off or extending its time changes the task's deadline.
         if (known && (type === 'Wipe' || known.until === until)) continue
+
         const observed = known?.observed ?? { id, phase: 'Pending', message: '' }
         tasks.set(id, { until, observed })
         if (type === 'Locate') begin(id, LEDS, () => locate(task))

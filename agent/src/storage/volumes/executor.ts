@@ -41,7 +41,6 @@ export interface FailedStep {
   readonly retryAt: number
 }
 
-/** What an executor needs. */
 export interface ExecutorOptions {
   readonly clock: Clock
   readonly rng: Rng
@@ -84,6 +83,7 @@ const STEPS_AT_ONCE: Readonly<Record<ConcurrencyClass, number>> = {
   Work: 8,
   Zero: 4,
 }
+
 /** How long a stop waits for what is under way. */
 export const STOP_GRACE_MS = 5_000
 /** How often the progress of a copy is news. */
@@ -122,6 +122,7 @@ export function createExecutor(options: ExecutorOptions): Executor {
   function canStart(step: Step): boolean {
     if (running.has(step.item) || wasJustDone(step) || options.isDeferred?.(step)) return false
     if ((failureOf(step)?.retryAt ?? 0) > clock.now()) return false
+
     const locks = locksOf(step)
     const lane = concurrencyClassOf(step)
     let sameLane = 0
@@ -129,14 +130,16 @@ export function createExecutor(options: ExecutorOptions): Executor {
       if (concurrencyClassOf(other.step) === lane) sameLane++
       if (exclude(locks, other.locks)) return false
     }
+
     return sameLane < STEPS_AT_ONCE[lane]
   }
 
   /** The growth starts again once DRBD needs nothing more. */
   function preemptGrowth({ item, type }: Step): void {
     const other = running.get(item)
-    if (type === 'EnsureResource' && isSlowGrowth(other?.step))
+    if (type === 'EnsureResource' && isSlowGrowth(other?.step)) {
       other?.abort.abort(new KeelsonError('CANCELLED', 'a DRBD change comes first'))
+    }
   }
 
   function start(step: Step): void {
@@ -152,13 +155,17 @@ export function createExecutor(options: ExecutorOptions): Executor {
       abort,
       ended,
     }
+
     running.set(step.item, entry)
+
     const onProgress = (progress: CopyProgress) => {
       entry.progress = progress
       if (clock.now() - notedAt < PROGRESS_MS) return
+
       notedAt = clock.now()
       options.onProgress()
     }
+
     void attempt(step, { signal: abort.signal, onProgress }).then((outcome) => {
       running.delete(step.item)
       remember(step, outcome)
@@ -182,6 +189,7 @@ export function createExecutor(options: ExecutorOptions): Executor {
     failed.delete(step.item)
     if (outcome.ok) done.set(step.item, { wish: stepFingerprint(step), at: clock.now() })
     if (outcome.ok || outcome.cancelled) return
+
     const failures = (before?.failures ?? 0) + 1
     const retryAt = clock.now() + backoffMs(failures, backoff, rng)
     failed.set(step.item, { step, error: outcome.error, failures, retryAt })
@@ -190,11 +198,18 @@ export function createExecutor(options: ExecutorOptions): Executor {
   return {
     offer(wanted, keep) {
       if (stopped) return
+
       const items = new Set(wanted.map(({ item }) => item))
-      for (const item of failed.keys())
+      for (const item of failed.keys()) {
         if (!items.has(item) && !keep?.has(item) && !running.has(item)) failed.delete(item)
-      for (const [item, { at }] of done) if (clock.now() - at >= REPEAT_MS) done.delete(item)
+      }
+
+      for (const [item, { at }] of done) {
+        if (clock.now() - at >= REPEAT_MS) done.delete(item)
+      }
+
       untried = 0
+
       for (const step of wanted) {
         preemptGrowth(step)
         if (canStart(step)) start(step)
@@ -226,6 +241,7 @@ export function createExecutor(options: ExecutorOptions): Executor {
         abort.abort(reason)
         return ended
       })
+
       // A call that is stuck in the kernel is not waited for.
       await waitAtMost(clock, STOP_GRACE_MS, Promise.all(ends))
     },

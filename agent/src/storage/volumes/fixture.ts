@@ -119,6 +119,7 @@ export function listed(parts: ListingInput = {}): PoolView {
     everSeen: new Set(parts.everSeen ?? []),
     uncertain: new Set(parts.uncertain ?? []) as PoolListing['uncertain'],
   }
+
   return { kind: 'Listed', listing }
 }
 

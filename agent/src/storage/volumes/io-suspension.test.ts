@@ -27,6 +27,7 @@ function setup(inherited: DesiredHold[] = []) {
       },
     },
   })
+
   return { clock, holder, lease, log }
 }
 

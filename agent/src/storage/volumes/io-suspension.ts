@@ -59,7 +59,9 @@ export function createIoSuspender(options: {
 
   async function release(uid: string, hold: Hold): Promise<void> {
     if (hold.releasing) return
+
     hold.releasing = true
+
     try {
       const inTime = await (await hold.lease).resume()
       tell(
@@ -80,6 +82,7 @@ export function createIoSuspender(options: {
         if (named.get(uid)?.intent !== 'Present') void release(uid, hold)
         if (!named.has(uid)) holds.delete(uid)
       }
+
       for (const hold of wanted) {
         if (holds.has(hold.uid)) continue
         if (hold.intent === 'Present') begin(hold)

@@ -20,6 +20,7 @@ export function createNodeStorage(
       const snapshot = state?.snapshots.find((one) => one.uid === uid && one.intent === 'Present')
       const pool = state?.pools.find((one) => one.uid === snapshot?.poolUid)
       if (!state || !pool || observed.snapshots.get(uid)?.phase !== 'Ready') return undefined
+
       const config = toPoolConfig(state, pool)
       return {
         read: (use) => driver.readSnapshot(config, uid, use),
@@ -30,6 +31,7 @@ export function createNodeStorage(
       const replica = desired()?.replicas.find((one) => one.volumeUid === volumeUid)
       const seen = observed.replicas.get(volumeUid)
       if (replica?.intent !== 'Present' || seen?.phase !== 'Ready') return undefined
+
       // The initial sync also promotes the device, but only briefly.
       const isPrimary = replica.replication?.primary && seen.replication?.role === 'Primary'
       if (replica.replication && !isPrimary) return undefined

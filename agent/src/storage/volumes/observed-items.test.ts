@@ -13,6 +13,7 @@ const pool = (more: Partial<ObservedPool> = {}): ObservedPool => ({
   orphans: [],
   ...more,
 })
+
 const replica = (more: Partial<ObservedReplica> = {}): ObservedReplica => ({
   volumeUid: 'v1',
   phase: 'Ready',
@@ -23,6 +24,7 @@ const replica = (more: Partial<ObservedReplica> = {}): ObservedReplica => ({
   allocatedBytes: GIB,
   ...more,
 })
+
 const state = (pools: ObservedPool[], replicas: ObservedReplica[] = [], appliedGeneration = 1) => ({
   appliedGeneration,
   pools,
@@ -39,6 +41,7 @@ describe('the book of items', () => {
     ['a message', { message: 'on tmpfs' }, true],
     ['an orphan', { orphans: ['x'] }, true],
   ]
+
   it.each(news)('tells whether %s is news of a pool', (_, more, expected) => {
     const book = createObservedItemStore()
     expect(book.update(state([pool()]))).toBe(true)
@@ -51,8 +54,10 @@ describe('the book of items', () => {
     const book = createObservedItemStore()
     book.update(state([pool()]))
     let reports = 0
-    for (let used = 0; used < 10 * GIB; used += GIB / 10)
+    for (let used = 0; used < 10 * GIB; used += GIB / 10) {
       if (book.update(state([pool({ freeBytes: 50 * GIB - used })]))) reports++
+    }
+
     expect(reports).toBe(9)
   })
 

@@ -61,6 +61,7 @@ export function createObservedItemStore(): ObservedItemStore {
         replaceAll(diskTasks, next.diskTasks ?? [], ({ id }) => id, anyNews),
         replaceAll(items, next.items ?? [], ({ uid }) => uid, anyNews),
       ]
+
       return moved || changes.includes(true)
     },
   }
@@ -80,21 +81,27 @@ function replaceAll<T extends { readonly message: string }>(
     const uid = uidOf(item)
     const before = map.get(uid)
     if (before && sources.get(before) === item) continue
+
     const bounded = { ...item, message: cut(item.message) }
     const now = before === undefined ? bounded : steady(before, bounded)
     const isNews = !sameData(before, now)
     sources.set(isNews ? now : before!, item)
     if (!isNews) continue
+
     map.set(uid, now)
     changed = true
   }
+
   if (map.size === items.length) return changed
+
   const named = new Set(items.map(uidOf))
-  for (const uid of map.keys())
+  for (const uid of map.keys()) {
     if (!named.has(uid)) {
       map.delete(uid)
       changed = true
     }
+  }
+
   return changed
 }
 
@@ -126,6 +133,7 @@ function steadyReplica(before: ObservedReplica, now: ObservedReplica): ObservedR
   const part = now.sizeBytes * COPIED_PART
   if (movedBytes === 0 || movedBytes >= part || outOfSyncBytes(now) === 0) return steady
   if (!sameData(statesOf(before), statesOf(now)) || before.phase !== now.phase) return steady
+
   const { message, replication } = before
   return { ...steady, message, ...(replication && { replication }) }
 }

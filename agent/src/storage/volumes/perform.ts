@@ -55,6 +55,7 @@ async function performStorageStep(
   options: CallOptions,
 ): Promise<StepResult> {
   const { pool } = step
+
   switch (step.type) {
     case 'PreparePool':
       return { pool: await driver.preparePool(pool, options) }
@@ -69,8 +70,10 @@ async function performStorageStep(
     case 'CreateSnapshot':
       return { snapshot: await driver.createSnapshot(pool, step.snapshot, options) }
     case 'Receive':
-      if (!transfers)
+      if (!transfers) {
         throw new KeelsonError('FAILED_PRECONDITION', 'this agent does not support transfers')
+      }
+
       return receiveTransfer({ clock, driver, transport: transfers }, step, options)
     case 'RemoveSnapshot':
       await driver.removeSnapshot(pool, step.snapshotUid, options)
@@ -91,8 +94,11 @@ async function performResourceStep(
     if (step.resource) await replication?.ensureResource(step.resource, options)
     return { filesystem: step.filesystem }
   }
-  if (replication === undefined)
+
+  if (replication === undefined) {
     throw new KeelsonError('FAILED_PRECONDITION', 'this agent has no DRBD support')
+  }
+
   if (step.type === 'EnsureResource') await replication.ensureResource(step.resource, options)
   else await replication.removeResource(step.uid, options)
   return {}

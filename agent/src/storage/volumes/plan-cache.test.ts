@@ -15,8 +15,10 @@ it.each([
   const atRest = new WeakMap()
   const planOf = (p1: typeof pool, inputs: object) =>
     planStorage(desired, storageView({ p1 }), abilities, inputs).replicas[0]
+
   const first = planOf(listed({ volumes }), { atRest })
   expect(planOf(listed({ volumes }), { atRest })).toBe(first)
+
   const next = planOf(pool, { atRest, filesystems })
   expect(next).not.toEqual(first)
   expect(next).toEqual(planOf(pool, { filesystems }))

@@ -25,6 +25,7 @@ export function planReplicaCached(
 ): StorageItemPlan<ObservedReplica> {
   const { drbdNodeId, intent, poolUid, replication, volumeUid } = wanted
   const view = context.view.get(poolUid)
+
   // What is replicated also depends on the kernel, and on the time.
   const isPlain =
     intent === 'Present' &&
@@ -32,12 +33,15 @@ export function planReplicaCached(
     !replication &&
     !volumeTransfer(context.desired, volumeUid) &&
     context.pool(poolUid) !== undefined
+
   const isSeen = isPlain && view?.kind === 'Listed' && view.listing.uncertain.size === 0
   const volume = isSeen ? view.listing.volumes.get(volumeUid) : undefined
   if (!volume) return planReplica(context, wanted)
+
   const filesystem = context.filesystems.get(volumeUid)
   const known = atRest.get(wanted)
   if (known?.volume === volume && known.filesystem === filesystem) return known.planned
+
   const planned = planReplica(context, wanted)
   if (!planned.step) atRest.set(wanted, { volume, filesystem, planned })
   return planned

@@ -73,20 +73,26 @@ export function lookUpPool(
 ): PoolLookup {
   const pool = context.pool(poolUid)
   const removing = intent === 'Absent'
-  if (pool === undefined)
+  if (pool === undefined) {
     return { phase: 'Failed', message: `its pool ${poolUid} is not in the desired state` }
+  }
+
   const waiting = `waiting for pool ${pool.config.name}`
   const seen = pool.view
   if (seen === undefined) return { phase: 'Pending', message: waiting }
   if (seen.kind === 'Removed' && removing) return { phase: 'Absent', message: '' }
+
   if (seen.kind !== 'Listed') {
     const problem = seen.kind === 'Unlisted' ? seen.problem : 'it was removed'
     const isIntact = seen.kind === 'Unlisted' && (seen.state === 'Locked' || seen.state === 'Slow')
     const phase = provisioned && !removing && !isIntact ? 'Failed' : 'Pending'
     return { phase, message: `${waiting}: ${problem}` }
   }
-  if (seen.listing.uncertain.has(item))
+
+  if (seen.listing.uncertain.has(item)) {
     return { phase: 'Pending', message: 'being checked again', uncertain: true }
+  }
+
   return { pool, listing: seen.listing }
 }
 

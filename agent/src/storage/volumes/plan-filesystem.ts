@@ -25,12 +25,15 @@ export function withFilesystem(
   const { item, observed, step } = planned
   const made = context.filesystems.get(wanted.volumeUid)
   if (made !== undefined) return { ...planned, observed: { ...observed, filesystem: made } }
+
   const { filesystem, volumeUid: uid } = wanted
   if (filesystem === undefined || observed.phase !== 'Ready') return planned
+
   const message = `making an ${filesystem} file system`
   const reason = 'a file system is requested'
   const waiting = { ...planned, observed: { ...observed, phase: 'Pending' as const, message } }
   if (step !== undefined || device === undefined) return waiting
+
   const after = resource && { resource }
   return {
     ...waiting,

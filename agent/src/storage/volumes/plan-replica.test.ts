@@ -11,16 +11,20 @@ describe('a tie-breaker', () => {
       desiredReplica('v3', { ...witness, role: 'Diskless' }),
     ],
   })
+
   const cases: [name: string, replication: boolean, phases: string[]][] = [
     ['votes at once where replication is simulated', true, ['Ready', 'Absent', 'Failed']],
     ['is refused without replication, but let go of', false, ['Failed', 'Absent', 'Failed']],
   ]
+
   it.each(cases)('%s', (_name, replication, phases) => {
     const planned = planStorage(desired, storageView({ p1: listed() }), {
       ...abilities,
       replication,
     })
+
     expect(planned.replicas.map(({ observed }) => observed.phase)).toEqual(phases)
+
     for (const { made, observed, step } of planned.replicas) {
       expect({ made, step }).toEqual({ made: undefined, step: undefined })
       expect(observed).toMatchObject({ devicePath: '', sizeBytes: 0, allocatedBytes: 0 })

@@ -25,7 +25,6 @@ import { planMovingReplica } from './plan-transfer.ts'
 import { type EnsureReplica, isSlowGrowth } from './step.ts'
 import type { PoolListing } from './view.ts'
 
-/** Plans one replica. */
 export function planReplica(
   context: PlanContext,
   wanted: DesiredReplica,
@@ -33,23 +32,31 @@ export function planReplica(
   const removing = wanted.intent === 'Absent'
   const refusal = removing ? undefined : refusalOf(context, wanted)
   if (refusal !== undefined) return minimalReplicaPlan(wanted, 'Failed', refusal)
+
   if (removing) {
     const first = planResourceRemoval(context, wanted)
     if (first !== undefined) return first
   }
+
   if (!removing && isReplicated(wanted)) return planReplicated(context, wanted)
+
   // Without replication a witness has nothing to do: it is there as soon as it is wanted.
-  if (wanted.role !== 'Diskful')
+  if (wanted.role !== 'Diskful') {
     return minimalReplicaPlan(wanted, removing ? 'Absent' : 'Ready', '')
+  }
+
   const place = lookUpPool(context, replicaItemKey(wanted), wanted)
   if ('phase' in place) {
     const { phase, message, ...doubt } = place
     return { ...minimalReplicaPlan(wanted, phase, message), ...doubt }
   }
+
   const { pool, listing } = place
   if (removing) return planRemoval(wanted, pool.config, listing)
+
   const moving = planMovingReplica(context, wanted, pool.config, listing)
   if (moving) return moving
+
   const planned = planPresence(context, wanted, pool, listing)
   return withFilesystem(context, wanted, planned, planned.observed.devicePath)
 }
@@ -60,8 +67,10 @@ function planReplicated(
   wanted: Replicated,
 ): StorageItemPlan<ObservedReplica> {
   const { replication } = context
-  if (wanted.role !== 'Diskful' || replication === undefined)
+  if (wanted.role !== 'Diskful' || replication === undefined) {
     return planResource(context, wanted, undefined)
+  }
+
   const place = lookUpPool(context, replicaItemKey(wanted), wanted)
   if ('phase' in place) {
     const { phase, message, ...doubt } = place
@@ -70,6 +79,7 @@ function planReplicated(
       ...doubt,
     })
   }
+
   const { pool, listing } = place
   const volume = listing.volumes.get(wanted.volumeUid)
   const possible = volume ? withAttainableSize(wanted, replication) : wanted
@@ -81,8 +91,10 @@ function planReplicated(
     const planned = { ...minimalReplicaPlan(wanted, phase, message), item, ...(step && { step }) }
     return planWithoutBacking(context, wanted, planned)
   }
+
   const urgent = isSlowGrowth(backing.step) && planRoleChange(context, wanted, volume)
   if (urgent) return urgent
+
   const planned = planResource(context, possible, volume)
   return backing.step ? { ...planned, step: backing.step } : planned
 }
@@ -93,10 +105,14 @@ function refusalOf(
   wanted: DesiredReplica,
 ): string | undefined {
   const needed = wanted.role === 'Diskless' ? replication !== undefined : abilities.replication
-  if (wanted.role !== 'Diskful' && !needed)
+  if (wanted.role !== 'Diskful' && !needed) {
     return `this agent cannot serve ${wanted.role} replicas: it has no DRBD support`
-  if (wanted.drbdNodeId !== undefined && !abilities.replication)
+  }
+
+  if (wanted.drbdNodeId !== undefined && !abilities.replication) {
     return 'this agent cannot replicate: it has no DRBD support'
+  }
+
   return undefined
 }
 
@@ -106,8 +122,10 @@ function planRemoval(
   listing: PoolListing,
 ): StorageItemPlan<ObservedReplica> {
   const uid = wanted.volumeUid
-  if (!listing.volumes.has(uid) && !listing.missing.has(uid))
+  if (!listing.volumes.has(uid) && !listing.missing.has(uid)) {
     return minimalReplicaPlan(wanted, 'Absent', '')
+  }
+
   const item = replicaItemKey(wanted)
   const reason = 'its removal was requested'
   return {
@@ -126,18 +144,24 @@ function planPresence(
   if (volume !== undefined) {
     const planned = planExisting(wanted, pool, volume)
     if (wanted.provisioned) return planned
+
     const made = { kind: 'Replica', uid: volume.uid, poolUid: wanted.poolUid } as const
     return { ...planned, ...minimalReplicaPlan(wanted, 'Pending', makingOf(wanted)), made }
   }
-  if (wanted.provisioned || listing.missing.has(wanted.volumeUid))
+
+  if (wanted.provisioned || listing.missing.has(wanted.volumeUid)) {
     return minimalReplicaPlan(wanted, 'Failed', lossOf(wanted, pool, listing))
+  }
+
   if (leaving) return minimalReplicaPlan(wanted, 'Failed', `its pool ${pool.name} is being removed`)
+
   const source = wanted.sourceSnapshotUid
   if (source !== '' && !listing.snapshots.has(source)) {
     // A snapshot that was already taken but is missing is lost, and is never retaken.
     const expected = context.desired.snapshots.some(
       ({ uid, intent, provisioned }) => uid === source && intent === 'Present' && !provisioned,
     )
+
     return expected
       ? minimalReplicaPlan(wanted, 'Pending', `waiting for snapshot ${source}`)
       : minimalReplicaPlan(wanted, 'Failed', `snapshot ${source} is not on this node`)
@@ -165,8 +189,10 @@ function planExisting(
   const base = { ...minimalReplicaPlan(wanted, 'Ready', ''), item: replicaItemKey(wanted) }
   const seen = { ...base.observed, devicePath, kernelDevice, sizeBytes, allocatedBytes }
   if (wanted.offline) {
-    if (!volume.ready && kernelDevice !== '')
+    if (!volume.ready && kernelDevice !== '') {
       return { ...base, observed: { ...seen, devicePath: '', message: 'offline for a migration' } }
+    }
+
     const step = ensure(wanted, pool, 'it is being migrated', false)
     return {
       ...base,
@@ -174,12 +200,15 @@ function planExisting(
       step: { ...step, volume: { ...step.volume, unlinked: true } },
     }
   }
-  if (!volume.ready)
+
+  if (!volume.ready) {
     return {
       ...base,
       observed: { ...seen, phase: 'Pending', message: 'being attached' },
       step: ensure(wanted, pool, 'it is not attached', false),
     }
+  }
+
   const wantedBytes = alignUp(wanted.sizeBytes, VOLUME_ALIGNMENT_BYTES)
   if (sizeBytes < wantedBytes) {
     // It can be used as it is, so it stays Ready; its size says how far growing is.
@@ -190,6 +219,7 @@ function planExisting(
       step: { ...ensure(wanted, pool, reason, false), grows: true },
     }
   }
+
   const observed = { ...seen, message: volume.warnings.join('; ') }
   if (volume.repair === undefined) return { ...base, observed }
   return { ...base, observed, step: ensure(wanted, pool, volume.repair, false) }
@@ -203,6 +233,7 @@ function ensure(
 ): EnsureReplica {
   const { volumeUid: uid, volume: name, sizeBytes, sourceSnapshotUid } = wanted
   const fromSnapshot = creates && sourceSnapshotUid !== '' && { sourceSnapshotUid }
+
   // A listed volume must not be recreated either, if it disappears before the step runs.
   const backing = isReplicated(wanted) && { backing: true }
   const kept = { provisioned: !creates, ...fromSnapshot, ...backing }

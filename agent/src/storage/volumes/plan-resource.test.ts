@@ -91,6 +91,7 @@ function planOne(
     replication: seen,
     filesystems,
   })
+
   const [step] = stepsOf(planned)
   return { step, one: planned.replicas[0]!, observed: planned.replicas[0]!.observed }
 }
@@ -137,10 +138,12 @@ describe('a replicated replica', () => {
     const silent = storageView({
       p1: { kind: 'Unlisted', problem: 'no answer', state: 'Silent' },
     })
+
     const observe = (role: ResourceState['role']) =>
       planStorage(desiredState({ replicas: [used] }), silent, able, {
         replication: view(resource({ role })),
       }).replicas[0]!.observed
+
     expect(observe('Primary')).toMatchObject({
       phase: 'Failed',
       replication: { role: 'Primary', disk: 'DUnknown' },
@@ -151,12 +154,15 @@ describe('a replicated replica', () => {
   it('grows its backing device only while DRBD has it, whose metadata is at the end', () => {
     const larger = wanted({ sizeBytes: 2 * MIB })
     const grown = { type: 'EnsureReplica', volume: { sizeBytes: 2 * MIB + METADATA_BYTES } }
-    for (const disk of ['UpToDate', 'Outdated', 'Inconsistent'])
+    for (const disk of ['UpToDate', 'Outdated', 'Inconsistent']) {
       expect(planOne(larger, view(resource({ disk }))).step).toMatchObject(grown)
+    }
+
     for (const disk of ['Unconfigured', 'Diskless', 'Attaching']) {
       const { step } = planOne(larger, view(resource({ disk }), 'is not up'))
       expect(step).toMatchObject({ type: 'EnsureResource', resource: { sizeBytes: MIB } })
     }
+
     // An agent without its records knows nothing of the size there was.
     expect(planOne(larger, view(undefined, 'is not up')).step).toMatchObject({
       type: 'EnsureResource',
@@ -170,10 +176,12 @@ describe('a replicated replica', () => {
         pools: [desiredPool('p1', { kind: 'LVM' })],
         replicas: [wanted({ sizeBytes: 2 * MIB, replication: { ...replication, primary } })],
       })
+
       const seen = storageView({ p1: listed({ volumes: [made] }) })
       const inputs = { replication: view(resource({ role }), 'differs') }
       return planStorage(desired, seen, able, inputs).replicas[0]!.step
     }
+
     const roleChange = { type: 'EnsureResource', resource: { sizeBytes: MIB } }
     expect(stepFor(true, 'Secondary')).toMatchObject(roleChange)
     expect(stepFor(false, 'Primary')).toMatchObject(roleChange)
@@ -203,10 +211,13 @@ describe('a replicated replica', () => {
     const { observed, one } = planOne(wanted({ provisioned: false }), view(resource()))
     expect(one.made).toEqual({ kind: 'Replica', uid: 'v1', poolUid: 'p1' })
     expect(observed).toMatchObject({ phase: 'Pending', sizeBytes: 0 })
-    for (const disk of ['Unconfigured', 'Diskless', 'Attaching'])
+
+    for (const disk of ['Unconfigured', 'Diskless', 'Attaching']) {
       expect(planOne(wanted({ provisioned: false }), view(resource({ disk }))).one.made).toBe(
         undefined,
       )
+    }
+
     const after = planOne(wanted(), view(resource()))
     expect(after.observed).toMatchObject({
       phase: 'Ready',
@@ -297,7 +308,9 @@ describe('a replicated replica', () => {
         return primary === (state.role === 'Primary') ? undefined : 'has another role'
       },
     })
+
     expect(planOne(replica, seen(resource())).step).toMatchObject({ type: 'EnsureResource' })
+
     const primary = planOne(replica, seen(resource({ role: 'Primary' })))
     expect(primary.step).toMatchObject({
       type: 'MakeFilesystem',
@@ -306,6 +319,7 @@ describe('a replicated replica', () => {
     })
     expect(primary.observed).toMatchObject({ phase: 'Pending' })
     expect(asked).toEqual([true, true])
+
     const known = new Map([['v1', 'ext4']])
     const done = planOne(replica, seen(resource({ role: 'Primary' })), [made], known)
     expect(done.step).toMatchObject({ type: 'EnsureResource', reason: 'has another role' })
@@ -325,6 +339,7 @@ describe('a replica without data', () => {
 
 describe('a part of a moment in which nobody may write', () => {
   const snapshots = [desiredSnapshot('s1', { quiet: true })]
+
   const taking = (state: ResourceState) => {
     const desired = desiredState({ replicas: [wanted()], snapshots })
     const seen = { replication: view(state), filesystems: new Map<string, string>() }

@@ -53,6 +53,7 @@ export function planResourceRemoval(
   if (replication === undefined) return undefined
   if (resources === undefined) return pending(wanted, 'DRBD has not reported its resources yet')
   if (!resources.has(wanted.volumeUid)) return undefined
+
   const item = replicaItemKey(wanted)
   const reason = 'its removal was requested'
   return {
@@ -73,11 +74,13 @@ export function planWithoutBacking(
 ): StorageItemPlan<ObservedReplica> {
   const state = replication?.list()?.get(wanted.volumeUid)
   if (state?.role !== 'Primary') return planned
+
   // DRBD detects a lost disk only on the next write; until then this replica must not be trusted.
   const inUse = { ...stateOf(wanted, state), disk: 'DUnknown' }
   const told = { ...planned, observed: { ...planned.observed, replication: inUse } }
   const isLost = planned.observed.phase === 'Failed' && !planned.step && !planned.uncertain
   if (!isLost || wanted.replication.primary) return told
+
   const reason = 'its disk is gone, and it is not to be used here'
   return {
     ...told,
@@ -93,8 +96,10 @@ export function planResource(
 ): StorageItemPlan<ObservedReplica> {
   const { replication } = context
   const resources = replication?.list()
-  if (replication === undefined || resources === undefined)
+  if (replication === undefined || resources === undefined) {
     return pending(wanted, 'DRBD has not reported its resources yet')
+  }
+
   const state = resources.get(wanted.volumeUid)
   const formats = lacksFilesystem(context, wanted) && state?.disk === 'UpToDate'
   const config = resourceConfig(context, wanted, backing, formats)
@@ -113,7 +118,7 @@ export function planResource(
       step: { type: 'EnsureResource', item, resource: config, reason: lack },
     }),
   }
-  if (wanted.provisioned || wanted.role !== 'Diskful')
+  if (wanted.provisioned || wanted.role !== 'Diskful') {
     return withFilesystem(
       context,
       wanted,
@@ -121,8 +126,11 @@ export function planResource(
       state?.kernelDevice,
       resourceConfig(context, wanted, backing, false),
     )
+  }
+
   // Its metadata is there and in use: from now on they are missed when they are gone.
   if (state === undefined || !hasDisk(state)) return waiting(planned, 'being created')
+
   const made = { kind: 'Replica', uid: wanted.volumeUid, poolUid: wanted.poolUid } as const
   return { ...waiting(planned, 'being created'), made }
 }
@@ -134,8 +142,10 @@ export function planRoleChange(
   backing: VolumeState,
 ): StorageItemPlan<ObservedReplica> | undefined {
   const state = context.replication?.list()?.get(wanted.volumeUid)
-  if (!state?.sizeBytes || (state.role === 'Primary') === wanted.replication.primary)
+  if (!state?.sizeBytes || (state.role === 'Primary') === wanted.replication.primary) {
     return undefined
+  }
+
   const planned = planResource(context, { ...wanted, sizeBytes: state.sizeBytes }, backing)
   return planned.step && planned
 }
@@ -149,6 +159,7 @@ function resourceConfig(
   const { drbdMinor: minor = 0, drbdNodeId: nodeId = 0, drbdPort: port = 0 } = wanted
   const { provisioned, replication, sizeBytes, volume: name, volumeUid: uid } = wanted
   const isBlank = !provisioned && readsAsZeros(context, wanted)
+
   // Only a primary can create the file system; no consumer may use the volume before that.
   const primary = (formats || replication.primary) && mayBePrimary(context, wanted)
   return {
@@ -193,6 +204,7 @@ function readsAsZeros(context: PlanContext, { poolUid, sourceSnapshotUid }: Repl
 function snapshotBytesOf(context: PlanContext, wanted: Replicated): number | undefined {
   const view = context.pool(wanted.poolUid)?.view
   if (view?.kind !== 'Listed') return undefined
+
   const { sizeBytes = 0 } = view.listing.snapshots.get(wanted.sourceSnapshotUid) ?? {}
   const backing = view.listing.volumes.get(wanted.volumeUid)
   return backing && sizeBytes > 0 && sizeBytes < backing.sizeBytes ? sizeBytes : undefined
@@ -219,6 +231,7 @@ function observe(wanted: Replicated, state: ResourceState): StorageItemPlan<Obse
     sizeBytes: wanted.role === 'Diskful' ? sizeBytes : 0,
     replication: stateOf(wanted, state),
   }
+
   return { item, observed: { ...observed, ...seen } }
 }
 
@@ -245,8 +258,10 @@ function judge(
   wanted: Replicated,
   state: ResourceState,
 ): Pick<ObservedReplica, 'phase' | 'message'> {
-  if (wanted.replication.parked)
+  if (wanted.replication.parked) {
     return { phase: 'Pending', message: 'kept aside while another replica takes its place' }
+  }
+
   const apart = state.peers.filter(({ connection }) => connection === 'StandAlone')
   const problem =
     apart.length > 0 ? `is disconnected from ${apart.map(({ node }) => node).join(', ')}` : ''
@@ -256,11 +271,17 @@ function judge(
       ? { phase: 'Ready', message: problem }
       : { phase: 'Pending', message: problem || 'cannot reach a peer that has the data' }
   }
-  if (state.disk === 'UpToDate' && state.needsHandshake)
+
+  if (state.disk === 'UpToDate' && state.needsHandshake) {
     return { phase: 'Pending', message: 'confirming the initial sync with its peer' }
+  }
+
   if (state.disk === 'UpToDate') return { phase: 'Ready', message: problem }
-  if (state.disk === 'Failed' || state.disk === 'Diskless')
+
+  if (state.disk === 'Failed' || state.disk === 'Diskless') {
     return { phase: 'Failed', message: `its disk is ${state.disk}` }
+  }
+
   // DRBD 9 syncs from one peer at a time, and shows the others as paused.
   const source =
     state.peers.find(({ replication }) => replication === 'SyncTarget') ??

@@ -14,7 +14,6 @@ import type { PoolListing } from './view.ts'
 /** Said until it is recorded as taken, so that recording it is no news of its own. */
 const MAKING = 'being taken'
 
-/** Plans one snapshot. */
 export function planSnapshot(
   context: PlanContext,
   wanted: DesiredSnapshot,
@@ -24,15 +23,19 @@ export function planSnapshot(
     const { phase, message, ...doubt } = place
     return { ...only(wanted, phase, message), ...doubt }
   }
+
   const { pool, listing } = place
   const snapshot = listing.snapshots.get(wanted.uid)
   if (wanted.intent === 'Absent') return planRemoval(wanted, pool.config, snapshot)
+
   if (snapshot === undefined) {
     const incoming = planIncomingSnapshot(context, wanted, pool.config, listing)
     if (incoming) return { ...only(wanted, 'Pending', ''), ...incoming }
     return planCreation(context, wanted, pool, listing)
   }
+
   if (wanted.provisioned) return { item: keyOf(wanted), observed: observedOf(snapshot) }
+
   const { uid, poolUid } = wanted
   return { ...only(wanted, 'Pending', MAKING), made: { kind: 'Snapshot', uid, poolUid } }
 }
@@ -43,6 +46,7 @@ function planRemoval(
   snapshot: SnapshotState | undefined,
 ): StorageItemPlan<ObservedSnapshot> {
   if (snapshot === undefined) return only(wanted, 'Absent', '')
+
   const { uid: snapshotUid, volumeUid } = snapshot
   const item = keyOf(wanted)
   const reason = 'its removal was requested'
@@ -59,22 +63,31 @@ function planCreation(
   listing: PoolListing,
 ): StorageItemPlan<ObservedSnapshot> {
   // Taking it again would pass today's data off as that of back then.
-  if (wanted.provisioned || listing.everSeen.has(wanted.uid))
+  if (wanted.provisioned || listing.everSeen.has(wanted.uid)) {
     return only(wanted, 'Failed', `its data is gone from pool ${pool.name}; it is not taken again`)
+  }
+
   if (leaving) return only(wanted, 'Failed', `its pool ${pool.name} is being removed`)
+
   const volume = desired.replicas.find(({ volumeUid }) => volumeUid === wanted.volumeUid)
-  if (volume === undefined || volume.intent === 'Absent')
+  if (volume === undefined || volume.intent === 'Absent') {
     return only(wanted, 'Failed', `its volume ${wanted.volumeUid} is not on this node`)
-  if (!listing.volumes.get(wanted.volumeUid)?.ready)
+  }
+
+  if (!listing.volumes.get(wanted.volumeUid)?.ready) {
     return only(wanted, 'Pending', `waiting for volume ${volume.volume}`)
+  }
+
   const { uid, name, volumeUid } = wanted
   const resource = replication?.list()?.get(volumeUid)
   const writer =
     resource?.role === 'Primary'
       ? desired.node
       : resource?.peers.find(({ role }) => role === 'Primary')?.node
-  if (wanted.quiet && writer !== undefined)
+  if (wanted.quiet && writer !== undefined) {
     return only(wanted, 'Pending', `waiting for ${writer} to release volume ${volume.volume}`)
+  }
+
   const item = keyOf(wanted)
   const reason = 'it does not exist yet'
   return {

@@ -38,24 +38,31 @@ export function planMovingReplica(
   const transfer = volumeTransfer(desired, uid)
   const found = listing.volumes.get(uid)
   if (!transfer || (provisioned && !found)) return undefined
+
   const isSource = transfer.source.node === desired.node
   const message = isSource ? `offline while it moves to ${transfer.target.node}` : ''
   const planned = minimalReplicaPlan(wanted, 'Pending', message)
   const item = replicaItemKey(wanted)
   const next = isSource ? -1 : nextSnapshot(transfer, listing)
+
   // Volumes cannot shrink, so the target starts at the size of the smallest snapshot.
   const sizeBytes = transfer.snapshotSizesBytes[next] ?? wanted.sizeBytes
   const volume: VolumeConfig = { uid, name: wanted.volume, sizeBytes, provisioned, unlinked: true }
   const reason = `it moves from ${transfer.source.node} to ${transfer.target.node}`
-  if (found?.kernelDevice === undefined || found.ready)
+  if (found?.kernelDevice === undefined || found.ready) {
     return {
       ...planned,
       step: { type: 'EnsureReplica', item, pool, volume, creates: !found, reason },
     }
+  }
+
   const observed = { ...planned.observed, allocatedBytes: found.allocatedBytes }
   if (isSource || next >= 0) return { item, observed }
-  if (!provisioned && !received.has(transfer.id))
+
+  if (!provisioned && !received.has(transfer.id)) {
     return { item, observed, step: { type: 'Receive', item, pool, transfer, volume, reason } }
+  }
+
   return {
     item,
     observed: { ...observed, sizeBytes: found.sizeBytes, receivedTransfer: transfer.id },
@@ -71,6 +78,7 @@ export function planIncomingSnapshot(
 ): Pick<StorageItemPlan<ObservedSnapshot>, 'step'> | undefined {
   const transfer = desired.transfers?.find(({ snapshotUids }) => snapshotUids.includes(uid))
   if (provisioned || transfer?.target.node !== desired.node) return undefined
+
   const next = nextSnapshot(transfer, listing)
   const scratch = `${SCRATCH_PREFIX}${transfer.id}`
   const into =
@@ -78,6 +86,7 @@ export function planIncomingSnapshot(
       ? { uid: scratch, name: scratch }
       : listing.volumes.get(transfer.volumeUid)
   if (transfer.snapshotUids[next] !== uid || !into) return {}
+
   const sizeBytes = transfer.snapshotSizesBytes[next]!
   const step: Receive = {
     type: 'Receive',
@@ -88,6 +97,7 @@ export function planIncomingSnapshot(
     snapshot: { uid, name, volumeUid: into.uid },
     reason: `it moves here from ${transfer.source.node}`,
   }
+
   return { step }
 }
 
@@ -100,16 +110,21 @@ function nextSnapshot({ snapshotUids }: DesiredTransfer, listing: PoolListing): 
 export function planScratchRemoval(context: PlanContext, poolUid: string): RemoveReplica[] {
   const pool = context.pool(poolUid)
   if (pool?.view?.kind !== 'Listed') return []
+
   const { missing, volumes } = pool.view.listing
   const scratch = [...volumes.keys(), ...missing].filter((uid) => uid.startsWith(SCRATCH_PREFIX))
   if (scratch.length === 0) return []
+
   const { items = [], transfers = [] } = context.desired
   const needed = new Set(transfers.flatMap(({ id, snapshotUids }) => [id, ...snapshotUids]))
   for (const { task } of presentSpecs('backupJob', items).values()) {
     if (task.type === 'Upload') needed.add(task.snapshotUid)
   }
-  for (const { snapshotUid } of presentSpecs('volumeExport', items).values())
+
+  for (const { snapshotUid } of presentSpecs('volumeExport', items).values()) {
     needed.add(snapshotUid)
+  }
+
   return scratch
     .filter((uid) => !needed.has(uid.slice(SCRATCH_PREFIX.length)))
     .map((volumeUid) => ({

@@ -135,8 +135,11 @@ function always(
 function intentOf(desired: DesiredState, step: Step): string | undefined {
   const uid = step.item.slice(step.item.indexOf('/') + 1)
   if (step.item.startsWith('pool/')) return desired.pools.find((each) => each.uid === uid)?.intent
-  if (step.item.startsWith('replica/'))
+
+  if (step.item.startsWith('replica/')) {
     return desired.replicas.find((each) => each.volumeUid === uid)?.intent
+  }
+
   return desired.snapshots.find((each) => each.uid === uid)?.intent
 }
 
@@ -148,15 +151,17 @@ function listingOf(view: NodeStorageView, uid: string): PoolListing | undefined 
 describe('every plan', () => {
   it('removes nothing whose intent is not Absent', () => {
     always((steps, desired) => {
-      for (const step of steps)
+      for (const step of steps) {
         if (step.type.startsWith('Remove')) expect(intentOf(desired, step)).toBe('Absent')
+      }
     })
   })
 
   it('makes nothing whose intent is not Present', () => {
     always((steps, desired) => {
-      for (const step of steps)
+      for (const step of steps) {
         if (isProvisioningStep(step)) expect(intentOf(desired, step)).toBe('Present')
+      }
     })
   })
 
@@ -164,6 +169,7 @@ describe('every plan', () => {
     always((steps, desired, view) => {
       for (const step of steps) {
         if (step.type !== 'EnsureReplica' || !step.creates) continue
+
         const wanted = desired.replicas.find((each) => each.volumeUid === step.volume.uid)
         expect(wanted?.provisioned).toBe(false)
         expect(listingOf(view, step.pool.uid)?.missing.has(step.volume.uid)).toBe(false)
@@ -175,6 +181,7 @@ describe('every plan', () => {
     always((steps, desired, view) => {
       for (const step of steps) {
         if (step.type !== 'CreateSnapshot') continue
+
         const wanted = desired.snapshots.find(({ uid }) => uid === step.snapshot.uid)
         expect(wanted?.provisioned).toBe(false)
         expect(listingOf(view, step.pool.uid)?.everSeen.has(step.snapshot.uid)).toBe(false)
@@ -190,6 +197,7 @@ describe('every plan', () => {
         if (observed.phase === 'Ready') expect(provisioned).toBe(true)
         if (made) expect(provisioned).toBe(false)
       }
+
       for (const [index, { observed, made }] of all.snapshots.entries()) {
         const { provisioned } = desired.snapshots[index]!
         if (observed.phase === 'Ready' || observed.method) expect(provisioned).toBe(true)
@@ -200,8 +208,9 @@ describe('every plan', () => {
 
   it('touches volumes and snapshots only in pools that can be seen', () => {
     always((steps, _, view) => {
-      for (const step of steps)
+      for (const step of steps) {
         if (!step.item.startsWith('pool/')) expect(listingOf(view, step.pool.uid)).toBeDefined()
+      }
     })
   })
 
@@ -209,19 +218,25 @@ describe('every plan', () => {
     always((_, desired, view, all) => {
       for (const [index, { item, observed }] of all.replicas.entries()) {
         if (observed.phase !== 'Absent') continue
+
         const wanted = desired.replicas[index]!
         expect(wanted.intent).toBe('Absent')
+
         const seen = view.get(wanted.poolUid)
         expect(seen?.kind).not.toBe('Unlisted')
         expect(seen).toBeDefined()
+
         const here = listingOf(view, wanted.poolUid)
         expect(here?.volumes.has(wanted.volumeUid) ?? false).toBe(false)
         expect(here?.uncertain.has(item) ?? false).toBe(false)
       }
+
       for (const [index, { item, observed }] of all.snapshots.entries()) {
         if (observed.phase !== 'Absent') continue
+
         const wanted = desired.snapshots[index]!
         expect(wanted.intent).toBe('Absent')
+
         const here = listingOf(view, wanted.poolUid)
         expect(here?.snapshots.has(wanted.uid) ?? false).toBe(false)
         expect(here?.uncertain.has(item) ?? false).toBe(false)
@@ -231,8 +246,9 @@ describe('every plan', () => {
 
   it('decides nothing about an item that is in doubt', () => {
     always((steps, _, view) => {
-      for (const step of steps)
+      for (const step of steps) {
         expect(listingOf(view, step.pool.uid)?.uncertain.has(step.item) ?? false).toBe(false)
+      }
     })
   })
 
@@ -262,8 +278,10 @@ describe('every plan', () => {
       for (let round = 0; round < 6; round++) {
         const steps = storageStepsOf(planStorage(desired, now, abilities))
         if (steps.length === 0) return
+
         now = steps.reduce(achieve, now)
       }
+
       expect(stepsOf(planStorage(desired, now, abilities))).toEqual([])
     })
   })
@@ -274,16 +292,20 @@ function achieve(view: NodeStorageView, step: StorageStep): NodeStorageView {
   const next = new Map(view)
   if (step.type === 'PreparePool') return next.set(step.pool.uid, listed())
   if (step.type === 'RemovePool') return next.set(step.pool.uid, { kind: 'Removed' })
+
   const before = listingOf(view, step.pool.uid)!
   const volumes = new Map(before.volumes)
   const snapshots = new Map(before.snapshots)
   const missing = new Set(before.missing)
-  if (step.type === 'EnsureReplica')
+  if (step.type === 'EnsureReplica') {
     volumes.set(step.volume.uid, volume(step.volume.uid, step.volume))
+  }
+
   if (step.type === 'RemoveReplica') {
     volumes.delete(step.volumeUid)
     missing.delete(step.volumeUid)
   }
+
   if (step.type === 'CreateSnapshot') snapshots.set(step.snapshot.uid, snapshot(step.snapshot.uid))
   if (step.type === 'RemoveSnapshot') snapshots.delete(step.snapshotUid)
   return next.set(step.pool.uid, {

@@ -323,6 +323,7 @@ describe('a plan', () => {
         orphans: ['notes.txt'],
       }),
     })
+
     const planned = planStorage(desiredState({ replicas: [desiredReplica('v1')] }), view, abilities)
     expect(stepsOf(planned)).toEqual([])
     expect(planned.pools[0]?.observed.orphans).toEqual([
@@ -342,6 +343,7 @@ describe('a plan', () => {
       ],
       snapshots: [desiredSnapshot('s1'), desiredSnapshot('s2')],
     })
+
     const volumes = [volume('v1'), volume('v2', { ready: false }), volume('v3')]
     const view = storageView({ p1: listed({ volumes, snapshots: [snapshot('s1')] }) })
     expect(show(desired, view)).toEqual([
@@ -373,6 +375,7 @@ describe('a plan', () => {
       ],
       snapshots: [desiredSnapshot('s1'), desiredSnapshot('s2', { intent: 'Absent' })],
     })
+
     const view = storageView({
       p1: listed({
         volumes: [volume('old'), volume('v1'), volume('detached', { ready: false })],
@@ -380,9 +383,11 @@ describe('a plan', () => {
       }),
       p2: fresh,
     })
+
     const steps = stepsOf(
       planStorage(desired, view, abilities, { reclaimDue: new Set(['p1', 'p2']) }),
     )
+
     expect(steps.map(({ item }) => item)).toEqual([
       'snapshot/s2',
       'replica/old',
@@ -399,6 +404,7 @@ describe('a plan', () => {
       stepsOf(planStorage(desired, storageView({ p1: vanished }), abilities)).map((step) =>
         step.type === 'RemovePool' ? step.lost : step.type,
       )
+
     const leaving = [desiredPool('p1', { intent: 'Absent' })]
     expect(lost(desiredState({ pools: leaving }))).toEqual([true])
     expect(lost(desiredState({ pools: leaving, replicas: [desiredReplica('v1')] }))).toEqual([
@@ -415,6 +421,7 @@ describe('a plan', () => {
     const provisioned = stepsOf(planStorage(desired, view, abilities)).map((step) =>
       step.type === 'EnsureReplica' ? [step.volume.uid, step.volume.provisioned] : [],
     )
+
     expect(provisioned).toEqual([
       ['v1', true],
       ['v2', false],

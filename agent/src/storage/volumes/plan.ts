@@ -69,6 +69,7 @@ export function planStorage(
     filesystems = new Map(),
     received = new Set(),
   } = inputs
+
   const pools = new Map(
     desired.pools.map((pool): [string, PlanPool] => {
       const { intent, uid } = pool
@@ -76,6 +77,7 @@ export function planStorage(
       return [uid, { config: toPoolConfig(desired, pool), view: view.get(uid), leaving }]
     }),
   )
+
   const context: PlanContext = {
     desired,
     isUnconfirmed: inputs.isUnconfirmed,
@@ -86,6 +88,7 @@ export function planStorage(
     received,
     pool: (uid) => pools.get(uid),
   }
+
   return {
     generation: desired.generation,
     pools: desired.pools.map((pool) => planPool(context, pool)),
@@ -123,11 +126,13 @@ export function stepsOf({ pools, replicas, snapshots, reclaims }: StoragePlan): 
   const steps = [...pools, ...replicas, ...snapshots]
     .filter(({ step }) => step)
     .map(({ step }) => step!)
+
   const inOrder = [...steps, ...reclaims].map((step, index) => ({
     step,
     index,
     rank: rankOf(step),
   }))
+
   inOrder.sort((a, b) => a.rank - b.rank || a.index - b.index)
   return inOrder.map(({ step }) => step)
 }
@@ -177,30 +182,39 @@ function planPool(context: PlanContext, wanted: DesiredPool): StorageItemPlan<Ob
     orphans: seen?.kind === 'Listed' ? orphansOf(desired, wanted, seen.listing) : [],
   })
   // A pool of a kind that this node does not support can still be removed.
-  if (!abilities.poolKinds.has(wanted.kind) && wanted.intent !== 'Absent')
+  if (!abilities.poolKinds.has(wanted.kind) && wanted.intent !== 'Absent') {
     return { item, observed: report('Failed', whyNot(abilities, wanted.kind)) }
+  }
+
   if (seen === undefined) return { item, observed: report('Pending', 'not checked yet') }
   if (wanted.intent === 'Absent') return planPoolRemoval(context, wanted, seen, report)
+
   if (seen.kind === 'Listed') {
     const { inactive, repair, warnings } = seen.listing.state
-    if (inactive)
+    if (inactive) {
       return {
         item,
         observed: report('Pending', 'being activated'),
         step: { type: 'PreparePool', item, pool: config, reason: 'it is not active' },
       }
+    }
+
     const observed = report('Ready', warnings.concat(seen.warning ?? []).join('; '))
     if (repair === undefined) return { item, observed }
     return { item, observed, step: { type: 'PreparePool', item, pool: config, reason: repair } }
   }
+
   const state = seen.kind === 'Unlisted' ? seen.state : 'New'
   const problem = seen.kind === 'Unlisted' ? seen.problem : 'it was removed'
   const reason = state === 'New' ? 'it is not in its place yet' : problem
   if (state === 'Slow') return { item, observed: report('Pending', reason) }
   if (state === 'Silent') return { item, observed: report('Failed', reason) }
+
   const step: Step = { type: 'PreparePool', item, pool: config, reason }
-  if (state === 'Locked')
+  if (state === 'Locked') {
     return { item, observed: { ...report('Pending', reason), locked: true }, step }
+  }
+
   return {
     item,
     observed: state === 'Lost' ? report('Failed', reason) : report('Pending', 'being prepared'),
@@ -221,11 +235,14 @@ function planPoolRemoval(
 ): StorageItemPlan<ObservedPool> {
   const item: ItemKey = `pool/${wanted.uid}`
   if (seen.kind === 'Removed') return { item, observed: report('Absent', '') }
+
   const named = [...desired.replicas, ...desired.snapshots].filter(
     ({ poolUid }) => poolUid === wanted.uid,
   ).length
-  if (seen.kind === 'Unlisted' && (seen.state === 'Slow' || seen.state === 'Silent'))
+  if (seen.kind === 'Unlisted' && (seen.state === 'Slow' || seen.state === 'Silent')) {
     return { item, observed: report('Pending', `cannot be removed: ${seen.problem}`) }
+  }
+
   const held = seen.kind === 'Listed' ? heldIn(seen.listing) : 0
   if (held > 0) {
     const waiting = named > 0
@@ -233,10 +250,12 @@ function planPoolRemoval(
     const message = `${whose} ${held} volume(s) and snapshot(s)`
     return { item, observed: report(waiting ? 'Pending' : 'Failed', message) }
   }
+
   // A reinstalled node finds nothing to remove, but the coordinator still needs the pool's record.
   if (wanted.provisioned && named > 0) {
     return { item, observed: report('Pending', `waiting for ${named} volume(s) and snapshot(s)`) }
   }
+
   return {
     item,
     observed: report('Pending', 'being removed'),
@@ -270,6 +289,7 @@ function orphansOf(desired: DesiredState, pool: DesiredPool, listing: PoolListin
     [...items]
       .filter(({ uid }) => !known.has(uid) && !uid.startsWith(SCRATCH_PREFIX))
       .map(({ uid, name }) => `${kind} ${name} (${uid})`)
+
   return [
     ...(isAllNamed ? [] : unknown('volume', listing.volumes.values(), replicas)),
     ...unknown('snapshot', listing.snapshots.values(), snapshots),
@@ -286,8 +306,10 @@ function planReclaim(
   due: ReadonlySet<string>,
 ): Reclaim[] {
   if (!due.has(pool.uid) || pool.intent === 'Absent') return []
+
   const seen = view.get(pool.uid)
   if (seen?.kind !== 'Listed' || seen.warning) return []
+
   const config = toPoolConfig(desired, pool)
   return [{ type: 'Reclaim', item: `reclaim/${pool.uid}`, pool: config, reason: 'cleanup is due' }]
 }

@@ -8,6 +8,7 @@ function listing(state: Partial<PoolState>, ...sizes: readonly number[]): PoolLi
   const volumes = new Map(
     sizes.map((size, index) => [`v${index}`, volume(`v${index}`, { sizeBytes: size * MIB })]),
   )
+
   const rest = { snapshots: new Map(), missing: new Set<string>(), orphans: [] }
   const known = { everSeen: new Set<string>(), uncertain: new Set<never>() }
   return { state: { ...poolWithFreeSpace, ...state }, volumes, ...rest, ...known }
@@ -17,6 +18,7 @@ function rooms(...listings: readonly PoolListing[]) {
   const view = new Map(
     listings.map((one, index) => [`p${index}`, { kind: 'Listed' as const, listing: one }]),
   )
+
   return listings.map((one) => {
     const { freeBytes, totalBytes } = computePoolCapacity(view, one)
     return [totalBytes / MIB, freeBytes / MIB]

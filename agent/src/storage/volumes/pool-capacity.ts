@@ -39,6 +39,7 @@ function shareOf(
 ): Pick<Room, 'totalBytes' | 'freeBytes'> {
   const { totalBytes, freeBytes } = listing.state
   if (all.length < 2) return { totalBytes, freeBytes }
+
   const restBytes = totalBytes - all.reduce((sum, one) => sum + heldBytes(one), 0)
   const leastFreeBytes = Math.min(...all.map(({ state }) => state.freeBytes))
   return {

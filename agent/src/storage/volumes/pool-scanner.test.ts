@@ -21,12 +21,14 @@ async function start(scan: Scan, previous?: TestNode): Promise<TestNode> {
     ...(previous && { disk: previous.disk, ledger: previous.ledger }),
     async before({ method, poolUid }) {
       if (method !== 'listPool' || poolUid !== 'p1' || scan.durationMs === 0) return
+
       // The first scan starts before `node` is assigned.
       await Promise.resolve()
       await sleep(node.clock, scan.durationMs)
       if (scan.timesOut) throw new KeelsonError('DEADLINE_EXCEEDED', 'lvs stalled')
     },
   })
+
   onTestFinished(node.reconciler.stop)
   await node.clock.advance(10)
   return node
@@ -40,6 +42,7 @@ async function phasesDuring(node: TestNode, seconds: number): Promise<string[]> 
     const phases = `${node.pool()?.phase} ${node.replica('v1')?.phase}`
     if (node.pool() && phases !== seen.at(-1)) seen.push(phases)
   }
+
   return seen
 }
 
@@ -77,6 +80,7 @@ it('defers the steps of a slow pool, and of no other', async () => {
   const node = await start(scan)
   scan.durationMs = 60_000
   await node.clock.advance(40_000)
+
   const replicas = [desiredReplica('v2'), desiredReplica('v3', { poolUid: 'p2' })]
   node.want(desiredState({ generation: 2, pools, replicas }))
   await node.clock.advance(1_000)

@@ -37,7 +37,6 @@ export interface PoolScanner {
   isSlow(uid: string): boolean
 }
 
-/** Options of `createPoolScanner`. */
 export interface PoolScannerOptions {
   readonly driver: StorageDriver
   readonly clock: Clock
@@ -87,16 +86,19 @@ interface PoolRecord {
 
 function isLow({ view }: PoolRecord): boolean {
   if (view?.kind !== 'Listed') return false
+
   const { freeBytes, totalBytes } = view.listing.state
   return freeBytes < LOW * totalBytes
 }
 
 function viewOf({ overdue, view }: PoolRecord, now: number): PoolView | undefined {
   if (!overdue || view?.kind === 'Removed') return view
+
   if (now - overdue.startedAt >= HUNG_MS) {
     const problem = `pool ${overdue.poolName} has not answered for ${HUNG_MS / 1_000} s`
     return { kind: 'Unlisted', problem, state: 'Silent' }
   }
+
   const warning = `scanning the pool takes more than ${PATIENCE_MS / 1_000} s`
   if (view?.kind === 'Listed') return { ...view, warning }
   if (view?.state === 'Lost' || view?.state === 'Locked') return view
@@ -114,12 +116,14 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
       record = newRecord()
       records.set(uid, record)
     }
+
     return record
   }
 
   function needsLook(record: PoolRecord): boolean {
     if (record.view?.kind === 'Removed' || record.look !== undefined) return false
     if (record.doubtful) return true
+
     const maximumMs = isBusy() ? BUSY_AGE_MS : isLow(record) ? LOW_SPACE_MAX_AGE_MS : MAXIMUM_AGE_MS
     return clock.now() - record.listedAt >= maximumMs
   }
@@ -128,6 +132,7 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
     const startedAt = clock.now()
     record.doubtful = false
     record.since = []
+
     const uncertainBefore = [...record.uncertain]
     try {
       const inventory = await driver.listPool(pool)
@@ -144,10 +149,12 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
         record.doubtful = true
         return
       }
+
       const absence = record.listing === undefined ? 'New' : 'Lost'
       const state = KeelsonError.from(error).reason === 'locked' ? 'Locked' : absence
       record.view = { kind: 'Unlisted', problem: describeError(error), state }
     }
+
     record.overdue = undefined
     record.listedAt = clock.now()
   }
@@ -162,10 +169,13 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
         if (current.late) onLateAnswer()
       })
     }
+
     const { look: current } = record
     if (current === undefined || current.late) return
+
     await waitAtMost(clock, current.startedAt + PATIENCE_MS - clock.now(), current.answer)
     if (record.look !== current) return
+
     current.late = true
     record.overdue ??= { poolName: pool.name, startedAt: current.startedAt }
   }
@@ -184,22 +194,27 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
         const view = viewOf(record, clock.now())
         return view ? [[uid, view] as const] : []
       })
+
       return new Map(seen)
     },
     hasLow: () => [...records.values()].some(isLow),
     settled(step, outcome) {
       const record = records.get(step.pool.uid)
       if (record === undefined) return
+
       if (!outcome.ok) {
         record.uncertain.add(step.item)
         record.doubtful = true
         return
       }
+
       if (step.type === 'RemovePool') record.view = { kind: 'Removed' }
       if (step.type === 'PreparePool' || step.type === 'Reclaim') record.doubtful = true
+
       const change = (listing: MutableListing) => applyTo(listing, step, outcome.result)
       if (record.look) record.since.push(change)
       if (record.listing) change(record.listing)
+
       const taken = outcome.result.snapshot
       if (taken) record.everSeen.add(taken.uid)
     },
@@ -243,10 +258,13 @@ function applyTo(
     listing.volumes.set(volume.uid, volume)
     listing.missing.delete(volume.uid)
   }
+
   if (snapshot) listing.snapshots.set(snapshot.uid, snapshot)
+
   if (step.type === 'RemoveReplica') {
     listing.volumes.delete(step.volumeUid)
     listing.missing.delete(step.volumeUid)
   }
+
   if (step.type === 'RemoveSnapshot') listing.snapshots.delete(step.snapshotUid)
 }

@@ -11,7 +11,6 @@ import { RETRY } from '../../reconcile/index.ts'
 import { STOP_GRACE_MS } from './executor.ts'
 import { waitAtMost } from './timeout.ts'
 
-/** What a recorder needs. */
 export interface ProvisioningRecorderOptions {
   readonly clock: Clock
   readonly rng: Rng
@@ -71,6 +70,7 @@ export function createProvisioningRecorder(
       if (due.length === 0) forgive()
       if (due.length === 0 || stopped || writing) return
       if (failed && failed.retryAt > clock.now()) return
+
       writing = write(due).then(settled)
     },
     failure: () => failed?.error,

@@ -15,6 +15,7 @@ function begin(holds: readonly object[] = []) {
       return () => void story.push('goes on')
     },
   }
+
   return { options, story, tell: async (what: string) => story.push(what) > 0 }
 }
 
@@ -47,6 +48,7 @@ function mixedDisks(drbd: () => Promise<boolean>, stayedPaused = true) {
     { volumeUid: 'a', volume: 'root', drbdNodeId: 0 },
     { volumeUid: 'b', volume: 'data' },
   ]
+
   const { suspend } = suspendOrPause(
     {
       suspend: (uids) =>
@@ -60,6 +62,7 @@ function mixedDisks(drbd: () => Promise<boolean>, stayedPaused = true) {
       })),
     () => ({ replicas }) as unknown as DesiredState,
   )
+
   return { story, suspend }
 }
 

@@ -23,6 +23,7 @@ export function quiesceAndSuspend(
         release()
         throw error
       })
+
       return { resume: () => lease.resume().finally(release) }
     },
   }
@@ -38,23 +39,28 @@ export function suspendOrPause(
     if (replication) return replication.suspend(uids, leaseMs)
     throw new KeelsonError('FAILED_PRECONDITION', 'this agent has no DRBD support')
   }
+
   return {
     async suspend(uids, leaseMs) {
       const unreplicated = (desired()?.replicas ?? []).filter(
         (one) => uids.includes(one.volumeUid) && one.drbdNodeId === undefined,
       )
       if (unreplicated.length === 0) return suspend(uids, leaseMs)
+
       const others = uids.filter((uid) => !unreplicated.some((one) => one.volumeUid === uid))
+
       // QEMU flushes its disks when it pauses, which a suspended DRBD device would block.
       const paused = await pause(
         unreplicated.map(({ volume }) => volume),
         leaseMs,
       )
       if (others.length === 0) return paused
+
       const resumeAndThrow = async (error: unknown): Promise<never> => {
         await paused.resume()
         throw error
       }
+
       const suspended = await suspend(others, leaseMs).catch(resumeAndThrow)
       return {
         async resume() {
@@ -73,6 +79,7 @@ export function performQuiesced<T>(
   options: QuiesceOptions,
 ): Promise<T> {
   if (step.type !== 'CreateSnapshot') return perform()
+
   const { volumeUid } = step.snapshot
   const isHeld = options.desired()?.holds?.some(({ volumeUids }) => volumeUids.includes(volumeUid))
   if (isHeld) return perform()

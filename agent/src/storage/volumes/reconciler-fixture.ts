@@ -38,10 +38,12 @@ export function createTestReconciler(
     clock,
     async beforeCall(call) {
       if (call.method !== 'listPool') calls.push(`${clock.now()} ${call.method} ${call.uid}`.trim())
+
       await options.before?.(call, clock.now)
     },
     ...(options.after && { afterCall: options.after }),
   })
+
   const reconciler = startReconciler({
     driver: options.wrap?.(fake) ?? fake,
     abilities,
@@ -52,6 +54,7 @@ export function createTestReconciler(
     log: silent,
     onChange: () => changes++,
   })
+
   return {
     clock,
     disk,

@@ -12,6 +12,7 @@ it('reports nothing in a locked pool as failed, and keeps trying to unlock it', 
       snapshots: [desiredSnapshot('s1')],
     }),
   )
+
   await first.clock.advance(1_000)
   await first.reconciler.stop()
   expect([...first.disk.pools.keys()]).toEqual(['/srv/p1'])
@@ -26,8 +27,10 @@ it('reports nothing in a locked pool as failed, and keeps trying to unlock it', 
       if (isLocked) throw new KeelsonError('UNAVAILABLE', 'it is locked', { reason: 'locked' })
     },
   })
+
   const phases = () =>
     [rebooted.pool(), rebooted.replica('v1'), rebooted.snapshot('s1')].map((item) => item?.phase)
+
   await rebooted.clock.advance(HOUR_MS)
   expect(phases()).toEqual(['Pending', 'Pending', 'Pending'])
   expect(rebooted.pool()).toMatchObject({ locked: true, message: 'it is locked' })

@@ -14,6 +14,7 @@ describe('data that is gone', () => {
     const wanted = [desiredReplica('v1', { provisioned: true }), desiredReplica('v2')]
     const node = createTestReconciler(desiredState({ replicas: [desiredReplica('v1')] }))
     await node.clock.advance(1)
+
     const hidden = node.disk.pools.get('/srv/p1')!
     node.disk.pools.delete('/srv/p1')
     node.want(desiredState({ generation: 2, replicas: wanted }))
@@ -34,6 +35,7 @@ describe('data that is gone', () => {
   it('never replaces lost data by an empty volume', async () => {
     const node = createTestReconciler(desiredState({ replicas: [desiredReplica('v1')] }))
     await node.clock.advance(1)
+
     const volume = node.disk.pools.get('/srv/p1')?.volumes.get('v1')
     writeFakeVolume(volume!, 0, 'precious')
     node.disk.pools.get('/srv/p1')?.volumes.delete('v1')
@@ -50,17 +52,21 @@ describe('data that is gone', () => {
     const first = createTestReconciler(
       desiredState({ replicas, snapshots: [desiredSnapshot('s1')] }),
     )
+
     await first.clock.advance(1)
     expect(first.snapshot('s1')?.phase).toBe('Ready')
+
     const { disk } = first
     disk.pools.get('/srv/p1')?.snapshots.delete('s1')
     await first.clock.advance(20_000)
     expect(first.snapshot('s1')).toMatchObject({ phase: 'Failed', message: LOST_SNAPSHOT })
     await first.reconciler.stop()
+
     const snapshots = [desiredSnapshot('s1', { provisioned: true })]
     const second = createTestReconciler(desiredState({ generation: 2, replicas, snapshots }), {
       disk,
     })
+
     await second.clock.advance(HOUR_MS)
     expect(second.snapshot('s1')).toMatchObject({ phase: 'Failed', message: LOST_SNAPSHOT })
     expect(disk.pools.get('/srv/p1')?.snapshots.size).toBe(0)
@@ -82,6 +88,7 @@ describe('what was made', () => {
     replicas: [desiredReplica('v1')],
     snapshots: [desiredSnapshot('s1')],
   })
+
   const marks = ({ ledger }: ReturnType<typeof createTestReconciler>) => {
     const { replicas = [], snapshots = [] } = ledger.current() ?? {}
     return [...replicas, ...snapshots].map(({ provisioned }) => provisioned)
@@ -102,6 +109,7 @@ describe('what was made', () => {
         await record()
       }),
     })
+
     await node.clock.advance(500)
     expect(node.disk.pools.get('/srv/p1')?.snapshots.has('s1')).toBe(true)
     expect(node.replica('v1')).toMatchObject({ phase: 'Pending', message: 'being created' })
@@ -133,12 +141,15 @@ describe('what was made', () => {
     const first = createTestReconciler(wanted)
     await first.clock.advance(1)
     expect(first.snapshot('s1')?.phase).toBe('Ready')
+
     const { disk, ledger } = first
     void first.reconciler.stop()
     disk.pools.get('/srv/p1')?.snapshots.delete('s1')
+
     const second = createTestReconciler(undefined, { disk, ledger })
     await second.clock.advance(1)
     expect(second.snapshot('s1')).toMatchObject({ phase: 'Failed', message: LOST_SNAPSHOT })
+
     // The coordinator has not heard of it yet.
     second.want(wanted)
     await second.clock.advance(HOUR_MS)
@@ -154,11 +165,14 @@ describe('what was made', () => {
     expect(first.replica('v1')?.phase).toBe('Pending')
     expect(first.snapshot('s1')?.phase).toBe('Pending')
     expect(marks(first)).toEqual([false, false])
+
     const stopped = first.reconciler.stop()
     await first.clock.advance(6_000)
     await stopped
+
     const { disk } = first
     disk.pools.get('/srv/p1')?.snapshots.delete('s1')
+
     const second = createTestReconciler(wanted, { disk })
     await second.clock.advance(1)
     expect(second.snapshot('s1')?.phase).toBe('Ready')
@@ -173,21 +187,28 @@ describe('what was made', () => {
       ledger: ledgerWith(async (record) => {
         tries.push(node.clock.now())
         if (full) throw new KeelsonError('UNAVAILABLE', 'cannot write the ledger: no space')
+
         await record()
       }),
     })
+
     await node.clock.advance(1)
+
     const message = 'made, but not recorded: cannot write the ledger: no space'
     expect(node.replica('v1')).toMatchObject({ phase: 'Pending', message })
     await node.clock.advance(300_000)
     expect(node.replica('v1')).toMatchObject({ phase: 'Pending', message })
     expect(node.snapshot('s1')).toMatchObject({ phase: 'Pending', message })
     expect(node.applied()).toBe(1)
+
     const waits = tries.slice(1).map((at, index) => at - tries[index]!)
     expect(waits.length).toBeGreaterThan(8)
     expect(waits.length).toBeLessThan(16)
-    for (const [index, wait] of waits.entries())
+
+    for (const [index, wait] of waits.entries()) {
       expect(wait).toBeGreaterThanOrEqual(Math.min(60_000, 1_000 * 2 ** index) / 2)
+    }
+
     full = false
     await node.clock.advance(60_000)
     expect(node.replica('v1')).toMatchObject({ phase: 'Ready', message: '' })

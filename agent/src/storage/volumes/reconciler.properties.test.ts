@@ -40,6 +40,7 @@ function createMind(rng: Rng) {
   let created = 0
   const pick = <T>(items: readonly T[]): T | undefined =>
     items[Math.floor(rng.next() * items.length)]
+
   const ofVolume = (uid: string) => [...snapshots.values()].filter((each) => each.volumeUid === uid)
   return {
     volumes,
@@ -47,11 +48,13 @@ function createMind(rng: Rng) {
     change(): void {
       const present = [...volumes.values()].filter(({ intent }) => intent === 'Present')
       const roll = rng.next()
-      if (roll < 0.4) volumes.set(`v${created}`, { uid: `v${created++}`, intent: 'Present' })
-      else if (roll < 0.65) {
+      if (roll < 0.4) {
+        volumes.set(`v${created}`, { uid: `v${created++}`, intent: 'Present' })
+      } else if (roll < 0.65) {
         const volumeUid = pick(present)?.uid
-        if (volumeUid)
+        if (volumeUid) {
           snapshots.set(`s${created}`, { uid: `s${created++}`, volumeUid, intent: 'Present' })
+        }
       } else if (roll < 0.85) {
         const snapshot = pick([...snapshots.values()])
         if (snapshot) snapshot.intent = 'Absent'
@@ -61,8 +64,9 @@ function createMind(rng: Rng) {
       }
     },
     confirmed(kind: 'volumes' | 'snapshots', uid: string): void {
-      if ((kind === 'volumes' ? volumes : snapshots).get(uid)?.intent === 'Absent')
-        (kind === 'volumes' ? volumes : snapshots).delete(uid)
+      if ((kind === 'volumes' ? volumes : snapshots).get(uid)?.intent === 'Absent') {
+        ;(kind === 'volumes' ? volumes : snapshots).delete(uid)
+      }
     },
     document: (): DesiredState =>
       desiredState({
@@ -80,17 +84,23 @@ function createHardDriver(disk: FakeDisk, clock: FakeClock, rng: Rng, trouble: (
   const busy = new Set<string>()
   const inFlight = new Set<string>()
   const violations: string[] = []
+
   const fault = (when: string) => {
     if (rng.next() < trouble()) throw new KeelsonError('UNAVAILABLE', `fault ${when} the effect`)
   }
+
   const base = createFakeStorage({ disk, clock, trashHoldMs: 1_000 })
+
   async function guarded<T>(key: string, item: string, act: () => Promise<T>): Promise<T> {
     if (busy.has(key)) violations.push(`${item} overlaps another call for ${key}`)
+
     busy.add(key)
     inFlight.add(item)
+
     try {
       await sleep(clock, rng.next() * 3_000)
       fault('before')
+
       const result = await act()
       await sleep(clock, rng.next() * 3_000)
       fault('after')
@@ -100,6 +110,7 @@ function createHardDriver(disk: FakeDisk, clock: FakeClock, rng: Rng, trouble: (
       inFlight.delete(item)
     }
   }
+
   const volumeOf = (uid: string) => disk.pools.get(PATH)?.snapshots.get(uid)?.state.volumeUid ?? uid
   const driver: StorageDriver = {
     ...base,
@@ -117,6 +128,7 @@ function createHardDriver(disk: FakeDisk, clock: FakeClock, rng: Rng, trouble: (
     removeSnapshot: (pool, uid) =>
       guarded(volumeOf(uid), `-${uid}`, () => base.removeSnapshot(pool, uid)),
   }
+
   return { driver, inFlight, violations }
 }
 
@@ -129,11 +141,14 @@ async function live(seed: number): Promise<void> {
   const { driver, inFlight, violations } = createHardDriver(disk, clock, rng, () =>
     calm ? 0 : 0.2,
   )
+
   const ledger = createMemoryLedger('n1', mind.document())
+
   const fault = async (when: string) => {
     await sleep(clock, rng.next() * 500)
     if (!calm && rng.next() < 0.2) throw new KeelsonError('UNAVAILABLE', `fault ${when} the write`)
   }
+
   let life = 0
   const start = (own = ++life) =>
     startReconciler({
@@ -143,6 +158,7 @@ async function live(seed: number): Promise<void> {
       async recordMade(items) {
         await fault('before')
         if (own === life) await ledger.recordMade(items)
+
         await fault('after')
       },
       clock,
@@ -150,8 +166,10 @@ async function live(seed: number): Promise<void> {
       log: silent,
       onChange: () => undefined,
     })
+
   let reconciler = start()
   const written = new Map<string, string>()
+
   /** Snapshots that were reported Ready, and those of them whose data is gone. */
   const told = new Set<string>()
   const lost = new Set<string>()
@@ -160,6 +178,7 @@ async function live(seed: number): Promise<void> {
     const pool = disk.pools.get(PATH)
     const uid = [...(pool?.snapshots.keys() ?? [])].findLast((each) => told.has(each))
     if (uid === undefined) return
+
     pool?.snapshots.delete(uid)
     lost.add(uid)
   }
@@ -169,65 +188,88 @@ async function live(seed: number): Promise<void> {
     const book = reconciler.observed()
     const pool = disk.pools.get(PATH)
     if (!book || !pool) return
+
     for (const { volumeUid: uid, phase } of book.replicas.values()) {
       if (phase === 'Absent') {
         expect(pool.volumes.has(uid), `volume ${uid} is there`).toBe(false)
         expect(inFlight.has(uid), `volume ${uid} is in the making`).toBe(false)
         mind.confirmed('volumes', uid)
       }
+
       const volume = pool.volumes.get(uid)
       if (phase === 'Ready' && volume?.attached && !written.has(uid)) {
         writeFakeVolume(volume, 0, `data of ${uid}`)
         written.set(uid, `data of ${uid}`)
       }
     }
+
     for (const uid of lost) expect(pool.snapshots.has(uid), `${uid} was taken anew`).toBe(false)
+
     for (const { uid, phase } of book.snapshots.values()) {
       if (phase === 'Ready') told.add(uid)
       if (phase !== 'Absent') continue
+
       expect(pool.snapshots.has(uid), `snapshot ${uid} is there`).toBe(false)
       expect(inFlight.has(uid), `snapshot ${uid} is in the making`).toBe(false)
       mind.confirmed('snapshots', uid)
     }
-    for (const [uid, { intent }] of mind.volumes)
-      if (intent === 'Present' && written.has(uid))
+
+    for (const [uid, { intent }] of mind.volumes) {
+      if (intent === 'Present' && written.has(uid)) {
         expect(pool.volumes.get(uid)?.content.get(0), `data of ${uid}`).toBe(written.get(uid))
+      }
+    }
   }
 
   for (let event = 0; event < 60; event++) {
     mind.change()
     await ledger.store(mind.document())
+
     if (rng.next() < 0.1) {
       life++
       const stopped = reconciler.stop()
       if (rng.next() < 0.5) loseSnapshot()
+
       await clock.advance(6_000)
       await stopped
       if (rng.next() < 0.5) rebootFakeDisk(disk)
+
       reconciler = start()
-    } else reconciler.trigger()
+    } else {
+      reconciler.trigger()
+    }
+
     const steps = Math.ceil(rng.next() * 8)
     for (let i = 0; i < steps; i++) {
       await clock.advance(rng.next() * 1_000)
       check()
     }
   }
+
   calm = true
+
   for (let i = 0; i < 300; i++) {
     await ledger.store(mind.document())
     reconciler.trigger()
     await clock.advance(1_000)
     check()
   }
+
   const pool = disk.pools.get(PATH)
   const wanted = (items: Iterable<Item>) => [...items].map(({ uid }) => uid).sort()
   expect([...(pool?.volumes.keys() ?? [])].sort()).toEqual(wanted(mind.volumes.values()))
+
   const kept = [...mind.snapshots.values()].filter(({ uid }) => !lost.has(uid))
   expect([...(pool?.snapshots.keys() ?? [])].sort()).toEqual(wanted(kept))
-  for (const { phase } of reconciler.observed()?.replicas.values() ?? [])
+
+  for (const { phase } of reconciler.observed()?.replicas.values() ?? []) {
     expect(phase).toBe('Ready')
-  for (const { uid, phase } of reconciler.observed()?.snapshots.values() ?? [])
+  }
+
+  for (const { uid, phase } of reconciler.observed()?.snapshots.values() ?? []) {
     expect(phase).toBe(lost.has(uid) ? 'Failed' : 'Ready')
+  }
+
   const stopped = reconciler.stop()
   await clock.advance(6_000)
   await stopped

@@ -17,12 +17,14 @@ describe('the reconciler', () => {
         snapshots: [desiredSnapshot('s1')],
       }),
     )
+
     expect(node.reconciler.observed()).toBeUndefined()
     await node.clock.advance(10)
     expect(node.pool()).toMatchObject({ phase: 'Ready', totalBytes: 1024 * MIB })
     expect(node.replica('v1')).toMatchObject({ phase: 'Ready', devicePath: '/dev/fake/v1' })
     expect(node.snapshot('s1')).toMatchObject({ phase: 'Ready', method: 'Reflink' })
     expect(node.applied()).toBe(3)
+
     const changes = node.changes()
     const calls = node.calls.length
     await node.clock.advance(50_000)
@@ -35,6 +37,7 @@ describe('the reconciler', () => {
     const diskTasks = [{ id: 't1', diskUid: 'd1', type: 'Wipe', until: HOUR_MS }] as const
     const node = createTestReconciler(desiredState({ diskTasks }))
     await node.clock.advance(10)
+
     const task = { id: 't1', phase: 'Failed', message: 'this agent does not support disk tasks' }
     expect([...(node.reconciler.observed()?.diskTasks.values() ?? [])]).toEqual([task])
     node.want(desiredState({ generation: 2 }))
@@ -57,6 +60,7 @@ describe('the reconciler', () => {
         },
       }),
     })
+
     await node.clock.advance(60_000)
     expect(node.pool()).toMatchObject({ phase: 'Ready', message: 'disk /dev/sdc is in use' })
     await node.reconciler.stop()
@@ -75,10 +79,12 @@ describe('the reconciler', () => {
           },
         }),
       })
+
       await node.clock.advance(60_000)
       await node.reconciler.stop()
       return count
     }
+
     expect(await looks(50)).toBeLessThan(8)
     expect(await looks(15)).toBeGreaterThan(15)
   })
@@ -103,9 +109,11 @@ describe('the reconciler', () => {
         disk,
       },
     )
+
     await before.clock.advance(10)
     await before.reconciler.stop()
     rebootFakeDisk(disk)
+
     const provisioned = { provisioned: true }
     const node = createTestReconciler(
       desiredState({
@@ -113,6 +121,7 @@ describe('the reconciler', () => {
       }),
       { disk },
     )
+
     await node.clock.advance(10)
     expect(node.replica('v1')).toMatchObject({ phase: 'Ready', kernelDevice: '/dev/fake-v1' })
     expect(node.replica('v2')?.phase).toBe('Ready')
@@ -137,6 +146,7 @@ describe('the reconciler', () => {
         },
       },
     )
+
     await node.clock.advance(1_000)
     expect(node.calls.filter((call) => call.includes('createSnapshot'))).toHaveLength(4)
     expect(node.replica('v19')?.phase).toBe('Ready')
@@ -163,6 +173,7 @@ describe('the reconciler', () => {
       {
         async before({ method, uid }) {
           if (method !== 'ensureVolume') return
+
           expect(running.has(uid)).toBe(false)
           running.set(uid, 1)
           most = Math.max(most, running.size)
@@ -171,10 +182,12 @@ describe('the reconciler', () => {
         },
       },
     )
+
     for (let i = 0; i < 20; i++) {
       node.reconciler.trigger()
       await node.clock.advance(1_000)
     }
+
     expect(most).toBe(8)
     for (const uid of volumes) expect(node.replica(uid)?.phase).toBe('Ready')
     expect(node.calls.filter((call) => call.includes('ensureVolume'))).toHaveLength(30)
@@ -187,11 +200,13 @@ describe('the reconciler', () => {
       desiredState({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }),
       {
         before({ method, uid }) {
-          if (broken && method === 'ensureVolume' && uid === 'v1')
+          if (broken && method === 'ensureVolume' && uid === 'v1') {
             throw new KeelsonError('RESOURCE_EXHAUSTED', 'no space', { details: ['1 MiB missing'] })
+          }
         },
       },
     )
+
     await node.clock.advance(300_000)
     expect(node.replica('v1')).toMatchObject({
       phase: 'Failed',
@@ -199,17 +214,21 @@ describe('the reconciler', () => {
     })
     expect(node.replica('v2')?.phase).toBe('Ready')
     expect(node.applied()).toBe(1)
+
     const tries = node.calls
       .filter((call) => call.endsWith('ensureVolume v1'))
       .map((call) => Number(call.split(' ')[0]))
+
     const waits = tries.slice(1).map((at, index) => at - tries[index]!)
     expect(waits.length).toBeGreaterThan(8)
     expect(waits.length).toBeLessThan(16)
+
     for (const [index, wait] of waits.entries()) {
       const ceiling = Math.min(60_000, 1_000 * 2 ** index)
       expect(wait).toBeGreaterThanOrEqual(ceiling / 2)
       expect(wait).toBeLessThanOrEqual(ceiling)
     }
+
     // Seen as failed all the while: a try under way is no reason to hope.
     broken = false
     node.want(
@@ -230,6 +249,7 @@ describe('the reconciler', () => {
         if (broken && method === 'ensureVolume') throw new KeelsonError('UNAVAILABLE', 'booting')
       },
     })
+
     await node.clock.advance(1)
     expect(node.replica('v1')?.phase).toBe('Failed')
     broken = false
@@ -247,12 +267,16 @@ describe('the reconciler', () => {
     const node = createTestReconciler(desiredState({ replicas: [desiredReplica('v1')] }), {
       disk: createFakeDisk({ totalBytes: 4 * MIB }),
     })
+
     await node.clock.advance(1)
+
     const pools = [desiredPool('p1', { kind: 'FILE' })]
     await node.reconciler.stop()
+
     const thick = createTestReconciler(desiredState({ pools, replicas: [desiredReplica('v1')] }), {
       disk: createFakeDisk({ totalBytes: 4 * MIB }),
     })
+
     await thick.clock.advance(1)
     thick.want(
       desiredState({
@@ -272,6 +296,7 @@ describe('the reconciler', () => {
       replicas: [desiredReplica('v1')],
       snapshots: [desiredSnapshot('s1')],
     })
+
     const leaving = desiredState({
       generation: 2,
       replicas: [desiredReplica('v1')],
@@ -284,6 +309,7 @@ describe('the reconciler', () => {
           ...driver,
           async createSnapshot(pool, wanted, call) {
             await sleep(node.clock, HOUR_MS, call?.signal).catch(() => undefined)
+
             // Tidying up takes its time.
             await sleep(node.clock, 3_000)
             call?.signal?.throwIfAborted()
@@ -291,6 +317,7 @@ describe('the reconciler', () => {
           },
         }),
       })
+
       await node.clock.advance(1_000)
       expect(node.snapshot('s1')).toMatchObject({ phase: 'Pending', message: 'being taken' })
       node.want(leaving)
@@ -321,15 +348,19 @@ describe('the reconciler', () => {
           createSnapshot: (pool, wanted) => driver.createSnapshot(pool, wanted),
         }),
       })
+
       await node.clock.advance(1_000)
       node.want(leaving)
+
       const phases = new Set<string | undefined>()
       for (let i = 0; i < 60; i++) {
         await node.clock.advance(100)
         const isThere = node.disk.pools.get('/srv/p1')?.snapshots.has('s1')
         if (node.snapshot('s1')?.phase === 'Absent') expect(isThere).toBe(false)
+
         phases.add(node.snapshot('s1')?.phase)
       }
+
       expect(node.snapshot('s1')?.phase).toBe('Absent')
       expect(phases).toEqual(new Set(['Pending', 'Absent']))
       await node.reconciler.stop()
@@ -349,6 +380,7 @@ describe('the reconciler', () => {
         },
       },
     )
+
     await node.clock.advance(11_000)
     expect(node.replica('v1')?.phase).toBe('Ready')
     expect(node.pool('p2')?.message).toContain('takes more than 10 s')
@@ -378,12 +410,15 @@ describe('the reconciler', () => {
               call?.onProgress?.({ copiedBytes: copied * MIB, totalBytes: 100 * MIB })
               await sleep(node.clock, 100, call?.signal)
             }
+
             return driver.createSnapshot(pool, wanted, call)
           },
         }),
       },
     )
+
     await node.clock.advance(500)
+
     const before = node.changes()
     await node.clock.advance(8_000)
     expect(node.changes() - before).toBe(4)
@@ -396,6 +431,7 @@ describe('the reconciler', () => {
     const node = createTestReconciler(
       desiredState({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
     )
+
     await node.clock.advance(1)
     node.want(
       desiredState({
@@ -428,7 +464,9 @@ describe('the reconciler', () => {
         }),
       }),
     })
+
     await node.clock.advance(30_000)
+
     const tries = node.calls.filter((call) => call.includes('ensureVolume')).length
     expect(tries).toBeGreaterThanOrEqual(1)
     expect(tries).toBeLessThan(8)
@@ -448,6 +486,7 @@ describe('the reconciler', () => {
         }),
       },
     )
+
     await node.clock.advance(1_000)
     await node.reconciler.stop()
     expect(node.disk.pools.get('/srv/p1')?.volumes.get('v1')?.attached).toBe(true)

@@ -39,7 +39,6 @@ import { show, whileConnecting, withProgress } from './step-status.ts'
 import { createTransferSource } from './transfer-source.ts'
 import { findDisconnectedVolume, volumeAccessByName } from './volume-access.ts'
 
-/** What a reconciler needs. */
 export interface ReconcilerOptions extends StepTools {
   readonly abilities: StorageCapabilities
   /** Absent where nothing can be done to disks. */
@@ -70,7 +69,6 @@ export interface ReconcilerStatus {
   readonly failed: readonly string[]
 }
 
-/** A running reconciler. */
 export interface Reconciler {
   /** Requests a new pass, for example for a new desired state. */
   trigger(): void
@@ -115,6 +113,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     findApart: (volumes: readonly string[], node: string) =>
       findDisconnectedVolume(options.desired(), replication, volumes, node),
   }
+
   const storage = createNodeStorage(driver, options.desired, book)
   const runnerOptions = { clock, cluster, storage, rng, log, onChange: replanSoon }
   const itemRunner = startRunner(options.itemDrivers ?? [], runnerOptions)
@@ -125,6 +124,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     isBusy: () => executor.status().running.length > 0,
     onLateAnswer: () => loop.trigger(),
   })
+
   const executor: Executor = createExecutor({
     clock,
     rng,
@@ -135,12 +135,14 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     onSettled,
     onProgress: replan,
   })
+
   const transferSource = createTransferSource({
     desired: options.desired,
     driver,
     executor,
     survey,
   })
+
   const recorder = createProvisioningRecorder({
     clock,
     rng,
@@ -158,6 +160,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     clock,
     onChange: replan,
   })
+
   const diskTasks = createDiskTasks({
     tools: options.disks ?? NO_DISK_TOOLS,
     // The coordinator says until when.
@@ -168,13 +171,16 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
 
   function onSettled(step: Step, outcome: StepOutcome): void {
     if (step.type === 'Reclaim') reclaimedAt.set(step.pool.uid, clock.now())
+
     logOutcome(step, outcome)
     if (step.type === 'MakeFilesystem' && outcome.ok) filesystems.set(step.uid, step.filesystem)
     if (step.type === 'Receive' && !step.snapshot && outcome.ok) received.add(step.transfer.id)
+
     if (isStorageStep(step)) {
       survey.settled(step, outcome)
       if (survey.isDoubtful(step.pool.uid)) loop.trigger()
     }
+
     replanSoon()
   }
 
@@ -195,19 +201,25 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   function replan(): void {
     soon?.cancel()
     soon = undefined
+
     const desired = options.desired()
+
     // Networks do not wait for pools.
     itemRunner.offer(desired?.items ?? [])
     isOfferCurrent = isCurrent()
     if (!lookedOnce) return
+
     if (desired === undefined) {
       report(undefined, 0)
       return
     }
+
     holder.offer(desired.holds ?? [])
     diskTasks.offer(desired.diskTasks ?? [])
+
     const outgoing = desired.transfers?.filter(({ source }) => source.node === desired.node)
     if (!isStopped) options.transfers?.serve(outgoing ?? [], transferSource)
+
     const planned = planStorage(desired, survey.view(), abilities, {
       isUnconfirmed: !isOfferCurrent,
       reclaimDue: reclaimDue(desired),
@@ -216,13 +228,17 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       received,
       replication,
     })
+
     cancelUnwanted(desired, executor)
+
     const uncertain = [...planned.pools, ...planned.replicas, ...planned.snapshots]
       .filter((item) => item.uncertain)
       .map(({ item }) => item)
+
     executor.offer(stepsOf(planned), new Set(uncertain))
     recorder.offer(newlyProvisionedItems(planned))
     scheduleRetry()
+
     const applied = executor.untried() === 0 ? planned.generation : book.appliedGeneration
     report(planned, applied)
   }
@@ -245,6 +261,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       items: itemRunner.observed(),
     }
     if (!book.update(shown)) return
+
     itemRunner.volumesChanged()
     options.onChange()
   }
@@ -254,6 +271,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       const last = reclaimedAt.get(uid)
       return last === undefined || clock.now() - last >= RECLAIM_MS
     }
+
     return new Set(desired.pools.map(({ uid }) => uid).filter(isDue))
   }
 
@@ -275,14 +293,18 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       const desired = options.desired()
       // A new desired state is applied with cached listings, because scanning pools can be slow.
       replan()
+
       const pools = (desired?.pools ?? []).map((pool) => toPoolConfig(desired!, pool))
       isSurveying = true
+
       const hasLooked = await survey.refresh(pools)
       isSurveying = false
       if (signal.aborted) return
+
       const first = !lookedOnce
       lookedOnce = true
       if (first || hasLooked) replan()
+
       again?.cancel()
       if (survey.hasLow()) again = clock.after(LOW_SPACE_MAX_AGE_MS, () => loop.trigger())
       if (first) options.onChange()
@@ -309,6 +331,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       retry?.cancel()
       soon?.cancel()
       again?.cancel()
+
       const parts = [loop, executor, recorder, holder, diskTasks, itemRunner, options.transfers]
       await Promise.all(parts.map((part) => part?.stop()))
     },
@@ -322,10 +345,12 @@ function cancelUnwanted(desired: DesiredState, executor: Executor): void {
     ...absent(desired.replicas).map(({ volumeUid }): ItemKey => `replica/${volumeUid}`),
     ...absent(desired.snapshots).map(({ uid }): ItemKey => `snapshot/${uid}`),
   ]
+
   for (const item of leaving) {
     const running = executor.running(item)
-    if (running && isProvisioningStep(running.step))
+    if (running && isProvisioningStep(running.step)) {
       executor.cancel(item, 'its removal was requested')
+    }
   }
 }
 

@@ -22,11 +22,14 @@ export function show<T extends Reported>(
 ): T {
   const running = executor.running(item)
   if (!(step || uncertain || made || running)) return observed
+
   const uid = item.slice(item.indexOf('/') + 1)
   if (uncertain) return before.get(uid) ?? observed
+
   // Never confirm that something is gone while it may still be in the making.
-  if (step === undefined && running && observed.phase === 'Absent')
+  if (step === undefined && running && observed.phase === 'Absent') {
     return { ...observed, phase: 'Pending', message: 'being stopped' }
+  }
 
   // The step is retried. A Failed report would end the move that adds this replica.
   const failure = step && executor.failure(step)
@@ -36,8 +39,10 @@ export function show<T extends Reported>(
 
   // A device has no disk for the moment between being made and getting one.
   const isNews = observed.phase === 'Failed' && before.get(uid)?.phase !== 'Failed'
-  if (isNews && running?.step.type === 'EnsureResource')
+  if (isNews && running?.step.type === 'EnsureResource') {
     return { ...observed, phase: 'Pending', message: 'being set up' }
+  }
+
   if (failure === undefined) {
     if (!made || !unrecorded) return observed
     return { ...observed, message: `made, but not recorded: ${describeError(unrecorded)}` }
@@ -62,7 +67,9 @@ export function whileConnecting(
   const { replication } = shown
   const step = executor.running(item)?.step
   if (!replication || step?.type !== 'EnsureResource') return shown
+
   const peers = replication.peers.map(asConnecting)
+
   // The first sync promotes the device briefly, which an attach must not mistake for its own work.
   const { firstSync, primary } = step.resource.replication
   const isSeeding = firstSync !== undefined && !primary && replication.role === 'Primary'
@@ -78,6 +85,7 @@ export function withProgress<T extends ObservedReplica | ObservedSnapshot>(
 ): T {
   const progress = executor.running(item)?.progress
   if (progress === undefined || shown.phase !== 'Pending') return shown
+
   const { copiedBytes, note, totalBytes } = progress
   const message = note ?? `copied ${formatSize(copiedBytes)} of ${formatSize(totalBytes)}`
   return { ...shown, message, copiedBytes }

@@ -44,7 +44,6 @@ export interface EnsureReplica extends StepHead {
   readonly grows?: boolean
 }
 
-/** Removes a replica. */
 export interface RemoveReplica extends StepHead {
   readonly type: 'RemoveReplica'
   readonly volumeUid: string
@@ -61,7 +60,6 @@ export interface Receive extends StepHead, ReceiveRequest {
   readonly type: 'Receive'
 }
 
-/** Removes a snapshot. */
 export interface RemoveSnapshot extends StepHead {
   readonly type: 'RemoveSnapshot'
   readonly snapshotUid: string
@@ -111,7 +109,6 @@ export type StorageStep =
   | RemoveSnapshot
   | Reclaim
 
-/** One step. */
 export type Step = StorageStep | ResourceStep
 
 /** Whether the step works on a pool. */

@@ -23,16 +23,24 @@ export function createTransferSource(deps: TransferSourceDeps): TransferSource {
       const replica = deps.desired()?.replicas.find(({ volumeUid }) => volumeUid === uid)
       const view = replica && survey.view().get(replica.poolUid)
       const volume = view?.kind === 'Listed' ? view.listing.volumes.get(uid) : undefined
-      if (volume?.kernelDevice === undefined || volume.ready || executor.running(`replica/${uid}`))
+      if (
+        volume?.kernelDevice === undefined ||
+        volume.ready ||
+        executor.running(`replica/${uid}`)
+      ) {
         throw new KeelsonError('UNAVAILABLE', 'the source has not taken the volume offline yet')
+      }
+
       return volume.kernelDevice
     },
     async readSnapshot(uid, read) {
       const desired = deps.desired()
       const snapshot = desired?.snapshots.find((one) => one.uid === uid)
       const pool = desired?.pools.find((one) => one.uid === snapshot?.poolUid)
-      if (!desired || !pool || survey.view().get(pool.uid)?.kind !== 'Listed')
+      if (!desired || !pool || survey.view().get(pool.uid)?.kind !== 'Listed') {
         throw new KeelsonError('UNAVAILABLE', 'the source pool is not available')
+      }
+
       await driver.readSnapshot(toPoolConfig(desired, pool), uid, read)
     },
   }

@@ -19,7 +19,6 @@ export interface PoolListing {
   readonly uncertain: ReadonlySet<ItemKey>
 }
 
-/** A pool. */
 export type PoolView =
   | {
       readonly kind: 'Listed'

@@ -25,6 +25,7 @@ it('asks the kernel anew whether writes reach a host', async () => {
   const driver = { read: async () => ({ peers: seen }) as never }
   const apart = (volumes: readonly string[], node: string) =>
     findDisconnectedVolume({ replicas } as unknown as DesiredState, driver, volumes, node)
+
   expect(await apart(['local', 'root'], 'n3')).toBe('root')
   expect(await apart(['local', 'root'], 'n2')).toBeUndefined()
   expect(await apart(['local'], 'n3')).toBeUndefined()

@@ -21,7 +21,9 @@ export function volumeAccessByName(
       const isUsable = wanted.replication
         ? seen?.replication?.role === 'Primary'
         : seen?.phase === 'Ready'
+
       const consent = consentOf(wanted, seen)
+
       // A detached replica may be stale, so no VM may start on it before its demotion.
       const awaitsDemotion = isUsable && wanted.replication?.primary === false
       const isSecondary = seen?.replication?.role === 'Secondary' || awaitsDemotion
@@ -34,8 +36,10 @@ export function volumeAccessByName(
   // A replica that was replaced while this node was away is stale, but can still be Primary.
   for (const { drbdNodeId, role, volume } of desired?.replicas ?? []) {
     if (drbdNodeId === undefined || access.has(volume)) continue
+
     access.set(volume, { ...BEING_REMOVED, isReplaced: role === 'Diskful' })
   }
+
   return access
 }
 
@@ -51,8 +55,10 @@ function consentOf(
   seen: ObservedReplica | undefined,
 ): PeerConsent {
   if (!replication) return 'Given'
+
   const { peers = [], quorum } = seen?.replication ?? {}
   if (replication.quorum && quorum !== undefined) return quorum ? 'Given' : 'Refused'
+
   const linked = new Set(peers.filter(isLinked).map(({ node }) => node))
   return replication.peers.every(({ node }) => linked.has(node)) ? 'Given' : 'Unknown'
 }
@@ -71,5 +77,6 @@ export async function findDisconnectedVolume(
   const seen = await Promise.all((asked ?? []).map(({ volumeUid }) => driver?.read(volumeUid)))
   const reaches = (at: number) =>
     seen[at]?.peers.some((one) => one.node === node && isLinked(one) && one.role !== 'Secondary')
+
   return asked?.find((_, at) => !reaches(at))?.volume
 }

@@ -23,6 +23,7 @@ export function seedPath(deviceDirectory: string, name: string): string {
 export async function writeSeed(path: string, files: SeedFiles): Promise<void> {
   const directory = dirname(path)
   await makePublicDirectory(directory)
+
   // QEMU is not root on most nodes; libvirt grants it this one file, which it must be able to
   // reach.
   await chmod(directory, 0o711)

@@ -25,6 +25,7 @@ export function buildIsoImage(label: string, files: Readonly<Record<string, stri
     sector += Math.ceil(content.length / SECTOR_BYTES)
     return place
   })
+
   const disk = Buffer.alloc(sector * SECTOR_BYTES)
   const at = (number: number) => disk.subarray(number * SECTOR_BYTES)
 
@@ -38,13 +39,16 @@ export function buildIsoImage(label: string, files: Readonly<Record<string, stri
       return recordOf(`${file.name.toUpperCase().replaceAll('-', '_')}.;1`, place, name)
     }),
   ]
+
   const root = Buffer.concat(records)
   if (root.length > SECTOR_BYTES) throw new RangeError(`${contents.length} files are too many`)
+
   root.copy(at(ROOT_SECTOR))
   for (const file of contents) file.content.copy(at(file.sector))
 
   describe(at(SYSTEM_SECTORS), label, sector, recordOf('\0', itself).subarray(0, 34))
   at(SYSTEM_SECTORS + 1).write('\xffCD001\x01', 'latin1')
+
   // One entry, for the root: its name is one zero.
   at(PATHS_SECTOR).set([1, 0, ROOT_SECTOR, 0, 0, 0, 1, 0])
   at(PATHS_SECTOR + 1).set([1, 0, 0, 0, 0, ROOT_SECTOR, 0, 1])
@@ -65,6 +69,7 @@ function describe(sector: Buffer, label: string, sectors: number, root: Buffer):
   root.copy(sector, 156)
   sector[156] = root.length
   sector.fill(' ', 190, 813)
+
   // Four unspecified timestamps.
   for (let time = 0; time < 4; time++) sector.fill('0', 813 + 17 * time, 829 + 17 * time)
   sector[881] = 1
@@ -85,6 +90,7 @@ function recordOf(identifier: string, place: Place, more: Buffer = Buffer.alloc(
   rights.write('PX\x24\x01')
   both32(rights, 4, place.mode)
   both32(rights, 12, 1)
+
   const record = Buffer.alloc(even(head + more.length + rights.length))
   record[0] = record.length
   both32(record, 2, place.sector)

@@ -19,6 +19,7 @@ export function connectToQemu(path: string): Socket {
     const socket = fstatSync(descriptor).isSocket()
       ? createConnection({ path: `/proc/self/fd/${descriptor}` })
       : new Socket().destroy(new Error(`${target} is not a socket`))
+
     return socket.once('close', () => closeSync(descriptor))
   } catch (cause) {
     return new Socket().destroy(new Error(`cannot open ${path}`, { cause }))

@@ -19,6 +19,7 @@ const textOf = (id: number) =>
     .filter((one) => one.id === id)
     .map(({ data }) => Buffer.from(data).toString())
     .join('')
+
 const type = (id: number, text = '', closes = false) =>
   consoles.take({ id, machineUid: 'm1', data: Buffer.from(text), closes }, tell)
 
@@ -27,6 +28,7 @@ beforeEach(async () => {
   consoles = openConsoles(directory)
   said = []
   sockets = []
+
   // As a guest that repeats what it is typed.
   guest = createServer(
     (socket) => void sockets.push(socket.on('data', (data) => socket.write(data))),

@@ -56,16 +56,21 @@ export function openConsoles(directory: string): Consoles {
     const { display, id } = input
     const name = socketName(input)
     open.get(name)?.end('taken')
+
     const socket = connectToQemu(join(directory, name))
     let window = display ? DISPLAY_WINDOW_BYTES : Number.POSITIVE_INFINITY
     let isSending = false
     let hasConnected = false
     let isOver = false
+
     const end = (why: keyof typeof CONSOLE_CLOSE_REASONS) => {
       if (isOver) return
+
       isOver = true
       if (open.get(name)?.id === id) open.delete(name)
+
       socket.destroy()
+
       const stopped = why === 'stopped' && { stopped: true }
       void tell({
         id,
@@ -74,13 +79,16 @@ export function openConsoles(directory: string): Consoles {
         ...stopped,
       }).catch(() => undefined)
     }
+
     const resume = () => {
       if (!isSending && window > 0) socket.resume()
     }
+
     const acknowledge = (bytes: number) => {
       window += bytes
       resume()
     }
+
     socket.on('data', (data) => {
       // A VM with endless output must be throttled, so that it does not delay the node's reports.
       socket.pause()
@@ -95,9 +103,11 @@ export function openConsoles(directory: string): Consoles {
       )
     })
     socket.on('connect', () => (hasConnected = true))
+
     // A QEMU that exits with unread input resets the connection; "close" follows.
     socket.on('error', () => hasConnected || end(display ? 'noDisplay' : 'none'))
     socket.on('close', () => end('stopped'))
+
     const opened = { id, socket, end, acknowledge }
     open.set(name, opened)
     return opened
@@ -111,8 +121,11 @@ export function openConsoles(directory: string): Consoles {
         if (known?.id === input.id) known.end('closed')
         return
       }
+
       if (known?.id !== input.id && input.id <= newest) return
+
       newest = Math.max(newest, input.id)
+
       const console = known?.id === input.id ? known : start(input, tell)
       if (input.data.length > 0) console.socket.write(input.data)
       if (input.acknowledgedBytes) console.acknowledge(input.acknowledgedBytes)
@@ -126,6 +139,7 @@ export function openConsoles(directory: string): Consoles {
 }
 
 async function tellAll(id: number, data: Uint8Array, tell: SendConsoleOutput): Promise<void> {
-  for (let from = 0; from < data.length; from += MOST_BYTES)
+  for (let from = 0; from < data.length; from += MOST_BYTES) {
     await tell({ id, data: data.subarray(from, from + MOST_BYTES), ended: '' })
+  }
 }

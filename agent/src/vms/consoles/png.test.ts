@@ -18,8 +18,10 @@ it('a picture becomes a PNG with the same pixels', () => {
   expect(isPng(png)).toBe(true)
   expect(isPng(pixels)).toBe(false)
   expect([png.readUInt32BE(16), png.readUInt32BE(20)]).toEqual([2, 2])
+
   const at = png.indexOf('IDAT')
   const rows = inflateSync(png.subarray(at + 4, at + 4 + png.readUInt32BE(at - 4)))
+
   // Each row says what is subtracted, then has the first pixel, and how much the next one differs.
   expect([...rows]).toEqual([1, 255, 0, 0, 0, 0, 9, 1, 0, 0, 0, 1, 2, 3])
 })

@@ -23,6 +23,7 @@ export function readPpm(file: Uint8Array): Picture | undefined {
   const head = Buffer.from(file.subarray(0, 1_024)).toString('latin1')
   const found = /^P6\s+(?:#.*\n\s*)*(\d+)\s+(\d+)\s+255\s/.exec(head)
   if (!found) return undefined
+
   const [width, height] = [Number(found[1]), Number(found[2])]
   const pixels = file.subarray(found[0].length, found[0].length + width * height * 3)
   return pixels.length === width * height * 3 ? { width, height, pixels } : undefined
@@ -34,14 +35,18 @@ export function encodePng({ height, pixels, width }: Picture): Uint8Array {
   head.writeUInt32BE(width, 0)
   head.writeUInt32BE(height, 4)
   head.set([8, COLOUR], 8)
+
   const rowBytes = width * 3
   const rows = Buffer.alloc((rowBytes + 1) * height)
   for (let y = 0; y < height; y++) {
     const [to, from] = [y * (rowBytes + 1), y * rowBytes]
     rows[to] = LEFT
-    for (let x = 0; x < rowBytes; x++)
+
+    for (let x = 0; x < rowBytes; x++) {
       rows[to + 1 + x] = pixels[from + x]! - (x < 3 ? 0 : pixels[from + x - 3]!)
+    }
   }
+
   return Buffer.concat([
     SIGNATURE,
     chunk('IHDR', head),
@@ -53,6 +58,7 @@ export function encodePng({ height, pixels, width }: Picture): Uint8Array {
 function chunk(type: string, data: Uint8Array): Buffer {
   const size = Buffer.alloc(4)
   size.writeUInt32BE(data.length)
+
   const named = Buffer.concat([Buffer.from(type), data])
   const sum = Buffer.alloc(4)
   sum.writeUInt32BE(crc32(named))

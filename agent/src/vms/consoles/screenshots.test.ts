@@ -15,11 +15,13 @@ afterEach(() => rmSync(directory, { recursive: true }))
 /** Takes pictures by a virsh that writes `file`, or says `stderr`. */
 function screensOf(file: Uint8Array | undefined, stderr = '') {
   const started: (readonly string[])[] = []
+
   const run: CommandRunner['run'] = async ({ args = [] }) => {
     started.push(args)
     if (file) writeFileSync(args.at(-1)!, file)
     return { exitCode: file ? 0 : 1, stdout: '', stderr } as never
   }
+
   const runner = { run } as CommandRunner
   return {
     capture: createScreenshotCapture(runner, 'test:///default', join(directory, 'run')),
@@ -39,11 +41,14 @@ it('an old libvirt writes PPM, which becomes a PNG; no file stays', async () => 
 it('whatever is wrong is said in the words of libvirt, or with numbers', async () => {
   const absent = screensOf(undefined, "error: failed to get domain 'm1'\n")
   await expect(absent.capture('m1')).rejects.toThrow('is not running on its node')
+
   const refused = screensOf(undefined, 'error: no screen to take\nerror: more\n')
   await expect(refused.capture('m1')).rejects.toThrow(/^no screen to take$/)
+
   const noise = Buffer.from(
     Uint8Array.from({ length: 1_200 * 1_000 * 3 }, () => 256 * Math.random()),
   )
+
   const large = screensOf(Buffer.concat([Buffer.from('P6 1200 1000 255\n'), noise]))
   await expect(large.capture('m1')).rejects.toThrow(/has 3\.\d MiB, the limit is 3 MiB/)
   await expect(screensOf(Buffer.from('GIF')).capture('m1')).rejects.toThrow('neither PNG nor PPM')

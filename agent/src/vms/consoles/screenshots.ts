@@ -41,6 +41,7 @@ export function createScreenshotCapture(
     // Concurrent requests for one VM share a screenshot.
     const known = underWay.get(vmUid)
     if (known) return known
+
     const taken = capture(vmUid).finally(() => underWay.delete(vmUid))
     underWay.set(vmUid, taken)
     return taken
@@ -49,17 +50,22 @@ export function createScreenshotCapture(
 
 function pngOf(file: Uint8Array): Uint8Array {
   const picture = isPng(file) ? undefined : readPpm(file)
-  if (!isPng(file) && !picture)
+  if (!isPng(file) && !picture) {
     throw new KeelsonError('INTERNAL', 'libvirt wrote a screenshot that is neither PNG nor PPM')
+  }
+
   const png = picture ? encodePng(picture) : file
   if (png.length <= MOST_BYTES) return png
+
   const [size, most] = [formatSize(png.length), formatSize(MOST_BYTES)]
   throw new KeelsonError('RESOURCE_EXHAUSTED', `the screenshot has ${size}, the limit is ${most}`)
 }
 
 /** The first error message from virsh, which knows a VM only by its UID. */
 function said(stderr: string): string {
-  if (/failed to get domain|domain is not running/i.test(stderr))
+  if (/failed to get domain|domain is not running/i.test(stderr)) {
     return 'the VM is not running on its node'
+  }
+
   return /^error: (.*)$/m.exec(stderr)?.[1] ?? 'libvirt could not take a screenshot'
 }

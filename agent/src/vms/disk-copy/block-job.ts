@@ -51,6 +51,7 @@ export function blockJobsOf(
         '--diskspec',
         target === disk ? `${target},snapshot=external,file=${path}` : `${target},snapshot=no`,
       ])
+
       const options = ['--disk-only', '--no-metadata', '--atomic', ...specs]
       return libvirt.call(signal, 'snapshot-create-as', uid, ...options)
     },

@@ -45,6 +45,7 @@ const MAXIMUM_IN_FLIGHT = 16
 export async function serveNbd(accepted: Socket, disk: NbdExport): Promise<void> {
   const { fill, socket } = createSocketReader(accepted)
   const inFlight = new Set<Promise<void>>()
+
   // With a new buffer for each write, the agent would spend most of its time collecting garbage.
   const spareBuffers: Buffer[] = []
   const errors: unknown[] = []
@@ -74,6 +75,7 @@ export async function serveNbd(accepted: Socket, disk: NbdExport): Promise<void>
   }
 
   socket.on('error', fail)
+
   try {
     await negotiate(socket, read, disk.sizeBytes)
 
@@ -84,6 +86,7 @@ export async function serveNbd(accepted: Socket, disk: NbdExport): Promise<void>
       const answered: Promise<void> = answer(request)
         .catch(fail)
         .finally(() => inFlight.delete(answered))
+
       inFlight.add(answered)
       if (inFlight.size >= MAXIMUM_IN_FLIGHT) await Promise.race(inFlight)
     }
@@ -99,6 +102,7 @@ export async function serveNbd(accepted: Socket, disk: NbdExport): Promise<void>
 /** Declines every option until the client asks for the export. */
 async function negotiate(socket: Socket, read: ReadBytes, sizeBytes: number): Promise<void> {
   await send(socket, Buffer.from(GREETING))
+
   // None of the client's flags matters here.
   await read(4)
 
@@ -107,6 +111,7 @@ async function negotiate(socket: Socket, read: ReadBytes, sizeBytes: number): Pr
     const option = header.readUInt32BE(8)
     await read(header.readUInt32BE(12))
     if (option === OPTION_GO) break
+
     await send(socket, optionReply(option, OPTION_REPLY.unsupported))
   }
 

@@ -57,12 +57,14 @@ export async function performDiskCopy(
     const isSparse = !isFirmware && (notes.diskCopy ?? wanted!.diskCopy!).isSparse === true
     await record({ isSparse, isStarted: false })
     if (!isFirmware) await startJob(isSparse)
+
     await record({ isStarted: true })
   }
 
   async function startJob(isSparse: boolean): Promise<void> {
-    if (!jobs)
+    if (!jobs) {
       throw new KeelsonError('FAILED_PRECONDITION', 'the VM gets this disk only at its next start')
+    }
 
     const hasEarlierJob = notes.diskCopy !== undefined && disk?.mirror !== undefined
     if (isSparse) return startSparseJob(jobs, hasEarlierJob)
@@ -86,14 +88,19 @@ export async function performDiskCopy(
 
   async function complete(): Promise<void> {
     if (!disk?.hasOverlay) await jobs?.unthrottle()
+
     if (seen?.power.is !== 'Paused') {
       await record({ isPaused: true })
       await libvirt.call(signal, 'suspend', uid)
     }
+
     if (isFirmware) {
       await firmware.save(uid, source)
       await copyDevice(join(host.deviceDirectory, source), targetPath, { clock, signal })
-    } else await pivot()
+    } else {
+      await pivot()
+    }
+
     await record({ isComplete: true })
   }
 
@@ -106,8 +113,11 @@ export async function performDiskCopy(
     }
 
     await jobs?.pivot()
-    if (!findOpenDisk(await libvirt.look(uid, signal), target))
+
+    if (!findOpenDisk(await libvirt.look(uid, signal), target)) {
       throw new KeelsonError('ABORTED', 'QEMU did not switch to the new copy')
+    }
+
     await using device = await system.openDevice(targetPath, 'read')
     await device.flush()
   }

@@ -11,6 +11,7 @@ const DESIRED = {
   failed: { disks: [{ volume: 'old' }] },
   committed: { disks: [{ volume: 'new' }] },
 }
+
 const QEMU = {
   'on old': { power: { is: 'Running' }, disks: [{ device: '/d/old' }] },
   mirrored: { power: { is: 'Running' }, disks: [{ device: '/d/old', mirror: 'Ready' }] },
@@ -18,6 +19,7 @@ const QEMU = {
   'on new': { power: { is: 'Paused' }, disks: [{ device: '/d/new' }] },
   off: { power: { is: 'Off' }, disks: [{ device: '/d/new' }] },
 }
+
 const STARTED = { isStarted: true }
 /** As a restarted agent finds it, without an NBD server. */
 const SPARSE = { isStarted: true, isSparse: true }
@@ -36,6 +38,7 @@ function outcomeOf(
     notes: { diskCopy: { ...COPY, ...record } },
     right: { isHeard },
   } as unknown as VmPlanInput
+
   const plan = planDiskCopy(situation)
   return [plan && (plan.step?.type ?? 'hold'), diskCopyStatusOf(situation)?.state].join(' ').trim()
 }

@@ -42,10 +42,12 @@ export function createCopyServers(sysroot: string): CopyServers {
       state: { overlayPath: join(directory.forQemu, OVERLAY) },
       resources: new AsyncDisposableStack(),
     }
+
     servers.set(uid, server)
 
     const device = server.resources.use(await openBlockDevice(path, 'write'))
     const sizeBytes = await device.sizeBytes()
+
     // Taking a used target for blank would corrupt the copy, so a lost record must not cause it.
     const isBlank = (await markAsUsed(directory, path)) && isNew
     const writer = createSparseWriter(device, { isBlank, limitBytes, sizeBytes })
@@ -97,6 +99,7 @@ async function listen(
       return served
     })
   })
+
   server.resources.defer(() => void listener.close())
 
   const path = join(forAgent, SOCKET)

@@ -29,12 +29,15 @@ export function createSocketReader(accepted: Socket): SocketReader {
       callback(lengthBytes: number, chunk: Uint8Array): boolean {
         received.push(chunk.subarray(0, lengthBytes))
         wake?.()
+
         // False pauses the socket while the reader is behind.
         return received.length === 1
       },
     },
   }
+
   Reflect.set(accepted, '_handle', null)
+
   const socket = new Socket(options)
 
   accepted.once('close', () => socket.destroy())
@@ -52,6 +55,7 @@ export function createSocketReader(accepted: Socket): SocketReader {
         socket.resume()
       })
     }
+
     return received.shift()!
   }
 

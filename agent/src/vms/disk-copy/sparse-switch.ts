@@ -35,9 +35,11 @@ export async function prepareSparsePivot(
     while (!(await isDone())) {
       const error = servers.stateOf(uid)?.error
       if (error !== undefined) throw new KeelsonError('ABORTED', error)
+
       if (clock.now() > deadline) {
         throw new KeelsonError('DEADLINE_EXCEEDED', 'QEMU did not complete the copy in time')
       }
+
       await sleep(clock, POLL_MS, signal)
     }
   }
@@ -73,9 +75,11 @@ export async function prepareSparsePivot(
     await waitUntil(() => servers.stateOf(uid)?.isFinished === true)
     await jobs.addOverlay(servers.stateOf(uid)!.overlayPath, disks)
   }
+
   await servers.stop(uid)
 
   const isMirroringOverlay = disk.hasOverlay && disk.mirror !== undefined
   if (!isMirroringOverlay) await jobs.mirrorOverlay(targetPath)
+
   await waitUntil(isReadyToPivot)
 }

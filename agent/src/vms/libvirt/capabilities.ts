@@ -35,6 +35,7 @@ export async function queryGuestFeatures(
 ): Promise<readonly string[]> {
   const domain = parseRoot(await libvirt.query(signal, ['dumpxml', uid]))
   if (attributeAt(domain, 'cpu', 'mode') !== 'custom') return []
+
   const accelerator = domain.attributes.type === 'kvm' ? 'kvm' : 'qemu'
   return expandFeatures(libvirt, findAll(domain, 'cpu')[0], accelerator, signal)
 }
@@ -51,10 +52,12 @@ async function expandFeatures(
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   if (!cpu || textAt(cpu, 'model') === '') return []
+
   const exceptions = findAll(cpu, 'feature').map(
     ({ attributes: { name = '', policy = '' } }) =>
       `<feature policy='${escapeXml(policy)}' name='${escapeXml(name)}'/>`,
   )
+
   const model = `<model>${escapeXml(textAt(cpu, 'model'))}</model>`
   const xml = `<cpu mode='custom' match='exact'>${model}${exceptions.join('')}</cpu>`
   const command = ['hypervisor-cpu-baseline', '--features', ...selectHypervisor(accelerator)]

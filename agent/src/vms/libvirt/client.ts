@@ -118,25 +118,30 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
       ['dumpxml', name],
       ['dumpxml', '--inactive', name],
     ]
+
     const text = await run(commands, TIMEOUT_MS, signal)
     const [state = '', live = '', defined = ''] = text.split(/^(?=<domain )/m)
     const statsOf = (numbers: string) => readStats(numbers).get(name) ?? new Map()
     const power = parsePowerState(statsOf(state))
     const pausedBy = power.is === 'Paused' ? power.by : undefined
+
     // For an incoming VM whose source node is unreachable, libvirt would wait 30 s for disk sizes.
     const disks =
       pausedBy === 'Libvirt'
         ? ''
         : await askQemu(signal, ['domstats', '--raw', '--nowait', '--block', name])
+
     const errors = pausedBy === 'Disk' ? await askQemu(signal, ['domblkerror', name]) : ''
     const seen = parseDomain(new Map([...statsOf(state), ...statsOf(disks)]), live, defined, errors)
     // libvirt has no pause reason for a KVM internal error. Reason 0 is "unknown".
     if (pausedBy !== 'Libvirt' || statsOf(state).get('state.reason') !== '0') return seen
+
     const status = await askQemu(signal, [
       'qemu-monitor-command',
       name,
       '{"execute":"query-status"}',
     ])
+
     return status.includes('"internal-error"')
       ? { ...seen, power: { is: 'Paused', by: 'Kvm' } }
       : seen
@@ -184,8 +189,10 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
       const text = await virsh(signal, ['domjobinfo', name, '--rawstats'], GUEST_TIMEOUT_MS)
       const numberOf = (key: string) => Number(new RegExp(`\\b${key}: (\\d+)`).exec(text)?.[1])
       const [totalBytes, leftBytes] = [numberOf('memory_total'), numberOf('memory_remaining')]
-      if (numberOf('memory_iteration') >= PAUSE.rounds)
+      if (numberOf('memory_iteration') >= PAUSE.rounds) {
         await virsh(signal, pauseOf(name, PAUSE.laterMs), GUEST_TIMEOUT_MS)
+      }
+
       return totalBytes > 0 ? { totalBytes, doneBytes: totalBytes - leftBytes } : undefined
     },
     async abortMove(name) {

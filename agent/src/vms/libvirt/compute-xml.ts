@@ -18,6 +18,7 @@ const HYPER_V = {
   // Without KVM, QEMU refuses to start with vpindex, on which most others depend.
   qemu: ['relaxed', 'vapic'],
 } as const
+
 const WINDOWS_CLOCK = [
   "<clock offset='localtime'><timer name='rtc' tickpolicy='catchup'/>",
   "<timer name='pit' tickpolicy='delay'/><timer name='hpet' present='no'/>",
@@ -98,9 +99,11 @@ function renderCpu(spec: VmSpec): string {
     cpuModel === 'host-model' || cpuModel === 'host-passthrough'
       ? `mode='${cpuModel}'>`
       : `mode='custom' match='exact'><model fallback='forbid'>${escapeXml(cpuModel)}</model>`
+
   const sockets = socketCount(spec)
   const cores = maxVcpus(spec) / sockets
   const topology = `<topology sockets='${sockets}' dies='1' cores='${cores}' threads='1'/>`
+
   // Memory hotplug needs a NUMA node to plug into.
   const hasCells = cellCount(spec) > 1 || maxMemoryBytes(spec) > memoryBytes
   return `<cpu ${model}${topology}${renderAddressWidth(spec)}${hasCells ? renderCells(spec) : ''}</cpu>`
@@ -129,16 +132,19 @@ function renderCells(spec: VmSpec): string {
   const unitBytes = Math.max(2 ** 20, spec.hugepageSizeBytes)
   const startOf = (cell: number): number =>
     Math.ceil(((spec.memoryBytes / unitBytes) * cell) / count) * unitBytes
+
   const cells = Array.from({ length: count }, (_, id) => {
     const cpus = `${id * cores}-${(id + 1) * cores - 1}`
     return `<cell id='${id}' cpus='${cpus}' memory='${startOf(id + 1) - startOf(id)}' unit='b'/>`
   })
+
   return `<numa>${cells.join('')}</numa>`
 }
 
 /** Without CPUs of their own, QEMU's other threads share those of the vCPUs. */
 function renderPinning({ cpuIds, vcpus }: VmSpec): string {
   if (cpuIds.length === 0) return ''
+
   const pins = cpuIds.slice(0, vcpus).map((id, vcpu) => `<vcpupin vcpu='${vcpu}' cpuset='${id}'/>`)
   const cpuset = `cpuset='${(cpuIds.length > vcpus ? cpuIds.slice(vcpus) : cpuIds).join()}'`
   return `<cputune>${pins.join('')}<emulatorpin ${cpuset}/><iothreadpin iothread='1' ${cpuset}/></cputune>`
@@ -146,9 +152,11 @@ function renderPinning({ cpuIds, vcpus }: VmSpec): string {
 
 function renderNumaBinding({ numaNodes }: VmSpec): string {
   if (numaNodes === undefined) return ''
+
   const cells = numaNodes.map(
     (id, cell) => `<memnode cellid='${cell}' mode='strict' nodeset='${id}'/>`,
   )
+
   const whole = `<memory mode='strict' nodeset='${numaNodes.join()}'/>`
   return `<numatune>${whole}${cells.length > 1 ? cells.join('') : ''}</numatune>`
 }
@@ -157,9 +165,11 @@ function renderNumaBinding({ numaNodes }: VmSpec): string {
 function renderFirmware({ firmware }: VmSpec, machineType: string): string {
   const type = `<type arch='x86_64' machine='${escapeXml(machineType)}'>hvm</type>`
   if (firmware === undefined) return `<os>${type}</os>`
+
   const enabled = firmware === 'UefiSecureBoot' ? 'yes' : 'no'
   const features = ['secure-boot', 'enrolled-keys'].map(
     (name) => `<feature enabled='${enabled}' name='${name}'/>`,
   )
+
   return `<os firmware='efi'>${type}<firmware>${features.join('')}</firmware></os>`
 }

@@ -9,13 +9,15 @@ import { attributeAt, findAll, type XmlElement } from './xml.ts'
 export function readLayout(domain: XmlElement): VmLayout {
   const pciBuses: Record<string, number> = {}
   const diskTargets: Record<string, string> = {}
-  for (const type of ['interface', 'controller', 'disk', 'hostdev', 'memballoon', 'rng'])
+  for (const type of ['interface', 'controller', 'disk', 'hostdev', 'memballoon', 'rng']) {
     for (const [index, device] of findAll(domain, `devices/${type}`).entries()) {
       const key = keyOf(device, index)
       const bus = Number(attributeAt(device, 'address', 'bus'))
       if (attributeAt(device, 'address', 'type') === 'pci' && bus > 0) pciBuses[key] = bus
       if (type === 'disk') diskTargets[key] = attributeAt(device, 'target', 'dev')
     }
+  }
+
   return { machineType: attributeAt(domain, 'os/type', 'machine'), pciBuses, diskTargets }
 }
 
@@ -33,6 +35,7 @@ export function readBinding(domain: XmlElement): VmBinding | undefined {
   const devices = findAll(domain, 'devices/hostdev/source/address').map(({ attributes: at }) =>
     `${at.domain}:${at.bus}:${at.slot}.${at.function}`.replaceAll('0x', ''),
   )
+
   const isBound = cpuIds.length + numaNodes.length + devices.length > 0
   return isBound ? { cpuIds, numaNodes, devices } : undefined
 }

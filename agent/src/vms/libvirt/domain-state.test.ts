@@ -8,6 +8,7 @@ import { parseDomain, readStats, readVirtualization } from './domain-state.ts'
 
 const recorded = (name: string) =>
   readFileSync(new URL(`./testdata/${name}`, import.meta.url), 'utf8')
+
 const [live, inactive] = [recorded('live.xml'), recorded('inactive.xml')]
 const [stats] = readStats(recorded('domstats.txt')).values()
 const read = (edit = (xml: string) => xml) => parseDomain(stats!, edit(live), edit(inactive), '')

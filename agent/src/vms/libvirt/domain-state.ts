@@ -87,6 +87,7 @@ const ENDS: Readonly<Record<number, ShutoffReason>> = {
   5: 'Destroyed',
   6: 'Failed',
 }
+
 const PAUSED_BY: Readonly<Record<number, 'Disk' | 'Person'>> = { 1: 'Person', 5: 'Disk' }
 
 /** Parses the output of `domstats --raw` into each VM's values, by name. */
@@ -106,8 +107,11 @@ export function parsePowerState(stats: ReadonlyMap<string, string>): DomainPower
   const [state, reason] = [Number(stats.get('state.state')), Number(stats.get('state.reason'))]
   if (state === STATE.off) return { is: 'Off', why: ENDS[reason] ?? 'Unknown' }
   if (state === STATE.asleep) return { is: 'Asleep' }
-  if (state === STATE.paused || state === STATE.crashed)
+
+  if (state === STATE.paused || state === STATE.crashed) {
     return { is: 'Paused', by: PAUSED_BY[reason] ?? 'Libvirt' }
+  }
+
   return { is: 'Running' }
 }
 
@@ -128,6 +132,7 @@ export function parseDomain(
     const capacity = Number(stats.get(`block.${index}.capacity`))
     if (capacity > 0) sizes.set(stats.get(`block.${index}.name`), capacity)
   }
+
   const disks = findAll(live, 'devices/disk').map((disk): ObservedVmDisk => {
     const device = readDiskDevice(disk)
     const target = attributeAt(disk, 'target', 'dev')
@@ -149,6 +154,7 @@ export function parseDomain(
       hasOverlay,
     }
   })
+
   const cards = cardsOf(live)
   const plugged = [...cards, ...cardsOf(defined)].filter(({ type }) => type === 'ethernet')
   return {
@@ -196,6 +202,7 @@ function sizeOf(domain: XmlElement): ObservedVmSize {
   const dimms = findAll(domain, 'devices/memory').filter(
     ({ attributes }) => attributes.model === 'dimm',
   )
+
   const hasSlot = Number(attributeAt(domain, 'maxMemory', 'slots')) > dimms.length
   return {
     vcpus: Number(attributeAt(domain, 'vcpu', 'current')) || mostVcpus,
@@ -208,6 +215,7 @@ function sizeOf(domain: XmlElement): ObservedVmSize {
 function markOf(domain: XmlElement): DomainMetadata | undefined {
   const [mark] = findAll(domain, 'metadata/keelson:machine')
   if (mark === undefined) return undefined
+
   const { definition = '', compute = '', 'stop-seconds': stopSeconds = '0' } = mark.attributes
   const keepsNvram = mark.attributes.nvram === 'keep'
   return {
@@ -228,6 +236,7 @@ export function readMachineTypes(xml: string): readonly string[] {
   const vms = findAll(parseRoot(xml), 'guest/arch')
     .filter(({ attributes }) => attributes.name === 'x86_64')
     .flatMap((arch) => findAll(arch, 'machine'))
+
   const newest = vms.find(({ text }) => text === 'q35')?.attributes.canonical ?? 'q35'
   const all = vms.map(({ text }) => text).filter((name) => name.startsWith('pc-q35-'))
   return [...new Set([newest, ...all])]
@@ -238,12 +247,16 @@ export function readAddresses(text: string): ReadonlyMap<string, readonly string
   const fields = new Map(
     text.split('\n').map((line) => line.split(/\s*: (.*)/, 2) as [string, string]),
   )
+
   const found = new Map<string, string[]>()
   for (let card = 0; fields.has(`if.${card}.name`); card++) {
     const addresses: string[] = []
-    for (let index = 0; fields.has(`if.${card}.addr.${index}.addr`); index++)
+    for (let index = 0; fields.has(`if.${card}.addr.${index}.addr`); index++) {
       addresses.push(fields.get(`if.${card}.addr.${index}.addr`)!)
+    }
+
     found.set(fields.get(`if.${card}.hwaddr`)?.toLowerCase() ?? '', addresses)
   }
+
   return found
 }

@@ -18,6 +18,7 @@ const vm = {
   disks: [{ name: 'root', volume: 'root', bus: 'Virtio', isReadOnly: false }],
   stopSeconds: 1,
 }
+
 const node = {
   deviceDirectory: '/run/volumes',
   consoleDirectory: '/run/machines',
@@ -25,6 +26,7 @@ const node = {
   machineTypes: ['pc-q35-7.2'],
   kernelBridges: new Set<string>(),
 }
+
 const render = (change: object) => {
   const spec = readVmSpec({ ...vm, ...change })
   const { mark, xml } = renderDomain(uid, spec, assignLayout(spec, [], node.machineTypes), node)
@@ -36,6 +38,7 @@ it('starts from BIOS, from UEFI, or from UEFI that knows who signed the system',
   const features = (enabled: string) =>
     `<firmware><feature enabled='${enabled}' name='secure-boot'/>` +
     `<feature enabled='${enabled}' name='enrolled-keys'/></firmware>`
+
   expect(render({}).os).toBe(`<os>${type}</os>`)
   expect(render({ firmware: 'Uefi' }).os).toBe(`<os firmware='efi'>${type}${features('no')}</os>`)
   expect(render({ firmware: 'UefiSecureBoot' }).os).toContain(features('yes'))
@@ -46,6 +49,7 @@ it('has its seed as a CD, which is no reason to define it anew', () => {
   const seed = { name: 'cloud-init', volume: `cloud-init.${uid}`, bus: 'Scsi', isReadOnly: true }
   const withSeed = (text: string) =>
     render({ disks: [...vm.disks, { ...seed, files: { 'user-data': text } }] })
+
   const { mark, xml } = withSeed('one')
   expect(xml).toContain(`file='/run/volumes/.seeds/cloud-init.${uid}' startupPolicy='requisite'`)
   expect(xml).not.toContain("boot order='2'")

@@ -76,6 +76,7 @@ export function renderDomain(
     renderDisk(disk, layout, node, renderBootOrder(spec, index)),
     ...(disk.seed ? [renderSeed(disk.seed, node)] : []),
   ])
+
   const title = `<title>${escapeXml(spec.name)}</title>`
   const fixed = renderBody(uid, { ...spec, ...WHILE_RUNNING }, NO_LAYOUT, node)
   const compute = digest(node.virtualization, ...fixed)
@@ -87,6 +88,7 @@ export function renderDomain(
     stopSeconds,
     ...(nvram && { keepsNvram: true }),
   }
+
   const xml = [
     `<domain type='${node.virtualization}'>`,
     `<name>${escapeXml(uid)}</name><uuid>${escapeXml(uid)}</uuid>${title}`,
@@ -99,6 +101,7 @@ export function renderDomain(
     body[1],
     '</devices></domain>',
   ]
+
   return { xml: `${xml.join('\n')}\n`, mark }
 }
 
@@ -140,6 +143,7 @@ function renderScsiAddress(target: string): string {
     (sum, letter) => sum * 26 + letter.charCodeAt(0) - 96,
     0,
   )
+
   return `<address type='drive' controller='0' bus='0' target='0' unit='${position - 1}'/>`
 }
 
@@ -172,6 +176,7 @@ function renderBody(
     PORTS + interfaces.length + devices.length,
     ...Object.values(layout.pciBuses),
   )
+
   const console = escapeXml(join(consoleDirectory, `${uid}.console`))
   const all = [
     `<controller type='scsi' model='virtio-scsi'>${at('scsi/0')}</controller>`,
@@ -189,6 +194,7 @@ function renderBody(
     `<memballoon model='virtio'><stats period='10'/>${at('memballoon/0')}</memballoon>`,
     `<rng model='virtio'><backend model='random'>/dev/urandom</backend>${at('rng/0')}</rng>`,
   ]
+
   return [renderCompute(spec, layout.machineType, virtualization), all.join('')]
 }
 
@@ -220,6 +226,7 @@ export function renderInterface(
   const place = kernelBridges.has(bridge)
     ? `type='bridge'><source bridge='${escapeXml(bridge)}'/>`
     : "type='ethernet'>"
+
   return [
     `<interface ${place}<mac address='${escapeXml(macAddress)}'/><target dev='${tapDeviceName(one)}'/>`,
     `<alias name='${interfaceAlias(one)}'/>${renderAddress(layout, interfaceKey(macAddress))}`,

@@ -70,16 +70,21 @@ function allocate<T>(
   known: readonly Readonly<Record<string, T>>[],
 ): Record<string, T> {
   const owners = new Map<T, string>()
-  for (const [key, address] of known.flatMap((one) => Object.entries(one)))
+  for (const [key, address] of known.flatMap((one) => Object.entries(one))) {
     if (!owners.has(address)) owners.set(address, key)
+  }
+
   const assigned: Record<string, T> = {}
   for (const { canKeep = () => true, key, nth } of requests) {
     let address = [...owners].find(([held, owner]) => owner === key && canKeep(held))?.[0]
-    for (let index = 0; address === undefined; index++)
+    for (let index = 0; address === undefined; index++) {
       if (!owners.has(nth(index))) address = nth(index)
+    }
+
     owners.set(address, key)
     assigned[key] = address
   }
+
   return assigned
 }
 

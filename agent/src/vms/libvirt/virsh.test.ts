@@ -15,14 +15,17 @@ it('answers one command after the other in one process, also after a refusal', a
   await run(['suspend', 'test'])
   await expect(run(['dominfo', 'none'])).rejects.toMatchObject({ code: 'NOT_FOUND' })
   await expect(run(['dominfo', '--none'])).rejects.toThrow("doesn't support option --none")
+
   // That driver forgets everything with its process.
   expect(await run(['domstate', 'test'], ['domid', 'test'])).toBe('paused\n1\n')
 })
 
 it('takes words as words', async () => {
   const run = open()
-  for (const word of ["it's; destroy test", '"a" \\ #b', 'größe', 'x'.repeat(500)])
+  for (const word of ["it's; destroy test", '"a" \\ #b', 'größe', 'x'.repeat(500)]) {
     expect(await run(['echo', word])).toBe(word)
+  }
+
   await expect(run(['echo', 'a\ndestroy test'])).rejects.toThrow('cannot pass')
 })
 

@@ -30,6 +30,7 @@ const IDLE_MS = 45_000
 const [BEGIN, END, OVER] = ['<<begin>>', '<<end>>', '<<over>>'] as const
 const AWAY =
   /failed to connect|no valid connection|socket is closed|end of file|(dis|re)connected (from|to)/i
+
 const NO_FIRMWARE = /Unable to find (any|'efi') firmware/
 
 /** The libvirt at `uri`. */
@@ -49,8 +50,10 @@ export function openVirsh(uri: string, clock: Clock): Virsh {
       timer.cancel()
       idle.delete(dialogue)
       if (dialogue.isSound()) return dialogue
+
       dialogue.end()
     }
+
     // Its line editor is to take bytes as they are, whatever root likes in his shell.
     return startInteractiveProcess({
       file: 'virsh',
@@ -68,17 +71,21 @@ export function openVirsh(uri: string, clock: Clock): Virsh {
         .catch((error) => {
           dialogue.end()
           if (!isCode(error, 'UNAVAILABLE')) throw error
+
           // virsh dies silently of SIGPIPE if it writes to a daemon that has just exited.
           const cause = wordsOf(error.details) || `lost the connection to libvirt: ${error.message}`
           throw new KeelsonError('UNAVAILABLE', cause)
         })
+
       const complaints = stderr.split('\n').filter((line) => !line.includes(OVER))
       const failure = failureOf(complaints)
-      if (isClosed || failure?.code === 'UNAVAILABLE') dialogue.end()
-      else {
+      if (isClosed || failure?.code === 'UNAVAILABLE') {
+        dialogue.end()
+      } else {
         const timer = clock.after(IDLE_MS, () => leave(dialogue))
         idle.set(dialogue, timer)
       }
+
       if (failure) throw failure
       return stdout.slice(stdout.indexOf(BEGIN) + BEGIN.length, stdout.lastIndexOf(END))
     },
@@ -96,6 +103,7 @@ function questionOf(commands: readonly VirshCommand[]): string {
     [echo(BEGIN), ...commands.map((command) => command.map(quote).join(' ')), echo(END)],
     [echo(OVER, '--err'), echo(OVER)],
   ]
+
   return lines.map((line) => `${line.join('; ')}\n`).join('')
 }
 
@@ -105,19 +113,25 @@ function isWhole({ stderr, stdout }: InteractiveOutput): boolean {
 
 /** To its line editor a control character would be a key. */
 function quote(word: string): string {
-  if (/\p{Cc}/u.test(word))
+  if (/\p{Cc}/u.test(word)) {
     throw new KeelsonError('INVALID_ARGUMENT', `cannot pass ${JSON.stringify(word)} to virsh`)
+  }
+
   return /^[\w./:=+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
 }
 
 function failureOf(lines: readonly string[]): KeelsonError | undefined {
   if (!lines.some((line) => line.startsWith('error: '))) return undefined
+
   const message = wordsOf(lines)
   if (AWAY.test(message)) return new KeelsonError('UNAVAILABLE', message)
-  if (NO_FIRMWARE.test(message))
+
+  if (NO_FIRMWARE.test(message)) {
     return new KeelsonError('FAILED_PRECONDITION', 'the node has no suitable UEFI firmware', {
       details: ['on the node: apt-get install ovmf', message],
     })
+  }
+
   const isMissing = /failed to get domain|Domain not found/.test(message)
   return new KeelsonError(isMissing ? 'NOT_FOUND' : 'FAILED_PRECONDITION', message)
 }

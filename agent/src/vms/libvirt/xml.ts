@@ -16,10 +16,12 @@ export function parseRoot(xml: string): XmlElement {
 /** The elements at a path of child names, such as "devices/disk". */
 export function findAll(parent: XmlElement, path: string): readonly XmlElement[] {
   let found = [parent]
-  for (const name of path.split('/'))
+  for (const name of path.split('/')) {
     found = found
       .flatMap(({ children }) => children)
       .filter((child): child is XmlElement => child instanceof XmlElement && child.name === name)
+  }
+
   return found
 }
 

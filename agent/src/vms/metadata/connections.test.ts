@@ -10,18 +10,22 @@ it('limits the number and lifetime of the connections of each guest', async () =
   await using server = createServer().listen(0, '127.0.0.1')
   serveGuests(server, clock, (_, response) => response.end('hello'))
   await once(server, 'listening')
+
   const { port } = server.address() as AddressInfo
+
   function send(localAddress: string, request: string): Promise<string> {
     const socket = connect({ host: '127.0.0.1', port, localAddress })
     socket.write(request)
     return text(socket).catch(() => '')
   }
+
   const whole = 'GET / HTTP/1.1\r\nHost: metadata\r\n\r\n'
   const stalled: Promise<string>[] = []
   for (let count = 0; count < 16; count++) {
     stalled.push(send('127.0.0.2', 'GET / HT'))
     await once(server, 'connection')
   }
+
   expect(await send('127.0.0.2', whole)).toBe('')
   expect(await send('127.0.0.3', whole)).toContain('hello')
   await clock.advance(10_000)

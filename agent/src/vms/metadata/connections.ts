@@ -16,13 +16,16 @@ export function serveGuests(server: Server, clock: Clock, listener: RequestListe
   const http = createServer((request, response) =>
     listener(request, response.setHeader('connection', 'close')),
   )
+
   server.maxConnections = MAX_PER_NETWORK
   const open = new Map<string, number>()
   server.on('connection', (socket) => {
     const guest = socket.remoteAddress ?? ''
     const count = open.get(guest) ?? 0
     if (count >= MAX_PER_GUEST) return void socket.destroy()
+
     open.set(guest, count + 1)
+
     // Node.js enforces its own HTTP timeouts only on a server that listens itself.
     const deadline = clock.after(LIFETIME_MS, () => socket.destroy())
     socket.once('close', () => {

@@ -48,18 +48,22 @@ describe('guests ask who they are', () => {
       },
     ]
     await world.want(() => items.filter(({ kind }) => kind !== 'machine'))
+
     const { directory, switchSocket, pid } = {
       directory: node!.runDirectory,
       switchSocket: node!.switchSocket,
       pid: node!.vswitch.pid,
     }
+
     const local = createLocalRunner()
+
     // The test is not in the network of the host.
     const runner: CommandRunner = {
       ...local,
       run: ({ args = [], file, ...rest }) =>
         local.run({ ...rest, file: 'nsenter', args: ['--net', `--target=${pid}`, file, ...args] }),
     }
+
     const helper = [process.execPath, join(import.meta.dirname, '../../main.ts'), 'hand-over']
     service = startRunner(
       [
@@ -78,8 +82,10 @@ describe('guests ask who they are', () => {
     )
     service.offer(items)
     ;[first, second] = await Promise.all([red.plug(11, node!), blue.plug(11, node!)])
-    for (const guest of [first!, second!])
+
+    for (const guest of [first!, second!]) {
       await guest.run('ip', 'route', 'add', '169.254.169.254', 'dev', 'eth0')
+    }
   })
   afterAll(async () => {
     await service.stop()

@@ -23,6 +23,7 @@ export function createMetadataDriver(
   const doors = openMetadataEndpoints(node)
   const open = new Map<string, { readonly door: MetadataEndpoint; readonly server: Server }>()
   let networks: ReadonlyMap<string, MetadataNetwork> = new Map()
+
   /** Whether the endpoints of networks that no longer use the service have been removed. */
   let isTidy = false
 
@@ -41,14 +42,21 @@ export function createMetadataDriver(
     },
     async apply(signal) {
       if (networks.size === 0 && isTidy) return
-      for (const uid of open.keys()) if (!networks.has(uid)) close(uid)
+
+      for (const uid of open.keys()) {
+        if (!networks.has(uid)) close(uid)
+      }
+
       await doors.keepOnly([...networks.keys()], signal)
       isTidy = networks.size === 0
+
       for (const [uid, network] of networks) {
         const door = await doors.make(uid, network, signal)
         const before = open.get(uid)
         if (before?.door.made === door.made) continue
+
         close(uid)
+
         const server = await door.listen({ address: METADATA_ADDRESS, port: 80 })
         serveGuests(server, clock, (request, response) =>
           respond(request, response, networks.get(uid)?.guests),

@@ -13,7 +13,6 @@ import {
 import { METADATA_ADDRESS, metadataMacAddress, metadataPortUid } from '../../networks/ovn/index.ts'
 import type { MetadataNetwork } from './guests.ts'
 
-/** Dependencies of the endpoints. */
 export interface MetadataEndpointDeps {
   readonly node: string
   readonly runner: CommandRunner
@@ -71,6 +70,7 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
 
   async function list(signal: AbortSignal): Promise<readonly string[]> {
     if (!(await findTool('ip'))) return []
+
     const names = (await run(signal, 'ip', 'netns', 'list')).split('\n')
     return names.map((line) => line.replace(/ .*/, '')).filter((name) => name.startsWith(prefix))
   }
@@ -81,10 +81,14 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
     const peer = ['type', 'veth', 'peer', 'name', 'eth0', 'netns', name]
     const links = await run(signal, 'ip', '-n', name, '-o', 'link', 'show')
     if (!links.includes('eth0@')) await run(signal, 'ip', 'link', 'add', link, ...peer)
+
     await run(signal, 'ip', 'link', 'set', link, 'up')
+
     // Open vSwitch does not finish checksums that were left to the hardware.
-    if (node.isUserspace())
+    if (node.isUserspace()) {
       await run(signal, 'ip', 'netns', 'exec', name, 'ethtool', '-K', 'eth0', 'tx', 'off')
+    }
+
     const own = ['address', 'replace', `${METADATA_ADDRESS}/32`, 'dev', 'eth0']
     await run(signal, 'ip', '-n', name, ...own)
   }
@@ -94,6 +98,7 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
       const wanted = new Set(networks.map(nameOf))
       for (const name of await list(signal)) {
         if (wanted.has(name)) continue
+
         await change(signal, '--if-exists', 'del-port', linkOf(name))
         await run(signal, 'ip', 'netns', 'delete', name)
       }
@@ -102,16 +107,23 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
       const name = nameOf(network)
       const link = linkOf(name)
       if (!(await list(signal)).includes(name)) await run(signal, 'ip', 'netns', 'add', name)
+
       await run(signal, 'ip', 'netns', 'exec', name, 'sh', '-ec', DISABLE_ROUTING)
+
       const addresses = await run(signal, 'ip', '-n', name, '-o', 'address', 'show')
       if (!addresses.includes(METADATA_ADDRESS)) await connect(name, signal)
+
       const mac = metadataMacAddress(key)
       await run(signal, 'ip', '-n', name, 'link', 'set', 'eth0', 'address', mac, 'up')
-      for (const subnet of subnets)
+
+      for (const subnet of subnets) {
         await run(signal, 'ip', '-n', name, 'route', 'replace', subnet, 'dev', 'eth0')
+      }
+
       const id = `external_ids:iface-id=${JSON.stringify(metadataPortUid(network))}`
       const plug = ['--may-exist', 'add-port', 'br-keelson', link]
       await change(signal, ...plug, '--', 'set', 'Interface', link, id)
+
       const made = await run(signal, 'stat', '--format=%i %w', `${NAMESPACES}/${name}`)
       return {
         made,

@@ -29,12 +29,14 @@ export function findMetadataNetworks(
 ): ReadonlyMap<string, MetadataNetwork> {
   const served = [...presentSpecs('network', items)].filter(([, spec]) => spec.hasMetadata)
   if (served.length === 0) return new Map()
+
   const files = new Map(
     [...presentSpecs('machine', items).values()].map(({ disks, name }) => [
       name,
       disks.find((disk) => disk.files)?.files ?? {},
     ]),
   )
+
   const local = items.filter(({ spec }) => specField('port', spec, 'node') === node)
   const ports = Map.groupBy(presentSpecs('port', local).values(), ({ network }) => network)
   return new Map(
@@ -47,6 +49,7 @@ export function findMetadataNetworks(
           .filter((address) => isIPv4(address))
           .map((address): Guest => ({ name, address, macAddress, files: files.get(vm) ?? {} }))
       })
+
       const guests = new Map(own.map((guest) => [guest.address, guest]))
       const subnets = spec.subnets.map(({ cidr }) => cidr).filter((cidr) => !cidr.includes(':'))
       return guests.size > 0 ? [[uid, { key: spec.key, subnets, guests }] as const] : []

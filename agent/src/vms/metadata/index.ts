@@ -22,6 +22,7 @@ export const metadataModule: DriverModule = {
       switchSocket: join(sysroot, 'run/openvswitch/db.sock'),
       isUserspace: () => !existsSync(join(sysroot, 'sys/module/openvswitch')),
     }
+
     return (context) => createMetadataDriver(host, context)
   },
 }

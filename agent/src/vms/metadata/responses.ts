@@ -29,6 +29,7 @@ function answersFor({ address, files, macAddress, name }: Guest): ReadonlyMap<st
       [`public-keys/${index}/openssh-key`, key],
     ]),
   ])
+
   const names = [...facts.keys()].filter((key) => !key.includes('/'))
   const listing = [...names, ...(keys.length > 0 ? ['public-keys/'] : [])].join('\n')
   const user = files['user-data']

@@ -53,15 +53,19 @@ export async function openDirectRoute(
 ): Promise<DirectRoute> {
   const { clock, rng } = options
   const deadline = clock.now() + LEASE_TIMEOUT_MS
-  for (let failures = 1; ; failures++)
+  for (let failures = 1; ; failures++) {
     try {
       return await negotiate(uid, peer, options, signal)
     } catch (error) {
-      if (isCode(error, 'UNIMPLEMENTED'))
+      if (isCode(error, 'UNIMPLEMENTED')) {
         throw new KeelsonError('UNIMPLEMENTED', `the agent on ${peer.node} needs an upgrade`)
+      }
+
       if (!isCode(error, 'ABORTED') || clock.now() >= deadline) throw error
+
       await sleep(clock, backoffMs(failures, RETRY, rng), signal)
     }
+  }
 }
 
 /** Takes both nodes' leases or neither, so migrations in opposite directions cannot deadlock. */
@@ -79,8 +83,10 @@ async function negotiate(
       `/machines/${uid}/direct`,
       call,
     )) as DirectOffer
+
     await probe(peer, port, signal)
     await lease.install('client', credentials)
+
     const endpoint = `${isIPv6(peer.address) ? `[${peer.address}]` : peer.address}:${port}`
     return {
       flags: [
@@ -108,6 +114,7 @@ async function probe(
 ): Promise<void> {
   const socket = createConnection({ host: address, port, timeout: PROBE_TIMEOUT_MS })
   socket.once('timeout', () => socket.destroy(new Error('connection timed out')))
+
   try {
     await once(socket, 'connect', { signal })
   } catch (cause) {

@@ -42,17 +42,21 @@ export async function reserveDirectMigration(
   try {
     const { client, server } = createMigrationCredentials()
     await lease.install('server', server)
+
     const { listener, port } = await listenOnFreePort(address)
+
     const claim = (): boolean => {
       const wasListening = listener.listening
       expiry.cancel()
       listener.close()
       return wasListening
     }
+
     const release = (): Promise<void> => {
       claim()
       return lease.release()
     }
+
     const expiry = clock.after(CLAIM_TIMEOUT_MS, () => void release())
     return { offer: { port, credentials: client }, claim, release }
   } catch (error) {
@@ -71,5 +75,6 @@ async function listenOnFreePort(address: string): Promise<{ listener: Server; po
       if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error
     }
   }
+
   throw new KeelsonError('UNAVAILABLE', `TCP ports ${PORTS.first}-${PORTS.last} are all in use`)
 }

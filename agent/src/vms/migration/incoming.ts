@@ -23,7 +23,6 @@ import { createRpcFilter, watchPrepare } from './rpc-filter.ts'
 import type { MigrationSockets } from './sockets.ts'
 import type { TlsDirectory } from './tls-directory.ts'
 
-/** Options of `createIncomingMigrations`. */
 export interface IncomingMigrationOptions {
   readonly libvirt: Libvirt
   readonly libvirtUri: string
@@ -104,13 +103,16 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
   /** Has everything ready that the guest finds here. */
   async function makeReady({ order, spec, uid }: Guest): Promise<TargetReadiness> {
     const [seen, notes] = await Promise.all([libvirt.look(uid, signal.signal), notebook.read(uid)])
-    if (notes.arrival?.takenAt !== undefined)
+    if (notes.arrival?.takenAt !== undefined) {
       throw new KeelsonError('ALREADY_EXISTS', 'the VM is already running on the target node')
-    if (clock.now() >= (order.until ?? Number.POSITIVE_INFINITY))
+    }
+
+    if (clock.now() >= (order.until ?? Number.POSITIVE_INFINITY)) {
       throw new KeelsonError(
         'UNAVAILABLE',
         "the VM's volumes may no longer be used on the target node",
       )
+    }
 
     // The source ends the migration if it finds this node secondary, which then means a demotion.
     const secondary = volumesOf(spec).find(options.isSecondary)
@@ -120,8 +122,10 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
 
     // What is left of an earlier try is older than the guest by now.
     if (seen && seen.power.is !== 'Off') await libvirt.call(signal.signal, 'destroy', uid)
+
     for (const disk of spec.disks) await system.prepareIncomingDisk(disk)
     await system.createConsoleDirectory()
+
     const own = await switchedInterfaces(spec)
     await plugs.plug(own, signal.signal)
     await notebook.write(uid, { arrival: { from: order.peer.node }, links: own.map(tapDeviceName) })
@@ -133,6 +137,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     const before = await notebook.read(uid)
     if (!before.arrival) throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
     if (before.arrival.takenAt !== undefined) return
+
     const { startedAt = clock.now() } = order
     const { starts = 0 } = spec
     const arrival = { ...before.arrival, takenAt: clock.now() }
@@ -142,6 +147,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       const seen = await libvirt.look(uid, signal.signal)
       // If the VM exists, it is resumed like any other migrated VM.
       if (seen && seen.power.is !== 'Off') return warn(error)
+
       await notebook.write(uid, before)
       throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
     })
@@ -154,14 +160,16 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
 
   /** Called by a source node that may already have handed the VM over, but would not do so now. */
   async function taken({ uid }: Guest): Promise<undefined> {
-    if ((await notebook.read(uid)).arrival?.takenAt === undefined)
+    if ((await notebook.read(uid)).arrival?.takenAt === undefined) {
       throw new KeelsonError('NOT_FOUND', 'the VM is not running on the target node')
+    }
   }
 
   async function checkExpected(guest: Guest): Promise<void> {
     const { arrival } = await notebook.read(guest.uid)
-    if (guest.isOver || arrival?.takenAt !== undefined)
+    if (guest.isOver || arrival?.takenAt !== undefined) {
       throw new KeelsonError('FAILED_PRECONDITION', 'the incoming migration was cancelled')
+    }
   }
 
   async function offerDirect(guest: Guest): Promise<DirectOffer> {
@@ -172,6 +180,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       options.tlsDirectory,
       clock,
     )
+
     return guest.reservation.offer
   }
 
@@ -181,21 +190,25 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     const { order, reservation } = guest
     const release = (): void => void reservation?.release()
     socket.on('data', watchPrepare(release)).once('close', release)
+
     // Agents before 0.4.0 connect to "libvirt", later ones to "rpc".
     const isOldSource = endpoint === 'libvirt'
     guest.relayReason = isOldSource ? `the agent on ${order.peer.node} needs an upgrade` : undefined
     if (isOldSource) onNews(guest.uid)
+
     guest.ways++
     socket.on('error', warn).once('close', () => {
       guest.ways--
       guest.quietSince = clock.now()
       onNews(guest.uid)
     })
+
     return { stream: socket, look: createRpcFilter(reservation?.claim()) }
   }
 
   async function setDoor(next: string): Promise<void> {
     if (next === address) return
+
     address = next
     const before = door
     door = before
@@ -211,13 +224,16 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
           async answer(node, path) {
             const [guest, word] = guestOf(node, path)
             if (word === 'direct') return offerDirect(guest)
+
             const words: Record<string, (guest: Guest) => Promise<object | undefined>> = {
               expect: makeReady,
               take,
               taken,
             }
+
             const act = words[word]
             if (!act) throw new KeelsonError('UNIMPLEMENTED', `unknown migration request "${word}"`)
+
             const answer = await run(guest.uid, () => act(guest))
             onNews(guest.uid)
             return answer ?? {}
@@ -241,15 +257,18 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       for (const [uid, guest] of guests) {
         guest.isOver = !named.has(uid)
         if (!guest.isOver) continue
+
         guest.relayReason = undefined
         if (guest.ways === 0) void guest.reservation?.release()
         if (!isComing(uid)) guests.delete(uid)
       }
+
       for (const one of vms) {
         // Ways that are open count themselves in this very record.
         const guest = guests.get(one.uid) ?? { ways: 0, quietSince: 0 }
         guests.set(one.uid, Object.assign(guest, one, { isOver: false }))
       }
+
       void setDoor([...guests.values()][0]?.order.address ?? '')
     },
     async stop() {

@@ -39,18 +39,21 @@ const spec: VmSpec = {
     { ...disk, name: 'data', volume: 'data', limits: { iops: 5_000, bytesPerSecond: 0 } },
   ],
 }
+
 const seed = {
   ...disk,
   name: 'cloud-init',
   volume: `cloud-init.${uid}`,
   files: { 'user-data': '' },
 }
+
 const present = (change: object = {}): DesiredItem => ({
   kind: 'machine',
   uid,
   intent: 'Present',
   spec: { ...spec, disks: [...spec.disks, seed], ...change },
 })
+
 const absent: DesiredItem = { kind: 'machine', uid, intent: 'Absent', spec: {} }
 
 let two: TwoNodes
@@ -58,6 +61,7 @@ let moves = 0
 const directory = mkdtempSync(join(tmpdir(), 'keelson-moves-'))
 const stateOf = (node: MigrationTestNode) =>
   decodeItem('machine', 'status', node.told()?.status ?? {}).state
+
 const goesOn = (after = two.counted()) =>
   // One that starts anew counts on only after its boot.
   expect.poll(two.counted).toBeGreaterThan(after)
@@ -65,6 +69,7 @@ const goesOn = (after = two.counted()) =>
 const leaves = (to: MigrationTestNode): object => ({
   move: { role: 'Leaves', peer: to.place, id: String(++moves) },
 })
+
 const arrives = (from: MigrationTestNode, to: MigrationTestNode): object => ({
   isRunning: false,
   move: { role: 'Arrives', peer: from.place, address: to.place.address },
@@ -92,12 +97,15 @@ async function follow(from: MigrationTestNode, to: MigrationTestNode): Promise<M
   off.want(absent)
   await expect.poll(() => off.told()).toMatchObject({ phase: 'Absent' })
   on.want(present())
+
   const running = { phase: 'Ready', status: { state: 'Running' } }
   await expect.poll(() => on.told()).toMatchObject(running)
   expect([on.state(), off.state()]).toEqual([expect.stringMatching(/^running/), ''])
+
   // Its network card is plugged in where it is, and nowhere else.
   const ports = [on, off].map(({ vswitch }) => vswitch.vsctl('list-ports', 'br0').trim())
   expect(ports).toEqual(['vm020000000001', ''])
+
   const link = () => on.vswitch.vsctl('get', 'Interface', 'vm020000000001', 'link_state').trim()
   await expect.poll(link).toBe('up')
   await goesOn()
@@ -125,6 +133,7 @@ afterAll(() => two.stop())
 const rootOf = (node: MigrationTestNode): string => `/proc/${node.libvirt.pid}/root`
 const certificatesOf = (node: MigrationTestNode): string[] =>
   readdirSync(join(rootOf(node), 'etc/pki/qemu'))
+
 const relayReasonOf = (node: MigrationTestNode, vm = uid): string | undefined =>
   decodeItem('machine', 'status', node.told(vm)?.status ?? {}).relayReason
 
@@ -174,15 +183,18 @@ describe('a guest', () => {
     const [from, to] = two.hosts
     from.want(present())
     await expect.poll(two.counted).toBeGreaterThan(3)
+
     // The hosts share this directory, which real nodes do not.
     rmSync(seedPath(join(directory, 'devices'), seed.volume))
     expect(await stateOnTheWay(from, to)).toMatch(/^running/)
     await expect.poll(() => stateOf(to)).toBe('Running')
     await goesOn()
     expect(await follow(from, to)).toBe(to)
+
     const disks = to.libvirt.virsh('qemu-monitor-command', uid, '--hmp', 'info block')
     expect(disks).toContain(seed.volume)
     expect(disks).toContain('iops=5000')
+
     // It was moved, not started: a guest that starts takes seconds to count.
     expect(to.state()).toMatch(/^running \((unpaused|migrated)\)/)
   })
@@ -193,7 +205,9 @@ describe('a guest', () => {
     limitSpeed(from, 1)
     send(from, to)
     await expect.poll(() => to.state(), { interval: 20 }).not.toBe('')
+
     const before = from.state()
+
     // It is announced once more while it is on its way, as when its lease is made longer.
     const again = { role: 'Arrives', peer: from.place, address: to.place.address, until: 2 ** 50 }
     to.want(present({ isRunning: false, move: again }))
@@ -213,6 +227,7 @@ describe('a guest', () => {
     const before = from.state()
     from.tell({ apart: ['data'] })
     send(from, to)
+
     const why = `migration to ${to.place.node} failed: volume data is not connected to ${to.place.node}, or not primary there`
     await expect.poll(() => from.told()?.message).toBe(why)
     from.tell({ apart: [] })
@@ -252,6 +267,7 @@ describe('a guest', () => {
     ['the libvirt that it comes from', (from) => from.libvirt.killDaemon()],
     ['its copy', (_, to) => to.libvirt.killVm(uid)],
   ]
+
   // Each costs some 10 s of a processor.
   const rounds = Number(process.env.MOVE_ROUNDS ?? 0)
   const chosen = rounds > 0 ? Array(rounds).fill(faults).flat() : faults.slice(0, 1)
@@ -261,6 +277,7 @@ describe('a guest', () => {
     send(from, to)
     await expect.poll(() => to.state(), { interval: 20 }).not.toBe('')
     await new Promise((resolve) => setTimeout(resolve, rounds * Math.random() * 5_000))
+
     // What is to be killed may have got away by now.
     await Promise.resolve([from, to] as const)
       .then((nodes) => kill(...nodes))
@@ -274,6 +291,7 @@ describe('a guest', () => {
 describe('a direct migration', () => {
   beforeAll(async () => {
     if (moves === 0) two.hosts[0].want(present())
+
     for (const node of two.hosts) {
       await node.killAgent({ isEmulatorSound: true })
       node.revive()
@@ -285,9 +303,12 @@ describe('a direct migration', () => {
     const [from, to] = sourceAndTarget()
     await sendSlowly(from, to)
     expect(relayReasonOf(from)).toBeUndefined()
+
     const sockets = from.libvirt.run('ss', '-Htnp', 'dst', to.place.address)
+
     // The main connection and the multifd channel.
     expect(sockets.match(/"qemu-system/g)).toHaveLength(2)
+
     const settings = from.libvirt.virsh('qemu-monitor-command', uid, 'query-migrate-parameters')
     expect(JSON.parse(settings).return['tls-creds']).toMatch(/migrate_tls/)
     await expect.poll(() => two.hosts.flatMap(certificatesOf)).toEqual([])
@@ -298,6 +319,7 @@ describe('a direct migration', () => {
   it("refuses a source that has another migration's certificate", async () => {
     const [from, to] = sourceAndTarget()
     const [{ server }, { client }] = [createMigrationCredentials(), createMigrationCredentials()]
+
     // The source trusts the target, so only the target can refuse.
     const trusting = { ...client, authorityPem: client.authorityPem + server.authorityPem }
     for (const [node, role, credentials] of [
@@ -308,9 +330,11 @@ describe('a direct migration', () => {
       onTestFinished(lease.release)
       await lease.install(role, credentials)
     }
+
     from.libvirt.define(`<domain type="qemu"><name>other</name><memory unit="MiB">32</memory>
       <os><type>hvm</type></os></domain>`)
     from.libvirt.virsh('start', 'other', '--paused')
+
     const route = [to.libvirt.uri, `tcp://${to.place.address}`]
     const tls = ['--tls', '--tls-destination', MIGRATION_SERVER_NAME]
     expect(() => from.libvirt.virsh('migrate', 'other', ...route, ...tls)).toThrow()
@@ -335,6 +359,7 @@ describe('a direct migration', () => {
       ...present({ ...small, ...change }),
       uid: other,
     })
+
     to.want(second({}))
     await expect.poll(() => to.told(other)?.status).toMatchObject({ state: 'Running' })
     from.want(present(leaves(to)), second(arrives(to, from)))

@@ -14,7 +14,6 @@ import type { OutgoingMigrationState, TargetReadiness } from '../migration-state
 import { hasMigratedAway } from './plan.ts'
 import { type TransferOptions, transferGuest } from './transfer.ts'
 
-/** Options of `createOutgoingMigrations`. */
 export interface OutgoingMigrationOptions extends TransferOptions {
   /** Whether this node's emulator tracks every guest write during a migration. */
   readonly isEmulatorSound: boolean
@@ -83,7 +82,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
   ): Promise<unknown> {
     const { peer } = departure
     const begin = clock.now()
-    for (let failures = 1; ; failures++)
+    for (let failures = 1; ; failures++) {
       try {
         const call = { proof: await proof(), clock, signal }
         return await options.sockets.callPeer(peer, `/machines/${uid}/${word}`, call)
@@ -97,30 +96,36 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
         tell(uid, departure, { is: 'UnderWay', message: `${state}: ${refusal.message}` })
         await sleep(clock, backoffMs(failures, RETRY, rng), signal)
       }
+    }
   }
 
   /** What libvirt has of it, as soon as it answers. */
   async function look(uid: string): Promise<ObservedDomain | undefined> {
-    for (let failures = 1; ; failures++)
+    for (let failures = 1; ; failures++) {
       try {
         return await libvirt.look(uid, end.signal)
       } catch (error) {
         if (end.signal.aborted || !isCode(error, 'UNAVAILABLE')) throw error
+
         await sleep(clock, backoffMs(failures, RETRY, rng), end.signal)
       }
+    }
   }
 
   async function copy(uid: string, departure: Departure, isLive: boolean): Promise<void> {
     const { peer, recall: cancel } = departure
+
     const onProgress = (doneBytes: number, totalBytes: number): void => {
       const percent = Math.floor((100 * doneBytes) / Math.max(1, totalBytes))
       const message = `${percent} % of ${formatSize(totalBytes)} are on ${peer.node}`
       tell(uid, departure, { is: 'UnderWay', message })
     }
+
     const onRelay = (reason: string): void => {
       departure.relayReason = reason
       tell(uid, departure, { is: 'UnderWay', message: `migrating to ${peer.node}` })
     }
+
     const transfer = { uid, peer, isLive, cancel, signal: end.signal, onProgress, onRelay }
     copied.add(uid)
     await transferGuest(transfer, options).finally(() => copied.delete(uid))
@@ -133,12 +138,15 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
     const seen = await look(uid)
     if (!hasMigratedAway(seen, await notebook.read(uid))) {
       if (seen?.power.is !== 'Running') return forget(uid)
+
       const isOver = (_: KeelsonError, sinceMs: number) => sinceMs > READY_MS
       const readiness = await persuade(uid, departure, 'expect', recall.signal, isOver)
       checkSizes(seen, readiness as TargetReadiness)
+
       const notes = await notebook.read(uid)
       await notebook.write(uid, { ...notes, leaving: peer, links: seen.links })
       tell(uid, departure, { is: 'UnderWay', message: `queued for migration to ${peer.node}` })
+
       // Without KVM, QEMU before 9.0 misses some writes: the guest would arrive with broken memory.
       const isLive = !seen.isEmulated || options.isEmulatorSound
       const failure = await queue
@@ -150,8 +158,10 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
       // libvirt may also have ended its part, and not have been heard.
       if (failure !== undefined && !(await hasLeft(uid))) throw recall.signal.reason ?? failure
     }
+
     const isOver = ({ code }: KeelsonError, sinceMs: number) =>
       code === 'NOT_FOUND' || sinceMs > WORD_MS
+
     const signal = AbortSignal.any([end.signal, departure.free.signal])
     try {
       // Its last writes may be here alone: then it does not go on there, unless it has already.
@@ -161,6 +171,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
       // If the VM is running there anyway, the coordinator lets no other node start it.
       throw new KeelsonError('NOT_FOUND', `the VM is not on ${peer.node}`, { cause })
     }
+
     tell(uid, departure, { is: 'Arrived', message: `migrated to ${peer.node}` })
   }
 
@@ -172,13 +183,15 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
 
   function callBack(uid: string, id: string): void {
     const departure = departures.get(uid)
-    if (departure?.id !== id)
+    if (departure?.id !== id) {
       departure?.recall.abort(new KeelsonError('CANCELLED', 'migration cancelled'))
+    }
   }
 
   return {
     begin(uid, peer, id) {
       if (departures.get(uid)?.journey.is === 'UnderWay') return
+
       const message = `migrating to ${peer.node}`
       const departure: Departure = {
         id,
@@ -188,9 +201,11 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
         journey: { is: 'UnderWay', message },
         done: Promise.resolve(),
       }
+
       departures.set(uid, departure)
       departure.done = travel(uid, departure).catch((error) => {
         if (isCode(error, 'NOT_FOUND')) return tell(uid, departure, { is: 'Lost', message: '' })
+
         const why = `migration to ${peer.node} failed: ${errorChain(error)}`
         tell(uid, departure, { is: 'GivenUp', message: why })
       })
@@ -218,6 +233,7 @@ function checkSizes({ disks }: ObservedDomain, { sizesBytes = {} }: TargetReadin
     const volume = basename(device)
     const thereBytes = sizesBytes[volume] ?? sizeBytes
     if (thereBytes >= sizeBytes) continue
+
     const sizes = `${thereBytes} bytes on the target node but ${sizeBytes} on the source`
     throw new KeelsonError('FAILED_PRECONDITION', `volume ${volume} has ${sizes}`)
   }

@@ -39,6 +39,7 @@ function plan(power: DomainPowerState | undefined, rest: Partial<VmPlanInput>) {
   const next = planMigration(situation as VmPlanInput)
   return next?.step?.type ?? next?.state
 }
+
 describe('the old host', () => {
   it.each<Case>([
     ['sends its guest', on, { order: leaves }, 'Depart'],
@@ -118,11 +119,13 @@ it('refuses orders that it cannot read', () => {
   const readMoveOrder = (fields: object) => readVmSpec({ ...MINIMAL_VM, ...fields }).move
   expect(readMoveOrder({})).toBe(undefined)
   expect(readMoveOrder({ move: leaves })).toEqual(leaves)
+
   for (const move of [
     null,
     {},
     { role: 'Leaves' },
     { ...leaves, peer: { ...peer, address: 'n2;' } },
-  ])
+  ]) {
     expect(() => readMoveOrder({ move })).toThrow(/^VM refused: move\b/)
+  }
 })

@@ -16,14 +16,17 @@ const LOOK_AGAIN_MS = 2_000
 export function planMigration(situation: VmPlanInput): VmPlan | undefined {
   const { notes, order, seen, wanted } = situation
   if (seen && !seen.mark) return undefined
+
   if (notes.arrival) {
     const plan = notes.arrival.takenAt === undefined ? planCopy(situation) : planTaken(situation)
     if (plan) return plan
   }
+
   if (!wanted) {
     const isOver = !seen && Object.keys(notes).length > 0
     return isOver ? { ...say('Stopping', ''), step: { type: 'Forget' } } : undefined
   }
+
   if (order?.role === 'Arrives') return say('Arriving', `migrating from ${order.peer.node}`)
   return planLeaving(situation)
 }
@@ -31,11 +34,13 @@ export function planMigration(situation: VmPlanInput): VmPlan | undefined {
 /** This node may have a copy of a VM that another node still owns. */
 function planCopy({ isComing, notes, now, order, seen }: VmPlanInput): VmPlan | undefined {
   const until = order?.role === 'Arrives' ? (order.until ?? Number.POSITIVE_INFINITY) : undefined
-  if (until === undefined ? isComing : now < until)
+  if (until === undefined ? isComing : now < until) {
     return {
       ...say('Arriving', `migrating from ${notes.arrival?.from}`),
       nextAt: until ?? now + LOOK_AGAIN_MS,
     }
+  }
+
   // One that runs was started here since, and its agent has not noted that yet.
   if (seen?.power.is !== 'Paused') return undefined
   return { ...say('Stopping', 'removing an unused migration copy'), step: { type: 'SwitchOff' } }
@@ -52,8 +57,10 @@ function planTaken(situation: VmPlanInput): VmPlan | undefined {
 
   const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
   if (order?.role === 'Arrives') return running
+
   const isOn = power !== undefined && power !== 'Off'
   if (wanted) return isOn ? { ...running, step: { type: 'NoteStart' } } : undefined
+
   const nextAt = (notes.arrival?.takenAt ?? 0) + TAKEN_MS
   if (!isOn || isDeleted || now >= nextAt) return undefined
   return { ...running, message: `migrated from ${notes.arrival?.from}`, nextAt }
@@ -62,31 +69,45 @@ function planTaken(situation: VmPlanInput): VmPlan | undefined {
 function planLeaving({ isHeld, journey, notes, order, seen }: VmPlanInput): VmPlan | undefined {
   const { leaving } = notes
   if (journey?.is === 'UnderWay') return moving(journey.message)
+
   if (seen && seen.power.is !== 'Off') {
     const { power } = seen
-    if (power.is === 'Paused' && power.by === 'Libvirt' && leaving)
+    if (power.is === 'Paused' && power.by === 'Libvirt' && leaving) {
       return { ...moving('resuming on the source node'), step: { type: 'Resume' } }
+    }
+
     if (!order) return leaving && { ...say('Running', ''), step: { type: 'NoteStart' } }
     if (order.role !== 'Leaves' || power.is !== 'Running') return undefined
+
     const { id, peer } = order
-    if (journey?.is === 'GivenUp')
+    if (journey?.is === 'GivenUp') {
       return { phase: 'Ready', state: 'Running', message: journey.message, gaveUp: id }
+    }
+
     if (isHeld) return moving('waits for a snapshot')
     return { ...moving(`migrating to ${peer.node}`), step: { type: 'Depart', peer, id } }
   }
+
   const hasLeft = leaving !== undefined && hasMigratedAway(seen, notes)
   if (!order) return hasLeft ? { ...say('Starting', ''), step: { type: 'Forget' } } : undefined
+
   // The VM is fully transferred to the target node, and awaits the handover.
-  if (hasLeft && journey?.is === 'Arrived')
+  if (hasLeft && journey?.is === 'Arrived') {
     return { ...moving(journey.message), movedTo: leaving.node }
+  }
+
   const id = order.role === 'Leaves' ? order.id : ''
-  if (hasLeft && journey?.is !== 'Lost')
+  if (hasLeft && journey?.is !== 'Lost') {
     return {
       ...moving(`left for ${leaving.node}`),
       step: { type: 'Depart', peer: leaving, id },
     }
-  if (order.role === 'Leaves')
+  }
+
+  if (order.role === 'Leaves') {
     return { phase: 'Ready', state: 'Stopped', message: 'stopped before the migration finished' }
+  }
+
   return say('Starting', `waiting for ${order.peer.node} to release the VM`)
 }
 

@@ -18,12 +18,14 @@ export async function openMigrationProxy(
 ): Promise<Server> {
   const way = createServer(async (socket) => {
     socket.on('error', () => undefined)
+
     try {
       joinStreams(await connect(), socket, detectMigrationFinish(onFinish))
     } catch {
       socket.destroy()
     }
   })
+
   await mkdir(dirname(path), { recursive: true, mode: 0o700 })
   await rm(path, { force: true })
   await once(way.listen(path), 'listening')

@@ -12,11 +12,14 @@ function message(program: number, procedure: number, body = '', type = 0, status
 
 it.each([1, 7, 28, 1_000])('lets only a machine through, in pieces of %i bytes', (pieceBytes) => {
   const gate = createRpcFilter()
+
   const pass = (...messages: readonly Buffer[]) => {
     const all = Buffer.concat(messages)
     for (let at = 0; at < all.length; at += pieceBytes) gate(all.subarray(at, at + pieceBytes))
   }
+
   const other = message(LIBVIRT, 10)
+
   // What looks like a call within the memory of a guest is none.
   pass(message(LIBVIRT, 66), message(LIBVIRT, 304, other.toString('ascii')), message(0x6b656570, 1))
   expect(() => pass(message(LIBVIRT, 304, 'memory'), other)).toThrow(

@@ -26,6 +26,7 @@ const CALLS: ReadonlySet<number> = new Set([
   PREPARE_TUNNEL,
   FINISH,
 ])
+
 const REPLY = 1
 const OK = 0
 
@@ -43,6 +44,7 @@ export function createRpcFilter(allowsDirect = false): ChunkInspector {
   return followHeads(({ procedure, program }) => {
     if (allowsDirect && program === LIBVIRT && procedure === PREPARE_DIRECT) return
     if (program === KEEPALIVE || (program === LIBVIRT && CALLS.has(procedure))) return
+
     const call = `call ${procedure} of program ${program.toString(16)}`
     throw new KeelsonError('PERMISSION_DENIED', `libvirt ${call} is not part of a migration`)
   })
@@ -65,24 +67,32 @@ export function watchPrepare(onAnswer: () => void): ChunkInspector {
 function followHeads(onHead: (head: Head) => void): ChunkInspector {
   const head = Buffer.alloc(HEAD_BYTES)
   let filledBytes = 0
+
   /** Bytes of the message that are still to come after its head. */
   let leftBytes = 0
+
   return (chunk) => {
     for (let at = 0; at < chunk.length; ) {
       const skippedBytes = Math.min(leftBytes, chunk.length - at)
       leftBytes -= skippedBytes
+
       const copiedBytes = chunk.copy(head, filledBytes, at + skippedBytes)
       at += skippedBytes + copiedBytes
       filledBytes += copiedBytes
       if (filledBytes < HEAD_BYTES) return
+
       filledBytes = 0
+
       const word = (index: number) => head.readUInt32BE(4 * index)
       leftBytes = word(0) - HEAD_BYTES
-      if (leftBytes < 0)
+
+      if (leftBytes < 0) {
         throw new KeelsonError(
           'PERMISSION_DENIED',
           `invalid libvirt message length: ${word(0)} bytes`,
         )
+      }
+
       onHead({
         program: word(1),
         procedure: word(3),

@@ -36,13 +36,17 @@ const SOCKETS = ['/run/libvirt/libvirt-sock', '/run/libvirt/virtqemud-sock']
 async function findLibvirtSocket(uri: string): Promise<string> {
   const told = new URL(uri).searchParams.get('socket')
   if (told) return told
-  for (const path of SOCKETS)
+
+  for (const path of SOCKETS) {
     if (
       await access(path).then(
         () => true,
         () => false,
       )
-    )
+    ) {
       return path
+    }
+  }
+
   throw new KeelsonError('UNAVAILABLE', `libvirt is not listening on any of ${SOCKETS.join(', ')}`)
 }

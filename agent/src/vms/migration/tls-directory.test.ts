@@ -20,8 +20,11 @@ const configure = (text: string): void => writeFileSync(join(root, 'etc/libvirt/
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'keelson-tls-'))
-  for (const name of ['etc/libvirt', 'var/lib/libvirt/qemu'])
+
+  for (const name of ['etc/libvirt', 'var/lib/libvirt/qemu']) {
     mkdirSync(join(root, name), { recursive: true })
+  }
+
   configure('#migrate_tls_x509_verify = 0\n')
   return () => rmSync(root, { recursive: true })
 })
@@ -49,6 +52,7 @@ it('replaces the files that a killed agent left', async () => {
 it("leaves an administrator's certificates alone", async () => {
   mkdirSync(path(), { recursive: true })
   writeFileSync(path('ca-cert.pem'), client.authorityPem)
+
   const lease = openTlsDirectory(root).lease()
   await expect(lease.install('server', server)).rejects.toThrow("ca-cert.pem is not Keelson's file")
   await lease.release()

@@ -37,13 +37,16 @@ export function openTlsDirectory(root: string): TlsDirectory {
   return {
     lease() {
       if (isLeased) throw new KeelsonError('ABORTED', 'another migration is still starting')
+
       isLeased = true
       let released: Promise<void> | undefined
+
       const release = async (): Promise<void> => {
         // The next installation tries again, and reports the error.
         await removeOwnFiles(join(root, DIRECTORY)).catch(() => undefined)
         isLeased = false
       }
+
       return {
         install: (role, credentials) => install(root, role, credentials),
         release: () => (released ??= release()),
@@ -60,18 +63,24 @@ async function install(
   checkSettings(await readFile(join(root, CONFIG), 'utf8'))
   const { gid, uid } = await stat(join(root, QEMU_HOME))
   const directory = join(root, DIRECTORY)
+
   // QEMU must be able to enter new directories whatever the agent's umask.
-  for (const path of [join(directory, '..'), directory])
+  for (const path of [join(directory, '..'), directory]) {
     if (await mkdir(path, { recursive: true })) await chmod(path, 0o755)
+  }
+
   const [foreign] = await removeOwnFiles(directory)
-  if (foreign !== undefined)
+  if (foreign !== undefined) {
     throw new KeelsonError('FAILED_PRECONDITION', `${DIRECTORY}/${foreign} is not Keelson's file`)
+  }
+
   const files = {
     'ca-cert.pem': credentials.authorityPem,
     [`${role}-cert.pem`]: credentials.certificatePem,
     [`${role}-key.pem`]: credentials.privateKeyPem,
     ...(role === 'server' && { 'dh-params.pem': dhParametersPem() }),
   }
+
   for (const [name, text] of Object.entries(files)) {
     await writeFile(join(directory, name), HEADER + text, { flag: 'wx', mode: 0o400 })
     await chown(join(directory, name), uid, gid)
@@ -83,9 +92,11 @@ function checkSettings(config: string): void {
   for (const [name, required] of Object.entries(REQUIRED_SETTINGS)) {
     const find = (scope: string): RegExpExecArray | null =>
       new RegExp(`^\\s*(${scope}_tls_x509_${name})\\s*=\\s*["']?([^"'\\s#]*)`, 'm').exec(config)
+
     const [, key, value = required] = find('migrate') ?? find('default') ?? []
-    if (value.replace(/\/$/, '') !== required)
+    if (value.replace(/\/$/, '') !== required) {
       throw new KeelsonError('FAILED_PRECONDITION', `${key} in ${CONFIG} is not ${required}`)
+    }
   }
 }
 
@@ -94,10 +105,12 @@ async function removeOwnFiles(directory: string): Promise<readonly string[]> {
   const foreign: string[] = []
   for (const name of await readdir(directory)) {
     if (!name.endsWith('.pem')) continue
+
     const text = await readFile(join(directory, name), 'utf8')
     // A power cut can leave a new file empty.
     if (text === '' || text.startsWith(HEADER)) await rm(join(directory, name))
     else foreign.push(name)
   }
+
   return foreign
 }

@@ -51,11 +51,12 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
   /** The guest must find all its writes on the target. */
   async function checkVolumes(): Promise<void> {
     const volume = await options.findApart(uid, peer.node)
-    if (volume !== undefined)
+    if (volume !== undefined) {
       throw new KeelsonError(
         'FAILED_PRECONDITION',
         `volume ${volume} is not connected to ${peer.node}, or not primary there`,
       )
+    }
   }
 
   const cancelIfDisconnected = (): Promise<void> =>
@@ -74,12 +75,15 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
         if (isKnown) handover ??= handOver(pid).catch(() => undefined)
       },
     )
+
     const [closed, done] = [new AbortController(), new AbortController()]
     proxy.on('connection', (socket) => socket.once('close', () => closed.abort()))
     monitor(route, closed.signal, done.signal).catch(() => undefined)
+
     // Only libvirt can end the migration so that the guest continues here.
     const abort = (): void => void libvirt.abortMove(uid).catch(() => undefined)
     cancel.signal.addEventListener('abort', abort)
+
     try {
       await cancelIfDisconnected()
       cancel.signal.throwIfAborted()
@@ -102,11 +106,16 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
       // libvirt gets one interval to end the migration by itself.
       const shouldEnd = closed.aborted || cancel.signal.aborted
       await sleep(clock, PROGRESS_MS, done)
-      if (shouldEnd)
+
+      if (shouldEnd) {
         await route?.disconnect().catch((err) => log.warn({ err, uid }, 'cannot disconnect QEMU'))
+      }
+
       await cancelIfDisconnected()
+
       const job = await libvirt.moveProgress(uid, done).catch(() => undefined)
       if (!job || done.aborted) continue
+
       hasProgress = true
       transfer.onProgress(job.doneBytes, job.totalBytes)
       await route?.release()
@@ -117,10 +126,13 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
   async function handOver(pid: number): Promise<void> {
     await sockets.callPeer(peer, `/machines/${uid}/take`, await call(), async () => {
       for (let waitedMs = 0; await system.isProcess(uid, pid); waitedMs += EXIT.intervalMs) {
-        if (waitedMs >= EXIT.timeoutMs)
+        if (waitedMs >= EXIT.timeoutMs) {
           throw new KeelsonError('ABORTED', "the VM's QEMU process is still running")
+        }
+
         await sleep(clock, EXIT.intervalMs, signal)
       }
+
       const noted = notebook.write(uid, { ...(await notebook.read(uid)), hasLeft: true })
       await Promise.all([checkVolumes(), noted])
     })
@@ -130,6 +142,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
   async function prepareRetry(): Promise<boolean> {
     const [seen, notes] = await Promise.all([libvirt.look(uid, signal), notebook.read(uid)])
     if (seen?.power.is !== 'Running' || notes.hasLeft) return false
+
     await sockets.callPeer(peer, `/machines/${uid}/expect`, await call())
     return true
   }
@@ -142,6 +155,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
     // If memory was flowing, the route works and the relay would do no better.
     if (cancel.signal.aborted || hasProgress) throw error
     if (route && !(await prepareRetry().catch(() => false))) throw error
+
     log.warn({ err: error, uid }, 'relaying a live migration through the agents')
     transfer.onRelay(errorChain(error))
     await migrate()

@@ -16,7 +16,6 @@ import { createKeyedQueue } from '@keelson/shared/runtime'
 import { sshRelayPort } from '../../networks/ovn/index.ts'
 import { DISABLE_ROUTING } from '../metadata/index.ts'
 
-/** Dependencies of the dialer. */
 export interface SshDialerDeps {
   readonly runner: CommandRunner
   /** The directory of the agent's OVN daemons, which is unique among the agents on a computer. */
@@ -58,18 +57,22 @@ export function createSshDialer(deps: SshDialerDeps): DialSsh {
   const prefix = `keelson-ssh-${hash('sha256', deps.directory).slice(0, 8)}-`
   const queue = createKeyedQueue(1)
   const inTurn = (work: () => Promise<void>): Promise<void> => queue.run('', work)
+
   /** Open connections by namespace. */
   const users = new Map<string, number>()
   const linkOf = (namespace: string): string => `ssh${hash('sha256', namespace).slice(0, 12)}`
   const run = (file: string, ...args: string[]): Promise<unknown> =>
     deps.runner.run({ file, args, timeoutMs: TIMEOUT_MS })
+
   const vsctl = (...args: string[]): Promise<unknown> =>
     run('ovs-vsctl', `--db=unix:${deps.switchSocket}`, '--timeout=20', ...args)
 
   async function removeUnused(): Promise<void> {
     for (const name of await readdir('/run/netns').catch(() => [])) {
       if (!name.startsWith(prefix) || users.has(name)) continue
+
       await vsctl('--if-exists', 'del-port', linkOf(name))
+
       // The kernel would remove the link only later. It is missing if the setup was interrupted.
       await run('ip', 'link', 'delete', linkOf(name)).catch(() => undefined)
       await run('ip', 'netns', 'delete', name)
@@ -86,12 +89,16 @@ export function createSshDialer(deps: SshDialerDeps): DialSsh {
     await removeUnused()
     await run('ip', 'netns', 'add', name)
     await run('ip', 'netns', 'exec', name, 'sh', '-ec', DISABLE_ROUTING)
+
     const peer = ['peer', 'name', 'eth0', 'netns', name]
     await run('ip', 'link', 'add', link, ...mtu, 'up', 'type', 'veth', ...peer)
     await run('ip', '-n', name, 'link', 'set', 'eth0', 'address', port.macAddress, ...mtu, 'up')
+
     // The userspace datapath does not complete offloaded checksums.
-    if (deps.isUserspace())
+    if (deps.isUserspace()) {
       await run('ip', 'netns', 'exec', name, 'ethtool', '-K', 'eth0', 'tx', 'off')
+    }
+
     const id = `external_ids:iface-id=${JSON.stringify(port.name)}`
     await vsctl('--may-exist', 'add-port', 'br-keelson', link, '--', 'set', 'Interface', link, id)
   }
@@ -102,10 +109,12 @@ export function createSshDialer(deps: SshDialerDeps): DialSsh {
   ): Promise<void> {
     const replace = (object: string, key: string, ...args: string[]): Promise<unknown> =>
       run('ip', '-n', name, object, 'replace', key, 'dev', 'eth0', ...args)
+
     // The VM may have got an address that an earlier connection uses as its source.
     await run('ip', '-n', name, 'address', 'flush', 'dev', 'eth0', 'to', address)
     await replace('address', sourceAddress, ...(isIPv6(sourceAddress) ? ['nodad'] : []))
     await replace('route', address, 'src', sourceAddress)
+
     // A static entry, so that no other guest can answer for the address.
     await replace('neighbor', address, 'lladdr', macAddress)
   }
@@ -115,15 +124,19 @@ export function createSshDialer(deps: SshDialerDeps): DialSsh {
 
   return async (target, signal, use) => {
     const { address, networkUid, sourceAddress } = target
-    if (!isIP(address) || !isIP(sourceAddress) || !/^[\da-f-]+$/.test(networkUid))
+    if (!isIP(address) || !isIP(sourceAddress) || !/^[\da-f-]+$/.test(networkUid)) {
       throw new KeelsonError('INVALID_ARGUMENT', 'the SSH target is malformed')
+    }
+
     const name = prefix + networkUid
     await inTurn(async () => {
       signal.throwIfAborted()
       if (!users.has(name)) await create(name, target)
+
       await addRoute(name, target)
       users.set(name, (users.get(name) ?? 0) + 1)
     })
+
     try {
       const socket = await connectInNamespace(
         name,
@@ -137,6 +150,7 @@ export function createSshDialer(deps: SshDialerDeps): DialSsh {
         const left = users.get(name)! - 1
         if (left > 0) users.set(name, left)
         else users.delete(name)
+
         await removeUnused()
       })
     }

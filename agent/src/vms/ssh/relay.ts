@@ -41,11 +41,16 @@ export function withSshRelay(
   ): Promise<void> {
     const end = (ended: string, stopped: boolean): Promise<void> =>
       send({ id, data: new Uint8Array(), ended, stopped })
+
     const others = [...connections.values()].filter((other) => other.vmUid === vmUid)
-    if (others.length >= MAX_PER_VM)
+    if (others.length >= MAX_PER_VM) {
       return end(`the VM has reached the limit of ${MAX_PER_VM} SSH connections`, false)
-    if (others.filter(({ socket }) => !socket).length >= MAX_CONNECTING_PER_VM)
+    }
+
+    if (others.filter(({ socket }) => !socket).length >= MAX_CONNECTING_PER_VM) {
       return end('other connections come first', true)
+    }
+
     const closing = new AbortController()
     const connection: Connection = {
       vmUid,
@@ -53,7 +58,9 @@ export function withSshRelay(
       events: new EventEmitter(),
       unacknowledgedBytes: 0,
     }
+
     connections.set(id, connection)
+
     try {
       await dial(target, closing.signal, (socket) =>
         forward(connection, socket, (data) => send({ id, data, ended: '' })),
@@ -61,12 +68,14 @@ export function withSshRelay(
     } catch (error) {
       if (!connection.socket && !closing.signal.aborted) {
         onError(error)
+
         // Tenants read this message, so the cause goes only to the log.
         return end("the node cannot connect to the VM's network; see the agent's log", false)
       }
     } finally {
       if (connections.get(id) === connection) connections.delete(id)
     }
+
     return end('the connection was closed', true)
   }
 
@@ -75,11 +84,14 @@ export function withSshRelay(
     hasSsh: true,
     take(input, send) {
       if (!input.ssh) return consoles.take(input, send)
+
       if (input.id > newestId) {
         newestId = input.id
+
         // Sending fails only when the session has ended, which the client learns anyway.
         serve(input, input.ssh, send).catch(() => undefined)
       }
+
       const connection = connections.get(input.id)
       if (connection) receive(connection, input)
     },
@@ -99,11 +111,14 @@ async function forward(
 ): Promise<void> {
   const { signal } = connection.closing
   connection.socket = socket.setNoDelay().setKeepAlive(true, KEEPALIVE_MS)
+
   for await (const data of addAbortSignal(signal, socket)) {
     connection.unacknowledgedBytes += data.length
     await send(data)
-    while (connection.unacknowledgedBytes >= WINDOW_BYTES)
+
+    while (connection.unacknowledgedBytes >= WINDOW_BYTES) {
       await once(connection.events, 'acknowledged', { signal })
+    }
   }
 }
 
@@ -113,6 +128,7 @@ function receive(
 ): void {
   const { closing, events, socket } = connection
   if (data.length > 0 && socket?.writable) socket.write(data)
+
   connection.unacknowledgedBytes -= acknowledgedBytes
   events.emit('acknowledged')
   if (closes || (socket?.writableLength ?? 0) > MAX_UNREAD_INPUT_BYTES) closing.abort()

@@ -42,6 +42,7 @@ const cluster: ClusterView = {
     return new Map(all.map(([name, standing]) => [name, { ...usual, ...standing }]))
   },
 }
+
 const runner = startRunner(
   [(context) => createVmDriver({ ...node, runner: createLocalRunner() }, context)],
   { clock: systemClock, rng: seededRng(1), log, cluster, onChange: () => setImmediate(tell) },
@@ -50,6 +51,7 @@ const runner = startRunner(
 function tell(): void {
   const told = { document: number, observed: runner.observed(), kinds: runner.capabilities() }
   if (said && sameData(said, told)) return
+
   said = told
   log.debug({ ...told }, 'told')
   process.send?.(told)

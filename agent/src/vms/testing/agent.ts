@@ -24,7 +24,6 @@ export interface TestAgentInput {
   readonly pauseMs?: number
 }
 
-/** An agent's report. */
 export interface TestAgentReport {
   /** Number of the agent's latest desired state. */
   readonly document: number
@@ -56,6 +55,7 @@ export function createTestAgent(
   let agent: ChildProcess | undefined
   let document: TestAgentInput = { number: 0, items: [], isHeard: true, standings: {}, still: [] }
   let said: TestAgentReport | undefined
+
   const tell: TestAgent['tell'] = (change) => {
     const standings = { ...document.standings, ...change.standings }
     document = { ...document, ...change, standings, number: document.number + 1 }
@@ -68,6 +68,7 @@ export function createTestAgent(
     })
     agent.send(document)
   }
+
   return {
     tell,
     want: (...items) => tell({ items }),

@@ -27,20 +27,24 @@ let content: Buffer
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'keelson-first-boot-'))
   host = await createVmTestNode(directory)
+
   const place = join(directory, 'image')
   mkdirSync(place)
+
   const path = join(place, 'guest.qcow2')
   const args = ['convert', '-O', 'qcow2', makeGuestImage(place), path]
   execFileSync('qemu-img', args, { env: { ...process.env, PATH: toolPath() } })
   content = readFileSync(path)
   server = createServer((_, response) => response.end(content)).listen(0, '127.0.0.1')
   await once(server, 'listening')
+
   const node = {
     runner: createLocalRunner(),
     dataDirectory: directory,
     deviceDirectory: join(directory, 'devices'),
     readUpload: () => Promise.reject(new Error('nothing was uploaded')),
   }
+
   images = startRunner([(context) => createImageDriver(node, context)], {
     clock: systemClock,
     rng: seededRng(1),
@@ -72,6 +76,7 @@ function vm(userData: string) {
     disks: [{ ...disk, name: 'root', volume: copy.name }, seed],
     stopSeconds: 1,
   }
+
   return { kind: 'machine', uid, intent: 'Present', spec } as const
 }
 
@@ -81,17 +86,21 @@ it('a guest begins as an image from a web server, and does what it is told first
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/guest.qcow2`
   const image = { kind: 'image', uid, intent: 'Present', spec: { url, sha256, volumes: [copy] } }
   images.offer([image as never])
+
   const written = { sizeBytes: 32 * MIB, format: 'qcow2', written: [copy.uid] }
   await expect.poll(() => images.observed()).toMatchObject([{ phase: 'Ready', status: written }])
 
   const padding = '#'.repeat(30_000)
   host.want(vm(`#!/bin/sh\n${padding}\necho "$(hostname) was told" >/answer\n`))
   await expect.poll(() => host.told(uid)).toMatchObject({ phase: 'Ready' })
+
   const answer = () => host.ask(uid, 'cat /answer')
   await expect.poll(answer).toBe('web was told')
+
   const path = seedPath(join(directory, 'devices'), `cloud-init.${uid}`)
   const modes = [path, join(path, '..')].map((one) => statSync(one).mode & 0o777)
   expect(modes).toEqual([0o600, 0o711])
+
   const before = readFileSync(path)
 
   // Told something else, the guest goes on with what it has until it starts again.

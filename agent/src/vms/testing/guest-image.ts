@@ -53,10 +53,12 @@ seed() {
 seed &
 while :; do setsid cttyhack sh; done
 `
+
 /** Finds the disk with a serial. */
 const DISK = `#!/bin/sh
 for d in /sys/block/vd*; do [ "$(cat $d/serial)" != "$1" ] || echo /dev/\${d##*/}; done
 `
+
 /** Keeps the word "keel" at a place in the TPM; by messages of TPM 2.0 in hexadecimal. */
 const TPM = `#!/bin/sh
 owner=40000001 place=01500016 password=00000009400000090000000000
@@ -69,6 +71,7 @@ exec 3<>/dev/tpm0
 printf '8002%08x%s' $((6 + \${#command} / 2)) $command | xxd -r -p | dd bs=99 iflag=fullblock >&3 2>/dev/null
 dd bs=99 count=1 <&3 2>/dev/null | tr -dc a-z; echo
 `
+
 const POWER_OFF = '#!/bin/sh\nsync; poweroff -f\n'
 const BOOT = 'DEFAULT linux\nLABEL linux\nKERNEL vmlinuz\nINITRD initrd\nAPPEND '
 const ARGUMENTS = 'console=ttyS0 quiet no_timer_check tsc=unstable memhp_default_state=online\n'
@@ -88,9 +91,12 @@ ldd root/bin/* | sed -n 's/.*[[:space:]]\\(\\/[^ ]*\\) (0x.*/\\1/p' | sort -u | 
 export function makeGuestImage(directory: string): string {
   const root = join(directory, 'root')
   const button = join(root, 'etc/acpi/PWRF')
-  for (const path of ['bin', 'sbin', 'dev', 'seed', 'proc', 'sys', 'var/run', 'var/log'])
+  for (const path of ['bin', 'sbin', 'dev', 'seed', 'proc', 'sys', 'var/run', 'var/log']) {
     mkdirSync(join(root, path), { recursive: true })
+  }
+
   mkdirSync(button, { recursive: true })
+
   const env = { ...process.env, PATH: toolPath() }
   const run = (file: string, ...args: string[]) =>
     execFileSync(file, args, { cwd: directory, env, encoding: 'utf8', stdio: 'pipe' })
@@ -99,9 +105,11 @@ export function makeGuestImage(directory: string): string {
   const depends = run('apt-cache', 'depends', 'linux-image-cloud-amd64')
   const kernel = /Depends: (linux-image-\S+)/.exec(depends)?.[1]
   if (kernel === undefined) throw new Error('apt knows no linux-image-cloud-amd64')
+
   const packages = [kernel, 'qemu-guest-agent']
   run('apt-get', '-qq', '-o', 'APT::Sandbox::User=root', 'download', ...packages)
   run('sh', '-ec', UNPACK)
+
   for (const [path, text] of [
     [join(root, 'init'), INIT],
     [join(root, 'bin/disk'), DISK],
@@ -113,9 +121,11 @@ export function makeGuestImage(directory: string): string {
     writeFileSync(path, text)
     chmodSync(path, 0o755)
   }
+
   run('sh', '-ec', 'cd root; find . | busybox cpio -o -H newc | gzip -1 >../initrd')
 
   writeFileSync(join(directory, 'syslinux.cfg'), BOOT + ARGUMENTS)
+
   const image = join(directory, 'guest.img')
   run('mformat', '-C', '-i', image, '-t', '32', '-h', '64', '-s', '32', '::')
   run('syslinux', '--install', image)

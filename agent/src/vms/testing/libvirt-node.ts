@@ -91,15 +91,20 @@ export async function createLibvirtNode(
   directory: string,
   neighbour: number,
 ): Promise<LibvirtNode> {
-  for (const path of ['run', 'etc', 'lib', 'log', 'cache'])
+  for (const path of ['run', 'etc', 'lib', 'log', 'cache']) {
     mkdirSync(join(directory, path), { recursive: true })
+  }
+
   // QEMU must pass through the test's temporary directory to reach its disks.
-  for (let path = directory; path.startsWith(`${tmpdir()}/`); path = dirname(path))
+  for (let path = directory; path.startsWith(`${tmpdir()}/`); path = dirname(path)) {
     chmodSync(path, 0o755)
+  }
+
   const write = (name: string, text: string) => writeFileSync(join(directory, 'etc', name), text)
   write('libvirtd.conf', `host_uuid = "${randomUUID()}"\nauth_unix_rw = "none"\n`)
   write('qemu.conf', QEMU)
   writeFileSync(join(directory, 'etc/qemu-system-x86_64'), SOUND_EMULATOR, { mode: 0o755 })
+
   // The package that creates this user would also start a system-wide libvirtd.
   for (const [file, rest] of [
     ['passwd', '64055::/:/bin/false'],
@@ -109,6 +114,7 @@ export async function createLibvirtNode(
     const user = /^libvirt-qemu:/m.test(text) ? '' : `libvirt-qemu:x:64055:${rest}\n`
     write(file, text + user)
   }
+
   const env = { ...process.env, PATH: toolPath(), LC_ALL: 'C' }
   const links = ['nsenter', '--net', `--target=${neighbour}`]
   const spaces = ['unshare', '--mount', '--uts', '--ipc', '--pid', '--fork', '--kill-child']
@@ -121,7 +127,9 @@ export async function createLibvirtNode(
       stdio: ['ignore', 'pipe', 'inherit'],
     },
   )
+
   await once(holder.stdout!, 'data')
+
   const first = readFileSync(`/proc/${holder.pid}/task/${holder.pid}/children`, 'utf8').trim()
   const run = (file: string, ...args: readonly string[]) =>
     execFileSync('nsenter', ['--all', `--target=${first}`, file, ...args], {
@@ -130,6 +138,7 @@ export async function createLibvirtNode(
       stdio: ['ignore', 'pipe', 'pipe'],
       timeout: 60_000,
     })
+
   const uri = `qemu+unix:///system?socket=${join(directory, 'run/libvirt/libvirt-sock')}`
   const kill = (file: string) => void run('sh', '-c', `kill -9 $(cat ${file})`)
   const virsh = (...args: readonly string[]) =>
@@ -139,6 +148,7 @@ export async function createLibvirtNode(
       stdio: ['ignore', 'pipe', 'pipe'],
       timeout: 60_000,
     })
+
   const node: LibvirtNode = {
     uri,
     pid: Number(first),
@@ -159,10 +169,12 @@ export async function createLibvirtNode(
       const ended = once(holder, 'exit')
       holder.kill('SIGKILL')
       await ended
+
       // The kernel ends the others a moment later.
       while (existsSync(`/proc/${first}`)) await new Promise((resolve) => setTimeout(resolve, 10))
     },
   }
+
   node.startDaemon()
   return node
 }

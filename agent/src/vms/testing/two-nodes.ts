@@ -73,6 +73,7 @@ export async function issueIdentities(directory: string): Promise<void> {
     await createAuthority({ name: 'test', ...options }),
     options,
   )
+
   for (const node of ['n1', 'n2']) {
     const { csrPem, privateKeyPem } = createSigningRequest(node)
     const request = { nodeName: node, nodeUid: `uid-${node}`, clusterId: CLUSTER }
@@ -95,12 +96,14 @@ export async function createTwoNodes(directory: string, uid: string): Promise<Tw
   copyFileSync(makeGuestImage(place('image')), place('boot'))
   writeFileSync(place('data'), '')
   truncateSync(place('data'), 2 ** 20)
+
   const loops = ['boot', 'data'].map((name) => {
     const args = ['--find', '--show', place(name)]
     const device = execFileSync('losetup', args, { env, encoding: 'utf8' }).trim()
     symlinkSync(device, place('devices', name))
     return device
   })
+
   await issueIdentities(directory)
 
   async function createNode(node: string, number: number): Promise<MigrationTestNode> {
@@ -110,6 +113,7 @@ export async function createTwoNodes(directory: string, uid: string): Promise<Tw
     vswitch.vsctl('--no-wait', 'init')
     await vswitch.start('daemon')
     vswitch.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
+
     const libvirt = await createLibvirtNode(join(root, 'libvirt'), vswitch.pid)
     const agent = createTestAgent(
       {
@@ -127,6 +131,7 @@ export async function createTwoNodes(directory: string, uid: string): Promise<Tw
       },
       vswitch.pid,
     )
+
     return {
       libvirt,
       vswitch,
@@ -142,6 +147,7 @@ export async function createTwoNodes(directory: string, uid: string): Promise<Tw
         } catch {
           libvirt.startDaemon()
         }
+
         agent.tell({})
       },
       state() {
@@ -157,25 +163,31 @@ export async function createTwoNodes(directory: string, uid: string): Promise<Tw
   const hosts = [await createNode('n1', 1), await createNode('n2', 2)] as const
   const [left, right] = hosts.map(({ vswitch }) => `name cluster netns ${vswitch.pid}`)
   execFileSync('ip', `link add ${left} type veth peer ${right}`.split(' '), { env })
+
   for (const node of hosts) {
     node.libvirt.run('ip', 'address', 'add', `${node.place.address}/24`, 'dev', 'cluster')
     node.libvirt.run('ip', 'link', 'set', 'cluster', 'up')
   }
+
   const [data, line] = [openSync(place('data'), 'r'), Buffer.alloc(32)]
+
   const counted = () => {
     readSync(data, line, { position: 0 })
     return Number(line.toString().split('\n', 1)[0]!.replaceAll('\0', ''))
   }
+
   const setbacks: string[] = []
   let [last, since, gapMs] = [0, Date.now(), 0]
   const watch = setInterval(() => {
     const now = counted()
     if (now < last) setbacks.push(`${now} after ${last}`)
     if (now === last) return
+
     gapMs = Math.max(gapMs, Date.now() - since)
     last = now
     since = Date.now()
   }, LOOK_MS)
+
   return {
     counted,
     hosts,
@@ -188,11 +200,13 @@ export async function createTwoNodes(directory: string, uid: string): Promise<Tw
     async stop() {
       clearInterval(watch)
       closeSync(data)
+
       for (const node of hosts) {
         await node.killAgent()
         await node.libvirt.stop()
         await node.vswitch.stop()
       }
+
       for (const device of loops) execFileSync('losetup', ['--detach', device], { env })
       rmSync(directory, { recursive: true })
     },

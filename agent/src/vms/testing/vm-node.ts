@@ -45,6 +45,7 @@ export async function createVmTestNode(directory: string): Promise<TestNode> {
   await vswitch.start('server')
   vswitch.vsctl('--no-wait', 'init')
   await vswitch.start('daemon')
+
   const libvirt = await createLibvirtNode(place('libvirt'), vswitch.pid)
   const agent = createTestAgent({
     node: 'n1',
@@ -56,9 +57,11 @@ export async function createVmTestNode(directory: string): Promise<TestNode> {
     runDirectory: place('run'),
     switchSocket: vswitch.socket,
   })
+
   const env = { ...process.env, PATH: toolPath() }
   const losetup = (...args: string[]) =>
     execFileSync('losetup', args, { env, encoding: 'utf8' }).trim()
+
   const loops = new Map<string, string>()
   const pools: string[] = []
   let questions = 0
@@ -82,6 +85,7 @@ export async function createVmTestNode(directory: string): Promise<TestNode> {
       if (typeof content === 'string') copyFileSync(content, file)
       else writeFileSync(file, '')
       if (typeof content === 'object') truncateSync(file, content.sizeBytes)
+
       attach(name, file)
     },
     makeThinVolume(name, sizeBytes, roomBytes) {
@@ -104,11 +108,14 @@ export async function createVmTestNode(directory: string): Promise<TestNode> {
     async ask(uid, command, patienceMs = ANSWER_MS) {
       const socket = createConnection(place('run', `${uid}.console`)).setEncoding('utf8')
       socket.setTimeout(patienceMs, () => socket.destroy())
+
       let text = ''
+
       // A guest also answers what was asked before and given up, so each question has its marks.
       // The console shows the command as well, where they are in two pieces.
       const mark = `${questions++}.`
       socket.write(`echo BE''GIN${mark}; ${command}; echo EN''D${mark}\n`)
+
       try {
         for await (const part of socket) {
           text += part
@@ -117,6 +124,7 @@ export async function createVmTestNode(directory: string): Promise<TestNode> {
       } catch {
         // The socket is not listening yet.
       }
+
       const [, answer = ''] = text.split(`\nBEGIN${mark}`)
       return answer.slice(0, Math.max(0, answer.indexOf(`\nEND${mark}`))).trim()
     },

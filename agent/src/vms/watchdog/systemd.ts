@@ -66,6 +66,7 @@ export async function startWatchdogService(
       timer = clock.after(WATCHDOG_TICK_MS, restartOnceConnected)
       return
     }
+
     run('systemctl', 'restart', UNIT).catch((err) => log.warn({ err }, `cannot restart ${UNIT}`))
   }
 
@@ -82,6 +83,7 @@ export async function startWatchdogService(
     log.warn({ err }, `cannot start ${UNIT}: VMs are self-fenced only while the agent runs`)
     return undefined
   }
+
   return { release: () => timer?.cancel() }
 }
 
@@ -101,6 +103,7 @@ export function createSystemdPing(
     if (!NOTIFY_SOCKET || !isDue) return
 
     last = { at: now(), timeoutMs }
+
     const args = ['--ready', 'WATCHDOG=1', `WATCHDOG_USEC=${timeoutMs * 1_000}`]
     runner
       .run({ file: 'systemd-notify', args, env: { NOTIFY_SOCKET }, timeoutMs })

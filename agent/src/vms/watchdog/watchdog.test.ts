@@ -33,6 +33,7 @@ async function killedAt(phases: readonly Phase[]): Promise<number | undefined> {
         return uids
       },
     })
+
   let watchdog = start()
   onTestFinished(() => watchdog.stop())
 
@@ -42,8 +43,10 @@ async function killedAt(phases: readonly Phase[]): Promise<number | undefined> {
       watchdog = start()
       continue
     }
+
     const [seconds, agent] = phase
     kernel = phase[2]
+
     for (let second = 0; second < seconds; second++) {
       await clock.advance(1_000)
       if (agent !== 'dead') lease = { ...lease, writtenAt: clock.now() }
@@ -51,6 +54,7 @@ async function killedAt(phases: readonly Phase[]): Promise<number | undefined> {
       if (agent === 'restarted') lease = { ...lease, connectedAt: undefined }
     }
   }
+
   return killed
 }
 

@@ -23,7 +23,6 @@ export interface Lease {
   readonly vms: readonly LeasedVm[]
 }
 
-/** What the watchdog needs. */
 export interface WatchdogOptions extends Pick<Environment, 'clock' | 'log'> {
   /** The node's monotonic clock, in milliseconds. */
   readonly now: () => number
@@ -34,7 +33,6 @@ export interface WatchdogOptions extends Pick<Environment, 'clock' | 'log'> {
   readonly kill: (uids: readonly string[]) => Promise<readonly string[]>
 }
 
-/** A running watchdog. */
 export interface Watchdog {
   /** Whether the VM's time has run out, and nothing has renewed it since. */
   isFenced(uid: string): boolean
@@ -56,7 +54,6 @@ const STALE_MS = 2 * WATCHDOG_TICK_MS
 /** The coordinator can miss a shorter return of quorum, and go on counting toward a failover. */
 const STABLE_MS = 3 * WATCHDOG_TICK_MS
 
-/** Starts the watchdog. */
 export function startWatchdog(options: WatchdogOptions): Watchdog {
   const { clock, kill, log, now, readLease, volumesWithoutQuorum } = options
   const startedAt = now()
@@ -76,6 +73,7 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
       const countdown = known.get(vm.uid) ?? { vm, safeAt: writtenAt, state: 'Counting' }
       countdown.vm = vm
       if (connectedAt !== undefined) renew(countdown, connectedAt)
+
       countdowns.set(vm.uid, countdown)
     }
   }
@@ -124,6 +122,7 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
       if (found.includes(uid) && countdown.state === 'Counting') {
         log.warn({ item: uid }, 'VM killed: this node has neither quorum nor a coordinator')
       }
+
       countdown.state = found.includes(uid) ? 'Killing' : 'Dead'
     }
   }
@@ -162,11 +161,13 @@ function renewOnceStable(countdown: Countdown, at: number): void {
     outage.returnedAt ??= at
     if (at - outage.returnedAt < STABLE_MS) return
   }
+
   renew(countdown, at)
 }
 
 function renew(countdown: Countdown, at: number): void {
   if (at <= countdown.safeAt) return
+
   countdown.safeAt = at
   countdown.outage = undefined
   countdown.state = 'Counting'

@@ -13,6 +13,7 @@ beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'keelson-app-'))
   const order = (fields: string) =>
     `apiVersion: apps.cozystack.io/v1alpha1\r\nkind: Postgres\r\nmetadata: { name: db }\r\nspec: ${fields}\r\n`
+
   await writeFile(join(directory, 'db.yaml'), order('{ replicas: 3, users: { ann: {} } }'))
   await writeFile(join(directory, 'odd.yaml'), order('{ replicsa: 3, tls: {} }'))
   await writeFile(join(directory, 'app.yaml'), 'kind: Cache\nobjects: {}\nreddy: true\n')
@@ -29,6 +30,7 @@ async function app(...words: string[]) {
 it('lint takes what is right, and names what is not', async () => {
   const right = await app('lint', POSTGRES, 'db.yaml')
   expect(right).toMatchObject({ code: 0, stdout: 'app Postgres is valid\nPostgres db is valid\n' })
+
   const odd = await app('lint', POSTGRES, 'odd.yaml')
   expect(odd.code).toBe(2)
   expect(odd.stderr).toContain('spec.replicsa is not known; did you mean "replicas"?')

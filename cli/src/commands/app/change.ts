@@ -45,8 +45,9 @@ export const update: Verb = defineVerb({
   examples: ['app update tenant-shop/Postgres/db --set replicas=3 --set users.ann=null'],
   async run({ args, flags, session }) {
     const reference = parseAppReference(args.app)
-    if (!flags.file && flags.set.length === 0)
+    if (!flags.file && flags.set.length === 0) {
       throw usageError('nothing to change: pass --set or --file')
+    }
 
     const client = await session.client()
     const { app } = await client.call(AppServiceService.getApp, { ...reference, withSpec: true })

@@ -21,17 +21,20 @@ export const credentials: Verb = defineVerb({
     const client = await session.client()
     const { app } = await client.call(AppServiceService.getApp, { ...reference, withSpec: false })
     const { endpoints, phase, secrets: names } = app!.status!
-    if (phase !== AppPhase.APP_PHASE_READY)
+    if (phase !== AppPhase.APP_PHASE_READY) {
       session.progress.warn(`the app is not ready: ${messageOf(app!) || 'it is starting'}`)
+    }
 
     const secrets: Record<string, Record<string, string>> = {}
     for (const secret of names) {
       const found = await ifFound(
         client.call(AppServiceService.getAppSecret, { ...reference, secret }),
       )
-      if (found)
+      if (found) {
         secrets[secret] = Object.fromEntries(found.entries.map(({ key, value }) => [key, value]))
-      else session.progress.warn(`the Secret ${secret} has not been created yet`)
+      } else {
+        session.progress.warn(`the Secret ${secret} has not been created yet`)
+      }
     }
 
     await session.print({
@@ -40,8 +43,11 @@ export const credentials: Verb = defineVerb({
       human({ paint }) {
         const to = describe(paint)
         to.fields([['Endpoints', endpoints.join(', ') || 'none yet']])
-        for (const [name, entries] of Object.entries(secrets))
+
+        for (const [name, entries] of Object.entries(secrets)) {
           to.fields([['Secret', name], ...Object.entries(entries)])
+        }
+
         return to.text()
       },
     })

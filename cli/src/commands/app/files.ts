@@ -33,16 +33,20 @@ export async function readFiles(session: Session, names: readonly string[]): Pro
     const text = await readAppText(session, name)
     // An app says what it becomes; only orders have an apiVersion.
     if (/^apiVersion:/m.test(text) && !/^objects:/m.test(text)) {
-      for (const document of parseAllDocuments(text))
+      for (const document of parseAllDocuments(text)) {
         orders.push(document.toJS() as AppInstanceManifest)
+      }
+
       continue
     }
+
     try {
       apps.push(loadApp(text, name))
     } catch (error) {
       errors.push(KeelsonError.from(error))
     }
   }
+
   const [first] = errors
   if (!first) return { apps, orders }
   throw new KeelsonError('INVALID_ARGUMENT', errors.map(errorChain).join('; '), {

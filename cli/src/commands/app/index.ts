@@ -9,7 +9,6 @@ import { list, show } from './running.ts'
 import { test } from './test.ts'
 import { wait } from './wait.ts'
 
-/** The noun. */
 export const app: VerbGroup = {
   name: 'app',
   summary: 'manage apps such as databases, and their definitions',

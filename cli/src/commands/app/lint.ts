@@ -23,14 +23,17 @@ export const lint = defineVerb({
       const found = [...unknownFields(order.spec, schema), ...findIgnoredFields(order.spec, schema)]
       return found.map((problem) => `${kind} ${order.metadata.name}: ${problem}`)
     })
-    if (details.length > 0)
+    if (details.length > 0) {
       throw new KeelsonError('INVALID_ARGUMENT', `${details.length} fields have no effect`, {
         details,
       })
+    }
+
     const subjects = [
       ...files.apps.map(({ kind }) => `app ${kind}`),
       ...files.orders.map(({ kind, metadata }) => `${kind} ${metadata.name}`),
     ]
+
     await session.print({
       json: { valid: subjects },
       names: subjects,

@@ -20,6 +20,7 @@ export const manifest = defineVerb({
       metadata: { name: plural },
       spec: { file },
     }
+
     const text = await toYaml(object)
     await session.print({ json: object, names: [`managedapp/${plural}`], human: () => text })
   },

@@ -27,6 +27,7 @@ export const render = defineVerb({
       const instance = { name, namespace, spec: one.spec ?? {}, live: {}, passwords: {} }
       return requireAppDefinition(files, one).render(instance)
     })
+
     const objects = made.flatMap((one) => [...one.objects.values()])
     const waiting = made.flatMap((one) => [...one.waiting])
     const texts = await Promise.all(objects.map(toYaml))

@@ -34,10 +34,12 @@ it('lists apps page after page, and shows one', async () => {
       throw new KeelsonError('NOT_FOUND', `there is no ${kind} ${namespace}/${name}`)
     },
   } as typeof cluster.services.apps & object
+
   const listed = await cluster.run('app list --where meta.tenant=shop')
   expect(asked).toEqual(['-status.phase,,meta.tenant=shop', '-status.phase,more,meta.tenant=shop'])
   expect(listed.stdout.match(/tenant-shop\/Postgres\/db +Blocked/g)).toHaveLength(2)
   expect(listed.stdout).toMatch(/Tested +the cluster has no operator; exposed/)
+
   const shown = await cluster.run('app show tenant-shop/Postgres/db')
   expect(shown.stdout).toContain('{"replicas":2}')
   expect((await cluster.run('app show tenant-shop/Postgres/no')).stderr).toContain('there is no')

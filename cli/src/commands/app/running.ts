@@ -40,12 +40,14 @@ export const list = defineVerb({
       where: [...flags.where],
       orderBy: flags.sortBy ?? '-status.phase',
     }
+
     const { listApps } = AppServiceService
     const { items: apps } = await listPages(
       (pageSize, pageToken) =>
         client.call(listApps, requestFor(listApps, { ...asked, pageSize, pageToken })),
       (page) => page.apps,
     )
+
     const json = ListAppsResponse.toJSON(ListAppsResponse.fromPartial({ apps }))
     await session.print(listView(appKind, apps, listJson('apps', json)))
     if (apps.length === 0) session.progress.note('no apps')
@@ -64,7 +66,8 @@ export const show = defineVerb({
     const client = await session.client()
     const asked = { ...reference, withSpec: flags.spec }
     const response = await client.call(AppServiceService.getApp, asked)
-    if (response.app)
+    if (response.app) {
       await session.print(detailView(appKind, response.app, GetAppResponse.toJSON(response)))
+    }
   },
 })

@@ -38,6 +38,7 @@ function mergePatch(target: unknown, patch: unknown): unknown {
     if (value === null) merged.delete(key)
     else merged.set(key, mergePatch(merged.get(key), value))
   }
+
   return Object.fromEntries(merged)
 }
 

@@ -32,7 +32,7 @@ export const test = defineVerb({
         ),
       ),
     )
-    if (details.length > 0)
+    if (details.length > 0) {
       throw new KeelsonError(
         'INVALID_ARGUMENT',
         `${details.length} errors in the generated objects`,
@@ -40,10 +40,13 @@ export const test = defineVerb({
           details: [...new Set(details)],
         },
       )
+    }
+
     const lines = apps.map((app) => {
       const count = objectsOf(app, app.example).length
       return `app ${app.kind} generates ${count} objects from its example\n`
     })
+
     await session.print({
       json: { valid: apps.map(({ kind }) => kind) },
       names: apps.map(({ kind }) => kind),
@@ -60,12 +63,14 @@ function objectsOf(app: App, spec: App['example']) {
 async function readDefinitions(directory: string): Promise<readonly Definition[]> {
   const { parseAllDocuments } = await import('yaml')
   const files = await readdir(directory, { recursive: true })
+
   // Some have a thousand fields: they are longer than what people write.
   const texts = await Promise.all(
     files
       .filter((name) => /\.ya?ml$/.test(name))
       .map(async (name) => decodeText(await readFile(join(directory, name)))),
   )
+
   return texts
     .flatMap((content) => parseAllDocuments(content).map((one) => one.toJS()))
     .filter((one) => one?.kind === 'CustomResourceDefinition')

@@ -50,11 +50,14 @@ export function waitForApp(session: Session, initial: App, goal: 'gone' | 'ready
     initial,
     watch: (_, until) => pollApp(session, initial, until),
     standing(app) {
-      if (goal === 'ready' && app.status?.phase === AppPhase.APP_PHASE_BLOCKED)
+      if (goal === 'ready' && app.status?.phase === AppPhase.APP_PHASE_BLOCKED) {
         return { summary: 'Blocked', troubles: [messageOf(app)] }
+      }
+
       return { summary: messageOf(app) || 'Progressing', troubles: [] }
     },
   }
+
   return waitFor(goal === 'gone' ? untilGone : { ...untilGone, verdict: readyVerdict }, options)
 }
 
@@ -76,8 +79,10 @@ async function* pollApp(
     await sleep(session.terminal.clock, POLL_MS, signal)
     const app = (await ifFound(client.call(AppServiceService.getApp, request)))?.app
 
-    if (app?.meta?.uid === uid)
+    if (app?.meta?.uid === uid) {
       yield { type: WatchType.WATCH_TYPE_MODIFIED, item: app, resourceVersion }
-    else yield { type: WatchType.WATCH_TYPE_DELETED, item: initial, resourceVersion }
+    } else {
+      yield { type: WatchType.WATCH_TYPE_DELETED, item: initial, resourceVersion }
+    }
   }
 }

@@ -33,6 +33,7 @@ function respond(...responses: (ListAuditEntriesResponse | KeelsonError)[]): rea
       },
     },
   }
+
   return requests
 }
 
@@ -53,8 +54,10 @@ it('follows as JSON lines through an outage, and reports a gap once', async () =
     pageOf(9n, 8n),
     new KeelsonError('UNAUTHENTICATED', 'revoked'),
   )
+
   const { stderr, stdout } = await cluster.run('audit list --after 4 --follow -o json')
   expect(requests).toMatchObject([4n, 5n, 5n, 7n, 9n].map((afterSequence) => ({ afterSequence })))
+
   const lines = stdout.trimEnd().split('\n')
   expect(lines.map((line) => JSON.parse(line).sequence)).toEqual(['5', '7', '9'])
   expect(stderr.match(/gap: .*/g)).toEqual([

@@ -2,7 +2,6 @@
 import type { VerbGroup } from '../../verb/index.ts'
 import { list } from './list.ts'
 
-/** The noun. */
 export const audit: VerbGroup = {
   name: 'audit',
   summary: 'show the audit log',

@@ -58,8 +58,10 @@ export const list = defineVerb({
   ],
   async run({ flags, session }) {
     const { after, before, follow, outcome, since } = flags
-    if (follow && before !== undefined)
+    if (follow && before !== undefined) {
       throw usageError('--watch and --before are mutually exclusive')
+    }
+
     const request: ListAuditEntriesRequest = {
       actor: flags.actor ?? '',
       tenant: flags.tenant ?? '',
@@ -72,17 +74,21 @@ export const list = defineVerb({
       beforeSequence: before,
       pageSize: flags.limit ?? 0,
     }
+
     const page = await readPage(session, request)
     if (after) warnOfGap(session, after, page)
     if (follow) return followEntries(session, request, page)
+
     const { entries, lastSequence, more } = page
     await session.print({
       json: listJson('entries', ListAuditEntriesResponse.toJSON(page)),
       names: entries.map(entryName),
       human: (style) => renderTable(auditColumns, entries, style),
     })
+
     if (session.format !== 'table' && session.format !== 'wide') return
     if (entries.length === 0) session.progress.note('no audit entries')
+
     const next =
       after === undefined ? `--before ${entries[0]?.sequence}` : `--after ${lastSequence}`
     if (more) session.progress.note(`more entries match; continue with ${next}`)

@@ -29,10 +29,11 @@ export function warnOfGap(
   position: bigint,
   { expiredSequence }: ListAuditEntriesResponse,
 ): void {
-  if (expiredSequence > position)
+  if (expiredSequence > position) {
     terminal.stderr.write(
       `warning: gap: some entries between sequence ${position} and ${expiredSequence} have expired\n`,
     )
+  }
 }
 
 /** Prints the first page and each later entry once, also across leader changes. */
@@ -45,14 +46,20 @@ export async function followEntries(
   const output = liveOutput(session, auditColumns)
   const write = (entries: readonly AuditEntry[]): Promise<void> =>
     output.write(entries, entries[0] && AuditEntry.toJSON(entries[0]), entries.map(entryName))
+
   const end = streamEnd(session)
   const signal = AbortSignal.any([terminal.signal, end])
   try {
     for (let page = first; !end.aborted; ) {
       const { entries, expiredSequence, lastSequence, more } = page
-      if (format !== 'table' && format !== 'wide') for (const one of entries) await write([one])
-      else if (entries.length > 0) await write(entries)
+      if (format !== 'table' && format !== 'wide') {
+        for (const one of entries) await write([one])
+      } else if (entries.length > 0) {
+        await write(entries)
+      }
+
       if (!more) await sleep(terminal.clock, POLL_MS, signal)
+
       const next = { ...request, afterSequence: lastSequence, pageSize: PAGE_SIZE }
       page = await readPatiently(session, next, signal)
       if (page.expiredSequence > expiredSequence) warnOfGap(session, lastSequence, page)
@@ -75,6 +82,7 @@ async function readPatiently(
       if (signal.aborted || !TRANSIENT.includes(code)) throw error
       if (attempt === 0) session.progress.warn(`${message}; trying again`)
     }
+
     await sleep(session.terminal.clock, POLL_MS, signal)
   }
 }

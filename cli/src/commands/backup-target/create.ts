@@ -38,21 +38,29 @@ export const create = defineVerb({
     const defaults = BackupTargetSpec.fromPartial({ location: `${DEFAULT_DIRECTORY}/${name}` })
     const spec = changedSpec(defaults, flags)
     const secrets = await readSecrets(session, flags)
-    if (secrets.recoveryKey === '')
+    if (secrets.recoveryKey === '') {
       throw usageError('a recovery key is required: pass --save-key for a new one, or --key-file')
-    if (/^https?:/.test(spec.location) && !flags.credentialsFile)
+    }
+
+    if (/^https?:/.test(spec.location) && !flags.credentialsFile) {
       throw usageError('an S3 target needs --credentials-file')
+    }
+
     const client = await session.client()
     const { createBackupTarget } = BackupTargetServiceService
     const request = { name, spec, labels: { ...flags.label }, dryRun: true }
+
     // A refused request must not leave a key file that opens nothing.
     const checked = await client.call(createBackupTarget, request)
     if (checked.backupTarget?.status?.scannedAt) await sendSecrets(session, name, secrets, true)
+
     if (flags.dryRun) {
       const json = CreateBackupTargetResponse.toJSON(checked)
       return session.print(outcomeView(`backup-target/${name}`, 'would be created', json))
     }
+
     if (flags.saveKey) await saveKey(session, flags.saveKey, secrets.recoveryKey)
+
     await client.call(createBackupTarget, { ...request, dryRun: false })
     await printTarget(session, await sendSecrets(session, name, secrets), flags.wait)
   },

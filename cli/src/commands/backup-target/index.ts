@@ -8,7 +8,6 @@ import { takeOver } from './take-over.ts'
 import { update } from './update.ts'
 import { waitForScan } from './wait.ts'
 
-/** The noun. */
 export const backupTarget = defineNoun(
   'manage backup targets: S3 buckets and directories',
   {

@@ -23,6 +23,7 @@ export const scan = defineVerb({
       name,
       readData: flags.readData,
     })
+
     await printTarget(
       session,
       requireResponseField(response.backupTarget, `backup target "${name}"`),

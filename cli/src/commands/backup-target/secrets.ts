@@ -37,6 +37,7 @@ export async function readSecrets({ terminal }: Session, flags: SecretFlags): Pr
   const read = (path: string): Promise<string> => readTextIn(terminal.directory, path)
 
   if (keyFile && flags.saveKey) throw usageError('--save-key and --key-file exclude each other')
+
   const generated = flags.saveKey ? randomBytes(32).toString('hex') : ''
   const recoveryKey = keyFile ? parseRecoveryKey(await read(keyFile), keyFile) : generated
   if (!credentialsFile) return { recoveryKey, accessKeyId: '', secretAccessKey: '' }
@@ -56,6 +57,7 @@ export async function saveKey({ terminal }: Session, path: string, key: string):
     const cause = exists ? 'it exists; pass --key-file to use the key in it' : errorChain(error)
     throw usageError(`cannot save the recovery key to ${path}: ${cause}`)
   }
+
   terminal.stderr.write(
     `Saved the recovery key to ${path}. Keep a copy outside the cluster: ` +
       'if the cluster is lost, no backup can be restored without it.\n',

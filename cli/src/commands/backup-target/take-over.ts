@@ -22,10 +22,11 @@ export const takeOver = defineVerb({
     const title = `backup target "${name}"`
     const begun = requireResponseField(response.backupTarget, title)
     const { status } = await printTarget(session, begun, flags.wait)
-    if (flags.wait && status?.writeError)
+    if (flags.wait && status?.writeError) {
       throw new KeelsonError(
         'FAILED_PRECONDITION',
         `cannot write to ${title}: ${status.writeError}`,
       )
+    }
   },
 })

@@ -28,8 +28,10 @@ export const update = defineVerb({
     const title = `backup target "${name}"`
     const read = async () =>
       requireResponseField((await client.call(getBackupTarget, { name })).backupTarget, title)
+
     const before = await read()
     if (hasSecrets) await sendSecrets(session, name, secrets, true)
+
     const spec = changedSpec(requireResponseField(before.spec, 'spec'), flags)
     const response = await updateIfSameSpec(before, read, (expectedResourceVersion) =>
       client.call(updateBackupTarget, {
@@ -43,7 +45,9 @@ export const update = defineVerb({
       const json = UpdateBackupTargetResponse.toJSON(response)
       return session.print(outcomeView(`backup-target/${name}`, 'would be changed', json))
     }
+
     if (flags.saveKey) await saveKey(session, flags.saveKey, secrets.recoveryKey)
+
     const target = hasSecrets ? await sendSecrets(session, name, secrets) : response.backupTarget
     await printTarget(session, requireResponseField(target, title), flags.wait)
   },

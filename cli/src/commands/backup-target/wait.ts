@@ -29,7 +29,7 @@ export async function printTarget(
   const timeoutMs = session.givenTimeoutMs ?? SCAN_TIMEOUT_MS
   const target = waits ? await waitForScan({ ...session, timeoutMs }, begun, 'ready') : begun
   const { meta, status } = target
-  if (waits && status?.phase === BackupTargetPhase.BACKUP_TARGET_PHASE_FAILED)
+  if (waits && status?.phase === BackupTargetPhase.BACKUP_TARGET_PHASE_FAILED) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `cannot open backup target "${meta?.name}": ${status.message}`,
@@ -40,6 +40,8 @@ export async function printTarget(
         ],
       },
     )
+  }
+
   const json = { backupTarget: BackupTarget.toJSON(target) }
   await session.print(rowView(backupTargetKind, target, json))
   if (waits) await warnOfProblems(session, target)
@@ -47,14 +49,17 @@ export async function printTarget(
 }
 
 async function warnOfProblems(session: Session, { meta, status }: BackupTarget): Promise<void> {
-  if (status?.otherWriter)
+  if (status?.otherWriter) {
     session.progress.warn(
       `cluster ${status.otherWriter} writes to this target, so this cluster can only restore; if that cluster is gone: keelson backup-target take-over ${meta?.name}`,
     )
+  }
+
   const where = [`spec.target=${meta?.name}`, 'status.damaged=true']
   const { items } = await listAll<Backup>(session, 'Backup', { where })
-  if (items.length > 0)
+  if (items.length > 0) {
     session.progress.warn(
       `${plural(items.length, 'backup')} cannot be restored: keelson backup list --where status.damaged=true`,
     )
+  }
 }

@@ -41,6 +41,7 @@ export const create = defineVerb({
   async run({ args, flags, session }) {
     const { dryRun, full, target = '', vm = '', volume = '' } = flags
     if ((vm === '') === (volume === '')) throw usageError('pass either --volume or --vm')
+
     const name = args.name ?? defaultName(vm || volume, session.terminal.clock.now())
     const tenant = scopeOf(inTenant(flags.tenant, name)) || undefined
     const client = await session.client()
@@ -57,6 +58,7 @@ export const create = defineVerb({
       const json = CreateBackupResponse.toJSON(response)
       return session.print(outcomeView(`backup/${name}`, 'would be created', json))
     }
+
     const begun = requireResponseField(response.backup, `backup "${name}"`)
     const backup = flags.wait ? await waitForBackup(session, begun, 'ready') : begun
     const json = CreateBackupResponse.toJSON({ ...response, backup })

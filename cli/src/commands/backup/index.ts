@@ -8,7 +8,6 @@ import { status } from './status.ts'
 import { verify } from './verify.ts'
 import { waitForBackup } from './wait.ts'
 
-/** The noun. */
 export const backup = defineNoun(
   'back up and restore volumes and VMs',
   {

@@ -12,7 +12,7 @@ export async function backupsOfMissing(
   tenant = '',
 ): Promise<readonly string[]> {
   const { items } = await listAll<Backup>(session, 'Backup', { tenant })
-  if (items.length === 0)
+  if (items.length === 0) {
     throw new KeelsonError(
       'NOT_FOUND',
       `there are no backups${tenant && ` of tenant "${tenant}"`}`,
@@ -20,10 +20,15 @@ export async function backupsOfMissing(
         details: ['to import those of another cluster: keelson backup-target create --help'],
       },
     )
+  }
+
   const covered = new Set<string>()
-  for (const kind of ['VirtualMachine', 'Volume'] as const)
-    for (const { meta } of (await listAll<{ meta?: ObjectMeta }>(session, kind, {})).items)
+  for (const kind of ['VirtualMachine', 'Volume'] as const) {
+    for (const { meta } of (await listAll<{ meta?: ObjectMeta }>(session, kind, {})).items) {
       covered.add(keyOf(kind, meta, meta?.name))
+    }
+  }
+
   const { backups, warnings } = planRecovery(items, covered, options)
   for (const warning of warnings) session.progress.warn(warning)
   if (backups.length === 0) session.progress.note('nothing to restore')

@@ -54,7 +54,7 @@ export function planRecovery(
   const newest = newestOfMissing(backups, existing, warnings)
   const deleted = newest.filter(({ status }) => status?.sourceDeletedAt && !includeDeleted)
   const wanted = newest.filter((backup) => !deleted.includes(backup))
-  if (wanted.length === 0 && deleted.length > 0)
+  if (wanted.length === 0 && deleted.length > 0) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       'only VMs and volumes that were deleted are missing',
@@ -65,24 +65,33 @@ export function planRecovery(
         ],
       },
     )
-  for (const backup of deleted)
+  }
+
+  for (const backup of deleted) {
     warnings.push(`${sourceOf(backup)}: skipped because it was deleted; see --include-deleted`)
+  }
+
   const conflicts: string[] = []
   const chosen = wanted.filter((backup) => {
     if (isVm(backup)) return true
+
     const hasDisk = (other: Backup): boolean =>
       isVm(other) && volumeKeys(other).includes(sourceKey(backup))
+
     const vm = wanted.find(hasDisk)
     const retired = deleted.find((other) => hasDisk(other) && orderOf(other) > orderOf(backup))
     if (vm && orderOf(vm) >= orderOf(backup)) return false
-    if (vm)
+
+    if (vm) {
       conflicts.push(
         `${sourceOf(backup)}: its backup ${nameOf(backup)} is newer than ${nameOf(vm)} of ${sourceOf(vm)}`,
       )
-    else if (retired)
+    } else if (retired) {
       conflicts.push(
         `${sourceOf(backup)}: backup ${nameOf(retired)} of the deleted ${sourceOf(retired)} is newer than its own; restore that with --disk`,
       )
+    }
+
     return !vm || prefer === 'volume'
   })
   if (conflicts.length > 0 && !prefer) refuseConflicts(conflicts)
@@ -98,10 +107,12 @@ function newestOfMissing(
   for (const backup of backups.toSorted((a, b) => orderOf(b) - orderOf(a))) {
     const key = sourceKey(backup)
     if (existing.has(key) || newest.has(key)) continue
+
     const phase = backupPhase(backup)
     if (phase === 'Ready') newest.set(key, backup)
     else warnings.push(`${sourceOf(backup)}: skipping ${nameOf(backup)}, which is ${phase}`)
   }
+
   return [...newest.values()]
 }
 

@@ -37,9 +37,11 @@ export async function restoreInPlace(
   const { getVirtualMachine, rollbackVirtualMachine } = VirtualMachineServiceService
   const request = { name, backup, snapshot: '', restart, dryRun, requestId }
   const response = await client.call(rollbackVirtualMachine, request)
+
   // Absent in the retry of a completed restore.
   const rollback = response.virtualMachine?.status?.rollback
   if (rollback) session.progress.note(`vm-snapshot/${rollback.snapshot} keeps the current data`)
+
   for (const volume of response.overwrittenVolumes) {
     session.progress.note(`the restore overwrites volume/${volume}`)
   }
@@ -48,6 +50,7 @@ export async function restoreInPlace(
     const json = RollbackVirtualMachineResponse.toJSON(result)
     return session.print(outcomeView(`vm/${name}`, `${outcome} from backup/${backup}`, json))
   }
+
   if (dryRun || !wait) return print(dryRun ? 'would be restored' : 'is being restored', response)
 
   const { message } = await waitForOperation(session, response.operation)
@@ -57,5 +60,6 @@ export async function restoreInPlace(
       details: [`keelson vm start ${name}`],
     })
   }
+
   await print('restored', { ...response, virtualMachine })
 }

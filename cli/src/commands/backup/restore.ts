@@ -72,8 +72,10 @@ export const restore = defineVerb({
   async run({ args: { name }, flags, session }) {
     if (flags.all === (name !== undefined)) throw usageError('name a backup, or pass --all')
     if (flags.all && (flags.to || flags.disk)) throw usageError('--all excludes --name and --disk')
-    if (!flags.all && (flags.includeDeleted || flags.prefer))
+
+    if (!flags.all && (flags.includeDeleted || flags.prefer)) {
       throw usageError('--include-deleted and --prefer need --all')
+    }
 
     if (flags.inPlace) {
       const { class: storageClass, disk, label, pool, replicas, start, to } = flags
@@ -83,17 +85,21 @@ export const restore = defineVerb({
           '--in-place excludes --all, and the flags that describe a new volume or VM',
         )
       }
+
       return withRequestId(flags, session.progress, (requestId) =>
         restoreInPlace(session, inTenant(flags.tenant, name), { ...flags, requestId }),
       )
     }
-    if (flags.restart || flags.requestId)
+
+    if (flags.restart || flags.requestId) {
       throw usageError('--restart and --request-id need --in-place')
+    }
 
     const names =
       name === undefined
         ? await backupsOfMissing(session, flags, flags.tenant)
         : [inTenant(flags.tenant, name)]
+
     const request = {
       name: flags.to ?? '',
       disk: flags.disk ?? '',
@@ -104,6 +110,7 @@ export const restore = defineVerb({
       labels: { ...flags.label },
       dryRun: flags.dryRun,
     }
+
     await runForEachResource(session, names, (backup) =>
       begin(session, { ...request, backup }, flags.wait),
     )
@@ -129,17 +136,21 @@ async function begin(
     )
   if (request.dryRun) return view('would be restored', begun)
   if (!wait) return view('is being restored', begun)
+
   return async () => {
     const { message } = await waitForOperation(session, begun.operation)
     if (!begun.virtualMachine) {
       const { volume } = await client.call(VolumeServiceService.getVolume, { name })
       return view('restored', { ...begun, volume })
     }
+
     const { virtualMachine } = await client.call(VirtualMachineServiceService.getVirtualMachine, {
       name,
     })
-    if (request.start && !virtualMachine?.status?.node)
+    if (request.start && !virtualMachine?.status?.node) {
       session.progress.note(`${subject} is stopped: ${message}`)
+    }
+
     return view('restored', { ...begun, virtualMachine })
   }
 }

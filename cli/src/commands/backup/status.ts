@@ -48,6 +48,7 @@ export const status = defineVerb({
         client.call(ScheduleServiceService.listBackupCoverage, { ...filter, pageSize, pageToken }),
       (page) => page.sources,
     )
+
     await session.print({
       json: listJson(
         'sources',
@@ -56,8 +57,10 @@ export const status = defineVerb({
       names: sources.map(({ subject }) => subject),
       human: (style) => renderTable(columns(style.nowMs), sources, style),
     })
+
     const isTable = session.format === 'table' || session.format === 'wide'
-    if (isTable && sources.length === 0)
+    if (isTable && sources.length === 0) {
       session.progress.note(atRisk ? 'no VMs or volumes at risk' : 'no VMs or volumes')
+    }
   },
 })

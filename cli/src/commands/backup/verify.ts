@@ -16,6 +16,7 @@ export const verify = defineVerb({
     const client = await session.client()
     const response = await client.call(BackupServiceService.verifyBackup, { name })
     if (flags.wait) await waitForOperation(session, response.operation)
+
     const outcome = flags.wait ? 'verified' : `is being verified by ${response.operation}`
     await session.print(
       outcomeView(`backup/${name}`, outcome, VerifyBackupResponse.toJSON(response)),

@@ -12,12 +12,14 @@ const waiter = waiterFor({
   resource: 'Backup',
   kind: backupKind,
   isReady({ meta, status }) {
-    if (status?.phase === BackupPhase.BACKUP_PHASE_FAILED)
+    if (status?.phase === BackupPhase.BACKUP_PHASE_FAILED) {
       throw new KeelsonError('ABORTED', `backup "${meta?.name}" failed: ${status.message}`, {
         details: [
           `earlier backups are intact; to remove this one: keelson backup delete ${meta?.name}`,
         ],
       })
+    }
+
     return status?.phase === BackupPhase.BACKUP_PHASE_READY
   },
   standing: (backup) => ({

@@ -16,6 +16,7 @@ function bridge(phase: BridgePhase, message = ''): Bridge {
     status: { phase, message },
   })
 }
+
 const { BRIDGE_PHASE_FAILED, BRIDGE_PHASE_PENDING, BRIDGE_PHASE_READY } = BridgePhase
 
 it('create asks for one on a host, waits for it, and tells what the host complains about', async () => {
@@ -33,6 +34,7 @@ it('create asks for one on a host, waits for it, and tells what the host complai
       },
     },
   }
+
   const line = 'bridge create br-vms --node n1 --port eth1 --label a=b'
   const { code, stderr, stdout } = await cluster.run(line)
   expect([code, asked]).toMatchObject([
@@ -51,6 +53,7 @@ describe('what flags make of a bridge', () => {
     accessVlans: { eth2: 7 },
     bonds: [{ name: 'bond1', links: ['eth3', 'eth4'], mode: 2, lacp: 1 }],
   }
+
   const bond = (name: string, links: string[], mode: number, lacp: number) => ({
     name,
     links,
@@ -82,6 +85,7 @@ describe('what flags make of a bridge', () => {
         },
       },
     }
+
     const { code, stderr } = await cluster.run(`bridge update n1/br-vms --no-wait ${flags}`)
     expect([code, stderr]).toEqual([0, ''])
     expect(asked).toMatchObject([{ name: 'br-vms', expectedResourceVersion: 7n, spec }])
@@ -106,6 +110,7 @@ it('a dry run of a trial says what the host would do', async () => {
       }),
     },
   }
+
   const line = 'bridge create br-vms --node n1 --port eth0 --trial --dry-run'
   const { stderr, stdout } = await cluster.run(line)
   expect(stdout).toContain('would be created')

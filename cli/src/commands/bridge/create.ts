@@ -41,12 +41,15 @@ export const create = defineVerb({
       labels: { ...label },
       spec: changedSpec(newSpec(node), flags),
     })
+
     const created = requireResponseField(response.bridge, `bridge "${name}"`)
     if (dryRun) {
       if (created.spec?.trial) session.progress.note(trialNote(created.spec))
+
       const json = CreateBridgeResponse.toJSON(response)
       return session.print(outcomeView(subjectOf(bridgeKind, created), 'would be created', json))
     }
+
     const bridge = flags.wait ? await waitForBridge(session, created, 'ready') : created
     await session.print(rowView(bridgeKind, bridge, CreateBridgeResponse.toJSON({ bridge })))
   },

@@ -41,6 +41,7 @@ export const bridgeKind: Kind<Bridge> = {
       ['Datapath', datapath(item)],
       ...lifeFields(item.meta, nowMs),
     ])
+
     const bonds = item.spec?.bonds ?? []
     if (bonds.length > 0) to.section('Bonds:', (inner) => inner.table(bondColumns, bonds))
   },

@@ -22,11 +22,13 @@ const DATAPATHS = {
   system: BridgeDatapath.BRIDGE_DATAPATH_SYSTEM,
   userspace: BridgeDatapath.BRIDGE_DATAPATH_USERSPACE,
 } as const
+
 const MODES = {
   'active-backup': BondMode.BOND_MODE_ACTIVE_BACKUP,
   'balance-slb': BondMode.BOND_MODE_BALANCE_SLB,
   'balance-tcp': BondMode.BOND_MODE_BALANCE_TCP,
 } as const
+
 const LACP = {
   off: LacpMode.LACP_MODE_OFF,
   active: LacpMode.LACP_MODE_ACTIVE,
@@ -101,20 +103,25 @@ export function changedSpec(spec: BridgeSpec, flags: SpecValues): BridgeSpec {
   const kept = spec.bonds
     .map((one) => ({ ...one, links: one.links.filter((link) => !named.includes(link)) }))
     .filter(({ links }) => links.length > 0)
+
   // A bond keeps its mode and LACP setting when its links change.
   const wanted = bond.map(({ links, name }) => ({
     ...(spec.bonds.find((one) => one.name === name) ?? newBond(name)),
     links: [...links],
   }))
+
   const bonds = (flags.bond.length > 0 ? wanted : kept).map((one) => withSettings(one, flags))
-  if (bonds.length === 0 && (flags.bondMode ?? flags.lacp))
+  if (bonds.length === 0 && (flags.bondMode ?? flags.lacp)) {
     throw usageError('--bond-mode and --lacp require --bond')
+  }
+
   const all = [...ports, ...bonds.map(({ name }) => name)]
   const replaced = new Set([...named, ...bond.map(({ name }) => name)])
   const before = Object.entries(spec.accessVlans).filter(([name]) => !replaced.has(name))
   const now = [...given, ...bond].flatMap(({ name, vlanId }): [string, number][] =>
     vlanId === undefined ? [] : [[name, vlanId]],
   )
+
   return {
     ...spec,
     ports,
@@ -158,8 +165,10 @@ function parsePort(value: string) {
 function parseBond(value: string): BondValue {
   const [, name = '', links = '', vlan] = /^([^=]+)=([^:]+)(?::(.*))?$/.exec(value) ?? []
   const all = links.split(',').map((link) => link.trim())
-  if (all.length < 2 || all.includes(''))
+  if (all.length < 2 || all.includes('')) {
     throw usageError(`"${value}" must have the form bond0=eth1,eth2 or bond0=eth1,eth2:100`)
+  }
+
   return { name, links: all, vlanId: vlan === undefined ? undefined : vlanOf(vlan) }
 }
 

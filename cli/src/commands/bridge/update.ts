@@ -35,18 +35,22 @@ export const update = defineVerb({
     const address = parseNodeScopedName(name, flags.node)
     const read = async () =>
       requireResponseField((await client.call(getBridge, address)).bridge, `bridge "${name}"`)
+
     const before = await read()
     const spec = changedSpec(requireResponseField(before.spec, 'spec'), flags)
     const request = { name: before.meta?.name ?? '', spec, dryRun: flags.dryRun }
     const response = await updateIfSameSpec(before, read, (expectedResourceVersion) =>
       client.call(updateBridge, { ...request, expectedResourceVersion }),
     )
+
     const changed = requireResponseField(response.bridge, `bridge "${name}"`)
     if (flags.dryRun) {
       if (changed.spec?.trial) session.progress.note(trialNote(changed.spec))
+
       const json = UpdateBridgeResponse.toJSON(response)
       return session.print(outcomeView(subjectOf(bridgeKind, changed), 'would be changed', json))
     }
+
     const bridge = flags.wait ? await waitForBridge(session, changed, 'ready') : changed
     await session.print(rowView(bridgeKind, bridge, UpdateBridgeResponse.toJSON({ bridge })))
   },

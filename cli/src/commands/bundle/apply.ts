@@ -68,13 +68,17 @@ export async function applyBundle(
   const prepared = await prepareBundlePlan(session, name, flags)
   const { lacks } = prepared.plan
   tell(session, lacks)
+
   const fatal = lacks.filter(({ isFatal }) => isFatal)
   const [first, ...others] = fatal
-  if (first && !flags.dryRun)
+  if (first && !flags.dryRun) {
     throw new KeelsonError('FAILED_PRECONDITION', first.what, {
       details: others.map(({ what }) => what),
     })
+  }
+
   if (!flags.dryRun) await executeBundlePlan(session, prepared)
+
   await session.print(planView(prepared.plan))
   if (flags.wait && !flags.dryRun) await awaitReady(session, prepared)
 }

@@ -48,6 +48,7 @@ export async function readCluster(kubectl: Kubectl): Promise<BundleClusterState>
     ),
     kubectl.list(['namespaces', 'configmaps'], '--selector', 'keelson.io/bundle'),
   ])
+
   return {
     apis: new Set([...definitions, ...services].map((name) => name.slice(name.indexOf('.') + 1))),
     version: JSON.parse(version).serverVersion.gitVersion,
@@ -95,5 +96,6 @@ export async function readPods(
     const text = await kubectl.run('get', 'pods', '--namespace', namespace, '--output', 'json')
     pods.push(...JSON.parse(text).items)
   }
+
   return pods
 }

@@ -34,11 +34,14 @@ export async function executeBundlePlan(
 ): Promise<void> {
   const { progress } = session
   await kubectl.apply(plan.foundation, OWNER)
+
   for (const chosen of plan.first) {
     progress.show(`installing ${chosen.component.name} with Helm`)
     await install(kubectl, chosen)
   }
+
   if (plan.first.length > 0) await awaitFlux(session, kubectl, plan.first)
+
   await kubectl.apply(plan.releases, OWNER)
   progress.clear()
 }
@@ -84,14 +87,18 @@ async function awaitFlux(
   while (!(await servesFlux(kubectl))) {
     const problem = findPodProblem(await readPods(kubectl, components))
     if (problem?.isFailure) progress.warn(problem.message)
+
     progress.show('waiting for Flux to start')
-    if (terminal.clock.now() >= until)
+
+    if (terminal.clock.now() >= until) {
       throw new KeelsonError('DEADLINE_EXCEEDED', 'timed out waiting for Flux to start', {
         details: [
           problem?.message ?? 'see kubectl get fluxinstances --all-namespaces',
           'repeat the command to continue',
         ],
       })
+    }
+
     await sleep(terminal.clock, COMPONENTS_LOOK_MS, terminal.signal)
   }
 }
@@ -102,6 +109,7 @@ async function readProgress({ kubectl, plan }: PreparedBundlePlan): Promise<Comp
   const active = deriveComponentStatuses(flux).filter(
     ({ state }) => state === 'failed' || state === 'starting',
   )
+
   const spares = plan.steps.filter(({ action }) => action === 'spare')
   return deriveComponentStatuses([...flux, ...(await readPods(kubectl, active))]).filter(
     ({ component, namespace }) =>
@@ -124,10 +132,14 @@ export async function awaitReady(session: Session, prepared: PreparedBundlePlan)
       if (keelson?.state === 'ready') await awaitPlatform(session, prepared.kubectl, until)
       return progress.clear()
     }
-    for (const { component, message, state } of open)
+
+    for (const { component, message, state } of open) {
       if (state === 'failed') progress.warn(`${component}: ${message}`)
+    }
+
     const next = open.find(({ state }) => state === 'starting')?.component
     progress.show(`${all.length - open.length} of ${all.length} ready${next ? `; ${next}` : ''}`)
+
     if (terminal.clock.now() >= until) {
       const subject = plural(open.length, 'component is', 'components are')
       throw new KeelsonError('DEADLINE_EXCEEDED', `${subject} not ready yet`, {
@@ -136,6 +148,7 @@ export async function awaitReady(session: Session, prepared: PreparedBundlePlan)
           .map(({ component, message }) => `${component}: ${message}`),
       })
     }
+
     await sleep(terminal.clock, COMPONENTS_LOOK_MS, terminal.signal)
   }
 }
@@ -149,11 +162,15 @@ async function awaitPlatform(
   for (;;) {
     const missing = await missingFromPlatform(kubectl)
     if (!missing) return
+
     progress.show(`waiting for ${missing}`)
-    if (terminal.clock.now() >= until)
+
+    if (terminal.clock.now() >= until) {
       throw new KeelsonError('DEADLINE_EXCEEDED', `timed out waiting for ${missing}`, {
         details: ['see kubectl -n keelson-csi logs deployment/keelson-kubernetes'],
       })
+    }
+
     await sleep(terminal.clock, LOOK_MS, terminal.signal)
   }
 }

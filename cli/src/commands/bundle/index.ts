@@ -5,7 +5,6 @@ import { render } from './render.ts'
 import { list, show } from './show.ts'
 import { status } from './status.ts'
 
-/** The noun. */
 export const bundle: VerbGroup = {
   name: 'bundle',
   summary: 'install bundles of Kubernetes add-ons: networking, operators, monitoring',

@@ -69,15 +69,21 @@ export async function readBundle({ terminal }: Session, name: string): Promise<B
   const files = new Map<string, string>()
   let own = name
   const isFile = /[/.]/.test(name)
-  if (!isFile && !BUNDLE_NAMES.includes(name))
+  if (!isFile && !BUNDLE_NAMES.includes(name)) {
     throw usageError(`unknown bundle "${name}"`, `available bundles: ${BUNDLE_NAMES.join(', ')}`)
+  }
+
   if (isFile) {
     const path = resolve(terminal.directory, name)
     own = basename(path).replace(/\.ya?ml$/, '')
-    if (BUNDLE_NAMES.includes(own) && path !== join(BUNDLES, `${own}.yaml`))
+
+    if (BUNDLE_NAMES.includes(own) && path !== join(BUNDLES, `${own}.yaml`)) {
       throw usageError(`${name} uses the name of a built-in bundle; rename it`)
+    }
+
     files.set(own, await readText(path, name))
   }
+
   for (const one of BUNDLE_NAMES) files.set(one, await readText(join(BUNDLES, `${one}.yaml`)))
   return loadBundle(own, (wanted) => {
     const found = files.get(wanted)
@@ -99,14 +105,17 @@ export async function bundleOptionsFromFlags(
     settings: Object.fromEntries(flags.set),
   }
   if (flags.values === undefined) return { ...NO_BUNDLE_OPTIONS, ...given }
+
   const path = resolve(terminal.directory, flags.values)
   const text = await readText(path, flags.values)
   const content = ((await parseText(text, flags.values)) ?? {}) as {
     readonly kind?: string
     readonly data?: Settings
   }
-  if (content.kind !== 'ConfigMap')
+  if (content.kind !== 'ConfigMap') {
     return { ...NO_BUNDLE_OPTIONS, ...given, values: content as BundleOptions['values'] }
+  }
+
   const before = readSettings(content.data ?? {}, bundle, true)
   return { ...before, ...mergeBundleOptions(before, { ...given, values: {} }) }
 }
@@ -133,8 +142,10 @@ export async function storedBundleSettings(kubectl: Kubectl): Promise<Kept | und
       '--output',
       'json',
     )
-    if (found !== '')
+    if (found !== '') {
       return { data: JSON.parse(found).data ?? {}, isCozystack: namespace !== BUNDLE_NAMESPACE }
+    }
   }
+
   return undefined
 }

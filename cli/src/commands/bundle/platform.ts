@@ -15,6 +15,7 @@ export async function missingFromPlatform(kubectl: Kubectl): Promise<string | un
     const text = await kubectl.run('get', ...args, '--ignore-not-found', '--output', 'json')
     return text === '' ? undefined : JSON.parse(text)
   }
+
   const settings = await get('configmap', 'keelson-apps', '--namespace', 'keelson-csi')
   const { defaultStorageClass, rootHost } = settings?.data ?? {}
   // Other classes appear only after the administrator creates them in Keelson.
@@ -22,10 +23,13 @@ export async function missingFromPlatform(kubectl: Kubectl): Promise<string | un
     const flags = await kubectl.run('get', 'storageclasses', '--output', DEFAULT_FLAGS)
     if (!flags.includes('true')) return 'a default StorageClass'
   }
+
   // The layer leaves tenants alone while Cozystack serves their API.
   if ((await get('apiservice', 'v1alpha1.apps.cozystack.io'))?.spec.service) return undefined
+
   const resources = await get('customresourcedefinition', TENANTS)
   if (!resources?.status?.acceptedNames?.plural) return 'the Tenant API'
+
   const root = await get(TENANTS, 'root', '--namespace', 'tenant-root')
   if (!root?.status) return 'the root tenant'
   return rootHost && !root.status.host ? "the root tenant's domain" : undefined

@@ -59,18 +59,23 @@ export async function prepareBundlePlan(
   const { kubeconfig } = flags
   const kubectl =
     typeof kubeconfig === 'string' ? createKubectl(kubeconfig, session.terminal) : kubeconfig
+
   const kept = await storedBundleSettings(kubectl)
   const wanted = name ?? kept?.data['bundle-name']
-  if (!wanted)
+  if (!wanted) {
     throw new KeelsonError('NOT_FOUND', 'no bundle is installed on the cluster', {
       details: ['specify a bundle; see keelson bundle list'],
     })
+  }
+
   const bundle = await readBundle(session, wanted)
   const before = readSettings(kept?.data ?? {}, bundle, kept?.isCozystack ?? false)
   const now = await bundleOptionsFromFlags(session, bundle, flags)
   const ignored = [...before.ignored, ...now.ignored]
-  if (ignored.length > 0)
+  if (ignored.length > 0) {
     session.progress.warn(`ignoring unsupported settings: ${ignored.join(', ')}`)
+  }
+
   const wishes = mergeBundleOptions(before, now)
   const plan = planBundle(bundle, wishes, await readCluster(kubectl), flags)
   return { plan, kubectl }

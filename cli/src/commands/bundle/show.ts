@@ -76,5 +76,6 @@ function jsonOf({ components, description, name, needs, settings }: Bundle): obj
   const shown = [...components.values()].map(
     ({ isWanted: _, objects: __, values: ___, patches: ____, ...component }) => component,
   )
+
   return { name, description, needs, settings, components: shown }
 }

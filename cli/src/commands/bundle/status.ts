@@ -18,8 +18,10 @@ export const status = defineVerb({
     const flux = await readFlux(kubectl)
     const pods = await readPods(kubectl, deriveComponentStatuses(flux))
     const components = deriveComponentStatuses([...flux, ...pods])
-    if (components.length === 0)
+    if (components.length === 0) {
       throw new KeelsonError('NOT_FOUND', 'no bundle components are installed on the cluster')
+    }
+
     await session.print(statusView(components))
   },
 })

@@ -55,6 +55,7 @@ describe('class create', () => {
         },
       },
     }
+
     const { code, stdout } = await cluster.run(`${line} --no-headers`)
     expect(asked).toMatchObject({ name: 'gold', spec })
     expect(stdout).toMatch(/^gold +[23] /)
@@ -71,6 +72,7 @@ describe('class show', () => {
   it('says what holds where a rule is left open', async () => {
     const storageClass = StorageClass.fromPartial({ meta: { name: 'gold' }, spec: { replicas: 2 } })
     cluster.services = { classes: { getStorageClass: async () => ({ storageClass }) } }
+
     const { stdout } = await cluster.run('class show gold')
     expect(stdout).toContain('Failure domain:  topology.kubernetes.io/rack (prefer-different)')
     expect(stdout).toContain('Kinds:           any')

@@ -80,9 +80,11 @@ export const create = defineVerb({
       const { storageClass } = await client.call(createStorageClass, { ...request, dryRun: true })
       if (!storageClass?.spec?.encrypted) throw coordinatorTooOld()
     }
+
     const response = await client.call(createStorageClass, request)
     const json = CreateStorageClassResponse.toJSON(response)
     if (flags.dryRun) return session.print(outcomeView(`class/${name}`, 'would be created', json))
+
     await session.print(rowView(classKind, response.storageClass, json))
   },
 })

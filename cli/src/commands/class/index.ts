@@ -5,7 +5,6 @@ import { create } from './create.ts'
 import { classKind } from './kind.ts'
 import { limit } from './limit.ts'
 
-/** The noun. */
 export const storageClass = defineNoun(
   'manage storage classes',
   {

@@ -16,8 +16,10 @@ import { limitsText } from './kind.ts'
 /** Each gives 0 for "none". */
 export const limitFlags = {
   iops: valueFlag('count', 'I/O operations per second for each VM disk, or "none"', (value) => {
-    if (!/^(none|\d{1,9})$/.test(value))
+    if (!/^(none|\d{1,9})$/.test(value)) {
       throw usageError(`"${value}" is not a whole number or "none"`)
+    }
+
     return value === 'none' ? 0 : Number(value)
   }),
   bandwidth: valueFlag(
@@ -54,6 +56,7 @@ export const limit = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     if (!diskLimitsFromFlags(flags)) throw usageError('specify --iops or --bandwidth')
+
     const client = await session.client()
     const before = await client.call(StorageClassServiceService.getStorageClass, { name })
     const { meta, spec } = requireResponseField(before.storageClass, `class "${name}"`)
@@ -64,6 +67,7 @@ export const limit = defineVerb({
       expectedResourceVersion: meta?.resourceVersion ?? 0n,
       dryRun: flags.dryRun,
     })
+
     const outcome = `${flags.dryRun ? 'would allow' : 'allows'} each VM disk ${limitsText(vmDiskLimits) || 'unlimited I/O'}`
     await session.print(
       outcomeView(`class/${name}`, outcome, UpdateStorageClassResponse.toJSON(response)),

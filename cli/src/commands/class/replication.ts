@@ -97,12 +97,15 @@ export function policyFields(given: ReplicationPolicy | undefined): Field[] {
   const options = Object.entries(policy.options).sort(([a], [b]) => (a < b ? -1 : 1))
   const protocol =
     wordOf(PROTOCOLS, policy.protocol, 'C') ?? replicationProtocolToJSON(policy.protocol)
+
   const quorum = wordOf(QUORUMS, policy.quorum, 'auto') ?? quorumModeToJSON(policy.quorum)
   const tiebreaker =
     wordOf(TIEBREAKERS, policy.tieBreakerMode, 'auto') ??
     tieBreakerModeToJSON(policy.tieBreakerMode)
+
   const onNoQuorum =
     wordOf(NO_QUORUM, policy.onNoQuorum, 'suspend-io') ?? noQuorumPolicyToJSON(policy.onNoQuorum)
+
   return [
     ['Replicated', policy.always ? 'always' : 'with two or more replicas'],
     ['Protocol', withMeaning(protocol, PROTOCOL_MEANINGS)],

@@ -8,6 +8,7 @@ import { cloudInitOf } from './index.ts'
 
 const KEY =
   'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA ada@laptop'
+
 let directory: string
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'keelson-cloud-init-'))
@@ -17,6 +18,7 @@ afterAll(() => rm(directory, { recursive: true }))
 it('reads keys and user data in whatever form they were saved', async () => {
   await writeFile(join(directory, 'keys'), `\uFEFF# mine\r\n${KEY}\r\n\r\n  ${KEY}-2\r\n`)
   await writeFile(join(directory, 'data'), '\uFEFF#cloud-config\r\nruncmd: [ls]\r\n', 'utf16le')
+
   const flags = { sshKey: ['keys'], userData: 'data' }
   const told = await cloudInitOf(directory, flags, { sshKeys: ['first'], userData: 'old' })
   expect(told).toEqual({
@@ -54,7 +56,9 @@ it.each([
 ])('reads an %s key in every format that ssh-keygen exports', async (type, bits, formats) => {
   const keygen = (...args: string[]) =>
     execFileSync('ssh-keygen', ['-f', join(directory, type), ...args], { encoding: 'utf8' })
+
   keygen('-q', '-t', type, '-b', bits, '-N', '', '-C', '')
+
   const key = keygen('-y').trim()
   const exported = formats.map((format) => keygen('-e', '-m', format))
   const keys = await keysOf([key, ...exported].join('\n'))

@@ -21,6 +21,7 @@ export async function cloudInitOf(
 ): Promise<CloudInit | undefined> {
   const { sshKey, userData } = flags
   if (sshKey.length === 0 && userData === undefined) return base
+
   // These load the YAML parser, which most commands do not need.
   const { readKeys } = await import('./ssh-keys.ts')
   const { readUserData } = await import('./user-data.ts')

@@ -7,21 +7,26 @@ import { readText } from '../../files/index.ts'
 /** The keys of a file as lines of authorized_keys. A usage error names the line of a broken one. */
 export async function readKeys(path: string, shown: string): Promise<string[]> {
   const content = await readText(path, shown)
-  if (/PRIVATE KEY|^PuTTY-User-Key-File/m.test(content))
+  if (/PRIVATE KEY|^PuTTY-User-Key-File/m.test(content)) {
     throw usageError(`${shown} is a private key`, `pass the public key, such as ${shown}.pub`)
+  }
+
   const lines = content.split('\n').map((line) => line.trim())
   const keys: string[] = []
   for (let index = 0; index < lines.length; index++) {
     const line = lines[index]!
     if (line === '' || line.startsWith('#')) continue
+
     const isBlock = /^-+ ?BEGIN /.test(line)
     const end = isBlock ? lines.indexOf(line.replace('BEGIN', 'END'), index) : index
     const key = isBlock ? fromBlock(lines.slice(index, end + 1)) : line
     const problem = key ? findKeyProblem(key) : 'the key block is incomplete or damaged'
     if (problem) throw usageError(`${shown}, line ${index + 1}: ${problem}`)
+
     keys.push(key)
     index = end
   }
+
   if (keys.length === 0) throw usageError(`${shown} contains no public key`)
   return keys
 }
@@ -29,6 +34,7 @@ export async function readKeys(path: string, shown: string): Promise<string[]> {
 /** Empty if the block cannot be read. */
 function fromBlock(lines: readonly string[]): string {
   if (lines[0]?.includes('SSH2')) return fromRfc4716(lines.slice(1, -1))
+
   try {
     return lineOf(blobOfPem(lines.join('\n')))
   } catch {
@@ -52,6 +58,7 @@ function blobOfPem(pem: string): Buffer {
   const bytes = (value = ''): Buffer => Buffer.from(value, 'base64url')
   if (kty === 'RSA') return blobOf('ssh-rsa', mpint(bytes(e)), mpint(bytes(n)))
   if (kty === 'OKP') return blobOf(`ssh-${crv.toLowerCase()}`, bytes(x))
+
   const curve = crv.replace('P-', 'nistp')
   return blobOf(`ecdsa-sha2-${curve}`, curve, Buffer.concat([Buffer.of(4), bytes(x), bytes(y)]))
 }

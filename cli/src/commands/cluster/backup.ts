@@ -34,16 +34,19 @@ export const backup = defineVerb({
   ],
   async run({ args: { file }, flags: { force, images }, session }) {
     const path = resolve(session.terminal.directory, file)
-    if (!force && (await exists(path)))
+    if (!force && (await exists(path))) {
       throw new KeelsonError('ALREADY_EXISTS', `${file} exists`, {
         details: ['use --force to overwrite the file'],
       })
+    }
+
     const { sizeBytes, resourceVersion } = await saveBackup(session, file, images)
     const json = {
       file: path,
       sizeBytes: String(sizeBytes),
       resourceVersion: String(resourceVersion),
     }
+
     const outcome = `written: ${exactSize(sizeBytes)}, revision ${resourceVersion}`
     await session.print({ ...outcomeView(file, outcome, json), names: [`file/${path}`] })
   },
@@ -79,6 +82,7 @@ async function receive(
   const { progress } = session
   const end = streamEnd(session)
   await rm(path, { force: true })
+
   const file = await open(path, 'wx', 0o600)
   let sizeBytes = 0
   let resourceVersion = 0n
@@ -93,9 +97,11 @@ async function receive(
       resourceVersion = piece.resourceVersion
       progress.show(`received ${exactSize(sizeBytes)}`)
     }
+
     await file.sync()
   } catch (error) {
     if (!end.aborted) throw error
+
     const { timeoutMs } = session
     throw new KeelsonError(
       'DEADLINE_EXCEEDED',
@@ -105,6 +111,7 @@ async function receive(
     progress.clear()
     await file.close()
   }
+
   if (sizeBytes === 0) throw new KeelsonError('DATA_LOSS', 'the coordinator sent an empty backup')
   return { sizeBytes, resourceVersion }
 }

@@ -41,6 +41,7 @@ describe('cluster status', () => {
         { reason: 'CoordinatorDown', summary: 'Coordinator c4 is down', causedBy: 'HostOffline' },
       ],
     })
+
     cluster.services = { cluster: { getClusterStatus: async () => ({ status }) } }
     expect((await cluster.run('cluster status', { clock })).stdout.split('\n')).toEqual([
       'Needs attention:',
@@ -87,6 +88,7 @@ describe('cluster verify', () => {
       stdout: 'sound: 7 records checked at revision 42\n',
       stderr: '',
     })
+
     const { stdout } = await cluster.run('cluster verify -o json')
     expect(JSON.parse(stdout)).toMatchObject({ violations: [], recordsChecked: '7' })
   })
@@ -107,12 +109,14 @@ describe('cluster backup', () => {
         async *backupCluster() {
           for (const piece of pieces) {
             if (piece instanceof KeelsonError) throw piece
+
             yield { data: Buffer.from(piece), resourceVersion: 42n }
           }
         },
       },
     }
   }
+
   const path = (name: string) => join(cluster.directory, name)
 
   it('writes all pieces to a file that only its owner may read', async () => {
@@ -140,6 +144,7 @@ describe('cluster backup', () => {
     async (_, pieces, message) => {
       await writeFile(path('kept.backup'), 'kept')
       sending(...pieces)
+
       const { code, stderr } = await cluster.run('cluster backup kept.backup --force')
       expect([code, stderr]).toEqual([1, expect.stringContaining(message)])
       expect(await readFile(path('kept.backup'), 'utf8')).toBe('kept')
@@ -175,6 +180,7 @@ describe('tokens', () => {
       tenant: 'shop',
       expiresAt: new Date(NOW_MS + 86_400_000),
     }
+
     cluster.services = {
       cluster: {
         async createUserToken(request) {
@@ -185,15 +191,18 @@ describe('tokens', () => {
         deleteUserToken: async () => ({}),
       },
     }
+
     const line = 'cluster token create --user ada --role viewer --valid-for 1d --tenant shop'
     const { stdout } = await cluster.run(line, { clock })
     expect(asked).toEqual({ user: 'ada', role: 2, validForSeconds: 86_400, tenant: 'shop' })
     expect(stdout).toMatch(/^Token: {3}kut.5f3a.secret\n/)
     expect(stdout).toContain('(in 1d)')
     expect((await cluster.run(`${line} -o name`)).stdout).toBe('userToken/5f3a\n')
+
     const list = await cluster.run('cluster token list', { clock })
     expect(list.stdout).toMatch(/\n5f3a +ada +viewer +shop +60m +in 1d\n/)
     expect((await cluster.run('cluster token delete 5f3a')).stdout).toBe('userToken/5f3a deleted\n')
+
     const tried = await cluster.run('cluster token delete none --dry-run')
     expect([tried.code, tried.stderr]).toEqual([7, 'error: user token "none" does not exist\n'])
   })
@@ -210,11 +219,14 @@ describe('tokens', () => {
         listJoinTokens: async () => ({ joinTokens: [joinToken] }),
       },
     }
+
     const line = 'cluster join-token create --uses 3 --node n7 --valid-for 1h'
     expect((await cluster.run(line)).stdout).toContain('Uses:   3\n')
     expect(asked).toEqual({ validForSeconds: 3_600, uses: 3, node: 'n7' })
+
     const { stdout } = await cluster.run('cluster join-token list', { clock })
     expect(stdout).toMatch(/\n77 +n7 +3 +in 60m\n/)
+
     const tried = await cluster.run('cluster join-token delete 77 --dry-run')
     expect(tried.stdout).toBe('joinToken/77 would be deleted\n')
   })
@@ -240,6 +252,7 @@ describe('cluster replication', () => {
         },
       },
     }
+
     const { stdout } = await cluster.run('cluster replication set --heal off --heal-after 2h')
     expect(asked).toEqual([
       {

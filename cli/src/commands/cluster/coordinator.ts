@@ -28,9 +28,11 @@ export const coordinatorColumns: readonly Column<Row>[] = [
 export function coordinatorRows(cluster: ClusterStatus): readonly Row[] {
   const running = cluster.coordinators.map((one): Row => {
     if (one.address === cluster.leader) return { ...one, role: 'leader', behind: '' }
+
     const behind = count(Math.max(0, Number(cluster.revision - one.revision)))
     return { ...one, role: 'standby', behind: one.revision === 0n ? 'all' : behind }
   })
+
   const down = cluster.missingCoordinators.map((one): Row => ({ ...one, role: 'down', behind: '' }))
   return [...running, ...down]
 }
@@ -43,6 +45,7 @@ const list = defineVerb({
     const client = await session.client()
     const { status } = await client.call(ClusterServiceService.getClusterStatus, {})
     const cluster = requireResponseField(status, 'status')
+
     // A coordinator with the embedded store lists no members.
     const only = { ...cluster, address: cluster.leader }
     const coordinators = cluster.storeEngine === 'etcd' ? cluster.coordinators : [only]
@@ -57,10 +60,12 @@ const list = defineVerb({
       names: rows.map(({ address }) => `coordinator/${address}`),
       human: (style) => renderTable(coordinatorColumns, rows, style),
     })
-    for (const { address } of cluster.missingCoordinators)
+
+    for (const { address } of cluster.missingCoordinators) {
       session.progress.note(
         `if it is permanently gone: keelson cluster coordinator remove ${address}, or with your own etcd: keelson cluster coordinator delete ${address}`,
       )
+    }
 
     for (const { endpoint, problem } of cluster.storeMembers) {
       if (problem !== '') session.progress.note(`etcd member ${endpoint}: ${problem}`)
@@ -89,7 +94,6 @@ const forget = defineVerb({
   },
 })
 
-/** The group. */
 export const coordinator: VerbGroup = {
   name: 'coordinator',
   summary: 'list, add, replace and remove coordinators',

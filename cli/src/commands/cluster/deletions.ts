@@ -61,7 +61,6 @@ function deletionsView(response: ListHeldDeletionsResponse, footer: string): Vie
   }
 }
 
-/** The group. */
 export const deletions: VerbGroup = {
   name: 'deletions',
   summary: 'review deletions after a restore: list, confirm',

@@ -24,11 +24,13 @@ export function describeFindings(
     }
 
     to.line(headline, tone)
+
     const details = [
       cause.effect,
       ...consequences.flatMap((one) => describeConsequence(one, wide)),
       cause.command && `$ ${cause.command}`,
     ]
+
     for (const detail of details) {
       if (detail !== '') to.line(INDENT + detail)
     }

@@ -20,7 +20,6 @@ import { verify } from './verify.ts'
 import { vmDefaults } from './vm-defaults.ts'
 import { vmEngine } from './vm-engine.ts'
 
-/** The noun. */
 export const cluster: VerbGroup = {
   name: 'cluster',
   summary: 'manage cluster health, backups, tokens and replication',

@@ -31,10 +31,12 @@ const NAMES = ['cluster/oidc']
 
 function parseGroup(value: string): OidcGroup {
   const [, name, role, tenant = ''] = /^(.+)=(admin|operator|viewer)(?::(.+))?$/.exec(value) ?? []
-  if (name === undefined)
+  if (name === undefined) {
     throw usageError(
       `"${value}" is not GROUP=ROLE[:TENANT] with the role admin, operator or viewer`,
     )
+  }
+
   return { name, role: roleCodec.write(role as Role), tenant }
 }
 
@@ -66,8 +68,10 @@ async function changed(
 ): Promise<OidcSettings> {
   const { clientId = before.clientId, issuer = before.issuer, issuerCa, sessionLifetime } = flags
   if (!issuer || !clientId) throw usageError('--issuer and --client-id are required the first time')
+
   const unknown = flags.removeGroup.find((name) => !before.groups.some((one) => one.name === name))
   if (unknown !== undefined) throw usageError(`group "${unknown}" is not configured`)
+
   const replaced = [...flags.removeGroup, ...flags.group.map(({ name }) => name)]
   return {
     issuer,
@@ -87,6 +91,7 @@ async function readSecret(
 ): Promise<string | undefined> {
   if (!clientSecretFile) return publicClient ? '' : undefined
   if (publicClient) throw usageError('--client-secret-file and --public-client exclude each other')
+
   const secret = (await readTextIn(directory, clientSecretFile)).trim()
   if (secret === '') throw usageError(`${clientSecretFile} is empty`)
   return secret
@@ -97,6 +102,7 @@ function describeSettings(settings: OidcSettings, more: readonly Field[], paint:
     const scope = tenant === '' ? 'the whole cluster' : `tenant ${tenant}`
     return ['Group', `${name}: ${roleCodec.read(role, 'role')} of ${scope}`]
   })
+
   const to = describe(paint)
   to.fields([
     ['Issuer', settings.issuer],
@@ -110,11 +116,13 @@ function describeSettings(settings: OidcSettings, more: readonly Field[], paint:
     ...groups,
     ['Tenant groups', 'tenant-<name>-view, -use, -admin and -super-admin'],
   ])
+
   return to.text()
 }
 
 function outcome(state: 'on' | 'off', endedSessions: number, dryRun: boolean): string {
   if (dryRun) return `Dry run: nothing was changed. Sessions that would end: ${endedSessions}.\n`
+
   const ended = endedSessions > 0 ? ` Sessions ended: ${endedSessions}.` : ''
   return `Single sign-on is ${state}.${ended}\n`
 }
@@ -131,6 +139,7 @@ const show = defineVerb({
       ['Active sessions', String(sessions)],
       ['Client secret', hasClientSecret ? 'stored' : 'none'],
     ]
+
     await session.print({
       json: GetOidcSettingsResponse.toJSON(response),
       names: NAMES,
@@ -163,11 +172,13 @@ const set = defineVerb({
       before.settings ?? OidcSettings.fromPartial({}),
       flags,
     )
+
     const response = await client.call(OidcServiceService.setOidcSettings, {
       settings,
       clientSecret,
       dryRun,
     })
+
     await session.print({
       json: SetOidcSettingsResponse.toJSON(response),
       names: NAMES,
@@ -194,7 +205,6 @@ const disable = defineVerb({
   },
 })
 
-/** The group. */
 export const oidc: VerbGroup = {
   name: 'oidc',
   summary: 'configure single sign-on: show, set, disable',

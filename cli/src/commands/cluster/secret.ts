@@ -19,6 +19,7 @@ export function secretView({ json, name, secret, fields }: NewSecret): View {
       const description = describe(paint)
       const end = (time: Date | undefined) =>
         time === undefined ? '' : `${timestamp(time)} (${until(time, nowMs)})`
+
       description.fields([['Token', secret, 'strong'], ...fields(end)])
       description.line('Save the token now: it is not shown again.', 'warning')
       return description.text()

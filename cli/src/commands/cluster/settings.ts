@@ -32,8 +32,10 @@ const show = defineVerb({
     const { settings } = await client.call(SettingServiceService.getSettings, {})
     const known = settings.map(({ name }) => name)
     const unknown = names.find((name) => !known.includes(name))
-    if (unknown !== undefined)
+    if (unknown !== undefined) {
       throw usageError(`unknown setting "${unknown}"${suggestion(unknown, known)}`)
+    }
+
     const shown = settings.filter(({ name }) => names.length === 0 || names.includes(name))
     await session.print(settingsView(shown))
   },
@@ -85,6 +87,7 @@ async function update(
   const values = Object.fromEntries(assignments)
   const conflict = assignments.find(([name, value]) => values[name] !== value)
   if (conflict) throw usageError(`setting ${conflict[0]} is given twice`)
+
   const client = await session.client()
   const { settings } = await client.call(SettingServiceService.updateSettings, { values, dryRun })
   await session.print(settingsView(settings))
@@ -99,7 +102,6 @@ function settingsView(settings: Setting[]): View {
   }
 }
 
-/** The group. */
 export const settings: VerbGroup = {
   name: 'settings',
   summary: 'manage cluster settings: show, set, reset',

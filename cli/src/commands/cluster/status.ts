@@ -38,6 +38,7 @@ export const status = defineVerb({
     const response = await client.call(ClusterServiceService.getClusterStatus, {
       withFailureTolerance: true,
     })
+
     const cluster = requireResponseField(response.status, 'status')
     await session.print({
       json: GetClusterStatusResponse.toJSON(response),
@@ -47,6 +48,7 @@ export const status = defineVerb({
         describeHealth(cluster, description, wide)
         if (wide) describeDetails(cluster, description, nowMs)
         else description.fields([...identity(cluster), ...overview(cluster, nowMs)])
+
         description.section('Counts:', (inner) => describeCounts(cluster, inner))
         return description.text()
       },
@@ -137,11 +139,15 @@ function describeBackups(backups: BackupSummary, to: Description, nowMs: number)
 function describeDetails(cluster: ClusterStatus, to: Description, nowMs: number): void {
   to.fields([...identity(cluster), ...(isForTenant(cluster) ? [] : operating(cluster, nowMs))])
   const { backups } = cluster
-  if (backups)
+  if (backups) {
     to.section('Backups of VMs and volumes:', (inner) => describeBackups(backups, inner, nowMs))
+  }
+
   const coordinators = coordinatorRows(cluster)
-  if (coordinators.length > 0)
+  if (coordinators.length > 0) {
     to.section('Coordinators:', (inner) => inner.table(coordinatorColumns, coordinators))
+  }
+
   const members: Column<StoreMember>[] = [
     { title: 'ENDPOINT', cell: ({ endpoint }) => endpoint },
     { title: 'ROLE', cell: ({ leader, version }) => (leader ? 'leader' : version && 'follower') },
@@ -155,8 +161,10 @@ function describeDetails(cluster: ClusterStatus, to: Description, nowMs: number)
       tone: (text) => (text === '-' ? 'plain' : 'bad'),
     },
   ]
-  if (cluster.storeMembers.length > 0)
+  if (cluster.storeMembers.length > 0) {
     to.section('Store members:', (inner) => inner.table(members, cluster.storeMembers))
+  }
+
   describeControllers(cluster.controllers, to, nowMs)
 }
 
@@ -176,5 +184,6 @@ function describeControllers(
       tone: (text) => (text === '-' ? 'plain' : 'bad'),
     },
   ]
+
   to.section('Controllers:', (inner) => inner.table(columns, controllers))
 }

@@ -71,6 +71,7 @@ async function change(
     wait && !dryRun
       ? await waitForRollout(session, enabled).finally(session.progress.clear)
       : statusOf(response)
+
   await session.print(statusView(status, dryRun))
 }
 
@@ -81,15 +82,21 @@ async function waitForRollout(session: Session, enabled: boolean): Promise<Trans
     const status = await fetchStatus(session)
     const { nodes, phase } = status
     if (phase === (enabled ? 'Enabled' : 'Disabled')) return status
-    if (enabled !== (phase === 'Enabling' || phase === 'Enabled'))
+
+    if (enabled !== (phase === 'Enabling' || phase === 'Enabled')) {
       throw new KeelsonError('ABORTED', `another request changed encryption in transit to ${phase}`)
+    }
+
     const summary = `${nodes.filter((one) => one.encrypted).length} of ${nodes.length} nodes encrypt`
     const problems = nodes.flatMap(({ node, problem }) => (problem ? `${node}: ${problem}` : []))
     progress.show([summary, ...problems].join('; '))
-    if (terminal.clock.now() >= deadline)
+
+    if (terminal.clock.now() >= deadline) {
       throw new KeelsonError('DEADLINE_EXCEEDED', `timed out while ${summary}`, {
         details: [...problems, 'the rollout continues: keelson cluster transit-encryption show'],
       })
+    }
+
     await sleep(terminal.clock, POLL_MS, terminal.signal)
   }
 }
@@ -117,7 +124,6 @@ function statusView(status: TransitEncryption, dryRun: boolean): View {
   }
 }
 
-/** The group. */
 export const transitEncryption: VerbGroup = {
   name: 'transit-encryption',
   summary: 'encrypt DRBD and overlay traffic: show, enable, disable',

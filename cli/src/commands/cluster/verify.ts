@@ -30,9 +30,11 @@ export const verify = defineVerb({
           ? `${style.paint('sound', 'good')}: ${checked}\n`
           : renderTable(columns, violations, style),
     })
-    if (violations.length > 0)
+
+    if (violations.length > 0) {
       throw new KeelsonError('DATA_LOSS', `${violations.length} consistency checks failed`, {
         details: [checked],
       })
+    }
   },
 })

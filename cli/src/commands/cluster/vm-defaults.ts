@@ -35,6 +35,7 @@ const set = defineVerb({
       cpuModel,
       dryRun,
     })
+
     await session.print(defaultsView(response, dryRun))
   },
 })
@@ -60,13 +61,13 @@ function defaultsView(response: GetVmDefaultsResponse, dryRun: boolean): View {
             ] as const)
           : []),
       ])
+
       if (dryRun) to.line('Dry run: nothing was changed.')
       return to.text()
     },
   }
 }
 
-/** The group. */
 export const vmDefaults: VerbGroup = {
   name: 'vm-defaults',
   summary: 'defaults for new VMs: show, set',

@@ -13,6 +13,7 @@ const show = defineVerb({
     const response = await client.call(VirtualMachineServiceService.getVmEngine, {
       virtualMachine: '',
     })
+
     await session.print(engineView(response, false))
   },
 })
@@ -32,6 +33,7 @@ const set = defineVerb({
       setting: args.engine,
       dryRun,
     })
+
     await session.print(engineView(response, dryRun))
   },
 })
@@ -48,15 +50,17 @@ function engineView(response: GetVmEngineResponse, dryRun: boolean): View {
         ['KubeVirt', kubevirtInstalled ? 'installed' : 'not installed'],
         ['New VMs run on', engine],
       ])
-      if (engine === 'KubeVirt' && !kubevirtInstalled)
+
+      if (engine === 'KubeVirt' && !kubevirtInstalled) {
         to.line('New VMs will not start until KubeVirt and the Kubernetes layer are installed.')
+      }
+
       if (dryRun) to.line('Dry run: nothing was changed.')
       return to.text()
     },
   }
 }
 
-/** The group. */
 export const vmEngine: VerbGroup = {
   name: 'vm-engine',
   summary: 'choose libvirt or KubeVirt for new VMs: show, set',

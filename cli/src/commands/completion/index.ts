@@ -18,8 +18,10 @@ export const completion = defineVerb({
   ],
   async run({ args: { shell }, session }) {
     const known = SHELLS.find((each) => each === shell)
-    if (known === undefined)
+    if (known === undefined) {
       throw usageError(`unsupported shell "${shell}"`, `supported shells: ${SHELLS.join(', ')}`)
+    }
+
     session.terminal.stdout.write(completionScript(known))
   },
 })

@@ -34,6 +34,7 @@ export const webConsole = defineVerb({
     const url = `https://${await serverOf(session)}/#/sign-in/${code}`
     const isOpen =
       flags.open && session.terminal.stdout.isTTY && (await open(url, session.terminal))
+
     await session.print({
       json: { url, expiresAt: expiresAt?.toISOString() },
       names: [url],
@@ -46,6 +47,7 @@ export const webConsole = defineVerb({
 async function serverOf(session: Session): Promise<string> {
   const servers = await session.servers()
   if (servers.length === 1) return servers[0]!
+
   const client = await session.client()
   const { status } = await client.call(ClusterServiceService.getClusterStatus, {})
   return servers.find((server) => server === status?.leader) ?? servers[0]!
@@ -55,10 +57,12 @@ async function serverOf(session: Session): Promise<string> {
 async function open(url: string, { env, homeDirectory, signal }: Terminal): Promise<boolean> {
   const isMac = process.platform === 'darwin'
   if (!isMac && !env.DISPLAY && !env.WAYLAND_DISPLAY) return false
+
   const directory = join(homeDirectory, '.cache/keelson')
   const path = join(directory, 'console.html')
   await mkdir(directory, { recursive: true, mode: 0o700 })
   await writeFile(path, `<meta http-equiv="refresh" content="0; url=${url}">\n`, { mode: 0o600 })
+
   const opened = createLocalRunner().run({
     file: isMac ? 'open' : 'xdg-open',
     args: [pathToFileURL(path).href],
@@ -67,6 +71,7 @@ async function open(url: string, { env, homeDirectory, signal }: Terminal): Prom
     timeoutMs: PATIENCE_MS,
     failureCode: 'UNAVAILABLE',
   })
+
   return opened.then(
     () => true,
     () => false,

@@ -101,6 +101,7 @@ export const remove = defineVerb({
         if (isCurrent) document.delete('currentContext')
       })
     }
+
     await session.print(deletionView(`context/${name}`, { name }, { dryRun, gone: true }))
   },
 })

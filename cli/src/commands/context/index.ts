@@ -4,7 +4,6 @@ import { trust } from '../cluster/ca/index.ts'
 import { create, remove, use } from './change.ts'
 import { list, show } from './read.ts'
 
-/** The noun. */
 export const context = defineGroup('context', 'list clusters and switch between them', [
   list,
   show,

@@ -52,6 +52,7 @@ export const list = defineVerb({
 
     await session.print(listView(contextKind, contexts, { contexts }))
     if (contexts.length === 0) session.progress.note(`no contexts in ${file.path}`)
+
     warnOfOverrides(session)
   },
 })

@@ -49,6 +49,7 @@ describe('disk list and show', () => {
   it('tell what a disk is used for, how it is, and whether it can be pulled', async () => {
     const disks = [diskOf('sda'), failing]
     cluster.services = { disks: { listDisks: async () => ({ disks, nextPageToken: '' }) } }
+
     const { stdout } = await cluster.run('disk list --troubled')
     expect(stdout).toBe(
       [
@@ -57,6 +58,7 @@ describe('disk list and show', () => {
         '',
       ].join('\n'),
     )
+
     const shown = await cluster.run('disk show n1/S-sdb')
     expect(shown.stdout).toContain('it predicts its failure')
     expect(shown.stdout).toMatch(/Safe to pull: +no/)
@@ -89,6 +91,7 @@ describe('disk wipe', () => {
     }
     expect((await cluster.run('disk wipe n1/sdc')).code).toBe(2)
     expect(wiped).toEqual([false])
+
     const { stdout } = await cluster.run('disk wipe n1/sdc --yes')
     expect([stdout, wiped.at(-1)]).toEqual(['disk/n1/sdc is empty\n', true])
   })
@@ -134,6 +137,7 @@ describe('disk replace', () => {
         },
       },
     }
+
     return done
   }
 

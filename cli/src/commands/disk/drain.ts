@@ -46,6 +46,7 @@ export const restore = defineVerb({
     const json = RestoreDiskResponse.toJSON(
       await client.call(DiskServiceService.restoreDisk, request),
     )
+
     const outcome = dryRun ? 'would be used again' : 'is used again'
     await session.print(outcomeView(`disk/${args.disk}`, outcome, json))
   },

@@ -11,6 +11,7 @@ export async function allDisks(client: Pick<Client, 'call'>, node: string): Prom
       client.call(DiskServiceService.listDisks, { node, pageSize, pageToken }),
     ({ disks }) => disks,
   )
+
   return items
 }
 
@@ -25,6 +26,7 @@ export async function findDisk(
     return [kernelName, `/dev/${kernelName}`, ...links, serial, uid, wwid].includes(name)
   })
   if (found) return found
+
   const names = disks.map(({ disk }) => disk?.kernelName).join(', ')
   throw new KeelsonError('NOT_FOUND', `node "${node}" has no disk "${name}"`, {
     details: [`its disks: ${names || 'none'}`],

@@ -8,7 +8,6 @@ import { replace } from './replace.ts'
 import { show } from './show.ts'
 import { wipe } from './wipe.ts'
 
-/** The noun. */
 export const disk: VerbGroup = {
   name: 'disk',
   summary: 'inspect, locate and replace physical disks',

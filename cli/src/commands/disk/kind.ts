@@ -70,6 +70,7 @@ export const diskKind: Kind<Disk> = {
       ...readingFields(reading),
       ['Safe to pull', isSafe ? 'yes' : 'no', isSafe ? 'good' : 'warning'],
     ])
+
     const reasons = (health?.reasons ?? []).map(({ message }) => message)
     if (reasons.length > 0) to.section('Health problems:', (inner) => lines(inner, reasons))
     if (!isSafe) to.section('Do not pull it:', (inner) => lines(inner, pullBlockers))
@@ -86,6 +87,7 @@ function percent(value: number | undefined): string {
 
 function readingFields(reading: DiskReading | undefined): [string, string][] {
   if (!reading) return []
+
   const { mediaErrors, pendingSectors, powerOnHours, reallocatedSectors } = reading
   const { temperatureCelsius, wearUsedPercent } = reading
   return [

@@ -25,8 +25,10 @@ export const list = defineVerb({
       const isWell = [HEALTH_VERDICT_OK, HEALTH_VERDICT_UNKNOWN].some(
         (verdict) => verdict === (health?.verdict ?? HEALTH_VERDICT_UNKNOWN),
       )
+
       return !troubled || !isWell
     })
+
     const nowMs = session.terminal.clock.now()
     const definition = { resource: 'Disk', kind: diskKind } as const
     const disks = sortBy ? await sortItems(found, sortBy, definition, nowMs) : found

@@ -21,16 +21,20 @@ export const locate = defineVerb({
   },
   examples: ['disk locate n1/sdb', 'disk locate n1/sdb --duration 1h', 'disk locate n1/sdb --off'],
   async run({ args, flags, session }) {
-    if (flags.off && flags.for !== undefined)
+    if (flags.off && flags.for !== undefined) {
       throw usageError('--for and --off are mutually exclusive')
+    }
+
     const client = await session.client()
     const periodMs = flags.off ? 0 : (flags.for ?? DEFAULT_MS)
     const periodSeconds = Math.ceil(periodMs / 1_000)
     const asked = parseDisk(args.disk)
     const response = await client.call(DiskServiceService.locateDisk, { ...asked, periodSeconds })
     const disk = requireResponseField(response.disk, `disk "${args.disk}"`)
-    if (response.task !== '')
+    if (response.task !== '') {
       await waitForTask(session, asked.node, response.task, 'setting the locate LED')
+    }
+
     const slot = disk.disk?.bay?.slot
     const where = slot === undefined ? '' : ` at bay ${slot}`
     const outcome = flags.off ? 'LED is off' : `LED is lit${where} for ${duration(periodMs)}`

@@ -48,24 +48,31 @@ export const replace = defineVerb({
     const asked = parseDisk(args.disk)
     const old = await findDisk(client, asked)
     const pool = await poolOf(client, old)
-    for (const [index, step] of (await stepsFor(client, old, pool)).entries())
+    for (const [index, step] of (await stepsFor(client, old, pool)).entries()) {
       session.progress.note(`${index + 1}. ${step}`)
+    }
+
     const subject = `disk/${diskKind.id(old)}`
     const json = { disk: subject, pool: pool && poolKind.id(pool) }
     if (dryRun) return session.print(outcomeView(subject, 'would be replaced in these steps', json))
     if (!yes) await confirm(session)
     if (pool) await takeAway(session, old, pool)
+
     const fresh = await untilExchanged(session, old).catch((error) => {
       throw pool ? withWayOn(error, pool, old) : error
     })
+
     const name = diskKind.id(fresh)
     if (!pool) return session.print(outcomeView(`disk/${name}`, `replaces ${args.disk}`, json))
+
     const made = await makeAgain(session, pool, old, fresh).catch((error) => {
       throw withWayOn(error, pool, fresh)
     })
+
     // The new one often has the old one's name.
     const serials = [fresh, old].map(({ disk }) => disk?.serial ?? 'unknown')
     session.progress.note(`${name} (${serials[0]}) replaces ${serials[1]}`)
+
     const answer = GetStoragePoolResponse.toJSON({ storagePool: made })
     await printCreated(session, made, answer)
   },
@@ -75,6 +82,7 @@ export const replace = defineVerb({
 async function poolOf(client: Client, old: Disk): Promise<StoragePool | undefined> {
   const { node, pool: name } = old
   if (name === '') return undefined
+
   const { getStoragePool } = StoragePoolServiceService
   const { storagePool: pool } = await client.call(getStoragePool, { name, node })
   if (pool?.spec && pool.spec.disks.length > 0) return pool
@@ -98,9 +106,10 @@ async function stepsFor(
     `you exchange the disk (${id}, serial number ${serial})`,
   ]
   if (!pool) return exchange
+
   const request = { node: old.node, disk: old.disk?.uid ?? '', concurrency: 0, dryRun: true }
   const { blockers, steps } = await client.call(DiskServiceService.drainDisk, request)
-  if (blockers.length > 0)
+  if (blockers.length > 0) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `${blockers.length} resources cannot be moved off ${id}`,
@@ -109,10 +118,13 @@ async function stepsFor(
         details: blockers.map(({ reason, subject }) => `${subject}: ${reason}`),
       },
     )
+  }
+
   const name = poolKind.id(pool)
   const isEncrypted = pool.spec?.encryption !== undefined
   const fallback =
     '; those that do not require encryption go to plain pools if no encrypted one fits'
+
   return [
     `move ${steps.length} volumes out of pool ${name}${isEncrypted && steps[0] ? fallback : ''}`,
     `delete the pool`,
@@ -123,9 +135,11 @@ async function stepsFor(
 
 async function confirm({ terminal }: Session): Promise<void> {
   if (!terminal.ask) throw usageError('cannot ask for confirmation without a terminal; pass --yes')
+
   const answer = await terminal.ask('Continue? [y/N] ')
-  if (!/^y(es)?$/i.test(answer.trim()))
+  if (!/^y(es)?$/i.test(answer.trim())) {
     throw new KeelsonError('CANCELLED', 'not confirmed: nothing was changed')
+  }
 }
 
 async function takeAway(session: Session, { disk, node }: Disk, pool: StoragePool): Promise<void> {
@@ -133,6 +147,7 @@ async function takeAway(session: Session, { disk, node }: Disk, pool: StoragePoo
   const request = { node, disk: disk?.uid ?? '', concurrency: 0, dryRun: false }
   const drain = await client.call(DiskServiceService.drainDisk, request)
   await finishDrain(session, `pool/${poolKind.id(pool)}`, drain, true)
+
   const { storagePool = pool } = await client.call(StoragePoolServiceService.deleteStoragePool, {
     name: pool.meta?.name ?? '',
     node,
@@ -140,6 +155,7 @@ async function takeAway(session: Session, { disk, node }: Disk, pool: StoragePoo
     lost: false,
     acceptDataLoss: false,
   })
+
   await waitForPool(session, storagePool, 'gone')
 }
 
@@ -152,6 +168,7 @@ async function untilExchanged(session: Session, old: Disk): Promise<Disk> {
   const known = new Set((await allDisks(client, node)).map(uidOf))
   await light(session, old, LED_SECONDS).catch((error) => progress.warn(errorChain(error)))
   progress.note(`${diskKind.id(old)} can be pulled now (${old.disk?.model} ${old.disk?.serial})`)
+
   const giveUpAt = terminal.clock.now() + timeoutMs
   while (terminal.clock.now() < giveUpAt) {
     const now = await allDisks(client, node)
@@ -161,13 +178,16 @@ async function untilExchanged(session: Session, old: Disk): Promise<Disk> {
       progress.clear()
       return fresh
     }
+
     if (fresh && isOut) {
       const name = diskKind.id(fresh)
       progress.warn(`${name} is not empty; in another shell: keelson disk wipe ${name}`)
     }
+
     progress.show(isOut ? 'waiting for the new disk' : 'waiting until the disk is pulled')
     await sleep(terminal.clock, LOOK_MS, terminal.signal)
   }
+
   throw new KeelsonError('DEADLINE_EXCEEDED', `no new disk was detected on node ${node}`)
 }
 
@@ -198,6 +218,7 @@ async function makeAgain(
     labels: meta?.labels ?? {},
     dryRun: false,
   })
+
   return waitForPool(session, storagePool!, 'ready')
 }
 
@@ -214,6 +235,7 @@ function withWayOn(error: unknown, { meta, spec }: StoragePool, disk: Disk): Kee
     `keelson pool create ${meta?.name} --node ${spec?.node} --kind ${kind}`,
     ...encryptionFlags(spec?.encryption),
   ].join(' ')
+
   const disks = disksAfter(spec?.disks ?? [], disk, disk).slice(0, -1)
   return new KeelsonError(known.code, known.message, {
     ...(known.reason && { reason: known.reason }),

@@ -21,10 +21,15 @@ export async function waitForTask(
     for (;;) {
       const { message, phase } = await client.call(DiskServiceService.getDiskTask, { node, task })
       if (phase === DiskTaskPhase.DISK_TASK_PHASE_DONE) return
-      if (phase === DiskTaskPhase.DISK_TASK_PHASE_FAILED)
+
+      if (phase === DiskTaskPhase.DISK_TASK_PHASE_FAILED) {
         throw new KeelsonError('ABORTED', `${what} failed on ${node}: ${message}`)
-      if (clock.now() >= giveUpAt)
+      }
+
+      if (clock.now() >= giveUpAt) {
         throw new KeelsonError('DEADLINE_EXCEEDED', `timed out waiting for node ${node}: ${what}`)
+      }
+
       progress.show(`waiting for ${node}: ${what}`)
       await sleep(clock, INTERVAL_MS, signal)
     }

@@ -28,6 +28,7 @@ export const wipe = defineVerb({
     const json = WipeDiskResponse.toJSON(tried)
     if (dryRun) return session.print(outcomeView(subject, `would lose ${loss}`, json))
     if (!yes) await confirm(session.terminal.ask, diskKind.id(disk), loss)
+
     // By its uid: kernel names may have changed while the person was thinking.
     const request = { node: asked.node, disk: uid, dryRun: false }
     const response = await client.call(DiskServiceService.wipeDisk, request)
@@ -41,14 +42,17 @@ async function confirm(
   name: string,
   loss: string,
 ): Promise<void> {
-  if (!ask)
+  if (!ask) {
     throw usageError(
       "wiping destroys the disk's data and there is no terminal to confirm on; pass --yes",
       "use --dry-run first to see the disk's contents",
     )
+  }
+
   const answer = await ask(
     `${name} will lose ${loss}.\nType the disk's name (${name}) to continue: `,
   )
-  if (answer?.trim() !== name)
+  if (answer?.trim() !== name) {
     throw new KeelsonError('CANCELLED', 'not confirmed: nothing was changed')
+  }
 }

@@ -27,6 +27,7 @@ describe('event list', () => {
     expect(asked).toMatchObject([
       { subject: 'volume', subjects: [], warningsOnly: true, grouped: false, pageSize: 5 },
     ])
+
     const lines = stdout.trimEnd().split('\n')
     expect(lines[0]).toMatch(/^TIME +TYPE +REASON +SUBJECT +MESSAGE$/)
     expect(lines[1]).toMatch(/^2026-05-0. .* +Normal +VolumeCreated +volume\/data +1 GiB placed/)
@@ -41,8 +42,10 @@ describe('event list', () => {
         return { events: [event], lastSequence: 9n }
       },
     }
+
     const { stdout } = await cluster.run('event list --grouped --subject node/n1,volume')
     expect(asked).toMatchObject([{ subject: 'node/n1', subjects: ['volume'], grouped: true }])
+
     const lines = stdout.trimEnd().split('\n')
     expect(lines[0]).toMatch(/^FIRST +LAST +COUNT +TYPE/)
     expect(lines[1]).toMatch(/^2026-05-01 .* +12 +Normal/)
@@ -57,22 +60,28 @@ describe('event list', () => {
       ],
       [sampleEvent(6n, 'VolumeDeleted')],
     ]
+
     cluster.services.events = {
       ...cluster.services.events,
       async *watchEvents({ afterSequence }) {
         asked.push({ afterSequence })
+
         for (const next of streams.shift() ?? []) {
           if (next instanceof KeelsonError) throw next
+
           yield { event: next }
         }
       },
     }
+
     const { stdout, stderr, code } = await cluster.run('event list --follow -o json')
     expect([code, stderr]).toEqual([0, ''])
+
     const sequences = stdout
       .trimEnd()
       .split('\n')
       .map((line) => JSON.parse(line).sequence)
+
     expect(sequences).toEqual(['1', '3', '5', '6'])
     expect(asked.slice(1)).toEqual([{ afterSequence: 4n }, { afterSequence: 5n }])
   })

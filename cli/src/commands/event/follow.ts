@@ -23,8 +23,12 @@ export async function followEvents(
   const output = liveOutput(session, eventColumns)
   const write = (events: readonly Event[]) =>
     output.write(events, events[0] && Event.toJSON(events[0]), events.map(eventName))
-  if (format === 'table' || format === 'wide') await write(listed.events)
-  else for (const event of listed.events) await write([event])
+  if (format === 'table' || format === 'wide') {
+    await write(listed.events)
+  } else {
+    for (const event of listed.events) await write([event])
+  }
+
   const end = streamEnd(session)
   const steps = follow({
     open: (afterSequence, signal) =>
@@ -36,8 +40,11 @@ export async function followEvents(
     patient: true,
     onInterruption: ({ message }) => progress.warn(`${message}; trying again`),
   })
+
   try {
-    for await (const { event } of steps) if (event) await write([event])
+    for await (const { event } of steps) {
+      if (event) await write([event])
+    }
   } catch (error) {
     if (!end.aborted) throw error
   }

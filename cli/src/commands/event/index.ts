@@ -2,7 +2,6 @@
 import type { VerbGroup } from '../../verb/index.ts'
 import { list } from './list.ts'
 
-/** The noun. */
 export const event: VerbGroup = {
   name: 'event',
   summary: "show the cluster's event log",

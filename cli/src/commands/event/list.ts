@@ -32,6 +32,7 @@ export const list = defineVerb({
   async run({ flags, session }) {
     const { follow, grouped } = flags
     if (follow && grouped) throw usageError('--watch and --grouped are mutually exclusive')
+
     const client = await session.client()
     const [subject = '', ...subjects] = flags.subject
     const filter = { subject, subjects, warningsOnly: flags.warnings }
@@ -42,12 +43,14 @@ export const list = defineVerb({
       pageSize: flags.limit ?? 0,
     })
     if (follow) return followEvents(session, filter, response)
+
     const { events } = response
     await session.print({
       json: listJson('events', ListEventsResponse.toJSON(response)),
       names: events.map(eventName),
       human: (style) => renderTable(grouped ? groupColumns : eventColumns, events, style),
     })
+
     const isTable = session.format === 'table' || session.format === 'wide'
     if (isTable && events.length === 0) session.progress.note('no events')
   },

@@ -21,7 +21,6 @@ interface Item {
   readonly meta: ObjectMeta
 }
 
-/** `export`. */
 export const exportVerb = (nouns: readonly Noun[]): Verb =>
   defineVerb({
     name: 'export',
@@ -47,18 +46,22 @@ export const exportVerb = (nouns: readonly Noun[]): Verb =>
           if (kinds.length === 0 && isCode(error, 'PERMISSION_DENIED')) return []
           throw error
         })
+
         const owned = items.filter(({ meta }) => tenant === undefined || meta.tenant === tenant)
         if (owned.length > 0) found.set(definition, owned)
       }
+
       const names = [...found].flatMap(([{ kind }, items]) =>
         items.map((one) => subjectOf(kind, one)),
       )
+
       const resources = Object.fromEntries(
         [...found].map(([definition, items]) => [
           contractOf(definition.resource).items,
           items.map((item) => manifestOf(definition, item, names)),
         ]),
       )
+
       const isFiltered = selector !== '' || tenant !== undefined
       const settings = isFiltered ? {} : await settingsOf(session, kinds)
       const settingNames = Object.keys(settings).map((name) => `setting/${name}`)
@@ -84,13 +87,17 @@ async function definitionsOf(
   const known = new Map<string, AnyResource>()
   for (const noun of nouns.filter(({ resource }) => resource)) {
     const content = await noun.load()
-    if (isResourceNoun(content) && content.definition.manifest)
+    if (isResourceNoun(content) && content.definition.manifest) {
       known.set(noun.name, content.definition)
+    }
   }
+
   const choices = [...known.keys(), 'settings']
   const unknown = kinds.find((kind) => !choices.includes(kind))
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     throw usageError(`cannot export "${unknown}"`, `kinds: ${choices.join(', ')}`)
+  }
+
   return kinds.length > 0 ? kinds.flatMap((kind) => known.get(kind) ?? []) : [...known.values()]
 }
 
@@ -112,8 +119,10 @@ function manifestOf(definition: AnyResource, item: Item, exported: readonly stri
   const json = contractOf(definition.resource).message.toJSON(item) as Record<string, Values>
   const { labels, name, tenant } = json.meta ?? {}
   const spec = { ...desiredPart(definition, json.spec) }
+
   // Cordoning is maintenance state, and a volume outlives the snapshot it was restored from.
   delete spec.schedulable
+
   const source = String(spec.sourceSnapshot).replace(/^\//, '')
   if (!exported.includes(`snapshot/${source}`)) delete spec.sourceSnapshot
   return {

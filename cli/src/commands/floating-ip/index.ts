@@ -18,7 +18,6 @@ function changedSpec(spec: FloatingIpSpec, flags: SpecValues): FloatingIpSpec {
   return { network, address, virtualMachine: vm === 'none' ? '' : (vm ?? spec.virtualMachine) }
 }
 
-/** The noun. */
 export const floatingIp = defineNoun(
   'reserve floating IPs and assign them to VMs',
   {

@@ -45,22 +45,31 @@ export async function importIfMissing(
   dryRun: boolean,
 ): Promise<boolean> {
   if (!findCatalogImage(name)) return false
+
   const client = await session.client()
   let image = await getImage(session, name, tenant).catch((error: unknown) => {
-    if (isCode(error, 'NOT_FOUND') || KeelsonError.from(error).reason === 'ambiguous')
+    if (isCode(error, 'NOT_FOUND') || KeelsonError.from(error).reason === 'ambiguous') {
       return undefined
+    }
+
     throw error
   })
+
   // A short name can also resolve to the image of another tenant, who controls its content.
   const owner = image?.meta?.tenant
   if (
     owner &&
     owner !== (tenant || (await client.call(ClusterServiceService.getIdentity, {})).tenant)
-  )
+  ) {
     image = undefined
-  if (image && (!image.spec?.catalog || image.status?.phase === ImagePhase.IMAGE_PHASE_READY))
+  }
+
+  if (image && (!image.spec?.catalog || image.status?.phase === ImagePhase.IMAGE_PHASE_READY)) {
     return false
+  }
+
   if (dryRun) return true
+
   if (image?.status?.phase !== ImagePhase.IMAGE_PHASE_PENDING) {
     session.progress.note(`Importing ${name} from the image catalog.`)
     const spec = image?.spec ?? { catalog: name }
@@ -69,8 +78,10 @@ export async function importIfMissing(
       spec,
       tenant: image?.meta?.tenant ?? '',
     })
+
     image = (await client.call(ImageServiceService.createImage, request)).image
   }
+
   await waitForImage(session, requireResponseField(image, `image "${name}"`), 'ready')
   return true
 }

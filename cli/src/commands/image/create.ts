@@ -62,23 +62,29 @@ export const create = defineVerb({
     const { dryRun, from = '', fromVolume: volume, label, sha256 = '', sha512 = '' } = flags
     const catalog =
       flags.fromCatalog ?? (from || volume ? undefined : findCatalogImage(localName(name))?.name)
-    if (!from && !volume && !catalog)
+    if (!from && !volume && !catalog) {
       throw usageError(
         "required option '--from <url|file>' or '--from-volume <name>' not specified",
       )
+    }
+
     if (from && volume) throw usageError('--from and --from-volume cannot be combined')
+
     const tenant = flags.tenant ?? scopeOf(name)
     const isAddress = /^https?:/i.test(from)
-    if (isAddress && (sha256 === '') === (sha512 === ''))
+    if (isAddress && (sha256 === '') === (sha512 === '')) {
       throw usageError(
         'one of --sha256 and --sha512 is needed',
         `to compute it: curl -L ${from} | sha256sum`,
       )
+    }
+
     const upload = () => uploadFile(session, { path: from, sha256, sha512, tenant }, dryRun)
     const spec =
       isAddress || volume || catalog
         ? { url: from, sha256, sha512 }
         : { url: '', sha256: await upload(), sha512: '' }
+
     const client = await session.client()
     const response = await client.call(ImageServiceService.createImage, {
       name,
@@ -97,6 +103,7 @@ export const create = defineVerb({
       const json = CreateImageResponse.toJSON(response)
       return session.print(outcomeView(`image/${name}`, 'would be created', json))
     }
+
     const created = requireResponseField(response.image, `image "${name}"`)
     const image = flags.wait ? await waitForImage(session, created, 'ready') : created
     await session.print(rowView(imageKind, image, CreateImageResponse.toJSON({ image })))

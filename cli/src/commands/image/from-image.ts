@@ -51,12 +51,15 @@ export async function disksWithImage(
   hasServerDefaults = false,
 ): Promise<readonly NewDiskRequest[]> {
   if (image === undefined) return disk
+
   const [first, ...others] = disk
   if (first) return [{ ...first, spec: { ...first.spec, image } }, ...others]
+
   const spec = VolumeSpec.fromPartial({
     sizeBytes: hasServerDefaults ? 0n : await sizeOfImage(session, image, tenant),
     image,
   })
+
   return [{ name: '', keep: false, spec }]
 }
 
@@ -71,12 +74,14 @@ export async function sizeOfImage(session: Session, name: string, tenant = ''): 
 export async function getImage(session: Session, name: string, tenant: string): Promise<Image> {
   const client = await session.client()
   const get = (id: string) => client.call(ImageServiceService.getImage, { name: id })
+
   // As in the spec, the owner's image takes precedence.
   const own = qualifiedName(tenant, name)
   const response = await get(own).catch((error) => {
     if (own === name || !isCode(error, 'NOT_FOUND')) throw error
     return get(name)
   })
+
   return requireResponseField(response.image, `image "${name}"`)
 }
 

@@ -10,6 +10,7 @@ const image = Image.fromPartial({
   meta: { name: 'debian' },
   status: { phase: ImagePhase.IMAGE_PHASE_READY, sizeBytes: 3n * GIB, format: 'qcow2' },
 })
+
 const session = { client: async () => ({ call: async () => ({ image }) }) } as unknown as Session
 const diskFlag = (...values: string[]) =>
   values.reduce((all, value) => imageDiskFlags.disk.parse(value, all), imageDiskFlags.disk.absent)
@@ -33,6 +34,7 @@ it.each([
     const { spec } = (source as { value: { spec: { sizeBytes: bigint; image?: string } } }).value
     return [called, spec.sizeBytes / GIB, ...(spec.image ? [spec.image] : [])]
   })
+
   expect(shown).toEqual(expected)
   expect(hasImage(VirtualMachineSpec.fromPartial({ disks }))).toBe(true)
 })

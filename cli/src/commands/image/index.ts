@@ -7,7 +7,6 @@ import { create } from './create.ts'
 import { imageKind } from './kind.ts'
 import { waitForImage } from './wait.ts'
 
-/** The noun. */
 export const image = defineNoun(
   'manage VM disk images',
   {

@@ -45,8 +45,10 @@ export async function uploadFile(
     throw usageError(`--from ${path} is neither http://… nor a file that can be read (${code})`)
   })
   const found = await file.stat()
-  if (!found.isFile() || found.size === 0)
+  if (!found.isFile() || found.size === 0) {
     throw usageError(`--from ${path} is empty or not a regular file`)
+  }
+
   const range = { name: path, file, startBytes: 0, sizeBytes: found.size }
   const sha256 = await verifiedSha256(session, range, {
     sha256: wanted.sha256,
@@ -70,6 +72,7 @@ export async function uploadRange(
     const piece = { sha256, sizeBytes, offsetBytes, data, tenant, uploadId: '' }
     offsetBytes = (await client.call(ImageServiceService.uploadImageFile, piece)).receivedBytes
     if (offsetBytes >= sizeBytes) return
+
     session.progress.show(`${range.name}: ${size(offsetBytes)} of ${size(sizeBytes)} sent`)
     data = await readChunk(range, Number(offsetBytes))
   }
@@ -84,6 +87,7 @@ export async function verifiedSha256(
   const algorithms = [
     ...new Set(['sha256', ...Object.keys(expected).filter((one) => expected[one])]),
   ]
+
   const hashes = algorithms.map((algorithm) => createHash(algorithm))
   for (let offsetBytes = 0; offsetBytes < range.sizeBytes; offsetBytes += PIECE_BYTES) {
     const percent = Math.floor((100 * offsetBytes) / range.sizeBytes)
@@ -91,14 +95,17 @@ export async function verifiedSha256(
     const chunk = await readChunk(range, offsetBytes)
     for (const hash of hashes) hash.update(chunk)
   }
+
   const sums = hashes.map((hash) => hash.digest('hex'))
   for (const [index, algorithm] of algorithms.entries()) {
     const sum = expected[algorithm]?.trim().toLowerCase()
-    if (sum && sum !== sums[index])
+    if (sum && sum !== sums[index]) {
       throw new KeelsonError('DATA_LOSS', `checksum mismatch: ${range.name} has ${sums[index]}`, {
         details: [`expected ${expected[algorithm]}`],
       })
+    }
   }
+
   return sums[0]!
 }
 
@@ -111,9 +118,12 @@ export async function readChunk(
   for (let done = 0; done < buffer.length; ) {
     const position = startBytes + offsetBytes + done
     const { bytesRead } = await file.read(buffer, done, buffer.length - done, position)
-    if (bytesRead === 0)
+    if (bytesRead === 0) {
       throw new KeelsonError('DATA_LOSS', `${name} was truncated during the upload`)
+    }
+
     done += bytesRead
   }
+
   return buffer
 }

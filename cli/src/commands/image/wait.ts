@@ -21,7 +21,7 @@ const waiter = waiterFor({
   resource: 'Image',
   kind: imageKind,
   isReady({ meta, spec, status }) {
-    if (status?.phase === ImagePhase.IMAGE_PHASE_FAILED)
+    if (status?.phase === ImagePhase.IMAGE_PHASE_FAILED) {
       throw new KeelsonError('FAILED_PRECONDITION', `image "${meta?.name}": ${status.message}`, {
         details: [
           spec?.catalog
@@ -29,11 +29,14 @@ const waiter = waiterFor({
             : `delete the image, then create it with the correct source and checksum: keelson image delete ${meta?.name}`,
         ],
       })
+    }
+
     return status?.phase === ImagePhase.IMAGE_PHASE_READY
   },
   standing(image) {
     const phase = imagePhase(image)
     const message = image.status?.message ?? ''
+
     // Errors that the node retries start with the URL.
     const troubles = /^https?:/.test(message) ? [message] : []
     return { summary: message === '' ? phase : `${phase}, ${message}`, troubles }

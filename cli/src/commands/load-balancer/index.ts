@@ -4,7 +4,6 @@ import { text } from '../../verb/index.ts'
 import { loadBalancerKind } from './kind.ts'
 import { changedSpec, EMPTY_SPEC, specFlags } from './spec.ts'
 
-/** The noun. */
 export const loadBalancer = defineNoun(
   'manage load balancers',
   {

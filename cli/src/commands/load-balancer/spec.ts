@@ -58,8 +58,10 @@ export function changedSpec(spec: LoadBalancerSpec, flags: SpecValues): LoadBala
     ports: flags.port.length > 0 ? [...flags.port] : spec.ports,
     unchecked: flags.check === undefined ? spec.unchecked : !flags.check,
   }
-  if (next.router === '')
+  if (next.router === '') {
     throw usageError("--router is missing: specify the router of the backend VMs' networks")
+  }
+
   if (next.ports.length === 0) throw usageError('--port is missing, such as --port tcp:443')
   return next
 }
@@ -67,8 +69,11 @@ export function changedSpec(spec: LoadBalancerSpec, flags: SpecValues): LoadBala
 function parsePort(value: string): LoadBalancerPort {
   const [, name = '', port = '', target = port] =
     /^([a-z]+):(\d{1,5})(?:=(\d{1,5}))?$/.exec(value) ?? []
+
   const protocol = PROTOCOLS.get(name)
-  if (protocol === undefined)
+  if (protocol === undefined) {
     throw usageError(`"${value}" must have the form tcp:443 or udp:53=5353`)
+  }
+
   return { protocol, port: Number(port), targetPort: Number(target) }
 }

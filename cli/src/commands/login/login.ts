@@ -17,7 +17,6 @@ import { revokeSession, withClient } from './session-client.ts'
 
 const SLOW_DOWN_MS = 5_000
 
-/** The verb. */
 export const login = defineVerb({
   name: 'login',
   summary: 'sign in with single sign-on',
@@ -36,17 +35,22 @@ export const login = defineVerb({
         `Open this link in a browser and confirm the code ${printable(flow.userCode)}:\n` +
           `  ${printable(flow.verificationUrl)}\n`,
       )
+
       return waitForApproval(session, client, flow).finally(progress.clear)
     })
+
     await saveSession(context, response.token)
     await revokeSession(session, context).catch((error: Error) =>
       progress.warn(`the previous session stays valid until it expires: ${error.message}`),
     )
+
     if (terminal.env.KEELSON_TOKEN) progress.warn('KEELSON_TOKEN is set and overrides this session')
+
     const token = requireResponseField(response.userToken, 'the session')
     const others = new Set(
       response.groups.map((group) => group.tenant).filter((one) => one && one !== token.tenant),
     )
+
     await session.print({
       json: UserToken.toJSON(token),
       names: [`userToken/${token.id}`],
@@ -59,6 +63,7 @@ export const login = defineVerb({
           ['Expires', until(token.expiresAt, nowMs)],
           ['Context', `${context.name} in ${context.path}`],
         ])
+
         if (others.size > 0) to.line(`Other choices for --tenant: ${[...others].join(', ')}`)
         return to.text()
       },
@@ -68,6 +73,7 @@ export const login = defineVerb({
 
 function isTemporary(error: unknown): error is KeelsonError {
   if (!(error instanceof KeelsonError)) return false
+
   const { code, reason } = error
   return code === 'UNAVAILABLE' || reason === 'provider-unavailable' || reason === 'rate-limited'
 }
@@ -82,14 +88,17 @@ async function waitForApproval(
   while (clock.now() < deadline) {
     progress.show('Waiting for approval')
     await sleep(clock, intervalMs, signal)
+
     try {
       const response = await client.call(OidcServiceService.finishDeviceSignIn, { flowToken })
       if (response.token !== '') return response
       if (response.slowDown) intervalMs += SLOW_DOWN_MS
     } catch (error) {
       if (!isTemporary(error)) throw error
+
       progress.warn(`${error.message}; still waiting`)
     }
   }
+
   throw new KeelsonError('DEADLINE_EXCEEDED', 'the sign-in was not approved in time')
 }

@@ -3,7 +3,6 @@ import { saveSession, sessionContext } from '../../context/index.ts'
 import { defineVerb } from '../../verb/index.ts'
 import { revokeSession } from './session-client.ts'
 
-/** The verb. */
 export const logout = defineVerb({
   name: 'logout',
   summary: 'end the session that login started',
@@ -19,6 +18,7 @@ export const logout = defineVerb({
       await revokeSession(session, context)
       await saveSession(context, undefined)
     }
+
     const result = signedOut ? `Signed out of context ${name}.` : `Context ${name} has no session.`
     const note = context.token === '' ? '' : ' Commands use its static token.'
     await session.print({

@@ -23,6 +23,7 @@ export async function withClient<T>(
 export async function revokeSession(session: Session, context: Context): Promise<void> {
   const { authorityPem, servers, session: token } = context
   if (token === undefined) return
+
   try {
     await withClient(session, { authorityPem, servers, token }, (client) =>
       client.call(ClusterServiceService.signOut, {}),

@@ -4,7 +4,6 @@ import { roleCodec } from '@keelson/shared/codec'
 import { describe, until } from '../../output/index.ts'
 import { defineVerb } from '../../verb/index.ts'
 
-/** The verb. */
 export const whoami = defineVerb({
   name: 'whoami',
   summary: 'show your user name, role and tenant',
@@ -26,6 +25,7 @@ export const whoami = defineVerb({
           ['Token ID', token?.id ?? ''],
           ['Expires', token ? until(token.expiresAt, nowMs) || 'never' : ''],
         ])
+
         return to.text()
       },
     })

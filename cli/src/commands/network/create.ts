@@ -52,6 +52,7 @@ export const create = defineVerb({
         bgpPassword,
         dryRun: false,
       }
+
       response.network = (
         await client.call(NetworkServiceService.setNetworkSecrets, request)
       ).network
@@ -59,6 +60,7 @@ export const create = defineVerb({
 
     const json = CreateNetworkResponse.toJSON(response)
     if (flags.dryRun) return session.print(outcomeView(`network/${name}`, 'would be created', json))
+
     await session.print(rowView(networkKind, response.network, json))
   },
 })

@@ -10,7 +10,6 @@ import { trace } from './trace.ts'
 import { update } from './update.ts'
 import { waitForNetwork } from './wait.ts'
 
-/** The noun. */
 export const network = defineNoun(
   'manage overlay, VLAN and flat networks',
   {

@@ -73,16 +73,23 @@ export const networkKind: Kind<Network> = {
       ['BGP', bgpText(network)],
       ...lifeFields(meta, nowMs),
     ])
+
     const subnets = (spec?.subnets ?? []).map((subnet, index) => ({
       subnet,
       usage: status?.subnets[index],
     }))
+
     to.section('Subnets:', (inner) => inner.table(subnetColumns, subnets))
+
     const { bgpSpeakers = [], routedRanges = [] } = status ?? {}
-    if (routedRanges.length > 0)
+    if (routedRanges.length > 0) {
       to.section('Routed ranges:', (inner) => inner.table(rangeColumns, routedRanges))
-    if (bgpSpeakers.length > 0)
+    }
+
+    if (bgpSpeakers.length > 0) {
       to.section('BGP speakers:', (inner) => inner.table(speakerColumns, bgpSpeakers))
+    }
+
     to.section('Hosts:', (inner) => inner.table(nodeColumns, status?.nodes ?? []))
     describeConditions(to, status?.conditions ?? [], nowMs)
   },
@@ -166,6 +173,7 @@ function bgpText({ spec, status }: Network): string {
     bfd && 'BFD',
     status?.hasBgpPassword && 'password',
   ]
+
   return parts.filter(Boolean).join(', ')
 }
 

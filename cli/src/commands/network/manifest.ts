@@ -14,9 +14,11 @@ export async function withSubnetDefaults(
     !subnetsIn(stored).some((old) => cidrContains(String(cidr), String(old.cidr)))
   if (!subnetsIn(written).some(isNew)) return written
   if (!(await readVmDefaults(await session.client())).subnetDefaults) return written
+
   const subnets = subnetsIn(written).map((subnet) =>
     isNew(subnet) ? { gateway: firstAddress(String(subnet.cidr)), dhcp: {}, ...subnet } : subnet,
   )
+
   return { ...written, subnets }
 }
 
@@ -27,6 +29,7 @@ export function exportedSpec(spec: Values): Values {
     gateway: subnet.gateway ?? null,
     dhcp: subnet.dhcp ?? null,
   }))
+
   return subnets.length > 0 ? { ...spec, subnets } : spec
 }
 

@@ -50,10 +50,12 @@ function network(
 
 beforeEach(() => {
   asked = []
+
   const answer = ({ spec }: CreateNetworkRequest | UpdateNetworkRequest) => {
     asked.push(spec!)
     return { network: network(spec!) }
   }
+
   cluster.services = {
     networks: {
       createNetwork: async (request) => answer(request),
@@ -68,6 +70,7 @@ describe('create', () => {
     const { stdout } = await cluster.run(
       'network create lan --subnet 10.1.0.0/24 --subnet fd00::/64 --dns 10.1.0.2 --share',
     )
+
     expect(asked).toMatchObject([
       {
         kind: NETWORK_KIND_GENEVE,
@@ -150,8 +153,10 @@ it('ports are listed with all that it takes to plug them in', async () => {
       resourceVersion: 7n,
     }),
   }
+
   const { stdout } = await cluster.run('network ports lan')
   expect(stdout).toMatch(/^db\/eth0 +n1 +02:00:00:00:00:01 +10.1.0.2,fd00::1 +p1 .*\nweb\/eth0 /m)
+
   const { ports } = JSON.parse((await cluster.run('network ports lan -o json')).stdout)
   expect(ports).toMatchObject([{ virtualMachine: 'db' }, { virtualMachine: 'web' }])
 })
@@ -168,6 +173,7 @@ describe('wait', () => {
     cluster.services.networks = {
       getNetwork: async () => ({ network: network(LAN, phases.shift()) }),
     }
+
     const { code, stderr, stdout } = await cluster.run('network wait lan')
     expect([code, stderr]).toEqual([0, expect.stringContaining('n1: no OVN; still waiting')])
     expect(stdout).toMatch(/^lan +Ready/m)

@@ -27,6 +27,7 @@ function rate(bytesPerSecond: number | bigint | undefined): string {
 /** Packets that were dropped or broken since the port is there. */
 function lost({ reading }: NetworkPort): string {
   if (!reading) return ''
+
   const { receivedDrops, receivedErrors, sentDrops, sentErrors } = reading
   return String([receivedDrops, receivedErrors, sentDrops, sentErrors].reduce(sum, 0n))
 }
@@ -68,8 +69,10 @@ export const ports = defineVerb({
         }),
       (page) => page.ports,
     )
+
     const json = ListNetworkPortsResponse.toJSON({ ...first, ports: items, nextPageToken: '' })
     await session.print(listView(portKind, items, listJson('ports', json)))
+
     const isTable = session.format === 'table' || session.format === 'wide'
     if (isTable && items.length === 0) session.progress.note('no VM is attached')
   },

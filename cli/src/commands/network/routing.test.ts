@@ -20,6 +20,7 @@ const PUBLIC = Network.fromPartial({
     bgpSpeakers: [{ node: 'n1', message: 'no session with 192.0.2.1' }],
   },
 })
+
 const EDGE = Router.fromPartial({
   meta: { name: 'edge' },
   spec: { exit: { network: 'public' } },
@@ -71,14 +72,18 @@ it('changes one BGP setting and keeps the others, or turns BGP off', async () =>
 it('reads the password from a file, and refuses a bad one before any change', async () => {
   const file = join(directory, 'password')
   await writeFile(file, 'open "sesame"\n')
+
   const { stderr } = await cluster.run(`network update public --bfd --bgp-password-file ${file}`)
   expect(stderr).toContain('without double quotes')
   expect(stderr).not.toContain('sesame')
   expect(specs).toEqual([])
 
   await writeFile(file, 'sesame\n')
-  for (const flags of [`${file} --dry-run`, file, 'none'])
+
+  for (const flags of [`${file} --dry-run`, file, 'none']) {
     await cluster.run(`network update public --bgp-password-file ${flags}`)
+  }
+
   expect(passwords).toEqual(['sesame', ''])
 })
 

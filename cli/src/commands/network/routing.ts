@@ -69,8 +69,10 @@ function changedBgp(
   const { bfd, bgpAsn, bgpMultihop, bgpNodes } = flags
   const peers = changedList(flags.bgpPeer, before?.peers)
   if (peers.length === 0) {
-    if (bgpAsn || bgpNodes || bfd || bgpMultihop)
+    if (bgpAsn || bgpNodes || bfd || bgpMultihop) {
       throw usageError('BGP needs --bgp-peer, such as --bgp-peer 192.0.2.1=64500')
+    }
+
     return undefined
   }
 
@@ -88,8 +90,10 @@ function changedBgp(
 
 function parsePeer(value: string): BgpPeer {
   const [, address = '', asn] = /^(.+)=(\d{1,10})$/.exec(value) ?? []
-  if (isIP(address) === 0 || Number(asn) > LAST_ASN)
+  if (isIP(address) === 0 || Number(asn) > LAST_ASN) {
     throw usageError(`"${value}" must have the form 192.0.2.1=64500`)
+  }
+
   return { address, asn: Number(asn) }
 }
 

@@ -91,8 +91,11 @@ export interface KindValues {
 /** A spec to begin with. Raises INVALID_ARGUMENT for flags that do not go together. */
 export function newSpec({ physical, vlan, vni }: KindValues): NetworkSpec {
   if (vlan !== undefined && physical === undefined) throw usageError('--vlan requires --physical')
-  if (vni !== undefined && physical !== undefined)
+
+  if (vni !== undefined && physical !== undefined) {
     throw usageError('--vni applies only to overlay networks and cannot be used with --physical')
+  }
+
   const isTagged = vlan !== undefined
   return {
     kind: !physical ? NETWORK_KIND_GENEVE : isTagged ? NETWORK_KIND_VLAN : NETWORK_KIND_FLAT,
@@ -111,8 +114,10 @@ export function newSpec({ physical, vlan, vni }: KindValues): NetworkSpec {
 
 /** The spec with what the flags say changed. Raises INVALID_ARGUMENT for what does not fit it. */
 export function changedSpec(spec: NetworkSpec, flags: SpecValues): NetworkSpec {
-  if (changedList(flags.bridge).length > 0 && spec.physicalNetwork === '')
+  if (changedList(flags.bridge).length > 0 && spec.physicalNetwork === '') {
     throw usageError('--bridge requires a physical network (--physical)')
+  }
+
   const changed = {
     ...spec,
     bridgeMappings: changedList(flags.bridge, spec.bridgeMappings),
@@ -125,6 +130,7 @@ export function changedSpec(spec: NetworkSpec, flags: SpecValues): NetworkSpec {
     isolatePorts: flags.isolate ?? spec.isolatePorts,
     sharedWithChildren: flags.share ?? spec.sharedWithChildren,
   }
+
   return withRouting(changed, flags)
 }
 

@@ -67,16 +67,21 @@ export function applySubnetFlags(flags: SubnetValues, before: readonly Subnet[])
   const subnets = before.flatMap((subnet) => {
     const cidr = cidrs.find((one) => familyOf(one) === familyOf(subnet.cidr))
     if (cidr === undefined) return flags.subnet.includes('none') ? [] : subnet
+
     // Guests have the gateway in their routes: it moves only if the subnet no longer contains it.
     const moves =
       subnet.gateway === firstAddress(subnet.cidr) && !cidrContains(cidr, subnet.gateway)
+
     return { ...subnet, cidr, gateway: moves ? firstAddress(cidr) : subnet.gateway }
   })
+
   for (const cidr of cidrs) {
     if (subnets.some((subnet) => subnet.cidr === cidr)) continue
+
     const gateway = firstAddress(cidr)
     subnets.push({ cidr, gateway, excludedRanges: [], dhcp: dhcpOf(flags, cidr) })
   }
+
   checkFamilies(flags, subnets)
   return subnets.map((subnet) => changed(subnet, flags))
 }
@@ -126,17 +131,22 @@ function checkFamilies(flags: SubnetValues, subnets: readonly Subnet[]): void {
   const { exclude, gateway } = flags
   const answers = told(flags)
   const given = { gateway: changedList(gateway), exclude: changedList(exclude), ...answers }
-  for (const [flag, values] of Object.entries(given))
+  for (const [flag, values] of Object.entries(given)) {
     for (const one of values) {
       withFamily(one, 'an IP address', `--${flag}: `)
-      if (!subnets.some(({ cidr }) => familyOf(cidr) === familyOf(one)))
+
+      if (!subnets.some(({ cidr }) => familyOf(cidr) === familyOf(one))) {
         throw usageError(`--${flag}: the network has no IPv${familyOf(one)} --subnet for ${one}`)
+      }
     }
+  }
+
   const isTold = Object.values(answers).flat().length + changedList(flags.domain).length > 0
-  if (flags.dhcp === false && (isTold || flags.lease !== undefined))
+  if (flags.dhcp === false && (isTold || flags.lease !== undefined)) {
     throw usageError(
       '--no-dhcp cannot be combined with DHCP options such as servers, domains or routes',
     )
+  }
 }
 
 function withFamily(text: string, what: string, where = ''): string {
@@ -148,13 +158,16 @@ function withFamily(text: string, what: string, where = ''): string {
 export function firstAddress(cidr: string): string {
   const network = addressIn(cidr)
   if (network.endsWith('::')) return `${network}1`
+
   const base = isIP(network) === 4 ? 10 : 16
   return network.replace(/[^.:]+$/, (last) => (Number.parseInt(last, base) + 1).toString(base))
 }
 
 function parseRoute(value: string): Route {
   const [destination = '', nextHop = '', ...rest] = value.split('=')
-  if (familyOf(destination) === 0 || isIP(nextHop) === 0 || rest.length > 0)
+  if (familyOf(destination) === 0 || isIP(nextHop) === 0 || rest.length > 0) {
     throw usageError(`"${value}" must have the form 10.30.0.0/16=10.1.0.9`)
+  }
+
   return { destination, nextHop }
 }

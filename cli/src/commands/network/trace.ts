@@ -15,6 +15,7 @@ import { argument, defineVerb, text } from '../../verb/index.ts'
 
 const { TRAFFIC_PROTOCOL_ANY, TRAFFIC_PROTOCOL_ICMP, TRAFFIC_PROTOCOL_TCP, TRAFFIC_PROTOCOL_UDP } =
   TrafficProtocol
+
 const PROTOCOLS = new Map([
   ['icmp', TRAFFIC_PROTOCOL_ICMP],
   ['tcp', TRAFFIC_PROTOCOL_TCP],
@@ -56,16 +57,21 @@ export const trace = defineVerb({
       names: steps.map(({ subject }) => subject),
       human: (style) => renderTable(STEPS, steps, style),
     })
-    if (!arrives)
+
+    if (!arrives) {
       throw new KeelsonError('FAILED_PRECONDITION', `packets from ${from} do not reach ${to}`)
+    }
   },
 })
 
 function packetOf(value: string | undefined) {
   if (value === undefined) return { protocol: TRAFFIC_PROTOCOL_ANY, port: 0 }
+
   const [, word = '', port = '0'] = /^([a-z]+)(?::(\d{1,5}))?$/.exec(value) ?? []
   const protocol = PROTOCOLS.get(word)
-  if (protocol === undefined)
+  if (protocol === undefined) {
     throw usageError(`--port: "${value}" must have the form tcp:443, udp:53 or icmp`)
+  }
+
   return { protocol, port: Number(port) }
 }

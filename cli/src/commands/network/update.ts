@@ -29,23 +29,28 @@ export const update = defineVerb({
     const { getNetwork, setNetworkSecrets, updateNetwork } = NetworkServiceService
     const read = async () =>
       requireResponseField((await client.call(getNetwork, { name })).network, `network "${name}"`)
+
     const before = await read()
     const spec = changedSpec(requireResponseField(before.spec, 'spec'), flags)
     const request = { name, spec, setLabels: {}, removeLabels: [], dryRun: flags.dryRun }
 
     // A password that would be refused must not leave the other changes half applied.
-    if (bgpPassword !== undefined)
+    if (bgpPassword !== undefined) {
       await client.call(setNetworkSecrets, { name, bgpPassword, dryRun: true })
+    }
+
     const response = await updateIfSameSpec(before, read, (expectedResourceVersion) =>
       client.call(updateNetwork, { ...request, expectedResourceVersion }),
     )
-    if (bgpPassword !== undefined && !flags.dryRun)
+    if (bgpPassword !== undefined && !flags.dryRun) {
       response.network = (
         await client.call(setNetworkSecrets, { name, bgpPassword, dryRun: false })
       ).network
+    }
 
     const json = UpdateNetworkResponse.toJSON(response)
     if (flags.dryRun) return session.print(outcomeView(`network/${name}`, 'would be changed', json))
+
     await session.print(rowView(networkKind, response.network, json))
   },
 })

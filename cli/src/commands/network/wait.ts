@@ -26,6 +26,7 @@ export async function waitForNetwork(
     watch: (_, signal) => statesOf(session, initial, signal),
     ...(goal === 'ready' && { verdict }),
   }
+
   return waitFor(wait, { timeoutMs, progress, clock: terminal.clock, signal: terminal.signal })
 }
 
@@ -44,10 +45,13 @@ async function* statesOf(
     const answer = await ifFound(client.call(NetworkServiceService.getNetwork, { name }))
     const item = answer?.network
     const resourceVersion = item?.meta?.resourceVersion ?? 0n
-    if (item?.meta?.uid !== initial.meta?.uid)
+    if (item?.meta?.uid !== initial.meta?.uid) {
       return yield { type: WATCH_TYPE_DELETED, item: initial, resourceVersion }
+    }
+
     const summary = summaryOf(item!)
     if (summary !== before) yield { type: WATCH_TYPE_MODIFIED, item, resourceVersion }
+
     before = summary
   }
 }
@@ -60,7 +64,9 @@ function standing(network: Network) {
 }
 
 function verdict({ meta, status }: Network): 'done' | 'waiting' | KeelsonError {
-  if (meta?.deletionRequestedAt)
+  if (meta?.deletionRequestedAt) {
     return new KeelsonError('ABORTED', `network "${meta.name}" is being deleted`)
+  }
+
   return status?.phase === NetworkPhase.NETWORK_PHASE_READY ? 'done' : 'waiting'
 }

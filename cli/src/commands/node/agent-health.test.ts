@@ -11,20 +11,26 @@ function clientOf(volumes: () => unknown[]): Client {
     Node.fromPartial({
       status: { phase: NodePhase.NODE_PHASE_ONLINE, lastSeenAt: new Date(++heardAt) },
     })
+
   const call = async ({ path }: { path: string }) =>
     path.endsWith('GetNode') ? { node: node() } : { volumes: volumes(), nextPageToken: '' }
+
   return { call } as unknown as Client
 }
 
 describe('a host whose agent was started anew', () => {
   const peer = (state: object) => replicatedVolume({ n1: { peers: { n2: state } } })
   const { REPLICA_PHASE_DELETING } = ReplicaPhase
+
   const without = (...nodes: string[]) => {
     const volume = replicatedVolume({ n1: { peers: { n3: { connection: '' } } } })
-    for (const replica of volume.status!.replicas)
+    for (const replica of volume.status!.replicas) {
       if (nodes.includes(replica.node)) replica.phase = REPLICA_PHASE_DELETING
+    }
+
     return volume
   }
+
   const failed = sampleReplica('n1', { phase: ReplicaPhase.REPLICA_PHASE_FAILED })
   const cases: [what: string, before: object, after: object, problem: string][] = [
     ['is well with all as before', replicatedVolume(), replicatedVolume(), ''],
@@ -51,11 +57,13 @@ describe('a host whose agent was started anew', () => {
     ['has a volume that moves away', replicatedVolume(), without('n1'), ''],
     ['has a volume that another host no longer uses', replicatedVolume(), without('n3'), ''],
   ]
+
   it.each(cases)('%s', async (_, before, after, problem) => {
     let volume = before
     const client = clientOf(() => [volume])
     const look = watchHealth(client, 'n1', await readyVolumes(client, 'n1'))
     volume = after
+
     const problems = [await look(), await look(), await look()].map((health) => health.problem)
     expect(problems).toEqual(['the agent is not connected', 'the agent is not connected', problem])
   })
@@ -65,6 +73,7 @@ describe('a host whose agent was started anew', () => {
     const client = clientOf(() => volumes)
     const look = watchHealth(client, 'n1', await readyVolumes(client, 'n1'))
     volumes.pop()
+
     const problems = [await look(), await look(), await look()].map((health) => health.problem)
     expect(problems.at(-1)).toBe('')
   })

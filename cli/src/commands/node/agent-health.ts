@@ -43,6 +43,7 @@ export async function volumesOn(client: Client, node: string): Promise<readonly 
       ),
     ({ volumes }) => volumes,
   )
+
   return items
 }
 
@@ -84,14 +85,17 @@ export function watchHealth(
   volumes: ReadyVolumes,
 ): () => Promise<Health> {
   const seen = new Set<number>()
+
   return async () => {
     const node = await findNode(client, name)
     const status = node?.status
     // The session of the agent before may still be remembered as the first sign.
     if (status?.lastSeenAt) seen.add(status.lastSeenAt.getTime())
+
     const isOnline = status?.phase === NodePhase.NODE_PHASE_ONLINE && seen.size >= SIGNS_OF_LIFE
     const isDone = isOnline && status.appliedGeneration >= status.desiredGeneration
     if (!isDone) return { node, problem: 'the agent is not connected' }
+
     const found = volumes.size === 0 ? [] : await volumesOn(client, name)
     return { node, problem: missingText(found, name, volumes) }
   }
@@ -100,11 +104,13 @@ export function watchHealth(
 function missingText(found: readonly Volume[], node: string, volumes: ReadyVolumes): string {
   const missing = missingOf(found, node, volumes)
   if (missing.length === 0) return ''
+
   const leftBytes = missing
     .map((volume) =>
       Math.max(0, ...peersOf(volume, node).map((peer) => Number(peer.outOfSyncBytes))),
     )
     .reduce((sum, bytes) => sum + bytes, 0)
+
   const left = leftBytes === 0 ? '' : `, ${size(leftBytes)} to copy`
   const names = missing.slice(0, 5).map(({ meta }) => meta?.name)
   return `${missing.length} of ${volumes.size} volumes are not ready: ${names.join(', ')}${left}`
@@ -119,6 +125,7 @@ function missingOf(found: readonly Volume[], node: string, before: ReadyVolumes)
       ({ phase }) => phase !== ReplicaPhase.REPLICA_PHASE_DELETING,
     )
     if (!staying.some((replica) => replica.node === node)) return false
+
     const wanted = Math.min(before.get(name) ?? -1, staying.length - 1)
     return (ready.get(name) ?? -1) < wanted
   })
@@ -140,13 +147,17 @@ export async function untilHealthy(
   for (;;) {
     const { node, problem } = await look()
     if (node && problem === '') return node
+
     session.progress.show(`node/${name}: ${problem}`)
-    if (clock.now() > deadline)
+
+    if (clock.now() > deadline) {
       throw new KeelsonError(
         'DEADLINE_EXCEEDED',
         `node/${name} is not healthy after ${duration(timeoutMs)}`,
         { details: [problem] },
       )
+    }
+
     await sleep(clock, LOOK_MS, signal)
   }
 }

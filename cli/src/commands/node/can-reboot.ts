@@ -21,10 +21,12 @@ export const canReboot = defineVerb({
       names: safe ? [`node/${name}`] : [],
       human: ({ paint }) => (safe ? `node/${name} ${paint('can be rebooted', 'good')}\n` : ''),
     })
-    if (!safe)
+
+    if (!safe) {
       throw new KeelsonError('FAILED_PRECONDITION', `node ${name} is not safe to reboot now`, {
         reason: 'breaks-redundancy',
         details: reasons,
       })
+    }
   },
 })

@@ -39,6 +39,7 @@ export const confirmOff = defineVerb({
           ['VMs that can fail over', virtualMachines.join(', ')],
           [`Only ${name} has their newest data`, waitingVolumes.join(', '), 'warning'],
         ])
+
         return view.human(style) + to.text()
       },
     })

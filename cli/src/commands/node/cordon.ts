@@ -54,6 +54,7 @@ function scheduling(verb: {
       const response = await setSchedulable(await session.client(), name, schedulable, dryRun)
       const json = UpdateNodeResponse.toJSON(response)
       if (dryRun) return session.print(outcomeView(`node/${name}`, `would be ${verb.name}ed`, json))
+
       await session.print(rowView(nodeKind, response.node, json))
     },
   })

@@ -15,6 +15,7 @@ export async function fetchCurrentMetrics(
 ): Promise<ReadonlyMap<string, HardwareReadings>> {
   const found = new Map<string, HardwareReadings>()
   const left = [...nodes]
+
   const askOthers = async () => {
     for (let node = left.pop(); node !== undefined; node = left.pop()) {
       const request = { node, sections: SECTIONS }
@@ -22,6 +23,7 @@ export async function fetchCurrentMetrics(
       if (answer?.readings) found.set(node, answer.readings)
     }
   }
+
   await Promise.all(Array.from({ length: AT_ONCE }, askOthers))
   return found
 }

@@ -39,6 +39,7 @@ export const nodeDefinition: Resource<'Node'> = {
       profile: undefined,
       schedulable: undefined,
     })
+
     const json = UpdateNodeResponse.toJSON(response)
     if (dryRun) return outcomeView(`node/${name}`, 'would be labelled', json)
     return rowView(nodeKind, response.node, json)
@@ -85,6 +86,7 @@ function withLosses(view: View, { degradedVolumes, lostVolumes }: DeleteNodeResp
         ['Lost volumes', lostVolumes.join(', '), 'bad'],
         ['Lose one replica', degradedVolumes.join(', '), 'warning'],
       ])
+
       return view.human(style) + to.text()
     },
   }

@@ -64,13 +64,19 @@ export const drain = defineVerb({
   ],
   async run({ args, flags: { concurrency = 0, dryRun, rack, wait, ...flags }, session }) {
     const names = await nodesOrRack(session, args.nodes, rack)
-    if (names.length > 1 && flags.plan !== undefined)
+    if (names.length > 1 && flags.plan !== undefined) {
       throw usageError(`--plan applies to one node, but ${names.length} are selected`)
+    }
+
     const mode = await modeOf(session, names, flags)
     if (names.length > 1 && dryRun) return planDrains(session, names, flags.keepReplicas)
+
     const client = await session.client()
     // None of them takes what leaves another.
-    if (names.length > 1) for (const name of names) await setSchedulable(client, name, false, false)
+    if (names.length > 1) {
+      for (const name of names) await setSchedulable(client, name, false, false)
+    }
+
     const drains: Drained[] = []
     for (const name of names) {
       const request = {
@@ -81,23 +87,30 @@ export const drain = defineVerb({
         planId: flags.plan,
         bandwidthBytesPerSecond: flags.bandwidth,
       }
+
       const drain = await client.call(NodeServiceService.drainNode, request)
       const json = DrainNodeResponse.toJSON(drain)
       drains.push({ name, drain, view: drainView(`node/${name}`, drain, json, dryRun) })
     }
+
     await session.print(together(drains.map(({ view }) => view)))
+
     const failures: KeelsonError[] = []
-    for (const { drain, name } of drains)
+    for (const { drain, name } of drains) {
       await finishDrain(session, `node/${name}`, drain, wait && !dryRun).catch((error) => {
         if (!(error instanceof KeelsonError) || drains.length === 1) throw error
+
         failures.push(error)
       })
+    }
+
     const [first, ...others] = failures
-    if (first)
+    if (first) {
       throw new KeelsonError(first.code, first.message, {
         details: [...first.details, ...others.map(({ message }) => message)],
         ...(first.reason && { reason: first.reason }),
       })
+    }
   },
 })
 
@@ -107,11 +120,16 @@ async function modeOf(
   [name = '']: readonly string[],
   flags: { readonly keepReplicas: boolean; readonly for: number | undefined },
 ): Promise<Pick<DrainNodeRequest, 'keepReplicas' | 'maintenanceSeconds'>> {
-  if (!flags.keepReplicas && flags.for !== undefined)
+  if (!flags.keepReplicas && flags.for !== undefined) {
     throw usageError('--for requires --keep-replicas')
+  }
+
   if (!flags.keepReplicas) return {}
-  if (!(await supportsMaintenance(await session.client(), name)))
+
+  if (!(await supportsMaintenance(await session.client(), name))) {
     throw new KeelsonError('UNIMPLEMENTED', '--keep-replicas needs coordinator 0.4.0 or later')
+  }
+
   return { keepReplicas: true, maintenanceSeconds: Math.ceil((flags.for ?? 0) / 1_000) }
 }
 
@@ -141,6 +159,7 @@ async function planDrains(
   const mode = moveVms
     ? { drain: false, moveVms, maxUnavailable: names.length }
     : { drain: true, maxUnavailable: 1 }
+
   const request = { names: [...names], labelSelector: '', ...mode }
   const response = await client.call(NodeServiceService.planMaintenance, request)
   await session.print({
@@ -172,6 +191,7 @@ export const restore = defineVerb({
     const response = await client.call(NodeServiceService.restoreNode, request)
     const json = RestoreNodeResponse.toJSON(response)
     if (dryRun) return session.print(outcomeView(`node/${name}`, 'would be used again', json))
+
     await session.print(rowView(nodeKind, response.node, json))
   },
 })

@@ -43,6 +43,7 @@ const report: DeepPartial<HardwareInventory> = {
     },
   ],
 }
+
 const hardware = HardwareInventory.fromPartial(report)
 
 let cluster: FakeCluster

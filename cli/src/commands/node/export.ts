@@ -62,10 +62,14 @@ export const exportHardware = defineVerb({
   ],
   async run({ args: { format }, flags: { role = 'Server', selector = '', site }, session }) {
     const exporter = FORMATS[format]
-    if (exporter === undefined)
+    if (exporter === undefined) {
       throw usageError(`unknown format "${format}"; use one of ${Object.keys(FORMATS).join(', ')}`)
-    if (format === 'netbox-devices' && site === undefined)
+    }
+
+    if (format === 'netbox-devices' && site === undefined) {
       throw usageError('NetBox requires a site for each device; pass --site NAME')
+    }
+
     const nodes = await fetchHardwareReports(await session.client(), selector)
     const rows = nodes.flatMap((node) => exporter(node, { role, site: site ?? '' }))
     await session.print({

@@ -23,6 +23,7 @@ const memory = SectionTimeline.fromPartial({
     },
   ],
 })
+
 const cpu = SectionTimeline.fromPartial({ section: 'cpu', since: ago(2), parts: { SMT: 'on' } })
 
 let cluster: FakeCluster
@@ -65,8 +66,10 @@ describe('the past of a host', () => {
     const { stderr, stdout } = await run('node hardware n1 --diff @yesterday')
     expect(stdout).toBe('PART            THEN    NOW\nmemory slot A2  64 GiB  32 GiB\n')
     expect(stderr).toContain(`skipped cpu: its history starts at ${timestamp(ago(2))}`)
+
     const same = await run('node hardware n1 --diff @1h')
     expect(same.stdout).toBe(`the hardware of n1 is the same as at ${timestamp(ago(1))}\n`)
+
     const unknown = await run('node hardware n1 --diff @30d')
     expect(unknown.code).toBe(7)
     expect(unknown.stderr).toContain(`its history starts at ${timestamp(ago(240))}`)

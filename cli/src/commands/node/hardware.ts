@@ -52,19 +52,25 @@ export const hardware = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     const { diff, history, readings, section, since } = flags
-    if ([diff !== undefined, history, readings].filter(Boolean).length > 1)
+    if ([diff !== undefined, history, readings].filter(Boolean).length > 1) {
       throw usageError('use only one of --diff, --history and --metrics')
-    if (since !== undefined && !history && !readings)
+    }
+
+    if (since !== undefined && !history && !readings) {
       throw usageError('--since requires --history or --metrics')
+    }
+
     if (diff === '@profile') return printDeviations(session, name)
     if (diff !== undefined) return printDifferences(session, section, name, diff)
     if (history) return printTimeline(session, section, name, since)
+
     const client = await session.client()
     if (readings) {
       const wish = { node: name, nameFilter: '', periodSeconds: toPeriodSeconds(since ?? HOUR_MS) }
       const answer = await client.call(NodeServiceService.getReadings, wish)
       return printMetrics(session, answer, since ?? HOUR_MS)
     }
+
     const request = { node: name, sections: [...section] }
     const response = await client.call(NodeServiceService.getNodeHardware, request)
     const report = requireResponseField(response.hardware, `hardware of node "${name}"`)

@@ -19,7 +19,6 @@ import { unenroll } from './unenroll.ts'
 import { upgrade } from './upgrade.ts'
 import { update, witness } from './witness.ts'
 
-/** The noun. */
 export const node = defineNoun(
   'manage nodes: enrollment, hardware, labels, maintenance',
   nodeDefinition,

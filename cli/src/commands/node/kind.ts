@@ -95,12 +95,14 @@ export const nodeKind: Kind<Node> = {
       ['Capabilities', status?.capabilities.join(', ') ?? ''],
       ...lifeFields(meta, nowMs),
     ])
+
     const podUse = status?.podUse && { ...status.podUse, storageBytes: 0n }
     const rows = [
       { name: 'capacity', resources: status?.capacity },
       { name: 'allocatable', resources: status?.allocatable },
       { name: 'used by pods', resources: podUse },
     ].filter(({ resources }) => resources !== undefined)
+
     to.section('Resources:', (inner) => inner.table(resourceColumns, rows))
     describeReplication(to, status?.replication)
     describeConditions(to, status?.conditions ?? [], nowMs)
@@ -110,6 +112,7 @@ export const nodeKind: Kind<Node> = {
 /** The actor, time and reason of the confirmation that the node is off. */
 function wordOf(off: OffConfirmation | undefined, nowMs: number): string {
   if (off === undefined) return ''
+
   const { actor, confirmedAt, reason } = off
   return [`by ${actor}`, timeAndAge(confirmedAt, nowMs), reason].filter(Boolean).join(', ')
 }
@@ -117,6 +120,7 @@ function wordOf(off: OffConfirmation | undefined, nowMs: number): string {
 /** The node's replication capabilities and limitations. */
 function describeReplication(to: Description, replication: NodeReplication | undefined): void {
   if (replication === undefined) return
+
   const { address, limits, maximumReplicas, moduleVersion, quorum, toolsVersion } = replication
   to.section('Replication:', (inner) => {
     inner.fields([

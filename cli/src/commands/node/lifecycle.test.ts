@@ -26,6 +26,7 @@ describe('node drain', () => {
       { subject: 'volume/data', toNode: 'n4', copyBytes: 2n ** 30n },
       { subject: 'vm/web', toNode: 'n2', copyBytes: 0n },
     ]
+
     const phase = OperationPhase.OPERATION_PHASE_SUCCEEDED
     cluster.services = {
       nodes: {
@@ -65,6 +66,7 @@ describe('node drain', () => {
         return request.dryRun ? { ...answer, planId: 'drain-1', expiresAt } : answer
       },
     }
+
     const { stdout } = await cluster.run('node drain n1 --dry-run')
     expect(stdout).toMatch(
       /^--plan drain-1 runs exactly this plan; it expires at 2026-05-01 .*\.$/m,
@@ -89,6 +91,7 @@ describe('node drain', () => {
 
 describe('maintenance of several hosts', () => {
   const step = { nodes: ['n1'], reasons: [], exposedVolumes: ['data'], copyBytes: 2n ** 30n }
+
   const planning = (...steps: object[]) => {
     cluster.services = {
       nodes: {
@@ -165,8 +168,10 @@ describe('node confirm-off', () => {
         },
       },
     }
+
     const tried = await cluster.run('node confirm-off n3 --dry-run')
     expect(tried.stdout).toMatch(/^node\/n3 would count as off/)
+
     const { stdout } = await cluster.run('node confirm-off n3 --reason unplugged')
     expect(asked).toEqual([
       { name: 'n3', reason: '', dryRun: true },
@@ -195,6 +200,7 @@ describe('node delete', () => {
           },
         },
       }
+
       const { stdout } = await cluster.run(`node ${verb} n7 --lost --accept-data-loss`)
       expect(asked).toEqual([{ name: 'n7', dryRun: false, lost: true, acceptDataLoss: true }])
       expect(stdout).toBe(
@@ -210,6 +216,7 @@ describe('node show', () => {
       ...sampleNode(),
       status: { ...sampleNode().status, ...status },
     })
+
     cluster.services = {
       nodes: { getNode: async () => ({ node }), getNodeHardware: async () => ({}) as never },
       pools: {
@@ -220,6 +227,7 @@ describe('node show', () => {
         }),
       },
     }
+
     return (await cluster.run('node show n1')).stdout
   }
 
@@ -240,6 +248,7 @@ describe('node show', () => {
       quorum: false,
       limits: ['DRBD 8.4 connects two hosts only'],
     }
+
     expect(await showing({ replication })).toContain(
       [
         'Replication:',

@@ -20,11 +20,14 @@ export function describeSteps(to: Description, steps: readonly MaintenanceStep[]
     columns,
     steps.map((step, index) => ({ ...step, number: index + 1 })),
   )
+
   const reasons = reasonsOf(steps)
-  if (reasons.length > 0)
+  if (reasons.length > 0) {
     to.section('Blockers:', (inner) => {
       for (const reason of reasons) inner.line(reason)
     })
+  }
+
   to.line(`${steps.length} ${steps.length === 1 ? 'step' : 'steps'}, ${totalOf(steps)}`)
 }
 
@@ -32,6 +35,7 @@ export function describeSteps(to: Description, steps: readonly MaintenanceStep[]
 export function requireNoBlockers(steps: readonly MaintenanceStep[]): void {
   const nodes = steps.filter(({ reasons }) => reasons.length > 0).flatMap(({ nodes }) => nodes)
   if (nodes.length === 0) return
+
   const message = `maintenance of ${nodes.join(', ')} is blocked`
   throw new KeelsonError('FAILED_PRECONDITION', message, { reason: 'breaks-redundancy' })
 }

@@ -29,7 +29,6 @@ const disable: Verb = {
   examples: ['node maintenance disable n1', 'node maintenance disable n1 --leave-vms'],
 }
 
-/** The group. */
 export const maintenance = defineGroup(
   'maintenance',
   'take a node out of service for a short time (maintenance mode)',

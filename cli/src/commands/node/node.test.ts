@@ -78,6 +78,7 @@ describe('node show', () => {
         throw new KeelsonError('NOT_FOUND', 'no report')
       },
     }
+
     const { code, stdout } = await cluster.run('node show n1')
     expect([code, stdout]).toEqual([0, expect.stringContaining('no report yet')])
   })
@@ -97,6 +98,7 @@ describe('node hardware', () => {
       const words = line.trim().split(/ +/)
       return words.length === 13 ? `  ${words.slice(0, 8).join(' ')} …` : line
     })
+
     expect(lines.join('\n')).toBe(
       [
         'System (read 12s ago, unavailable)',
@@ -151,11 +153,14 @@ describe('hosts that should be alike', () => {
   it('are compared with each other', async () => {
     const { stdout } = await cluster.run('node hardware n1 --diff n3')
     expect(stdout).toBe('PART    N1     N3\nkernel  6.1.0  6.1.7\n')
+
     const alike = await cluster.run('node hardware n1 --diff n2')
     expect(alike.stdout).toBe('n1 and n2 have the same hardware\n')
+
     const { differences } = JSON.parse(
       (await cluster.run('node hardware n1 --diff n3 -o json')).stdout,
     )
+
     expect(differences).toEqual([{ part: 'kernel', n1: '6.1.0', n3: '6.1.7' }])
   })
 
@@ -180,6 +185,7 @@ describe('node label, taint, cordon, uncordon', () => {
     schedulable: undefined,
     dryRun: false,
   }
+
   it.each([
     [
       'node label n1 rack=a tier= spare-',

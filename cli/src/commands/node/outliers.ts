@@ -33,6 +33,7 @@ export const outliers = defineVerb({
         listHardwareParts(comparableSections(sections)),
       ]),
     )
+
     const found = findOutliers(nodes)
     await session.print({
       json: { outliers: found },

@@ -89,7 +89,6 @@ const cycle = defineVerb({
   run: ({ args, flags, session }) => change(session, 'cycle', args.name, flags),
 })
 
-/** The group. */
 export const power: VerbGroup = {
   name: 'power',
   summary: 'control the power of nodes through IPMI or Redfish',
@@ -106,6 +105,7 @@ async function list(session: Session): Promise<void> {
       ),
     (page) => page.nodes,
   )
+
   await session.print({
     json: { nodes: items.map((node) => Node.toJSON(node)) },
     names: items.map((node) => `node/${nodeKind.id(node)}`),
@@ -116,8 +116,10 @@ async function list(session: Session): Promise<void> {
 async function check(session: Session, name: string): Promise<void> {
   const client = await session.client()
   session.progress.show(`reading the BMC of ${name}`)
+
   const response = await client.call(NodeServiceService.checkNodePower, { name })
   session.progress.clear()
+
   const result = response.node?.status?.power
   await session.print({
     json: CheckNodePowerResponse.toJSON(response),
@@ -128,6 +130,7 @@ async function check(session: Session, name: string): Promise<void> {
       return to.text()
     },
   })
+
   if (result?.problem) session.endWith(EXIT_CODES.other)
 }
 
@@ -140,13 +143,19 @@ async function change(
   const { action, done } = ACTIONS[verb]
   const client = await session.client()
   session.progress.show(`waiting for the BMC of ${name}`)
+
   const response = await client.call(
     NodeServiceService.setNodePower,
     { name, action, force, dryRun },
     session.givenTimeoutMs ?? SWITCH_TIMEOUT_MS,
   )
+
   session.progress.clear()
-  if (dryRun) for (const warning of response.warnings) session.progress.warn(warning)
+
+  if (dryRun) {
+    for (const warning of response.warnings) session.progress.warn(warning)
+  }
+
   const json = SetNodePowerResponse.toJSON(response)
   await session.print(outcomeView(`node/${name}`, dryRun ? `would be ${done}` : done, json))
 }

@@ -39,6 +39,7 @@ describe('node reboot', () => {
         checkReboot: async () => ({ safe: true, reasons: [] }),
       },
     }
+
     const env = { KEELSON_CONFIG: join(cluster.directory, 'config.yaml') }
     const words = `node reboot n1 n2 --rolling ${flag}`
     const { code, stderr, stdout } = await cluster.run(words, { env })
@@ -64,6 +65,7 @@ describe('the preflight of a reboot', () => {
     reasons: [],
     sight: { bootId: 'old', isOnline: true, mark: undefined, pending: '' },
   }
+
   const offline = { ...fine.sight, isOnline: false }
   const harm = ['n1 uses volume data', 'n1 runs virtual machine web']
   const cases: [what: string, found: Partial<RebootPreflightFacts>, checks: string[]][] = [
@@ -82,6 +84,7 @@ describe('the preflight of a reboot', () => {
       ['done already rebooted by the previous run'],
     ],
   ]
+
   it.each(cases)('of %s', (_, found, checks) => {
     const told = checkNodes([{ ...fine, ...found }])
     expect(told.map(({ result, text }) => `${result} ${text}`)).toEqual(checks)

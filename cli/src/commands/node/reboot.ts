@@ -56,21 +56,29 @@ export const reboot = defineVerb({
   ],
   async run({ args, flags, session }) {
     const names = await chosenNodes(session, args.nodes, flags.all)
-    if (names.length > 1 && !flags.rolling)
+    if (names.length > 1 && !flags.rolling) {
       throw usageError(
         `rebooting ${names.length} nodes requires --rolling`,
         '--rolling reboots them one after the other',
       )
+    }
+
     const client = await session.client()
     const rebooter = await withTalosNodes(session, names, flags, createSshRebooter(session, flags))
     const { checks, plan, run } = await prepareRollingReboot(session, names, rebooter, flags)
-    if (flags.dryRun) await session.print(checksView(checks, await plan()))
-    else
-      for (const line of renderTable(checkColumns, checks, plainTable).trimEnd().split('\n'))
+    if (flags.dryRun) {
+      await session.print(checksView(checks, await plan()))
+    } else {
+      for (const line of renderTable(checkColumns, checks, plainTable).trimEnd().split('\n')) {
         session.progress.note(line)
+      }
+    }
+
     requireChecksPassed(checks)
     if (flags.dryRun) return
+
     await run()
+
     const nodes = await Promise.all(names.map((name) => findNode(client, name)))
     const found = nodes.filter((node) => node !== undefined)
     await session.print(listView(nodeKind, found, { nodes: names.map((name) => ({ name })) }))

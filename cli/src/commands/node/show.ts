@@ -22,6 +22,7 @@ export async function describeNode(session: Session, node: Node) {
   const { hardware, readings } = (await hardwareOf(name, client)) ?? {}
   const summary = hardwareSummary(hardware)
   const foreign = readings?.machines?.foreignMachines
+
   return (to: Description, nowMs: number): void => {
     nodeKind.describe(node, to, nowMs)
     to.section('Pools:', (inner) => {
@@ -29,10 +30,12 @@ export async function describeNode(session: Session, node: Node) {
       for (const trouble of pools.flatMap(poolProblems)) inner.line(trouble, 'warning')
     })
     to.section('Hardware:', (inner) => inner.line(summary))
-    if (foreign !== undefined)
+
+    if (foreign !== undefined) {
       to.section('Unmanaged VMs (not counted against capacity):', (inner) =>
         inner.line(foreign, 'warning'),
       )
+    }
   }
 }
 
@@ -46,6 +49,7 @@ async function poolsOf(node: string, client: Client): Promise<readonly StoragePo
       ),
     (page) => page.storagePools,
   )
+
   return items
 }
 

@@ -28,6 +28,7 @@ export const taint = defineVerb({
     const removeTaints = changes
       .filter(isRemoval)
       .map((change) => checkLabelKey(change.slice(0, -1)))
+
     const setTaints = changes.filter((change) => !isRemoval(change)).map(parseTaint)
     const client = await session.client()
     const response = await client.call(NodeServiceService.updateNode, {
@@ -40,8 +41,10 @@ export const taint = defineVerb({
       profile: undefined,
       schedulable: undefined,
     })
+
     const json = UpdateNodeResponse.toJSON(response)
     if (dryRun) return session.print(outcomeView(`node/${name}`, 'would be tainted', json))
+
     await session.print(rowView(nodeKind, response.node, json))
   },
 })

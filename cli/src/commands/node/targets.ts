@@ -15,11 +15,14 @@ import { findNode } from './agent-health.ts'
 export async function addressOfNode(session: Session, name: string): Promise<SshTarget> {
   const known = (await readKnownHosts(session.terminal)).find(({ node }) => node === name)
   if (known) return parseSshAddress(known.ssh)
+
   const node = await findNode(await session.client(), name)
-  if (isTalos(node?.status?.os) && !node?.status?.simulated)
+  if (isTalos(node?.status?.os) && !node?.status?.simulated) {
     throw new KeelsonError('FAILED_PRECONDITION', `node "${name}" runs Talos, which has no SSH`, {
       details: ['upgrade or remove its agent through Kubernetes'],
     })
+  }
+
   const address = node?.status?.address
   if (address) return { host: address }
   throw new KeelsonError('NOT_FOUND', `no SSH address is known for node "${name}"`, {
@@ -35,6 +38,7 @@ export async function chosenNodes(
 ): Promise<string[]> {
   if (isAll === names.length > 0) throw usageError('specify node names or --all')
   if (!isAll) return [...new Set(names)]
+
   // Simulated nodes have no server to log in to.
   return namesOf((await nodesBy(session, '')).filter(({ status }) => !status?.simulated))
 }
@@ -50,6 +54,7 @@ export async function nodesOrRack(
 ): Promise<string[]> {
   if ((rack !== undefined) === names.length > 0) throw usageError('specify node names or --rack')
   if (rack === undefined) return [...new Set(names)]
+
   const found = namesOf(await nodesBy(session, `${RACK_LABEL}=${rack}`))
   if (found.length > 0) return found
   throw new KeelsonError('NOT_FOUND', `no node is in rack "${rack}"`, {
@@ -72,5 +77,6 @@ export async function nodesBy(session: Session, labelSelector: string): Promise<
       ),
     ({ nodes }) => nodes,
   )
+
   return items
 }

@@ -45,37 +45,47 @@ export const unenroll = defineVerb({
     const client = await session.client()
     await refuseUsed(client, name)
     refuseKubernetesNode(await findNode(client, name))
+
     const { status } = await client.call(ClusterServiceService.getClusterStatus, {})
     const host = await connectHost(session, await addressOfNode(session, name), flags)
     try {
       const found = await surveyHost(host, [agentSection])
       requireExpectedNode(found.agent, name, status?.clusterId ?? '')
+
       const things = await listTaggedStorage(host)
-      if (things.length > 0)
+      if (things.length > 0) {
         throw new KeelsonError('FAILED_PRECONDITION', `node ${name} still holds cluster data`, {
           reason: 'in-use',
           details: things,
         })
-      if (flags.dryRun)
+      }
+
+      if (flags.dryRun) {
         return session.print(outcomeView(`node/${name}`, 'would be taken out', { name }))
+      }
+
       await removeAgent(host)
       await removeSetup(host)
     } finally {
       host.close()
     }
+
     // The coordinator removes no node that may still be online, and needs seconds to be sure.
     const deadline = clock.now() + (session.givenTimeoutMs ?? PATIENCE_MS)
     for (;;) {
       const node = await findNode(client, name)
       if (node === undefined) break
+
       if (node.status?.phase !== NodePhase.NODE_PHASE_ONLINE || clock.now() > deadline) {
         const request = { name, dryRun: false, lost: false, acceptDataLoss: false }
         await client.call(NodeServiceService.deleteNode, request)
         break
       }
+
       session.progress.show(`node/${name}: waiting for it to go offline`)
       await sleep(clock, 500, signal)
     }
+
     session.progress.clear()
     await recordNode(session.terminal, name)
     await session.print(outcomeView(`node/${name}`, 'removed; its agent is uninstalled', { name }))
@@ -89,6 +99,7 @@ export const unenroll = defineVerb({
 export function requireExpectedNode(found: SurveyedAgent, name: string, clusterId: string): void {
   const isOurs = found.clusterId === clusterId
   if (found.node === '' || (found.node === name && isOurs)) return
+
   const other = isOurs ? found.node : `${found.node} of another cluster, ${found.clusterId}`
   throw new KeelsonError(
     'FAILED_PRECONDITION',
@@ -103,6 +114,7 @@ export function requireExpectedNode(found: SurveyedAgent, name: string, clusterI
 async function refuseUsed(client: Client, node: string): Promise<void> {
   const page = (pageSize: number, pageToken: string) =>
     ListVirtualMachinesRequest.fromPartial({ node, pageSize, pageToken })
+
   const [volumes, vms, pools] = await Promise.all([
     listPages(
       (...at) => client.call(VolumeServiceService.listVolumes, page(...at)),
@@ -117,6 +129,7 @@ async function refuseUsed(client: Client, node: string): Promise<void> {
       (response) => response.storagePools,
     ),
   ])
+
   const counts = [
     `${volumes.items.length} volumes`,
     `${vms.items.length} VMs`,

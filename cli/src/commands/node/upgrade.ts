@@ -58,6 +58,7 @@ export const upgrade = defineVerb({
       const node = await upgradeAgent(session, name, agent, flags)
       if (node) upgraded.push(node)
     }
+
     const json = { nodes: upgraded.map(({ meta }) => ({ name: meta?.name })) }
     if (!flags.dryRun) await session.print(listView(nodeKind, upgraded, json))
   },
@@ -75,12 +76,15 @@ export function needsUpgrade(
   { clusterId, digest }: { readonly clusterId: string; readonly digest: string },
 ): boolean {
   requireExpectedNode(found, name, clusterId)
-  if (found.node === '')
+
+  if (found.node === '') {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `the server at the SSH address of node "${name}" is not enrolled`,
     )
-  if (node?.status?.phase !== NodePhase.NODE_PHASE_ONLINE)
+  }
+
+  if (node?.status?.phase !== NodePhase.NODE_PHASE_ONLINE) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `node/${name} is not online: bring it back first`,
@@ -91,6 +95,8 @@ export function needsUpgrade(
         ],
       },
     )
+  }
+
   return found.digest !== digest || !found.isCurrent
 }
 
@@ -108,6 +114,7 @@ export async function upgradeAgent(
     flags.address ?? (await addressOfNode(session, name)),
     flags,
   )
+
   try {
     const found = await surveyHost(host, [agentSection])
     const { status } = await client.call(ClusterServiceService.getClusterStatus, {})

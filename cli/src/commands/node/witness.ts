@@ -48,9 +48,12 @@ async function setWitness(
 ): Promise<void> {
   const request = UpdateNodeRequest.fromPartial({ name, dryRun, witness })
   const response = await (await session.client()).call(NodeServiceService.updateNode, request)
-  if (witness && !response.node?.spec?.witness)
+  if (witness && !response.node?.spec?.witness) {
     throw new KeelsonError('UNIMPLEMENTED', 'upgrade the coordinator to use a witness')
+  }
+
   const json = UpdateNodeResponse.toJSON(response)
   if (dryRun) return session.print(outcomeView(`node/${name}`, 'would be changed', json))
+
   await session.print(rowView(nodeKind, response.node, json))
 }

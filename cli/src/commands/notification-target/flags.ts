@@ -102,9 +102,11 @@ export async function readTarget(
   if (routingKeyFile && spec.format !== FORMATS.pagerduty) {
     throw usageError('--routing-key-file needs --format pagerduty')
   }
+
   if (spec.format === FORMATS.pagerduty && base.format !== spec.format && !routingKeyFile) {
     throw usageError('--format pagerduty needs --routing-key-file')
   }
+
   if (accessTokenFile && spec.format !== FORMATS.ntfy) {
     throw usageError('--access-token-file needs --format ntfy')
   }
@@ -116,6 +118,7 @@ export async function readTarget(
     routingKey: routingKeyFile && (await readLine(directory, routingKeyFile)).trim(),
     accessToken: accessTokenFile && (await readLine(directory, accessTokenFile)).trim(),
   }
+
   return { spec, secrets }
 }
 
@@ -125,9 +128,12 @@ async function readUrl(
 ): Promise<{ url?: string; secretPath?: string }> {
   if (url && urlFile) throw usageError('--url and --url-file exclude each other')
   if (!urlFile) return url ? { url, secretPath: '' } : {}
+
   const parsed = URL.parse(await readLine(directory, urlFile))
-  if (!parsed || !/^https?:$/.test(parsed.protocol) || parsed.username || parsed.password)
+  if (!parsed || !/^https?:$/.test(parsed.protocol) || parsed.username || parsed.password) {
     throw usageError(`${urlFile} must contain an http or https URL without a user name`)
+  }
+
   return { url: parsed.origin, secretPath: parsed.pathname + parsed.search }
 }
 
@@ -137,9 +143,11 @@ async function readSigningKey(
 ): Promise<string | undefined> {
   if (keyFile && saveKey) throw usageError('--save-key and --key-file exclude each other')
   if (!saveKey) return keyFile && (await readLine(directory, keyFile)).trim()
+
   if (existsSync(resolve(directory, saveKey))) {
     throw usageError(`${saveKey} exists`, 'pass --key-file to use its key')
   }
+
   return `whsec_${randomBytes(32).toString('base64')}`
 }
 

@@ -3,7 +3,6 @@ import { defineNoun } from '../../noun/index.ts'
 import { notificationTargetKind } from './kind.ts'
 import { create, test, update } from './verbs.ts'
 
-/** The noun. */
 export const notificationTarget = defineNoun(
   'manage notifications by e-mail and webhook',
   {

@@ -30,6 +30,7 @@ async function setSecretsAndPrint(session: Session, name: string, secrets: Secre
   const response = Object.values(secrets).some((secret) => secret !== undefined)
     ? await client.call(service.setNotificationTargetSecrets, request)
     : await client.call(service.getNotificationTarget, { name })
+
   const json = GetNotificationTargetResponse.toJSON(response)
   await session.print(rowView(notificationTargetKind, response.notificationTarget, json))
   session.terminal.stderr.write(`To check it, run: keelson notification-target test ${name}\n`)
@@ -58,10 +59,12 @@ export const create = defineVerb({
     )
     if (!spec.url) throw usageError('--url or --url-file is required')
     if (spec.username && !secrets.password) throw usageError('--username needs --password-file')
+
     const client = await session.client()
     const request = { name, spec, labels: { ...flags.label }, dryRun: true }
     const checked = await client.call(service.createNotificationTarget, request)
     if (flags.dryRun) return printOutcome(session, checked, 'would be created')
+
     await saveSigningKey(session.terminal.directory, flags, secrets)
     await client.call(service.createNotificationTarget, { ...request, dryRun: false })
     await setSecretsAndPrint(session, name, secrets)
@@ -82,17 +85,21 @@ export const update = defineVerb({
   async run({ args: { name }, flags, session }) {
     const { dryRun } = flags
     const client = await session.client()
+
     async function read(): Promise<NotificationTarget> {
       const { notificationTarget } = await client.call(service.getNotificationTarget, { name })
       return requireResponseField(notificationTarget, `notification target "${name}"`)
     }
+
     const before = await read()
     const { secrets, spec } = await readTarget(
       session.terminal.directory,
       requireResponseField(before.spec, 'spec'),
       flags,
     )
+
     await client.call(service.setNotificationTargetSecrets, { ...secrets, name, dryRun: true })
+
     const response = await updateIfSameSpec(before, read, (expectedResourceVersion) =>
       client.call(service.updateNotificationTarget, {
         name,
@@ -102,6 +109,7 @@ export const update = defineVerb({
       }),
     )
     if (dryRun) return printOutcome(session, response, 'would be changed')
+
     await saveSigningKey(session.terminal.directory, flags, secrets)
     await setSecretsAndPrint(session, name, secrets)
   },

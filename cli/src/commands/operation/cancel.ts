@@ -19,6 +19,7 @@ export const cancel = defineVerb({
     const response = await client.call(cancelOperation, { name, dryRun })
     const json = CancelOperationResponse.toJSON(response)
     if (dryRun) return session.print(outcomeView(`operation/${name}`, 'would be cancelled', json))
+
     await session.print(rowView(operationKind, response.operation, json))
   },
 })

@@ -8,7 +8,6 @@ import { watch } from './watch.ts'
 
 export { waitForOperation } from './wait.ts'
 
-/** The noun. */
 export const operation = defineNoun(
   'inspect and cancel long-running operations',
   {

@@ -21,6 +21,7 @@ export function isRunning({ phase }: Operation): boolean {
 /** The message, followed by what the operation waits for, for how long, and the way out. */
 function statusLine({ message, waiting }: Operation, nowMs: number): string {
   if (!waiting) return message
+
   const { reason, remedy, since, stalled } = waiting
   const wait = `${stalled ? 'stalled, ' : ''}waiting ${age(since, nowMs)} for ${reason}`
   return [message, wait, remedy].filter(Boolean).join('; ')

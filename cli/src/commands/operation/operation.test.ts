@@ -35,6 +35,7 @@ describe('operation watch of one', () => {
       .trimEnd()
       .split('\n')
       .map((line) => line.split(/ +/)[4])
+
     expect(phases).toEqual(['PHASE', 'Running', 'Succeeded'])
   })
 
@@ -75,9 +76,11 @@ describe('operation list and cancel', () => {
         cancelOperation: async () => ({ operation: sampleOperation('op-1', 4) }),
       },
     }
+
     const { stdout } = await cluster.run('operation list --no-headers')
     expect(stdout).toMatch(/^op-1 +VolumeResize +volume\/data +Running +50% /)
     expect((await cluster.run('operation cancel op-1 --no-headers')).stdout).toContain('Cancelled')
+
     const tried = await cluster.run('operation cancel op-1 --dry-run')
     expect(tried.stdout).toBe('operation/op-1 would be cancelled\n')
   })
@@ -91,6 +94,7 @@ it.each(['list', 'show op-1'])('operation %s shows the wait and the way out', as
     remedy: 'bring n2 back',
     stalled: true,
   }
+
   const operation = { ...sampleOperation(), waiting }
   cluster.services = {
     operations: {
@@ -102,6 +106,7 @@ it.each(['list', 'show op-1'])('operation %s shows the wait and the way out', as
       }),
     },
   }
+
   const { stdout } = await cluster.run(`operation ${command}`)
   expect(stdout).toMatch(/node n2, which is offline.*bring n2 back/s)
   expect(stdout).toMatch(/stalled, waiting \d+\w+ for|Waiting since: +19/)

@@ -32,8 +32,9 @@ export async function waitForOperation(session: Session, name: string): Promise<
     subject: `operation/${name}`,
     initial: requireResponseField(operation, `operation "${name}"`),
     async *watch(resourceVersion, signal) {
-      for await (const step of client.stream(watchOperations, { resourceVersion, name }, signal))
+      for await (const step of client.stream(watchOperations, { resourceVersion, name }, signal)) {
         yield { ...step, item: step.operation }
+      }
     },
     standing: (item) => ({
       summary: `${operationPhase(item)} ${item.progressPercent}%: ${item.message}${adviceOf(item)}`,
@@ -41,6 +42,7 @@ export async function waitForOperation(session: Session, name: string): Promise<
     }),
     verdict,
   }
+
   const { givenTimeoutMs: timeoutMs = PATIENCE_MS, progress, terminal } = session
   return waitFor(wait, { timeoutMs, progress, clock: terminal.clock, signal: terminal.signal })
 }
@@ -65,8 +67,10 @@ function adviceOf({ waiting }: Operation): string {
 
 function verdict(operation: Operation): 'done' | 'waiting' | KeelsonError {
   if (isRunning(operation)) return 'waiting'
+
   const phase = operationPhase(operation)
   if (phase === 'Succeeded') return 'done'
+
   const left = phase === 'Failed' && DRAINS.has(operation.kind)
   return new KeelsonError('ABORTED', `operation "${operation.meta?.name}" has ended: ${phase}`, {
     details: [operation.message],

@@ -16,6 +16,7 @@ export const watch = defineVerb({
     const client = await session.client()
     // A watch of something that is not there would wait for it; a name is more likely mistyped.
     if (name !== '') await client.call(OperationServiceService.getOperation, { name })
+
     const last = await watchResources(session, {
       kind: operationKind,
       method: OperationServiceService.watchOperations,
@@ -25,10 +26,12 @@ export const watch = defineVerb({
       isLast: (operation) => name !== '' && !isRunning(operation),
     })
     if (name === '' || last === undefined || isRunning(last)) return
+
     const phase = operationPhase(last)
-    if (phase !== 'Succeeded')
+    if (phase !== 'Succeeded') {
       throw new KeelsonError('UNKNOWN', `operation "${name}" has ended: ${phase}`, {
         details: [last.message],
       })
+    }
   },
 })

@@ -77,17 +77,21 @@ export const capacity = defineVerb({
         ? []
         : await readFlavors(flags.flavors, session.terminal.directory)),
     ]
+
     const domain = expandLabelAlias(flags.domain ?? 'rack')
-    if (domain === '')
+    if (domain === '') {
       throw usageError(
         'node failures are always counted; --domain needs a wider failure domain, such as rack',
       )
+    }
+
     const client = await session.client()
     const response = await client.call(PlacementServiceService.getCapacity, {
       flavors: asked.length > 0 ? asked : DEFAULTS.map(parseFlavor),
       failureDomain: domain,
       labelSelector: flags.selector ?? '',
     })
+
     await session.print(capacityView(response, (flags.domain ?? 'rack').toUpperCase()))
   },
 })
@@ -103,11 +107,14 @@ function volumeFlavor(text: string): Flavor {
 /** A list of flavors, or a map of names and flavors. */
 async function readFlavors(path: string, directory: string): Promise<Flavor[]> {
   const value = await readDocument(resolve(directory, path), path)
-  if (value === null || typeof value !== 'object' || Object.keys(value).length === 0)
+  if (value === null || typeof value !== 'object' || Object.keys(value).length === 0) {
     throw usageError(`${path} has no flavors in it`, FLAVOR_HELP)
+  }
+
   return Object.entries(value).map(([key, flavor]) => {
     const at = Array.isArray(value) ? `${path}: flavor ${Number(key) + 1}` : `${path}: ${key}`
     if (typeof flavor !== 'string') throw usageError(`${at} must be a string`, FLAVOR_HELP)
+
     try {
       return { ...parseFlavor(flavor), name: Array.isArray(value) ? flavor : key }
     } catch (error) {
@@ -128,11 +135,15 @@ function capacityView(response: GetCapacityResponse, domain: string): View {
         `-1 NODE, -1 ${domain}: how many fit while reserving failover capacity for the loss of any one.`,
         'faint',
       )
-      for (const { domains, flavor } of response.flavors)
-        if (wide || response.flavors.length === 1)
+
+      for (const { domains, flavor } of response.flavors) {
+        if (wide || response.flavors.length === 1) {
           to.section(`${flavor} by ${domain.toLowerCase()}, counted separately:`, (inner) =>
             inner.table(domainColumns(domain), domains),
           )
+        }
+      }
+
       return to.text()
     },
   }
@@ -160,6 +171,7 @@ function domainColumns(domain: string): readonly Column<DomainCapacity>[] {
 /** "12", or "12..14" where more than 12 are not ruled out. */
 function countText(count: CapacityCount | undefined): string {
   if (!count) return ''
+
   const exact = count.count === count.upperBound
   return exact ? String(count.count) : `${count.count}..${count.upperBound}`
 }

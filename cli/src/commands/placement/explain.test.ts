@@ -43,6 +43,7 @@ describe('placement explain volume', () => {
         },
       },
     }
+
     const { code, stdout } = await cluster.run('placement explain volume data --at 12 --full')
     expect(asked).toMatchObject({
       subject: { $case: 'name', value: 'data' },
@@ -74,6 +75,7 @@ describe('placement explain volume', () => {
       { filter: 'node-online', passed: true, reason: '' },
       { filter: 'space', passed: false, reason: 'needs 100 GiB, 21.4 GiB' },
     ]
+
     const verdict = { node: 'n7', pool: 'nvme', rejectedBy: 'space' }
     cluster.services = {
       placement: {
@@ -86,6 +88,7 @@ describe('placement explain volume', () => {
         },
       },
     }
+
     const { stdout } = await cluster.run('placement explain volume 100GiB,r2 --why-not n7')
     expect(asked).toMatchObject({
       subject: { $case: 'demand', value: { sizeBytes: 100n * 2n ** 30n, replicas: 2 } },
@@ -111,6 +114,7 @@ describe('verdicts', () => {
     chosen: index === 6,
     totalScore: index,
   }))
+
   const out = { node: 'n9', pool: 'nvme', rejectedBy: 'space', reason: 'full' }
   const nodes = [out, ...many]
 
@@ -122,9 +126,11 @@ describe('verdicts', () => {
     cluster.services = {
       placement: { explainVolume: async () => ExplainVolumeResponse.fromPartial({ report }) },
     }
+
     const { stdout } = await cluster.run(`placement explain volume 100GiB,r1 ${flag}`)
     const lines = stdout.trimEnd().split('\n')
     expect(lines[0]).toBe('100GiB,r1: 1 × 100 GiB on n6/nvme')
+
     const table = lines.slice(lines.findIndex((line) => line.startsWith('  NODE')) + 1)
     expect(table.map((line) => line.trim().split(' ')[0])).toEqual(order)
   })

@@ -17,7 +17,6 @@ const flags = {
   full: toggle('show the result for every candidate, not only the closest ones'),
 } as const
 
-/** `volume explain`. */
 export const explainVolume = defineVerb({
   name: 'explain',
   summary: 'explain the placement of an existing or planned volume',
@@ -41,13 +40,13 @@ export const explainVolume = defineVerb({
       resourceVersion: BigInt(at ?? 0),
       full,
     })
+
     const title = isFlavor(subject) ? subject : undefined
     const json = ExplainVolumeResponse.toJSON(response)
     await session.print(explanationView(response, json, { title, full }))
   },
 })
 
-/** `vm explain`. */
 export const explainVm = defineVerb({
   name: 'explain',
   summary: 'explain the placement of an existing or planned VM',
@@ -67,6 +66,7 @@ export const explainVm = defineVerb({
       resourceVersion: BigInt(at ?? 0),
       full,
     })
+
     const title = isFlavor(subject) ? subject : undefined
     const json = ExplainVirtualMachineResponse.toJSON(response)
     await session.print(explanationView(response, json, { title, full }))

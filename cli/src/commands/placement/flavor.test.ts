@@ -45,6 +45,7 @@ describe('a flavor', () => {
     const text =
       '8vcpu,32GiB,dedicated,local,hugepages=1GiB,device=10DE:1EB8,device=nvidia.com/T4,' +
       'volume=data,network=lan,network=wan:2Gbit/s'
+
     expect(parseVmDemand(text)).toMatchObject({
       compute: {
         vcpus: 8,
@@ -88,7 +89,8 @@ describe('numbers of CPUs at the edges', () => {
     expect(() => parseFlavor(text)).toThrow(': expected 1 to 1024')
   })
   it('1 and 1024 are machines', () => {
-    for (const text of ['1cpu,1GiB', '1024cpu,1GiB'])
+    for (const text of ['1cpu,1GiB', '1024cpu,1GiB']) {
       expect(parseFlavor(text).demand?.$case).toBe('virtualMachine')
+    }
   })
 })

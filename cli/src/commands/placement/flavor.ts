@@ -57,14 +57,21 @@ function wordsOf(text: string): Words {
   for (const word of text.split(',').map((part) => part.trim())) {
     const at = word.indexOf('=')
     const key = word.slice(0, at)
-    if (at > 0 && KEYS.includes(key))
+    if (at > 0 && KEYS.includes(key)) {
       values.set(key, [...(values.get(key) ?? []), word.slice(at + 1)])
-    else if (CPUS.test(word)) cpus = cpusOf(word)
-    else if (REPLICAS.test(word)) replicas = Number(REPLICAS.exec(word)![1])
-    else if (SIZE.test(word)) sizes.push(word)
-    else if (SWITCHES.includes(word)) switches.add(word)
-    else throw usageError(`unknown option "${word}" in flavor "${text}"`, FLAVOR_HELP)
+    } else if (CPUS.test(word)) {
+      cpus = cpusOf(word)
+    } else if (REPLICAS.test(word)) {
+      replicas = Number(REPLICAS.exec(word)![1])
+    } else if (SIZE.test(word)) {
+      sizes.push(word)
+    } else if (SWITCHES.includes(word)) {
+      switches.add(word)
+    } else {
+      throw usageError(`unknown option "${word}" in flavor "${text}"`, FLAVOR_HELP)
+    }
   }
+
   return { cpus, sizes, replicas, switches, values }
 }
 
@@ -77,8 +84,10 @@ function cpusOf(word: string): number {
 /** The demand of a volume such as "100GiB,r3,class=fast"; a usage error if it is none. */
 export function parseVolumeDemand(text: string): VolumeDemand {
   const words = wordsOf(text)
-  if (words.cpus > 0)
+  if (words.cpus > 0) {
     throw usageError(`"${text}" has CPUs, so it is a VM flavor, not a volume flavor`)
+  }
+
   if (words.sizes.length !== 1) throw usageError(`volume flavor "${text}" needs exactly one size`)
   return newVolume(words, parseSizeInput(words.sizes[0]!, 'volume'))
 }
@@ -88,8 +97,10 @@ export function parseVmDemand(text: string): VirtualMachineDemand {
   const words = wordsOf(text)
   const { cpus, sizes, switches, values } = words
   const [memory, ...volumes] = sizes
-  if (cpus === 0 || memory === undefined)
+  if (cpus === 0 || memory === undefined) {
     throw usageError(`"${text}" needs CPUs and memory, such as 4cpu,16GiB`)
+  }
+
   const networks = (values.get('network') ?? []).map(networkOf)
   return VirtualMachineDemand.fromPartial({
     compute: ComputeDemand.fromPartial({

@@ -9,7 +9,6 @@ import { rebalance } from './rebalance/index.ts'
 import { verify } from './verify.ts'
 import { whatIf } from './what-if.ts'
 
-/** The noun. */
 export const placement: VerbGroup = {
   name: 'placement',
   summary: 'plan capacity, simulate failures and rebalance',

@@ -99,6 +99,7 @@ describe('placement verify', () => {
         '1 of 2 hold at revision 42.\n',
     )
     expect(asked[0]).toMatchObject({ guarantees: [] })
+
     const json = JSON.parse((await cluster.run('placement verify -o json')).stdout)
     expect(json).toMatchObject({ checks: [{ domains: ['b'], breakCount: 3 }, { holds: true }] })
     expect((await cluster.run('placement verify -o name')).stdout).toBe('rack=b\nrack=a\n')
@@ -158,6 +159,7 @@ describe('placement capacity', () => {
               ],
             }),
           )
+
           return { flavors, resourceVersion: 42n }
         },
       },
@@ -199,6 +201,7 @@ describe('placement capacity', () => {
     const { stdout } = await cluster.run(
       `placement capacity --volume 100GiB,r3,class=fast --flavors ${path} --domain zone -l x=y`,
     )
+
     expect(stdout.split('\n').map((line) => line.split(' ')[0])).toEqual([
       'FLAVOR',
       '100GiB,r3,class=fast',
@@ -275,6 +278,7 @@ describe('placement what-if', () => {
         },
       },
     }
+
     const { code, stdout, stderr } = await cluster.run('placement what-if fail rack=a')
     expect([code, stderr]).toEqual([0, ''])
     expect(stdout).toBe(
@@ -292,11 +296,13 @@ describe('placement what-if', () => {
       steps: [{ action: { $case: 'failDomain', value: { label: RACK, value: 'a' } } }],
       full: false,
     })
+
     const json = JSON.parse((await cluster.run('placement what-if fail n1 -o json')).stdout)
     expect(json.results[0].moves[1]).toMatchObject({ kind: 'MOVE_KIND_ADD_REPLICA', toNode: 'n4' })
   })
 
   const none = { profile: [], like: [], count: [], labels: {} }
+
   const actions = async (line: string, flags = {}) => {
     const { steps } = await parseSteps(line.split(' '), { ...none, ...flags })
     return steps.map(({ action }) => [action?.$case, action?.value])
@@ -325,6 +331,7 @@ describe('placement what-if', () => {
       [['place', { count: 10, flavor: expect.objectContaining({ name: '4cpu,16GiB' }) }]],
     ],
   ]
+
   it.each(understood)('understands "%s"', async (line, expected) => {
     expect(await actions(line)).toEqual(expected)
   })
@@ -339,11 +346,13 @@ describe('placement what-if', () => {
       ['addNodes', { count: 2 }],
       ['place', { count: 1 }],
     ])
+
     const each = { profile: ['ax162'], count: ['3', '10'] }
     expect(await actions('add nodes then place 1GiB', each)).toMatchObject([
       ['addNodes', { profile: 'ax162', count: 3 }],
       ['place', { count: 10 }],
     ])
+
     const counts = { count: ['2'] }
     await expect(actions('add nodes like=n1 then place 1GiB', counts)).rejects.toThrow(
       'count=2 could belong to several steps',
@@ -363,6 +372,7 @@ describe('placement what-if', () => {
     ['place 4cpu,16GiB count=none', '"none" is not a count'],
     ['place fast', 'unknown option'],
   ]
+
   it.each(refusedSteps)('refuses "%s"', async (line, message) => {
     const { code, stderr } = await cluster.run(`placement what-if ${line}`)
     expect([code, stderr]).toEqual([2, expect.stringContaining(message)])

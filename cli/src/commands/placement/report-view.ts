@@ -59,15 +59,20 @@ function describeReasons(to: Description, report: PlacementReport, full: boolean
     ['Closest miss', closestMiss],
     ['Possible fix', suggestedFix, 'warning'],
   ])
+
   const shown = shownVerdicts(nodes, full)
   to.section('Verdicts (higher scores are better):', (inner) => {
     inner.table(verdictColumns(shown.nodes), shown.nodes)
-    if (shown.leftOut > 0)
+
+    if (shown.leftOut > 0) {
       inner.line(`… and ${shown.leftOut} more that are possible (--full lists them)`, 'faint')
+    }
   })
   to.section('Rejected:', (inner) => inner.table(groupColumns, groups))
-  for (const part of parts)
+
+  for (const part of parts) {
     to.section(`${part.subject}: ${part.summary}`, (inner) => describeReasons(inner, part, full))
+  }
 }
 
 /** "40 candidates -> 22 (pool-kind) -> 9 (space) -> 3 chosen": only the steps that left fewer. */
@@ -75,10 +80,13 @@ export function funnelText(funnel: readonly FunnelStep[], chosen: number): strin
   const steps: string[] = []
   let before = Infinity
   for (const { filter, remaining } of funnel) {
-    if (remaining < before)
+    if (remaining < before) {
       steps.push(before === Infinity ? `${remaining} candidates` : `${remaining} (${filter})`)
+    }
+
     before = remaining
   }
+
   return [...steps, chosen > 0 ? `${chosen} chosen` : 'none chosen'].join(' -> ')
 }
 
@@ -138,8 +146,10 @@ function describeWhyNot(to: Description, { filters, summary, verdict }: WhyNot):
       filters,
     ),
   )
-  if (verdict && verdict.scores.length > 0)
+
+  if (verdict && verdict.scores.length > 0) {
     to.section('Score:', (inner) => inner.table(verdictColumns([verdict]), [verdict]))
+  }
 }
 
 function verdictOf({ chosen, rejectedBy }: NodeVerdict): string {
@@ -150,5 +160,6 @@ function verdictOf({ chosen, rejectedBy }: NodeVerdict): string {
 function scoreText(value: number): string {
   const text =
     Math.abs(value) > 0 && Math.abs(value) < 0.01 ? value.toPrecision(2) : value.toFixed(3)
+
   return text.includes('.') && !text.includes('e') ? text.replace(/\.?0+$/, '') : text
 }

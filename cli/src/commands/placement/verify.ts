@@ -57,14 +57,16 @@ export const verify = defineVerb({
       tenant: flags.tenant ?? '',
       full: flags.full,
     })
+
     await session.print(proofView(response, flags.full))
     const broken = response.checks.filter(({ holds }) => !holds).length
-    if (broken > 0)
+    if (broken > 0) {
       throw new KeelsonError(
         'FAILED_PRECONDITION',
         `${broken} of ${response.checks.length} failure scenarios would leave VMs or volumes unable to recover`,
         { reason: 'breaks-redundancy' },
       )
+    }
   },
 })
 
@@ -79,37 +81,50 @@ function proofView(response: VerifyGuaranteesResponse, full: boolean): View {
         to.line(
           'No failover guarantee is configured. To check one: placement verify --failure-domain rack',
         )
+
         return to.text()
       }
+
       const broken = checks.filter(({ holds }) => !holds)
       const holding = checks.filter(({ holds }) => holds)
       const shown = full ? holding : holding.slice(0, SHOWN)
       to.table(checkColumns, [...broken, ...shown])
-      if (shown.length < holding.length)
+
+      if (shown.length < holding.length) {
         to.line(
           `… and ${holding.length - shown.length} more that hold (--full lists them)`,
           'faint',
         )
+      }
+
       const detailed = full ? broken : broken.slice(0, DETAILED)
-      for (const check of detailed)
+      for (const check of detailed) {
         to.section(`${formatLostDomains(check)} would break ${check.breakCount}:`, (inner) => {
           inner.table(impactColumns, check.breaks)
           const left = check.breakCount - check.breaks.length
           if (left > 0) inner.line(`… and ${left} more (--full lists them)`, 'faint')
+
           inner.table<Shortage>(shortageColumns, check.shortages)
         })
-      if (detailed.length < broken.length)
+      }
+
+      if (detailed.length < broken.length) {
         to.line(
           `… and ${broken.length - detailed.length} more failing scenarios (--full lists them)`,
           'faint',
         )
+      }
+
       const held = broken.length === 0 ? 'All hold' : `${holding.length} of ${checks.length} hold`
       to.line(`${held} at revision ${resourceVersion}.`, broken.length === 0 ? 'good' : 'bad')
-      if (checks.some((check) => check.manualFailoverCount || check.unprotectedCount))
+
+      if (checks.some((check) => check.manualFailoverCount || check.unprotectedCount)) {
         to.line(
           'Some VMs would not fail over automatically; see keelson cluster status.',
           'warning',
         )
+      }
+
       return to.text()
     },
   }
@@ -118,10 +133,12 @@ function proofView(response: VerifyGuaranteesResponse, full: boolean): View {
 /** "rack=a", "rack=a+rack=b", or a node name. */
 export function formatLostDomains({ domains, guarantee }: GuaranteeCheck): string {
   const label = shortLabel(guarantee?.failureDomain ?? '')
+
   const name = (value: string) => {
     if (label === 'node') return value
     return value === '' ? `no-${label}` : `${label}=${value}`
   }
+
   return domains.map(name).join('+')
 }
 

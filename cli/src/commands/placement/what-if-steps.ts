@@ -39,9 +39,11 @@ export async function parseSteps(
 
 function splitSteps(words: readonly string[]): string[][] {
   const parts: string[][] = [[]]
-  for (const word of words)
+  for (const word of words) {
     if (word === 'then') parts.push([])
     else parts.at(-1)!.push(word)
+  }
+
   if (parts.some((part) => part.length === 0)) throw refused('"then" needs a step on each side')
   return parts
 }
@@ -53,14 +55,19 @@ function splitSteps(words: readonly string[]): string[][] {
 function withFlags(parts: string[][], { count, labels, like, profile }: StepFlags): string[][] {
   const hand = (words: readonly string[], verbs: readonly string[]) => {
     if (words.length === 0) return
+
     const takers = parts.filter(([verb = '']) => verbs.includes(verb))
     if (takers.length === 0) throw refused(`no step takes ${words.join(' ')}`)
-    if (takers.length !== words.length)
+
+    if (takers.length !== words.length) {
       throw refused(
         `${words.join(' ')} could belong to several steps: put it directly after its step`,
       )
+    }
+
     for (const [index, word] of words.entries()) takers[index]!.push(word)
   }
+
   const pairs = Object.entries(labels).map(([key, value]) => `${key}=${value}`)
   hand(
     [...profile.map((name) => `profile=${name}`), ...like.map((node) => `like=${node}`)],
@@ -70,11 +77,14 @@ function withFlags(parts: string[][], { count, labels, like, profile }: StepFlag
     count.map((text) => `count=${text}`),
     profile.length + like.length > 0 && count.length === 1 ? ['add'] : ['add', 'place'],
   )
+
   const adding = parts.filter(([verb]) => verb === 'add')
-  if (pairs.length > 0 && adding.length !== 1)
+  if (pairs.length > 0 && adding.length !== 1) {
     throw refused(
       `${pairs.join(' ')} could belong to several steps: put it directly after its step`,
     )
+  }
+
   adding[0]?.push(...pairs)
   return parts
 }
@@ -127,8 +137,10 @@ function splitPair(word: string): [key: string, value: string | undefined] {
 }
 
 function addition([noun, ...words]: readonly string[]): WhatIfStep['action'] {
-  if (noun !== 'node' && noun !== 'nodes')
+  if (noun !== 'node' && noun !== 'nodes') {
     throw refused(`add "${noun ?? ''}": only nodes can be added`)
+  }
+
   let profile = ''
   let count = 1
   const labels: Record<string, string> = {}
@@ -140,6 +152,7 @@ function addition([noun, ...words]: readonly string[]): WhatIfStep['action'] {
     else if (key === 'count') count = countOf(value)
     else labels[expandLabelAlias(key)] = value
   }
+
   if (profile === '') throw refused('add nodes needs profile=NAME or like=NODE')
   return { $case: 'addNodes', value: { profile, count, labels } }
 }
@@ -150,6 +163,7 @@ function placing(words: readonly string[]): WhatIfStep['action'] {
     'place',
     words.filter((word) => !counts.includes(word)),
   )
+
   const count = countOf(counts.at(-1)?.slice('count='.length) ?? '1')
   return { $case: 'place', value: { flavor: parseFlavor(flavor), count } }
 }

@@ -64,10 +64,12 @@ function playView(response: WhatIfResponse, steps: readonly string[], full: bool
     names: results.flatMap(({ impacts }) => impacts.map(({ subject }) => subject)),
     human({ paint, wide }) {
       const to = describe(paint, wide)
-      for (const [index, result] of results.entries())
+      for (const [index, result] of results.entries()) {
         to.section(`${index + 1}. ${steps[index] ?? ''}`, (inner) =>
           describeResult(inner, result, full ? Infinity : SHOWN),
         )
+      }
+
       to.line(`Simulated from revision ${resourceVersion}. Nothing was changed.`, 'faint')
       return to.text()
     },
@@ -78,11 +80,13 @@ function describeResult(to: Description, result: WhatIfResult, most: number): vo
   const { brokenGuarantees, impactCounts, impacts, moveCount, moves, report, shortages } = result
   const bad = brokenGuarantees.length > 0 || shortages.length > 0
   to.line(result.summary, bad ? 'bad' : 'plain')
+
   const all = impactCounts.reduce((sum, { count }) => sum + count, 0)
   to.section(`Impacts (${impactCounts.map(countText).join(', ')}):`, (inner) => {
     inner.table(impactColumns, impacts.slice(0, most))
     moreLine(inner, all - Math.min(most, impacts.length))
   })
+
   const toCopy = result.copiedBytes > 0n ? `, ${size(result.copiedBytes)} to copy` : ''
   to.section(`Moves (${moveCount}${toCopy}):`, (inner) => {
     inner.table(moveColumns, moves.slice(0, most))
@@ -98,6 +102,7 @@ function describeResult(to: Description, result: WhatIfResult, most: number): vo
       brokenGuarantees,
     ),
   )
+
   if (report) to.section('The last one:', (inner) => describeReport(inner, report))
 }
 

@@ -40,6 +40,7 @@ export async function applyPlatformBundle(
     wait: true,
   })
 
-  if (plan.addresses && !dryRun)
+  if (plan.addresses && !dryRun) {
     await applyObjects(session, server, 'cozy-metallb', addressPoolObjects(plan))
+  }
 }

@@ -34,6 +34,7 @@ export async function listEvery<
     (pageSize, pageToken) => client.call(method, requestFor(method, { pageSize, pageToken })),
     itemsOf,
   )
+
   return items
 }
 
@@ -81,6 +82,7 @@ export async function readContext(session: Session): Promise<PlatformContext> {
     NetworkServiceService.listNetworks,
     (page) => page.networks,
   )
+
   // Tenants choose their own subnets, which the nodes do not route.
   const subnets = networks
     .filter(({ meta }) => !meta?.tenant)
@@ -98,9 +100,11 @@ export async function readContext(session: Session): Promise<PlatformContext> {
     VirtualMachineServiceService.listVirtualMachines,
     (page) => page.virtualMachines,
   )
+
   const vmMemoryBytes = new Map<string, number>()
   for (const { status } of vms) {
     if (!status?.reserved) continue
+
     const bytes = Number(status.reserved.memoryBytes + status.reserved.hugepageBytes)
     vmMemoryBytes.set(status.node, (vmMemoryBytes.get(status.node) ?? 0) + bytes)
   }

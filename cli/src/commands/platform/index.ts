@@ -8,7 +8,6 @@ import { upgrade } from './upgrade.ts'
 
 export { joinPlatform } from './set-up.ts'
 
-/** The noun. */
 export const platform: VerbGroup = {
   name: 'platform',
   summary: 'install Kubernetes on the nodes',

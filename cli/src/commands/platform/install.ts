@@ -34,6 +34,7 @@ export const install: Verb = defineVerb({
     const answers = flags.file
       ? await withAnswersFile(flags, flags.file, session.terminal, platformFlags)
       : flags
+
     await setUpPlatform(session, answers, NEXT_STEPS)
   },
 })

@@ -59,10 +59,12 @@ export const remove: Verb = defineVerb({
 
     using logins = createLogins(session, flags)
     const report = createReport()
+
     // Any Kubernetes on a node without a record is not Keelson's.
     const all = (await openNodes(session, logins, report)).filter(({ survey }) => survey.record)
     const volumes = await listPodVolumes(session)
     if (isPartial) checkLeaving(node, all, volumes, report)
+
     refuseFailures(report.problems)
 
     const plan = recordedPlatform(all)
@@ -71,6 +73,7 @@ export const remove: Verb = defineVerb({
     const names = volumes.map(({ meta }) => meta!.name)
     const deletedVolumes =
       plan && deleteVolumes ? names.filter((name) => PROVISIONED.test(name)) : []
+
     const keptVolumes = names.filter((name) => !deletedVolumes.includes(name))
 
     if (plan && !dryRun) {
@@ -81,14 +84,17 @@ export const remove: Verb = defineVerb({
         flags.yes,
       )
 
-      if (isPartial)
+      if (isPartial) {
         await leaveKubernetes(
           session,
           servers[0]!,
           all.filter(({ name }) => name !== node),
           plan,
         )
-      else await stopKubernetes(session, servers, plan)
+      } else {
+        await stopKubernetes(session, servers, plan)
+      }
+
       await uninstall(session, servers, plan, deletedVolumes)
     }
 
@@ -98,6 +104,7 @@ export const remove: Verb = defineVerb({
       ...keptVolumes.map((name) => `volume/${name} is kept`),
       ...deletedVolumes.map((name) => `volume/${name} ${was} deleted`),
     ]
+
     await session.print({
       json: { nodes, keptVolumes, deletedVolumes, dryRun },
       names: nodes.map((name) => `node/${name}`),
@@ -113,17 +120,19 @@ function checkLeaving(
   report: Report,
 ): void {
   const server = all.find((one) => one.name === name)
-  if (!server) report.fail(name, 'is not a node of Kubernetes')
-  else if (!establishedMember(all.filter((one) => one !== server)))
+  if (!server) {
+    report.fail(name, 'is not a node of Kubernetes')
+  } else if (!establishedMember(all.filter((one) => one !== server))) {
     report.fail(
       name,
       'no other node has the control plane; omit --node to remove all of Kubernetes',
     )
-  else if (
+  } else if (
     server.survey.record?.phase !== 'removing' &&
     volumes.some((one) => isAttachedOn(one, name))
-  )
+  ) {
     report.fail(name, `its pods use volumes; first run keelson node drain ${name}`)
+  }
 }
 
 function isAttachedOn({ status }: Volume, name: string): boolean {
@@ -142,6 +151,7 @@ async function stopKubernetes(
       session.progress.warn(`no final backup was saved: ${errorChain(error)}`),
     )
   }
+
   await onEachServer(session, servers, (server) => stopPlatformControllers(server, plan))
 }
 
@@ -159,8 +169,9 @@ async function uninstall(
 
   const client = await session.client()
   const { deleteVolume } = VolumeServiceService
-  for (const name of deletedVolumes)
+  for (const name of deletedVolumes) {
     await ifFound(client.call(deleteVolume, requestFor(deleteVolume, { name })))
+  }
 
   await onEachServer(session, servers, forgetPlatform)
 }
@@ -187,15 +198,18 @@ async function releaseNode(session: Session, name: string): Promise<void> {
   const { detachVolume } = VolumeServiceService
 
   await revokeLayerTokens(session, name)
+
   for (const volume of await listPodVolumes(session)) {
-    if (isAttachedOn(volume, name))
+    if (isAttachedOn(volume, name)) {
       await client.call(
         detachVolume,
         requestFor(detachVolume, { volume: volume.meta!.name, node: name }),
       )
+    }
   }
 
   await client.call(reportPodUse, requestFor(reportPodUse, { name }))
+
   // With these labels, drains and reboots would wait for Kubernetes.
   const removeLabels = [EVICTS_LABEL, PLATFORM_READY_LABEL, PLATFORM_ROLE_LABEL]
   await client.call(updateNode, requestFor(updateNode, { name, removeLabels }))

@@ -56,6 +56,7 @@ export async function setUpPlatform(
   const report = createReport()
   const { problems } = report
   const servers = await openNodes(session, logins, report)
+
   // A node that did not answer may have the recorded plan.
   refuseFailures(problems)
 
@@ -64,11 +65,13 @@ export async function setUpPlatform(
     ...planPlatform(servers, answers, report),
     version: KUBERNETES_VERSION,
   }
+
   const pins = await resolvePins(session, plan.sources)
   checkVersions(servers, isUpgrade, report)
   checkPlatform(plan, servers, await readContext(session), report)
   await checkRestore(backup, servers, report)
   await checkPlatformPorts(plan, servers, report)
+
   const names = withoutWitness(servers).map(({ name }) => `node/${name}`)
 
   if (dryRun) {
@@ -79,6 +82,7 @@ export async function setUpPlatform(
         `${describePlatform(plan, servers, problems, paint)}Dry run: nothing was changed.\n`,
     })
   }
+
   refuseFailures(problems)
   if (dryRun) return
 
@@ -87,11 +91,13 @@ export async function setUpPlatform(
 
   const downloads = await fetchDownloads(session, plan.sources)
   if (isUpgrade) await upgradeNodes(session, plan, servers, downloads)
+
   await installPlatform(session, plan, servers, {
     downloads,
     backup,
     async applyBundle(server) {
       if (options.skipBundle) return
+
       session.progress.note('applying the bundle')
       await applyPlatformBundle(withoutResult(session), server, plan)
     },
@@ -132,6 +138,7 @@ async function registerNode(
   const setLabels = {
     [PLATFORM_ROLE_LABEL]: isControlNode(plan, node) ? 'control-plane' : 'worker',
   }
+
   await client.call(updateNode, requestFor(updateNode, { name, setLabels }))
 
   await waitFor(session, `Kubernetes on ${name}`, async () => {

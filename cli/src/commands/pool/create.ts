@@ -66,8 +66,10 @@ export const create = defineVerb({
   async run({ args: { name }, flags, session }) {
     const { disks, dryRun, node, wipe, yes, path = '' } = flags
     if (wipe && disks.length === 0) throw usageError('--wipe requires --disks')
+
     const encryption = encryptionOf(flags.encrypted, flags.tang)
     if (wipe && !yes && !dryRun) requireWipeConfirmable(session)
+
     const client = await session.client()
     const request: CreateStoragePoolRequest = {
       name,
@@ -89,7 +91,9 @@ export const create = defineVerb({
       await tryFirst(session, request)
       if (dryRun) return
     }
+
     if (wipe && !yes) await confirmWipe(session, name, disks)
+
     const response = await client.call(StoragePoolServiceService.createStoragePool, request)
     const created = requireResponseField(response.storagePool, `pool "${name}"`)
     const pool = flags.wait ? await waitForPool(session, created, 'ready') : created
@@ -107,10 +111,11 @@ async function tryFirst(session: Session, request: CreateStoragePoolRequest): Pr
   const { createStoragePool } = StoragePoolServiceService
   const response = await client.call(createStoragePool, { ...request, dryRun: true })
   if (request.spec?.encryption && !response.storagePool?.spec?.encryption) throw coordinatorTooOld()
+
   const { diskPlans } = response
   const subject = `pool/${request.spec?.node}/${request.name}`
   const style = { wide: false, headers: session.headers }
-  if (request.dryRun)
+  if (request.dryRun) {
     await session.print({
       json: CreateStoragePoolResponse.toJSON(response),
       names: [subject],
@@ -120,9 +125,11 @@ async function tryFirst(session: Session, request: CreateStoragePoolRequest): Pr
         return renderTable(diskColumns, diskPlans, { ...style, paint }) + outcome
       },
     })
-  else if (session.format === 'table' || session.format === 'wide')
+  } else if (session.format === 'table' || session.format === 'wide') {
     session.terminal.stderr.write(
       renderTable(diskColumns, diskPlans, { ...style, paint: (text) => text }),
     )
+  }
+
   checkDisks(subject, diskPlans)
 }

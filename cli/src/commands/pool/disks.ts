@@ -22,6 +22,7 @@ export const diskColumns: readonly Column<DiskPlan>[] = [
 export function checkDisks(pool: string, plans: readonly DiskPlan[]): void {
   const unfit = plans.filter(({ problem }) => problem !== '')
   if (unfit.length === 0) return
+
   const count = `${unfit.length} of ${plans.length} ${plans.length === 1 ? 'disk' : 'disks'}`
   throw new KeelsonError(
     'FAILED_PRECONDITION',
@@ -49,6 +50,7 @@ export async function confirmWipe(
 ): Promise<void> {
   const loss = `Everything on ${disks.join(', ')} will be lost.`
   const answer = await terminal.ask?.(`${loss}\nType the pool's name (${name}) to continue: `)
-  if (answer?.trim() !== name)
+  if (answer?.trim() !== name) {
     throw new KeelsonError('CANCELLED', 'not confirmed: nothing was changed')
+  }
 }

@@ -58,6 +58,7 @@ it.each([CREATE, 'class create secure --replicas 1'])(
   'stops if the coordinator ignores --encrypted: %s',
   async (command) => {
     const dryRuns: boolean[] = []
+
     async function create({ dryRun }: { readonly dryRun: boolean }) {
       dryRuns.push(dryRun)
       return {
@@ -66,6 +67,7 @@ it.each([CREATE, 'class create secure --replicas 1'])(
         diskPlans: [],
       }
     }
+
     cluster.services = {
       pools: { createStoragePool: create },
       classes: { createStorageClass: create },

@@ -64,6 +64,7 @@ export function coordinatorTooOld(): KeelsonError {
 /** The flags that create a pool with these settings. */
 export function encryptionFlags(encryption: PoolEncryption | undefined): string[] {
   if (!encryption) return []
+
   const servers = encryption.tang.map(({ thumbprint, url }) => `--tang ${url}=${thumbprint}`)
   return ['--encrypted', ...servers]
 }
@@ -77,17 +78,20 @@ export async function printCreated(
   const { meta, spec, status } = pool
   const row = rowView(poolKind, pool, json)
   if (!spec?.encryption || status?.recoveryKeyShownAt) return session.print(row)
+
   const later = `to get the recovery key: keelson pool recovery-key show ${poolKind.id(pool)}`
   if (status?.phase !== StoragePoolPhase.STORAGE_POOL_PHASE_READY || !showsKey(session)) {
     session.progress.warn(later)
     return session.print(row)
   }
+
   const client = await session.client()
   const request = { name: meta?.name ?? '', node: spec.node, dryRun: false }
   const response = await client.call(revealRecoveryKey, request).catch((error: unknown) => {
     const problem = `the pool was created, but its key was not retrieved: ${errorChain(error)}`
     throw new KeelsonError(KeelsonError.from(error).code, problem, { details: [later] })
   })
+
   await session.print(keyView(response, json as object))
 }
 
@@ -123,14 +127,17 @@ export const recoveryKey = defineVerb({
   async run({ args: { name }, flags, session }) {
     const { dryRun } = flags
     if (!showsKey(session)) throw usageError('-o name would not show the key')
+
     const client = await session.client()
     const request = { ...parseNodeScopedName(name, flags.node), dryRun }
     const response = await client.call(revealRecoveryKey, request)
     if (!dryRun) return session.print(keyView(response))
+
     const subject = subjectOf(
       poolKind,
       requireResponseField(response.storagePool, `pool "${name}"`),
     )
+
     const json = RevealRecoveryKeyResponse.toJSON(response)
     await session.print(outcomeView(subject, 'would show its recovery key', json))
   },

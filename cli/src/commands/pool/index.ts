@@ -11,7 +11,6 @@ import { waitForPool } from './wait.ts'
 
 export { poolKind, poolProblems } from './kind.ts'
 
-/** The noun. */
 export const pool = defineNoun(
   'manage storage pools',
   {

@@ -152,6 +152,7 @@ interface Use {
 
 function usedOf(pool: StoragePool): Use | undefined {
   if (!isReported(pool) || !pool.status) return undefined
+
   const { totalBytes, freeBytes } = pool.status
   return { totalBytes, usedBytes: totalBytes - freeBytes }
 }
@@ -159,6 +160,7 @@ function usedOf(pool: StoragePool): Use | undefined {
 /** Only pools with a separate metadata area can run out of metadata space. */
 function metadataOf({ status }: StoragePool): Use | undefined {
   if (!status?.metadataTotalBytes) return undefined
+
   const { metadataTotalBytes: totalBytes, metadataFreeBytes } = status
   return { totalBytes, usedBytes: totalBytes - metadataFreeBytes }
 }

@@ -38,10 +38,11 @@ export const migrate = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     if (name.split('/').at(-1) === flags.to) throw usageError('--pool must name another pool')
+
     const client = await session.client()
     const migrated: string[] = []
     const refusals: string[] = []
-    for (const { name: volume, qualifiedName } of await volumesIn(session, name))
+    for (const { name: volume, qualifiedName } of await volumesIn(session, name)) {
       try {
         if (isImageCopy(volume)) {
           await client.call(VolumeServiceService.deleteVolume, {
@@ -50,6 +51,7 @@ export const migrate = defineVerb({
           })
           continue
         }
+
         const { operation, summary, warnings } = await client.call(
           VolumeServiceService.migrateVolume,
           {
@@ -64,21 +66,28 @@ export const migrate = defineVerb({
             dryRun: flags.dryRun,
           },
         )
+
         session.progress.note(`volume/${volume}: ${summary}`)
         for (const warning of warnings) session.progress.warn(warning)
         if (operation !== '') await waitForOperation(session, operation)
+
         migrated.push(volume)
       } catch (error) {
         if (!REFUSALS.some((code) => isCode(error, code))) throw error
+
         const { details, message } = KeelsonError.from(error)
         refusals.push(`${volume}: ${[message, ...details].join('; ')}`)
       }
+    }
+
     const count = `${migrated.length} of ${migrated.length + refusals.length} volumes`
     const outcome = `${flags.dryRun ? 'would have' : 'has'} ${count} migrated to ${flags.to}`
-    if (refusals.length > 0)
+    if (refusals.length > 0) {
       throw new KeelsonError('FAILED_PRECONDITION', `pool "${name}" ${outcome}`, {
         details: refusals,
       })
+    }
+
     await session.print(outcomeView(`pool/${name}`, outcome, { volumes: migrated }))
   },
 })
@@ -86,8 +95,10 @@ export const migrate = defineVerb({
 async function volumesIn(session: Session, name: string): Promise<readonly ObjectMeta[]> {
   const isMeant = (node = '', pool = ''): boolean => name === pool || name === `${node}/${pool}`
   const pools = await listAll<StoragePool>(session, 'StoragePool', {})
-  if (!pools.items.some(({ meta, spec }) => isMeant(spec?.node, meta?.name)))
+  if (!pools.items.some(({ meta, spec }) => isMeant(spec?.node, meta?.name))) {
     throw new KeelsonError('NOT_FOUND', `pool "${name}" does not exist`)
+  }
+
   const { items } = await listAll<Volume>(session, 'Volume', {})
   return items
     .filter(({ status }) =>

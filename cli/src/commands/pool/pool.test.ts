@@ -34,10 +34,12 @@ describe('pool create', () => {
         },
       },
     }
+
     const { code, stdout } = await cluster.run(
       'pool create local --node n1 --kind FILE_THIN --path /srv/pool ' +
         '--overcommit 1.5 --label tier=gold',
     )
+
     expect(asked).toEqual([
       {
         name: 'local',
@@ -71,9 +73,11 @@ describe('pool create', () => {
     cluster.services = {
       pools: { createStoragePool: async () => ({ storagePool: pending, diskPlans: [] }) },
     }
+
     const { stdout } = await cluster.run(
       'pool create local --node n1 --kind FILE --path /srv/pool --no-wait --no-headers',
     )
+
     expect(stdout).toMatch(/^local +n1 +FILE_THIN +Pending +- +- +1GiB/)
   })
 })
@@ -96,6 +100,7 @@ describe('pool create of disks', () => {
       problem,
     },
   ]
+
   const answering = (diskPlans: DiskPlan[]) => {
     cluster.services = {
       pools: {
@@ -106,6 +111,7 @@ describe('pool create of disks', () => {
       },
     }
   }
+
   const line = 'pool create fast --node n1 --kind LVM_THIN --disks /dev/nvme1n1,/dev/sdb'
   const disks = ['/dev/nvme1n1', '/dev/sdb']
 
@@ -166,6 +172,7 @@ describe('a pool is named', () => {
         },
       },
     }
+
     const { stdout } = await cluster.run(`${line} -o name`)
     expect(asked).toEqual([expected])
     expect(stdout).toBe('pool/n1/local\n')
@@ -179,7 +186,9 @@ describe('pool show', () => {
       ...samplePool(),
       status: { ...status!, metadataTotalBytes: 2n ** 27n, metadataFreeBytes: 2n ** 24n },
     }
+
     cluster.services = { pools: { getStoragePool: async () => ({ storagePool }) } }
+
     const { stdout } = await cluster.run('pool show local')
     expect(stdout).toMatch(/^Used: +40% \(40GiB of 100GiB\)$/m)
     expect(stdout).toMatch(/^Metadata used: +87.5% \(112MiB of 128MiB\)$/m)
@@ -196,6 +205,7 @@ describe('pool delete', () => {
         },
       },
     }
+
     const { stdout } = await cluster.run('pool delete n1/local --lost --accept-data-loss')
     expect(stdout).toBe('pool/n1/local deleted\n')
     expect(asked).toEqual([
@@ -245,6 +255,7 @@ describe('a pool that stayed closed', () => {
         getNodeHardware: async () => ({ hardware: undefined, readings: undefined }),
       },
     }
+
     const listed = await cluster.run('pool list')
     expect(listed.stdout).toMatch(/^local +n1 +FILE_THIN +Ready,closed /m)
     expect(listed.stderr).toContain(`pool/n1/local: ${closed}`)
@@ -261,6 +272,7 @@ describe('a pool that stayed closed', () => {
         },
       },
     }
+
     const { code, stdout } = await cluster.run('pool restore n1/local')
     expect([code, stdout]).toEqual([0, 'pool/n1/local is used again\n'])
     expect(asked).toEqual([{ node: 'n1', name: 'local', dryRun: false }])

@@ -13,6 +13,7 @@ export const waitForPool = waiterFor({
     const messages = (pool.status?.conditions ?? [])
       .map(({ message }) => message)
       .filter((message) => message !== '')
+
     const why = messages.join('; ') || 'no reason given'
     return { summary, troubles: summary === 'Failed' ? [`${summary}: ${why}`] : [] }
   },

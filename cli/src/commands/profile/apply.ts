@@ -62,11 +62,14 @@ export const apply = defineVerb({
       const { diskPlans } = await client.call(createStoragePool, { ...request, dryRun: true })
       checkDisks(`pool/${name}/${request.name}`, diskPlans)
     }
+
     const isToDo = plan.changes.some(({ sign }) => sign !== '!')
     if (isToDo && !flags.dryRun) {
       if (!flags.yes) await confirm(session, plan)
+
       await carryOut(client, name, profile.name, plan)
     }
+
     const verb = isToDo ? (flags.dryRun ? 'would get' : 'got') : 'has'
     const outcome = `node/${name} ${verb} profile ${profile.name}\n`
     await session.print({
@@ -118,21 +121,26 @@ async function look(
       (page) => page.bridges,
     ),
   ])
+
   const node = requireResponseField(answer.node, `node "${name}"`)
   const sections = decodeComparableSections(
     requireResponseField(hardware, `hardware of node "${name}"`),
   )
+
   const before = node.spec?.profile ?? ''
   const chosen = wanted ?? (before || onlyMatch(name, specs, sections))
   const profile = resolveProfileInheritance(specs, chosen)
   const others = profileMismatchReasons(profile, sections)
-  if (others.length > 0)
+  if (others.length > 0) {
     throw new KeelsonError('FAILED_PRECONDITION', `profile "${chosen}" does not match this node`, {
       details: others.map((one) => `${one.fact} is ${one.actual}, not ${one.expected}`),
     })
+  }
+
   const reserve = before === '' ? undefined : resolveProfileInheritance(specs, before).spec.reserve
   const namesOf = (all: readonly { readonly meta?: ObjectMeta | undefined }[]) =>
     new Set(all.map(({ meta }) => meta?.name ?? ''))
+
   const known = { pools: namesOf(items), bridges: namesOf(bridges.items) }
   return { profile, host: { node, sections, ...known, reserve } }
 }
@@ -155,15 +163,18 @@ function onlyMatch(
 }
 
 async function confirm({ terminal }: Session, { changes }: Plan): Promise<void> {
-  if (!terminal.ask)
+  if (!terminal.ask) {
     throw usageError(
       'cannot ask for confirmation without a terminal; pass --yes',
       'try --dry-run first',
     )
+  }
+
   const lines = changes.map(({ after, sign, what }) => `${sign} ${what}  ${after}\n`)
   const answer = await terminal.ask(`${lines.join('')}Apply this? [y/N] `)
-  if (!/^y(es)?$/i.test(answer.trim()))
+  if (!/^y(es)?$/i.test(answer.trim())) {
     throw new KeelsonError('CANCELLED', 'not confirmed: nothing was changed')
+  }
 }
 
 /** Each step may be there already: after an interruption the same command goes on. */
@@ -183,7 +194,10 @@ async function carryOut(
     removeTaints: [],
     schedulable: undefined,
   })
-  for (const request of pools)
+
+  for (const request of pools) {
     await client.call(StoragePoolServiceService.createStoragePool, request)
+  }
+
   for (const request of bridges) await client.call(BridgeServiceService.createBridge, request)
 }

@@ -28,6 +28,7 @@ export const create = defineVerb({
       labels: { ...labels },
       spec: profileSpecCodec.write(spec),
     })
+
     const outcome = dryRun ? 'would be created' : 'created'
     const json = CreateHardwareProfileResponse.toJSON(response)
     await session.print(outcomeView(`profile/${name}`, outcome, json))
@@ -51,6 +52,7 @@ export const update = defineVerb({
       expectedResourceVersion: 0n,
       spec: profileSpecCodec.write(spec),
     })
+
     const version = response.hardwareProfile?.meta?.generation
     const outcome = dryRun ? `would have version ${version}` : `has version ${version}`
     const json = UpdateHardwareProfileResponse.toJSON(response)

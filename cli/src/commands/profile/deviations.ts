@@ -18,14 +18,18 @@ export async function printDeviations(session: Session, name: string): Promise<v
     client.call(getNodeHardware, { node: name, sections: [] }),
     readSpecs(client),
   ])
+
   const profile = node?.spec?.profile ?? ''
-  if (profile === '')
+  if (profile === '') {
     throw new KeelsonError('FAILED_PRECONDITION', `node "${name}" has no profile`, {
       details: [`keelson profile explain ${name} tells which it matches`],
     })
+  }
+
   const sections = decodeComparableSections(
     requireResponseField(hardware, `hardware of node "${name}"`),
   )
+
   const found = findProfileDeviations(resolveProfileInheritance(specs, profile), sections)
   await session.print({
     json: { profile, differences: found },

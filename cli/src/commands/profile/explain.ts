@@ -37,9 +37,11 @@ export const explain = defineVerb({
       client.call(getNodeHardware, { node: name, sections: [] }),
       readSpecs(client),
     ])
+
     const sections = decodeComparableSections(
       requireResponseField(hardware, `hardware of node "${name}"`),
     )
+
     const profiles = [...specs.keys()].sort().map((one) => resolveProfileInheritance(specs, one))
     const fitting = matchingProfiles(profiles, sections).map((profile) => profile.name)
     const named = node?.spec?.profile ?? ''
@@ -48,11 +50,13 @@ export const explain = defineVerb({
       compared === ''
         ? []
         : findProfileDeviations(resolveProfileInheritance(specs, compared), sections)
+
     const answers = profiles.filter(isForNodes).map((profile): Answer => {
       const [first] = profileMismatchReasons(profile, sections)
       const why = first ? `${first.fact} is ${first.actual}, not ${first.expected}` : ''
       return { profile: profile.name, matches: !first, why }
     })
+
     await session.print({
       json: { profile: named, matching: fitting, deviations, profiles: answers },
       names: fitting.map((profile) => `profile/${profile}`),
@@ -62,12 +66,15 @@ export const explain = defineVerb({
           ['Profile', named || 'none'],
           ['Matches', fitting.join(', ') || 'none'],
         ])
-        if (compared !== '')
+
+        if (compared !== '') {
           to.section(`Deviations from ${compared}:`, (inner) =>
             deviations.length > 0
               ? inner.table(deviationColumns, deviations)
               : inner.line('nothing'),
           )
+        }
+
         const shown = wide ? answers : answers.filter(({ matches }) => matches)
         if (shown.length > 0) to.section('Profiles:', (inner) => inner.table(answerColumns, shown))
         return to.text()

@@ -9,7 +9,6 @@ import { list } from './list.ts'
 import { show } from './show.ts'
 import { test } from './test.ts'
 
-/** The noun. */
 export const profile = defineNoun(
   'manage hardware profiles',
   {

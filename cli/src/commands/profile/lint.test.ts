@@ -13,6 +13,7 @@ beforeAll(async () => {
       join(directory, `${name}.yaml`),
       `apiVersion: keelson.dev/v1alpha1\nkind: HardwareProfile\nmetadata: {name: ${name}}\nspec: ${spec}\n`,
     )
+
   await file('base', '{disks: {data: {transport: NVME}}}')
   await file('rack-a', '{extends: base, expect: {disks.data.count: 8}}')
   await file('wrong', '{expects: {}}')

@@ -21,8 +21,10 @@ export const lint = defineVerb({
       const lineage = specs.complete
         ? resolveProfile(name, (one) => specs.known.get(one)).lineage
         : [name]
+
       return { name, lineage }
     })
+
     const [only] = checked
     await session.print({
       json: checked.length === 1 ? { lineage: only?.lineage } : { profiles: checked },
@@ -44,9 +46,11 @@ async function readAll(session: Session, files: readonly string[]): Promise<Prof
   const errors = read.flatMap((one) =>
     one.status === 'rejected' ? KeelsonError.from(one.reason) : [],
   )
+
   const [first] = errors
   if (first && files.length === 1) throw first
-  if (first)
+
+  if (first) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${errors.length} of ${files.length} files are invalid`,
@@ -57,6 +61,8 @@ async function readAll(session: Session, files: readonly string[]): Promise<Prof
         ]),
       },
     )
+  }
+
   return read.flatMap((one) => (one.status === 'fulfilled' ? one.value : []))
 }
 
@@ -72,6 +78,7 @@ async function specsFor(session: Session, own: readonly ProfileFile[]): Promise<
     base === undefined || known.has(base) ? [] : base,
   )
   if (others.length === 0) return { known, complete: true }
+
   try {
     const stored = await readSpecs(await session.client())
     return { known: new Map([...stored, ...known]), complete: true }
@@ -80,6 +87,7 @@ async function specsFor(session: Session, own: readonly ProfileFile[]): Promise<
     session.progress.warn(
       `cannot check ${names}, no coordinator is reachable: ${errorChain(error)}`,
     )
+
     return { known, complete: false }
   }
 }

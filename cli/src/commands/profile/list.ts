@@ -22,11 +22,13 @@ export const list = defineVerb({
   async run({ flags, session }) {
     const definition = { resource: 'HardwareProfile', kind: profileKind } as const
     if (flags.watch) return watchAll(session, definition, '', flags.selector)
+
     const client = await session.client()
     const found = await listProfiles(client, {
       labelSelector: flags.selector ?? '',
       nameFilter: flags.match ?? '',
     })
+
     const nowMs = session.terminal.clock.now()
     const profiles = flags.sortBy ? await sortItems(found, flags.sortBy, definition, nowMs) : found
     const json = { hardwareProfiles: profiles.map((one) => HardwareProfile.toJSON(one)) }

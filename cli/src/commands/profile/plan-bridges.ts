@@ -23,11 +23,14 @@ export function planBridges(
   return missing.map(([name, { labels = {}, links: role }]) => {
     const what = `bridge ${name}`
     const refuse = (after: string) => ({ change: { sign: '!', what, before: '', after } as const })
-    if (!node.status?.capabilities.includes('bridge'))
+    if (!node.status?.capabilities.includes('bridge')) {
       return refuse('Open vSwitch is not responding on the node')
+    }
+
     const all = physical.filter((link) => hasRole(link, 'links', spec.links?.[role] ?? {}))
     const free = all.filter(({ master }) => master === undefined)
     if (free.length === 0) return refuse(`none of ${all.length} ports with role ${role} is free`)
+
     const ports = free.map((link) => link.name)
     return {
       change: { sign: '+', what, before: '', after: `with ${ports.join(', ')}` },

@@ -25,6 +25,7 @@ function plan(over: Partial<ProfileTarget> = {}, spec = SPEC) {
     reserve: undefined,
     ...over,
   }
+
   return planProfile({ name: 'p', lineage: ['p'], spec }, node)
 }
 
@@ -51,17 +52,20 @@ describe('the plan of a profile', () => {
       links: { fast: { speedMbps: 25_000 } },
       bridges: { 'br-vms': { links: 'fast' } },
     }
+
     const link = (name: string, over = {}) => ({
       name,
       kind: 'PHYSICAL',
       speedMbps: 25_000,
       ...over,
     })
+
     const links = [
       link('eth1'),
       link('eth2', { master: 'bond0' }),
       link('eth3', { speedMbps: 1_000 }),
     ]
+
     const sections = [{ name: 'nics', facts: { links } } as unknown as HardwareSection]
     const without = has('p')
     const node = { ...without, status: { ...without.status!, capabilities: ['bridge'] } }
@@ -80,11 +84,13 @@ describe('the plan of a profile', () => {
 
   it('takes the rack from the names of the switches, if they agree', () => {
     const spec = { switchLabels: { rack: 'tor-*-?' } }
+
     const cabled = (...names: string[]) => {
       const links = names.map((systemName) => ({ neighbour: { systemName } }))
       const nics = { name: 'nics', facts: { links } } as unknown as HardwareSection
       return shown({ node: has('p'), sections: [nics] }, spec)
     }
+
     expect(cabled('tor-a12-1', 'tor-a12-2', 'spine1')).toEqual(['+ label rack a12'])
     expect(cabled('tor-a12-1', 'tor-b07-2')).toEqual([
       '! label rack switches disagree: a12 and b07',
@@ -115,6 +121,7 @@ describe('the plan of a profile', () => {
         disk('sda', { transport: 'SATA' }),
       ),
     ]
+
     const { changes, pools } = plan({ sections })
     expect(changes.at(-1)?.after).toBe(
       'LVM_THIN of nvme0n1; skipped: nvme1n1 (ext4), nvme2n1 (not examined)',

@@ -76,12 +76,14 @@ function planSwitchLabels(
     const values = new Set(switches.flatMap((name) => named.exec(name)?.[1] ?? []))
     const [value] = values
     const why = value === undefined ? `no LLDP switch name matches ${pattern}` : ''
-    if (value !== undefined && values.size === 1) labels[key] = value
-    else {
+    if (value !== undefined && values.size === 1) {
+      labels[key] = value
+    } else {
       const different = `switches disagree: ${[...values].join(' and ')}`
       problems.push({ sign: '!', what: `label ${key}`, before: '', after: why || different })
     }
   }
+
   return { labels, problems }
 }
 
@@ -91,6 +93,7 @@ function patternOf(pattern: string): RegExp {
     if (part === '*') return '(.+)'
     return part === '?' ? '.' : part.replaceAll(/[\\^$.|+()[\]{}]/g, '\\$&')
   })
+
   return new RegExp(`^${parts.join('')}$`)
 }
 
@@ -118,6 +121,7 @@ function planPool(
     const after = `${kind}: none of ${all.length} disks with role ${role} is free`
     return { change: { sign: '!', what, before: '', after } }
   }
+
   const taken = all.filter((disk) => !free.includes(disk)).map(whyNot)
   const rest = taken.length > 0 ? `; skipped: ${taken.join(', ')}` : ''
   const after = `${kind} of ${free.map(({ kernelName }) => kernelName).join(', ')}${rest}`

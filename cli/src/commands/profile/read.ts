@@ -24,6 +24,7 @@ export async function readProfileFile({ terminal }: Session, file: string): Prom
     file,
     (value, text, section) => (section === 'labels' || section === 'metadata' ? text : value),
   )
+
   return checkProfileFile(document, file)
 }
 
@@ -41,6 +42,7 @@ export async function listProfiles(
       ),
     (page) => page.hardwareProfiles,
   )
+
   const library = first.library.filter(({ meta }) => meta?.name.includes(nameFilter))
   return [...items, ...(labelSelector === '' ? library : [])]
 }
@@ -53,6 +55,7 @@ export async function readSpecs(
   const known = (await listProfiles(client)).map(
     (profile) => [profile.meta?.name ?? '', decodeProfileSpec(profile)] as const,
   )
+
   return new Map([...known, ...(own ? [[own.name, own.spec] as const] : [])])
 }
 

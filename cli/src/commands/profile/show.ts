@@ -25,8 +25,10 @@ export const show = defineVerb({
   async run({ args, flags: { resolved, selector }, session }) {
     const definition = { resource: 'HardwareProfile', kind: profileKind } as const
     const views: View[] = []
-    for (const name of await chosenNames(session, definition, args.name, selector))
+    for (const name of await chosenNames(session, definition, args.name, selector)) {
       views.push(await viewOf(session, name, resolved, views.length > 0 ? '---\n' : ''))
+    }
+
     await session.print(joinViews(views))
   },
 })
@@ -44,6 +46,7 @@ async function viewOf(
   const spec = specs
     ? resolveProfile(name, (one) => specs.get(one)).spec
     : decodeProfileSpec(profile)
+
   const document = profileDocument({ name, labels: profile.meta?.labels ?? {}, spec })
   const text = before + (await toYaml(document))
   return { json: document, names: [`profile/${name}`], human: () => text }

@@ -32,20 +32,24 @@ export const test = defineVerb({
     const reports = fleet
       .map(({ node, sections }) => [node.meta?.name ?? '', sections] as const)
       .filter(([node]) => against === 'all' || node === against)
-    if (reports.length === 0)
+    if (reports.length === 0) {
       throw new KeelsonError(
         'NOT_FOUND',
         against === 'all'
           ? 'no node has reported its hardware'
           : `node "${against}" has not reported its hardware`,
       )
+    }
+
     // An explicitly named node is compared even if it does not match.
     const matching = reports.filter(
       ([, sections]) => against !== 'all' || profileMismatchReasons(profile, sections).length === 0,
     )
+
     const found = matching.flatMap(([node, sections]) =>
       findProfileDeviations(profile, sections).map((deviation): Found => ({ node, ...deviation })),
     )
+
     const bad = new Set(found.map(({ node }) => node)).size
     await session.print({
       json: { matching: matching.map(([node]) => node), deviations: found },

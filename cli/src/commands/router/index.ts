@@ -4,7 +4,6 @@ import { text } from '../../verb/index.ts'
 import { routerKind } from './kind.ts'
 import { changedSpec, specFlags } from './spec.ts'
 
-/** The noun. */
 export const router = defineNoun(
   'manage routers, NAT gateways and floating IPs',
   {

@@ -45,6 +45,7 @@ export const routerKind: Kind<Router> = {
       ['Sources', spec?.exit?.keepSources ? 'VMs keep their source addresses (no SNAT)' : ''],
       ...lifeFields(meta, nowMs),
     ])
+
     const floating = status?.floatingAddresses ?? []
     if (floating.length > 0) to.section('Floating IPs:', (inner) => inner.table(FLOATING, floating))
 
@@ -65,8 +66,10 @@ function peerText(name: string, { meta, status }: Router): string {
     status?.connectedPeers.some(
       (peer) => [peer, localName(peer)].includes(name) || peer === localName(name),
     )
-  )
+  ) {
     return name
+  }
+
   return `${name} (pending until it peers with ${meta?.name ?? 'this'})`
 }
 

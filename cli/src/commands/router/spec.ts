@@ -50,7 +50,6 @@ export const specFlags = {
   ),
 }
 
-/** What they give. */
 export interface SpecValues {
   readonly network: readonly string[]
   readonly exit: string | undefined
@@ -68,10 +67,13 @@ export function changedSpec(spec: RouterSpec, flags: SpecValues): RouterSpec {
   const routes = changedList(flags.route, spec.routes)
   const through = exit ?? spec.exit?.network ?? 'none'
   if (through === 'none') {
-    if (changedList(floating).length > 0 || keepSources !== undefined)
+    if (changedList(floating).length > 0 || keepSources !== undefined) {
       throw usageError('floating IPs and SNAT settings require --external-network (--exit)')
+    }
+
     return { networks, exit: undefined, peers, routes }
   }
+
   return {
     networks,
     peers,
@@ -92,7 +94,9 @@ function parseFloating(value: string): FloatingAddress {
 
 function parseRoute(value: string): StaticRoute {
   const [, destination, virtualMachine] = /^([^=]+\/\d+)=([^=]+)$/.exec(value) ?? []
-  if (!destination || !virtualMachine)
+  if (!destination || !virtualMachine) {
     throw usageError(`"${value}" must have the form 10.30.0.0/16=vpn`)
+  }
+
   return { destination, virtualMachine }
 }

@@ -38,7 +38,6 @@ const createAndUpdate = specVerbs({
   },
 })
 
-/** The noun. */
 export const schedule = defineNoun(
   'schedule snapshots, backups and restore tests',
   {

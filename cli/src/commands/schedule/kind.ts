@@ -49,6 +49,7 @@ function describeRun(run: ScheduleRun, to: Description, nowMs: number): void {
     ['Finished', timeAndAge(run.finishedAt, nowMs)],
     ['Sources', runCounts(run)],
   ])
+
   if (run.failures.length > 0) to.table(FAILURES, run.failures)
 }
 
@@ -96,6 +97,7 @@ export const scheduleKind: Kind<Schedule> = {
       ['Last success', timeAndAge(lastSuccessAt, nowMs)],
       ...lifeFields(meta, nowMs),
     ])
+
     if (currentRun) to.section('Current run:', (inner) => describeRun(currentRun, inner, nowMs))
     if (lastRun) to.section('Last run:', (inner) => describeRun(lastRun, inner, nowMs))
   },

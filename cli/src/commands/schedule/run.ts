@@ -37,15 +37,18 @@ export const run = defineVerb({
       session.print(
         outcomeView(`schedule/${name}`, outcome, RunScheduleResponse.toJSON({ schedule })),
       )
+
     const client = await session.client()
     const response = await client.call(ScheduleServiceService.runSchedule, {
       name,
       dryRun,
       releaseHeld,
     })
+
     const started = requireResponseField(response.schedule, `schedule "${name}"`)
     if (dryRun) return print(started, `would run now: ${previewOf(started)}`)
     if (!wait) return print(started, 'started')
+
     const finished = await waitForRun(session, started)
     const result = requireResponseField(finished.status?.lastRun, 'last run')
     if (result.failed === 0) return print(finished, `finished: ${runCounts(result)}`)
@@ -72,5 +75,6 @@ function waitForRun(session: Session, started: Schedule): Promise<Schedule> {
       troubles: failuresOf(status?.currentRun),
     }),
   })
+
   return wait(session, started, 'ready')
 }

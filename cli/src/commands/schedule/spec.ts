@@ -28,7 +28,6 @@ const SOURCES: Readonly<Record<string, ScheduleSources>> = {
 const keep = (summary: string): Flag<number | undefined> =>
   wholeNumber('count', summary, [0, 1_000])
 
-/** The flags. */
 export const specFlags = {
   action: choice(Object.keys(ACTIONS), 'what each run does; cannot change (default: backup)'),
   cron: text('expression', 'when to run, such as "0 2 * * *" or @daily'),

@@ -4,7 +4,6 @@ import { text } from '../../verb/index.ts'
 import { securityGroupKind } from './kind.ts'
 import { changedSpec, specFlags } from './spec.ts'
 
-/** The noun. */
 export const securityGroup = defineNoun(
   'manage security groups, the firewall rules of VMs',
   {

@@ -14,11 +14,13 @@ afterAll(() => cluster.close())
 beforeEach(() => {
   asked = []
   group = SecurityGroup.fromPartial({ meta: { name: 'web', uid: 'u', resourceVersion: 7n } })
+
   const take = async ({ spec }: { readonly spec?: SecurityGroupSpec | undefined }) => {
     asked.push(spec)
     group = SecurityGroup.fromPartial({ ...group, spec: spec ?? {}, status: { machineCount: 3 } })
     return { securityGroup: group }
   }
+
   cluster.services = {
     securityGroups: {
       createSecurityGroup: take,

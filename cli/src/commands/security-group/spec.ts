@@ -15,6 +15,7 @@ const PROTOCOLS = new Map([
   ['udp', TrafficProtocol.TRAFFIC_PROTOCOL_UDP],
   ['icmp', TrafficProtocol.TRAFFIC_PROTOCOL_ICMP],
 ])
+
 const RULE = /^([a-z]+)(?::(\d{1,5})(?:-(\d{1,5}))?)?(?:=(.+))?$/
 
 /** Flags of both `create` and `update`. */
@@ -33,7 +34,6 @@ export const specFlags = {
   ),
 }
 
-/** What they give. */
 export interface SpecValues {
   readonly select: string | undefined
   readonly in: ListChange<SecurityRule>
@@ -49,14 +49,17 @@ export function changedSpec(spec: SecurityGroupSpec, flags: SpecValues): Securit
       spec.rules.filter(({ direction }) => direction === way),
     ),
   )
+
   return { machineSelector: flags.select ?? spec.machineSelector, rules }
 }
 
 function parseRule(value: string, direction: TrafficDirection): SecurityRule {
   const [, word = '', from = '0', to = '0', peers] = RULE.exec(value) ?? []
   const protocol = PROTOCOLS.get(word)
-  if (protocol === undefined)
+  if (protocol === undefined) {
     throw usageError(`"${value}" must have the form tcp:443, udp:53=10.0.0.0/8, icmp or any=web`)
+  }
+
   const ends = peers?.split(',') ?? []
   return {
     direction,

@@ -121,6 +121,7 @@ export const add = defineVerb({
   ],
   async run({ args, flags, session }) {
     if (!flags.agent) requireLinuxWorkstation()
+
     const urls = checkAddresses(args.servers)
 
     if (flags.agentOnly) {
@@ -134,10 +135,14 @@ export const add = defineVerb({
     }
 
     refuseFlags(flags, Object.keys(agentOnlyFlags), 'needs --agent-only')
+
     const name = flags.name && checkName('node', flags.name)
     if (name && urls.length > 1) throw usageError('--name needs a single server')
-    if (flags.reinstalled && (flags.disks.length > 0 || flags.poolDirectory))
+
+    if (flags.reinstalled && (flags.disks.length > 0 || flags.poolDirectory)) {
       throw usageError('a reinstalled node keeps its pools; omit --disks and --pool-directory')
+    }
+
     const client = await session.client()
     const cluster = await readCluster(client)
     const coordinators = (
@@ -148,9 +153,11 @@ export const add = defineVerb({
     const report = createReport()
     const opened = await openServers(session, urls, { login: flags, coordinators, report, cleanup })
     if (opened.length === 0) refuseFailures(report.problems)
+
     const servers = opened.map((one) => asCandidate(one, name, cluster))
     let answers: AddAnswers = flags
     if (cluster.drbdVersion.startsWith('8.')) answers = { ...answers, drbd: answers.drbd ?? '8.4' }
+
     if (!flags.yes && !flags.reinstalled && !report.hasFailures()) {
       answers = await askForDisks(session, servers, answers)
     }
@@ -164,16 +171,20 @@ export const add = defineVerb({
 
     const { drbd } = await chooseDrbd(session, planned, answers, report, !flags.yes)
     if (drbd) checkDrbdVersion(drbd.source, cluster, report)
+
     const plan: SetupPlan<Server> = { servers: planned, drbd: drbd?.source }
     const hasPlatform = cluster.nodes.some(({ meta }) => PLATFORM_ROLE_LABEL in meta!.labels)
     if (hasPlatform) report.warn('', 'the new nodes also join Kubernetes, as with platform install')
+
     session.progress.clear()
     if (flags.dryRun) await session.print(planView(plan, report.problems))
+
     refuseFailures(report.problems)
     if (flags.dryRun) return
 
     const pending = plan.servers.filter((one) => !one.survey.record?.isComplete)
     if (pending.length > 0) await confirmPlan(session, plan, report, answers, flags.yes)
+
     const api = { ...withRetries(session, client), servers: async () => coordinators }
     await extendNatRules(session, [...existing, ...servers], plan.servers)
     await addServers(api, pending, cluster, answers, { agent, drbd: drbd! })
@@ -217,10 +228,11 @@ function warnOfLostMember(
   if (
     !survey.controlPlane.isManaged &&
     [name, plan.address].some((one) => failedMembers.includes(one))
-  )
+  ) {
     progress.warn(
       `the etcd member of ${name} is still down; run: keelson cluster coordinator replace ${name} ${ssh}`,
     )
+  }
 }
 
 async function readCluster(client: Client): Promise<ExistingCluster> {
@@ -233,6 +245,7 @@ async function readCluster(client: Client): Promise<ExistingCluster> {
       ),
     (page) => page.nodes,
   )
+
   const { items: bridges } = await listPages(
     (pageSize, pageToken) =>
       client.call(
@@ -241,11 +254,13 @@ async function readCluster(client: Client): Promise<ExistingCluster> {
       ),
     (page) => page.bridges,
   )
+
   const coordinators = status!.coordinators.map(({ address }) => address)
   const addresses = [
     ...coordinators.map((one) => one.replace(/:\d+$/, '')),
     ...nodes.map((node) => node.status?.replication?.address ?? ''),
   ]
+
   return {
     clusterId: status!.clusterId,
     coordinators,
@@ -263,8 +278,10 @@ async function readCluster(client: Client): Promise<ExistingCluster> {
 /** Applies --name to a new server, and forgets the plan of a node that the cluster has deleted. */
 function asCandidate(server: Server, name: string | undefined, cluster: ExistingCluster): Server {
   const { survey } = server
-  if (survey.record?.isComplete && !nodeOf(cluster, server))
+  if (survey.record?.isComplete && !nodeOf(cluster, server)) {
     return { ...server, survey: { ...survey, record: undefined } }
+  }
+
   return name && !survey.record && !survey.agent.node ? { ...server, name } : server
 }
 
@@ -304,26 +321,37 @@ function planAddition(
       build,
       report,
     )
+
     for (const check of preflight(survey, {
       ...build,
       clusterId,
       reinstalled,
       presence: presenceOf(node),
-    }))
-      if (['agent', 'name'].includes(check.name ?? '') && check.result !== 'ok')
+    })) {
+      if (['agent', 'name'].includes(check.name ?? '') && check.result !== 'ok') {
         report.fail(name, `${check.name}: ${check.text}`)
-    if (survey.unreachable.length > 0)
+      }
+    }
+
+    if (survey.unreachable.length > 0) {
       report.fail(name, `cannot reach ${survey.unreachable.join(', ')}; check the firewalls`)
-    if (survey.controlPlane.clusterId !== '' && survey.controlPlane.clusterId !== clusterId)
+    }
+
+    if (survey.controlPlane.clusterId !== '' && survey.controlPlane.clusterId !== clusterId) {
       report.fail(name, `is a coordinator of another cluster, ${survey.controlPlane.clusterId}`)
-    if (survey.record?.cluster && !survey.record.isComplete)
+    }
+
+    if (survey.record?.cluster && !survey.record.isComplete) {
       report.fail(
         name,
         'is part of an unfinished cluster init; repeat that, or run keelson cluster reset',
       )
+    }
+
     if (uplink) checkUplinkInterface({ ...server, plan }, uplink, true, report)
     return { ...server, plan }
   })
+
   checkDistinct(servers, report)
   checkDiskAnswers(servers, answers, report)
   return servers
@@ -334,11 +362,12 @@ function checkDrbdVersion(
   { drbdVersion }: ExistingCluster,
   report: Report,
 ): void {
-  if (drbdVersion && (drbd === '8.4') !== drbdVersion.startsWith('8.'))
+  if (drbdVersion && (drbd === '8.4') !== drbdVersion.startsWith('8.')) {
     report.fail(
       '',
       `the cluster uses DRBD ${drbdVersion}, and all nodes need the same major version`,
     )
+  }
 }
 
 /** The server's subnet in which the other nodes replicate. */
@@ -362,18 +391,24 @@ async function addServers(
   const hasNat = cluster.natNodes.length > 0 && answers.uplink !== 'none'
   const record = ({ host, plan, survey }: Planned<Server>, isComplete: boolean): Promise<void> =>
     writeRecord(host, { ...survey.record, server: plan, drbd: drbd.source, isComplete })
+
   await onEachServer(api, servers, async (server, own) => {
     await record(server, false)
     await prepareServer(own, server, software)
+
     const needsNat = hasNat && server.plan.role !== 'witness'
-    if (needsNat)
+    if (needsNat) {
       await prepareNat(own, server, [...servers.flatMap(subnetsOf), ...cluster.addresses])
+    }
+
     await joinServer(own, server, { agent, answers, clusterId, reinstalled: answers.reinstalled })
     if (needsNat) await connectNat(own, server)
   })
+
   const uplink = uplinkOf(cluster, answers)
   for (const server of servers) {
     if (uplink) await connectBridge(api, server, uplink)
+
     await record(server, true)
   }
 }

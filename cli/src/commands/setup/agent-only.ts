@@ -96,16 +96,20 @@ export async function addAgentOnly(
   const address = parseSshAddress(url)
 
   const client = await session.client()
-  if (profile)
+  if (profile) {
     await client.call(HardwareProfileServiceService.getHardwareProfile, { name: profile })
+  }
+
   const { status } = await client.call(ClusterServiceService.getClusterStatus, {})
   const clusterId = status?.clusterId ?? ''
   const servers = (flags.coordinator.length > 0 ? flags.coordinator : await session.servers()).map(
     checkServer,
   )
+
   const agent = await findAgent(session, flags.agent)
 
   progress.show(`checking ${sshUrl(address)}`)
+
   using cleanup = new DisposableStack()
   const host = cleanup.adopt(await connectHost(session, address, flags), (one) => one.close())
   const survey = await surveyHost(
@@ -126,6 +130,7 @@ export async function addAgentOnly(
     settings: renderSettings({ servers, node, labels: flags.label }),
     installPackages,
   }
+
   const checks = preflight(survey, installation)
   if (profile) checks.push(checkProfile(profile, member))
 
@@ -135,6 +140,7 @@ export async function addAgentOnly(
   } else {
     for (const line of describeEnrollment(enrollment)) progress.note(line)
   }
+
   refuseFailures(checks, `${node} cannot join: preflight checks failed`)
   if (flags.dryRun) return
 

@@ -20,6 +20,7 @@ export async function readCredentials(
     const text = await host.run(`cat ${ADMIN_CONTEXT} || true`)
     if (text !== '') return (await parseContexts(text, ADMIN_CONTEXT)).contexts[0]
   }
+
   return undefined
 }
 
@@ -34,6 +35,7 @@ export function sessionFor(
     { ...credentials, warnings: [] },
     { timeoutMs: CALL_TIMEOUT_MS, signal },
   )
+
   cleanup.defer(() => client.close())
   return { ...withRetries(session, client), servers: async () => credentials.servers }
 }
@@ -42,6 +44,7 @@ export function sessionFor(
 export function withRetries(session: Session, client: Client): Session {
   const { clock, signal } = session.terminal
   const timeoutMs = session.givenTimeoutMs ?? STEP_TIMEOUT_MS
+
   const call: Client['call'] = async (method, request) => {
     const deadline = clock.now() + timeoutMs
     for (;;) {
@@ -50,11 +53,13 @@ export function withRetries(session: Session, client: Client): Session {
       } catch (error) {
         const isUnanswered = isCode(error, 'UNAVAILABLE') || isCode(error, 'DEADLINE_EXCEEDED')
         if (!isUnanswered || clock.now() > deadline) throw error
+
         session.progress.warn('the coordinators do not answer; trying again')
         await sleep(clock, RETRY_MS, signal)
       }
     }
   }
+
   return { ...session, timeoutMs, client: async () => ({ ...client, call }) }
 }
 
@@ -66,8 +71,10 @@ export async function untilResolved(
   const { clock, signal } = terminal
   const deadline = clock.now() + timeoutMs
   for (let problem = await findProblem(); problem !== ''; problem = await findProblem()) {
-    if (clock.now() > deadline)
+    if (clock.now() > deadline) {
       throw new KeelsonError('DEADLINE_EXCEEDED', `after ${duration(timeoutMs)}: ${problem}`)
+    }
+
     progress.show(problem)
     await sleep(clock, RETRY_MS, signal)
   }

@@ -32,18 +32,23 @@ export async function findPublicKeys(
 ): Promise<string[]> {
   const { directory, env, homeDirectory, signal } = terminal
   if (sshKey) return readKeys(resolve(directory, sshKey), sshKey)
+
   const usual = ['id_ed25519', 'id_ecdsa', 'id_rsa'].map((name) =>
     join(homeDirectory, '.ssh', name),
   )
+
   const files = [...usual, ...(identityFile ? [resolve(directory, identityFile)] : [])]
     .map((path) => `${path}.pub`)
     .filter((path) => existsSync(path))
-  if (files.length > 0 || !env.SSH_AUTH_SOCK)
+  if (files.length > 0 || !env.SSH_AUTH_SOCK) {
     return (await Promise.all(files.map((path) => readKeys(path, path)))).flat()
+  }
+
   const args = [`SSH_AUTH_SOCK=${env.SSH_AUTH_SOCK}`, 'ssh-add', '-L']
   const listed = await createLocalRunner()
     .run({ file: 'env', args, timeoutMs: 10_000, signal })
     .catch(() => undefined)
+
   return listed?.stdout.split('\n').filter((line) => line !== '' && !line.includes('-cert-v')) ?? []
 }
 
@@ -58,18 +63,24 @@ export async function storeDefaults(
   const name = DEFAULT_NAME
   const { createStorageClass, getStorageClass, updateStorageClass } = StorageClassServiceService
   const spec = (await ifFound(client.call(getStorageClass, { name })))?.storageClass?.spec
-  if (spec && spec.replicas < replicas && (!previous || spec.replicas === previous.replicas))
+  if (spec && spec.replicas < replicas && (!previous || spec.replicas === previous.replicas)) {
     await client.call(
       updateStorageClass,
       UpdateStorageClassRequest.fromPartial({ name, spec: { ...spec, replicas } }),
     )
+  }
+
   if (previous) return
-  if (!spec)
+
+  if (!spec) {
     await client.call(
       createStorageClass,
       CreateStorageClassRequest.fromPartial({ name, spec: { replicas } }),
     )
+  }
+
   await client.call(SettingServiceService.updateSettings, { values: SETTINGS, dryRun: false })
+
   for (const publicKey of publicKeys) {
     const request = { name: `admin-${hash('sha256', publicKey).slice(0, 6)}`, spec: { publicKey } }
     await client.call(SshKeyServiceService.createSshKey, CreateSshKeyRequest.fromPartial(request))

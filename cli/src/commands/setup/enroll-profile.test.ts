@@ -26,6 +26,7 @@ describe('a profile that nobody has', () => {
         },
       },
     }
+
     const { code, stderr } = await cluster.run('node enroll 192.0.2.1 --profile dell')
     expect([code, stderr]).toEqual([7, 'error: there is no hardware profile "dell"\n'])
   })
@@ -57,6 +58,7 @@ describe('the check of the profile', () => {
 describe('the comparison of a new member', () => {
   const { CONDITION_STATUS_FALSE, CONDITION_STATUS_TRUE, CONDITION_STATUS_UNKNOWN } =
     ConditionStatus
+
   const more = '; see keelson profile explain n1'
   type Told = readonly [atSeconds: number, status: ConditionStatus, message: string]
   const cases: [what: string, told: Told[], endsAtSeconds: number, stderr: string][] = [
@@ -84,14 +86,17 @@ describe('the comparison of a new member', () => {
     ],
     ['is not judged at all', [], 60, `warning: node/n1: not compared yet${more}\n`],
   ]
+
   it.each(cases)('%s', async (_, told, endsAtSeconds, stderr) => {
     const clock = createFakeClock({ now: 0 })
     const terminal = createTestTerminal()
+
     const look = async () => {
       const last = told.findLast(([at]) => at * 1_000 <= clock.now())
       const conditions = last ? [{ type: 'Conformant', status: last[1], message: last[2] }] : []
       return Node.fromPartial({ ...sampleNode(), status: { conditions } })
     }
+
     const progress = createProgress(terminal.stderr, noPaint, false)
     let endedAt = 0
     const ended = waitForProfileCheck('n1', look, { clock, progress, signal: terminal.signal })

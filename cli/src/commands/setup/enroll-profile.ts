@@ -25,8 +25,10 @@ export function checkProfile(wanted: string, member: Node | undefined): Check {
     text,
   })
   if (member === undefined) return check('ok', `${wanted}, once it has joined`)
+
   const { meta, spec } = member
   if (spec?.profile === wanted) return check('ok', wanted)
+
   const change = `keelson profile apply ${meta?.name} --profile ${wanted}`
   return check(
     'warning',
@@ -51,6 +53,7 @@ export async function assignProfile(
     setTaints: [],
     removeTaints: [],
   })
+
   const { clock, signal } = session.terminal
   const { progress } = session
   const options = { clock, signal, progress }
@@ -71,20 +74,24 @@ export async function waitForProfileCheck(
   for (;;) {
     const node = await look()
     if (!node) throw new KeelsonError('NOT_FOUND', `node "${name}" was deleted during enrollment`)
+
     const found = node.status?.conditions.find(({ type }) => type === CONFORMANT)
     const { message = 'not compared yet', status } = found ?? {}
     const now = clock.now()
     if (message !== told.message) told = { message, since: now }
+
     if (status === ConditionStatus.CONDITION_STATUS_TRUE) {
       progress.note(`node/${name}: ${message}`)
       return node
     }
+
     const isLasting = now - told.since >= LASTING_MS
     const isKnown = status === ConditionStatus.CONDITION_STATUS_FALSE && isLasting
     if (isKnown || now - startedAt >= PATIENCE_MS) {
       progress.warn(`node/${name}: ${message}; see keelson profile explain ${name}`)
       return node
     }
+
     progress.show(`node/${name}: comparing it with its profile`)
     await sleep(clock, LOOK_MS, signal)
   }

@@ -34,6 +34,7 @@ export function enrollmentView(enrollment: Enrollment): View {
     model,
     content,
   }))
+
   return {
     json: { node, checks, steps, disks },
     names: [`node/${node}`],
@@ -50,12 +51,15 @@ export function describeEnrollment(
   const to = describe(paint)
   to.table(checkColumns, checks)
   to.section('Disks:', (inner) => inner.table(diskColumns, survey.disks))
-  if (steps.length === 0)
+
+  if (steps.length === 0) {
     to.line(`node/${node} is already enrolled and its agent is running: nothing to do`)
-  else
+  } else {
     to.section(`Steps to enroll node/${node}:`, (inner) => {
       for (const step of steps) inner.line(STEP_TEXTS[step])
     })
+  }
+
   return to.text().trimEnd().split('\n')
 }
 

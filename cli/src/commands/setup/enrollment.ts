@@ -45,11 +45,13 @@ export async function runEnrollment(
     service: () => writeService(host, wish),
     async revoke() {
       // The earlier steps take minutes, in which the real owner of the name may have returned.
-      if (presenceOf(await findNode(client, node)) === 'online')
+      if (presenceOf(await findNode(client, node)) === 'online') {
         throw new KeelsonError(
           'FAILED_PRECONDITION',
           `node/${node} has come online, so it is not replaced`,
         )
+      }
+
       await client.call(ClusterServiceService.revokeNodeCertificate, { node, dryRun: false })
     },
     async token() {
@@ -63,6 +65,7 @@ export async function runEnrollment(
       await startAgent(host)
     },
   }
+
   try {
     for (const step of steps) await actions[step]()
     const found = await untilHealthy(session, node, new Map(), timeoutMs)

@@ -36,10 +36,12 @@ export async function openExistingNodes(
   for (const node of nodes) {
     const name = node.meta?.name ?? ''
     if (servers.some((server) => server.name === name)) continue
+
     const needsRules = natNodes.includes(name) && !servers.every((one) => sharesSubnet(one, node))
     const canProbe =
       node.status?.phase === NodePhase.NODE_PHASE_ONLINE && known.some((one) => one.node === name)
     if (!needsRules && !(canProbe && opened.length < PROBING_NODES)) continue
+
     try {
       opened.push({ name, host: await logins.connectNode(node) })
     } catch (error) {
@@ -47,9 +49,11 @@ export async function openExistingNodes(
       const effect = needsRules
         ? 'until you repeat this command, its NAT may let VMs reach the new DRBD ports'
         : 'no ports are tested from it'
+
       progress.warn(`cannot log in to ${name}: ${errorChain(error)}; ${effect}`)
     }
   }
+
   return opened
 }
 
@@ -64,11 +68,12 @@ export async function extendNatRules(
   servers: readonly Planned[],
 ): Promise<void> {
   const subnets = [...new Set(servers.flatMap(subnetsOf))]
-  for (const { host, name } of nodes)
+  for (const { host, name } of nodes) {
     await protectSubnets(host, subnets).catch((error: unknown) => {
       terminal.signal.throwIfAborted()
       progress.warn(
         `${name}: ${errorChain(error)}; keep VMs from the DRBD ports in ${subnets.join(', ')} with your own rules`,
       )
     })
+  }
 }

@@ -82,21 +82,26 @@ export async function buildCluster(
       needsRelease && deliverRelease(server.host, release),
     ])
   })
+
   const report = (server: string, text: string): void => session.progress.note(`${server}: ${text}`)
   const credentials = changesControlPlane(plan)
     ? await setUpControlPlane(session, controlPlaneOf(plan), { release, report })
     : undefined
+
   const { api, context } = await openCluster(session, plan, credentials, cleanup)
   const { status } = await (await api.client()).call(ClusterServiceService.getClusterStatus, {})
   await onEachServer(api, servers, async (server, own) => {
-    if (isNew(server))
+    if (isNew(server)) {
       await joinServer(own, server, { agent, answers, clusterId: status!.clusterId })
-    else if (credentials) await updateCoordinatorList(own, server)
+    } else if (credentials) {
+      await updateCoordinatorList(own, server)
+    }
   })
   await connectUplink(api, plan)
   await storeDefaults(api, plan, inputs.publicKeys)
   if (servers.some(isNew)) await testReplication(api, cluster.replicas)
   if (credentials) await scheduleStateBackups(session, plan)
+
   await record(true)
   return { api, context }
 }
@@ -114,13 +119,18 @@ export async function openCluster(
 ): Promise<OpenCluster> {
   const { progress, terminal } = session
   const credentials = given ?? (await readCredentials(servers))
-  if (!credentials)
+  if (!credentials) {
     throw new KeelsonError('FAILED_PRECONDITION', 'none of these servers runs a coordinator')
+  }
+
   const { name, path } = await saveCredentials(terminal, credentials, session.context)
   for (const server of servers) await recordNode(terminal, server.name, server.ssh)
   progress.note(`using the context "${name}" in ${path}`)
-  for (const variable of ['KEELSON_SERVER', 'KEELSON_TOKEN', 'KEELSON_CA'])
+
+  for (const variable of ['KEELSON_SERVER', 'KEELSON_TOKEN', 'KEELSON_CA']) {
     if (terminal.env[variable]) progress.warn(`${variable} overrides this context; unset it`)
+  }
+
   return { api: sessionFor(session, credentials, cleanup), context: name }
 }
 
@@ -140,13 +150,17 @@ async function connectUplink(
   const { uplink } = cluster
   const isChanged = !sameData(uplink, previous?.uplink)
   const pending = servers.filter((one) => one.plan.role !== 'witness' && (isChanged || isNew(one)))
-  if (uplink.kind === 'nat')
+  if (uplink.kind === 'nat') {
     await onEachServer(api, pending, async (server, own) => {
       await prepareNat(own, server, servers.flatMap(subnetsOf))
       await connectNat(own, server)
     })
-  if (uplink.kind === 'bridge')
+  }
+
+  if (uplink.kind === 'bridge') {
     for (const server of pending) await connectBridge(api, server, uplink.interface)
+  }
+
   if (isChanged) await createNetworks(api, cluster)
 }
 

@@ -69,19 +69,24 @@ export const init = defineVerb({
 
     let answers: Answers = { ...flags, servers: args.servers }
     if (flags.file) answers = await withAnswersFile(answers, flags.file, session.terminal)
+
     const { witness } = answers
     if (witness && answers.servers.length < 2) throw usageError('--witness needs two other servers')
+
     const urls = checkAddresses(witness ? [...answers.servers, witness] : answers.servers)
     answers = { ...answers, witness: witness && urls.at(-1) }
+
     const publicKeys = await findPublicKeys(session, answers)
 
     using cleanup = new DisposableStack()
     const report = createReport()
     const servers = await openServers(session, urls, { login: answers, report, cleanup })
     if (servers.length === 0) refuseFailures(report.problems)
+
     if (!flags.yes) {
       const storage = servers.filter(({ ssh }) => ssh !== answers.witness)
       if (!report.hasFailures()) answers = await askForDisks(session, storage, answers)
+
       answers = await askForUplink(session, servers, answers)
     }
 
@@ -89,23 +94,30 @@ export const init = defineVerb({
     const draft = planInit(servers, answers, report)
     session.progress.show('checking the network')
     await checkPlan(draft, agent, report)
+
     const chosen = await chooseDrbd(session, draft.servers, answers, report, !flags.yes)
     session.progress.clear()
 
     // The DRBD version limits the replicas. The report already has the plan's problems.
     answers = chosen.answers
+
     const plan = planInit(servers, answers, createReport())
-    if (publicKeys.length === 0 && !plan.previous)
+    if (publicKeys.length === 0 && !plan.previous) {
       report.warn('', 'you have no public SSH key for VMs; run ssh-keygen, or pass --ssh-key')
+    }
+
     if (flags.dryRun) await session.print(planView(plan, report.problems))
+
     refuseFailures(report.problems)
     if (flags.dryRun) return
+
     if (plan.isComplete) {
       const { api, context } = await openCluster(session, plan, undefined, cleanup)
       return await printOutcome(api, plan, context)
     }
 
     await confirmPlan(session, plan, report, answers, flags.yes)
+
     const release = await findRelease(session, flags.release)
     const inputs = { agent, release, drbd: chosen.drbd!, answers, publicKeys }
     const { api, context } = await buildCluster(session, plan, inputs, cleanup)
@@ -117,11 +129,12 @@ export const init = defineVerb({
 async function checkVersions({ servers }: InitPlan<Server>, report: Report): Promise<void> {
   for (const { host, name } of servers) {
     const version = (await host.run(`cat ${RELEASE_DIRECTORY}/VERSION || true`)).trim()
-    if (version !== '' && version !== programVersion())
+    if (version !== '' && version !== programVersion()) {
       report.fail(
         name,
         `runs ${version}, but this CLI is ${programVersion()}; first run keelson cluster upgrade`,
       )
+    }
   }
 }
 
@@ -130,12 +143,16 @@ async function checkPlan(
   agent: PackedAgent,
   report: Report,
 ): Promise<void> {
-  for (const server of plan.servers)
+  for (const server of plan.servers) {
     checkSuitable(server, server.plan, { agent, machine: AGENT_MACHINE }, report)
+  }
+
   if (changesControlPlane(plan)) {
     for (const check of await checkControlPlane(controlPlaneOf(plan))) report.add(check)
   }
+
   if (plan.previous && changesControlPlane(plan)) await checkVersions(plan, report)
+
   await checkPoolDirectories(plan.servers, report)
   await checkConnectivity(plan.servers, report)
 }

@@ -17,6 +17,7 @@ export async function enableIpv6(
     const subnets = hasSubnet
       ? spec.subnets
       : [...spec.subnets, { ...ipv6UplinkSubnet(gateway), dhcp: undefined }]
+
     return { ...spec, subnets, routedRanges: [...spec.routedRanges, range] }
   })
 
@@ -39,5 +40,6 @@ async function changeNetwork(
     spec,
     expectedGeneration: network?.meta?.generation,
   })
+
   await client.call(NetworkServiceService.updateNetwork, request)
 }

@@ -69,6 +69,7 @@ export async function connectNat(session: Session, server: Planned): Promise<voi
     name: NAT_BRIDGE,
     spec: { node: server.name, ports: [NAT_PORT] },
   })
+
   const { bridge } = await client.call(BridgeServiceService.createBridge, request)
   await waitForBridge(session, bridge!, 'ready')
 }
@@ -88,6 +89,7 @@ export async function connectBridge(
   const key = { name: UPLINK_BRIDGE, node }
   const spec = { node, ports: [port], trial: true }
   await client.call(createBridge, CreateBridgeRequest.fromPartial({ name: UPLINK_BRIDGE, spec }))
+
   try {
     await untilResolved(session, async () => {
       const { message = '', phase } = (await client.call(getBridge, key)).bridge?.status ?? {}
@@ -123,11 +125,13 @@ export async function createNetworks(
   const { createNetwork, getNetwork } = NetworkServiceService
   const { createRouter, getRouter, updateRouter } = RouterServiceService
   const subnets = [{ cidr: subnet, gateway: firstHostOf(subnet), dhcp: { dnsServers: [...dns] } }]
-  if (!(await ifFound(client.call(getNetwork, { name }))))
+  if (!(await ifFound(client.call(getNetwork, { name })))) {
     await client.call(
       createNetwork,
       CreateNetworkRequest.fromPartial({ name, spec: { subnets, mtuBytes } }),
     )
+  }
+
   const { router } =
     (await ifFound(client.call(getRouter, { name }))) ??
     (await client.call(
@@ -135,18 +139,26 @@ export async function createNetworks(
       CreateRouterRequest.fromPartial({ name, spec: { networks: [name] } }),
     ))
   if (uplink.kind === 'none') return
+
   const network = EXTERNAL_NETWORKS[uplink.kind]
+
   // Routed ranges are added after the creation, so repeating it would be refused.
   const external = await ifFound(client.call(getNetwork, { name: network }))
-  if (!external?.network?.spec?.routedRanges.length)
+  if (!external?.network?.spec?.routedRanges.length) {
     await createExternalNetwork(client, network, uplink)
-  if (uplink.kind === 'bridge' && uplink.ipv6)
+  }
+
+  if (uplink.kind === 'bridge' && uplink.ipv6) {
     await enableIpv6(client, { external: network, internal: name }, uplink.ipv6)
-  if (router?.spec?.exit?.network !== network)
+  }
+
+  if (router?.spec?.exit?.network !== network) {
     await client.call(
       updateRouter,
       UpdateRouterRequest.fromPartial({ name, spec: { ...router?.spec, exit: { network } } }),
     )
+  }
+
   await untilResolved(session, async () => {
     const status = (await client.call(getRouter, { name })).router?.status
     return status?.exitNode ? '' : status?.message || 'the router has no gateway node'
@@ -163,6 +175,7 @@ async function createExternalNetwork(client: Client, name: string, uplink: Uplin
     bridgeMappings: [{ bridge: isBridged ? UPLINK_BRIDGE : NAT_BRIDGE }],
     subnets: [{ cidr: subnetOf(gateway), gateway: addressOf(gateway), excludedRanges }],
   }
+
   await client.call(
     NetworkServiceService.createNetwork,
     CreateNetworkRequest.fromPartial({ name, spec }),

@@ -68,26 +68,35 @@ export async function joinServer(
   const { name, plan } = server
   const client = await session.client()
   await enroll(session, server, options)
+
   if (plan.role === 'witness') {
     await client.call(
       NodeServiceService.updateNode,
       UpdateNodeRequest.fromPartial({ name, witness: true }),
     )
+
     return
   }
+
   // An agent sets its labels only at its first join, and a repeated run can add --emulation.
-  if (Object.keys(plan.labels).length > 0)
+  if (Object.keys(plan.labels).length > 0) {
     await client.call(
       NodeServiceService.updateNode,
       UpdateNodeRequest.fromPartial({ name, setLabels: plan.labels }),
     )
-  if (plan.disks.length > 0 || plan.poolDirectory !== '')
+  }
+
+  if (plan.disks.length > 0 || plan.poolDirectory !== '') {
     await createPool(session, server, wipesDisks(server, options.answers))
+  }
+
   await untilResolved(session, async () => {
     const { meta, status } = (await findNode(client, name)) ?? {}
     const accepted = meta?.labels[EMULATION_LABEL] === 'true' ? ['kvm', 'qemu'] : ['kvm']
-    if (!accepted.includes(status?.hypervisor?.accelerator ?? ''))
+    if (!accepted.includes(status?.hypervisor?.accelerator ?? '')) {
       return status?.hypervisor?.problem || 'libvirt is not ready'
+    }
+
     const missing = ['bridge', 'network'].filter((one) => !status?.capabilities.includes(one))
     return missing.length > 0 ? 'Open vSwitch and OVN are not ready' : ''
   })
@@ -114,8 +123,10 @@ async function enroll(
     }),
     installPackages: false,
   }
+
   const steps = stepsToJoin(survey, installation).filter((step) => step !== 'agent')
   session.progress.note('starting the agent')
+
   // The agent's log belongs in the status line here.
   const progress = { ...session.progress, note: session.progress.show }
   await runEnrollment({ ...session, progress }, host, { node: name, steps, survey }, installation)
@@ -132,15 +143,18 @@ async function createPool(
   const spec = { node, kind, disks: [...plan.disks], path: plan.poolDirectory, wipe }
   const request = CreateStoragePoolRequest.fromPartial({ name: DEFAULT_NAME, spec })
   session.progress.note('creating the pool')
+
   const existing = await ifFound(client.call(getStoragePool, { name: DEFAULT_NAME, node }))
   // The coordinator knows a disk only after the node's first hardware report.
-  if (!existing)
+  if (!existing) {
     await untilResolved(session, async () => {
       const { diskPlans } = await client.call(createStoragePool, { ...request, dryRun: true })
       return diskPlans
         .flatMap(({ disk, problem }) => (problem ? `${disk}: ${problem}` : []))
         .join('; ')
     })
+  }
+
   const { storagePool } = existing ?? (await client.call(createStoragePool, request))
   await waitForPool(session, storagePool!, 'ready')
 }

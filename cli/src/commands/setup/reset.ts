@@ -66,29 +66,38 @@ export const reset = defineVerb({
       report,
       cleanup,
     })
+
     for (const server of all) checkResettable(server, all, flags.force, report)
     refuseFailures(report.problems)
+
     const servers = all.filter(({ survey }) => survey.record)
     const enrolled = servers.filter(({ survey }) => survey.agent.clusterId !== '' && !flags.force)
     const credentials = enrolled.length > 0 ? await readCredentials(servers) : undefined
     const api = credentials && sessionFor(session, credentials, cleanup)
-    if (api) await checkUnused(api, report)
-    else
+    if (api) {
+      await checkUnused(api, report)
+    } else {
       for (const { name } of enrolled) report.fail(name, 'is enrolled; use keelson node unenroll')
+    }
+
     refuseFailures(report.problems)
+
     const names = servers.map(({ name }) => name)
     if (!flags.dryRun && servers.length > 0) {
       await requireConsent(session, `Remove Keelson from ${names.join(', ')}?`, flags.yes)
       if (api) await deleteResources(api, enrolled)
+
       // All agents go first, so that a repeated reset needs no coordinator.
       await onEachServer(session, servers, ({ host }) => removeAgent(host))
       await onEachServer(session, servers, async ({ host, survey }) => {
         await removeStateBackups(host)
         if (survey.record?.server.role !== 'node') await retireServer(host)
+
         await removeSetup(host)
       })
       for (const name of names) await recordNode(session.terminal, name)
     }
+
     const outcome = flags.dryRun ? 'would be reset' : 'was reset'
     await session.print({
       json: { servers: names, dryRun: flags.dryRun },
@@ -108,21 +117,23 @@ function checkResettable(
   const isEnrolled = survey.agent.clusterId !== ''
   const isMember =
     isEnrolled || survey.controlPlane.isManaged || survey.controlPlane.clusterId !== ''
+
   const isFirstRun = record?.cluster !== undefined && !record.completedCluster
   const absent =
     record?.cluster?.members.filter((member) => !all.some((one) => one.name === member)) ?? []
-  if (record?.isComplete || (isMember && !isFirstRun))
+  if (record?.isComplete || (isMember && !isFirstRun)) {
     report.fail(
       name,
       'belongs to a finished cluster; use keelson node unenroll or keelson cluster coordinator remove',
     )
-  else if (isEnrolled && absent.length > 0 && !force)
+  } else if (isEnrolled && absent.length > 0 && !force) {
     report.fail(name, `also list ${absent.join(', ')}, or pass --force if it is lost`)
-  else if (
+  } else if (
     isEnrolled &&
     all.some((one) => ![survey.agent.clusterId, ''].includes(one.survey.agent.clusterId))
-  )
+  ) {
     report.fail('', 'the servers belong to different clusters; reset one at a time')
+  }
 }
 
 async function checkUnused(api: Session, report: Report): Promise<void> {
@@ -132,12 +143,16 @@ async function checkUnused(api: Session, report: Report): Promise<void> {
     VolumeServiceService.listVolumes,
     ListVolumesRequest.fromPartial(page),
   )
+
   const { virtualMachines } = await client.call(
     VirtualMachineServiceService.listVirtualMachines,
     ListVirtualMachinesRequest.fromPartial(page),
   )
-  for (const { meta } of volumes)
+
+  for (const { meta } of volumes) {
     if (!isTestVolume(meta)) report.fail('', `the cluster has the volume "${meta?.name}"`)
+  }
+
   for (const { meta } of virtualMachines) report.fail('', `the cluster has the VM "${meta?.name}"`)
 }
 
@@ -146,6 +161,7 @@ async function deleteResources(api: Session, servers: readonly Server[]): Promis
   const client = await api.client()
   const untilGone = (subject: string, remove: () => Promise<unknown>): Promise<void> =>
     untilResolved(api, async () => ((await ifFound(remove())) ? `${subject} is being deleted` : ''))
+
   await deleteTestVolume(api)
   await client.call(SettingServiceService.updateSettings, {
     values: { 'vm.network': '' },
@@ -157,18 +173,23 @@ async function deleteResources(api: Session, servers: readonly Server[]): Promis
       DeleteRouterRequest.fromPartial({ name: DEFAULT_NAME }),
     ),
   )
-  for (const name of [DEFAULT_NAME, ...Object.values(EXTERNAL_NETWORKS)])
+
+  for (const name of [DEFAULT_NAME, ...Object.values(EXTERNAL_NETWORKS)]) {
     await untilGone(`network/${name}`, () =>
       client.call(NetworkServiceService.deleteNetwork, DeleteNetworkRequest.fromPartial({ name })),
     )
+  }
+
   for (const { name: node } of servers) {
-    for (const name of [NAT_BRIDGE, UPLINK_BRIDGE])
+    for (const name of [NAT_BRIDGE, UPLINK_BRIDGE]) {
       await untilGone(`bridge/${node}/${name}`, () =>
         client.call(
           BridgeServiceService.deleteBridge,
           DeleteBridgeRequest.fromPartial({ name, node }),
         ),
       )
+    }
+
     const request = DeleteStoragePoolRequest.fromPartial({ name: DEFAULT_NAME, node })
     const deleted = await ifFound(client.call(StoragePoolServiceService.deleteStoragePool, request))
     if (deleted?.storagePool) await waitForPool(api, deleted.storagePool, 'gone')

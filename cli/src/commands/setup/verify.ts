@@ -30,11 +30,14 @@ export async function deleteTestVolume(session: Session): Promise<void> {
   const { deleteVolume, getVolume } = VolumeServiceService
   const volume = (await ifFound(client.call(getVolume, { name: TEST_VOLUME })))?.volume
   if (!volume) return
-  if (!isTestVolume(volume.meta))
+
+  if (!isTestVolume(volume.meta)) {
     throw new KeelsonError(
       'ALREADY_EXISTS',
       `the setup needs the name of your volume "${TEST_VOLUME}"`,
     )
+  }
+
   await ifFound(client.call(deleteVolume, DeleteVolumeRequest.fromPartial({ name: TEST_VOLUME })))
   await waitForVolume(session, volume, 'gone')
 }
@@ -43,12 +46,14 @@ export async function deleteTestVolume(session: Session): Promise<void> {
 export async function testReplication(session: Session, replicas: number): Promise<void> {
   session.progress.note('testing a volume')
   await deleteTestVolume(session)
+
   const client = await session.client()
   const request = CreateVolumeRequest.fromPartial({
     name: TEST_VOLUME,
     labels: { [TEST_LABEL]: TEST_OWNER },
     spec: { sizeBytes: 8n * 1024n ** 2n, replicas },
   })
+
   const { volume } = await client.call(VolumeServiceService.createVolume, request)
   await waitForVolume(session, volume!, 'ready')
   await deleteTestVolume(session)
@@ -56,8 +61,10 @@ export async function testReplication(session: Session, replicas: number): Promi
 
 /** An empty cluster survives any failure, so this says what new VMs can expect. */
 function outlookOf({ drbd, servers }: InitPlan): string {
-  if (servers.length < 3)
+  if (servers.length < 3) {
     return 'VMs do not fail over until you repeat this command with three servers.'
+  }
+
   return drbd === '8.4'
     ? 'With DRBD 8.4, VMs fail over automatically only after you set up fencing.'
     : 'New VMs fail over automatically if one server fails.'
@@ -73,6 +80,7 @@ export async function printOutcome(
   const response = await client.call(ClusterServiceService.getClusterStatus, {
     withFailureTolerance: true,
   })
+
   const { failureTolerance, findings = [] } = response.status ?? {}
   await session.print({
     json: {
@@ -88,13 +96,17 @@ export async function printOutcome(
           ? 'The cluster is already set up; nothing was changed.'
           : `The cluster is set up. ${outlookOf(plan)}`,
       )
-      if (plan.previous && failureTolerance)
+
+      if (plan.previous && failureTolerance) {
         to.section('Survives the loss of any one node:', (inner) =>
           describeTolerance(failureTolerance, inner),
         )
+      }
+
       to.section('Needs attention:', (inner) => {
         for (const { command, summary } of findings) inner.line(`${summary}: ${command}`, 'warning')
       })
+
       if (!plan.previous) to.line('Next: keelson vm create web --image debian-13')
       return to.text()
     },

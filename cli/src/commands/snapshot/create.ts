@@ -51,6 +51,7 @@ export const create = defineVerb({
     const [volume = '', ...others] = new Set(flags.volume.map((one) => inTenant(tenant, one)))
     const request = { name, labels: { ...flags.label }, dryRun: flags.dryRun }
     if (others.length === 0) return takeOne(session, { ...request, volume }, flags.wait)
+
     await takeGroup(session, { ...request, volumes: [volume, ...others] }, flags.wait)
   },
 })
@@ -66,10 +67,13 @@ async function takeOne(
     const json = CreateSnapshotResponse.toJSON(response)
     return session.print(outcomeView(`snapshot/${request.name}`, 'would be taken', json))
   }
+
   const begun = requireResponseField(response.snapshot, `snapshot "${request.name}"`)
   // A moment that is missed takes its snapshots with it: only the operation says why.
-  if (wait && begun.status?.moment && response.operation !== '')
+  if (wait && begun.status?.moment && response.operation !== '') {
     await waitForOperation(session, response.operation)
+  }
+
   const snapshot = wait ? await waitForSnapshot(session, begun, 'ready') : begun
   const json = CreateSnapshotResponse.toJSON({ ...response, snapshot })
   await session.print(rowView(snapshotKind, snapshot, json))
@@ -88,13 +92,18 @@ async function takeGroup(
       (volume) =>
         `snapshot/${qualifiedName(scopeOf(volume), `${request.name}-${localName(volume)}`)}`,
     )
+
     const human = () => names.map((name) => `${name} would be taken\n`).join('')
     return session.print({ json: CreateSnapshotGroupResponse.toJSON(response), names, human })
   }
+
   if (wait && operation !== '') await waitForOperation(session, operation)
+
   const snapshots: Snapshot[] = []
-  for (const begun of response.snapshots)
+  for (const begun of response.snapshots) {
     snapshots.push(wait ? await waitForSnapshot(session, begun, 'ready') : begun)
+  }
+
   const json = CreateSnapshotGroupResponse.toJSON({ operation, snapshots })
   await session.print(listView(snapshotKind, snapshots, json))
 }

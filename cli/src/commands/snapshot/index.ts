@@ -11,7 +11,6 @@ import { waitForSnapshot } from './wait.ts'
 
 export { snapshotPhase } from './kind.ts'
 
-/** The noun. */
 export const snapshot = defineNoun(
   'manage volume snapshots',
   {

@@ -68,11 +68,13 @@ export const snapshotKind: Kind<Snapshot> = {
 function momentFields({ meta, status }: Snapshot): Field[] {
   const { moment } = status ?? {}
   if (moment === undefined) return []
+
   const others = moment.snapshots.filter((name) => name !== meta?.name)
   const stage = enumLabel(snapshotStageToJSON(moment.stage), 'SNAPSHOT_STAGE_')
   const held = Object.entries(moment.heldMs).map(([node, ms]) =>
     ms === 0n ? `on ${node} at present` : `${duration(Number(ms))} on ${node}`,
   )
+
   return [
     ['Moment', stage, stage === 'Taken' ? 'plain' : 'warning'],
     ['Consistent with', others.join(', ')],

@@ -29,11 +29,13 @@ export const restore = defineVerb({
       dryRun: flags.dryRun,
     })
     if (response.warning) session.progress.warn(response.warning)
+
     if (flags.dryRun) {
       const json = RestoreSnapshotResponse.toJSON(response)
       const outcome = `would be created from snapshot/${name}`
       return session.print(outcomeView(`volume/${flags.to}`, outcome, json))
     }
+
     const begun = requireResponseField(response.volume, `volume "${flags.to}"`)
     const volume = flags.wait ? await waitForVolume(session, begun, 'ready') : begun
     const json = RestoreSnapshotResponse.toJSON({ ...response, volume })

@@ -32,7 +32,9 @@ export const rollback = defineVerb({
         const json = RollbackSnapshotResponse.toJSON(response)
         return session.print(outcomeView(subjectOf(volumeKind, begun), outcome, json))
       }
+
       await waitForOperation(session, response.operation)
+
       const request = { name: volumeKind.id(begun) }
       const after = await client.call(VolumeServiceService.getVolume, request)
       const returned = requireResponseField(after.volume, `volume "${request.name}"`)

@@ -26,6 +26,7 @@ const taking = Snapshot.fromPartial({
   ...sampleSnapshot(),
   status: { phase: 1, replicas: [{ node: 'n1', phase: 1, copiedBytes: 2n ** 29n }] },
 })
+
 const taken = Snapshot.fromPartial({
   ...sampleSnapshot(),
   status: {
@@ -47,11 +48,13 @@ describe('snapshot create', () => {
         },
       },
     }
+
     const line = 'snapshot create monday --volume data'
     const { code, stdout, stderr } = await cluster.run(line, {
       isTTY: true,
       env: { NO_COLOR: '1' },
     })
+
     expect(stderr).toContain('snapshot/monday: Pending: n1 Pending (512MiB copied)')
     expect(stderr.endsWith('\r\x1b[K')).toBe(true)
     expect(stdout).toMatch(/\nmonday +data +1GiB +Ready +Copy +1GiB +n1 /)
@@ -66,6 +69,7 @@ describe('snapshots of one moment', () => {
     snapshots: ['monday-db', 'monday-log'],
     heldMs: { n1: 38n, n2: 41n },
   }
+
   const ofVolume = (volume: string): Snapshot => {
     const name = `monday-${volume}`
     const status = { phase: SnapshotPhase.SNAPSHOT_PHASE_READY, moment }
@@ -88,12 +92,14 @@ describe('snapshots of one moment', () => {
         }),
       },
     }
+
     const line = 'snapshot create monday --volume db,log'
     expect((await cluster.run(`${line} -o name`)).stdout).toBe(
       'snapshot/monday-db\nsnapshot/monday-log\n',
     )
     expect(asked).toEqual([{ name: 'monday', volumes: ['db', 'log'], labels: {}, dryRun: false }])
     phase = OperationPhase.OPERATION_PHASE_FAILED
+
     const { code, stderr } = await cluster.run(line)
     expect([code, stderr]).toEqual([6, expect.stringContaining('n2 went offline')])
   })
@@ -132,6 +138,7 @@ describe('snapshot rollback', () => {
         },
       },
     }
+
     const { stderr } = await cluster.run('snapshot rollback monday')
     expect(sent).toHaveLength(36)
     expect(stderr).toContain(`add --request-id ${sent}`)
@@ -156,6 +163,7 @@ describe('snapshot rollback', () => {
       volumes: { getVolume: async () => ({ volume }) },
       operations: { getOperation: async () => ({ operation: sampleOperation('op-1', 2) }) },
     }
+
     const tried = await cluster.run('snapshot rollback monday --dry-run')
     expect(tried.stdout).toBe('volume/data would return to snapshot/monday\n')
     expect((await cluster.run('snapshot rollback monday')).stdout).toMatch(/^data +1GiB +Ready/m)
@@ -173,9 +181,11 @@ describe('snapshot restore', () => {
         },
       },
     }
+
     const { stdout } = await cluster.run(
       'snapshot restore monday --to copy --size 2GiB --replicas 2 -o name',
     )
+
     expect(asked).toEqual([
       {
         snapshot: 'monday',

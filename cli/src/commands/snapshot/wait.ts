@@ -15,6 +15,7 @@ export const waitForSnapshot = waiterFor({
       const copied = replica.copiedBytes === 0n ? '' : ` (${size(replica.copiedBytes)} copied)`
       return `${replica.node} ${snapshotPhase(replica)}${copied}`
     })
+
     const failed = replicas.filter(({ phase }) => phase === SnapshotPhase.SNAPSHOT_PHASE_FAILED)
     return {
       summary: [snapshotPhase(status), each.join(', ')].filter((part) => part !== '').join(': '),

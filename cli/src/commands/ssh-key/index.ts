@@ -30,18 +30,21 @@ const create = defineVerb({
     const { directory, homeDirectory } = session.terminal
     const file = from ?? USUAL_FILES.map((one) => join(homeDirectory, '.ssh', one)).find(existsSync)
     if (!file) throw usageError('found no public key in ~/.ssh', 'run ssh-keygen, or pass --from')
+
     const keys = await readKeys(resolve(directory, file), file)
-    if (keys.length > 1)
+    if (keys.length > 1) {
       throw usageError(`${file} contains ${keys.length} keys`, 'save each under its own name')
+    }
+
     const request = { name, tenant, dryRun, labels: { ...label }, spec: { publicKey: keys[0]! } }
     const response = await (await session.client()).call(SshKeyServiceService.createSshKey, request)
     const json = CreateSshKeyResponse.toJSON(response)
     if (dryRun) return session.print(outcomeView(`ssh-key/${name}`, 'would be created', json))
+
     await session.print(rowView(sshKeyKind, response.sshKey, json))
   },
 })
 
-/** The noun. */
 export const sshKey = defineNoun(
   'manage the SSH public keys that new VMs get',
   {

@@ -41,11 +41,15 @@ export const apply = defineVerb({
       requireExtensions(machine, talosPatch(role).extensions)
       return planChange(talos, role)
     })
+
     const versions = new Map(nodes.map(({ machine: { version } }) => [version.tag, version]))
     for (const version of versions.values()) warnOfOldDrbd(session, role, version)
     if (flags.reboot) return rollOut(session, cluster, nodes, flags)
-    if (!flags.dryRun)
+
+    if (!flags.dryRun) {
       for (const { address } of nodes) await cluster.on(address, (talos) => stage(talos, role))
+    }
+
     await session.print(surveyView(nodes, flags.dryRun ? 'planned' : 'staged'))
   },
 })
@@ -56,10 +60,12 @@ async function planChange(
 ): Promise<PlannedChange | undefined> {
   const { active, next } = await readMachineConfigs(talos)
   const merged = mergeMachineConfig(next, role)
+
   // The settings may be staged already, and only wait for a reboot.
   const summary =
     merged.changes.join(', ') || (hasSettings(active, role) ? '' : 'staged configuration')
   if (summary === '') return undefined
+
   await stageMachineConfig(talos, merged.yaml, { dryRun: true })
   return {
     summary,

@@ -6,7 +6,6 @@ import { choices, renamed, type Session, text, toggle } from '../../verb/index.t
 import { readBundle } from '../bundle/options.ts'
 import { POOL_KINDS } from '../pool/kind.ts'
 
-/** The flags. */
 export const featureFlags = {
   kind: choices(POOL_KINDS, 'pool kinds that the node will use'),
   replicated: toggle('enable DRBD replication'),
@@ -24,8 +23,10 @@ interface FeatureValues {
 /** Throws INVALID_ARGUMENT without a pool kind. */
 export async function readFeatures(session: Session, flags: FeatureValues): Promise<TalosRole> {
   const { kind: kinds, replicated, coordinator = false } = flags
-  if (kinds.length === 0)
+  if (kinds.length === 0) {
     throw usageError('--kind is required', `choose one or more of ${POOL_KINDS.join(', ')}`)
+  }
+
   const bundle = flags.bundle === undefined ? undefined : await readBundle(session, flags.bundle)
   return { kinds, replicated, coordinator, components: [...(bundle?.components.keys() ?? [])] }
 }
@@ -33,6 +34,7 @@ export async function readFeatures(session: Session, flags: FeatureValues): Prom
 /** Warns if the version's DRBD restricts placement. */
 export function warnOfOldDrbd({ progress }: Session, role: TalosRole, version: TalosVersion): void {
   if (!role.replicated || hasDisklessClients(version)) return
+
   progress.warn(
     `on Talos ${version.tag}, pods and VMs run only where their volumes have a replica; v1.13.7 lifts this limit`,
   )

@@ -39,6 +39,7 @@ export const hardware = defineVerb({
     const whole = talosInventory(answers, { startedAt, collectedAt: terminal.clock.now() })
     const wanted = (name: string) =>
       flags.section.length === 0 || flags.section.some((section) => section === name)
+
     const inventory = { ...whole, sections: whole.sections.filter(({ name }) => wanted(name)) }
     await session.print({
       json: hardwareInventoryToJson(inventory),

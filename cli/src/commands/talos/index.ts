@@ -7,7 +7,6 @@ import { patch } from './patch.ts'
 import { schematic } from './schematic.ts'
 import { upgrade } from './upgrade.ts'
 
-/** The noun. */
 export const talos: VerbGroup = {
   name: 'talos',
   summary: 'set up, inspect and configure Talos nodes',

@@ -48,6 +48,7 @@ export const patch = defineVerb({
   async run({ flags, session }) {
     const { schematic, talosVersion: version } = flags
     if (schematic && !version) throw usageError('--schematic requires --talos-version')
+
     const role = await readFeatures(session, flags)
     const needs = talosPatch(role)
     const { extensions, ...config } = needs
@@ -60,10 +61,12 @@ export const patch = defineVerb({
         `${IMAGE_FACTORY}/metal-installer/${id}:${version.tag}`,
       )
       warnOfOldDrbd(session, role, version)
-    } else if (extensions.length > 0)
+    } else if (extensions.length > 0) {
       session.progress.warn(
         `the default installer lacks ${extensions.join(' and ')}; pass --talos-version to select another`,
       )
+    }
+
     await session.print({
       json: documents.length === 1 ? documents[0] : documents,
       names: [],

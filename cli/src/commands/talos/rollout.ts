@@ -39,32 +39,43 @@ export async function rollOut(
   const { progress } = session
   const changing = nodes.filter(({ change }) => change)
   const problems: string[] = []
+
   // Unchanged nodes count too: the previous run may have stopped at one of them.
   for (const { address, bootId, change } of changing.length > 0 ? nodes : []) {
     const problem = await createTalosRestart(cluster, address, change).check(bootId)
     if (problem) problems.push(`${address}: ${problem}`)
   }
+
   refuseProblems(problems)
+
   const rebootMembers = await prepareMembers(
     session,
     cluster,
     nodes.filter(({ hasAgent }) => hasAgent),
   )
   if (dryRun) return session.print(surveyView(nodes, 'planned'))
+
   if (changing.length > 0 || rebootMembers) {
     progress.plan(renderTable(planColumns, nodes, plainTable))
     await requireConsent(session, 'Apply this plan, rebooting one node at a time?', yes)
   }
+
   for (const { address, change } of changing) {
     if (!change?.prepare) continue
+
     progress.show(`preparing ${address}`)
     await cluster.on(address, change.prepare).catch((error: unknown) => {
       session.terminal.signal.throwIfAborted()
       refuseProblems([`${address}: ${errorChain(error)}`])
     })
   }
+
   await rebootMembers?.()
-  for (const node of changing) if (!node.hasAgent) await rebootWithoutAgent(session, cluster, node)
+
+  for (const node of changing) {
+    if (!node.hasAgent) await rebootWithoutAgent(session, cluster, node)
+  }
+
   progress.clear()
   await session.print(surveyView(nodes, 'changed'))
 }
@@ -76,6 +87,7 @@ async function prepareMembers(
   nodes: readonly SurveyedNode[],
 ): Promise<(() => Promise<void>) | undefined> {
   if (nodes.length === 0) return undefined
+
   const known = await nodesBy(session, '').catch((cause: unknown) => {
     const { code, details } = KeelsonError.from(cause)
     throw new KeelsonError(code, 'the nodes run Keelson, so a safe reboot needs its coordinator', {
@@ -83,6 +95,7 @@ async function prepareMembers(
       details,
     })
   })
+
   const members = new Map<string, SurveyedNode>()
   const problems: string[] = []
   for (const node of nodes) {
@@ -91,8 +104,10 @@ async function prepareMembers(
     // An interrupted run may have left a changed node in maintenance mode.
     else if (node.change || meta.labels[REBOOT_LABEL]) members.set(meta.name, node)
   }
+
   refuseProblems(problems)
   if (members.size === 0) return undefined
+
   const rebooter = createTalosRebooter(
     new Map(
       [...members].map(([name, { address, change }]) => [
@@ -101,11 +116,13 @@ async function prepareMembers(
       ]),
     ),
   )
+
   const names = [...members.keys()]
   const { checks, run } = await prepareRollingReboot(session, names, rebooter, {
     drain: false,
     rolling: true,
   })
+
   requireChecksPassed(checks)
   return () => run(names.filter((name) => members.get(name)?.change))
 }
@@ -133,13 +150,15 @@ async function waitFor(
   for (;;) {
     const problem = await step().catch((error: unknown) => {
       signal.throwIfAborted()
+
       // Talos cancels open calls when it shuts down.
       const codes = ['UNAVAILABLE', 'DEADLINE_EXCEEDED', 'CANCELLED'] as const
       if (codes.some((code) => isCode(error, code))) return errorChain(error)
       throw error
     })
     if (problem === '') return
-    if (clock.now() >= deadline)
+
+    if (clock.now() >= deadline) {
       throw new KeelsonError(
         'DEADLINE_EXCEEDED',
         `gave up on ${address} after ${duration(givenTimeoutMs)}: ${problem}`,
@@ -147,6 +166,8 @@ async function waitFor(
           details: ['check its console, then repeat the command; completed nodes are skipped'],
         },
       )
+    }
+
     progress.show(`${address}: ${problem}`)
     await sleep(clock, POLL_MS, signal)
   }

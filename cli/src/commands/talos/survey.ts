@@ -44,18 +44,22 @@ export async function surveyNodes(
   plan: Planner,
 ): Promise<SurveyedNode[]> {
   const addresses = new Set(given.length > 0 ? given : cluster.nodes)
-  if (addresses.size === 0)
+  if (addresses.size === 0) {
     throw usageError('the talosconfig context has no nodes', 'select them with --node')
+  }
+
   const nodes: SurveyedNode[] = []
   const problems: string[] = []
   for (const address of addresses) {
     session.progress.show(`checking ${address}`)
+
     try {
       await cluster.on(address, async (talos) => {
         const machine = await readMachine(talos)
         const bootId = await readTalosBootId(talos)
         // A node can have several addresses.
         if (nodes.some((node) => node.bootId === bootId)) return
+
         const change = await plan(machine, talos)
         nodes.push({ address, machine, bootId, hasAgent: await hasAgent(talos), change })
       })
@@ -64,6 +68,7 @@ export async function surveyNodes(
       problems.push(`${address}: ${errorChain(error)}`)
     }
   }
+
   session.progress.clear()
   refuseProblems(problems)
   return nodes
@@ -71,13 +76,13 @@ export async function surveyNodes(
 
 /** Throws FAILED_PRECONDITION if there are any. */
 export function refuseProblems(details: readonly string[]): void {
-  if (details.length > 0)
+  if (details.length > 0) {
     throw new KeelsonError('FAILED_PRECONDITION', 'the checks failed; no node was changed', {
       details,
     })
+  }
 }
 
-/** The columns of a plan. */
 export const planColumns: readonly Column<SurveyedNode>[] = [
   { title: 'NODE', cell: ({ address }) => address },
   { title: 'HOSTNAME', cell: ({ machine }) => machine.hostname },
@@ -97,6 +102,7 @@ export function surveyView(
     change: change?.summary ?? '',
     result: change ? outcome : 'unchanged',
   }))
+
   return {
     json: { nodes: rows },
     names: rows.map(({ address }) => address),

@@ -47,13 +47,16 @@ export const upgrade = defineVerb({
     'talos upgrade --image registry.example/installer:v1.13.9 --node 10.0.0.5',
   ],
   async run({ flags, session }) {
-    if (Boolean(flags.image) === Boolean(flags.to ?? flags.schematic))
+    if (Boolean(flags.image) === Boolean(flags.to ?? flags.schematic)) {
       throw usageError('specify --talos-version, --schematic or both, or else --image')
+    }
+
     const cluster = await openTalosCluster(session, flags)
     const nodes = await surveyNodes(session, cluster, flags.node, async (machine) => {
       const installer = chooseInstaller(machine, flags)
       return runsInstaller(machine, installer) ? undefined : planUpgrade(machine, installer)
     })
+
     await rollOut(session, cluster, nodes, flags)
   },
 })
@@ -68,12 +71,14 @@ function planUpgrade(before: TalosMachine, installer: Installer): PlannedChange 
     start: (talos) => talos.call(MachineServiceService.upgrade, { image }, PULL_TIMEOUT_MS),
     async verify(machine) {
       const { extensions, hostname } = machine
-      if (!runsInstaller(machine, installer))
+      if (!runsInstaller(machine, installer)) {
         throw new KeelsonError('ABORTED', `${hostname} has booted without ${image}`, {
           details: ['Talos reverts a failed upgrade; check its console'],
         })
+      }
+
       const lost = lostExtensions(before, extensions)
-      if (lost.length > 0)
+      if (lost.length > 0) {
         throw new KeelsonError(
           'ABORTED',
           `${hostname} has lost the extension ${lost.join(' and ')}`,
@@ -83,6 +88,7 @@ function planUpgrade(before: TalosMachine, installer: Installer): PlannedChange 
             ],
           },
         )
+      }
     },
   }
 }

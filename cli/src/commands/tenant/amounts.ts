@@ -120,6 +120,7 @@ const PLAIN: readonly Sort[] = [
   { name: 'external addresses', read: (one) => one.outsideAddresses, say: count },
   { name: 'routed prefixes', read: (one) => one.routedPrefixes, say: count },
 ]
+
 const GROUPS = [
   ['classStorageBytes', 'storage of class ', size],
   ['devices', '', count],
@@ -136,6 +137,7 @@ export function listQuotaResources(all: readonly (TenantResources | undefined)[]
       read: (one: TenantResources) => one[group][name],
     })),
   )
+
   return [...PLAIN, ...named].filter(({ read }) => known.some((one) => read(one) !== undefined))
 }
 

@@ -45,8 +45,10 @@ export const create = defineVerb({
       labels: { ...flags.label },
       dryRun: flags.dryRun,
     })
+
     const json = CreateTenantResponse.toJSON(response)
     if (flags.dryRun) return session.print(outcomeView(`tenant/${name}`, 'would be created', json))
+
     await session.print(rowView(tenantKind, response.tenant, json))
   },
 })

@@ -33,12 +33,17 @@ export function withCascade(plain: Verb): Verb {
       'tenant delete shop --cascade --delete-backups --yes',
     ],
     async run({ args, flags, session }) {
-      if (flags.deleteBackups && !flags.cascade)
+      if (flags.deleteBackups && !flags.cascade) {
         throw usageError('--delete-backups needs --cascade')
+      }
+
       if (!flags.cascade) return plain.run({ args, flags, session })
+
       const [name, ...others] = args.name as readonly string[]
-      if (name === undefined || others.length > 0 || flags.selector !== undefined)
+      if (name === undefined || others.length > 0 || flags.selector !== undefined) {
         throw usageError('--cascade takes exactly one tenant name')
+      }
+
       await deleteTree(session, name, flags as CascadeFlags)
     },
   }
@@ -54,16 +59,20 @@ async function deleteTree(
   const request = { name, cascade: true, deleteBackups, force }
   const preview = await client.call(deleteTenant, { ...request, dryRun: true })
   const plan = requireResponseField(preview.deletionPlan, 'deletion plan')
-  if (dryRun)
+  if (dryRun) {
     return session.print({
       json: DeleteTenantResponse.toJSON(preview),
       names: plan.resources,
       human: () => describePlan(plan),
     })
+  }
+
   if (!yes) await confirm(session, name, plan)
+
   const expectedUid = preview.tenant?.meta?.uid
   const response = await client.call(deleteTenant, { ...request, dryRun: false, expectedUid })
   if (wait) await waitForOperation(session, response.operation)
+
   const json = DeleteTenantResponse.toJSON(response)
   await session.print(deletionView(`tenant/${name}`, json, { dryRun, gone: wait }))
 }
@@ -74,8 +83,11 @@ function describePlan({ keptBackupCount, resourceCount, resources }: TenantDelet
     ...resources.map((subject) => `  ${subject}`),
   ]
   if (resourceCount > resources.length) lines.push(`  and ${resourceCount - resources.length} more`)
-  if (keptBackupCount > 0)
+
+  if (keptBackupCount > 0) {
     lines.push(`${plural(keptBackupCount, 'backup')} would go to the administrator`)
+  }
+
   return `${lines.join('\n')}\n`
 }
 
@@ -85,6 +97,7 @@ async function confirm(
   plan: TenantDeletionPlan,
 ): Promise<void> {
   if (!terminal.ask) throw usageError('cannot ask for confirmation without a terminal; pass --yes')
+
   const answer = await terminal.ask(`${describePlan(plan)}Type "${name}" to delete all of this: `)
   if (answer.trim() !== name) throw usageError('nothing was deleted')
 }

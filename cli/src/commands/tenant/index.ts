@@ -31,7 +31,6 @@ const definition: Resource<'Tenant'> = {
 /** `keelson usage`. */
 export const usageNoun = defineGroup('usage', "report tenants' resource usage", [usage])
 
-/** The noun. */
 export const tenant = defineNoun('manage tenants and their quotas', definition, [
   create,
   quota,

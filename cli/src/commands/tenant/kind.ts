@@ -64,6 +64,7 @@ export const tenantKind: Kind<Tenant> = {
       ['Max priority', String(spec?.maxPriority ?? '')],
       ...lifeFields(meta, nowMs),
     ])
+
     const amounts = [
       spec?.quota,
       status?.used,
@@ -71,6 +72,7 @@ export const tenantKind: Kind<Tenant> = {
       status?.reservedForChildren,
       status?.available,
     ]
+
     const rows = listQuotaResources(amounts).map(({ name, read, say }) => ({
       what: name,
       cells: amounts.map((one) => say(one && read(one))),
@@ -82,12 +84,14 @@ export const tenantKind: Kind<Tenant> = {
 function trouble(tenant: Tenant): string {
   const { status } = tenant
   if (status?.phase === TenantPhase.TENANT_PHASE_DELETING) return 'being deleted'
+
   const overQuota = status?.conditions.find(({ type }) => type === 'WithinQuota')?.message
   return [suspensionText(tenant), overQuota].filter(Boolean).join('; ')
 }
 
 function suspensionText({ meta, status }: Tenant): string {
   if (!status?.suspension) return ''
+
   const { reason, stopVms, tenant } = status.suspension
   const source = tenant === meta?.name ? '' : ` with ${tenant}`
   return `suspended${source}${stopVms ? ', VMs stopped' : ''}${reason && `: ${reason}`}`

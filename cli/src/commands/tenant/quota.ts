@@ -42,6 +42,7 @@ export const quota = defineVerb({
     const { getTenant, updateTenant } = TenantServiceService
     const read = async () =>
       requireResponseField((await client.call(getTenant, { name })).tenant, `tenant "${name}"`)
+
     const before = await read()
     const { spec } = before
     const changed = withAmounts(spec?.quota ?? TenantResources.fromPartial({}), flags)
@@ -57,11 +58,14 @@ export const quota = defineVerb({
         quota: without(changed, flags.unbounded),
       },
     }
+
     const response = await updateIfSameSpec(before, read, (expectedResourceVersion) =>
       client.call(updateTenant, { ...request, expectedResourceVersion }),
     )
+
     const json = UpdateTenantResponse.toJSON(response)
     if (flags.dryRun) return session.print(outcomeView(`tenant/${name}`, 'would be changed', json))
+
     await session.print(rowView(tenantKind, response.tenant, json))
   },
 })
@@ -86,10 +90,12 @@ function without(quota: TenantResources, names: readonly string[]): TenantResour
   for (const name of names) {
     const field = FIELDS[name]
     if (field) delete rest[field]
+
     for (const group of groups) {
       const { [name]: _, ...others } = rest[group]
       rest[group] = others
     }
   }
+
   return rest
 }

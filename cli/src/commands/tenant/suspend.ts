@@ -27,10 +27,12 @@ export const suspend: Verb = defineVerb({
     const client = await session.client()
     const request = { name, reason, stopVms, dryRun }
     const response = await client.call(TenantServiceService.suspendTenant, request)
-    for (const vm of response.unaffectedVms)
+    for (const vm of response.unaffectedVms) {
       session.progress.warn(
         `vm/${vm} keeps running, because its engine is neither libvirt nor KubeVirt`,
       )
+    }
+
     const vms = response.tenant?.status?.suspension?.stopVms ? 'shut down' : 'may run'
     const outcome = `${dryRun ? 'would be ' : ''}suspended; its VMs ${vms}`
     await session.print(
@@ -52,6 +54,7 @@ export const resume: Verb = defineVerb({
     const response = await client.call(TenantServiceService.resumeTenant, { name, dryRun })
     const ancestor = response.tenant?.status?.suspension?.tenant
     if (ancestor) session.progress.warn(`the suspension of tenant/${ancestor} still applies`)
+
     const outcome = dryRun ? 'would be resumed' : 'resumed'
     await session.print(
       outcomeView(`tenant/${name}`, outcome, ResumeTenantResponse.toJSON(response)),

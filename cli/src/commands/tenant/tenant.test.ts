@@ -27,9 +27,11 @@ it('create hands down what the flags say', async () => {
       },
     },
   }
+
   const line =
     'tenant create shop --cpu 1.5 --memory 2GiB --storage 10GiB --class-storage gold=1GiB --networks 3 ' +
     '--device nvidia.com/gpu=2 --class gold'
+
   const { stdout } = await cluster.run(line)
   expect(asked).toMatchObject([
     {
@@ -48,6 +50,7 @@ it('create hands down what the flags say', async () => {
     },
   ])
   expect(stdout).toMatch(/^shop +0 of 1.5 +0B of 2GiB +0B of 10GiB/m)
+
   const wrong = await cluster.run('tenant create shop --device gpu')
   expect([wrong.code, wrong.stderr]).toEqual([2, expect.stringContaining('the form nvidia.com')])
 })
@@ -65,6 +68,7 @@ it('quota changes what is named, and leaves the rest', async () => {
   }
   await cluster.run('tenant quota shop --storage 2GiB --unbounded cpu')
   expect(asked).toMatchObject([{ expectedResourceVersion: 7n, spec: { parent: 'root' } }])
+
   const { quota } = (asked as { readonly spec: { readonly quota: TenantResources } }[])[0]!.spec
   expect([quota.storageBytes, quota.cpuMillis]).toEqual([2n * GIB, undefined])
 })
@@ -74,6 +78,7 @@ it('show has a row for each sort of resources', async () => {
   cluster.services = {
     tenants: { getTenant: async () => ({ tenant: tenant(quota, { storageBytes: GIB }) }) },
   }
+
   const { stdout } = await cluster.run('tenant show shop')
   expect(stdout).toMatch(/storage +10GiB +1GiB +1GiB +- +10GiB/)
   expect(stdout).toMatch(/pods +9 +- +- +- +9/)
@@ -89,6 +94,7 @@ it('usage is a table, for spreadsheets too', async () => {
     snapshotGibHours: 0,
     deviceHours: {},
   }
+
   cluster.services = {
     tenants: { listTenantUsage: async () => ({ usage: [row], nextPageToken: '' }) },
   }
@@ -103,6 +109,7 @@ it('usage has traffic after the columns of every storage class', async () => {
   const usage = ['gold', 'slow'].map((name) =>
     TenantUsage.fromPartial({ tenant: name, storageGibHours: { [name]: 1 }, sentBytes: GIB }),
   )
+
   cluster.services = { tenants: { listTenantUsage: async () => ({ usage, nextPageToken: '' }) } }
   const [header, first] = (await cluster.run('tenant usage --csv')).stdout.split('\r\n')
   expect(header).toMatch(/,storageGibHours:slow,sentBytes$/)
@@ -120,8 +127,10 @@ it('delete --cascade needs the typed name, and is bound to the tenant of its dry
       },
     },
   }
+
   const line = 'tenant delete shop --cascade --no-wait'
   expect((await cluster.run(line)).stderr).toContain('pass --yes')
+
   const { stderr } = await cluster.run(line, { answer: 'yes' })
   expect(stderr).toMatch(/vm\/shop\/web\n {2}and 1 more\n3 backups.*nothing was deleted/s)
   expect(deleted).toEqual([])

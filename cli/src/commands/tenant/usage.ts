@@ -39,7 +39,9 @@ export const usage = defineVerb({
         client.call(TenantServiceService.listTenantUsage, { ...request, pageSize, pageToken }),
       ({ usage: rows }) => rows,
     )
+
     const rows = items.map((one) => ({ ...rowOf(one), ...trailingColumnsOf(one) }))
+
     // Scripts may read columns by position, so those of all classes and devices come first.
     const titles = items.flatMap((one) => Object.keys(rowOf(one)))
     const blank = Object.fromEntries(titles.map((title) => [title, '']))
@@ -59,6 +61,7 @@ type Row = Readonly<Record<string, string | number>>
 function rowOf(one: TenantUsage): Row {
   const named = (values: Readonly<Record<string, number>>, title: (name: string) => string) =>
     Object.fromEntries(Object.entries(values).map(([name, value]) => [title(name), value]))
+
   return {
     tenant: one.tenant,
     day: one.day,

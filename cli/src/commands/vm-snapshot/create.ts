@@ -35,11 +35,16 @@ export const create: Verb = defineVerb({
     const response = await client.call(createVmSnapshot, request)
     const begun = requireResponseField(response.vmSnapshot, `VM snapshot "${name}"`)
     const json = CreateVmSnapshotResponse.toJSON(response)
-    if (dryRun)
+    if (dryRun) {
       return session.print(outcomeView(subjectOf(vmSnapshotKind, begun), 'would be taken', json))
-    if (!wait || response.operation === '')
+    }
+
+    if (!wait || response.operation === '') {
       return session.print(rowView(vmSnapshotKind, begun, json))
+    }
+
     session.progress.note((await waitForOperation(session, response.operation)).message)
+
     const { vmSnapshot } = await client.call(getVmSnapshot, { name: vmSnapshotKind.id(begun) })
     const taken = CreateVmSnapshotResponse.toJSON({ ...response, vmSnapshot })
     await session.print(rowView(vmSnapshotKind, vmSnapshot, taken))

@@ -14,7 +14,6 @@ import { volumeReady } from '../volume/index.ts'
 import { create } from './create.ts'
 import { vmSnapshotKind } from './kind.ts'
 
-/** The noun. */
 export const vmSnapshot = defineNoun(
   'manage VM snapshots',
   {
@@ -69,6 +68,7 @@ export const snapshotGroup: VerbGroup = {
 async function disksReady(session: Session, name: string): Promise<void> {
   const client = await session.client()
   const found = await client.call(VirtualMachineServiceService.getVirtualMachine, { name })
-  for (const { volume } of found.virtualMachine?.status?.disks ?? [])
+  for (const { volume } of found.virtualMachine?.status?.disks ?? []) {
     await volumeReady(session, volume)
+  }
 }

@@ -64,20 +64,25 @@ export const reinstall: Verb = defineVerb({
   async run({ args: { name }, flags, session }) {
     const request = await imageRequest(session, name, flags)
     if (!request) return
+
     const { dryRun, keepVolume, wait } = flags
     const client = await session.client()
+
     const send = async (requestId: string): Promise<void> => {
       const response = await client.call(reinstallVirtualMachine, {
         ...request,
         keepVolume,
         requestId,
       })
+
       const { toJSON } = ReinstallVirtualMachineResponse
       if (wait && !dryRun) return printWhenDone(session, name, response, toJSON)
+
       const deleted = response.deletedVolumes.map((volume) => `, deleting volume/${volume}`)
       const outcome = `${dryRun ? 'would be' : 'is being'} reinstalled from image/${request.image}`
       await session.print(outcomeView(`vm/${name}`, outcome + deleted.join(''), toJSON(response)))
     }
+
     await withRequestId(flags, session.progress, send, 'reinstall')
   },
 })
@@ -98,12 +103,14 @@ export const rescue: Verb = defineVerb({
   async run({ args: { name }, flags, session }) {
     const request = await imageRequest(session, name, flags)
     if (!request) return
+
     const response = await (await session.client()).call(rescueVirtualMachine, request)
     const { toJSON } = RescueVirtualMachineResponse
     if (flags.dryRun || !flags.wait) {
       const outcome = `${flags.dryRun ? 'would enter' : 'is entering'} rescue mode`
       return session.print(outcomeView(`vm/${name}`, outcome, toJSON(response)))
     }
+
     await printWhenDone(session, name, response, toJSON)
     session.progress.note(`To boot from its own disks again: keelson vm rescue disable ${name}`)
   },
@@ -124,9 +131,11 @@ export const unrescue: Verb = defineVerb({
     const { toJSON } = UnrescueVirtualMachineResponse
     const volume = response.virtualMachine?.status?.rescue?.volume
     if (volume && wait && !dryRun) return printWhenDone(session, name, response, toJSON)
+
     const outcome = volume
       ? `${dryRun ? 'would leave' : 'is leaving'} rescue mode, deleting volume/${volume}`
       : 'is not in rescue mode'
+
     await session.print(outcomeView(`vm/${name}`, outcome, toJSON(response)))
   },
 })
@@ -139,6 +148,7 @@ async function imageRequest(
 ): Promise<RescueVirtualMachineRequest | undefined> {
   const { dryRun, image, loginUser } = flags
   if (!image) throw usageError('--image is required', 'to list images: keelson image list')
+
   const cloudInit = await cloudInitOf(session.terminal.directory, flags)
   const graceSeconds = await graceSecondsOf(session, flags)
   const { meta } = await readVm(session, name)
@@ -147,6 +157,7 @@ async function imageRequest(
     await session.print(outcomeView(`image/${image}`, outcome, { missingImage: image }))
     return undefined
   }
+
   return {
     name,
     // The name can pass to another VM during a long download.
@@ -170,6 +181,7 @@ async function printWhenDone<Response extends RescueVirtualMachineResponse>(
     const { message } = await waitForOperation(session, response.operation)
     session.progress.note(`vm/${name} ${message}`)
   }
+
   const virtualMachine = await readVm(session, name)
   await session.print(rowView(vmKind, virtualMachine, toJson({ ...response, virtualMachine })))
 }

@@ -51,8 +51,10 @@ export const clone: Verb = defineVerb({
     'vm clone template --name db --node n2 --class replicated',
   ],
   async run({ args, flags, session }) {
-    if (!args.name && !flags.snapshot)
+    if (!args.name && !flags.snapshot) {
       throw usageError('name a VM, or a VM snapshot with --snapshot')
+    }
+
     const source = inTenant(flags.tenant, args.name ?? '')
     const client = await session.client()
     const { cloneVirtualMachine, getVirtualMachine } = VirtualMachineServiceService
@@ -67,16 +69,21 @@ export const clone: Verb = defineVerb({
       replicas: flags.replicas,
       dryRun: flags.dryRun,
     })
+
     const name = vmKind.id(requireResponseField(response.virtualMachine, `VM "${flags.to}"`))
     for (const note of response.notes) session.progress.note(`vm/${name}: ${note}`)
+
     if (flags.dryRun || !flags.wait) {
       const from = flags.snapshot ? `vm-snapshot/${flags.snapshot}` : `vm/${source}`
       const outcome = `${flags.dryRun ? 'would be' : 'is being'} cloned from ${from}`
       const json = CloneVirtualMachineResponse.toJSON(response)
       return session.print(outcomeView(`vm/${name}`, outcome, json))
     }
+
     if (response.operation !== '') await waitForOperation(session, response.operation)
+
     await waitForStart(session, name)
+
     const { virtualMachine } = await client.call(getVirtualMachine, { name })
     const json = CloneVirtualMachineResponse.toJSON({ ...response, virtualMachine })
     await session.print(rowView(vmKind, virtualMachine, json))

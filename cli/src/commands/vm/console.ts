@@ -32,11 +32,14 @@ export const console = defineVerb({
     const { progress, terminal } = session
     const { keys, stdout } = terminal
     if (!keys) throw usageError('the serial console needs standard input')
+
     await waitForStart(session, name)
+
     const client = await session.client()
     const abort = new AbortController()
     const leave = () => abort.abort()
     const signal = AbortSignal.any([abort.signal, terminal.signal, streamEnd(session)])
+
     // A character may come in two parts.
     const text = new TextDecoder()
     let typing: Promise<void> | undefined
@@ -49,20 +52,25 @@ export const console = defineVerb({
       for await (const { console: id, output } of stream) {
         if (id !== '') {
           progress.note(`Connected to ${name}${terminal.ask ? '; press Ctrl-] to detach' : ''}.`)
+
           // Only now: who is refused keeps the keyboard.
           typing = type(client, id, keys(signal)).then((end) => {
             if (end === 'Left') leave()
             if (end === 'Typed') silence = setTimeout(leave, SILENCE_MS)
           })
+
           // What has taken the console away is heard in a moment.
           typing.catch((error) => isCode(error, 'NOT_FOUND') || leave())
         }
+
         if (output.length > 0) {
           stdout.write(text.decode(output, { stream: true }))
           isMidLine = output.at(-1) !== NEW_LINE
         }
+
         silence?.refresh()
       }
+
       hasStopped = true
     } catch (error) {
       if (!signal.aborted || terminal.signal.aborted) throw error
@@ -72,7 +80,9 @@ export const console = defineVerb({
       await typing?.catch(() => undefined)
       if (isMidLine && stdout.isTTY) stdout.write('\n')
     }
+
     if (hasStopped) return progress.note(`VM ${name} has stopped.`)
+
     // Keys that did not arrive are no way to leave.
     await typing
   },
@@ -92,7 +102,9 @@ async function type(
       await client.call(ConsoleServiceService.writeConsole, { console: id, input })
       hasTyped = true
     }
+
     if (end >= 0) return 'Left'
   }
+
   return hasTyped ? 'Typed' : 'Silent'
 }

@@ -64,6 +64,7 @@ const FIRMWARE = {
   uefi: Firmware.FIRMWARE_UEFI,
   'uefi-secure-boot': Firmware.FIRMWARE_UEFI_SECURE_BOOT,
 } as const
+
 /** The size of a VM from an image, for coordinators up to 0.4.0, which have no defaults. */
 const USUAL = { cpu: 2, memory: 2n ** 31n }
 
@@ -140,6 +141,7 @@ export const create = defineVerb({
         return session.print(outcomeView(`image/${image}`, outcome, { missingImage: image }))
       }
     }
+
     const request = (vm: string): CreateVirtualMachineRequest => ({
       name: vm,
       spec,
@@ -149,27 +151,34 @@ export const create = defineVerb({
       noDefaultNetwork: !flags.defaultNetwork || undefined,
       noSavedKeys: !flags.savedKeys || undefined,
     })
+
     const waits = flags.wait && !flags.dryRun
     if (flags.count !== undefined) {
       const names = Array.from({ length: flags.count }, (_, index) => `${name}-${index + 1}`)
       checkNames(names.at(-1) ?? name, spec)
       return createMany(session, names.map(request), waits)
     }
+
     const client = await session.client()
     const { createVirtualMachine } = VirtualMachineServiceService
     const response = await client.call(createVirtualMachine, request(name))
     const report = response.placementReport
     if (response.migrationWarning) session.progress.note(`Warning: ${response.migrationWarning}`)
     if (response.loginWarning) session.progress.warn(response.loginWarning)
+
     warnIfNotStored(session, flags, response.virtualMachine?.spec)
 
     if (waits) response.virtualMachine &&= await waitForCreated(session, response.virtualMachine)
+
     const json = CreateVirtualMachineResponse.toJSON(response)
-    if (flags.dryRun)
+    if (flags.dryRun) {
       return session.print(
         placementView(`vm/${name}`, { json, report, created: response.virtualMachine }),
       )
+    }
+
     await session.print(rowView(vmKind, response.virtualMachine, json))
+
     const hint = loginHint(name, response.virtualMachine?.spec)
     if (hint && !response.loginWarning) session.progress.note(hint)
   },
@@ -186,8 +195,11 @@ async function waitForCreated(session: Session, vm: VirtualMachine): Promise<Vir
 
 function loginHint(name: string, spec: VirtualMachineSpec | undefined): string | undefined {
   if (!spec?.cloudInit?.loginUser) return undefined
-  if (spec.cloudInit.sshKeys.length === 0 && spec.cloudInit.userData === '')
+
+  if (spec.cloudInit.sshKeys.length === 0 && spec.cloudInit.userData === '') {
     return 'Warning: the VM has no SSH key. Save one with "keelson ssh-key create", then recreate the VM.'
+  }
+
   if (spec.interfaces.length === 0) return 'Warning: the VM has no network, so SSH cannot reach it.'
   return `To log in: keelson vm ssh ${name}`
 }
@@ -217,17 +229,22 @@ async function specOf(session: Session, flags: SpecValues): Promise<VirtualMachi
     flags.file === undefined
       ? VirtualMachineSpec.fromPartial({})
       : (await readSpec(directory, flags.file)).spec
+
   const { interfaces } = base
   const isFromImage =
     flags.image !== undefined || hasImage(base) || flags.disk.some(({ spec }) => spec.image)
+
   const given = await cloudInitOf(directory, flags, base.cloudInit)
   const hasDefaults =
     isFromImage && (await readVmDefaults(await session.client())).defaults !== undefined
+
   const newDisks = await disksWithImage(session, flags, hasDefaults)
   const disks = [...base.disks, ...disksOf(newDisks, flags.volume, base.disks.length)]
+
   // A new system gets its host name and addresses from cloud-init, even without keys.
   const cloudInit: CloudInit | undefined =
     given ?? (isFromImage || flags.loginUser ? { sshKeys: [], userData: '' } : undefined)
+
   const sized = isFromImage && !hasDefaults ? withSize(flags, base.compute) : flags
   return {
     ...base,
@@ -268,9 +285,12 @@ function withHardware(
 /** INVALID_ARGUMENT if the last of many, which is the longest, cannot be made: then none is. */
 function checkNames(last: string, { disks }: VirtualMachineSpec): void {
   checkScopedName('VM', last)
-  for (const { name, source } of disks)
-    if (source?.$case === 'newVolume' && source.value.name === '')
+
+  for (const { name, source } of disks) {
+    if (source?.$case === 'newVolume' && source.value.name === '') {
       checkScopedName('volume', `${last}-${name}`)
+    }
+  }
 }
 
 /** What was made is shown; then what was refused makes the command fail. */
@@ -294,10 +314,14 @@ async function createMany(
   const made = results.flatMap(({ virtualMachine }) => virtualMachine ?? [])
   const json = listJson('results', BatchCreateVirtualMachinesResponse.toJSON(response))
   await session.print(listView(vmKind, made, json))
-  for (const { migrationWarning } of results)
+
+  for (const { migrationWarning } of results) {
     if (migrationWarning) session.progress.note(`Warning: ${migrationWarning}`)
+  }
+
   const loginWarning = results.find((result) => result.loginWarning)?.loginWarning
   if (loginWarning) session.progress.warn(loginWarning)
+
   const refused = results.flatMap((result, index) =>
     result.code === 0 ? [] : { result, name: requests[index]?.name ?? '' },
   )

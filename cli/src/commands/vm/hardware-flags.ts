@@ -22,7 +22,6 @@ interface HardwareValues {
   readonly interface: readonly InterfaceChange[]
 }
 
-/** The flags. */
 export const hardwareFlags = {
   cpuModel: text('name', 'guest CPU model from the next start, such as "baseline"'),
   guestOs,
@@ -48,6 +47,7 @@ export function withHardwareChanges(
     cpuModel: flags.cpuModel ?? spec.compute.cpuModel,
     guestOs: flags.guestOs ? GUEST_SYSTEMS[flags.guestOs] : spec.compute.guestOs,
   }
+
   const disks = changeByName('disk', spec.disks, flags.diskBus)
   const interfaces = changeByName('interface', spec.interfaces, flags.interface)
   return { ...spec, compute, disks, interfaces }
@@ -62,7 +62,9 @@ function changeByName<T extends { readonly name: string }>(
   for (const change of changes) {
     const index = changed.findIndex(({ name }) => name === change.name)
     if (index < 0) throw usageError(`the VM has no ${noun} "${change.name}"`)
+
     changed[index] = { ...changed[index]!, ...change }
   }
+
   return changed
 }

@@ -33,7 +33,6 @@ import { VM_STATES, waitForVm } from './wait.ts'
 
 export { vmKind } from './kind.ts'
 
-/** The noun. */
 export const vm = defineNoun(
   'manage virtual machines',
   {
@@ -106,6 +105,7 @@ export const vm = defineNoun(
 function volumesMade(vm: string, { disks = [] }: Values): (readonly [string, Values])[] {
   return (disks as readonly Values[]).flatMap((disk) => {
     if (!disk.newVolume) return []
+
     const { name, spec = {} } = disk.newVolume as Values
     return [[`volume/${localName(String(name || `${vm}-${disk.name}`))}`, spec as Values] as const]
   })
@@ -113,6 +113,7 @@ function volumesMade(vm: string, { disks = [] }: Values): (readonly [string, Val
 
 function withVolumes(outcome: View, { deletedVolumes }: DeleteVirtualMachineResponse): View {
   if (deletedVolumes.length === 0) return outcome
+
   const volumes = deletedVolumes.map((volume) => `volume/${volume}`).join(', ')
   return { ...outcome, human: (style) => `${outcome.human(style).trimEnd()}, with ${volumes}\n` }
 }

@@ -37,13 +37,17 @@ export const inventory: Verb = defineVerb({
       listAll<Router>(session, 'Router', {}),
       listReservedIps(session),
     ])
+
     const floatingIps = new Map(
       routers.items
         .flatMap(({ status }) => status?.floatingAddresses ?? [])
         .map(({ address, virtualMachine }) => [virtualMachine, address]),
     )
-    for (const { spec, status } of reserved)
+
+    for (const { spec, status } of reserved) {
       if (spec && status?.internalAddress) floatingIps.set(spec.virtualMachine, status.address)
+    }
+
     const existing = vms.items.filter(({ meta }) => !meta?.deletionRequestedAt)
     const json = inventoryOf(existing.map((vm) => hostOf(vm, floatingIps)))
     await session.print({
@@ -77,6 +81,7 @@ function hostOf({ meta, status }: VirtualMachine, floatingIps: ReadonlyMap<strin
     `phase_${phase.toLowerCase()}`,
     ...Object.entries(labels).map(([key, value]) => `label_${key}_${value}`),
   ]
+
   return {
     // Names contain no underscore, so no two VMs get the same host name.
     name: tenant ? `${tenant}_${localName(name)}` : localName(name),
@@ -90,11 +95,13 @@ function hostOf({ meta, status }: VirtualMachine, floatingIps: ReadonlyMap<strin
 
 function inventoryOf(hosts: readonly Host[]): object {
   const groups: Record<string, { readonly hosts: string[] }> = {}
-  for (const host of hosts)
+  for (const host of hosts) {
     for (const name of new Set(host.groups)) {
       groups[name] ??= { hosts: [] }
       groups[name].hosts.push(host.name)
     }
+  }
+
   const hostvars = Object.fromEntries(hosts.map(({ name, variables }) => [name, variables]))
   return { ...groups, _meta: { hostvars } }
 }

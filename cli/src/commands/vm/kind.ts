@@ -107,8 +107,9 @@ export const vmKind: Kind<VirtualMachine> = {
       ...lifeFields(meta, nowMs),
     ])
     to.section('Description:', (inner) => {
-      for (const line of spec?.description?.split(/\r?\n/) ?? [])
+      for (const line of spec?.description?.split(/\r?\n/) ?? []) {
         inner.line(line.replaceAll('\t', '  '))
+      }
     })
     to.section('Rules:', (inner) => inner.fields(ruleFields(spec?.rules)))
     to.section('Reserved on its node:', (inner) => inner.fields(reservedFields(status?.reserved)))
@@ -127,6 +128,7 @@ export const vmKind: Kind<VirtualMachine> = {
 
 function engineFields(engine: EngineReport | undefined): Field[] {
   if (!engine) return []
+
   const { message, name, node } = engine
   const phase = enumLabel(virtualMachinePhaseToJSON(engine.phase), 'VIRTUAL_MACHINE_PHASE_')
   return [
@@ -163,16 +165,19 @@ function rescueFields({ status }: VirtualMachine): readonly Field[] {
 
 function failoverFields({ status }: VirtualMachine): readonly Field[] {
   if (!status?.failover) return []
+
   const { automatic, message } = status.failover
   return [['Failover', automatic ? `automatic, ${message}` : `no: ${message}`]]
 }
 
 function computeFields(compute: ComputeDemand | undefined): Field[] {
   if (!compute) return []
+
   const { cpuPolicy, hugepageSizeBytes, numaPolicy, vcpus } = compute
   const devices = compute.devices.map(
     ({ count, pciId, resource }) => `${count} × ${resource || pciId}`,
   )
+
   return [
     ['CPUs', `${vcpus} ${enumLabel(cpuPolicyToJSON(cpuPolicy), 'CPU_POLICY_').toLowerCase()}`],
     ['CPU model', compute.cpuModel === 'host-model' ? '' : compute.cpuModel],
@@ -187,10 +192,12 @@ function computeFields(compute: ComputeDemand | undefined): Field[] {
 
 function ruleFields(rules: PlacementRules | undefined): Field[] {
   if (!rules) return []
+
   const tolerations = rules.tolerations.map(
     ({ effect, key, value }) =>
       `${key || '*'}${value === undefined ? '' : `=${value}`}${effect && `:${effect}`}`,
   )
+
   return [
     ['Node labels', rules.nodeSelector],
     ['Only on nodes', rules.nodes.join(', ')],
@@ -217,6 +224,7 @@ function groupText({ failureDomain, maxPerDomain, name, relation }: GroupRule): 
 
 function reservedFields(reserved: HostReservation | undefined): Field[] {
   if (!reserved) return []
+
   const { devices, hugepageBytes, hugepageSizeBytes, numaNodes } = reserved
   return [
     ['CPU', `${Number(reserved.cpuMillis) / 1000}`],
@@ -236,9 +244,11 @@ function diskColumns(
   wanted: readonly VirtualMachineDisk[],
 ): readonly Column<VirtualMachineDiskStatus>[] {
   if (wanted.every(({ bus }) => !bus || bus === DiskBus.DISK_BUS_VIRTIO)) return DISK_COLUMNS
+
   const buses = new Map(
     wanted.map(({ bus, name }) => [name, enumLabel(diskBusToJSON(bus), 'DISK_BUS_').toLowerCase()]),
   )
+
   return DISK_COLUMNS.toSpliced(2, 0, { title: 'BUS', cell: ({ name }) => buses.get(name) ?? '' })
 }
 

@@ -19,8 +19,9 @@ export async function withCurrentStorage(
   session: Session,
   vms: readonly VirtualMachine[],
 ): Promise<readonly VirtualMachine[]> {
-  if (!vms.some(({ spec }) => spec?.disks.some(({ source }) => source?.$case === 'newVolume')))
+  if (!vms.some(({ spec }) => spec?.disks.some(({ source }) => source?.$case === 'newVolume'))) {
     return vms
+  }
 
   const { items } = await listAll<Volume>(session, 'Volume', {})
   const specs = new Map(items.map(({ meta, spec }) => [keyOf(meta?.tenant, meta?.name), spec]))
@@ -63,9 +64,11 @@ export async function withStoredStorage(
     const { volume } = await client.call(VolumeServiceService.getVolume, {
       name: String(original.name),
     })
+
     const isCurrent = describes(wanted.spec as Values, withStorageOf(originalSpec, volume?.spec))
     return isCurrent ? { ...disk, newVolume: { ...wanted, spec: original.spec } } : disk
   })
+
   return { ...written, disks: await Promise.all(disks) }
 }
 

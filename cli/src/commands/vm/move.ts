@@ -53,18 +53,23 @@ export const move = defineVerb({
       leaveSnapshots: flags.leaveSnapshots,
       dryRun,
     }
+
     const response = await client.call(moveVirtualMachine, request)
     for (const warning of response.warnings) session.progress.warn(warning)
     const json = MoveVirtualMachineResponse.toJSON(response)
     const report = response.placementReport
     if (dryRun) return session.print(placementView(`vm/${name}`, { json, report }))
-    if (!flags.wait || response.operation === '')
+
+    if (!flags.wait || response.operation === '') {
       return session.print(rowView(vmKind, response.virtualMachine, json))
+    }
+
     const { message, meta, finishedAt } = await waitForOperation(session, response.operation)
     if (meta?.createdAt && finishedAt) {
       const tookMs = finishedAt.getTime() - meta.createdAt.getTime()
       session.progress.note(`vm/${name} ${message} in ${duration(tookMs)}`)
     }
+
     const after = await client.call(getVirtualMachine, { name })
     const virtualMachine = requireResponseField(after.virtualMachine, `VM "${name}"`)
     const moved = MoveVirtualMachineResponse.toJSON({ ...response, virtualMachine })

@@ -43,6 +43,7 @@ import {
 
 const { getVirtualMachine, powerVirtualMachine, updateVirtualMachine } =
   VirtualMachineServiceService
+
 const NAMES = { name: optionalArguments('one or more VM names', 'vm') }
 
 const batchFlags = {
@@ -240,12 +241,16 @@ export async function graceSecondsOf(
   { force, gracePeriod }: PowerOptions,
 ): Promise<number | undefined> {
   if (force && gracePeriod !== undefined) throw usageError('use either --force or --grace-period')
+
   const graceMs = force ? 0 : gracePeriod
   if (graceMs === undefined) return undefined
   if (graceMs > 86_400_000) throw usageError('--grace-period must be at most 24h')
+
   // Coordinators without VM defaults would silently ignore the grace period too.
-  if (!(await readVmDefaults(await session.client())).defaults)
+  if (!(await readVmDefaults(await session.client())).defaults) {
     throw new KeelsonError('UNIMPLEMENTED', 'upgrade the coordinator to choose a grace period')
+  }
+
   return Math.ceil(graceMs / 1_000)
 }
 
@@ -253,6 +258,7 @@ function isByHand(vm: VirtualMachine): boolean {
   const isLibvirt = vm.status?.engine
     ? vm.status.engine.name === 'libvirt'
     : holdOf(vm) !== undefined
+
   return vm.spec?.runPolicy === RunPolicy.RUN_POLICY_MANUAL && isLibvirt
 }
 
@@ -275,6 +281,7 @@ async function power(
     graceSeconds: await graceSecondsOf(session, options),
     seenStarts: status?.starts ?? 0,
   }
+
   const { virtualMachine } = await (await session.client()).call(powerVirtualMachine, request)
   return requireResponseField(virtualMachine, `VM "${name}"`)
 }

@@ -30,12 +30,15 @@ export const resetPassword: Verb = defineVerb({
   ],
   async run({ args: { name }, flags: { dryRun, passwordFile, user }, session }) {
     if (!user) throw usageError('--user is required')
+
     const password = passwordFile
       ? await readPassword(session.terminal.directory, passwordFile)
       : randomPassword()
+
     const client = await session.client()
     const request = { name, user, password, dryRun }
     await client.call(VirtualMachineServiceService.resetVirtualMachinePassword, request)
+
     const outcome = `${dryRun ? 'would get' : 'has'} a new password for ${user}`
     await session.print(
       dryRun || passwordFile
@@ -52,5 +55,6 @@ async function readPassword(directory: string, file: string): Promise<string> {
 function randomPassword(): string {
   const draw = (characters: string): string =>
     Array.from({ length: GROUP_LENGTH }, () => characters[randomInt(characters.length)]).join('')
+
   return GROUPS.map(draw).join('-')
 }

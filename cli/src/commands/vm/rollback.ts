@@ -58,21 +58,28 @@ export const rollback: Verb = defineVerb({
         dryRun,
         requestId,
       })
-      for (const volume of response.detachedVolumes)
+
+      for (const volume of response.detachedVolumes) {
         session.progress.warn(`volume/${volume} is not in the snapshot: the rollback detaches it`)
+      }
+
       if (dryRun || !wait) {
         const outcome = `${dryRun ? 'would be' : 'is being'} rolled back to vm-snapshot/${snapshot}`
         const json = RollbackVirtualMachineResponse.toJSON(response)
         return session.print(outcomeView(`vm/${name}`, outcome, json))
       }
+
       const { message } = await waitForOperation(session, response.operation)
       const { virtualMachine } = await client.call(getVirtualMachine, { name })
+
       // The retry of a completed rollback has no run policy to restore.
       const runPolicy = response.virtualMachine?.status?.rollback?.runPolicy ?? HALTED
-      if (runPolicy !== HALTED && virtualMachine?.spec?.runPolicy === HALTED)
+      if (runPolicy !== HALTED && virtualMachine?.spec?.runPolicy === HALTED) {
         throw new KeelsonError('ABORTED', `VM "${name}" was ${message}`, {
           details: [`keelson vm start ${name}`],
         })
+      }
+
       const json = RollbackVirtualMachineResponse.toJSON({ ...response, virtualMachine })
       await session.print(rowView(vmKind, virtualMachine, json))
     }),

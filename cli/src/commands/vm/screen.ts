@@ -35,10 +35,12 @@ export const screen = defineVerb({
       stdout.write(png)
       return
     }
+
     const time = new Date(clock.now())
       .toISOString()
       .replace(/\.\d+Z$/, '')
       .replace(/\D/g, '')
+
     const target = file ?? `${localName(name)}-${time}.png`
     const path = resolve(directory, target)
     try {
@@ -46,6 +48,7 @@ export const screen = defineVerb({
     } catch (cause) {
       throw new KeelsonError('UNKNOWN', `cannot write ${target}`, { cause })
     }
+
     const json = { file: path, sizeBytes: String(png.length) }
     const outcome = `written: ${exactSize(png.length)}`
     await session.print({ ...outcomeView(target, outcome, json), names: [`file/${path}`] })

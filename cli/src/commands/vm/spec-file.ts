@@ -28,9 +28,11 @@ export async function readSpec(directory: string, file: string): Promise<SpecFil
   const problem =
     fields.findMissingUnit(message, resolved) ?? fields.findFieldProblem(message, document)
   if (problem !== undefined) throw usageError(`${file} is not a valid VM spec: ${problem}`)
+
   const spec = VirtualMachineSpec.fromJSON(fields.expandEnumNames(message, document))
 
   const version = partOf(partOf(vm, 'meta'), 'resourceVersion')
+
   // An editor may have taken the quotes away.
   const isVersion = /^\d+$/.test(String(version))
   return { spec, resourceVersion: isVersion ? BigInt(String(version)) : 0n }

@@ -22,10 +22,12 @@ function relay(errors: KeelsonError[]): Promise<Outcome> {
     consoles: {
       async *openSsh() {
         if (errors.length > 0) throw errors.shift()
+
         yield { console: 'c1', output: Buffer.from('SSH-2.0') }
       },
     },
   }
+
   return cluster.run('vm ssh --stdio web')
 }
 
@@ -53,6 +55,7 @@ it('names the disconnected node as the cause of a timeout', async () => {
       },
     },
   }
+
   // The deadline passes during the second attempt, and the notice is never due.
   const clock: Clock = {
     ...systemClock,
@@ -61,6 +64,7 @@ it('names the disconnected node as the cause of a timeout', async () => {
         ? systemClock.after(0, act)
         : timers.after(ms === timeoutMs ? 1 : 2 * timeoutMs, act),
   }
+
   const { stderr } = await cluster.run('vm ssh --stdio web --timeout 1h', { clock })
   expect(stderr).toMatch(/cannot reach VM "web" within .*: the node is disconnected/)
 })

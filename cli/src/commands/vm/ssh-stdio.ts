@@ -20,6 +20,7 @@ export async function relayStdio(session: Session, virtualMachine: string): Prom
   const ended = new AbortController()
   const signal = AbortSignal.any([ended.signal, terminal.signal])
   let hasAnswered = false
+
   /** What keeps the relay from trying the VM's port, if anything. */
   let obstacle: KeelsonError | undefined
   const deadline = terminal.clock.after(timeoutMs, () =>
@@ -28,11 +29,13 @@ export async function relayStdio(session: Session, virtualMachine: string): Prom
 
   async function sendInput(console: string): Promise<void> {
     try {
-      for await (const data of terminal.keys?.(signal) ?? [])
+      for await (const data of terminal.keys?.(signal) ?? []) {
         for (let from = 0; from < data.length; from += MAX_CONSOLE_INPUT_BYTES) {
           const input = Buffer.from(data.subarray(from, from + MAX_CONSOLE_INPUT_BYTES))
           await client.call(ConsoleServiceService.writeConsole, { console, input })
         }
+      }
+
       ended.abort()
     } catch (error) {
       // The output stream says why the connection is gone.
@@ -45,11 +48,13 @@ export async function relayStdio(session: Session, virtualMachine: string): Prom
       obstacle = undefined
       progress.note(`Waiting for the SSH server of ${virtualMachine}…`)
     })
+
     try {
       const stream = client.stream(ConsoleServiceService.openSsh, { virtualMachine }, signal)
       for await (const { console, output } of stream) {
         terminal.stdout.write(output)
         if (console === '') continue
+
         hasAnswered = true
         notice.cancel()
         deadline.cancel()
@@ -69,8 +74,10 @@ export async function relayStdio(session: Session, virtualMachine: string): Prom
         const error = KeelsonError.from(cause)
         if (hasAnswered || !isTransient(error)) throw error
         if (error.message !== obstacle?.message) progress.note(`Waiting: ${error.message}`)
+
         obstacle = error
       }
+
       await sleep(terminal.clock, backoffMs(failures, RETRY, systemRng), signal)
     }
   }
@@ -90,6 +97,7 @@ export async function relayStdio(session: Session, virtualMachine: string): Prom
     deadline.cancel()
     ended.abort()
   }
+
   if (ended.signal.reason instanceof KeelsonError) throw ended.signal.reason
 }
 
@@ -102,12 +110,14 @@ function noAnswer(
   timeoutMs: number,
   obstacle: KeelsonError | undefined,
 ): KeelsonError {
-  if (obstacle)
+  if (obstacle) {
     return new KeelsonError(
       'DEADLINE_EXCEEDED',
       `cannot reach VM "${name}" within ${formatDuration(timeoutMs)}: ${obstacle.message}`,
       { details: [...obstacle.details, `see: keelson vm show ${name}`] },
     )
+  }
+
   return new KeelsonError(
     'DEADLINE_EXCEEDED',
     `VM "${name}" did not answer on port 22 within ${formatDuration(timeoutMs)}`,

@@ -41,22 +41,27 @@ export const ssh = defineVerb({
     const at = args.name.lastIndexOf('@')
     const name = inTenant(tenant, args.name.slice(at + 1))
     if (stdio && args.command.length > 0) throw usageError('--stdio takes no command')
+
     await waitForStart({ ...session, givenTimeoutMs: session.givenTimeoutMs ?? CONNECT_MS }, name)
     if (stdio) return relayStdio(session, name)
+
     const client = await session.client()
     const response = await client.call(VirtualMachineServiceService.getVirtualMachine, { name })
     const { meta, spec, status } = requireResponseField(response.virtualMachine, `VM "${name}"`)
     const cloudInit = (status?.rescue ?? spec)?.cloudInit
     const user = at > 0 ? args.name.slice(0, at) : cloudInit?.loginUser
+
     // ssh keeps the first value of an option, so omit those that the user passes.
     const passes = (pattern: RegExp): boolean =>
       leadingOptions(args.command).some((option) => pattern.test(option))
+
     const options = [
       `-oProxyCommand=${proxyCommand(session, name)}`,
       ...(passes(/^-oStrictHostKeyChecking/i) ? [] : ['-oStrictHostKeyChecking=accept-new']),
       ...(user && !passes(/^-(l|o[Uu]ser\b)/) ? ['-l', user] : []),
       ...(identity ? ['-i', identity] : []),
     ]
+
     // Host keys and shared connections are filed under this name, which no other system ever gets.
     const installed = status?.reinstalls ? `${meta?.uid}-${status.reinstalls}` : meta?.uid
     const host = `${status?.rescue?.instanceId ?? installed}.keelson`
@@ -72,6 +77,7 @@ export const ssh = defineVerb({
       const warning = findLoginWarning(cloudInit)
       if (warning) session.progress.warn(warning)
     }
+
     session.endWith(exitCode as ExitCode)
   },
 })
@@ -86,6 +92,7 @@ const TAKES_VALUE = /^-[1246AaCfGgKkMNnqsTtVvXxYy]*[BbcDEeFIiJLlmOoPpQRSWw]$/
 function leadingOptions(words: readonly string[]): readonly string[] {
   const [word = '', ...rest] = words
   if (!word.startsWith('-') || word === '--') return []
+
   const option = TAKES_VALUE.test(word) ? word + (rest.shift() ?? '') : word
   return [option, ...leadingOptions(rest)]
 }
@@ -97,6 +104,7 @@ function proxyCommand({ contextFlags, givenTimeoutMs, terminal }: Session, name:
   const flags = Object.entries({ ca, context, server, timeout }).flatMap(([flag, value]) =>
     value ? `--${flag}=${value}` : [],
   )
+
   // ssh expands "%" and passes the result to a shell.
   return [...(terminal.program ?? ['keelson']), 'vm', 'ssh', '--stdio', ...flags, name]
     .map((word) => `'${word.replaceAll("'", "'\\''").replaceAll('%', '%%')}'`)

@@ -19,6 +19,7 @@ beforeEach(() => {
     'u-idle': { cpus: 0 },
     'u-web': { cpus: 3.5, sentBytesPerSecond: 10 * MIB },
   }
+
   cluster.services = {
     machines: {
       async listVirtualMachines() {
@@ -33,6 +34,7 @@ beforeEach(() => {
           const uid = meta!.uid as keyof typeof use
           return { uid, guestMemoryBytes: BigInt(512 * MIB), rates: use[uid] }
         })
+
         return GetNodeHardwareResponse.fromPartial({ readings: { machines: { machines: told } } })
       },
     },
@@ -42,6 +44,7 @@ beforeEach(() => {
 /** A machine on a host, whose uid is made of its name. */
 const placed = (name: string, node: string) =>
   sampleVm(name, { meta: { name, uid: `u-${name}` }, status: { node } })
+
 const linesOf = (text: string) => text.trim().split('\n')
 const namesIn = (text: string) => linesOf(text).map((line) => line.split(/\s+/)[0])
 
@@ -51,8 +54,10 @@ it('has the busiest first, and those of which nothing is known last', async () =
   expect(namesIn(stdout)).toEqual(['NAME', 'web', 'db', 'idle', 'off'])
   expect(linesOf(stdout)[1]).toMatch(/^web +n2 +3\.50 +4 +512MiB +16GiB +0B\/s .* 10MiB\/s$/)
   expect(linesOf(stdout)[4]).toMatch(/^off +- +- +4 +- +16GiB +- /)
+
   // Each host once.
   expect(askedNodes.sort()).toEqual(['n1', 'n2'])
+
   const byDisk = await cluster.run('vm top --by disk --limit 1 -o name')
   expect(byDisk.stdout).toBe('vm/db\n')
 })
@@ -67,6 +72,7 @@ it('asks for the history of machines where hosts are none of the business', asyn
       ],
     }
   }
+
   cluster.services.nodes = {
     async getNodeHardware() {
       throw new KeelsonError('PERMISSION_DENIED', 'hosts are for the operator')
@@ -80,6 +86,7 @@ it('asks for the history of machines where hosts are none of the business', asyn
       })
     },
   }
+
   const { stdout } = await cluster.run('vm top --limit 1 -o json')
   expect(JSON.parse(stdout).machines).toMatchObject([{ name: 'db', use: { cpus: 1.5 } }])
 })

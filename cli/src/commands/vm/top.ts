@@ -38,6 +38,7 @@ const ORDERS = {
   network: ({ receivedBytesPerSecond: received = -1, sentBytesPerSecond: sent = 0 }) =>
     received + sent,
 } as const satisfies Readonly<Record<string, (use: CurrentVmUsage) => number>>
+
 type Order = keyof typeof ORDERS
 
 /** `vm metrics list`. */
@@ -68,12 +69,14 @@ export const top = defineVerb({
       const { items } = await listAll<VirtualMachine>(session, 'VirtualMachine', filter)
       return busiest(await rowsOf(session, items), by).slice(0, limit)
     }
+
     if (!watch) {
       const rows = await look()
       await session.print(viewOf(rows))
       if (rows.length === 0 && session.format === 'table') session.progress.note('no VMs')
       return
     }
+
     await watchBusiest(session, look)
   },
 })
@@ -89,6 +92,7 @@ async function watchBusiest(session: Session, look: () => Promise<readonly Row[]
     if (isForPeople && stdout.isTTY) stdout.write(CLEAR)
     if (isForPeople) await session.print(view)
     else await documents.write([], view.json, view.names)
+
     await sleep(clock, PERIOD_MS, end).catch((error) => {
       if (!end.aborted) throw error
     })

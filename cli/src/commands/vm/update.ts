@@ -103,10 +103,12 @@ export const update = defineVerb({
       flags.unplug,
       flags.volume,
     ]
+
     const changesSpec =
       [cpu, cpuModel, description, displayName, file, guestOs, memory].some(
         (flag) => flag !== undefined,
       ) || lists.flat().length > 0
+
     const request = UpdateVirtualMachineRequest.fromPartial({
       name,
       dryRun: flags.dryRun,
@@ -114,29 +116,37 @@ export const update = defineVerb({
       removeLabels: [...flags.removeLabel],
       ...(runPolicy !== undefined && { runPolicy }),
     })
+
     const get = async () =>
       requireResponseField(
         (await client.call(getVirtualMachine, { name })).virtualMachine,
         `VM "${name}"`,
       )
+
     const send = (expectedResourceVersion: bigint) =>
       client.call(updateVirtualMachine, { ...request, expectedResourceVersion })
+
     async function sendSpec(): Promise<UpdateVirtualMachineResponse> {
       const vm = await get()
       const { directory } = session.terminal
       const read = file === undefined ? undefined : await readSpec(directory, file)
       const base = read?.spec ?? requireResponseField(vm.spec, 'spec')
       request.spec = withDescription(withHardwareChanges(changed(base, flags), flags), flags)
+
       // A whole spec has its own run policy.
       if (runPolicy !== undefined) request.spec.runPolicy = runPolicy
+
       request.runPolicy = undefined
+
       // The spec at the file's version is unknown, so any later change is a conflict.
       if (read?.resourceVersion) return send(read.resourceVersion)
       return updateIfSameSpec(vm, get, send)
     }
+
     const response = await (changesSpec ? sendSpec() : send(0n))
     warnIfNotStored(session, flags, response.virtualMachine?.spec)
     if (!flags.dryRun) return tellChange(session, response, changesSpec)
+
     const json = UpdateVirtualMachineResponse.toJSON(response)
     const report = response.placementReport
     const subject = `vm/${name}`
@@ -156,6 +166,7 @@ async function tellChange(
   const virtualMachine = changesSpec ? await waitForChange(session, asked) : asked
   const json = UpdateVirtualMachineResponse.toJSON({ ...response, virtualMachine })
   await session.print(rowView(vmKind, virtualMachine, json))
+
   const { meta, status } = virtualMachine
   const remarks = status?.engine?.message.split('; ') ?? []
   const later = remarks.find((remark) => remark.endsWith('at the next start'))
@@ -176,9 +187,11 @@ function changed(
   const { cpu, detach, memory, network, unplug, volume } = flags
   const missing = detach.find((name) => !spec.disks.some((disk) => disk.name === name))
   if (missing !== undefined) throw usageError(`--detach: the VM has no disk "${missing}"`)
+
   const kept = spec.disks.filter(({ name }) => !detach.includes(name))
   const loose = unplug.find((name) => !spec.interfaces.some((one) => one.name === name))
   if (loose !== undefined) throw usageError(`--unplug: the VM has no interface "${loose}"`)
+
   const plugged = spec.interfaces.filter(({ name }) => !unplug.includes(name))
   return {
     ...spec,

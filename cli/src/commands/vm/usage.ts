@@ -29,6 +29,7 @@ const HISTORY: Readonly<Record<keyof CurrentVmUsage, readonly [name: string, uni
   receivedBytesPerSecond: ['networks.receivedBytesPerSecond', 1],
   sentBytesPerSecond: ['networks.sentBytesPerSecond', 1],
 }
+
 /** Older values say nothing about now. */
 const NOW_SECONDS = 180
 
@@ -77,5 +78,6 @@ async function tellByHistory(client: Client, vms: readonly VirtualMachine[]) {
     })
     if (known.length > 0) found.set(name, Object.fromEntries(known))
   }
+
   return found
 }

@@ -31,10 +31,12 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 beforeEach(() => {
   asked = []
+
   const answer = (request: object) => {
     asked.push({ ...request })
     return { virtualMachine: sampleVm(), placementReport: undefined }
   }
+
   cluster.services = {
     machines: {
       createVirtualMachine: async (request) => answer(request),
@@ -68,12 +70,14 @@ describe('vm create', () => {
         '--disk 1GiB,name=log,keep --volume data,ro --network lan --label app=web --tenant t1 ' +
         '--locality required --node n1,n2',
     )
+
     expect([code, stderr]).toEqual([0, ''])
     expect(stdout).toMatch(/^NAME +PHASE +NODE +CPUS +MEMORY +DISKS +RUNS +ADDRESS +AGE\n/)
     expect(stdout).toMatch(/\nweb +Starting +n1 +4 +16GiB +1 +Always +- +\S+\n$/)
     expect(asked).toMatchObject([
       { name: 'web', labels: { app: 'web' }, tenant: 't1', dryRun: false },
     ])
+
     const spec = askedSpec()
     expect(spec.compute).toMatchObject({ vcpus: 4, memoryBytes: 16n * GIB })
     expect(spec.rules).toMatchObject({ nodes: ['n1', 'n2'] })
@@ -107,6 +111,7 @@ describe('vm create', () => {
       },
       { name: 'eth1', network: 'public', ipAddresses: [], macAddress: '' },
     ])
+
     const { stderr } = await run(`${line} --network lan=there`)
     expect(stderr).toContain('"there" is neither an IP nor a MAC address')
   })
@@ -118,6 +123,7 @@ describe('vm create', () => {
         '--exclude-node n9 --toleration gpu=yes:NoSchedule --toleration spare ' +
         '--spread web:rack:4 --pack db:zone --apart-from vm=old --near tenant=t1:rack --pinned',
     )
+
     const { compute, rules } = askedSpec()
     expect(compute).toMatchObject({
       cpuPolicy: CpuPolicy.CPU_POLICY_DEDICATED,
@@ -128,6 +134,7 @@ describe('vm create', () => {
         { pciId: '', resource: 'a.example/gpu', count: 1 },
       ],
     })
+
     const { RULE_RELATION_APART, RULE_RELATION_TOGETHER } = RuleRelation
     expect(rules).toMatchObject({
       nodeSelector: 'tier=gold',
@@ -185,14 +192,17 @@ describe('vm create', () => {
       subject: 'vm/web',
       nodes: [{ node: 'n1', rejectedBy: 'memory' }],
     })
+
     cluster.services.machines = {
       async createVirtualMachine() {
         const options = { reason: 'not-placeable' as const, details: ['n1: memory: 1 GiB'], report }
         throw new KeelsonError('RESOURCE_EXHAUSTED', '1 vCPU cannot be placed', options)
       },
     }
+
     const { code, stderr } = await run('vm create web --cpu 1 --memory 1GiB')
     expect([code, stderr]).toEqual([3, 'error: 1 vCPU cannot be placed\n  n1: memory: 1 GiB\n'])
+
     const json = await run('vm create web --cpu 1 --memory 1GiB -o json')
     expect(JSON.parse(json.stderr).report.nodes).toEqual([{ node: 'n1', rejectedBy: 'memory' }])
   })
@@ -208,6 +218,7 @@ describe('vm create', () => {
         }),
       }),
     }
+
     const { stdout } = await run('vm create web --cpu 1 --memory 1GiB --dry-run')
     expect(stdout).toMatch(/^1 vCPU on n1\nNODE .*\nn1 +- +chosen +0.5/)
     expect(stdout).toContain('Dry run: nothing was changed.\n')
@@ -221,13 +232,16 @@ describe('vm create', () => {
       '  memory_bytes: 1073741824',
       'runPolicy: RUN_POLICY_ONCE',
     ]
+
     await writeFile(file, `${lines.join('\n')}\ndisks: [{name: a, volume: data}]\npriority: 0\n`)
     expect((await run(`vm create web --file ${file} --cpu 3 --disk 1GiB`)).code).toBe(0)
+
     const spec = askedSpec()
     expect(spec).toMatchObject({ runPolicy: RunPolicy.RUN_POLICY_ONCE })
     expect(spec.compute).toMatchObject({ vcpus: 3, memoryBytes: GIB })
     expect(spec.disks.map(({ name }) => name)).toEqual(['a', 'disk1'])
     await writeFile(file, 'compute: {vcpus: 2, memoryByte: 5}\n')
+
     const { code, stderr } = await run(`vm create web --file ${file}`)
     expect([code, stderr]).toEqual([
       2,
@@ -249,9 +263,11 @@ describe('vm create', () => {
         }
       },
     }
+
     const { code, stdout, stderr } = await run(
       'vm create web --cpu 1 --memory 1GiB --count 3 -o name',
     )
+
     expect(asked.map(({ name }) => name)).toEqual(['web-1', 'web-2', 'web-3'])
     expect([code, stdout]).toEqual([3, 'vm/web-1\nvm/web-2\n'])
     expect(stderr).toBe('error: 1 of 3 VMs were not created\n  vm/web-3: 1 vCPU cannot be placed\n')
@@ -277,6 +293,7 @@ describe('vm update', () => {
     const line = 'vm update web --cpu 8 --volume data --detach root --run-policy halted'
     expect((await run(line)).code).toBe(0)
     expect(asked).toMatchObject([{ expectedResourceVersion: 7n, runPolicy: undefined }])
+
     const { compute, disks, runPolicy } = askedSpec()
     expect(compute).toMatchObject({ vcpus: 8, memoryBytes: 16n * GIB })
     expect(disks.map(({ name }) => name)).toEqual(['data'])
@@ -301,8 +318,10 @@ describe('vm update', () => {
       }),
     }
     await run('vm update web --unplug eth0 --network lan=10.1.0.5 --network out')
+
     const names = askedSpec().interfaces.map(({ name, network }) => `${name} ${network}`)
     expect(names).toEqual(['eth1 old', 'eth0 lan', 'eth2 out'])
+
     const { code, stderr } = await run('vm update web --unplug eth7')
     expect([code, stderr]).toEqual([2, expect.stringContaining('no interface "eth7"')])
   })
@@ -360,14 +379,16 @@ describe('the other verbs', () => {
     }
     expect((await run('vm list')).stdout).toMatch(/ ADDRESS .*\n.* Always +10\.0\.0\.7 \+1 /)
     expect((await run('vm list -o wide')).stdout).toMatch(/\n.* KubeVirt +no agent /)
+
     const { stdout } = await run('vm show web')
     for (const [field, value] of [
       ['Managed in Kubernetes', 'VMInstance shop/web'],
       ['Engine', 'KubeVirt, says Running on n1'],
       ['Trouble', 'no agent'],
       ['Addresses', '10.0.0.7, fe80::1'],
-    ])
+    ]) {
       expect(stdout).toMatch(new RegExp(`\n${field}: +${value}\n`))
+    }
   })
 
   it('move and delete wait for the engine', async () => {
@@ -389,6 +410,7 @@ describe('the other verbs', () => {
         yield { ...step, type: WatchType.WATCH_TYPE_DELETED }
       },
     }
+
     const [createdAt, finishedAt] = [new Date(1_000), new Date(8_000)]
     const operation = Operation.fromPartial({
       meta: { name: 'op-1', createdAt },
@@ -396,7 +418,9 @@ describe('the other verbs', () => {
       finishedAt,
       message: 'moved to n2',
     })
+
     cluster.services.operations = { getOperation: async () => ({ operation }) }
+
     const moved = await run('vm move web')
     expect(moved.stdout).toMatch(/\nweb +Starting +n2 /)
     expect(moved.stderr).toBe('vm/web moved to n2 in 7s\n')
@@ -415,11 +439,13 @@ describe('the other verbs', () => {
         await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }))
       },
     }
+
     const { code, stdout } = await run('vm watch web --no-headers', {
       onOutput({ stdout: text }, interrupt) {
         if (text.includes('Deleted')) interrupt()
       },
     })
+
     expect(code).toBe(130)
     expect(stdout).toMatch(/^Added +web +Starting .*\nDeleted +web /)
   })

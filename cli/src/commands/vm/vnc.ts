@@ -27,15 +27,19 @@ export const vnc = defineVerb({
   examples: ['vm vnc web', 'vm vnc web --port 5901', 'vm vnc web --socket web.vnc'],
   async run({ args: { name }, flags: { port, socket }, session }) {
     if (port && socket) throw usageError('use either --port or --socket')
+
     const { progress, terminal } = session
     await waitForStart(session, name)
+
     const client = await session.client()
     const signal = AbortSignal.any([terminal.signal, streamEnd(session)])
     await checkDisplay(client, name, signal)
+
     const server = createServer({ noDelay: true }, (viewer) => {
       progress.note('A viewer has connected.')
       void relay(client, name, viewer, signal).then((reason) => progress.note(reason))
     })
+
     try {
       const address = await listen(
         server,
@@ -43,6 +47,7 @@ export const vnc = defineVerb({
           ? { path: resolve(terminal.directory, socket) }
           : { host: '127.0.0.1', port: port ?? 0 },
       )
+
       await session.print(outcomeView(`vm/${name}`, `is available at ${address}`, { address }))
       progress.note('Connect a VNC viewer; press Ctrl-C to stop.')
       if (!signal.aborted) await once(signal, 'abort')
@@ -72,6 +77,7 @@ async function listen(server: Server, options: ListenOptions): Promise<string> {
   } finally {
     process.umask(umask)
   }
+
   const address = server.address()
   return typeof address === 'string' ? address : `vnc://127.0.0.1:${address?.port}`
 }
@@ -86,14 +92,18 @@ async function relay(
   const closed = new AbortController()
   const signal = AbortSignal.any([closed.signal, stop])
   viewer.on('error', () => closed.abort()).on('close', () => closed.abort())
+
   const sendInput = async (console: string) => {
-    for await (const input of viewer)
-      for (let from = 0; from < input.length; from += MAX_CONSOLE_INPUT_BYTES)
+    for await (const input of viewer) {
+      for (let from = 0; from < input.length; from += MAX_CONSOLE_INPUT_BYTES) {
         await client.call(ConsoleServiceService.writeConsole, {
           console,
           input: input.subarray(from, from + MAX_CONSOLE_INPUT_BYTES),
         })
+      }
+    }
   }
+
   try {
     const stream = client.stream(ConsoleServiceService.openDisplay, { virtualMachine }, signal)
     for await (const { console, migrated, output } of stream) {
@@ -101,6 +111,7 @@ async function relay(
       if (console !== '') sendInput(console).catch(() => closed.abort())
       if (!viewer.write(output)) await once(viewer, 'drain', { signal })
     }
+
     return `VM ${virtualMachine} has closed the display.`
   } catch (error) {
     return signal.aborted ? 'The viewer has disconnected.' : `Disconnected: ${errorChain(error)}`

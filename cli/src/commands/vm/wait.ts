@@ -99,10 +99,12 @@ export async function waitForStart(session: Session, name: string): Promise<void
     ({ virtualMachine }) => virtualMachine,
     () => undefined,
   )
+
   const isOver = ({ status }: VirtualMachine) =>
     status?.engine?.name !== 'libvirt' ||
     status.phase !== VirtualMachinePhase.VIRTUAL_MACHINE_PHASE_STARTING
   if (!vm || isOver(vm)) return
+
   const timeoutMs = session.givenTimeoutMs ?? START_MS
   await waitUntil(isOver)({ ...session, timeoutMs }, vm, 'ready')
 }
@@ -116,6 +118,7 @@ export function waitForRestart(
   const startOf = ({ status }: VirtualMachine) => status?.startedAt?.getTime()
   const isBack = (now: VirtualMachine) =>
     now.status?.phase === VIRTUAL_MACHINE_PHASE_RUNNING && startOf(now) !== startOf(vm)
+
   const timeoutMs = session.givenTimeoutMs ?? RESTART_MS + graceMs
   return waitUntil(isBack)({ ...session, timeoutMs }, vm, 'ready')
 }
@@ -128,6 +131,7 @@ export async function waitForChange(session: Session, vm: VirtualMachine): Promi
   const { meta, status } = vm
   const doneOf = (one: VirtualMachine) => one.status?.engine?.observedGeneration
   if (status?.phase !== VIRTUAL_MACHINE_PHASE_RUNNING || doneOf(vm) === undefined) return vm
+
   const isDone = (now: VirtualMachine) => (doneOf(now) ?? 0n) >= (meta?.generation ?? 0n)
   const timeoutMs = Math.min(session.timeoutMs, CHANGE_MS)
   return waitUntil(isDone)({ ...session, timeoutMs }, vm, 'ready').catch((error) => {

@@ -59,6 +59,7 @@ export const attach = defineVerb({
       const json = AttachVolumeResponse.toJSON(response)
       return session.print(outcomeView(subject, `would be attached to ${node}`, json))
     }
+
     const asked = requireResponseField(response.volume, `volume "${name}"`)
     const volume = flags.wait ? await waitForVolume(session, asked, usableOn(node)) : asked
     const device = replicaOn(volume, node)?.devicePath
@@ -102,6 +103,7 @@ function usableOn(node: string): VolumeGoal {
     isReached(volume) {
       const replica = replicaOn(volume, node)
       if (replica === undefined || !hasCurrentStatus(replica)) return false
+
       // An unreplicated volume is usable on its node without promotion.
       return isReplicated(replica) ? isPrimary(replica) : replica.devicePath !== ''
     },

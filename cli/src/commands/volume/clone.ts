@@ -31,12 +31,15 @@ export const clone = defineVerb({
       dryRun: flags.dryRun,
     })
     if (response.warning) session.progress.warn(response.warning)
+
     if (flags.dryRun || !flags.wait) {
       const outcome = flags.dryRun ? 'would be cloned from' : 'is being cloned from'
       const json = CloneVolumeResponse.toJSON(response)
       return session.print(outcomeView(`volume/${flags.to}`, `${outcome} volume/${name}`, json))
     }
+
     if (response.operation !== '') await waitForOperation(session, response.operation)
+
     const after = await client.call(VolumeServiceService.getVolume, { name: flags.to })
     const volume = requireResponseField(after.volume, `volume "${flags.to}"`)
     await session.print(rowView(volumeKind, volume, GetVolumeResponse.toJSON(after)))

@@ -58,7 +58,9 @@ function runUntilToldOf(text: string, line: string) {
       },
     },
     onOutput({ stderr }) {
-      if (stderr.includes(text)) for (const fire of timers.splice(0)) fire()
+      if (stderr.includes(text)) {
+        for (const fire of timers.splice(0)) fire()
+      }
     },
   })
 }
@@ -69,6 +71,7 @@ describe('volume create', () => {
     const { code, stdout, stderr } = await run(
       'volume create data --size 1GiB --class gold --replicas 2 --node n1,n2 --label app=db',
     )
+
     expect(asked).toEqual([
       {
         name: 'data',
@@ -140,6 +143,7 @@ describe('volume create', () => {
       subject: 'volume/data',
       nodes: [{ node: 'n1', rejectedBy: 'space' }],
     })
+
     cluster.services = {
       volumes: {
         async createVolume() {
@@ -151,12 +155,14 @@ describe('volume create', () => {
         },
       },
     }
+
     const text = await run('volume create data --size 1GiB')
     expect(text).toEqual({
       code: 3,
       stdout: '',
       stderr: 'error: 1 × 1 GiB cannot be placed\n  n1/local: space: needs 1 GiB, 2 MiB free\n',
     })
+
     const json = await run('volume create data --size 1GiB -o json')
     expect(JSON.parse(json.stderr)).toMatchObject({
       code: 'RESOURCE_EXHAUSTED',
@@ -175,9 +181,11 @@ describe('volume create', () => {
         { node: 'n2', pool: 'local', rejectedBy: 'space', reason: 'needs 4 GiB, 1 GiB free' },
       ],
     })
+
     cluster.services = {
       volumes: { createVolume: async () => ({ volume: pendingVolume(), placementReport }) },
     }
+
     const { stdout } = await run('volume create data --size 4GiB --dry-run')
     expect(stdout).toBe(
       [

@@ -64,6 +64,7 @@ export const create = defineVerb({
       flags.size ??
       (image === undefined ? undefined : await sizeOfImage(session, image, flags.tenant))
     if (size === undefined) throw usageError('specify --size or --image')
+
     const client = await session.client()
     const response = await client.call(VolumeServiceService.createVolume, {
       name,
@@ -87,9 +88,11 @@ export const create = defineVerb({
     })
     if (!flags.class && !flags.replicas && response.volume?.spec?.replicas === 1) {
       const vmClass = (await readVmDefaults(client)).defaults?.storageClass
-      if (vmClass)
+      if (vmClass) {
         session.progress.warn(`the volume has one replica; VM disks use --class ${vmClass}`)
+      }
     }
+
     if (flags.dryRun) {
       const json = CreateVolumeResponse.toJSON(response)
       return session.print(
@@ -100,10 +103,12 @@ export const create = defineVerb({
         }),
       )
     }
+
     const volume =
       flags.wait && response.volume
         ? await waitForVolume(session, response.volume, 'ready')
         : response.volume
+
     const json = CreateVolumeResponse.toJSON({ ...response, volume })
     await session.print(rowView(volumeKind, volume, json))
   },

@@ -9,7 +9,6 @@ import { volumeManifest } from './manifest.ts'
 import { fetchResyncs } from './resyncs.ts'
 import { waitForVolume } from './wait.ts'
 
-/** Volumes. */
 export const volumeDefinition: Resource<'Volume'> = {
   resource: 'Volume',
   kind: volumeKind,

@@ -79,31 +79,41 @@ export function describeReplicas(
   const replicated = replicas.some(isReplicated)
   to.section('Replicas:', (inner) => {
     inner.table(replicated ? replicatedColumns : plainColumns, replicas)
-    if (replicated)
-      for (const replica of replicas)
+
+    if (replicated) {
+      for (const replica of replicas) {
         if (replica.message !== '') inner.line(`${replica.node}: ${replica.message}`, 'warning')
+      }
+    }
   })
+
   const links = listReplicaLinks(volume, resyncs)
   to.section('Connections:', (inner) => drawLinks(links, inner))
+
   const isKnown = volume.status?.conditions.some(
     ({ type, status }) => type === 'SplitBrain' && status === ConditionStatus.CONDITION_STATUS_TRUE,
   )
   if (!isKnown || volume.status?.discardingNode) return
-  for (const { from, to: peer } of links.filter(({ apart }) => apart))
+
+  for (const { from, to: peer } of links.filter(({ apart }) => apart)) {
     to.section(
       `Split brain between ${from} and ${peer}: each has changes the other lacks.`,
       (inner) => {
         inner.line('Discard the changes of one replica. To preview the result:')
-        for (const node of discardable(volume, [from, peer]))
+
+        for (const node of discardable(volume, [from, peer])) {
           inner.line(`  keelson volume resolve ${volume.meta?.name} --discard ${node} --dry-run`)
+        }
       },
     )
+  }
 }
 
 function drawLinks(links: readonly ReplicaLink[], to: Description): void {
   const width = Math.max(0, ...links.flatMap(({ from, to }) => [from.length, to.length]))
-  for (const { from, to: peer, line, text, tone } of links)
+  for (const { from, to: peer, line, text, tone } of links) {
     to.line(`${from.padEnd(width)} ${line} ${peer.padEnd(width)}  ${text}`, tone)
+  }
 }
 
 /**
@@ -115,6 +125,7 @@ function discardable(volume: Volume, nodes: readonly string[]): readonly string[
   const isCurrent = ({ node, replication }: Replica): boolean =>
     attached.includes(node) ||
     !!replication?.peers.some((peer) => isLinked(peer) && attached.includes(peer.node))
+
   const current = replicasOf(volume).filter(isCurrent)
   return nodes.filter((node) => !current.some((replica) => replica.node === node))
 }
@@ -122,12 +133,14 @@ function discardable(volume: Volume, nodes: readonly string[]): readonly string[
 /** What is under way or out of the ordinary, and where the volume is used. */
 function replicationFields({ status }: Volume, nowMs: number): Field[] {
   if (status === undefined) return []
+
   const { attachments, move, replicas, rollback, verification } = status
   const heard = replicas.filter(hasCurrentStatus)
   const suspended = heard.filter(({ replication }) => replication?.suspended.length)
   const attached = attachments.map(({ node, expiresAt }) =>
     expiresAt ? `${node} (ends ${until(expiresAt, nowMs)})` : node,
   )
+
   return [
     ['Attached to', attached.join(', ')],
     ['Device', replicas.some(isReplicated) ? distinct(replicas.map((one) => one.devicePath)) : ''],
@@ -168,6 +181,7 @@ function comparison(
     const done = comparedNodes.length === 0 ? '' : `, done on ${comparedNodes.join(', ')}`
     return `in progress (${operation})${done}`
   }
+
   const found = outOfSyncBytes === 0n ? 'all equal' : `${size(outOfSyncBytes)} differ`
   return `${found}, ${timeAndAge(finishedAt, nowMs)}`
 }
@@ -204,6 +218,7 @@ function roles(replica: Replica): string {
   const role = replica.replication?.role
   const present =
     hasCurrentStatus(replica) && (!isTiebreaker(replica) || role === 'Primary') && role
+
   return [replicaRole(replica), present].filter(Boolean).join('/')
 }
 

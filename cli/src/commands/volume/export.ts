@@ -23,7 +23,6 @@ interface Written {
   readonly sha256: string
 }
 
-/** `volume export`. */
 export const exportVolume = defineVerb({
   name: 'export',
   summary: 'export a volume to a qcow2 file',
@@ -46,6 +45,7 @@ export const exportVolume = defineVerb({
     const target = flags.to ?? `${localName(name)}.qcow2`
     const path = resolve(session.terminal.directory, target)
     await checkTarget(target, path, flags.force)
+
     const partial = `${path}.${randomUUID().slice(0, 8)}.part`
     let written: Written
     try {
@@ -59,6 +59,7 @@ export const exportVolume = defineVerb({
       if (cause instanceof KeelsonError) throw cause
       throw new KeelsonError('UNKNOWN', `cannot write ${target}`, { cause })
     }
+
     const json = { file: path, sizeBytes: String(written.sizeBytes), sha256: written.sha256 }
     const outcome = `written: ${exactSize(written.sizeBytes)}`
     await session.print({ ...outcomeView(target, outcome, json), names: [`file/${path}`] })
@@ -67,12 +68,15 @@ export const exportVolume = defineVerb({
 
 async function checkTarget(target: string, path: string, force: boolean): Promise<void> {
   const existing = await lstat(path).catch(() => undefined)
-  if (target === '-' || existing?.isFile() === false)
+  if (target === '-' || existing?.isFile() === false) {
     throw usageError(`--output-file ${target} is not a regular file`)
-  if (existing && !force)
+  }
+
+  if (existing && !force) {
     throw new KeelsonError('ALREADY_EXISTS', `${target} already exists`, {
       details: ['choose another file with --output-file, or overwrite it with --force'],
     })
+  }
 }
 
 async function download(session: Session, name: string, path: string): Promise<Written> {
@@ -87,11 +91,15 @@ async function download(session: Session, name: string, path: string): Promise<W
     hash.update(data)
     receivedBytes += data.length
     totalBytes ||= Number(sizeBytes)
+
     const progress = message || `${size(BigInt(receivedBytes))} of ${size(sizeBytes)} received`
     session.progress.show(`volume/${name}: ${progress}`)
   }
-  if (totalBytes === 0 || receivedBytes !== totalBytes)
+
+  if (totalBytes === 0 || receivedBytes !== totalBytes) {
     throw new KeelsonError('ABORTED', `the export of volume "${name}" ended early; try again`)
+  }
+
   await file.sync()
   return { sizeBytes: totalBytes, sha256: hash.digest('hex') }
 }

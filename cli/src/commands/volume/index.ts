@@ -23,7 +23,6 @@ export { migrationFlags } from './migrate.ts'
 export { placementView } from './placement.ts'
 export { waitForVolume } from './wait.ts'
 
-/** The noun. */
 export const volume = defineNoun('manage block volumes and their replicas', volumeDefinition, [
   create,
   watch,

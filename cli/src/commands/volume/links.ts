@@ -36,6 +36,7 @@ export function listReplicaLinks(
       const ends = [endOf(one, other.node), endOf(other, one.node)].filter(
         (end) => end !== undefined,
       )
+
       return ends.length === 0 ? [] : [linkOf([one.node, other.node], ends, { sizeBytes, resyncs })]
     }),
   )
@@ -79,11 +80,13 @@ function linkOf(
       text: lacks === 0 ? text : `${text}, ${size(lacks)} differ`,
     }
   }
+
   const source = ends.map(sourceOf).find((node) => node !== undefined)
   if (source !== undefined) {
     const to = source === one ? other : one
     return { ...link, from: source, to, ...describeCopy(ends, { from: source, to, ...copying }) }
   }
+
   const lacks = differing(ends)
   const state = ends.find(({ sees }) => sees.replication !== 'Established')?.sees.replication
   const words = ['Connected', state, lacks > 0 && `${size(lacks)} differ`].filter(Boolean)
@@ -104,6 +107,7 @@ function describeCopy(
   const resync = copy.resyncs.find(
     ({ fromNode, toNode }) => fromNode === copy.from && toNode === copy.to,
   )
+
   const left = differing(ends)
   const paused = ends.some(({ sees }) => sees.replication.startsWith('PausedSync'))
   const done = copy.sizeBytes === 0 ? 0 : Math.max(0, 1 - left / copy.sizeBytes)
@@ -115,6 +119,7 @@ function describeCopy(
     rate > 0 && `${size(rate)}/s`,
     rate > 0 && `done in ${duration((left / rate) * 1_000)}`,
   ]
+
   return {
     line: paused ? '═ ═▷' : '═══▶',
     text: words.filter(Boolean).join(', '),

@@ -16,6 +16,7 @@ export async function drawVolume(session: Session, name: string): Promise<void> 
   const steps = watchSteps(session, end, (resourceVersion, until) =>
     client.stream(watchVolumes, { labelSelector: '', resourceVersion, name }, until),
   )
+
   let drawnLines = 0
   try {
     for await (const { type, volume } of steps) {
@@ -23,6 +24,7 @@ export async function drawVolume(session: Session, name: string): Promise<void> 
         if (drawnLines === 0) throw watchTargetNotFound('volume', name)
         continue
       }
+
       const gone = type === WatchType.WATCH_TYPE_DELETED
       const picture = gone ? `volume/${name} is gone\n` : await drawingOf(session, volume)
       terminal.stdout.write(replacing(picture, drawnLines))

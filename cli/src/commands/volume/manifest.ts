@@ -9,7 +9,6 @@ import type { Session } from '../../verb/index.ts'
 import { waitForSnapshot } from '../snapshot/wait.ts'
 import { waitForVolume } from './wait.ts'
 
-/** Manifests of volumes. */
 export const volumeManifest: ManifestHandling = {
   create: restore,
   changes: { sizeBytes: resize, deletionProtection: protect },
@@ -25,7 +24,6 @@ export const volumeManifest: ManifestHandling = {
   },
 }
 
-/** Manifests of snapshots. */
 export const snapshotManifest: ManifestHandling = {
   isInternal: isVmDiskSnapshotName,
   create: (_, { volume = '' }) => ({
@@ -43,6 +41,7 @@ function isClone({ image, sourceSnapshot }: Values): boolean {
 
 function restore(volume: string, { sourceSnapshot, ...spec }: Values): ManifestCall | undefined {
   if (!sourceSnapshot) return undefined
+
   const name = String(sourceSnapshot)
   const { deletionProtection, replicas = 0, sizeBytes = 0, storageClass = '' } = spec
   return {

@@ -60,8 +60,10 @@ export const migrate = defineVerb({
       pool = '',
       replicas = 0,
     } = flags
-    if (!storageClass && !pool && !replicas && !encrypted && nodes.length === 0)
+    if (!storageClass && !pool && !replicas && !encrypted && nodes.length === 0) {
       throw usageError('name a change: --pool, --class, --replicas, --encrypted or --node')
+    }
+
     const client = await session.client()
     const response = await client.call(VolumeServiceService.migrateVolume, {
       volume: name,
@@ -74,8 +76,10 @@ export const migrate = defineVerb({
       leaveSnapshots: flags.leaveSnapshots,
       dryRun,
     })
+
     const { operation, summary, warnings } = response
     for (const warning of warnings) session.progress.warn(warning)
+
     if (operation === '' || !flags.wait) {
       const outcome = dryRun ? 'would be migrated' : operation ? 'is being migrated' : 'is migrated'
       return session.print(
@@ -86,7 +90,9 @@ export const migrate = defineVerb({
         ),
       )
     }
+
     await waitForOperation(session, operation)
+
     const after = await client.call(VolumeServiceService.getVolume, { name })
     const volume = requireResponseField(after.volume, `volume "${name}"`)
     await session.print(

@@ -48,13 +48,18 @@ export const move = defineVerb({
       dryRun: flags.dryRun,
       requireDetached: flags.wait,
     })
+
     const json = MoveReplicaResponse.toJSON(response)
-    if (flags.dryRun)
+    if (flags.dryRun) {
       return session.print(
         placementView(`volume/${name}`, { json, report: response.placementReport }),
       )
+    }
+
     if (!flags.wait) return session.print(rowView(volumeKind, response.volume, json))
+
     await waitForOperation(session, response.operation)
+
     const after = await client.call(VolumeServiceService.getVolume, { name })
     const volume = requireResponseField(after.volume, `volume "${name}"`)
     const moved = MoveReplicaResponse.toJSON({ ...response, volume })

@@ -18,11 +18,14 @@ export function placementView(subject: string, { created, json, report }: DryRun
     json,
     names: [subject],
     human({ paint, wide }) {
-      if (!report && created?.meta?.resourceVersion)
+      if (!report && created?.meta?.resourceVersion) {
         return `${subject} exists with these parameters\n`
+      }
+
       const description = describe(paint, wide)
       description.line(report?.summary ?? `${subject} would ${created ? 'be created' : 'fit'}`)
       if (report) describeReport(description, report)
+
       description.line('Dry run: nothing was changed.')
       return description.text()
     },
@@ -33,12 +36,15 @@ function describeReport(description: Description, report: PlacementReport): void
   const { leftOut, nodes } = shownVerdicts(report.nodes, false)
   description.table(verdictColumns, nodes)
   if (leftOut > 0) description.line(`… and ${leftOut} more that were possible`, 'faint')
+
   description.fields([
     ['Closest miss', report.closestMiss],
     ['Possible fix', report.suggestedFix],
   ])
-  for (const part of report.parts)
+
+  for (const part of report.parts) {
     description.section(`${part.subject}: ${part.summary}`, (inner) => describeReport(inner, part))
+  }
 }
 
 const verdictColumns: readonly Column<NodeVerdict>[] = [

@@ -48,6 +48,7 @@ export function formatTiebreaker(volume: Volume): string {
     .map((replica) =>
       isReady(replica) ? replica.node : `${replica.node} (${replicaPhase(replica)})`,
     )
+
   return told.join(', ')
 }
 

@@ -45,6 +45,7 @@ const copying = replicatedVolume({
     peers: { n1: { replication: 'SyncTarget', outOfSyncBytes: left } },
   },
 })
+
 const gone = { disk: 'DUnknown', replication: 'Off', outOfSyncBytes: GIB } as const
 const apart = replicatedVolume(
   {
@@ -75,6 +76,7 @@ async function shown(volume: Volume) {
       }),
     },
   }
+
   return (await cluster.run('volume show data', { clock })).stdout
 }
 
@@ -116,6 +118,7 @@ describe('volume show of a replicated volume', () => {
     const replicas = volume.status!.replicas.map((one) =>
       one.node === 'n2' ? { ...one, phase: 4 as const, message: 'n2 is offline' } : one,
     )
+
     const lines = await drawing({ ...volume, status: { ...volume.status!, replicas } })
     expect(lines[3]).toMatch(/n2 +fast +Diskful +Unknown +was:UpToDate/)
     expect(lines[5]).toBe('  n2: n2 is offline')
@@ -166,6 +169,7 @@ describe('volume watch of one volume on a terminal', () => {
       },
       replication: { listResyncs: async () => ({ remainingBytes: left, resyncs: [resync] }) },
     }
+
     const options = { isTTY: true, env: { NO_COLOR: '1' }, clock }
     const { code, stdout } = await cluster.run('volume watch data', options)
     const [first = '', second = '', last] = stdout.split('\x1b[10A')
@@ -177,11 +181,13 @@ describe('volume watch of one volume on a terminal', () => {
 
 describe('volume attach and detach', () => {
   const detached = replicatedVolume({ n1: { role: 'Secondary' } }, { attachments: [] })
+
   const answering = (answer: Volume, ...steps: Volume[]) => {
     const change = async (request: object) => {
       asked.push({ ...request })
       return { volume: answer }
     }
+
     cluster.services = {
       volumes: {
         attachVolume: change,
@@ -210,6 +216,7 @@ describe('volume attach and detach', () => {
     const { code, stderr } = await cluster.run('volume attach data --node n1 --timeout 45s', {
       clock: expired,
     })
+
     expect([code, stderr]).toEqual([5, expect.stringContaining('is not usable on n1 after 45s')])
   })
 
@@ -225,9 +232,11 @@ describe('volume attach and detach', () => {
     const [first, ...others] = volume.status!.replicas
     const replicas = [{ ...first!, message: 'in use: mounted at /srv' }, ...others]
     answering({ ...volume, status: { ...volume.status!, replicas } })
+
     const { code, stderr } = await cluster.run('volume detach data --timeout 45s', {
       clock: expired,
     })
+
     expect([code, stderr.split('\n')]).toEqual([
       5,
       expect.arrayContaining([
@@ -258,6 +267,7 @@ describe('replicas, copies, comparisons', () => {
         asked.push({ ...request })
         return answer
       }
+
     const volume = replicatedVolume()
     const discarding = replicatedVolume({}, { discardingNode: 'n2' })
     const without = replicatedVolume({}, { replicas: volume.status!.replicas.slice(0, 1) })

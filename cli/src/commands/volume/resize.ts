@@ -32,12 +32,14 @@ export const resize = defineVerb({
       sizeBytes: flags.size,
       dryRun: flags.dryRun,
     })
+
     const asked = requireResponseField(response.volume, `volume "${name}"`)
     if (flags.dryRun) {
       const outcome = `would grow to ${size(flags.size)}`
       const json = ResizeVolumeResponse.toJSON(response)
       return session.print(outcomeView(`volume/${name}`, outcome, json))
     }
+
     const goal = { sizeBytes: asked.spec?.sizeBytes ?? flags.size }
     const volume = flags.wait ? await waitForVolume(session, asked, goal) : asked
     const json = ResizeVolumeResponse.toJSON({ ...response, volume })

@@ -29,6 +29,7 @@ export const resolve = defineVerb({
       discardNode: discard,
       dryRun,
     })
+
     const asked = requireResponseField(response.volume, `volume "${name}"`)
     const waits = wait && !dryRun
     const volume = waits ? await waitForVolume(session, asked, together) : asked

@@ -95,6 +95,7 @@ export const resync = defineVerb({
     if (pause && resume) throw usageError('--pause and --resume are mutually exclusive')
     if (!pause && !resume && priority === undefined) return printQueue(session, name)
     if (name === undefined) throw usageError('specify the volume to pause, resume or prioritize')
+
     const paused = pause || resume ? pause : undefined
     await change(session, name, { dryRun, paused, priority })
   },
@@ -118,6 +119,7 @@ async function change(
     paused !== undefined && (paused ? 'held' : 'not held'),
     priority !== undefined && `of priority ${priority}`,
   ]
+
   const outcome = `copies ${dryRun ? 'would be' : 'are'} ${changes.filter(Boolean).join(', ')}`
   await session.print(outcomeView(`volume/${name}`, outcome, UpdateResyncResponse.toJSON(response)))
 }
@@ -127,6 +129,7 @@ async function printQueue(session: Session, name: string | undefined): Promise<v
   const volume = name?.includes('/')
     ? (await client.call(VolumeServiceService.getVolume, { name })).volume?.meta?.name
     : name
+
   const response = await client.call(ReplicationServiceService.listResyncs, {})
   const resyncs = response.resyncs.filter((each) => volume === undefined || each.volume === volume)
   await session.print({
@@ -134,7 +137,9 @@ async function printQueue(session: Session, name: string | undefined): Promise<v
     names: [...new Set(resyncs.map((each) => `volume/${each.volume}`))],
     human: (style) => renderTable(columnsOf(style.nowMs), resyncs, style),
   })
+
   if (session.format !== 'table' && session.format !== 'wide') return
+
   const left = resyncs.reduce((sum, { remainingBytes }) => sum + remainingBytes, 0n)
   session.progress.note(
     resyncs.length === 0 ? 'no resyncs in progress' : `${size(left)} left in total`,

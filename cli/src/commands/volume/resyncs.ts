@@ -7,6 +7,7 @@ import { isCopying } from './links.ts'
 /** The copies of a volume that are under way; only asked for if there are any. */
 export async function fetchResyncs(session: Session, volume: Volume): Promise<readonly Resync[]> {
   if (!isCopying(volume)) return []
+
   const client = await session.client()
   try {
     const { resyncs } = await client.call(ReplicationServiceService.listResyncs, {})

@@ -23,18 +23,23 @@ export const verify = defineVerb({
       const outcome = dryRun ? 'would be compared' : `is being compared (${response.operation})`
       return session.print(outcomeView(subject, outcome, VerifyVolumeResponse.toJSON(response)))
     }
+
     await waitForOperation(session, response.operation)
+
     const after = await client.call(VolumeServiceService.getVolume, { name })
     const { status } = requireResponseField(after.volume, `volume "${name}"`)
     const differing = requireResponseField(
       status?.verification,
       'result of the comparison',
     ).outOfSyncBytes
+
     const outcome = differing === 0n ? 'is equal everywhere' : `differs in ${size(differing)}`
     await session.print(outcomeView(subject, outcome, GetVolumeResponse.toJSON(after)))
-    if (differing > 0n)
+
+    if (differing > 0n) {
       throw new KeelsonError('DATA_LOSS', `replicas of volume "${name}" differ`, {
         details: [`keelson volume show ${name} tells between which hosts`],
       })
+    }
   },
 })

@@ -34,6 +34,7 @@ describe('volume resize', () => {
       spec: { sizeBytes: 2n ** 31n, replicas: 1 },
       status: { actualSizeBytes, phase: 2 },
     })
+
   const resizing = (...steps: [WatchType, Volume][]) => {
     cluster.services = {
       volumes: {
@@ -118,6 +119,7 @@ describe('volume list', () => {
     const { stdout, stderr } = await run('volume list --limit 2 --no-headers')
     expect(stdout.trimEnd().split('\n')).toHaveLength(2)
     expect(stderr).toBe('showing only the first 2 volumes\n')
+
     const json = JSON.parse((await run('volume list --limit 2 -o json')).stdout)
     expect(json).toMatchObject({ nextPageToken: '2', resourceVersion: '42' })
     expect(json.volumes).toHaveLength(2)
@@ -150,6 +152,7 @@ describe('volume show', () => {
         ],
       },
     })
+
     cluster.services = { volumes: { getVolume: async () => ({ volume }) } }
     const { stdout } = await run('volume show data')
     expect(stdout.replace(/Created: .*/, 'Created: …')).toBe(
@@ -189,6 +192,7 @@ describe('a tie-breaker', () => {
           ],
         },
       })
+
     const [voting, silent] = [volumeWith(2), volumeWith(4)]
     cluster.services = {
       volumes: {
@@ -200,14 +204,17 @@ describe('a tie-breaker', () => {
         getVolume: async () => ({ volume: silent }),
       },
     }
+
     const rows = (text: string) =>
       text
         .trimEnd()
         .split('\n')
         .map((line) => line.split(/ {2,}/))
+
     const { stdout: list } = await run('volume list -o wide --no-headers')
     for (const row of rows(list)) expect(row).toEqual(expect.arrayContaining(['2/2', 'n1,n2']))
     expect(list).toMatch(/ n3 .*\n.* n3 \(Unknown\) /)
+
     const { stdout: shown } = await run('volume show data')
     expect(shown).toMatch(/^Replicas: +2\/2 ready\nTie-breaker: +n3 \(Unknown\)$/m)
     expect(shown).toMatch(/^ +n3 +- +TieBreaker +Unknown +- /m)
@@ -219,6 +226,7 @@ describe('volume watch', () => {
     cluster.services = {
       volumes: { watchVolumes: fakeVolumeWatch(asked, [[WATCH_TYPE_BOOKMARK]]) },
     }
+
     const { code, stderr } = await run('volume watch nothing')
     expect([code, stderr]).toEqual([7, 'error: volume "nothing" does not exist\n'])
   })
@@ -234,13 +242,16 @@ describe('volume watch', () => {
         ]),
       },
     }
+
     const until = (text: string) => ({
       onOutput({ stdout }: { stdout: string }, interrupt: () => void) {
         if (stdout.includes(text)) interrupt()
       },
     })
+
     const { code, stdout } = await run('volume watch', until('Deleted'))
     expect(code).toBe(130)
+
     const lines = stdout.trimEnd().split('\n')
     expect(lines.map((line) => line.split(/ +/).slice(0, 3))).toEqual([
       ['CHANGE', 'NAME', 'SIZE'],
@@ -248,6 +259,7 @@ describe('volume watch', () => {
       ['Added', 'a-longer-name', '1GiB'],
       ['Deleted', 'a', '1GiB'],
     ])
+
     const json = await run('volume watch -o json', until('DELETED'))
     const steps = json.stdout.trimEnd().split('\n')
     expect(steps.map((line) => JSON.parse(line).type)).toEqual([

@@ -34,13 +34,15 @@ export async function waitForVolume(
     async *watch(resourceVersion, signal) {
       const request = { labelSelector: '', resourceVersion, name }
       const { watchVolumes } = VolumeServiceService
-      for await (const step of client.stream(watchVolumes, request, signal))
+      for await (const step of client.stream(watchVolumes, request, signal)) {
         yield { ...step, item: step.volume }
+      }
     },
     standing,
     ...(typeof goal === 'object' && 'what' in goal && { goal: goal.what }),
     ...(goal === 'gone' ? {} : { verdict: (item) => verdict(item, goal) }),
   }
+
   const { timeoutMs, progress, terminal } = session
   return waitFor(wait, { timeoutMs, progress, clock: terminal.clock, signal: terminal.signal })
 }
@@ -50,12 +52,17 @@ function verdict(
   goal: Exclude<VolumeGoal, 'gone'>,
 ): 'done' | 'waiting' | KeelsonError {
   const { status, spec, meta } = volume
-  if (meta?.deletionRequestedAt)
+  if (meta?.deletionRequestedAt) {
     return new KeelsonError('ABORTED', `volume "${meta.name}" is being deleted`)
+  }
+
   if (goal === 'ready') return status?.phase === VolumePhase.VOLUME_PHASE_READY ? 'done' : 'waiting'
   if (typeof goal === 'object' && 'what' in goal) return goal.isReached(volume) ? 'done' : 'waiting'
-  if (spec && spec.sizeBytes < goal.sizeBytes)
+
+  if (spec && spec.sizeBytes < goal.sizeBytes) {
     return new KeelsonError('ABORTED', `growing volume "${meta?.name}" was cancelled`)
+  }
+
   return status && status.actualSizeBytes >= goal.sizeBytes ? 'done' : 'waiting'
 }
 
@@ -64,11 +71,13 @@ function standing(volume: Volume): WaitStatus {
   const { REPLICA_PHASE_FAILED, REPLICA_PHASE_UNKNOWN } = ReplicaPhase
   const isBad = ({ phase }: Replica) =>
     phase === REPLICA_PHASE_FAILED || phase === REPLICA_PHASE_UNKNOWN
+
   const each = replicas.map((replica) => {
     // A message that is not an error is transient, or names the holder of the volume.
     const says = isBad(replica) || replica.message === '' ? '' : ` (${replica.message})`
     return `${replica.node} ${replicaPhase(replica)}${says}`
   })
+
   return {
     summary: [volumePhase(volume), each.join(', ')].filter((part) => part !== '').join(': '),
     troubles: replicas.filter(isBad).map((replica) => {

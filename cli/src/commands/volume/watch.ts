@@ -16,6 +16,7 @@ export const watch = defineVerb({
   async run({ args: { name }, flags: { selector }, session }) {
     const isDrawn = session.format === 'table' || session.format === 'wide'
     if (name && isDrawn && session.terminal.stdout.isTTY) return drawVolume(session, name)
+
     await watchAll(session, { resource: 'Volume', kind: volumeKind }, name, selector)
   },
 })

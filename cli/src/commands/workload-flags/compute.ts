@@ -76,8 +76,10 @@ export function computeOf(
 ): ComputeDemand {
   const vcpus = flags.cpu ?? base?.vcpus ?? 0
   const memoryBytes = flags.memory ?? base?.memoryBytes ?? 0n
-  if (!isSizeOptional && (!vcpus || !memoryBytes))
+  if (!isSizeOptional && (!vcpus || !memoryBytes)) {
     throw usageError('specify --cpu and --memory, or --file')
+  }
+
   const compute = base ?? ComputeDemand.fromPartial({})
   return {
     ...compute,
@@ -99,6 +101,7 @@ export function localityOf(word: keyof typeof LOCALITIES | undefined): VolumeLoc
 function parseDevice(value: string): DeviceDemand {
   const [, sort = '', number = '1'] = /^([^=]+)(?:=(\d{1,3}))?$/.exec(value) ?? []
   if (sort === '' || Number(number) === 0) throw usageError(`"${value}" is not resource=count`)
+
   const isPci = /^[0-9a-f]{4}:[0-9a-f]{4}$/.test(sort)
   return { resource: isPci ? '' : sort, pciId: isPci ? sort : '', count: Number(number) }
 }

@@ -56,10 +56,14 @@ export const diskFlags = {
         .replace(option, '')
         .replace(sectorOption, '')
         .split(',')
-      if (rest.length > 0 || ![undefined, 'ro', 'cd'].includes(mode))
+      if (rest.length > 0 || ![undefined, 'ro', 'cd'].includes(mode)) {
         throw usageError(`"${value}" is not name or name,ro or name,cd`)
-      if (mode === 'cd' && (bus ?? 'sata') !== 'sata')
+      }
+
+      if (mode === 'cd' && (bus ?? 'sata') !== 'sata') {
         throw usageError(`"${value}": a CD-ROM is always on the SATA bus`)
+      }
+
       const usual = mode === 'cd' ? DiskBus.DISK_BUS_SATA : DiskBus.DISK_BUS_UNSPECIFIED
       return {
         volume: checkScopedName('volume', volume),
@@ -110,18 +114,23 @@ function parseDisk(value: string): NewDiskRequest {
       return [key, text]
     }),
   )
+
   const take = (key: string) => {
     const found = given.get(key) ?? ''
     given.delete(key)
     return found
   }
+
   const keep = given.has('keep')
   given.delete('keep')
+
   const name = take('name')
   const bus = given.has('bus') ? parseBus(take('bus')) : DiskBus.DISK_BUS_UNSPECIFIED
   const replicas = Number(take('replicas') || 0)
-  if (!Number.isInteger(replicas) || replicas > 8)
+  if (!Number.isInteger(replicas) || replicas > 8) {
     throw usageError(`"${value}": replicas is not a whole number from 1 to 8`)
+  }
+
   const spec = VolumeSpec.fromPartial({
     sizeBytes: BigInt(parseSizeInput(size, 'capacity')),
     storageClass: take('class'),
@@ -129,6 +138,7 @@ function parseDisk(value: string): NewDiskRequest {
     replicas,
     tieBreakerMode: TieBreakerMode.TIE_BREAKER_MODE_UNSPECIFIED,
   })
+
   const [unknown] = given.keys()
   if (unknown !== undefined) throw usageError(`"${value}": unknown disk option "${unknown}"`)
   return { name: name === '' ? '' : checkName('disk', name), keep, spec, bus }

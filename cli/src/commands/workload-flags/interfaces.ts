@@ -35,8 +35,10 @@ export const interfaceChanges = repeated(
   (value): InterfaceChange => {
     const [name = '', ...words] = value.split(',')
     const options = parseOptions(value, words)
-    if (words.length === 0 || 'reservedBitsPerSecond' in options)
+    if (words.length === 0 || 'reservedBitsPerSecond' in options) {
       throw usageError(`"${value}": give model= or limit=, such as eth0,limit=1Gbit/s`)
+    }
+
     return { name, ...options }
   },
 )
@@ -64,12 +66,15 @@ function parseInterface(value: string): NewInterfaceRequest {
   const words = at < 0 ? others : [head.slice(at + 1), ...others]
   const options = words.filter((one) => one.includes('='))
   const addresses = words.filter((one) => !one.includes('='))
-  if (at < 0 && addresses.length > 0)
+  if (at < 0 && addresses.length > 0) {
     throw usageError(`"${value}": addresses come after "=", such as ${name}=${addresses[0]}`)
+  }
+
   const macs = addresses.filter((one) => MAC.test(one))
   const ipAddresses = addresses.filter((one) => !MAC.test(one))
   const wrong = ipAddresses.find((one) => isIP(one) === 0)
   if (wrong !== undefined) throw usageError(`"${wrong}" is neither an IP nor a MAC address`)
+
   const [macAddress = '', ...more] = macs
   if (more.length > 0) throw usageError(`"${value}": an interface can have only one MAC address`)
   return {
@@ -86,12 +91,14 @@ function parseOptions(value: string, words: readonly string[]): InterfaceOptions
   for (const word of words) {
     const [key = '', text = ''] = word.split(/=(.*)/)
     if (seen.has(key)) throw usageError(`"${value}": ${key}= can be given only once per interface`)
+
     seen.add(key)
     if (key === 'reserve') options.reservedBitsPerSecond = BigInt(parseBitRate(text))
     else if (key === 'limit') options.limitBitsPerSecond = parseBandwidthLimit(text)
     else if (key === 'model') options.model = parseModel(text)
     else throw usageError(`"${value}": unknown interface option "${key}"`)
   }
+
   return options
 }
 

@@ -77,10 +77,12 @@ export const spreadBy = repeated(
   (value): ReplicaRule => {
     const [label = '', most] = value.split(':')
     const failureDomain = domainOf(label)
-    if (failureDomain === '')
+    if (failureDomain === '') {
       throw usageError(
         'replicas are always on different nodes; use a wider failure domain, such as rack',
       )
+    }
+
     const mode = FailureDomainMode.FAILURE_DOMAIN_MODE_DIFFERENT
     return { failureDomain, mode, maxPerDomain: countOf(most) }
   },
@@ -103,6 +105,7 @@ export interface RuleValues {
 export function rulesOf(flags: RuleValues, base?: PlacementRules): PlacementRules | undefined {
   const { nodeSelector = '' } = flags
   parseSelector(nodeSelector)
+
   const rules: PlacementRules = {
     nodeSelector: nodeSelector || (base?.nodeSelector ?? ''),
     nodes: [...(base?.nodes ?? []), ...flags.node],
@@ -115,10 +118,12 @@ export function rulesOf(flags: RuleValues, base?: PlacementRules): PlacementRule
     groups: [...(base?.groups ?? []), ...flags.spread, ...flags.pack],
     pinned: flags.pinned || (base?.pinned ?? false),
   }
+
   const { affinities, excludedNodes, groups, nodes, tolerations } = rules
   const lists = [affinities, excludedNodes, groups, nodes, tolerations]
   const none =
     !rules.pinned && rules.nodeSelector === '' && lists.every(({ length }) => length === 0)
+
   return none ? undefined : rules
 }
 
@@ -137,8 +142,10 @@ function countOf(word: string | undefined): number {
 function parseGroup(value: string, relation: RuleRelation): GroupRule {
   const [name = '', label = '', most, ...rest] = value.split(':')
   const packed = relation === RULE_RELATION_TOGETHER
-  if (rest.length > 0 || (packed && most !== undefined))
+  if (rest.length > 0 || (packed && most !== undefined)) {
     throw usageError(`"${value}" has too many parts`)
+  }
+
   return {
     name: checkName('group', name),
     relation,
@@ -157,8 +164,10 @@ const TARGETS: Readonly<Record<string, AffinityTarget>> = {
 function parseAffinity(value: string, relation: RuleRelation): AffinityRule {
   const [, kind = '', name = '', label = ''] = /^([a-z]+)=([^:]+)(?::(.+))?$/.exec(value) ?? []
   const target = Object.hasOwn(TARGETS, kind) ? TARGETS[kind] : undefined
-  if (target === undefined)
+  if (target === undefined) {
     throw usageError(`"${value}" is not vm=name, volume=name or tenant=name`)
+  }
+
   return {
     target,
     names: [checkScopedName(kind, name)],

@@ -25,7 +25,6 @@ export function readRollbackDropIn(): Promise<string> {
   return readSystemdFile('keelson-agent-former.conf')
 }
 
-/** An agent's settings. */
 export interface AgentSettings {
   /** "host:port" of the coordinators, as reached from the node. */
   readonly servers: readonly string[]

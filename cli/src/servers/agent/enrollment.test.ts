@@ -13,6 +13,7 @@ const DISKS = {
     { name: 'sr0', type: 'rom', size: 0 },
   ],
 }
+
 Object.assign(DISKS.blockdevices[0]!, {
   children: [{ name: 'sda1', type: 'part', size: 1, fstype: 'ext4', mountpoint: '/' }],
 })
@@ -29,6 +30,7 @@ const GOOD = {
   'free-opt': '1000',
   devices: JSON.stringify(DISKS),
 }
+
 const print = (pairs: Readonly<Record<string, string>>) =>
   Object.entries(pairs)
     .map(([name, value]) => `${name}\t${value}\n`)
@@ -91,6 +93,7 @@ describe('the preflight', () => {
     [{ cluster: 'c2', node: 'n9' }, 'agent', 'fails', 'member n9 of another cluster, c2'],
     [{ cluster: 'c1', node: 'n9', running: 'yes' }, 'agent', 'ok', 'deleted member n9, running'],
   ]
+
   it.each(cases)('of %j says %s %s: %s', (changes, name, result, text) => {
     const check = preflight(survey(changes), membership).find((each) => each.name === name)
     expect(check).toMatchObject({ result, text: expect.stringContaining(text) })
@@ -102,6 +105,7 @@ describe('the preflight', () => {
     ['the name of a node that is away, maybe this host', '', 'away', 'warning'],
     ['the name of the member itself', 'c1', 'online', 'ok'],
   ]
+
   it.each(names)('of %s', (_, cluster, presence, result) => {
     const checks = preflight(survey({ cluster }), { ...membership, presence })
     expect(checks.find(({ name }) => name === 'name')).toMatchObject({ result })
@@ -122,6 +126,7 @@ it.each<[string, Presence, string, Step[]]>([
     settings: '',
     installPackages: false,
   }
+
   expect(preflight(survey({ cluster }), wish).at(-1)).toMatchObject({ name: 'name', result })
   expect(stepsToJoin(survey({ cluster }), wish)).toEqual(['agent', 'service', ...steps, 'start'])
 })
@@ -144,6 +149,7 @@ describe('the steps to a member', () => {
     [{ ...member, digest: 'd0', settings: base64('old') }, ['token', 'start'], 'away'],
     [{ ...member, settings: base64('old') }, ['service', 'token', 'start'], 'unknown'],
   ]
+
   it.each(cases)('from %j are %j', (found, steps, presence = 'unknown') => {
     expect(stepsToJoin(survey(found), { ...wish, presence })).toEqual(steps)
   })

@@ -28,11 +28,13 @@ it.each([
   await writeFile(join(directory, 'keelson-agent'), 'new')
   await writeFile(join(directory, 'keelson-agent.former'), 'former')
   await writeFile(join(directory, 'systemctl'), `#!/bin/sh\necho ${restarts}\n`, { mode: 0o755 })
+
   const env = { PATH: `${directory}:${process.env.PATH}`, SERVICE_RESULT: result }
   const run = async () => execFileSync('/bin/sh', ['-c', await script()], { env, encoding: 'utf8' })
   const said = await run()
   expect(await readFile(join(directory, 'keelson-agent'), 'utf8')).toBe(left)
   expect(said !== '').toBe(left === 'former')
+
   // There is no other to go back to.
   expect(await run()).toBe('')
 })

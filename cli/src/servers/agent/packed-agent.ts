@@ -47,6 +47,7 @@ export async function deliverAgent(
     sentBytes += chunk.length
     session.progress.show(`sending the agent: ${Math.floor((100 * sentBytes) / agent.sizeBytes)} %`)
   })
+
   // An error in one stream ends them all; the remote script then reports the truncated input.
   pipeline(source, createGzip({ level: 1 }), counted, () => undefined)
   await host.run(

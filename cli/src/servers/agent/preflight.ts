@@ -42,6 +42,7 @@ export function preflight(survey: EnrollmentSurvey, membership: Membership): Che
     result,
     text,
   })
+
   return [
     check(
       'system',
@@ -128,8 +129,10 @@ const REINSTALLED: typeof NAMES = {
 }
 
 function agentText({ agent }: EnrollmentSurvey, presence: Presence): string {
-  if (agent.clusterId === '')
+  if (agent.clusterId === '') {
     return agent.digest === '' ? 'none yet' : 'partly installed, not enrolled yet'
+  }
+
   const member = presence === 'unknown' ? 'deleted member' : 'member'
   return `${member} ${agent.node}, ${agent.isRunning ? 'running' : 'stopped'}`
 }

@@ -27,6 +27,7 @@ export async function listTaggedStorage(host: RemoteHost): Promise<string[]> {
     fi
     losetup -n -O BACK-FILE 2>/dev/null | grep -E '/volumes/[a-z0-9-]+[.][0-9a-f-]{36}[.]img' | sed 's/^/loop device of /'
     true`)
+
   return found.split('\n').filter((line) => line !== '')
 }
 

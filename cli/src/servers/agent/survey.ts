@@ -21,6 +21,7 @@ const TOOLS: Readonly<Record<string, string>> = {
   smartmontools: 'smartctl',
   restic: 'restic',
 }
+
 const MODULES = ['loop', 'dm_thin_pool', 'drbd']
 
 /** What is there of an agent; empty texts for what is not. */

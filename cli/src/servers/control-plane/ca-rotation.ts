@@ -31,6 +31,7 @@ export async function rotateEtcdAuthority(
   }
 
   await trust(trustBundle(...trusted, next), 'adding the new etcd CA')
+
   for (const server of servers) {
     report(server.name, 'issuing a certificate from the new CA')
     const keyPem = await runOn(server, `cat ${ETCD_CONFIG}/member.pem`)
@@ -39,10 +40,12 @@ export async function rotateEtcdAuthority(
       { address: server.address, keyPem },
       { clock, rng: systemRng },
     )
+
     await writeFiles(server, [
       { path: `${ETCD_CONFIG}/ca.key`, content: next, mode: '600' },
       { path: `${ETCD_CONFIG}/member.pem`, content, mode: '644' },
     ])
   }
+
   await trust(trustBundle(next), 'removing the old etcd CA')
 }

@@ -84,21 +84,24 @@ it.each([
     }),
     member(2, { runningEtcdMinorVersion: other, etcdMinorVersion: other }),
   ]
+
   expect(etcdRestartProblems(members).map(({ server }) => server)).toEqual(refused ? ['n1'] : [])
 })
 
 describe('removing', () => {
   it('is allowed exactly if a majority of the remaining voters is healthy', () => {
-    for (let size = 1; size <= 7; size++)
+    for (let size = 1; size <= 7; size++) {
       for (let up = Math.floor(size / 2) + 1; up <= size; up++) {
         const numbers = Array.from({ length: size }, (_, index) => index + 1)
         const etcd = {
           members: numbers.map(voter),
           healthy: numbers.slice(0, up).map((one) => member(one)),
         }
+
         const allowed = numbers.filter((one) => whyNotRemove(etcd, `10.0.0.${one}`) === undefined)
         expect(allowed).toEqual(numbers.filter((one) => 2 * (one <= up ? up - 1 : up) > size - 1))
       }
+    }
   })
 
   it('does not leave only a witness', () => {

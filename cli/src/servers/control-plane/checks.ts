@@ -24,6 +24,7 @@ export function serverProblems(servers: readonly InspectedServer[]): Check[] {
       identityProblem(server, servers) ??
       dataProblem(server, servers) ??
       versionProblem(server, servers)
+
     return text === undefined ? [] : failedCheck(server.name, text)
   })
 }
@@ -36,32 +37,51 @@ function identityProblem(
   // Both become words of scripts and settings.
   if (!/^[a-z0-9][a-z0-9.-]*$/.test(name)) return 'is not a valid node name'
   if (!isIP(address)) return `"${address}" is not an IP address`
+
   const first = all.find((one) => one.name === name || one.address === address)!
   if (first !== server) return `has the name or address of ${first.name} at ${first.address}`
   if (all.every((one) => one.role === 'witness')) return 'a witness needs a coordinator'
   if (!state.hasEtcdData) return undefined
-  if (state.memberName !== name || state.memberAddress !== address)
+
+  if (state.memberName !== name || state.memberAddress !== address) {
     return `is the etcd member ${state.memberName} at ${state.memberAddress}, and must keep that name and address`
-  if (state.isWitness !== (role === 'witness'))
+  }
+
+  if (state.isWitness !== (role === 'witness')) {
     return `is not a ${role}; to change its role, remove it and add it again`
+  }
+
   return undefined
 }
 
 function dataProblem(server: InspectedServer, all: readonly InspectedServer[]): string | undefined {
   const { state } = server
   if (state.isRecovering) return 'its recovery was interrupted; repeat keelson cluster recover'
-  if (state.hasOtherEtcd)
+
+  if (state.hasOtherEtcd) {
     return 'etcd.service is running; if nothing uses it, run there: systemctl mask --now etcd'
+  }
+
   if (
     state.hasEmbeddedStore ||
     (!state.isManaged && (state.clusterId !== '' || state.isCoordinatorRunning))
-  )
+  ) {
     return 'has a coordinator that was set up by hand; if it is unused, stop it and move /var/lib/keelson away'
+  }
+
   const founder = all.find((one) => one.state.hasEtcdData)
-  if (state.clusterId !== '' && !founder)
+  if (state.clusterId !== '' && !founder) {
     return `belongs to cluster ${state.clusterId}, but no server has its etcd data; see keelson cluster recover --help`
-  if (founder && (state.hasEtcdData || state.clusterId !== '') && !sharesAuthority(server, founder))
+  }
+
+  if (
+    founder &&
+    (state.hasEtcdData || state.clusterId !== '') &&
+    !sharesAuthority(server, founder)
+  ) {
     return `belongs to a different cluster than ${founder.name}`
+  }
+
   return undefined
 }
 
@@ -73,6 +93,7 @@ function versionProblem(
   const members = all.filter((one) => one.state.hasEtcdData)
   const own = state.etcdMinorVersion
   if (state.hasEtcdData || own === 0 || members.length === 0) return undefined
+
   const oldest = clusterMinorVersion(members)
   if (own === oldest || own === oldest + 1) return undefined
   return `its etcd 3.${own} cannot join a cluster of etcd 3.${oldest}; use the members' Debian release`
@@ -110,18 +131,24 @@ export function membershipProblems(
   const isGrowing = servers.some(({ address }) => !memberAt(voters, address))
   return voters.flatMap(({ address, name }) => {
     const server = servers.find((one) => one.address === address)
-    if (server && !server.state.hasEtcdData)
+    if (server && !server.state.hasEtcdData) {
       return failedCheck(
         name,
         `has lost its etcd data; run: keelson cluster coordinator replace ${name} ssh://…`,
       )
-    if (!server && isGrowing)
+    }
+
+    if (!server && isGrowing) {
       return failedCheck(
         name,
         `is an etcd member at ${address}, and must take part when another server joins`,
       )
-    if (isGrowing && server!.state.authorities.length > 1)
+    }
+
+    if (isGrowing && server!.state.authorities.length > 1) {
       return failedCheck(name, 'finish the CA rotation first: keelson cluster etcd-ca rotate')
+    }
+
     return []
   })
 }

@@ -60,25 +60,33 @@ export async function syncCoordinators(
     const options = clusterOptions(server, voters)
     const content = `# Written by keelson.\nCLUSTER_OPTIONS="${options}"\n`
     await writeFiles(server, [{ path: `${ETCD_CONFIG}/coordinator.env`, content, mode: '644' }])
+
     if (state.runningOptions !== options) {
       report(name, `${state.isCoordinatorRunning ? 'restarting' : 'starting'} the coordinator`)
       await installCoordinatorUnit(server)
       await restartService(server, 'keelson-coordinator')
     }
+
     await untilListening(session, server)
   }
+
   const list = {
     path: `${ETCD_CONFIG}/voters`,
     content: `${voters.toSorted().join(' ')}\n`,
     mode: '644',
   }
+
   await inParallel(servers, (server) => writeFiles(server, [list]))
+
   const coordinators = servers.filter(({ role }) => role === 'coordinator')
   await inParallel(
     coordinators.filter(({ state }) => !state.isCoordinatorRunning),
     sync,
   )
-  for (const server of coordinators) if (server.state.isCoordinatorRunning) await sync(server)
+
+  for (const server of coordinators) {
+    if (server.state.isCoordinatorRunning) await sync(server)
+  }
 }
 
 /** A coordinator opens its port once it has loaded the cluster state. */
@@ -110,6 +118,7 @@ export async function readAdminCredentials(
   const text = await waitFor(session, 'the admin token', async () =>
     (await inParallel(coordinators, (server) => runOn(server, script))).find(Boolean),
   )
+
   // Pretty errors would quote the token.
   const [{ authority, token }] = parse(text, { prettyErrors: false }).contexts
   return { authorityPem: authority, token }

@@ -66,16 +66,19 @@ export async function readEtcd(servers: readonly InspectedServer[]): Promise<Etc
       throw error
     }
   })
+
   const views = answers.flat()
   const healthy = views.map(({ server }) => server)
   for (const { members, server } of views) {
     const other = healthy.find(({ state }) => !memberAt(members, state.memberAddress))
-    if (other)
+    if (other) {
       throw new KeelsonError(
         'FAILED_PRECONDITION',
         `${server.name} and ${other.name} are in separate etcd clusters`,
       )
+    }
   }
+
   return views[0] && { members: views[0].members, healthy }
 }
 
@@ -152,30 +155,39 @@ export async function joinEtcd(
   const { address, name } = server
   report(name, 'joining etcd as a learner')
   await discardEtcdData(server)
+
   // etcd refuses an addition for some seconds after the previous one.
   const members = await waitFor(session, `etcd to accept ${name}`, async () => {
     const before = await listMembers(via)
     if (memberAt(before, address)) return before
+
     await runOn(
       via,
       `${COMMAND} member add ${name} --learner --peer-urls '${etcdUrl(address, ETCD_PEER_PORT)}'`,
     )
+
     return listMembers(via)
   })
+
   const learner = memberAt(members, address)!
   const peers = members.map(
     (one) =>
       `${one === learner ? name : one.name || one.id}=${etcdUrl(one.address, ETCD_PEER_PORT)}`,
   )
+
   try {
     await startLearner(session, server, `ETCD_INITIAL_CLUSTER=${peers.join()}`)
+
     // Behind a firewall it could catch up over its own connections, but would be a useless voter.
-    for (const port of [ETCD_PEER_PORT, ETCD_PORT])
-      if (!(await canConnect(via, address, port)))
+    for (const port of [ETCD_PEER_PORT, ETCD_PORT]) {
+      if (!(await canConnect(via, address, port))) {
         throw new KeelsonError(
           'FAILED_PRECONDITION',
           `${via.name} cannot reach ${name} on port ${port}`,
         )
+      }
+    }
+
     await waitFor(session, `${name} to catch up with etcd`, async () => {
       await requireNoCrashLoop(server, 'keelson-etcd')
       return memberAt(await listMembers(via), address)?.name === name
@@ -186,9 +198,11 @@ export async function joinEtcd(
     await discardEtcdData(server).catch(() => undefined)
     throw error
   }
+
   report(name, 'promoting the etcd learner')
   await waitFor(session, `etcd to promote ${name}`, async () => {
     if (memberAt(await listMembers(via), address)?.isLearner === false) return true
+
     // etcd also promotes a learner that has stopped since it caught up.
     await runOn(server, 'systemctl -q is-active keelson-etcd')
     return runOn(via, `${COMMAND} member promote ${learner.id}`)
@@ -204,6 +218,7 @@ async function startLearner(
 ): Promise<void> {
   const script = `if [ -d ${ETCD_DATA}/member/wal ]; then echo joined
     elif ! systemctl -q is-active keelson-etcd; then echo failed; fi`
+
   for (let tries = 0; tries < 3; tries++) {
     await startEtcd(server, [peers])
     const outcome = await waitFor(
@@ -213,6 +228,7 @@ async function startLearner(
     )
     if (outcome === 'joined') return
   }
+
   throw await serviceFailure(server, 'keelson-etcd')
 }
 
@@ -225,12 +241,14 @@ export async function removeMember(
   await waitFor(session, `etcd to remove ${member.name || member.address}`, async () => {
     const members = await listMembers(via)
     if (!members.some(({ id }) => id === member.id)) return true
+
     const status = await runOn(via, `${COMMAND} endpoint status -w fields`)
     const leader = BigInt(/^"Leader" : (\d+)$/m.exec(status)?.[1] ?? 0)
     if (leader === BigInt(`0x${member.id}`)) {
       const endpoint = `ENDPOINTS='${etcdUrl(member.address)}'`
       await runOn(via, `${endpoint} ${COMMAND} move-leader ${memberAt(members, via.address)?.id}`)
     }
+
     return runOn(via, `${COMMAND} member remove ${member.id}`)
   })
 }

@@ -37,12 +37,15 @@ export async function planFencerUpgrade(
       { [ -e ${DROP_IN} ] && ! cmp -s ${DROP_IN} ${VERIFIED}; }
     then systemctl cat ${SERVICE}; fi`,
   )
+
   const dropIn = releaseDropIn(unit, program)
-  if (dropIn === undefined)
+  if (dropIn === undefined) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `${SERVICE}.service is stopped, or does not start the fencer directly`,
     )
+  }
+
   const verified = await runOn(server, `! cmp -s ${DROP_IN} ${VERIFIED} || cat ${DROP_IN}`)
   return verified === dropIn ? undefined : { ...server, dropIn }
 }

@@ -30,6 +30,7 @@ export async function migrateToEtcd(
       throw error
     })
   }
+
   const voters = (await untilEtcdServes(session, server)).filter(({ isLearner }) => !isLearner)
   await syncCoordinators(
     session,

@@ -37,15 +37,25 @@ export async function whyNotRecover(
   hasBackup: boolean,
 ): Promise<string | undefined> {
   const { address, state } = server
-  if (state.hasOtherEtcd || state.hasEmbeddedStore || (!state.isManaged && state.clusterId !== ''))
+  if (
+    state.hasOtherEtcd ||
+    state.hasEmbeddedStore ||
+    (!state.isManaged && state.clusterId !== '')
+  ) {
     return 'its store was set up by hand; see docs/how-to/install/external-etcd.md'
-  if (!hasBackup && !state.hasEtcdData)
+  }
+
+  if (!hasBackup && !state.hasEtcdData) {
     return 'it has no etcd data; name a surviving member, or pass --backup'
+  }
+
   const others = state.knownVoters.filter((one) => one !== address)
-  if (!state.isRecovering && (await readEtcd([server])))
+  if (!state.isRecovering && (await readEtcd([server]))) {
     return hasBackup
       ? 'etcd has a quorum; see docs/how-to/install/high-availability.md#restore-a-backup-to-etcd'
       : 'etcd has a quorum; for a failed server, use keelson cluster coordinator replace'
+  }
+
   const isOpen = await inParallel(others, (other) => canConnect(server, other, ETCD_PEER_PORT))
   const running = others.filter((_, index) => isOpen[index])
   if (running.length === 0) return undefined
@@ -90,6 +100,7 @@ export async function recoverFromBackup(
   const staging = `${COORDINATOR_DATA}/recovery`
   report(server.name, 'verifying the backup')
   await naming(server.name, deliverRelease(server.host, release))
+
   // A trial restore finds a damaged or newer backup before anything is changed.
   const trial = `set -e; umask 077
     rm -rf ${staging} && mkdir -p ${staging} && cd ${staging}
@@ -97,6 +108,7 @@ export async function recoverFromBackup(
     [ ! -e ../cluster-id ] || grep -a '^{"key":"cluster/info"' backup | grep -qFf ../cluster-id ||
       { echo "this is not a backup of the server's cluster, $(cat ../cluster-id)" >&2; exit 1; }
     ${RELEASES}/${releaseId(release)}/keelson-coordinator restore --data trial backup`
+
   await naming(server.name, server.host.run(trial, { input: createReadStream(file) }))
   await begin(server, report)
   await startEmptyEtcd(session, server, options)

@@ -37,6 +37,7 @@ export async function deliverRelease(
   const directory = `${root}/${releaseId(release)}`
   const known = await host.run(`cat ${directory}/VERSION 2>/dev/null || true`)
   if (known !== '') return known.trim()
+
   // gzip's checksum detects a truncated upload. The lock waits for the script of a killed command.
   const version = await host.run(
     `set -e; umask 022
@@ -51,6 +52,7 @@ export async function deliverRelease(
     cat ${directory}/VERSION`,
     { input: createReadStream(release.file) },
   )
+
   return version.trim()
 }
 
@@ -73,6 +75,7 @@ export async function selectPreviousRelease(server: ControlPlaneServer): Promise
   const script = `cd ${RELEASES}
     if [ -L previous ]; then mv -T previous current; echo found; else rm -f current; fi
     sync .`
+
   return (await runOn(server, script)) !== ''
 }
 

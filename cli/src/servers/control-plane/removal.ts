@@ -19,10 +19,14 @@ export interface Leaving {
 export function whyNotRemove(etcd: EtcdView, address: string): string | undefined {
   const healthy = etcd.healthy.filter((one) => one.address !== address)
   const failed = failedVoters(etcd).filter((one) => one.address !== address)
-  if (healthy.length <= failed.length && failed.length > 0)
+  if (healthy.length <= failed.length && failed.length > 0) {
     return `etcd would lose its quorum; first repair or remove ${failed.map(({ name }) => name).join(', ')}`
-  if (!healthy.some(({ state }) => state.isCoordinatorRunning))
+  }
+
+  if (!healthy.some(({ state }) => state.isCoordinatorRunning)) {
     return 'no other coordinator is running; add one first'
+  }
+
   return undefined
 }
 
@@ -36,6 +40,7 @@ export async function resetMember(
   const member = memberAt(etcd.members, server.address)
   report(server.name, 'removing the failed etcd member')
   if (member) await removeMember(session, etcd.healthy[0]!, member)
+
   await disableCoordinator(server)
   await discardEtcdData(server)
 }
@@ -56,17 +61,21 @@ export async function removeServer(
     report(name, 'stopping the coordinator')
     await disableCoordinator(server)
   }
+
   if (member) {
     report(name, 'leaving etcd')
     await removeMember(session, staying[0]!, member)
   }
+
   if (server?.state.isManaged) {
     report(name, 'uninstalling the coordinator and etcd')
     await naming(name, removeStateBackups(server.host))
     await naming(name, retireServer(server.host))
   }
+
   const voters = etcd.members
     .filter((one) => !one.isLearner && one !== member)
     .map((one) => one.address)
+
   await syncCoordinators(session, await inspectServers(staying), voters, report)
 }

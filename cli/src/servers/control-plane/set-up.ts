@@ -44,20 +44,25 @@ export async function setUpControlPlane(
   options: SetUpOptions,
 ): Promise<ControlPlaneAccess> {
   let changed = false
+
   const report: StepListener = (server, text) => {
     changed = true
     options.report(server, text)
   }
+
   const servers = await inspectServers(given)
   refuseProblems(serverProblems(servers))
+
   const founder = servers.find(({ state }) => state.hasEtcdData)
   const authorityPem = await (founder
     ? readEtcdAuthority(founder)
     : createEtcdAuthority(session.terminal.clock))
+
   await inParallel(
     servers.filter(({ state }) => !state.hasEtcdData),
     (server) => prepareEtcdMember(session, server, authorityPem, { ...options, report }),
   )
+
   const coordinators = servers.filter(({ role }) => role === 'coordinator')
   if (!founder) {
     // An older etcd could not join a newer one.
@@ -65,6 +70,7 @@ export async function setUpControlPlane(
     report(oldest!.name, 'creating the etcd cluster')
     await bootstrapEtcd(session, oldest!)
   }
+
   const voters = await growEtcd(session, servers, report)
   await syncCoordinators(session, await inspectServers(servers), voters, report)
   return {
@@ -112,23 +118,31 @@ async function growEtcd(
     report(server.name, 'starting etcd')
     await startEtcd(server)
   }
+
   let servers = before
   const { healthy, members } = await waitFor<EtcdView>(session, 'an etcd quorum', async () => {
     servers = await inspectServers(before)
     return readEtcd(servers)
   })
+
   refuseProblems(membershipProblems(servers, members))
+
   const via = healthy[0]!
+
   // A learner holds nothing unique, and would block the next one.
   for (const learner of members.filter(({ isLearner }) => isLearner)) {
     report(learner.name || learner.address, 'removing the etcd learner of an interrupted run')
     await removeMember(session, via, learner)
   }
+
   const voters = members.filter(({ isLearner }) => !isLearner)
   const joining = servers.filter(({ address }) => !memberAt(voters, address))
-  for (const server of servers)
-    if (!joining.includes(server) && !healthy.includes(server))
+  for (const server of servers) {
+    if (!joining.includes(server) && !healthy.includes(server)) {
       await untilEtcdServes(session, server)
+    }
+  }
+
   for (const server of joining) await joinEtcd(session, via, server, report)
   return [...voters, ...joining].map(({ address }) => address)
 }

@@ -52,6 +52,7 @@ export function releaseDropIn(
     .replace(/^\s*[#;].*$\n?/gm, '')
     .replace(/\s*\\\r?\n\s*/g, ' ')
     .split('\n')
+
   const command = lines.findLast((line) => /^\s*ExecStart\s*=/.test(line))?.trim()
   const [, own = '', flags] = /^ExecStart\s*=\s*(\S+)( .*)$/.exec(command ?? '') ?? []
   if (!own.endsWith(basename(program))) return undefined
@@ -124,6 +125,7 @@ async function installUnits(server: UpgradeTarget): Promise<void> {
     if (server.role === 'coordinator') await installCoordinatorUnit(server)
     return
   }
+
   await writeFiles(server, [
     { path: DROP_IN, content: await readReleaseDropIn(server), mode: '644' },
   ])
@@ -138,6 +140,7 @@ async function keepIfSchemaIsNewer(
 ): Promise<void> {
   const exitCode = await runOn(server, 'systemctl show -P ExecMainStatus keelson-coordinator')
   if (exitCode.trim() !== '6') return
+
   report(server.name, 'the store already has the new schema, so the new release stays')
   await selectRelease(server, release)
   await installUnits(server)

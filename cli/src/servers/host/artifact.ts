@@ -56,5 +56,6 @@ async function pack({ progress, terminal }: Session, { program, script }: Packer
     timeoutMs: PACKING_TIMEOUT_MS,
     signal: terminal.signal,
   })
+
   return stdout.trim()
 }

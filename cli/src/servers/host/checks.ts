@@ -21,7 +21,6 @@ export interface Report {
   hasFailures(): boolean
 }
 
-/** A failed check. */
 export function failedCheck(server: string, text: string): Check {
   return { server, result: 'fails', text }
 }

@@ -37,6 +37,7 @@ export const drbdShutdownOrder: NodeRepair = {
       ...DRBD_DROP_INS.map((path) => `[ -e ${path} ]`),
       `[ ${UNITS}/${DISCONNECT_UNIT} -ef /dev/null ]`,
     ]
+
     return (await host.run(`${conditions.join(' && ')} || echo needed`)).includes('needed')
   },
 

@@ -13,6 +13,7 @@ const host = await connectSsh(server.address, {
   connectTimeoutMs: 60_000,
   signal: new AbortController().signal,
 })
+
 afterAll(async () => {
   host.close()
   await server.stop()
@@ -25,6 +26,7 @@ it.each(['', "it's $(id) \\n ü\r\n\n"])(
     const stat = (format: string): Promise<string> => host.run(`stat --printf ${format} '${path}'`)
 
     await writeFiles(host, [{ path, content, mode: '644' }])
+
     const inode = await stat('%i')
     await writeFiles(host, [{ path, content, mode: '640', group: 'daemon' }])
 
@@ -50,5 +52,6 @@ it('keeps the sections of a survey apart', async () => {
     { script: 'say x "2$v"; say x ""; false', parse: ({ all }) => ({ second: all('x') }) },
     systemSection,
   ])
+
   expect(facts).toMatchObject({ first: ['1'], second: ['2'], machine: AGENT_MACHINE })
 })

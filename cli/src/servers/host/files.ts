@@ -40,5 +40,6 @@ export async function writeFiles(
     ({ content, group = 'root', mode, path }) =>
       `${mode}:${group}:${Buffer.from(content).toString('base64')}:${path}\n`,
   )
+
   await runOn(server, SCRIPT, lines.join(''))
 }

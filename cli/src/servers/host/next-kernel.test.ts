@@ -13,6 +13,7 @@ const KERNELS = {
   'lib/modules/6.1.0-9/drbd': '9.3.3',
   'lib/modules/6.1.0-11/drbd': '9.3.3',
 }
+
 const MODINFO = 'modinfo() { cat lib/modules/$2/$5; }'
 
 it.each([
@@ -25,18 +26,22 @@ it.each([
 ])('%s %s, followed by "%s"', async (module, loaded, next, expected) => {
   const root = mkdtempSync(join(tmpdir(), 'keelson-kernel-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
+
   const files = {
     ...KERNELS,
     [`sys/module/${module}/version`]: loaded,
     [`lib/modules/6.1.0-10/${module}`]: next,
   }
+
   for (const [path, content] of Object.entries(files)) {
     mkdirSync(dirname(join(root, path)), { recursive: true })
     writeFileSync(join(root, path), content)
   }
+
   async function run(script: string): Promise<string> {
     const relative = script.replace(/\/(boot|lib|sys)\//g, '$1/')
     return execFileSync('sh', ['-c', MODINFO + relative], { cwd: root, stdio: 'pipe' }).toString()
   }
+
   expect(await checkNextKernel({ run })).toMatch(expected)
 })

@@ -24,10 +24,12 @@ export async function checkNextKernel(host: Pick<RemoteHost, 'run'>): Promise<st
     line.split(' '),
   )) {
     if (Number.parseInt(next, 10) >= Number.parseInt(loaded, 10)) continue
+
     const name = module.toUpperCase()
     const found = next === '' ? `no ${name} module` : `${name} ${next} instead of ${loaded}`
     const packages = [`linux-headers-${kernel}`, ...(module === 'drbd' ? DRBD_BUILD_TOOLS : [])]
     return `its next kernel, ${kernel}, has ${found}; install ${packages.join(' ')} and run: dkms autoinstall -k ${kernel}`
   }
+
   return ''
 }

@@ -24,10 +24,13 @@ export async function ensurePackages(
   const states = await host.run(
     `dpkg-query -W -f '\${Package} \${db:Status-Status}\\n' ${packages.join(' ')} || true`,
   )
+
   const missing = packages.filter((name) => !states.split('\n').includes(`${name} installed`))
   if (missing.length === 0) return
+
   const units = missing.flatMap((name) => MASKED_UNITS[name] ?? [])
   if (units.length > 0) await host.run(`systemctl mask -q ${units.join(' ')}`)
+
   await aptInstall(host, missing, onLine)
 }
 
@@ -45,6 +48,7 @@ export async function aptInstall(
     apt-get update -q
     apt-get install -y -q --fix-broken --no-remove --no-install-recommends \
       -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confold ${packages.join(' ')}`
+
   await host.run(
     `export DEBIAN_FRONTEND=noninteractive LC_ALL=C
     flock -o /run/keelson-packages.lock bash -o pipefail -c '{ ${install}; } 2>&1 | tee -p ${LOG_FILE}' ||

@@ -22,31 +22,38 @@ export async function onEachServer<S extends { readonly name: string }>(
 
   async function run(server: S): Promise<void> {
     const { name } = server
+
     const show = (text: string): void => {
       activity.set(name, text)
       redraw()
     }
+
     const note = (text: string): void => {
       progress.note(`${name}: ${text}`)
       show(text)
     }
+
     try {
       await work(server, { ...session, progress: { ...progress, show, note, clear: redraw } })
     } catch (error) {
       failures.set(name, KeelsonError.from(error))
     }
+
     activity.delete(name)
     redraw()
   }
 
   await Promise.all(servers.map(run))
   progress.clear()
+
   const [first] = failures.values()
   if (!first) return
+
   const details = [...failures].flatMap(([name, error]) => [
     `${name}: ${error.message}`,
     ...error.details.map((line) => `  ${line}`),
   ])
+
   throw new KeelsonError(first.code, `a step failed on ${[...failures.keys()].join(', ')}`, {
     details: [...details, 'fix the cause and repeat the command; it continues where it stopped'],
   })

@@ -23,6 +23,7 @@ export async function restartHost(
     trap '' TERM HUP
     read -r boot
     [ "$(cat ${BOOT_ID})" != "$boot" ] || systemctl ${action} || [ $? -ge 128 ]`
+
   try {
     await host.run(script, { input: `${bootId}\n` })
   } catch (error) {

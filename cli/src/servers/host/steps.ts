@@ -28,6 +28,7 @@ export function lockServer(host: RemoteHost, name: string): Promise<void> {
   const script = `exec 9>/run/keelson-setup.lock
     if flock -w ${LOCK_WAIT_SECONDS} 9; then flock ${STEP_LOCK} echo locked; exec cat
     else echo busy; fi`
+
   const busy = new KeelsonError(
     'FAILED_PRECONDITION',
     `another keelson command is changing ${name}`,
@@ -38,11 +39,13 @@ export function lockServer(host: RemoteHost, name: string): Promise<void> {
       ],
     },
   )
+
   return new Promise((resolve, reject) => {
     function onLine(line: string): void {
       if (line === 'locked') resolve()
       if (line === 'busy') reject(busy)
     }
+
     host.run(script, { input: new PassThrough(), onLine }).catch(reject)
   })
 }
@@ -89,14 +92,18 @@ export async function waitFor<T>(
       if (result !== undefined && result !== false) return result
     } catch (error) {
       if (!isCode(error, 'UNKNOWN')) throw error
+
       details = KeelsonError.from(error).details
     }
-    if (clock.now() > deadline)
+
+    if (clock.now() > deadline) {
       throw new KeelsonError(
         'DEADLINE_EXCEEDED',
         `gave up waiting for ${what} after ${duration(timeoutMs)}`,
         { details },
       )
+    }
+
     session.progress.show(`waiting for ${what}`)
     await sleep(clock, RETRY_MS, signal)
   }

@@ -49,8 +49,9 @@ export async function untilStable(
 export async function requireNoCrashLoop(server: NamedHost, service: string): Promise<void> {
   const shown = await runOn(server, `systemctl show -p NRestarts -p SubState ${service}`)
   const restarts = Number(/NRestarts=(\d+)/.exec(shown)?.[1])
-  if (shown.includes('=failed') || (shown.includes('=auto-restart') && restarts >= CRASH_LIMIT))
+  if (shown.includes('=failed') || (shown.includes('=auto-restart') && restarts >= CRASH_LIMIT)) {
     throw await serviceFailure(server, service)
+  }
 }
 
 /** The error for a service that does not stay up. */

@@ -14,6 +14,7 @@ async function upgradeWith(failing: readonly string[], isInterrupted = false) {
       if (isInterrupted) terminal.interrupt()
       throw new Error(name)
     }
+
     Object.assign(state, effect)
   }
 
@@ -21,6 +22,7 @@ async function upgradeWith(failing: readonly string[], isInterrupted = false) {
     if (script.includes('systemctl restart web') && !failing.includes('override')) {
       await step(`restart ${state.selected}`, { running: state.selected })
     }
+
     return ''
   }
 
@@ -43,6 +45,7 @@ async function upgradeWith(failing: readonly string[], isInterrupted = false) {
   ).catch((error: Error) => {
     state.error = error.message
   })
+
   return state
 }
 

@@ -25,6 +25,7 @@ export async function backUpKubernetes(
     ${STORE_CLIENT} --command-timeout 2m snapshot save $file >/dev/null
     echo $file`,
   )
+
   progress.note(`${server.name}: saved the Kubernetes objects in ${path.trim()}`)
 }
 
@@ -37,18 +38,23 @@ export async function checkRestore(
   const recorded = recordedPlatform(nodes)
 
   if (!backup) {
-    if (recorded?.restoredFrom && !nodes.some(({ survey }) => survey.hasStore))
+    if (recorded?.restoredFrom && !nodes.some(({ survey }) => survey.hasStore)) {
       report.fail('', 'a restore was interrupted; pass its --restore again')
+    }
+
     return
   }
 
   if (
     (recorded && recorded.restoredFrom !== backup.digest) ||
     nodes.some(({ survey }) => survey.record?.phase === 'installed')
-  )
+  ) {
     report.fail('', '--restore replaces no existing Kubernetes; first run keelson platform remove')
-  if (!(await isIntact(backup)))
+  }
+
+  if (!(await isIntact(backup))) {
     report.fail('', `${backup.file} is damaged, or is not from ${KUBERNETES_BACKUPS}`)
+  }
 }
 
 async function isIntact({ file, sizeBytes }: Artifact): Promise<boolean> {

@@ -39,6 +39,7 @@ function node(number: number, changes: Case['survey'] = {}): PlatformNode {
     links: [{ name: 'eth0', mtuBytes: 1_500, addresses: [`${address}/24`], leased: [] }],
     ...changes,
   }
+
   return {
     name: `n${number}`,
     address,
@@ -57,6 +58,7 @@ function check({ answers = {}, context, survey }: Case) {
     { cliVersion: '1.0.0', hasLayer: false, subnets: [], vmMemoryBytes: new Map(), ...context },
     report,
   )
+
   return { plan, failures: problemLines(report.problems, 'fails') }
 }
 
@@ -114,6 +116,7 @@ it('accepts addresses that the external network excludes', () => {
 it('keeps the surviving control plane nodes, and fills up with coordinators', () => {
   const members = (...nodes: PlatformNode[]) =>
     planPlatform(nodes, {}, createReport()).controlPlane.map(({ name }) => name)
+
   const survivors = [node(2, { record }), node(3, { record })]
 
   expect(members(...survivors)).toEqual(['n2', 'n3'])
@@ -143,12 +146,15 @@ it.each([
 it('restores only an intact backup, and never over an installation', async () => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-'))
   const file = join(directory.path, 'snapshot')
+
   async function failures(content: Buffer | undefined, survey?: Case['survey']): Promise<string> {
     const report = createReport()
     if (content) await writeFile(file, content)
+
     await checkRestore(content && (await readArtifact(file)), [node(1, survey)], report)
     return problemLines(report.problems, 'fails').join()
   }
+
   const intact = Buffer.concat([Buffer.from('data'), hash('sha256', 'data', 'buffer')])
   const begun = { ...record, plan: { ...record.plan, restoredFrom: hash('sha256', intact) } }
 

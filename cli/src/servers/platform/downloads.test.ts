@@ -17,6 +17,7 @@ it('takes files from a mirror only with their checksums, and caches the intact o
     response.end(basename(url))
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
+
   const mirror = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 
   await using home = await mkdtempDisposable(join(tmpdir(), 'keelson-'))
@@ -26,6 +27,7 @@ it('takes files from a mirror only with their checksums, and caches the intact o
     env: {},
     signal: new AbortController().signal,
   }
+
   const session = { terminal, progress: { show: () => undefined } } as unknown as Session
   const fetchWith = (checksums?: string) =>
     fetchDownloads(session, { checksums, from: undefined, mirror })
@@ -36,6 +38,7 @@ it('takes files from a mirror only with their checksums, and caches the intact o
 
   const lines = PINS.map(({ url }) => `${hash('sha256', basename(url))} *./${basename(url)}\r\n`)
   await writeFile(join(home.path, 'sums'), `\ufeff${lines.join('')}`)
+
   const { file } = (await fetchWith('sums')).programs[0]!
 
   await writeFile(file, 'damaged')

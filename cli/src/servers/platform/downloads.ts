@@ -37,9 +37,11 @@ export async function resolvePins(
 
   for (const [index, line] of text.split('\n').entries()) {
     const [, sha256, path] = /^([\da-f]{64})\s+\*?(.+)$/i.exec(line.trim()) ?? []
-    if (sha256 && path) own.set(basename(path), sha256.toLowerCase())
-    else if (line.trim() !== '')
+    if (sha256 && path) {
+      own.set(basename(path), sha256.toLowerCase())
+    } else if (line.trim() !== '') {
       throw usageError(`${checksums}:${index + 1}: expected a SHA-256 checksum and a file name`)
+    }
   }
 
   return PINS.map(({ install, sha256, url }) => ({
@@ -66,12 +68,14 @@ export async function fetchDownloads(
       const artifact = directory
         ? await verify(join(directory, name), pin)
         : await download(session, pin)
+
       programs.push({ ...artifact, name, install: pin.install })
     } catch (error) {
       session.terminal.signal.throwIfAborted()
       report.fail(name, `${errorChain(error)}; put ${pin.url} in the directory of --from`)
     }
   }
+
   refuseFailures(report.problems, 'some programs are missing or damaged; nothing was changed')
   if (!directory) return { programs, images: [] }
 
@@ -91,6 +95,7 @@ async function download({ terminal }: Session, pin: Pin): Promise<Artifact> {
     terminal.env.XDG_CACHE_HOME || join(terminal.homeDirectory, '.cache'),
     'keelson/downloads',
   )
+
   const file = join(cache, pin.sha256)
   const cached = existsSync(file) ? await readArtifact(file) : undefined
   if (cached?.digest === pin.sha256) return cached

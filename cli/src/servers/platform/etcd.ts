@@ -40,13 +40,17 @@ export async function startKubernetesEtcd(
 
   if (!first.survey.hasStore) {
     await configure(session, first, [first], authorityPem)
-    if (backup) await restoreSnapshot(first, backup)
+
+    if (backup) {
+      await restoreSnapshot(first, backup)
+    }
     // Once kubeadm has run, a member without data must fail instead of starting an empty cluster.
-    else
+    else {
       await runOn(
         first,
         `[ -e ${PKI}/ca.crt ] || echo ETCD_INITIAL_CLUSTER_STATE=new >${BOOTSTRAP_SETTINGS}`,
       )
+    }
   }
 
   const intact = members.filter((one) => one === first || one.survey.hasStore)
@@ -75,9 +79,11 @@ export async function keepStoreMembers(
 ): Promise<void> {
   await waitFor(session, 'etcd to remove its former members', async () => {
     for (const { address, id, name } of await listMembers(via)) {
-      if (!kept.some((one) => one.address === address || one.name === name))
+      if (!kept.some((one) => one.address === address || one.name === name)) {
         await runOn(via, `${STORE_CLIENT} member remove ${id}`)
+      }
     }
+
     return true
   })
 }
@@ -98,13 +104,16 @@ async function join(
   if (!memberAt(await untilStoreServes(session, via), address)) {
     session.progress.note(`${name}: joining etcd`)
     await runOn(server, `systemctl disable -q --now ${STORE_SERVICE}; ${SET_STORE_ASIDE}`)
+
     // etcd refuses an addition for some seconds after the previous change.
     const peers = await waitFor(session, `etcd to accept ${name}`, async () => {
-      if (!memberAt(await listMembers(via), address))
+      if (!memberAt(await listMembers(via), address)) {
         await runOn(
           via,
           `${STORE_CLIENT} member add ${name} --learner --peer-urls ${peerUrl(server)}`,
         )
+      }
+
       return listMembers(via)
     })
 
@@ -139,6 +148,7 @@ function restoreSnapshot(server: PlatformServer, backup: Artifact): Promise<void
     sync -f ${staging}
     mv -T ${staging}/member ${STORE_DATA}/member
     rmdir ${staging}`
+
   return deliver(server, [{ ...backup, install }])
 }
 
@@ -165,6 +175,7 @@ async function configure(
     'ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION=true',
     ...etcdTlsSettings(STORE_CONFIG),
   ]
+
   const subject = { address: server.address, withLoopback: true }
 
   await writeFiles(server, [

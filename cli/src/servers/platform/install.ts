@@ -47,6 +47,7 @@ export async function installPlatform(
 
   // The record tells the next run that the files and ports are Keelson's.
   await inParallel(servers, (server) => writePlatformRecord(server, { plan, phase: 'installing' }))
+
   const firewall = renderFirewall(plan, all)
   await onEachServer(session, servers, (server, own) =>
     prepareServer(own, server, plan, downloads, firewall),
@@ -57,6 +58,7 @@ export async function installPlatform(
   await joinNodes(session, plan, first, servers)
 
   progress.note('installing the pod network')
+
   const hasRouter = plan.podNetwork === 'kube-router'
   if (hasRouter) await applyObjects(session, first, 'kube-system', await podNetworkObjects(plan))
 
@@ -67,6 +69,7 @@ export async function installPlatform(
 
   // Cilium is a part of the bundle.
   if (!hasRouter) await applyBundle(first)
+
   progress.note('waiting for Kubernetes')
   await untilUsable(session, plan, members, servers)
   if (hasRouter) await applyBundle(first)
@@ -98,12 +101,14 @@ async function joinNodes(
       own.progress.note('running kubeadm join')
       await joinKubernetes(server, first, plan)
     }
+
     if (!isControlNode(plan, server)) return
 
     if (!server.survey.hasControlPlane) {
       own.progress.note('adding the control plane')
       await promoteNode(server, first, plan)
     }
+
     await untilApiServes(own, server)
   })
 }

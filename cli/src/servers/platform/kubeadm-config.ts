@@ -69,6 +69,7 @@ export function kubeadmFiles(
   const endpoint = {
     localAPIEndpoint: { advertiseAddress: node.address, bindPort: CONTROL_PORTS.api },
   }
+
   const common = {
     apiVersion,
     patches: { directory: PATCHES },

@@ -58,6 +58,7 @@ async function deleteFormerCredentials(server: PlatformServer): Promise<void> {
     server,
     `${STORE_CLIENT} get --prefix --keys-only /registry/configmaps/`,
   )
+
   const keys = [
     ...configMaps.split('\n').filter((key) => key.endsWith('/kube-root-ca.crt')),
     '/registry/configmaps/kube-system/extension-apiserver-authentication',
@@ -121,6 +122,7 @@ async function createJoinSecret(first: PlatformServer): Promise<JoinSecret> {
     first,
     `${PROGRAMS}/bin/kubeadm token create --kubeconfig ${ADMIN_KUBECONFIG} --ttl 1h --print-join-command`,
   )
+
   const [, token, hash] = /--token (\S+).*(sha256:\w+)/s.exec(command) ?? []
   if (token && hash) return { token, caCertHashes: [hash] }
   throw new KeelsonError('UNKNOWN', `kubeadm on ${first.name} printed no join token`)

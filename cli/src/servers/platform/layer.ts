@@ -21,8 +21,9 @@ export async function revokeLayerTokens(session: Session, node: string): Promise
   const { userTokens } = await client.call(ClusterServiceService.listUserTokens, {})
 
   for (const { id, role, user } of userTokens) {
-    if (user === layerUser(node) && role === Role.ROLE_KUBERNETES)
+    if (user === layerUser(node) && role === Role.ROLE_KUBERNETES) {
       await client.call(ClusterServiceService.deleteUserToken, { id, dryRun: false })
+    }
   }
 }
 
@@ -38,6 +39,7 @@ async function issueLayerToken(session: Session, node: string): Promise<string> 
     validForSeconds: 0,
     dryRun: false,
   }
+
   return (await client.call(ClusterServiceService.createUserToken, request)).token
 }
 
@@ -83,6 +85,7 @@ export async function startLayer(session: Session, server: PlatformServer): Prom
     [`${CONFIG}/layer/ca.pem`]: (await session.target()).authorityPem,
     [TOKEN_FILE]: stored || (await issueLayerToken(session, server.name)),
   }
+
   await writeFiles(
     server,
     Object.entries(files).map(([path, content]) => ({

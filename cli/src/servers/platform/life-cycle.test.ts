@@ -16,6 +16,7 @@ const NO_DOWNLOADS = { programs: [], images: [] }
 /** Its clock jumps ahead instead of waiting. */
 function createSession(): Session {
   let now = Date.now()
+
   function after(ms: number, then: () => void) {
     now += ms
     return systemClock.after(0, then)
@@ -25,6 +26,7 @@ function createSession(): Session {
     clock: { ...systemClock, now: () => now, after },
     signal: new AbortController().signal,
   }
+
   const progress = { note: () => undefined, show: () => undefined }
   return { givenTimeoutMs: 20_000, progress, terminal } as unknown as Session
 }
@@ -49,12 +51,15 @@ function createServers(voters: readonly string[], withData = voters) {
       expect(isLearner.get(name), 'an empty member starts as a learner').toBe(true)
       running.add(name)
     }
+
     expect(votersNow().filter((one) => running.has(one)).length * 2, 'the quorum').toBeGreaterThan(
       votersNow().length,
     )
 
-    if (/member list|readyz/.test(script) && !running.has(name))
+    if (/member list|readyz/.test(script) && !running.has(name)) {
       throw new KeelsonError('UNKNOWN', 'connection refused')
+    }
+
     if (script.includes('member list')) {
       return [...isLearner]
         .map(
@@ -63,6 +68,7 @@ function createServers(voters: readonly string[], withData = voters) {
         )
         .join('\n')
     }
+
     if (script.includes('kubelet --version')) return `Kubernetes v1.${name === '3' ? 33 : 34}.0`
     return /healthz|MainPID/.test(script) ? 'ok' : ''
   }
@@ -70,6 +76,7 @@ function createServers(voters: readonly string[], withData = voters) {
   function survey(name: string): PlatformServer {
     async function run(script: string): Promise<string> {
       if (fake.stepsLeft-- <= 0) throw new KeelsonError('UNAVAILABLE', 'killed')
+
       const step =
         /snapshot save|upgrade (apply|node)|restart kubelet|stop-pods|delete node \d/.exec(script)
       if (step) log.push(`${name}: ${step[0]}`)
@@ -85,6 +92,7 @@ function createServers(voters: readonly string[], withData = voters) {
       survey: facts,
     } as unknown as PlatformServer
   }
+
   return fake
 }
 
@@ -97,6 +105,7 @@ it.each([
 ])('%s, and keeps the quorum wherever it is interrupted', async (_, voters, withData) => {
   for (let steps = 0, isInterrupted = true; isInterrupted; steps++) {
     const fake = createServers(voters, withData)
+
     function start(stepsLeft: number): Promise<void> {
       const servers = ALL.map(fake.survey)
       fake.stepsLeft = stepsLeft

@@ -38,6 +38,7 @@ export async function podNetworkObjects({ serviceSubnet }: PlatformPlan): Promis
     metadata: { name: 'kube-router' },
     data: { SERVICE_SUBNET: serviceSubnet },
   }
+
   return [settings, ...(await readObjects(KUBE_ROUTER))]
 }
 
@@ -58,6 +59,7 @@ export async function layerObjects({
 }: PlatformPlan): Promise<object[]> {
   const roleFiles = (await readdir(CSI)).filter((name) => name.startsWith('rbac'))
   const roles = await Promise.all(roleFiles.map((name) => readObjects(new URL(name, CSI))))
+
   // The sidecars mount the sockets of services on the host.
   const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' }
 
@@ -94,6 +96,7 @@ async function controllerSidecars(): Promise<object> {
     'attacher',
     'resizer',
   ])
+
   // The socket belongs to the layer's user, whose ID differs between servers.
   const access = { runAsUser: 0, capabilities: { drop: ['ALL'], add: ['DAC_OVERRIDE'] } }
 

@@ -47,14 +47,17 @@ export function planPlatform(
   }
 
   for (const key of ['podNetwork', 'podSubnet', 'serviceSubnet', 'storageClass'] as const) {
-    if (answers[key] && answers[key] !== base[key])
+    if (answers[key] && answers[key] !== base[key]) {
       report.fail(
         '',
         `Kubernetes was set up with ${base[key]}; ${answers[key]} needs keelson platform remove first`,
       )
+    }
   }
-  if (answers.skipBundle && (answers.addresses || answers.podNetwork === 'cilium'))
+
+  if (answers.skipBundle && (answers.addresses || answers.podNetwork === 'cilium')) {
     report.fail('', '--addresses and Cilium need the bundle; omit --skip-bundle')
+  }
 
   const { checksums, from, mirror } = answers
   const hasSources = (checksums ?? from ?? mirror) !== undefined
@@ -75,9 +78,11 @@ function planControlPlane(
   const kept = controlPlane.filter(({ name }) =>
     nodes.some((node) => node.name === name && node.survey.record),
   )
+
   const spare = nodes.filter(
     ({ name, role }) => role === 'coordinator' && !kept.some((one) => one.name === name),
   )
+
   const all = [...kept, ...spare]
 
   // A second etcd member alone would double the ways to lose the quorum.

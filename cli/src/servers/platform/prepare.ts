@@ -64,6 +64,7 @@ export async function prepareServer(
 ): Promise<void> {
   progress.note('installing packages and programs')
   await ensurePackages(server.host, PACKAGES, progress.show)
+
   // A node keeps the programs with which it joined.
   if (!server.survey.hasJoined) await deliver(server, downloads.programs)
 
@@ -85,6 +86,7 @@ export async function prepareServer(
   await forwardPodTraffic(server.host, POD_INTERFACES[plan.podNetwork])
 
   if (downloads.images.length > 0) progress.note('importing images')
+
   await importImages(server, downloads)
 }
 
@@ -143,21 +145,24 @@ async function writeSettings(
       'net.ipv4.ip_forward = 1\nnet.bridge.bridge-nf-call-iptables = 1\nnet.bridge.bridge-nf-call-ip6tables = 1\n',
   }
 
-  for (const unit of [...WORKER_UNITS, ...(isControlNode(plan, server) ? CONTROL_UNITS : [])])
+  for (const unit of [...WORKER_UNITS, ...(isControlNode(plan, server) ? CONTROL_UNITS : [])]) {
     files[`${UNITS}/${unit}`] = await readSystemdFile(`kubernetes/${unit}`)
+  }
 
   // kube-router adds the node's pod subnet to this file later.
   const cniFile = '/etc/cni/net.d/10-kuberouter.conflist'
   if (
     plan.podNetwork === 'kube-router' &&
     (await runOn(server, `[ -s ${cniFile} ] || echo missing`))
-  )
+  ) {
     files[cniFile] = JSON.stringify(POD_NETWORK)
+  }
 
   for (const script of ['etcdctl', 'keep-firewall', 'run-layer', 'stop-pods']) {
     const content = await readSystemdFile(`kubernetes/${script}`)
     await writeFiles(server, [{ path: `${CONFIG}/${script}`, content, mode: '755' }])
   }
+
   await writeFiles(
     server,
     Object.entries(files).map(([path, content]) => ({ path, content, mode: '644' })),

@@ -89,8 +89,9 @@ export async function leaveKubernetes(
   )
 
   const controlPlane = plan.controlPlane.filter(({ name }) => name !== server.name)
-  for (const other of others)
+  for (const other of others) {
     await writePlatformRecord(other, { ...other.survey.record!, plan: { ...plan, controlPlane } })
+  }
 }
 
 async function removePodNetwork(

@@ -135,6 +135,7 @@ export async function surveyPlatform(
     controlPlaneSection,
     platformSection,
   ])
+
   const { isManaged, isWitness, memberAddress } = survey.controlPlane
   const memberRole = isWitness ? 'witness' : 'coordinator'
 

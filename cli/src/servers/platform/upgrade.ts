@@ -27,32 +27,35 @@ export function checkVersions(
   isUpgrade: boolean,
   report: Report,
 ): void {
-  if (isUpgrade && !nodes.some(({ survey }) => survey.hasJoined))
+  if (isUpgrade && !nodes.some(({ survey }) => survey.hasJoined)) {
     report.fail('', 'Kubernetes is not installed; run keelson platform install')
+  }
 
   for (const { name, survey } of nodes) {
     if (!survey.record) continue
+
     const { version } = survey.record.plan
     const isInterrupted = survey.record.phase === 'upgrading'
     const isCurrent = version === KUBERNETES_VERSION
     const minorsBehind = minorOf(KUBERNETES_VERSION) - minorOf(version)
 
-    if (version.localeCompare(KUBERNETES_VERSION, 'en', { numeric: true }) > 0)
+    if (version.localeCompare(KUBERNETES_VERSION, 'en', { numeric: true }) > 0) {
       report.fail(name, `has Kubernetes ${version}, which cannot be downgraded; use a newer CLI`)
-    else if (minorsBehind > 1)
+    } else if (minorsBehind > 1) {
       report.fail(
         name,
         `has Kubernetes ${version}; first upgrade with a CLI that has v1.${minorOf(version) + 1}`,
       )
-    else if (isInterrupted && !(isUpgrade && isCurrent))
+    } else if (isInterrupted && !(isUpgrade && isCurrent)) {
       report.fail(
         name,
         `the upgrade to ${version} was interrupted; repeat keelson platform upgrade with its CLI`,
       )
-    else if (!isCurrent && !isUpgrade)
+    } else if (!isCurrent && !isUpgrade) {
       report.fail(name, `has Kubernetes ${version}; first run keelson platform upgrade`)
-    else if (minorsBehind === 1)
+    } else if (minorsBehind === 1) {
       report.warn(name, 'its pods restart, because the minor version changes')
+    }
   }
 }
 
@@ -68,8 +71,10 @@ export async function upgradeNodes(
     ...members,
     ...all.filter(({ survey }) => survey.hasJoined && !survey.hasControlPlane),
   ]
+
   const kubelet = downloads.programs.filter(({ name }) => name === 'kubelet')
   const otherPrograms = downloads.programs.filter(({ name }) => name !== 'kubelet')
+
   // With one member down, restarting another would cost the quorum.
   const untilHealthy = () => inParallel(members, (member) => untilApiServes(session, member))
 
@@ -78,6 +83,7 @@ export async function upgradeNodes(
   await untilHealthy()
   await backUpKubernetes(session, members[0]!, 'upgrade')
   await inParallel(servers, (server) => writePlatformRecord(server, { plan, phase: 'upgrading' }))
+
   // kubeadm upgrades the DaemonSets of all nodes at once.
   await inParallel(servers, (server) => importImages(server, downloads))
 
@@ -91,6 +97,7 @@ export async function upgradeNodes(
       await untilStoreServes(session, server)
       await untilHealthy()
     }
+
     await upgradeWithKubeadm(server, plan, server === members[0])
     await untilHealthy()
   }
@@ -98,12 +105,14 @@ export async function upgradeNodes(
   // No kubelet may be newer than an API server.
   for (const server of servers) {
     session.progress.note(`${server.name}: upgrading the kubelet`)
+
     // A kubelet must not take over the containers of another minor version.
     const installed = await runOn(server, `${PROGRAMS}/bin/kubelet --version`)
     if (minorOf(installed) !== minorOf(plan.version)) await stopPods(server)
 
     await deliver(server, kubelet)
     await restartIfReplaced(server, 'kubelet', 'kubelet')
+
     const probe = `curl -fsS -m 10 --noproxy '*' http://127.0.0.1:${WORKER_PORTS.kubeletHealth}/healthz`
     await untilStable(session, server, 'kubelet', async () => (await runOn(server, probe)) === 'ok')
     await untilHealthy()

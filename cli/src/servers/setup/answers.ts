@@ -126,20 +126,25 @@ export async function withAnswersFile<A extends object>(
   const path = resolve(terminal.directory, file)
   const content = await readDocument(path, file)
   const example = keys.servers ? 'servers: [ssh://a, ssh://b, ssh://c]' : 'FLAG: VALUE'
-  if (typeof content !== 'object' || content === null || Array.isArray(content))
+  if (typeof content !== 'object' || content === null || Array.isArray(content)) {
     throw usageError(`${file} must be a mapping, such as "${example}"`)
+  }
+
   const locate = (named: string): string =>
     named.startsWith('~/')
       ? join(terminal.homeDirectory, named.slice(2))
       : resolve(dirname(path), named)
+
   const answers: Record<string, unknown> = Object.fromEntries(Object.entries(given))
   for (const [key, value] of Object.entries(content)) {
     const name = key.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase())
-    if (!Object.hasOwn(keys, name))
+    if (!Object.hasOwn(keys, name)) {
       throw usageError(
         `${file}: unknown key "${key}"`,
         `the keys are ${keys.servers ? '"servers" and ' : ''}the setup flags`,
       )
+    }
+
     try {
       const parsed = parseValue(keys[name]!, value, locate)
       if (isAbsent(answers[name])) answers[name] = parsed
@@ -148,6 +153,7 @@ export async function withAnswersFile<A extends object>(
       throw usageError(`${file}: ${key}: ${error.message}`)
     }
   }
+
   return answers as A
 }
 
@@ -164,10 +170,13 @@ function parseValue(
     if (typeof value !== 'boolean') throw usageError('must be true or false')
     return value
   }
+
   if (Array.isArray(value) && flag.absent === undefined) throw usageError('must be a single value')
   return [value].flat().reduce((before: unknown, item: unknown) => {
-    if (typeof item !== 'string' && typeof item !== 'number')
+    if (typeof item !== 'string' && typeof item !== 'number') {
       throw usageError(`must have the form ${flag.placeholder}`)
+    }
+
     return flag.parse(flag.complete === 'file' ? locate(String(item)) : String(item), before)
   }, flag.absent)
 }

@@ -80,9 +80,11 @@ function explainMissing(name: string, kernel: string): string {
   if (name === `linux-headers-${kernel}`) {
     return `APT has no headers for the running Linux ${kernel}; Debian removes old headers, so run apt full-upgrade and reboot`
   }
+
   if (name === 'drbd-dkms') {
     return 'no APT source has drbd-dkms; add one that does, or choose another DRBD source'
   }
+
   return `no APT source has ${name}, which DRBD 9 needs; add Debian's main component`
 }
 
@@ -102,6 +104,7 @@ async function checkPrebuiltModule(
   const listing = await host.run(
     `set -e; for file in ${paths.join(' ')}; do dpkg-deb -c $file; done`,
   )
+
   const kernels: string[] = listing.match(/(?<=\/lib\/modules\/)[^/\n]+(?=.*\/drbd\.ko)/g) ?? []
 
   // A package without a module may depend on the one that has it.

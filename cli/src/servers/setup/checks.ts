@@ -35,21 +35,27 @@ export function checkDistinct(
   servers: readonly (SurveyedServer & { readonly plan: ServerPlan })[],
   report: Report,
 ): void {
-  for (const [index, { name, plan, ssh, survey }] of servers.entries())
+  for (const [index, { name, plan, ssh, survey }] of servers.entries()) {
     for (const other of servers.slice(0, index)) {
-      if (other.name === name)
+      if (other.name === name) {
         report.fail(ssh, `has the same name as ${other.ssh}, "${name}"; change it with hostnamectl`)
-      if (other.survey.machineId === survey.machineId)
+      }
+
+      if (other.survey.machineId === survey.machineId) {
         report.fail(
           ssh,
           `has the same machine ID as ${other.ssh}; on a clone, delete /etc/machine-id and /var/lib/dbus/machine-id, and run systemd-machine-id-setup`,
         )
-      if (plan.address !== '' && other.plan.address === plan.address)
+      }
+
+      if (plan.address !== '' && other.plan.address === plan.address) {
         report.fail(
           ssh,
           `has the same address as ${other.ssh}, ${plan.address}; pass --cluster-network`,
         )
+      }
     }
+  }
 }
 
 /** Checks that a server can take its role. */
@@ -63,44 +69,63 @@ export function checkSuitable(
     ...(survey.agent.clusterId === '' ? NODE_PORTS : []),
     ...(survey.controlPlane.isManaged ? [] : controlPortsOf(plan)),
   ]
+
   const taken = freePorts.filter((port) => survey.listening.includes(port))
   if (taken.length > 0) report.fail(name, `another program listens on ${taken.join(', ')}`)
   if (survey.record?.isComplete) return
+
   for (const check of preflight(survey, { ...build, clusterId: '', presence: 'unknown' })) {
     if (ENROLLMENT_CHECKS.includes(check.name ?? '')) report.add({ ...check, server: name })
   }
-  if (!RELEASES.includes(survey.release))
+
+  if (!RELEASES.includes(survey.release)) {
     report.fail(name, `runs ${survey.os}, but the setup needs Debian 12 or 13`)
-  if (!survey.record && survey.freeBytes < NEEDED_BYTES)
+  }
+
+  if (!survey.record && survey.freeBytes < NEEDED_BYTES) {
     report.fail(name, `${size(survey.freeBytes)} free in /var/lib, ${size(NEEDED_BYTES)} needed`)
-  else if (plan.role === 'coordinator' && survey.freeBytes < COORDINATOR_BYTES)
+  } else if (plan.role === 'coordinator' && survey.freeBytes < COORDINATOR_BYTES) {
     report.warn(
       name,
       `image downloads may fail with less than ${size(COORDINATOR_BYTES)} free in /var/lib`,
     )
-  if (survey.links.some(({ leased }) => leased.includes(plan.address)))
+  }
+
+  if (survey.links.some(({ leased }) => leased.includes(plan.address))) {
     report.warn(name, 'the address comes from DHCP; reserve it, because it must never change')
-  if (!survey.isClockSynchronized)
+  }
+
+  if (!survey.isClockSynchronized) {
     report.warn(name, 'the clock is not synchronized; install chrony or systemd-timesyncd')
-  if (plan.role !== 'node' && survey.fsyncMs > SLOW_FSYNC_MS)
+  }
+
+  if (plan.role !== 'node' && survey.fsyncMs > SLOW_FSYNC_MS) {
     report.warn(
       name,
       `a synchronous write to /var/lib takes ${Math.round(survey.fsyncMs)} ms, which is slow for etcd`,
     )
+  }
+
   if (plan.role === 'witness') return
-  if (survey.runsOvn)
+
+  if (survey.runsOvn) {
     report.fail(
       name,
       'OVN is running; if it is unused, run: systemctl disable --now ovn-central ovn-host',
     )
-  if (!survey.hasKvm && plan.labels[EMULATION_LABEL] !== 'true')
+  }
+
+  if (!survey.hasKvm && plan.labels[EMULATION_LABEL] !== 'true') {
     report.fail(
       name,
       'KVM is unavailable; enable virtualization in the firmware, or pass --emulation',
     )
-  if (survey.cpus < 2)
+  }
+
+  if (survey.cpus < 2) {
     report.warn(
       name,
       'its only CPU is reserved for the host, so it runs no VMs without a hardware profile',
     )
+  }
 }

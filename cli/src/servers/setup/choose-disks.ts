@@ -60,14 +60,16 @@ async function askForPool(session: Session, server: SurveyedServer): Promise<str
       stderr.write(`${errorChain(error)}\n`)
       continue
     }
+
     if (typeof pool === 'string') return pool
 
     const used = pool.filter((disk) => contentOf(disk) !== '').map(describeDisk)
     if (
       used.length === 0 ||
       (await agrees(session, `DESTROY the data on ${used.join(', ')} of ${server.name}?`))
-    )
+    ) {
       return pool
+    }
   }
 }
 

@@ -13,6 +13,7 @@ const MIRRORED = { madison: 'drbd-dkms | 9.3.3-1 | file:/srv/mirror ./ Packages'
 function server(outputs: Record<string, string> = {}, role = 'node'): Planned<Server> {
   const run = async (script: string): Promise<string> =>
     Object.entries(outputs).find(([key]) => script.includes(key))?.[1] ?? ''
+
   const surveyed = surveyedServer(1, 'drbd\t8.4.11', 'kernel\t6.12.1-amd64')
 
   return { ...surveyed, host: { run }, plan: { role } } as unknown as Planned<Server>
@@ -20,6 +21,7 @@ function server(outputs: Record<string, string> = {}, role = 'node'): Planned<Se
 
 async function choose(servers: readonly Planned<Server>[], answer = '', report = createReport()) {
   const prompts: string[] = []
+
   async function ask(prompt: string): Promise<string> {
     prompts.push(prompt)
     return answer

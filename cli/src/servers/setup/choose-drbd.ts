@@ -61,6 +61,7 @@ async function askForDrbd<A extends ServerAnswers>(
 
   progress.clear()
   terminal.stderr.write(DRBD_CHOICES)
+
   const answer = (await terminal.ask?.(`DRBD source [${suggestion}]: `))?.trim() || suggestion
 
   if (answer.endsWith('.deb')) return { ...answers, drbdPackage: answer.split(/(?<=\.deb)\s+/) }
@@ -73,5 +74,6 @@ async function suggestSource(servers: readonly Server[]): Promise<'apt' | 'linbi
   const offers = await inParallel(servers, ({ host }) =>
     host.run('apt-cache madison drbd-dkms || true'),
   )
+
   return offers.every((offer) => offer.includes('drbd-dkms')) ? 'apt' : 'linbit'
 }

@@ -29,8 +29,10 @@ const MOST_SERVERS = 64
 
 /** Normalizes SSH addresses. Raises INVALID_ARGUMENT for none, too many or a repeated one. */
 export function checkAddresses(addresses: readonly string[]): string[] {
-  if (addresses.length === 0 || addresses.length > MOST_SERVERS)
+  if (addresses.length === 0 || addresses.length > MOST_SERVERS) {
     throw usageError(`name 1 to ${MOST_SERVERS} servers, such as ssh://root@10.0.0.1`)
+  }
+
   const urls = addresses.map((address) => sshUrl(parseSshAddress(address)))
   const repeated = urls.find((url, index) =>
     urls.slice(0, index).some((other) => isSameServer(url, other)),
@@ -66,6 +68,7 @@ export async function openServers(
           return false
         },
       })
+
       cleanup.defer(() => host.close())
       surveys.set(
         url,
@@ -82,15 +85,18 @@ export async function openServers(
 
   const isConfirmed = login.hostKey.length === 0 && (await confirmKeys(session, newKeys))
   for (const [url, key] of newKeys) {
-    if (isConfirmed) await open(url, key)
-    else
+    if (isConfirmed) {
+      await open(url, key)
+    } else {
       report.fail(
         url,
         `its SSH host key is unknown; verify it on the server, then pass --host-key ${key}`,
       )
+    }
   }
 
   session.progress.show('checking the servers')
+
   const servers = await Promise.all(urls.map((url) => surveys.get(url)))
   session.terminal.signal.throwIfAborted()
   session.progress.clear()

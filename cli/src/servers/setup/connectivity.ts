@@ -53,6 +53,7 @@ const PROBE = String.raw`
 function endpointsOf({ plan, survey }: Planned): string[] {
   const on = (address: string, ports: readonly string[]): string[] =>
     ports.filter((port) => !survey.listening.includes(port)).map((port) => `${address}/${port}`)
+
   return [
     ...on(plan.address, survey.record?.server.role === plan.role ? [] : controlPortsOf(plan)),
     ...on(plan.replicationAddress, survey.record ? [] : NODE_PORTS),
@@ -104,11 +105,12 @@ export async function checkEndpoints<S extends NamedHost>(
       async ({ host, name }) => {
         const failed = await host.run(`perl -e '${PROBE}' ${endpoints.join(' ')}`)
         const closed = failed.match(/(tcp|udp)\/\d+/g)?.sort()
-        if (closed)
+        if (closed) {
           report.fail(
             name,
             `cannot reach ${target.name} on ${closed.join(', ')}; check the firewalls`,
           )
+        }
       },
     )
   }
@@ -141,31 +143,35 @@ async function probe(
   report: Report,
 ): Promise<void> {
   if (targets.length === 0) return
+
   const fullSize = (endpoint: string): string => `${endpoint}/${mtuBytes - UDP_HEADER_BYTES}`
   const endpoints = targets.flatMap(endpointsOf)
   const probes = [...endpoints, ...endpoints.filter((one) => one.includes('/udp/')).map(fullSize)]
+
   // With encryption in transit, a node blocks these ports outside its tunnel.
   const script = `[ -e /sys/class/net/keelson-wg ] || perl -e '${PROBE}' ${probes.join(' ')}`
   const failed = (await source.host.run(script)).split('\n')
   for (const target of targets) {
     const own = endpointsOf(target)
     const closed = own.filter((one) => failed.includes(one)).map((one) => one.replace(/^.*?\//, ''))
-    if (closed.length > 0)
+    if (closed.length > 0) {
       report.fail(
         source.name,
         `cannot reach ${target.name} on ${closed.join(', ')}; check the firewalls`,
       )
-    else if (own.some((one) => failed.includes(fullSize(one))))
+    } else if (own.some((one) => failed.includes(fullSize(one)))) {
       report.fail(
         source.name,
         `packets of ${mtuBytes} bytes do not reach ${target.name}; check the MTU of the interfaces and switches`,
       )
+    }
   }
 }
 
 async function probeApi(server: Planned, report: Report): Promise<void> {
   const { address, role } = server.plan
   if (role !== 'coordinator' || !endpointsOf(server).includes(`${address}/tcp/${API_PORT}`)) return
+
   const socket = connect(API_PORT, address)
   try {
     await once(socket, 'connect', { signal: AbortSignal.timeout(TIMEOUT_SECONDS * 1_000) })

@@ -109,6 +109,7 @@ async function upload(
   for (const [index, file] of files.entries()) {
     await host.run(`cat >${paths[index]}`, { input: createReadStream(file) })
   }
+
   return paths
 }
 
@@ -116,6 +117,7 @@ async function dependOnDkms(host: RemoteHost, paths: readonly string[]): Promise
   const depends = await host.run(
     `for file in ${paths.join(' ')}; do dpkg-deb -f $file Depends; done`,
   )
+
   return /\bdkms\b/.test(depends)
 }
 

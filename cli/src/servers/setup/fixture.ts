@@ -16,6 +16,7 @@ export function surveyedServer(number: number, ...lines: string[]): SurveyedServ
   const links = [
     { ifname: 'eno1', mtu: 1500, addr_info: [{ local, prefixlen: 24, scope: 'global' }] },
   ]
+
   const routes = [{ dst: 'default', dev: 'eno1', gateway: '192.0.2.254' }, { dst: '192.0.2.0/24' }]
   const text = [
     ...lines,
@@ -32,10 +33,12 @@ export function surveyedServer(number: number, ...lines: string[]): SurveyedServ
     'disk\tsde partitioned 0 sata',
     'disk-link\t../../sdb /dev/disk/by-id/ata-B',
   ].join('\n')
+
   const survey = parseSurvey(
     setupSections([], () => 0),
     text,
   )
+
   return {
     name: `n${number}`,
     ssh: `ssh://root@n${number}`,

@@ -71,6 +71,7 @@ export async function installHostNat(
   if (forwarding !== '') {
     await writeRules(host, renderNatRules(nodeSubnets, forwarding.trim() === '1'))
   }
+
   await installUnit(host)
 }
 
@@ -102,16 +103,21 @@ function writeRules(host: RemoteHost, content: string): Promise<void> {
 export async function protectSubnets(host: RemoteHost, subnets: readonly string[]): Promise<void> {
   const rules = await host.run(`[ ! -e ${RULES_FILE} ] || cat ${RULES_FILE}`)
   if (rules === '') return
+
   const listed = NODE_SUBNETS.exec(rules)?.[0]
     .trim()
     .split(/\s*,\s*/)
-  if (!listed)
+  if (!listed) {
     throw new KeelsonError('FAILED_PRECONDITION', `${RULES_FILE} has no list of the nodes' subnets`)
+  }
+
   if (subnets.every((subnet) => listed.includes(subnet))) return
+
   const extended = rules.replace(
     NODE_SUBNETS,
     ` ${[...new Set([...listed, ...subnets])].join(', ')} `,
   )
+
   // The kernel comes first, so that the file always loads and an interrupted change is repeated.
   await host.run('PATH=$PATH:/usr/sbin nft -f -', { input: extended })
   await writeRules(host, extended)
@@ -124,10 +130,11 @@ export async function forwardPodTraffic(
 ): Promise<void> {
   const rules = await host.run(`[ ! -e ${RULES_FILE} ] || cat ${RULES_FILE}`)
   const anchor = `oifname "${NAT_INTERFACE}" drop\n`
-  if (bridge && rules.includes('policy drop') && !rules.includes(anchor))
+  if (bridge && rules.includes('policy drop') && !rules.includes(anchor)) {
     throw new KeelsonError('FAILED_PRECONDITION', `${RULES_FILE} would drop the traffic of pods`, {
       details: [`restore this line in its forward chain: ${anchor.trim()}`],
     })
+  }
 
   // The last match is for Services whose pod is on another node.
   const matches = bridge ? [`iifname "${bridge}"`, `oifname "${bridge}"`, 'ct status dnat'] : []

@@ -25,6 +25,7 @@ export async function installDrbd(
         await configureDkms(host, choice)
         await ensurePackages(host, build, onLine)
       }
+
       await aptInstall(host, drbd, onLine)
     } catch (error) {
       if (!isCode(error, 'UNKNOWN')) throw error

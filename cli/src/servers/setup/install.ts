@@ -23,6 +23,7 @@ const STORAGE = [
   'thin-provisioning-tools',
   'xfsprogs',
 ]
+
 const VMS = ['libvirt-clients', 'libvirt-daemon-system', 'ovmf', 'qemu-system-x86', 'swtpm-tools']
 const IMAGES = ['qemu-utils', 'xz-utils', 'zstd']
 const NETWORKS = ['bird2', 'ethtool', 'nftables', 'openvswitch-switch', 'ovn-central', 'ovn-host']
@@ -65,9 +66,12 @@ export async function findPackageFiles(
     } catch (cause) {
       throw unreadableFileError(path, cause)
     }
-    if (start.toString() !== '!<arch>\ndebian-binary')
+
+    if (start.toString() !== '!<arch>\ndebian-binary') {
       throw usageError(`${path} is not a Debian package`)
+    }
   }
+
   return paths
 }
 
@@ -81,12 +85,15 @@ export async function installSoftware(
   progress.note('installing packages')
   await ensurePackages(host, packagesOf(plan.role), progress.show)
   if (survey.record?.isComplete) return
+
   if (plan.role !== 'witness') {
     await host.run(CONFIGURE)
     await ovsStartDelay.apply(host)
   }
+
   progress.note('setting up DRBD')
   await installDrbd(host, server, drbd, progress.show)
+
   const problem = await checkNextKernel(host)
   if (problem) progress.warn(`${server.name}: ${problem}`)
 }

@@ -15,6 +15,7 @@ function toAddress(value: number): string {
 function boundsOf(text: string): Bounds {
   const [first = '', last] = text.split('-')
   if (last !== undefined) return [toNumber(first), toNumber(last)]
+
   const [address = '', length = '32'] = text.split('/')
   const size = 2 ** (32 - Number(length))
   const start = Math.floor(toNumber(address) / size) * size
@@ -75,6 +76,7 @@ export function isCovered(range: string, others: readonly string[]): boolean {
   for (const [start, end] of others.map(boundsOf).sort((a, b) => a[0] - b[0])) {
     if (start <= next) next = Math.max(next, end + 1)
   }
+
   return next > last
 }
 

@@ -12,6 +12,7 @@ function split(
   const [head = [], tail = []] = address
     .split('::')
     .map((part) => (part === '' ? [] : part.split(':')))
+
   const zeros = new Array<string>(8 - head.length - tail.length).fill('0')
   return {
     groups: [...head, ...zeros, ...tail].map((group) => Number.parseInt(group, 16)),
@@ -61,6 +62,7 @@ export function ipv6UplinkSubnet(gateway: string): {
     .groups.slice(0, 4)
     .map((group) => group.toString(16))
     .join(':')
+
   return {
     cidr: `${prefix}::/64`,
     gateway: gateway.replace(/\/.*/, ''),

@@ -26,6 +26,7 @@ export function drbdSourceOf(
 ): DrbdSource | undefined {
   if (answers.drbdPackage.length > 0) return 'package'
   if (answers.drbd) return answers.drbd
+
   const recorded = servers.map(({ survey }) => survey.record?.drbd).find(Boolean)
   if (recorded === 'linbit' || recorded === 'apt') return recorded
   if (servers.every(hasDrbd9)) return 'installed'
@@ -39,26 +40,34 @@ export function planDrbd(
   report: Report,
 ): DrbdSource | undefined {
   const source = drbdSourceOf(servers, answers)
-  if (answers.drbd && source === 'package')
+  if (answers.drbd && source === 'package') {
     report.fail('', '--drbd and --drbd-package exclude each other')
+  }
+
   if (source === undefined) {
     report.fail(
       '',
       `DRBD 9 is not installed; pass --drbd linbit, --drbd apt or --drbd-package FILE. --drbd 8.4 means ${DRBD_8_COST}`,
     )
+
     return undefined
   }
+
   if (source === '8.4') report.warn('', `DRBD 8.4 means ${DRBD_8_COST}`)
+
   for (const server of servers) {
     const { name, survey } = server
     if (source === '8.4') {
-      if (!survey.drbdVersion.startsWith('8.4'))
+      if (!survey.drbdVersion.startsWith('8.4')) {
         report.fail(name, `its kernel's DRBD is ${survey.drbdVersion || 'missing'}, not 8.4`)
-    } else if (hasDrbd9(server)) continue
-    else if (survey.hasDrbdDevices || survey.agent.clusterId !== '')
+      }
+    } else if (hasDrbd9(server)) {
+    } else if (survey.hasDrbdDevices || survey.agent.clusterId !== '') {
       report.fail(name, 'already uses DRBD 8.4, which cannot be replaced while it is in use')
-    else if (survey.hasSecureBoot)
+    } else if (survey.hasSecureBoot) {
       report.warn(name, 'Secure Boot is on, so DRBD 9 loads only after you enroll its signing key')
+    }
   }
+
   return source
 }

@@ -34,6 +34,7 @@ export function detectGateway(
     const cidr = own.find((one) => gateway && overlaps(one, gateway))
     if (cidr) return `${gateway}/${cidr.split('/')[1]}`
   }
+
   return undefined
 }
 
@@ -49,37 +50,46 @@ export function planNetwork(
     .flatMap(({ survey }) => survey.routes)
     .filter(({ dev, dst }) => dst !== 'default' && dev !== NAT_INTERFACE)
     .map(({ dst }) => dst)
-  if (uplink.kind === 'nat' && routed.some((one) => overlaps(one, NAT_GATEWAY)))
+  if (uplink.kind === 'nat' && routed.some((one) => overlaps(one, NAT_GATEWAY))) {
     report.fail(
       '',
       `NAT needs ${subnetOf(NAT_GATEWAY)}, which the servers route; pass another --uplink`,
     )
+  }
+
   if (recorded) {
     const { dns, mtuBytes, subnet } = recorded
     if (
       (answers.subnet ?? subnet) !== subnet ||
       (answers.dns.length > 0 && !sameData(answers.dns, dns))
-    )
+    ) {
       report.fail(
         '',
         '--subnet and --dns were set by an earlier run; use keelson network update default',
       )
+    }
+
     return { subnet, dns, mtuBytes, uplink }
   }
+
   const dns =
     answers.dns.length > 0
       ? answers.dns
       : (servers.find(({ survey }) => survey.dns.length > 0)?.survey.dns ?? [])
-  if (dns.length === 0 && uplink.kind !== 'none')
+  if (dns.length === 0 && uplink.kind !== 'none') {
     report.warn('', 'the servers use no DNS server that VMs can reach; pass --dns')
+  }
+
   const used = [...routed, uplink.kind === 'bridge' ? uplink.gateway : NAT_GATEWAY]
   const isUnused = (cidr: string): boolean => ![...used, ...dns].some((one) => overlaps(one, cidr))
   const subnet = answers.subnet ?? SUBNETS.find(isUnused) ?? SUBNETS[0]!
   const conflict = used.find((one) => overlaps(one, subnet))
   if (conflict) report.fail('', `the subnet ${subnet} overlaps ${conflict}; pass another --subnet`)
+
   const linkMtu = Math.min(
     ...servers.map((one) => linkWith(one, one.plan.replicationAddress)?.mtuBytes ?? 1500),
   )
+
   return { subnet, dns, mtuBytes: linkMtu < 1500 ? linkMtu - GENEVE_OVERHEAD_BYTES : 0, uplink }
 }
 
@@ -91,10 +101,14 @@ function planUplink(servers: readonly Planned[], answers: Answers, report: Repor
     completed?.kind === 'none' ||
     (completed?.kind === 'nat' && uplink.kind === 'bridge') ||
     sameData(completed, ipv4)
-  if (completed && !isUpgrade && !sameData(completed, uplink))
+  if (completed && !isUpgrade && !sameData(completed, uplink)) {
     report.fail('', 'the uplink is already set up; change it with keelson router update default')
+  }
+
   if (uplink.kind !== 'bridge') return uplink
+
   checkUplinkRange(servers, uplink, report)
+
   // An agent repeats its test after each boot, also while another server is down.
   const isTestable = servers.filter(({ plan }) => plan.role === 'coordinator').length >= 3
   for (const server of servers) checkUplinkInterface(server, uplink.interface, isTestable, report)
@@ -106,10 +120,13 @@ function chooseUplink(servers: readonly Planned[], answers: Answers, report: Rep
   const bridged = recorded?.kind === 'bridge' ? recorded : undefined
   const name = answers.uplink ?? bridged?.interface ?? recorded?.kind ?? 'nat'
   if (name === 'nat' || name === 'none') {
-    if (answers.uplinkRange || answers.uplinkGateway)
+    if (answers.uplinkRange || answers.uplinkGateway) {
       report.fail('', '--uplink-range and --uplink-gateway need --uplink INTERFACE')
+    }
+
     return { kind: name }
   }
+
   const earlier = bridged?.interface === name ? bridged : undefined
   const gateway = answers.uplinkGateway ?? earlier?.gateway ?? detectGateway(servers, name)
   const range = answers.uplinkRange ?? earlier?.range
@@ -127,6 +144,7 @@ function withIpv6(
 ): Uplink {
   const earlier =
     recorded?.kind === 'bridge' && uplink.kind === 'bridge' ? recorded.ipv6 : undefined
+
   const gateway = answers.uplinkIpv6Gateway ?? earlier?.gateway
   const range = answers.ipv6Range ?? earlier?.range
   if (!gateway && !range) return uplink
@@ -136,8 +154,10 @@ function withIpv6(
     return uplink
   }
 
-  if (containsGateway(range, gateway))
+  if (containsGateway(range, gateway)) {
     report.fail('', `the routed range ${range} overlaps the uplink's own subnet ${gateway}`)
+  }
+
   return { ...uplink, ipv6: { gateway, range } }
 }
 
@@ -146,15 +166,19 @@ function checkUplinkRange(
   { gateway, range }: BridgedUplink,
   report: Report,
 ): void {
-  if (!isHostRange(range, gateway))
+  if (!isHostRange(range, gateway)) {
     report.fail('', `the uplink range ${range} is not inside ${subnetOf(gateway)}`)
+  }
+
   const own = servers.flatMap(({ survey }) => [
     ...survey.dns,
     ...survey.links.flatMap((link) => link.addresses),
   ])
+
   const taken = [...new Set([gateway, ...own].map(addressOf))].filter((one) => overlaps(one, range))
-  if (taken.length > 0)
+  if (taken.length > 0) {
     report.fail('', `the uplink range has addresses in use: ${taken.join(', ')}`)
+  }
 }
 
 /** Checks that bridging an interface is harmless, or that the agent can roll it back. */
@@ -166,14 +190,18 @@ export function checkUplinkInterface(
 ): void {
   const { links } = server.survey
   if (links.some((link) => link.name === UPLINK_BRIDGE) && server.survey.record) return
+
   const link = links.find((one) => one.name === name)
-  if (!link) report.fail(server.name, `has no interface ${name}`)
-  else if (link.addresses.length === 0) return
-  else if (link !== linkWith(server, server.plan.address))
+  if (!link) {
+    report.fail(server.name, `has no interface ${name}`)
+  } else if (link.addresses.length === 0) {
+    return
+  } else if (link !== linkWith(server, server.plan.address)) {
     report.fail(server.name, `bridging ${name} would cut off ${link.addresses.join(', ')}`)
-  else if (!hasRemoteCoordinator)
+  } else if (!hasRemoteCoordinator) {
     report.fail(
       server.name,
       `bridging its management interface ${name} needs three coordinators; use another interface, or --uplink nat`,
     )
+  }
 }

@@ -61,22 +61,30 @@ export function checkDiskAnswers(
   report: Report,
 ): void {
   const entries = disks.map(parseDisk)
-  for (const { node } of entries)
-    if (node && !servers.some(({ name, plan }) => name === node && plan.role !== 'witness'))
+  for (const { node } of entries) {
+    if (node && !servers.some(({ name, plan }) => name === node && plan.role !== 'witness')) {
       report.fail('', `--disks names "${node}", which is not one of the storage nodes`)
-  if (wipe && (entries.length === 0 || entries.some(({ device }) => device === 'blank')))
+    }
+  }
+
+  if (wipe && (entries.length === 0 || entries.some(({ device }) => device === 'blank'))) {
     report.fail('', '--wipe needs every disk named in --disks')
+  }
+
   const owners = new Map<string, string>()
-  for (const server of servers)
+  for (const server of servers) {
     for (const disk of server.plan.disks.flatMap((path) => findDisk(server, path) ?? [])) {
       const owner = owners.get(disk.wwid)
-      if (owner)
+      if (owner) {
         report.fail(
           server.name,
           `${disk.name} is the same disk as ${owner} (${disk.wwid}); pools need separate disks`,
         )
-      else if (disk.wwid) owners.set(disk.wwid, `${disk.name} on ${server.name}`)
+      } else if (disk.wwid) {
+        owners.set(disk.wwid, `${disk.name} on ${server.name}`)
+      }
     }
+  }
 }
 
 /** Plans a server. The choices of an earlier run stay, because they may have taken effect. */
@@ -92,13 +100,17 @@ export function planServer(
   if (survey.record) {
     const recorded = survey.record.server
     if (!survey.record.isComplete) checkUnchanged(server, recorded, answers, report)
-    if (!survey.record.isComplete && wipesDisks({ ...server, plan: recorded }, answers))
+
+    if (!survey.record.isComplete && wipesDisks({ ...server, plan: recorded }, answers)) {
       report.warn(
         name,
         `--wipe DESTROYS the data on ${recorded.disks.join(', ')}, unless the pool exists already`,
       )
+    }
+
     return { ...recorded, role, labels: { ...recorded.labels, ...labels } }
   }
+
   const address = chooseAddress(server, answers.clusterNetwork, report)
   const disks = needsPool ? chooseDisks(server, answers, report) : []
   return {
@@ -129,13 +141,19 @@ function checkUnchanged(
       server.name,
       `the interrupted setup uses ${what}; to change that, run keelson cluster reset`,
     )
-  if (role !== 'witness' && devices.length > 0 && !devices.includes('blank') && !isSame)
+  if (role !== 'witness' && devices.length > 0 && !devices.includes('blank') && !isSame) {
     refuse(disks.join(', ') || poolDirectory)
-  if (answers.poolDirectory && answers.disks.length === 0 && disks.length > 0)
+  }
+
+  if (answers.poolDirectory && answers.disks.length === 0 && disks.length > 0) {
     refuse(disks.join(', '))
+  }
+
   if (!overlaps(address, answers.clusterNetwork ?? address)) refuse(address)
-  if (!overlaps(replicationAddress, answers.replicationNetwork ?? replicationAddress))
+
+  if (!overlaps(replicationAddress, answers.replicationNetwork ?? replicationAddress)) {
     refuse(`${replicationAddress} for replication`)
+  }
 }
 
 function chooseAddress(
@@ -150,9 +168,13 @@ function chooseAddress(
     candidates.find((address) => sshAddresses.includes(address)) ??
     (isUnambiguous ? candidates[0] : undefined)
   if (chosen) return chosen
-  if (candidates.length > 1)
+
+  if (candidates.length > 1) {
     report.fail(name, `has the addresses ${all.join(', ')}; choose with --cluster-network`)
-  else report.fail(name, subnet ? `has no address in ${subnet}` : 'has no IPv4 address')
+  } else {
+    report.fail(name, subnet ? `has no address in ${subnet}` : 'has no IPv4 address')
+  }
+
   return ''
 }
 
@@ -161,6 +183,7 @@ function chooseDisks(server: SurveyedServer, answers: ServerAnswers, report: Rep
   const named = devices.filter((device) => device !== 'blank')
   const takesBlank =
     devices.includes('blank') || (answers.disks.length === 0 && !answers.poolDirectory)
+
   const disks = new Set(takesBlank ? blankDisksOf(server) : [])
   for (const device of named) {
     const disk = findDisk(server, device)
@@ -168,11 +191,14 @@ function chooseDisks(server: SurveyedServer, answers: ServerAnswers, report: Rep
     if (problem) report.fail(server.name, `${device} ${problem}`)
     else if (disk) disks.add(disk)
   }
-  if (disks.size + named.length === 0 && !answers.poolDirectory)
+
+  if (disks.size + named.length === 0 && !answers.poolDirectory) {
     report.fail(
       server.name,
       `has no ${takesBlank ? 'blank' : 'selected'} disk; name one with --disks, or pass --pool-directory; its disks: ${server.survey.disks.map(describeDisk).join(', ') || 'none'}`,
     )
+  }
+
   return [...disks].map(({ paths }) => paths[0]!)
 }
 
@@ -185,6 +211,7 @@ export function describeDisk(disk: DiskFacts): string {
     disk.state === 'busy' && 'in use',
     disk.isExternal && 'external',
   ]
+
   return `${disk.name} (${notes.filter(Boolean).join(', ')})`
 }
 
@@ -192,7 +219,10 @@ export function describeDisk(disk: DiskFacts): string {
 export function whyUnusable(disk: DiskFacts, wipe: boolean): string {
   const content = contentOf(disk)
   if (disk.state === 'busy') return `is in use or read-only (${content})`
-  if (disk.state === 'partitioned')
+
+  if (disk.state === 'partitioned') {
     return `has partitions (${content}); remove them with wipefs --all, then pass --wipe`
+  }
+
   return content && !wipe ? `is not blank (${content}); pass --wipe to destroy its data` : ''
 }

@@ -37,10 +37,12 @@ function poolText(server: Planned): string {
   const disks = plan.disks.map((path) => {
     const disk = survey.disks.find(({ paths }) => paths.includes(path))
     if (!disk) return `${path} (missing)`
+
     const content = contentOf(disk)
     const fate = content && !survey.record ? `DESTROYS ${content}` : content || 'blank'
     return `${disk.name} (${size(disk.sizeBytes)}, ${fate})`
   })
+
   return disks.join(', ') || plan.poolDirectory
 }
 
@@ -49,6 +51,7 @@ function uplinkText(uplink: Uplink): string {
     const ipv6 = uplink.ipv6 ? `, ${uplink.ipv6.range} routed by ${uplink.ipv6.gateway}` : ''
     return `bridge on ${uplink.interface}, gateway ${uplink.gateway}, addresses ${uplink.range}${ipv6}`
   }
+
   return uplink.kind === 'nat' ? "NAT through the servers' own addresses" : 'none'
 }
 

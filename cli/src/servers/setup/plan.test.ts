@@ -82,6 +82,7 @@ describe('a new cluster', () => {
       surveyedServer(2, lun),
       surveyedServer(3, 'release\tdebian 13'),
     ])
+
     expect(failures).toMatch(/n2: sdf is the same disk as sdf on n1.*the same Debian release/s)
   })
 
@@ -115,6 +116,7 @@ describe('a new cluster', () => {
       clone,
       surveyedServer(3, 'cluster\ttheirs'),
     ])
+
     expect(failures).toMatch(
       /same name.*same machine ID.*n3: belongs to another cluster.*no quorum/s,
     )
@@ -180,6 +182,7 @@ describe('a repeated run', () => {
     const two = after(plan(fresh(3)), true).slice(0, 2)
     expect(plan([...two, surveyedServer(4)]).failures).toContain('belongs to a cluster with n3')
     expect(plan([...two, surveyedServer(3)]).failures).toContain('n3: has been reinstalled')
+
     const one = after(plan(fresh(1)), false)
     expect(plan([...one, ...after(plan([surveyedServer(2)]), true, 'theirs')]).failures).toContain(
       'n2: belongs to another cluster',
@@ -202,6 +205,7 @@ describe('an answers file', () => {
   it('is read like flags, also with a BOM and CRLF', async () => {
     const text =
       '\ufeffservers: [a, b]\r\ndrbd: 8.4\r\ndisks: blank\r\nssh-key: ~/k\r\nwipe: false\r\n'
+
     expect(await read(text, { disks: ['sdb'] })).toEqual({
       ...NO_ANSWERS,
       servers: ['a', 'b'],
@@ -226,8 +230,11 @@ it("saves a context without replacing another cluster's", async () => {
   const terminal = createTestTerminal({
     env: { KEELSON_CONFIG: join(home.path, 'new/config.yaml') },
   })
-  for (const token of ['a', 'b', 'b'])
+
+  for (const token of ['a', 'b', 'b']) {
     await saveCredentials(terminal, { servers: ['n1:7443'], authorityPem: `CA ${token}\n`, token })
+  }
+
   expect(await readContextFile(terminal)).toMatchObject({
     exposed: false,
     currentContext: 'default-2',

@@ -36,6 +36,7 @@ export function planInit<S extends SurveyedServer>(
 ): InitPlan<S> {
   const previous = recordedPlan(surveyed, 'completedCluster')
   const areComplete = surveyed.every(({ survey }) => survey.record?.isComplete)
+
   // Other commands add and remove the nodes of a full cluster, so its member list can be outdated.
   const isFull = previous !== undefined && previous.members.length >= ETCD_MEMBERS
   const isSettled = isFull && areComplete
@@ -45,23 +46,33 @@ export function planInit<S extends SurveyedServer>(
     const role = roles[index]!
     return { ...server, plan: planServer(server, role, role !== 'witness', answers, report) }
   })
+
   const storage = servers.filter(({ plan }) => plan.role !== 'witness')
   checkDistinct(servers, report)
   checkMembership(servers, members, previous, report)
   checkDiskAnswers(servers, answers, report)
+
   const voters = servers.filter(({ plan }) => plan.role !== 'node')
-  if (!isFull && new Set(voters.map(({ survey }) => survey.release)).size > 1)
+  if (!isFull && new Set(voters.map(({ survey }) => survey.release)).size > 1) {
     report.fail('', 'the etcd members need the same Debian release, and thus the same etcd version')
-  if (isFull && voters.some(({ survey }) => !survey.record))
+  }
+
+  if (isFull && voters.some(({ survey }) => !survey.record)) {
     report.fail('', 'the control plane is complete; change it with keelson cluster coordinator')
+  }
+
   const drbd = drbdSourceOf(servers, answers)
-  if (members.length === 2)
+  if (members.length === 2) {
     report.warn('', 'two servers have no quorum when one fails; add a third, or a small --witness')
+  }
+
   const replicas = isSettled ? previous.replicas : Math.min(storage.length, drbd === '8.4' ? 2 : 3)
   const cluster = { members, replicas, ...planNetwork(storage, answers, report) }
   const isComplete = sameData(cluster, previous) && areComplete
-  if (isSettled && !isComplete)
+  if (isSettled && !isComplete) {
     report.warn('', 'nodes that are not listed do not get the new uplink')
+  }
+
   return { servers, drbd, cluster, previous, isComplete }
 }
 
@@ -76,13 +87,16 @@ function assignRoles(
     if (controlPlane.isManaged) return 'coordinator'
     return record && !record.isComplete ? record.server.role : 'node'
   })
+
   const wanted = servers.length < ETCD_MEMBERS ? 1 : ETCD_MEMBERS
   while (
     mayPromote &&
     roles.includes('node') &&
     roles.filter((role) => role !== 'node').length < wanted
-  )
+  ) {
     roles[roles.indexOf('node')] = 'coordinator'
+  }
+
   return roles
 }
 
@@ -103,19 +117,24 @@ function checkMembership(
     const absent = (survey.record?.cluster?.members ?? []).filter(
       (member) => !members.includes(member),
     )
-    if (foreign)
+    if (foreign) {
       report.fail(
         name,
         `belongs to another cluster, ${foreign}; to extend that cluster, use keelson node add`,
       )
-    else if (absent.length > 0)
+    } else if (absent.length > 0) {
       report.fail(
         name,
         `belongs to a cluster with ${absent.join(', ')}; list all its servers, or use keelson node add`,
       )
-    else if (!survey.record && previous?.members.includes(name))
+    } else if (!survey.record && previous?.members.includes(name)) {
       report.fail(name, 'has been reinstalled; use keelson node add --reinstalled')
-    else if (plan.role === 'witness' && survey.record && survey.record.server.role !== 'witness')
+    } else if (
+      plan.role === 'witness' &&
+      survey.record &&
+      survey.record.server.role !== 'witness'
+    ) {
       report.fail(name, 'is already a storage node, so it cannot be the witness')
+    }
   }
 }

@@ -24,6 +24,7 @@ describe('a server without a blank disk', () => {
     const planned = planInit(servers, answers, report).servers
 
     expect(problemLines(report.problems, 'fails')).toEqual([])
+
     const pools = planned.map(({ plan }) => plan.disks.join() || plan.poolDirectory)
     return { pools, wipes: wipesDisks(planned[1]!, answers), shown: terminal.output.stderr }
   }
@@ -63,10 +64,12 @@ it.each([
 ])('checks the pool directory %s', async (path, failure) => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-pool-'))
   await symlink('/dev/shm', join(directory.path, 'link'))
+
   const host = {
     run: async (script: string) => execFileSync('sh', ['-c', script], { encoding: 'utf8' }),
     close: () => undefined,
   }
+
   const answers = {
     ...NO_ANSWERS,
     poolDirectory: path.replace('LINK', join(directory.path, 'link')),

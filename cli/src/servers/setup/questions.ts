@@ -25,13 +25,16 @@ export async function askForUplink(
   const { uplink = 'nat' } = answers
   const isRecorded = recordedPlan(servers, 'cluster')?.uplink.kind === 'bridge'
   if (!ask || uplink === 'nat' || uplink === 'none' || isRecorded) return answers
+
   const uplinkGateway =
     answers.uplinkGateway ??
     detectGateway(servers, uplink) ??
     checkCidr((await ask(`Gateway on ${uplink}, such as 192.0.2.1/24: `)).trim())
+
   const uplinkRange =
     answers.uplinkRange ??
     checkRange((await ask(`Unused addresses next to ${uplinkGateway}, as FIRST-LAST: `)).trim())
+
   return { ...answers, uplinkGateway, uplinkRange }
 }
 
@@ -43,8 +46,10 @@ export async function requireConsent(
 ): Promise<void> {
   if (yes) return
   if (!session.terminal.ask) throw usageError('there is no terminal to confirm on; pass --yes')
-  if (!(await agrees(session, question)))
+
+  if (!(await agrees(session, question))) {
     throw new KeelsonError('CANCELLED', 'not confirmed: nothing was changed')
+  }
 }
 
 /** Shows the plan and has it confirmed. --yes alone does not select disks. */
@@ -59,11 +64,13 @@ export async function confirmPlan(
   const { length } = plan.servers.flatMap((server) =>
     server.survey.record ? [] : server.plan.disks,
   )
-  if (yes && length > 0 && answers.disks.length === 0)
+  if (yes && length > 0 && answers.disks.length === 0) {
     throw usageError(
       '--yes needs --disks',
       'to format the blank disks in the plan, pass --disks blank',
     )
+  }
+
   const formatting = length === 0 ? '' : ` and format ${length} ${length === 1 ? 'disk' : 'disks'}`
   await requireConsent(session, `Apply this plan${formatting}?`, yes)
 }

@@ -15,7 +15,6 @@ export type Role = 'coordinator' | 'witness' | 'node'
 /** Where the DRBD kernel module comes from. */
 export type DrbdSource = 'linbit' | 'apt' | 'package' | 'installed' | '8.4'
 
-/** The plan for one server. */
 export interface ServerPlan {
   readonly name: string
   readonly role: Role
@@ -72,6 +71,7 @@ export interface SetupRecord {
 /** Undefined for an empty text. Raises FAILED_PRECONDITION for a damaged record. */
 export function parseRecord(text: string): SetupRecord | undefined {
   if (text === '') return undefined
+
   try {
     const record: SetupRecord = JSON.parse(text)
     if (!Array.isArray(record.server.disks)) throw new Error('it lists no disks')

@@ -15,8 +15,10 @@ export function parseSshAddress(text: string): SshTarget {
     url?.protocol === 'ssh:' &&
     /^[\w[][\w.:+\]-]*$/.test(url.hostname) &&
     /^\/?$/.test(url.pathname)
-  if (!isPlain || url.password !== '')
+  if (!isPlain || url.password !== '') {
     throw usageError(`"${text}" is not an address such as ssh://root@10.0.0.5`)
+  }
+
   return {
     user: decodeURIComponent(url.username) || undefined,
     host: url.hostname.replace(/^\[|\]$/g, ''),

@@ -55,10 +55,12 @@ export async function resolveSshConfig(terminal: Terminal, target: SshTarget): P
 
   const identitiesOnly = one('identitiesonly') === 'yes'
   const identityFiles = [...(settings.identityfile ?? []), ...(identitiesOnly ? [] : USUAL_KEYS)]
+
   // The paths are printed on one line without quotes.
   const knownHostsFiles = ['userknownhostsfile', 'globalknownhostsfile'].flatMap(
     (keyword) => one(keyword)?.split(/ (?=[/~])/) ?? [],
   )
+
   const agentSocket = agentSocketOf(terminal, one('identityagent'))
 
   return {
@@ -134,6 +136,7 @@ async function readSettings(
   for (const [, keyword = '', value = ''] of result?.stdout.matchAll(/^(\S+) (.*)$/gm) ?? []) {
     settings[keyword] = [...(settings[keyword] ?? []), value]
   }
+
   return settings
 }
 
@@ -169,6 +172,7 @@ function proxyOf(
   const { env } = terminal
   const quoted = (word: string): string =>
     /^[\w.:@%+-]+$/.test(word) ? word : quoteShellWord(word)
+
   const expand = (text: string): string =>
     text.replace(/%(.)/g, (all, token) => quoted(tokens[token] ?? all))
 

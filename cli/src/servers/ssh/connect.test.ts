@@ -38,6 +38,7 @@ const ACCOUNTS = `
   echo 'echo Welcome; printf "no newline"; echo warning >&2' >/run/noisy/.bashrc
   printf '%s\\n' 'Defaults !fqdn' 'test-ops,test-noisy,test-twice ALL=NOPASSWD: ALL' 'test-careful ALL=ALL' >/etc/sudoers
   ssh-keygen -q -t ecdsa -N '' -f /run/ecdsa`
+
 const NO_FLAGS: SshLoginValues = { identityFile: undefined, hostKey: undefined }
 const WHO = 'printf %s "$SUDO_USER>$(id -un)"'
 
@@ -67,6 +68,7 @@ function configure(...lines: string[]): void {
     IdentityFile ${jump.keyFile}
   Host *
     UserKnownHostsFile "${home}/.ssh/known_hosts"`
+
   writeFileSync(join(home, '.ssh/config'), text, { mode: 0o600 })
 }
 
@@ -85,6 +87,7 @@ function createSession(secrets?: string[], env: Record<string, string> = {}) {
       },
     }),
   }
+
   return { terminal, progress: createProgress(terminal.stderr, noPaint, false) }
 }
 
@@ -261,10 +264,12 @@ describe('scripts', () => {
   it('do not return what .bashrc prints', async () => {
     configure('User test-noisy')
     expect(shell('ssh -F config -i id_ed25519 n1 true')).toContain('Welcome')
+
     const host = await open()
 
     const lines: string[] = []
     await host.run('echo listening', { onLine: (line) => lines.push(line) })
+
     const chunks: Buffer[] = []
     await host.run("printf '\\377\\0'", { onData: (chunk) => chunks.push(chunk) })
 
@@ -297,6 +302,7 @@ describe('scripts', () => {
       shell('cat ../hosts.yaml'),
       session.terminal.output.stderr,
     ]
+
     expect(traces.join()).not.toContain('wörd')
   })
 
@@ -329,6 +335,7 @@ describe('a host key', () => {
   it.each(['a prompt', 'accept-new'])('is saved after %s', async (how) => {
     shell('rm known_hosts')
     if (how === 'accept-new') configure('StrictHostKeyChecking accept-new')
+
     const session = createSession(how === 'a prompt' ? [] : undefined)
     expect(await logIn(session)).toBe('>root')
     expect(session.terminal.output.stderr).toContain(server.fingerprint)

@@ -75,6 +75,7 @@ export async function connectHost(
 
   // Once a key is accepted, every further attempt and key exchange must show the same one.
   let key = ''
+
   async function isTrusted({ fingerprint }: SshHostKey): Promise<boolean> {
     const verdict = judgeHostKey(ssh, fingerprint, {
       ...expectations,
@@ -95,6 +96,7 @@ export async function connectHost(
       session.progress.note(`${ssh} has the new host key ${fingerprint}`)
       return true
     }
+
     return flags.confirmNewKey?.(fingerprint) ?? confirm(terminal, ssh, fingerprint)
   }
 
@@ -112,6 +114,7 @@ export async function connectHost(
     await rememberHost(terminal, { ssh, key, node: own?.node ?? '', user }).catch((error) => {
       // A read-only hosts.yaml is enough as long as it has the key.
       if (key === expectations.saved) return
+
       connection.close()
       throw error
     })
@@ -158,6 +161,7 @@ async function tryUsers(
       return { connection: await connect(user), user }
     } catch (error) {
       if (refusals.length === 0 && !isCode(error, 'PERMISSION_DENIED')) throw error
+
       refusals.push(KeelsonError.from(error))
     }
   }
@@ -165,6 +169,7 @@ async function tryUsers(
   const [message = '', ...details] = new Set(
     refusals.flatMap((one) => [one.message, ...one.details]),
   )
+
   throw new KeelsonError('PERMISSION_DENIED', message, { details })
 }
 
@@ -208,7 +213,7 @@ async function addressesOf(
 }
 
 async function confirm(terminal: Terminal, ssh: string, fingerprint: string): Promise<boolean> {
-  if (terminal.ask === undefined)
+  if (terminal.ask === undefined) {
     throw new KeelsonError('FAILED_PRECONDITION', `the SSH host key of ${ssh} is not known yet`, {
       details: [
         `its fingerprint is ${fingerprint}`,
@@ -216,8 +221,11 @@ async function confirm(terminal: Terminal, ssh: string, fingerprint: string): Pr
         `if it matches, pass --host-key ${fingerprint}`,
       ],
     })
+  }
+
   const answer = await terminal.ask(
     `${ssh} has the host key ${fingerprint}\nTrust this key? [y/N] `,
   )
+
   return /^y(es)?$/i.test(answer.trim())
 }

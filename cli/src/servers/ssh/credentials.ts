@@ -27,6 +27,7 @@ export function secretPrompt({
     if (known) return known
 
     progress.clear()
+
     const answer = await askSecret(question)
     if (id) answers.set(id, answer)
     return answer
@@ -44,8 +45,10 @@ export async function readIdentities(
     const bytes = await readFile(path).catch((cause) => {
       throw new KeelsonError('INVALID_ARGUMENT', `cannot read ${path}`, { cause })
     })
+
     return { path, content: decodeText(bytes) }
   }
+
   if (given !== undefined) return [await read(given)]
 
   // A lone .pub file selects a key in ssh-agent.
@@ -54,5 +57,6 @@ export async function readIdentities(
       .catch(() => read(`${file}.pub`))
       .catch(() => []),
   )
+
   return (await Promise.all(found)).flat()
 }

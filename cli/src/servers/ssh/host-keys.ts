@@ -62,6 +62,7 @@ export function judgeHostKey(
       },
     )
   }
+
   if (trusted.includes(shown)) return 'trusted'
 
   // A saved key outranks known_hosts, to which ssh may have added a new key without asking.

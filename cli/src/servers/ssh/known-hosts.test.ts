@@ -38,11 +38,13 @@ describe('known hosts', () => {
   it('are kept beside the context file, and only their owner reads them', async () => {
     const config = join(directory, 'config.yaml')
     await writeFile(config, 'contexts: []\n')
+
     const terminal = createTestTerminal({ env: { KEELSON_CONFIG: config } })
     expect(await readKnownHosts(terminal)).toEqual([])
     await rememberHost(terminal, { ssh: 'ssh://root@a', key: 'SHA256:1', node: 'n1' })
     await rememberHost(terminal, { ssh: 'ssh://root@b', key: 'SHA256:2', node: '' })
     await rememberHost(terminal, { ssh: 'ssh://root@a', key: 'SHA256:3', node: 'n1' })
+
     // The host of the node was replaced by another machine.
     await recordNode(terminal, 'n1', 'ssh://root@b')
     expect(await readKnownHosts(terminal)).toEqual([

@@ -33,6 +33,7 @@ export async function readKnownHosts(terminal: Terminal): Promise<readonly Known
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return []
     throw new KeelsonError('INVALID_ARGUMENT', `cannot read ${path}`, { cause })
   }
+
   const { parse } = await import('yaml')
   const hosts: unknown = parse(text)?.hosts
   const isHost = (each: unknown): each is KnownHost =>
@@ -47,21 +48,25 @@ export async function rememberHost(terminal: Terminal, host: KnownHost): Promise
   const updated = others.map((one) =>
     isSameServer(one.ssh, host.ssh) ? { ...one, key: host.key } : one,
   )
+
   await write(terminal, [...updated, host])
 }
 
 /** Records the address a node has; without one, that its address is no node's any more. */
 export async function recordNode(terminal: Terminal, node: string, ssh?: string): Promise<void> {
   const hosts = await readKnownHosts(terminal)
+
   const nodeAt = (host: KnownHost) => {
     if (host.ssh === ssh) return node
     return host.node === node ? '' : host.node
   }
-  if (hosts.some((host) => host.node !== nodeAt(host)))
+
+  if (hosts.some((host) => host.node !== nodeAt(host))) {
     await write(
       terminal,
       hosts.map((host) => ({ ...host, node: nodeAt(host) })),
     )
+  }
 }
 
 async function write(terminal: Terminal, hosts: readonly KnownHost[]): Promise<void> {

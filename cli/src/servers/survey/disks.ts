@@ -75,6 +75,7 @@ function diskOf(
   const stable = links
     .filter((link) => link.startsWith(prefix) && !link.includes('/lvm-pv-uuid-'))
     .map((link) => link.slice(prefix.length))
+
   const device = devices.find((one) => one.name === name)
 
   return {

@@ -70,6 +70,7 @@ function linkOf(link: IpLink): LinkFacts {
   const addresses = link.addr_info
     .filter(({ local, scope }) => isIPv4(local) && scope === 'global')
     .map(({ local, prefixlen }) => `${local}/${prefixlen}`)
+
   const leased = link.addr_info.filter(({ dynamic }) => dynamic).map(({ local }) => local)
   return { name: link.ifname, mtuBytes: link.mtu, addresses, leased }
 }

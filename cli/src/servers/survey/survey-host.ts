@@ -53,6 +53,7 @@ export function parseOutput(text: string): SurveyOutput {
   const lines = text.split('\n').map((line) => line.split('\t'))
   const all = (name: string): string[] =>
     lines.flatMap(([key, value = '']) => (key === name ? value.trim() : [])).filter(Boolean)
+
   const one = (name: string): string => all(name)[0] ?? ''
 
   return {

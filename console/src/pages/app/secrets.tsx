@@ -21,15 +21,19 @@ function Secret({ name, of }: { readonly of: App; readonly name: string }) {
   const hindrance = whyForbidden(useIdentity().value, 'GetAppSecret')
   const [shown, setShown] = useState<readonly AppSecretEntry[]>()
   const [problem, setProblem] = useState('')
+
   const show = async () => {
     if (hindrance !== undefined) return
+
     setProblem('')
+
     try {
       setShown((await callApi(getAppSecret, { ...appRequestFields(of), secret: name })).entries)
     } catch (error) {
       setProblem(error instanceof ApiCallError ? error.message : String(error))
     }
   }
+
   return (
     <div class="secret">
       <span class="mono">{name}</span>

@@ -18,7 +18,6 @@ export function findReadyCondition({ status }: App): Condition | undefined {
   return status.conditions.find(({ type }) => type === 'Ready')
 }
 
-/** An app's status label. */
 export function appStatusLabel(app: App): StatusLabel {
   const since = findReadyCondition(app)?.lastTransitionAt ?? app.meta.createdAt
   const isLong = app.status.phase === 'Progressing' && serverNow() - since > PATIENCE_MS

@@ -32,7 +32,6 @@ function Contents({ of: { meta, status } }: { readonly of: Backup }): JSX.Elemen
   )
 }
 
-/** The page. */
 export const Backups = resourcePage({
   page: 'backups',
   title: 'Backups',

@@ -64,6 +64,7 @@ export function BackupStatus({ query }: HashRoute): JSX.Element {
     everyMs: 15_000,
     keepsShown: true,
   })
+
   const filter = (
     <button
       type="button"
@@ -73,6 +74,7 @@ export function BackupStatus({ query }: HashRoute): JSX.Element {
       {atRisk ? 'Show all' : 'Show only missing and overdue'}
     </button>
   )
+
   return (
     <div class="page">
       <header class="title">

@@ -18,12 +18,12 @@ function preview({ schedule }: { readonly schedule?: Schedule | undefined }): st
   const next = status.nextRunAt
     ? `next run at ${formatDateTime(status.nextRunAt)} UTC`
     : 'suspended'
+
   const expired = countWithNoun(status.expiredCount, `expired ${spec.action.toLowerCase()}`)
   const deletion = status.expiredCount > 0 ? `; a run deletes ${expired}` : ''
   return `selects ${countWithNoun(status.sourceCount, 'source')}; ${next}${deletion}`
 }
 
-/** Creates a schedule. */
 export const CREATE_SCHEDULE: Action<Managed> = {
   title: 'New schedule',
   done: 'created',

@@ -80,6 +80,7 @@ export function scheduleFields(spec?: ScheduleSpec): Field[] {
   const actions = spec
     ? { options: [{ value: spec.action, label: humanizeName(spec.action) }] }
     : { useOptions: useActionOptions }
+
   const target = {
     label: 'Target',
     kind: 'choice',
@@ -87,6 +88,7 @@ export function scheduleFields(spec?: ScheduleSpec): Field[] {
     useOptions: useTargetOptions,
     errorPattern: /backup target/,
   } as const
+
   return [
     {
       ...actions,

@@ -48,6 +48,7 @@ function Details({ of: { spec, status } }: { readonly of: Schedule }): JSX.Eleme
     ['Tenants', spec.sourceTenants.join(', ')],
     ...KEEP_RULES.map((rule) => [humanizeName(rule), spec[rule]] as const),
   ]
+
   return (
     <>
       <Section title="Settings">
@@ -59,7 +60,6 @@ function Details({ of: { spec, status } }: { readonly of: Schedule }): JSX.Eleme
   )
 }
 
-/** The page. */
 export const Schedules = resourcePage({
   page: 'schedules',
   title: 'Schedules',

@@ -40,6 +40,7 @@ function SourceBackups({
     pageSize: SHOWN,
     countTotal: true,
   }
+
   const answer = useQuery(listBackups, query, { on: ['backup'] })
   const total = answer.value?.totalSize ?? 0
   return (

@@ -88,8 +88,9 @@ const EXISTING_KEY: Field = {
   label: 'Existing recovery key',
   kind: 'password',
   validate(key) {
-    if (!/^[\da-f]{64}$/i.test(key.trim()))
+    if (!/^[\da-f]{64}$/i.test(key.trim())) {
       throw new Error('A recovery key has 64 hexadecimal digits')
+    }
   },
 }
 
@@ -169,7 +170,7 @@ function flagsOf(name: string, values: Values): Flags {
 async function sendSecrets(name: string, values: Values, dryRun: boolean): Promise<void> {
   const { accessKeyId = '', existingKey = '', newKey = '', secretAccessKey = '' } = values
   const recoveryKey = hasNewKey(values) ? newKey : existingKey.trim().toLowerCase()
-  if (recoveryKey || accessKeyId || secretAccessKey)
+  if (recoveryKey || accessKeyId || secretAccessKey) {
     await callApi(setBackupTargetSecrets, {
       name,
       recoveryKey,
@@ -177,6 +178,7 @@ async function sendSecrets(name: string, values: Values, dryRun: boolean): Promi
       secretAccessKey,
       dryRun,
     })
+  }
 }
 
 /** Creates a target and stores its secrets. */

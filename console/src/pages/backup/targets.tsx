@@ -14,7 +14,6 @@ function stateOf({ spec, status }: BackupTarget): StatusLabel {
   return status.phase === 'Failed' ? ['bad', 'Failed'] : ['hold', 'Pending']
 }
 
-/** The page. */
 export const BackupTargets = resourcePage({
   page: 'backup-targets',
   title: 'Backup targets',

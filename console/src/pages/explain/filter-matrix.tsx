@@ -29,14 +29,17 @@ export function FilterMatrix({
     ...step,
     stopped: (report.funnel[index]?.remaining ?? 0) - step.remaining,
   }))
+
   const telling = steps.filter(({ stopped }) => stopped > 0)
   const silent = steps.length - telling.length
   const isPicture = candidates.length <= MOST_NODES
   const all = report.funnel[0]?.remaining ?? candidates.length
+
   const stoppedAt = ({ rejectedBy }: Candidate) => {
     const at = telling.findIndex(({ filter }) => filter === rejectedBy)
     return at < 0 ? telling.length : at
   }
+
   /** Racks stand apart. */
   const racks = [...Map.groupBy(candidates, ({ rack }) => rack).values()]
   const firsts = new Set(racks.map(([one]) => one))
@@ -60,6 +63,7 @@ export function FilterMatrix({
       <b>{count(number)}</b>
     </div>
   )
+
   return (
     <Section
       title="Candidates rejected by each rule"

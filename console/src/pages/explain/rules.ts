@@ -47,8 +47,10 @@ export function parseSizeShortage({
 }: Pick<NodeVerdict, 'reason'>): SizeShortage | undefined {
   const [needs, has] = [...reason.matchAll(SIZE)]
   if (!needs || !has) return undefined
+
   const [need, there] = [needs, has].map(
     ([, number, unit = '']) => Number(number) * 1024 ** UNITS.indexOf(unit),
   ) as [number, number]
+
   return { needs: needs[0], has: has[0], part: Math.min(1, there / need) }
 }

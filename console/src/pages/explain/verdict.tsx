@@ -20,6 +20,7 @@ export function Verdict({
     : one.rejectedBy
       ? `Why not ${one.node}?`
       : `${one.node} is eligible`
+
   return (
     <Section title={title} kind="why">
       {failed.length > 0 ? (
@@ -69,10 +70,11 @@ export function Ranking({
       {node}
     </button>
   )
+
   const passing = of.filter(({ rejectedBy, totalScore }) => rejectedBy === '' && totalScore > 0)
   const ranked = passing.toSorted((a, b) => b.totalScore - a.totalScore).slice(0, SHOWN)
   const best = ranked[0]?.totalScore
-  if (best !== undefined)
+  if (best !== undefined) {
     return (
       <Section title="Best eligible candidates">
         <Table
@@ -98,6 +100,8 @@ export function Ranking({
         />
       </Section>
     )
+  }
+
   const near = of
     .flatMap((one) => {
       const need = parseSizeShortage(one)

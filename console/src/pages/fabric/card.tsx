@@ -40,6 +40,7 @@ function legsAt(
   const of = (name: string | undefined) => legs.filter(({ at }) => at === name)
   const isFree = (name: string) => of(name).length === 0
   if (!isFree(switches[index]!)) return of(switches[index])
+
   const others = legs.filter(({ at }) => at === undefined || !switches.includes(at))
   return switches.findIndex(isFree) === index ? others : []
 }
@@ -54,8 +55,10 @@ function Name({ of: { host, isOnline, name } }: { readonly of: Attachment }) {
 }
 
 function Cell({ legs, of }: { readonly of: Attachment; readonly legs: readonly FabricLink[] }) {
-  if (legs.length === 0)
+  if (legs.length === 0) {
     return of.trouble ? <span class="state bad">no link</span> : <span class="faint">–</span>
+  }
+
   return (
     <>
       {legs.map((leg) => (
@@ -78,6 +81,7 @@ function LegText({ isBad, of }: { readonly of: FabricLink; readonly isBad: boole
     trouble,
     because,
   ]
+
   return (
     <span class={`leg state ${isBad ? 'bad' : 'ok'}`} title={known.filter(Boolean).join(', ')}>
       {isBad && <Glyph tone="bad" />}

@@ -12,6 +12,7 @@ const link = (name: string, at?: string, over: Partial<NetworkLink> = {}): Netwo
   ...(at && { neighbour: { chassisId: `id-${at}`, systemName: at, portId: '7' } }),
   ...over,
 })
+
 const bond: NetworkLink = { name: 'bond0', kind: 'BOND' }
 const node = (name: string, ...links: readonly NetworkLink[]): WiredNode => ({
   name,
@@ -19,6 +20,7 @@ const node = (name: string, ...links: readonly NetworkLink[]): WiredNode => ({
   links: [bond, ...links],
   gaps: new Map([['links[b].carrier', 'it comes and goes']]),
 })
+
 const pair = (name: string, ...switches: readonly [string, string]) =>
   node(name, link('a', switches[0]), link('b', switches[1]))
 
@@ -30,6 +32,7 @@ it('has switches together that bonds share, in spite of a cable in a wrong one',
     pair('n4', 's3', 's4'),
     pair('n5', 's1', 's3'),
   ])
+
   expect(
     groups.map(({ attachments, switches }) => [switches, attachments.map((one) => one.host)]),
   ).toEqual([
@@ -67,6 +70,7 @@ it('says that a bond hangs on one switch, and what nobody knows', () => {
       link('c', 's9', { master: '' }),
     ),
   ])
+
   expect(troubled.map(({ host: name, trouble }) => [name, trouble])).toEqual([
     ['n1', 'both links connect to s1'],
   ])
@@ -83,6 +87,7 @@ it('knows bonds of Open vSwitch, and tells no trouble of a host that is off', ()
     link('a', 's1', { master: 'ovs-system', ovs }),
     link('b', 's1', { master: 'ovs-system', ovs }),
   ]
+
   const off = { ...node('n1', ...links), isOnline: false }
   const { groups, troubled } = buildFabric([off])
   expect(groups[0]?.attachments).toMatchObject([

@@ -61,6 +61,7 @@ export function buildFabric(nodes: readonly WiredNode[]): Fabric {
   const all = nodes
     .toSorted((a, b) => byName(a.name, b.name))
     .flatMap((node) => attachmentsOf(node))
+
   const home = homesOf(all)
   const groups = Map.groupBy(all, (one) => home.get(mostUsed(one) ?? ''))
   const unknown = groups.get(undefined) ?? []
@@ -83,13 +84,16 @@ function attachmentsOf({ gaps, isOnline, links, name: host }: WiredNode): readon
   const bonds = new Set(links.filter(({ kind }) => kind === 'BOND').map(({ name }) => name))
   const byBond = Map.groupBy(ports, ({ master = '', name, ovs }) => {
     if (bonds.has(master)) return master
+
     const isShared = ports.some((other) => other.name !== name && other.ovs?.port === ovs?.port)
     return ovs?.port !== undefined && isShared ? ovs.port : name
   })
+
   return [...byBond].flatMap(([name, own]) => {
     const isBond = own.length > 1 || bonds.has(name)
     // A port without a cable that belongs to nothing is free.
     if (!isBond && !own[0]!.carrier && !own[0]!.neighbour) return []
+
     const legs = own.map((link) => legOf(link, own, gaps))
     return { host, isOnline, name, legs, trouble: isBond ? onOneSwitch(legs) : undefined }
   })
@@ -118,6 +122,7 @@ function troubleOf(
   if (adminUp === false) return { trouble: 'administratively down' }
   if (carrier === false) return { trouble: 'no carrier' }
   if (carrier === undefined) return { trouble: gaps.get(`links[${name}].carrier`) }
+
   const most = Math.max(...bond.map((other) => other.speedMbps ?? 0))
   if (speedMbps === undefined || speedMbps >= most) return {}
   return {
@@ -142,6 +147,7 @@ function mostUsed({ legs }: Attachment): string | undefined {
     legs.flatMap(({ at }) => at ?? []),
     (at) => at,
   )
+
   return [...bySwitch].sort(([, a], [, b]) => b.length - a.length)[0]?.[0]
 }
 
@@ -154,9 +160,14 @@ function homesOf(all: readonly Attachment[]): ReadonlyMap<string, readonly strin
   const bySwitches = Map.groupBy(all, (one) => switchesOf(one).join('\n'))
   for (const [, [one]] of [...bySwitches].sort(([, a], [, b]) => b.length - a.length)) {
     const switches = switchesOf(one!)
-    if (switches.length > 1 && !switches.some((at) => home.has(at)))
+    if (switches.length > 1 && !switches.some((at) => home.has(at))) {
       for (const at of switches) home.set(at, switches)
+    }
   }
-  for (const at of new Set(all.flatMap(switchesOf))) if (!home.has(at)) home.set(at, [at])
+
+  for (const at of new Set(all.flatMap(switchesOf))) {
+    if (!home.has(at)) home.set(at, [at])
+  }
+
   return home
 }

@@ -30,11 +30,13 @@ function Ask({
   const asked = useRef(state)
   useEffect(() => {
     if (asked.current !== state) again()
+
     asked.current = state
   }, [again, state])
   useEffect(() => {
     if (value) onAnswer(node, value)
   }, [node, onAnswer, value])
+
   return null
 }
 
@@ -44,19 +46,24 @@ export function useWiring(nodes: readonly NodeSummary[]) {
   const fresh = useRef(new Map<string, GetNodeHardwareResponse>())
   const count = useRef(nodes.length)
   count.current = nodes.length
+
   const timer = useRef<ReturnType<typeof setTimeout>>(undefined)
   useEffect(() => () => clearTimeout(timer.current), [])
+
   const onAnswer = useCallback((node: string, answer: GetNodeHardwareResponse) => {
     const isNew = !fresh.current.has(node)
     fresh.current.set(node, answer)
+
     const draw = () => {
       clearTimeout(timer.current)
       timer.current = undefined
       setTold(new Map(fresh.current))
     }
+
     if (isNew && fresh.current.size === count.current) draw()
     else timer.current ??= setTimeout(draw, DRAW_MS)
   }, [])
+
   const everyMs = Math.max(SOONEST_MS, nodes.length * EACH_MS)
   const states = nodes.map(({ message, name, phase }) => [name, phase, message].join('\n'))
   const questions = useMemo(
@@ -66,10 +73,12 @@ export function useWiring(nodes: readonly NodeSummary[]) {
       )),
     [states.join('\n')],
   )
+
   const wired = nodes.flatMap(({ name, phase }): WiredNode | readonly [] => {
     const answer = told.get(name)
     return answer ? wiredNode(name, phase === 'Online', answer) : []
   })
+
   return { questions, wired }
 }
 

@@ -13,12 +13,14 @@ export const allocatedFraction = ({ totalAddresses, usedAddresses }: SubnetUsage
 /** How many addresses of a subnet are taken; of an endless one only how many. */
 export function AddressUsage({ of }: { readonly of: SubnetUsage }) {
   const { totalAddresses: total, usedAddresses: used } = of
-  if (total >= Number.MAX_SAFE_INTEGER)
+  if (total >= Number.MAX_SAFE_INTEGER) {
     return (
       <span title="The subnet is too large to run out of addresses">
         {countWithNoun(used, 'address', 'addresses')}
       </span>
     )
+  }
+
   const words = `${count(used)} of ${count(total)}`
   const share = allocatedFraction(of)
   return (

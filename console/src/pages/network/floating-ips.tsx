@@ -33,8 +33,10 @@ export function FloatingIpTable({
   readonly of: readonly FloatingIp[]
   readonly omit?: 'VM' | 'Router'
 }): JSX.Element {
-  if (of.length === 0)
+  if (of.length === 0) {
     return <p class="dim">None. A floating IP makes a VM reachable from an external network.</p>
+  }
+
   return (
     <Table caption="Floating IPs" columns={COLUMNS.filter(([title]) => title !== omit)} rows={of} />
   )

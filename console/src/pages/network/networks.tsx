@@ -91,6 +91,7 @@ export const NETWORKS: ListDefinition<Network, ListNetworksResponse, undefined> 
         const fullest = status.subnets.toSorted(
           (a, b) => allocatedFraction(b) - allocatedFraction(a),
         )[0]
+
         return fullest ? <AddressUsage of={fullest} /> : dash
       },
     },

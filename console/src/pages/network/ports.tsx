@@ -14,6 +14,7 @@ const MOST = 50
 export function Ports({ of: network, total }: { readonly of: string; readonly total: number }) {
   const question = { network, pageSize: MOST }
   const answer = useQuery(listNetworkPorts, question, { on: ['network', 'vm'] })
+
   // A tenant that may use another owner's network sees its own VMs there.
   const isForeign = answer.error?.code === CODE.denied
   const list = `${routeHref('machines')}?q=network:${encodeURIComponent(network)}`

@@ -9,7 +9,6 @@ const PHASES: Readonly<Record<Network['status']['phase'], StatusLabel>> = {
   Deleting: ['work', 'Being deleted'],
 }
 
-/** A network's status label. */
 export const networkStatusLabel = ({ status }: Network | Router): StatusLabel =>
   PHASES[status.phase]
 

@@ -27,10 +27,12 @@ export function TrafficRate({
 }) {
   const port = useCounters(of)
   if (!port) return <span class="faint">–</span>
+
   const [total, packets, perSecond] =
     way === 'received'
       ? [port.receivedBytes, port.receivedPackets, port.rates?.receivedBytesPerSecond]
       : [port.sentBytes, port.sentPackets, port.rates?.sentBytesPerSecond]
+
   return (
     <span title={`${bytes(total)} in ${count(packets)} packets since the port was attached`}>
       {perSecond === undefined ? bytes(total) : `${bytes(Math.round(perSecond))}/s`}
@@ -42,12 +44,14 @@ export function TrafficRate({
 export function DroppedPackets({ of }: { readonly of: NetworkPort }) {
   const port = useCounters(of)
   if (!port) return <span class="faint">–</span>
+
   const { receivedDrops, receivedErrors, sentDrops, sentErrors } = port
   const lost = receivedDrops + receivedErrors + sentDrops + sentErrors
   const words = [
     `RX: ${count(receivedDrops)} dropped, ${count(receivedErrors)} errors`,
     `TX: ${count(sentDrops)} dropped, ${count(sentErrors)} errors`,
   ]
+
   return (
     <span class={lost === 0 ? 'faint' : ''} title={words.join('; ')}>
       {count(lost)}

@@ -110,6 +110,7 @@ export const BRIDGE_ACTIONS: readonly Action<Bridge>[] = [
         expectedGeneration: meta.generation,
         dryRun,
       })
+
       return `has ${uplinksOf(bridge!)}`
     },
   },
@@ -125,6 +126,7 @@ export const BRIDGE_ACTIONS: readonly Action<Bridge>[] = [
         node: bridge.spec.node,
         dryRun,
       })
+
       return `releases ${uplinksOf(bridge)}`
     },
   },

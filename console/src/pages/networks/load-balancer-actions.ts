@@ -119,7 +119,6 @@ const FORM: ResourceForm<LoadBalancer, GetLoadBalancerResponse> = {
     `${countWithNoun(spec.ports.length, 'port')} on ${status.address}`,
 }
 
-/** Creates a load balancer. */
 export const CREATE_LOAD_BALANCER: Action<Managed> = createAction(FORM)
 
 /** Actions on existing load balancers. */

@@ -46,6 +46,7 @@ export const LoadBalancers = resourcePage({
 
 function healthOf({ status: { machines } }: LoadBalancer): StatusLabel {
   if (machines.length === 0) return ['warn', 'No backends']
+
   const healthy = machines.filter(({ message }) => message === '').length
   const text = `${healthy} of ${machines.length} healthy`
   if (healthy === 0) return ['bad', text]

@@ -111,7 +111,6 @@ const FORM: ResourceForm<Router, GetRouterResponse> = {
     ].join(', '),
 }
 
-/** Creates a router. */
 export const CREATE_ROUTER: Action<Managed> = createAction(FORM)
 
 /** Actions on existing routers. */

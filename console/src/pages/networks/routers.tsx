@@ -40,6 +40,7 @@ function Connections({ of: router }: { readonly of: Router }): JSX.Element {
     spec: { peers = [], routes = [] },
     status,
   } = router
+
   const upstream = status.upstreamRoutes ?? []
   return (
     <>

@@ -41,6 +41,7 @@ function RulesAndMembers({ of: { meta, spec } }: { readonly of: SecurityGroup })
     where: [`meta.tenant=${meta.tenant ?? ''}`],
     pageSize: MAX_MEMBERS,
   }
+
   const members = useQuery(listVirtualMachines, query, { on: ['vm'] }).value
   return (
     <>

@@ -22,6 +22,7 @@ export function Board({ of: answer }: { readonly of: QueryResult<Hardware> }) {
 function Sides({ of: hardware }: { readonly of: Hardware }) {
   const { cpu, memory, numa, readings } = hardware
   if (!cpu && !memory) return <p class="dim">The node has not reported its CPUs and memory yet.</p>
+
   const dimms = memory?.dimms ?? []
   const nodes = numa?.nodes ?? []
   const sides = modulesByNumaNode(dimms, nodes.length)
@@ -34,9 +35,11 @@ function Sides({ of: hardware }: { readonly of: Hardware }) {
         const cores = new Set(
           cpu?.cpus.filter(({ numaNode }) => numaNode === id).map(({ core }) => core),
         ).size
+
         const slots = own.map((dimm) => (
           <Module key={dimm.locator} of={dimm} errors={errors.get(dimm.locator)} />
         ))
+
         return (
           <div key={id}>
             <div class="numa">
@@ -74,6 +77,7 @@ function Module({
       ? `${countWithNoun(corrected, 'error')} corrected, ${lost} uncorrected`
       : 'error counts unavailable',
   ]
+
   const tone = lost > 0 ? 'bad' : corrected >= MANY_ERRORS ? 'warn' : ''
   return (
     <i class={`dimm ${tone}`} title={title.filter(Boolean).join(', ')}>
@@ -106,9 +110,11 @@ function nearTo({ disks, nics }: Hardware, node: number): string {
   const ports = (nics?.links ?? []).filter(
     ({ kind, numaNode }) => kind === 'PHYSICAL' && numaNode === node,
   )
+
   const things = [
     bays.length > 0 && countWithNoun(bays.length, 'disk'),
     ...ports.slice(0, 4).map(({ name }) => name),
   ].filter(Boolean)
+
   return things.length > 0 ? `Local devices: ${things.join(', ')}` : ''
 }

@@ -35,6 +35,7 @@ function describe(
   told: readonly NetworkLink[],
 ): string {
   if (ports.length === 0) return 'The node has not reported its network ports yet.'
+
   const sizes = [...new Set(wired.flatMap(({ mtu }) => mtu ?? []))]
   const free = ports.length - wired.length
   return [
@@ -55,19 +56,23 @@ function Drawing({
 }) {
   const portY = (index: number) => 26 + index * ROW
   const rows = wired.map((link, index) => ({ link, y: portY(index) }))
+
   // A switch stands in the middle of its cables.
   const switches = Map.groupBy(
     rows.filter(({ link }) => link.neighbour),
     ({ link }) => switchOf(link),
   )
+
   const switchY = (name: string) => {
     const own = switches.get(name) ?? []
     return own.reduce((sum, { y }) => sum + y, 0) / own.length
   }
+
   const label = wired.map(
     (link) =>
       `${link.name} to ${link.neighbour ? `${switchOf(link)} ${link.neighbour.portId}` : 'an unknown switch'}`,
   )
+
   return (
     <svg
       class="cables"

@@ -20,7 +20,6 @@ import { type Replacement, recreatedSpec } from './replacement-progress.ts'
 /** The subject of an action. Requests use the UID, because a new disk can get the same name. */
 export type DiskRow = Managed & Pick<Disk, 'disk' | 'node'>
 
-/** The row of a disk. */
 export function diskRow({ disk, node }: Pick<Disk, 'disk' | 'node'>): DiskRow {
   return { disk, node, meta: { name: `${node}/${disk.kernelName}` } }
 }
@@ -54,7 +53,6 @@ export const WIPE_DISK: Action<DiskRow> = {
   },
 }
 
-/** Deletes the drained pool. */
 export const DELETE_DRAINED_POOL: Action<StoragePool> = {
   title: 'Delete pool',
   done: 'deleted',

@@ -49,12 +49,15 @@ export function DriveBays({
     disks.find((one) => toneOf(one)[0] === 'bad') ??
     disks.find((one) => one.disk.bay) ??
     disks[0]
+
   usePageKeys((key) => {
     const step = { j: 1, k: -1 }[key]
     if (!step || !disk) return
+
     const next = disks.at((disks.indexOf(disk) + step) % disks.length)
     setQuery({ disk: next?.disk.kernelName })
   })
+
   const sizeBytes = disks.reduce((sum, one) => sum + (one.disk.sizeBytes ?? 0), 0)
   return (
     <Section
@@ -177,6 +180,7 @@ function About({
       : disk.bay?.locatable === false
         ? 'This bay has no locate LED'
         : undefined)
+
   return (
     <div class="disk">
       <Facts
@@ -240,6 +244,7 @@ function Health({ of: one }: { readonly of: Disk }) {
   const [tone, word] = toneOf(one)
   const reasons = health?.reasons.map(({ message }) => message).join(', ')
   if (tone === 'bad' || tone === 'warn') return <State tone={tone}>{reasons || word}</State>
+
   const { powerOnHours: hours, wearUsedPercent: wear } = reading ?? {}
   const facts = [
     wear !== undefined && `${wear} % worn`,
@@ -258,6 +263,7 @@ const age = (hours: number) =>
 function Pull({ of: { disk, pullBlockers } }: { readonly of: Disk }) {
   const [first] = pullBlockers
   if (first === undefined) return <State tone="ok">Yes, the disk holds no data</State>
+
   const [reason] = first.split(';')
   return (
     <span title={pullBlockers.join('\n')}>

@@ -6,6 +6,7 @@ import { Facts, Section, State } from '../../components/index.ts'
 /** Shows nothing while KVM works. */
 export function Hypervisor({ of: { status } }: { readonly of: Node }): JSX.Element | null {
   if (!status.hypervisor?.problem) return null
+
   const { accelerator, problem } = status.hypervisor
   const state = accelerator === '' ? 'Unavailable' : 'Emulation only'
   return (

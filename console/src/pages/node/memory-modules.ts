@@ -15,7 +15,9 @@ export function modulesByNumaNode(
     dimms,
     ({ locator }) => (NUMBERED.exec(locator) ?? LETTERED.exec(locator))?.[1],
   )
-  if (nodeCount > 1 && sides.size === nodeCount && !sides.has(undefined))
+  if (nodeCount > 1 && sides.size === nodeCount && !sides.has(undefined)) {
     return [...sides].sort(([a], [b]) => (a! < b! ? -1 : 1)).map(([, own]) => own)
+  }
+
   return [dimms]
 }

@@ -25,6 +25,7 @@ export function Power({ of: node }: { readonly of: Node }) {
     ['Not fenced', power.notFencedReason],
     ['Fenced', confirmedOff?.reason ?? ''],
   ]
+
   const tone = power.state === 'On' && power.problem === '' ? 'ok' : 'warn'
   return (
     <div class="grid">

@@ -10,7 +10,6 @@ export interface Replacement {
 /** In order. */
 export const REPLACEMENT_STEPS = ['Drain', 'Delete', 'Swap', 'Recreate', 'Done'] as const
 
-/** One of them. */
 export type ReplacementStep = (typeof REPLACEMENT_STEPS)[number]
 
 /** The step that is due. */

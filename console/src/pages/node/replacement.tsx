@@ -32,8 +32,10 @@ export function useReplacement(
   function store(next?: Replacement): void {
     if (next) localStorage.setItem(key, JSON.stringify(next))
     else localStorage.removeItem(key)
+
     redraw()
   }
+
   return [stored ? JSON.parse(stored) : undefined, store]
 }
 

@@ -145,6 +145,7 @@ export function Vms({ host }: { readonly host: string }) {
 function dataOf({ status: { disks } }: VirtualMachine): string {
   const volumes = disks.filter(({ volume }) => volume !== '')
   if (volumes.length === 0) return '–'
+
   const here = volumes.filter(({ local }) => local).length
   return here === volumes.length ? 'here' : here === 0 ? 'remote' : 'partly here'
 }
@@ -156,6 +157,7 @@ export function NodeReplicas({ host }: { readonly host: string }) {
     const replica = volume.status.replicas.find(({ node }) => node === host)
     return replica ? [{ volume, replica }] : []
   })
+
   return (
     <Section
       title="Replicas on this node"
@@ -202,6 +204,7 @@ function writtenOf({ allocatedBytes, role }: Replica) {
 function Others({ of: { status }, than: node }: { readonly of: Volume; readonly than: string }) {
   const others = status.replicas.filter((one) => isDiskful(one) && one.node !== node)
   if (others.length === 0) return <State tone="warn">no other replica</State>
+
   const names = others.map(({ node }) => node)
   return (
     <span class="dim" title={names.join(', ')}>

@@ -14,6 +14,7 @@ it('names urgent findings and a shutdown, each before its consequences', () => {
     warning('HostOffline', { causedBy: 'ClusterShutDown' }),
     warning('ClusterShutDown'),
   ])
+
   expect(shown.map(({ reason }) => reason)).toEqual(['PoolFull', 'ClusterShutDown', 'HostOffline'])
 })
 

@@ -100,6 +100,7 @@ function Cells({ of: rack }: { readonly of: DomainSummary }) {
     const href = `${routeHref('racks')}?rack=${encodeURIComponent(rack.domain)}`
     return <div class="cells">{cell(href, tone, title, rack.use.memory)}</div>
   }
+
   return (
     <div class="cells" title={rack.domain}>
       {rack.nodes.map((node) =>

@@ -14,6 +14,7 @@ export function ReplicationHealth() {
   const all = counts.volumes ?? 0
   const failed = counts['volumes.failed'] ?? 0
   const degraded = counts['volumes.degraded'] ?? 0
+
   // A volume without quorum is unavailable, although its phase is Degraded.
   const reported = value?.findings?.find(({ reason }) => reason === 'VolumeFailed')?.count ?? 0
   const frozen = Math.min(degraded, Math.max(0, reported - failed))
@@ -23,6 +24,7 @@ export function ReplicationHealth() {
     ['degraded', 'warn', degraded - frozen],
     ['unavailable', 'bad', failed + frozen],
   ] as const
+
   return (
     <Section
       title="Replication"

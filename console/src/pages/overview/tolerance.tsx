@@ -68,6 +68,7 @@ export function FailureToleranceSummary(): JSX.Element {
   const parts = tolerance
     ? [tolerance.data, tolerance.vms, tolerance.controlPlane, tolerance.kubernetes]
     : []
+
   return (
     <Section title="Failure tolerance" aside={<a href={routeHref('capacity')}>Details</a>}>
       <QueryView of={useFailureImpact()} computes>
@@ -75,6 +76,7 @@ export function FailureToleranceSummary(): JSX.Element {
           const nodes: readonly Row[] = tolerance
             ? nodeRows(tolerance)
             : [['any node', lossState(hosts)]]
+
           return (
             <Table
               caption="Tolerated failures"

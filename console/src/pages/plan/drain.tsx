@@ -26,16 +26,19 @@ function Planned({ bytesPerSecond, node }: Props) {
       {({ blockers, deletions, expiresAt, planId = '', steps }) => {
         const drain = async () => {
           await callApi(drainNode, { name: node, planId, bandwidthBytesPerSecond: bytesPerSecond })
+
           // What is left to plan would look like trouble: it waits for what has begun.
           location.hash = routeHref('hosts', node)
           return `${node} is being drained.`
         }
+
         const moves = steps.map(({ copyBytes, subject, toNode }) => ({
           subject,
           toNode,
           fromNode: node,
           copiedBytes: copyBytes,
         }))
+
         const stays = blockers.length > 0 ? countWithNoun(blockers.length, 'resource') : 'Nothing'
         return (
           <>

@@ -22,6 +22,7 @@ const HOW: Readonly<Record<MoveKind, string>> = {
   Replica: 'replica',
   AddReplica: 'add replica',
 }
+
 const SHOWN = 200
 
 /** What it costs in a few numbers, and the button beside them. */
@@ -44,6 +45,7 @@ export function PlanCosts({
     [duration((copiedBytes / bytesPerSecond) * 1_000), `at ${bytes(bytesPerSecond)}/s`],
     extra,
   ] as const
+
   return (
     <div class="approve">
       <dl>
@@ -107,19 +109,23 @@ function Change({ moves: all }: { readonly moves: readonly PlannedMoveRow[] }) {
     .flatMap(({ name, use }) => {
       const sum = (key: 'fromNode' | 'toNode') =>
         moves.reduce((total, move) => total + (move[key] === name ? move.copiedBytes : 0), 0)
+
       const deltaBytes = sum('toNode') - sum('fromNode')
       if (deltaBytes === 0 || use.promisableBytes === 0) return []
+
       const after = Math.max(0, use.poolPromised + deltaBytes / use.promisableBytes)
       return [{ name, before: use.poolPromised, after }]
     })
     .sort((a, b) => b.before - a.before)
     .slice(0, SHOWN_NODES)
   if (rows.length === 0) return <p class="dim">No data moves.</p>
+
   const x = (share: number) => 84 + Math.min(1.02, share) * 280
   const height = rows.length * ROW + 22
   const label = rows.map(
     ({ after, before, name }) => `${name} ${percent(before)} to ${percent(after)}`,
   )
+
   return (
     <figure class="change">
       <figcaption>Provisioned share of pool capacity, including overcommit</figcaption>

@@ -49,13 +49,16 @@ function Planned({
   const dryRun = useQuery(applyRebalance, canApply ? { planId: plan.id, dryRun: true } : undefined)
   const restarts = plan.moves.filter(({ kind }) => kind === 'Restart').length
   const spread = `${plan.imbalanceBefore.toFixed(2)} → ${plan.imbalanceAfter.toFixed(2)}`
-  if (plan.moves.length === 0)
+  if (plan.moves.length === 0) {
     return <p class="answerline said">No move would improve the balance.</p>
+  }
+
   const approve = async () => {
     const limits = { bandwidthBytesPerSecond: bytesPerSecond }
     await callApi(applyRebalance, { planId: plan.id, limits })
     return `${countWithNoun(plan.moves.length, 'move')} begin.`
   }
+
   return (
     <>
       <PlanCosts moves={plan.moves} bytesPerSecond={bytesPerSecond} extra={[spread, 'imbalance']}>
@@ -93,14 +96,17 @@ function Running({ of: { meta } }: { readonly of: Operation }) {
     <QueryView of={answer}>
       {({ rebalance }) => {
         if (!rebalance) return null
+
         const { moves, phase, plan } = rebalance
         const done = moves.filter((move) => move.phase === 'Done').length
         const isHeld = phase !== 'Running'
         const copiedBytes = moves.reduce((sum, move) => sum + move.copiedBytes, 0)
+
         const run = (method: typeof pauseRebalance, told: string) => async () => {
           await callApi(method, { operation })
           return told
         }
+
         return (
           <div class="grid">
             <Section

@@ -21,11 +21,13 @@ const node: NodeSummary = {
     promisableBytes: 2 ** 41,
   },
 }
+
 const look = (by: string, changes: Partial<NodeSummary> = {}, lossCount?: number) => {
   const { heat, text, tone } = computeNodeAppearance(COLOURINGS[by]!, {
     host: { ...node, ...changes },
     lossCount,
   })
+
   return [tone, text, heat]
 }
 
@@ -45,6 +47,7 @@ it('never takes what is not known for nothing', () => {
 })
 
 it('shows a silent host as silent, whatever is asked', () => {
-  for (const by of Object.keys(COLOURINGS))
+  for (const by of Object.keys(COLOURINGS)) {
     expect(look(by, { phase: 'Offline', trouble: 'HostOffline' })).toEqual(['bad', 'Offline', '0%'])
+  }
 })

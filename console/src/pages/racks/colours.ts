@@ -10,7 +10,6 @@ export interface RackNodeData {
   readonly lossCount: number | undefined
 }
 
-/** One colouring. */
 export interface Colouring {
   readonly title: string
   /** In the unit of the scale; undefined where it is not known. */
@@ -97,8 +96,10 @@ export function computeNodeAppearance(by: Colouring, shown: RackNodeData): NodeA
     const own = state === 'ok' || state === 'work' || state === 'off' ? '' : state
     return { tone: own, text: word, isWord: true, heat: heatIntensity(0) }
   }
+
   const value = by.valueOf(shown)
   if (value === undefined) return { tone: '', text: '–', isWord: false, heat: heatIntensity(0) }
+
   const isWorry = by.worry !== undefined && value >= by.worry[0]
   const tone = isWorry ? 'warn' : ''
   return {

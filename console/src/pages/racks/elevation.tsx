@@ -46,8 +46,10 @@ export function Elevation({
   const seen = useShelvesInSight(place, racks.length)
   const [isFirst, setIsFirst] = useState(true)
   useEffect(() => setIsFirst(false), [])
+
   const size: Size =
     racks.length > MOST.lines ? 'cells' : racks.length > MOST.whole ? 'lines' : 'whole'
+
   const shelves = Array.from({ length: Math.ceil(racks.length / SHELF) }, (_, shelf) => {
     const own = racks.slice(shelf * SHELF, (shelf + 1) * SHELF)
     return (
@@ -62,6 +64,7 @@ export function Elevation({
       />
     )
   })
+
   return (
     // What has the focus takes the keys: a button.
     // biome-ignore lint/a11y/noStaticElementInteractions: see above
@@ -80,15 +83,19 @@ function useShelvesInSight(
     const racks = new Set<HTMLElement>()
     const observer = new IntersectionObserver(
       (entries) => {
-        for (const { isIntersecting, target } of entries)
+        for (const { isIntersecting, target } of entries) {
           racks[isIntersecting ? 'add' : 'delete'](target as HTMLElement)
+        }
+
         setSeen(new Set([...racks].map(({ dataset }) => Number(dataset.shelf))))
       },
       { root: document.querySelector('main'), rootMargin: AHEAD },
     )
+
     for (const rack of place.current?.querySelectorAll('.rack') ?? []) observer.observe(rack)
     return () => observer.disconnect()
   }, [place, rackCount])
+
   return seen
 }
 
@@ -110,6 +117,7 @@ function Shelf({
   const [asked, setAsked] = useState<readonly DomainSummary[]>()
   const lacksNodes = racks.some(({ nodeCount, nodes }) => nodes.length < nodeCount)
   const isAsking = lacksNodes && isSeen
+
   // Off-screen nodes are released.
   const shown = (isAsking && asked) || racks
   let nodeCount = 0
@@ -148,6 +156,7 @@ function Asking({
   useEffect(() => {
     if (value) onAnswer(value.domains)
   }, [value, onAnswer])
+
   return null
 }
 
@@ -167,6 +176,7 @@ function Rack({
   const { domain, nodeCount, nodes, powerWatts, use } = rack
   const rackLoss = losses.racks.get(domain)
   const nodeLosses = by === COLOURINGS.loss ? losses.hosts : undefined
+
   // A change leaves most racks untouched, so only a few of thousands of nodes are diffed.
   return useMemo(() => {
     const name = domain || 'No rack'
@@ -279,15 +289,18 @@ function Bays({ of: { bays } }: { readonly of: NodeSummary }) {
   const names = failing.map(({ slot }) => (slot === '' ? 'internal disk' : `bay ${slot}`))
   const title =
     failing.length > 0 ? `Failing: ${names.join(', ')}` : countWithNoun(bays.length, 'disk')
+
   const placed = bays.toSorted((a, b) => Number(a.slot !== '') - Number(b.slot !== ''))
   const drawn = (isFailing: boolean) =>
     placed
       .map(({ failing, slot }, place) => {
         if (failing !== isFailing) return ''
+
         const x = place * BAY.width + 0.5
         return slot === '' ? `M${x} 4.5h4v9h-4z` : `M${x} .5h4v17h-4z`
       })
       .join('')
+
   const width = bays.length * BAY.width
   return (
     <svg
@@ -319,7 +332,9 @@ export function stepNodes(step: number): void {
 
 function choose(unit: HTMLElement | undefined): void {
   if (!unit) return
+
   setQuery({ host: unit.dataset.host, rack: unit.closest<HTMLElement>('.rack')?.dataset.rack })
+
   // What has the focus takes the next key, "Enter" above all.
   unit.focus({ preventScroll: true })
   unit.scrollIntoView({ block: 'nearest' })
@@ -330,8 +345,10 @@ function walk(event: KeyboardEvent): void {
   const up = { ArrowUp: -1, ArrowDown: 1 }[event.key]
   const aside = { ArrowLeft: -1, ArrowRight: 1 }[event.key]
   if (!up && !aside) return
+
   event.preventDefault()
   if (up) return stepNodes(up)
+
   const rack = (event.target as Element).closest('.rack')
   const racks = [...document.querySelectorAll('.elevation .rack')]
   const next = racks[racks.indexOf(rack!) + aside!]

@@ -95,6 +95,7 @@ export function RacksWithProblems({ of: racks }: { readonly of: readonly DomainS
   const troubled = racks
     .filter(({ troubledCount }) => troubledCount > 0)
     .toSorted((a, b) => b.troubledCount - a.troubledCount)
+
   return (
     <>
       <h2>{troubled.length === 0 ? 'All racks are healthy' : 'Racks with problems'}</h2>

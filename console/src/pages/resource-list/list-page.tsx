@@ -50,6 +50,7 @@ export function ResourceListPage<Row extends Managed, Listed extends PagedListRe
     where: [...always, ...filter.where],
     orderBy,
   }
+
   const answer = useFirstRows(source, question)
   const all = useTotal(source, { ...scope, where: always })
   const total = answer.value?.totalSize
@@ -58,14 +59,19 @@ export function ResourceListPage<Row extends Managed, Listed extends PagedListRe
     () => (hasRoom ? columns : columns.slice(0, kind.narrowCount)),
     [columns, hasRoom, kind],
   )
+
   const isAll = filter.nameFilter === '' && filter.where.length === 0
+
   const pick = (row: Row) => {
     if (!picked.delete(row.meta.name)) picked.set(row.meta.name, row)
+
     redraw()
   }
+
   usePageKeys((key) => {
     if (key === 'Escape' && chosen !== '') location.hash = selectionHref(kind.page)
   })
+
   return (
     <div class="page fixed">
       <header class="title">
@@ -222,15 +228,18 @@ function Tray<Row extends Managed, Listed extends PagedListResponse, Notes>({
   readonly redraw: () => void
 }) {
   const rows = [...picked.values()]
+
   const pickAll = async () => {
     const answer = await callApi(source.method, { ...question, pageSize: MOST_PICKED })
     for (const row of source.rowsOf(answer)) picked.set(row.meta.name, row)
     redraw()
   }
+
   const clear = () => {
     picked.clear()
     redraw()
   }
+
   return (
     <section class="tray" aria-label="Selected">
       <b aria-live="polite">{countWithNoun(rows.length, noun)}</b>

@@ -64,8 +64,10 @@ export function resourcePage<Row extends Managed, Listed extends PagedListRespon
       ...(by && { by }),
     })),
   ]
-  if (stateOf)
+  if (stateOf) {
     columns.unshift({ title: 'State', width: '128px', cell: (row) => <Status of={stateOf(row)} /> })
+  }
+
   const kind: ListDefinition<Row, Listed, undefined> = {
     ...resource,
     columns,
@@ -78,6 +80,7 @@ export function resourcePage<Row extends Managed, Listed extends PagedListRespon
     detail: ({ name }) => <ResourceDetail of={resource} name={name} />,
     picked: new Map(),
   }
+
   return (address: HashRoute) => <ResourceListPage of={kind} {...address} />
 }
 
@@ -96,8 +99,10 @@ function ResourceDetail<Row extends Managed, Listed extends PagedListResponse, G
   const answer = useQuery(resource.get, resource.requestOf?.(name) ?? { name }, {
     on: resource.source.on,
   })
+
   const row =
     answer.value && answer.error?.code !== CODE.notFound ? resource.rowOf(answer.value) : undefined
+
   return (
     <Detail page={resource.page} name={name} said={row && resource.stateOf?.(row)}>
       <QueryView of={answer}>

@@ -27,11 +27,13 @@ export function Tasks({ query }: HashRoute): JSX.Element {
     pageSize: PAGE_SIZE,
     countTotal: true,
   }
+
   const answer = useQuery(listOperations, request, {
     on: ['operation'],
     everyMs: 10_000,
     keepsShown: true,
   })
+
   const { nextPageToken, totalSize } = answer.value ?? {}
   const conditions = subject ? [...where, equalsCondition('subject', request.subject)] : where
 

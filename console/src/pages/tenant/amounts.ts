@@ -39,6 +39,7 @@ const PLAIN: readonly Resource[] = [
   ['External addresses', count, ({ outsideAddresses }) => outsideAddresses],
   ['Routed prefixes', count, ({ routedPrefixes }) => routedPrefixes],
 ]
+
 const GROUPS = [
   ['classStorageBytes', bytes],
   ['devices', count],
@@ -67,6 +68,7 @@ export function listResourceUsage(tenant: Tenant): readonly ResourceUsage[] {
     const names = new Set([spec.quota, status.usedInTree].flatMap((one) => Object.keys(one[group])))
     return [...names].map((name): Resource => [name, shown, (amounts) => amounts[group][name]])
   })
+
   return [...PLAIN, ...named]
     .map((resource) => resourceUsage(tenant, resource))
     .filter(({ quota, used }) => quota !== undefined || (used ?? 0) > 0)

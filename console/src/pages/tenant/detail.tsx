@@ -49,6 +49,7 @@ function Parts({ of: tenant }: { readonly of: Tenant }) {
   const things = (page: string, title: string) => (
     <a href={`${routeHref(page)}?q=tenant:${encodeURIComponent(meta.name)}`}>{title}</a>
   )
+
   return (
     <>
       <Conditions of={status.conditions} />

@@ -9,7 +9,6 @@ const MAX_NAMED = 30
 
 const isBelowRoot = ({ spec }: Tenant): boolean => spec.parent !== ''
 
-/** All of them. */
 export const LIFECYCLE_ACTIONS: readonly Action<Tenant>[] = [
   {
     title: 'Suspend',

@@ -2,7 +2,6 @@
 import type { Tenant } from '@keelson/shared/model'
 import type { StatusLabel } from '../../status-labels.ts'
 
-/** A tenant's status label. */
 export function tenantStatusLabel({ status }: Tenant): StatusLabel {
   const isOver = status.conditions.some(
     (one) => one.type === 'WithinQuota' && one.status === 'False',

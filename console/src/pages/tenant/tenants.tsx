@@ -78,6 +78,7 @@ function Root() {
   const answer = useQuery(getTenant, { name: 'root' }, { on: ['tenant', 'volume', 'vm'] })
   const root = answer.value?.tenant
   if (!root) return null
+
   const amounts = [CPU, MEMORY, STORAGE].map((resource) => resourceUsage(root, resource))
   return (
     <a class="chip" href={selectionHref('tenants', 'root')}>
@@ -97,7 +98,7 @@ function Use({
 }: {
   readonly of: ResourceUsage
 }) {
-  if (quota === undefined || quota === 0)
+  if (quota === undefined || quota === 0) {
     return (
       <span
         title={left === undefined ? 'No limit' : `Shares its parent's quota, ${shown(left)} left`}
@@ -105,6 +106,8 @@ function Use({
         {shown(used)}
       </span>
     )
+  }
+
   const free = left === undefined ? '' : `, ${shown(left)} left`
   const words = `${shown(used)} of ${shown(quota)}`
   return (

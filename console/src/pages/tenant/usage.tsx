@@ -12,6 +12,7 @@ const LOOK_MS = 300_000
 
 const sum = (amounts: Readonly<Record<string, number>>) =>
   Object.values(amounts).reduce((total, one) => total + one, 0)
+
 const MEASURES: readonly (readonly [title: string, of: (day: TenantUsage) => number])[] = [
   ['CPU hours', ({ cpuHours }) => cpuHours],
   ['GiB hours of memory', ({ memoryGibHours }) => memoryGibHours],
@@ -26,6 +27,7 @@ export function Usage({ of: tenant }: { readonly of: string }) {
   const days = Array.from({ length: SHOWN_DAYS }, (_, index) =>
     new Date(now - (SHOWN_DAYS - 1 - index) * DAY_MS).toISOString().slice(0, 10),
   )
+
   const question = { tenant, fromDay: days[0]!, pageSize: 1000 }
   const usage = useQuery(listTenantUsage, question, { everyMs: LOOK_MS }).value
   if (!usage || usage.usage.length === 0) return null
@@ -45,6 +47,7 @@ export function Usage({ of: tenant }: { readonly of: string }) {
           const amounts = days.map((day) =>
             usage.usage.filter((one) => one.day === day).reduce((all, one) => all + of(one), 0),
           )
+
           return <Days key={title} title={title} days={days} amounts={amounts} />
         })}
     </Section>

@@ -24,6 +24,7 @@ const useVolume = ({ volume: name }: VirtualMachineDiskStatus) =>
 export function Disks({ of: vm }: { readonly of: VirtualMachine }): JSX.Element {
   const locality = (isLocal: boolean): string =>
     (vm.status.node && (isLocal ? 'local' : 'remote')) || '–'
+
   return (
     <Section
       title="Disks"
@@ -60,6 +61,7 @@ function Limits({ disk }: DiskProps): string {
   const { value } = useQuery(getStorageClass, name ? { name } : undefined, {
     on: ['class'],
   })
+
   return diskLimits(value?.storageClass?.spec.vmDiskLimits)
 }
 

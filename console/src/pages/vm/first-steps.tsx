@@ -66,6 +66,7 @@ function useSteps(): readonly Step[] {
       count: pools,
     },
   ]
+
   return [
     ...(isClusterWide ? cluster : []),
     {

@@ -54,8 +54,10 @@ export function SshCommand({ of: vm }: Props): JSX.Element {
     ...one.ipAddresses,
     ...one.observedIpAddresses,
   ])
+
   const address = floating?.address ?? own[0]
   if (!address) return <span class="dim">The VM has no IP address.</span>
+
   const source = vm.spec.disks[0]?.source
   const image = source?.type === 'NewVolume' ? source.newVolume.spec.image : undefined
   const loginUser = (vm.status.rescue ?? vm.spec).cloudInit?.loginUser
@@ -64,9 +66,11 @@ export function SshCommand({ of: vm }: Props): JSX.Element {
     !floating &&
     vm.status.engine?.name === 'libvirt' &&
     vm.status.interfaces.some(({ ipAddresses, portKey }) => portKey && ipAddresses.length > 0)
+
   const command = isRelayed
     ? cli('vm ssh', [loginUser ? vm.meta.name : `${user}@${vm.meta.name}`])
     : `ssh ${shellQuote(`${user}@${address}`)}`
+
   return (
     <span class="actions">
       <code>{command}</code>
@@ -81,6 +85,7 @@ export function Interfaces({ of: vm }: Props): JSX.Element {
     ...status,
     spec: vm.spec.interfaces.find(({ name }) => name === status.name),
   }))
+
   return (
     <Section
       title="Interfaces"
@@ -157,6 +162,7 @@ export function VmSecurityGroups({ of: vm }: Props): JSX.Element {
   const groups = useSecurityGroups({ tenant: vm.meta.tenant ?? '' })?.filter(({ spec }) =>
     parseSelector(spec.machineSelector)(vm.meta.labels),
   )
+
   return (
     <Section
       title="Security groups"

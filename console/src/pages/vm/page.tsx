@@ -22,6 +22,7 @@ export function VmPage({ name }: { readonly name: string }): JSX.Element {
   usePageKeys((key) => {
     if (key === 'Escape') location.hash = selectionHref('machines')
   })
+
   return (
     <div class="page">
       <header class="title">
@@ -81,6 +82,7 @@ function Sections({ of: vm }: { readonly of: VirtualMachine }): JSX.Element {
 /** Shows where to edit a VM that Kubernetes manages. */
 function Elsewhere({ of: { meta } }: { readonly of: VirtualMachine }) {
   if (!meta.kubernetes) return null
+
   const { kind, name, namespace } = meta.kubernetes
   const scope = namespace ? ` -n ${namespace}` : ''
   return (

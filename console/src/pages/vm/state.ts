@@ -14,7 +14,6 @@ const PHASES: Readonly<Record<VirtualMachine['status']['phase'], StatusLabel>> =
   Deleting: ['work', 'Being deleted'],
 }
 
-/** A VM's status label. */
 export const vmStatusLabel = ({ status }: VirtualMachine): StatusLabel =>
   status.rescue && status.phase === 'Running' ? ['warn', 'Rescue mode'] : PHASES[status.phase]
 

@@ -87,8 +87,10 @@ function UsedBy({ of: { meta, status } }: { readonly of: Volume }) {
   const { value } = useQuery(listVirtualMachines, { where }, { on: ['vm'] })
   const vms = value?.virtualMachines ?? []
   const nodes = (status.attachments ?? []).map(({ node }) => node)
-  if (vms.length === 0)
+  if (vms.length === 0) {
     return <>{nodes.length > 0 ? `attached to ${nodes.join(', ')}` : 'nobody'}</>
+  }
+
   return (
     <>
       {vms.map((vm) => (
@@ -108,6 +110,7 @@ const DISKS: Readonly<Record<string, StatusLabel>> = {
   Outdated: ['warn', 'Outdated'],
   Failed: ['bad', 'Failed'],
 }
+
 const PHASES: Readonly<Record<Replica['phase'], StatusLabel>> = {
   Pending: ['work', 'Being created'],
   Ready: ['ok', 'Ready'],
@@ -120,6 +123,7 @@ function ReplicaState({ of: { message, phase, replication } }: { readonly of: Re
   const disk = replication?.disk ?? ''
   const [tone, word] =
     phase === 'Ready' && disk ? (DISKS[disk] ?? ['warn', humanizeName(disk)]) : PHASES[phase]
+
   return (
     <span title={message}>
       <State tone={tone}>{word}</State>

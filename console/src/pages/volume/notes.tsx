@@ -18,7 +18,9 @@ export function ResyncNotice({ of: volume }: { readonly of: Volume }) {
       </p>
     )
   }
+
   if (!resync) return null
+
   const { expectedAt, fromNode, rateBytes, remainingBytes, state, toNode } = resync
   const rate = rateBytes > 0 ? ` at ${bytes(rateBytes)}/s` : ''
   const end = expectedAt === undefined ? '' : `, ends in ${duration(expectedAt - serverNow())}`
@@ -35,9 +37,11 @@ export function ResyncNotice({ of: volume }: { readonly of: Volume }) {
 export function DegradedNotice({ of: volume }: { readonly of: Volume }) {
   const { phase, replicas } = volume.status
   if (phase !== 'Degraded' && phase !== 'Failed') return null
+
   const reasons = new Set(
     replicas.flatMap(({ message, phase }) => (phase === 'Ready' || !message ? [] : [message])),
   )
+
   const ready = readyCopies(volume).length
   const canWrite = replicas.some((one) => one.phase === 'Ready' && one.replication?.quorum === true)
   return (

@@ -29,11 +29,12 @@ export function useResync({ meta }: Volume): Resync | undefined {
 export const resyncProgress = ({ spec }: Volume, { remainingBytes }: Resync) =>
   Math.max(0, 1 - remainingBytes / spec.sizeBytes)
 
-/** A volume's status label. */
 export function volumeStatusLabel(volume: Volume): StatusLabel {
   const { spec, status } = volume
-  if (status.phase === 'Degraded' && readyCopies(volume).length >= spec.replicas)
+  if (status.phase === 'Degraded' && readyCopies(volume).length >= spec.replicas) {
     return ['warn', 'No tie-breaker']
+  }
+
   if (status.phase === 'Pending' && status.move?.offline) return ['work', 'Moving offline']
   if (status.phase === 'Ready' && status.move) return ['work', 'Moving']
   return VOLUME_PHASES[status.phase]

@@ -46,13 +46,16 @@ export function ReplicaTopology({ of: volume }: { readonly of: Volume }) {
   const nodes = useQuery(listNodes, { where: [`meta.name=${names.join('|')}`] }, { on: ['node'] })
   const rackOf = (name: string) =>
     nodes.value?.nodes.find(({ meta }) => meta.name === name)?.meta.labels[RACK_LABEL] ?? ''
+
   const pairs = places.flatMap((one, index) =>
     places.slice(index + 1).map((other) => [one, other] as const),
   )
+
   const heightPx = 72 + (Math.ceil(places.length / 2) - 1) * LINE_PX
   const said = places.map(
     ({ replica }) => `${replica.node}: ${describeReplicaRole(replica).toLowerCase()}`,
   )
+
   return (
     <svg
       class="topology"
@@ -88,6 +91,7 @@ function Wire({
   const isCopied = [one, other].every(({ replica }) => ends.includes(replica.node))
   const [from, to] =
     isCopied && other.replica.node === resync?.fromNode ? [other, one] : [one, other]
+
   const isThin = !isDiskful(one.replica) || !isDiskful(other.replica)
   const kind = isCopied ? 'copying' : one.isAway || other.isAway ? 'broken' : isThin ? 'thin' : ''
   return (
@@ -121,6 +125,7 @@ function Box({
       : isData
         ? rack
         : describeReplicaRole(replica).toLowerCase()
+
   return (
     <g class={`${isAway ? 'away' : ''} ${isUsed ? 'primary' : ''}`}>
       <title>{replica.node}</title>

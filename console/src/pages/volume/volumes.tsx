@@ -125,6 +125,7 @@ function useNotes(known: readonly Volume[]): Notes {
 function Written({ of: volume }: { readonly of: Volume }) {
   const written = writtenBytes(volume)
   if (written === undefined) return <span class="faint">–</span>
+
   const share = written / volume.spec.sizeBytes
   return (
     <span title={`${bytes(written)} of ${bytes(volume.spec.sizeBytes)}`}>

@@ -41,6 +41,7 @@ export function agentHandlers(
         isBehind: () => (way ? way.behindMs() : behindMs()) > MOST_BEHIND_MS,
         isCutOff: way?.isLost,
       })
+
       using _registered = options.nodeSessions.add({
         node,
         offer: (notice) =>

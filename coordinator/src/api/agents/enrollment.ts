@@ -55,8 +55,10 @@ export function enrollmentHandlers(
     async enroll(request) {
       const { admission, pipeline } = current()
       const token = parseJoinToken(request.joinToken)
-      if (request.machineKey.length < 32)
+      if (request.machineKey.length < 32) {
         throw new KeelsonError('INVALID_ARGUMENT', 'machine_key must have at least 32 characters')
+      }
+
       const command = enrollNodeCommand(admission, {
         node: request.node,
         labels: request.labels,
@@ -64,13 +66,17 @@ export function enrollmentHandlers(
         joinSecretSha256: hashSecret(token.secret),
         machineKeySha256: hashSecret(request.machineKey),
       })
+
       // Failed attempts are rate-limited only afterwards, so a guess must cost no real work.
       const known = pipeline.state.joinTokens.get(token.id)
-      if (!known || !secretMatches(token.secret, known.secretSha256))
+      if (!known || !secretMatches(token.secret, known.secretSha256)) {
         throw new KeelsonError('UNAUTHENTICATED', 'the join token is not known')
+      }
+
       // A bad request costs no use of the token.
       await verifiedRequestKey(request.csrPem)
       await pipeline.submit(command)
+
       const issued = await issue(options, request.node, request.csrPem, 'issuer')
       return { ...issued, clusterId: clusterIdOf(pipeline.state) }
     },
@@ -79,8 +85,10 @@ export function enrollmentHandlers(
       const node = callingNode(options, context)
       const { state } = current().pipeline
       // An attacker with the old CA's key can forge a certificate, but not the node key.
-      if (machineKey === undefined || !state.authority.get('ca')?.next)
+      if (machineKey === undefined || !state.authority.get('ca')?.next) {
         return issue(options, node, csrPem, 'server')
+      }
+
       checkMachineKey(state, node, machineKey)
       return issue(options, node, csrPem, 'issuer')
     },
@@ -93,6 +101,7 @@ export function enrollmentHandlers(
       const { node } = identityOf(certificate.raw, clusterIdOf(state), whileValid, (name) =>
         certificateOwner(state, name),
       )
+
       checkMachineKey(state, node, request.machineKey)
       return issue(options, node, request.csrPem, 'issuer')
     },
@@ -101,8 +110,10 @@ export function enrollmentHandlers(
       const node = callingNode(options, context)
       const { admission, pipeline } = current()
       const { issuer = '', trusted = [] } = trust ?? {}
-      if (trusted.length > 2 || ![issuer, ...trusted].every((one) => FINGERPRINT.test(one)))
+      if (trusted.length > 2 || ![issuer, ...trusted].every((one) => FINGERPRINT.test(one))) {
         throw new KeelsonError('INVALID_ARGUMENT', 'trust: expected one or two CA fingerprints')
+      }
+
       const report = { node, trust: { issuer, trusted } }
       await pipeline.submit(admission.plain('RecordNodeTrust', `node/${node}`, report))
       return {}
@@ -119,6 +130,7 @@ async function issue(
   const { pipeline } = current()
   const { state } = pipeline
   if (isRevoked(state, node)) throw certificateRevoked(node)
+
   // Read before waiting, so that a concurrent revocation covers this certificate too.
   const request = {
     nodeName: node,
@@ -127,6 +139,7 @@ async function issue(
     clusterId: clusterIdOf(state),
     validForMs: certificateValidForMs,
   }
+
   const authorities = await keyring.refresh(pipeline)
   const certificatePem = await signAgentCertificate(authorities[signer], csrPem, request)
   return { certificatePem, caPem: authorities.bundlePem }
@@ -135,7 +148,8 @@ async function issue(
 function checkMachineKey(state: StateView, node: string, machineKey: string): void {
   const known = state.hostKeys.get(node)
   if (!known) throw new KeelsonError('PERMISSION_DENIED', `node "${node}" is not enrolled here`)
-  if (!secretMatches(machineKey, known.machineKeySha256))
+
+  if (!secretMatches(machineKey, known.machineKeySha256)) {
     throw new KeelsonError(
       'PERMISSION_DENIED',
       `node "${node}" enrolled with another machine.key`,
@@ -145,6 +159,7 @@ function checkMachineKey(state: StateView, node: string, machineKey: string): vo
         ],
       },
     )
+  }
 }
 
 function clusterIdOf(state: StateView): string {

@@ -8,12 +8,14 @@ import { createAgentMessageDecoder } from './message-decoder.ts'
 
 const encode = (message: AgentMessage) =>
   Buffer.from(SessionRequest.encode(agentMessageCodec.write(message)).finish())
+
 const plainly = (bytes: Buffer) => agentMessageCodec.read(SessionRequest.decode(bytes), 'message')
 
 /** Each number chooses what one part says; 0 leaves it out. */
 function heartbeat([time = 0, disk = 0, module = 0, sensor = 0]: readonly number[]): AgentMessage {
   const some = <T>(count: number, make: (name: string) => T) =>
     Array.from({ length: count * 8 }, (_, index) => make(`a part with the number ${index}`))
+
   const sensors = some(sensor, (name) => ({ name, value: sensor, unit: 'Watts' }))
   const readings: HardwareReadings = {
     node: 'n0',
@@ -26,6 +28,7 @@ function heartbeat([time = 0, disk = 0, module = 0, sensor = 0]: readonly number
     memoryModules: some(module, (id) => ({ id, correctableErrors: 1, uncorrectableErrors: 0 })),
     ...(sensor > 0 && { bmc: { collectedAt: 1, sensors } }),
   }
+
   return { type: 'heartbeat', ledgerGeneration: time, readings }
 }
 
@@ -47,8 +50,10 @@ it('keeps the very readings that have not changed', () => {
   const read = createAgentMessageDecoder()
   const said = (...parts: number[]) => metricsOf(read(encode(heartbeat(parts))))
   const [first, second, third] = [said(1, 1, 1, 1), said(2, 1, 1, 1), said(3, 2, 1, 1)]
-  for (const name of ['disks', 'memoryModules', 'bmc'] as const)
+  for (const name of ['disks', 'memoryModules', 'bmc'] as const) {
     expect(second[name]).toBe(first[name])
+  }
+
   expect(third.disks).toHaveLength(16)
   expect(third.bmc).toBe(first.bmc)
 })

@@ -15,6 +15,7 @@ const SLOW = [
   [11, 'memoryModules'],
   [12, 'bmc'],
 ] as const
+
 /** A smaller message is decoded as quickly as it is cut up. */
 const LEAST_BYTES = 256
 
@@ -34,10 +35,14 @@ export function createAgentMessageDecoder(): (bytes: Buffer) => AgentMessage {
       if (known?.[name] && knownBytes[index] === bytes) {
         Object.assign(kept, { [name]: known[name] })
         fields.delete(number)
-      } else knownBytes[index] = bytes
+      } else {
+        knownBytes[index] = bytes
+      }
     }
+
     // Should this fail, the bytes above are those of nothing that is known.
     known = undefined
+
     const news = HardwareReadings.decode(joined(fields))
     known = Object.assign(hardwareReadingsCodec.read(news, 'message.heartbeat.readings'), kept)
     return known
@@ -48,7 +53,9 @@ export function createAgentMessageDecoder(): (bytes: Buffer) => AgentMessage {
     const heartbeat = request?.size === 1 ? inside(request, HEARTBEAT) : undefined
     const metrics = heartbeat && inside(heartbeat, METRICS)
     if (!metrics) return agentMessageCodec.read(SessionRequest.decode(bytes), 'message')
+
     heartbeat.delete(METRICS)
+
     const rest = heartbeatCodec.read(Heartbeat.decode(joined(heartbeat)), 'message.heartbeat')
     return { type: 'heartbeat', ...rest, readings: metricsOf(metrics) }
   }
@@ -61,8 +68,10 @@ function fieldsOf(message: Buffer): Fields {
     const [number, wireType] = reader.tag()
     reader.skip(wireType, number)
     if (!fields.has(number)) fields.set(number, [])
+
     fields.get(number)!.push(message.subarray(from, reader.pos))
   }
+
   return fields
 }
 
@@ -70,6 +79,7 @@ function fieldsOf(message: Buffer): Fields {
 function inside(fields: Fields, number: number): Fields | undefined {
   const [field, another] = fields.get(number) ?? []
   if (!field || another) return undefined
+
   const reader = new BinaryReader(field)
   reader.tag()
   return fieldsOf(field.subarray(field.length - reader.uint32()))

@@ -33,10 +33,12 @@ export function createAppList(clock: Clock): AppList {
   return {
     read(term, context) {
       if (known?.layers !== term.layers) known = { layers: term.layers, by: new Map() }
+
       const { by } = known
       const tenant = tenantOf(context) ?? ''
       const before = by.get(tenant)
       if (before && clock.now() - before.at < FRESH_MS) return before.apps
+
       const told = { at: clock.now(), apps: readAllApps(term, context) }
       by.set(tenant, told)
       told.apps.catch(() => by.delete(tenant))
@@ -52,6 +54,7 @@ export function createAppList(clock: Clock): AppList {
 export async function readAllApps(term: Term, context: CallContext): Promise<ReadonlyTable<App>> {
   const table = createTable<App>()
   let pageToken = ''
+
   do {
     const request = ListAppsRequest.fromPartial({ pageToken })
     const page = await forwardToLayer(term, AppServiceService.listApps, request, context)
@@ -59,7 +62,9 @@ export async function readAllApps(term: Term, context: CallContext): Promise<Rea
       const { kind = '', namespace = '' } = app.meta.kubernetes ?? {}
       table.set(`${namespace}/${kind}/${app.meta.name}`, app)
     }
+
     pageToken = page.nextPageToken
   } while (pageToken !== '')
+
   return table
 }

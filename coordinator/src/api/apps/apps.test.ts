@@ -31,18 +31,22 @@ async function start(answers: Readonly<Record<string, object>>) {
     },
     close: () => undefined,
   })
+
   const events = () =>
     [...cluster.state.events.values()].filter(({ subject }) => subject.startsWith('app/'))
+
   return { ...cluster, asked, events }
 }
 
 it('chooses, orders and pages apps like everything else', async () => {
   const apps = [appNamed('a', 'shop', 1), appNamed('b', 'shop-web', 4), appNamed('c', 'bank', 3)]
   const { ask, asked } = await start({ ListApps: { apps, nextPageToken: '' } })
+
   const names = async (question: object) => {
     const page = (await ask('ListApps', question)) as { apps: App[]; totalSize: number }
     return [page.apps.map(({ meta }) => meta!.name).join(), page.totalSize]
   }
+
   expect(await names({ orderBy: '-status.phase', countTotal: true })).toEqual(['b,c,a', 3])
   expect(await names({ where: ['meta.tenant=shop'], countTotal: true })).toEqual(['a', 1])
   expect(await names({ pageSize: 1, skip: 1, countTotal: true })).toEqual(['b', 3])
@@ -83,6 +87,7 @@ it('holds the token of a tenant to its namespaces, and tells the layer', async (
   expect(events().map(({ reason, subject }) => `${reason} ${subject}`)).toEqual([
     'AppOrdered app/tenant-shop/Postgres/db',
   ])
+
   const elsewhere = { ...DB, namespace: 'tenant-bank' }
   await expect(ask('ApplyApp', elsewhere, SHOP)).rejects.toThrow('its descendants')
   await expect(ask('GetApp', elsewhere, SHOP)).rejects.toThrow('app "db" does not exist')

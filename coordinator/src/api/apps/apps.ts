@@ -26,12 +26,14 @@ const nameIn = ({ kind, name }: Named) => `${kind} ${name}`
 /** AppService. */
 export function appHandlers(current: CurrentTerm, clock: Clock): Service {
   const list = createAppList(clock)
+
   const passed =
     <Request, Response>(method: UnaryMethod<Request, Response>) =>
     async (request: Request, context: CallContext) => {
       requireReadAccess(context)
       return forwardToLayer(current(), method, request, context)
     }
+
   return {
     listAppKinds: passed(AppServiceService.listAppKinds),
     getAppKind: passed(AppServiceService.getAppKind),
@@ -62,6 +64,7 @@ export function appHandlers(current: CurrentTerm, clock: Clock): Service {
         reason: 'KubeconfigIssued',
         message: `A kubeconfig was issued, valid until ${response.expiresAt?.toISOString()}`,
       })
+
       return response
     },
     ...toldHandlers(current, list.forget),
@@ -90,20 +93,25 @@ function toldHandlers(
     async getApp(request, context) {
       if (request.withSpec) requireWriteAccess(context)
       else requireReadAccess(context)
+
       const response = await forwardToLayer(current(), AppServiceService.getApp, request, context)
-      if (request.withSpec)
+      if (request.withSpec) {
         await tell(context, request, 'AppSecretRead', `The spec of ${nameIn(request)} was shown`)
+      }
+
       return response
     },
 
     async applyApp(request, context) {
       requireWriteAccess(context)
       const { dryRun, expectedGeneration, spec } = request
-      if (spec.length > LARGEST_SPEC_CHARACTERS)
+      if (spec.length > LARGEST_SPEC_CHARACTERS) {
         throw new KeelsonError(
           'INVALID_ARGUMENT',
           `spec has ${spec.length} characters, at most ${LARGEST_SPEC_CHARACTERS} are possible`,
         )
+      }
+
       const response = await forwardToLayer(current(), AppServiceService.applyApp, request, context)
       const isNew = expectedGeneration === 0n
       const message = `${nameIn(request)} was ${isNew ? 'ordered' : 'changed'}`
@@ -119,8 +127,10 @@ function toldHandlers(
         request,
         context,
       )
-      if (!request.dryRun)
+      if (!request.dryRun) {
         await tell(context, request, 'AppDeleted', `${nameIn(request)} is deleted with its disks`)
+      }
+
       return response
     },
 
@@ -132,6 +142,7 @@ function toldHandlers(
         request,
         context,
       )
+
       // A secret is returned only after the access has been recorded.
       const message = `Secret ${request.secret} of ${nameIn(request)} was shown`
       await tell(context, request, 'AppSecretRead', message)

@@ -16,5 +16,6 @@ export async function forwardToLayer<Request, Response>(
     request: method.requestSerialize(request),
     tenant: tenantOf(context) ?? '',
   })
+
   return method.responseDeserialize(Buffer.from(response))
 }

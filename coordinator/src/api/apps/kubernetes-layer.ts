@@ -16,12 +16,14 @@ export function layerHandlers(current: CurrentTerm): ServiceHandlers<typeof Laye
           stream.offer({ ...question, id: BigInt(id), request: Buffer.from(request) }),
         close: (error) => stream.close(error),
       })
+
       const monitoring = new AbortController()
       void monitorApps(term, context, monitoring.signal)
 
       try {
-        for await (const { id, result } of stream)
+        for await (const { id, result } of stream) {
           layer.answered({ id: Number(id), ...(result && { [result.$case]: result.value }) })
+        }
       } finally {
         monitoring.abort()
         layer.ended()

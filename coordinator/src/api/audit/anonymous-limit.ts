@@ -33,8 +33,10 @@ export function createAnonymousLimit(
   const clock = createSteadyClock(wall)
   /** When each bucket will be full again, oldest bucket first. */
   const fullAt = new Map<string, number>()
+
   return (address) => {
     if (perSecond === 0) return
+
     const bucket = bucketOf(address)
     const now = clock.now()
     const next = Math.max(fullAt.get(bucket) ?? now, now) + 1_000 / perSecond
@@ -46,6 +48,7 @@ export function createAnonymousLimit(
         { reason: 'rate-limited', details: ['use a valid token, or try again in a few seconds'] },
       )
     }
+
     fullAt.set(bucket, next)
     if (fullAt.size > MAX_BUCKETS) fullAt.delete(fullAt.keys().next().value!)
   }
@@ -54,6 +57,7 @@ export function createAnonymousLimit(
 /** An IPv6 client can choose any address in its /64. */
 function bucketOf(address: string): string {
   if (!ipaddr.IPv6.isValid(address)) return address
+
   const prefix = ipaddr.IPv6.parse(address).parts.slice(0, 4)
   return `${new ipaddr.IPv6([...prefix, 0, 0, 0, 0])}/64`
 }

@@ -32,6 +32,7 @@ export function auditCall(origin: CallOrigin, request: Message): AuditedCall {
   const { identity, path } = origin
   const method = rpcMethodName(path)
   const items = request.requests as readonly Message[] | undefined
+
   /** The requests, or items of a batch, whose entry is part of a transaction. */
   const stored: Message[] = []
   const isExempt = isInternal(path, identity)
@@ -41,6 +42,7 @@ export function auditCall(origin: CallOrigin, request: Message): AuditedCall {
   function draft(item: Message, outcome: AuditOutcome, code: string, id = ''): AuditDraft {
     const { actor, role, tenant, tokenId } = signedIn ?? callerOf(origin)
     const { parameters, target: named } = describeRequest(path, item)
+
     // A decision knows the object's ID, which includes its tenant.
     const isResolved = id !== '' && (named === '' || id.endsWith(`/${named}`))
     const target = isResolved ? safeName(id) : named
@@ -50,6 +52,7 @@ export function auditCall(origin: CallOrigin, request: Message): AuditedCall {
 
   function ended(item: Message, code: string, reason?: string): AuditDraft[] {
     if (code === 'OK' && stored.includes(item)) return []
+
     const outcome = outcomeOf(code, reason)
     const isWanted = outcome === 'Denied' || (!isExempt && isRecorded(method, item))
     return isWanted ? [draft(item, outcome, code)] : []
@@ -59,14 +62,20 @@ export function auditCall(origin: CallOrigin, request: Message): AuditedCall {
     entryFor(command, decision) {
       // Controllers that a call wakes inherit its asynchronous context.
       if (isOver || isExempt || command.stamp.actor.startsWith('controller/')) return undefined
+
       const { name } = decision.outcome
       const isItem = (one: Message): boolean =>
         localName(String(one.name)) === localName(name) && !one.dryRun && !stored.includes(one)
+
       const item = items?.find(isItem) ?? request
       if (stored.includes(item)) return undefined
+
       stored.push(item)
-      if (identity.kind === 'anonymous' || method.includes('SignIn'))
+
+      if (identity.kind === 'anonymous' || method.includes('SignIn')) {
         signedIn = provenCaller(command, decision)
+      }
+
       return draft(item, 'Succeeded', 'OK', name)
     },
     nameCaller(user) {
@@ -75,6 +84,7 @@ export function auditCall(origin: CallOrigin, request: Message): AuditedCall {
     succeeded(response) {
       isOver = true
       if (isIntermediate(method, request, response)) return []
+
       const results = response.results as readonly Message[] | undefined
       if (!items?.length || !results) return ended(request, 'OK')
       return items.flatMap((item, at) => ended(item, CODE_NAMES.get(results[at]?.code) ?? 'OK'))
@@ -88,6 +98,7 @@ export function auditCall(origin: CallOrigin, request: Message): AuditedCall {
 
 function outcomeOf(code: string, reason: string | undefined): AuditOutcome {
   if (code === 'OK') return 'Succeeded'
+
   const isDenied = code === 'UNAUTHENTICATED' || code === 'PERMISSION_DENIED'
   return isDenied || reason === 'rate-limited' ? 'Denied' : 'Failed'
 }
@@ -100,16 +111,19 @@ function callerOf({ authorization = '', identity }: CallOrigin): Caller {
     const { name, role, tenant = '' } = identity
     return { actor: `user/${name}`, role, tenant, tokenId }
   }
+
   const actor = identity.kind === 'node' ? `node/${identity.node}` : identity.kind
   return { actor, role: '', tenant: '', tokenId }
 }
 
 /** A sign-in or enrollment has its credentials in the request. Its writes show whose they are. */
 function provenCaller({ stamp }: Command, { writes }: Decision): Caller {
-  for (const { id, kind, value } of writes)
+  for (const { id, kind, value } of writes) {
     if (kind === 'userToken' && value) {
       const { role, tenant = '', user } = value
       return { actor: `user/${user}`, role, tenant, tokenId: id }
     }
+  }
+
   return { actor: stamp.actor, role: '', tenant: '', tokenId: '' }
 }

@@ -22,6 +22,7 @@ export function clientAddress(
 ): string {
   const claim = header(HEADER)
   if (claim === undefined || state === undefined) return hostOf(peer)
+
   const [address = '', signature = ''] = claim.split(' ')
   return secretMatches(signature, hashSecret(sign(state, address))) ? address : hostOf(peer)
 }

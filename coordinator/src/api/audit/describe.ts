@@ -21,6 +21,7 @@ const TARGET_FIELDS: readonly string[] = [
   'id',
   'address',
 ]
+
 const NAME_FIELDS: ReadonlySet<string> = new Set([
   ...TARGET_FIELDS,
   'discardNode',
@@ -35,6 +36,7 @@ const NAME_FIELDS: ReadonlySet<string> = new Set([
   'toNode',
   'toPool',
 ])
+
 const NAME = /^[\w@+./:-]{1,130}$/
 /** A token or key that was pasted where a name belongs. */
 const SECRET = /\bk[ju]t\.|[0-9a-f]{64}/
@@ -56,6 +58,7 @@ export function describeRequest(
     const text = key === targetField ? '' : valueText(path, key, request[key])
     if (text !== '') parameters.push(`${key}=${text}`)
   }
+
   return {
     target: targetField ? safeName(request[targetField] as string) : '',
     parameters: parameters.join(' ').slice(0, MAX_PARAMETERS_LENGTH),
@@ -67,6 +70,7 @@ function settingParameters({ values = {} }: Message): string[] {
   return Object.values(SETTINGS).flatMap(({ name, type }) => {
     const text = (values as Readonly<Record<string, string>>)[name]?.trim()
     if (text === undefined) return []
+
     const isValid = text === '' || type.parse(text) !== undefined
     return `${name}=${isValid ? safeName(text) : '[redacted]'}`
   })
@@ -87,6 +91,7 @@ function valueText(path: string, key: string, value: unknown): string {
   if (!value || typeof value === 'object') return ''
   if (typeof value === 'string') return NAME_FIELDS.has(key) ? safeName(value) : ''
   if (typeof value !== 'number' || !path.startsWith('/keelson.v1.')) return String(value)
+
   const { field } = typeOf(`keelson.v1.${path.split('/')[2]}Request`)
   return field[key]?.enum?.value[value]?.localName.toLowerCase() ?? String(value)
 }

@@ -36,6 +36,7 @@ export function withInterceptors(server: Server, interceptors: Interceptors): Se
         const scheduled = scheduler ? withScheduling(handle, responseStream, scheduler) : handle
         return [key, (responseStream ? stream : unary)(scheduled, interceptors)]
       })
+
       server.serve(service, Object.fromEntries(wrapped))
     },
     async close(graceMs) {
@@ -52,15 +53,19 @@ function withAnonymousLimit(
 ): Handler {
   const counted = whenCounted(path)
   if (!limitAnonymous || counted === 'Never') return handle
+
   return (request, context) => {
     if (context.identity.kind !== 'anonymous') return handle(request, context)
+
     const count = (): void => limitAnonymous(context)
-    if (counted === 'OnFailure')
+    if (counted === 'OnFailure') {
       return Promise.resolve(handle(request, context)).catch((error: unknown) => {
         // Clients need UNAVAILABLE to find the leader.
         if (!isCode(error, 'UNAVAILABLE')) count()
         throw error
       })
+    }
+
     count()
     return handle(requestStream ? countingMessages(request, count) : request, context)
   }
@@ -86,6 +91,7 @@ function unary(handle: Handler, { limit, recorder }: Interceptors): Handler {
       const delay = limit(context)
       if (delay) await delay
       if (!recorder || !call) return await handle(request, context)
+
       const response = await currentCall.run(call, handle, request, context)
       const storing = recorder.succeeded(call, response as Message)
       if (storing) await storing
@@ -104,11 +110,14 @@ function stream(handle: Handler, { limit, recorder }: Interceptors): Handler {
     try {
       const delay = limit(context)
       if (delay) await delay
+
       for await (const response of handle(request, context) as AsyncIterable<Message>) {
         if (call) await recorder?.succeeded(call, response)
+
         call = undefined
         yield response
       }
+
       if (call) await recorder?.succeeded(call, {})
     } catch (error) {
       if (call) recorder?.failed(call, error)
@@ -126,11 +135,14 @@ function session(handle: Handler, { limit, recorder }: Interceptors): Handler {
       identity.tenant === undefined &&
       !/^\/keelson\.(agent|coordinator)\./.test(method) &&
       mayCall(identity.role, rpcMethodName(method))
+
     try {
       const delay = limit(context)
       if (delay) await delay
+
       // The client has been let in already, and expects the handler to be running.
       if (isAdmitted) recorder?.succeeded(recorder.begin(context, {}), {})?.catch(() => undefined)
+
       await handle(duplex, context)
     } catch (error) {
       if (!isAdmitted) recorder?.failed(recorder.begin(context, {}), error)

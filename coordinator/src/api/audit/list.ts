@@ -19,13 +19,16 @@ export function auditHandlers(current: CurrentTerm): ServiceHandlers<typeof Audi
       requireReadAccess(context)
       const { audit, pipeline } = current()
       if (!audit?.isActive()) throw inactive()
+
       const { state } = pipeline
       const { afterSequence } = request
+
       // After a restore, a reader is ahead of the log until the next entry.
       const newest = Math.max(
         audit.lastSequence(),
         int64.read(afterSequence ?? 0n, 'after_sequence'),
       )
+
       const isVisible = visibleTo(state, tenantOf(context))
       const matches = matcherOf(request)
       const { entries, more } = pageOf(state, request, (one) => isVisible(one) && matches(one))
@@ -54,6 +57,7 @@ function inactive(): KeelsonError {
 /** A tenant does not see the entries of an earlier tenant with the same name. */
 function visibleTo(state: StateView, tenant: string | undefined): (one: AuditExpiry) => boolean {
   if (tenant === undefined) return () => true
+
   const since = state.table('tenant').get(tenant)?.meta.createdAt ?? Infinity
   return (one) => one.time >= since && isWithin(one.tenant, tenant)
 }
@@ -90,6 +94,7 @@ function pageOf(
     const entry = table.get(ids[isForward ? start + step : end - 1 - step]!)!
     if (matches(entry)) found.push(entry)
   }
+
   const entries = found.slice(0, limit)
   return { entries: isForward ? entries : entries.reverse(), more: found.length > limit }
 }

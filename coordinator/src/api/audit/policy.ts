@@ -16,6 +16,7 @@ const UNRECORDED: ReadonlySet<string> = new Set([
   'WriteConsole',
   'WriteImportChunk',
 ])
+
 const LAYER_REPORTS = /\/(Report\w+|GrantQuota)$/
 
 /** Whether a call is status or data that the cluster's own components exchange continuously. */

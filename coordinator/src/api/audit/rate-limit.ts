@@ -28,11 +28,14 @@ export function createRateLimit(
   const clock = createSteadyClock(wall)
   /** By top-level tenant and tenant, when each bucket will be full again. */
   const groups = new Map<string, Map<string, number>>()
+
   /** The same by tenant, if each had the whole rate. */
   const ownFullAt = new Map<string, number>()
+
   return (context) => {
     const tenant = tenantOf(context)
     if (tenant === undefined || perSecond === 0) return undefined
+
     const isInput = context.method.endsWith('/WriteConsole')
     const group = `${topLevelTenant(tenant)}${isInput ? '/input' : ''}`
     const rate = isInput ? Math.max(perSecond, CONSOLE_INPUT_PER_SECOND) : perSecond
@@ -40,6 +43,7 @@ export function createRateLimit(
 
     const fullAt = groups.get(group) ?? new Map<string, number>()
     groups.set(group, fullAt)
+
     for (const [other, time] of fullAt) {
       if (time <= now) fullAt.delete(other)
     }
@@ -49,18 +53,20 @@ export function createRateLimit(
       (fullAt.get(tenant) ?? now) + (busyTenants * 1_000) / rate,
       now + BURST_MS + MAX_DELAY_MS,
     )
+
     const delayMs = Math.round(next - now - BURST_MS)
     if (delayMs > 0) onLimited(tenant)
 
     // Busy relatives slow a tenant down, but only its own calls can get it refused.
     const own = `${group} ${tenant}`
     const ownNext = Math.max(ownFullAt.get(own) ?? now, now) + 1_000 / rate
-    if (Math.round(ownNext - now - BURST_MS) > MAX_DELAY_MS)
+    if (Math.round(ownNext - now - BURST_MS) > MAX_DELAY_MS) {
       throw new KeelsonError(
         'RESOURCE_EXHAUSTED',
         `tenant "${tenant}" exceeds its rate limit of ${rate} requests per second`,
         { reason: 'rate-limited', details: ['nothing was changed; try again in a few seconds'] },
       )
+    }
 
     ownFullAt.set(own, ownNext)
     fullAt.set(tenant, next)

@@ -12,7 +12,6 @@ import type { Term } from '../term.ts'
 import { type AuditedCall, auditCall } from './call.ts'
 import { clientAddress } from './client-address.ts'
 
-/** What a recorder needs. */
 export interface RecorderOptions {
   readonly clock: Clock
   readonly log: Pick<Logger, 'info'>
@@ -45,33 +44,40 @@ export function createRecorder({ clock, log, term }: RecorderOptions): Recorder 
   /** False if the entry should have been stored and was not. */
   async function store(draft: AuditDraft): Promise<boolean> {
     const audit = term()?.audit
-    if (audit?.isActive())
+    if (audit?.isActive()) {
       try {
         await audit.append(draft)
         return true
       } catch {
         // The term has logged why it ended.
       }
+    }
+
     log.info({ audit: draft }, 'audit entry not stored')
     return audit?.isActive() === false
   }
 
   async function record(draft: AuditDraft): Promise<void> {
     if (isUntrusted(draft)) return offer(draft)
+
     const screen = draft.method === 'CaptureScreen' ? screenKey(draft) : undefined
     if (screen && screens.has(screen)) return
+
     // A backup must stay possible when the store's disk is full.
-    if (!(await store(draft)) && draft.method !== 'BackupCluster')
+    if (!(await store(draft)) && draft.method !== 'BackupCluster') {
       throw new KeelsonError('UNAVAILABLE', 'the coordinator cannot write its audit log', {
         reason: 'outcome-unknown',
         details: ['the change may still have been applied; check before retrying'],
       })
+    }
+
     if (screen) screens.add(screen)
   }
 
   function screenKey({ address, target, tokenId }: AuditDraft): string {
     const period = Math.floor(clock.now() / SCREEN_MS)
     if (period !== screenPeriod) screens.clear()
+
     screenPeriod = period
     return `${tokenId} ${address} ${target}`
   }

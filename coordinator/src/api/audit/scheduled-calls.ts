@@ -49,6 +49,7 @@ export function withScheduling(
     if (tenant === undefined || context.method.endsWith('/WriteConsole')) {
       return handle(request, context)
     }
+
     return (isStream ? stream : unary)(tenant, request, context)
   }
 }

@@ -31,6 +31,7 @@ it('delays a tenant and its descendants until their CPU time is paid for', async
   // At a fifth of the thread, 3 s take 15 s to pay, of which the burst covers 10 s.
   await takeTurn('shop')
   cpuMs += 3_000
+
   const served = vi.fn()
   const waiting = takeTurn('shop-web').then(served)
   await takeTurn('bank')
@@ -56,7 +57,9 @@ it("limits a top-level tenant's streams, and reserves some for each descendant",
   async function* watch(): AsyncGenerator<object> {
     yield {}
   }
+
   const scheduler = createTenantScheduler(createFakeClock(), 200, ignore, () => 0)!
+
   async function open(tenant: string): Promise<AsyncGenerator> {
     const stream = withScheduling(watch, true, scheduler)({}, callOf(tenant)) as AsyncGenerator
     await stream.next()
@@ -66,6 +69,7 @@ it("limits a top-level tenant's streams, and reserves some for each descendant",
   const streams = await Promise.all(
     Array.from({ length: 1_000 }, (_, at) => open(`shop-c${at % 5}`)),
   )
+
   await expect(open('shop-c0')).rejects.toThrow('limit of 1000 open streams')
 
   await streams[1]!.return(undefined)
@@ -84,8 +88,10 @@ it('gives many descendants the request rate of one tenant', async () => {
       admitted++
     }
   }
+
   const floods = Promise.allSettled(['shop', 'shop-a', 'shop-b', 'shop-b-c'].map(flood))
   await clock.advance(1_000)
+
   const inBurst = admitted
   await clock.advance(20_000)
 
@@ -103,6 +109,7 @@ it('refuses no tenant for the requests of its relatives', async () => {
   const calls = ['shop', 'shop-a', 'shop-b'].flatMap((tenant) =>
     Array.from({ length: 150 }, () => limit(callOf(tenant))),
   )
+
   expect(() => limit(callOf('shop-b'))).toThrow('exceeds its rate limit')
 
   await clock.advance(5_000)

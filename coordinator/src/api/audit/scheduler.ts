@@ -63,6 +63,7 @@ export function createTenantScheduler(
       group.queues.delete(tenant)
       if (queue.length > 0) group.queues.set(tenant, queue)
     }
+
     group.isServing = false
   }
 

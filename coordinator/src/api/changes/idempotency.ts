@@ -61,10 +61,14 @@ export function withIdempotencyKeys(server: Server, current: CurrentTerm): Serve
     async (request, context) => {
       const { identity } = context
       const key = context.header(IDEMPOTENCY_KEY_HEADER)
-      if (key === undefined || identity.kind !== 'user' || request.dryRun)
+      if (key === undefined || identity.kind !== 'user' || request.dryRun) {
         return handle(request, context)
-      if (!KEY.test(key))
+      }
+
+      if (!KEY.test(key)) {
         refuseField(IDEMPOTENCY_KEY_HEADER, 'use 1 to 128 ASCII characters without spaces')
+      }
+
       const { name, tenant = '' } = identity
       const tenantUid = current().pipeline.state.table('tenant').get(tenant)?.meta.uid
       const id = hash(key, [tenantUid, name])
@@ -79,10 +83,14 @@ export function withIdempotencyKeys(server: Server, current: CurrentTerm): Serve
           const conditions = { key: { id, kinds, requestHash, tenant } }
           return handle(request, { ...context, conditions })
         }
+
         requireWriteAccess(context)
         await settled()
-        if (applied.requestHash !== requestHash)
+
+        if (applied.requestHash !== requestHash) {
           refuseField(IDEMPOTENCY_KEY_HEADER, 'was used for another request; choose a new one')
+        }
+
         return replay(method, applied, await readResources(state, applied, byPath, context))
       })
     }
@@ -95,6 +103,7 @@ export function withIdempotencyKeys(server: Server, current: CurrentTerm): Serve
         byPath.set(method.path, handle)
         return [name, takesKey(method) ? atMostOnce(method, handle) : handle]
       })
+
       server.serve(service, Object.fromEntries(wrapped))
     },
   }
@@ -115,6 +124,7 @@ function hash(key: string, json: unknown): string {
       ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
       : value,
   )
+
   return createHmac('sha256', key).update(text).digest('hex').slice(0, 32)
 }
 
@@ -124,6 +134,7 @@ function emptyResponse(method: Method): Message {
 
 function resourcesIn(method: Method, request: Message): readonly AnyResource[] {
   if (rpcMethodName(method.path) === 'UpdateLabels') return [findResource(request.kind as string)]
+
   const empty = emptyResponse(method)
   return RESOURCES.filter(({ message }) => {
     const { item } = contractOf(message)
@@ -142,11 +153,13 @@ async function readResources(
   for (const { id, kind, uid } of resources) {
     const record = state.table(kind).get(id)
     if (record?.meta.uid !== uid) continue
+
     const resource = RESOURCES.find((one) => one.kind === kind)!
     const { get, item } = contractOf(resource.message)
     const request = requestFor(get, { name: qualifiedNameOf(resource, record) })
     found[item] = (await byPath.get(get.path)!(request, { ...context, method: get.path }))[item]
   }
+
   return found
 }
 
@@ -154,16 +167,23 @@ async function readResources(
 function replay(method: Method, { operation, time }: AppliedRequest, found: Message): Message {
   const name = rpcMethodName(method.path)
   const [first] = Object.values(found) as { readonly meta: ObjectMeta }[]
-  if (name === 'UpdateLabels' && first)
+  if (name === 'UpdateLabels' && first) {
     return { labels: first.meta.labels, resourceVersion: first.meta.resourceVersion }
+  }
+
   const empty = emptyResponse(method)
+
   const isKnown = (field: string): boolean => {
     if (COMMENTS.has(field) || (field === 'operation' && empty[field] === '')) return true
+
     const isResource = RESOURCES.some(({ message }) => contractOf(message).item === field)
     return isResource && (first !== undefined || name.startsWith('Delete'))
   }
-  if (Object.keys(empty).every(isKnown))
+
+  if (Object.keys(empty).every(isKnown)) {
     return { ...empty, ...(empty.operation === '' && { operation }), ...found }
+  }
+
   throw new KeelsonError(
     'ALREADY_EXISTS',
     `this ${name} request was accepted at ${new Date(time).toISOString()}, and was not repeated`,

@@ -45,15 +45,20 @@ export function withPreconditions<H extends object>(
   const resource = KINDS.find(
     (kind) => kind.resource && contractOf(kind.resource.message).service === service,
   )?.resource
+
   const wrapped = Object.entries(handlers as Record<string, Handler>).map(([key, handle]) => {
     const method = service[key]!
     if (method.responseStream || !(resource || key === 'updateLabels')) return [key, handle]
+
     const conditional: Handler = async (given, context) => {
       const request = resource?.find && !key.startsWith('create') ? withNode(given) : given
       const { expectedGeneration, expectedUid, specPatch, updateMask } = request
-      if (!(expectedGeneration || expectedUid || specPatch || updateMask))
+      if (!(expectedGeneration || expectedUid || specPatch || updateMask)) {
         return handle(request, context)
+      }
+
       requireWriteAccess(context)
+
       const { state } = current(context).pipeline
       const target = resource ?? findResource(request.kind as string)
       const expected = {
@@ -62,13 +67,16 @@ export function withPreconditions<H extends object>(
         uid: expectedUid ?? '',
         generation: int64.read(expectedGeneration ?? 0n, 'expected_generation'),
       }
+
       return handle(plainRequest(state, target, expected.id, request), {
         ...context,
         conditions: { ...context.conditions, expected },
       })
     }
+
     return [key, conditional]
   })
+
   return Object.fromEntries(wrapped)
 }
 
@@ -77,8 +85,11 @@ function withNode(request: ChangeRequest): ChangeRequest {
   const { name = '', spec } = request
   const node = scopeOf(name)
   if (node === '') return request
-  if ((request.node || spec?.node || node) !== node)
+
+  if ((request.node || spec?.node || node) !== node) {
     refuseField('name', 'has another node than the rest of the request')
+  }
+
   return { ...request, name: localName(name), node, ...(spec && { spec: { ...spec, node } }) }
 }
 
@@ -103,12 +114,16 @@ function plainRequest(
 ): ChangeRequest {
   const isPatch = specPatch !== undefined || updateMask !== undefined
   if (!isPatch && !(request.spec && expectedGeneration)) return request
+
   // An older coordinator would ignore the mask and erase the rest of the spec.
-  if (isPatch && request.spec)
+  if (isPatch && request.spec) {
     refuseField('spec', 'replaces the whole spec; with update_mask, send spec_patch instead')
+  }
+
   const record = requireFound(state.table(resource.kind as NamedKind).get(id), resource.noun, id)
   const spec = request.spec ?? applyUpdateMask(resource, record, updateMask ?? [], specPatch)
   if (resource.find && spec.node !== scopeOf(id)) refuseField('spec.node', 'cannot be changed')
+
   // Nothing may come between this read and the write.
   const version = request.expectedResourceVersion || BigInt(record.meta.resourceVersion)
   return { ...request, spec, expectedResourceVersion: version }

@@ -13,6 +13,7 @@ export function applyUpdateMask(
   patch: Message | undefined,
 ): Message {
   if (paths.length === 0) refuseField('update_mask', 'must name at least one field')
+
   const { message } = contractOf(resource.message)
   const type = typeOf(`keelson.v1.${resource.message}`).field.spec!.message!
   const toJson = (spec: unknown): unknown => (message.toJSON({ spec }) as Message).spec
@@ -27,15 +28,19 @@ function parsePath(spec: DescMessage, path: string): readonly string[] {
   const steps = path.replace(/^spec\./, '').split('.')
   // A hardware profile has no message of its own, and is validated after the merge.
   if (spec.typeName === 'google.protobuf.Struct') return steps
+
   let type: DescMessage | undefined = spec
   return steps.map((step, index) => {
-    if (!type)
+    if (!type) {
       refuseField('update_mask', `"${path}": ${steps[index - 1]} can only be set as a whole`)
+    }
+
     const field = type.fields.find(({ jsonName, name }) => step === jsonName || step === name)
     if (!field) {
       const known = type.fields.map(({ jsonName }) => jsonName)
       refuseField('update_mask', `"${path}" is not a field of the spec${suggestion(step, known)}`)
     }
+
     type = field.fieldKind === 'message' ? field.message : undefined
     return field.jsonName
   })
@@ -45,6 +50,7 @@ function parsePath(spec: DescMessage, path: string): readonly string[] {
 function withValueOf(source: unknown, target: unknown, [key, ...rest]: readonly string[]): unknown {
   if (key === undefined) return source
   if (source === undefined && target === undefined) return undefined
+
   const fields = fieldsOf(target)
   const value = withValueOf(fieldsOf(source).get(key), fields.get(key), rest)
   if (value === undefined) fields.delete(key)

@@ -25,30 +25,39 @@ export function backupHandlers(
     async *backupCluster({ includeImages }, context) {
       const actor = requireWriteAccess(context)
       const { admission, pipeline, store } = current()
+
       // The file is private (0600, own directory) and goes when the client has it or is gone.
       const directory = await mkdtemp(join(tmpdir(), 'keelson-backup-'))
       try {
         // The recorded time promises that the backup has every earlier change.
         const stamp = admission.stamp(actor)
         await pipeline.settled()
+
         const images = includeImages ? await storedImages(uploads, imageFiles(pipeline.state)) : []
         const appended = images.map((image) => image.file)
         const info = await writeBackup(store, join(directory, 'backup'), clock, appended)
         await using file = await open(info.path)
+
         for (;;) {
           const { bytesRead, buffer } = await file.read({
             buffer: Buffer.alloc(BACKUP_PIECE_BYTES),
           })
           if (bytesRead === 0) break
+
           yield {
             data: buffer.subarray(0, bytesRead),
             resourceVersion: BigInt(info.clusterRevision),
           }
         }
-        for (const { read } of images)
-          for await (const data of read())
+
+        for (const { read } of images) {
+          for await (const data of read()) {
             yield { data: Buffer.from(data), resourceVersion: BigInt(info.clusterRevision) }
+          }
+        }
+
         const done = admission.plain('RecordBackup', actor, { revision: info.clusterRevision })
+
         // The backup is valid even if recording it fails.
         await pipeline.submit({ ...done, stamp }).catch(() => undefined)
       } finally {

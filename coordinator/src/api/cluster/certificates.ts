@@ -35,7 +35,6 @@ export interface CertificateApiOptions {
   readonly nodeSessions: NodeSessions
 }
 
-/** The handlers. */
 export function certificateHandlers(
   options: CertificateApiOptions,
 ): ServiceHandlers<typeof ClusterServiceService> {
@@ -57,6 +56,7 @@ export function certificateHandlers(
     async rotateCa({ dryRun }, context) {
       const { submit, term } = authorizeMutation(current, context)
       const { clusterId } = term.pipeline.state.cluster.get('info')!
+
       // Some TLS libraries look an issuer up by its name alone.
       const name = `Keelson ${clusterId.slice(0, 8)} ${rng.hex(4)}`
       const keys = await createAuthority({ clock, rng, name })
@@ -72,10 +72,12 @@ export function certificateHandlers(
       const joinTokenIds = [...state.joinTokens.values()]
         .filter(({ expiresAt }) => expiresAt > clock.now())
         .map(({ id }) => id)
+
       const token =
         ca.next && findDerivedToken(state)
           ? deriveAdminToken(ca.next, createUserToken(rng).id)
           : undefined
+
       await submit('RetireCa', {
         dryRun,
         ignoreNodes,
@@ -83,6 +85,7 @@ export function certificateHandlers(
         replicationKey: deriveReplicationKey(ca),
         adminToken: token && { id: token.id, secretSha256: token.secretHash },
       })
+
       return { status: await statusOf(term, options), joinTokenIds }
     },
 
@@ -110,6 +113,7 @@ async function statusOf(
     needsBackup: needsCaBackup(state),
     revokedNodes: revokedNodes(state),
   })
+
   await pipeline.settled()
   await keyring.refresh(pipeline)
   return status

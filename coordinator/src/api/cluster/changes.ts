@@ -32,26 +32,34 @@ export function changeHandlers(
       let { revision } = pipeline.state
       const kinds = new Set<string>()
       let news = Promise.withResolvers<boolean>()
+
       const collect = async () => {
         for await (const commit of pipeline.feed.follow(revision, signal)) {
           // A page that reloads after its own refused call would never stop.
           const changes = commit.changes.filter(({ kind }) => !kind.startsWith('securityAudit'))
           if (changes.length === 0) continue
+
           revision = commit.revision
           for (const { kind } of changes) kinds.add(WORDS[kind] ?? kind)
           news.resolve(true)
         }
       }
+
       await pipeline.settled()
       yield { resourceVersion: BigInt(revision), kinds: [] }
+
       const ended = collect().then(() => false)
+
       // The error surfaces in the wait for changes, which may not be active at that moment.
       ended.catch(() => undefined)
+
       try {
         while (await Promise.race([news.promise, ended])) {
           await sleep(clock, TOGETHER_MS, signal).catch(() => undefined)
           if (signal.aborted) return
+
           news = Promise.withResolvers()
+
           const changed = [...kinds].sort()
           kinds.clear()
           yield { resourceVersion: BigInt(revision), kinds: changed }

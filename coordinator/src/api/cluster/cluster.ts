@@ -64,6 +64,7 @@ export function clusterHandlers(
       const shutdown = !whole && shutdownStatus(state)
       const tolerance =
         withFailureTolerance && !isRecalled && !whole && failureTolerance(state, plane)
+
       return {
         status: clusterStatusCodec.write({
           clusterId: info?.clusterId ?? '',
@@ -99,6 +100,7 @@ export function clusterHandlers(
       requireReadAccess(context)
       const { pipeline, store } = current(context)
       await pipeline.settled()
+
       const found = checkInvariants(pipeline.state)
       const { violations, recordsChecked, revision } = await verifyStore(store, pipeline)
       const { separateClusters: message } = await store.status()
@@ -140,11 +142,16 @@ function counts(state: StateView): Record<string, number> {
     networks: state.table('network').size,
     tenants: state.table('tenant').size,
   }
-  for (const kind of ['nodes', 'pools', 'volumes', 'snapshots'] as const)
-    for (const [phase, count] of countByPhase(state[kind]))
+
+  for (const kind of ['nodes', 'pools', 'volumes', 'snapshots'] as const) {
+    for (const [phase, count] of countByPhase(state[kind])) {
       result[`${kind}.${phase.toLowerCase()}`] = count
-  for (const [phase, count] of countByPhase(state.virtualMachines))
+    }
+  }
+
+  for (const [phase, count] of countByPhase(state.virtualMachines)) {
     result[`vms.${phase.toLowerCase()}`] = count
+  }
 
   const offlinePools = [...state.pools.values()].filter(
     ({ spec, status }) =>
@@ -154,5 +161,6 @@ function counts(state: StateView): Record<string, number> {
     result['pools.ready']! -= offlinePools
     result['pools.offline'] = offlinePools
   }
+
   return result
 }

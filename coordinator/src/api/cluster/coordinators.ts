@@ -15,14 +15,18 @@ export function forgetCoordinatorHandlers(
       requireWriteAccess(context)
       const term = current()
       const { missing, running } = await readControlPlane(term)
-      if (running.some((one) => one.address === address))
+      if (running.some((one) => one.address === address)) {
         throw new KeelsonError('FAILED_PRECONDITION', `coordinator ${address} is running`, {
           details: ['stop it first; it is reported as down within 10 seconds'],
         })
-      if (!missing.some((one) => one.address === address))
+      }
+
+      if (!missing.some((one) => one.address === address)) {
         throw new KeelsonError('NOT_FOUND', `coordinator "${address}" does not exist`, {
           details: ['list the addresses: keelson cluster coordinator list'],
         })
+      }
+
       if (!dryRun) await term.store.forgetCoordinator?.(address)
       return {}
     },

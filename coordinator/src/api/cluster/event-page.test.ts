@@ -14,6 +14,7 @@ function eventsOf(reasons: string) {
     const event = { sequence, time: sequence, type, reason, subject, message, actor: 'user/ada' }
     events.set(eventId(sequence), event as Event)
   }
+
   return { events }
 }
 
@@ -27,9 +28,11 @@ function page(reasons: string, request: Partial<EventPageRequest>) {
     grouped: false,
     ...request,
   })
+
   const shown = events.map(({ count, firstTime, message }) =>
     count === undefined ? message : `${message}×${count} since ${firstTime}`,
   )
+
   return [shown.join(' '), firstSequence]
 }
 
@@ -49,6 +52,7 @@ describe('a page of events', () => {
     [{ grouped: true, limit: 1, after: 0 }, 'A2×2 since 1', 1],
     [{ grouped: true, matches: ({ reason }) => reason === 'A' }, 'A5×4 since 1', 1],
   ]
+
   it.each(cases)('%j: %s', (request, events, first) => {
     expect(page('AABAA', request)).toEqual([events, first])
   })

@@ -24,11 +24,13 @@ export interface EventPageRequest {
 /** Whether an event is asked for. */
 export function eventMatcher({ subject, subjects, warningsOnly }: EventFilter) {
   const wanted = [subject, ...subjects].filter((one) => one !== '')
+
   const isOn = (event: Event) => (one: string) => {
     const [word, name] = splitSubject(one)
     if (name !== '' && ownedKindOf(word)) return matchesSubject(one, event.subject, event.tenant)
     return event.subject === one || event.subject.startsWith(`${one}/`)
   }
+
   return (event: Event) =>
     (!warningsOnly || event.type === 'Warning') && (wanted.length === 0 || wanted.some(isOn(event)))
 }
@@ -44,13 +46,16 @@ export function eventPage(
   let sequences: readonly [number, number] | undefined
   for (const event of eventsBetween(state, between, isForward)) {
     if (!matches(event)) continue
+
     const last = events.at(-1)
     const isEqual = grouped && last?.reason === event.reason && last.type === event.type
     if (isEqual) events[events.length - 1] = isForward ? joined(last, event) : joined(event, last)
     else if (events.length === limit) break
     else events.push(event)
+
     sequences = [sequences?.[0] ?? event.sequence, event.sequence]
   }
+
   const isOldestFirst = isForward || newestFirst ? events : events.reverse()
   return { events: isOldestFirst, firstSequence: sequences && Math.min(...sequences) }
 }
@@ -72,6 +77,9 @@ function* eventsBetween(
   const ids = events.sortedIds()
   const from = after === undefined ? 0 : lowerBound(ids, eventId(after + 1))
   const to = before === undefined ? ids.length : lowerBound(ids, eventId(before))
-  if (isForward) for (let at = from; at < to; at++) yield events.get(ids[at]!)!
-  else for (let at = to - 1; at >= from; at--) yield events.get(ids[at]!)!
+  if (isForward) {
+    for (let at = from; at < to; at++) yield events.get(ids[at]!)!
+  } else {
+    for (let at = to - 1; at >= from; at--) yield events.get(ids[at]!)!
+  }
 }

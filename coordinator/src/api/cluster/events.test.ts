@@ -15,6 +15,7 @@ it('a page tells where the next ones begin, on both sides and in both directions
   const page = await list({ newestFirst: true, pageSize: 3 })
   expect(sequences(page)).toEqual([newest, newest - 1, newest - 2])
   expect([page.firstSequence, page.lastSequence]).toEqual([`${newest - 2}`, `${newest}`])
+
   const before = await list({ beforeSequence: page.firstSequence, pageSize: 2 })
   expect(sequences(before)).toEqual([newest - 4, newest - 3])
   expect(sequences(await list({ afterSequence: before.lastSequence }))).toEqual([

@@ -27,6 +27,7 @@ export function eventHandlers(current: CurrentTerm): ServiceHandlers<typeof Even
         before: before === undefined ? undefined : int64.read(before, 'before_sequence'),
         limit: pageSize(request.pageSize, DEFAULT_EVENTS),
       })
+
       const newest = events.at(newestFirst ? 0 : -1)
       const lastSequence = BigInt(newest?.sequence ?? pipeline.state.lastEventSequence)
       await pipeline.settled()
@@ -47,12 +48,17 @@ export function eventHandlers(current: CurrentTerm): ServiceHandlers<typeof Even
         request.afterSequence === undefined
           ? []
           : kept(term, int64.read(request.afterSequence, 'after_sequence'), matches)
+
       await pipeline.settled()
       for (const event of earlier) yield { event: shown(event) }
-      for await (const { changes } of pipeline.feed.follow(revision, context.signal))
-        for (const change of changes)
-          if (change.kind === 'event' && change.value && matches(change.value))
+
+      for await (const { changes } of pipeline.feed.follow(revision, context.signal)) {
+        for (const change of changes) {
+          if (change.kind === 'event' && change.value && matches(change.value)) {
             yield { event: shown(change.value) }
+          }
+        }
+      }
     },
   }
 }
@@ -76,6 +82,7 @@ function kept(
   for (const event of whole.events.values()) {
     if (event.sequence <= sequence + 1) intact.add(eventShare(event))
   }
+
   if (intact.size > 0 && later.every((event) => intact.has(eventShare(event)))) return later
 
   throw new KeelsonError('OUT_OF_RANGE', `some events after sequence ${sequence} have expired`, {

@@ -44,6 +44,7 @@ export function heldDeletionHandlers(
           submit('UnprotectData', { node: one.node, ids: [one.id], confirmed: subject, dryRun }),
         ),
       )
+
       return { deletions }
     },
   }

@@ -33,10 +33,13 @@ export function notificationTargetHandlers(
       const { meta } = findNotificationTarget(state, name)
       const stamp = term.admission.stamp(actor)
       enforcePreconditions(state, stamp)
+
       const message: Notification = { id: stamp.uid, type: 'cluster.test', time: stamp.now }
       const result = await sendNotification(deliveryTo(state, name, message), context.signal)
-      if (result.error)
+      if (result.error) {
         throw new KeelsonError('FAILED_PRECONDITION', `cannot notify "${name}": ${result.error}`)
+      }
+
       const report = { name, targetUid: meta.uid, messageId: message.id, result }
       const committed = await submit('ReportNotificationDelivery', report)
       return { notificationTarget: presentCommitted(term, notificationTargets, name, committed) }

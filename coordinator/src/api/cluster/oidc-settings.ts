@@ -39,6 +39,7 @@ export function oidcSettingsHandlers({
       const { submit, term } = authorizeMutation(current, context)
       const { state } = term.pipeline
       if (!given) throw new KeelsonError('INVALID_ARGUMENT', 'settings are missing')
+
       const settings = admitOidcSettings(oidcSettingsCodec.read(given, 'settings'))
       const before = oidcProviderOf(state)?.settings
       // Other changes, such as removing a group, must work while the provider is down.
@@ -46,6 +47,7 @@ export function oidcSettingsHandlers({
         const { discover } = await loadOidcClient()
         await discover({ settings, clientSecret: '' })
       }
+
       const sessions = activeOidcSessions(state, clock.now())
       const flowKey = rng.hex(FLOW_KEY_BYTES)
       const { record } = await submit('SetOidcSettings', {
@@ -54,6 +56,7 @@ export function oidcSettingsHandlers({
         flowKey,
         dryRun,
       })
+
       const { epoch } = record('oidcProvider', OIDC_PROVIDER)!
       return {
         settings: oidcSettingsCodec.write(settings),

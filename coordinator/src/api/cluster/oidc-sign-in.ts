@@ -32,10 +32,12 @@ export function oidcSignInHandlers(options: Options): ServiceHandlers<typeof Oid
   function providerFor(context: CallContext): OidcProvider {
     const { state } = current().pipeline
     const provider = oidcProviderOf(state)
-    if (!provider)
+    if (!provider) {
       throw new KeelsonError('FAILED_PRECONDITION', 'single sign-on is not configured', {
         details: ['use a token, or ask an administrator to run: keelson cluster oidc set'],
       })
+    }
+
     limit(clientAddress(context, state))
     return provider
   }
@@ -51,6 +53,7 @@ export function oidcSignInHandlers(options: Options): ServiceHandlers<typeof Oid
     async beginBrowserSignIn({ tenant }, context) {
       const provider = providerFor(context)
       if (tenant !== '') checkName('tenant', tenant)
+
       const { beginBrowserFlow } = await loadOidcClient()
       const { flow, url } = await beginBrowserFlow(provider, redirectUriOf(context))
       const expiresAt = clock.now() + BROWSER_FLOW_MS
@@ -72,6 +75,7 @@ export function oidcSignInHandlers(options: Options): ServiceHandlers<typeof Oid
     async beginDeviceSignIn({ tenant }, context) {
       const provider = providerFor(context)
       if (tenant !== '') checkName('tenant', tenant)
+
       const { beginDeviceFlow } = await loadOidcClient()
       const { flow, ...prompt } = await beginDeviceFlow(provider)
       const expiresAt = clock.now() + prompt.validForSeconds * 1000
@@ -84,8 +88,10 @@ export function oidcSignInHandlers(options: Options): ServiceHandlers<typeof Oid
       const flow = openFlow('device', provider.flowKey, flowToken, clock.now())
       const { pollDeviceFlow } = await loadOidcClient()
       const result = await pollDeviceFlow(provider, flow)
-      if (typeof result === 'string')
+      if (typeof result === 'string') {
         return { token: '', slowDown: result === 'slow_down', groups: [] }
+      }
+
       const { grants, record, token } = await startSession(options, provider, result, flow.tenant)
       return {
         token,
@@ -123,8 +129,10 @@ async function startSession(
     exists: (name) => tenants.has(name),
     wasDeleted: (name) => pipeline.state.table('deletedTenant').has(name),
   })
+
   const grant = chooseGrant(grants, tenant)
   if (!grant) throw noAccess(person, tenant, settings.groupsClaim)
+
   const { id, secretHash, text } = createUserToken(rng)
   const session: Omit<UserToken, 'createdAt'> = {
     id,
@@ -136,6 +144,7 @@ async function startSession(
     oidcSubject: person.subject,
     oidcEpoch: epoch,
   }
+
   const command = admission.plain('CreateOidcSession', `user/${person.user}`, { session })
   const { record } = await pipeline.submit(command)
   return { token: text, record: record('userToken', id)!, grants }
@@ -152,11 +161,13 @@ function noAccess(
     groups.length === 0
       ? `the identity provider sent no groups in the claim "${claim}"`
       : `groups from the identity provider: ${groups.slice(0, MAX_LISTED_GROUPS).join(', ')}${more}`
+
   const hint = groups.some((group) => /^\/?tenant-/.test(group))
     ? [
         'if a tenant was deleted and created again, its groups need: keelson cluster oidc set --group',
       ]
     : []
+
   return new KeelsonError('PERMISSION_DENIED', `no group of "${user}" grants access to ${scope}`, {
     details: [unverified ?? detail, ...hint],
   })

@@ -23,6 +23,7 @@ export function createReportedFindings(clock: Clock): ReportedFindings {
     string,
     { readonly at: number; readonly violations: readonly Violation[] }
   >()
+
   return {
     take(source, violations) {
       known.set(source, { at: clock.now(), violations: violations.slice(0, MOST) })

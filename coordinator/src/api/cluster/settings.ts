@@ -7,7 +7,6 @@ import { requireReadAccess } from '../authorization.ts'
 import { authorizeMutation } from '../mutation.ts'
 import type { CurrentTerm } from '../term.ts'
 
-/** The handlers. */
 export function settingHandlers(
   current: CurrentTerm,
 ): ServiceHandlers<typeof SettingServiceService> {

@@ -21,8 +21,10 @@ export function shutdownHandlers(
       const { state } = term.pipeline
       const isConnected = (node: string): boolean =>
         term.dispatcher.presence(node)?.connected ?? false
+
       const connectedNodes = state.nodes.sortedIds().filter(isConnected)
       await submit('StartCluster', { connectedNodes, withoutNodes, dryRun })
+
       const vms = vmsMeantToRun(state).filter(({ status }) => isConnected(status.node))
       return { vms: vms.map(({ meta }) => meta.name).sort() }
     },

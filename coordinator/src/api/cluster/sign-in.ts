@@ -48,7 +48,9 @@ export function signInHandlers(options: SignInOptions): SignInHandlers {
   const codes = new Map<string, { readonly token: string; readonly expiresAt: number }>()
 
   function forgetOld(): void {
-    for (const [code, { expiresAt }] of codes) if (expiresAt <= clock.now()) codes.delete(code)
+    for (const [code, { expiresAt }] of codes) {
+      if (expiresAt <= clock.now()) codes.delete(code)
+    }
   }
 
   /** A code works once, also when what follows fails. */
@@ -93,11 +95,14 @@ export function signInHandlers(options: SignInOptions): SignInHandlers {
       const token = tokenIn(context)
       const { id } = parentOf(token)
       forgetOld()
-      if ([...codes.values()].filter((one) => one.token === token).length >= MAX_CODES)
+
+      if ([...codes.values()].filter((one) => one.token === token).length >= MAX_CODES) {
         throw new KeelsonError(
           'RESOURCE_EXHAUSTED',
           `token ${id} has ${MAX_CODES} unused sign-in codes; use one, or wait a minute`,
         )
+      }
+
       const code = rng.hex(CODE_BYTES)
       const expiresAt = clock.now() + CODE_MS
       codes.set(code, { token, expiresAt })
@@ -117,7 +122,9 @@ export function signInHandlers(options: SignInOptions): SignInHandlers {
         expiresAt,
         parentId: parent.id,
       }
+
       await term.pipeline.submit(sessionCommand(term, session))
+
       const seconds = Math.ceil((expiresAt - now) / 1_000)
       context.tell('set-cookie', sessionCookie(cookieClusterId(term), issued.text, seconds))
       return { expiresAt: new Date(expiresAt) }
@@ -128,6 +135,7 @@ export function signInHandlers(options: SignInOptions): SignInHandlers {
       const term = current()
       const { id } = parseUserToken(tokenIn(context))
       context.tell('set-cookie', sessionCookie(cookieClusterId(term), '', 0))
+
       const { admission, pipeline } = term
       await pipeline.submit(admission.plain('DeleteUserToken', `user/${name}`, { id }))
       return {}

@@ -67,6 +67,7 @@ export function tokenHandlers({
         validForMs: request.validForSeconds * 1000,
         tenant: request.tenant,
       })
+
       const { record } = await pipeline.submit({ ...command, dryRun })
       return {
         token: dryRun ? '' : token.text,
@@ -80,6 +81,7 @@ export function tokenHandlers({
       const userTokens = inOrder(pipeline.state.userTokens)
         .filter((token) => !isEndedOidcSession(pipeline.state, token, clock.now()))
         .map(publicUserToken)
+
       await pipeline.settled()
       return { userTokens }
     },

@@ -20,6 +20,7 @@ async function start() {
   void pipeline.submit(initializeCluster(scene))
   for (const command of populate(scene)) void pipeline.submit(command)
   await clock.advance(1_000)
+
   const cordon = (node: string) =>
     pipeline.submit({
       type: 'UpdateNode',
@@ -29,6 +30,7 @@ async function start() {
       removeLabels: [],
       schedulable: false,
     })
+
   return { clock, disk, store, state, pipeline, cordon }
 }
 
@@ -48,6 +50,7 @@ describe('comparing store and memory', () => {
     disk.records.set('node/n0', { ...node, value: text })
     disk.records.delete('pool/n1/p0')
     state.apply([{ kind: 'class', id: 'same', value: undefined }], state.revision)
+
     const { violations } = await verifyStore(store, pipeline)
     expect(violations.map(({ subject, message }) => `${subject} ${message}`).sort()).toEqual([
       'class/same is in the store but not in memory',
@@ -62,6 +65,7 @@ describe('comparing store and memory', () => {
     const first = cordon('n0')
     const verifying = verifyStore(store, pipeline)
     await clock.settle()
+
     // While it waits for the first write to be durable, the state is ahead by another.
     const second = cordon('n1')
     await clock.advance(FLUSH_MS)

@@ -26,6 +26,7 @@ export async function verifyStore(store: Store, pipeline: Pipeline): Promise<Sto
   const unsubscribe = pipeline.feed.subscribe(({ changes }) => {
     for (const { kind, id } of changes) touched.add(recordKey(kind, id))
   })
+
   const violations: Violation[] = []
   const stored = new Map<string, string>()
   let revision = 0
@@ -34,6 +35,7 @@ export async function verifyStore(store: Store, pipeline: Pipeline): Promise<Sto
       revision = page.revision
       for (const { key, value } of page.records) stored.set(key, value)
     }
+
     // Compared synchronously. Differences from in-flight writes reach the feed once they are
     // durable.
     violations.push(...compare(stored, pipeline))
@@ -41,6 +43,7 @@ export async function verifyStore(store: Store, pipeline: Pipeline): Promise<Sto
   } finally {
     unsubscribe()
   }
+
   return {
     violations: violations.filter(({ subject }) => !touched.has(subject)),
     recordsChecked: stored.size,
@@ -55,15 +58,19 @@ function* compare(
   for (const [key, text] of stored) {
     const { kind, id } = parseRecordKey(key)
     const record = state.table(kind).get(id)
-    if (record === undefined) yield differs(key, 'is in the store but not in memory')
-    else if (comparable(record) !== comparable(forms.decode(kind, id, text)))
+    if (record === undefined) {
+      yield differs(key, 'is in the store but not in memory')
+    } else if (comparable(record) !== comparable(forms.decode(kind, id, text))) {
       yield differs(key, 'differs between store and memory')
+    }
   }
-  for (const kind of RECORD_KINDS)
+
+  for (const kind of RECORD_KINDS) {
     for (const id of state.table(kind).sortedIds()) {
       const key = recordKey(kind, id)
       if (!stored.has(key)) yield differs(key, 'is in memory but not in the store')
     }
+  }
 }
 
 function differs(key: string, message: string): Violation {

@@ -10,6 +10,7 @@ const QUESTION = { method: 'GetApp', request: Buffer.from('q'), tenant: 'shop' }
 function start() {
   const clock = createFakeClock()
   const layers = createLayerConnections(clock)
+
   const call = (hasRoom = true) => {
     const asked: Asked[] = []
     const closed: KeelsonError[] = []
@@ -17,8 +18,10 @@ function start() {
       offer: (question) => hasRoom && asked.push(question) > 0,
       close: (error) => void closed.push(error),
     })
+
     return { ...answering, asked, closed }
   }
+
   return { call, clock, layers }
 }
 
@@ -28,11 +31,14 @@ it('asks the layer that came last, and the one before when that has gone', async
     code: 'FAILED_PRECONDITION',
     message: 'no Kubernetes layer is connected',
   })
+
   const [older, newer] = [call(), call()]
   const answer = layers.ask(QUESTION)
   expect(older.asked).toEqual([])
+
   const { id } = newer.asked[0]!
   expect(newer.asked).toEqual([{ ...QUESTION, id }])
+
   // Another layer cannot answer for it.
   older.answered({ id, response: Buffer.from('wrong') })
   newer.answered({ id, response: Buffer.from('right') })
@@ -45,12 +51,14 @@ it('asks the layer that came last, and the one before when that has gone', async
 it('passes refusals on with what helps', async () => {
   const { call, layers } = start()
   const layer = call()
+
   const refused = (code: number) => {
     const answer = layers.ask(QUESTION)
     const { id } = layer.asked.at(-1)!
     layer.answered({ id, refusal: { code, message: 'no', lines: ['do this'] } })
     return answer.catch((error) => error)
   }
+
   expect(await refused(5)).toMatchObject({ code: 'NOT_FOUND', message: 'no', details: ['do this'] })
   expect(await refused(14)).toMatchObject({ code: 'UNAVAILABLE', reason: 'outcome-unknown' })
   expect(await refused(99)).toMatchObject({ code: 'UNKNOWN' })
@@ -63,9 +71,11 @@ it('says that nobody knows what was done when no answer comes', async () => {
   const late = expect(layers.ask(QUESTION)).rejects.toMatchObject(unknown)
   clock.advance(20_000)
   await late
+
   const cut = expect(layers.ask(QUESTION)).rejects.toMatchObject(unknown)
   layer.ended()
   await cut
+
   const over = new KeelsonError('UNAVAILABLE', 'this coordinator is no longer the leader')
   const [one, other] = [call(), call()]
   const last = expect(layers.ask(QUESTION)).rejects.toMatchObject(unknown)
@@ -80,8 +90,10 @@ it('refuses more questions than people have, and those that nobody reads', async
   for (let count = 0; count < 256; count++) layers.ask(QUESTION).catch(() => undefined)
   await expect(layers.ask(QUESTION)).rejects.toThrow('has 256 pending requests; try again later')
   await expect(layers.ask({ ...QUESTION, tenant: 'shop-web' })).rejects.toThrow('256 pending')
+
   const ofOther = layers.ask({ ...QUESTION, tenant: 'bank' })
   expect(await Promise.race([ofOther, 'pending'])).toBe('pending')
+
   const { call: callDeaf, layers: deaf } = start()
   callDeaf(false)
   await expect(deaf.ask(QUESTION)).rejects.toThrow('has stopped reading requests')

@@ -84,10 +84,14 @@ export function createLayerConnections(clock: Clock): LayerConnections {
   function leave(call: LayerStream): void {
     const place = calls.indexOf(call)
     if (place >= 0) calls.splice(place, 1)
+
     leftAt = clock.now()
-    for (const [id, { from }] of waiting)
-      if (from === call)
+
+    for (const [id, { from }] of waiting) {
+      if (from === call) {
         end(id)?.reject(unknown('the Kubernetes layer disconnected before responding'))
+      }
+    }
   }
 
   return {
@@ -96,6 +100,7 @@ export function createLayerConnections(clock: Clock): LayerConnections {
       return {
         answered({ id, refusal, response }) {
           if (waiting.get(id)?.from !== call) return
+
           const { reject, resolve } = end(id)!
           if (response) resolve(response)
           else reject(refusalOf(refusal ?? NOTHING_SAID))
@@ -106,13 +111,16 @@ export function createLayerConnections(clock: Clock): LayerConnections {
     async ask(question) {
       const call = calls.at(-1)
       if (!call) throw nobodyThere()
+
       const owner = topLevelTenant(question.tenant)
       const pending = [...waiting.values()].filter((one) => one.owner === owner).length
-      if (pending >= MOST_WAITING)
+      if (pending >= MOST_WAITING) {
         throw new KeelsonError(
           'RESOURCE_EXHAUSTED',
           `the Kubernetes layer already has ${pending} pending requests; try again later`,
         )
+      }
+
       const id = ++asked
       const { promise, reject, resolve } = Promise.withResolvers<Uint8Array>()
       const timer = clock.after(PATIENCE_MS, () =>
@@ -120,7 +128,9 @@ export function createLayerConnections(clock: Clock): LayerConnections {
           unknown(`the Kubernetes layer has not answered within ${PATIENCE_MS / 1_000} s`),
         ),
       )
+
       waiting.set(id, { from: call, owner, reject, resolve, timer })
+
       try {
         if (!call.offer({ ...question, id })) {
           throw new KeelsonError(
@@ -133,6 +143,7 @@ export function createLayerConnections(clock: Clock): LayerConnections {
         end(id)
         throw error
       }
+
       return promise
     },
     absentSince: () => (calls.length === 0 ? leftAt : undefined),

@@ -12,8 +12,10 @@ it('columns are what the table has, whatever came, went and changed between two 
     fc.property(fc.array(fc.array(write, { maxLength: 6 })), (looks) => {
       const table = createTable<{ text: string }>()
       for (const writes of looks) {
-        for (const one of writes)
+        for (const one of writes) {
           table.set(one.id, one.text === undefined ? undefined : { text: one.text })
+        }
+
         const { column, ids } = getCachedRows(table)
         expect(ids).toEqual(table.sortedIds())
         expect(column(field)).toEqual(ids.map((each) => table.get(each)!.text))
@@ -35,15 +37,18 @@ it('only what has changed is read again, and what is derived each time', () => {
   const table = createTable<{ text: string }>()
   for (const id of ['a', 'b', 'c']) table.set(id, { text: id })
   const reads: string[] = []
+
   const read = (record: { text: string }) => {
     reads.push(record.text)
     return record.text
   }
+
   const look = (isStored: boolean) => {
     reads.length = 0
     getCachedRows(table).column({ path: 'text', isStored, read })
     return reads.join('')
   }
+
   expect([look(true), look(true)]).toEqual(['abc', ''])
   table.set('b', { text: 'B' })
   table.set('d', { text: 'd' })

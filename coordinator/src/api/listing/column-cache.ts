@@ -6,7 +6,6 @@
 import type { Value } from '@keelson/shared/codec'
 import { lowerBound, type ReadonlyTable } from '../../state/index.ts'
 
-/** A field of records. */
 export interface RecordField<T> {
   /** Its path; all fields of that path have the same values. */
   readonly path: string
@@ -54,18 +53,22 @@ export function getCachedRows<T>(table: ReadonlyTable<T>): CachedRows<T> {
     const column = (field: RecordField<T>) => ids.map((id) => valueAt(field, id))
     return { column, ids, keep: (_, make) => make() }
   }
+
   refresh(table, kept, valueAt)
+
   const { columns, made } = kept
   return {
     ids: kept.ids,
     keep<Made>(key: string, make: () => Made) {
       if (made.has(key)) return made.get(key) as Made
+
       const value = make()
       if (made.size < MOST_MADE) made.set(key, value)
       return value
     },
     column(field) {
       if (!field.isStored) return kept.ids.map((id) => valueAt(field, id))
+
       const readAll = () => sharingTexts(kept.ids.map((id) => valueAt(field, id)))
       const column = columns.get(field.path) ?? { field, values: readAll() }
       columns.delete(field.path)
@@ -84,18 +87,28 @@ function refresh<T>(
 ): void {
   const { changed, columns, made } = kept
   if (changed.size === 0) return
+
   made.clear()
+
   const edits = [...changed].sort().map((id): Edit => {
     const place = lowerBound(kept.ids, id)
     return { id, place, was: kept.ids[place] === id, is: table.has(id) }
   })
+
   const areSame = edits.every(({ is, was }) => is === was)
   for (const column of columns.values()) {
     const { field, values } = column
-    if (!areSame) column.values = edited(values, edits, (id) => valueAt(field, id))
-    else for (const { id, is, place } of edits) if (is) values[place] = valueAt(field, id)
+    if (!areSame) {
+      column.values = edited(values, edits, (id) => valueAt(field, id))
+    } else {
+      for (const { id, is, place } of edits) {
+        if (is) values[place] = valueAt(field, id)
+      }
+    }
   }
+
   if (!areSame) kept.ids = edited(kept.ids, edits, (id) => id)
+
   changed.clear()
 }
 
@@ -116,6 +129,7 @@ function edited<V>(list: readonly V[], edits: readonly Edit[], read: (id: string
     if (is) result.push(read(id))
     if (was) from++
   }
+
   for (; from < list.length; from++) result.push(list[from]!)
   return result
 }
@@ -124,12 +138,14 @@ function keptOf<T>(table: ReadonlyTable<T>): Kept<T> | undefined {
   const known = KEPT.get(table) as Kept<T> | undefined
   const changed = known ? undefined : table.follow?.()
   if (!changed) return known
+
   const kept: Kept<T> = {
     ids: [...table.sortedIds()],
     changed,
     columns: new Map(),
     made: new Map(),
   }
+
   KEPT.set(table, kept as Kept<never>)
   return kept
 }
@@ -137,12 +153,15 @@ function keptOf<T>(table: ReadonlyTable<T>): Kept<T> | undefined {
 /** Equal texts become one, which is near at hand when all are compared. */
 function sharingTexts(values: Value[]): Value[] {
   const texts = new Map<Value, Value>()
+
   const share = (value: Value): Value => {
     if (Array.isArray(value)) return value.map(share)
     if (typeof value !== 'string') return value
+
     const known = texts.get(value)
     if (known === undefined) texts.set(value, value)
     return known ?? value
   }
+
   return values.map(share)
 }

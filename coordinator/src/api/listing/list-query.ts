@@ -51,15 +51,18 @@ export function parseListQuery<T>(
   listed: ListTarget<T>,
   { orderBy, where }: { readonly orderBy: string; readonly where: readonly string[] },
 ): Omit<ListQuery<T>, 'fits'> {
-  if (where.length > MOST_CONDITIONS)
+  if (where.length > MOST_CONDITIONS) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `where: ${where.length} conditions, at most ${MOST_CONDITIONS} are possible`,
     )
+  }
+
   const conditions = where.map((text) => {
     const { field, holds, path } = buildFieldCondition(listed.message, text)
     return { holds, field: fieldOf(listed, path, createFieldReader(listed.codec, field)) }
   })
+
   const order = orderBy === '' ? undefined : orderOf(listed, orderBy)
   const fields = [...conditions, ...(order ? [order] : [])].map(({ field }) => field)
   const isStored = fields.every((field) => field.isStored)
@@ -80,11 +83,13 @@ function orderOf<T>(listed: ListTarget<T>, by: string): SortOrder<T> {
   const path = isDescending ? by.slice(1) : by
   try {
     const field = fieldAt(`keelson.v1.${listed.message}`, path)
-    if (field.type === 'group')
+    if (field.type === 'group') {
       throw new KeelsonError(
         'INVALID_ARGUMENT',
         'the field is an object: specify one of its fields',
       )
+    }
+
     return { isDescending, field: fieldOf(listed, path, createFieldReader(listed.codec, field)) }
   } catch (error) {
     const { message: problem } = KeelsonError.from(error)

@@ -56,6 +56,7 @@ describe('a page', () => {
       true,
     ],
   ]
+
   it.each(pages)('has %s', (_name, changes, expected, more) => {
     // Whether or not pages are kept.
     const kept = paginateTable(table, request(changes), { key: 'all' })
@@ -88,6 +89,7 @@ describe('a page', () => {
     [1_000, 500, 1_000],
     [4_000_000_000, 500, 1_000],
   ]
+
   it.each(sizes)('of size %d (default %d) has at most %d', (asked, fallback, size) => {
     expect(pageSize(asked, fallback)).toBe(size)
   })
@@ -123,20 +125,23 @@ describe('a part of a list', () => {
       fits,
       order,
     })
+
     expect(names(paginateTable(table, request({ pageToken }), { fits, order }).items)).toEqual([
       'b',
       'd',
       'e',
     ])
+
     const other = { field, isDescending: false }
     const plain = paginateTable(table, request({ pageSize: 1 })).nextPageToken
     for (const [token, wanted] of [
       [pageToken, other],
       [plain, order],
-    ] as const)
+    ] as const) {
       expect(() =>
         paginateTable(table, request({ pageToken: token }), { fits, order: wanted }),
       ).toThrow(`does not belong to a list ordered by "${wanted === order ? '-' : ''}spec.size"`)
+    }
   })
 })
 
@@ -150,6 +155,7 @@ describe('paging through a table that changes', () => {
     order: fc.constantFrom<('ascending' | 'descending')[]>('ascending', 'descending'),
     isByKey: fc.boolean(),
   })
+
   // Few keys, so that many are equal; one has none.
   const read = ({ meta }: Item) => [undefined, 1, 2][Number(meta.name.slice(1)) % 3]
   const byKey = { isDescending: true, field: { path: 'key', isStored: true, read } }
@@ -170,17 +176,21 @@ describe('paging through a table that changes', () => {
             isByKey ? { order: byKey } : {},
             order,
           )
+
           listed.push(...names(page.items))
           pageToken = page.nextPageToken
           if (pageToken === '') break
+
           for (const { add, name: changed } of changes[turn] ?? []) {
             table.set(changed, add ? item(changed) : undefined)
             if (!add) stayed.delete(changed)
           }
         }
+
         const inOrder = [...new Set(listed)].sort()
         if (order === 'descending') inOrder.reverse()
         if (isByKey) inOrder.sort((a, b) => keyAt(b) - keyAt(a))
+
         expect(listed).toEqual(inOrder)
         for (const one of stayed) expect(listed).toContain(one)
       }),
@@ -194,11 +204,13 @@ it.each(['id', 'field'])('bounds pages of large records in bytes, in order of %s
   const table = tableOf(
     ...sizesMib.map((mib, index) => item(`v${index}`, { text: 'x'.repeat(mib * 2 ** 20) })),
   )
+
   const field = { path: 'meta.uid', isStored: true, read: ({ meta }: Item): string => meta.uid }
   const query = by === 'field' ? { order: { field, isDescending: false } } : {}
 
   const pages: string[] = []
   let pageToken = ''
+
   do {
     const page = paginateTable(table, request({ pageToken }), query)
     pages.push(page.items.map(({ meta }) => meta.name).join())

@@ -43,16 +43,21 @@ export function paginateTable<T extends { readonly meta: ObjectMeta }>(
   direction: 'ascending' | 'descending' = 'ascending',
 ): Page<T> {
   const { countTotal, pageToken, skip } = request
-  if (skip > 0 && pageToken !== '')
+  if (skip > 0 && pageToken !== '') {
     throw new KeelsonError('INVALID_ARGUMENT', 'skip: cannot be combined with page_token')
+  }
+
   const rows = getCachedRows(table)
   const limit = pageSize(request.pageSize)
   const part = { countTotal, limit, pageToken, skip }
+
   const find = () => {
     const source = sourceOf(table, rows, request, choice, direction)
     return choice.order ? orderedPage(source, choice.order, part) : plainPage(source, part)
   }
+
   if (choice.key === undefined || choice.fits) return find()
+
   // Everybody who looks at a console asks the same.
   const { labelSelector, nameFilter } = request
   const key = [
@@ -63,6 +68,7 @@ export function paginateTable<T extends { readonly meta: ObjectMeta }>(
     nameFilter,
     ...Object.values(part),
   ]
+
   return rows.keep(JSON.stringify(key), find)
 }
 
@@ -76,14 +82,17 @@ function sourceOf<T extends { readonly meta: ObjectMeta }>(
   const isAscending = direction === 'ascending'
   const place = (row: number) => (isAscending ? row : ids.length - 1 - row)
   const itemAt = (row: number) => table.get(ids[place(row)]!)!
+
   const valuesAt = (field: RecordField<T>) => {
     const values = column(field)
     return (row: number) => values[place(row)]
   }
+
   const tests = conditions.map(({ field, holds }) => {
     const valueAt = valuesAt(field)
     return (row: number) => holds(valueAt(row))
   })
+
   // What has to look at the items themselves comes last.
   const hasLabels = parseSelector(labelSelector)
   const searched = ({ name, tenant }: ObjectMeta): string =>
@@ -114,6 +123,7 @@ function plainPage<T extends object>(
     const last = decodeToken(pageToken)
     while (row < count && !isAfter(idAt(row), last)) row++
   }
+
   const items: T[] = []
   const hasSpaceFor = createPageBudget()
   for (let left = skip; row < count && items.length < limit; row++) {
@@ -122,6 +132,7 @@ function plainPage<T extends object>(
     else if (hasSpaceFor(itemAt(row))) items.push(itemAt(row))
     else break
   }
+
   const page = { items, nextPageToken: row < count ? encodeToken(idAt(row - 1)) : '' }
   return countTotal ? { ...page, totalSize: fittingRows({ count, fits }).length } : page
 }
@@ -147,7 +158,10 @@ function createPageBudget(): (record: object) => boolean {
 
 function fittingRows({ count, fits }: Pick<Source<never>, 'count' | 'fits'>): number[] {
   const rows: number[] = []
-  for (let row = 0; row < count; row++) if (fits(row)) rows.push(row)
+  for (let row = 0; row < count; row++) {
+    if (fits(row)) rows.push(row)
+  }
+
   return rows
 }
 
@@ -167,6 +181,7 @@ function orderedPage<T extends object>(
   const keys = rows.map((row) =>
     isByName ? localName(valueAt(row) as string) : keyOf(valueAt(row)),
   )
+
   let begin = skip
   if (pageToken !== '') {
     const [, last, id] = decodeEnd(pageToken, by)
@@ -176,10 +191,12 @@ function orderedPage<T extends object>(
         isBefore(key, end, isDescending) || (key === end && !isAfter(idAt(rows[index]!), id)),
     ).length
   }
+
   const hasSpaceFor = createPageBudget()
   const part = partialSort(keys, { skip: begin, limit, isDescending }).filter((index) =>
     hasSpaceFor(itemAt(rows[index]!)),
   )
+
   const end = part.at(-1)
   const hasMore = end !== undefined && begin + part.length < rows.length
   return {

@@ -8,6 +8,7 @@ const keys = fc.oneof(
     fc.option(fc.string({ maxLength: 2, unit: fc.constantFrom('a', 'b') }), { nil: undefined }),
   ),
 )
+
 const part = fc.record({
   skip: fc.nat(9),
   limit: fc.integer({ min: 1, max: 9 }),
@@ -24,6 +25,7 @@ it('a part is what ordering everything would show there', () => {
           return isBefore(b.key, a.key, isDescending) ? 1 : a.index - b.index
         })
         .map(({ index }) => index)
+
       expect(partialSort(all, { isDescending, limit, skip })).toEqual(
         whole.slice(skip, skip + limit),
       )

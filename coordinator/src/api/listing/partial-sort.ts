@@ -17,7 +17,9 @@ export function partialSort(
 ): number[] {
   const end = Math.min(skip + limit, keys.length)
   if (skip >= end) return []
+
   const ranks = ranksOf(keys, isDescending ? -1 : 1)
+
   // Numbers are ordered quickly; then only what is between the first and last of the part.
   const ordered = ranks.toSorted()
   const [first, last] = [ordered[skip]!, ordered[end - 1]!]
@@ -52,6 +54,7 @@ function ranksOf(keys: readonly SortKey[], direction: 1 | -1): Float64Array {
 function placesOf(keys: readonly SortKey[]): (text: string, index: number) => number {
   const isInOrder = keys.every((key, index) => index === 0 || keys[index - 1]! < key!)
   if (isInOrder) return (_, index) => index
+
   const texts = new Set(keys.filter((key) => typeof key === 'string'))
   const places = new Map([...texts].sort().map((text, place) => [text, place]))
   return (text) => places.get(text)!

@@ -36,11 +36,13 @@ describe('watching', () => {
         failureDomainMode: 'Same',
       },
     })
+
     const remove = (name: string): Command => ({
       type: 'DeleteClass',
       stamp: stamps.stamp(name),
       name,
     })
+
     const flush = () => clock.advance(1_000)
     return { pipeline, create, remove, flush, settle: () => clock.settle() }
   }
@@ -55,11 +57,14 @@ describe('watching', () => {
     const steps: string[] = []
     const show = ({ type, item: shown, resourceVersion: at }: WatchStep<Item>) =>
       `${type} ${shown?.meta.name ?? '-'} @${at}`
+
     const done = (async () => {
       const options = { kind: 'class', table: pipeline.state.classes, resourceVersion } as const
-      for await (const step of watch(pipeline, { ...options, matches, signal: abort.signal }))
+      for await (const step of watch(pipeline, { ...options, matches, signal: abort.signal })) {
         steps.push(show(step))
+      }
     })()
+
     return { steps, done, stop: () => abort.abort() }
   }
 
@@ -69,6 +74,7 @@ describe('watching', () => {
     void pipeline.submit(create('a'))
     void pipeline.submit(create('b'))
     await flush()
+
     const watcher = read(bench, 0)
     await flush()
     void pipeline.submit(create('c'))
@@ -88,6 +94,7 @@ describe('watching', () => {
   it('shows nothing of what is not durable', async () => {
     const bench = start()
     void bench.pipeline.submit(bench.create('a'))
+
     const watcher = read(bench, 0)
     await bench.settle()
     expect(watcher.steps).toEqual([])
@@ -101,6 +108,7 @@ describe('watching', () => {
     const bench = start()
     for (const name of ['a', 'b', 'c']) void bench.pipeline.submit(bench.create(name))
     await bench.flush()
+
     const watcher = read(bench, 2)
     await bench.settle()
     watcher.stop()

@@ -45,23 +45,32 @@ export async function* watch<T extends WatchedRecord>(
     const existing = table.sortedIds().map((id) => table.get(id)!)
     from = newest
     await pipeline.settled()
-    for (const item of existing)
+
+    for (const item of existing) {
       if (matches(item)) yield { type: 'Added', item, resourceVersion: 0 }
-  } else if (from > newest)
+    }
+  } else if (from > newest) {
     throw new KeelsonError(
       'OUT_OF_RANGE',
       `revision ${from} is in the future, the newest is ${newest}`,
     )
+  }
+
   yield { type: 'Bookmark', item: undefined, resourceVersion: from }
+
   let isBehind = from < newest
   for await (const { revision, changes } of pipeline.feed.follow(from, signal)) {
     const steps = changes.flatMap((change) => stepsOf(change, options))
     // A client that resumes in the middle of a transaction must get all of it again.
-    for (const [index, step] of steps.entries())
+    for (const [index, step] of steps.entries()) {
       yield { ...step, resourceVersion: index === steps.length - 1 ? revision : revision - 1 }
+    }
+
     // Tells a resumed watch that it has caught up.
-    if (isBehind && revision >= newest && steps.length === 0)
+    if (isBehind && revision >= newest && steps.length === 0) {
       yield { type: 'Bookmark', item: undefined, resourceVersion: revision }
+    }
+
     isBehind = revision < newest
   }
 }
@@ -72,12 +81,14 @@ function stepsOf<T extends WatchedRecord>(
   { kind, matches }: WatchOptions<T>,
 ): Omit<WatchStep<T>, 'resourceVersion'>[] {
   if (change.kind !== kind) return []
+
   const before = change.before as T | undefined
   const after = change.value as T | undefined
   const was = before !== undefined && matches(before)
   const is = after !== undefined && matches(after)
   const isSame = before?.meta.uid === after?.meta.uid
   if (was && is && isSame) return [{ type: 'Modified', item: after }]
+
   const steps: Omit<WatchStep<T>, 'resourceVersion'>[] = []
   if (was) steps.push({ type: 'Deleted', item: isSame ? after : before })
   if (is) steps.push({ type: 'Added', item: after })

@@ -72,6 +72,7 @@ it.each([
 it('a flag is true or false', () => {
   const isOpen = (schedulable: boolean) =>
     isTrue('spec.schedulable=True', { spec: { schedulable } }, 'Node', nodeCodec as never)
+
   expect([true, false].map(isOpen)).toEqual([true, false])
 })
 

@@ -27,11 +27,13 @@ interface Condition {
 /** A condition in its parts; INVALID_ARGUMENT for what is none. */
 export function parseCondition(text: string): Condition {
   const [, path = '', sign = '', value = ''] = /^([^=!<>]+)(!=|>=|<=|=|>|<)(.*)$/s.exec(text) ?? []
-  if (sign === '')
+  if (sign === '') {
     throw refusal(
       text,
       'is not a valid condition: expected a field, one of = != > < >= <=, and a value',
     )
+  }
+
   return { path: path.trim(), sign: sign as Condition['sign'], value }
 }
 
@@ -72,11 +74,14 @@ function testOf(field: FieldPath, sign: Condition['sign'], text: string): Test {
       ? (one) => isEmpty(one) || values.has(one)
       : (one) => values.has(one)
   }
-  if (!ORDERED.includes(field.type))
+
+  if (!ORDERED.includes(field.type)) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${sign} is for numbers and times, not for a ${field.type}`,
     )
+  }
+
   const limit = read(field, text) as number
   return (value) => typeof value === 'number' && compare(value, limit)
 }
@@ -86,9 +91,11 @@ const ORDERED: readonly FieldType[] = ['number', 'size', 'time']
 /** "a|b" is a or b; "a\|b" is one value. */
 function alternativesOf(text: string): string[] {
   const found = ['']
-  for (const [part] of text.matchAll(/\\[\\|]|./gs))
+  for (const [part] of text.matchAll(/\\[\\|]|./gs)) {
     if (part === '|') found.push('')
     else found.push(found.pop()! + (part.length > 1 ? part[1] : part))
+  }
+
   return found
 }
 
@@ -98,6 +105,7 @@ function read({ numberOf, type, words }: FieldPath, text: string): string | numb
     if (number !== undefined && number >= 0) return number
     throw new KeelsonError('INVALID_ARGUMENT', `"${text}" is ${what}`)
   }
+
   switch (type) {
     case 'text':
       return text

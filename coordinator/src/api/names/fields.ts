@@ -69,8 +69,12 @@ export function hasNames(type: DescMessage): boolean {
   const types = new Set([type])
   for (const one of types) {
     if (RESOURCE_NAMES.has(one.name) || one.fields.some(isDeclared)) return true
-    for (const { message } of one.fields) if (message) types.add(message)
+
+    for (const { message } of one.fields) {
+      if (message) types.add(message)
+    }
   }
+
   return false
 }
 
@@ -81,9 +85,11 @@ function isDeclared({ localName, parent }: DescField): boolean {
 function relevantFields(type: DescMessage): readonly DescField[] {
   const known = RELEVANT.get(type)
   if (known) return known
+
   const fields = type.fields.filter((field) =>
     field.message ? hasNames(field.message) : isDeclared(field),
   )
+
   RELEVANT.set(type, fields)
   return fields
 }
@@ -103,10 +109,12 @@ export function mapNames(type: DescMessage, message: Message, mapper: NameMapper
     const value = choice?.$case === localName ? choice.value : message[localName]
     const mapped = value && mapField(field, value, findNameUse(field, message), mapper)
     if (mapped === value) continue
+
     result = oneof
       ? { ...result, [oneof.localName]: { ...choice, value: mapped } }
       : { ...result, [localName]: mapped }
   }
+
   return result
 }
 
@@ -120,6 +128,7 @@ function mapField(
     const mapped = value.map((item) => mapField(field, item, use, mapper))
     return mapped.every((item, index) => item === value[index]) ? value : mapped
   }
+
   if (field.message) return mapper.nested(field.message, value as Message)
   return use && value ? mapper.name(value as string, use, field) : value
 }

@@ -34,6 +34,7 @@ export function withScopedNames<S extends ServiceMethods>(
       return [key, method.path.startsWith('/keelson.v1.') ? wrap(method, handle, current) : handle]
     },
   )
+
   return Object.fromEntries(wrapped)
 }
 
@@ -45,11 +46,15 @@ export function resolveCaller(state: StateView, { identity }: CallContext): Call
 
 function wrap(method: ServiceMethods[string], handle: Handler, current: CurrentTerm): Handler {
   let types: Types | false | undefined
+
   return (request, context) => {
     if (context.identity.kind !== 'user') return handle(request, context)
+
     types ??= typesWithNames(rpcMethodName(method.path))
+
     const state = types && stateOf(current, context)
     if (!types || !state) return handle(request, context)
+
     const call = { ...types, caller: resolveCaller(state, context), context, handle }
     return (method.responseStream ? stream : unary)(call, request as Message)
   }
@@ -81,8 +86,9 @@ async function unary(call: Call, request: Message): Promise<Message> {
 }
 
 async function* stream(call: Call, request: Message): AsyncGenerator<Message> {
-  for await (const response of invoke(call, request) as AsyncIterable<Message>)
+  for await (const response of invoke(call, request) as AsyncIterable<Message>) {
     yield presentMessage(call.caller, call.output, response)
+  }
 }
 
 function invoke({ caller, context, handle, input, output }: Call, request: unknown): unknown {
@@ -91,6 +97,7 @@ function invoke({ caller, context, handle, input, output }: Call, request: unkno
     const resolve = (one: unknown): Message => resolveRequest(caller, batchItem, one as Message)
     return guardBatchItems(handle, resolve, request as Batch, context)
   }
+
   const resolved: unknown = resolveRequest(caller, input, request as Message)
   const listItem = input.field.where && output.fields[0]?.message
   return handle(

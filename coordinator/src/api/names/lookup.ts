@@ -59,8 +59,10 @@ export function* visibleIdsWithName(
   name: string,
 ): Generator<string> {
   if (canSee(caller, kind, name)) yield name
-  for (const id of getNameIndex(caller.state).qualifiedIds(kind, name))
+
+  for (const id of getNameIndex(caller.state).qualifiedIds(kind, name)) {
     if (canSee(caller, kind, id)) yield id
+  }
 }
 
 /**
@@ -77,12 +79,14 @@ export function candidateIds(
   const id = ownId(caller, kind, home, name) ?? idOfFlatName(caller.state, kind, name)
   if (id !== undefined && canSee(caller, kind, id)) return [id]
   if (caller.isKubernetes && home === '') return []
+
   const inHome = { ...caller, tenant: home }
   const others: string[] = []
   for (const other of visibleIdsWithName(caller, kind, name)) {
     if (canSee(inHome, kind, other)) others.push(other)
     if (others.length === limit) break
   }
+
   return others.length === 1 ? withDeletedNamesakes(caller, kind, home, others[0]!) : others
 }
 
@@ -98,6 +102,7 @@ function withDeletedNamesakes(
   id: string,
 ): readonly string[] {
   if (!isWithin(scopeOf(id), home)) return [id]
+
   const name = localName(id)
   const owners = formerOwners(caller, kind, home, name).filter((one) => one !== scopeOf(id))
   return owners.includes(home) ? [] : [id, ...owners.map((one) => qualifiedName(one, name))]
@@ -115,9 +120,11 @@ export function formerOwners(
     getNameIndex(state).lastEvents(kind, name),
     ([id, { tenant, time }]): FormerName => ({ tenant: tenant ?? scopeOf(id), time }),
   )
+
   const since = state.table('tenant').get(own)?.meta.createdAt ?? 0
   const known = [...formerNames(state, kind, name), ...fromEvents].filter(
     ({ tenant, time }) => time >= since && isWithin(tenant, home) && isWithin(tenant, own),
   )
+
   return [...new Set(known.map(({ tenant }) => tenant))]
 }

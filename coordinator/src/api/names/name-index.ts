@@ -36,14 +36,17 @@ function createIndex(state: StateView): NameIndex {
       if (id.includes('/') && !(before && now)) update(objects.get(kind)!, id, now && true)
     })
   }
+
   follow(state.events, (_, before, now) => {
     const event = now ?? before
     const [word, id] = splitSubject(event?.subject ?? '')
     const kind = ownedKindOf(word)
     if (!event || !kind) return
+
     const last = events.get(kind)!.get(localName(id))?.get(id)
     if (event.sequence >= (last?.sequence ?? 0)) update(events.get(kind)!, id, now)
   })
+
   return {
     hasQualifiedIds: (kind) => objects.get(kind)!.size > 0,
     qualifiedIds: (kind, name) => (objects.get(kind)!.get(name) ?? EMPTY).keys(),

@@ -32,17 +32,21 @@ export function resolveRequest(caller: Caller, type: DescMessage, request: Messa
       if (use !== 'subject' && request.resourceVersion === 0n) resolveName(scope, use, name)
       if (use === 'subject' || use.access === 'filter') return resolveFilter(caller, use, name)
       if (use.access === 'new') return name
+
       const id = resolveSource(scope, use, name, askedOwner)
       target ??= { kind: use.kind, id }
       return id
     },
   })
+
   const sourceOwner = target && ownerOfId(caller, target.kind, target.id)
   const canChooseOwner = created !== undefined && 'tenant' in type.field
   const home = (canChooseOwner && askedOwner) || (sourceOwner ?? (askedOwner || caller.tenant))
   if (!created) return resolveSpec({ ...scope, home }, target, type, resolved)
+
   // The tenancy rules deny it. Resolving first would reveal the other tenant's names.
   if (!isWithin(home, caller.tenant)) return resolved
+
   const id = resolveName({ ...scope, home }, created.use, newName)
   return {
     ...resolveSpec({ ...scope, home }, { kind: created.use.kind, id }, type, resolved),
@@ -56,6 +60,7 @@ function newNameField(type: DescMessage): { field: string; use: Reference } | un
     const use = findNameUse(field, {})
     if (typeof use === 'object' && use.access === 'new') return { field: field.localName, use }
   }
+
   return undefined
 }
 
@@ -99,17 +104,21 @@ function resolveNested(outer: NameScope, type: DescMessage, message: Message): M
 function knownIds(caller: Caller, target: RequestTarget | undefined): NameScope['known'] {
   const known = new Map<string, Set<string>>()
   if (!target) return known
+
   function add(kind: NamedKind, id: string): string {
     const key = `${kind}/${localName(id)}`
     known.set(key, (known.get(key) ?? new Set<string>()).add(id))
     return id
   }
+
   add(target.kind, target.id)
   if (!canSee(caller, target.kind, target.id)) return known
+
   const collect: NameMapper = {
     name: (id, use) => (use === 'subject' ? id : add(use.kind, id)),
     nested: (type, message) => mapNames(type, message, collect),
   }
+
   const { message } = OWNED_KINDS.get(target.kind)!.resource
   collect.nested(typeOf(`keelson.v1.${message}`), { spec: storedSpec(caller, target) })
   return known

@@ -35,11 +35,15 @@ export function resolveName(scope: NameScope, { access, kind }: Reference, name:
   if (access === 'new') return newId(scope, kind, name)
   if (name.includes('/')) return exactId(caller, kind, name)
   if (!NAME.test(name)) return name
+
   const own = ownId(caller, kind, home, name)
   if (own) return own
+
   const kept = known.get(`${kind}/${name}`)
   if (kept?.has(name)) return name
+
   const ids = kept?.size === 1 ? [...kept] : candidateIds(caller, kind, home, name, MAX_LISTED + 1)
+
   // An interface can also name a node's link, which another tenant's network must not capture.
   const mayBeLink = kind === 'network' && access === 'use'
   if (mayBeLink && !kept && (ids.length === 0 || isNodeLink(caller, name))) return name
@@ -64,6 +68,7 @@ function newId({ caller, home, isClusterWide }: NameScope, kind: NamedKind, name
       { details: ['a name is a DNS label, optionally after its existing tenant and a slash'] },
     )
   }
+
   if (local !== name) checkName(noun, local)
   if (isClusterWide || !NAME.test(local)) return local
   return ownId(caller, kind, home, local) ?? idFor(caller.state, kind, home, local)

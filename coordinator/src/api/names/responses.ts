@@ -30,6 +30,7 @@ export function presentMessage(
     },
   })
   if (!kind || !meta) return mapped
+
   const name = presentId(caller, kind, meta.name, caller.tenant)
   return name === meta.name ? mapped : { ...mapped, meta: { ...meta, name } }
 }
@@ -50,11 +51,14 @@ function presentId(caller: Caller, kind: NamedKind, id: string, owner: string): 
   const isQualified = id.includes('/')
   if (!isQualified && !getNameIndex(caller.state).hasQualifiedIds(kind)) return id
   if (caller.isKubernetes) return flatName(id)
+
   if (
     means(caller, kind, caller.tenant, id) &&
     (owner === caller.tenant || means(caller, kind, owner, id))
-  )
+  ) {
     return localName(id)
+  }
+
   return isQualified ? id : `${ownerOfId(caller, kind, id) ?? ''}/${id}`
 }
 
@@ -64,9 +68,11 @@ function means(caller: Caller, kind: NamedKind, home: string, id: string): boole
   const isVisible = canSee(caller, kind, id)
   // An object of `home` would take precedence, so this holds for dry runs and deletions too.
   if (!isVisible && scopeOf(id) === home) return true
+
   const found = candidateIds(caller, kind, home, name)
   if (isVisible || found.length > 0) return found.length === 1 && found[0] === id
   if (id === name) return true
+
   // Deleted objects of different tenants stay distinguishable in the history.
   return (
     isWithin(scopeOf(id), home) &&

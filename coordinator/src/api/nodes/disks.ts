@@ -52,6 +52,7 @@ export function diskHandlers(
       const term = current(context)
       const { state } = term.pipeline
       if (node !== '') findNode(state, node)
+
       const limit = pageSize(asked)
       const last = pageToken === '' ? '' : decodeToken(pageToken)
       const [lastNode = ''] = last.split('/')
@@ -64,7 +65,9 @@ export function diskHandlers(
         disks.push(...inside.slice(at + 1))
         if (disks.length > limit) break
       }
+
       await term.pipeline.settled()
+
       const page = disks.slice(0, limit)
       const end = page.at(-1)
       const more = disks.length > limit && end !== undefined
@@ -95,6 +98,7 @@ export function diskHandlers(
       const { submit, term } = authorizeMutation(current, context)
       const { diskPlans: [plan] = [] } = (await submit('AdoptDisk', { node, disk, pool, dryRun }))
         .outcome
+
       const found = findDisk(term.pipeline.state, node, disk)
       return { disk: shown(term, node, found), action: plan?.action ?? '' }
     },
@@ -109,11 +113,13 @@ function taskHandlers(
   return {
     async locateDisk({ disk, node, periodSeconds }, context) {
       const { submit, term } = authorizeMutation(current, context)
-      if (periodSeconds > DAY_SECONDS)
+      if (periodSeconds > DAY_SECONDS) {
         throw new KeelsonError(
           'INVALID_ARGUMENT',
           `period_seconds is ${periodSeconds}: the locate LED can stay on for at most a day (${DAY_SECONDS} s)`,
         )
+      }
+
       const task = { node, disk, task: 'Locate', periodMs: periodSeconds * 1_000 } as const
       const { diskTask = '' } = (await submit('StartDiskTask', task)).outcome
       const found = findDisk(term.pipeline.state, node, disk)
@@ -136,6 +142,7 @@ function taskHandlers(
         'disk task',
         task,
       )
+
       await pipeline.settled()
       return { phase: PHASES[phase], message }
     },
@@ -148,6 +155,7 @@ function poolOf({ pipeline: { state } }: Term, node: string, asked: string): str
   const pools = poolsOnDisk(state, node, disk)
   const [pool] = pools
   if (pool !== undefined && pools.length === 1) return pool.slice(node.length + 1)
+
   const problem = pool === undefined ? 'is not part of a pool' : `is part of ${pools.join(' and ')}`
   throw new KeelsonError('FAILED_PRECONDITION', `disk ${disk.kernelName} of ${node} ${problem}`, {
     details:
@@ -167,6 +175,7 @@ function* disksIn(
   const lit = tasksOf(state, node).filter(
     ({ phase, type, until }) => type === 'Locate' && phase === 'Done' && until > now,
   )
+
   for (const disk of disksOf(state, node) ?? []) {
     const { uid } = disk
     const [pool = ''] = poolsOnDisk(state, node, disk)

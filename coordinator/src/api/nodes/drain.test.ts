@@ -16,10 +16,13 @@ async function show(
 ) {
   const cluster = await startCluster()
   await create(cluster, 'a')
+
   const { node: host } = cluster.state.volumes.get('a')!.status.replicas[0]!
   await prepare(cluster, host)
+
   const drain = (request: object) =>
     cluster.ask('DrainNode', { name: host, ...request }) as Promise<Drain>
+
   const shown = await drain({ dryRun: true })
   const { planId, steps = [] } = shown
   expect(steps).toMatchObject([{ subject: 'volume/a' }])
@@ -36,14 +39,17 @@ describe('a drain that was approved', () => {
   it('is carried out as it was shown, once', async () => {
     const { cluster, drain, planId, shown } = await show()
     expect(shown).toMatchObject({ planId: expect.stringMatching(/^drain-/) })
+
     const bandwidth = { bandwidthBytesPerSecond: String(50 * 2 ** 20) }
     const begun = await drain({ planId, ...bandwidth })
     expect(begun.steps).toEqual(shown.steps)
+
     const { approved, limits, plan } = cluster.state.rebalances.get(begun.operation!)!
     expect([approved, limits.bandwidthBytesPerSecond]).toEqual([planId, 50 * 2 ** 20])
     expect(plan.moves).toMatchObject(
       shown.steps!.map(({ subject, toNode }) => ({ subject, toNode })),
     )
+
     // Somebody who heard no answer asks again.
     expect((await drain({ planId })).operation).toBe(begun.operation)
     expect(cluster.state.rebalances.size).toBe(1)
@@ -81,6 +87,7 @@ describe('a drain that was approved', () => {
       'volume/a cannot move to n',
     ],
   ]
+
   it.each(changes)('is refused when %s', async (_what, change, why) => {
     const scene = await show()
     await change(scene)
@@ -105,12 +112,14 @@ describe('a drain that was approved', () => {
     const { cluster, drain, host, planId, shown } = await show(({ ask }, name) =>
       ask('UpdateNode', { name, setLabels: { [EVICTS_LABEL]: 'true' } }),
     )
+
     const { operation = '' } = await drain({ planId })
     const planned = () => cluster.state.rebalances.get(operation)!
     expect(planned()).toMatchObject({
       eviction: {},
       plan: { moves: shown.steps!.map(({ subject }) => ({ subject })) },
     })
+
     const before = planned().plan
     await cluster.ask('ReportEviction', { name: host, podsLeft: 0 })
     expect(planned().eviction).toBeUndefined()

@@ -47,6 +47,7 @@ export function drainHandlers(
         }),
       }
       if (!dryRun || !outcome.drain) return answer
+
       const plan = { ...outcome.drain, id: `drain-${uid.slice(0, 8)}`, node: name, mode }
       const { expiresAt, id } = approved ?? drains.keep(plan, now)
       return { ...answer, planId: id, expiresAt: new Date(expiresAt) }
@@ -80,8 +81,11 @@ function modeOf(
   approved: ShownDrain | undefined,
 ): ShownDrain['mode'] {
   if (keepReplicas) return { maintenanceSeconds }
-  if (maintenanceSeconds > 0)
+
+  if (maintenanceSeconds > 0) {
     throw new KeelsonError('INVALID_ARGUMENT', 'maintenance_seconds requires keep_replicas')
+  }
+
   return approved?.mode
 }
 
@@ -93,9 +97,11 @@ function findDrain(
 ): CachedPlan<ShownDrain> {
   const plan = drains.find(id, now)
   if (plan?.node === node) return plan
+
   const problem = plan
     ? `plan "${id}" is for ${plan.node}`
     : `plan "${id}" has expired or does not exist`
+
   throw new KeelsonError(plan ? 'INVALID_ARGUMENT' : 'NOT_FOUND', problem, {
     details: [`plan again: keelson node drain ${node} --dry-run`],
   })

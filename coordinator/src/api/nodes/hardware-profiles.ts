@@ -35,6 +35,7 @@ export function hardwareProfileHandlers(
         labels: checkLabels(request.labels),
         adopted: adoptedProfiles(term.admission, library, spec.extends),
       })
+
       return { hardwareProfile: presentCommitted(term, hardwareProfiles, name, committed) }
     },
 
@@ -50,6 +51,7 @@ export function hardwareProfileHandlers(
         expectedResourceVersion: expected,
         adopted: adoptedProfiles(term.admission, library, spec.extends),
       })
+
       return { hardwareProfile: presentCommitted(term, hardwareProfiles, name, committed) }
     },
 
@@ -61,6 +63,7 @@ export function hardwareProfileHandlers(
         request.pageToken === '' && request.skip === 0
           ? [...library.keys()].filter((name) => !state.hardwareProfiles.has(name)).sort()
           : []
+
       return {
         ...(await common.listHardwareProfiles!(request, context)),
         library: others.map((name) =>

@@ -22,6 +22,7 @@ async function start(kernels: readonly string[]) {
   const pipeline = createPipeline({ store, state, checked: true, onFailure: () => undefined })
   await pipeline.submit(initializeCluster(scene))
   for (const command of populate(scene)) await pipeline.submit(command)
+
   for (const [hour, kernelRelease] of kernels.entries()) {
     const meta = { name: 'os', sha256: kernelRelease, status: 'OK', gaps: [], collectedAt: 0 }
     const section = { name: 'os', meta, facts: { kernelRelease } } as unknown as HardwareSection
@@ -29,8 +30,10 @@ async function start(kernels: readonly string[]) {
       node: 'n0',
       sections: [section],
     })
+
     await pipeline.submit({ ...command, stamp: { ...command.stamp, now: hour * HOUR_MS } })
   }
+
   const term = { pipeline, dispatcher: { presence: () => undefined } } as unknown as Term
   return hardwareHandlers(() => term)
 }
@@ -51,9 +54,11 @@ describe('the history of a host', () => {
         ],
       },
     ])
+
     const later = { ...ask, since: new Date(HOUR_MS) }
     const filtered = await service.getHardwareHistory!(later, VIEWER)
     expect(filtered.sections?.[0]?.changes).toHaveLength(1)
+
     const other = await service.getHardwareHistory!({ ...ask, sections: ['cpu'] }, VIEWER)
     expect(other.sections).toEqual([])
   })
@@ -67,6 +72,7 @@ it.each(['getNodeHardware', 'getHardwareHistory'] as const)(
       ...GetNodeHardwareRequest.fromPartial({ node: 'n9' }),
       since: undefined,
     }
+
     const anonymous = { ...VIEWER, identity: { kind: 'anonymous' } } as CallContext
     await expect(service[method]!(request, anonymous)).rejects.toThrow('needs a user token')
     await expect(service[method]!(request, VIEWER)).rejects.toThrow('node "n9" does not exist')

@@ -27,6 +27,7 @@ export function hardwareHandlers(current: CurrentTerm): HardwareHandlers {
       const { state } = pipeline
       const stored = sectionIds(state, node, sections).map((id) => state.inventory.get(id)!)
       await pipeline.settled()
+
       const presence = dispatcher.presence(node)
       const metrics = presence?.connected ? presence.readings : undefined
       const times = stored.map(({ meta }) => meta.collectedAt)
@@ -55,6 +56,7 @@ export function hardwareHandlers(current: CurrentTerm): HardwareHandlers {
           changes: history.changes.filter(({ firstSeenAt }) => firstSeenAt > from),
         }
       })
+
       await pipeline.settled()
       return { sections: timelines.map(sectionTimelineCodec.write) }
     },

@@ -25,20 +25,25 @@ export function maintenanceHandlers(current: CurrentTerm): Pick<Handlers, 'planM
       context,
     ) {
       requireReadAccess(context)
+
       // Never uses the last known state, because nodes are powered off based on the response.
       const { admission, pipeline } = current()
       const selected = labelSelector === '' ? [] : selectedBy(pipeline.state, labelSelector)
       const nodes = [...new Set([...names, ...selected])]
-      if (nodes.length === 0)
+      if (nodes.length === 0) {
         throw new KeelsonError(
           'INVALID_ARGUMENT',
           'no node is selected; specify node names or a selector',
         )
-      if (nodes.length > MAXIMUM_NODES)
+      }
+
+      if (nodes.length > MAXIMUM_NODES) {
         throw new KeelsonError(
           'INVALID_ARGUMENT',
           `${nodes.length} nodes are selected, but a maintenance plan covers at most ${MAXIMUM_NODES}`,
         )
+      }
+
       const controlPlane = await readControlPlane(current())
       const wish = {
         nodes,
@@ -47,13 +52,16 @@ export function maintenanceHandlers(current: CurrentTerm): Pick<Handlers, 'planM
         moveVms,
         maximumAway: maxUnavailable || 1,
       }
+
       const steps = []
       for (const step of planMaintenance(pipeline.state, admission.stamp('reader'), wish)) {
         if (step) steps.push(shown(step))
+
         // Yields so that agent messages are processed.
         await setImmediate()
         context.signal.throwIfAborted()
       }
+
       await pipeline.settled()
       return { steps }
     },

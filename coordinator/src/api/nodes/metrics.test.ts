@@ -95,6 +95,7 @@ describe('readings of a host', () => {
     expect(await cluster.count({ ...one, periodSeconds: 600 })).toEqual([60, count(10)])
     expect(await cluster.count({ ...one, periodSeconds: 7_200 })).toEqual([900, count(6)])
     expect(await cluster.count({ ...one, periodSeconds: WEEK_SECONDS })).toEqual([900, count(6)])
+
     const weeks = { ...one, periodSeconds: WEEK_SECONDS + 1 }
     expect(await cluster.count(weeks)).toEqual([7_200, count(1)])
   })
@@ -108,6 +109,7 @@ describe('readings of a host', () => {
     expect((await cluster.count({}))[1]).not.toHaveProperty('uptimeSeconds')
     await cluster.measure(10 * MINUTE_MS)
     expect(await cluster.count(one)).toEqual([60, count(50)])
+
     const ask = GetReadingsRequest.fromPartial({ node: 'n0', ...one })
     const { series } = await cluster.service.getReadings(ask, VIEWER)
     expect(series?.[0]?.points?.at(-1)?.value).toBe(9)
@@ -131,11 +133,13 @@ describe('readings of others', () => {
       stampedCommand(scene, 'CreateVolume', 'test', { name: 'data', labels: {}, spec }),
     )
     await cluster.measure(2 * MINUTE_MS)
+
     const [pool = ''] = state.pools.sortedIds()
     const kinds = [
       { kind: 'volume', name: 'data' },
       { kind: 'pool', name: pool },
     ]
+
     const found = await Promise.all(kinds.map((wish) => cluster.count(wish)))
     expect(found).toEqual([
       [60, { actualSizeBytes: 2, allocatedBytes: 2 }],
@@ -146,12 +150,14 @@ describe('readings of others', () => {
   it('are not those of one that had the name before', async () => {
     const cluster = await start()
     await cluster.measure(2 * MINUTE_MS)
+
     const { state } = cluster
     const name = state.nodes.sortedIds().at(-1)!
     const before = state.nodes.get(name)!
     const metrics = { ...load(1), node: name }
     await cluster.readings.record(cluster.clock.now(), () => collectSamples(state, () => metrics))
     expect(await cluster.count({ name, nameFilter: 'one' })).toEqual([60, { 'load.oneMinute': 1 }])
+
     const remade = { ...before, meta: { ...before.meta, uid: 'another' } }
     state.apply([{ kind: 'node', id: name, value: remade }], state.revision + 1)
     expect(await cluster.count({ name })).toEqual([60, {}])
@@ -170,12 +176,15 @@ describe('files of readings', () => {
   it('are for other coordinators', async () => {
     const { measure, readings } = await start()
     await measure(MINUTE_MS)
+
     const { listReadingFiles, readReadingFile } = coordinatorHandlers({ readings })
     const { files = [] } = await listReadingFiles!({}, ANOTHER)
     expect(files).toHaveLength(3)
+
     const { name = '', sizeBytes } = files[0]!
     const { data } = await readReadingFile!({ name, offset: 0n }, ANOTHER)
     expect(data).toHaveLength(Number(sizeBytes))
+
     const outside = readReadingFile!({ name: '../cluster-id', offset: 0n }, ANOTHER)
     await expect(outside).rejects.toThrow('metrics history file "../cluster-id" does not exist')
     await expect(listReadingFiles!({}, VIEWER)).rejects.toThrow("a coordinator's certificate")

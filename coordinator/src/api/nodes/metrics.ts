@@ -62,11 +62,13 @@ export function metricsHandlers({ clock, current, readings }: MetricsApiOptions)
   async function answer({ dispatcher, pipeline }: Term, wish: Wish) {
     const { kind, name, nameFilter } = wish
     const find = Object.hasOwn(FOUND, kind) ? FOUND[kind] : undefined
-    if (find === undefined)
+    if (find === undefined) {
       throw new KeelsonError(
         'INVALID_ARGUMENT',
         `kind: "${kind}" has no metrics; use one of ${Object.keys(FOUND).join(', ')}`,
       )
+    }
+
     const subject = metricsSubjectKey(kind, find(pipeline.state, name))
     const seconds = wish.periodSeconds || HOUR_SECONDS
     const level = levelFor(seconds)
@@ -74,6 +76,7 @@ export function metricsHandlers({ clock, current, readings }: MetricsApiOptions)
     const since = now - seconds * 1_000
     const stored = await readings.read(subject, since, now, level)
     const recent = METRICS_PERIODS.find(({ intervalMs }) => intervalMs === level.intervalMs)
+
     // A node's full metrics are kept for a day, and would look truncated in a range of weeks.
     const isRecent = kind === 'node' && recent !== undefined && seconds <= DAY_SECONDS
     const series = isRecent ? together(stored, dispatcher.readings.read(name, now, recent)) : stored
@@ -126,6 +129,7 @@ export function coordinatorHandlers({
 function levelFor(seconds: number): RetentionLevel {
   const level = RETENTION_LEVELS[REACH_SECONDS.findIndex((reach) => seconds <= reach)]
   if (level) return level
+
   const most = REACH_SECONDS.at(-1)!
   throw new KeelsonError(
     'INVALID_ARGUMENT',
@@ -144,5 +148,6 @@ function together(
     for (const { at, value } of points) known.set(at, value)
     all.set(name, known)
   }
+
   return toMetricSeries(all)
 }

@@ -43,6 +43,7 @@ export function nodeHandlers(
           adopted: adoptedProfiles(term.admission, library, profile),
         }),
       })
+
       return { node: presentCommitted(term, nodes, name, committed) }
     },
 
@@ -52,6 +53,7 @@ export function nodeHandlers(
       const { outcome } = await (lost
         ? submit('LoseNode', { ...named, acceptDataLoss })
         : submit('DeleteNode', named))
+
       return {
         lostVolumes: [...(outcome.losses?.lost ?? [])],
         degradedVolumes: [...(outcome.losses?.degraded ?? [])],
@@ -72,6 +74,7 @@ export function nodeHandlers(
 
     async checkReboot({ moveVms, name }, context) {
       requireReadAccess(context)
+
       // Never uses the last known state, because a node is powered off based on the response.
       const plane = await readControlPlane(current())
       const { admission, pipeline } = current()
@@ -79,6 +82,7 @@ export function nodeHandlers(
       const workloads = moveVms
         ? whyNotRebootInMaintenance(state, admission.stamp('reader'), name)
         : whyNotReboot(state, name)
+
       const reasons = [...workloads, ...controlPlaneBlockers(state, plane, name)]
       await pipeline.settled()
       return { safe: reasons.length === 0, reasons }

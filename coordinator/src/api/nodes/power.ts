@@ -30,6 +30,7 @@ export function powerHandlers(
       requireReadAccess(context)
       const term = current()
       await term.power.check(name)
+
       const node = presentRecord(term, nodes, findNode(term.pipeline.state, name))
       await term.pipeline.settled()
       return { node, connectedFencers: term.power.connectedFencers(name) }
@@ -47,7 +48,9 @@ export function powerHandlers(
             ...controlPlaneBlockers(state, await readControlPlane(term), name),
           ]
         : []
+
       await term.power.change({ node: name, action, actor, force, dryRun }, term.admission)
+
       const node = presentRecord(term, nodes, findNode(state, name))
       await term.pipeline.settled()
       return { node, warnings }
@@ -68,6 +71,7 @@ export function fencerHandlers(current: CurrentTerm): ServiceHandlers<typeof Fen
             session.receive(required(bmcResultCodec).read(message.result, 'result'))
             continue
           }
+
           const hello = required(fencerHelloCodec).read(message.hello, 'hello')
           checkName('fencer', hello.name)
           session = power.accept(hello, {

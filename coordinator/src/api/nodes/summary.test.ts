@@ -14,14 +14,17 @@ function summarize(request: Partial<typeof ALL> = {}) {
   const { run, state } = createPopulatedWorld()
   const racks = { n0: 'b', n1: 'a', n2: 'b', n3: undefined }
   const rest = { setTaints: [], removeTaints: [] }
-  for (const [node, rack] of Object.entries(racks))
+  for (const [node, rack] of Object.entries(racks)) {
     run('UpdateNode', node, {
       node,
       ...rest,
       removeLabels: rack ? [] : [RACK],
       setLabels: rack ? { [RACK]: rack } : {},
     })
+  }
+
   run('SetNodePhase', 'n0', { node: 'n0', phase: 'Offline', reason: 'silent' })
+
   const sensor = (name: string, value: number, unit: string) => ({ name, value, unit })
   const sensors = [sensor('Inlet Temp', 23, 'degrees C'), sensor('System Power', 310, 'Watts')]
   const metrics = { disks: [{ wearUsedPercent: 4 }, {}], bmc: { sensors } }
@@ -31,6 +34,7 @@ function summarize(request: Partial<typeof ALL> = {}) {
     },
     pipeline: { state, settled: async () => undefined },
   } as unknown as Term
+
   return summaryHandlers(() => term).summarizeNodes!({ ...ALL, ...request }, context)
 }
 
@@ -42,6 +46,7 @@ it('sums hosts up rack by rack, those without one last', async () => {
     ['', expect.any(Number)],
   ])
   expect(domains[1]).toMatchObject({ offlineCount: 1, troubledCount: 1, powerWatts: 620 })
+
   const [off, on] = domains[1]!.nodes
   expect(off).toMatchObject({
     name: 'n0',

@@ -35,10 +35,12 @@ export function summaryHandlers(
       const nodes = [...state.nodes.values()].filter(({ meta }) => isSelected(meta.labels))
       const label =
         failureDomain || RACKS.find((one) => nodes.some((node) => one in node.meta.labels))
+
       const byDomain = Map.groupBy(nodes, ({ meta }) => (label && meta.labels[label]) || '')
       const names = [...byDomain.keys()].filter(
         (name) => domains.length === 0 || domains.includes(name),
       )
+
       const troubles = worstFindingByNode(state)
       const summaries = names.sort(namelessLast).map((domain) => {
         const inside = byDomain.get(domain)!.map((node) => {
@@ -46,8 +48,10 @@ export function summaryHandlers(
           const metrics = presence?.connected ? presence.readings : undefined
           return summaryOf(state, node, metrics, troubles.get(node.meta.name))
         })
+
         return domainSummaryCodec.write(together(domain, inside, withNodes))
       })
+
       await pipeline.settled()
       return { domains: summaries }
     },
@@ -82,6 +86,7 @@ function together(domain: string, nodes: readonly Summed[], withNodes: boolean):
   const total = Object.fromEntries(
     keys.map((key) => [key, sum(nodes.map(({ amounts }) => amounts[key]))]),
   )
+
   return {
     domain,
     nodeCount: nodes.length,
@@ -154,15 +159,19 @@ function amountsOf(state: StateView, { meta, status }: Node): Amounts {
     const { node, reserved, targetNode, targetReserved } = vm?.status ?? {}
     for (const one of [node === name && reserved, targetNode === name && targetReserved]) {
       if (!one) continue
+
       cpuTakenMillis += one.cpuMillis
       memoryTakenBytes += one.memoryBytes + one.hugepageBytes
     }
   }
+
   const pools = [...state.nodeIndex.poolsOn(name)].flatMap(
     (id) => state.nodeIndex.candidate(id) ?? [],
   )
+
   const sum = (value: (pool: (typeof pools)[number]) => number) =>
     pools.reduce((total, pool) => total + value(pool), 0)
+
   return {
     cpuMillis: there?.cpuMillis ?? 0,
     cpuTakenMillis,
@@ -184,6 +193,7 @@ function baysOf(state: StateView, node: string): NodeSummary['bays'] {
   const [disks, health] = ['disks', 'health'].map((one) => state.inventory.get(`${node}/${one}`))
   const [of, known] = (disks && BAYS.get(disks)) ?? []
   if (known && of === health) return known
+
   const bays = readBays(state, node)
   if (disks) BAYS.set(disks, [health, bays])
   return bays
@@ -195,5 +205,6 @@ function readBays(state: StateView, node: string): NodeSummary['bays'] {
     slot: bay?.slot ?? '',
     failing: /^FAIL/.test(health.get(uid)?.verdict ?? ''),
   }))
+
   return bays.sort((a, b) => byName(a.slot, b.slot))
 }

@@ -21,14 +21,17 @@ export function capacityHandlers(
     async getCapacity(request, context) {
       requireReadAccess(context)
       const { pipeline } = current(context)
-      if (request.flavors.length > MOST_FLAVORS)
+      if (request.flavors.length > MOST_FLAVORS) {
         throw new KeelsonError(
           'INVALID_ARGUMENT',
           `flavors: ${request.flavors.length} in one call, at most ${MOST_FLAVORS} are possible`,
         )
+      }
+
       const flavors = request.flavors.map((flavor, index) =>
         admitFlavor(flavorCodec.read(flavor, `flavors[${index}]`), `flavors[${index}]`),
       )
+
       const failureDomain = checkLabelKey(request.failureDomain || RACK_LABEL)
       const { labelSelector } = request
       const { answer, revision } = await ask(
@@ -37,10 +40,12 @@ export function capacityHandlers(
         { flavors, failureDomain, labelSelector, effort: 1 / flavors.length },
         context.signal,
       )
+
       const response = {
         flavors: answer.map(flavorCapacityCodec.write),
         resourceVersion: BigInt(revision),
       }
+
       await pipeline.settled()
       return response
     },

@@ -19,8 +19,10 @@ import {
 export function admitVolumeDemand(demand: VolumeDemand, path: string): VolumeDemand {
   const { pool, replicaRules, replicas, rules, sizeBytes, storageClass, tenant } = demand
   const names = { storage_class: storageClass, pool, tenant }
-  for (const [field, name] of Object.entries(names))
+  for (const [field, name] of Object.entries(names)) {
     if (name !== '') withFieldPath(`${path}.${field}`, () => checkName(field, name))
+  }
+
   withFieldPath(`${path}.replicas`, () => checkReplicas(replicas))
   return {
     ...demand,
@@ -34,14 +36,21 @@ export function admitVolumeDemand(demand: VolumeDemand, path: string): VolumeDem
 export function admitVmDemand(demand: VirtualMachineDemand, path: string): VirtualMachineDemand {
   const { compute, networkReservations = [], networks, newVolumes, rules, tenant, volumes } = demand
   checkCompute(compute, `${path}.compute`)
-  for (const [index, name] of networks.entries())
+
+  for (const [index, name] of networks.entries()) {
     withFieldPath(`${path}.networks[${index}]`, () => checkScopedName('network', name))
-  for (const [index, { network }] of networkReservations.entries())
+  }
+
+  for (const [index, { network }] of networkReservations.entries()) {
     withFieldPath(`${path}.network_reservations[${index}].network`, () =>
       checkScopedName('network', network),
     )
-  for (const [index, name] of volumes.entries())
+  }
+
+  for (const [index, name] of volumes.entries()) {
     withFieldPath(`${path}.volumes[${index}]`, () => checkScopedName('volume', name))
+  }
+
   if (tenant !== '') withFieldPath(`${path}.tenant`, () => checkName('tenant', tenant))
   return {
     ...demand,

@@ -108,12 +108,14 @@ describe('a demand that cannot be met anywhere is refused with the path of its f
     ['a volume that is no name', { volumes: ['x'.repeat(64)] }, 'volumes[0]'],
     ['a new volume without size', { newVolumes: [{}] }, 'new_volumes[0].size_bytes'],
   ]
+
   it.each(vms)('a machine with %s', async (_what, demand, path) => {
-    for (const ask of Object.values(askAboutVm(sceneOf(3), demand)))
+    for (const ask of Object.values(askAboutVm(sceneOf(3), demand))) {
       await expect(ask()).rejects.toMatchObject({
         code: 'INVALID_ARGUMENT',
         message: expect.stringContaining(path),
       })
+    }
   })
 
   const volumes: [what: string, demand: Volume, path: string][] = [
@@ -130,12 +132,14 @@ describe('a demand that cannot be met anywhere is refused with the path of its f
       'rules.groups',
     ],
   ]
+
   it.each(volumes)('a volume with %s', async (_what, demand, path) => {
-    for (const ask of Object.values(askAboutVolume(sceneOf(3), demand)))
+    for (const ask of Object.values(askAboutVolume(sceneOf(3), demand))) {
       await expect(ask()).rejects.toMatchObject({
         code: 'INVALID_ARGUMENT',
         message: expect.stringContaining(path),
       })
+    }
   })
 
   it('a size between blocks counts as whole blocks', async () => {
@@ -159,14 +163,22 @@ describe('a demand that only this cluster cannot meet is answered, not refused',
     ['a host required and excluded', { rules: { nodes: ['n0'], excludedNodes: ['n0'] } }],
     ['8 replicas', { newVolumes: [{ sizeBytes: MIB, replicas: 8 }] }],
   ]
+
   it.each(cases)('%s', async (_what, demand) => {
     for (const nodes of [0, 1, 4]) {
       const { capacity, explain, whatIf } = askAboutVm(sceneOf(nodes), demand)
       const { report } = await explain()
       expect(report).toMatchObject({ placeable: false, summary: expect.stringMatching(/./) })
+
       const { flavors } = await capacity()
-      for (const one of [flavors![0]!.now, flavors![0]!.withNodeLoss, flavors![0]!.withDomainLoss])
+      for (const one of [
+        flavors![0]!.now,
+        flavors![0]!.withNodeLoss,
+        flavors![0]!.withDomainLoss,
+      ]) {
         expect([one?.count, one?.upperBound]).toEqual([0n, 0n])
+      }
+
       const { results } = await whatIf()
       expect(results![0]!.summary).toMatch(/^0 of 2 × f placed/)
     }
@@ -177,6 +189,7 @@ describe('a play is bounded', () => {
   type Steps = NonNullable<DeepPartial<WhatIfRequest>['steps']>
   const play = (steps: Steps) =>
     serve(sceneOf(3)).whatIf!(WhatIfRequest.fromPartial({ steps }), VIEWER)
+
   const fail = { action: { $case: 'failNode' as const, value: 'n0' } }
   const back = { action: { $case: 'returnNode' as const, value: 'n0' } }
   const add = (count: number, profile = 'ax42') => ({
@@ -203,6 +216,7 @@ describe('a play is bounded', () => {
     ],
     ['a host that failed', [fail, fail], 'FAILED_PRECONDITION', 'steps[1]: n0 has already failed'],
   ]
+
   it.each(refused)('not %s', async (_what, steps, code, message) => {
     await expect(play(steps)).rejects.toMatchObject({
       code,
@@ -219,6 +233,7 @@ describe('guarantees and flavors are bounded', () => {
       VIEWER,
     )
   }
+
   it('the loss of more domains than there are is the loss of all', async () => {
     const { checks } = await verify(16)
     expect(checks!.map(({ domains }) => domains)).toEqual([['r0', 'r1', 'r2']])
@@ -238,6 +253,7 @@ describe('guarantees and flavors are bounded', () => {
       GetCapacityRequest.fromPartial({ flavors: Array(flavors).fill(flavor) }),
       VIEWER,
     )
+
   it('64 flavors are counted alike, 65 are refused', async () => {
     const { flavors } = await count(64)
     expect(new Set(flavors!.map(({ now }) => now!.count)).size).toBe(1)
@@ -251,14 +267,18 @@ describe('a large cluster', () => {
     const labels = Object.fromEntries(
       Array.from({ length: 50 }, (_, l) => [`l${l}`, 'x'.repeat(63)]),
     )
-    for (let node = 0; node < 2_000; node++)
+
+    for (let node = 0; node < 2_000; node++) {
       scene.node(`${'n'.repeat(50)}${node}`, `rack-${node}`, {
         labels: { ...labels, l0: `${node}` },
       })
+    }
+
     const newVolumes = Array.from({ length: 8 }, () => ({ sizeBytes: 2n ** 50n, replicas: 8 }))
     const { explain } = askAboutVm(scene, { newVolumes })
     const { report } = await explain()
     expect(report!.placeable).toBe(false)
+
     const domain = placementReportCodec.read(report!, 'report')
     expect(
       JSON.stringify(domain, (_, v) => (typeof v === 'bigint' ? `${v}` : v)).length,

@@ -19,9 +19,11 @@ function termOf(world: World): () => Term {
       const { outcome, writes } = world.decide(command)
       const record = (kind: string, id: string) =>
         writes.find((write) => write.kind === kind && write.id === id)?.value
+
       return { outcome, record }
     },
   }
+
   const admission = { stamp: () => world.stamp('policy') }
   return () => ({ pipeline, admission }) as unknown as Term
 }
@@ -71,14 +73,18 @@ describe('policies', () => {
     const handlers = policyHandlers(termOf(createWorld()))
     const get = (request: object) =>
       handlers.getPolicy(GetPolicyRequest.fromPartial(request), context('viewer'))
+
     const set = (request: object) =>
       handlers.setPolicy(SetPolicyRequest.fromPartial(request), context('admin'))
+
     await expect(get({})).rejects.toEqual(withCode('NOT_FOUND', /policy "cluster"/))
+
     const first = await set({ policy: { cpuOvercommitPercent: 200 } })
     expect(first.policy!.version).toBe(1n)
     await set({ policy: { cpuOvercommitPercent: 300 }, expectedVersion: 1n })
     expect((await get({})).policy!.cpuOvercommitPercent).toBe(300)
     expect((await get({ version: 1n })).policy!.cpuOvercommitPercent).toBe(200)
+
     const { policy } = await get({ scope: 3, name: 'blue', effective: true })
     expect(policy).toMatchObject({ scope: 3, name: 'blue', cpuOvercommitPercent: 300 })
     expect(policy!.weights.space).toBeGreaterThan(0)

@@ -32,6 +32,7 @@ export function explainHandlers(
       const { state } = pipeline
       requireNewest(state, resourceVersion)
       if (!subject) throw new KeelsonError('INVALID_ARGUMENT', 'subject: is missing')
+
       const { report, whyNot } = explainVolume(
         state,
         subject.$case === 'name'
@@ -41,6 +42,7 @@ export function explainHandlers(
             },
         { full, whyNotNode },
       )
+
       await pipeline.settled()
       return { report: placementReportCodec.write(report), whyNot: whyNot && written(whyNot) }
     },
@@ -51,6 +53,7 @@ export function explainHandlers(
       const { state } = pipeline
       requireNewest(state, resourceVersion)
       if (!subject) throw new KeelsonError('INVALID_ARGUMENT', 'subject: is missing')
+
       const { report, whyNot } = explainVm(
         state,
         subject.$case === 'name'
@@ -58,6 +61,7 @@ export function explainHandlers(
           : { demand: vmDemand(subject.value) },
         { full, whyNotNode },
       )
+
       await pipeline.settled()
       return { report: placementReportCodec.write(report), whyNot: whyNot && written(whyNot) }
     },

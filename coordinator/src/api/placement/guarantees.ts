@@ -29,18 +29,22 @@ export function guaranteeHandlers(
       requireReadAccess(context)
       const term = current(context)
       const { pipeline } = term
-      if (guarantees.length > MOST_GUARANTEES)
+      if (guarantees.length > MOST_GUARANTEES) {
         throw new KeelsonError(
           'INVALID_ARGUMENT',
           `guarantees: ${guarantees.length}, at most ${MOST_GUARANTEES} are possible`,
         )
+      }
+
       const asked = guarantees.map((guarantee, index) => {
         const read = guaranteeCodec.read(guarantee, `guarantees[${index}]`)
         withFieldPath(`guarantees[${index}]`, () => checkOneGuarantee(read))
         return read
       })
+
       const question = { guarantees: asked, tenant }
       const { answer, revision } = await ask(pipeline.state, 'guarantees', question, context.signal)
+
       // The counts cover all tenants.
       const plane = tenant === '' && !term.isRecalled && (await readControlPlane(term))
       const checks = plane ? answer.map((one) => withFailover(pipeline.state, plane, one)) : answer
@@ -51,6 +55,7 @@ export function guaranteeHandlers(
         ),
         resourceVersion: BigInt(revision),
       }
+
       await pipeline.settled()
       return response
     },

@@ -34,6 +34,7 @@ export function placementHandlers(
       const brokenGuarantees = answer.map((check) =>
         guaranteeCheckCodec.write(truncateGuaranteeCheck(check)),
       )
+
       return { ...response, brokenGuarantees }
     },
   }

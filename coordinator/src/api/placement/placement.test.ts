@@ -36,6 +36,7 @@ const STANDING: TestWorkloads = {
 
 const as = (identity: CallContext['identity']) =>
   ({ identity, method: 'keelson.v1.PlacementService.Test' }) as CallContext
+
 const VIEWER = as({ kind: 'user', name: 'ben', role: 'viewer' })
 const NODE = as({ kind: 'node', node: 'n1' })
 
@@ -46,6 +47,7 @@ function serve(state: ClusterState = createTestState(FOUR, STANDING)) {
   const handlers = placementHandlers(() => ({ pipeline, store }) as unknown as Term)
   const whatIf = (...actions: WhatIfStep['action'][]) =>
     handlers.whatIf!({ steps: actions.map((action) => ({ action })), full: false }, VIEWER)
+
   return { handlers, state, whatIf }
 }
 
@@ -58,11 +60,13 @@ describe('who may ask', () => {
     steps: [{ action: { $case: 'failNode', value: 'n1' } }],
     full: false,
   }
+
   const calls: [name: string, call: (context: CallContext) => Promise<unknown>][] = [
     ['VerifyGuarantees', (context) => handlers.verifyGuarantees!(verifyRequest(''), context)],
     ['GetCapacity', (context) => handlers.getCapacity!(GetCapacityRequest.create(), context)],
     ['WhatIf', (context) => handlers.whatIf!(steps, context)],
   ]
+
   it.each(calls)('%s: any user, no host', async (_name, call) => {
     await expect(call(VIEWER)).resolves.toBeDefined()
     await expect(call(NODE)).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
@@ -89,10 +93,12 @@ describe('VerifyGuarantees', () => {
   it('checks the guarantees in force if none are named', async () => {
     const none = await serve().handlers.verifyGuarantees!(VerifyGuaranteesRequest.create(), VIEWER)
     expect(none).toMatchObject({ allHold: true, checks: [] })
+
     const guarantees = [
       { failureDomain: '', losses: 1, mode: 'Enforce' as const },
       { failureDomain: 'zone', losses: 1, mode: 'Off' as const },
     ]
+
     const { handlers } = serve(createTestState(FOUR, { ...STANDING, guarantees }))
     const { checks } = await handlers.verifyGuarantees!(VerifyGuaranteesRequest.create(), VIEWER)
     expect(checks!.map(({ domains }) => domains[0])).toEqual(['n1', 'n2', 'n3', 'n4'])
@@ -107,9 +113,12 @@ describe('VerifyGuarantees', () => {
       [{ kind: 'policy', id: 'tenant/blue', value: { versions: [policy] } }],
       state.revision + 1,
     )
+
     const verify = (tenant = '') =>
       handlers.verifyGuarantees!({ ...VerifyGuaranteesRequest.create(), tenant }, VIEWER)
+
     expect(await verify()).toMatchObject({ allHold: true, checks: { length: 3 } })
+
     const logs = state.volumes.get('logs')!
     const owned = { ...logs, meta: { ...logs.meta, tenant: 'blue' } }
     state.apply([{ kind: 'volume', id: 'logs', value: owned }], state.revision + 1)
@@ -136,6 +145,7 @@ describe('VerifyGuarantees', () => {
     const { handlers } = serve(createTestState(FOUR, { volumes }))
     const first = async (full: boolean) =>
       (await handlers.verifyGuarantees!({ ...verifyRequest(RACK), full }, VIEWER)).checks![0]!
+
     expect(await first(false)).toMatchObject({ breakCount: 30, breaks: { length: 20 } })
     expect(await first(true)).toMatchObject({ breakCount: 30, breaks: { length: 30 } })
   })
@@ -157,6 +167,7 @@ describe('WhatIf', () => {
       { $case: 'addNodes', value: { profile: 'ax162', count: 0, labels: { [RACK]: 'd' } } },
       { $case: 'returnNode', value: 'n1' },
     )
+
     expect(results!.map(({ summary }) => summary)).toEqual([
       expect.stringContaining('rack=a (2 nodes) fails: '),
       '1 node ax162 added: ax162-new-1',
@@ -177,6 +188,7 @@ describe('WhatIf', () => {
         }),
       },
     }
+
     const { results } = await serve().whatIf({ $case: 'place', value: { flavor, count: 9 } })
     expect(results![0]).toMatchObject({
       summary: expect.stringMatching(/^\d of 9 × big placed: /),
@@ -219,6 +231,7 @@ describe('WhatIf', () => {
       'steps[0].set_policy: unknown score component "x"',
     ],
   ]
+
   it.each(refused)('refuses %s', async (_name, action, code, message) => {
     const call = serve().whatIf(action)
     await expect(call).rejects.toMatchObject({ code })
@@ -236,6 +249,7 @@ describe('WhatIf', () => {
 describe('GetCapacity', () => {
   const capacityRequest = (fields: DeepPartial<GetCapacityRequest>) =>
     GetCapacityRequest.fromPartial(fields)
+
   const volume = (name: string, replicas: number) => ({
     name,
     demand: { $case: 'volume' as const, value: { sizeBytes: 100n * GIB, replicas } },
@@ -246,6 +260,7 @@ describe('GetCapacity', () => {
     const request = GetCapacityRequest.fromPartial({
       flavors: [volume('one', 1), volume('two', 2)],
     })
+
     const { flavors } = await handlers.getCapacity!(request, VIEWER)
     expect(flavors!.map(({ flavor, now }) => [flavor, now?.count])).toEqual([
       ['one', 40n],
@@ -268,6 +283,7 @@ describe('GetCapacity', () => {
     ['a bad label', { failureDomain: '-' }, 'label key "-" is not valid'],
     ['a bad selector', { labelSelector: '!' }, 'is not a label selector term'],
   ]
+
   it.each(refused)('refuses %s', async (_name, fields, message) => {
     const { handlers } = serve()
     const call = handlers.getCapacity!(capacityRequest(fields), VIEWER)
@@ -286,11 +302,13 @@ describe('SetPolicy', () => {
       weights: {},
       guarantees: [{ failureDomain: RACK, losses: 1, mode: 'Enforce' }],
     } as const
+
     const submit = async () => ({ record: () => ({ versions: [policy] }) })
     const term = {
       pipeline: { state, submit, settled: async () => undefined },
       admission: { stamp: () => ({}) },
     }
+
     const handlers = placementHandlers(() => term as unknown as Term)
     const request = SetPolicyRequest.fromPartial({ policy: { scope: 1 }, dryRun: true })
     const admin = as({ kind: 'user', name: 'ada', role: 'admin' })

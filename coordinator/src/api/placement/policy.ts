@@ -24,14 +24,17 @@ export function policyHandlers(
       const scope = policyScopeCodec.read(request.scope, 'scope')
       const version = int64.read(request.version, 'version')
       const { effective, name } = request
-      if (effective && version !== 0)
+      if (effective && version !== 0) {
         throw new KeelsonError(
           'INVALID_ARGUMENT',
           'effective: cannot be combined with a version other than 0',
         )
+      }
+
       const policy = effective
         ? effectiveOf(pipeline.state, scope, name)
         : versionOf(pipeline.state, scope, name, version)
+
       await pipeline.settled()
       return { policy: placementPolicyCodec.write(policy) }
     },
@@ -47,12 +50,14 @@ export function policyHandlers(
         expectedVersion: int64.read(request.expectedVersion, 'expected_version'),
         dryRun: request.dryRun,
       })
+
       const id = policyId(policy.scope, policy.name)
       const { versions } = requireFound(
         record('policy', id) ?? pipeline.state.policies.get(id),
         'policy',
         id,
       )
+
       return { policy: placementPolicyCodec.write(versions.at(-1)!), brokenGuarantees: [] }
     },
   }
@@ -60,10 +65,12 @@ export function policyHandlers(
 
 function effectiveOf(state: StateView, scope: PolicyScope, name: string): PlacementPolicy {
   if (scope === 'StorageClass') requireFound(state.classes.get(name), 'class', name)
+
   const policy = effectivePolicy(state, {
     storageClass: scope === 'StorageClass' ? name : '',
     tenant: scope === 'Tenant' ? name : '',
   })
+
   return { ...policy, scope, name }
 }
 
@@ -76,6 +83,7 @@ function versionOf(
   const id = policyId(scope, name)
   const { versions } = requireFound(state.policies.get(id), 'policy', id)
   if (version === 0) return versions.at(-1)!
+
   const policy = versions.find((one) => one.version === version)
   if (policy) return policy
   throw new KeelsonError(

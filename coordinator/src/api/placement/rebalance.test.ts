@@ -25,6 +25,7 @@ function context(role: 'admin' | 'viewer'): CallContext {
   const { signal } = new AbortController()
   return { identity, method: 'keelson.v1.PlacementService.Test', signal } as CallContext
 }
+
 const ADMIN = context('admin')
 const VIEWER = context('viewer')
 
@@ -47,6 +48,7 @@ async function start() {
     checked: true,
     onFailure: () => undefined,
   })
+
   const admission = createAdmission({ clock, rng: seededRng(1) })
   await pipeline.submit(initializeCluster(scene))
   for (const command of populate(scene)) await pipeline.submit(command)
@@ -59,20 +61,25 @@ async function start() {
         removeLabels: [],
       }),
     )
+
   for (const node of ['n2', 'n3']) await schedule(node, false)
   const spec = { sizeBytes: GIB, storageClass: '', pool: '', replicas: 2, nodes: [] }
   for (const name of ['a', 'b', 'c']) {
     const fields = { name, labels: {}, spec: { ...spec, sourceSnapshot: '' } }
     await pipeline.submit(admission.plain('CreateVolume', 'user/ada', fields))
   }
+
   for (const node of ['n2', 'n3']) await schedule(node, true)
-  for (const node of state.nodes.sortedIds())
+
+  for (const node of state.nodes.sortedIds()) {
     await pipeline.submit(
       admission.plain('RecordObserved', `node/${node}`, {
         node,
         observed: convergedReport(state, node),
       }),
     )
+  }
+
   const term = { pipeline, admission } as unknown as Term
   return { api: rebalanceHandlers(() => term, runQueryInline), clock, state }
 }
@@ -86,10 +93,12 @@ describe('planning', () => {
     expect(plan!.moves.length).toBeGreaterThan(0)
     expect(plan!.imbalanceAfter).toBeLessThan(plan!.imbalanceBefore)
     expect(plan!.copiedBytes).toBe(BigInt(plan!.moves.length * GIB))
+
     for (const move of plan!.moves) {
       expect(move).toMatchObject({ kind: MoveKind.MOVE_KIND_REPLICA, fromPool: 'p0', toPool: 'p0' })
       expect(move.reason).toMatch(/% of its storage in use, .*: moves 1 GiB$/)
     }
+
     expect(plan!.summary).toContain(`copying ${plan!.moves.length} GiB`)
   })
 
@@ -97,9 +106,11 @@ describe('planning', () => {
     const { api } = await start()
     const cheap = { ...SPREAD, budgetBytes: BigInt(GIB) }
     expect((await api.planRebalance(cheap, VIEWER)).plan!.moves).toHaveLength(1)
+
     const short = { ...SPREAD, maxMoves: 1 }
     const few = (await api.planRebalance(short, VIEWER)).plan!.moves
     expect(few.length).toBeLessThanOrEqual(1)
+
     const nowhere = { ...SPREAD, labelSelector: 'rack=none' }
     const { plan } = await api.planRebalance(nowhere, VIEWER)
     expect(plan!.moves).toEqual([])
@@ -115,6 +126,7 @@ describe('planning', () => {
     ],
     ['a bad selector', { labelSelector: '=' }, 'selector'],
   ]
+
   it.each(refused)('refuses %s', async (_name, change, message) => {
     const { api } = await start()
     await expect(api.planRebalance({ ...SPREAD, ...change }, VIEWER)).rejects.toThrow(message)
@@ -127,14 +139,17 @@ describe('carrying out', () => {
     const { plan } = await api.planRebalance(SPREAD, VIEWER)
     const request = { planId: plan!.id, limits: undefined, dryRun: false }
     await expect(api.applyRebalance(request, VIEWER)).rejects.toThrow('needs the role admin')
+
     const dry = await api.applyRebalance({ ...request, dryRun: true }, ADMIN)
     expect(dry.rebalance).toMatchObject({ operation: '' })
+
     const { rebalance } = await api.applyRebalance(request, ADMIN)
     expect(rebalance).toMatchObject({
       phase: RebalancePhase.REBALANCE_PHASE_RUNNING,
       limits: { movesPerNode: 1, movesPerDomain: 4 },
     })
     await expect(api.applyRebalance(request, ADMIN)).rejects.toThrow('does not exist')
+
     const another = (await api.planRebalance(SPREAD, VIEWER)).plan!.id
     await expect(api.applyRebalance({ ...request, planId: another }, ADMIN)).rejects.toThrow(
       'is in progress',
@@ -148,6 +163,7 @@ describe('carrying out', () => {
   it('shows why moves wait', async () => {
     const { api } = await start()
     await expect(api.getRebalance({ operation: '' }, VIEWER)).rejects.toThrow('no rebalance')
+
     const { plan } = await api.planRebalance(SPREAD, VIEWER)
     const windows = [{ startMinute: 0, endMinute: 0, bandwidthBytesPerSecond: 0n }]
     const limits = {
@@ -157,7 +173,9 @@ describe('carrying out', () => {
       windows,
       bandwidthBytesPerSecond: 0n,
     }
+
     await api.applyRebalance({ planId: plan!.id, limits, dryRun: false }, ADMIN)
+
     const { rebalance } = await api.getRebalance({ operation: '' }, VIEWER)
     expect(rebalance!.moves[0]).toMatchObject({
       phase: MovePhase.MOVE_PHASE_WAITING,
@@ -169,11 +187,14 @@ describe('carrying out', () => {
     const { api } = await start()
     const { plan } = await api.planRebalance(SPREAD, VIEWER)
     await api.applyRebalance({ planId: plan!.id, limits: undefined, dryRun: false }, ADMIN)
+
     const request = { operation: '', dryRun: false }
     const { rebalance: paused } = await api.pauseRebalance(request, ADMIN)
     expect(paused?.phase).toBe(RebalancePhase.REBALANCE_PHASE_PAUSED)
+
     const { rebalance: again } = await api.pauseRebalance(request, ADMIN)
     expect(again?.phase).toBe(RebalancePhase.REBALANCE_PHASE_PAUSED)
+
     const { rebalance: resumed } = await api.resumeRebalance(request, ADMIN)
     expect(resumed?.phase).toBe(RebalancePhase.REBALANCE_PHASE_RUNNING)
     await expect(api.pauseRebalance(request, VIEWER)).rejects.toThrow('needs the role admin')

@@ -37,6 +37,7 @@ export function rebalanceHandlers(
   'planRebalance' | 'applyRebalance' | 'getRebalance' | 'pauseRebalance' | 'resumeRebalance'
 > {
   const plans = createPlanCache<RebalancePlan>()
+
   /** A change of the one that is named, or under way. */
   const changing =
     (type: 'PauseRebalance' | 'ResumeRebalance') =>
@@ -51,6 +52,7 @@ export function rebalanceHandlers(
       const { outcome, record } = await pipeline.submit(command)
       const changed =
         record('rebalance', outcome.name) ?? findRebalance(pipeline.state, outcome.name)
+
       return { rebalance: rebalanceCodec.write(changed) }
     }
 
@@ -74,6 +76,7 @@ export function rebalanceHandlers(
         },
         context.signal,
       )
+
       const plan = plans.keep({ ...planned, id: `plan-${uid.slice(0, 8)}` }, now)
       await pipeline.settled()
       return { plan: rebalancePlanCodec.write(plan) }
@@ -85,6 +88,7 @@ export function rebalanceHandlers(
       const stamp = admission.stamp(actor)
       const limits = asked ? rebalanceLimitsCodec.read(asked, 'limits') : NO_LIMITS
       checkLimits(limits)
+
       const plan = requireFound(plans.find(planId, stamp.now), 'plan', planId)
       const { outcome, record } = await pipeline.submit({
         type: 'ApplyRebalance',
@@ -94,6 +98,7 @@ export function rebalanceHandlers(
         dryRun,
       })
       if (!dryRun) plans.forget(planId)
+
       const begun = requireFound(record('rebalance', outcome.name), 'rebalance', outcome.name)
       const operation = dryRun ? '' : begun.operation
       return { rebalance: rebalanceCodec.write({ ...begun, operation }) }
@@ -118,15 +123,19 @@ export function rebalanceHandlers(
 /** A rebalance with the reasons why its moves wait: they follow from the state and the hour. */
 function presented(state: StateView, record: RebalanceRecord, now: number): Rebalance {
   if (record.phase === 'Done') return record
+
   const waiting =
     record.phase === 'Running'
       ? new Map(nextMoves(state, record, now).waiting.map(({ number, why }) => [number, why]))
       : undefined
+
   const moves = record.moves.map((status) => {
     if (status.phase !== 'Waiting') return status
+
     const message = waiting ? (waiting.get(status.number) ?? '') : 'the rebalance is paused'
     return { ...status, message }
   })
+
   return { ...record, moves }
 }
 
@@ -137,5 +146,6 @@ function loadsOf({ dispatcher, pipeline: { state } }: Term): Record<string, numb
     const rates = told?.find(({ uid }) => uid === meta.uid)?.rates
     return rates ? [[meta.name, Math.round(rates.cpus * 1_000)] as const] : []
   })
+
   return Object.fromEntries(loads)
 }

@@ -26,7 +26,6 @@ const MOST_PLACED = 10_000
 /** Impacts and moves of a result unless all were asked for. */
 const MOST_LISTED = 100
 
-/** WhatIf. */
 export function whatIfHandlers(
   current: CurrentTerm,
   ask: RunPlacementQuery,
@@ -36,21 +35,26 @@ export function whatIfHandlers(
       requireReadAccess(context)
       const { pipeline } = current(context)
       const { length } = request.steps
-      if (length < 1 || length > MOST_STEPS)
+      if (length < 1 || length > MOST_STEPS) {
         throw new KeelsonError(
           'INVALID_ARGUMENT',
           `steps: got ${length}, expected 1 to ${MOST_STEPS}`,
         )
+      }
+
       const steps = request.steps.map((step, index) =>
         checkStep(whatIfStepCodec.read(step, `steps[${index}]`), `steps[${index}]`),
       )
+
       checkSum(steps, 'AddNodes', MOST_ADDED)
       checkSum(steps, 'Place', MOST_PLACED)
+
       const { answer, revision } = await ask(pipeline.state, 'whatIf', steps, context.signal)
       const response = {
         results: answer.map((result) => whatIfResultCodec.write(cut(result, request.full))),
         resourceVersion: BigInt(revision),
       }
+
       await pipeline.settled()
       return response
     },
@@ -62,18 +66,23 @@ function checkStep(step: WhatIfStep, path: string): WhatIfStep {
   const refuse = (field: string, problem: string): never => {
     throw new KeelsonError('INVALID_ARGUMENT', `${path}.${field}: ${problem}`)
   }
+
   switch (step.type) {
     case 'FailDomain':
       withFieldPath(`${path}.fail_domain.label`, () => checkLabelKey(step.domain.label))
       break
     case 'AddNodes':
-      if (step.count > MOST_ADDED)
+      if (step.count > MOST_ADDED) {
         refuse('add_nodes.count', `${step.count} nodes, at most ${MOST_ADDED} are possible`)
+      }
+
       withFieldPath(`${path}.add_nodes.labels`, () => checkLabels(step.labels))
       break
     case 'Place':
-      if (step.count > MOST_PLACED)
+      if (step.count > MOST_PLACED) {
         refuse('place.count', `${step.count}, at most ${MOST_PLACED} are possible`)
+      }
+
       return { ...step, flavor: admitFlavor(step.flavor, `${path}.place.flavor`) }
     case 'SetPolicy':
       withFieldPath(`${path}.set_policy`, () => checkPolicy(step.policy))
@@ -81,6 +90,7 @@ function checkStep(step: WhatIfStep, path: string): WhatIfStep {
     default:
       if (step.node === '') refuse(FIELDS[step.type], 'is empty')
   }
+
   return step
 }
 
@@ -88,6 +98,7 @@ function checkStep(step: WhatIfStep, path: string): WhatIfStep {
 function checkSum(steps: readonly WhatIfStep[], type: 'AddNodes' | 'Place', most: number): void {
   const sum = steps.reduce((sum, step) => sum + (step.type === type ? step.count : 0), 0)
   if (sum <= most) return
+
   const what = type === 'Place' ? 'workloads to place' : 'nodes to add'
   throw new KeelsonError('INVALID_ARGUMENT', `steps: ${sum} ${what}, at most ${most} are possible`)
 }

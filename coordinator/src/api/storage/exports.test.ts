@@ -19,6 +19,7 @@ function submit<T extends Command['type']>(type: T, fields: CommandFields<T>): P
 async function settle(): Promise<void> {
   for (let round = 0; round < 4; round++) {
     await advance()
+
     // The fake nodes would report a running export as complete.
     if (running()[0]?.phase !== 'Sending') await cluster.report()
   }
@@ -45,10 +46,12 @@ async function expectNothingLeft(): Promise<void> {
 
 beforeEach(async () => {
   cluster = await startCluster()
+
   for (const node of cluster.state.nodes.sortedIds()) {
     const hello = { ...replicatingHello(node, 0), itemKinds: ['volumeExport'] }
     await submit('RecordHello', { hello, address: '' })
   }
+
   await cluster.ask('CreateTenant', { name: 'shop', spec: { quota: { storageBytes: 2 * GIB } } })
   await cluster.ask('CreateVolume', { name: 'data', spec: { sizeBytes: GIB, replicas: 2 } }, SHOP)
   await settle()
@@ -68,6 +71,7 @@ it("passes the node's error to the client", async () => {
   const items = [
     { kind: 'volumeExport', uid, phase: 'Failed' as const, message: 'I/O error', status: {} },
   ]
+
   await submit('RecordObserved', {
     node,
     observed: { ...convergedReport(cluster.state, node), items },
@@ -81,6 +85,7 @@ it('continues while it makes progress, and fails when its node only starts over'
   for (const percent of [0, 5, 10, 0, 5]) {
     expect(running()).toMatchObject([{ phase: 'Sending' }])
     cluster.clock.set(4 * HOUR_MS)
+
     const message = `copying the volume: ${percent} %`
     const items = [{ kind: 'volumeExport', uid, phase: 'Pending' as const, message, status: {} }]
     await submit('RecordObserved', {
@@ -89,6 +94,7 @@ it('continues while it makes progress, and fails when its node only starts over'
     })
     await advance()
   }
+
   await expectNothingLeft()
   expect(await error).toContain('no progress for 6 hours')
 })

@@ -38,17 +38,21 @@ export function exportHandlers(
       const { uid } = command.stamp
       const { revision } = state
       await term.pipeline.submit(command)
+
       const { readable, writable } = new TransformStream<
         ExportVolumeResponse,
         ExportVolumeResponse
       >()
+
       const writer = writable.getWriter()
       downloads.set(uid, { writer, receivedBytes: 0 })
+
       const ended = new AbortController()
       const commits = feed.follow(revision, AbortSignal.any([context.signal, ended.signal]))
       void relayStatus(commits, uid)
         .catch((error) => writer.abort(error))
         .catch(() => undefined)
+
       let isComplete = false
       try {
         let sentBytes = 0n
@@ -61,6 +65,7 @@ export function exportHandlers(
       } finally {
         ended.abort()
         downloads.delete(uid)
+
         // If this fails, the node's next chunk finds no client, which also ends the export.
         await submit('EndExport', { uid, isComplete }).catch(() => undefined)
       }
@@ -71,14 +76,19 @@ export function exportHandlers(
 /** Forwards progress until data flows. Raises when the export fails or the call ends. */
 async function relayStatus(commits: ReturnType<Feed['follow']>, uid: string): Promise<never> {
   const download = downloads.get(uid)!
-  for await (const { changes } of commits)
+  for await (const { changes } of commits) {
     for (const change of changes) {
       if (change.kind !== 'volumeExport' || change.id !== uid || !change.value) continue
+
       const { message, phase } = change.value
       if (phase === 'Failed') throw new KeelsonError('ABORTED', message)
-      if (download.receivedBytes === 0)
+
+      if (download.receivedBytes === 0) {
         await download.writer.write({ message, data: Buffer.alloc(0), sizeBytes: 0n })
+      }
     }
+  }
+
   throw new KeelsonError('UNAVAILABLE', 'the export was interrupted; try again')
 }
 
@@ -86,12 +96,15 @@ async function relayChunk(uid: string, { data, offsetBytes, sizeBytes }: Chunk):
   const gone = (): never => {
     throw new KeelsonError('FAILED_PRECONDITION', 'the client has disconnected')
   }
+
   const download = downloads.get(uid) ?? gone()
   if (offsetBytes !== download.receivedBytes) return download.receivedBytes
+
   download.receivedBytes += data.length
   await download.writer
     .write({ data: Buffer.from(data), sizeBytes: BigInt(sizeBytes), message: '' })
     .catch(gone)
+
   return download.receivedBytes
 }
 
@@ -113,12 +126,16 @@ export function exportFileHandlers({
         offsetBytes: int64.read(offsetBytes, 'offset_bytes'),
         sizeBytes: int64.read(sizeBytes, 'size_bytes'),
       }
+
       const image = record.image && state.table('image').get(record.image)
       if (!image) return { receivedBytes: BigInt(await relayChunk(uid, chunk)) }
+
       const files = uploads.of(fileOwnerOf(state, image.meta.tenant))
       const { receivedBytes, sha256 } = await files.writeById(uploadIdOf(image), chunk)
-      if (sha256)
+      if (sha256) {
         await pipeline.submit(admission.plain('CompleteImage', `node/${node}`, { uid, sha256 }))
+      }
+
       return { receivedBytes: BigInt(receivedBytes) }
     },
   }

@@ -39,7 +39,6 @@ import { presentCommitted, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 import { requireUploadQuota } from './upload-quota.ts'
 
-/** What images need. */
 export interface ImageApiOptions {
   readonly current: CurrentTerm
   readonly uploads: UploadStore
@@ -58,6 +57,7 @@ export function imageHandlers({ clock, current, uploads }: ImageApiOptions): Han
       return { receivedBytes, sha256: receivedBytes < piece.sizeBytes ? '' : piece.sha256 }
     } catch (error) {
       if (owner === '' || !isCode(error, 'DATA_LOSS')) throw error
+
       // Tenants are not shown the text of DATA_LOSS errors.
       const { details, message } = KeelsonError.from(error)
       throw new KeelsonError('INVALID_ARGUMENT', message, { details })
@@ -70,12 +70,15 @@ export function imageHandlers({ clock, current, uploads }: ImageApiOptions): Han
       const { submit, term } = authorizeMutation(current, context)
       const spec = admitImageSpec(required(imageSpecCodec).read(request.spec, 'spec'))
       checkScopedName('image', request.name)
+
       const named = { ...admitNamed(request), ...admitOwner(request) }
       const owner = fileOwnerOf(term.pipeline.state, named.tenant)
       const isUpload = spec.url === '' && spec.volume === undefined && spec.catalog === undefined
       const fileBytes = isUpload ? await uploads.of(owner).sizeOf(spec.sha256) : undefined
-      if (isUpload && fileBytes === undefined && !request.dryRun)
+      if (isUpload && fileBytes === undefined && !request.dryRun) {
         refuseField('spec.url', 'is empty, and no file with that sha256 was uploaded')
+      }
+
       const committed = await submit('CreateImage', { ...named, spec, fileBytes })
       return {
         image: presentCommitted(current(context), images, committed.outcome.name, committed),
@@ -86,22 +89,30 @@ export function imageHandlers({ clock, current, uploads }: ImageApiOptions): Han
       const { state } = current().pipeline
       const { data, sha256, tenant, uploadId } = request
       if (sha256 && uploadId) refuseField('upload_id', 'cannot be combined with sha256')
+
       const id = sha256 || uploadId
       const owner = fileOwnerOf(state, tenant)
-      if (uploadId && checksumsInUse(state, owner).has(uploadId))
+      if (uploadId && checksumsInUse(state, owner).has(uploadId)) {
         refuseField('upload_id', 'is in use by an image; choose a random one')
+      }
+
       const sizeBytes = int64.read(request.sizeBytes, 'size_bytes')
       const offsetBytes = int64.read(request.offsetBytes, 'offset_bytes')
-      if (offsetBytes === 0)
-        for (const one of await uploads.owners())
+      if (offsetBytes === 0) {
+        for (const one of await uploads.owners()) {
           await uploads
             .of(one)
             .sweep(clock.now() - UNUSED_FILE_MS, checksumsInUse(state, one).add(id))
+        }
+      }
+
       if (tenant) await requireUploadQuota(state, uploads, { id, sizeBytes, tenant }, clock.now())
+
       const chunk = { data, offsetBytes, sizeBytes }
       const progress = uploadId
         ? await uploads.of(owner).writeById(uploadId, chunk)
         : await writeVerified(owner, { ...chunk, sha256 })
+
       return { receivedBytes: int64.write(progress.receivedBytes), sha256: progress.sha256 }
     },
     async deleteImage(request, context) {
@@ -112,8 +123,11 @@ export function imageHandlers({ clock, current, uploads }: ImageApiOptions): Han
       const files = uploads.of(fileOwnerOf(state, image?.meta.tenant))
       const committed = await submit('DeleteImage', request)
       if (image?.spec.volume && !request.dryRun) await files.remove(uploadIdOf(image))
-      if (file && !checksumsInUse(state, file.owner).has(file.sha256))
+
+      if (file && !checksumsInUse(state, file.owner).has(file.sha256)) {
         await files.remove(file.sha256)
+      }
+
       return { image: presentCommitted(current(context), images, request.name, committed) }
     },
   }
@@ -131,15 +145,18 @@ export function imageFileHandlers({
       const files = imagesOn(state, node)
         .flatMap((image) => imageFileOf(state, image) ?? [])
         .filter((file) => file.sha256 === sha256)
-      if (files.length === 0)
+      if (files.length === 0) {
         throw new KeelsonError(
           'PERMISSION_DENIED',
           `the requested image is not assigned to node ${node}`,
         )
+      }
+
       for (const { owner } of files) {
         const piece = await uploads.of(owner).read(sha256, int64.read(offsetBytes, 'offset_bytes'))
         if (piece) return { sizeBytes: int64.write(piece.sizeBytes), data: Buffer.from(piece.data) }
       }
+
       throw new KeelsonError(
         'NOT_FOUND',
         'the image file is not on the current leader; start the former leader, or upload it again with "keelson image create"',

@@ -53,9 +53,12 @@ export function poolHandlers(
       const { node } = pool.spec
       const { uid } = pool.meta
       requireRevealable(term.pipeline.state, pool)
+
       const recoveryKey = dryRun ? '' : await term.dispatcher.usePoolKey(node, { poolUid: uid })
+
       // A caller that has given up must be able to ask again.
       context.signal.throwIfAborted()
+
       const committed = await submit('RevealPoolKey', { name, node, uid, dryRun })
       return {
         storagePool: presentCommitted(term, pools, committed.outcome.name, committed),
@@ -67,15 +70,21 @@ export function poolHandlers(
       const { term } = authorizeMutation(current, context)
       const pool = findPool(term.pipeline.state, request.name, request.node)
       requireUnlockable(term.pipeline.state, pool)
+
       const recoveryKey = request.recoveryKey.trim().toLowerCase()
-      if (!RECOVERY_KEY.test(recoveryKey))
+      if (!RECOVERY_KEY.test(recoveryKey)) {
         throw new KeelsonError(
           'INVALID_ARGUMENT',
           'a recovery key is 8 groups of 8 hexadecimal digits, joined by hyphens',
         )
+      }
+
       await term.pipeline.settled()
-      if (!request.dryRun)
+
+      if (!request.dryRun) {
         await term.dispatcher.usePoolKey(pool.spec.node, { poolUid: pool.meta.uid, recoveryKey })
+      }
+
       return { storagePool: presentRecord(term, pools, pool) }
     },
 

@@ -42,6 +42,7 @@ export function replicationHandlers(
         dryRun,
         settings: change,
       })
+
       const { record } = await term.pipeline.submit(command)
       const settings = record('settings', 'replication') ?? replicationSettings(term.pipeline.state)
       return { settings: replicationSettingsCodec.write(settings) }
@@ -58,6 +59,7 @@ export function replicationHandlers(
     async setTransitEncryption({ dryRun, enabled }, context) {
       const { submit, term } = authorizeMutation(current, context)
       if (enabled === undefined) throw new KeelsonError('INVALID_ARGUMENT', 'enabled is required')
+
       const values = { [SETTINGS.transitEncryption.name]: enabled }
       const { record } = await submit('UpdateSettings', { dryRun, values })
       const status = transitEncryptionStatus(term.pipeline.state)
@@ -70,6 +72,7 @@ export function replicationHandlers(
       const { controllers, pipeline } = current(context)
       const resyncs = controllers.resyncs()
       await pipeline.settled()
+
       const remainingBytes = resyncs.reduce((sum, copy) => sum + copy.remainingBytes, 0)
       return { resyncs: resyncs.map(resyncCodec.write), remainingBytes: BigInt(remainingBytes) }
     },
@@ -81,6 +84,7 @@ export function replicationHandlers(
         priority,
         dryRun,
       })
+
       return {}
     },
   }

@@ -40,9 +40,11 @@ export function scheduleHandlers(
       const selected = backupCoverage(whole, clock.now(), pipeline.state).filter(
         (row) => (tenant === '' || row.tenant === tenant) && hasLabels(row.meta.labels),
       )
+
       const rows = selected.filter(
         (row) => row.subject > after && (!atRisk || row.overdue || row.backupCount === 0),
       )
+
       const page = rows.slice(0, pageSize(request.pageSize))
       await pipeline.settled()
       return {

@@ -56,6 +56,7 @@ export function snapshotHandlers(
         ...withDecodedOwner(request),
         sizeBytes,
       })
+
       const committed = await term.pipeline.submit(command)
       return {
         volume: presentCommitted(term, volumes, request.volume, committed),
@@ -70,6 +71,7 @@ export function snapshotHandlers(
       const target = findVolume(state, findSnapshot(state, request.snapshot).spec.volume)
       const retried = operationOfRequest(state, `volume/${target.meta.name}`, request.requestId)
       if (!retried && !target.status.rollback) await refuseInUse(term, target)
+
       const committed = await submit('RollbackSnapshot', request)
       const { name, operation = '' } = committed.outcome
       return {

@@ -33,7 +33,9 @@ export async function requireUploadQuota(
       meta.tenant === tenant && spec.sha256 === id && status.fileBytes === sizeBytes,
   )
   if (isCounted) return
+
   refuseOverQuota(state, tenant, QUOTA, sizeBytes)
+
   const bound = nearestQuota(state, tenant, QUOTA)
   const sharers = (bound ? tenantsSharingQuota(state, bound.tenant, QUOTA) : [tenant]).map(
     (name) => {
@@ -45,15 +47,19 @@ export async function requireUploadQuota(
 
   async function findObstacle(): Promise<string | undefined> {
     const pending: StoredFile[] = []
-    for (const { files, kept } of sharers)
+    for (const { files, kept } of sharers) {
       pending.push(...(await files.list()).filter((file) => !kept.has(file.id)))
+    }
+
     if (pending.length >= MAX_PENDING_FILES) return `${pending.length} other uploads are pending`
+
     const pendingBytes = pending.reduce((sum, file) => sum + file.sizeBytes, 0)
     if (!bound || pendingBytes + sizeBytes <= bound.left) return undefined
     return `other uploads use ${formatSize(pendingBytes)} of the ${formatSize(bound.left)} left in its storage quota`
   }
 
   if (!(await findObstacle())) return
+
   for (const { files, kept } of sharers) await files.sweep(now - IDLE_MINUTES * 60_000, kept)
   const obstacle = await findObstacle()
   if (!obstacle) return

@@ -31,6 +31,7 @@ async function start() {
     checked: true,
     onFailure: () => undefined,
   })
+
   const admission = createAdmission({ clock: createFakeClock(), rng: seededRng(1) })
   await pipeline.submit(initializeCluster(scene))
   for (const command of populate(scene)) await pipeline.submit(command)
@@ -42,17 +43,21 @@ async function start() {
       spec: { ...spec, sourceSnapshot: '' },
     }),
   )
-  for (const node of state.nodes.sortedIds())
+
+  for (const node of state.nodes.sortedIds()) {
     await pipeline.submit(
       admission.plain('RecordObserved', `node/${node}`, {
         node,
         observed: convergedReport(state, node),
       }),
     )
+  }
+
   const term = { pipeline, admission } as unknown as Term
   const { createVolume, moveReplica } = volumeHandlers(() => term) as Required<
     ServiceHandlers<typeof VolumeServiceService>
   >
+
   const fromNode = state.volumes.get('data')!.status.replicas[0]!.node
   const request = { volume: 'data', fromNode, toNode: '', toPool: '', dryRun: false }
   return { createVolume, moveReplica, request, state }
@@ -65,7 +70,9 @@ it('CreateVolume leaves its report out for who asks so, but not that of a refusa
       CreateVolumeRequest.fromPartial({ name, omitReport, spec: { sizeBytes, replicas: 1 } }),
       context('admin'),
     )
+
   expect((await create('told')).placementReport).toMatchObject({ placeable: true })
+
   const { placementReport, volume } = await create('untold', true)
   expect([placementReport, volume?.status?.replicas.length]).toEqual([undefined, 1])
   await expect(create('large', true, 2n ** 49n)).rejects.toMatchObject({
@@ -89,6 +96,7 @@ describe('MoveReplica', () => {
     const { operation, volume } = await moveReplica(request, context('admin'))
     expect(state.operations.get(operation)).toMatchObject({ kind: 'VolumeMove', phase: 'Running' })
     expect(volume?.status?.move).toMatchObject({ fromNode: request.fromNode, operation })
+
     // Two copies, their tie-breaker, and the copy that joins.
     expect(volume?.status?.replicas).toHaveLength(4)
   })
@@ -99,6 +107,7 @@ describe('MoveReplica', () => {
     ['a goal that does not exist', { toNode: 'n9' }, 'NOT_FOUND'],
     ['a pool that does not exist', { toPool: 'none' }, 'RESOURCE_EXHAUSTED'],
   ]
+
   it.each(refused)('refuses %s', async (_name, change, code) => {
     const { moveReplica, request } = await start()
     const asked = moveReplica({ ...request, ...change }, context('admin'))

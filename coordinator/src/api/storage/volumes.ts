@@ -48,6 +48,7 @@ export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof Vol
           return { volume: undefined, code: CODES[code], message }
         }
       })
+
       return { results: await Promise.all(results) }
     },
 
@@ -69,6 +70,7 @@ export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof Vol
         ...withDecodedOwner(request),
         sizeBytes,
       })
+
       const committed = await term.pipeline.submit(command)
       return {
         operation: operationOf(committed, request),
@@ -86,6 +88,7 @@ export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof Vol
       const { submit, term } = authorizeMutation(current, context)
       const before = findVolume(term.pipeline.state, name)
       if (before.meta.deletionRequestedAt === undefined) await refuseInUse(term, before)
+
       const { record } = await submit('DeleteVolume', { name, dryRun })
       return { volume: presentRecord(term, volumes, record('volume', name) ?? before) }
     },
@@ -100,13 +103,16 @@ function replicaHandlers(current: CurrentTerm): ServiceHandlers<typeof VolumeSer
   return {
     async moveReplica(request, context) {
       const { submit, term } = authorizeMutation(current, context)
-      if (isImageCopy(request.volume))
+      if (isImageCopy(request.volume)) {
         throw new KeelsonError(
           'FAILED_PRECONDITION',
           `volume "${request.volume}" is a cached image: it is deleted when its node is drained`,
         )
+      }
+
       const busy = await whyVolumeBusy(term, request.volume)
       if (busy) throw new KeelsonError('FAILED_PRECONDITION', busy, { reason: 'in-use' })
+
       const committed = await submit('MoveReplica', request)
       return {
         volume: presentCommitted(term, volumes, request.volume, committed),
@@ -121,6 +127,7 @@ function replicaHandlers(current: CurrentTerm): ServiceHandlers<typeof VolumeSer
         request.bandwidthBytesPerSecond,
         'bandwidth_bytes_per_second',
       )
+
       const busy = await whyVolumeBusy(term, request.volume)
       const committed = await submit('MigrateVolume', { ...request, bandwidthBytesPerSecond, busy })
       const [summary = '', ...warnings] = committed.outcome.notes ?? []

@@ -10,12 +10,14 @@ let cluster: Cluster
 const size = (units: number) => ({ vcpus: units, memoryBytes: units * GIB })
 const createTenant = (name: string, quota: object = {}) =>
   cluster.ask('CreateTenant', { name, spec: { quota } })
+
 const createVm = (name: string, compute: object) =>
   cluster.ask('CreateVirtualMachine', { name, tenant: 'shop', spec: { compute } })
 
 function updateVm(name: string, spec: object): Promise<object> {
   const expectedResourceVersion = cluster.state.virtualMachines.get(`shop/${name}`)!.meta
     .resourceVersion
+
   return cluster.ask('UpdateVirtualMachine', { name, spec, expectedResourceVersion })
 }
 
@@ -26,6 +28,7 @@ function reportVm(name: string, phase: 'RUNNING' | 'STOPPED', startedAt = 1_000)
     node: phase === 'RUNNING' ? cluster.state.virtualMachines.get(`shop/${name}`)!.status.node : '',
     startedAt: new Date(startedAt).toISOString(),
   }
+
   return cluster.ask('ReportVirtualMachine', { name, report })
 }
 
@@ -60,6 +63,7 @@ it('a device counts until its guest restarts, however it is spelled', async () =
   const setLabels = { 'device.keelson.io/example.com.gpu': '4' }
   await cluster.ask('UpdateLabels', { kind: 'node', name: 'n0', setLabels })
   await createTenant('shop', { devices: { 'example.com/gpu': 1 } })
+
   const withGpu = (resource: string) => ({ ...size(1), devices: [{ resource }] })
   await createVm('till', withGpu('example.com/gpu'))
   await reportVm('till', 'RUNNING')
@@ -71,9 +75,12 @@ it('a device counts until its guest restarts, however it is spelled', async () =
 it('one request cannot spend a shared quota once for each child', async () => {
   await createTenant('shop', { snapshotBytes: GIB })
   const volumes = ['shop-a', 'shop-b']
-  for (const name of volumes)
+  for (const name of volumes) {
     await cluster.ask('CreateVolume', { name, tenant: name, spec: { sizeBytes: GIB, replicas: 2 } })
+  }
+
   await cluster.report()
+
   const group = cluster.ask('CreateSnapshotGroup', { name: 'both', volumes })
   await expect(group).rejects.toMatchObject(OVER_QUOTA)
 })
@@ -86,11 +93,13 @@ describe('a bill', () => {
     await pipeline.submit(
       admission.plain('RecordTenantUsage', 'controller/tenants', { tenants: ['shop'] }),
     )
+
     const answer: { usage?: { cpuHours: number }[] } = await cluster.ask(
       'ListTenantUsage',
       {},
       asker,
     )
+
     return (answer.usage ?? []).reduce((sum, row) => sum + row.cpuHours, 0)
   }
 

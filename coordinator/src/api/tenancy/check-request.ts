@@ -14,6 +14,7 @@ export function checkRequest(
 ): void {
   function visit(type: DescMessage, message: Message, stored: Message | undefined, prefix: string) {
     if (sameData(message, stored)) return
+
     for (const descriptor of type.fields) {
       const field: Field = {
         path: `${prefix}${descriptor.name}`,
@@ -24,11 +25,16 @@ export function checkRequest(
         request,
         reach,
       }
+
       const rule = ruleFor(descriptor, rules) ?? administratorOnly
-      if (rule !== 'nested') rule(field)
-      else for (const child of childrenOf(field)) visit(descriptor.message!, ...child)
+      if (rule !== 'nested') {
+        rule(field)
+      } else {
+        for (const child of childrenOf(field)) visit(descriptor.message!, ...child)
+      }
     }
   }
+
   const spec = request.spec && STORED_SPECS[method]?.(reach.part, request.name as string)
   visit(requestType(method), request, spec ? { spec } : undefined, '')
 }
@@ -40,12 +46,14 @@ export function fieldsWithoutRule(
 ): readonly string[] {
   const types = new Set(methods.map(requestType))
   const missing: string[] = []
-  for (const type of types)
+  for (const type of types) {
     for (const field of type.fields) {
       const rule = ruleFor(field, rules)
       if (rule === undefined) missing.push(`${type.name}.${field.localName}`)
       else if (rule === 'nested') types.add(field.message!)
     }
+  }
+
   return missing
 }
 
@@ -63,6 +71,7 @@ function ruleFor(field: DescField, rules: FieldRules): FieldRule | 'nested' | un
 
 function valueIn(message: Message | undefined, { localName, oneof }: DescField): unknown {
   if (!oneof) return message?.[localName]
+
   const choice = message?.[oneof.localName] as Message | undefined
   return choice?.$case === localName ? choice.value : undefined
 }
@@ -76,6 +85,7 @@ function childrenOf({ path, storedValue, value }: Field): readonly Child[] {
     const message = value ?? (storedValue && {})
     return message ? [[message as Message, storedValue as Message | undefined, `${path}.`]] : []
   }
+
   const identityOf = (item: Message): unknown => item.name ?? item.virtualMachine ?? item
   const stored = (storedValue ?? []) as readonly Message[]
   return value.map((item: Message, index) => [

@@ -61,8 +61,10 @@ export function hasField(method: string, field: string): boolean {
 /** Merges tables field by field. A later table overrides an earlier one. */
 export function mergeFields<T>(...tables: readonly FieldTable<T>[]): FieldTable<T> {
   const merged: Record<string, Record<string, T>> = {}
-  for (const [message, fields] of tables.flatMap((table) => Object.entries(table)))
+  for (const [message, fields] of tables.flatMap((table) => Object.entries(table))) {
     merged[message] = { ...merged[message], ...fields }
+  }
+
   return merged
 }
 
@@ -80,6 +82,7 @@ export function mapFields<T, U>(
       if (mapped !== undefined) result[message] = { ...result[message], [field]: mapped }
     }
   }
+
   return result
 }
 
@@ -101,6 +104,7 @@ function accessOf(owned: OwnedKind): Declarations[] {
     assert(kind !== undefined, `${message}.${field} must reference a tenant-owned resource type`)
     return { access, kind }
   })
+
   return [...standard, others]
 }
 

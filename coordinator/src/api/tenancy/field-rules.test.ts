@@ -12,22 +12,26 @@ it('every field that can hold a name has a tenancy rule', () => {
 })
 
 it('every rule belongs to a field', () => {
-  for (const [message, rules] of Object.entries(FIELD_RULES))
+  for (const [message, rules] of Object.entries(FIELD_RULES)) {
     expect(Object.keys(typeOf(`keelson.v1.${message}`).field), message).toEqual(
       expect.arrayContaining(Object.keys(rules)),
     )
+  }
 })
 
 it('a nested field without a rule is reported, and denied when it is set', () => {
   const { image: _, ...others } = FIELD_RULES.VolumeSpec!
   const rules = { ...FIELD_RULES, VolumeSpec: others }
   expect(fieldsWithoutRule(METHODS, rules)).toEqual(['VolumeSpec.image'])
+
   const state = createClusterState()
+
   const check = (spec: object) => () => {
     const disks = [{ source: { $case: 'newVolume', value: { spec } } }]
     const reach = { tenant: 'shop', part: state, whole: state }
     checkRequest('CreateVirtualMachine', { spec: { disks } }, reach, rules)
   }
+
   expect(check({})).not.toThrow()
   expect(check({ image: 'debian' })).toThrow('spec.disks[0].new_volume.spec.image: a token of')
 })

@@ -182,7 +182,6 @@ const ANY_KIND: FieldRules = {
   WatchEventsRequest: { subject: see, subjects: see },
 }
 
-/** All rules. */
 export const FIELD_RULES: FieldRules = mergeFields(
   DECLARED,
   STORAGE,

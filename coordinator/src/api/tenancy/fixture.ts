@@ -66,15 +66,19 @@ export async function startCluster(form = RECORD_SCHEMAS.newest): Promise<Cluste
   const pipeline = createPipeline({ store, state, checked: true, onFailure: () => undefined })
   await pipeline.submit(initializeCluster(scene))
   for (const command of populate(scene)) await pipeline.submit(command)
-  for (const node of state.nodes.sortedIds())
+
+  for (const node of state.nodes.sortedIds()) {
     await pipeline.submit(
       stampedCommand(scene, 'RecordHello', node, { hello: replicatingHello(node, 0), address: '' }),
     )
+  }
+
   const [clock, rng] = [createFakeClock(), seededRng(1)]
   const admission = createAdmission({ clock, rng })
   const forms = { written: form, oldest: form }
   await pipeline.submit(stampedCommand(scene, 'SetRecordForms', 'forms', { forms }))
   await createMissingTenants({ admission, pipeline })
+
   const layers = createLayerConnections(clock)
   const term = {
     admission,
@@ -92,7 +96,9 @@ export async function startCluster(form = RECORD_SCHEMAS.newest): Promise<Cluste
       faults: () => [],
     },
   } as unknown as Term
+
   const options = { address: () => 'c1:7443', caExpiresAt: () => 1, startMs: () => 1, version: '1' }
+
   // Echoes the requested subject, which must belong to the caller.
   const read = async (of: string) => [{ name: of, points: [] }]
   const readings = { read } as unknown as MetricsHistory
@@ -115,6 +121,7 @@ export async function startCluster(form = RECORD_SCHEMAS.newest): Promise<Cluste
     const answer = handle(request.fromJSON(fields), context)
     return { answer, json: (one: unknown) => response.toJSON(one as never) as object }
   }
+
   return {
     clock,
     layers,
@@ -128,6 +135,7 @@ export async function startCluster(form = RECORD_SCHEMAS.newest): Promise<Cluste
       const isStream =
         typeof answer === 'object' && answer !== null && Symbol.asyncIterator in answer
       if (!isStream) return json(await answer)
+
       const { done, value } = await (answer as AsyncGenerator<unknown>).next()
       return done ? {} : json(value)
     },
@@ -141,8 +149,10 @@ export async function startCluster(form = RECORD_SCHEMAS.newest): Promise<Cluste
       for (const node of state.nodes.sortedIds()) {
         const observed = convergedReport(state, node)
         await pipeline.submit(stampedCommand(scene, 'RecordObserved', node, { node, observed }))
-        for (const name of operationsDueAfterReport(state, observed))
+
+        for (const name of operationsDueAfterReport(state, observed)) {
           await pipeline.submit(stampedCommand(scene, 'AdvanceOperation', name, { name }))
+        }
       }
     },
   }

@@ -40,15 +40,19 @@ export function withTenantGuards<S extends ServiceMethods>(
   const rules = new Map(
     Object.keys(plain).map((key) => [key, RULES[rpcMethodName(service[key]!.path)] ?? 'closed']),
   )
+
   const holding = Object.entries(plain).map(([key, handle]) => [
     key,
     heldHandler(handle, rules.get(key)!, current),
   ])
+
   const held: Readonly<Record<string, Handler>> = wrap(Object.fromEntries(holding))
   const guarded = Object.entries(wrap(plain)).map(([key, handle]) => {
     const rule = rules.get(key)!
     if (rule === 'open') return [key, handle]
+
     const tell = service[key]!.responseStream ? streamTold : callTold
+
     const guard: Handler = (request, context) => {
       const tenant = tenantOf(context)
       if (tenant === undefined) return handle(request, context)
@@ -56,8 +60,10 @@ export function withTenantGuards<S extends ServiceMethods>(
       if (rule.reach !== 'seen') requireWriteAccess(context)
       return tell(held[key]!, rule, { request, context, term: termOf(rule, context, current) })
     }
+
     return [key, guard]
   })
+
   return Object.fromEntries(guarded)
 }
 
@@ -85,15 +91,19 @@ function reachOf({ pipeline }: Term, context: CallContext): TenantScope {
 /** Carries out what is left of a request; nothing comes between the look and the decision. */
 function heldHandler(handle: Handler, rule: TenantMethodRule, current: CurrentTerm): Handler {
   if (typeof rule === 'string') return handle
+
   return (request, context) => {
     const reach = reachOf(termOf(rule, context, current), context)
     const refusal = suspensionError(reach.whole, context)
     if (refusal) throw refusal
+
     const method = (rule.reach === 'each' && rule.itemMethod) || rpcMethodName(context.method)
+
     const hold = (one: unknown): unknown => {
       checkRequest(method, one as Message, reach)
       return rule.hold ? rule.hold(one as never, reach) : one
     }
+
     if (rule.reach !== 'each') return handle(hold(request), context)
     return guardBatchItems(handle, hold, request as Batch, context)
   }
@@ -109,9 +119,11 @@ interface Call {
 async function callTold(handle: Handler, rule: Passing, { context, request, term }: Call) {
   const reach = reachOf(term, context)
   if (rule.reach === 'seen') refuseHiddenFieldQuery(request as object)
+
   try {
     const whole = await handle(request, context)
     if (rule.reach === 'each') return resultsTold(whole as Results, reach, request as Batch)
+
     const answer = redactResponse(whole, reach)
     return rule.reach === 'seen' && rule.tell ? rule.tell(answer as never) : answer
   } catch (error) {
@@ -120,6 +132,7 @@ async function callTold(handle: Handler, rule: Passing, { context, request, term
       () => error,
       (failure: unknown) => failure,
     )
+
     throw redactTenantError(latest, reach, request)
   }
 }
@@ -128,8 +141,9 @@ async function* streamTold(handle: Handler, _: Passing, { context, request, term
   const reach = reachOf(term, context)
   const open = (inner: CallContext): Answers => handle(request, inner) as Answers
   try {
-    for await (const answer of untilSuspended(term.pipeline, context, open))
+    for await (const answer of untilSuspended(term.pipeline, context, open)) {
       yield redactResponse(answer, reach)
+    }
   } catch (error) {
     throw redactTenantError(error, reach, request)
   }
@@ -157,6 +171,7 @@ export async function guardBatchItems(
       return { refused: KeelsonError.from(error) }
     }
   })
+
   const requests = asked.flatMap((one) => ('request' in one ? [one.request] : []))
   const { results } = (await handle({ ...batch, requests }, context)) as Results
   const left = results.values()

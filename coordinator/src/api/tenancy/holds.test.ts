@@ -13,6 +13,7 @@ async function start(form?: number): Promise<Cluster> {
   const { ask, report } = cluster
   await ask('CreateVolume', { name: 'vault', tenant: 'bank', spec: SPEC })
   await ask('CreateVolume', { name: 'cart', tenant: 'shop', spec: SPEC })
+
   const bound = { compute: COMPUTE, rules: { nodes: ['n0'] } }
   await ask('CreateVirtualMachine', { name: 'teller', tenant: 'bank', spec: bound })
   await ask('CreateVirtualMachine', { name: 'till', tenant: 'shop', spec: bound })
@@ -135,9 +136,11 @@ describe('the token of a tenant', () => {
     await ask('CreateSnapshot', { name: 'e', volume: 'b' }, SHOP)
     await report()
     await ask('RestoreSnapshot', { snapshot: 'e', volume: 'f' }, SHOP)
+
     const owners = ['shop/a', 'shop-web/b', 'shop/c', 'shop-web/f'].map(
       (name) => state.volumes.get(name)?.meta.tenant,
     )
+
     expect(owners).toEqual(['shop', 'shop-web', 'shop', 'shop-web'])
     expect(state.virtualMachines.get('shop/d')?.meta.tenant).toBe('shop')
     expect(state.snapshots.get('shop-web/e')?.meta.tenant).toBe('shop-web')
@@ -148,6 +151,7 @@ describe('the token of a tenant', () => {
     const { virtualMachine } = (await ask('GetVirtualMachine', { name: 'till' }, SHOP)) as {
       virtualMachine: { meta: { resourceVersion: string }; spec: object }
     }
+
     const { meta, spec } = virtualMachine
     const change = (changed: object) =>
       ask(
@@ -159,6 +163,7 @@ describe('the token of a tenant', () => {
         },
         SHOP,
       )
+
     await expect(change({ rules: {} })).rejects.toThrow(NODES)
     await expect(change({ rules: undefined })).rejects.toThrow(NODES)
     expect(await change({ priority: 1 })).toMatchObject({
@@ -197,18 +202,22 @@ describe('the token of a tenant', () => {
   it('makes and deletes tenants below its own', async () => {
     const { ask, state } = await start()
     await ask('CreateTenant', { name: 'shop', spec: { quota: {} } })
+
     const quota = { volumes: 1, extended: { message: 1, moment: 1 } }
     const made = await ask('CreateTenant', { name: 'shop-web', spec: { quota } }, SHOP)
     expect(made).toMatchObject({ tenant: { spec: { quota: { extended: { moment: '1' } } } } })
     await ask('CreateVolume', { name: 'a', spec: SPEC, tenant: 'shop-web' }, SHOP)
+
     const names = async (method: string) =>
       ((await ask(method, {}, SHOP)) as { tenants: { meta: { name: string } }[] }).tenants.map(
         ({ meta }) => meta.name,
       )
+
     expect(await names('ListTenants')).toEqual(['shop', 'shop-web'])
     await expect(ask('DeleteTenant', { name: 'shop-web' }, SHOP)).rejects.toThrow(
       'owns volume/shop-web/a',
     )
+
     const own = ask('UpdateLabels', { kind: 'tenant', name: 'shop', setLabels: { a: 'b' } }, SHOP)
     await expect(own).rejects.toThrow('can change its descendants, but not the tenant itself')
     expect(state.table('tenant').get('shop')?.meta.labels).toEqual({})

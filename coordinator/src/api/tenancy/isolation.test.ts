@@ -46,6 +46,7 @@ beforeEach(async () => {
   for (const name of ['shop', 'bank']) await create(ADMIN, 'Tenant', name, { quota: {} })
   const setLabels = { 'network.keelson.io/storage': 'br-storage' }
   await cluster.ask('UpdateLabels', { kind: 'node', name: 'n0', setLabels })
+
   const external = { kind: 'NETWORK_KIND_FLAT', physicalNetwork: 'uplink' }
   await create(ADMIN, 'Network', 'public', { ...subnet(1), ...external, sharedWithChildren: true })
   await create(ADMIN, 'Network', 'common', { ...subnet(2), sharedWithChildren: true })
@@ -88,6 +89,7 @@ it("a tenant can neither see nor publish an administrator's VM in its own networ
   const exit = { network: 'public', floatingAddresses: [{ virtualMachine: 'probe' }] }
   const router = create(SHOP, 'Router', 'door', { networks: ['aisle'], exit })
   await expect(router).rejects.toMatchObject({ code: 'NOT_FOUND' })
+
   const ports = await cluster.ask('ListNetworkPorts', { network: 'aisle' }, SHOP)
   expect(ports).not.toHaveProperty('ports')
 })
@@ -112,6 +114,7 @@ describe("a node's link", () => {
     const message = 'network "storage" does not exist'
     const spec = vmSpec('storage')
     await expect(createVm(SHOP, 'till', spec)).rejects.toThrow(message)
+
     const batch = { requests: [{ name: 'till', spec }] }
     expect(await cluster.ask('BatchCreateVirtualMachines', batch, SHOP)).toMatchObject({
       results: [{ message }],
@@ -162,12 +165,14 @@ it('a tenant cannot bind its VM to a Kubernetes object', async () => {
 it('priority has a ceiling that only an administrator raises', async () => {
   const spec = { ...vmSpec('aisle'), priority: 5_000 }
   await expect(createVm(SHOP, 'till', spec)).rejects.toThrow('above 1000')
+
   const child = create(SHOP, 'Tenant', 'shop-web', { quota: {}, maxPriority: 5_000 })
   await expect(child).rejects.toThrow('above 1000')
   await update(ADMIN, 'Tenant', 'shop', { maxPriority: 5_000 })
   await createVm(SHOP, 'till', spec)
   await update(ADMIN, 'Tenant', 'shop', { maxPriority: undefined })
   await update(SHOP, 'VirtualMachine', 'till', { interfaces: [] })
+
   const raised = update(SHOP, 'VirtualMachine', 'till', { priority: 2_000 })
   await expect(raised).rejects.toThrow('above 1000')
 })
@@ -176,18 +181,23 @@ it('a tenant that is limited to storage classes gets nothing beyond them', async
   for (const name of ['basic', 'gold']) await create(ADMIN, 'StorageClass', name, { replicas: 1 })
   await create(SHOP, 'Tenant', 'shop-web', { quota: {}, allowedStorageClasses: ['gold'] })
   await update(ADMIN, 'Tenant', 'shop', { allowedStorageClasses: ['basic'] })
+
   const volume = (spec: object, tenant = '') =>
     create(SHOP, 'Volume', 'cart', { sizeBytes: GIB, ...spec }, tenant)
+
   await expect(volume({ replicas: 3 })).rejects.toThrow('replica count')
   await expect(volume({ storageClass: 'basic', replicas: 3 })).rejects.toThrow('replica count')
   await expect(volume({ storageClass: 'gold' }, 'shop-web')).rejects.toThrow('may not use')
   expect(await volume({})).toMatchObject({ volume: { spec: { storageClass: 'basic' } } })
+
   const disks = [{ name: 'root', newVolume: { spec: { sizeBytes: GIB } } }]
   await createVm(SHOP, 'till', { ...vmSpec('aisle'), interfaces: [], disks })
   expect(cluster.state.volumes.get('shop/till-root')?.spec.storageClass).toBe('basic')
+
   const clone = cluster.ask('CloneVolume', { volume: 'cart', name: 'copy', replicas: 3 }, SHOP)
   await expect(clone).rejects.toThrow('replica count')
   await update(ADMIN, 'Tenant', 'shop', { allowedStorageClasses: ['basic', 'gold'] })
+
   const unnamed = create(SHOP, 'Volume', 'shelf', { sizeBytes: GIB })
   await expect(unnamed).rejects.toThrow('needs a storage class')
 })
@@ -198,9 +208,11 @@ it('a tenant can neither read nor search the URL of an image', async () => {
   await term.pipeline.submit(
     stampedCommand({ state, ...createStamps() }, 'RecordHello', 'n0', { hello, address: '' }),
   )
+
   const url = 'https://images.example/debian.qcow2?signature=secret'
   await create(ADMIN, 'Image', 'debian', { url, sha256: 'ab'.repeat(32) })
   expect(JSON.stringify(await ask('GetImage', { name: 'debian' }, SHOP))).not.toContain('secret')
+
   const search = { where: [`spec.url=${url}`] }
   expect(await ask('ListImages', search)).toHaveProperty('images')
   expect(await ask('ListImages', search, SHOP)).not.toHaveProperty('images')
@@ -220,10 +232,12 @@ it('cluster status names stored records that break isolation, which stay editabl
   const router = { name: 'door', tenant: 'shop', labels: {}, spec: { networks: ['common'] } }
   await pipeline.submit(admission.plain('CreateRouter', 'controller/older-release', router))
   await createVm(ADMIN, 'till', vmSpec('storage'), 'shop')
+
   const invalid = () =>
     findingsOf(cluster.state, { now: 0, caExpiresAt: 2 ** 50, members: [], controllers: [] }).find(
       ({ reason }) => reason === 'RecordInvalid',
     )?.summary
+
   await update(SHOP, 'Router', 'door', { networks: ['common', 'aisle'] })
   expect(invalid()).toContain('router/door, vm/shop/till')
   await update(SHOP, 'Router', 'door', { networks: ['aisle'] })
@@ -235,20 +249,25 @@ it('a migration target gets the security groups of a port together with the port
   const { ask, state, term } = cluster
   await create(SHOP, 'SecurityGroup', 'closed', {})
   await createVm(SHOP, 'till', { ...vmSpec('aisle'), runPolicy: 'RUN_POLICY_ALWAYS' })
+
   const vm = () => state.virtualMachines.get('shop/till')!
   const report = {
     name: 'KubeVirt',
     phase: 'VIRTUAL_MACHINE_PHASE_RUNNING',
     node: vm().status.node,
   }
+
   await ask('ReportVirtualMachine', { name: 'till', report })
   await ask('MoveVirtualMachine', { name: 'till' })
+
   const carriers = staleAssignments(state, [{ kind: 'network', name: 'shop/aisle' }])
   await term.pipeline.submit(
     term.admission.plain('TellCarriers', 'controller/carriers', { carriers }),
   )
-  for (const node of [vm().status.node, vm().status.targetNode])
+
+  for (const node of [vm().status.node, vm().status.targetNode]) {
     expect(desiredItems(state, node).filter(({ kind }) => kind === 'securityGroup')).toMatchObject([
       { spec: { ports: [`${vm().meta.uid}-eth0`] } },
     ])
+  }
 })

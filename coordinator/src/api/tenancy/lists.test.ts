@@ -11,16 +11,20 @@ it('a tenant chooses, orders and counts among its own', async () => {
     ['b', 'shop'],
     ['c', 'bank'],
     ['d', 'shop'],
-  ])
+  ]) {
     await ask('CreateVolume', { name, tenant, spec: SPEC })
+  }
+
   const list = async (asker: object, request: object) => {
     const answer = await ask('ListVolumes', { countTotal: true, ...request }, asker)
     const { totalSize = 0, volumes = [] } = answer as {
       readonly totalSize?: number
       readonly volumes?: readonly { readonly meta: { readonly name: string } }[]
     }
+
     return [totalSize, ...volumes.map(({ meta }) => meta.name)]
   }
+
   const descending = { orderBy: '-meta.name' }
   expect(await list({}, descending)).toEqual([4, 'd', 'c', 'b', 'a'])
   expect(await list(SHOP, descending)).toEqual([2, 'd', 'b'])

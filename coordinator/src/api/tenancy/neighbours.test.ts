@@ -52,16 +52,21 @@ async function furnish({ ask, report }: Cluster): Promise<void> {
     { tenant: 'bank', volume: 'vault', machine: 'teller', labels: { branch: 'geneva' } },
     { tenant: '', volume: 'spare', machine: 'watcher', labels: { purpose: 'monitoring' } },
   ]
+
   const subnets = [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1' }]
   const rules = { nodes: ['n0'] }
-  for (const { labels, tenant } of things)
-    if (tenant !== '')
+  for (const { labels, tenant } of things) {
+    if (tenant !== '') {
       await ask('CreateTenant', {
         name: tenant,
         labels,
         spec: { quota: { networks: tenant === 'shop' ? 5 : 1 } },
       })
+    }
+  }
+
   await ask('CreateNetwork', { name: 'uplink', spec: UPLINK })
+
   for (const { labels, machine, tenant, volume } of things) {
     await ask('CreateVolume', { name: volume, tenant, labels, spec: SPEC })
     const disks = [{ name: 'root', newVolume: { spec: { sizeBytes: GIB } } }]
@@ -70,21 +75,30 @@ async function furnish({ ask, report }: Cluster): Promise<void> {
     await ask('CreateRouter', { name: network, tenant, labels, spec: { networks: [network] } })
     await ask('CreateSshKey', { name: network, tenant, labels, spec: keyOf(network) })
     await ask('CreateSecurityGroup', { name: network, tenant, labels, spec: {} })
+
     const balancer = { router: network, network, ports: PORTS }
     await ask('CreateLoadBalancer', { name: network, tenant, labels, spec: balancer })
+
     const spec = { compute: COMPUTE, disks, interfaces: [{ name: 'eth0', network }], rules }
     await ask('CreateVirtualMachine', { name: machine, tenant, labels, spec })
     await ask('CreateFloatingIp', { name: network, tenant, labels, spec: { network: 'uplink' } })
   }
+
   await report()
-  for (const { labels, volume } of things)
+
+  for (const { labels, volume } of things) {
     await ask('CreateSnapshot', { name: `${volume}-daily`, labels, volume })
-  for (const name of ['till', 'teller'])
+  }
+
+  for (const name of ['till', 'teller']) {
     await ask('CreateVmSnapshot', { name, virtualMachine: name })
+  }
+
   // A moment of two tenants, and a machine that reads what a tenant owns: only the operator can.
   await report()
   await ask('CreateSnapshotGroup', { name: 'all', volumes: ['vault', 'cart'] })
   await report()
+
   const disks = [{ name: 'pages', volume: 'pages', readOnly: true }]
   await ask('CreateVirtualMachine', { name: 'scanner', spec: { compute: COMPUTE, disks } })
   await keepApart(ask)
@@ -95,6 +109,7 @@ async function keepApart(ask: Cluster['ask']): Promise<void> {
   const { virtualMachine } = (await ask('GetVirtualMachine', { name: 'teller' })) as {
     virtualMachine: { meta: { resourceVersion: string }; spec: { rules: object } }
   }
+
   const { meta, spec } = virtualMachine
   const target = 'AFFINITY_TARGET_VIRTUAL_MACHINE'
   const affinities = [{ target, names: ['till'], relation: 'RULE_RELATION_APART' }]
@@ -117,7 +132,7 @@ function secretsOf(state: StateView): ReadonlySet<string> {
     'virtualMachine',
     'network',
     'operation',
-  ] as const)
+  ] as const) {
     for (const { meta } of state.table(kind).values() as Iterable<{ readonly meta: ObjectMeta }>) {
       const { name, tenant = '' } = meta
       const words = [
@@ -126,10 +141,13 @@ function secretsOf(state: StateView): ReadonlySet<string> {
         meta.uid,
         ...Object.entries(meta.labels).flat(),
       ]
+
       // The administrator shares this network with all tenants.
       const isOwn = name === 'uplink' || isWithin(kind === 'tenant' ? name : tenant, 'shop')
       for (const word of words) (isOwn ? own : secrets).add(word)
     }
+  }
+
   // Every tenant knows that there is a root.
   own.add('root')
   return new Set([...secrets].filter((word) => !own.has(word)))
@@ -141,6 +159,7 @@ async function outcomeOf(call: Promise<object | readonly object[]>): Promise<str
     return JSON.stringify(await call)
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
+
     const { code, details, reason = '', report } = error
     return JSON.stringify({ code, message: errorChain(error), reason, details, report })
   }
@@ -149,6 +168,7 @@ async function outcomeOf(call: Promise<object | readonly object[]>): Promise<str
 /** Secrets that an outcome tells and the question has not; refusals do not tell of hosts either. */
 function told(outcome: string, secrets: ReadonlySet<string>, said: object): string[] {
   if (outcome.includes('"placementReport"')) return ['a placement report']
+
   const isRefusal = outcome.startsWith('{"code"')
   const words = new Set(JSON.stringify(said).match(/[\w-]+/g))
   return (outcome.match(/[\w-]+/g) ?? []).filter(
@@ -400,9 +420,11 @@ const isStream = (method: string) => method.startsWith('Watch')
 it('no answer and no refusal tells of a neighbour', async () => {
   const cluster = await startCluster()
   await furnish(cluster)
+
   // Placement breaks ties by UID, so the requests that are compared must draw the same UIDs.
   const twin = await startCluster()
   await furnish(twin)
+
   const { ask, methods, state } = cluster
   const operation = [...state.operations.values()].find(({ meta }) => meta.tenant === 'bank')!
   const bank: Names = {
@@ -413,6 +435,7 @@ it('no answer and no refusal tells of a neighbour', async () => {
     network: 'teller-net',
     operation: operation.meta.name,
   }
+
   const own: Names = {
     volume: 'cart',
     snapshot: 'cart-daily',
@@ -421,11 +444,13 @@ it('no answer and no refusal tells of a neighbour', async () => {
     network: 'till-net',
     operation: [...state.operations.values()].find(({ meta }) => meta.tenant === 'shop')!.meta.name,
   }
+
   const asked = methods.filter((method) => isOpened(method) && !isStream(method))
   expect(
     asked.filter((method) => !QUESTIONS[method]),
     'methods to ask',
   ).toEqual([])
+
   const secrets = secretsOf(state)
   const { revision } = state
   for (const method of asked) {
@@ -435,20 +460,24 @@ it('no answer and no refusal tells of a neighbour', async () => {
       const outcome = await outcomeOf(ask(method, question, SHOP))
       expect(told(outcome, secrets, question), `${method}: ${outcome}`).toEqual([])
     }
+
     for (const [index, question] of about(bank).entries()) {
       const outcome = await outcomeOf(ask(method, question, SHOP))
       expect(told(outcome, secrets, question), `${method}: ${outcome}`).toEqual([])
+
       // What is the bank's is as if it did not exist.
       const other = await outcomeOf(twin.ask(method, about(NOBODY)[index]!, SHOP))
       expect(unnamed(outcome, bank), method).toBe(unnamed(other, NOBODY))
     }
   }
+
   expect(state.revision, 'nothing was changed').toBe(revision)
 })
 
 it('a stream tells nothing of a neighbour, not even of what goes', async () => {
   const cluster = await startCluster()
   await furnish(cluster)
+
   const { ask, follow, methods, report, state } = cluster
   const before = secretsOf(state)
   const end = new AbortController()
@@ -460,18 +489,24 @@ it('a stream tells nothing of a neighbour, not even of what goes', async () => {
   await ask('CreateVolume', { name: 'basket', spec: SPEC }, SHOP)
   await ask('DeleteVirtualMachine', { name: 'till', keepVolumes: true }, SHOP)
   await ask('DeleteSnapshot', { name: 'cart-daily' }, SHOP)
+
   const secrets = new Set([...before, ...secretsOf(state)])
   await report()
+
   // All streams follow one feed: who has this to tell has told it when the loop comes round.
   await new Promise((resolve) => setImmediate(resolve))
   end.abort()
+
   const outcomes = new Map(streams.map((method, index) => [method, reading[index]!]))
-  for (const [method, outcome] of outcomes)
+  for (const [method, outcome] of outcomes) {
     expect(told(await outcome, secrets, {}), `${method}: ${await outcome}`).toEqual([])
+  }
+
   const typesOf = async (method: string, item: string, name: string) =>
     (JSON.parse(await outcomes.get(method)!) as Record<string, { meta: ObjectMeta }>[])
       .filter((step) => step[item]?.meta.name === name)
       .map(({ type }) => type)
+
   expect((await typesOf('WatchVolumes', 'volume', 'basket'))[0]).toBe('WATCH_TYPE_ADDED')
   expect((await typesOf('WatchSnapshots', 'snapshot', 'cart-daily')).at(-1)).toBe(
     'WATCH_TYPE_DELETED',

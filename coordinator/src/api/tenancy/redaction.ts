@@ -53,21 +53,28 @@ export function redactNames(
   const isSeen = (name: string) =>
     isWithin(tenant, name) ||
     THINGS.some((kind) => part.table(kind).has(name) || part.table(kind).has(`${tenant}/${name}`))
+
   const hidden: readonly RecordKind[] = hosts ? THINGS : [...THINGS, 'node']
+
   function redact(name: string, kind = ''): string {
     if (isSeen(name)) return name
+
     // What is gone by now may have been anybody's.
     const isHidden = ALWAYS_HIDDEN.test(kind) || hidden.some((one) => whole.table(one).has(name))
     return isHidden && !said.has(name) ? UNTOLD : name
   }
+
   function redactQualified(id: string, kind: string): string {
     const [owner, name] = [scopeOf(id), localName(id)]
     // Also "n1/local" and "10.0.0.0/24".
     if (kind === '' && !whole.table('tenant').has(owner)) return `${redact(owner)}/${redact(name)}`
+
     const isKnown =
       isWithin(owner, tenant) || [...OWNED_KINDS.keys()].some((one) => part.table(one).has(id))
+
     return isKnown || said.has(id) ? id : UNTOLD
   }
+
   return text
     .replace(URL_QUERY, '$1')
     .replace(
@@ -157,13 +164,15 @@ export function redactRefusal(
   const unplaced =
     CANNOT_BE_PLACED.exec(message)?.[1] ??
     (reason === 'not-placeable' ? 'it cannot be placed' : undefined)
-  if (unplaced !== undefined)
+  if (unplaced !== undefined) {
     return {
       message: `${withLocalNames(unplaced, reach)}: no available capacity satisfies its placement rules`,
       details: [
         'request fewer resources or relax the rules; an administrator can see which capacity is short',
       ],
     }
+  }
+
   const telling = { hosts: false, said: saidIn(request, code) }
   return {
     message: withLocalNames(redactNames(shortened(message), reach, telling), reach),
@@ -181,8 +190,10 @@ const FAULTS: readonly Code[] = ['INTERNAL', 'UNKNOWN', 'DATA_LOSS']
 /** Also drops the placement report and the cause, because clients receive the whole chain. */
 export function redactTenantError(error: unknown, reach: TenantScope, request: unknown): unknown {
   if (!(error instanceof KeelsonError)) return error
+
   const { code, details, message, reason } = error
   if (FAULTS.includes(code)) return new Error('a call of a tenant failed', { cause: error })
+
   const told = redactRefusal({ code: CODES[code], details, message, reason }, reach, request)
   const options = { details: told.details, ...(reason && { reason }) }
   return new KeelsonError(code, told.message, options)
@@ -220,8 +231,9 @@ export function refuseHiddenFieldQuery({ orderBy = '', where = [] }: Choosing): 
     orderBy.replace(/^-/, ''),
   ]) {
     const field = path.split('.').find((name) => Object.hasOwn(FIELDS, name))
-    if (field !== undefined && field !== 'labels')
+    if (field !== undefined && field !== 'labels') {
       throw new KeelsonError('PERMISSION_DENIED', `a tenant cannot filter or sort by ${path}`)
+    }
   }
 }
 
@@ -236,6 +248,7 @@ interface Moment {
  */
 function momentTold(moment: Moment | undefined, { part }: TenantScope): Moment | undefined {
   if (!moment?.snapshots) return moment
+
   const snapshots = moment.snapshots.filter((name) => part.snapshots.has(name))
   const uid = part.snapshots.get(snapshots[0] ?? '')?.meta.uid ?? ''
   return { ...moment, snapshots, uid }
@@ -244,12 +257,16 @@ function momentTold(moment: Moment | undefined, { part }: TenantScope): Moment |
 /** Redacts a response for a tenant. */
 export function redactResponse<T>(answer: T, reach: TenantScope): T {
   if (Array.isArray(answer)) return answer.map((one) => redactResponse(one, reach)) as T
-  if (typeof answer !== 'object' || answer === null || Object.getPrototypeOf(answer) !== PLAIN)
+
+  if (typeof answer !== 'object' || answer === null || Object.getPrototypeOf(answer) !== PLAIN) {
     return answer
+  }
+
   const told = Object.entries(answer).map(([name, value]) => {
     const tell = Object.hasOwn(FIELDS, name) ? FIELDS[name] : undefined
     return [name, tell ? tell(value as never, reach) : redactResponse(value, reach)]
   })
+
   return Object.fromEntries(told) as T
 }
 

@@ -76,8 +76,9 @@ export const checkedByMethod: FieldRule = plain
 /** The object belongs to the tenant's tree or is shared with it. */
 export function use(kind: NamedKind): FieldRule {
   return (field) => {
-    for (const name of addedNames(field))
+    for (const name of addedNames(field)) {
       requireFound(field.reach.part.table(kind).get(name), nounOf(kind), name)
+    }
   }
 }
 
@@ -91,21 +92,26 @@ export function owns({ part, tenant }: TenantScope, kind: NamedKind, name: strin
 export function own(kind: NamedKind): FieldRule {
   return (field) => {
     use(kind)(field)
-    for (const name of addedNames(field))
-      if (!owns(field.reach, kind, name))
+
+    for (const name of addedNames(field)) {
+      if (!owns(field.reach, kind, name)) {
         deny(
           field,
           `may use ${nounOf(kind)} "${name}" but does not own it`,
           'ask its owner, or create your own',
         )
+      }
+    }
   }
 }
 
 /** The tenant itself or one of its descendants. */
 export const ownTenant: FieldRule = (field) => {
-  for (const name of addedNames(field))
-    if (!isWithin(name, field.reach.tenant))
+  for (const name of addedNames(field)) {
+    if (!isWithin(name, field.reach.tenant)) {
       deny(field, `cannot name tenant "${name}", which is not one of its descendants`)
+    }
+  }
 }
 
 /** Raises ALREADY_EXISTS and reveals nothing about the object that has the name. */
@@ -120,15 +126,19 @@ export function newName(kind: NamedKind): FieldRule {
   return (field) => {
     const { reach } = field
     if (hasScopedNames(reach.whole)) return
-    for (const name of addedNames(field))
-      if (reach.whole.table(kind).has(name) && !owns(reach, kind, name))
+
+    for (const name of addedNames(field)) {
+      if (reach.whole.table(kind).has(name) && !owns(reach, kind, name)) {
         refuseTakenName(kind, name, 'names are cluster-wide until all coordinators are upgraded')
+      }
+    }
   }
 }
 
 /** The rule for a field that a kind declares. */
 export function declaredRule(declared: Reference | 'plain'): FieldRule {
   if (declared === 'plain') return plain
+
   const { access, kind } = declared
   return access === 'see' || access === 'filter' ? see : { new: newName, own, use }[access](kind)
 }

@@ -28,15 +28,20 @@ it('the token of a tenant opens what the table names', async () => {
     const lines: string[] = []
     for (const [service, methods] of servedMethods(NO_COORDINATOR)) {
       lines.push(service)
+
       for (const served of methods) {
         const who: string[] = []
-        for (const role of ['admin', 'operator', 'viewer'] as const)
+        for (const role of ['admin', 'operator', 'viewer'] as const) {
           if (await mayCallMethod(served, limited(role))) who.push(role)
+        }
+
         const name = served[0].path.slice(service.length + 2)
         lines.push(`  ${name}: ${who.join(', ') || 'nobody'}`)
       }
     }
+
     return lines.join('\n')
   })
+
   expect(actual).toBe(expected)
 })

@@ -45,8 +45,10 @@ const withOwner: RequestGuard<{ readonly tenant: string }> = (request, { tenant 
 const held = <Request>(hold: RequestGuard<Request>): TenantMethodRule => ({ reach: 'held', hold })
 
 function ruleFor(access: MethodAccess): TenantMethodRule {
-  if (typeof access === 'object')
+  if (typeof access === 'object') {
     return { reach: 'each', hold: withOwner, itemMethod: access.batchOf }
+  }
+
   return { read: SEEN, change: CHANGE, create: held(withOwner), closed: 'closed' as const }[access]
 }
 
@@ -256,10 +258,12 @@ export function isForTenants(method: string): boolean {
 /** What a client needs: which cluster it speaks to, and how far that is. */
 function statusForTenants({ status }: GetClusterStatusResponse): GetClusterStatusResponse {
   if (!status) return { status }
+
   const { clusterId, leader, revision, version } = status
   const own = Object.entries(status.counts).filter(([name]) =>
     /^(volumes|snapshots|vms|networks|tenants)\b/.test(name),
   )
+
   const counts = Object.fromEntries(own)
   return { status: ClusterStatus.fromPartial({ clusterId, counts, leader, revision, version }) }
 }

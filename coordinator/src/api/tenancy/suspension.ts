@@ -18,10 +18,12 @@ export function readOnlyError(
   state: StateView,
   tenant: string | undefined,
 ): KeelsonError | undefined {
-  if (deletingTenantOf(state, tenant) !== undefined)
+  if (deletingTenantOf(state, tenant) !== undefined) {
     return new KeelsonError('PERMISSION_DENIED', `tenant "${tenant}" is being deleted`, {
       reason: 'deleting',
     })
+  }
+
   const reason = suspensionOf(state, tenant)?.reason
   if (reason === undefined) return undefined
   return new KeelsonError(
@@ -41,11 +43,13 @@ export async function* untilSuspended<T>(
   open: (context: CallContext) => AsyncIterable<T>,
 ): AsyncGenerator<T> {
   if (isRead(rpcMethodName(context.method))) return yield* open(context)
+
   const suspended = new AbortController()
   const unsubscribe = feed.subscribe(({ changes }) => {
     const error = changes.some(({ kind }) => kind === 'tenant') && suspensionError(state, context)
     if (error) suspended.abort(error)
   })
+
   try {
     yield* open({ ...context, signal: AbortSignal.any([context.signal, suspended.signal]) })
   } catch (error) {
@@ -53,5 +57,6 @@ export async function* untilSuspended<T>(
   } finally {
     unsubscribe()
   }
+
   suspended.signal.throwIfAborted()
 }

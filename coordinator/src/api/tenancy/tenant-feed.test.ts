@@ -8,6 +8,7 @@ import { followAsTenant } from './tenant-feed.ts'
 it("filters once for all watches, and keeps a slow one through others' changes", async () => {
   const feed = createFeed(0, 2)
   const state = { revision: 0 }
+
   async function change(id: string): Promise<void> {
     feed.publish({ revision: ++state.revision, changes: [{ id } as Change] })
     await setImmediate()
@@ -17,12 +18,14 @@ it("filters once for all watches, and keeps a slow one through others' changes",
     revision,
     changes: changes.filter(({ id }) => id === 'bank'),
   }))
+
   const reader = { tenant: 'bank', filter, takeTurn: undefined }
   const source = { clock: createFakeClock(), pipeline: { feed, state } as unknown as Pipeline }
   const follow = (): AsyncGenerator<Commit> =>
     followAsTenant(source, reader, 0, new AbortController().signal)
 
   await change('bank')
+
   const [slow, other] = [follow(), follow()]
   for (const watch of [slow, other]) expect((await watch.next()).value.revision).toBe(1)
 

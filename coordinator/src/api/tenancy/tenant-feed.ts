@@ -63,8 +63,11 @@ export async function* followAsTenant(
           const seen = reader.filter(commit)
           position = commit.revision
           if (seen.changes.length > 0) quietAfter = position
-          if (position >= shared.start)
+
+          if (position >= shared.start) {
             shared.completeAfter = Math.min(shared.completeAfter, quietAfter)
+          }
+
           yield seen
         }
       } catch (error) {
@@ -77,13 +80,16 @@ export async function* followAsTenant(
           // The feed may have begun for a deleted tenant of the same name.
           yield reader.filter(commit)
         }
+
         // An aborted replay is incomplete, and must not be marked as caught up.
         if (signal.aborted) return
         if (lastVisible < lastRead) yield { revision: lastRead, changes: [] }
+
         position = lastRead
         quietAfter = lastRead
       }
     }
+
     yield* shared.feed.follow(position, signal)
   } finally {
     shared.followers--
@@ -117,6 +123,7 @@ function startFiltering(
     followers: 0,
     leftAt: 0,
   }
+
   const pending: Commit[] = []
 
   async function forward(): Promise<void> {
@@ -146,5 +153,6 @@ function startFiltering(
     publish()
     feed.end(KeelsonError.from(error))
   })
+
   return shared
 }

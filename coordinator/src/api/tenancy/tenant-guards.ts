@@ -36,6 +36,7 @@ export const guardDescendantTenant: RequestGuard<{ readonly name: string }> = (
 export const guardUsageQuery: RequestGuard<ListTenantUsageRequest> = (request, reach) => {
   const tenant = request.tenant || reach.tenant
   requireFound(isWithin(tenant, reach.tenant) || undefined, 'tenant', tenant)
+
   // Earlier days are the bills of a deleted tenant that had the same name.
   const createdAt = reach.whole.table('tenant').get(reach.tenant)?.meta.createdAt ?? 0
   const firstDay = new Date(createdAt).toISOString().slice(0, 10)

@@ -31,8 +31,10 @@ async function connectAgents(itemKinds: readonly string[]): Promise<void> {
 beforeEach(async () => {
   cluster = await startCluster()
   await connectAgents(['image', 'image-sandbox'])
-  for (const name of ['shop', 'bank'])
+
+  for (const name of ['shop', 'bank']) {
     await cluster.ask('CreateTenant', { name, spec: { quota: { storageBytes: 64 * MIB } } })
+  }
 })
 afterEach(() => rm(cluster.uploadDirectory, { recursive: true, force: true }))
 
@@ -43,6 +45,7 @@ function upload(asker: TestCaller, fields: object = {}): Promise<object> {
 
 const create = (asker: TestCaller, name = 'os') =>
   cluster.ask('CreateImage', { name, spec: { sha256 } }, asker)
+
 const createVolume = (asker: TestCaller, image: string, tenant = '') =>
   cluster.ask('CreateVolume', { name: 'root', tenant, spec: { sizeBytes: 16 * MIB, image } }, asker)
 
@@ -59,6 +62,7 @@ async function verify(sizeBytes: number): Promise<void> {
         message: '',
         status: { sizeBytes, format: 'raw' },
       }))
+
     const observed = { ...convergedReport(state, node), items }
     await term.pipeline.submit(
       stampedCommand({ state, ...stamps }, 'RecordObserved', node, { node, observed }),
@@ -78,10 +82,12 @@ it('a tenant uploads an image without a checksum, and only that tenant can use i
   expect(state.volumes.get('shop/root')?.spec.image).toBe('shop/os')
   expect(state.tenancy.load('shop', 'storageBytes')).toBe(32 * MIB)
   expect(await ask('ListImages', {}, BANK)).not.toHaveProperty('images')
+
   for (const name of ['os', 'shop/os', 'shop--os']) {
     await expect(createVolume(BANK, name)).rejects.toMatchObject({ code: 'NOT_FOUND' })
     await expect(ask('DeleteImage', { name }, BANK)).rejects.toMatchObject({ code: 'NOT_FOUND' })
   }
+
   await expect(createVolume({}, 'shop/os', 'bank')).rejects.toThrow('belongs to tenant "shop"')
 })
 
@@ -110,8 +116,10 @@ it("tenants can neither see nor use the administrator's private image", async ()
   await cluster.ask('CreateImage', { name: 'os', spec: { sha256, private: true } })
   await verify(16 * MIB)
   expect(await cluster.ask('ListImages', {}, SHOP)).not.toHaveProperty('images')
-  for (const name of ['os', '/os'])
+
+  for (const name of ['os', '/os']) {
     await expect(createVolume(SHOP, name)).rejects.toMatchObject({ code: 'NOT_FOUND' })
+  }
 })
 
 it('a tenant can use a shared image but not delete it', async () => {
@@ -142,6 +150,7 @@ it('images that are verified at the same time cannot exceed the quota together',
   await upload(SHOP)
   for (const name of 'abcdefgh') await create(SHOP, name)
   await verify(40 * MIB)
+
   const phases = [...cluster.state.table('image').values()].map(({ status }) => status.phase)
   expect(phases.toSorted()).toEqual([...Array(7).fill('Failed'), 'Ready'])
   expect(await cluster.ask('GetImage', { name: 'h' }, SHOP)).toHaveProperty(

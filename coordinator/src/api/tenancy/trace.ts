@@ -22,9 +22,12 @@ export function visibleTraceSteps(
 ): readonly TraceStep[] {
   return steps.flatMap((step) => {
     const [word, name] = splitSubject(step.subject)
-    if (word !== 'node' && part.table(findResource(word).kind).get(name) !== undefined)
+    if (word !== 'node' && part.table(findResource(word).kind).get(name) !== undefined) {
       return [step]
+    }
+
     if (step.passes) return []
+
     const message = 'blocked by a resource outside your tenant; ask the cluster administrator'
     return [{ subject: 'elsewhere', passes: false, message }]
   })

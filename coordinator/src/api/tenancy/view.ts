@@ -43,23 +43,31 @@ type IsSeen<T> = (record: T, id: string) => boolean
 /** Whether a record is the tenant's, or of one below it. */
 function sees(state: StateView, tenant: string, kind: RecordKind): IsSeen<unknown> {
   if (SHARED.includes(kind)) return () => true
+
   const owned = OWNED_KINDS.get(kind)
   const readOwner = owned ? (record: never) => ownerOf(state, owned.kind, record) : OWNERS[kind]
   if (!readOwner) return () => false
+
   const known = new Map<string, boolean>()
+
   const isOwn: IsSeen<unknown> = (record, id) => {
     const owner = readOwner(record as never, id) ?? ''
     const answer = known.get(owner) ?? (owner !== '' && isWithin(owner, tenant))
     known.set(owner, answer)
     return answer
   }
+
   // History outlives a tenant, and is not for the next one with the same name.
   const since = (): number => state.table('tenant').get(tenant)?.meta.createdAt ?? 0
-  if (kind === 'event')
+  if (kind === 'event') {
     return (record, id) => isOwn(record, id) && (record as RecordTypes['event']).time >= since()
-  if (kind === 'operation')
+  }
+
+  if (kind === 'operation') {
     return (record, id) =>
       isOwn(record, id) && ((record as RecordTypes['operation']).finishedAt ?? Infinity) >= since()
+  }
+
   const isSharedWith = owned?.isSharedWith
   if (!isSharedWith) return isOwn
   return (record, id) => isOwn(record, id) || isSharedWith(tenant, record as never)
@@ -71,13 +79,19 @@ function partOfTable<T>(table: ReadonlyTable<T>, isSeen: IsSeen<T>): ReadonlyTab
     const record = table.get(id)
     return record !== undefined && isSeen(record, id) ? record : undefined
   }
+
   const has = (id: string) => get(id) !== undefined
+
   function* entries() {
-    for (const [id, record] of table.entries()) if (isSeen(record, id)) yield [id, record] as const
+    for (const [id, record] of table.entries()) {
+      if (isSeen(record, id)) yield [id, record] as const
+    }
   }
+
   function* values() {
     for (const [, record] of entries()) yield record
   }
+
   const sortedIds = () => table.sortedIds().filter(has)
   return {
     entries,
@@ -110,12 +124,14 @@ function makePart(state: StateView, tenant: string): StateView {
     const table: ReadonlyTable<unknown> = state.table(kind)
     tables.set(table, partOfTable(table, sees(state, tenant, kind)))
   }
+
   // Descriptors, so that the revision goes on with the state.
   const properties = Object.getOwnPropertyDescriptors(state)
   for (const property of Object.values<PropertyDescriptor>(properties)) {
     const seen = tables.get(property.value)
     if (seen) property.value = seen
   }
+
   properties.table.value = (kind) => tables.get(state.table(kind)) as never
   return Object.defineProperties({}, properties) as StateView
 }
@@ -123,6 +139,7 @@ function makePart(state: StateView, tenant: string): StateView {
 /** The changes of a transaction that a tenant sees. */
 function seenChanges(state: StateView, tenant: string): (commit: Commit) => Commit {
   const seen = new Map(RECORD_KINDS.map((kind) => [kind, sees(state, tenant, kind)]))
+
   const seenPart = (change: Change): readonly Change[] => {
     const isSeen = seen.get(change.kind)!
     const [before, value] = [change.before, change.value].map((record) =>
@@ -131,6 +148,7 @@ function seenChanges(state: StateView, tenant: string): (commit: Commit) => Comm
     if (before === undefined && value === undefined) return []
     return [{ ...change, before, value } as Change]
   }
+
   return ({ changes, revision }) => ({ revision, changes: changes.flatMap(seenPart) })
 }
 

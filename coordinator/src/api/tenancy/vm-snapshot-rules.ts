@@ -16,14 +16,17 @@ const couldCreate: SpecCheck = (field, spec) => {
   requireOwnVolumes(field, spec.disks)
   use('network')({ ...field, value: spec.interfaces.map(({ network }) => network) })
   priority({ ...field, value: spec.priority })
-  if (spec.rules.tolerations.length > 0)
+
+  if (spec.rules.tolerations.length > 0) {
     deny(field, 'cannot clone a VM that has tolerations', 'ask a cluster administrator')
+  }
 }
 
 function requireOwnVolumes(field: Field, disks: VirtualMachineSpec['disks']): void {
   const foreign = disks.find((disk) => !owns(field.reach, 'volume', volumeOf(disk)))
-  if (foreign)
+  if (foreign) {
     deny(field, `does not own the volume of disk "${foreign.name}"`, 'ask a cluster administrator')
+  }
 }
 
 function ownVm(check: SpecCheck): FieldRule {

@@ -13,6 +13,7 @@ it('shows a tenant the wait of its operation, without remedies or foreign names'
   await createMissingTenants(term)
   await report()
   await ask('ResizeVolume', { name: 'data', sizeBytes: String(2 ** 31) }, SHOP)
+
   const operation = state.runningOperations()[0]!
   const { name } = operation.meta
   const waiting = {
@@ -22,6 +23,7 @@ it('shows a tenant the wait of its operation, without remedies or foreign names'
     since: 1,
     stalled: true,
   }
+
   const pipeline = term.pipeline as WritablePipeline
   await pipeline.append([{ kind: 'operation', id: name, value: { ...operation, waiting } }])
 
@@ -34,6 +36,7 @@ it('shows a tenant the wait of its operation, without remedies or foreign names'
     expect(answer).toContain('volume/data to follow volume/… of …')
     expect(answer).not.toMatch(/ledger|bank|--lost/)
   }
+
   await expect(ask('CreateSnapshot', { name: 's', volume: 'data' }, SHOP)).rejects.toMatchObject({
     reason: 'in-use',
     details: [],

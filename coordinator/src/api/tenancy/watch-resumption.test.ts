@@ -32,6 +32,7 @@ function start() {
       if (commit.changes.length > 0) seen.push(commit.revision)
       if (commit.revision === state.revision) break
     }
+
     return seen
   }
 

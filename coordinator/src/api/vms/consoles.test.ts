@@ -36,11 +36,13 @@ function start() {
     opened.push(node)
     return consoles.open(links.get(node)!, uid, () => undefined)
   }
+
   const state = { virtualMachines: vms, revision }
   const term = {
     dispatcher: { openConsole, presence: () => ({ connected: false }) },
     pipeline: { feed, state },
   } as unknown as Term
+
   return consoleHandlers(() => term, systemClock)
 }
 
@@ -94,12 +96,14 @@ it('is typed into by who has opened it', async () => {
   const stream = service.openConsole!({ virtualMachine: 'web' }, as('ada')) as AsyncGenerator<{
     readonly console: string
   }>
+
   const { console } = (await stream.next()).value
   const input = Buffer.from('ls')
   expect(await service.writeConsole!({ console, input }, as('ada'))).toEqual({})
   await expect(service.writeConsole!({ console, input }, as('bob'))).rejects.toThrow(
     'session is closed',
   )
+
   const much = Buffer.alloc(65_537)
   await expect(service.writeConsole!({ console, input: much }, as('ada'))).rejects.toThrow('65537')
   await stream.return(undefined)

@@ -29,8 +29,10 @@ export function consoleHandlers(
           const isFirst = !open.has(id)
           open.set(id, { console, user })
           if (isFirst) yield { console: id, output: Buffer.alloc(0) }
-          for await (const output of console.output(context.signal))
+
+          for await (const output of console.output(context.signal)) {
             yield { console: '', output: Buffer.from(output) }
+          }
         }
       } finally {
         open.get(id)?.console.close()
@@ -44,25 +46,33 @@ export function consoleHandlers(
       const { uid } = vm.meta
       const node = hostOf(vm)
       if (dryRun && dispatcher.hasDisplays(node)) return
+
       const console = dispatcher.openConsole(node, uid, 'display')
-      if (!console)
+      if (!console) {
         throw new KeelsonError(
           'FAILED_PRECONDITION',
           `VM "${name}" has no VNC display: its node is offline, simulated, or runs an agent before 0.3.0`,
         )
+      }
+
       const id = randomUUID()
       const empty = { console: '', output: Buffer.alloc(0), migrated: false }
       open.set(id, { console, user })
+
       try {
         yield { ...empty, console: id }
-        for await (const output of console.output(context.signal))
+
+        for await (const output of console.output(context.signal)) {
           yield { ...empty, output: Buffer.from(output) }
+        }
       } finally {
         console.close()
         open.delete(id)
       }
-      if (await nodeAfter(pipeline, { name, uid, node }, context.signal))
+
+      if (await nodeAfter(pipeline, { name, uid, node }, context.signal)) {
         yield { ...empty, migrated: true }
+      }
     },
     async *openSsh({ virtualMachine }, context) {
       const user = requireWriteAccess(context)
@@ -76,7 +86,9 @@ export function consoleHandlers(
             open.set(id, { console, user })
             yield { console: isFirst ? id : '', output: Buffer.from(output) }
           }
+
           if (open.has(id) || context.signal.aborted) return
+
           await sleep(clock, SSH_RETRY_MS, context.signal)
         }
       } finally {
@@ -85,14 +97,18 @@ export function consoleHandlers(
     },
     async writeConsole({ console: id, input }, context) {
       const user = requireWriteAccess(context)
-      if (input.length > MAX_CONSOLE_INPUT_BYTES)
+      if (input.length > MAX_CONSOLE_INPUT_BYTES) {
         throw new KeelsonError(
           'INVALID_ARGUMENT',
           `input: ${input.length} bytes are more than ${MAX_CONSOLE_INPUT_BYTES}`,
         )
+      }
+
       const known = open.get(id)
-      if (known?.user !== user)
+      if (known?.user !== user) {
         throw new KeelsonError('NOT_FOUND', 'the console session is closed; open a new one')
+      }
+
       known.console.write(input)
       return {}
     },
@@ -114,25 +130,32 @@ async function* sshAttempt(
 ): AsyncGenerator<{ readonly console: Console; readonly output: Uint8Array }> {
   const vm = findVm(pipeline.state, name)
   if (vm.meta.uid !== uid) throw new KeelsonError('ABORTED', `VM "${name}" was deleted`)
+
   const node = vm.status.phase === 'Unknown' ? undefined : runningNodeOf(vm)
   // With UNAVAILABLE, a client would try the standbys and report that no coordinator answers.
-  if (node === undefined || !dispatcher.presence(node)?.connected)
+  if (node === undefined || !dispatcher.presence(node)?.connected) {
     throw new KeelsonError('FAILED_PRECONDITION', `the node of VM "${name}" is disconnected`, {
       reason: 'node-disconnected',
     })
+  }
+
   const target = sshTargetOf(whole, vm)
   const console = dispatcher.openConsole(node, uid, target)
-  if (!console)
+  if (!console) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `the node of VM "${name}" cannot relay SSH: it is simulated, or needs an upgrade`,
     )
+  }
+
   const left = new AbortController()
   const unsubscribe = pipeline.feed.subscribe(() => {
     const now = pipeline.state.virtualMachines.get(name)
-    if (now?.meta.uid !== uid || nodeOf(now) !== node || !PHASES_ON_NODE.has(now.status.phase))
+    if (now?.meta.uid !== uid || nodeOf(now) !== node || !PHASES_ON_NODE.has(now.status.phase)) {
       left.abort()
+    }
   })
+
   let hasAnswered = false
   try {
     for await (const output of console.output(AbortSignal.any([signal, left.signal]))) {
@@ -146,8 +169,10 @@ async function* sshAttempt(
   } finally {
     unsubscribe()
   }
-  if (hasAnswered && left.signal.aborted)
+
+  if (hasAnswered && left.signal.aborted) {
     throw new KeelsonError('ABORTED', `VM "${name}" has migrated or stopped; connect again`)
+  }
 }
 
 /** A VM's console on its node, and on each node to which it live-migrates. */
@@ -161,11 +186,13 @@ async function* consolesOf(
   let node = hostOf(vm)
   while (node !== '') {
     const console = dispatcher.openConsole(node, uid)
-    if (!console)
+    if (!console) {
       throw new KeelsonError(
         'FAILED_PRECONDITION',
         `the node of VM "${name}" does not offer consoles: they require libvirt on the node`,
       )
+    }
+
     yield console
     node = await nodeAfter(pipeline, { name, uid, node }, signal)
   }
@@ -181,15 +208,19 @@ async function nodeAfter(
     const vm = state.virtualMachines.get(name)
     if (vm?.meta.uid !== uid || !PHASES_ON_NODE.has(vm.status.phase)) return ''
     if (nodeOf(vm) !== node) return nodeOf(vm)
+
     // Still migrating: the target node has not reported the VM yet.
     return vm.status.targetNode === '' ? '' : undefined
   }
+
   const found = look()
   if (found !== undefined) return found
+
   for await (const _ of feed.follow(state.revision, signal)) {
     const next = look()
     if (next !== undefined) return next
   }
+
   return ''
 }
 
@@ -198,10 +229,12 @@ const nodeOf = ({ status }: VirtualMachine) => status.engine?.node || status.nod
 /** The VM's node; throws FAILED_PRECONDITION if no node can currently have it. */
 function hostOf(vm: VirtualMachine): string {
   const { meta, status } = vm
-  if (status.engine?.name === 'KubeVirt')
+  if (status.engine?.name === 'KubeVirt') {
     throw new KeelsonError('FAILED_PRECONDITION', `VM "${meta.name}" is run by KubeVirt`, {
       details: ['use "virtctl console" or "virtctl vnc"'],
     })
+  }
+
   return runningNodeOf(vm)
 }
 

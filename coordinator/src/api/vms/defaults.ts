@@ -9,7 +9,6 @@ import { authorizeMutation } from '../mutation.ts'
 import { resolveCaller } from '../names/index.ts'
 import type { CurrentTerm } from '../term.ts'
 
-/** The handlers. */
 export function vmDefaultsHandlers(
   current: CurrentTerm,
 ): ServiceHandlers<typeof VirtualMachineServiceService> {
@@ -18,12 +17,14 @@ export function vmDefaultsHandlers(
       requireReadAccess(context)
       const { pipeline, whole = pipeline.state } = current(context)
       if (tenant) requireFound(pipeline.state.table('tenant').get(tenant), 'tenant', tenant)
+
       const owner = tenant || resolveCaller(whole, context).tenant
       const response = {
         cpuModel: SETTINGS.vmCpuModel.read(whole),
         defaults: vmDefaultsCodec.write(vmDefaultsOf(whole, owner)),
         subnetDefaults: SETTINGS.subnetDefaults.read(whole),
       }
+
       await pipeline.settled()
       return response
     },

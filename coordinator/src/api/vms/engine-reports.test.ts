@@ -27,6 +27,7 @@ const as = (role: Role, method = 'UpdateVirtualMachine') =>
     method: `/keelson.v1.VirtualMachineService/${method}`,
     signal: new AbortController().signal,
   }) as CallContext
+
 const [ADMIN, LAYER] = [as('admin'), as('kubernetes')]
 const { VIRTUAL_MACHINE_PHASE_RUNNING, VIRTUAL_MACHINE_PHASE_STOPPED } = VirtualMachinePhase
 
@@ -37,6 +38,7 @@ async function start(fields: DeepPartial<CreateVirtualMachineRequest> = {}) {
   const store = openMemoryStore(createMemoryDisk())
   const pipeline = createPipeline({ store, state, checked: true, onFailure: () => undefined })
   await pipeline.submit(initializeCluster(scene))
+
   const forms = { oldest: 1, written: RECORD_SCHEMAS.newest }
   await pipeline.submit(stampedCommand(scene, 'SetRecordForms', 'cluster', { forms }))
   for (const command of populate(scene)) await pipeline.submit(command)
@@ -45,6 +47,7 @@ async function start(fields: DeepPartial<CreateVirtualMachineRequest> = {}) {
   const service = virtualMachineHandlers(() => term) as Required<
     ServiceHandlers<typeof VirtualMachineServiceService>
   >
+
   const spec = { compute: { vcpus: 1, memoryBytes: 2n ** 30n } }
   const request = CreateVirtualMachineRequest.fromPartial({ name: 'web', spec, ...fields })
   const { virtualMachine } = await service.createVirtualMachine(request, LAYER)
@@ -58,6 +61,7 @@ async function start(fields: DeepPartial<CreateVirtualMachineRequest> = {}) {
       },
       context,
     )
+
   return {
     service,
     state,
@@ -90,6 +94,7 @@ describe('the report of an engine', () => {
       startedAt,
       engine: { name: 'KubeVirt', node },
     })
+
     const { revision } = state
     await report(told)
     expect(state.revision).toBe(revision)
@@ -101,6 +106,7 @@ describe('the report of an engine', () => {
       compute: { vcpus: 1, memoryBytes: 2n ** 30n },
       interfaces: [{ name: 'eth0', network: 'default' }],
     }
+
     const { get, report } = await start({ spec })
     const addresses = [{ interface: 'eth0', ipAddresses: ['10.0.0.7', 'nonsense', 'fe80::1'] }]
     await report({ phase: VIRTUAL_MACHINE_PHASE_RUNNING, node: 'n0', addresses })
@@ -136,6 +142,7 @@ describe('the report of an engine', () => {
   it('gives the room of a halted machine back once it has stopped', async () => {
     const { get, node, report, update } = await start()
     await report({ phase: VIRTUAL_MACHINE_PHASE_RUNNING })
+
     const stopping = await update({ runPolicy: RunPolicy.RUN_POLICY_HALTED })
     expect(stopping.virtualMachine?.status).toMatchObject({ phase: 5, node })
     await report({ phase: VIRTUAL_MACHINE_PHASE_STOPPED, node: '' })
@@ -150,8 +157,10 @@ it('a guest that runs is taken to another host, which an operation tells', async
       { name: 'web', toNode: '', allowRestart: false, dryRun: false, ...fields },
       LAYER,
     )
+
   await report({ phase: VIRTUAL_MACHINE_PHASE_RUNNING })
   expect((await to({ dryRun: true })).operation).toBe('')
+
   const { operation, placementReport, virtualMachine } = await to({})
   const { targetNode = '' } = virtualMachine?.status ?? {}
   expect(placementReport).toMatchObject({ placeable: true })
@@ -167,6 +176,7 @@ it('a guest that runs is taken to another host, which an operation tells', async
 it('a machine that an engine runs is there until the engine has let go of it', async () => {
   const { get, gone, remove, report, state } = await start()
   await report({ phase: VIRTUAL_MACHINE_PHASE_RUNNING })
+
   const { virtualMachine } = await remove({})
   expect(virtualMachine).toMatchObject({ status: { phase: 9 } })
   expect((await get()).meta?.deletionRequestedAt).toBeDefined()
@@ -182,6 +192,7 @@ describe('a machine that Kubernetes manages', () => {
   it('is changed and deleted from there; labels are free, and force deletes it', async () => {
     const { get, remove, state, update } = await start({ kubernetes })
     expect((await get()).meta?.kubernetes).toEqual(kubernetes)
+
     const halt = { runPolicy: RunPolicy.RUN_POLICY_HALTED }
     await expect(update(halt)).rejects.toMatchObject({
       ...refusal,
@@ -198,9 +209,11 @@ describe('a machine that Kubernetes manages', () => {
     const { get, update } = await start({ kubernetes })
     await update({ kubernetes: {} }, LAYER)
     expect((await get()).meta?.kubernetes).toBeUndefined()
+
     const unmanaged = await start({ kubernetes: {} })
     expect((await unmanaged.get()).meta?.kubernetes).toBeUndefined()
     await update({ runPolicy: RunPolicy.RUN_POLICY_HALTED })
+
     const wrong = { kubernetes: { ...kubernetes, name: 'A B' } }
     await expect(update(wrong)).rejects.toThrow('kubernetes.name: "A B"')
   })

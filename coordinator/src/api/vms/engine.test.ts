@@ -12,6 +12,7 @@ const SPEC = { compute: { vcpus: 1, memoryBytes: 2 ** 30 }, rules: { nodes: ['n0
 
 const createVm = (name: string, fields: object = {}) =>
   cluster.ask('CreateVirtualMachine', { name, spec: SPEC, ...fields })
+
 const goesToAgent = (name: string): boolean =>
   staleAssignments(cluster.state, [{ kind: 'machine', name }]).length > 0
 
@@ -38,6 +39,7 @@ it.each([
   ['kubevirt', false, 'KubeVirt'],
 ])('setting %s, KubeVirt installed: %s, new VMs run on %s', async (setting, installed, engine) => {
   if (installed !== undefined) await cluster.ask('ReportKubeVirt', { installed })
+
   expect(await cluster.ask('SetVmEngine', { setting })).toMatchObject({ status: { engine } })
   await createVm('web')
   expect(goesToAgent('web')).toBe(engine === 'libvirt')
@@ -50,12 +52,14 @@ it('a cluster with libvirt keeps it when KubeVirt appears, until the setting cha
     NodeHypervisor.fromPartial({ accelerator: 'kvm' }),
     '',
   )
+
   const hello = {
     ...plain,
     capabilities: [...plain.capabilities, 'machine'],
     hypervisor,
     simulated: false,
   }
+
   await pipeline.submit(admission.plain('RecordHello', 'node/n0', { hello, address: '' }))
 
   await cluster.ask('ReportKubeVirt', { installed: true })
@@ -143,6 +147,7 @@ it('a VMInstance is for KubeVirt whatever the setting, and gets no firmware disk
 it('the setting cannot be stored while a coordinator of 0.2.0 may lead, but the report can', async () => {
   const encode = () =>
     RECORD_SCHEMAS.encode({ kind: 'cluster', value: cluster.state.cluster.get('info') }, 13)
+
   await cluster.ask('ReportKubeVirt', { installed: true })
   expect(encode).not.toThrow()
   await cluster.ask('SetVmEngine', { setting: 'libvirt' })

@@ -24,18 +24,22 @@ let cluster: Cluster
 const vm = (name: string): VirtualMachine => cluster.state.virtualMachines.get(name)!
 const item = (name: string): ItemSpec<'machine'> =>
   vmSpec(cluster.state, vm(name), vm(name).status.node)
+
 const specOf = (compute: object, more: object): object => ({
   compute: { vcpus: 2, memoryBytes: GIB, ...compute },
   ...more,
 })
+
 const create = (name: string, compute: object = {}, more: object = ON_N0): Promise<object> =>
   cluster.ask('CreateVirtualMachine', { name, spec: specOf(compute, more) })
+
 const update = (name: string, compute: object, more: object = ON_N0): Promise<object> =>
   cluster.ask('UpdateVirtualMachine', {
     name,
     spec: specOf(compute, more),
     expectedResourceVersion: vm(name).meta.resourceVersion,
   })
+
 const withDisk = (spec: object): object => ({
   disks: [{ name: 'root', newVolume: { spec: { sizeBytes: 2 ** 24, ...spec } } }],
 })
@@ -80,8 +84,10 @@ async function reportInventory(node: string, change: object = {}): Promise<void>
       status: 'OK',
       gaps: [],
     }
+
     return { name, meta, facts } as unknown as HardwareSection
   })
+
   const { admission, pipeline } = cluster.term
   await pipeline.submit(admission.plain('RecordInventory', `node/${node}`, { node, sections }))
 }
@@ -96,16 +102,19 @@ async function reportRunning(
   await pipeline.submit(
     admission.plain('TellCarriers', 'test', { carriers: [{ kind: 'machine', name, node }] }),
   )
+
   const status = { state: 'Running', startedAt: 1, layout: item(name).layout, ...more }
   const items = [
     { kind: 'machine', uid: vm(name).meta.uid, phase: 'Ready' as const, message, status },
   ]
+
   const observed = { ...convergedReport(cluster.state, node), items }
   await pipeline.submit(admission.plain('RecordObserved', `node/${node}`, { node, observed }))
 }
 
 beforeEach(async () => {
   cluster = await startCluster()
+
   for (const node of cluster.state.nodes.sortedIds()) {
     await connect(node, VM_TUNING, 'pc-q35-10.0')
     await reportInventory(node)
@@ -117,6 +126,7 @@ describe('dedicated resources', () => {
     const wanted = { ...DEDICATED, devices: [{ pciId: '10de:1eb8' }] }
     const requests = ['a', 'b'].map((name) => ({ name, spec: specOf(wanted, ON_N0) }))
     await cluster.ask('BatchCreateVirtualMachines', { requests })
+
     const second = { cpuIds: [2, 3], devices: ['0000:3c:00.0'], numaNodes: undefined }
     expect([item('a'), item('b')]).toMatchObject([
       { cpuIds: [0, 1], devices: ['0000:3b:00.0'] },
@@ -208,6 +218,7 @@ it('keeps the reported layout, and gives new VMs a machine type that every node 
   await update('web', { vcpus: 3 }, {})
   await create('new')
   expect([item('web').layout, item('new').layout?.machineType]).toEqual([layout, 'pc-q35-7.2'])
+
   const move = cluster.ask('MoveVirtualMachine', { name: 'web', toNode: 'n1' })
   await expect(move).rejects.toThrow('machine types up to pc-q35-7.2')
 })
@@ -215,18 +226,22 @@ it('keeps the reported layout, and gives new VMs a machine type that every node 
 it('warns once about a relayed migration, and gives the reason in its result', async () => {
   const messages = (reason: string): string[] =>
     [...cluster.state.events.values()].flatMap((one) => (one.reason === reason ? one.message : []))
+
   await create('web', { cpuModel: 'baseline' }, {})
   await reportRunning('web', {})
   await cluster.ask('MoveVirtualMachine', { name: 'web' })
+
   const { node, targetNode } = vm('web').status
   const carriers = [{ kind: 'machine' as const, name: 'web', node: targetNode }]
   await cluster.term.pipeline.submit(
     cluster.term.admission.plain('TellCarriers', 'test', { carriers }),
   )
   await reportRunning('web', { gaveUp: 'op-earlier', relayReason: 'outdated' })
+
   const relayed = { state: 'Migrating', relayReason: 'port closed' } as const
   await reportRunning('web', relayed)
   await reportRunning('web', { ...relayed, movedTo: targetNode })
+
   const route = `from ${node} to ${targetNode} (relayed by the agents: port closed)`
   expect(messages('VirtualMachineMigrationRelayed')).toEqual([`migrating ${route}`])
   expect(messages('VirtualMachineMoveSucceeded')).toEqual([`moved ${route}`])
@@ -252,8 +267,11 @@ it('gives a UEFI VM a firmware volume, also if its predecessor has left one', as
   await create('web', uefi, withDisk({}))
   expect(item('web').disks[1]).toMatchObject({ bus: 'Firmware', volume: 'web-firmware' })
   await cluster.ask('DeleteVirtualMachine', { name: 'web', keepVolumes: true })
-  for (let times = 0; times < 2; times++)
+
+  for (let times = 0; times < 2; times++) {
     await create('web', uefi, { disks: [{ name: 'root', volume: 'web-root' }] })
+  }
+
   expect(item('web').disks.map(({ volume }) => volume)).toEqual(['web-root', 'web-firmware-2'])
 })
 
@@ -285,8 +303,10 @@ it.each([
   ['its CPU lacks adx, rdseed', {}, {}],
   [undefined, { cpuModel: 'baseline' }, {}],
 ])('warns when a new VM cannot live-migrate: %s', async (why, compute, more) => {
-  for (const name of ['n1', 'n2', 'n3'])
+  for (const name of ['n1', 'n2', 'n3']) {
     await cluster.ask('UpdateNode', { name, schedulable: false })
+  }
+
   const { migrationWarning } = (await create('web', compute, more)) as { migrationWarning?: string }
   expect(migrationWarning).toEqual(why && expect.stringContaining(why))
 })
@@ -326,15 +346,19 @@ describe('a node with /dev/kvm', () => {
 })
 
 it('takes CPU models from libvirt, whatever the kernel flags suggest', async () => {
-  for (const node of ['n0', 'n1'])
+  for (const node of ['n0', 'n1']) {
     await reportHypervisor(node, { cpuModels: ['IvyBridge', 'Westmere', 'qemu64'] })
+  }
+
   await reportHypervisor('n2', { accelerator: 'qemu', cpuModels: ['qemu64'] })
   await reportHypervisor('n3', { cpuModels: ['Nehalem', 'Westmere'] })
   await create('web', { cpuModel: 'baseline' }, {})
   await create('old', { cpuModel: 'qemu64' })
   expect([item('web').cpuModel, item('old').cpuModel]).toEqual(['Westmere', 'qemu64'])
-  for (const cpuModel of ['Haswell', 'Haswell-v99'])
+
+  for (const cpuModel of ['Haswell', 'Haswell-v99']) {
     await expect(create('new', { cpuModel })).rejects.toThrow('place')
+  }
 })
 
 describe("a running guest's CPU", () => {
@@ -360,6 +384,7 @@ describe("a running guest's CPU", () => {
   it('is not offered again to a libvirt that refused it, until the guest restarts', async () => {
     const { operation } = (await migrate('n2')) as { operation: string }
     expect(liveMigrationTarget(cluster.state, vm('web'))).toBe('n2')
+
     const error = "operation failed: guest CPU doesn't match specification: extra features: ht"
     await reportRunning('web', { gaveUp: operation }, error)
     await expect(migrate('n2')).rejects.toThrow('extra features: ht')
@@ -380,6 +405,7 @@ describe('an IOMMU group', () => {
       driver: index === groups.length - 1 ? lastDriver : 'vfio-pci',
       iommuGroup,
     }))
+
     return reportInventory('n0', { pci: { devices } })
   }
 
@@ -416,6 +442,7 @@ it('keeps an SMBIOS UUID and a sector size until an update resets them', async (
     smbiosUuid,
     disks: [{ name: 'root', newVolume: { spec: { sizeBytes: 2 ** 24 } }, ...disk }],
   })
+
   const delivered = () => [item('web').smbiosUuid, item('web').disks[0]!.sectorSizeBytes]
 
   const imported = spec(uuid.toUpperCase(), { sectorSizeBytes: 4096 })

@@ -53,15 +53,20 @@ export function createImportRelay(clock: Clock): ImportRelay {
 
   return {
     async send({ node, uid }, chunk, signal) {
-      if ([...pending].filter(({ write }) => write.volumeUid === uid).length >= MAX_WRITES_PER_DISK)
+      if (
+        [...pending].filter(({ write }) => write.volumeUid === uid).length >= MAX_WRITES_PER_DISK
+      ) {
         throw new KeelsonError(
           'RESOURCE_EXHAUSTED',
           `a disk takes at most ${MAX_WRITES_PER_DISK} chunks at a time`,
         )
+      }
+
       const id = randomUUID()
       const entry: PendingWrite = { node, write: { id, volumeUid: uid, chunk }, isTaken: false }
       pending.add(entry)
       events.emit(`chunk ${node}`)
+
       const values = await next(`result ${node} ${id}`, WRITE_TIMEOUT_MS, signal)
       pending.delete(entry)
       return values?.[0] as ImportWriteResult | undefined
@@ -74,8 +79,10 @@ export function createImportRelay(clock: Clock): ImportRelay {
           entry.isTaken = true
           return entry.write
         }
+
         if (!(await next(`chunk ${node}`, Math.max(0, endAt - clock.now()), signal))) break
       }
+
       return undefined
     },
     answer: (node, result) => void events.emit(`result ${node} ${result.id}`, result),

@@ -11,6 +11,7 @@ const SPEC = {
   compute: { vcpus: 1, memoryBytes: GIB },
   disks: [ROOT],
 }
+
 const BLOCK = Buffer.alloc(4096, 1).toString('base64')
 const COMPLETE = { disks: [{ disk: 'root', copiedBytes: GIB }], complete: true }
 
@@ -32,21 +33,27 @@ async function settle(): Promise<void> {
 
 const ask = (method: string, request: object = {}): Promise<unknown> =>
   cluster.ask(method, { name: 'web', ...request }, SHOP)
+
 const start = (spec: object = {}): Promise<unknown> =>
   ask('ImportVirtualMachine', { spec: { ...SPEC, ...spec } })
+
 const record = (request: object): Promise<unknown> =>
   ask('RecordImportProgress', { session: started.session, ...request })
+
 const write = (chunk: object): Promise<unknown> =>
   ask('WriteImportChunk', { session: started.session, disk: 'root', chunk })
+
 const phase = (): string | undefined => cluster.state.operations.get(started.operation)?.phase
 
 beforeEach(async () => {
   cluster = await startCluster()
+
   for (const node of cluster.state.nodes.sortedIds()) {
     const { capabilities } = cluster.state.nodes.get(node)!.status
     const hello = { ...replicatingHello(node, 0), capabilities, itemKinds: ['volumeImport'] }
     await submit('RecordHello', { hello, address: '' })
   }
+
   await cluster.ask('CreateTenant', { name: 'shop', spec: { quota: {} } })
   started = (await start()) as typeof started
   await settle()
@@ -62,8 +69,11 @@ it('keeps the partial VM from being used, and takes no data once it is complete'
     ResizeVolume: { name: 'web-root', sizeBytes: 2 * GIB },
     DeleteVirtualMachine: { keepVolumes: true },
   }
-  for (const [method, request] of Object.entries(uses))
+
+  for (const [method, request] of Object.entries(uses)) {
     await expect(ask(method, request), method).rejects.toThrow('import')
+  }
+
   await ask('UpdateVirtualMachine', { setLabels: { stage: 'new' } })
   await expect(record({ complete: true })).rejects.toThrow('not fully copied')
   await record(COMPLETE)
@@ -90,6 +100,7 @@ it('refuses invalid specs and chunks', async () => {
   await expect(write({ offsetBytes: GIB, lengthBytes: 4096 })).rejects.toThrow('past the end')
   await expect(write({ lengthBytes: 512 })).rejects.toThrow('whole blocks')
   await expect(write({ lengthBytes: GIB })).rejects.toThrow('exceeds 64 MiB')
+
   for (const offsetBytes of [0, 8192]) {
     const extents = [{ data: BLOCK }, { data: BLOCK, offsetBytes }]
     await expect(write({ lengthBytes: 8192, extents })).rejects.toThrow('extents[1]')

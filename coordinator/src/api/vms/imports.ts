@@ -53,6 +53,7 @@ export function vmImportHandlers({
       const { operation = '', report } = committed.outcome
       const { disks = [], session = '' } =
         committed.record('virtualMachine', request.name)?.diskImport ?? {}
+
       return {
         virtualMachine: presentCommitted(term, virtualMachines, request.name, committed),
         placementReport: report && placementReportCodec.write(report),
@@ -72,19 +73,25 @@ export function vmImportHandlers({
       const vm = findImport(pipeline.state, name, session)
       const target = findImportedDisk(vm, disk)
       checkChunk(chunk, target.sizeBytes)
+
       const { stage } = vm.diskImport
-      if (stage === 'Closing')
+      if (stage === 'Closing') {
         throw new KeelsonError('FAILED_PRECONDITION', `the copy of VM "${name}" is complete`)
+      }
+
       if (stage === 'Preparing') return { written: false, message: 'waiting for the new volumes' }
+
       const result = isOnline(pipeline.state, target.node)
         ? await relayOf(pipeline, clock).send(target, chunk, context.signal)
         : undefined
-      if (result?.error)
+      if (result?.error) {
         throw new KeelsonError(
           'FAILED_PRECONDITION',
           `cannot write volume "${target.volume}": ${result.error}`,
           { details: ['check the free space and the disks of its pool'] },
         )
+      }
+
       const written = result?.written ?? false
       return { written, message: written ? '' : `waiting for node ${target.node}` }
     },
@@ -96,6 +103,7 @@ export function vmImportHandlers({
         copiedBytes: int64.read(copiedBytes, `disks[${index}].copied_bytes`),
         checksum,
       }))
+
       await submit('RecordImportProgress', { name, session, disks: progress, complete })
       return {}
     },
@@ -104,27 +112,40 @@ export function vmImportHandlers({
 
 function checkChunk(chunk: ImportChunk | undefined, sizeBytes: number): asserts chunk {
   if (!chunk) refuseField('chunk', 'is missing')
+
   const { alignmentBytes, maxDataBytes, maxLengthBytes } = IMPORT_CHUNK
+
   const requireAligned = (path: string, offset: number, length: number): void => {
-    if (length === 0 || offset % alignmentBytes || length % alignmentBytes)
+    if (length === 0 || offset % alignmentBytes || length % alignmentBytes) {
       refuseField(path, `must consist of whole blocks of ${alignmentBytes} bytes`)
+    }
   }
+
   let position = Number(chunk.offsetBytes)
   const end = position + Number(chunk.lengthBytes)
   if (end > sizeBytes) refuseField('chunk', 'extends past the end of the disk')
+
   requireAligned('chunk', position, end - position)
-  if (end - position > maxLengthBytes)
+
+  if (end - position > maxLengthBytes) {
     refuseField('chunk.length_bytes', `exceeds ${formatSize(maxLengthBytes)}`)
+  }
+
   for (const [index, { data, offsetBytes }] of chunk.extents.entries()) {
     const path = `chunk.extents[${index}]`
     const offset = Number(offsetBytes)
     requireAligned(path, offset, data.length)
-    if (offset < position || offset + data.length > end)
+
+    if (offset < position || offset + data.length > end) {
       refuseField(path, 'is out of order, or outside the chunk')
+    }
+
     position = offset + data.length
   }
-  if (chunk.extents.reduce((sum, { data }) => sum + data.length, 0) > maxDataBytes)
+
+  if (chunk.extents.reduce((sum, { data }) => sum + data.length, 0) > maxDataBytes) {
     refuseField('chunk.extents', `have more than ${formatSize(maxDataBytes)} of data`)
+  }
 }
 
 /** The node's side. */
@@ -138,9 +159,11 @@ export function importWriteHandlers({
       const { pipeline } = current()
       const relay = relayOf(pipeline, clock)
       if (result) relay.answer(node, result)
+
       const hasImport = importingVms(pipeline.state).some(({ diskImport }) =>
         diskImport.disks.some((disk) => disk.node === node),
       )
+
       return { write: hasImport ? await relay.take(node, context.signal) : undefined }
     },
   }

@@ -12,6 +12,7 @@ const update = (fields: object) =>
 
 beforeAll(async () => {
   cluster = await startCluster()
+
   for (const tenant of ['shop', 'bank']) {
     await cluster.ask('CreateTenant', { name: tenant, spec: { quota: {} } })
     await cluster.ask('CreateVirtualMachine', { name: 'web', spec }, { tenant })
@@ -40,6 +41,7 @@ it('an operator cannot call a method that destroys data', () => {
   const destructive = cluster.methods.filter((name) =>
     /Delete|Reinstall|Remove|Rollback|Wipe/.test(name),
   )
+
   expect(destructive).toContain('RollbackVirtualMachine')
   expect(destructive.filter((name) => mayCall('operator', name))).toEqual([])
 })

@@ -19,8 +19,10 @@ export function checkOperatorUpdate(
 /** Lists the allowed fields, so that a field added to the request later is refused. */
 function isStartOrStop(request: UpdateVirtualMachineRequest): boolean {
   const { dryRun, expectedResourceVersion, graceSeconds, name, runPolicy } = request
-  if (runPolicy !== RunPolicy.RUN_POLICY_ALWAYS && runPolicy !== RunPolicy.RUN_POLICY_HALTED)
+  if (runPolicy !== RunPolicy.RUN_POLICY_ALWAYS && runPolicy !== RunPolicy.RUN_POLICY_HALTED) {
     return false
+  }
+
   return isDeepStrictEqual(
     UpdateVirtualMachineRequest.fromPartial(request),
     UpdateVirtualMachineRequest.fromPartial({

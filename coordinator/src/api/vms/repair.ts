@@ -46,11 +46,13 @@ export function repairHandlers(current: CurrentTerm): RepairHandlers {
     async resetVirtualMachinePassword({ dryRun, name, password, user }, context) {
       const { submit, term } = authorizeMutation(current, context)
       const vm = findVm(term.pipeline.state, name)
+
       // Checks the call's preconditions before the guest is changed.
       await submit('RecordPasswordReset', { name, user: '', dryRun: true })
       checkCredentials(user, password)
       requireRunningGuest(vm)
       if (dryRun) return {}
+
       await term.dispatcher.setGuestPassword(vm.status.node, { vmUid: vm.meta.uid, user, password })
       await submit('RecordPasswordReset', { name, user })
       return {}

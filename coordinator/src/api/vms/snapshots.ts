@@ -51,8 +51,10 @@ export function rollbackAndCloneHandlers(
   return {
     async rollbackVirtualMachine(request, context) {
       const { submit, term } = authorizeMutation(current, context)
-      if (!operationOfRequest(term.pipeline.state, `vm/${request.name}`, request.requestId))
+      if (!operationOfRequest(term.pipeline.state, `vm/${request.name}`, request.requestId)) {
         await refuseOpenDisks(term, request.name, request.snapshot)
+      }
+
       const committed = await submit('RollbackVirtualMachine', request)
       return {
         virtualMachine: presentCommitted(term, virtualMachines, request.name, committed),
@@ -88,6 +90,7 @@ async function refuseOpenDisks(term: Term, name: string, snapshot: string): Prom
     .filter(({ volume }) => !mayUseDisks(state, vm) || !state.nodeIndex.vmsOf(volume).has(name))
     .flatMap(({ volume }) => state.volumes.get(volume) ?? [])
     .filter((volume) => volume.status.replicas[0]?.drbdNodeId === undefined)
+
   await Promise.all(unreplicated.map((volume) => refuseInUse(term, volume)))
 }
 

@@ -29,6 +29,7 @@ const GIB = 2n ** 30n
 
 const as = (role: 'admin' | 'viewer', signal = new AbortController().signal) =>
   ({ identity: { kind: 'user', name: 'ada', role }, method: 'a.B.C', signal }) as CallContext
+
 const ADMIN = as('admin')
 
 type Service = Required<ServiceHandlers<typeof VirtualMachineServiceService>>
@@ -45,12 +46,14 @@ async function start() {
   const admission = createAdmission({ clock: createFakeClock(), rng: seededRng(1) })
   const term = { pipeline, admission } as unknown as Term
   const service = virtualMachineHandlers(() => term) as Service
+
   const report = async () => {
     for (const node of state.nodes.sortedIds()) {
       const observed = convergedReport(state, node)
       await pipeline.submit(stampedCommand(scene, 'RecordObserved', node, { node, observed }))
     }
   }
+
   return { service, state, report }
 }
 
@@ -60,6 +63,7 @@ function creation(name: string, fields: Fields = {}, memoryGib = 1n): CreateVirt
   const disks = [
     { name: 'root', source: { $case: 'newVolume' as const, value: { spec: { sizeBytes: GIB } } } },
   ]
+
   const compute = { vcpus: 1, memoryBytes: memoryGib * GIB }
   return CreateVirtualMachineRequest.fromPartial({ name, spec: { compute, disks }, ...fields })
 }
@@ -79,6 +83,7 @@ describe('a machine', () => {
     expect(placementReport).toMatchObject({ placeable: true, parts: [{ placeable: true }] })
     expect(state.volumes.get('web-root')?.meta).toMatchObject({ tenant: 't1' })
     await report()
+
     const again = await service.createVirtualMachine(request, ADMIN)
     expect(again.virtualMachine?.meta?.uid).toBe(virtualMachine?.meta?.uid)
     expect(again.virtualMachine?.status?.disks).toMatchObject([{ local: true, message: '' }])
@@ -100,6 +105,7 @@ describe('a machine', () => {
         UpdateVirtualMachineRequest.fromPartial({ name: 'web', ...fields }),
         ADMIN,
       )
+
     const stopped = await change({ runPolicy: RunPolicy.RUN_POLICY_HALTED })
     expect(stopped.virtualMachine?.status).toMatchObject({
       phase: 6,
@@ -107,13 +113,17 @@ describe('a machine', () => {
       reserved: undefined,
       lastNode: status?.node,
     })
+
     const started = await change({ runPolicy: RunPolicy.RUN_POLICY_ALWAYS })
     expect(started.virtualMachine?.status?.node).toBe(status?.node)
+
     const spec = started.virtualMachine!.spec!
     const grown = { ...spec, compute: { ...spec.compute!, vcpus: 3 } }
     await expect(change({ spec: grown })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
+
     const stale = { spec: grown, expectedResourceVersion: meta!.resourceVersion }
     await expect(change(stale)).rejects.toMatchObject({ code: 'ABORTED' })
+
     const { resourceVersion } = started.virtualMachine!.meta!
     const after = await change({ spec: grown, expectedResourceVersion: resourceVersion })
     expect(after.virtualMachine).toMatchObject({
@@ -121,12 +131,14 @@ describe('a machine', () => {
       spec: { compute: { vcpus: 3 } },
       status: { node: status?.node },
     })
+
     // Its volume is on one host and cannot be reached from another.
     const move = { name: 'web', toNode: '', allowRestart: false, dryRun: false }
     await expect(service.moveVirtualMachine(move, ADMIN)).rejects.toMatchObject({
       code: 'RESOURCE_EXHAUSTED',
       reason: 'not-placeable',
     })
+
     const deletion = { name: 'web', keepVolumes: false, dryRun: false, force: false }
     const deleted = await service.deleteVirtualMachine(deletion, ADMIN)
     expect(deleted).toMatchObject({
@@ -191,6 +203,7 @@ describe('a batch', () => {
       creation('c', {}, 4n),
       creation('a', {}, 4n),
     ]
+
     const { results } = await service.batchCreateVirtualMachines({ requests }, ADMIN)
     expect(results.map(({ code }) => code)).toEqual([
       0,
@@ -211,8 +224,10 @@ describe('a batch', () => {
     const requests = Array.from({ length: 6 }, (_, index) =>
       creation(`m${index}`, { dryRun: true }, 6n),
     )
+
     const { results } = await service.batchCreateVirtualMachines({ requests }, ADMIN)
     expect(results.filter(({ code }) => code === 0)).toHaveLength(4)
+
     const nodes = results.flatMap((one) => one.virtualMachine?.status?.node ?? [])
     expect(new Set(nodes).size).toBe(4)
     expect(state.virtualMachines.size).toBe(0)
@@ -222,6 +237,7 @@ describe('a batch', () => {
     const { service } = await start()
     const batch = (requests: CreateVirtualMachineRequest[]) =>
       service.batchCreateVirtualMachines({ requests }, ADMIN)
+
     await expect(batch([creation('a'), creation('b', { dryRun: true })])).rejects.toThrow('dry_run')
   })
 })
@@ -231,13 +247,16 @@ describe('a listing', () => {
     const { service } = await start()
     const first = await create(service, creation('a', { tenant: 't1', labels: { x: 'y' } }))
     for (const name of ['b', 'c']) await create(service, creation(name))
+
     const list = async (fields: object) => {
       const request = ListVirtualMachinesRequest.fromPartial(fields)
       const { nextPageToken, virtualMachines } = await service.listVirtualMachines(request, ADMIN)
       return { names: virtualMachines.map(({ meta }) => meta?.name), nextPageToken }
     }
+
     const page = await list({ pageSize: 2 })
     expect(page.names).toEqual(['a', 'b'])
+
     const { nextPageToken } = page
     expect((await list({ pageSize: 2, pageToken: nextPageToken })).names).toEqual(['c'])
     expect((await list({ tenant: 't1' })).names).toEqual(['a'])
@@ -250,19 +269,23 @@ describe('a listing', () => {
   it('can be watched', async () => {
     const { service } = await start()
     await create(service, creation('a'))
+
     const done = new AbortController()
     const request = { labelSelector: '', resourceVersion: 0n, name: 'a' }
     const seen: [WatchType, string | undefined][] = []
     for await (const step of service.watchVirtualMachines(request, as('viewer', done.signal))) {
       seen.push([step.type, step.virtualMachine?.meta?.name])
       if (step.type === WatchType.WATCH_TYPE_DELETED) break
+
       if (step.type === WatchType.WATCH_TYPE_BOOKMARK) {
         await create(service, creation('b'))
         const deletion = { name: 'a', keepVolumes: true, dryRun: false, force: false }
         await service.deleteVirtualMachine(deletion, ADMIN)
       }
     }
+
     done.abort()
+
     const { WATCH_TYPE_ADDED, WATCH_TYPE_BOOKMARK, WATCH_TYPE_DELETED } = WatchType
     expect(seen).toEqual([
       [WATCH_TYPE_ADDED, 'a'],

@@ -96,6 +96,7 @@ export function virtualMachineHandlers(
         action: powerActionCodec.read(action, 'action'),
         ...(seenStarts !== undefined && { seenStarts }),
       })
+
       return { virtualMachine: presentCommitted(term, virtualMachines, name, committed) }
     },
 
@@ -107,6 +108,7 @@ export function virtualMachineHandlers(
         ...request,
         kind: 'virtualMachine',
       })
+
       return { virtualMachine: presentCommitted(term, virtualMachines, request.name, committed) }
     },
 
@@ -119,15 +121,18 @@ export function virtualMachineHandlers(
         await term.pipeline.submit(term.admission.plain('DeleteUnmanagedVm', actor, fields))
         return { virtualMachine: undefined, deletedVolumes: [] }
       }
+
       const { meta, ...before } = findVm(term.pipeline.state, name)
       const command = term.admission.plain('DeleteVirtualMachine', actor, request)
       const { outcome, record } = await term.pipeline.submit(command)
+
       // The record of a VM that no engine runs is already deleted.
       const deleting = record('virtualMachine', name) ?? {
         ...before,
         meta: { deletionRequestedAt: command.stamp.now, ...meta },
         status: { ...before.status, phase: 'Deleting' as const },
       }
+
       return {
         virtualMachine: presentRecord(term, virtualMachines, deleting),
         deletedVolumes: [...(outcome.volumes ?? [])],
@@ -153,10 +158,12 @@ function migrationHandlers(
         request.diskBandwidthBytesPerSecond,
         'disk_bandwidth_bytes_per_second',
       )
+
       const committed = await submit('MoveVirtualMachine', {
         ...request,
         diskBandwidthBytesPerSecond,
       })
+
       const { notes = [], operation = '' } = committed.outcome
       return {
         virtualMachine: presentCommitted(term, virtualMachines, request.name, committed),
@@ -180,16 +187,20 @@ export function creation(
       compute: request.spec.compute ?? ComputeDemand.fromPartial({}),
     },
   )
+
   // A Kubernetes object describes its VM completely.
   const { defaulted, spec: asked } = request.kubernetes
     ? { defaulted: [], spec: given }
     : withVmDefaults(pipeline.state, request, given)
-  if (!request.spec?.compute && asked.compute.vcpus === 0)
+  if (!request.spec?.compute && asked.compute.vcpus === 0) {
     throw new KeelsonError('INVALID_ARGUMENT', 'spec.compute: is missing')
+  }
+
   const spec = completeVmSpec(pipeline.state, request.name, asked, {
     tenant: request.tenant,
     ...withDecodedOwner({ kubernetes: request.kubernetes }),
   })
+
   const named = withDecodedOwner(request)
   return { ...createVirtualMachineCommand(admission, actor, named, spec), defaulted }
 }
@@ -224,11 +235,12 @@ function change(
 }
 
 function checkBatch(requests: readonly CreateVirtualMachineRequest[]): void {
-  if (new Set(requests.map(({ dryRun }) => dryRun)).size > 1)
+  if (new Set(requests.map(({ dryRun }) => dryRun)).size > 1) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       'requests: dry_run must be the same for all requests in a batch',
     )
+  }
 }
 
 /**
@@ -262,8 +274,10 @@ async function createPlanned(
   plan: ReturnType<typeof planVirtualMachines>[number],
 ): Promise<BatchCreateVirtualMachineResult> {
   if (plan?.node === '') throw notPlaceable(plan.report)
+
   const committed = await term.pipeline.submit({ ...command, ...(plan && { plan }) })
   const { node } = committed.record('virtualMachine', command.name)?.status ?? {}
+
   // The decision considered only the planned nodes; the plan explains why they were chosen.
   const report = plan?.node === node ? plan?.report : committed.outcome.report
   return {

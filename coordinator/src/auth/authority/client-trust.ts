@@ -21,6 +21,7 @@ export function createClientTrust(): ClientTrust {
   return {
     note(state, token, reported = '') {
       if (!state.authority.get('ca')?.next) return
+
       const record = state.userTokens.get(parseUserToken(token).id)
       if (record) reports.set(record, reported)
     },

@@ -21,8 +21,10 @@ export function deriveAdminToken({ privateKeyPem }: KeyPairPem, id: string): Iss
 export function findDerivedToken(state: StateView): string | undefined {
   for (const { id, secretSha256, user } of state.userTokens.values()) {
     if (user !== 'admin') continue
+
     const derived = deriveAdminToken(state.authority.get('ca')!, id)
     if (derived.secretHash === secretSha256) return derived.text
   }
+
   return undefined
 }

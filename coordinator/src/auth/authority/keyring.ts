@@ -51,10 +51,14 @@ export async function openKeyring(first: CaRecord, options: AuthorityOptions): P
       queue.run('refresh', async () => {
         const record = pipeline.state.authority.get('ca')
         if (record === undefined || record === current.record) return current
+
         await pipeline.settled()
+
         const next = await load(record, options)
-        if (next.bundlePem !== current.bundlePem)
+        if (next.bundlePem !== current.bundlePem) {
           for (const listener of listeners) await listener(next)
+        }
+
         current = next
         return current
       }),

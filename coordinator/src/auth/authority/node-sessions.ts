@@ -56,23 +56,29 @@ export function createNodeSessions(): NodeSessions {
       }
     },
     closeRevoked(node) {
-      for (const session of sessions)
+      for (const session of sessions) {
         if (session.node === node) session.close(certificateRevoked(node))
+      }
     },
     announce(addresses) {
       if (!sameData(coordinators, addresses)) uninformed = new Set(sessions)
+
       coordinators = addresses
-      for (const session of uninformed)
+
+      for (const session of uninformed) {
         if (session.offerCoordinators(addresses)) uninformed.delete(session)
+      }
     },
     notify(state, { nodeTrust: wanted, record }) {
       if (!record.next && !record.rotated) return
       if (!sameData(announced, wanted)) waiting = new Set(sessions)
+
       announced = wanted
       let sent = 0
       for (const session of waiting) {
         const wantsReport = !sameData(state.hostKeys.get(session.node)?.trust, wanted)
         if (!session.offer({ wanted, wantsReport })) continue
+
         waiting.delete(session)
         if (++sent === NOTICES_PER_PASS) return
       }

@@ -13,6 +13,7 @@ const newKeys = () => createAuthority({ clock: systemClock, rng: systemRng, name
 it('keeps every desired state, with its DRBD secrets, through two rotations', async () => {
   const { run, state } = createPopulatedWorld()
   state.apply([{ kind: 'authority', id: 'ca', value: await newKeys() }], state.revision + 1)
+
   const spec = {
     storageClass: '',
     pool: '',
@@ -21,13 +22,16 @@ it('keeps every desired state, with its DRBD secrets, through two rotations', as
     sourceSnapshot: '',
     sizeBytes: 2 ** 30,
   }
+
   run('CreateVolume', 'data', { name: 'data', labels: {}, spec })
+
   const before = deriveDesiredState(state, 'n0')
   expect(before.replicas[0]?.replication?.secret).toHaveLength(32)
 
   for (const fingerprint of ['second', 'third']) {
     const old = state.authority.get('ca')!
     run('RotateCa', 'test', { next: { ...(await newKeys()), fingerprint } })
+
     const trust = { issuer: fingerprint, trusted: [fingerprint] }
     for (const node of state.nodes.sortedIds()) run('RecordNodeTrust', node, { node, trust })
     run('ReissueCertificates', 'test', {})
@@ -48,12 +52,14 @@ it('keeps every desired state, with its DRBD secrets, through two rotations', as
 it('issues nothing from the new CA while an online node does not trust it', async () => {
   const { run, state } = createPopulatedWorld()
   run('RotateCa', 'test', { next: { ...(await newKeys()), fingerprint: 'new' } })
+
   const trust = { issuer: 'old', trusted: ['old', 'new'] }
   for (const node of state.nodes.sortedIds().slice(1)) run('RecordNodeTrust', node, { node, trust })
   expect(pendingNodes(state)).toMatchObject([
     { name: 'n0', reason: 'its agent is too old; upgrade it' },
   ])
   expect(describeRotationWait(state)).toBe('waiting for node n0 (its agent is too old; upgrade it)')
+
   const hello = helloOf('n0', { capabilities: [CA_ROTATION_CAPABILITY] })
   run('RecordHello', 'n0', { hello, address: '' })
   expect(pendingNodes(state)).toMatchObject([{ name: 'n0', progressing: true }])

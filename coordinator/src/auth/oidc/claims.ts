@@ -35,13 +35,16 @@ function verificationOf(claim: string, sources: readonly Claims[]): boolean | un
     .filter((source) => source[claim] === value)
     .map((source) => source[`${claim}_verified`])
     .filter((flag) => flag !== undefined)
+
   // Some providers send the flag as a string.
   return flags.length === 0 ? undefined : flags.every((flag) => flag === true || flag === 'true')
 }
 
 function whyUnverified(claim: string, sources: readonly Claims[]): string | undefined {
-  if (isProfileClaim(claim))
+  if (isProfileClaim(claim)) {
     return `users may be able to choose their "${claim}"; an administrator must set another --groups-claim`
+  }
+
   if (verificationOf(claim, sources) ?? !CONTACT_CLAIMS.includes(claim)) return undefined
   return `the identity provider has not verified the claim "${claim}": "${claim}_verified" is not true`
 }
@@ -64,14 +67,17 @@ export function personOf(
   const sources = [idToken, userInfo]
   const claims = { ...userInfo, ...idToken }
   const { sub: subject } = claims
-  if (!isName(subject))
+  if (!isName(subject)) {
     throw new KeelsonError('UNAUTHENTICATED', 'the identity provider sent an invalid "sub" claim')
+  }
+
   const email = verificationOf('email', sources) && claims.email
   const preferred = verificationOf(usernameClaim, sources) !== false && claims[usernameClaim]
   const user = `oidc:${[preferred, email].find(isName) ?? subject}`
   const values = [claims[groupsClaim]].flat().filter(isName)
   const unverified = values.length > 0 && whyUnverified(groupsClaim, sources)
   if (unverified) return { subject, user, groups: [], unverified }
+
   const namesUser = groupsClaim === 'sub' || CONTACT_CLAIMS.includes(groupsClaim)
   const groups = namesUser ? values.filter((value) => !GROUP_LIKE.test(value)) : values
   return { subject, user, groups }

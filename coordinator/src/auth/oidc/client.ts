@@ -24,6 +24,7 @@ const FAILED = 'the sign-in failed'
 
 function clientAuth(secret: string): openid.ClientAuth {
   if (secret === '') return openid.None()
+
   return (server, ...request) => {
     const takesPost = server.token_endpoint_auth_methods_supported?.includes('client_secret_post')
     const method = takesPost ? openid.ClientSecretPost : openid.ClientSecretBasic
@@ -71,8 +72,11 @@ async function identify(
 ): Promise<Person> {
   const claims = tokens.claims()
   if (!claims) throw new Error('the identity provider sent no ID token')
-  if (!needsUserInfo(claims, settings) || !config.serverMetadata().userinfo_endpoint)
+
+  if (!needsUserInfo(claims, settings) || !config.serverMetadata().userinfo_endpoint) {
     return personOf(claims, settings)
+  }
+
   const userInfo = await openid.fetchUserInfo(config, tokens.access_token, claims.sub)
   return personOf(claims, settings, userInfo)
 }
@@ -94,6 +98,7 @@ export async function beginBrowserFlow(
       state,
       nonce,
     })
+
     return { url: secureUrl(url.href).href, flow: { redirectUri, state, nonce, verifier } }
   })
 }
@@ -113,6 +118,7 @@ export async function finishBrowserFlow(
       expectedNonce: flow.nonce,
       pkceCodeVerifier: flow.verifier,
     })
+
     return identify(config, client.settings, tokens)
   })
 }
@@ -129,17 +135,20 @@ export interface DevicePrompt {
 /** Starts the device authorization flow. */
 export async function beginDeviceFlow(client: Client): Promise<DevicePrompt> {
   const config = await discover(client)
-  if (!config.serverMetadata().device_authorization_endpoint)
+  if (!config.serverMetadata().device_authorization_endpoint) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       'the identity provider does not offer the device authorization grant',
       { details: ['enable it at the provider, or use the web console'] },
     )
+  }
+
   const verifier = openid.randomPKCECodeVerifier()
   const parameters = await commonParameters(config, client.settings, verifier)
   const response = await withOidcErrors('FAILED_PRECONDITION', NOT_STARTED, () =>
     openid.initiateDeviceAuthorization(config, parameters),
   )
+
   return {
     flow: { deviceCode: response.device_code, verifier },
     verificationUrl: secureUrl(response.verification_uri_complete ?? response.verification_uri)
@@ -162,6 +171,7 @@ export async function pollDeviceFlow(
         device_code: flow.deviceCode,
         code_verifier: flow.verifier,
       })
+
       return await identify(config, client.settings, tokens)
     } catch (error) {
       const code = error instanceof openid.ResponseBodyError ? error.error : undefined

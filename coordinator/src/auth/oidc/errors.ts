@@ -9,10 +9,14 @@ import {
 const MAX_LENGTH = 300
 
 function describe(error: unknown): string {
-  if (error instanceof ResponseBodyError || error instanceof AuthorizationResponseError)
+  if (error instanceof ResponseBodyError || error instanceof AuthorizationResponseError) {
     return [error.error, error.error_description].filter(Boolean).join(': ')
-  if (error instanceof WWWAuthenticateChallengeError)
+  }
+
+  if (error instanceof WWWAuthenticateChallengeError) {
     return error.cause[0]?.parameters.error ?? 'the credentials were rejected'
+  }
+
   const { cause, message } = error as Error
   if (cause instanceof Response) return `${message} (HTTP status ${cause.status})`
   return cause instanceof Error ? cause.message : message

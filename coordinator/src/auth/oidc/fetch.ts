@@ -13,6 +13,7 @@ const MAX_RESPONSE_BYTES = 1024 * 1024
 function send(url: URL, options: CustomFetchOptions, caPem: string): Promise<IncomingMessage> {
   const { body, method, signal } = options
   const request = url.protocol === 'https:' ? requestHttps : requestHttp
+
   // A code works once, so a request that meets a stale connection could not be repeated.
   const headers = { ...options.headers, connection: 'close' }
   return new Promise((resolve, reject) => {
@@ -28,10 +29,13 @@ async function read(response: IncomingMessage): Promise<Response> {
   for await (const chunk of response) {
     sizeBytes += chunk.length
     if (sizeBytes > MAX_RESPONSE_BYTES) throw new Error('the response is larger than 1 MiB')
+
     chunks.push(chunk)
   }
+
   const { statusCode: status = 500 } = response
   if (status >= 500) throw new Error(`HTTP status ${status}`)
+
   const headers = new Headers()
   for (const [name, value] of Object.entries(response.headers)) headers.set(name, String(value))
   return new Response(Buffer.concat(chunks), { status, headers })

@@ -47,6 +47,7 @@ function decrypt(kind: string, key: string, bytes: Buffer): string {
     const decipher = createDecipheriv(CIPHER, Buffer.from(key, 'hex'), iv, {
       authTagLength: TAG_BYTES,
     })
+
     decipher.setAAD(Buffer.from(kind)).setAuthTag(bytes.subarray(-TAG_BYTES))
     const text = decipher.update(bytes.subarray(IV_BYTES, -TAG_BYTES))
     return Buffer.concat([text, decipher.final()]).toString()
@@ -66,7 +67,9 @@ export function openFlow<K extends keyof Flows>(
   now: number,
 ): Flow<K> {
   const flow: Flow<K> = JSON.parse(decrypt(kind, key, Buffer.from(token, 'base64url')))
-  if (flow.expiresAt <= now)
+  if (flow.expiresAt <= now) {
     throw new KeelsonError('UNAUTHENTICATED', 'the sign-in has expired; sign in again')
+  }
+
   return flow
 }

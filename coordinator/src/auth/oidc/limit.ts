@@ -12,17 +12,21 @@ export function createSignInLimit(clock: Pick<Clock, 'now'>): (address: string) 
   const counts = new Map<string, number>()
   let total = 0
   let startedAt = -Infinity
+
   return (address) => {
     if (Math.abs(clock.now() - startedAt) >= WINDOW_MS) {
       counts.clear()
       total = 0
       startedAt = clock.now()
     }
+
     const count = counts.get(address) ?? 0
-    if (count >= MAX_PER_ADDRESS || total >= MAX_TOTAL)
+    if (count >= MAX_PER_ADDRESS || total >= MAX_TOTAL) {
       throw new KeelsonError('RESOURCE_EXHAUSTED', 'too many sign-in requests; wait a minute', {
         reason: 'rate-limited',
       })
+    }
+
     counts.set(address, count + 1)
     total++
   }

@@ -33,6 +33,7 @@ export function assignmentsOn(
   node: string,
 ): readonly Assignment[] {
   if (!isTracked(onNodes)) return onNodes.assignedTo(state, node)
+
   const table = state.table('hostItem')
   return table.idsWithPrefix(`${node}/${onNodes.item}/`).map((id) => table.get(id)!)
 }

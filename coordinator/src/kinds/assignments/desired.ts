@@ -26,6 +26,7 @@ export function desiredItems(
       }
     }),
   )
+
   const order = ({ kind, uid }: DesiredItem): string => `${kind}/${uid}`
   return items.sort((a, b) => (order(a) < order(b) ? -1 : 1))
 }

@@ -12,8 +12,10 @@ import {
 function setup() {
   const { run, state } = createPopulatedWorld()
   const capabilities = ['file', 'kvm', 'machine']
-  for (const node of state.nodes.sortedIds())
+  for (const node of state.nodes.sortedIds()) {
     run('RecordHello', node, { hello: helloOf(node, { capabilities }), address: '' })
+  }
+
   run('CreateVirtualMachine', 'web', {
     name: 'web',
     labels: {},
@@ -21,8 +23,10 @@ function setup() {
     volumeUids: [],
   })
   run('TellCarriers', 'nodes', { carriers: pendingAssignments(state) })
+
   const vm = () => state.virtualMachines.get('web')!
   const { node } = vm().status
+
   function report(change: Partial<ObservedItem>): void {
     const item: ObservedItem = {
       kind: 'machine',
@@ -32,8 +36,10 @@ function setup() {
       status: {},
       ...change,
     }
+
     run('RecordObserved', node, { node, observed: reportOf({ items: [item] }) })
   }
+
   report({ status: { state: 'Running', newer: true } })
   expect(vm().status.phase).toBe('Running')
   return { report, state, vm }

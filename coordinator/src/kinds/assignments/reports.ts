@@ -15,13 +15,16 @@ export function recordItems(draft: Draft, node: string, items: readonly Observed
   for (const item of items) {
     const onNodes = ON_NODES.get(item.kind)
     if (!onNodes) continue
+
     const assignment = assignmentsOn(draft.state, onNodes, node).find(({ uid }) => uid === item.uid)
     if (!assignment) continue
+
     const { message, phase } = item
     if (phase === 'Absent') {
       if (confirmsRemoval(item, assignment)) recordRemoval(draft, onNodes, assignment)
       continue
     }
+
     const status = decodeStatus(draft, assignment, item.status)
     if (status) recordReport(draft, onNodes, assignment, { phase, message, status })
   }
@@ -47,13 +50,17 @@ function recordReport(
   report: Report,
 ): void {
   if (!isTracked(onNodes)) return onNodes.observed(draft, assignment, report)
+
   const { name, node, uid } = assignment
   const id = assignmentRecordId(node, assignment)
   const before = draft.get('hostItem', id)
   if (!before) return
+
   const { message, phase } = report
-  if (phase !== before.phase || message !== before.message)
+  if (phase !== before.phase || message !== before.message) {
     draft.put('hostItem', id, { ...before, phase, message })
+  }
+
   // After a forced deletion, the name can belong to a new resource.
   const isReplaced = (draft.get(onNodes.table, name)?.meta.uid ?? uid) !== uid
   if (!isReplaced) onNodes.observed(draft, before, report)
@@ -75,8 +82,10 @@ function decodeStatus(
 }
 
 function recordRemoval(draft: Draft, onNodes: OnNodes, assignment: Assignment): void {
-  if (isTracked(onNodes))
+  if (isTracked(onNodes)) {
     return removeTracked(draft, assignmentRecordId(assignment.node, assignment))
+  }
+
   onNodes.removed?.(draft, assignment)
   draft.touchNode(assignment.node)
 }
@@ -84,6 +93,7 @@ function recordRemoval(draft: Draft, onNodes: OnNodes, assignment: Assignment): 
 function removeTracked(draft: Draft, id: string): void {
   const item = draft.get('hostItem', id)
   if (!item) return
+
   draft.remove('hostItem', id)
   draft.touchNode(item.node)
   trackedKind(item.kind).removed?.(draft, item)
@@ -98,5 +108,7 @@ export function removeOneTrackedAssignment(draft: Draft, node: string): boolean 
 
 /** Ends the other assignments of a lost node. */
 export function removeDirectAssignments(draft: Draft, node: string): void {
-  for (const onNodes of ON_NODES.values()) if (!isTracked(onNodes)) onNodes.forgetNode(draft, node)
+  for (const onNodes of ON_NODES.values()) {
+    if (!isTracked(onNodes)) onNodes.forgetNode(draft, node)
+  }
 }

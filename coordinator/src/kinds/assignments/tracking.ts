@@ -45,8 +45,10 @@ function nextRecord(
   }
 
   if (state.nodes.get(node)?.meta.deletionRequestedAt !== undefined) return undefined
+
   const { checksum = checksumOf(presentItems(kind, desired)), uid } = desired
   if (before && !before.isLeaving && before.told === checksum) return undefined
+
   const fresh = { phase: 'Pending', message: '' } as const
   return { ...fresh, ...before, kind, name, node, uid, isLeaving: false, told: checksum }
 }
@@ -76,6 +78,7 @@ export function unwantedAssignments(state: StateView, onFault?: OnFault): readon
       return isLeaving || nodes.has(node) ? [] : { kind, name, node }
     } catch (error) {
       if (!onFault) throw error
+
       onFault(subject, error)
       return []
     }
@@ -91,9 +94,11 @@ export function decideTellCarriers(
   for (const carrier of carriers) {
     const next = nextRecord(state, carrier)
     if (!next) continue
+
     draft.put('hostItem', assignmentRecordId(next.node, next), next)
     draft.touchNode(next.node)
     if (!next.isLeaving) trackedKind(next.kind).assigned?.(draft, next)
   }
+
   return draft.decision({ name: '' })
 }

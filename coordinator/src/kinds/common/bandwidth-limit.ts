@@ -8,6 +8,8 @@ const MAX_BITS_PER_SECOND = 1e12
 /** INVALID_ARGUMENT outside the range; 0 is no limit. */
 export function checkBandwidthLimit(path: string, bitsPerSecond = 0): void {
   if (bitsPerSecond === 0) return
-  if (bitsPerSecond < MIN_BITS_PER_SECOND || bitsPerSecond > MAX_BITS_PER_SECOND)
+
+  if (bitsPerSecond < MIN_BITS_PER_SECOND || bitsPerSecond > MAX_BITS_PER_SECOND) {
     refuseField(path, `${formatBitRate(bitsPerSecond)} is not between 1 Mbit/s and 1 Tbit/s`)
+  }
 }

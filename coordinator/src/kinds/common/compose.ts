@@ -24,6 +24,7 @@ export function includeDecision(
     else if (kind === 'event') draft.event(value.type, value.reason, value.subject, value.message)
     else draft.put(kind, id, value)
   }
+
   return outcome
 }
 
@@ -33,8 +34,10 @@ const MULTIPLIER = 0x2360ed051fc65da44385df649fccf645n
 /** A UUID for one of several objects that a command creates, derived from the command's own. */
 export function derivedUid(uid: string, key: string): string {
   let hash = 0n
-  for (const char of `${uid}/${key}/${uid}`)
+  for (const char of `${uid}/${key}/${uid}`) {
     hash = BigInt.asUintN(128, (hash ^ (hash >> 64n) ^ BigInt(char.charCodeAt(0))) * MULTIPLIER)
+  }
+
   const hex = hash.toString(16).padStart(32, '0')
   return hex.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, '$1-$2-4$3-8$4-$5')
 }

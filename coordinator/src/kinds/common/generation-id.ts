@@ -6,6 +6,7 @@ import { derivedUid } from './compose.ts'
 export function vmGenerationId(state: StateView, vm: VmRecord): string | undefined {
   const { hardwareVersion, meta, rollbacks = 0, spec, status } = vm
   if (hardwareVersion === undefined) return undefined
+
   // A restored volume can replace the system disk of an existing VM.
   const system = spec.disks.find(({ bus, readOnly }) => !readOnly && bus !== 'Firmware')
   const volume = status.disks.find(({ name }) => name === system?.name)?.volume ?? ''

@@ -15,6 +15,7 @@ export function hasScopedNames(state: StateView): boolean {
 export function idFor(state: StateView, kind: NamedKind, tenant: string, name: string): string {
   const isClusterWide =
     state.table(kind).get(name)?.meta.tenant === tenant || !hasScopedNames(state)
+
   return isClusterWide ? name : qualifiedName(tenant, name)
 }
 
@@ -22,10 +23,12 @@ export function idFor(state: StateView, kind: NamedKind, tenant: string, name: s
 export function idOfFlatName(state: StateView, kind: NamedKind, flat: string): string | undefined {
   const table = state.table(kind)
   if (table.has(flat)) return flat
+
   const isHashed = /--[0-9a-f]{16}$/.test(flat)
   const ids = isHashed
     ? table.idsWithPrefix(flat.slice(0, flat.indexOf('--')))
     : [flat.replace('--', '/')]
+
   return ids.find((id) => table.has(id) && flatName(id) === flat)
 }
 

@@ -16,6 +16,7 @@ export function itemBytes(item: DesiredItem): number {
     bytes = framed(valueBytes(item.kind) + valueBytes(item.uid) + 2 + valueBytes(item.spec))
     sizes.set(item, bytes)
   }
+
   return bytes
 }
 
@@ -28,11 +29,16 @@ function valueBytes(value: unknown): number {
   if (typeof value === 'string') return framed(Buffer.byteLength(value))
   if (typeof value === 'number') return 9
   if (typeof value !== 'object' || value === null) return 2
+
   let bytes = 0
-  if (Array.isArray(value)) for (const member of value) bytes += framed(valueBytes(member))
-  else
-    for (const [key, member] of Object.entries(value))
+  if (Array.isArray(value)) {
+    for (const member of value) bytes += framed(valueBytes(member))
+  } else {
+    for (const [key, member] of Object.entries(value)) {
       if (member !== undefined) bytes += framed(framed(key.length) + framed(valueBytes(member)))
+    }
+  }
+
   return framed(bytes)
 }
 

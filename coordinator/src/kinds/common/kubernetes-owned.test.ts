@@ -6,17 +6,21 @@ const shop = { kind: 'VMInstance', namespace: 'tenant-shop', name: 'web', uid: '
 it('what Kubernetes manages is changed by its layer only; others are told where', () => {
   const change = (asker: { role?: 'admin' | 'kubernetes' }, kubernetes = shop) =>
     refuseKubernetesOwned('machine', { name: 'm', kubernetes }, asker, 'edit')
+
   expect(() => change({ role: 'kubernetes' })).not.toThrow()
   expect(() =>
     refuseKubernetesOwned('machine', { name: 'm' }, { role: 'admin' }, 'edit'),
   ).not.toThrow()
+
   const refusal = expect.objectContaining({
     code: 'FAILED_PRECONDITION',
     message: 'machine "m" is managed by Kubernetes, as VMInstance "web" of namespace tenant-shop',
     details: ['edit it there: kubectl -n tenant-shop edit vminstance web'],
   })
+
   expect(() => change({ role: 'admin' })).toThrow(refusal)
   expect(() => change({})).toThrow(refusal)
+
   const details = ['edit it there: kubectl edit tenant web']
   const tenant = { ...shop, kind: 'Tenant', namespace: '' }
   expect(() => change({}, tenant)).toThrow(expect.objectContaining({ details }))
@@ -26,8 +30,10 @@ it('an object is one that Kubernetes can have, or none at all', () => {
   expect(admitKubernetesObject(shop)).toBe(shop)
   const none = { kind: '', namespace: '', name: '', uid: '' }
   expect(admitKubernetesObject(none)).toBe(none)
-  for (const [field, text] of Object.entries({ kind: 'vm', namespace: 'A', name: '', uid: '/' }))
+
+  for (const [field, text] of Object.entries({ kind: 'vm', namespace: 'A', name: '', uid: '/' })) {
     expect(() => admitKubernetesObject({ ...shop, [field]: text })).toThrow(
       `kubernetes.${field}: "${text}" is not a valid Kubernetes identifier`,
     )
+  }
 })

@@ -19,13 +19,16 @@ const UID = /^[-0-9A-Za-z]{1,64}$/
 export function admitKubernetesObject(object: KubernetesObject): KubernetesObject {
   const { kind, name, namespace, uid } = object
   if ([kind, name, namespace, uid].every((text) => text === '')) return object
+
   const check = (field: string, text: string, allowed: RegExp) => {
-    if (!allowed.test(text))
+    if (!allowed.test(text)) {
       refuseField(
         `kubernetes.${field}`,
         `"${text.slice(0, 80)}" is not a valid Kubernetes identifier`,
       )
+    }
   }
+
   check('kind', kind, KIND)
   check('namespace', namespace, NAMESPACE)
   check('name', name, NAME)
@@ -45,6 +48,7 @@ export function refuseKubernetesOwned(
   ...help: string[]
 ): void {
   if (!kubernetes || role === 'kubernetes') return
+
   const { kind, name: object, namespace } = kubernetes
   const where = namespace === '' ? '' : ` of namespace ${namespace}`
   const scope = namespace === '' ? '' : ` -n ${namespace}`

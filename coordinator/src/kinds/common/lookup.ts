@@ -63,8 +63,10 @@ export function findPool(state: StateView, name: string, node: string): StorageP
     findNode(state, node)
     return requireFound(state.pools.get(poolId(node, name)), 'pool', `${node}/${name}`)
   }
+
   const matches = [...state.pools.values()].filter((pool) => pool.meta.name === name)
   if (matches.length <= 1) return requireFound(matches[0], 'pool', name)
+
   const nodes = matches.map((pool) => pool.spec.node)
   throw new KeelsonError(
     'INVALID_ARGUMENT',
@@ -104,9 +106,12 @@ export function isRepeatedCreate<T extends object>(
   tenant?: string,
 ): boolean {
   if (!existing) return false
+
   const { deletionRequestedAt, name } = existing.meta
   if (deletionRequestedAt !== undefined) refuseStillDeleting(kind, name)
+
   const owner = existing.meta.tenant ?? ''
+
   // Protecting a volume must not break a client that repeats its original request.
   const compared = Object.keys(existing.spec).filter((key) => key !== 'deletionProtection')
   const omitted = Object.fromEntries(compared.map((key) => [key, undefined]))

@@ -86,5 +86,6 @@ export function checksumOf(items: readonly DesiredItem[]): string {
     a = Math.imul(a ^ code, 0x01000193)
     b = Math.imul(b ^ code, 0x85ebca6b)
   }
+
   return [a, b].map((sum) => (sum >>> 0).toString(16)).join('')
 }

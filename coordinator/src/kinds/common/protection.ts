@@ -10,6 +10,7 @@ export function refuseProtected(
   ...alternatives: string[]
 ): void {
   if (!record?.spec.deletionProtection) return
+
   const { name } = record.meta
   throw new KeelsonError('FAILED_PRECONDITION', `${noun} "${name}" has deletion protection`, {
     reason: 'protected',
@@ -24,9 +25,11 @@ export function refuseProtected(
 export function enforceProtection(state: StateView, writes: readonly Write[]): void {
   for (const { id, kind, value } of writes) {
     if (kind !== 'volume' && kind !== 'virtualMachine') continue
+
     const before = state.table(kind).get(id)
     const isDeleted = !value || value.meta.deletionRequestedAt !== undefined
-    if (isDeleted && before?.meta.deletionRequestedAt === undefined)
+    if (isDeleted && before?.meta.deletionRequestedAt === undefined) {
       refuseProtected(kind === 'volume' ? 'volume' : 'VM', before)
+    }
   }
 }

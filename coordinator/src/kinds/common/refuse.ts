@@ -48,12 +48,14 @@ export function notPlaceable(report: PlacementReport): KeelsonError {
   const shown = rejected
     .slice(0, 10)
     .map((v) => `${v.pool === '' ? v.node : `${v.node}/${v.pool}`}: ${v.rejectedBy}: ${v.reason}`)
+
   const details = [
     ...shown,
     ...(all > shown.length ? [`… and ${all - shown.length} more`] : []),
     ...(report.closestMiss ? [`closest: ${report.closestMiss}`] : []),
     ...(report.suggestedFix ? [`fix: ${report.suggestedFix}`] : []),
   ]
+
   return new KeelsonError('RESOURCE_EXHAUSTED', report.summary, {
     reason: 'not-placeable',
     details,

@@ -60,18 +60,22 @@ export function operationOfRequest(
   requestId: string,
 ): Operation | undefined {
   if (requestId === '') return undefined
+
   // Older operations belong to an earlier object of the same name.
   const { createdAt: since = 0, uid = '' } = metaOf(state, subject) ?? {}
   const matches = [...state.operations.values()].filter(
     (one) => one.subject === subject && one.meta.labels[REQUEST_LABEL] === requestId,
   )
+
   // If the clock was set back, only the snapshot shows that this is still the same object.
   const hasSnapshot = ({ meta: { labels } }: Operation): boolean =>
     [...state.snapshots.values(), ...state.table('vmSnapshot').values()].some(
       ({ meta }) => meta.uid === labels[SNAPSHOT_LABEL],
     )
+
   const isOfObject = ({ meta }: Operation): boolean =>
     meta.createdAt >= since || meta.labels[SUBJECT_LABEL] === uid
+
   return matches.find(isOfObject) ?? matches.find(hasSnapshot)
 }
 
@@ -83,10 +87,12 @@ export function retriedRollback(
   snapshot: AnySnapshot,
 ): string | undefined {
   const meta = operationOfRequest(state, subject, requestId)?.meta
-  if (meta && meta.labels[SNAPSHOT_LABEL] !== snapshot.meta.uid)
+  if (meta && meta.labels[SNAPSHOT_LABEL] !== snapshot.meta.uid) {
     refuseInvalid(
       `request_id: "${requestId}" was used for a rollback to another snapshot; choose a new one`,
     )
+  }
+
   return meta?.name
 }
 
@@ -108,8 +114,11 @@ export function labelRequest(
   parameters: Labels,
 ): void {
   if (requestId === '') return
-  if (!REQUEST_ID.test(requestId))
+
+  if (!REQUEST_ID.test(requestId)) {
     refuseInvalid('request_id: use up to 63 letters and digits, with "-", "_" or "." between them')
+  }
+
   const operation = draft.get('operation', name)!
   const tenant = metaOf(draft.state, operation.subject)?.tenant ?? ''
   if (isAllowanceUsed(countRequestIds(draft.state.operations), tenant, REQUEST_IDS)) {

@@ -48,13 +48,17 @@ export function admitPlacementRules(rules: PlacementRules, path: string): Placem
   checkLength(`${path}.tolerations`, rules.tolerations, MAX_ITEMS.PlacementRules.tolerations)
   checkLength(`${path}.affinities`, rules.affinities, MAX_ITEMS.PlacementRules.affinities)
   checkLength(`${path}.groups`, rules.groups, MAX_ITEMS.PlacementRules.groups)
-  for (const [index, toleration] of rules.tolerations.entries())
+
+  for (const [index, toleration] of rules.tolerations.entries()) {
     checkToleration(toleration, `${path}.tolerations[${index}]`)
+  }
+
   for (const [index, group] of rules.groups.entries()) checkGroup(group, `${path}.groups[${index}]`)
   checkUnique(
     `${path}.groups`,
     rules.groups.map(({ name }) => name),
   )
+
   return {
     ...rules,
     nodes: names(rules.nodes, 'node', `${path}.nodes`),
@@ -76,37 +80,54 @@ export function admitReplicaRules(
   path: string,
 ): readonly ReplicaRule[] {
   checkLength(path, rules, MAX_ITEMS.VolumeSpec.replicaRules)
-  for (const [index, { failureDomain }] of rules.entries())
+
+  for (const [index, { failureDomain }] of rules.entries()) {
     withFieldPath(`${path}[${index}].failure_domain`, () => checkLabelKey(failureDomain))
+  }
+
   return rules
 }
 
 function names(list: readonly string[], kind: string, path: string): readonly string[] {
   checkLength(path, list, MAX_ITEMS.PlacementRules.nodes)
   const check = kind === 'volume' || kind === 'VM' ? checkScopedName : checkName
-  for (const [index, name] of list.entries())
+  for (const [index, name] of list.entries()) {
     withFieldPath(`${path}[${index}]`, () => check(kind, name))
+  }
+
   return [...new Set(list)].sort()
 }
 
 function checkToleration({ key, value }: Toleration, path: string): void {
-  if (key !== '') withFieldPath(`${path}.key`, () => checkLabelKey(key))
-  else if (value !== undefined)
+  if (key !== '') {
+    withFieldPath(`${path}.key`, () => checkLabelKey(key))
+  } else if (value !== undefined) {
     refuseField(`${path}.value`, 'a toleration with a value needs a key')
+  }
+
   if (value !== undefined) withFieldPath(`${path}.value`, () => checkLabelValue(key, value))
 }
 
 function admitAffinity(rule: AffinityRule, path: string): AffinityRule {
   const { failureDomain, labelSelector, target, weight } = rule
   withFieldPath(`${path}.label_selector`, () => parseSelector(labelSelector))
-  if (target === 'Tenant' && labelSelector !== '')
+
+  if (target === 'Tenant' && labelSelector !== '') {
     refuseField(`${path}.label_selector`, 'tenants must be selected by name')
-  if (rule.names.length === 0 && labelSelector === '')
+  }
+
+  if (rule.names.length === 0 && labelSelector === '') {
     refuseField(path, 'names and label_selector are both empty')
-  if (failureDomain !== '')
+  }
+
+  if (failureDomain !== '') {
     withFieldPath(`${path}.failure_domain`, () => checkLabelKey(failureDomain))
-  if (!Number.isFinite(weight) || weight <= 0)
+  }
+
+  if (!Number.isFinite(weight) || weight <= 0) {
     refuseField(`${path}.weight`, `${weight} must be greater than 0`)
+  }
+
   return { ...rule, names: names(rule.names, KINDS[target], `${path}.names`) }
 }
 
@@ -114,6 +135,8 @@ const KINDS = { Volume: 'volume', VirtualMachine: 'VM', Tenant: 'tenant' } as co
 
 function checkGroup({ failureDomain, name }: GroupRule, path: string): void {
   withFieldPath(`${path}.name`, () => checkName('group', name))
-  if (failureDomain !== '')
+
+  if (failureDomain !== '') {
     withFieldPath(`${path}.failure_domain`, () => checkLabelKey(failureDomain))
+  }
 }

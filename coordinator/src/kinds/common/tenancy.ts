@@ -10,7 +10,6 @@ export type NamedKind = {
   [K in RecordKind]: RecordTypes[K] extends { readonly meta: ObjectMeta } ? K : never
 }[RecordKind]
 
-/** Reads a record. */
 export type ReadRecord = <K extends RecordKind>(kind: K, id: string) => RecordTypes[K] | undefined
 
 /** What a tenant's token can do with a method. `create` makes the caller the default owner. */

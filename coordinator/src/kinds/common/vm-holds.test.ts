@@ -43,6 +43,7 @@ function prepare(replicas: number, ...more: ScenarioStep[]): Promise<ModelCluste
     'vm update web --nodes a,b,c',
     'tenant make',
   ]
+
   return prepareCluster({ prepare: [({ script }) => script(...setUp), ...more] })
 }
 
@@ -106,6 +107,7 @@ describe.each(HOLDS)('a VM that is held by a $kind', ({ begin, end, kind }) => {
       virtualMachine: 'web',
       full: false,
     })
+
     settle()
     expect(state.table('dataBackup').get(name)?.status.phase).toBe('Ready')
   })

@@ -62,6 +62,7 @@ export function findVmHold(state: StateView, vm: VmRecord): VmHold | undefined {
     const cause = ruleOf(kind).find(state, vm)
     if (cause) return { kind, ...cause }
   }
+
   return undefined
 }
 
@@ -83,6 +84,7 @@ export function isWithheld(state: StateView, vm: VmRecord): boolean {
 export function isAtRest(state: StateView, vm: VmRecord): boolean {
   const { bootChange, meta, spec, status } = vm
   if (status.node === '') return spec.runPolicy === 'Halted'
+
   // These operations are about to change the disks themselves.
   if (bootChange?.halted || status.rollback) return false
 
@@ -205,6 +207,7 @@ function byPartialRestore(state: StateView, { meta, status }: VmRecord): HoldCau
       remedy: `${mark.message}: run keelson vm rollback ${meta.name} SNAPSHOT, or keelson backup restore BACKUP --in-place, or remove the disk`,
     }
   }
+
   return undefined
 }
 
@@ -217,6 +220,7 @@ function byDiskOperation(state: StateView, vm: VmRecord): HoldCause | undefined 
     const claim = findConflict(state, subject, 'start-vm') ?? findConflict(state, subject, 'open')
     if (claim) return passing(`operation ${claim.operation.meta.name} works on its disk "${name}"`)
   }
+
   return undefined
 }
 

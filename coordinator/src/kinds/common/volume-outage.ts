@@ -15,6 +15,7 @@ export function whyVolumeUnavailable(volume: Volume): string | undefined {
     const details = copies.map(({ message, node, phase }) =>
       phase === 'Unknown' ? `${node} is offline` : `${node}: ${message || phase}`,
     )
+
     return ['no replica is usable', ...details].join('; ')
   }
 
@@ -23,6 +24,7 @@ export function whyVolumeUnavailable(volume: Volume): string | undefined {
     (replica) =>
       replica.phase !== 'Unknown' && attachments.some(({ node }) => node === replica.node),
   )
+
   const writers = users.length > 0 ? users : copies.filter((replica) => replica.phase === 'Ready')
   const obstacles = writers.map(whyCannotWrite)
   return obstacles.every(Boolean) ? obstacles[0] : undefined
@@ -34,6 +36,7 @@ export function whyCannotWrite({ message, node, phase, replication }: Replica): 
   if (replication.quorum === false) return `it has no quorum on ${node}`
 
   const { disk, peers, suspended } = replication
+
   // The agent ends the suspension for a snapshot by itself, even without a coordinator.
   const lasting = suspended.find((reason) => reason !== 'user')
   if (lasting) return `its I/O is suspended on ${node} (${lasting})`

@@ -10,6 +10,7 @@ export function recordPlacementWarnings(
   warnings: readonly string[],
 ): PlacementReport {
   if (warnings.length === 0) return report
+
   const message = `a guarantee no longer holds: ${warnings.join('; ')}`
   draft.event('Warning', 'GuaranteeWarning', subject, message)
   return { ...report, summary: `${report.summary}; ${message}` }

@@ -52,6 +52,7 @@ function withoutWaits(resource: DivergedResource): DivergedResource {
   const divergences = resource.divergences.filter(
     ({ delayMs, problem }) => delayMs === undefined || problem.isOutage,
   )
+
   return { ...resource, divergences }
 }
 
@@ -62,12 +63,14 @@ function createSurvey(
   const unsettled = createEntrySelection(
     (record: Stored) => record.meta.deletionRequestedAt !== undefined || !check.isSettled?.(record),
   )
+
   const notDeleted: Problem = {
     reason: `${message}NotDeleted`,
     urgency: 'Soon',
     one: `The deletion of ${check.title} {} has not finished`,
     many: `The deletions of {} ${check.title}s have not finished`,
   }
+
   const unreadable: Problem = {
     reason: `${message}StatusUnknown`,
     urgency: 'Soon',

@@ -17,6 +17,7 @@ export function timeDivergences(
       times.set(keyOf(resource, divergence), startOf(resource, divergence, before, now))
     }
   }
+
   return times
 }
 

@@ -27,6 +27,7 @@ export interface LabelSource {
 /** The requested labels, or else those that the table keeps, without any that name a claim. */
 export function copiedLabels(mode: CopyMode, source: Labels, requested: Labels): Labels {
   if (copyRule('ObjectMeta', 'labels', mode) !== 'keep' || !isEmpty(requested)) return requested
+
   const own = Object.entries(source).filter(([key]) => !key.startsWith('csi.keelson.io/'))
   return checkLabels(Object.fromEntries(own))
 }
@@ -43,6 +44,7 @@ export function copiedVmLabels(
   const existing = selectorsOf(state, 'securityGroup', tenant)
   const missing = securityGroups.filter(({ name }) => !state.table('securityGroup').has(name))
   const groups = [...existing, ...missing]
+
   // The source may have joined a group after its snapshot or backup.
   const live = state.virtualMachines.get(source.name)?.meta
   const current = live?.uid === source.uid ? live.labels : source.labels
@@ -50,16 +52,22 @@ export function copiedVmLabels(
   const labels = withGroupLabels(groups, wanted, { ...source.labels, ...current, ...requested })
   const joined = namesSelecting(groups, labels)
   const expected = namesSelecting(groups, current)
-  for (const name of expected.concat(namesSelecting(securityGroups, source.labels)))
-    if (!joined.includes(name))
+  for (const name of expected.concat(namesSelecting(securityGroups, source.labels))) {
+    if (!joined.includes(name)) {
       notes.add(`it is not in security group "${localName(name)}", which protected its source`)
+    }
+  }
+
   const intended = namesSelecting(groups, { ...current, ...requested })
-  for (const name of joined.filter((one) => !intended.includes(one)))
+  for (const name of joined.filter((one) => !intended.includes(one))) {
     notes.add(`it is in security group "${localName(name)}", which its source has left since`)
+  }
+
   const balancers = [...selectorsOf(state, 'loadBalancer', tenant), ...loadBalancers]
   const isExcluded =
     mode === 'replace' ? !takesTraffic(source.labels) : mayTakeTraffic(balancers, labels, requested)
   if (!isExcluded || NO_TRAFFIC_LABEL in requested) return checkLabels(labels)
+
   notes.add(`load balancers ignore it until you remove its label ${NO_TRAFFIC_LABEL}`)
   return checkLabels({ ...labels, [NO_TRAFFIC_LABEL]: 'true' })
 }
@@ -73,6 +81,7 @@ function withGroupLabels(groups: readonly Selecting[], wanted: Labels, complete:
     const candidate = Object.hasOwn(wanted, key) ? { ...labels, [key]: wanted[key]! } : others
     if (namesSelecting(groups, candidate).join() === membership) labels = candidate
   }
+
   return labels
 }
 

@@ -37,11 +37,16 @@ export function copiedVmSpec(
       copyFields('VirtualMachineInterface', mode, one, { macAddress: '', ipAddresses: [] }),
     ),
   }
+
   const spec = copyFields('VirtualMachineSpec', mode, parts, { runPolicy })
-  if (isPinned(source.rules) && !isPinned(spec.rules))
+  if (isPinned(source.rules) && !isPinned(spec.rules)) {
     notes.add('it is not pinned to the nodes of its source')
-  if (source.deletionProtection && !spec.deletionProtection)
+  }
+
+  if (source.deletionProtection && !spec.deletionProtection) {
     notes.add('its deletion protection is off')
+  }
+
   return spec
 }
 
@@ -56,14 +61,17 @@ function withOwnAffinities(
 ): PlacementRules {
   const nameOf = (one: DiskSource): string =>
     one.type === 'Volume' ? one.volume : one.newVolume.name
+
   const copies = new Map(
     disks.map(({ source }, index) => [nameOf(source), nameOf(volumes[index]!)]),
   )
+
   const affinities = rules.affinities.map((rule) =>
     rule.target === 'Volume'
       ? { ...rule, names: rule.names.map((name) => copies.get(name) ?? name) }
       : rule,
   )
+
   return { ...rules, affinities }
 }
 
@@ -87,5 +95,6 @@ export function copiedVmRecord(
     status: copyFields('VirtualMachineStatus', mode, status, created.status),
     ...(hardwareVersion && { hardwareVersion }),
   }
+
   return copyFields('VirtualMachine', mode, source, created)
 }

@@ -15,6 +15,7 @@ export function protectionOf(state: StateView, { spec, status }: Volume): Volume
   const pools = status.replicas
     .filter((one) => isDiskful(one) && one.phase !== 'Deleting')
     .map(({ node, pool }) => state.pools.get(poolId(node, pool)))
+
   const isInEncryptedPools = pools.length > 0 && pools.every((pool) => pool?.spec.encryption)
   return {
     encrypted: requiresEncryption(state, spec) || isInEncryptedPools,
@@ -56,14 +57,19 @@ export function copiedVolumeSpec(
 ): VolumeSpec {
   const { rules, storageClass } = spec
   const lacksEncryption = protection.encrypted && !requiresEncryption(state, spec)
-  if (lacksEncryption && isClassChosen)
+  if (lacksEncryption && isClassChosen) {
     notes.add(`the source is encrypted, but class "${storageClass}" does not require encryption`)
-  if (protection.limits && !state.classes.get(storageClass)?.spec.vmDiskLimits)
+  }
+
+  if (protection.limits && !state.classes.get(storageClass)?.spec.vmDiskLimits) {
     notes.add("the I/O limits of the source's storage class do not apply")
+  }
+
   const source: VolumeSpec = {
     ...spec,
     ...(rules && { rules: copyFields('PlacementRules', mode, rules, { nodes: [] }) }),
     ...(lacksEncryption && !isClassChosen && { encrypted: true }),
   }
+
   return copyFields('VolumeSpec', mode, source, { sourceSnapshot })
 }

@@ -33,22 +33,29 @@ export function checkDesiredStateSize(state: StateView, writes: readonly Write[]
   const nodes = new Set(vms.flatMap((vm) => checkVm(state, vm)))
   for (const write of writes) checkStorage(state, write)
   if (nodes.size === 0 && networking.length === 0) return
+
   const trial = createTrialState(state)
   trial.apply(writes, state.revision + 1)
-  for (const name of networking.flatMap((write) => affectedNetworks(trial, write)))
+
+  for (const name of networking.flatMap((write) => affectedNetworks(trial, write))) {
     for (const node of nodesNeeding(trial, { kind: 'network', name })) nodes.add(node)
+  }
+
   for (const node of nodes) checkGrowth(state, node, loadOf(trial, node))
 }
 
 function checkGrowth(state: StateView, node: string, after: Load): void {
   if (after.total > MAX_NODE_BYTES && after.total > loadOf(state, node).total) refuseNode()
-  for (const [tenant, bytes] of after.byTenant)
-    if (bytes > MAX_TENANT_BYTES && bytes > (loadOf(state, node).byTenant.get(tenant) ?? 0))
+
+  for (const [tenant, bytes] of after.byTenant) {
+    if (bytes > MAX_TENANT_BYTES && bytes > (loadOf(state, node).byTenant.get(tenant) ?? 0)) {
       throw new KeelsonError(
         'RESOURCE_EXHAUSTED',
         `the tenant's networks, security groups and load balancers would take ${formatSize(bytes)} on one node; the limit is ${formatSize(MAX_TENANT_BYTES)}`,
         { reason: 'over-quota', details: ['use fewer rules, wider CIDRs or narrower selectors'] },
       )
+    }
+  }
 }
 
 function refuseNode(): never {
@@ -73,6 +80,7 @@ function checkVm(state: StateView, vm: VirtualMachine): readonly string[] {
     if (had && sameData([had.spec, had.meta.labels], [vm.spec, vm.meta.labels])) return false
     if (seedBytes(vm.spec) > (had ? seedBytes(had.spec) : 0)) requireSeedFits(state, node, vm)
     if (vm.status.interfaces.some(({ portKey }) => portKey !== undefined)) return true
+
     const growth = vmBytes(vm) - (had ? vmBytes(had) : 0)
     if (growth > 0 && loadOf(state, node).total + growth > MAX_NODE_BYTES) refuseNode()
     return false
@@ -82,26 +90,34 @@ function checkVm(state: StateView, vm: VirtualMachine): readonly string[] {
 function checkStorage(state: StateView, { id, kind, value }: Write): void {
   if (kind !== 'volume' && kind !== 'snapshot') return
   if (value?.meta.tenant === undefined || state.table(kind).has(id)) return
+
   // Less than this fits in the margin, whatever else the node has.
   const marginBytes = 256 * 1024
-  for (const { node } of value.status.replicas)
-    if (storageBytes(state, node) > marginBytes && loadOf(state, node).total > MAX_NODE_BYTES)
+  for (const { node } of value.status.replicas) {
+    if (storageBytes(state, node) > marginBytes && loadOf(state, node).total > MAX_NODE_BYTES) {
       refuseNode()
+    }
+  }
 }
 
 function changesNetworking(state: StateView, { id, kind, value }: Write): boolean {
   const isNetworking =
     kind === 'network' || kind === 'router' || kind === 'loadBalancer' || kind === 'securityGroup'
+
   return isNetworking && value !== undefined && value.spec !== state.table(kind).get(id)?.spec
 }
 
 function affectedNetworks(state: StateView, { id, kind, value }: Write): readonly string[] {
   if (kind === 'network') return [id]
-  if (kind === 'securityGroup')
+
+  if (kind === 'securityGroup') {
     return [...state.table('network').values()].flatMap((network) =>
       mayUseNetwork(value?.meta.tenant ?? '', network) ? network.meta.name : [],
     )
+  }
+
   const router = kind === 'loadBalancer' ? value!.spec.router : id
+
   // All networks of a router are on the same nodes.
   return state.table('router').get(router)?.spec.networks.slice(0, 1) ?? []
 }
@@ -119,25 +135,32 @@ function loadOf(state: StateView, node: string): Load {
   const vms = vmsSentTo(state, node)
   const total = vms.reduce((sum, vm) => sum + vmBytes(vm), storageBytes(state, node))
   const load: Load = { total, byTenant: new Map() }
+
   function add(bytes: number, tenant?: string): void {
     load.total += bytes
     if (tenant !== undefined) load.byTenant.set(tenant, (load.byTenant.get(tenant) ?? 0) + bytes)
   }
+
   const routers = new Set<string>()
   for (const name of networksOn(state, node, vms)) {
     const network = state.table('network').get(name)
     if (!network) continue
+
     const { ports, router } = state.plugged.of(name)
     routers.add(router)
     add(ports.size * BYTES.port)
     add(itemBytes(networkItem(state, network, node)), network.meta.tenant)
+
     for (const item of securityGroupItems(state, network, node)) {
       const group = state.table('securityGroup').get(item.spec.name)
       add(itemBytes(item), group?.meta.tenant)
     }
   }
-  for (const router of [...routers].flatMap((name) => state.table('router').get(name) ?? []))
+
+  for (const router of [...routers].flatMap((name) => state.table('router').get(name) ?? [])) {
     add(itemBytes(routerItem(state, router, node)), router.meta.tenant)
+  }
+
   return load
 }
 
@@ -148,7 +171,11 @@ function networksOn(
 ): ReadonlySet<string> {
   const direct = new Set(vms.flatMap(({ spec }) => spec.interfaces.map(({ network }) => network)))
   const all = new Set([...direct].flatMap((name) => routedNetworks(state, name)))
-  for (const { spec, status } of state.table('router').values())
-    if (status.exitNode === node) for (const name of spec.networks) all.add(name)
+  for (const { spec, status } of state.table('router').values()) {
+    if (status.exitNode === node) {
+      for (const name of spec.networks) all.add(name)
+    }
+  }
+
   return all
 }

@@ -45,9 +45,11 @@ const WITH_QUOTA: readonly RecordKind[] = [
 ]
 
 const COUNTERS = new Map<RecordKind, Counter>([['tenant', counter('tenants', 'name')]])
-for (const { kind, resource } of OWNED_KINDS.values())
-  if (!WITH_QUOTA.includes(kind))
+for (const { kind, resource } of OWNED_KINDS.values()) {
+  if (!WITH_QUOTA.includes(kind)) {
     COUNTERS.set(kind, counter(`${resource.noun.replaceAll('-', ' ')}s`, 'tenant'))
+  }
+}
 
 const specBytes = (record: Stored | undefined): number =>
   Buffer.byteLength(JSON.stringify(record?.spec ?? {}))
@@ -56,14 +58,18 @@ const specBytes = (record: Stored | undefined): number =>
 export function checkObjectLimits(state: StateView, { id, kind, value }: Write): void {
   const record = value as Stored | undefined
   if (!record?.spec) return
+
   const table = state.table(kind) as unknown as ReadonlyTable<Stored>
   const before = table.get(id)
   if (record.spec === before?.spec) return
+
   const bytes = specBytes(record)
-  if (bytes > MAX_SPEC_BYTES && bytes > specBytes(before))
+  if (bytes > MAX_SPEC_BYTES && bytes > specBytes(before)) {
     refuseInvalid(
       `the spec of "${id}" has ${formatSize(bytes)}; the limit is ${formatSize(MAX_SPEC_BYTES)}`,
     )
+  }
+
   const counted = COUNTERS.get(kind)
   const owner = counted?.ownerOf(record)
   const limit = kind === 'dataBackup' ? MAX_BACKUPS : MAX_OBJECTS

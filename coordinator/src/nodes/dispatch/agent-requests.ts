@@ -23,17 +23,21 @@ export function createAgentRequests<Answer>(
       const id = ++asked
       return new Promise((resolve) => {
         const timer = clock.after(patienceMs, () => end(undefined))
+
         const check = (): void => {
           if (isAbandoned?.()) end(undefined)
           else nextCheck = clock.after(CHECK_INTERVAL_MS, check)
         }
+
         let nextCheck = isAbandoned && clock.after(CHECK_INTERVAL_MS, check)
+
         const end = (answer: Answer | undefined) => {
           timer.cancel()
           nextCheck?.cancel()
           waiting.delete(id)
           resolve(answer)
         }
+
         waiting.set(id, end)
         send(id)
       })

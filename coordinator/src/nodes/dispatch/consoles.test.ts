@@ -14,6 +14,7 @@ function open(consoles: Consoles) {
     for await (const data of console.output(abort.signal)) read.push(Buffer.from(data).toString())
     return 'closed'
   })().catch((error: Error) => error.message)
+
   return { abort, console, over, read, sent }
 }
 
@@ -47,6 +48,7 @@ it('who reads is told why a console is over, after all that was printed', async 
   const { over, read } = open(consoles)
   consoles.said(n1, { id: 1, data: bytes('bye'), ended: 'the VM has stopped' })
   expect([await over, read]).toEqual(['the VM has stopped', ['bye']])
+
   const other = open(consoles)
   consoles.lost(n1)
   expect(await other.over).toContain('has disconnected')
@@ -64,13 +66,18 @@ it('the end of a machine is no error', async () => {
 it('of what nobody reads the newest is kept', async () => {
   const consoles = createConsoles()
   const console = consoles.open(n1, 'm1', () => undefined)
-  for (let part = 0; part < 40; part++)
+  for (let part = 0; part < 40; part++) {
     consoles.said(n1, { id: 1, data: Buffer.alloc(65_536, part), ended: '' })
+  }
+
   consoles.said(n1, { id: 1, data: bytes(''), ended: 'over' })
+
   const parts: number[] = []
+
   const read = async () => {
     for await (const data of console.output(new AbortController().signal)) parts.push(data[0]!)
   }
+
   await expect(read()).rejects.toThrow('over')
   expect(parts).toEqual(Array.from({ length: 16 }, (_, index) => index + 24))
 })

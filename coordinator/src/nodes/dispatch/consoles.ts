@@ -14,7 +14,6 @@ import type { AgentLink } from './session.ts'
 /** The serial port, the VNC server or the SSH port. */
 export type ConsoleKind = 'serial' | 'display' | SshTarget
 
-/** An open console. */
 export interface Console {
   /** Types into it. */
   write(data: Uint8Array): void
@@ -63,8 +62,10 @@ export function createConsoles(): Consoles {
   function keep(console: Opened, data: Uint8Array): void {
     console.unread.push(data)
     console.unreadBytes += data.length
-    while (console.unreadBytes > MOST_UNREAD_BYTES)
+
+    while (console.unreadBytes > MOST_UNREAD_BYTES) {
       console.unreadBytes -= console.unread.shift()?.length ?? 0
+    }
   }
 
   return {
@@ -77,23 +78,30 @@ export function createConsoles(): Consoles {
         over: undefined,
         wake: () => undefined,
       }
+
       all.set(id, own)
+
       const tell = (rest: Partial<ConsoleInput> = {}) => {
         const nothing = { data: new Uint8Array(), closes: false }
         const display = kind === 'display' && { display: true }
         const ssh = typeof kind === 'object' && { ssh: kind }
         send({ type: 'console', id, machineUid, ...nothing, ...display, ...ssh, ...rest })
       }
+
       let readBytes = 0
+
       const acknowledge = (bytes: number) => {
         readBytes += bytes
         if (readBytes < ACKNOWLEDGE_BYTES || own.over) return
+
         tell({ acknowledgedBytes: readBytes })
         readBytes = 0
       }
+
       const close = () => {
         if (all.delete(id) && !own.over) tell({ closes: true })
       }
+
       tell()
       return {
         write: (data) => tell({ data }),
@@ -101,6 +109,7 @@ export function createConsoles(): Consoles {
         async *output(signal) {
           const wake = () => own.wake()
           signal.addEventListener('abort', wake)
+
           try {
             while (!signal.aborted) {
               const next = own.unread.shift()
@@ -123,16 +132,18 @@ export function createConsoles(): Consoles {
       if (console?.link !== link) return
       if (data.length > 0) keep(console, data)
       if (ended !== '') console.over ??= stopped ? 'Stopped' : new KeelsonError('ABORTED', ended)
+
       console.wake()
     },
     lost(link) {
-      for (const console of all.values())
+      for (const console of all.values()) {
         if (console.link === link) {
           // Tenants also see this message, so it must not name the node.
           const why = "the VM's node has disconnected"
           console.over ??= new KeelsonError('UNAVAILABLE', why)
           console.wake()
         }
+      }
     },
   }
 }

@@ -12,11 +12,13 @@ describe('an agent that takes deltas', () => {
     const { connect, clock, create, pipeline } = cluster
     const agent = connect('n0')
     await agent.hello({ takesDeltas: true })
+
     for (const name of ['v2', 'v1', 'v3']) {
       await agent.stored(agent.document()!.generation)
       await create(name, 'n0')
       await clock.advance(100)
     }
+
     expect(types(agent)).toEqual(['welcome', 'desired', 'delta', 'delta', 'delta'])
     expect(agent.messages.at(-1)).toMatchObject({
       delta: { next: { pools: [], replicas: [{ volume: 'v3' }] }, unnamed: [] },
@@ -33,11 +35,14 @@ describe('an agent that takes deltas', () => {
     for (const name of ['v1', 'v2']) await create(name, 'n0')
     const reported = agent.say({ type: 'observed', observed: convergedReport(state, 'n0') })
     await Promise.all([reported, clock.advance(100)])
+
     let sent: SentDesiredState | undefined
     const keeper = createDesiredStateCache({ state, checked: true, sentTo: () => sent })
     sent = keeper.next('n0', expect.unreachable).sent
+
     const before = sent.replicas.get('v1')
     await create('v3', 'n0')
+
     const delta = { next: { replicas: [{ volume: 'v3' }] } }
     expect(keeper.next('n0', expect.unreachable).message).toMatchObject({ delta })
     expect(sent.replicas.get('v1')).toBe(before)
@@ -47,8 +52,10 @@ describe('an agent that takes deltas', () => {
     using cluster = await startTestDispatcher()
     const { connect, clock, create } = cluster
     await connect('n0').hello({ takesDeltas: true })
+
     const agent = connect('n0')
     await agent.hello({ takesDeltas: true })
+
     const { generation } = agent.document()!
     await clock.advance(60_000)
     await agent.stored(generation)

@@ -18,13 +18,16 @@ export function desiredIoSuspensions(state: StateView, node: string): DesiredHol
     const volume = state.volumes.get(name)!
     for (const id of [...state.nodeIndex.snapshotsOf(name)].sort()) {
       const moment = state.snapshots.get(id)?.status.moment
-      if (!moment || moment.stage === 'Taken' || !suspendingNodes(volume, moment).includes(node))
+      if (!moment || moment.stage === 'Taken' || !suspendingNodes(volume, moment).includes(node)) {
         continue
+      }
+
       const { uid } = moment
       const volumeUids = [...(holds.get(uid)?.volumeUids ?? []), contentUidOf(volume)]
       const intent = moment.stage === 'Releasing' ? 'Absent' : 'Present'
       holds.set(uid, { uid, volumeUids, leaseMs: IO_SUSPEND_LEASE_MS, intent })
     }
   }
+
   return [...holds.values()]
 }

@@ -14,6 +14,7 @@ function firstSyncs(pool: { readonly unzeroed?: boolean }): string[] {
     const pools = observed.pools.map((one) => (node === 'n1' ? { ...one, ...pool } : one))
     world.run('RecordObserved', node, { node, observed: { ...observed, pools } })
   }
+
   const spec = { ...SPEC, sizeBytes: 2 ** 30, nodes: ['n0', 'n1'] }
   world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec })
   return nodes.flatMap((node) =>
@@ -30,10 +31,12 @@ it('copies a new volume only where a pool may show what was there before', () =>
 
 it('connects two hosts of which one has another DRBD by now', () => {
   const world = createPopulatedWorld()
+
   const has = (node: string, major: 8 | 9) => {
     const replication = drbdOf(node, major)
     world.run('RecordHello', node, { hello: helloOf(node, { replication }), address: '' })
   }
+
   const told = (node: string) => {
     const { replicas } = deriveDesiredState(world.state, node)
     const { drbdNodeId: nodeId = -1, replication, volumeUid } = replicas[0]!
@@ -44,12 +47,15 @@ it('connects two hosts of which one has another DRBD by now', () => {
       volumeUid,
     }
   }
+
   for (const node of ['n0', 'n1']) has(node, 8)
   const spec = { ...SPEC, sizeBytes: 2 ** 30, nodes: ['n0', 'n1'] }
   world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec })
   expect(told('n0').secret).toBe(told('n1').secret)
   has('n1', 9)
+
   const { end, peers, secret, volumeUid } = told('n0')
+
   // What a host with 8.4 makes of it is what the other one is told.
   expect(told('n1').secret).toBe(pairSecret(volumeUid, secret, [end, ...peers]))
   has('n0', 9)

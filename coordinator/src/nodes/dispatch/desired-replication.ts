@@ -36,6 +36,7 @@ export function desiredReplication(
   const own = state.nodes.get(replica.node)?.status.replication
   if (!own || replica.drbdNodeId === undefined || replica.phase === 'Deleting') return undefined
   if (isClearingForRollback(volume)) return undefined
+
   const { attachments = [], discardingNode, verification } = volume.status
   const secret = secretOf(state, volume)
   const policy = state.classes.get(volume.spec.storageClass)?.spec.replication ?? {}
@@ -87,12 +88,14 @@ function desiredPeer(state: StateView, volume: Volume, own: Replica, peer: Repli
   const { drbdMinor: minor, drbdNodeId: nodeId, drbdPort: port, node, role } = peer
   if (node === own.node) return []
   if (nodeId === undefined || minor === undefined || port === undefined) return []
+
   const record = state.nodes.get(node)
   const isUnusable = record && (!replicationProfileOf(record) || replicationAddressProblem(record))
   const address =
     isUnusable || isFormerPeer(volume, own.node, node)
       ? placeholderAddress(state, own.node, nodeId)
       : record?.status.replication?.address
+
   return address === undefined ? [] : [{ node, nodeId, address, port, minor, role }]
 }
 
@@ -144,9 +147,11 @@ function beginsEqual(state: StateView, volume: Volume): boolean {
   const copies = status.replicas.filter(isDiskful)
   if (copies.length === 1) return true
   if (status.move) return false
+
   const zeroed = readsAsZeros(state, volume)
   const from = sourceOf(volume)
   if (from === '') return zeroed
+
   const source = state.snapshots.get(from)
   if (!source?.status.moment?.replicasEqual) return false
   if (!copies.every((copy) => hasSnapshotCopy(source, copy))) return false

@@ -44,7 +44,6 @@ export interface DesiredStateCache {
 /** Kinds of records that a settled replica is made of, besides its volume and its pool. */
 const SHARED_KINDS: ReadonlySet<RecordKind> = new Set(['authority', 'class', 'node'])
 
-/** Dependencies of the cache. */
 export interface DesiredStateCacheOptions {
   readonly state: StateView
   /** Checks every desired state against one computed from scratch. */
@@ -67,22 +66,32 @@ export function createDesiredStateCache({
     const changes = state.journal.since(position)
     position = state.journal.position
     if (!changes || changes.some(({ kind }) => SHARED_KINDS.has(kind))) era++
-    for (const { id, kind } of changes ?? [])
-      if (kind === 'volume')
-        for (const { node } of state.volumes.get(id)?.status.replicas ?? [])
+
+    for (const { id, kind } of changes ?? []) {
+      if (kind === 'volume') {
+        for (const { node } of state.volumes.get(id)?.status.replicas ?? []) {
           sentTo(node)?.stale.add(id)
+        }
+      }
+    }
   }
 
   /** Names of the volumes that have to be looked at. */
   function staleOf(sent: SentDesiredState, rest: DesiredState): ReadonlySet<string> {
     const { replicas, stale } = sent
     const present = state.nodeIndex.volumesOn(rest.node)
-    if (eras.get(sent) !== era || !sameData(sent.rest.pools, rest.pools))
+    if (eras.get(sent) !== era || !sameData(sent.rest.pools, rest.pools)) {
       return new Set([...replicas.keys(), ...present])
+    }
+
     const come = [...stale].filter((name) => present.has(name) && !replicas.has(name))
     // A volume that has left a node no longer references it.
-    if (replicas.size + come.length > present.size)
-      for (const name of replicas.keys()) if (!present.has(name)) stale.add(name)
+    if (replicas.size + come.length > present.size) {
+      for (const name of replicas.keys()) {
+        if (!present.has(name)) stale.add(name)
+      }
+    }
+
     return stale
   }
 
@@ -92,9 +101,11 @@ export function createDesiredStateCache({
     const present = state.nodeIndex.volumesOn(node)
     const sorted = inNodeOrder(names)
     sent.stale = new Set()
+
     for (const name of sorted) {
       const known = sent.replicas.get(name)
       if (known) before.push(known)
+
       const volume = present.has(name) ? state.volumes.get(name) : undefined
       const replica = volume && desiredReplicaOn(state, volume, node)
       if (replica) now.push(replica)
@@ -102,6 +113,7 @@ export function createDesiredStateCache({
       else sent.replicas.delete(name)
       if (volume && !isVolumeProvisioned(volume)) sent.stale.add(name)
     }
+
     return { before, now }
   }
 
@@ -116,12 +128,15 @@ export function createDesiredStateCache({
         { ...sent.rest, replicas: before },
         { ...rest, replicas: now },
       ]
+
       sent.rest = rest
       eras.set(sent, era)
       if (checked) assertWhole(state, sent)
+
       const message: CoordinatorMessage = known
         ? { type: 'delta', delta: deltaBetween(base, desired) }
         : { type: 'desired', desired }
+
       return { message, sent }
     },
   }

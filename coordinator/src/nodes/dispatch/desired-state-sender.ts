@@ -40,6 +40,7 @@ export function createDesiredStateSender(
     state,
     sentTo: (node) => sessions.get(node)?.sent,
   })
+
   const pacer = createPacer({
     clock,
     perSecond: DOCUMENTS_PER_SECOND,
@@ -69,9 +70,11 @@ export function createDesiredStateSender(
   function sendInTurn(session: Session): void {
     if (session.over || sessions.get(session.link.node) !== session) return
     if (!isBehind(session)) return
+
     const stored = session.ledgerGeneration >= session.sentGeneration
     const waitedMs = clock.now() - session.sentAt
     if (stored || waitedMs >= STORE_TIMEOUT_MS) return sendNow(session)
+
     session.timer ??= clock.after(STORE_TIMEOUT_MS - waitedMs, () => {
       session.timer = undefined
       sendInTurn(session)
@@ -82,16 +85,22 @@ export function createDesiredStateSender(
     // A timer for this desired state would delay the next one.
     session.timer?.cancel()
     session.timer = undefined
+
     // What is remembered is that of the newest session.
     if (session.over || sessions.get(session.link.node) !== session) return
+
     // Each heartbeat tries again.
     if (isWithheld(state, session, clock.now())) return
+
     const next = build(keeper, session, checked)
     if (!next) return
+
     const { message, sent } = next
     if (session.takesDeltas) session.sent = sent
+
     session.sentGeneration = sent.rest.generation
     session.sentAt = clock.now()
+
     // Memory may be ahead of the store. A node must never act on changes that a store failure then
     // loses, so the desired state is sent only when all of its inputs are durable.
     settled().then(
@@ -123,12 +132,14 @@ function build(
   const { node } = session.link
   const faults: SyncFault[] = []
   session.faults.sending = faults
+
   try {
     return keeper.next(node, (subject, error) =>
       faults.push(syncFault(subject, `not sent to node ${node}`, error)),
     )
   } catch (error) {
     if (checked && error instanceof AssertionError) throw error
+
     faults.unshift(syncFault(`node/${node}`, 'it keeps its last desired state', error))
     session.sent = undefined
     return undefined
@@ -138,6 +149,7 @@ function build(
 /** Whether suspended writes wait for this change's desired states, which then skip the queue. */
 function holdsWritesUp(change: Change): boolean {
   if (change.kind !== 'snapshot') return false
+
   const { heldMs = {}, stage } = change.value?.status.moment ?? {}
   if (stage === (change.before as Snapshot | undefined)?.status.moment?.stage) return false
   return stage === 'Holding' || Object.keys(heldMs).length > 0

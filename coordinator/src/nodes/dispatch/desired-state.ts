@@ -65,6 +65,7 @@ export function desiredWithoutReplicas(
 ): DesiredState {
   const cluster = state.cluster.get('info')
   assert(cluster, 'the cluster has an id before any host')
+
   const holds = desiredIoSuspensions(state, node)
   const diskTasks = desiredDiskTasks(state, node)
   const transfers = transfersOn(state, node)
@@ -81,6 +82,7 @@ export function desiredWithoutReplicas(
     ...(items.length > 0 && { items }),
     ...(transfers.length > 0 && { transfers }),
   }
+
   return withoutHeldDeletions(state, desired, onHeld)
 }
 
@@ -93,9 +95,11 @@ export function heldDeletions(state: StateView): readonly HeldDeletion[] {
     for (const name of inNodeOrder(state.nodeIndex.volumesOn(meta.name))) {
       desiredReplicaOn(state, state.volumes.get(name)!, meta.name, onHeld)
     }
+
     // The node's session reports the items that cannot be built.
     desiredWithoutReplicas(state, meta.name, () => undefined, onHeld)
   }
+
   return held
 }
 
@@ -124,6 +128,7 @@ function desiredPools(state: StateView, node: string): DesiredPool[] {
       ...(wasPoolProvisioned(status) && { provisioned: true }),
     }
     if (!encryption) return pool
+
     // An older agent sees neither a path nor disks, so it cannot create a plain pool instead.
     return { ...pool, path: '', encrypted: { path, disks: disks ?? [], encryption } }
   })
@@ -138,6 +143,7 @@ export function desiredReplicaOn(
 ): DesiredReplica | undefined {
   const replica = volume.status.replicas.find((candidate) => candidate.node === node)
   if (!replica || waitsForSource(state, volume, replica)) return undefined
+
   const desired = desiredReplica(state, volume, replica)
   return isReplicaHeld(state, node, desired, onHeld) ? undefined : desired
 }
@@ -163,6 +169,7 @@ function desiredReplica(state: StateView, volume: Volume, replica: Replica): Des
   const provisioned = wasProvisioned(replica)
   const begins = isDiskful(replica) && !provisioned && !joinsOthers(volume, replica)
   const snapshot = begins ? state.snapshots.get(sourceOf(volume)) : undefined
+
   // Where there is no part of the snapshot, the data comes from the others.
   const source = snapshot && hasSnapshotCopy(snapshot, replica) ? snapshot : undefined
   const replication = desiredReplication(state, volume, replica)
@@ -200,9 +207,12 @@ function joinsOthers({ status }: Volume, { node, phase }: Replica): boolean {
 function filesystemOf(state: StateView, volume: Volume, replica: Replica) {
   // A migrated volume has its data, whatever its new class says.
   if (volume.status.storageName !== undefined) return undefined
+
   const filesystem = state.classes.get(volume.spec.storageClass)?.spec.filesystem
-  if (!filesystem || sourceOf(volume) !== '' || volume.status.filesystem !== undefined)
+  if (!filesystem || sourceOf(volume) !== '' || volume.status.filesystem !== undefined) {
     return undefined
+  }
+
   return firstReplica(volume) === replica ? filesystem : undefined
 }
 
@@ -212,10 +222,12 @@ function desiredSnapshots(state: StateView, node: string): DesiredState['snapsho
     const replica = snapshot.status.replicas.find((candidate) => candidate.node === node)
     const volume = state.volumes.get(snapshot.spec.volume)
     if (!replica || !volume) return []
+
     // No node takes its part of a consistent snapshot until writes are suspended on all nodes.
     const { moment } = snapshot.status
     const isGoing = isUnwantedCopy(volume, replica)
     if (!isGoing && moment?.stage === 'Holding') return []
+
     const { transferOperation } = replica
     const isShared = moment !== undefined && !transferOperation && !isGoing && !wasTaken(replica)
     return {

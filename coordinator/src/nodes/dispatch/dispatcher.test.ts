@@ -39,6 +39,7 @@ describe('a session', () => {
     const { connect, clock } = await begin()
     const first = connect('n0')
     await first.hello()
+
     const { generation } = first.document()!
     const second = connect('n0')
     await second.hello({ ledgerGeneration: generation })
@@ -52,9 +53,11 @@ describe('a session', () => {
     const section = { name: 'cpu' as const, meta: { ...meta, name: 'cpu' as const, sha256: 'aa' } }
     const first = connect('n0')
     await first.hello()
+
     const said = first.say({ type: 'inventory', sections: [section] })
     await clock.advance(FLUSH_MS)
     await said
+
     const second = connect('n0')
     await second.hello()
     expect(second.messages[0]).toMatchObject({ welcome: { inventoryHashes: { cpu: 'aa' } } })
@@ -91,6 +94,7 @@ describe('a session', () => {
         'node "n0" holds data of cluster c2, but this is cluster c1',
       ],
     ]
+
   it.each(refused)('%s is refused', async (_name, node, message, code, text) => {
     const { connect, dispatcher } = await begin()
     const agent = connect(node)
@@ -121,6 +125,7 @@ describe('two sessions of a host', () => {
     const { connect, dispatcher } = await begin()
     const older = connect('n0')
     await older.hello()
+
     const newer = connect('n0')
     await newer.hello()
     expect(older.closed).toMatchObject([
@@ -135,8 +140,10 @@ describe('two sessions of a host', () => {
     const { connect, clock, create } = await begin()
     const older = connect('n0')
     await older.hello()
+
     const newer = connect('n0')
     await newer.hello()
+
     const before = older.messages.length
     await newer.stored(newer.document()!.generation)
     await create('v1', 'n0')
@@ -149,8 +156,10 @@ describe('two sessions of a host', () => {
     const { connect, pipeline } = await begin()
     const older = connect('n0')
     await older.hello()
+
     const newer = connect('n0')
     await newer.hello()
+
     const stale = convergedReport(pipeline.state, 'n0')
     await expect(older.say({ type: 'observed', observed: stale })).rejects.toMatchObject({
       code: 'ABORTED',
@@ -163,19 +172,24 @@ describe('a clone of a host', () => {
     const { connect, clock, pipeline } = await begin()
     const node = connect('n0')
     await node.hello()
+
     for (const _ of [1, 2]) {
       const hello = helloOf('n0', { bootId: 'boot-2' })
       const refused = expect(connect('n0').say({ type: 'hello', hello })).rejects.toMatchObject({
         code: 'ALREADY_EXISTS',
         message: expect.stringContaining('is this a clone?'),
       })
+
       await clock.advance(FLUSH_MS)
       await refused
     }
+
     expect(node.closed).toEqual([])
+
     const events = [...pipeline.state.events.values()].filter(
       ({ reason }) => reason === 'NodeCloned',
     )
+
     expect(events).toHaveLength(1)
     expect(events[0]?.message).toMatch(/^two agents use this node's identity: 10\.0\.0\.1:1 stays/)
   })
@@ -196,9 +210,11 @@ describe('a document', () => {
     const agent = connect('n0')
     await agent.hello()
     await agent.stored(agent.document()!.generation)
+
     const sent = agent.generations().length
     void submit('v1', 'n0')
     await clock.advance(FLUSH_MS)
+
     // Durable and gathered, but by now the state is ahead again.
     void submit('v2', 'n0')
     await clock.advance(5)
@@ -213,6 +229,7 @@ describe('a document', () => {
     const agent = connect('n0')
     await agent.hello()
     await agent.stored(agent.document()!.generation)
+
     const sent = agent.generations()
     void submit('v1', 'n0')
     await clock.advance(FLUSH_MS)
@@ -227,6 +244,7 @@ describe('a document', () => {
     const { connect, clock, submit } = await begin()
     const agent = connect('n0')
     await agent.hello()
+
     const { generation } = agent.document()!
     await agent.stored(generation)
     for (const name of ['v1', 'v2', 'v3']) void submit(name, 'n0')
@@ -241,11 +259,13 @@ describe('a document', () => {
     await agent.stored(agent.document()!.generation)
     await create('v1', 'n0')
     await clock.advance(100)
+
     const { generation, replicas } = agent.document()!
     expect(replicas).toMatchObject([{ volume: 'v1', provisioned: false }])
     await agent.stored(generation)
     void agent.say({ type: 'observed', observed: convergedReport(pipeline.state, 'n0') })
     await clock.advance(100)
+
     const marked = { generation: generation + 1, replicas: [{ volume: 'v1', provisioned: true }] }
     expect(agent.document()).toMatchObject(marked)
   })
@@ -270,6 +290,7 @@ describe('the next document', () => {
     await agent.hello()
     await create('v1', 'n0')
     await clock.advance(100)
+
     const { generation } = agent.document()!
     return { ...world, agent, generation }
   }
@@ -307,15 +328,18 @@ describe('reports', () => {
     await agent.hello()
     for (let i = 0; i < 40; i++) void submit(`v${i}`, 'n0')
     await clock.advance(1_000)
+
     const observed = convergedReport(pipeline.state, 'n0')
     let taken = false
     const said = agent.say({ type: 'observed', observed }).then(() => {
       taken = true
     })
+
     await clock.settle()
     expect(taken).toBe(false)
     await clock.advance(1_000)
     await said
+
     const phases = [...pipeline.state.volumes.values()].map(({ status }) => status.phase)
     expect(phases).toEqual(Array(40).fill('Ready'))
   })
@@ -324,6 +348,7 @@ describe('reports', () => {
     const { connect, clock, dispatcher } = await begin()
     const agent = connect('n0')
     await agent.hello()
+
     const seenAt = clock.now()
     const readings = { node: 'n0', collectedAt: 1, ...NO_METRICS }
     await clock.advance(3_000)
@@ -348,12 +373,15 @@ describe('who uses a volume', () => {
     const { connect, dispatcher, clock } = await begin()
     const agent = connect('n0')
     await agent.hello({ tellsHolders: true })
+
     const first = dispatcher.holdersOf('n0', ['volume-a'])
     await clock.settle()
+
     const question = { type: 'holders', id: 1, volumeUids: ['volume-a'] }
     expect(agent.messages.at(-1)).toEqual(question)
     await agent.say({ type: 'holders', id: 1, holders: ['mounted at /srv/db'] })
     expect(await first).toEqual(['mounted at /srv/db'])
+
     const late = dispatcher.holdersOf('n0', ['volume-a'])
     await clock.advance(3_000)
     await agent.say({ type: 'holders', id: 2, holders: ['mounted at /srv/db'] })
@@ -364,6 +392,7 @@ describe('who uses a volume', () => {
     const { connect, dispatcher } = await begin()
     const agent = connect('n0')
     await agent.hello()
+
     const before = agent.messages.length
     expect(await dispatcher.holdersOf('n0', ['volume-a'])).toBeUndefined()
     expect(await dispatcher.holdersOf('n1', ['volume-a'])).toBeUndefined()
@@ -377,8 +406,10 @@ describe('a console', () => {
     const agent = connect('n0')
     await agent.hello()
     expect(dispatcher.openConsole('n0', 'm1')).toBeUndefined()
+
     const newer = connect('n0')
     await newer.hello({ opensConsoles: true })
+
     const output = dispatcher.openConsole('n0', 'm1')!.output(new AbortController().signal)
     expect(newer.messages.at(-1)).toMatchObject({ type: 'console', machineUid: 'm1' })
     await newer.say({ type: 'console', id: 1, data: Buffer.from('login:'), ended: '' })
@@ -394,8 +425,10 @@ describe('a picture of a screen', () => {
     const agent = connect('n0')
     await agent.hello()
     await expect(dispatcher.captureScreen('n0', 'm1')).rejects.toThrow('cannot take screenshots')
+
     const newer = connect('n0')
     await newer.hello({ capturesScreens: true })
+
     const answer = async (png: string, refusal: string) => {
       const picture = dispatcher.captureScreen('n0', 'm1')
       const asked = newer.messages.at(-1) as { readonly id: number }
@@ -403,8 +436,10 @@ describe('a picture of a screen', () => {
       await newer.say({ type: 'screen', id: asked.id, png: Buffer.from(png), refusal })
       return String(await picture)
     }
+
     expect(await answer('PNG', '')).toBe('PNG')
     await expect(answer('', 'it is off')).rejects.toThrow('it is off')
+
     const late = dispatcher.captureScreen('n0', 'm1')
     const told = expect(late).rejects.toThrow('no screenshot within 28 s')
     await clock.advance(28_000)
@@ -416,6 +451,7 @@ describe('a host that says hello', () => {
   it('counts as seen while that is being made durable', async () => {
     const { connect, clock, dispatcher } = await begin()
     expect(dispatcher.presence('n0')).toBeUndefined()
+
     const said = connect('n0').hello()
     expect(dispatcher.presence('n0')).toMatchObject({ connected: false, lastSeenAt: clock.now() })
     await said
@@ -452,6 +488,7 @@ describe('a host that was judged offline', () => {
     const said = agent.say({ type: 'hello', hello: helloOf('n0', { bootId: 'boot-2' }) })
     void judge(pipeline, 'n0')
     dispatcher.expel('n0')
+
     const refused = expect(said).rejects.toMatchObject({ code: 'UNAVAILABLE' })
     await clock.advance(100)
     await refused
@@ -469,6 +506,7 @@ describe('stopping', () => {
     const error = new KeelsonError('UNAVAILABLE', 'loading anew')
     dispatcher.stop(error)
     expect(agents.map(({ closed }) => closed)).toEqual([[error], [error]])
+
     const sent = agents.map(({ messages }) => messages.length)
     await create('v1', 'n0')
     await clock.advance(20_000)
@@ -482,6 +520,7 @@ describe('stopping', () => {
     const said = agent.say({ type: 'hello', hello: helloOf('n0', { bootId: 'boot-2' }) })
     const error = new KeelsonError('UNAVAILABLE', 'loading anew')
     dispatcher.stop(error)
+
     const refused = expect(said).rejects.toBe(error)
     await clock.advance(100)
     await refused

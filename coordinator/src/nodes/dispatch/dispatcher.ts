@@ -88,6 +88,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   const unsubscribe = pipeline.feed.subscribe(({ changes }) => {
     for (const { id, kind, value } of changes) {
       if (kind !== 'node' || value) continue
+
       readings.forget(id)
       door.forget(id)
     }
@@ -95,8 +96,10 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
 
   async function begin(link: AgentLink, hello: Hello, isOver: () => boolean): Promise<Session> {
     if (link.turn) await link.turn()
+
     const session = await door.letIn(link, hello, isOver)
     sendToAgent(session, welcomeTo(pipeline.state, link.node, heartbeatIntervalMs))
+
     // Always sent on a new session: what the agent has may be of this generation and still differ,
     // when the number was given once before the state was restored from a backup.
     documents.sendNow(session)
@@ -106,7 +109,9 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   async function handle(session: Session, message: AgentMessage): Promise<void> {
     // What was still on its way when the session ended may be older than what the next one says.
     if (session.over) throw session.over
+
     session.lastSeenAt = clock.now()
+
     switch (message.type) {
       case 'hello':
         throw new KeelsonError('INVALID_ARGUMENT', SECOND_HELLO)
@@ -136,6 +141,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
 
   function ended(session: Session): void {
     if (session.link.isCutOff?.()) session.cutOffAt = clock.now()
+
     consoles.lost(session.link)
   }
 
@@ -165,8 +171,9 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
 }
 
 function expel(session: Session | undefined): void {
-  if (session)
+  if (session) {
     endSession(session, new KeelsonError('UNAVAILABLE', "the agent's heartbeat timed out"))
+  }
 }
 
 function canOpen(session: Session | undefined, kind: ConsoleKind | undefined): boolean {
@@ -181,8 +188,9 @@ async function recordReport(
   observed: ObservedState,
 ): Promise<void> {
   const { admission, pipeline } = options
-  if (observed.full && awaitsReport(pipeline.state, session.link.node))
+  if (observed.full && awaitsReport(pipeline.state, session.link.node)) {
     await recoverNode(options, session, observed)
+  }
 
   // A full report ends a gap in the replicas' reports. An agent that has lost its ledger begins
   // with an empty one, and reports its replicas only after it has received its desired state.
@@ -202,7 +210,9 @@ function noteHeartbeat(
     session.readings = mergeMetricsWithRates(session.readings, heartbeat.readings)
     log.add(session.link.node, session.lastSeenAt, heartbeat.readings)
   }
+
   if (session.lastSeenAt - session.sentAt >= REMEMBERED_MS) session.sent = undefined
+
   session.ledgerGeneration = heartbeat.ledgerGeneration
 }
 
@@ -219,6 +229,7 @@ function presenceOf(
   const isUnheard = session?.isHeldBack || (session?.link.isBehind?.() && !session.over)
   const lastSeenAt = isUnheard ? clock.now() : (session?.lastSeenAt ?? arrivedAt)
   if (lastSeenAt === undefined) return undefined
+
   const connected = session !== undefined && !session.over
   const appliedGeneration = session?.appliedGeneration ?? 0
   const { cutOffAt, readings } = session ?? {}
@@ -249,6 +260,7 @@ function welcomeTo(
     const { meta } = state.inventory.get(id)!
     inventoryHashes[meta.name] = meta.sha256
   }
+
   const clusterId = state.cluster.get('info')?.clusterId ?? ''
   const recovery = awaitsReport(state, node) && { wantsStored: true }
   return {
@@ -265,29 +277,37 @@ function acceptSession(
 ): AgentSession {
   let session: Session | undefined
   let over = false
+
   async function inTurn(session: Session, message: AgentMessage): Promise<void> {
     session.isHeldBack = true
+
     try {
       if (session.link.turn) await session.link.turn()
+
       await handle(session, message)
     } finally {
       session.isHeldBack = false
     }
   }
+
   return {
     async receive(message) {
       if (session && AT_ONCE.has(message.type)) return handle(session, message)
       if (session) return inTurn(session, message)
-      if (message.type !== 'hello')
+
+      if (message.type !== 'hello') {
         throw new KeelsonError(
           'INVALID_ARGUMENT',
           'protocol error: an agent session must start with Hello',
         )
+      }
+
       session = await begin(message.hello, () => over)
     },
     ended() {
       over = true
       if (!session) return
+
       session.over ??= new KeelsonError('CANCELLED', 'the agent session has ended')
       session.sent = undefined
       session.timer?.cancel()

@@ -44,6 +44,7 @@ export async function startTestDispatcher() {
     delay: { clock, delayMs: () => FLUSH_MS },
     faults: { beforeCommit: fault },
   })
+
   const state = await loadState(store)
   const scene = { state, ...createStamps() }
   const parts = { store, state, checked: true, onFailure: () => undefined }
@@ -51,6 +52,7 @@ export async function startTestDispatcher() {
   void pipeline.submit(initializeCluster(scene))
   for (const command of populate(scene)) void pipeline.submit(command)
   await clock.advance(1_000)
+
   const errors: string[] = []
   const dispatcher = createDispatcher({
     pipeline,
@@ -59,6 +61,7 @@ export async function startTestDispatcher() {
     heartbeatIntervalMs: 2_500,
     onError: (node, message) => errors.push(`${node}: ${message}`),
   })
+
   const agents: FakeAgent[] = []
 
   function connect(node: string, room: () => boolean = () => true): FakeAgent {
@@ -70,14 +73,17 @@ export async function startTestDispatcher() {
       offer: (message) => room() && messages.push(message) > 0,
       close: (error) => closed.push(error),
     })
+
     const documents = () => {
       const taken: DesiredState[] = []
       for (const message of messages) {
         if (message.type === 'desired') taken.push(message.desired)
         if (message.type === 'delta') taken.push(withDelta(taken.at(-1), message.delta))
       }
+
       return taken
     }
+
     const agent: FakeAgent = {
       session,
       messages,
@@ -92,6 +98,7 @@ export async function startTestDispatcher() {
       },
       stored: (ledgerGeneration) => agent.say({ type: 'heartbeat', ledgerGeneration }),
     }
+
     agents.push(agent)
     return agent
   }
@@ -110,6 +117,7 @@ export async function startTestDispatcher() {
       sourceSnapshot: '',
     },
   })
+
   return {
     clock,
     pipeline,

@@ -8,7 +8,6 @@ import { type Session, sendToAgent } from './session.ts'
 /** A VM, an account in it and the new password. */
 export type GuestPasswordRequest = Omit<GuestPasswordQuestion, 'id'>
 
-/** The open requests. */
 export interface GuestPasswordRequests {
   /** Raises FAILED_PRECONDITION for a refusal, and DEADLINE_EXCEEDED without an answer. */
   ask(session: Session | undefined, request: GuestPasswordRequest): Promise<void>
@@ -24,25 +23,33 @@ export function createGuestPasswordRequests(clock: Clock): GuestPasswordRequests
   return {
     async ask(session, request) {
       if (!session || session.over) refusePrecondition("the VM's node is not connected")
-      if (!session.setsGuestPasswords)
+
+      if (!session.setsGuestPasswords) {
         refusePrecondition(
           "the VM's node cannot reset passwords: it is simulated, or needs an upgrade",
         )
+      }
+
       const requests =
         open.get(session) ?? createAgentRequests<GuestPasswordAnswer>(clock, TIMEOUT_MS)
+
       open.set(session, requests)
+
       const answer = await requests.ask((id) =>
         sendToAgent(session, { type: 'guestPassword', id, ...request }),
       )
-      if (!answer)
+      if (!answer) {
         throw new KeelsonError('DEADLINE_EXCEEDED', "the VM's node did not answer", {
           details: ['the password may have changed; repeating the reset is safe'],
         })
-      if (answer.refusal !== '')
+      }
+
+      if (answer.refusal !== '') {
         refusePrecondition(
           answer.refusal,
           'without a working guest agent, change the password from a rescue system: keelson vm rescue enable',
         )
+      }
     },
     answered: (session, answer) => open.get(session)?.answered(answer.id, answer),
   }

@@ -11,6 +11,7 @@ it('a host whose report waits is not silent before it is listened to again', asy
   const session = dispatcher.accept({ ...link, turn: () => turn })
   void session.receive({ type: 'hello', hello: helloOf('n0') })
   await clock.advance(FLUSH_MS)
+
   const silentMs = () => clock.now() - dispatcher.presence('n0')!.lastSeenAt
 
   turn = sleep(clock, 20_000)

@@ -13,6 +13,7 @@ it('does not take the silence of a connected node for an unused volume', async (
 it('stops waiting when the session ends', async () => {
   using bench = await startTestDispatcher()
   await bench.connect('n0').hello({ tellsHolders: true })
+
   const answer = bench.dispatcher.holdersOf('n0', ['volume-a'])
   await bench.connect('n0').hello()
   await bench.clock.advance(1_000)

@@ -16,10 +16,12 @@ export async function askForHolders(
   volumeUids: readonly string[],
 ): Promise<readonly string[] | undefined> {
   if (!session?.tellsHolders || session.over) return undefined
+
   const isOver = (): boolean => session.over !== undefined
   const send = (id: number): void => sendToAgent(session, { type: 'holders', id, volumeUids })
   const answer = await requests.ask(send, isOver)
   if (answer || isOver()) return answer
+
   const { node } = session.link
   throw new KeelsonError('UNAVAILABLE', `${node} did not say whether the volume is in use`, {
     details: [`try again, or check the load and the agent on ${node}`],

@@ -40,6 +40,7 @@ describe('turns', () => {
         if (++count < 3) pacer.request(node)
       },
     })
+
     pacer.request('n1')
     await clock.advance(100)
     expect(count).toBe(3)

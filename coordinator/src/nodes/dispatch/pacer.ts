@@ -5,7 +5,6 @@
  */
 import type { Clock, Timer } from '@keelson/shared/runtime'
 
-/** What a pacer needs. */
 export interface PacerOptions {
   readonly clock: Clock
   /** Turns per second, at most. */
@@ -26,7 +25,6 @@ const GATHER_MS = 5
 /** How often turns are given while many wait. */
 const TICK_MS = 20
 
-/** Makes a pacer. */
 export function createPacer({ clock, perSecond, serve }: PacerOptions): Pacer {
   const perTick = Math.max(1, Math.round((perSecond * TICK_MS) / 1000))
   const waiting = new Set<string>()
@@ -37,9 +35,11 @@ export function createPacer({ clock, perSecond, serve }: PacerOptions): Pacer {
     let turns = perTick
     for (const node of waiting) {
       if (turns-- === 0) break
+
       waiting.delete(node)
       serve(node)
     }
+
     if (waiting.size > 0) timer = clock.after(TICK_MS, tick)
   }
 

@@ -8,7 +8,6 @@ import { type Session, sendToAgent } from './session.ts'
 /** Without a key it asks for the key, and with one it unlocks the pool. */
 export type PoolKeyRequest = Omit<PoolKeyQuestion, 'id'>
 
-/** The open requests. */
 export interface PoolKeyRequests {
   /** Raises FAILED_PRECONDITION if the node refuses, and UNAVAILABLE if it does not answer. */
   ask(session: Session | undefined, request: PoolKeyRequest): Promise<string>
@@ -23,10 +22,13 @@ export function createPoolKeyRequests(clock: Clock): PoolKeyRequests {
   const open = new WeakMap<Session, AgentRequests<PoolKeyAnswer>>()
   return {
     async ask(session, request) {
-      if (!session || session.over)
+      if (!session || session.over) {
         throw new KeelsonError('FAILED_PRECONDITION', "the pool's node is not connected")
+      }
+
       const questions = open.get(session) ?? createAgentRequests<PoolKeyAnswer>(clock, TIMEOUT_MS)
       open.set(session, questions)
+
       const answer = await questions.ask((id) =>
         sendToAgent(session, { type: 'poolKey', id, ...request }),
       )

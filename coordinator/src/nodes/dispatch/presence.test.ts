@@ -15,7 +15,9 @@ it('no host is silent while the port is behind, but one whose session is over', 
     await hello
     if (node === 'n1') session.ended()
   }
+
   await clock.advance(10_000)
+
   const isSilent = (node: string) => clock.now() - dispatcher.presence(node)!.lastSeenAt >= 10_000
   expect(nodes.map(isSilent)).toEqual([true, true])
   isBehind = true

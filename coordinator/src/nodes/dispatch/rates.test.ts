@@ -8,6 +8,7 @@ const at = (collectedAt: number, more: Partial<HardwareReadings> = {}): Hardware
   ...NO_METRICS,
   ...more,
 })
+
 const vm = (cpuSeconds: number, diskReads = 0) => ({
   uid: 'u',
   cpuSeconds,
@@ -19,6 +20,7 @@ const vm = (cpuSeconds: number, diskReads = 0) => ({
   receivedBytes: 0,
   sentBytes: 0,
 })
+
 const port = (sentBytes: number) => ({
   id: 'p',
   sentBytes,
@@ -30,17 +32,22 @@ const port = (sentBytes: number) => ({
   receivedErrors: 0,
   sentErrors: 0,
 })
+
 const told = (collectedAt: number, cpuSeconds: number, diskReads = 0) =>
   at(collectedAt, { machines: { collectedAt, machines: [vm(cpuSeconds, diskReads)] } })
+
 const ratesIn = ({ machines }: HardwareReadings) => machines?.machines[0]?.rates
 
 it('says how much of a processor a machine takes, from the second reading on', () => {
   const first = mergeMetricsWithRates(undefined, told(1_000, 10))
   expect(ratesIn(first)).toBeUndefined()
+
   const second = mergeMetricsWithRates(first, told(16_000, 40, 30))
   expect(ratesIn(second)).toMatchObject({ cpus: 2, diskReadsPerSecond: 2, sentBytesPerSecond: 0 })
+
   // A heartbeat may carry what the one before did.
   expect(ratesIn(mergeMetricsWithRates(second, told(16_000, 40, 30)))).toEqual(ratesIn(second))
+
   // It was started anew.
   expect(ratesIn(mergeMetricsWithRates(second, told(31_000, 1)))).toMatchObject({ cpus: 0 })
 })
@@ -49,10 +56,13 @@ it('keeps what was said of ports until it is too old, and trusts no rate of othe
   const rates = { receivedBytesPerSecond: 9e9, sentBytesPerSecond: 9e9 }
   const said = (collectedAt: number, sentBytes: number) =>
     at(collectedAt, { ports: { collectedAt, ports: [{ ...port(sentBytes), rates }] } })
+
   const first = mergeMetricsWithRates(undefined, said(0, 100))
   expect(first.ports?.ports).toEqual([port(100)])
+
   const kept = mergeMetricsWithRates(first, at(15_000))
   expect(kept.ports).toBe(first.ports)
+
   const second = mergeMetricsWithRates(kept, said(60_000, 700))
   expect(second.ports?.ports[0]?.rates).toEqual({
     receivedBytesPerSecond: 0,

@@ -32,6 +32,7 @@ function vmsWithRates(
 ): MachineReadings {
   // Sampling is no more frequent than reporting, so the same sample may arrive twice.
   if (before?.collectedAt === collectedAt) return before
+
   const earlier = new Map(before?.machines.map((one) => [one.uid, one]))
   const all = machines.map(({ rates: _, ...one }): MachineReading => {
     const perSecond = rater(earlier.get(one.uid), one, before?.collectedAt, collectedAt)
@@ -44,8 +45,10 @@ function vmsWithRates(
       receivedBytesPerSecond: perSecond('receivedBytes'),
       sentBytesPerSecond: perSecond('sentBytes'),
     }
+
     return { ...one, ...(rates && { rates }) }
   })
+
   return { collectedAt, machines: all, ...rest }
 }
 
@@ -60,8 +63,10 @@ function portsWithRates(
       receivedBytesPerSecond: perSecond('receivedBytes'),
       sentBytesPerSecond: perSecond('sentBytes'),
     }
+
     return { ...one, ...(rates && { rates }) }
   })
+
   return { collectedAt, ports: all }
 }
 
@@ -73,7 +78,9 @@ function rater<Counters extends object>(
   to: number,
 ): ((counter: keyof Counters) => number) | undefined {
   if (before === undefined || from === undefined || to <= from) return undefined
+
   const seconds = (to - from) / 1_000
+
   // A counter that was reset gives a rate of zero for one interval.
   return (counter) => Math.max(0, Number(now[counter]) - Number(before[counter])) / seconds
 }

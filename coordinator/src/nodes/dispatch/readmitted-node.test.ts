@@ -8,6 +8,7 @@ it('does not let a reinstalled node wipe the disks of its existing pools', () =>
   const { node } = pool.spec
   const value = { ...pool, spec: { ...pool.spec, disks: ['/dev/sdb'], wipe: true } }
   state.apply([{ kind: 'pool', id: `${node}/${pool.meta.name}`, value }], state.revision + 1)
+
   const before = deriveDesiredState(state, node)
   expect(before.pools.filter(({ wipe }) => wipe)).toHaveLength(1)
 

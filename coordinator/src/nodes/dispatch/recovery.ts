@@ -29,6 +29,7 @@ export function awaitsReport(state: StateView, node: string): boolean {
  */
 export function isWithheld(state: StateView, session: Session, now: number): boolean {
   if (awaitsReport(state, session.link.node)) return true
+
   const isNew = session.sentGeneration === 0 && now - session.begunAt < GATHER_MS
   return isNew && isReportImminent(state.nodes)
 }
@@ -45,11 +46,14 @@ export function detectRollback(
   const isAhead = ledgerGeneration > (state.generations.get(node)?.generation ?? 0)
   const isMember = state.nodes.has(node) && clusterId === state.cluster.get('info')?.clusterId
   if (!isAhead || !isMember || awaitsReport(state, node)) return []
+
   const isUnheard = (name: string) => name === node || !sessions.has(name)
   const mark = (kind: 'node' | 'virtualMachine' | 'schedule' | 'operation', name: string) =>
     submit(admission.plain('BeginRecovery', `node/${node}`, { kind, name }))
+
   const vms = [...state.virtualMachines.values()].filter(({ status }) => isUnheard(status.node))
   const others = state.nodes.sortedIds().filter((name) => name !== node && isUnheard(name))
+
   // This node comes last, so that an interrupted attempt is repeated.
   return [
     ...others.map((name) => mark('node', name)),
@@ -82,6 +86,7 @@ export async function recoverNode(
         submit(admission.plain('RecoverNetworkItem', actor, { ...item, node })),
       ),
     ])
+
     const data = findData(state, node, observed)
     await submit(admission.plain('EndNodeRecovery', actor, { node, data, segments }))
   } catch (error) {

@@ -23,6 +23,7 @@ export function withRepeatedDeletions(
   for (const one of all) {
     if (one.phase === 'Absent') absentReplicas.set(one.volumeUid, one)
   }
+
   return all
 }
 

@@ -32,28 +32,38 @@ export async function recordObserved(
   observed: ObservedState,
 ): Promise<void> {
   const actor = `node/${node}`
+
   /** Only a failure of the store or a broken invariant ends the session. */
   async function tolerate(error: unknown): Promise<void> {
     if (error instanceof AssertionError) throw error
+
     await settled()
   }
+
   async function record(piece: ObservedState): Promise<void> {
     try {
       await submit(admission.plain('RecordObserved', actor, { node, observed: piece }))
-      if (faults.reports.size > 0) for (const uid of uidsOf(piece)) faults.reports.delete(uid)
+
+      if (faults.reports.size > 0) {
+        for (const uid of uidsOf(piece)) faults.reports.delete(uid)
+      }
     } catch (error) {
       await tolerate(error)
       const singles = pieces(piece, 1)
       if (singles.length > 1) return void (await Promise.all(singles.map(record)))
+
       const [uid = ''] = uidsOf(piece)
       faults.reports.set(uid, syncFault(actor, `its report on ${uid} was not stored`, error))
     }
   }
+
   const recorded = pieces(observed, MAX_REPORT_ITEMS).map(record)
+
   // The operations controller retries a step that fails here, and reports it.
   const steps = operationsDueAfterReport(state, observed).map((name) =>
     submit(admission.plain('AdvanceOperation', actor, { name })).catch(tolerate),
   )
+
   await Promise.all([...recorded, ...steps])
 }
 
@@ -72,12 +82,14 @@ function pieces(
 ): ObservedState[] {
   const { pools, replicas, snapshots } = observed
   const none = { ...observed, pools: [], replicas: [], snapshots: [] }
+
   // One that fails takes all snapshots of its moment with it.
   const held: ObservedState[] = [
     ...holds.map((hold) => ({ ...none, holds: [hold] })),
     ...chunks(diskTasks, size).map((items) => ({ ...none, diskTasks: items })),
     ...chunks(things, size).map((items) => ({ ...none, items })),
   ]
+
   const items = pools.length + replicas.length + snapshots.length
   if (items <= size) return [...held, ...(items > 0 || !held[0] ? [observed] : [])]
   return [

@@ -27,24 +27,30 @@ it('hardware that changed while a host was away was last seen when it went', asy
     heartbeatIntervalMs: 1_000,
     onError: () => undefined,
   })
+
   const begin = async () => {
     const link = { node: 'n0', address: '', offer: () => true, close: () => undefined }
     const session = dispatcher.accept(link)
     await session.receive({ type: 'hello', hello: helloOf('n0') })
+
     return (kernelRelease: string) => {
       const meta = { name: 'os', sha256: kernelRelease, status: 'OK', gaps: [], collectedAt: 0 }
       const section = { name: 'os', meta, facts: { kernelRelease } } as unknown as HardwareSection
       return session.receive({ type: 'inventory', sections: [section] })
     }
   }
+
   await (await begin())('6.1')
+
   const gone = { node: 'n0', phase: 'Offline', reason: 'silent' } as const
   await pipeline.submit(admission.plain('SetNodePhase', 'controller/node-liveness', gone))
   await clock.advance(HOUR_MS)
+
   const report = await begin()
   await report('6.2')
   await clock.advance(HOUR_MS)
   await report('6.3')
+
   const changes = state.hardwareHistory.get('n0/os')?.changes ?? []
   const unseenMs = changes.map(({ firstSeenAt, lastSeenAt }) => firstSeenAt - lastSeenAt)
   expect(unseenMs).toEqual([HOUR_MS, 0])

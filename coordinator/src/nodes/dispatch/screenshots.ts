@@ -23,11 +23,13 @@ export function createScreenshotRequests(clock: Clock): ScreenshotRequests {
   const questions = createAgentRequests<ScreenPicture>(clock, PATIENCE_MS)
   return {
     async capture(session, machineUid) {
-      if (!session?.capturesScreens || session.over)
+      if (!session?.capturesScreens || session.over) {
         throw new KeelsonError(
           'FAILED_PRECONDITION',
           "the VM's node cannot take screenshots at present",
         )
+      }
+
       const answer = await questions.ask((id) =>
         sendToAgent(session, { type: 'screen', id, machineUid }),
       )
@@ -35,6 +37,7 @@ export function createScreenshotRequests(clock: Clock): ScreenshotRequests {
         const waited = `${PATIENCE_MS / 1_000} s`
         throw new KeelsonError('UNAVAILABLE', `the VM's node sent no screenshot within ${waited}`)
       }
+
       if (answer.refusal !== '') throw new KeelsonError('FAILED_PRECONDITION', answer.refusal)
       return answer.png
     },

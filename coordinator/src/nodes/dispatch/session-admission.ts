@@ -12,7 +12,6 @@ import { detectRollback } from './recovery.ts'
 import { chunks } from './reports.ts'
 import { type AgentLink, endSession, newSession, type Session } from './session.ts'
 
-/** Dependencies of session admission. */
 export interface SessionAdmissionOptions {
   readonly pipeline: Pipeline
   readonly admission: Admission
@@ -51,14 +50,17 @@ export function createSessionAdmission(
   let closed: KeelsonError | undefined
 
   async function record({ address, node }: AgentLink, hello: Hello): Promise<void> {
-    if (hello.node !== node)
+    if (hello.node !== node) {
       throw new KeelsonError(
         'PERMISSION_DENIED',
         `the certificate was issued to node "${node}" and is not valid for "${hello.node}"`,
       )
+    }
+
     const before = state.nodes.get(node)
     const marks = detectRollback(options, hello, sessions)
     if (marks.length > 0) await Promise.all(marks)
+
     await submit(admission.plain('RecordHello', `node/${node}`, { hello, address }))
     if (before && hasReplicationChanged(before, hello, address)) await tellPeers(options, node)
   }
@@ -69,27 +71,35 @@ export function createSessionAdmission(
       const { node } = link
       const known = sessions.get(node)
       if (known && hello.node === node) await refuseClone(known, link, hello)
+
       // The node counts as alive from here on, even while its Hello is being committed.
       if (known) known.lastSeenAt = clock.now()
       else arrivals.set(node, clock.now())
+
       const awaySince = state.nodes.get(node)?.status.offlineSince
       await record(link, hello).catch((error) => {
         arrivals.delete(node)
         throw error
       })
+
       const older = sessions.get(node)
       // While this was made durable, the agent may have given the session up and begun another.
-      if (isOver())
+      if (isOver()) {
         throw new KeelsonError('CANCELLED', 'the agent session closed during its handshake')
+      }
+
       if (older && older.order > order) throw newerSession(node)
       if (closed) throw closed
+
       // The node was marked offline for a timeout before this Hello; only a new one brings it
       // online.
-      if (state.nodes.get(node)?.status.phase !== 'Online')
+      if (state.nodes.get(node)?.status.phase !== 'Online') {
         throw new KeelsonError(
           'UNAVAILABLE',
           'the node was marked offline while connecting; reconnect',
         )
+      }
+
       const session = newSession(link, hello, { order, begunAt: clock.now(), awaySince })
       sessions.set(node, session)
       arrivals.delete(node)
@@ -120,13 +130,16 @@ function createCloneGuard({
 }: SessionAdmissionOptions) {
   /** Boot IDs of rejected clones. */
   const clones = new Set<string>()
+
   return async (known: Session, link: AgentLink, { bootId }: Hello): Promise<void> => {
     if (known.over || known.bootId === bootId) return
     if (clock.now() - known.lastSeenAt > 2 * heartbeatIntervalMs) return
+
     const { node } = link
     const addresses = [known.link.address, link.address] as const
     const isNews = !clones.has(bootId)
     clones.add(bootId)
+
     const report = admission.plain('ReportClone', `node/${node}`, { node, addresses })
     if (isNews) await pipeline.submit(report)
     throw new KeelsonError(

@@ -106,6 +106,7 @@ export function newSession(
 /** Sends a message; an agent that does not read loses its session. */
 export function sendToAgent(session: Session, message: CoordinatorMessage): void {
   if (session.over || session.link.offer(message)) return
+
   endSession(
     session,
     new KeelsonError('RESOURCE_EXHAUSTED', 'the agent has stopped reading from its session'),
@@ -115,6 +116,7 @@ export function sendToAgent(session: Session, message: CoordinatorMessage): void
 /** Ends a session; the agent dials again. */
 export function endSession(session: Session, error: KeelsonError): void {
   if (session.over) return
+
   session.over = error
   session.timer?.cancel()
   session.link.close(error)

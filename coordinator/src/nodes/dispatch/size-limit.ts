@@ -35,6 +35,7 @@ export function fitInMessage(state: StateView, rest: DesiredState, onFault: OnFa
     state.nodeIndex.volumesOn(node).size * STORAGE_ITEM_BYTES.replica +
     snapshots.length * STORAGE_ITEM_BYTES.snapshot
   if (itemsBytes(items) + storageBytes < MAX_BYTES) return rest
+
   const desired = { ...rest, items: [], replicas: desiredReplicas(state, node) }
   const message = coordinatorMessageCodec.write({ type: 'desired', desired })
   let bytes = SessionResponse.encode(message).finish().length + itemsBytes(items)
@@ -42,15 +43,18 @@ export function fitInMessage(state: StateView, rest: DesiredState, onFault: OnFa
     'RESOURCE_EXHAUSTED',
     `the desired state has ${formatSize(bytes)}, more than one message holds`,
   )
+
   const replaced = new Map<DesiredItem, readonly DesiredItem[]>()
   const candidates = items.filter(canGiveWay)
   for (const item of candidates.sort((a, b) => itemBytes(b) - itemBytes(a))) {
     if (bytes <= MAX_BYTES) break
+
     const smaller = item.kind === 'securityGroup' ? [withoutPeers(item)] : []
     replaced.set(item, smaller)
     bytes -= itemBytes(item) - itemsBytes(smaller)
     onFault(`${NOUNS[item.kind]}/${specField(item.kind, item.spec, 'name')}`, tooLarge)
   }
+
   if (bytes > MAX_BYTES) throw tooLarge
   return { ...rest, items: items.flatMap((item) => replaced.get(item) ?? item) }
 }

@@ -40,6 +40,7 @@ beforeEach(() => {
     sourceSnapshot: '',
     sizeBytes: 2 ** 30,
   }
+
   world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec })
 })
 

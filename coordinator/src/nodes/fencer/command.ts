@@ -18,6 +18,7 @@ export async function runBmcCommand(
   const signal = AbortSignal.any([stop, deadline])
   const driver =
     bmc.url.protocol === 'ipmi:' ? ipmiDriver(bmc, runner, signal) : redfishDriver(bmc, signal)
+
   try {
     verifyIdentity(bmc, command[bmc.identifyBy], await driver.identify())
     if (switchTo === 'On' || switchTo === 'Off') await driver.switchPower(switchTo)
@@ -32,13 +33,17 @@ function verifyIdentity({ identifyBy, node }: Bmc, expected: string, reported: s
   const isUuid = identifyBy === 'uuid'
   const noun = isUuid ? 'system UUID' : 'serial number'
   const hint = `try "identifyBy: ${isUuid ? 'serial' : 'uuid'}"`
+
   const refuse = (message: string): never => {
     throw new KeelsonError('FAILED_PRECONDITION', message)
   }
+
   if (expected === '') refuse(`the inventory has no unique ${noun} for ${node}; ${hint}`)
   if (reported === '') refuse(`the BMC reports no ${noun}; ${hint}`)
-  if (!(isUuid ? isSameUuid(expected, reported) : expected === reported))
+
+  if (!(isUuid ? isSameUuid(expected, reported) : expected === reported)) {
     refuse(`the BMC belongs to another server: its ${noun} is ${reported}, not ${expected}`)
+  }
 }
 
 /** BMCs use any of three byte orders: those of RFC 4122, SMBIOS and the IPMI specification. */

@@ -33,6 +33,7 @@ const KEYS = [
   'caFile',
   'verifyTls',
 ] as const
+
 type Key = (typeof KEYS)[number]
 type Mapping = Readonly<Record<string, unknown>>
 
@@ -54,16 +55,21 @@ export async function readTextFile(path: string): Promise<string> {
 export async function readConfig(path: string): Promise<readonly Bmc[]> {
   const text = await readTextFile(path)
   try {
-    if ((await stat(path)).mode & 0o006)
+    if ((await stat(path)).mode & 0o006) {
       throw new Error('all users have access to its passwords; run "chmod o= FILE"')
+    }
+
     const { defaults, nodes } = mapping(parseYaml(text), 'the file', ['defaults', 'nodes'])
     const common = mapping(defaults || {}, 'defaults', KEYS)
     const bmcs = Object.entries(mapping(nodes, 'nodes')).map(([node, own]) => {
       checkName('node', node)
       return readBmc(node, { ...common, ...mapping(own, `nodes.${node}`, KEYS) }, dirname(path))
     })
-    for (const [first, second] of Map.groupBy(bmcs, ({ address }) => address).values())
+
+    for (const [first, second] of Map.groupBy(bmcs, ({ address }) => address).values()) {
       if (second) throw new Error(`${first!.node} and ${second.node} have the same address`)
+    }
+
     for (const file of new Set(bmcs.flatMap(({ caFile }) => caFile ?? []))) await readTextFile(file)
     return bmcs
   } catch (error) {
@@ -76,8 +82,10 @@ function parseYaml(text: string): unknown {
   const document = parseDocument(text, { schema: 'failsafe', logLevel: 'error' })
   const hint = 'quote values that contain special characters'
   const [problem] = [...document.errors, ...document.warnings]
-  if (problem)
+  if (problem) {
     throw new Error(`invalid YAML at line ${problem.linePos?.[0].line} (${problem.code}); ${hint}`)
+  }
+
   try {
     return document.toJS()
   } catch {
@@ -86,10 +94,14 @@ function parseYaml(text: string): unknown {
 }
 
 function mapping(value: unknown, where: string, keys?: readonly string[]): Mapping {
-  if (typeof value !== 'object' || value === null || Array.isArray(value))
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     throw new Error(`${where} must be a YAML mapping`)
-  if (keys && Object.keys(value).some((key) => !keys.includes(key)))
+  }
+
+  if (keys && Object.keys(value).some((key) => !keys.includes(key))) {
     throw new Error(`${where} has an unknown key; the keys are ${keys.join(', ')}`)
+  }
+
   return value as Mapping
 }
 
@@ -97,31 +109,41 @@ function readBmc(node: string, values: Mapping, directory: string): Bmc {
   function fail(key: Key, problem: string): never {
     throw new Error(`nodes.${node}.${key} ${problem}`)
   }
+
   function text(key: Key, fallback?: string): string {
     const value = values[key] || fallback
     if (value === undefined) fail(key, 'is missing')
+
     // Fence agents read one option per line.
     if (typeof value !== 'string' || /\p{Cc}/u.test(value)) fail(key, 'must be one line of text')
     return value
   }
+
   function choice<T extends string>(key: Key, fallback: T, other: T): T {
     const value = text(key, fallback)
     if (value !== fallback && value !== other) fail(key, `must be ${fallback} or ${other}`)
     return value as T
   }
+
   function integer(key: Key, fallback: number, minimum: number, maximum: number): number {
     const value = Number(text(key, String(fallback)))
-    if (!Number.isInteger(value) || value < minimum || value > maximum)
+    if (!Number.isInteger(value) || value < minimum || value > maximum) {
       fail(key, `must be a whole number from ${minimum} to ${maximum}`)
+    }
+
     return value
   }
 
   const url = URL.parse(text('address'))
-  if (!url || !isBmcUrl(url))
+  if (!url || !isBmcUrl(url)) {
     fail('address', 'must be ipmi://HOST[:PORT] or redfish://HOST[:PORT]/redfish/v1/Systems/ID')
+  }
+
   const password = text('password')
-  if (url.protocol === 'ipmi:' && Buffer.byteLength(password) > MAX_IPMI_PASSWORD_BYTES)
+  if (url.protocol === 'ipmi:' && Buffer.byteLength(password) > MAX_IPMI_PASSWORD_BYTES) {
     fail('password', `is longer than the ${MAX_IPMI_PASSWORD_BYTES} bytes that IPMI allows`)
+  }
+
   return {
     node,
     address: url.href,
@@ -150,6 +172,7 @@ function isBmcUrl({
   if (username || password || search || hash) return false
   if (!/^(\w[\w.-]*|\[[\da-f:]+\])$/.test(hostname)) return false
   if (protocol === 'ipmi:') return pathname === '' || pathname === '/'
+
   // One BMC can manage several systems.
   return protocol === 'redfish:' && /\/Systems\/[^/]+\/?$/i.test(pathname)
 }

@@ -51,6 +51,7 @@ export function ipmiDriver(bmc: Bmc, runner: CommandRunner, signal: AbortSignal)
       power_timeout: SWITCH_SECONDS,
       action,
     })
+
     const { stderr, stdout } = await runner.run({
       file: 'fence_ipmilan',
       args: [],
@@ -61,6 +62,7 @@ export function ipmiDriver(bmc: Bmc, runner: CommandRunner, signal: AbortSignal)
       timeoutMs: TOOL_TIMEOUT_MS,
       acceptExitCodes: [0, 1, 2],
     })
+
     const [result] = SUCCESS[action].exec(stdout) ?? []
     if (result !== undefined) return result
     throw new KeelsonError('UNAVAILABLE', `fence_ipmilan ${action}: ${lastLine(stderr)}`)
@@ -73,6 +75,7 @@ export function ipmiDriver(bmc: Bmc, runner: CommandRunner, signal: AbortSignal)
     },
     async identify() {
       if (bmc.identifyBy === 'uuid') return (await ipmitool(GET_SYSTEM_GUID)).replace(/\s/g, '')
+
       const fru = await ipmitool(['fru', 'print', '0'])
       return /^ *Product Serial *:(.*)$/m.exec(fru)?.[1]?.trim() ?? ''
     },
@@ -80,8 +83,10 @@ export function ipmiDriver(bmc: Bmc, runner: CommandRunner, signal: AbortSignal)
 }
 
 function explain(stderr: string): string {
-  if (/Set Session Privilege|unauthorized role/.test(stderr))
+  if (/Set Session Privilege|unauthorized role/.test(stderr)) {
     return 'the BMC account lacks the Operator privilege'
+  }
+
   if (/RAKP/.test(stderr)) return 'the BMC rejected the user name or password'
   if (/open session response/.test(stderr)) return 'the BMC rejected the session; check "cipher"'
   if (/Get Auth Capabilities/.test(stderr)) return 'the BMC does not answer'

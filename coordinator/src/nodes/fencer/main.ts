@@ -31,10 +31,12 @@ async function run(options: FencerOptions): Promise<void> {
   const token = (await readTextFile(options.tokenFile)).trim()
   const log = createLogger({ process: 'fencer', ...(logPretty && { pretty: true }) })
   adoptTransportLog(log)
+
   const path = dataDirectory ? join(dataDirectory, 'coordinators') : undefined
   const addressBook = openAddressBook(servers, path, (err) =>
     log.warn({ err }, "cannot save the coordinators' addresses"),
   )
+
   const channel = createChannel({ addressBook, servers, authorityPem, token })
   const stop = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort())

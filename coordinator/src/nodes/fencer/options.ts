@@ -59,8 +59,10 @@ export function parseFencerOptions(
     if (values.version) return 'version'
     if (values.help || command === '') return 'help'
     if (command !== 'run') throw new Error(`unknown command "${command}"`)
+
     const name = values.name ?? hostname().toLowerCase().split('.')[0]!
     checkName('fencer', name)
+
     const servers = values.server ?? env.KEELSON_SERVER ?? '127.0.0.1:7443'
     return {
       servers: servers.split(',').map((server) => server.trim()),

@@ -50,10 +50,13 @@ export async function callRedfish(
     const response = await sendWithRetries(service, url, action)
     const { headers, status } = response
     if (status === 401 && !action) throw bmcError('the BMC rejected the user name or password')
+
     const isMoved = REDIRECTS.includes(status) || (status === SEE_OTHER && !action)
     if (!isMoved || headers.location === undefined) return response
+
     url = resolveOnBmc(headers.location, url)
   }
+
   throw bmcError(`the BMC redirects ${url.pathname} more than ${MAX_REDIRECTS} times`)
 }
 
@@ -77,6 +80,7 @@ async function sendWithRetries(
       throw error instanceof KeelsonError ? error : connectionError(error)
     })
     if (response && (isLast || !BUSY.includes(response.status))) return response
+
     const seconds = Math.max(Number(response?.headers['retry-after']) || 0, attempt)
     await sleep(service.clock, Math.min(seconds, MAX_RETRY_SECONDS) * 1_000, service.signal)
   }
@@ -95,6 +99,7 @@ async function send(
   }
   if (action) headers['Content-Type'] = 'application/json'
   if (action?.etag) headers['If-Match'] = action.etag
+
   const options = {
     method: action ? 'POST' : 'GET',
     agent: false,
@@ -104,10 +109,12 @@ async function send(
     rejectUnauthorized: verifyTls,
     signal,
   }
+
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const sent = request(url, options, resolve).on('error', reject)
     sent.end(action && JSON.stringify(action.parameters))
   })
+
   const body = await readJson(response)
   return { status: response.statusCode ?? 0, headers: response.headers, body }
 }
@@ -122,6 +129,7 @@ async function readJson(response: IncomingMessage): Promise<unknown> {
     text += chunk
     if (text.length > MAX_RESPONSE_LENGTH) throw bmcError("the BMC's response exceeds 1 MiB")
   }
+
   try {
     // Trimming also removes a byte order mark.
     return JSON.parse(text.trim())

@@ -25,6 +25,7 @@ const RESET = {
   target: `${PATH}/Actions/ComputerSystem.Reset`,
   'ResetType@Redfish.AllowableValues': ['ForceOn', 'ForceOff'],
 }
+
 const { certificatePem: cert, privateKeyPem: key } = createMigrationCredentials().server
 
 /** Each wait ends at once and counts as ten seconds. */
@@ -42,9 +43,11 @@ function hurriedClock(): Clock {
 
 function behave({ headers, method }: IncomingMessage, body: string, system: System): Reply {
   if (headers.authorization !== `Basic ${btoa('fencer:secret')}`) return [401]
+
   const Actions = { '#ComputerSystem.Reset': RESET }
   if (method === 'GET') return [200, { PowerState: system.power, Actions }, { etag: '"7"' }]
   if (!headers['content-length']) return [411]
+
   system.resets.push(JSON.parse(body).ResetType)
   system.power = system.resets.at(-1) === 'ForceOff' ? 'Off' : 'PoweringOn'
   return [204]
@@ -59,8 +62,10 @@ async function startBmc(quirk: Quirk): Promise<{ driver: BmcDriver; system: Syst
     if (reply === 'drop') response.destroy()
     else response.writeHead(reply[0], reply[2]).end(JSON.stringify(reply[1]))
   })
+
   await once(server.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => server[Symbol.asyncDispose]())
+
   const url = new URL(`redfish://127.0.0.1:${(server.address() as AddressInfo).port}${PATH}`)
   const bmc = { url, username: 'fencer', password: 'secret', verifyTls: false } as Bmc
   return { system, driver: redfishDriver(bmc, new AbortController().signal, hurriedClock()) }
@@ -69,6 +74,7 @@ async function startBmc(quirk: Quirk): Promise<{ driver: BmcDriver; system: Syst
 function onReset(reply: Reply, power = 'On'): Quirk {
   return ({ method }, system) => {
     if (method !== 'POST') return false
+
     system.power = power
     return reply
   }
@@ -103,6 +109,7 @@ const EXTENDED = {
   message: 'see below',
   '@Message.ExtendedInfo': [{ MessageID: 'iLO.0.10.Locked' }],
 }
+
 const FAILED_TASK = { TaskState: 'Exception', Messages: [{ Message: 'no power control' }] }
 
 it.each<[string, Quirk]>([

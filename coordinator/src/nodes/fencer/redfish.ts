@@ -47,8 +47,10 @@ export function redfishDriver(
 async function getSystem(service: RedfishService): Promise<RedfishResponse> {
   const { pathname } = service.bmc.url
   const response = await callRedfish(service, pathname)
-  if (response.status !== 200)
+  if (response.status !== 200) {
     throw bmcError(`the BMC returned HTTP ${response.status} for ${pathname}`, response.body)
+  }
+
   if (response.body === undefined) throw bmcError("the BMC's response is not JSON")
   return response
 }
@@ -73,17 +75,24 @@ async function switchPower(service: RedfishService, wanted: Power): Promise<void
   const { clock, signal } = service
   const system = await getSystem(service)
   if (hasReached(stateOf(system), wanted)) return
+
   const { body, headers, status } = await requestReset(service, system, wanted)
   const deadline = clock.now() + SWITCH_SECONDS * 1_000
   for (;;) {
     const state = stateOf(await getSystem(service))
     if (hasReached(state, wanted)) return
+
     // BMCs also refuse a change that is under way or has just finished.
-    if (status >= 400 && state !== `Powering${wanted}`)
+    if (status >= 400 && state !== `Powering${wanted}`) {
       throw bmcError(`the BMC refused the power change with HTTP ${status}`, body)
+    }
+
     if (status === 202 && headers.location) await checkTask(service, headers.location)
-    if (clock.now() >= deadline)
+
+    if (clock.now() >= deadline) {
       throw bmcError(`the BMC still reports ${state ?? 'no state'} after ${SWITCH_SECONDS} s`)
+    }
+
     await sleep(clock, POLL_MS, signal)
   }
 }
@@ -109,6 +118,7 @@ function powerOnTypeOf({ body }: RedfishResponse): string {
 /** Only the power state proves success, so a task that cannot be read is ignored. */
 async function checkTask(service: RedfishService, location: string): Promise<void> {
   const task = await callRedfish(service, location).catch(() => undefined)
-  if (FAILED_TASK_STATES.includes(fieldOf(task?.body, 'TaskState')))
+  if (FAILED_TASK_STATES.includes(fieldOf(task?.body, 'TaskState'))) {
     throw bmcError("the BMC's task for the power change failed", task?.body)
+  }
 }

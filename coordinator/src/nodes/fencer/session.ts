@@ -41,6 +41,7 @@ export async function runFencer(deps: FencerDeps, stop: AbortSignal): Promise<vo
       // The next leader may decide differently, so no command outlives its stream.
       ended.abort()
     }
+
     await sleep(systemClock, RECONNECT_MS, stop).catch(() => undefined)
   }
 }
@@ -54,12 +55,15 @@ async function serve(deps: FencerDeps, signal: AbortSignal): Promise<void> {
     automatic,
     delaySeconds,
   }))
+
   // A send fails only when the stream has ended, and the loop below throws the reason.
   await session.send({ hello: { name: deps.name, bmcs } }).catch(() => undefined)
-  for await (const { command } of session)
+
+  for await (const { command } of session) {
     void execute(deps, required(bmcCommandCodec).read(command, 'command'), signal).then((result) =>
       session.send({ result: bmcResultCodec.write(result) }).catch(() => undefined),
     )
+  }
 }
 
 /** The channel learns the coordinators' addresses from the response to any unary call. */
@@ -81,6 +85,7 @@ async function execute(
   const bmc = bmcs.find((one) => one.node === node)
   if (!bmc) return { id, state: 'Unknown', error: `no BMC is configured for ${node}` }
   if (switchTo) log.info({ node, switchTo, bmc: bmc.address }, 'switching the power')
+
   const result = await runBmcCommand(bmc, command, runner, signal)
   if (result.error !== '') log.warn({ node, problem: result.error }, 'BMC command failed')
   else if (switchTo) log.info({ node, state: result.state }, 'read the power state back')

@@ -41,6 +41,7 @@ const SESSION = {
   responseSerialize: same,
   responseDeserialize: same,
 }
+
 const keys = await createAuthority({ clock, rng, name: 'test' })
 const authority = await loadAuthority(keys, { clock, rng })
 const { certificatePem: authorityPem } = authority
@@ -66,26 +67,31 @@ async function startCoordinator({ forwards = true } = {}) {
       node(der) {
         if (isCoordinatorCertificate(der, 'c1', clock)) return { kind: 'coordinator' }
         if (!role.isLeading) throw new KeelsonError('UNAVAILABLE', 'it stands by')
+
         const identity = identityOf(der, 'c1', clock)
         if (identity.node !== 'stranger') return identity
         throw new KeelsonError('PERMISSION_DENIED', 'not enrolled', { details: ['enroll it'] })
       },
     },
   })
+
   const session = (stream: Held['stream'], context: CallContext) => {
     sessions.push({ stream, context })
     return new Promise<void>((end) => stream.signal.addEventListener('abort', () => end()))
   }
+
   server.serve({ session: SESSION }, { session })
   server.serve(
     CoordinatorServiceService,
     forwards ? { forwardSessions: (line) => acceptForwardedSessions(line, server, clock) } : {},
   )
+
   const address = `127.0.0.1:${await server.listen()}`
   onTestFinished(async () => {
     await forwarding?.stop()
     await server.close(0)
   })
+
   function standBy(leader: string | undefined, deps: Partial<ForwardingDeps> = {}): Forwarding {
     Object.assign(role, { leader, isLeading: false })
     forwarding = startForwarding({
@@ -102,8 +108,10 @@ async function startCoordinator({ forwards = true } = {}) {
         ),
       ...deps,
     })
+
     return forwarding
   }
+
   const sessionAt = (index: number) => vi.waitUntil(() => sessions[index], PATIENCE)
   return { address, role, server, sessionAt, sessions, standBy, warnings }
 }
@@ -129,7 +137,10 @@ async function startPair() {
 
 async function take(from: AsyncIterable<Buffer>, count = Number.POSITIVE_INFINITY) {
   const messages: Buffer[] = []
-  for await (const message of from) if (messages.push(message) === count) break
+  for await (const message of from) {
+    if (messages.push(message) === count) break
+  }
+
   return messages
 }
 
@@ -137,26 +148,32 @@ it('carries messages of every size both ways, whole and in order', async () => {
   const { context, forwarding, host, stream } = await startPair()
   expect(context.identity).toMatchObject({ kind: 'node', node: 'n1' })
   expect(forwarding.sessionCount()).toBe(1)
+
   const sizes = [0, 1, 2 ** 18, 2 ** 18 + 1, MESSAGE_LIMIT_BYTES, ...Array(200).fill(50)]
   const messages = sizes.map((size) => randomBytes(size))
   const heard = Promise.all([take(stream, sizes.length), take(host, sizes.length)])
   await Promise.all(messages.flatMap((one) => [host.send(one), stream.send(one)]))
-  for (const side of await heard)
+
+  for (const side of await heard) {
     expect(side.filter((one, at) => one.equals(messages[at]!))).toHaveLength(sizes.length)
+  }
 })
 
 it('runs out of room for a host that reads no more, and goes on with the others', async () => {
   const { dial, host, leader, stream } = await startPair()
   await Promise.all([stream.send(Buffer.alloc(1)), host[Symbol.asyncIterator]().next()])
+
   const other = await dial()
   const { stream: toOther } = await leader.sessionAt(1)
   const heard = other[Symbol.asyncIterator]()
   let taken = 0
   for (let round = 0; round < 300; round++) {
     if (stream.offer(Buffer.alloc(100_000))) taken++
+
     await toOther.send(Buffer.from([round % 256]))
     expect((await heard.next()).value).toEqual(Buffer.from([round % 256]))
   }
+
   expect(taken).toBeGreaterThanOrEqual(32)
   expect(taken).toBeLessThan(150)
 })
@@ -177,6 +194,7 @@ it('leaves it to the leader who may speak, and passes its refusals on as they ar
 it('tells a host that has left from one whose standby is lost', async () => {
   const { context, dial, forwarding, host, leader, stream } = await startPair()
   await dial()
+
   const second = await leader.sessionAt(1)
   host.close(new KeelsonError('CANCELLED', 'enough'))
   await vi.waitUntil(() => stream.signal.aborted, PATIENCE)
@@ -199,8 +217,10 @@ it.each(['another', 'itself'])('keeps the connection of a host until %s leads', 
   const next = who === 'itself' ? standby : await startCoordinator()
   await leader.server.close(0)
   await expect(take(host)).rejects.toMatchObject({ code: 'CANCELLED' })
+
   const again = dial()
   await vi.waitUntil(() => standby.warnings.length > 0, PATIENCE)
+
   const leads = who === 'itself' ? { isLeading: true } : { leader: next.address }
   Object.assign(standby.role, { leader: undefined }, leads)
   await again
@@ -212,9 +232,11 @@ it('sends hosts on after ten seconds without a leader that takes them, and says 
   const fake = createFakeClock()
   standby.standBy(older.address, { clock: fake })
   await fake.advance(9_000)
+
   const refusal = (await nodeAt(standby.address))()
     .then(take)
     .catch((error: KeelsonError) => [error.code, fake.now() - began >= 1_000])
+
   const began = fake.now()
   await vi.waitUntil(() => standby.warnings.length > 0, PATIENCE)
   await fake.advance(1_200)

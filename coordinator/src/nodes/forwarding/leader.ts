@@ -36,6 +36,7 @@ export async function acceptForwardedSessions(
     send(['pulse', 0, steady.now()])
     timer = steady.after(PULSE_PERIOD_MS, beat)
   }
+
   function hear(note: ForwardedFrame): void {
     switch (note[0]) {
       case 'begin': {

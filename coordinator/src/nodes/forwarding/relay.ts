@@ -26,7 +26,6 @@ export interface SessionRelay {
   readonly ended: Promise<void>
 }
 
-/** Dependencies of the relay. */
 export interface SessionRelayDeps {
   /** All agent messages that reached the standby longer ago than this have been processed. */
   behindMs(): number
@@ -55,6 +54,7 @@ export function startSessionRelay(
     nodes.get(note[1])?.(note)
     nodes.delete(note[1])
   }
+
   function hear(note: ForwardedFrame): void {
     switch (note[0]) {
       case 'pulse':
@@ -75,9 +75,11 @@ export function startSessionRelay(
     carry({ peer }, certificate, lane) {
       const tell = lane.pass((note) => {
         if (note[0] === 'gone') nodes.delete(note[1])
+
         send(note)
       })
       if (!tell) return
+
       nodes.set(lane.id, tell)
       send(['begin', lane.id, peer, certificate])
     },

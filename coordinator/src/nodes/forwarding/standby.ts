@@ -12,7 +12,6 @@ import { createAdmissionQueue } from '@keelson/shared/port'
 import { type Clock, createSteadyClock, sleep } from '@keelson/shared/runtime'
 import { type SessionRelay, type SessionRelayDeps, startSessionRelay } from './relay.ts'
 
-/** What forwarding needs. */
 export interface ForwardingDeps extends Pick<SessionRelayDeps, 'behindMs'> {
   readonly clock: Clock
   readonly log: Pick<Logger, 'info' | 'warn'>
@@ -54,6 +53,7 @@ export function startForwarding(deps: ForwardingDeps): Forwarding {
   const { isLeading, isWanted, leader, log } = deps
   const clock = createSteadyClock(deps.clock)
   const turns = createAdmissionQueue()
+
   /** What to do with each session that waits, once it has somewhere to go. */
   const held: (() => void)[] = []
   let attempt: Attempt | undefined
@@ -66,6 +66,7 @@ export function startForwarding(deps: ForwardingDeps): Forwarding {
   function tell(level: 'info' | 'warn', message: string, about: LogFields): void {
     const news = JSON.stringify(about)
     if (news !== told) log[level](about, message)
+
     told = news
   }
 
@@ -73,6 +74,7 @@ export function startForwarding(deps: ForwardingDeps): Forwarding {
     try {
       await runLine(deps, address, signal, (own) => {
         if (!carrier) tell('info', 'forwarding agent sessions to the leader', { leader: address })
+
         carrier = own
         pulseAt = clock.now()
       })
@@ -80,6 +82,7 @@ export function startForwarding(deps: ForwardingDeps): Forwarding {
       const about = { leader: address, problem: errorChain(error) }
       if (!signal.aborted) tell('warn', 'cannot forward agent sessions to the leader', about)
     }
+
     carrier = undefined
     await sleep(clock, RETRY_MS, signal).catch(() => undefined)
     attempt = undefined
@@ -89,11 +92,15 @@ export function startForwarding(deps: ForwardingDeps): Forwarding {
     timer = clock.after(LOOK_PERIOD_MS, look)
     const address = isWanted() ? leader() : undefined
     if (attempt && attempt.address !== address) attempt.abort.abort()
+
     if (!attempt && address !== undefined) {
       const abort = new AbortController()
       attempt = { address, abort, over: forwardTo(address, abort.signal) }
     }
-    if (!isHolding()) for (const route of held.splice(0)) void turns.next().then(route)
+
+    if (!isHolding()) {
+      for (const route of held.splice(0)) void turns.next().then(route)
+    }
   }
 
   let timer = clock.after(0, look)
@@ -101,11 +108,13 @@ export function startForwarding(deps: ForwardingDeps): Forwarding {
     divert(head, lane, here) {
       const { certificate, path } = head
       if (path !== AgentServiceService.session.path || !certificate) return here()
+
       const route = (): void => {
         if (isHolding()) held.push(route)
         else if (carrier) carrier.carry(head, certificate, lane)
         else here()
       }
+
       route()
     },
     sessionCount: () => carrier?.sessionCount() ?? 0,
@@ -131,12 +140,14 @@ async function runLine(
     keepalive: KEEPALIVE,
     certificates: await certificates(),
   })
+
   try {
     const line = await openSession(channel, CoordinatorServiceService.forwardSessions, { signal })
     const carrier: SessionRelay = startSessionRelay(line, {
       behindMs,
       onPulse: () => onPulse(carrier),
     })
+
     await carrier.ended
   } finally {
     channel.close()

@@ -41,10 +41,12 @@ export function createForwardingSender(line: ForwardingStream): SendFrame<Forwar
         const { value } = written.note!
         if (value instanceof Uint8Array) sizeBytes += value.length
         if (sizeBytes < PART_BYTES) continue
+
         post(notes)
         notes = []
         sizeBytes = 0
       }
+
       if (notes.length > 0) post(notes)
     },
   })
@@ -59,12 +61,16 @@ export function receiveForwardedFrames(
   let parts = ''
   return line.each(async ({ notes }) => {
     await turn()
+
     for (const { note, session } of notes) {
-      if (note?.$case === 'part') parts += packBytes(note.value)
-      else if (note?.$case === 'message') {
+      if (note?.$case === 'part') {
+        parts += packBytes(note.value)
+      } else if (note?.$case === 'message') {
         hear(['data', Number(session), parts + packBytes(note.value)])
         parts = ''
-      } else if (note) hear(read(Number(session), note))
+      } else if (note) {
+        hear(read(Number(session), note))
+      }
     }
   })
 }
@@ -74,10 +80,13 @@ type Step = NonNullable<SessionNote['note']>
 function write(note: ForwardedFrame): SessionNote[] {
   const session = BigInt(note[1])
   if (note[0] !== 'data') return [{ session, note: stepOf(note) }]
+
   const notes: SessionNote[] = []
   let rest = unpackBytes(note[2])
-  for (; rest.length > PART_BYTES; rest = rest.subarray(PART_BYTES))
+  for (; rest.length > PART_BYTES; rest = rest.subarray(PART_BYTES)) {
     notes.push({ session, note: { $case: 'part', value: rest.subarray(0, PART_BYTES) } })
+  }
+
   notes.push({ session, note: { $case: 'message', value: rest } })
   return notes
 }

@@ -53,8 +53,9 @@ export function createAutoFence(deps: PowerDeps, bmcs: Bmcs, clock: Clock): Auto
     const { name } = node.meta
     const { offlineSince, phase } = node.status
     const known = outages.get(name)
-    if (phase !== 'Offline' || currentOffConfirmation(node)) outages.delete(name)
-    else if (!known || known.offlineSince !== offlineSince) {
+    if (phase !== 'Offline' || currentOffConfirmation(node)) {
+      outages.delete(name)
+    } else if (!known || known.offlineSince !== offlineSince) {
       const waitingSince = steady.now()
       outages.set(name, {
         offlineSince,
@@ -65,6 +66,7 @@ export function createAutoFence(deps: PowerDeps, bmcs: Bmcs, clock: Clock): Auto
         retryAt: 0,
       })
     }
+
     return outages.get(name)
   }
 
@@ -75,12 +77,16 @@ export function createAutoFence(deps: PowerDeps, bmcs: Bmcs, clock: Clock): Auto
     const now = steady.now()
     // When a partition heals, the BMC or the other nodes may return first. Fencing the node at that
     // moment would discard everything that it wrote during the partition.
-    if (power === 'Unknown' || exceedsOfflineLimit(state, name))
+    if (power === 'Unknown' || exceedsOfflineLimit(state, name)) {
       outage.sparedUntil = now + RECONNECT_MS
+    }
+
     if (isNodeAlive(state, name)) outage.waitingSince = now
+
     const obstacle = whyNotFence(state, node, clock.now())
     if (obstacle !== undefined) return obstacle
     if (delays.length === 0) return 'no fencer is connected'
+
     const isEarly = now - outage.waitingSince < Math.max(...delays) * 1_000
     const isSpared = power === 'On' && now < outage.sparedUntil
     return isEarly || isSpared ? outage.lastError || 'waiting for it to reconnect' : undefined
@@ -88,6 +94,7 @@ export function createAutoFence(deps: PowerDeps, bmcs: Bmcs, clock: Clock): Auto
 
   async function fence(node: string, outage: Outage): Promise<void> {
     isFencing = true
+
     try {
       // After a failure, first find out whether the BMC is back.
       const dryRun = state.nodes.get(node)?.status.power?.state === 'Unknown'
@@ -123,14 +130,19 @@ export function createAutoFence(deps: PowerDeps, bmcs: Bmcs, clock: Clock): Auto
         const { name } = node.meta
         const outage = track(node)
         if (!outage) return recordReason(node, '')
+
         const obstacle = obstacleTo(node, outage)
-        if (!obstacle && outage.retryAt <= steady.now() && !bmcs.isInUse(name))
+        if (!obstacle && outage.retryAt <= steady.now() && !bmcs.isInUse(name)) {
           due.push({ name, outage })
+        }
+
         return recordReason(node, obstacle ?? (outage.lastError || 'fencing is in progress'))
       })
+
       // A BMC that hangs must not keep other nodes waiting through all its retries.
       const [next] = due.sort((a, b) => a.outage.retryAt - b.outage.retryAt)
       if (next && !isFencing) void fence(next.name, next.outage)
+
       await Promise.all(recorded)
     },
   }

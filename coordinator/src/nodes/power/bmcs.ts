@@ -44,6 +44,7 @@ export interface Bmcs {
 export function createBmcs({ admission, fencers, pipeline }: PowerDeps): Bmcs {
   const inUse = new Set<string>()
   const checks = new Map<string, Promise<void>>()
+
   /** Nodes whose running check may have read the state before a power change. */
   const overtaken = new Set<string>()
 
@@ -59,10 +60,12 @@ export function createBmcs({ admission, fencers, pipeline }: PowerDeps): Bmcs {
   /** A fencer cannot report that its own node is off. */
   function candidates(node: string): readonly Fencer[] {
     const configured = fencers.of(node)
-    if (!findNode(pipeline.state, node).status.power && configured.length === 0)
+    if (!findNode(pipeline.state, node).status.power && configured.length === 0) {
       throw new KeelsonError('FAILED_PRECONDITION', `no fencer is configured for node "${node}"`, {
         details: ["add the node's BMC to keelson-fencer: see docs/how-to/operate/fencing.md"],
       })
+    }
+
     return configured.filter(({ name }) => name !== node)
   }
 
@@ -80,9 +83,11 @@ export function createBmcs({ admission, fencers, pipeline }: PowerDeps): Bmcs {
       if (outcome.error !== '') throw new Error(outcome.error)
       return fencer
     })
+
     const fencer = await Promise.any(attempts).catch(() => undefined)
     const power = summarize(node, fencers.of(node), outcomes)
     const { problem, ...reached } = power
+
     // The slower fencers have not answered yet, so a known problem stays until the next check.
     await record(node, fencer ? reached : power)
     if (!fencer) throw bmcError(`cannot use the BMC of node "${node}": ${problem}`)
@@ -93,8 +98,11 @@ export function createBmcs({ admission, fencers, pipeline }: PowerDeps): Bmcs {
         const { error, state } = await run(fencer, node, wanted)
         overtaken.add(node)
         fencer.switchErrors.delete(node)
-        if (state === wanted)
+
+        if (state === wanted) {
           return record(node, { ...summarize(node, fencers.of(node), outcomes), state })
+        }
+
         const cause = error || `the BMC still reports ${state}`
         fencer.switchErrors.set(node, `the last power change failed: ${cause}`)
         await record(node, { state: 'Unknown', problem: cause })
@@ -112,11 +120,14 @@ export function createBmcs({ admission, fencers, pipeline }: PowerDeps): Bmcs {
       return running
     },
     async use(node, work) {
-      if (inUse.has(node))
+      if (inUse.has(node)) {
         throw new KeelsonError('ABORTED', `a power change of node "${node}" is in progress`, {
           details: [`wait for it, then check the result: keelson node power status ${node}`],
         })
+      }
+
       inUse.add(node)
+
       try {
         await work(await open(node))
       } finally {
@@ -133,10 +144,12 @@ function summarize(
 ): Partial<NodePower> & Pick<NodePower, 'state' | 'problem'> {
   const bmcs = configured.map((fencer) => fencer.bmcs.get(node)!)
   if (!bmcs[0]) return { state: 'Unknown', problem: 'no fencer is connected' }
+
   const errors = [
     ...outcomes.flatMap(({ error }) => error || []),
     ...configured.flatMap(({ switchErrors }) => switchErrors.get(node) ?? []),
   ].sort()
+
   return {
     state: outcomes.find(({ error }) => error === '')?.state ?? 'Unknown',
     bmcAddress: bmcs[0].address,

@@ -25,13 +25,17 @@ export async function changePower(
   await bmcs.use(node, async (bmc) => {
     if (action === 'On' && bmc.state === 'On') return
     if (action === 'Fence' && offlineSince() !== outage) return
+
     await submit(admission.plain('BeginPowerChange', actor, change))
     if (dryRun) return
+
     // Also if it was off already: the confirmation then rests on a reading made after the decision.
     if (action !== 'On') await bmc.switchTo('Off')
     if (action === 'On' || action === 'Cycle') return bmc.switchTo('On')
+
     // If the agent has reconnected in between, the reading may be older than its last boot.
     if (outage === undefined || offlineSince() !== outage || isNodeAlive(state, node)) return
+
     const why = `fencer ${bmc.fencer} read power off from the BMC`
     await submit(admission.plain('ConfirmNodeOff', actor, { node, why }))
   })

@@ -55,10 +55,12 @@ export function createFencers(clock: Clock, onChange: () => void): Fencers {
   return {
     accept(hello, stream) {
       if (stopped) throw stopped
+
       const connection: Connection = connect(clock, hello, stream, () => {
         connections.delete(connection)
         onChange()
       })
+
       connections.add(connection)
       onChange()
       return connection
@@ -85,6 +87,7 @@ function connect(
 
   function ended(): void {
     if (!isOpen) return
+
     isOpen = false
     for (const resolve of pending.values()) resolve(lost)
     onEnd()
@@ -108,14 +111,18 @@ function connect(
     },
     async run(command) {
       if (!isOpen) return lost
+
       const id = ++lastId
       const { promise, resolve } = Promise.withResolvers<BmcOutcome>()
       pending.set(id, resolve)
+
       // Closing the stream makes a stalled fencer drop the command when it resumes.
       const giveUp = (): void =>
         disconnect(new KeelsonError('DEADLINE_EXCEEDED', 'the fencer did not respond in time'))
+
       const timer = clock.after(command.timeoutMs + REPORT_MS, giveUp)
       if (!stream.offer({ ...command, id })) giveUp()
+
       const outcome = await promise
       timer.cancel()
       pending.delete(id)

@@ -36,6 +36,7 @@ export function createMonitor(options: MonitorOptions, bmcs: Bmcs): Monitor {
 
   function isDue({ meta: { name }, status }: Node): boolean {
     if (running.has(name) || bmcs.isInUse(name) || isSuspended(name)) return false
+
     const last = checked.get(name)
     return last?.phase !== status.phase || steady.now() - last.at >= periodMsOf(status)
   }

@@ -36,16 +36,20 @@ export function startPowerControl(options: PowerControlOptions): PowerControl {
   const grace = clock.after(options.startGraceMs, () => {
     isStarting = false
   })
+
   const fencers = createFencers(clock, () => {
     monitor.recheckAll()
     autoFence.retryNow()
   })
+
   const parts = { ...options, fencers }
   const bmcs = createBmcs(parts)
   const autoFence = createAutoFence(parts, bmcs, clock)
+
   // Retries read the BMC anyway, and more failed logins could lock its account.
   const isSuspended = (node: string): boolean =>
     autoFence.isRetrying(node) || (isStarting && fencers.of(node).length === 0)
+
   const monitor = createMonitor({ ...parts, isSuspended }, bmcs)
   const loop = startReconcileLoop({
     name: 'fencing',
@@ -55,9 +59,11 @@ export function startPowerControl(options: PowerControlOptions): PowerControl {
     onError,
     async pass() {
       if (!isStarting) await autoFence.pass()
+
       monitor.pass()
     },
   })
+
   return {
     accept: fencers.accept,
     check: bmcs.check,

@@ -25,6 +25,7 @@ function randomCase(seed: number): Case {
   const requests = Array.from({ length: 1 + chance.below(14) }, (_, index) =>
     copyRequest(randomRequest(chance, fleet, 'new'), index),
   )
+
   return { seed, fleet, requests }
 }
 
@@ -48,6 +49,7 @@ test('no rule is broken, and the order names exactly what has a place', () => {
     const one = randomCase(seed)
     const placement = placeBatch(one.fleet, one.requests, { seed })
     expect(brokenRules(one.fleet, placedOf(one, placement)), `seed ${seed}`).toEqual([])
+
     const placed = [...placement.choices.keys()].filter((index) => placement.choices[index])
     expect(
       [...placement.order].sort((a, b) => a - b),
@@ -67,6 +69,7 @@ test('never fewer are placed than in the given order, and in sum more', () => {
     together += length
     single += oneByOne(one)
   }
+
   expect(together).toBeGreaterThan(single * 1.02)
 })
 
@@ -78,6 +81,7 @@ test('a request that fits nowhere takes nothing from the others', () => {
       { ...one.requests[0]!, amounts: [{ column: 0, amount: 1000 }] },
       one.requests.length,
     )
+
     const after = placeBatch(one.fleet, [...one.requests, giant], { seed })
     expect(after.choices.at(-1), `seed ${seed}`).toBeNull()
     expect(after.order.length, `seed ${seed}`).toBe(before.order.length)
@@ -93,6 +97,7 @@ test('what would fit alone is not left out while nothing else is placed', () => 
         (choice) => brokenRules(fleet, [{ request, choice }]).length === 0,
       ),
     )
+
     expect(order.length > 0, `seed ${seed}: ${choices.length} requests`).toBe(some)
   }
 })
@@ -112,6 +117,7 @@ function memoryFleet(...sizes: readonly number[]): Fleet {
   const nodes = sizes.map((memory, row) => ({ name: `h${row}`, labels: {}, capacity: { memory } }))
   return createFleet({ nodes, pools: [], standbyColumns: [], lossLabel: '' })
 }
+
 function vm(amount: number, nodes?: readonly number[]): VmRequest {
   return {
     name: `wants-${amount}`,
@@ -171,8 +177,9 @@ const batches: readonly {
   },
 ]
 
-for (const { fleet, name, placed, requests } of batches)
+for (const { fleet, name, placed, requests } of batches) {
   test(name, () => {
     const { order } = placeBatch(fleet, requests, { seed: 1 })
     expect([...order].sort((a, b) => a - b)).toEqual(placed)
   })
+}

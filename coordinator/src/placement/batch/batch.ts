@@ -47,19 +47,23 @@ export function placeBatch(
   { effort = 1, seed, weights }: BatchOptions,
 ): BatchPlacement {
   const hardest = hardestFirst(fleet, requests)
+
   const inOrder = (order: readonly number[]): Attempt => {
     const board = createBatchWorkspace(fleet, requests, { weights })
     for (const index of order) board.place(index)
     return { board, order }
   }
+
   let best = inOrder(hardest)
   if (best.board.count < requests.length && effort > 0) {
     for (const order of [hardest.toReversed(), [...requests.keys()]]) {
       const other = inOrder(order)
       if (isBetter(other.board, best.board)) best = other
     }
+
     improve(fleet, best, effort, { seed, weights })
   }
+
   const { choices } = best.board
   return { choices: [...choices], order: best.order.filter((index) => choices[index]) }
 }
@@ -72,6 +76,7 @@ interface Attempt {
 
 function isBetter({ choices, count }: BatchWorkspace, other: BatchWorkspace): boolean {
   if (count !== other.count) return count > other.count
+
   const first = choices.findIndex((choice, index) => !choice !== !other.choices[index])
   return first >= 0 && choices[first] !== null
 }
@@ -87,6 +92,7 @@ function impossible(
   return new Set(
     indexes.filter((index) => {
       if (!empty.place(index)) return true
+
       empty.take(index)
       return false
     }),
@@ -107,15 +113,22 @@ function improve(
   const attempts = Math.ceil(effort * Math.min(MOST_ATTEMPTS, ATTEMPTS_EACH * hopeful))
   repairBatch(board, { attempts, random: createSeededRandom(seed).next, hopeless, alike: false })
   if (movable.length > SMALL_BATCH || board.count === movable.length) return
+
   const before = [...board.choices]
   const { count } = board
   takeAll(board, movable)
   placeByBranching(board, movable, { nodes: Math.ceil(effort * NODES), branches: BRANCHES })
   if (board.count > count) return
+
   takeAll(board, movable)
-  for (const index of movable) if (before[index]) board.put(index, before[index])
+
+  for (const index of movable) {
+    if (before[index]) board.put(index, before[index])
+  }
 }
 
 function takeAll(board: BatchWorkspace, indexes: readonly number[]): void {
-  for (const index of indexes) if (board.choices[index]) board.take(index)
+  for (const index of indexes) {
+    if (board.choices[index]) board.take(index)
+  }
 }

@@ -29,32 +29,42 @@ export function placeByBranching(
 
   function search(depth: number, count: number): void {
     if (count + indexes.length - depth <= bestCount) return
+
     const index = indexes[depth]
     if (index === undefined) {
       bestCount = count
       best = indexes.map((placed) => board.choices[placed] ?? null)
       return
     }
+
     let taste: Float64Array | undefined
     const tried = new Set<number>()
     for (let branch = 0; branch < branches && left > 0; branch++) {
       left--
       if (!board.place(index, taste)) break
+
       const { node } = board.choices[index]!
       if (tried.has(node)) {
         board.take(index)
         break
       }
+
       tried.add(node)
       search(depth + 1, count + 1)
       board.take(index)
       if (bestCount === indexes.length) return
+
       // The node is penalized, not forbidden, so that another is chosen if there is one.
       taste = taste?.slice() ?? new Float64Array(board.fleet.nodeCount)
       taste[node] = -AVERSION
     }
+
     search(depth + 1, count)
   }
+
   search(0, 0)
-  for (const [depth, index] of indexes.entries()) if (best[depth]) board.put(index, best[depth])
+
+  for (const [depth, index] of indexes.entries()) {
+    if (best[depth]) board.put(index, best[depth])
+  }
 }

@@ -27,31 +27,43 @@ export function createDilation(size: number): Dilation {
 
   function direct(slope: Float64Array, direction: Float64Array): boolean {
     inner.fill(0)
+
     for (let row = 0; row < size; row++) {
       const value = slope[row]!
       if (value === 0) continue
-      for (let column = 0; column < size; column++)
+
+      for (let column = 0; column < size; column++) {
         inner[column]! += matrix[row * size + column]! * value
+      }
     }
+
     const length = Math.hypot(...inner)
     if (length < FLAT) return false
+
     for (let column = 0; column < size; column++) inner[column]! /= length
+
     for (let row = 0; row < size; row++) {
       let sum = 0
-      for (let column = 0; column < size; column++)
+      for (let column = 0; column < size; column++) {
         sum += matrix[row * size + column]! * inner[column]!
+      }
+
       direction[row] = sum
     }
+
     return true
   }
+
   return {
     direct,
     shorten(vector) {
       if (!direct(vector, outer)) return
+
       for (let row = 0; row < size; row++) {
         const share = (1 - REMAINING) * outer[row]!
-        for (let column = 0; column < size; column++)
+        for (let column = 0; column < size; column++) {
           matrix[row * size + column]! -= share * inner[column]!
+        }
       }
     },
   }

@@ -10,6 +10,7 @@ export type FailoverFlow = (plan: PairPlan) => void
 /** Creates the solver for the plans of one problem. */
 export function createFailoverFlow(problem: PairProblem): FailoverFlow {
   const chain = createChain(problem)
+
   return (plan) => {
     coverPlainly(problem, plan)
     while (chain(plan));
@@ -24,10 +25,13 @@ function coverPlainly(problem: PairProblem, plan: PairPlan): void {
   const { covered, wanted } = plan
   for (let more = true; more; ) {
     more = false
+
     for (let group = 0; group < problem.groupCount; group++) {
       if (covered[group]! >= wanted[group]!) continue
+
       const node = emptiest(problem, plan, group)
       if (node < 0) continue
+
       plan.back(node, group, 1)
       more = true
     }
@@ -43,11 +47,14 @@ function emptiest(problem: PairProblem, plan: PairPlan, group: number): number {
   for (let node = 0; node < nodeCount; node++) {
     const spare = replicas[node]! - running[node]! - held[node]!
     if (spare <= most) continue
+
     const cell = node * groupCount + group
     if (backups[cell]! + running[node]! >= room[cell]!) continue
+
     best = node
     most = spare
   }
+
   return best
 }
 
@@ -69,37 +76,47 @@ function createChain({ groupCount, nodeCount, replicas, room }: PairProblem): Im
   function search({ backups, covered, held, running, wanted }: PairPlan): number {
     nodeFrom.fill(UNSEEN)
     groupFrom.fill(UNSEEN)
+
     let length = 0
     for (let group = 0; group < groupCount; group++) {
       if (covered[group]! >= wanted[group]!) continue
+
       groupFrom[group] = START
       queue[length++] = group
     }
+
     for (let next = 0; next < length; next++) {
       const group = queue[next]!
       for (let node = 0; node < nodeCount; node++) {
         const row = node * groupCount
         if (nodeFrom[node]! !== UNSEEN) continue
         if (backups[row + group]! + running[node]! >= room[row + group]!) continue
+
         nodeFrom[node] = group
         if (held[node]! + running[node]! < replicas[node]!) return node
+
         for (let other = 0; other < groupCount; other++) {
           if (groupFrom[other]! !== UNSEEN || backups[row + other] === 0) continue
+
           groupFrom[other] = node
           queue[length++] = other
         }
       }
     }
+
     return -1
   }
+
   return (plan) => {
     let node = search(plan)
     if (node < 0) return false
+
     for (;;) {
       const group = nodeFrom[node]!
       plan.back(node, group, 1)
       node = groupFrom[group]!
       if (node === START) return true
+
       plan.back(node, group, -1)
     }
   }

@@ -31,6 +31,7 @@ function oneByOne(original: Fleet, request: VmRequest): number {
     const copy = copyRequest(request, count)
     const choice = chooser.choose(copy)
     if (!choice) return count
+
     applyChoice(fleet, copy, choice)
   }
 }
@@ -45,6 +46,7 @@ for (const [kind, draw] of [
       const fleet = randomFleet(chance, 8, 12)
       const request = draw(chance, fleet, 'new')
       expect(rulesOf(fleet, request), `seed ${seed}`).toEqual([])
+
       const { length } = fillIdentical(fleet, request, { seed })
       expect(length, `seed ${seed}`).toBeGreaterThanOrEqual(oneByOne(fleet, request))
     }
@@ -59,11 +61,14 @@ test('pairs: as many are placed on tiny fleets as any search finds, and the boun
     const request = randomPair(chance, fleet, 'new')
     const most = bruteForceMaximum(fleet, request, 3000)
     if (most === undefined) continue
+
     compared++
+
     const { bound, choices } = fillWithBound(fleet, request, { seed })
     expect(choices.length, `seed ${seed}`).toBe(most)
     if (bound !== undefined) expect(bound, `seed ${seed}`).toBeGreaterThanOrEqual(most)
   }
+
   expect(compared).toBeGreaterThan(40)
 })
 
@@ -88,12 +93,14 @@ test('machines run within the hosts that are asked for, and standbys may be else
     const request = chance.percent(50)
       ? randomPair(chance, fleet, 'new')
       : randomRequest(chance, fleet, 'new')
+
     const within = Uint8Array.from(fleet.nodes, (_, row) => row % 2)
     for (const { node, standby } of fillIdentical(fleet, request, { seed, within })) {
       expect(within[node], `seed ${seed}`).toBe(1)
       if (within[standby] === 0) elsewhere++
     }
   }
+
   expect(elsewhere).toBeGreaterThan(20)
 })
 
@@ -132,8 +139,10 @@ test('what is a pair problem, and what is not', () => {
     ['machine away from its data', { ...plain, locality: 'Preferred' }, false],
     ['existing volumes', { ...plain, attached: [[0, 1]] }, false],
   ]
-  for (const [name, request, expected] of cases)
+
+  for (const [name, request, expected] of cases) {
     expect(toPairProblem(fleet, request) !== undefined, name).toBe(expected)
+  }
 })
 
 test('in blocks as many fit as one by one, or nearly, whether they are few or millions', () => {
@@ -143,6 +152,7 @@ test('in blocks as many fit as one by one, or nearly, whether they are few or mi
     const request = randomPair(chance, fleet, 'new')
     const few = countInBlocks(fleet, request, 1_000, { seed })
     expect(few, `seed ${seed}`).toBeGreaterThanOrEqual(oneByOne(fleet, request))
+
     // Amounts that are a million times smaller fit at least as many times more often.
     const part = 2 ** -20
     const tiny = {
@@ -150,6 +160,7 @@ test('in blocks as many fit as one by one, or nearly, whether they are few or mi
       amounts: request.amounts.map((one) => ({ ...one, amount: one.amount * part })),
       volumes: request.volumes.map((one) => ({ ...one, sizeBytes: one.sizeBytes * part })),
     }
+
     const many = countInBlocks(fleet, tiny, (2 * few) / part + 1, { seed })
     expect(many, `seed ${seed}`).toBeGreaterThanOrEqual((0.8 * few) / part)
   }

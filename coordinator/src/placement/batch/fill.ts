@@ -57,24 +57,32 @@ export function fillIdentical(
 export function fillWithBound(fleet: Fleet, request: VmRequest, options: FillOptions): FillResult {
   const { effort = 1, limit = Infinity, seed, within } = options
   assert(limit < Infinity || takesSomething(request), 'copies that take nothing need a limit')
+
   const random = createSeededRandom(seed).next
   const problem = toPairProblem(fleet, request, within, effort * MOST_CELLS)
   let found =
     problem && options.limit === undefined ? searchPairs(problem, random, { effort }) : undefined
   if (problem && found && found.plan.total >= found.bound) return fillingOf(problem, found)
+
   const board = createBatchWorkspace(fleet, [], options)
   while (board.count < limit && board.place(board.add(request)));
   if (!problem && board.count < limit) makeRoom(board, request, { limit, effort, random })
+
   const placed = board.choices.filter((choice) => choice !== null)
   if (!problem || placed.length >= limit) return { choices: placed, bound: undefined }
+
   found ??= searchPairs(problem, random, { effort })
-  if (found.plan.total < placed.length)
+
+  if (found.plan.total < placed.length) {
     found = searchPairs(problem, random, { effort, start: runningOf(placed) })
+  }
+
   return fillingOf(problem, found)
 
   function fillingOf(pairs: PairProblem, { bound, plan }: PairSearchResult): FillResult {
     return { choices: pairPlanToChoices(fleet, request, pairs, plan).slice(0, limit), bound }
   }
+
   function runningOf(choices: readonly PlacementChoice[]): Int32Array {
     const running = new Int32Array(fleet.nodeCount)
     for (const { node } of choices) running[node]!++
@@ -103,6 +111,7 @@ export function countInBlocks(
     const first = 2 ** Math.max(0, Math.ceil(Math.log2(most / blocks)))
     return countFrom(fleet, request, first, most, options)
   })
+
   return Math.max(...counts)
 }
 
@@ -120,6 +129,7 @@ function countFrom(
     const block = blockOf(request, size)
     while (count + size <= most && board.place(board.add(block))) count += size
   }
+
   return count
 }
 
@@ -153,6 +163,7 @@ function makeRoom(
   for (let count = -1; count < board.count && board.count < limit; ) {
     count = board.count
     if (board.choices.every((choice) => choice !== null)) board.add(request)
+
     const attempts = Math.ceil(Math.min(most, ATTEMPTS_EACH * (count + 1)))
     repairBatch(board, { attempts, random, alike: true })
   }

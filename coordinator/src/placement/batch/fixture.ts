@@ -45,6 +45,7 @@ export function randomFleet(chance: TestRandom, mostNodes: number, mostUnits: nu
       capacity: { memory: 1 + chance.below(mostUnits), cpu: 2 + chance.below(mostUnits), slots: 4 },
     }),
   )
+
   const pools = nodes.flatMap((_, node) =>
     Array.from({ length: chance.of([1, 1, 1, 2, 0]) }, (_, row) => ({
       name: `p${node}-${row}`,
@@ -52,6 +53,7 @@ export function randomFleet(chance: TestRandom, mostNodes: number, mostUnits: nu
       capacityBytes: 1 + chance.below(mostUnits),
     })),
   )
+
   const fleet = createFleet({
     nodes,
     pools,
@@ -59,12 +61,14 @@ export function randomFleet(chance: TestRandom, mostNodes: number, mostUnits: nu
     standbyColumns: chance.percent(80) ? ['memory'] : [],
     lossLabel: racks,
   })
+
   const chooser = createChooser(fleet)
   for (let count = chance.below(3); count > 0; count--) {
     const request = randomRequest(chance, fleet, `old-${count}`)
     const choice = chooser.choose(request)
     if (choice) applyChoice(fleet, request, choice)
   }
+
   return fleet
 }
 
@@ -79,6 +83,7 @@ export function randomRequest(chance: TestRandom, fleet: Fleet, name: string): V
   const volumes = Array.from({ length: chance.of([0, 1, 1, 1, 2]) }, (_, row) =>
     randomVolume(chance, fleet, `${name}-${row}`),
   )
+
   const amounts = [
     { column: 0, amount: 1 + chance.below(2) },
     { column: 1, amount: 1 },
@@ -104,6 +109,7 @@ function randomVolume(chance: TestRandom, fleet: Fleet, name: string): VolumeReq
     mode: chance.of(['Different', 'PreferDifferent', 'Same']),
     maximumPerDomain: 1 + chance.below(2),
   })
+
   return {
     name,
     sizeBytes: 1 + chance.below(2),
@@ -144,27 +150,36 @@ function brokenByOne(fleet: Fleet, request: VmRequest, choice: PlacementChoice):
   const { node, pools, standby } = choice
   const { attached, nodes, locality, name, volumes } = request
   const broken: string[] = []
+
   const must = (kept: boolean, rule: string) => {
     if (!kept) broken.push(`${name}: ${rule}`)
   }
+
   must(nodes?.[node] !== 0, 'host is masked')
   must(standby >= 0 === (request.standby !== 'None'), 'standby as asked')
+
   const replicas = pools.map((rows) => rows.map((pool) => fleet.poolNode[pool]!))
   if (standby >= 0) {
     must(nodes?.[standby] !== 0, 'standby is masked')
     must(fleet.lossDomains[node] !== fleet.lossDomains[standby], 'standby is lost with the host')
-    if (request.standby === 'Replica')
+
+    if (request.standby === 'Replica') {
       must(
         [...replicas, ...attached].every((rows) => rows.includes(standby)),
         'data on standby',
       )
+    }
   }
-  if (locality === 'Required')
+
+  if (locality === 'Required') {
     must(
       [...replicas, ...attached].every((rows) => rows.includes(node)),
       'data on host',
     )
+  }
+
   must(pools.length === volumes.length, 'a place for every volume')
+
   for (const [row, volume] of volumes.entries()) {
     must(pools[row]!.length === volume.replicas, 'number of replicas')
     must(new Set(replicas[row]).size === volume.replicas, 'replicas on hosts of their own')
@@ -172,14 +187,17 @@ function brokenByOne(fleet: Fleet, request: VmRequest, choice: PlacementChoice):
       pools[row]!.every((pool) => volume.pools?.[pool] !== 0),
       'pool is masked',
     )
+
     for (const { domains, maximumPerDomain, mode } of volume.spread) {
       if (mode === 'PreferDifferent' || volume.replicas < 2) continue
+
       const found = replicas[row]!.map((replica) => domains[replica]!)
       const alike = Math.max(...found.map((one) => found.filter((two) => two === one).length))
       must(!found.includes(-1), 'replica in an unknown domain')
       must(mode === 'Same' ? alike === found.length : alike <= maximumPerDomain, mode)
     }
   }
+
   return broken
 }
 
@@ -189,6 +207,7 @@ function overfullNodes(fleet: Fleet, placed: readonly PlacedRequest[]): string[]
     ...fleet.vms.values(),
     ...placed.map(({ choice, request }) => ({ ...choice, amounts: request.amounts })),
   ]
+
   return fleet.columns.flatMap(({ capacity, name, standby }, column) =>
     fleet.nodes.flatMap((_, node) => {
       let used = 0
@@ -197,9 +216,11 @@ function overfullNodes(fleet: Fleet, placed: readonly PlacedRequest[]): string[]
         const wanted = vm.amounts.find((amount) => amount.column === column)?.amount ?? 0
         if (vm.node === node) used += wanted
         if (vm.standby !== node || !standby) continue
+
         const domain = fleet.lossDomains[vm.node]!
         brought.set(domain, (brought.get(domain) ?? 0) + wanted)
       }
+
       const needed = used + Math.max(0, ...brought.values())
       return needed > capacity[node]! ? [`host ${node}: ${name} ${needed}`] : []
     }),
@@ -208,11 +229,16 @@ function overfullNodes(fleet: Fleet, placed: readonly PlacedRequest[]): string[]
 
 function overfullPools(fleet: Fleet, placed: readonly PlacedRequest[]): string[] {
   const promised = new Float64Array(fleet.poolCount)
-  for (const { pools, sizeBytes } of fleet.volumes.values())
+  for (const { pools, sizeBytes } of fleet.volumes.values()) {
     for (const pool of pools) promised[pool]! += sizeBytes
-  for (const { choice, request } of placed)
-    for (const [row, pools] of choice.pools.entries())
+  }
+
+  for (const { choice, request } of placed) {
+    for (const [row, pools] of choice.pools.entries()) {
       for (const pool of pools) promised[pool]! += request.volumes[row]!.sizeBytes
+    }
+  }
+
   return fleet.pools.flatMap((_, pool) =>
     promised[pool]! > fleet.poolCapacity[pool]! ? [`pool ${pool}: ${promised[pool]}`] : [],
   )
@@ -227,6 +253,7 @@ export function allowedPlacements(fleet: Fleet, request: VmRequest): PlacementCh
     const found = subsets([...fleet.pools.keys()], replicas)
     sets = sets.flatMap((before) => found.map((pools) => [...before, pools]))
   }
+
   return rows
     .flatMap((node) =>
       standbys.flatMap((standby) => sets.map((pools) => ({ node, standby, pools, cost: 0 }))),
@@ -251,16 +278,20 @@ export function bruteForceMaximum(
   const placed: PlacedRequest[] = []
   let most = 0
   let left = budget
+
   // Copies are alike, so places are tried in one order only.
   function search(first: number): void {
     most = Math.max(most, placed.length)
+
     for (let next = first; next < places.length && left > 0; next++) {
       left--
       placed.push({ request, choice: places[next]! })
       if (brokenRules(fleet, placed).length === 0) search(next)
+
       placed.pop()
     }
   }
+
   search(0)
   return left > 0 ? most : undefined
 }

@@ -32,6 +32,7 @@ export function createNodeSubproblems({
   const excess = new Float64Array(groupCount)
   const order = Int32Array.from(prices.keys())
   const largest = new Float64Array(groupCount)
+
   /** For each VM, a node may have forgone earnings below the tolerance. */
   const missed = TOLERANCE * primaries.reduce((sum, count) => sum + count, 0)
   for (let node = 0; node < nodeCount; node++) largest[groupOf[node]!]! += primaries[node]!
@@ -47,14 +48,18 @@ export function createNodeSubproblems({
     for (let next = 0; next < groupCount && left > 0; next++) {
       const group = order[next]!
       if (prices[group]! <= 0) break
+
       const taken = Math.min(left, largest[group]!, room[row + group]! - count)
       if (taken <= 0) continue
+
       sum += prices[group]! * taken
       excess[group]! += tally * taken
       left -= taken
     }
+
     return sum
   }
+
   /**
    * The first count that one more VM does not improve. A node's earnings are concave in the count.
    */
@@ -66,8 +71,10 @@ export function createNodeSubproblems({
       if (earned(node, middle + 1, 0) > earned(node, middle, 0) + TOLERANCE) low = middle + 1
       else high = middle
     }
+
     return low
   }
+
   return {
     prices,
     running,
@@ -82,6 +89,7 @@ export function createNodeSubproblems({
         sum += earned(node, count, 1)
         excess[groupOf[node]!]! -= count
       }
+
       return sum
     },
   }

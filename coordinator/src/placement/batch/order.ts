@@ -17,11 +17,15 @@ function dominantShare(fleet: Fleet, { amounts, nodes, volumes }: VmRequest): nu
   for (const { amount, column } of amounts) {
     const { capacity, standby, used } = columns[column]!
     let free = 0
-    for (let node = 0; node < nodeCount; node++)
-      if (nodes?.[node] !== 0)
+    for (let node = 0; node < nodeCount; node++) {
+      if (nodes?.[node] !== 0) {
         free += Math.max(0, capacity[node]! - used[node]! - (standby?.reserve[node] ?? 0))
+      }
+    }
+
     largest = Math.max(largest, amount / free)
   }
+
   for (const volume of volumes) largest = Math.max(largest, spaceShare(fleet, volume))
   return largest
 }
@@ -31,7 +35,9 @@ function spaceShare(
   { pools, replicas, sizeBytes }: VolumeRequest,
 ): number {
   let free = 0
-  for (let pool = 0; pool < poolCount; pool++)
+  for (let pool = 0; pool < poolCount; pool++) {
     if (pools?.[pool] !== 0) free += Math.max(0, poolCapacity[pool]! - poolPromised[pool]!)
+  }
+
   return (replicas * sizeBytes) / free
 }

@@ -40,19 +40,25 @@ export function searchPairs(
 ): PairSearchResult {
   const prices = createLagrangianPrices(problem, random)
   prices.level()
+
   const cover = createFailoverFlow(problem)
   const plan = createPairPlan(problem)
   const trial = createPairPlan(problem)
+
   const tryRunning = (running: ArrayLike<number>) => {
     for (let node = 0; node < problem.nodeCount; node++) trial.run(node, running[node]!)
     adopt(plan, trial, cover)
   }
+
   if (start) tryRunning(start)
+
   tryRunning(prices.best)
+
   for (let round = 0; round < effort * ROUNDINGS && plan.total < prices.bound; round++) {
     prices.refine(REFINEMENTS, plan.total + 1)
     tryRunning(prices.average.map((count) => Math.floor(count + random())))
   }
+
   const trials = effort * Math.min(MOST_TRIALS, Math.ceil(MOST_CELLS / plan.backups.length))
   for (let count = 1; count <= trials && plan.total < prices.bound; count++) {
     trial.copyFrom(plan)
@@ -60,6 +66,7 @@ export function searchPairs(
     adopt(plan, trial, cover)
     if (count % TRIALS_BETWEEN === 0) prices.refine(REFINEMENTS, plan.total + 1)
   }
+
   return { plan, bound: prices.bound }
 }
 

@@ -24,12 +24,15 @@ export function toPairProblem(
   mostCells = MOST_CELLS,
 ): PairProblem | undefined {
   if (!isPairRequest(request) || request.amounts.some(({ amount }) => amount <= 0)) return undefined
+
   const [volume] = request.volumes
   const groupOf = groupsOf(fleet, request, volume)
   if (!groupOf) return undefined
+
   const { nodeCount } = fleet
   const groupCount = groupOf.reduce((most, group) => Math.max(most, group), -1) + 1
   if (nodeCount * groupCount > mostCells) return undefined
+
   const may = createMay(fleet, request, volume)
   const primaries = new Int32Array(nodeCount)
   const replicas = new Int32Array(nodeCount)
@@ -37,20 +40,26 @@ export function toPairProblem(
   const members = membersOf(groupOf, groupCount)
   for (let node = 0; node < nodeCount; node++) {
     const space = volume ? spaceOn(fleet, volume, node) : UNLIMITED
-    if (request.nodes?.[node] !== 0 && within?.[node] !== 0)
+    if (request.nodes?.[node] !== 0 && within?.[node] !== 0) {
       primaries[node] = mostOn(fleet, request.amounts, node, space)
+    }
+
     if (!may.keep(node)) {
       replicas[node] = primaries[node]!
       continue
     }
+
     replicas[node] = space
+
     for (let group = 0; group < groupCount; group++) {
       const member = members[group]!
       if (!may.pair(member, node)) continue
+
       const most = request.standby === 'None' ? UNLIMITED : roomFor(fleet, request, node, member)
       room[node * groupCount + group] = most
     }
   }
+
   return { nodeCount, groupCount, groupOf, primaries, replicas, room }
 }
 
@@ -88,6 +97,7 @@ function groupsOf(
   volume: VolumeRequest | undefined,
 ): Int32Array | undefined {
   if (request.standby === 'None') return fleet.domainsOf('')
+
   const groupOf = fleet.lossDomains
   for (const { domains, mode, maximumPerDomain } of strictRules(volume)) {
     const known = new Map<number, number>()
@@ -97,9 +107,11 @@ function groupsOf(
         const harmless = mode === 'Different' && maximumPerDomain > 1
         if (!harmless || domain < 0 || known.get(group)! < 0) return undefined
       }
+
       known.set(group, domain)
     }
   }
+
   return groupOf
 }
 
@@ -120,12 +132,14 @@ function createMay(
   const kept = new Uint8Array(nodeCount)
   for (let node = 0; node < nodeCount; node++) {
     if (standby !== 'None' && nodes?.[node] === 0) continue
+
     const overfull = amounts.some(({ column }) => {
       const { capacity, standby: book, used } = columns[column]!
       return book && used[node]! + book.reserve[node]! > capacity[node]!
     })
     if (standby === 'None' || !overfull) kept[node] = 1
   }
+
   return {
     keep: (node) => kept[node] === 1,
     pair(node, other) {
@@ -150,6 +164,7 @@ function spaceOn(fleet: Fleet, volume: VolumeRequest, node: number): number {
 
 function spaceIn(fleet: Fleet, { pools, sizeBytes }: VolumeRequest, pool: number): number {
   if (pools?.[pool] === 0) return 0
+
   const free = fleet.poolCapacity[pool]! - fleet.poolPromised[pool]!
   if (free < 0) return 0
   return sizeBytes > 0 ? Math.min(UNLIMITED, Math.floor(free / sizeBytes)) : UNLIMITED
@@ -168,6 +183,7 @@ function mostOn(
     const free = capacity[node]! - used[node]! - (standby?.reserve[node] ?? 0)
     most = Math.min(most, Math.floor(free / amount))
   }
+
   return Math.max(0, most)
 }
 
@@ -182,9 +198,11 @@ function roomFor(
   for (const { amount, column } of amounts) {
     const { capacity, standby, used } = columns[column]!
     if (!standby) continue
+
     const free = capacity[node]! - used[node]! - standby.inbound(node, lossDomains[member]!)
     most = Math.min(most, Math.floor(free / amount))
   }
+
   return Math.max(0, most)
 }
 
@@ -200,14 +218,17 @@ export function pairPlanToChoices(
   const space = Float64Array.from(fleet.poolCapacity, (_, pool) =>
     volume ? spaceIn(fleet, volume, pool) : 0,
   )
+
   const members: number[][] = Array.from({ length: groupCount }, () => [])
   for (const [node, group] of groupOf.entries()) members[group]!.push(node)
+
   function takePool(node: number): number {
     const pools = fleet.poolsOf(node)
     const pool = pools.reduce((one, other) => (space[other]! > space[one]! ? other : one))
     space[pool]!--
     return pool
   }
+
   const choices: PlacementChoice[] = []
   for (const [cell, count] of plan.backups.entries()) {
     const standby = Math.floor(cell / groupCount)
@@ -222,5 +243,6 @@ export function pairPlanToChoices(
       })
     }
   }
+
   return choices
 }

@@ -97,6 +97,7 @@ export function createPairPlan(problem: PairProblem): PairPlan {
       total = other.total
     },
   }
+
   return plan
 }
 
@@ -108,9 +109,11 @@ function dropFrom({ groupCount, replicas, room }: PairProblem, plan: PairPlan, n
     const excess = backups[row + group]! - Math.max(0, room[row + group]! - running[node]!)
     if (excess > 0) plan.back(node, group, -excess)
   }
+
   for (let group = 0; group < groupCount; group++) {
     const excess = held[node]! + running[node]! - replicas[node]!
     if (excess <= 0) return
+
     plan.back(node, group, -Math.min(excess, backups[row + group]!))
   }
 }
@@ -121,6 +124,7 @@ function dropOf({ groupCount, nodeCount }: PairProblem, plan: PairPlan, group: n
   for (let node = 0; node < nodeCount; node++) {
     const excess = covered[group]! - wanted[group]!
     if (excess <= 0) return
+
     plan.back(node, group, -Math.min(excess, backups[node * groupCount + group]!))
   }
 }

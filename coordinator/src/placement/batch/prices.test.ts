@@ -14,14 +14,17 @@ test('the bound is what fits, and not one less', () => {
       const node = Math.floor(cell / groupCount)
       return groupOf[node] === cell % groupCount ? 0 : primaries[node]!
     })
+
     const problem = { nodeCount, groupCount, groupOf, primaries, replicas, room }
     const prices = createLagrangianPrices(problem, () => chance.below(1e6) / 1e6)
     prices.level()
     prices.refine(100, 0)
+
     // Whichever group is lost, the others run all machines.
     const left = [0, 1, 2, 3].map((lost) =>
       primaries.reduce((sum, most, node) => sum + (groupOf[node] === lost ? 0 : most), 0),
     )
+
     expect(prices.bound, `seed ${seed}`).toBe(Math.min(...left))
   }
 })

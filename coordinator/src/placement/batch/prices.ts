@@ -58,12 +58,16 @@ export function createLagrangianPrices(
 
   function evaluate(): void {
     const sum = market.open()
-    for (let node = 0; node < nodeCount; node++)
+    for (let node = 0; node < nodeCount; node++) {
       average[node]! += (running[node]! - average[node]!) * FORGET
+    }
+
     if (sum >= least) return
+
     least = sum
     best.set(running)
   }
+
   const bound = () => Math.floor(least + MARGIN)
 
   /** Walks downhill until the ground rises; the number of evaluations. */
@@ -76,9 +80,11 @@ export function createLagrangianPrices(
         if (steps === 1) stride *= SHORTER
         return steps
       }
+
       if (steps > 2) stride *= LONGER
     }
   }
+
   return {
     best,
     average,
@@ -95,15 +101,20 @@ export function createLagrangianPrices(
         if (excess.reduce((sum, value) => sum + value, 0) > 0) high = middle
         else low = middle
       }
+
       average.set(best)
     },
     refine(evaluations, target) {
       // Equal prices are the corner of many slopes; a little unequal, the slope is one of them.
-      if (!dilation)
+      if (!dilation) {
         for (let group = 0; group < groupCount; group++) prices[group]! += random() * MARGIN
+      }
+
       dilation ??= createDilation(groupCount)
+
       for (let used = 0; used < evaluations && bound() >= target; ) {
         if (!dilation.direct(excess, direction)) return
+
         change.set(excess)
         used += descend()
         for (let group = 0; group < groupCount; group++) change[group]! -= excess[group]!

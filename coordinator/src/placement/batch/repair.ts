@@ -33,7 +33,9 @@ export function repairBatch(board: BatchWorkspace, options: RepairOptions): void
       if (choice) placed.push(index)
       else if (!hopeless?.has(index)) waiting.push(index)
     }
+
     if (waiting.length === 0 || placed.length === 0) return
+
     const wanted = waiting[Math.floor(random() ** 2 * waiting.length)]!
     tryOther(board, [wanted, ...neighbours(board, placed, random)], options)
   }
@@ -54,6 +56,7 @@ function neighbours(
     const close = nodesOf(board, board.choices[other]!).some((node) => nodes.has(node))
     if (close || look % LOOKS === LOOKS - 1) taken.add(other)
   }
+
   return [...taken].sort((one, other) => one - other)
 }
 
@@ -70,12 +73,21 @@ function tryOther(
   const before = indexes.map((index) => board.choices[index] ?? null)
   const count = board.count
   const taste = new Float64Array(board.fleet.nodeCount).map(random)
-  for (const index of indexes) if (board.choices[index]) board.take(index)
+  for (const index of indexes) {
+    if (board.choices[index]) board.take(index)
+  }
+
   for (const index of indexes) board.place(index, taste)
   if (board.count > count) return
   if (board.count === count && (alike || !losesEarlier(board, indexes, before))) return
-  for (const index of indexes) if (board.choices[index]) board.take(index)
-  for (const [row, index] of indexes.entries()) if (before[row]) board.put(index, before[row])
+
+  for (const index of indexes) {
+    if (board.choices[index]) board.take(index)
+  }
+
+  for (const [row, index] of indexes.entries()) {
+    if (before[row]) board.put(index, before[row])
+  }
 }
 
 /** Whether the first request that differs in having a place had one before. */
@@ -88,8 +100,10 @@ function losesEarlier(
   let lost = false
   for (const [row, index] of indexes.entries()) {
     if ((board.choices[index] !== null) === (before[row] !== null) || index > first) continue
+
     first = index
     lost = before[row] !== null
   }
+
   return lost
 }

@@ -55,8 +55,10 @@ export function createBatchWorkspace(
     const volumes = request.volumes.map((volume, row) => ({ ...volume, name: `${name}/${row}` }))
     return { ...request, name, volumes, preference: preferenceOf(request) }
   }
+
   function preferenceOf({ preference }: VmRequest): Float64Array | undefined {
     if (!within) return preference
+
     let known = preferences.get(preference)
     known ??= Float64Array.from(
       within,
@@ -65,17 +67,20 @@ export function createBatchWorkspace(
     preferences.set(preference, known)
     return known
   }
+
   function put(index: number, choice: PlacementChoice): void {
     applyChoice(fleet, requests[index]!, choice)
     choices[index] = choice
     count++
   }
+
   function add(request: VmRequest): number {
     const index = requests.length
     requests.push(renamed(request, index))
     choices.push(null)
     return index
   }
+
   for (const request of wanted) add(request)
   return {
     fleet,
@@ -89,6 +94,7 @@ export function createBatchWorkspace(
     place(index, taste) {
       const choice = chooser.choose(tasted(requests[index]!, taste))
       if (!choice || within?.[choice.node] === 0) return false
+
       put(index, choice)
       return true
     },
@@ -104,11 +110,14 @@ export function createBatchWorkspace(
 
 function tasted(request: VmRequest, taste: Float64Array | undefined): VmRequest {
   if (!taste) return request
+
   const add = (preference: Float64Array | undefined) =>
     preference ? taste.map((value, node) => value + preference[node]!) : taste
+
   const volumes = request.volumes.map((volume) => ({
     ...volume,
     preference: add(volume.preference),
   }))
+
   return { ...request, volumes, preference: add(request.preference) }
 }

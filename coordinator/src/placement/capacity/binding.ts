@@ -34,6 +34,7 @@ export function bindingResources(
     alone: only ? upperBound(fleet, only, rough) : Infinity,
     relieved: Math.max(bound, upperBound(fleet, relieved, rough)),
   }))
+
   return resources.sort(
     (one, other) => compare(other.relieved, one.relieved) || compare(one.alone, other.alone),
   )
@@ -69,11 +70,12 @@ function variantsOf(fleet: Fleet, request: VmRequest): Variant[] {
       ),
     },
   }))
+
   const withVolumes = (change: Partial<VolumeRequest>): VmRequest => ({
     ...request,
     volumes: volumes.map((volume) => ({ ...volume, ...change })),
   })
-  if (volumes.length > 0)
+  if (volumes.length > 0) {
     variants.push({
       name: 'storage',
       only: { ...request, amounts: [], locality: 'Ignored', standby: 'None' },
@@ -82,15 +84,23 @@ function variantsOf(fleet: Fleet, request: VmRequest): Variant[] {
         volumes: volumes.map((volume) => ({ ...volume, sizeBytes: volume.sizeBytes / 2 })),
       },
     })
-  if (standby !== 'None')
+  }
+
+  if (standby !== 'None') {
     variants.push({ name: 'standby', only: undefined, relieved: { ...request, standby: 'None' } })
-  if (volumes.some(({ spread }) => spread.length > 0))
+  }
+
+  if (volumes.some(({ spread }) => spread.length > 0)) {
     variants.push({ name: 'domains', only: undefined, relieved: withVolumes({ spread: [] }) })
-  if (nodes || volumes.some(({ pools }) => pools))
+  }
+
+  if (nodes || volumes.some(({ pools }) => pools)) {
     variants.push({
       name: 'rules',
       only: undefined,
       relieved: { ...withVolumes({ pools: undefined }), nodes: undefined },
     })
+  }
+
   return variants
 }

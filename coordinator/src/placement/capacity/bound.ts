@@ -37,10 +37,13 @@ export function upperBound(
 ): number {
   let least = Math.min(nodeBound(fleet, request, within), byteBound(fleet, request.volumes))
   for (const volume of request.volumes) least = Math.min(least, spaceBound(fleet, volume))
+
   for (const pairs of relaxedToPairs(fleet, request)) {
     if (least === 0) return 0
+
     least = Math.min(least, pairBound(fleet, pairs, within, effort))
   }
+
   return least
 }
 
@@ -54,6 +57,7 @@ function nodeBound(
   for (let node = 0; node < fleet.nodeCount; node++) {
     if (nodes?.[node] === 0 || within?.[node] === 0) continue
     if (locality === 'Required' && attached.some((rows) => !rows.includes(node))) continue
+
     let most = Infinity
     for (const { amount, column } of amounts) {
       const { capacity, standby, used } = fleet.columns[column]!
@@ -61,8 +65,10 @@ function nodeBound(
       if (amount > 0) most = Math.min(most, Math.max(0, Math.floor(free / amount)))
       else if (free < amount) most = 0
     }
+
     sum += most
   }
+
   return sum
 }
 
@@ -71,9 +77,11 @@ export function spaceBound(fleet: Fleet, volume: VolumeRequest): number {
   const { replicas, spread } = volume
   const places = placesOf(fleet, volume)
   let least = mostCopies(places, replicas, 1)
+
   // Rules are about how replicas stand to each other: to one replica they say nothing.
   for (const { domains, maximumPerDomain, mode } of replicas > 1 ? spread : []) {
     if (mode === 'PreferDifferent') continue
+
     const byDomain = Map.groupBy([...places.keys()], (node) => domains[node]!)
     byDomain.delete(-1)
     const parts = [...byDomain.values()].map((nodes) => nodes.map((node) => places[node]!))
@@ -84,6 +92,7 @@ export function spaceBound(fleet: Fleet, volume: VolumeRequest): number {
         : mostCopies(parts.map(sumOf), replicas, maximumPerDomain),
     )
   }
+
   return least
 }
 
@@ -96,8 +105,10 @@ function placesOf(fleet: Fleet, { pools, sizeBytes }: VolumeRequest): number[] {
   for (let pool = 0; pool < fleet.poolCount; pool++) {
     const free = fleet.poolCapacity[pool]! - fleet.poolPromised[pool]!
     if (pools?.[pool] === 0 || free < 0) continue
+
     places[fleet.poolNode[pool]!]! += sizeBytes > 0 ? Math.floor(free / sizeBytes) : HUGE
   }
+
   return places
 }
 
@@ -111,6 +122,7 @@ function mostCopies(parts: readonly number[], replicas: number, each: number): n
     if (found >= replicas * middle) low = middle
     else high = middle - 1
   }
+
   return low < HUGE ? low : Infinity
 }
 
@@ -122,10 +134,14 @@ function sumOf(parts: readonly number[]): number {
 function byteBound(fleet: Fleet, volumes: readonly VolumeRequest[]): number {
   const each = volumes.reduce((sum, { replicas, sizeBytes }) => sum + replicas * sizeBytes, 0)
   if (each === 0) return Infinity
+
   let free = 0
-  for (let pool = 0; pool < fleet.poolCount; pool++)
-    if (volumes.some(({ pools }) => pools?.[pool] !== 0))
+  for (let pool = 0; pool < fleet.poolCount; pool++) {
+    if (volumes.some(({ pools }) => pools?.[pool] !== 0)) {
       free += Math.max(0, fleet.poolCapacity[pool]! - fleet.poolPromised[pool]!)
+    }
+  }
+
   return Math.floor(free / each)
 }
 
@@ -133,9 +149,11 @@ function byteBound(fleet: Fleet, volumes: readonly VolumeRequest[]): number {
 function* relaxedToPairs(fleet: Fleet, request: VmRequest): Iterable<VmRequest> {
   const { locality, standby, volumes } = request
   if (isPairRequest(request)) return yield request
+
   const rest: VmRequest = { ...request, attached: [], numa: undefined }
   if (standby !== 'None') yield { ...rest, volumes: [], standby: 'Any', locality: 'Ignored' }
   if (locality !== 'Required' || standby === 'Any') return
+
   const paired = volumes.filter(({ replicas }) => replicas >= 2)
   for (const volume of paired) yield { ...rest, volumes: [{ ...volume, replicas: 2 }] }
   const merged = paired.length > 1 && mergedVolume(fleet, paired)
@@ -150,6 +168,7 @@ function mergedVolume(fleet: Fleet, volumes: readonly VolumeRequest[]): VolumeRe
     if (others.length > 0) return undefined
     if (pool !== undefined && volumes.every((volume) => volume.pools?.[pool] !== 0)) pools[pool] = 1
   }
+
   const sizeBytes = volumes.reduce((sum, volume) => sum + volume.sizeBytes, 0)
   const spread: DomainRule[] = volumes.flatMap((volume) => volume.spread)
   return { name: '', sizeBytes, replicas: 2, pools, spread, preference: undefined }
@@ -163,8 +182,10 @@ function pairBound(
 ): number {
   const problem = toPairProblem(fleet, request, within, effort * LARGEST_PROBLEM)
   if (!problem) return Infinity
+
   const prices = createLagrangianPrices(problem, createSeededRandom(1).next)
   prices.level()
+
   const cells = problem.nodeCount * problem.groupCount
   prices.refine(Math.min(MOST_REFINEMENTS, Math.floor((effort * MOST_CELLS) / cells)), 0)
   return prices.bound < UNLIMITED ? prices.bound : Infinity

@@ -44,18 +44,19 @@ const KNOWN: readonly (readonly [
   ['skewed', 40, 3, 229, 'memory'],
 ]
 
-for (const [kind, count, seed, most, bindingResource] of KNOWN)
+for (const [kind, count, seed, most, bindingResource] of KNOWN) {
   test(`${kind}, ${count} hosts, seed ${seed}: exactly ${most} fit, proven`, () => {
     const filled = kind === 'hetero' || kind === 'skewed' ? 0.3 : 0
     const fleet = createCluster({ kind, count, seed, filled })
     const capacity = countCapacity(fleet, replicatedVmRequest(STANDARD_VM_SIZES[kind]), { seed: 1 })
     expect(capacity).toMatchObject({ count: most, upperBound: most, bindingResource })
   })
+}
 
 for (const [kind, draw, leastExact] of [
   ['pairs', randomPair, 1],
   ['any request', randomRequest, 0.97],
-] as const)
+] as const) {
   test(`${kind}: the count is between what any search finds and the bound`, () => {
     let compared = 0
     let exact = 0
@@ -65,16 +66,21 @@ for (const [kind, draw, leastExact] of [
       const request = draw(chance, fleet, 'new')
       const { count, upperBound: bound } = countCapacity(fleet, request, { seed })
       expect(bound, `seed ${seed}`).toBeGreaterThanOrEqual(count)
+
       const most = bruteForceMaximum(fleet, request, 2000)
       if (most === undefined) continue
+
       compared++
       if (count === most) exact++
+
       expect(most, `seed ${seed}`).toBeGreaterThanOrEqual(count)
       expect(bound, `seed ${seed}`).toBeGreaterThanOrEqual(most)
     }
+
     expect(compared).toBeGreaterThan(45)
     expect(exact).toBeGreaterThanOrEqual(compared * leastExact)
   })
+}
 
 test('the bound holds for domains too, and what fits into one fits into the fleet', () => {
   for (const seed of SEEDS) {
@@ -97,6 +103,7 @@ test('racks: less fits if whole racks may be lost, and more into one that is fil
   const { count: one } = countCapacity(nodes, request, { seed: 1 })
   const { count: rack } = countCapacity(racks, request, { seed: 1 })
   expect(rack).toBeLessThan(one)
+
   const rooms = countByDomain(racks, request, 'rack', { seed: 1 })
   expect(rooms.map(({ domain }) => domain)).toEqual(['r0', 'r1', 'r2', 'r3'])
   for (const { count } of rooms) expect(count).toBeGreaterThan(rack / 4)
@@ -116,17 +123,20 @@ function plainFleet(memory: number, cpu: number, bytes: number): Fleet {
     lossLabel: '',
   })
 }
+
 function vm(fleet: Fleet, change: Partial<VmRequest> = {}): VmRequest {
   const spread = {
     domains: fleet.domainsOf('row'),
     mode: 'Different',
     maximumPerDomain: 1,
   } as const
+
   const request = replicatedVmRequest([1, 1, 1])
   const amounts = [
     { column: 0, amount: 1 },
     { column: 1, amount: 1 },
   ]
+
   const volumes = [{ ...request.volumes[0]!, sizeBytes: 1, spread: [spread] }]
   return { ...request, amounts, volumes, standby: 'None', ...change }
 }
@@ -139,11 +149,13 @@ const binding: readonly (readonly [string, Fleet, Partial<VmRequest>, string, nu
   ['one host', plainFleet(3, 100, 100), { nodes: Uint8Array.of(1, 0, 0, 0) }, 'rules', 3],
   ['room for standbys', plainFleet(3, 100, 9), { standby: 'Replica' }, 'memory', 8],
 ]
-for (const [name, fleet, change, bindingResource, count] of binding)
+
+for (const [name, fleet, change, bindingResource, count] of binding) {
   test(`what binds: ${name}`, () => {
     const capacity = countCapacity(fleet, vm(fleet, change), { seed: 1 })
     expect(capacity).toMatchObject({ bindingResource, count, upperBound: count })
   })
+}
 
 test('what binds: domains, if replicas must stand in three of two rows', () => {
   const fleet = plainFleet(9, 9, 9)
@@ -154,6 +166,7 @@ test('what binds: domains, if replicas must stand in three of two rows', () => {
     count,
     upperBound: bound,
   } = countCapacity(fleet, { ...request, volumes }, { seed: 1 })
+
   expect({ bindingResource, count, bound }).toEqual({
     bindingResource: 'domains',
     count: 0,
@@ -171,6 +184,7 @@ test('a machine that takes nothing fits without end, where it fits at all', () =
     bindingResource: undefined,
     resources: [],
   })
+
   const nowhere = { ...request, nodes: new Uint8Array(4) }
   expect(countCapacity(fleet, nowhere, { seed: 1 })).toMatchObject({ count: 0, upperBound: 0 })
 })

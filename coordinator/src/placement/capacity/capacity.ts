@@ -59,13 +59,17 @@ function countWithin(
   bound: number,
 ): Pick<Capacity, 'count' | 'upperBound'> {
   if (bound === 0) return { count: 0, upperBound: 0 }
+
   if (bound === Infinity) {
     const fits = fillWithBound(fleet, request, { ...options, limit: 1 }).choices.length > 0
     return { count: fits ? Infinity : 0, upperBound: fits ? Infinity : 0 }
   }
+
   const { effort = 1 } = options
-  if (bound > Math.max(FEW, effort * (isPairRequest(request) ? MOST_PAIRS : MOST_SINGLES)))
+  if (bound > Math.max(FEW, effort * (isPairRequest(request) ? MOST_PAIRS : MOST_SINGLES))) {
     return { count: countInBlocks(fleet, request, bound, options), upperBound: bound }
+  }
+
   // The pair search computes its own bound; a one-by-one fill is given a limit.
   const limited = isPairRequest(request) ? options : { ...options, limit: bound }
   const filling = fillWithBound(fleet, request, limited)
@@ -100,6 +104,7 @@ export function countByDomain(
     const { labels, name } = fleet.nodes[node]!
     if (domain >= 0 && !names.has(domain)) names.set(domain, labels[label] ?? name)
   }
+
   const effort = (options.effort ?? 1) / names.size
   return [...names].map(([number, domain]) => {
     const within = Uint8Array.from(domains, (other) => Number(other === number))

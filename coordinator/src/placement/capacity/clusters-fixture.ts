@@ -53,6 +53,7 @@ const FLAVOURS: readonly (readonly [...VmSize, weight: number])[] = [
 /** The mulberry32 generator. */
 function numbers(seed: number): () => number {
   let state = seed >>> 0
+
   return () => {
     state = (state + 0x6d2b79f5) >>> 0
     let mixed = Math.imul(state ^ (state >>> 15), state | 1)
@@ -95,6 +96,7 @@ export function createCluster(options: ClusterOptions): Fleet {
     standbyColumns: ['memory'],
     lossLabel: racks === undefined ? '' : 'rack',
   })
+
   const memory = rows.reduce((sum, row) => sum + shapeOf(row)[0], 0)
   scatter(fleet, numbers(seed * 1000003 + count), filled * memory * MIB)
   return fleet
@@ -121,6 +123,7 @@ function scatter(fleet: Fleet, random: () => number, bytes: number): void {
         (pool) => fleet.poolPromised[pool]! + sizeBytes <= fleet.poolCapacity[pool]!,
       )
     if (!fits) continue
+
     fleet.putVolume({ name, sizeBytes, pools: [node, standby], pinned: false })
     fleet.putVm({ ...request, node, standby, volumes: [name], pinned: false })
     taken += needs
@@ -133,6 +136,7 @@ function draw(random: () => number): VmSize {
     left -= weight
     if (left < 0) return [memory, disk, cores]
   }
+
   return [32768, 327680, 8]
 }
 

@@ -18,33 +18,43 @@ export interface ShapeKeys {
 export function createShapeKeys(): ShapeKeys {
   const numbers = new WeakMap<object, number>()
   let last = 0
+
   function numberOf(array: object | undefined): number {
     if (array === undefined) return 0
+
     let number = numbers.get(array)
     if (number === undefined) {
       number = ++last
       numbers.set(array, number)
     }
+
     return number
   }
+
   function vm({ amounts, nodes, preference, standby }: VmRequest): string {
     let key = `${standby},${numberOf(nodes)},${numberOf(preference)}`
     for (const { amount, column } of amounts) key += `,${column}:${amount}`
     return key
   }
+
   function volume({ pools, preference, sizeBytes }: VolumeRequest): string {
     return `${sizeBytes},${numberOf(pools)},${numberOf(preference)}`
   }
+
   function spread({ replicas, spread: rules }: VolumeRequest): string {
     let key = `${replicas}`
-    for (const { domains, maximumPerDomain, mode } of rules)
+    for (const { domains, maximumPerDomain, mode } of rules) {
       key += `,${mode}${maximumPerDomain}@${numberOf(domains)}`
+    }
+
     return key
   }
+
   function whole(request: VmRequest): string {
     let key = vm(request)
     for (const one of request.volumes) key += `;${volume(one)}x${spread(one)}`
     return key
   }
+
   return { vm, volume, spread, whole }
 }

@@ -4,8 +4,10 @@ import type { Fleet } from '../fleet/index.ts'
 /** A function that brings something up to date: `update` gets the nodes that changed meanwhile. */
 export function createIncrementalUpdater({ changes }: Fleet, update: (nodes: Int32Array) => void) {
   let seen = -1
+
   return (): void => {
     if (seen === changes.count) return
+
     update(changes.since(seen))
     seen = changes.count
   }
@@ -24,8 +26,10 @@ export function createLruCache<T>(capacity: number): LruCache<T> {
   return {
     get(key, make) {
       if (newest?.key === key) return newest.thing
+
       const thing = things.get(key) ?? make()
       if (capacity === 0) return thing
+
       things.delete(key)
       things.set(key, thing)
       newest = { key, thing }

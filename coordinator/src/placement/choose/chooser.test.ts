@@ -18,10 +18,13 @@ import { standaloneVolumeWeights } from './weights.ts'
 function disturb(chance: TestRandom, fleet: Fleet): void {
   const row = Math.floor(chance() * fleet.nodeCount)
   if (chance() < 0.2) fleet.setCapacity(row, 0, Math.floor(chance() * 40))
+
   const pool = fleet.poolsOf(row)[0]
   if (chance() < 0.2 && pool !== undefined) fleet.setPoolCapacity(pool, Math.floor(chance() * 90))
+
   const [vm] = fleet.vms.values().map(({ name }) => name)
   if (chance() < 0.2 && vm !== undefined) fleet.removeVm(vm)
+
   const [volume] = fleet.volumes.values().map(({ name }) => name)
   if (chance() < 0.2 && volume !== undefined) fleet.removeVolume(volume)
 }
@@ -45,9 +48,11 @@ function* history(
       volumes: shape.volumes.map((volume, i) => ({ ...volume, name: `volume-${step}-${i}` })),
       seed: Math.floor(chance() * 1000),
     }
+
     const choice = chooseIn(request)
     yield { fleet, request, choice }
     if (choice) applyChoice(fleet, request, choice)
+
     disturb(chance, fleet)
   }
 }
@@ -56,20 +61,24 @@ describe('a choice', () => {
   it('keeps every rule and costs the least of all choices that do', () => {
     let placed = 0
     let refused = 0
-    for (let seed = 1; seed <= 400; seed++)
+    for (let seed = 1; seed <= 400; seed++) {
       for (const { choice, fleet, request } of history(seed, 6, (f) => createChooser(f).choose)) {
         const costs = createCosts(fleet)
         const where = `seed ${seed}, ${request.name}`
         const least = leastCost(fleet, costs, request)
         expect(choice?.cost ?? Infinity, where).toBeCloseTo(least, 9)
+
         if (!choice) {
           refused++
           continue
         }
+
         placed++
         expect(whyChoiceInvalid(fleet, request, choice), where).toBe(undefined)
         expect(totalChoiceCost(fleet, costs, request, choice), where).toBeCloseTo(choice.cost, 9)
       }
+    }
+
     expect(placed).toBeGreaterThan(1000)
     expect(refused).toBeGreaterThan(500)
   })
@@ -80,6 +89,7 @@ describe('a choice', () => {
       const both = (fleet: Fleet) => {
         const kept = createChooser(fleet, undefined, { shapes: 3 })
         const anew = createChooser(fleet, undefined, { shapes: 0 })
+
         return (request: VmRequest) => {
           const choice = kept.choose(request)
           expect(choice, `seed ${seed}, ${request.name}`).toEqual(anew.choose(request))
@@ -87,8 +97,10 @@ describe('a choice', () => {
           return choice
         }
       }
+
       for (const _ of history(seed, 150, both, 30));
     }
+
     expect(compared).toBe(3000)
   })
 })
@@ -109,11 +121,13 @@ describe('pools of a volume alone', () => {
         standby: 'None',
         preference: undefined,
       } as const
+
       const costs = createCosts(fleet, standaloneVolumeWeights({ rare: 0 }))
       const pools = createChooser(fleet).chooseVolume(volume, seed)
       const cost = pools
         ? totalChoiceCost(fleet, costs, request, { node: 0, standby: -1, pools: [pools], cost: 0 })
         : Infinity
+
       expect(cost, `seed ${seed}`).toBeCloseTo(leastCost(fleet, costs, request), 9)
     }
   })
@@ -130,6 +144,7 @@ describe('pools of a volume alone', () => {
       standbyColumns: [],
       lossLabel: '',
     })
+
     const chooser = createChooser(fleet)
     const count = new Array<number>(memory.length).fill(0)
     for (let seed = 0; seed < 1_000; seed++) {
@@ -139,6 +154,7 @@ describe('pools of a volume alone', () => {
       fleet.putVolume({ ...request, pools, pinned: false })
       count[pools[0]!]!++
     }
+
     expect(Math.max(...count)).toBeLessThan(100)
     expect(Math.min(...count)).toBeGreaterThan(25)
   })

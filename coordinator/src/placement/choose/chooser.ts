@@ -43,6 +43,7 @@ export function createChooser(
     createCosts(fleet, standaloneVolumeWeights(weights)),
     shapes,
   )
+
   return {
     choose(request) {
       const found = searchCheapestChoice(context, request, cache.get(request))
@@ -79,13 +80,15 @@ function alone(volume: VolumeRequest, seed: number): VmRequest {
  */
 export function applyChoice(fleet: Fleet, request: VmRequest, choice: PlacementChoice): void {
   const { amounts, name, volumes } = request
-  for (const [index, volume] of volumes.entries())
+  for (const [index, volume] of volumes.entries()) {
     fleet.putVolume({
       name: volume.name,
       sizeBytes: volume.sizeBytes,
       pools: choice.pools[index]!,
       pinned: false,
     })
+  }
+
   fleet.putVm({
     name,
     node: choice.node,

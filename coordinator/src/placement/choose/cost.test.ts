@@ -34,6 +34,7 @@ function fleetOf(memory: readonly number[], gpus: readonly number[] = []): Fleet
     labels: {},
     capacity: { memory: amount, cpu: 100, gpu: gpus[row] ?? 0 },
   }))
+
   const columns = ['gpu']
   return createFleet({ nodes, pools: [], columns, standbyColumns: ['memory'], lossLabel: '' })
 }
@@ -50,15 +51,21 @@ describe('the parts of a score', () => {
         for (let node = 0; node < fleet.nodeCount; node++) {
           const cost = costFromSteps(costs.vm(request, node))
           if (cost === Infinity) continue
+
           offsets.add(Math.round((cost + sumOf(vmScoreParts(fleet, request, node))) * 1e5))
         }
+
         expect(offsets.size, `seed ${seed}`).toBeLessThan(2)
-        for (const volume of request.volumes)
+
+        for (const volume of request.volumes) {
           for (let pool = 0; pool < fleet.poolCount; pool++) {
             const cost = costFromSteps(costs.replica(volume, pool))
             if (cost === Infinity || volume.preference) continue
+
             expect(-sumOf(volumeScoreParts(fleet, volume, pool))).toBeCloseTo(cost, 5)
           }
+        }
+
         const choice = createChooser(fleet).choose(request)
         if (choice) applyChoice(fleet, request, choice)
       }
@@ -69,11 +76,13 @@ describe('the parts of a score', () => {
     const fleet = fleetOf([64, 0, 64])
     fleet.setCapacity(2, 0, 0)
     const costs = createCosts(fleet)
-    for (const amount of [0, 1, 64])
-      for (let node = 0; node < 3; node++)
+    for (const amount of [0, 1, 64]) {
+      for (let node = 0; node < 3; node++) {
         expect(costs.vm({ ...VM, amounts: [{ column: 0, amount }] }, node)).toBeGreaterThanOrEqual(
           0,
         )
+      }
+    }
   })
 })
 
@@ -104,8 +113,10 @@ describe('holes', () => {
 
 it('a machine leaves hosts with what few have to those that want it', () => {
   const fleet = fleetOf([64, 64, 64, 64], [4, 0, 0, 0])
-  for (let seed = 0; seed < 400; seed++)
+  for (let seed = 0; seed < 400; seed++) {
     expect(createChooser(fleet).choose({ ...VM, seed })?.node).not.toBe(0)
+  }
+
   const withGpu = { ...VM, amounts: [...VM.amounts, { column: 2, amount: 1 }] }
   expect(createChooser(fleet).choose(withGpu)?.node).toBe(0)
 })
@@ -117,6 +128,7 @@ function fleetWithPools(pools: readonly (readonly [name: string, capacityBytes: 
     labels: {},
     capacity: { memory: 64, cpu: 100 },
   }))
+
   return createFleet({
     nodes,
     pools: pools.flatMap(([name, capacityBytes], node) =>
@@ -147,6 +159,7 @@ describe('pools', () => {
       ['slow', 100],
       ['', 0],
     ])
+
     const share = 8 / 64 + 1 / 100
     expect(fleet.nodes.map((_, node) => poolsPart(fleet, node))).toEqual(
       [0.75, 0.5, 0.5, 0].map((rarity) => expect.closeTo(rarity * share, 9)),
@@ -164,6 +177,7 @@ describe('pools', () => {
       ['b', 100],
       ['c', 100],
     ])
+
     expect(own.nodes.map((_, node) => poolsPart(own, node))).toEqual([0, 0, 0])
   })
 })
@@ -175,11 +189,14 @@ describe('a replica', () => {
       ['p', 100],
       ['p', 100],
     ])
+
     fleet.putVm({ ...OLD, node: 1, amounts: [{ column: 0, amount: 48 }] })
+
     const costs = createCosts(fleet)
     const [first, filled, last] = [0, 1, 2].map((pool) => costs.replica(VOLUME, pool))
     expect(first).toBe(last)
     expect(filled).toBeLessThan(first!)
+
     const alone = createCosts(fleet, standaloneVolumeWeights(undefined))
     expect(alone.replica(VOLUME, 1)).toBe(alone.replica(VOLUME, 0))
   })

@@ -61,28 +61,34 @@ export function createCosts(fleet: Fleet, chosen?: ChooseWeights): Costs {
     vm(request, node) {
       const { amounts, nodes, preference } = request
       if (nodes?.[node] === 0 || firstShortage(fleet, amounts, node) >= 0) return Infinity
+
       const cost =
         weights.headroom * headroom(stock, amounts, node) +
         weights.scarcity * scarcity(stock, amounts, node) +
         weights.holes * holes(stock, amounts, node) +
         weights.rare * rare(stock, amounts, node) +
         weights.pools * blockedPools(fleet, pools, stock, amounts, node)
+
       return toSteps(cost + disfavour(preference, node))
     },
     replica({ pools: usable, preference, sizeBytes }, pool) {
       if (usable?.[pool] === 0) return Infinity
       if (poolPromised[pool]! + sizeBytes > poolCapacity[pool]!) return Infinity
+
       const cost =
         weights.space * space(fleet, pools, sizeBytes, pool) +
         weights.bind * bind(fleet, pools, stock[MEMORY]!, sizeBytes, pool)
+
       return toSteps(cost + disfavour(preference, poolNode[pool]!))
     },
     standby(amounts, standby, domain) {
       if (!canStandBy(fleet, amounts, standby, domain)) return Infinity
+
       let cost = 0
       for (const { amount, column } of amounts) {
         const added = addedReserve(fleet, column, standby, domain, amount)
         if (added === 0) continue
+
         const kept = stock[column]!
         const full = utilizationAfterAdding(kept, standby, added)
         const share = added / kept.usual
@@ -91,6 +97,7 @@ export function createCosts(fleet: Fleet, chosen?: ChooseWeights): Costs {
           weights.standby * weights.scarcity * share * full +
           weights.standby * weights.holes * fragmentationCost(kept, standby, added)
       }
+
       return toSteps(cost)
     },
     locality: toSteps(weights.locality),
@@ -106,13 +113,16 @@ function createDisfavour(
   weight: number,
 ): (preference: Float64Array | undefined, node: number) => number {
   const peaks = new WeakMap<Float64Array, number>()
+
   return (preference, node) => {
     if (!preference) return 0
+
     let peak = peaks.get(preference)
     if (peak === undefined) {
       peak = preference.reduce((highest, value) => Math.max(highest, value), -Infinity)
       peaks.set(preference, peak)
     }
+
     return weight * (peak - preference[node]!)
   }
 }
@@ -123,8 +133,10 @@ function headroom(
   node: number,
 ): number {
   let sum = 0
-  for (let i = 0; i < amounts.length; i++)
+  for (let i = 0; i < amounts.length; i++) {
     sum += utilizationAfterAdding(stock[amounts[i]!.column]!, node, amounts[i]!.amount)
+  }
+
   return sum
 }
 
@@ -138,13 +150,16 @@ function scarcity(
     const { amount, column } = amounts[i]!
     sum += (amount / stock[column]!.usual) * utilizationAfterAdding(stock[column]!, node, amount)
   }
+
   return sum
 }
 
 function holes(stock: readonly ResourceScale[], amounts: readonly Amount[], node: number): number {
   let sum = 0
-  for (let i = 0; i < amounts.length; i++)
+  for (let i = 0; i < amounts.length; i++) {
     sum += fragmentationCost(stock[amounts[i]!.column]!, node, amounts[i]!.amount)
+  }
+
   return sum
 }
 
@@ -155,8 +170,10 @@ function rare(stock: readonly ResourceScale[], amounts: readonly Amount[], node:
     const { capacity, rarity } = stock[column]!
     if (rarity === 0 || !(capacity[node]! > 0)) continue
     if (amounts.some((one) => one.column === column)) continue
+
     sum += rarity * Math.max(0, 1 - utilizationAfterAdding(stock[column]!, node, 0))
   }
+
   return sum
 }
 
@@ -177,12 +194,17 @@ function blockedPools(
   for (let at = poolStarts[node]!; at < poolStarts[node + 1]!; at++) {
     const pool = poolRows[at]!
     if (rarity[pool] === 0 || !(poolCapacity[pool]! > 0)) continue
+
     blocked += rarity[pool]! * Math.max(0, 1 - poolPromised[pool]! / poolCapacity[pool]!)
   }
+
   if (blocked === 0) return 0
+
   let share = 0
-  for (let i = 0; i < amounts.length; i++)
+  for (let i = 0; i < amounts.length; i++) {
     share += amounts[i]!.amount / stock[amounts[i]!.column]!.usual
+  }
+
   return share * blocked
 }
 
@@ -213,11 +235,14 @@ function bind(
   pool: number,
 ): number {
   if (!(sizeBytes > 0)) return 0
+
   const { poolCapacity, poolPromised, poolRows, poolStarts } = fleet
   const node = fleet.poolNode[pool]!
   let left = 0
-  for (let at = poolStarts[node]!; at < poolStarts[node + 1]!; at++)
+  for (let at = poolStarts[node]!; at < poolStarts[node + 1]!; at++) {
     left += poolCapacity[poolRows[at]!]! - poolPromised[poolRows[at]!]!
+  }
+
   const share = sizeBytes / usual
   const idle = Math.max(0, freeCapacity(memory, node)) / memory.usual
   return share * Math.min(MOST_BOUND, idle / Math.max(share, left / usual))
@@ -282,6 +307,7 @@ function scoreParts(
     value: value === 0 ? 0 : value,
     weight: complete[name as CostTerm],
   }))
+
   // A part that is switched off says nothing.
   return parts.filter(({ weight }) => weight !== 0)
 }

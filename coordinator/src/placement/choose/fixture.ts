@@ -18,6 +18,7 @@ export type TestRandom = () => number
 /** The same numbers for the same seed. */
 export function createTestRandom(seed: number): TestRandom {
   let state = seed >>> 0
+
   return () => {
     state = (state + 0x9e3779b9) >>> 0
     let mixed = Math.imul(state ^ (state >>> 16), 0x21f0aaad)
@@ -41,6 +42,7 @@ export function randomFleet(chance: TestRandom, mostNodes: number): Fleet {
     },
     capacity: { memory: 8 + below(chance, 40), cpu: 8 + below(chance, 30), gpu: below(chance, 3) },
   }))
+
   const pools = nodes.flatMap((_, node) =>
     Array.from({ length: pick(chance, [0, 1, 1, 1, 2]) }, (_, index) => ({
       name: `pool-${index}`,
@@ -48,6 +50,7 @@ export function randomFleet(chance: TestRandom, mostNodes: number): Fleet {
       capacityBytes: 20 + below(chance, 80),
     })),
   )
+
   return createFleet({
     nodes,
     pools,
@@ -109,10 +112,14 @@ export function randomVm(chance: TestRandom, fleet: Fleet, name: string): VmRequ
 /** Every choice of pools on distinct nodes for a volume, ignoring the rules. */
 function* poolSets(fleet: Fleet, replicas: number, from = 0): Generator<readonly number[]> {
   if (replicas === 0) return yield []
-  for (let pool = from; pool < fleet.poolCount; pool++)
-    for (const others of poolSets(fleet, replicas - 1, pool + 1))
-      if (others.every((other) => fleet.poolNode[other] !== fleet.poolNode[pool]))
+
+  for (let pool = from; pool < fleet.poolCount; pool++) {
+    for (const others of poolSets(fleet, replicas - 1, pool + 1)) {
+      if (others.every((other) => fleet.poolNode[other] !== fleet.poolNode[pool])) {
         yield [pool, ...others]
+      }
+    }
+  }
 }
 
 /** What is wrong with a choice, in words; undefined if it keeps every rule. Uses no other code. */
@@ -123,15 +130,20 @@ export function whyChoiceInvalid(
 ): string | undefined {
   const { node, pools, standby } = choice
   if (request.nodes?.[node] === 0) return 'the host is masked'
+
   for (const { amount, column } of request.amounts) {
     const { capacity, standby: book, used } = fleet.columns[column]!
-    if (used[node]! + amount + (book?.reserve[node] ?? 0) > capacity[node]!)
+    if (used[node]! + amount + (book?.reserve[node] ?? 0) > capacity[node]!) {
       return `the host has too little ${column}`
+    }
   }
+
   const replicaNodes = pools.map((rows) => rows.map((pool) => fleet.poolNode[pool]!))
   const near = [...replicaNodes, ...request.attached]
-  if (request.locality === 'Required' && near.some((rows) => !rows.includes(node)))
+  if (request.locality === 'Required' && near.some((rows) => !rows.includes(node))) {
     return 'a volume is far'
+  }
+
   return brokenPools(fleet, request, pools) ?? brokenStandby(fleet, request, node, standby, near)
 }
 
@@ -146,10 +158,13 @@ function brokenPools(
     const nodes = rows.map((pool) => fleet.poolNode[pool]!)
     if (rows.length !== volume.replicas) return 'replicas are missing'
     if (new Set(nodes).size !== nodes.length) return 'two replicas on a host'
+
     for (const pool of rows) {
       if (volume.pools?.[pool] === 0) return 'a pool is masked'
+
       promised[pool]! += volume.sizeBytes
     }
+
     for (const rule of rows.length > 1 ? volume.spread : []) {
       const domains = nodes.map((node) => rule.domains[node]!)
       const most = Math.max(
@@ -161,8 +176,11 @@ function brokenPools(
       if (rule.mode === 'Different' && most > rule.maximumPerDomain) return 'a domain is too full'
     }
   }
-  if (pools.flat().some((pool) => promised[pool]! > fleet.poolCapacity[pool]!))
+
+  if (pools.flat().some((pool) => promised[pool]! > fleet.poolCapacity[pool]!)) {
     return 'a pool is overfull'
+  }
+
   return undefined
 }
 
@@ -177,15 +195,21 @@ function brokenStandby(
   if (standby < 0) return 'no standby'
   if (fleet.lossDomains[node] === fleet.lossDomains[standby]) return 'host and standby die together'
   if (request.nodes?.[standby] === 0) return 'the standby is masked'
-  if (request.standby === 'Replica' && near.some((rows) => !rows.includes(standby)))
+
+  if (request.standby === 'Replica' && near.some((rows) => !rows.includes(standby))) {
     return 'the standby lacks data'
+  }
+
   for (const { amount, column } of request.amounts) {
     const { capacity, standby: book, used } = fleet.columns[column]!
     if (!book) continue
+
     const brought = book.inbound(standby, fleet.lossDomains[node]!) + amount
-    if (used[standby]! + Math.max(book.reserve[standby]!, brought) > capacity[standby]!)
+    if (used[standby]! + Math.max(book.reserve[standby]!, brought) > capacity[standby]!) {
       return 'the standby has too little room'
+    }
   }
+
   return undefined
 }
 
@@ -199,21 +223,31 @@ export function totalChoiceCost(
   const { node, pools, standby } = choice
   let sum = costs.vm(request, node)
   if (standby >= 0) sum += costs.standby(request.amounts, standby, fleet.lossDomains[node]!)
+
   const replicaNodes = pools.map((rows) => rows.map((pool) => fleet.poolNode[pool]!))
   for (const [index, volume] of request.volumes.entries()) {
     for (const pool of pools[index]!) sum += costs.replica(volume, pool)
+
     for (const { domains, maximumPerDomain, mode } of volume.replicas > 1 ? volume.spread : []) {
       if (mode !== 'PreferDifferent') continue
+
       const counts = new Map<number, number>()
-      for (const row of replicaNodes[index]!)
+      for (const row of replicaNodes[index]!) {
         counts.set(domains[row]!, (counts.get(domains[row]!) ?? 0) + 1)
-      for (const [domain, count] of counts)
+      }
+
+      for (const [domain, count] of counts) {
         sum += costs.spread * (domain < 0 ? count / 2 : Math.max(0, count - maximumPerDomain))
+      }
     }
   }
-  if (request.locality === 'Preferred')
-    for (const rows of [...replicaNodes, ...request.attached])
+
+  if (request.locality === 'Preferred') {
+    for (const rows of [...replicaNodes, ...request.attached]) {
       if (!rows.includes(node)) sum += costs.locality
+    }
+  }
+
   return costFromSteps(sum)
 }
 
@@ -224,15 +258,20 @@ export function leastCost(fleet: Fleet, costs: Costs, request: VmRequest): numbe
       (set) => brokenPools(fleet, { volumes: [volume] }, [set]) === undefined,
     ),
   )
+
   const standbys = request.standby === 'None' ? [-1] : [...fleet.nodes.keys()]
   let least = Infinity
-  for (const pools of product(sets))
-    for (let node = 0; node < fleet.nodeCount; node++)
+  for (const pools of product(sets)) {
+    for (let node = 0; node < fleet.nodeCount; node++) {
       for (const standby of standbys) {
         const choice = { node, standby, pools, cost: 0 }
         if (whyChoiceInvalid(fleet, request, choice) !== undefined) continue
+
         least = Math.min(least, totalChoiceCost(fleet, costs, request, choice))
       }
+    }
+  }
+
   return least
 }
 
@@ -240,5 +279,8 @@ function* product(
   sets: readonly (readonly (readonly number[])[])[],
 ): Generator<readonly (readonly number[])[]> {
   if (sets.length === 0) return yield []
-  for (const first of sets[0]!) for (const rest of product(sets.slice(1))) yield [first, ...rest]
+
+  for (const first of sets[0]!) {
+    for (const rest of product(sets.slice(1))) yield [first, ...rest]
+  }
 }

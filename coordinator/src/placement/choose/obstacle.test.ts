@@ -37,6 +37,7 @@ const VM: VmRequest = {
   preference: undefined,
   seed: 1,
 }
+
 const VOLUME = {
   name: 'disk',
   sizeBytes: 60,
@@ -109,6 +110,7 @@ describe('what keeps a machine from a host', () => {
       { rule: 'memory', needs: 5.5, has: 5 },
     ],
   ]
+
   it.each(cases)('%s', (_, prepare, request, expected) => {
     const fleet = threeNodes()
     prepare(fleet)
@@ -142,9 +144,11 @@ describe('a choice among few', () => {
   it('lets machines of different hosts share the room that one standby keeps', () => {
     const fleet = threeNodes()
     fleet.setCapacity(2, 0, 4)
+
     const nodes = Uint8Array.of(1, 1, 1)
     put(fleet, 0, 4, 2)
     put(fleet, 1, 3)
+
     const request: VmRequest = { ...VM, nodes, standby: 'Any' }
     expect(createChooser(fleet).choose(request)).toMatchObject({ node: 1, standby: 2 })
   })
@@ -155,6 +159,7 @@ describe('a choice among few', () => {
       labels: {},
       capacity: { memory: 10, cpu: 10 },
     }))
+
     const fleet = createFleet({ nodes, pools: [], standbyColumns: [], lossLabel: '' })
     const chooser = createChooser(fleet)
     const seeds = Array.from({ length: 200 }, (_, index) => index * 7919)

@@ -29,8 +29,10 @@ export function remainingCapacity({ columns }: Fleet, node: number, column: numb
 
 /** Index of the first amount that a node does not have; -1 if it has all. */
 export function firstShortage(fleet: Fleet, amounts: readonly Amount[], node: number): number {
-  for (let i = 0; i < amounts.length; i++)
+  for (let i = 0; i < amounts.length; i++) {
     if (remainingCapacity(fleet, node, amounts[i]!.column) < amounts[i]!.amount) return i
+  }
+
   return -1
 }
 
@@ -56,12 +58,14 @@ export function canStandBy(
   domain: number,
 ): boolean {
   if (fleet.lossDomains[standby] === domain) return false
+
   for (const { amount, column } of amounts) {
     const { capacity, standby: book, used } = fleet.columns[column]!
     if (!book) continue
     if (remainingAsStandby(fleet, standby, domain, column) < amount) return false
     if (used[standby]! + book.reserve[standby]! > capacity[standby]!) return false
   }
+
   return true
 }
 
@@ -77,34 +81,43 @@ export function vmObstacle(
     const { name } = fleet.columns[column]!
     return { rule: name, needs: amount, has: remainingCapacity(fleet, node, column) }
   }
+
   return localityObstacle(fleet, request, node) ?? standbyObstacle(fleet, request, node)
 }
 
 function localityObstacle(fleet: Fleet, request: VmRequest, node: number): CapacityObstacle | null {
   if (request.locality !== 'Required') return null
+
   const { attached } = request
   const near = attached.filter((rows) => rows.includes(node)).length
   if (near < attached.length) return { rule: 'locality', needs: attached.length, has: near }
+
   for (const volume of request.volumes) {
     const obstacles = fleet.poolsOf(node).map((pool) => volumeObstacle(fleet, volume, pool))
     if (obstacles.includes(null)) continue
+
     const has = Math.max(0, ...obstacles.map((obstacle) => obstacle!.has))
     return { rule: 'space', needs: volume.sizeBytes, has, volume: volume.name }
   }
+
   return null
 }
 
 function standbyObstacle(fleet: Fleet, request: VmRequest, node: number): CapacityObstacle | null {
   if (request.standby === 'None') return null
+
   const domain = fleet.lossDomains[node]!
   const { amounts } = request
   const most = amounts.map(() => 0)
   for (let row = 0; row < fleet.nodeCount; row++) {
     if (request.nodes?.[row] === 0 || fleet.lossDomains[row] === domain) continue
     if (canStandBy(fleet, amounts, row, domain)) return null
-    for (let i = 0; i < amounts.length; i++)
+
+    for (let i = 0; i < amounts.length; i++) {
       most[i] = Math.max(most[i]!, remainingAsStandby(fleet, row, domain, amounts[i]!.column))
+    }
   }
+
   // Where each is there, but nowhere all of it, memory stands for the rest.
   const short = amounts.findIndex(({ amount }, index) => most[index]! < amount)
   const { amount: needs = 0, column = MEMORY } = amounts[Math.max(0, short)] ?? {}
@@ -120,6 +133,7 @@ export function volumeObstacle(
   pool: number,
 ): CapacityObstacle | null {
   if (request.pools?.[pool] === 0) return { rule: 'space', needs: request.sizeBytes, has: 0 }
+
   const has = Math.max(0, poolCapacity[pool]! - poolPromised[pool]!)
   return request.sizeBytes <= has ? null : { rule: 'space', needs: request.sizeBytes, has }
 }

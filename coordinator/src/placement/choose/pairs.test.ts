@@ -56,6 +56,7 @@ it('with capacities lowered by one, mirrored pairs are placed exactly when stric
         mirrors: new Map(),
       }),
     )
+
     const fleet = createFleet({
       nodes: nodes.map(({ cpu, memory }, row) => ({
         name: `host-${row}`,
@@ -66,6 +67,7 @@ it('with capacities lowered by one, mirrored pairs are placed exactly when stric
       standbyColumns: ['memory'],
       lossLabel: '',
     })
+
     const chooser = createChooser(fleet)
     for (let step = 0; step < 30; step++) {
       const wanted = { memory: 1 + below(8), disk: 1 + below(15), cpu: 1 + below(6) }
@@ -80,11 +82,14 @@ it('with capacities lowered by one, mirrored pairs are placed exactly when stric
         ).toEqual([])
         continue
       }
+
       placed++
+
       const { node, pools, standby } = choice
       expect(allowed(nodes, [node, standby], wanted), `seed ${seed}, ${request.name}`).toBe(true)
       expect(pools[0]!.toSorted(), `seed ${seed}`).toEqual([node, standby].toSorted())
       applyChoice(fleet, request, choice)
+
       const p = nodes[node]!
       const s = nodes[standby]!
       p.usedMemory += wanted.memory
@@ -94,6 +99,7 @@ it('with capacities lowered by one, mirrored pairs are placed exactly when stric
       s.mirrors.set(node, (s.mirrors.get(node) ?? 0) + wanted.memory)
     }
   }
+
   expect(placed).toBeGreaterThan(500)
   expect(refused).toBeGreaterThan(300)
 })

@@ -18,8 +18,11 @@ describe('a ranking', () => {
       const ranking = createRanking(count)
       const some = () => (chance() < 0.1 ? Infinity : Math.floor(chance() * 8))
       ranking.fill(some)
-      for (let change = 0; change < 50 && count > 0; change++)
+
+      for (let change = 0; change < 50 && count > 0; change++) {
         ranking.set(Math.floor(chance() * count), some())
+      }
+
       const rows = orderOf(ranking, Math.floor(chance() * 1e9))
       const costs = rows.map((row) => ranking.costs[row]!)
       const possible = [...ranking.costs.keys()].filter((row) => ranking.costs[row]! < Infinity)

@@ -26,8 +26,10 @@ export function createRanking(count: number): Ranking {
   const blocks = Math.ceil(count / BLOCK)
   const costs = new Float64Array(blocks * BLOCK).fill(Infinity)
   const least = new Float64Array(blocks).fill(Infinity)
+
   /** 1 where no row may be as cheap as `least` any more. */
   const doubts = new Uint8Array(blocks)
+
   /** Cost of the next row that each block gives, and its turn within the block. */
   const coming = new Float64Array(blocks)
   const turns = new Int32Array(blocks)
@@ -37,19 +39,24 @@ export function createRanking(count: number): Ranking {
 
   function leastOf(block: number): number {
     let smallest = Infinity
-    for (let row = block * BLOCK, end = row + BLOCK; row < end; row++)
+    for (let row = block * BLOCK, end = row + BLOCK; row < end; row++) {
       if (costs[row]! < smallest) smallest = costs[row]!
+    }
+
     return smallest
   }
+
   function rowAt(block: number, turn: number): number {
     return block * BLOCK + ((turn + firstTurn) % BLOCK)
   }
+
   /** The first turn of a block that has its least cost. */
   function opening(block: number): number {
     let turn = 0
     while (costs[rowAt(block, turn)] !== coming[block]) turn++
     return turn
   }
+
   /** Moves a block on from the row it has given. */
   function advance(block: number, given: number): void {
     const cost = coming[block]!
@@ -61,30 +68,36 @@ export function createRanking(count: number): Ranking {
         turns[block] = turn
         return
       }
+
       if (other > cost && other < next) {
         next = other
         nextTurn = turn
       }
     }
+
     coming[block] = next
     turns[block] = nextTurn
   }
+
   function cheapestBlock(): number {
     let cheapest = -1
     let cost = Infinity
     for (let turn = 0, block = firstBlock; turn < blocks; turn++, block++) {
       if (block === blocks) block = 0
       if (!(coming[block]! < cost)) continue
+
       if (doubts[block] === 1) {
         doubts[block] = 0
         least[block] = leastOf(block)
         coming[block] = least[block]!
       }
+
       if (coming[block]! < cost) {
         cost = coming[block]!
         cheapest = block
       }
     }
+
     return cheapest
   }
 
@@ -92,6 +105,7 @@ export function createRanking(count: number): Ranking {
     const block = (row / BLOCK) | 0
     if (cost < least[block]!) least[block] = cost
     else if (costs[row] === least[block]) doubts[block] = 1
+
     costs[row] = cost
   }
 
@@ -121,10 +135,12 @@ export function createRanking(count: number): Ranking {
       while (order.length <= place) {
         const block = cheapestBlock()
         if (block < 0) return -1
+
         const turn = turns[block]! < 0 ? opening(block) : turns[block]!
         order.push(rowAt(block, turn))
         advance(block, turn)
       }
+
       return order[place]!
     },
   }

@@ -86,21 +86,27 @@ function viewOf(contents: ViewContents): VolumeView {
       found.set(chosen)
       return
     }
+
     for (let next = place; ; next++) {
       const row = shortlist.at(next)
       if (row < 0 || cost + (replicas - count) * nodes.costs[row]! >= best) return
       if (chosen.lastIndexOf(row, apart - 1) >= 0 && apart > 0) continue
+
       const added = nodes.costs[row]! + joining(rules, chosen, count, row, soft.spread)
       if (cost + added >= best) continue
+
       chosen[count] = row
       search(next + 1, count + 1, cost + added, apart)
     }
   }
+
   function companyOf(forced: readonly number[], key: number): Company {
     const known = companies.get(key)
     if (known) return known
+
     best = Infinity
     search(0, forced.length, 0, 0)
+
     const rows: number[] = []
     for (let i = forced.length; best < Infinity && i < replicas; i++) rows.push(found[i]!)
     const company = { cost: best, rows }
@@ -127,28 +133,36 @@ function viewOf(contents: ViewContents): VolumeView {
         const row = shortlist.at(place)
         sum += row < 0 ? Infinity : nodes.costs[row]!
       }
+
       return sum
     },
     complete(forced, limit) {
       if (forced.length > replicas) return Infinity
+
       let cost = 0
       let key = 0
       for (let count = 0; count < forced.length; count++) {
         const row = forced[count]!
         if (sorts[row]! < 0 || (count > 0 && row === forced[0])) return Infinity
+
         cost += nodes.costs[row]! + joining(rules, chosen, count, row, soft.spread)
         key = key * (sortCount + 1) + sorts[row]! + 1
         chosen[count] = row
       }
+
       if (cost >= limit) return Infinity
+
       const company = companyOf(forced, key)
       if (cost + company.cost >= limit) return Infinity
+
       for (let count = 0; count < forced.length; count++) chosen[count] = forced[count]!
+
       if (!company.rows.some((row) => forced.includes(row))) {
         found.set(chosen)
         found.set(company.rows, forced.length)
         return cost + company.cost
       }
+
       best = limit
       search(0, forced.length, cost, forced.length)
       return best < limit ? best : Infinity
@@ -172,13 +186,21 @@ function joining(
       if (count > 0 && domains[chosen[0]!] !== domain) return Infinity
       continue
     }
+
     let there = 0
-    for (let i = 0; i < count; i++) if (domains[chosen[i]!] === domain) there++
+    for (let i = 0; i < count; i++) {
+      if (domains[chosen[i]!] === domain) there++
+    }
+
     if (mode === 'Different') {
       if (there >= maximumPerDomain) return Infinity
-    } else if (domain < 0) cost += excess / 2
-    else if (there >= maximumPerDomain) cost += excess
+    } else if (domain < 0) {
+      cost += excess / 2
+    } else if (there >= maximumPerDomain) {
+      cost += excess
+    }
   }
+
   return cost
 }
 
@@ -204,11 +226,14 @@ function createShortlist(
       while (rows.length <= wanted) {
         const row = open === 0 ? -1 : nodes.at(place++)
         if (row < 0) return -1
+
         const sort = sorts[row]!
         if (sort < 0 || taken[sort] === most) continue
         if (++taken[sort]! === most) open--
+
         rows.push(row)
       }
+
       return rows[wanted]!
     },
   }

@@ -27,6 +27,7 @@ export function getResourceScales(fleet: Fleet): readonly ResourceScale[] {
     stock = createStock(fleet)
     stocks.set(fleet, stock)
   }
+
   return stock
 }
 
@@ -61,6 +62,7 @@ function scaleOf(nodes: Fleet['nodes'], name: string, hasHoles: boolean): Scale 
   const amounts = nodes
     .map((node) => node.capacity[name] ?? 0)
     .filter((one) => one > 0 && one < UNLIMITED)
+
   // Every node has a link: an unreported speed does not change the node's value.
   const isRare = nodes.length > 0 && !name.startsWith(LINK_COLUMN)
   return {
@@ -88,6 +90,7 @@ export function getPoolScale({ nodeCount, pools }: Fleet): PoolScale {
     stock = { usual: meanOf(bytes), rarity: poolRarity(pools, nodeCount) }
     poolStocks.set(pools, stock)
   }
+
   return stock
 }
 
@@ -102,9 +105,14 @@ function poolRarity(pools: Fleet['pools'], nodeCount: number): Float64Array {
     if (nodes) nodes.add(node)
     else named.set(name, new Set([node]))
   }
+
   const alone = new Set<number>()
-  for (const nodes of named.values())
-    if (nodes.size === 1) for (const node of nodes) alone.add(node)
+  for (const nodes of named.values()) {
+    if (nodes.size === 1) {
+      for (const node of nodes) alone.add(node)
+    }
+  }
+
   return Float64Array.from(pools, ({ name }) => {
     const { size } = named.get(name)!
     return 1 - (size > 1 ? size : alone.size) / nodeCount
@@ -142,6 +150,7 @@ export function freeCapacity({ capacity, reserve, used }: ResourceScale, node: n
 export function fragmentationCost(stock: ResourceScale, node: number, amount: number): number {
   const { largest } = stock
   if (amount <= 0 || largest === 0) return 0
+
   const before = freeCapacity(stock, node)
   const after = before - amount
   const between = largest * Math.SQRT1_2
@@ -152,7 +161,9 @@ export function fragmentationCost(stock: ResourceScale, node: number, amount: nu
 /** Of the holes 1, ½, ¼, … down to the amount; all in the size of the largest. */
 function brokenOf(before: number, after: number, amount: number): number {
   let broken = 0
-  for (let hole = 1, count = 1; hole >= amount; hole *= 0.5, count *= 2)
+  for (let hole = 1, count = 1; hole >= amount; hole *= 0.5, count *= 2) {
     broken += (Math.floor(before * count) - Math.floor(after * count)) * hole
+  }
+
   return broken
 }

@@ -22,6 +22,7 @@ export function createSearchContext(fleet: Fleet, costs: Costs): SearchContext {
     nodes: createRanking(fleet.nodeCount),
     standbys: createRanking(fleet.nodeCount),
   }
+
   return { fleet, costs, scratch }
 }
 
@@ -56,13 +57,16 @@ export function searchCheapestChoice(
   const near = Number(request.locality === 'Required')
   const kept = Number(request.standby === 'Replica')
   if (shape.volumes.some((view) => view.request.replicas < near + kept)) return null
+
   let floor = 0
   for (const view of shape.volumes) floor += view.floor(view.request.replicas - near - kept)
   if (floor === Infinity) return null
+
   const nodes = nodeOrder(context, request, shape)
   const standbys = standbyOrder(context, request, shape)
   nodes.begin(request.seed)
   standbys.begin(request.seed)
+
   const budget = { splits: MOST_SPLITS }
   return bestNode({ context, request, shape, nodes, standbys, floor, budget, hopeless: new Set() })
 }
@@ -74,25 +78,33 @@ function nodeOrder(
   { vm, together, volumes }: PricedShape,
 ): Ranking {
   if (locality === 'Required' && attached.length === 0) return together
+
   const kept = Number(standby === 'Replica')
   const margins = volumes.map(({ floor, request: { replicas } }) => ({
     all: floor(Math.max(0, replicas - kept)),
     // The failover node's replica may be the only one, leaving none for the VM's node.
     others: replicas > kept ? floor(replicas - kept - 1) : Infinity,
   }))
+
   scratch.nodes.fill((node) => {
     let far = 0
-    for (const rows of attached) if (!rows.includes(node)) far++
+    for (const rows of attached) {
+      if (!rows.includes(node)) far++
+    }
+
     if (locality === 'Required') return far > 0 ? Infinity : together.costs[node]!
     if (locality === 'Ignored') return vm[node]!
+
     let cost = vm[node]! + far * costs.locality
     for (let i = 0; i < volumes.length; i++) {
       const { all, others } = margins[i]!
       const near = volumes[i]!.nodes.costs[node]! + others - all
       cost += Math.max(0, Math.min(costs.locality, near))
     }
+
     return cost
   })
+
   return scratch.nodes
 }
 
@@ -103,9 +115,11 @@ function standbyOrder(
   { standbys }: PricedShape,
 ): Ranking {
   if (standby !== 'Replica' || attached.length === 0) return standbys
+
   scratch.standbys.fill((node) =>
     attached.every((rows) => rows.includes(node)) ? standbys.costs[node]! : Infinity,
   )
+
   return scratch.standbys
 }
 
@@ -113,12 +127,14 @@ function bestNode(search: Search): PlacementChoice | null {
   const { floor, nodes, request, standbys } = search
   const first = request.standby === 'None' ? -1 : standbys.at(0)
   if (request.standby !== 'None' && first < 0) return null
+
   const least = floor + (first < 0 ? 0 : standbys.costs[first]!)
   let best: PlacementChoice | null = null
   for (let place = 0; ; place++) {
     const node = nodes.at(place)
     const limit: number = best?.cost ?? Infinity
     if (node < 0 || nodes.costs[node]! + least >= limit) return best
+
     best = withNode(search, node, limit) ?? best
     if (place === 0 && !best && search.shape.volumes.some(hasNoPlace)) return null
   }
@@ -136,15 +152,19 @@ function withNode(search: Search, node: number, limit: number): PlacementChoice 
   const far = request.attached.filter((rows) => !rows.includes(node)).length
   const own = shape.vm[node]! + (request.locality === 'Preferred' ? far * costs.locality : 0)
   if (request.standby === 'None') return withPlaces(search, node, -1, own, limit)
+
   if (request.standby === 'Any') {
     const standby = standbyAnywhere(search, node)
     return standby && withPlaces(search, node, standby.row, own + standby.cost, limit)
   }
+
   const near = nearCost(search, node, own)
   if (near === Infinity) return null
+
   const domain = fleet.lossDomains[node]!
   const likes = `${domain},${shape.volumes.map(({ spread }) => spread.sorts[node])}`
   if (search.hopeless.has(likes)) return null
+
   const { splits } = search.budget
   let best: PlacementChoice | null = null
   for (let place = 0; ; place++) {
@@ -154,10 +174,13 @@ function withNode(search: Search, node: number, limit: number): PlacementChoice 
       if (bound === Infinity && search.budget.splits === splits) search.hopeless.add(likes)
       return best
     }
+
     if (nodes.costs[node]! + floor + standbys.costs[standby]! >= bound) return best
     if (fleet.lossDomains[standby] === domain) continue
+
     const kept = costs.standby(request.amounts, standby, domain)
     if (near + kept >= bound) continue
+
     best = withPlaces(search, node, standby, own + kept, bound) ?? best
   }
 }
@@ -182,6 +205,7 @@ function standbyAnywhere(
     const row = standbys.at(place)
     const bound: number = best?.cost ?? Infinity
     if (row < 0 || standbys.costs[row]! >= bound) return best
+
     const cost = costs.standby(request.amounts, row, domain)
     if (cost < bound) best = { row, cost }
   }
@@ -197,6 +221,7 @@ function withPlaces(
 ): PlacementChoice | null {
   const { volumes } = search.shape
   if (volumes.length === 0) return own < limit ? { node, standby, pools: [], cost: own } : null
+
   const found = placeVolumes(search, volumes, node, standby, limit - own)
   return found && { node, standby, pools: found.pools, cost: own + found.cost }
 }
@@ -219,8 +244,10 @@ function placeVolumes(
   for (const view of views) {
     cost += placeVolume(search, view, node, standby, limit - cost)
     if (cost >= limit) return null
+
     pools.push(poolsFound(view))
   }
+
   const overfull = views.length > 1 ? overfullPool(search.context.fleet, views, pools) : -1
   if (overfull < 0) return { pools, cost }
   return splitVolumes(search, views, node, standby, limit, { overfull, pools })
@@ -236,8 +263,10 @@ function placeVolume(
 ): number {
   const forced = request.standby === 'Replica' ? [standby] : []
   if (request.locality === 'Ignored') return view.complete(forced, limit)
+
   const near = view.complete([node, ...forced], limit)
   if (request.locality === 'Required') return near
+
   const { locality } = context.costs
   const nodes = near < Infinity ? view.found.slice() : undefined
   const far = view.complete(forced, Math.min(near, limit) - locality) + locality
@@ -253,12 +282,15 @@ function overfullPool(
   pools: readonly (readonly number[])[],
 ): number {
   const wanted = new Map<number, number>()
-  for (const [index, rows] of pools.entries())
+  for (const [index, rows] of pools.entries()) {
     for (const pool of rows) {
       const sum = (wanted.get(pool) ?? poolPromised[pool]!) + views[index]!.request.sizeBytes
       if (sum > poolCapacity[pool]!) return pool
+
       wanted.set(pool, sum)
     }
+  }
+
   return -1
 }
 
@@ -276,13 +308,16 @@ function splitVolumes(
   let best: Replicas | null = null
   for (const leaver of sharing) {
     if (budget.splits-- <= 0) return best
+
     const others = views.map((view, index) =>
       index === leaver
         ? viewWithout(context.fleet, context.costs, view, overfull, request.seed)
         : view,
     )
+
     const bound: number = best?.cost ?? limit
     best = placeVolumes(search, others, node, standby, bound) ?? best
   }
+
   return best
 }

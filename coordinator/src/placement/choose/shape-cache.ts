@@ -53,6 +53,7 @@ function createVmPart(fleet: Fleet, costs: Costs, request: VmRequest): VmPart {
       if (kept) keeping[node] = nodes?.[node] === 0 ? Infinity : costs.standby(amounts, node, -1)
     }
   })
+
   return { running, keeping, refresh }
 }
 
@@ -61,9 +62,11 @@ function createVolumePart(fleet: Fleet, costs: Costs, request: VolumeRequest): V
   const pools = new Int32Array(fleet.nodeCount)
   const view = { pools, request, without: undefined }
   const refresh = createIncrementalUpdater(fleet, (changed) => {
-    for (let i = 0; i < changed.length; i++)
+    for (let i = 0; i < changed.length; i++) {
       nodes.set(changed[i]!, priceReplica(fleet, costs, view, changed[i]!))
+    }
   })
+
   return { nodes, pools, refresh }
 }
 
@@ -81,9 +84,11 @@ function priceReplica(
     const pool = poolRows[at]!
     const cost = view.without?.has(pool) ? Infinity : costs.replica(view.request, pool)
     if (cost >= cheapest) continue
+
     cheapest = cost
     view.pools[node] = pool
   }
+
   return cheapest
 }
 
@@ -118,25 +123,32 @@ function createShape(
 
   function update(ranking: Ranking, terms: readonly Float64Array[], changed: Int32Array): void {
     ranking.setSums(terms, changed)
+
     // With two or more volumes, a node may have space for each but not for all.
     if (terms.length < 3) return
-    for (const node of changed)
+
+    for (const node of changed) {
       if (!holdsAll(fleet, request.volumes, node)) ranking.set(node, Infinity)
+    }
   }
+
   const running = [vm.running, ...replicas]
   const keeping = near ? [vm.keeping, ...replicas] : [vm.keeping]
   const refresh = createIncrementalUpdater(fleet, (changed) => {
     update(together, running, changed)
     if (kept) update(standbys, keeping, changed)
   })
+
   return { vm: vm.running, volumes, together, standbys, refresh }
 }
 
 /** Whether a node's pools have enough total space for one replica of every volume. */
 function holdsAll(fleet: Fleet, volumes: readonly VolumeRequest[], node: number): boolean {
   let free = 0
-  for (const pool of fleet.poolsOf(node))
+  for (const pool of fleet.poolsOf(node)) {
     free += Math.max(0, fleet.poolCapacity[pool]! - fleet.poolPromised[pool]!)
+  }
+
   let wanted = 0
   for (const { sizeBytes } of volumes) wanted += sizeBytes
   return wanted <= free
@@ -161,8 +173,10 @@ export function createShapeCache(fleet: Fleet, costs: Costs, capacity: number): 
     const spread = spreads.get(keys.spread(request), () =>
       createSpreadRules(request.spread, request.replicas, fleet.nodeCount),
     )
+
     return { part, view: createVolumeView(request, spread, part, costs) }
   }
+
   function make(request: VmRequest): PricedShape {
     const vm = vms.get(keys.vm(request), () => createVmPart(fleet, costs, request))
     const views = request.volumes.map(viewOf)
@@ -172,6 +186,7 @@ export function createShapeCache(fleet: Fleet, costs: Costs, capacity: number): 
       vm,
       views.map(({ view }) => view),
     )
+
     return {
       ...shape,
       refresh() {
@@ -181,6 +196,7 @@ export function createShapeCache(fleet: Fleet, costs: Costs, capacity: number): 
       },
     }
   }
+
   return {
     get(request) {
       const shape = shapes.get(keys.whole(request), () => make(request))

@@ -29,9 +29,12 @@ export function createSpreadRules(
   for (const rule of wanted) sortCount = refine(sorts, rule)
   const rules = wanted.filter((rule, index) => !isImplied(wanted, rule, index, sorts))
   let quota = 255
-  for (const { maximumPerDomain, mode } of rules)
+  for (const { maximumPerDomain, mode } of rules) {
     if (mode === 'Different') quota = Math.min(quota, maximumPerDomain)
+  }
+
   if (rules.length === wanted.length) return { rules, sorts, sortCount, quota }
+
   const coarse = sorts.map((sort) => Math.min(sort, 0))
   for (const rule of rules) sortCount = refine(coarse, rule)
   return { rules, sorts: coarse, sortCount, quota }
@@ -42,18 +45,22 @@ function refine(sorts: Int32Array, { domains, mode }: DomainRule): number {
   const numbers = new Map<number, number>()
   for (let row = 0; row < sorts.length; row++) {
     if (sorts[row]! < 0) continue
+
     if (mode !== 'PreferDifferent' && domains[row]! < 0) {
       sorts[row] = -1
       continue
     }
+
     const key = sorts[row]! * (sorts.length + 1) + domains[row]! + 1
     let number = numbers.get(key)
     if (number === undefined) {
       number = numbers.size
       numbers.set(key, number)
     }
+
     sorts[row] = number
   }
+
   return numbers.size
 }
 
@@ -75,9 +82,11 @@ function isImplied(
 function implies(coarse: DomainRule, fine: DomainRule, sorts: Int32Array): boolean {
   if (coarse.mode !== 'Different' || fine.mode !== 'Different') return false
   if (coarse.maximumPerDomain > fine.maximumPerDomain) return false
+
   const within = new Map<number, number>()
   return fine.domains.every((domain, row) => {
     if (sorts[row]! < 0) return true
+
     const outer = coarse.domains[row]!
     const known = within.get(domain) ?? outer
     within.set(domain, known)

@@ -68,12 +68,14 @@ export function createPoolEvaluator(fleet: Fleet, volume: CompiledVolume): Candi
         const full = rule < 0 && poolPromised[row]! + sizeBytes > poolCapacity[row]!
         stages[row] = full ? rules.length : rule
       }
+
       return stages
     },
     obstacle: (row) => volumeObstacle(fleet, unmasked, row),
     missing: (row) => request.sizeBytes - (poolCapacity[row]! - poolPromised[row]!),
     reason(row, step) {
       if (step < rules.length) return rules[step]!.check(row)
+
       const obstacle = volumeObstacle(fleet, unmasked, row)
       return obstacle && spaceReason(obstacle)
     },
@@ -115,9 +117,11 @@ export function createNodeEvaluator(fleet: Fleet, vm: CompiledVm): CandidateEval
       for (let row = 0; row < stages.length; row++) {
         stages[row] = mask.failed[row]! - 1
         if (stages[row]! >= 0) continue
+
         const rule = vmObstacle(fleet, alone, row)?.rule ?? (covered(row) ? '' : 'standby')
         if (rule !== '') stages[row] = rules.length + numbers.indexOf(rule)
       }
+
       return stages
     },
     obstacle: (row) => vmObstacle(fleet, request, row),
@@ -127,6 +131,7 @@ export function createNodeEvaluator(fleet: Fleet, vm: CompiledVm): CandidateEval
     },
     reason(row, step) {
       if (step < rules.length) return rules[step]!.check(row)
+
       const obstacle = numberObstacle(fleet, request, row, numbers[step - rules.length]!)
       return obstacle && (linkReason(fleet, row, obstacle) ?? vmReason(obstacle))
     },
@@ -168,10 +173,13 @@ function numbersOf({ columns }: Fleet, request: VmRequest): string[] {
 function coverage(fleet: Fleet, request: VmRequest): (node: number) => boolean {
   const { amounts, nodes, standby } = request
   if (standby === 'None') return () => true
+
   const { lossDomains } = fleet
   const able: number[] = []
-  for (let row = 0; row < fleet.nodeCount; row++)
+  for (let row = 0; row < fleet.nodeCount; row++) {
     if (nodes?.[row] !== 0 && canStandBy(fleet, amounts, row, NO_DOMAIN)) able.push(row)
+  }
+
   return (node) => {
     const domain = lossDomains[node]!
     return able.some((row) => canStandBy(fleet, amounts, row, domain))
@@ -197,6 +205,7 @@ function numberObstacle(
     volumes: name === 'space' ? request.volumes : [],
     attached: name === 'locality' ? request.attached : [],
   }
+
   const obstacle = vmObstacle(fleet, only, node)
   return obstacle?.rule === name ? obstacle : null
 }
@@ -204,18 +213,25 @@ function numberObstacle(
 function vmReason({ column = 'memory', has, needs, rule, volume }: CapacityObstacle): string {
   if (rule === 'cpu') return `needs ${cpus(needs)} of CPU, ${cpus(Math.max(0, has))} are left`
   if (rule === 'locality') return `has local replicas of ${has} of the VM's ${needs} volumes`
+
   if (rule === 'standby') {
     const told = (amount: number) =>
       column === 'memory' ? formatSize(amount) : formatColumnAmount(column, amount)
+
     return (
       `a guarantee requires reserving ${told(needs)} in another failure domain; at most ` +
       `${told(has)} is available`
     )
   }
-  if (rule === 'space')
+
+  if (rule === 'space') {
     return `needs ${formatSize(needs)} for ${volume}, ${formatSize(has)} can be provisioned`
-  if (rule.startsWith('device/'))
+  }
+
+  if (rule.startsWith('device/')) {
     return `needs ${needs} of ${rule.slice('device/'.length)}, ${Math.max(0, has)} are left`
+  }
+
   const what = rule === 'memory' ? 'memory' : rule
   return `needs ${formatSize(needs)} of ${what}, ${formatSize(Math.max(0, has))} are left`
 }
@@ -229,8 +245,10 @@ function linkReason(
   const { links, name } = fleet.nodes[node]!
   const link = links?.[rule]
   if (link === undefined) return undefined
+
   const capacity = fleet.columns[fleet.columnRow(rule)]!.capacity[node]!
   if (capacity === 0) return `link ${link} of ${name} is down`
+
   const { numbers, unit } = inOneUnit(Math.max(0, has), capacity, needs)
   const [left, all, asked] = numbers
   return `link ${link} of ${name} has ${left} of ${all} ${unit} left, ${asked} ${asked === 1 ? 'is' : 'are'} requested`
@@ -251,6 +269,7 @@ function localityPart(
   node: number,
 ): ScorePart[] {
   if (locality !== 'Preferred' || attached.length === 0) return []
+
   const near = attached.filter((rows) => rows.includes(node)).length
   const weight = (weights.locality ?? 1) * attached.length
   return [{ name: 'locality', value: near / attached.length, weight }]

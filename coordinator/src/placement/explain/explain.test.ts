@@ -28,6 +28,7 @@ describe('a suggested fix is true when tried', () => {
     expect(places).toEqual([])
     return report
   }
+
   const fits = (scene: PlacementFixture, demand = volumeDemand()) =>
     placeVolume(scene.state, subject, demand, BRIEF).places.length > 0
 
@@ -36,9 +37,11 @@ describe('a suggested fix is true when tried', () => {
     scene.volume('old', 30, ['n0'])
     scene.volume('older', 50, ['n0'])
     scene.volume('there', 60, ['n1'])
+
     const demand = volumeDemand({ sizeBytes: 45 * GIB })
     const { closestMiss, suggestedFix } = refused(scene, demand)
     expect(closestMiss).toBe('n1 lacks 5 GiB in pool p')
+
     // What is on n1 fits nowhere else, but the smaller volume of n0 fits n1.
     expect(suggestedFix).toBe('moving volume/old away from n0 frees 30 GiB')
     scene.volume('old', 30, ['n1'])
@@ -64,6 +67,7 @@ describe('a suggested fix is true when tried', () => {
   it('a label', () => {
     const scene = nodes(1)
     scene.node('x', '')
+
     const rule = { failureDomain: RACK_LABEL, mode: 'Different' as const, maximumPerDomain: 1 }
     const demand = volumeDemand({ replicas: 2, replicaRules: [rule] })
     expect(refused(scene, demand).suggestedFix).toBe(`keelson node label x ${RACK_LABEL}=…`)
@@ -82,6 +86,7 @@ describe('a suggested fix is true when tried', () => {
     scene.vm('large', 'n0', { memoryBytes: 36 * GIB })
     scene.vm('small', 'n0', { memoryBytes: 8 * GIB })
     scene.vm('other', 'n1', { memoryBytes: 46 * GIB })
+
     const demand = vmDemand({ compute: { memoryBytes: 20 * GIB } })
     const { node, report } = placeVm(scene.state, subject, demand, [], BRIEF)
     expect(node).toBe('')
@@ -96,14 +101,17 @@ describe('an explanation', () => {
   it('of a volume that exists leaves its own room out of account', () => {
     const scene = nodes(3)
     scene.volume('data', 80, ['n1'])
+
     const { report } = explainVolume(
       scene.state,
       { volume: scene.state.volumes.get('data')! },
       plain,
     )
+
     expect(report.nodes.find(({ chosen }) => chosen)).toMatchObject({ node: 'n1', rejectedBy: '' })
     expect(report.summary).toMatch(/^1 × 80 GiB on n1\/p/)
     scene.volume('neighbour', 15, ['n1'])
+
     const crowded = explainVolume(scene.state, { volume: scene.state.volumes.get('data')! }, plain)
     expect(crowded.report.summary).toMatch(
       /^1 × 80 GiB on n1\/p; if placed now it would go to n[02]/,
@@ -113,6 +121,7 @@ describe('an explanation', () => {
   it('of a machine that exists leaves its own room out of account, and nothing behind', () => {
     const scene = nodes(2)
     scene.vm('web', 'n1', { memoryBytes: 50 * GIB })
+
     const vm = scene.state.virtualMachines.get('web')!
     const explain = () => explainVm(scene.state, { vm }, plain).report
     expect(explain().nodes.find(({ node }) => node === 'n1')).toMatchObject({
@@ -120,6 +129,7 @@ describe('an explanation', () => {
       rejectedBy: '',
     })
     expect(explain()).toEqual(explain())
+
     const demand = vmDemand({ compute: { memoryBytes: 50 * GIB } })
     expect(placeVm(scene.state, subject, demand, [], BRIEF).node).toBe('n0')
   })
@@ -128,11 +138,13 @@ describe('an explanation', () => {
     const scene = nodes(2)
     scene.node('n1', 'r1', { spec: { schedulable: false } })
     scene.volume('old', 95, ['n1'])
+
     const { whyNot } = explainVolume(
       scene.state,
       { demand: volumeDemand() },
       { whyNotNode: 'n1', full: false },
     )
+
     expect(whyNot!.summary).toBe('n1/p is rejected: node is not schedulable (cordoned)')
     expect(whyNot!.filters.filter(({ passed }) => !passed)).toEqual([
       {
@@ -147,14 +159,17 @@ describe('an explanation', () => {
   it('says why a host was not chosen: by how much it scored less', () => {
     const scene = nodes(2)
     scene.volume('old', 60, ['n1'])
+
     const { report, whyNot } = explainVolume(
       scene.state,
       { demand: volumeDemand() },
       { whyNotNode: 'n1', full: false },
     )
+
     const [chosen, other] = ['n0', 'n1'].map(
       (name) => report.nodes.find(({ node }) => node === name)!.totalScore,
     )
+
     expect(chosen).toBeGreaterThan(other!)
     expect(whyNot!.summary).toMatch(/^n1\/p fits and scores .*, .* less than n0\/p \(space .*\)$/)
     expect(whyNot!.verdict.totalScore).toBe(other)
@@ -165,6 +180,7 @@ describe('an explanation', () => {
     scene.write({ kind: 'pool', id: 'n0/p', value: undefined })
     const explain = (whyNotNode: string) =>
       explainVolume(scene.state, { demand: volumeDemand() }, { whyNotNode, full: false })
+
     expect(explain('n0').whyNot!.summary).toBe('n0 has no storage pool')
     expect(() => explain('n9')).toThrow('node "n9" does not exist')
   })
@@ -174,26 +190,34 @@ describe('an explanation', () => {
       replicas: fc.integer({ min: 1, max: 3 }),
       sizeBytes: fc.constantFrom(GIB, 20 * GIB, 60 * GIB, 300 * GIB),
     })
+
     const volumes = fc.array(
       fc.record({ node: fc.integer({ min: 0, max: 4 }), sizeGib: fc.integer({ min: 1, max: 90 }) }),
       { maxLength: 6 },
     )
+
     fc.assert(
       fc.property(demand, volumes, (changes, placed) => {
         const scene = nodes(5)
-        for (const [index, { node, sizeGib }] of placed.entries())
+        for (const [index, { node, sizeGib }] of placed.entries()) {
           scene.volume(`v${index}`, sizeGib, [`n${node}`])
+        }
+
         const { report } = explainVolume(
           scene.state,
           { demand: volumeDemand(changes) },
           { whyNotNode: '', full: true },
         )
+
         for (const { rejectedBy, scores, totalScore } of report.nodes) {
           expect(totalScore).toBe(scores.reduce((sum, one) => sum + one.value * one.weight, 0))
           expect(scores.length > 0).toBe(rejectedBy === '')
-          for (const { value, weight } of scores)
+
+          for (const { value, weight } of scores) {
             expect(value >= 0 && value <= 1 && weight >= 0 && Number.isFinite(weight)).toBe(true)
+          }
         }
+
         const rejected = report.nodes.filter(({ rejectedBy }) => rejectedBy !== '').length
         expect(report.funnel.at(-1)!.remaining).toBe(report.nodes.length - rejected)
         expect(report.groups!.reduce((sum, { count }) => sum + count, 0)).toBe(rejected)
@@ -214,20 +238,25 @@ describe('a report about 10,000 hosts', () => {
     const placed = placeVolume(scene.state, subject, wanted, { explain: true }).report
     expect(placed.nodes.filter(({ chosen }) => chosen).length).toBe(8)
     expect(serialised(placed)).toBeLessThan(64 * 1024)
+
     const large = volumeDemand({ sizeBytes: 900 * GIB, storageClass: 'wide', replicas: 0 })
     const refused = placeVolume(scene.state, subject, large, BRIEF).report
     expect(refused.nodes.length).toBe(50)
     expect(serialised(refused)).toBeLessThan(64 * 1024)
+
     const nodes = Array.from({ length: 5_000 }, (_, index) => `n${2 * index}`)
     const odd = volumeDemand({ sizeBytes: 900 * GIB, rules: { nodes } })
     expect(serialised(placeVolume(scene.state, subject, odd, BRIEF).report)).toBeLessThan(64 * 1024)
+
     const vm = vmDemand({
       compute: { memoryBytes: 900 * GIB },
       newVolumes: [large, wanted, wanted],
     })
+
     const names = ['a', 'b', 'c']
     const { report } = placeVm(scene.state, subject, vm, names, { explain: true })
     expect(serialised(report)).toBeLessThan(64 * 1024)
+
     const many = Array.from({ length: 32 }, () => large)
     const disks = many.map((_, index) => `disk-${index}`)
     const demand = vmDemand({ newVolumes: many })

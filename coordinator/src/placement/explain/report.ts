@@ -80,14 +80,19 @@ function mostOf({ most = MAX_VERDICTS }: ReportFrame): number {
 /** How many candidates are left after each step; steps of one name count together. */
 function funnelOf({ rowCount, steps }: CandidateEvaluator, stages: Int32Array): FunnelStep[] {
   const rejected = new Int32Array(steps.length)
-  for (const stage of stages) if (stage >= 0) rejected[stage]!++
+  for (const stage of stages) {
+    if (stage >= 0) rejected[stage]!++
+  }
+
   const funnel: FunnelStep[] = [{ filter: 'candidates', remaining: rowCount }]
   let remaining = rowCount
   for (const [step, filter] of steps.entries()) {
     remaining -= rejected[step]!
     if (funnel.at(-1)!.filter === filter) funnel.pop()
+
     funnel.push({ filter, remaining })
   }
+
   return funnel
 }
 
@@ -95,6 +100,7 @@ function funnelOf({ rowCount, steps }: CandidateEvaluator, stages: Int32Array): 
 function lackOf(judge: CandidateEvaluator, row: number, stage: number): number {
   // What a standby lacks is lacking everywhere, and dear to find out.
   if (judge.steps[stage] === 'standby') return 0
+
   const obstacle = isNumber(judge, stage) ? judge.obstacle(row) : null
   return obstacle && obstacle.needs > 0 ? judge.missing(row) / obstacle.needs : 0
 }
@@ -106,12 +112,15 @@ export function closestRejected(judge: CandidateEvaluator, stages: Int32Array): 
   for (let row = 0; row < stages.length; row++) {
     const stage = stages[row]!
     if (stage < 0 || (best >= 0 && stage < stages[best]!)) continue
+
     const numeric = isNumber(judge, stage)
     const lack = numeric ? lackOf(judge, row, stage) : 0
     if (best >= 0 && stage === stages[best]! && lack >= bestLack) continue
+
     best = row
     bestLack = lack
   }
+
   return best
 }
 
@@ -134,10 +143,14 @@ function isNumber(judge: CandidateEvaluator, step: number): boolean {
 function missOf(judge: CandidateEvaluator, row: number, stage: number): string {
   const obstacle = isNumber(judge, stage) ? judge.obstacle(row) : null
   const pool = judge.pool(row)
-  if (obstacle?.rule === 'space' && pool !== '')
+  if (obstacle?.rule === 'space' && pool !== '') {
     return `${judge.node(row)} lacks ${formatSize(judge.missing(row))} in pool ${pool}`
-  if (obstacle?.rule === 'memory')
+  }
+
+  if (obstacle?.rule === 'memory') {
     return `${judge.node(row)} lacks ${formatSize(judge.missing(row))} of memory`
+  }
+
   const where = pool === '' ? judge.node(row) : `${judge.node(row)}/${pool}`
   return `${where}: ${cut(judge.reason(row, stage) ?? '')}`
 }
@@ -153,6 +166,7 @@ function verdictsOf(
   const scores = normalizeScores(
     rows.map((row) => (stages[row]! < 0 ? judge.scores(row) : NO_SCORES)),
   )
+
   return rows.map((row, index) => {
     const stage = stages[row]!
     return {
@@ -184,20 +198,29 @@ function shownRows(
   const most = mostOf(frame)
   if (chosen.length > 0 && !explain) return chosen
   if (full || (explain && stages.length <= most)) return Array.from(stages.keys())
+
   const shown = new Set([...chosen, ...(also ?? [])])
+
   const rowsAt = (stage: number) => {
     const rows: number[] = []
-    for (let row = stages.indexOf(stage); row >= 0; row = stages.indexOf(stage, row + 1))
+    for (let row = stages.indexOf(stage); row >= 0; row = stages.indexOf(stage, row + 1)) {
       rows.push(row)
+    }
+
     return rows
   }
+
   const show = (rows: readonly number[]) => {
     for (let at = 0; at < rows.length && shown.size < most; at++) shown.add(rows[at]!)
   }
+
   const passed = rowsAt(-1).map((row) => ({ row, cost: judge.cost(row) }))
   show(passed.sort((a, b) => a.cost - b.cost || a.row - b.row).map(({ row }) => row))
-  for (let stage = judge.steps.length - 1; stage >= 0 && shown.size < most; stage--)
+
+  for (let stage = judge.steps.length - 1; stage >= 0 && shown.size < most; stage--) {
     show(rowsAt(stage))
+  }
+
   return [...shown]
 }
 
@@ -205,21 +228,26 @@ function groupsOf(judge: CandidateEvaluator, stages: Int32Array): VerdictGroup[]
   const rowsOf = new Map<string, number[]>()
   for (const [row, stage] of stages.entries()) {
     if (stage < 0) continue
+
     const name = judge.steps[stage]!
     const rows = rowsOf.get(name)
     if (rows) rows.push(row)
     else rowsOf.set(name, [row])
   }
+
   const groups = [...rowsOf].map(([filter, rows]): VerdictGroup => {
     const example = isNumber(judge, stages[rows[0]!]!) ? leastLack(judge, rows, stages) : rows[0]!
     const nodes = new Set<string>()
     for (const row of rows) {
       if (nodes.size === MOST_NODES_OF_A_GROUP) break
+
       nodes.add(judge.node(row))
     }
+
     const reason = cut(judge.reason(example, stages[example]!) ?? '')
     return { filter, count: rows.length, example: reason, nodes: [...nodes] }
   })
+
   return groups.sort((a, b) => b.count - a.count)
 }
 
@@ -229,9 +257,11 @@ function leastLack(judge: CandidateEvaluator, rows: readonly number[], stages: I
   for (const row of rows) {
     const lack = lackOf(judge, row, stages[row]!)
     if (lack >= least) continue
+
     least = lack
     best = row
   }
+
   return best
 }
 
@@ -241,19 +271,24 @@ function summaryOf(judge: CandidateEvaluator, stages: Int32Array, frame: ReportF
     const where = chosen.map((row) =>
       judge.pool(row) === '' ? judge.node(row) : `${judge.node(row)}/${judge.pool(row)}`,
     )
+
     return [`${want} on ${where.join(', ')}`, ...warnings].join('; ')
   }
+
   if (judge.rowCount === 0) {
     const none = candidates === 'nodes' ? 'nodes' : 'storage pools'
     return `${want} cannot be placed: there are no ${none}`
   }
+
   if (contradictions.length > 0) return `${want} cannot be placed: ${contradictions.join('; ')}`
+
   const fitting = new Set<number>()
   const every = new Set<number>()
   for (let row = 0; row < stages.length; row++) {
     every.add(judge.nodeOf(row))
     if (stages[row]! < 0) fitting.add(judge.nodeOf(row))
   }
+
   const rule = shortage === '' || fitting.size === 0 ? '' : `, ${shortage}`
   return `${want} cannot be placed: ${fitting.size} of ${every.size} ${candidates} fit${rule}`
 }

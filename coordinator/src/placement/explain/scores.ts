@@ -15,11 +15,13 @@ export interface RawScores {
  */
 export function normalizeScores(all: readonly RawScores[]): ScorePart[][] {
   const scales = new Map<string, number>()
-  for (const { costs } of all)
+  for (const { costs } of all) {
     for (const { name, value } of costs) {
       const needed = value < -1 ? 2 ** Math.ceil(Math.log2(-value)) : 1
       scales.set(name, Math.max(scales.get(name) ?? 1, needed))
     }
+  }
+
   return all.map(({ costs, merits }) => [
     ...costs.map(({ name, value, weight }) => {
       const scale = scales.get(name)!

@@ -39,8 +39,10 @@ export function maskWithRowAllowed(
   row: number,
   step: string,
 ) {
-  for (let i = 0; i < judge.ruleCount; i++)
+  for (let i = 0; i < judge.ruleCount; i++) {
     if (judge.steps[i] !== step && judge.reason(row, i) !== null) return undefined
+  }
+
   const open = mask.slice()
   open[row] = 1
   return open
@@ -61,17 +63,22 @@ export function volumeToMove(
     )
     .sort((a, b) => a.sizeBytes - b.sizeBytes)
   if (movable.length === 0) return ''
+
   const trial = fleet.clone()
   for (const placed of movable.slice(0, MOST_TRIALS)) {
     const other = otherPool(view, trial, placed, pool)
     if (other < 0) continue
+
     trial.putVolume({ ...placed, pools: placed.pools.map((row) => (row === pool ? other : row)) })
+
     const fits = volumeFits(trial, volume, volume.request)
     trial.putVolume(placed)
     if (!fits) continue
+
     const from = fleet.nodes[fleet.poolNode[pool]!]!.name
     return `moving volume/${placed.name} away from ${from} frees ${formatSize(placed.sizeBytes)}`
   }
+
   return ''
 }
 
@@ -79,6 +86,7 @@ export function volumeToMove(
 function otherPool(view: FleetView, fleet: Fleet, placed: PlacedVolume, pool: number): number {
   const record = view.state.volumes.get(placed.name)
   if (!record) return -1
+
   const { request } = compileVolume(view, record.meta, demandOfVolume(record))
   const { poolCapacity, poolNode, poolPromised } = fleet
   const stay = placed.pools.filter((row) => row !== pool).map((row) => poolNode[row]!)
@@ -88,12 +96,14 @@ function otherPool(view: FleetView, fleet: Fleet, placed: PlacedVolume, pool: nu
     if (poolPromised[row]! + placed.sizeBytes > poolCapacity[row]!) continue
     if (keepsSpread(request, [...stay, node])) return row
   }
+
   return -1
 }
 
 function keepsSpread({ spread }: VolumeRequest, nodes: readonly number[]): boolean {
   return spread.every(({ domains, maximumPerDomain, mode }) => {
     if (mode === 'PreferDifferent' || nodes.length < 2) return true
+
     const counts = new Map<number, number>()
     for (const node of nodes) counts.set(domains[node]!, (counts.get(domains[node]!) ?? 0) + 1)
     if (counts.has(-1)) return false
@@ -114,17 +124,21 @@ export function vmToMove(
 ): string {
   const takes = ({ amounts }: PlacedVm) =>
     amounts.find((amount) => amount.column === column)?.amount ?? 0
+
   const movable = fleet.vms
     .byName((placed) => placed.node === node && !placed.pinned && takes(placed) >= missing)
     .sort((a, b) => takes(a) - takes(b))
   if (movable.length === 0) return ''
+
   const trial = fleet.clone()
   for (const placed of movable.slice(0, MOST_TRIALS)) {
     const other = otherNode(view, trial, vm, placed)
     if (!other) continue
+
     const amount = amountText(fleet.columns[column]!.name, takes(placed))
     return `moving vm/${placed.name} away from ${fleet.nodes[node]!.name} frees ${amount}`
   }
+
   return ''
 }
 
@@ -138,16 +152,21 @@ function amountText(column: string, amount: number): string {
 function otherNode(view: FleetView, trial: Fleet, vm: CompiledVm, placed: PlacedVm): boolean {
   const record = view.state.virtualMachines.get(placed.name)
   if (!record) return false
+
   trial.removeVm(placed.name)
+
   const chooser = chooserOf(trial, vm.policy.weights)
   const choice = chooser.choose(vm.request)
   let moved = false
   if (choice) {
     const { amounts, name, volumes } = vm.request
-    for (const [index, { name: volume, sizeBytes }] of volumes.entries())
+    for (const [index, { name: volume, sizeBytes }] of volumes.entries()) {
       trial.putVolume({ name: volume, sizeBytes, pools: choice.pools[index]!, pinned: false })
+    }
+
     const own = { name, amounts, volumes: [], pinned: false }
     trial.putVm({ ...own, node: choice.node, standby: choice.standby })
+
     const again = compileVm(view, record.meta, demandOfVm(record), [])
     const nodes = again.mask.open.slice()
     nodes[placed.node] = 0
@@ -155,6 +174,7 @@ function otherNode(view: FleetView, trial: Fleet, vm: CompiledVm, placed: Placed
     trial.removeVm(name)
     for (const volume of volumes) trial.removeVolume(volume.name)
   }
+
   trial.putVm(placed)
   return moved
 }

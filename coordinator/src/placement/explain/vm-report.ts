@@ -46,9 +46,11 @@ export function vmReport(
     const rows = choice
       ? choice.pools[index]!
       : createChooser(fleet, volume.policy.weights).chooseVolume(volume.request, volume.seed)
+
     const remark = choice ? ofVolumes[index] : undefined
     return volumeReport(view, fleet, volume, rows ?? [], options, { most, remark })
   })
+
   const frame: ReportFrame = {
     ...extra,
     subject,
@@ -66,6 +68,7 @@ export function vmReport(
     suggestedFix: choice || contradictions.length > 0 ? '' : fixOf(view, fleet, vm, judge),
     parts,
   }
+
   return buildPlacementReport(judge, frame, options)
 }
 
@@ -82,6 +85,7 @@ function fixOf(view: FleetView, fleet: Fleet, vm: CompiledVm, judge: CandidateEv
   const stages = judge.stages()
   const row = closestRejected(judge, stages)
   if (row < 0) return ''
+
   const step = judge.steps[stages[row]!]!
   const node = judge.node(row)
   const short = stages[row]! < judge.ruleCount ? null : judge.obstacle(row)
@@ -91,8 +95,10 @@ function fixOf(view: FleetView, fleet: Fleet, vm: CompiledVm, judge: CandidateEv
       const move = vmToMove(view, fleet, vm, near, column, judge.missing(near))
       if (move !== '') return move
     }
+
     return ''
   }
+
   const open = maskWithRowAllowed(vm.mask.open, judge, row, step)
   if (!open || !vmFits(fleet, vm, open)) return ''
   if (step === 'node-schedulable') return `keelson node uncordon ${node}`

@@ -42,35 +42,46 @@ export function volumeReport(
       refused && volume.contradictions.length === 0 ? fixOf(view, fleet, volume, judge) : '',
     ...(refused && volume.guaranteed.length > 0 && { remark: guaranteeText(volume) }),
   }
+
   return buildPlacementReport(judge, frame, options)
 }
 
 /** Describes the requirement for which too few nodes fit. */
 function shortageOf(view: FleetView, fleet: Fleet, { replicas, request }: CompiledVolume): string {
   if (replicas < 2) return ''
+
   const nodes = new Set<number>()
   for (let row = 0; row < fleet.poolCount; row++) {
     const free = fleet.poolCapacity[row]! - fleet.poolPromised[row]!
     if (request.pools?.[row] !== 0 && free >= request.sizeBytes) nodes.add(fleet.poolNode[row]!)
   }
+
   for (const { domains, mode } of request.spread) {
     if (mode === 'PreferDifferent') continue
+
     const counts = new Map<number, number>()
     for (const node of nodes) counts.set(domains[node]!, (counts.get(domains[node]!) ?? 0) + 1)
     const label = labelOf(view, domains)
-    if (mode === 'Different')
+    if (mode === 'Different') {
       return `in ${counts.size} of the ${replicas} domains of ${label} that are needed`
+    }
+
     return `at most ${Math.max(0, ...counts.values())} of them in one domain of ${label}`
   }
+
   return nodes.size < replicas ? `${replicas} are needed` : ''
 }
 
 function labelOf(view: FleetView, domains: Int32Array): string {
   if (domains === view.modules()) return 'DRBD, whose versions 8 and 9 do not mix'
+
   const labels = new Set(view.fleet.nodes.flatMap((node) => Object.keys(node.labels)))
-  for (const label of labels)
-    if (view.domains(label, true) === domains || view.domains(label, false) === domains)
+  for (const label of labels) {
+    if (view.domains(label, true) === domains || view.domains(label, false) === domains) {
       return label
+    }
+  }
+
   return 'the label'
 }
 
@@ -80,6 +91,7 @@ function guaranteeText({ guaranteed, replicas }: CompiledVolume): string {
     const domain = label.slice(label.lastIndexOf('/') + 1)
     return `at most ${most} of ${replicas} replicas in one ${domain} (label ${label})`
   })
+
   return `an enforced guarantee allows ${asked.join(' and ')}`
 }
 
@@ -91,6 +103,7 @@ function fixOf(
   judge: CandidateEvaluator,
 ): string {
   if (judge.rowCount === 0) return 'create a pool: keelson pool create NAME --node NODE …'
+
   const stages = judge.stages()
   const row = closestRejected(judge, stages)
   return (
@@ -111,6 +124,7 @@ function fixOfPool(
   const node = judge.node(row)
   const step = judge.steps[stage]!
   if (step === 'space') return roomFix(view, fleet, volume, judge, row)
+
   const open = maskWithRowAllowed(mask.open, judge, row, step)
   if (!open) return ''
   if (step === 'failure-domain') return labelFix(fleet, volume, open, judge, row)
@@ -133,9 +147,11 @@ function roomFix(
     const move = volumeToMove(view, fleet, volume, near, judge.missing(near))
     if (move !== '') return move
   }
+
   const trial = fleet.clone()
   trial.setPoolCapacity(row, fleet.poolPromised[row]! + volume.request.sizeBytes)
   if (!volumeFits(trial, volume, volume.request)) return ''
+
   const missing = formatSize(judge.missing(row))
   return `add ${missing} to pool ${judge.node(row)}/${judge.pool(row)}`
 }
@@ -152,19 +168,25 @@ function labelFix(
   const node = fleet.poolNode[row]!
   const spread = request.spread.map((rule) => {
     if (rule.domains[node]! >= 0) return rule
+
     const domains = rule.domains.slice()
     domains[node] = domains.reduce((largest, domain) => Math.max(largest, domain), -1) + 1
     return { ...rule, domains }
   })
+
   const labelled: VolumeRequest = { ...request, pools: open, spread }
   if (!volumeFits(fleet, volume, labelled)) return ''
+
   const reason = rules.find(({ name }) => name === 'failure-domain')?.check(row) ?? ''
   return `keelson node label ${judge.node(row)} ${reason.slice(reason.lastIndexOf(' ') + 1)}=…`
 }
 
 function fewerReplicas(fleet: Fleet, volume: CompiledVolume): string {
-  for (let replicas = volume.replicas - 1; replicas > 0; replicas--)
-    if (volumeFits(fleet, volume, { ...volume.request, replicas }))
+  for (let replicas = volume.replicas - 1; replicas > 0; replicas--) {
+    if (volumeFits(fleet, volume, { ...volume.request, replicas })) {
       return `${replicas} replica${replicas > 1 ? 's' : ''} would fit`
+    }
+  }
+
   return ''
 }

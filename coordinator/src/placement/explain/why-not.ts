@@ -33,17 +33,22 @@ export function whyNot(
     const verdict = report.nodes.find((one) => one.node === node && one.pool === judge.pool(row))
     return verdict ? [{ row, verdict }] : []
   })
+
   const came = ({ chosen, rejectedBy }: NodeVerdict) =>
     chosen ? Infinity : rejectedBy === '' ? judge.steps.length : judge.steps.indexOf(rejectedBy)
+
   told.sort(
     (a, b) => came(b.verdict) - came(a.verdict) || b.verdict.totalScore - a.verdict.totalScore,
   )
+
   const best = told[0]
   if (!best) return withoutPools(node)
+
   const filters = judge.steps.map((filter, step) => {
     const reason = judge.reason(best.row, step)
     return { filter, passed: reason === null, reason: reason ?? '' }
   })
+
   return { verdict: best.verdict, filters, summary: summaryOf(report, best.verdict) }
 }
 
@@ -70,17 +75,24 @@ function summaryOf({ nodes, placeable }: PlacementReport, verdict: NodeVerdict):
   if (rejectedBy !== '') return `${where} ${chosen ? 'is in use, but' : 'is rejected'}: ${reason}`
   if (chosen) return `${where} was chosen`
   if (!placeable) return `${where} fits by itself`
+
   const last = nodes
     .filter((one) => one.chosen && one.rejectedBy === '')
     .sort((a, b) => a.totalScore - b.totalScore)[0]
   if (!last) return `${where} fits`
+
   const behind = last.totalScore - totalScore
   const other = last.pool === '' ? last.node : `${last.node}/${last.pool}`
-  if (behind > 0)
+  if (behind > 0) {
     return `${where} fits and scores ${shown(totalScore)}, ${shown(behind)} less than ${other}${partsOf(last.scores, verdict.scores)}`
-  if (behind === 0)
+  }
+
+  if (behind === 0) {
     return `${where} fits and scores as much as ${other}; the tie was broken at random`
+  }
+
   const more = `${where} fits and scores ${shown(-behind)} more than ${other}`
+
   // Pools are chosen as a set; a node may have become the better choice since the placement.
   return pool === ''
     ? `${more} by itself, as things are now`
@@ -98,6 +110,7 @@ function partsOf(better: readonly ScorePart[], worse: readonly ScorePart[]): str
     const lost = value * weight - (other ? other.value * other.weight : 0)
     return lost > 0 ? [{ name, lost }] : []
   })
+
   parts.sort((a, b) => b.lost - a.lost)
   const named = parts.slice(0, 3).map(({ lost, name }) => `${name} ${shown(lost)}`)
   return named.length > 0 ? ` (${named.join(', ')})` : ''

@@ -30,14 +30,17 @@ export function createNodeChanges(nodeCount: number): NodeChanges & { add(node: 
         all: new Int32Array(nodeCount).map((_, row) => row),
         some: new Int32Array(nodeCount),
       }
+
       const { count } = changes
       if (first < 0 || count - first > KEPT_CHANGES) return rows.all
+
       const { some } = rows
       let length = 0
       for (let change = first; change < count; change++) {
         const place = change % KEPT_CHANGES
         if (places[kept[place]!] === place) some[length++] = kept[place]!
       }
+
       return some.subarray(0, length)
     },
     add(node: number): void {
@@ -46,5 +49,6 @@ export function createNodeChanges(nodeCount: number): NodeChanges & { add(node: 
       places[node] = place
     },
   }
+
   return changes
 }

@@ -19,17 +19,20 @@ it('a host keeps the largest sum that one domain would bring, after any addition
         const [gone] = left.length > 0 ? left.splice(index % left.length, 1) : []
         if (gone) book.add(gone.node, gone.domain, -gone.amount)
       }
+
       for (let node = 0; node < NODES; node++) {
         const sums = [0, 1, 2, 3].map((domain) =>
           left
             .filter((one) => one.node === node && one.domain === domain)
             .reduce((sum, { amount }) => sum + amount, 0),
         )
+
         expect(book.reserve[node]).toBe(Math.max(...sums))
         expect(sums.map((_, domain) => book.inbound(node, domain))).toEqual(sums)
         expect([...book.toNode(node).values()].every((sum) => sum > 0)).toBe(true)
         expect(sums.map((_, domain) => book.fromDomain(domain).get(node) ?? 0)).toEqual(sums)
       }
+
       expect([...book.clone().reserve]).toEqual([...book.reserve])
     }),
   )

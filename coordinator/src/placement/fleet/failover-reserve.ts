@@ -37,6 +37,7 @@ function bookOf(reserve: Float64Array, byDomain: Sums, byNode: Sums): FailoverRe
     if (row.size === 0) sums.delete(outer)
     else sums.set(outer, row)
   }
+
   return {
     reserve,
     inbound: (node, domain) => byDomain.get(domain)?.get(node) ?? 0,
@@ -47,10 +48,15 @@ function bookOf(reserve: Float64Array, byDomain: Sums, byNode: Sums): FailoverRe
       const after = before + amount
       set(byDomain, domain, node, after)
       set(byNode, node, domain, after)
-      if (after >= reserve[node]!) reserve[node] = after
-      else if (before === reserve[node]) {
+
+      if (after >= reserve[node]!) {
+        reserve[node] = after
+      } else if (before === reserve[node]) {
         let largest = 0
-        for (const sum of byNode.get(node)?.values() ?? []) if (sum > largest) largest = sum
+        for (const sum of byNode.get(node)?.values() ?? []) {
+          if (sum > largest) largest = sum
+        }
+
         reserve[node] = largest
       }
     },

@@ -64,6 +64,7 @@ describe('a fleet', () => {
   it('is not changed by what happens to its clone, nor the clone by it', () => {
     const fleet = createFleet(OPTIONS)
     put(fleet, 'm1', 0, 1, 10)
+
     const clone = fleet.clone()
     const before = countsOf(fleet)
     expect(countsOf(clone)).toEqual(before)
@@ -72,6 +73,7 @@ describe('a fleet', () => {
     clone.setPoolCapacity(0, 1)
     expect(countsOf(fleet)).toEqual(before)
     expect([fleet.columns[0]!.capacity[0], fleet.poolCapacity[0]]).toEqual([100, 50])
+
     const cloned = countsOf(clone)
     fleet.removeVm('m1')
     expect(countsOf(clone)).toEqual(cloned)

@@ -167,6 +167,7 @@ export function createFleet(options: FleetOptions): Fleet {
       standby: options.standbyColumns.includes(name) ? createFailoverReserve(nodeCount) : undefined,
     }),
   )
+
   return fleetOf({
     options,
     columns,
@@ -200,6 +201,7 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
     nodeVersion[node]!++
     changes.add(node)
   }
+
   function countVm(vm: PlacedVm, sign: 1 | -1): void {
     const { amounts, node, standby } = vm
     for (const { amount, column } of amounts) {
@@ -208,9 +210,11 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
       counted.used[node]! += sign * amount
       if (standby >= 0) counted.standby?.add(standby, lossDomains[node]!, sign * amount)
     }
+
     touch(node)
     if (standby >= 0) touch(standby)
   }
+
   function countVolume({ pools: rows, sizeBytes }: PlacedVolume, sign: 1 | -1): void {
     for (const row of rows) {
       poolPromised[row]! += sign * sizeBytes
@@ -243,6 +247,7 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
     putVm(vm) {
       const before = vms.put(vm)
       if (before) countVm(before, -1)
+
       countVm(vm, 1)
     },
     removeVm(name) {
@@ -252,6 +257,7 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
     putVolume(volume) {
       const before = volumes.put(volume)
       if (before) countVolume(before, -1)
+
       countVolume(volume, 1)
     },
     removeVolume(name) {
@@ -271,12 +277,18 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
       volumes = from.volumes.copy((volume) => movedVolume(volume, rows))
       Object.assign(fleet, { vms, volumes })
       moveNumbers(from.poolPromised, poolPromised, rows.pools)
-      for (const [column, { used }] of columns.entries())
+
+      for (const [column, { used }] of columns.entries()) {
         moveNumbers(from.columns[column]!.used, used, rows.nodes)
+      }
+
       if (options.standbyColumns.length === 0) return
-      for (const { amounts, node, standby } of vms.values())
-        for (const { amount, column } of standby < 0 ? [] : amounts)
+
+      for (const { amounts, node, standby } of vms.values()) {
+        for (const { amount, column } of standby < 0 ? [] : amounts) {
           columns[column]!.standby?.add(standby, lossDomains[node]!, amount)
+        }
+      }
     },
     describedAs: (rows) =>
       fleetOf({ ...contents, vms, volumes, options: { ...options, ...rows } }, layout),
@@ -299,6 +311,7 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
         layout,
       ),
   }
+
   return fleet
 }
 
@@ -313,6 +326,7 @@ function movedVm(vm: PlacedVm, { nodes }: RowMapping): PlacedVm | undefined {
 function movedVolume(volume: PlacedVolume, rows: RowMapping): PlacedVolume {
   const { name, pinned, sizeBytes } = volume
   if (volume.pools.every((row) => rows.pools[row] === row)) return volume
+
   const pools = volume.pools.map((row) => rows.pools[row]!)
   return {
     name,
@@ -323,5 +337,7 @@ function movedVolume(volume: PlacedVolume, rows: RowMapping): PlacedVolume {
 }
 
 function moveNumbers(from: Float64Array, to: Float64Array, rows: readonly number[]): void {
-  for (let row = 0; row < from.length; row++) if (rows[row]! >= 0) to[rows[row]!] = from[row]!
+  for (let row = 0; row < from.length; row++) {
+    if (rows[row]! >= 0) to[rows[row]!] = from[row]!
+  }
 }

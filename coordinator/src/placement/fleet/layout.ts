@@ -23,8 +23,10 @@ export function buildFleetLayout({ nodes, lossLabel, pools }: Described) {
   const poolsByNode: number[][] = nodes.map(() => [])
   for (const [row, { node }] of pools.entries()) poolsByNode[node]!.push(row)
   const poolStarts = new Int32Array(nodes.length + 1)
-  for (const [node, rows] of poolsByNode.entries())
+  for (const [node, rows] of poolsByNode.entries()) {
     poolStarts[node + 1] = poolStarts[node]! + rows.length
+  }
+
   const poolRows = new Int32Array(poolsByNode.flat())
   const domains = createDomains(nodes)
   const lossDomains = lossDomainsOf(domains(lossLabel))
@@ -34,12 +36,15 @@ export function buildFleetLayout({ nodes, lossLabel, pools }: Described) {
 /** Numbers a label's values in node order, once per label. */
 function createDomains(nodes: readonly LabeledNode[]): (label: string) => Int32Array {
   const known = new Map<string, Int32Array>()
+
   return (label) => {
     let rows = known.get(label)
     if (rows) return rows
+
     const numbers = new Map<string, number>()
     rows = Int32Array.from(nodes, ({ labels }, row) => {
       if (label === '') return row
+
       const value = labels[label]
       if (value === undefined) return -1
       if (!numbers.has(value)) numbers.set(value, numbers.size)

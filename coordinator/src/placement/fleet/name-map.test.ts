@@ -24,13 +24,14 @@ it('a roster and its copies are what Maps would be, whatever happens to the othe
     for (const [step, { count, first, is, which }] of all.entries()) {
       const [roster, map] = pairs[which % pairs.length]!
       const stays = ({ name }: Thing) => Number(name) % 3 > 0
-      if (is === 'copy') pairs.push([roster.copy(), new Map(map)])
-      else if (is === 'thin')
+      if (is === 'copy') {
+        pairs.push([roster.copy(), new Map(map)])
+      } else if (is === 'thin') {
         pairs.push([
           roster.copy((thing) => (stays(thing) ? thing : undefined)),
           new Map([...map].filter(([, thing]) => stays(thing))),
         ])
-      else
+      } else {
         for (let number = first; number < first + count; number++) {
           const thing = { name: String(number), step }
           const before = is === 'put' ? roster.put(thing) : roster.remove(thing.name)
@@ -38,7 +39,9 @@ it('a roster and its copies are what Maps would be, whatever happens to the othe
           if (is === 'put') map.set(thing.name, thing)
           else map.delete(thing.name)
         }
+      }
     }
+
     const names = Array.from({ length: 5_500 }, (_, number) => String(number))
     return pairs.every(([roster, map]) => {
       const things = roster.values()
@@ -51,5 +54,6 @@ it('a roster and its copies are what Maps would be, whatever happens to the othe
       )
     })
   })
+
   fc.assert(isAsMaps, { numRuns: 60 })
 })

@@ -71,18 +71,22 @@ function rosterOf<T extends Named>(
     put(thing) {
       const place = placeOf(thing.name)
       const before = at(place)
-      if (before) things[place] = thing
-      else {
+      if (before) {
+        things[place] = thing
+      } else {
         if (things.length > 2 * roster.size + SLACK) closeGaps()
+
         own.set(thing.name, things.push(thing) - 1)
         roster.size++
       }
+
       return before
     },
     remove(name) {
       const place = placeOf(name)
       const before = at(place)
       if (!before) return undefined
+
       things[place] = undefined
       own.delete(name)
       roster.size--
@@ -92,14 +96,17 @@ function rosterOf<T extends Named>(
       if (shared.size > 0 && own.size > roster.size / 4 + SLACK) closeGaps()
       if (shared.size === 0) [shared, own] = [own, new Map()]
       if (!change) return rosterOf(things.slice(), roster.size, shared, new Map(own))
+
       let left = 0
       const changed = things.map((thing) => {
         const next = thing && change(thing)
         if (next) left++
         return next
       })
+
       return rosterOf(changed, left, shared, new Map(own))
     },
   }
+
   return roster
 }

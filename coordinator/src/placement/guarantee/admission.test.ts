@@ -75,6 +75,7 @@ describe('a choice', () => {
       ['n3 has 13 GiB of memory, but failover from rack=a needs 14 GiB of memory'],
     ],
   ]
+
   it.each(cases)('%s', (_name, gib, node, standby, breaches) => {
     const found = breachesOfChoice(fleet, vm('new', gib), at(fleet, node, standby), ['rack'])
     expect(found).toEqual(breaches.map(() => ({ label: 'rack', reason: expect.any(String) })))
@@ -86,9 +87,12 @@ describe('a choice', () => {
       { name: 'n1', labels: { rack: 'a', feed: '1' } },
       { name: 'n2', labels: { rack: 'b', feed: '1' } },
     ]
+
     const crossed = createTestFleet(nodes.map(({ name, labels }) => [name, 16, labels.rack]))
-    for (const [row, { labels }] of nodes.entries())
+    for (const [row, { labels }] of nodes.entries()) {
       Object.assign(crossed.nodes[row]!.labels, labels)
+    }
+
     const found = breachesOfChoice(crossed, vm('new', 1), at(crossed, 'n1', 'n2'), ['rack', 'feed'])
     expect(found).toEqual([
       { label: 'feed', reason: 'its failover node n2 would be lost together with feed=1' },
@@ -107,6 +111,7 @@ describe('a choice', () => {
         preference: undefined,
       })),
     }
+
     const choice = {
       ...at(fleet, 'n1', 'n5'),
       pools: [
@@ -114,6 +119,7 @@ describe('a choice', () => {
         [0, 1, 4],
       ],
     }
+
     expect(breachesOfChoice(fleet, request, choice, ['', 'rack'])).toEqual([
       { label: 'rack', reason: 'volume/y has 2 of its 3 replicas in rack=a' },
     ])
@@ -130,6 +136,7 @@ describe('assigning standbys', () => {
     putVm(fleet, 'full2', 16, 'n4')
     putVm(fleet, 'free', 2, 'n5')
     putVm(fleet, 'other', 2, 'n6')
+
     const rules = createTestRules({ vms: { full2: { standby: 'None' } } })
     const { assigned, impossible } = assignStandbys(fleet, rules)
     expect(impossible).toEqual(['full1'])
@@ -147,6 +154,7 @@ describe('assigning standbys', () => {
     const fleet = createTestFleet(SIX)
     putVolume(fleet, 'data', 10, ['n1', 'n5', 'n2'])
     putVm(fleet, 'db', 4, 'n1', { volumes: ['data'] })
+
     const rules = createTestRules({ vms: { db: { standby: 'Replica' } } })
     const standby = fleet.nodeRow('n5')
     expect(assignStandbys(fleet, rules).assigned).toEqual([{ vm: 'db', standby }])
@@ -158,6 +166,7 @@ describe('assigning standbys', () => {
     putVm(fleet, 'away', 4, 'n1', { standby: 'n4' })
     putVm(fleet, 'short', 14, 'n2', { standby: 'n5' })
     putVm(fleet, 'there', 4, 'n5', { standby: 'n2' })
+
     const gone = Uint8Array.from(SIX, ([name]) => Number(name === 'n4'))
     const { assigned, impossible } = assignStandbys(fleet, { ...createTestRules(), gone })
     expect([assigned.map(({ vm: name }) => name).sort(), impossible]).toEqual([
@@ -172,9 +181,11 @@ describe('assigning standbys', () => {
       ['n2', 16, 'b'],
       ['n3', 8, 'b'],
     ])
+
     putVm(fleet, 'small', 6, 'n1', { standby: 'n2' })
     putVm(fleet, 'large', 10, 'n1')
     putVm(fleet, 'there', 2, 'n2', { standby: 'n1' })
+
     const { assigned, impossible } = assignStandbys(fleet, createTestRules())
     const [n2, n3] = [fleet.nodeRow('n2'), fleet.nodeRow('n3')]
     expect(impossible).toEqual(['there'])
@@ -198,15 +209,20 @@ describe('properties', () => {
         for (const [i, { gib, node }] of vms.entries()) putVm(fleet, `m${i}`, gib, `n${node + 1}`)
         for (const name of overfull(fleet)) fleet.removeVm(name)
         const { assigned, impossible } = assignStandbys(fleet, createTestRules())
-        for (const { vm: name, standby } of assigned)
+        for (const { vm: name, standby } of assigned) {
           fleet.putVm({ ...fleet.vms.get(name)!, standby })
+        }
+
         const unlucky = Object.fromEntries(
           impossible.map((name) => [name, { standby: 'None' as const }]),
         )
+
         const rules = createTestRules({ vms: unlucky })
-        for (const label of ['rack', ''])
-          for (const { holds, summary } of verifyLoss(fleet, rules, label).checks)
+        for (const label of ['rack', '']) {
+          for (const { holds, summary } of verifyLoss(fleet, rules, label).checks) {
             expect(holds, summary).toBe(true)
+          }
+        }
       }),
       walkRunOptions(300),
     )
@@ -222,14 +238,19 @@ describe('properties', () => {
           const request = vm(`m${i}`, gib)
           const choice = chooser.choose(request)
           if (!choice) continue
+
           expect(breachesOfChoice(fleet, request, choice, ['rack', ''])).toEqual([])
           applyChoice(fleet, request, choice)
           admitted++
         }
+
         expect(admitted).toBeGreaterThan(0)
-        for (const label of ['rack', ''])
-          for (const { holds, summary } of verifyLoss(fleet, createTestRules(), label).checks)
+
+        for (const label of ['rack', '']) {
+          for (const { holds, summary } of verifyLoss(fleet, createTestRules(), label).checks) {
             expect(holds, summary).toBe(true)
+          }
+        }
       }),
       walkRunOptions(300),
     )
@@ -242,6 +263,7 @@ function overfull(fleet: Fleet): string[] {
   return fleet.vms.values().flatMap(({ amounts, node, name }) => {
     const { amount } = amounts[0]!
     if (load[node]! + amount > fleet.columns[0]!.capacity[node]!) return [name]
+
     load[node]! += amount
     return []
   })

@@ -30,6 +30,7 @@ export function breachesOfChoice(
       ({ name }, index) =>
         volumeBreach(fleet, name, nodesOf(fleet, choice.pools[index]), label) ?? [],
     )
+
     return [...(vm ? [vm] : []), ...volumes].map((reason) => ({ label, reason }))
   })
 }
@@ -42,9 +43,12 @@ function vmBreach(
 ): string | null {
   const lost = nameOf(fleet, label, node)
   if (standby < 0) return `no node reserves failover capacity for the loss of ${lost}`
+
   const domains = fleet.domainsOf(label)
-  if (domains[node] === domains[standby])
+  if (domains[node] === domains[standby]) {
     return `its failover node ${fleet.nodes[standby]!.name} would be lost together with ${lost}`
+  }
+
   const added = { amounts: request.amounts, node, standby }
   return overfull(fleet, added, node, label) ?? overfull(fleet, added, standby, label)
 }
@@ -78,30 +82,40 @@ function overfull(
   const domains = fleet.domainsOf(label)
   for (const [column, { capacity, name, standby: book, used }] of fleet.columns.entries()) {
     if (!book) continue
+
     const inbound = new Map<number, number>()
     let free = capacity[row]! - used[row]!
+
     const count = (vm: typeof added) => {
       if (vm.standby !== row) return
+
       const domain = domains[vm.node]!
       inbound.set(domain, (inbound.get(domain) ?? 0) + amountIn(vm, column))
     }
+
     for (const vm of fleet.vms.values()) count(vm)
     count(added)
     if (added.node === row) free -= amountIn(added, column)
+
     for (const [domain, amount] of inbound) {
       if (amount <= free) continue
+
       const lost = nameOf(fleet, label, domains.indexOf(domain))
       const has = formatColumnAmount(name, Math.max(0, free))
       const needs = formatColumnAmount(name, amount)
       return `${fleet.nodes[row]!.name} has ${has}, but failover from ${lost} needs ${needs}`
     }
   }
+
   return null
 }
 
 function amountIn({ amounts }: Pick<VmRequest, 'amounts'>, wanted: number): number {
   let sum = 0
-  for (const { amount, column } of amounts) if (column === wanted) sum += amount
+  for (const { amount, column } of amounts) {
+    if (column === wanted) sum += amount
+  }
+
   return sum
 }
 
@@ -116,6 +130,7 @@ export function volumeBreach(
   label: string,
 ): string | null {
   if (nodes.length < 2) return null
+
   const domains = fleet.domainsOf(label)
   for (const node of nodes) {
     const lost = nodes.filter((other) => domains[other] === domains[node]).length
@@ -123,5 +138,6 @@ export function volumeBreach(
     if (!isMajority(lost, nodes.length)) continue
     return `volume/${name} has ${lost} of its ${nodes.length} replicas in ${nameOf(fleet, label, node)}`
   }
+
   return null
 }

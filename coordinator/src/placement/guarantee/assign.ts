@@ -35,17 +35,20 @@ export function assignStandbys(fleet: Fleet, rules: PlacedRules): StandbyAssignm
   const lost = rules.gone ?? new Uint8Array(fleet.nodeCount)
   const useless = vmsLackingValidStandby(trial, rules)
   for (const vm of useless) trial.putVm({ ...vm, standby: -1 })
+
   for (const { name } of bySize(fleet, useless)) {
     const vm = trial.vms.get(name)!
     const standby = bestStandby(trial, rules, vm, lost)
     if (standby >= 0) trial.putVm({ ...vm, standby })
   }
+
   const left = (all: Fleet) => all.vms.byName((vm) => vm.standby < 0 && guaranteeCovers(rules, vm))
   const domains = new Set(left(trial).map(({ node }) => fleet.lossDomains[node]!))
   for (const domain of [...domains].slice(0, MOST_REARRANGED)) rearrange(trial, rules, domain)
   const assigned = trial.vms
     .byName(({ name, standby }) => standby >= 0 && standby !== fleet.vms.get(name)!.standby)
     .map(({ name, standby }) => ({ vm: name, standby }))
+
   return { assigned, impossible: left(trial).map(({ name }) => name) }
 }
 
@@ -65,8 +68,10 @@ export function vmsLackingValidStandby(fleet: Fleet, rules: PlacedRules): Placed
   const short = new Map<string, boolean>()
   return fleet.vms.byName((vm) => {
     if (!guaranteeCovers(rules, vm)) return false
+
     const { node, standby } = vm
     if (standby < 0 || !mayStandBy(fleet, rules, vm, standby)) return true
+
     const domain = fleet.lossDomains[node]!
     const key = `${standby}/${domain}`
     const lacks = short.get(key) ?? isShort(fleet, standby, domain)
@@ -109,11 +114,14 @@ function rearrange(trial: Fleet, rules: PlacedRules, domain: number): void {
   const vms = trial.vms.byName(
     (vm) => lossDomains[vm.node] === domain && guaranteeCovers(rules, vm),
   )
+
   const { restarts } = evaluateLoss(trial, rules, { name: '', nodes, vms, volumes: [] })
   const before = vms.filter(({ name, standby }) => standby >= 0 && restarts.has(name)).length
   if (restarts.size <= before) return
+
   const moved = vms.filter(({ name }) => restarts.has(name))
   for (const vm of moved) trial.putVm({ ...vm, standby: -1 })
+
   for (const { amounts, ...vm } of moved) {
     const standby = restarts.get(vm.name)!
     if (canStandBy(trial, amounts, standby, domain)) trial.putVm({ ...vm, amounts, standby })
@@ -124,6 +132,7 @@ function bySize({ columns }: Fleet, vms: PlacedVm[]): PlacedVm[] {
   const scale = columns.map(({ capacity }) => capacity.reduce((a, b) => Math.max(a, b), 1))
   const size = ({ amounts }: PlacedVm) =>
     amounts.reduce((most, { amount, column }) => Math.max(most, amount / scale[column]!), 0)
+
   const sizes = new Map(vms.map((vm) => [vm, size(vm)]))
   return vms.sort((a, b) => sizes.get(b)! - sizes.get(a)! || (a.name < b.name ? -1 : 1))
 }
@@ -156,13 +165,17 @@ export function bestStandby(
     const node = near ? near[turn]! : (vm.node + 1 + turn) % nodeCount
     if (lossDomains[node] === domain || lost[node] === 1 || !maskAllows(mask, node)) continue
     if (!canStandBy(fleet, vm.amounts, node, domain)) continue
+
     found++
+
     const growth = growthOf(fleet, vm, node, domain)
     if (growth >= least) continue
+
     best = node
     least = growth
     if (growth === 0) break
   }
+
   return best
 }
 
@@ -175,6 +188,7 @@ function withAllData(
   const [first, ...others] = volumes
     .flatMap((name) => fleet.volumes.get(name) ?? [])
     .map((volume) => nodesWithData(fleet, volume, rules.votes(volume.name), lost))
+
   return first?.filter((node) => others.every((rows) => rows.includes(node)))
 }
 
@@ -183,8 +197,10 @@ function growthOf({ columns }: Fleet, { amounts }: PlacedVm, node: number, domai
   for (const { amount, column } of amounts) {
     const { capacity, standby } = columns[column]!
     if (!standby) continue
+
     const more = standby.inbound(node, domain) + amount - standby.reserve[node]!
     if (more > 0) growth += more / Math.max(1, capacity[node]!)
   }
+
   return growth
 }

@@ -2,7 +2,6 @@
 import type { Fleet, PlacedVm, PlacedVolume } from '../fleet/index.ts'
 import type { PlacedRules } from './rules.ts'
 
-/** One domain. */
 export interface Domain {
   /** The label's value, empty for nodes without it; the node's name if there is no label. */
   readonly value: string
@@ -25,6 +24,7 @@ export function createDomains(fleet: Fleet, rules: PlacedRules, label: string): 
   const values = fleet.nodes.map(({ labels, name }) =>
     label === '' ? name : (labels[label] ?? ''),
   )
+
   const sorted = [...new Set(values)].sort(compareNatural)
   const numbers = new Map(sorted.map((value, index) => [value, index]))
   const of = Int32Array.from(values, (value) => numbers.get(value)!)
@@ -34,16 +34,23 @@ export function createDomains(fleet: Fleet, rules: PlacedRules, label: string): 
     vms: [] as PlacedVm[],
     volumes: [] as PlacedVolume[],
   }))
+
   for (const [node, domain] of of.entries()) list[domain]!.nodes.push(node)
   for (const vm of fleet.vms.byName()) list[of[vm.node]!]!.vms.push(vm)
+
   const add = (volume: PlacedVolume, domain: number) => {
     const { volumes } = list[domain]!
     if (volumes.at(-1) !== volume) volumes.push(volume)
   }
-  for (const volume of fleet.volumes.values())
+
+  for (const volume of fleet.volumes.values()) {
     for (const pool of volume.pools) add(volume, of[fleet.poolNode[pool]!]!)
-  for (const [node, domain] of of.entries())
+  }
+
+  for (const [node, domain] of of.entries()) {
     for (const volume of tiebreakerVolumesOn(fleet, rules, node)) add(volume, domain)
+  }
+
   return { label, list, of }
 }
 
@@ -58,6 +65,7 @@ export function tiebreakerVolumesOn(
     const volume = fleet.volumes.get(name)
     if (volume && rules.votes(name).witnesses.includes(node)) found.push(volume)
   }
+
   return found
 }
 
@@ -67,8 +75,10 @@ export function compareNatural(a: string, b: string): number {
   const right = b.split(/(\d+)/)
   for (let i = 0; i < left.length && i < right.length; i++) {
     if (left[i] === right[i]) continue
+
     const difference = i % 2 === 1 ? Number(left[i]) - Number(right[i]) : 0
     return difference || (left[i]! < right[i]! ? -1 : 1)
   }
+
   return left.length - right.length
 }

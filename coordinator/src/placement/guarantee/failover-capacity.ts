@@ -33,15 +33,18 @@ export function findFailoverCapacity(
   const columns = countedColumns(fleet)
   const quick = allByStandbys(fleet, homeless, lost, columns)
   if (quick) return quick
+
   const room = capacityAfterLoss(fleet, lost, columns)
   const { nodes, others } = byStandbys(room, homeless)
   const rest = repackVms(room, others)
   const first = { ...rest, nodes: new Map([...nodes, ...rest.nodes]) }
   if (rest.left.length === 0) return foundIn(room, first, null)
+
   const fresh = capacityAfterLoss(fleet, lost, columns)
   const proof = whyImpossible(fleet, fresh, homeless)
   const second = repackVms(fresh, homeless)
   if (second.left.length === 0) return foundIn(fresh, second, null)
+
   const proven = proof ?? (second.exhausted ? 'the search was exhaustive' : null)
   const better = second.left.length < rest.left.length
   return better ? foundIn(fresh, second, proven) : foundIn(room, first, proven)
@@ -63,17 +66,24 @@ function allByStandbys(
   for (const one of homeless) {
     const { name, standby } = one.vm
     if (!mayStart(one, standby) || lost[standby] === 1) return null
+
     const sums = inbound.get(standby) ?? columns.map(() => 0)
     for (let index = 0; index < sums.length; index++) sums[index]! += one.needs[index]!
     inbound.set(standby, sums)
     nodes.set(name, standby)
   }
+
   const free = (node: number, index: number) => {
     const { capacity, used } = all[columns[index]!]!
     return capacity[node]! - used[node]! - (inbound.get(node)?.[index] ?? 0)
   }
-  for (const [node, sums] of inbound)
-    for (const [index, sum] of sums.entries()) if (sum > 0 && free(node, index) < 0) return null
+
+  for (const [node, sums] of inbound) {
+    for (const [index, sum] of sums.entries()) {
+      if (sum > 0 && free(node, index) < 0) return null
+    }
+  }
+
   return { refit: { nodes, left: [], exhausted: false }, free, room: undefined, proof: null }
 }
 
@@ -95,7 +105,10 @@ function byStandbys(
     if (mayStart(one, standby) && hasCapacity(room, standby, one.needs)) {
       takeCapacity(room, standby, one.needs, 1)
       nodes.set(one.vm.name, standby)
-    } else others.push(one)
+    } else {
+      others.push(one)
+    }
   }
+
   return { nodes, others }
 }

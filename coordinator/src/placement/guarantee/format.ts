@@ -25,6 +25,7 @@ export function formatColumnAmount(column: string, amount: number): string {
 /** A domain: "n3" for a node, "rack=a" for "topology.kubernetes.io/rack", "no rack" without one. */
 export function domainName(label: string, value: string): string {
   if (label === '') return value
+
   const short = label.slice(label.lastIndexOf('/') + 1)
   return value === '' ? `no ${short}` : `${short}=${value}`
 }

@@ -53,6 +53,7 @@ export function evaluateLoss(
       reason: whyCannotRestart(fleet, rules, one, lost),
     }),
   )
+
   const breaks = [...volumes.breaks, ...vms.cutOff, ...stopped]
   const shortages = found.room ? computeShortages(fleet, found.room, found.refit.left, '') : []
   const told = { fleet, loss, volumes, vms, found, breaks, shortages }
@@ -74,6 +75,7 @@ export function lostNodeMask(
 ): Uint8Array {
   const lost = new Uint8Array(nodeCount)
   if (gone) lost.set(gone)
+
   for (const node of nodes) lost[node] = 1
   return lost
 }
@@ -94,27 +96,36 @@ function judgeVolumes(
   let reduced = 0
   for (const volume of volumes) {
     if (volume.pools.length < 2) continue
+
     const rule = rules.votes(volume.name)
     if (rules.gone && !evaluateVolumeSurvival(fleet, volume, rule, rules.gone).usable) continue
+
     const survival = evaluateVolumeSurvival(fleet, volume, rule, lost)
-    if (survival.usable) reduced += Number(survival.replicas < volume.pools.length)
-    else
+    if (survival.usable) {
+      reduced += Number(survival.replicas < volume.pools.length)
+    } else {
       breaks.push({
         subject: `volume/${volume.name}`,
         kind: 'Unavailable',
         reason: describeVolumeLoss(volume, survival),
       })
+    }
   }
+
   return { breaks, reduced }
 }
 
 /** What is left of a volume that cannot be used. */
 export function describeVolumeLoss({ pools }: PlacedVolume, survival: VolumeSurvival): string {
   const { allVotes, replicas, upToDate, votes } = survival
-  if (replicas === 0)
+  if (replicas === 0) {
     return pools.length === 1 ? 'its only replica is lost' : `all ${pools.length} replicas are lost`
-  if (upToDate === 0)
+  }
+
+  if (upToDate === 0) {
     return `none of its ${pools.length} replicas would be both available and up to date`
+  }
+
   return `${votes} of ${allVotes} votes are left, so quorum is lost`
 }
 
@@ -133,20 +144,23 @@ function sortVms(fleet: Fleet, rules: PlacedRules, { vms }: NodeSetLoss, lost: U
   let uncovered = 0
   for (const vm of vms) {
     if (rules.gone?.[vm.node] === 1) continue
+
     const rule = rules.vm(vm.name)
     const volumes = vm.volumes.flatMap((name) => fleet.volumes.get(name) ?? [])
     const gone = volumes.filter(
       (volume) => !evaluateVolumeSurvival(fleet, volume, rules.votes(volume.name), lost).usable,
     )
+
     const free = rule.standby === 'None' || vm.pinned
-    if (free || gone.some(({ pools }) => pools.length < 2)) uncovered++
-    else if (gone.length > 0)
+    if (free || gone.some(({ pools }) => pools.length < 2)) {
+      uncovered++
+    } else if (gone.length > 0) {
       cutOff.push({
         subject: `vm/${vm.name}`,
         kind: 'Stops',
         reason: `it needs volume/${gone[0]!.name}, which cannot be used`,
       })
-    else
+    } else {
       homeless.push({
         vm,
         needs: vmResourceNeeds(vm, columns),
@@ -154,7 +168,9 @@ function sortVms(fleet: Fleet, rules: PlacedRules, { vms }: NodeSetLoss, lost: U
         mask: rule.nodes,
         priority: rule.priority,
       })
+    }
   }
+
   return { homeless, cutOff, uncovered }
 }
 
@@ -166,11 +182,14 @@ export function survivingDataNodes(
   lost: Uint8Array,
 ): number[] | undefined {
   if (rules.vm(name).locality !== 'Required') return undefined
+
   const known = volumes.flatMap((volume) => fleet.volumes.get(volume) ?? [])
   if (known.length === 0) return undefined
+
   const [first, ...others] = known.map((volume) =>
     nodesWithData(fleet, volume, rules.votes(volume.name), lost),
   )
+
   return first!.filter((node) => others.every((rows) => rows.includes(node)))
 }
 
@@ -187,12 +206,16 @@ interface Told {
 function proofText({ fleet, found, loss, vms, volumes }: Told): string {
   const parts: string[] = []
   const { size } = found.refit.nodes
-  if (size > 0)
+  if (size > 0) {
     parts.push(
       `${size === 1 ? '1 VM starts' : `all ${size} VMs start`} again, ${tightest(fleet, found)}`,
     )
-  if (volumes.reduced > 0)
+  }
+
+  if (volumes.reduced > 0) {
     parts.push(`${plural(volumes.reduced, 'volume')} keep data and quorum with fewer replicas`)
+  }
+
   if (vms.uncovered > 0) parts.push(`${plural(vms.uncovered, 'VM')} without a guarantee stop`)
   return `${loss.name}: ${parts.length === 0 ? 'no VM or volume is affected' : parts.join('; ')}`
 }
@@ -201,13 +224,16 @@ function proofText({ fleet, found, loss, vms, volumes }: Told): string {
 function tightest(fleet: Fleet, { free, refit: { nodes } }: FailoverPlacement): string {
   const columns = countedColumns(fleet)
   let best = { node: -1, index: 0, share: Infinity }
-  for (const node of new Set(nodes.values()))
+  for (const node of new Set(nodes.values())) {
     for (const [index, column] of columns.entries()) {
       const capacity = fleet.columns[column]!.capacity[node]!
       const share = capacity > 0 ? free(node, index) / capacity : Infinity
       if (share < best.share) best = { node, index, share }
     }
+  }
+
   if (best.node < 0) return 'with capacity to spare'
+
   const { name } = fleet.columns[columns[best.index]!]!
   const spare = formatColumnAmount(name, Math.max(0, free(best.node, best.index)))
   return `the fullest node ${fleet.nodes[best.node]!.name} with ${spare} to spare`
@@ -225,9 +251,13 @@ function breakText({ breaks, found, loss, vms, shortages, volumes }: Told): stri
     const what = short.length > 0 ? 'room' : 'node'
     parts.push(`${left.length} of ${plural(all, 'VM')} ${find} no ${what}${lack} (${proof})`)
   }
+
   if (vms.cutOff.length > 0) parts.push(`${plural(vms.cutOff.length, 'VM')} lose their volumes`)
-  if (volumes.breaks.length > 0)
+
+  if (volumes.breaks.length > 0) {
     parts.push(`${plural(volumes.breaks.length, 'replicated volume')} cannot be used`)
+  }
+
   return `${loss.name}: ${parts.join('; ') || plural(breaks.length, 'break')}`
 }
 
@@ -236,7 +266,10 @@ export function formatShortage(resource: string, missing: number): string {
   if (resource === 'memory_bytes') return formatColumnAmount('memory', missing)
   if (resource === 'cpu_millis') return formatColumnAmount('cpu', missing)
   if (resource === 'hugepage_bytes') return formatColumnAmount('hugepages', missing)
-  if (resource === 'storage_bytes')
+
+  if (resource === 'storage_bytes') {
     return `${formatColumnAmount('memory', missing).replace('memory', 'space')}`
+  }
+
   return formatColumnAmount(resource, missing)
 }

@@ -54,6 +54,7 @@ export function capacityAfterLoss(
     for (let node = 0; node < nodeCount; node++) row[node] = capacity[node]! - used[node]!
     return row
   })
+
   return { columns: counted, free, closed: lost }
 }
 
@@ -61,7 +62,10 @@ export function capacityAfterLoss(
 export function vmResourceNeeds({ amounts }: PlacedVm, columns: readonly number[]): number[] {
   return columns.map((column) => {
     let sum = 0
-    for (const amount of amounts) if (amount.column === column) sum += amount.amount
+    for (const amount of amounts) {
+      if (amount.column === column) sum += amount.amount
+    }
+
     return sum
   })
 }
@@ -83,8 +87,11 @@ export function hasCapacity(
   needs: readonly number[],
 ): boolean {
   if (closed[node] === 1) return false
-  for (let i = 0; i < needs.length; i++)
+
+  for (let i = 0; i < needs.length; i++) {
     if (needs[i]! > 0 && free[i]![node]! < needs[i]!) return false
+  }
+
   return true
 }
 
@@ -98,19 +105,25 @@ export function repackVms(room: FreeCapacity, vms: readonly DisplacedVm[]): Repa
   const bySize = [...vms].sort((a, b) => sizeOf(b, scale) - sizeOf(a, scale))
   const greedy = placeAll(room, bySize, scale)
   if (greedy.left.length === 0) return { ...greedy, exhausted: false }
+
   withdraw(room, vms, greedy.nodes)
+
   if (vms.length <= SMALL) {
     const { exhausted, nodes } = tryAll(room, bySize)
     if (nodes) return { nodes, left: [], exhausted: false }
     return { ...placeAll(room, byPriority(bySize), scale), exhausted }
   }
+
   return { ...placeAll(room, byPriority(bySize), scale), exhausted: false }
 }
 
 /** The greatest, at least 1. */
 function mostOf(values: Float64Array): number {
   let most = 1
-  for (let at = 0; at < values.length; at++) if (values[at]! > most) most = values[at]!
+  for (let at = 0; at < values.length; at++) {
+    if (values[at]! > most) most = values[at]!
+  }
+
   return most
 }
 
@@ -149,13 +162,15 @@ function placeAll(
     const again = before && alike(before.homeless, homeless) ? before.node : -1
     const fits = again >= 0 && hasCapacity(room, again, homeless.needs)
     const node = fits ? again : tightest(room, homeless, scale)
-    if (node < 0) left.push(homeless)
-    else {
+    if (node < 0) {
+      left.push(homeless)
+    } else {
       nodes.set(homeless.vm.name, node)
       takeCapacity(room, node, homeless.needs, 1)
       before = { homeless, node }
     }
   }
+
   return { nodes, left }
 }
 
@@ -168,18 +183,26 @@ function alike(a: DisplacedVm, b: DisplacedVm): boolean {
 function tightest(room: FreeCapacity, homeless: DisplacedVm, scale: readonly number[]): number {
   let best = -1
   let least = Infinity
+
   const look = (node: number) => {
     if (homeless.mask && homeless.mask[node] !== 1) return
     if (!hasCapacity(room, node, homeless.needs)) return
+
     let spare = 0
     for (let i = 0; i < scale.length; i++) spare += room.free[i]![node]! / scale[i]!
     if (spare >= least) return
+
     best = node
     least = spare
   }
+
   const rows = homeless.near ?? (homeless.mask && allowedRows(homeless.mask))
-  if (rows) for (const node of rows) look(node)
-  else for (let node = 0; node < room.closed.length; node++) look(node)
+  if (rows) {
+    for (const node of rows) look(node)
+  } else {
+    for (let node = 0; node < room.closed.length; node++) look(node)
+  }
+
   return best
 }
 
@@ -193,24 +216,31 @@ function tryAll(
   const free = bound.length === 0
   const everywhere = bound.length < vms.length ? Array.from(room.closed, (_, node) => node) : []
   let looks = MOST_LOOKS
+
   function next(index: number): boolean {
     if (index === vms.length) return true
+
     const { vm, mask, near, needs } = vms[index]!
     const tried = new Set<string>()
     for (const node of near ?? (mask && allowedRows(mask)) ?? everywhere) {
       if (--looks < 0) return false
       if ((mask && mask[node] !== 1) || !hasCapacity(room, node, needs)) continue
+
       // If every VM may go anywhere, nodes with equal free capacity are interchangeable.
       const sort = free ? room.free.map((row) => row[node]).join(' ') : String(node)
       if (tried.has(sort)) continue
+
       tried.add(sort)
       takeCapacity(room, node, needs, 1)
       nodes.set(vm.name, node)
       if (next(index + 1)) return true
+
       takeCapacity(room, node, needs, -1)
     }
+
     return false
   }
+
   const found = next(0)
   return { nodes: found ? nodes : undefined, exhausted: !found && looks >= 0 }
 }

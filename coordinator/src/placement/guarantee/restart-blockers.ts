@@ -16,17 +16,24 @@ export function whyCannotRestart(
   const leftCount = fleet.nodeCount - rowsIn(lost).length
   const allowed = mask ? allowedRows(mask).filter(isLeft).length : leftCount
   const beside = near?.filter((node) => isLeft(node) && maskAllows(mask, node)).length ?? allowed
+
   // A forbidden node with free capacity is more informative than a full one.
   const forbidden = mask && firstForbidden(fleet, vm, mask, lost)
   const need = describeVmNeeds(fleet, vm)
   const rule = forbidden === undefined ? null : rules.vm(vm.name).whyNot?.(forbidden)
   const because = rule ? `: ${rule}` : ''
-  if (allowed === 0 && forbidden !== undefined)
+  if (allowed === 0 && forbidden !== undefined) {
     return `its rules allow none of the ${plural(leftCount, 'node')} left${because}`
-  if (beside < allowed)
+  }
+
+  if (beside < allowed) {
     return `it requires local replicas, and no remaining node with them has capacity for its ${need}`
-  if (forbidden !== undefined)
+  }
+
+  if (forbidden !== undefined) {
     return `no remaining node that its rules allow has capacity for its ${need}${because}`
+  }
+
   return `no remaining node has capacity for its ${need}`
 }
 
@@ -36,8 +43,10 @@ function firstForbidden(
   mask: Uint8Array,
   lost: Uint8Array,
 ): number | undefined {
-  for (let node = 0; node < fleet.nodeCount; node++)
+  for (let node = 0; node < fleet.nodeCount; node++) {
     if (lost[node] !== 1 && mask[node] !== 1 && hasRoom(fleet, vm, node)) return node
+  }
+
   return undefined
 }
 

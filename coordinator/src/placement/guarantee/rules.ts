@@ -54,6 +54,7 @@ const ROWS = new WeakMap<Uint8Array, readonly number[]>()
 export function allowedRows(mask: Uint8Array): readonly number[] {
   const known = ROWS.get(mask)
   if (known) return known
+
   const rows = rowsIn(mask)
   ROWS.set(mask, rows)
   return rows

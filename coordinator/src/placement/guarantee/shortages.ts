@@ -22,17 +22,21 @@ export function whyImpossible(
     const can = someCandidate(room, bigger, () => true) ? 'can' : 'may'
     return `no remaining node ${can} take ${bigger.vm.name}`
   }
+
   for (const [index, column] of room.columns.entries()) {
     const { name } = fleet.columns[column]!
     const needs = vms.map((one) => one.needs[index]!).filter((need) => need > 0)
     const wanted = needs.reduce((sum, need) => sum + need, 0)
     if (wanted > sumOf(room, index, 0)) return `the remaining nodes have too little ${name}`
+
     for (const size of new Set(needs)) {
       const big = needs.filter((need) => need >= size).length
-      if (big > sumOf(room, index, size))
+      if (big > sumOf(room, index, size)) {
         return `${big} VMs each need an amount of ${name} that fits only ${times(sumOf(room, index, size))}`
+      }
     }
   }
+
   return null
 }
 
@@ -47,6 +51,7 @@ function sumOf({ closed, free }: FreeCapacity, index: number, size: number): num
     const left = closed[node] === 1 ? 0 : Math.max(0, free[index]![node]!)
     sum += size > 0 ? Math.floor(left / size) : left
   }
+
   return sum
 }
 
@@ -62,6 +67,7 @@ function someCandidate(
     const node = rows?.[at] ?? at
     if (closed[node] !== 1 && maskAllows(mask, node) && isRight(node)) return true
   }
+
   return false
 }
 
@@ -83,14 +89,17 @@ export function computeShortages(
   for (const homeless of left) {
     const node = nearest(fleet, room, homeless)
     if (node < 0) continue
+
     for (const [index, need] of homeless.needs.entries()) {
       const free = Math.max(0, room.free[index]![node]!)
       room.free[index]![node] = Math.max(0, free - need)
       if (need <= free) continue
+
       const resource = columnResourceName(fleet.columns[room.columns[index]!]!.name)
       missing.set(resource, (missing.get(resource) ?? 0) + need - free)
     }
   }
+
   return [...missing].map(([resource, amount]) => ({ resource, where, missing: amount }))
 }
 
@@ -105,11 +114,14 @@ function nearest(fleet: Fleet, room: FreeCapacity, homeless: DisplacedVm): numbe
       const short = need - Math.max(0, room.free[index]![node]!)
       if (short > 0) lacks += short / Math.max(1, capacity[node]!)
     }
+
     if (lacks < least) {
       best = node
       least = lacks
     }
+
     return false
   })
+
   return best
 }

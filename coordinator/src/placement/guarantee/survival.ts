@@ -26,11 +26,16 @@ export function evaluateVolumeSurvival(
   let upToDate = 0
   for (const pool of volume.pools) {
     if (lost[poolNode[pool]!] === 1) continue
+
     replicas++
     if (!stale.includes(pool)) upToDate++
   }
+
   let votes = replicas
-  for (const node of witnesses) if (lost[node] !== 1) votes++
+  for (const node of witnesses) {
+    if (lost[node] !== 1) votes++
+  }
+
   const allVotes = volume.pools.length + witnesses.length
   const majority = !enablesQuorum(quorumMode, allVotes) || isMajority(votes, allVotes)
   return { replicas, upToDate, votes, allVotes, usable: upToDate > 0 && majority }

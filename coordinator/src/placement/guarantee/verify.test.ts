@@ -47,6 +47,7 @@ describe('the loss of each rack', () => {
     const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 10, 'n1')
     putVm(fleet, 'db', 12, 'n2')
+
     const [check] = verifyLoss(fleet, createTestRules(), 'rack').checks
     expect(check!.holds).toBe(true)
     expect([...check!.restarts].sort()).toEqual([
@@ -61,6 +62,7 @@ describe('the loss of each rack', () => {
     putVm(fleet, 'db', 12, 'n2')
     putVm(fleet, 'mail', 6, 'n3')
     putVm(fleet, 'full', 16, 'n4')
+
     const [check] = verifyLoss(fleet, createTestRules(), 'rack').checks
     expect(check).toMatchObject({
       domains: ['a'],
@@ -80,6 +82,7 @@ describe('the loss of each rack', () => {
       ['n2', 10, 'b'],
       ['n3', 10, 'b'],
     ])
+
     // The biggest first makes 4+4 and 3+3+3 of them; all fit as 4+3+3 twice.
     for (const [index, gib] of [4, 4, 3, 3, 3, 3].entries()) putVm(fleet, `m${index}`, gib, 'n1')
     expect(verifyLoss(fleet, createTestRules(), 'rack').checks[0]!.holds).toBe(true)
@@ -104,6 +107,7 @@ describe('the loss of each rack', () => {
     putVolume(fleet, 'two', 10, ['n1', 'n3'])
     putVolume(fleet, 'near', 10, ['n1', 'n2', 'n3'])
     putVolume(fleet, 'single', 10, ['n1'])
+
     const witness = createTestRules({ volumes: { two: { witnesses: [fleet.nodeRow('n2')] } } })
     const [a, b] = verifyLoss(fleet, witness, 'rack').checks
     expect(a!.breaks).toEqual([
@@ -135,6 +139,7 @@ describe('the loss of each rack', () => {
     putVolume(fleet, 'local', 10, ['n1'])
     putVm(fleet, 'ci', 8, 'n1', { volumes: ['local'] })
     putVm(fleet, 'test', 8, 'n2')
+
     const rules = createTestRules({ vms: { test: { standby: 'None' } } })
     expect(told(fleet, 'rack', 1, rules)[0]).toBe('holds: rack=a: 2 VMs without a guarantee stop')
   })
@@ -144,6 +149,7 @@ describe('the loss of each rack', () => {
     putVolume(fleet, 'data', 10, ['n1', 'n3'])
     putVm(fleet, 'db', 8, 'n1', { volumes: ['data'] })
     putVm(fleet, 'mail', 12, 'n3')
+
     const rules = createTestRules({ vms: { db: { locality: 'Required' } } })
     expect(told(fleet, 'rack', 1, rules)[0]).toContain('4 GiB of memory short')
     expect(told(fleet)[0]).toContain('1 VM starts again')
@@ -155,6 +161,7 @@ describe('the loss of each rack', () => {
       ['n2', 16, ''],
       ['n3', 16, 'a'],
     ])
+
     putVm(fleet, 'x', 10, 'n1')
     putVm(fleet, 'y', 10, 'n2')
     expect(told(fleet)[0]).toMatch(/^impossible: no rack: 1 of 2 VMs find no room/)
@@ -168,16 +175,19 @@ describe('several losses', () => {
     putVm(fleet, 'db', 8, 'n2', { standby: 'n3' })
     putVm(fleet, 'mail', 8, 'n3', { standby: 'n4' })
     fleet.removeVm('db')
-    for (const label of ['rack', ''])
+
+    for (const label of ['rack', '']) {
       expect(verifyLoss(fleet, createTestRules(), label).checks.every(({ holds }) => holds)).toBe(
         true,
       )
+    }
   })
 
   it('at once are every set of domains', () => {
     const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 8, 'n1', { standby: 'n2' })
     putVm(fleet, 'mail', 8, 'n3')
+
     const { checks, sets } = verifyLoss(fleet, createTestRules(), '', 2)
     expect([checks.length, sets]).toEqual([6, 6])
     expect(checks.every(({ holds }) => holds)).toBe(true)
@@ -195,6 +205,7 @@ describe('several losses', () => {
     const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 8, 'n2')
     putVm(fleet, 'mail', 8, 'n4')
+
     const { checks, sets } = verifyLoss(fleet, createTestRules(), '', 2, { mostSets: 2 })
     expect(sets).toBe(6)
     expect(checks.map(({ domains }) => domains)).toEqual([['n2', 'n4']])
@@ -214,10 +225,12 @@ describe('what is left of a volume', () => {
       ['half of four', 'n1 n2 n3 n4', '', 'n1 n2', false],
       ['half of four, the witness there', 'n1 n2 n3 n4', 'n5', 'n1 n2', true],
     ]
+
   it.each(cases)('%s', (_name, replicas, witness, lost, usable) => {
     const rows = ['n1', 'n2', 'n3', 'n4', 'n5']
     const fleet = createTestFleet(rows.map((name): NodeLine => [name, 16, name]))
     putVolume(fleet, 'v', 1, replicas.split(' '))
+
     const votes = { stale: [], witnesses: rows.flatMap((row, i) => (row === witness ? [i] : [])) }
     const mask = Uint8Array.from(rows, (row) => Number(lost.split(' ').includes(row)))
     expect(evaluateVolumeSurvival(fleet, fleet.volumes.get('v')!, votes, mask).usable).toBe(usable)
@@ -239,7 +252,7 @@ const anyFleet = fc
   })
   .map(({ barred, nodes, vms }) => {
     const fleet = createTestFleet(nodes.map(({ gib, rack }, i) => [`n${i}`, gib, `r${rack}`]))
-    for (const [i, { gib, node, standby }] of vms.entries())
+    for (const [i, { gib, node, standby }] of vms.entries()) {
       fleet.putVm({
         name: `m${i}`,
         node: node % nodes.length,
@@ -248,14 +261,18 @@ const anyFleet = fc
         volumes: [],
         pinned: false,
       })
+    }
+
     const masks = vms.map((_, m) =>
       barred.some(([vm]) => vm === m)
         ? Uint8Array.from(nodes, (_, h) => (barred.some(([a, b]) => a === m && b === h) ? 0 : 1))
         : undefined,
     )
+
     const rules = createTestRules({
       vms: Object.fromEntries(masks.map((mask, m) => [`m${m}`, { nodes: mask }])),
     })
+
     return { fleet, rules }
   })
 
@@ -265,20 +282,25 @@ function bruteForce(fleet: Fleet, rules: PlacedRules, rack: string): boolean {
   const free = fleet.nodes.map(
     (_, node) => fleet.columns[0]!.capacity[node]! - fleet.columns[0]!.used[node]!,
   )
+
   const homeless = fleet.vms.values().filter(({ node }) => lost[node])
+
   const fits = (index: number): boolean => {
     const vm = homeless[index]
     if (!vm) return true
+
     const { amount } = vm.amounts[0]!
     const mask = rules.vm(vm.name).nodes
     return free.some((_, node) => {
       if (lost[node] || mask?.[node] === 0 || free[node]! < amount) return false
+
       free[node]! -= amount
       const found = fits(index + 1)
       free[node]! += amount
       return found
     })
   }
+
   return fits(0)
 }
 
@@ -294,6 +316,7 @@ describe('the loss of many domains at once', () => {
     [40, 1, 1],
     [2 ** 32 - 1, 1, 1],
   ]
+
   it.each(cases)('%d: judges %d of %d sets', (losses, judged, sets) => {
     const proof = verifyLoss(fleet, createTestRules(), 'rack', losses)
     expect([proof.checks.length, proof.sets]).toEqual([judged, sets])
@@ -322,6 +345,7 @@ describe('properties', () => {
           expect(check.holds).toBe(possible)
           if (!possible) expect(check.impossible).toBe(true)
           if (!possible) broken++
+
           const { capacity, used } = fleet.columns[0]!
           const load = used.slice()
           for (const [name, node] of check.restarts) {

@@ -57,6 +57,7 @@ export function verifyLoss(
     for (const node of loss.nodes) mask[node] = rules.gone?.[node] ?? 0
     return { ...verdict, domains: lost.map(({ value }) => value) }
   })
+
   return { checks, sets }
 }
 

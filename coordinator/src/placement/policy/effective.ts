@@ -67,6 +67,7 @@ export function mergePolicies(
   const policies = widestFirst.filter((policy) => policy !== undefined)
   const said = <K extends keyof PlacementPolicy>(key: K) =>
     policies.findLast((policy) => policy[key] !== undefined)?.[key]
+
   const narrowest = policies.at(-1)
   const limits = policies[0]?.rebalanceLimits
   return {
@@ -100,5 +101,6 @@ function strictest(guarantees: readonly Guarantee[]): Guarantee[] {
       mode: other && STRICTNESS[other.mode] > STRICTNESS[mode] ? other.mode : mode,
     })
   }
+
   return [...byDomain.values()]
 }

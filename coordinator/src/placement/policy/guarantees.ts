@@ -27,6 +27,7 @@ export function vmGuarantees(state: StateView): ReadonlyMap<string, readonly Gua
     const policy = versions.at(-1)
     if (policy?.scope === 'Tenant') found.set(policy.name, policy.guarantees)
   }
+
   return found
 }
 
@@ -50,6 +51,7 @@ export function maxReplicasPerDomain(replicas: number): number {
  */
 export function guaranteeRules(policy: Guarantees, replicas: number): ReplicaRule[] {
   if (replicas < 2) return []
+
   const maximumPerDomain = maxReplicasPerDomain(replicas)
   return guaranteedLabels(policy, 'Enforce').flatMap((failureDomain) =>
     failureDomain === '' ? [] : { failureDomain, mode: 'Different' as const, maximumPerDomain },

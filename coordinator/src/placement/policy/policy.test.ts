@@ -14,6 +14,7 @@ const policy = (changes: Partial<PlacementPolicy> = {}): PlacementPolicy => ({
   guarantees: [],
   ...changes,
 })
+
 const limits = {
   movesPerNode: 1,
   movesPerDomain: 2,
@@ -69,8 +70,10 @@ describe('a policy', () => {
       /minute of the day 1440 is not between/,
     ],
   ]
+
   it.each(refused)('is refused: %j', (changes, message) => {
     expect(() => checkPolicy(policy(changes))).toThrow(message)
+
     try {
       checkPolicy(policy(changes))
     } catch (error) {
@@ -122,6 +125,7 @@ describe('what holds', () => {
       losses,
       mode,
     })
+
     set({ guarantees: [rack(1, 'Enforce'), { failureDomain: '', losses: 1, mode: 'Warn' }] })
     set({ scope: 'Tenant', name: 'blue', guarantees: [rack(2, 'Off')] })
     expect(effectivePolicy(state, { tenant: 'blue' }).guarantees).toEqual([

@@ -17,14 +17,17 @@ export function cpuCapacityOf(state: StateView): ReadonlyMap<string, number> {
   const entries = state.nodes
     .sortedIds()
     .map((name) => [name, capacity[fleet.nodeRow(name)] ?? 0] as const)
+
   return new Map(entries.filter(([, millis]) => millis > 0))
 }
 
 /** Pins all volumes, and the VMs without targets. */
 export function pinAllBut(fleet: Fleet, targets: MigrationTargets): void {
   for (const volume of [...fleet.volumes.values()]) fleet.putVolume({ ...volume, pinned: true })
-  for (const vm of [...fleet.vms.values()])
+
+  for (const vm of [...fleet.vms.values()]) {
     if (!Object.hasOwn(targets, vm.name)) fleet.putVm({ ...vm, pinned: true })
+  }
 }
 
 /** Closes all nodes to a VM but its own and its targets. */
@@ -36,8 +39,10 @@ export function limitedToTargets(rules: MoveRules, targets: MigrationTargets): M
       const { node } = fleet.vms.get(name)!
       const names = Object.hasOwn(targets, name) ? targets[name]! : []
       const mask = new Uint8Array(fleet.nodeCount)
-      for (const row of [node, ...names.map((target) => fleet.nodeRow(target))])
+      for (const row of [node, ...names.map((target) => fleet.nodeRow(target))]) {
         if (row >= 0) mask[row] = open?.[row] ?? 1
+      }
+
       return mask
     },
   }

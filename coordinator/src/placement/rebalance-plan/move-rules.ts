@@ -26,14 +26,17 @@ export function moveRules(view: FleetView): MoveRules {
     const record = state.virtualMachines.get(name)
     const known = vms.get(name)
     if (known || !record) return known
+
     const compiled = compileVm(view, record.meta, demandOfVm(record), [])
     vms.set(name, compiled)
     return compiled
   }
+
   function volume(name: string): CompiledVolume | undefined {
     const record = state.volumes.get(name)
     const known = volumes.get(name)
     if (known || !record) return known
+
     const compiled = compileVolume(view, record.meta, demandOfVolume(record))
     volumes.set(name, compiled)
     return compiled
@@ -59,6 +62,7 @@ function usesLocalReplicas(state: StateView, name: string): boolean {
   const isLocal = (volume: string): boolean =>
     state.volumes.get(volume)?.status.replicas.some((one) => one.node === node && isDiskful(one)) ??
     false
+
   return phase === 'Running' && disks.every(({ volume }) => isLocal(volume))
 }
 
@@ -67,13 +71,16 @@ export function withImmovablePinned({ fleet, state }: FleetView): Fleet {
   const clone = fleet.clone()
   for (const volume of fleet.volumes.values()) {
     const record = state.volumes.get(volume.name)
-    if (!volume.pinned && !(record && canMoveVolume(state, record)))
+    if (!volume.pinned && !(record && canMoveVolume(state, record))) {
       clone.putVolume({ ...volume, pinned: true })
+    }
   }
+
   for (const vm of fleet.vms.values()) {
     const record = state.virtualMachines.get(vm.name)
     if (!vm.pinned && !(record && canMoveVm(record))) clone.putVm({ ...vm, pinned: true })
   }
+
   return clone
 }
 
@@ -103,8 +110,10 @@ function canMoveOffline(state: StateView, volume: Volume, node: string): boolean
 function canMoveVm({ spec, status }: VirtualMachine): boolean {
   const { conditions, phase } = status
   if (spec.evictionPolicy === 'Block' || phase === 'Unknown' || phase === 'Stopping') return false
+
   const isStuck = conditions.some(
     ({ status: truth, type }) => type === 'LiveMigratable' && truth === 'False',
   )
+
   return phase !== 'Running' || !isStuck
 }

@@ -25,14 +25,17 @@ export function resolveObjective(
   const excluded = Uint8Array.from(view.nodes, (node) =>
     node?.status.phase === 'Online' && node.spec.schedulable && !node.spec.witness ? 0 : 1,
   )
+
   switch (objective) {
     case 'Spread':
       return { ...SPREAD_OBJECTIVE, excluded }
     case 'Capacity':
       return { ...capacityObjective(usualNeeds(view.fleet)), excluded }
     case 'Load':
-      if (loads.size === 0)
+      if (loads.size === 0) {
         throw unmeasured('VM load is not measured: no node reports metrics for a running VM')
+      }
+
       return { ...loadObjective(loads, view.fleet.columns[CPU]!.capacity), excluded }
     case 'Wear':
       throw unmeasured('rebalancing by disk wear is not supported yet')
@@ -50,10 +53,12 @@ function usualNeeds(fleet: Fleet): Parameters<typeof capacityObjective>[0] {
   const { vms, volumes } = fleet
   const bytes = volumes.values().reduce((sum, volume) => sum + volume.sizeBytes, 0)
   if (vms.size === 0) return { amounts: {}, storageBytes: bytes / Math.max(1, volumes.size) }
+
   const mean = (column: number) => {
     const { used } = fleet.columns[column]!
     return used.reduce((sum, amount) => sum + amount, 0) / vms.size
   }
+
   return {
     amounts: { memory: mean(0), cpu: mean(1) },
     storageBytes: bytes / vms.size,

@@ -21,6 +21,7 @@ const NO_LIMITS = {
   bandwidthBytesPerSecond: 0,
   windows: [],
 }
+
 const SPREAD = {
   objective: 'Spread' as const,
   budgetBytes: 0,
@@ -30,10 +31,13 @@ const SPREAD = {
 }
 
 function reportAll(world: World): void {
-  for (const node of world.state.nodes.sortedIds())
+  for (const node of world.state.nodes.sortedIds()) {
     world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
-  for (const vm of [...world.state.virtualMachines.values()])
+  }
+
+  for (const vm of [...world.state.virtualMachines.values()]) {
     if (vm.status.engine) reportRun(world, vm.meta.name)
+  }
 }
 
 /** The engine has done what the record of the machine asks for. */
@@ -59,12 +63,14 @@ interface Draw {
 function lopsided({ areRun, classes, evictionPolicy, vms, sizes }: Draw): World {
   const world = createPopulatedWorld()
   cordon(world, ['n2', 'n3'], false)
+
   for (const [index, size] of sizes.entries()) {
     const name = `v${index}`
     const storageClass = classes[index] ? 'different' : ''
     const spec = { sizeBytes: size * GIB, storageClass, pool: '', replicas: 2, nodes: [] }
     world.run('CreateVolume', name, { name, labels: {}, spec: { ...spec, sourceSnapshot: '' } })
   }
+
   for (let index = 0; index < vms; index++) {
     const name = `m${index}`
     const spec = vmSpec({
@@ -72,10 +78,12 @@ function lopsided({ areRun, classes, evictionPolicy, vms, sizes }: Draw): World 
       volumeLocality: index % 2 === 0 ? 'Required' : 'Preferred',
       ...(evictionPolicy && { evictionPolicy }),
     })
+
     const fields = { name, labels: {}, tenant: '', spec, volumeUids: [`uid-${name}-root`] }
     world.run('CreateVirtualMachine', name, fields)
     if (areRun) reportRun(world, name)
   }
+
   cordon(world, ['n2', 'n3'], true)
   reportAll(world)
   return world
@@ -93,13 +101,16 @@ function carryOut(world: World, plan: ReturnType<typeof planMoves>): string[] {
     plan: { id: 'plan', ...plan },
     limits: NO_LIMITS,
   })
+
   for (let round = 0; round < 60; round++) {
     for (let before = -1; before !== world.state.revision; ) {
       before = world.state.revision
       world.run('AdvanceRebalance', operation, { operation })
     }
+
     reportAll(world)
   }
+
   return world.state.rebalances
     .get(operation)!
     .moves.map(({ message, phase }) => `${phase}${message && `: ${message}`}`)
@@ -112,9 +123,12 @@ describe('a plan for the cluster as it is', () => {
         const world = lopsided(draw)
         const plan = planMoves(world.state, SPREAD)
         if (plan.moves.length === 0) return
+
         expect(plan.imbalanceAfter).toBeLessThan(plan.imbalanceBefore)
+
         const fates = carryOut(world, plan)
         expect(fates).toEqual(plan.moves.map(() => 'Done'))
+
         const after = planMoves(world.state, SPREAD)
         expect(after.imbalanceBefore).toBeCloseTo(plan.imbalanceAfter, 6)
       }),
@@ -126,6 +140,7 @@ describe('a plan for the cluster as it is', () => {
     const world = lopsided({ sizes: [1, 1, 1, 1], classes: [], vms: 0 })
     world.run('CreateSnapshot', 's', { name: 's', labels: {}, volume: 'v0' })
     world.run('MoveReplica', 'v1', { volume: 'v1', fromNode: 'n0', toNode: 'n2', toPool: '' })
+
     const subjects = planMoves(world.state, SPREAD).moves.map(({ subject }) => subject)
     expect(subjects.length).toBeGreaterThan(0)
     expect(subjects).not.toContain('volume/v0')
@@ -138,12 +153,15 @@ describe('a plan for the cluster as it is', () => {
     const busy = ['m0', 'm1', 'm2', 'm3']
       .filter((name) => nodeOf(name) === nodeOf('m0'))
       .slice(0, 2)
+
     const loads = Object.fromEntries(busy.map((name) => [name, 1_500]))
     const { moves } = planMoves(state, { ...SPREAD, objective: 'Load', loads })
     const ends = busy.map(
       (name) => moves.findLast(({ subject }) => subject === `vm/${name}`)?.toNode ?? nodeOf(name),
     )
+
     expect([busy.length, new Set(ends).size]).toEqual([2, 2])
+
     const reasons = moves.map(({ reason }) => reason).join()
     expect(reasons).toMatch(/of its CPU time in use, .*: moves 1.5 CPUs of load/)
   })
@@ -152,6 +170,7 @@ describe('a plan for the cluster as it is', () => {
     const few = { sizes: [], classes: [], vms: 4, areRun: true }
     const vmsOf = (draw: Draw) =>
       planMoves(lopsided(draw).state, SPREAD).moves.filter(({ kind }) => kind !== 'Replica')
+
     expect(new Set(vmsOf(few).map(({ kind }) => kind))).toEqual(new Set(['Migrate']))
     expect(vmsOf({ ...few, evictionPolicy: 'Restart' })).toEqual([])
   })
@@ -160,6 +179,7 @@ describe('a plan for the cluster as it is', () => {
     const world = lopsided({ sizes: [1, 1, 1, 1], classes: [], vms: 0 })
     cordon(world, ['n3'], false)
     world.run('SetNodePhase', 'n2', { node: 'n2', phase: 'Offline', reason: 'no heartbeat' })
+
     const nodes = planMoves(world.state, SPREAD).moves.flatMap(({ toNode }) => toNode)
     expect(nodes).not.toContain('n2')
     expect(nodes).not.toContain('n3')
@@ -172,12 +192,14 @@ it('brings a replica back under its rule before anything else', () => {
   const fields = { name: 'data', labels: {}, spec: { ...spec, sourceSnapshot: '' } }
   world.run('CreateVolume', 'data', fields)
   reportAll(world)
+
   const rackOf = (node: string) => world.state.nodes.get(node)!.meta.labels[RACK_LABEL]!
   const placed = () => world.state.volumes.get('data')!.status.replicas
   const [first, second] = placed().filter(isDiskful)
   const setLabels = { [RACK_LABEL]: rackOf(first!.node) }
   world.run('UpdateNode', second!.node, { node: second!.node, setLabels, removeLabels: [] })
   world.run('RefreshVolumes', 'data', { volumes: ['data'] })
+
   const plan = planMoves(world.state, SPREAD)
   expect(plan.summary).toMatch(/^1 move fixes a rule violation; /)
   expect(plan.moves[0]).toMatchObject({

@@ -61,6 +61,7 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
   const { maximumMoves, migrationTargets: targets, objective, seed } = request
   const loads = new Map(Object.entries(request.loads ?? {}))
   if (targets) pinAllBut(fleet, targets)
+
   const rules = targets ? limitedToTargets(moveRules(view), targets) : moveRules(view)
   const repairs = targets ? [] : planRepairs(view, fleet, { budgetBytes, maximumMoves, nodes })
   const spentBytes = repairs.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0)
@@ -74,6 +75,7 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
     ...(targets && searchOptionsFor(targets)),
     ...(request.budgetBytes > 0 && { budgetBytes: budgetBytes - spentBytes }),
   })
+
   const told = tellMoves(view, now, [...repairs, ...moves], loads)
   const copiedBytes = told.reduce((sum, move) => sum + move.copiedBytes, 0)
   return {
@@ -128,8 +130,10 @@ function tellMoves(
       const one = tellMove(view, shadow, move, loads)
       told.push({ ...one, number: told.length + 1, after: requirements(view.state, told, one) })
     }
+
     applyMove(shadow, move)
   }
+
   return told
 }
 
@@ -150,12 +154,13 @@ function tellMove(
     toNode: toHost,
     toPool,
   } = planned
+
   const fromNode = fleet.nodes[fromHost]!.name
   const toNode = fleet.nodes[toHost]!.name
   const percent = (part: number) => `${(part * 100).toFixed(1)} %`
   const compare = (share: (node: number) => number, what: string) =>
     `${fromNode} has ${percent(share(fromHost))} of its ${what} in use, ${toNode} ${percent(share(toHost))}`
-  if (kind === 'Replica')
+  if (kind === 'Replica') {
     return {
       kind,
       fromNode,
@@ -170,6 +175,8 @@ function tellMove(
           ? planned.why
           : `${compare(storageShare(fleet), 'storage')}: moves ${formatSize(copiedBytes)}`,
     }
+  }
+
   const live = state.virtualMachines.get(subject)?.status.phase === 'Running'
   return {
     kind: live ? 'Migrate' : 'Restart',
@@ -197,7 +204,10 @@ function storageShare({ poolCapacity, poolPromised, poolsOf }: Fleet): (node: nu
 function busyShare({ columns, vms }: Fleet, loads: VmCpuLoads): (node: number) => number {
   return (node) => {
     let millis = 0
-    for (const [name, load] of loads) if (vms.get(name)?.node === node) millis += load
+    for (const [name, load] of loads) {
+      if (vms.get(name)?.node === node) millis += load
+    }
+
     return millis / columns[CPU]!.capacity[node]!
   }
 }
@@ -218,9 +228,11 @@ function requirements(
   const volumesOf = (vm: string) =>
     state.virtualMachines.get(vm.slice(3))?.status.disks.map(({ volume }) => `volume/${volume}`) ??
     []
+
   const kin = new Set([subject, ...volumesOf(subject)])
   const together = (other: string) =>
     kin.has(other) || (other.startsWith('vm/') && volumesOf(other).includes(subject))
+
   return earlier
     .filter((move) => move.fromNode === toNode || together(move.subject))
     .map(({ number }) => number)
@@ -235,11 +247,15 @@ function summaryOf(
   const number = (score: number) => score.toFixed(4)
   const many = `${moves.length} move${moves.length > 1 ? 's' : ''} copying ${formatSize(copiedBytes)}`
   // What capacity is measured by has no meaning to people, and can be negative.
-  if (objective === 'Capacity')
+  if (objective === 'Capacity') {
     return moves.length === 0
       ? 'no move frees enough capacity to justify the copying'
       : `${many} free capacity for more workloads`
-  if (moves.length === 0)
+  }
+
+  if (moves.length === 0) {
     return `no move justifies the copying; the imbalance stays ${number(before)}`
+  }
+
   return `${many} lower the imbalance from ${number(before)} to ${number(after)}`
 }

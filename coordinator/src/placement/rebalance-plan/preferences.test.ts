@@ -27,6 +27,7 @@ it.each([
   ['a one-sided affinity', [{}, affinity('Together')], true],
 ])('fills a new node without violating %s that is only preferred', (_, rules, isTogether) => {
   const { run, state } = createPopulatedWorld()
+
   function allowOnly(...nodes: string[]): void {
     for (const node of state.nodes.sortedIds()) {
       const schedulable = nodes.includes(node)
@@ -40,6 +41,7 @@ it.each([
     allowOnly(`n${row}`)
     run('CreateVirtualMachine', name, { name, labels: {}, tenant: '', spec, volumeUids: [] })
   }
+
   allowOnly('n0', 'n1', 'n2')
 
   for (const seed of [1, 2, 3, 4, 5]) {

@@ -27,6 +27,7 @@ export function preferenceLimits(view: FleetView): PreferenceLimits {
   const relations = Map.groupBy(preferredRelations(view), ({ subject }) =>
     affinitySubjectId(subject),
   )
+
   const masks = new Map<string, { readonly peerNodes: string; readonly mask: Uint8Array }>()
 
   function penalties(workload: Workload, fleet: Fleet): (node: number) => number {
@@ -37,6 +38,7 @@ export function preferenceLimits(view: FleetView): PreferenceLimits {
     for (const { keeps, weight } of taintPreferences(view, tolerations)) {
       parts.push((node) => weight * (1 - keeps(node)))
     }
+
     return (node) => parts.reduce((sum, part) => sum + part(node), 0)
   }
 
@@ -63,6 +65,7 @@ export function preferenceLimits(view: FleetView): PreferenceLimits {
       if (masks.get(id)?.peerNodes !== peerNodes) {
         masks.set(id, { peerNodes, mask: narrowed(workload, open, fleet) })
       }
+
       return masks.get(id)!.mask
     },
   }

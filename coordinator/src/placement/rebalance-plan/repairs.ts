@@ -32,11 +32,14 @@ export function planRepairs(view: FleetView, fleet: Fleet, limits: RepairLimits)
     const verdict = volume.status.conditions.find(({ type }) => type === COMPLIANT)
     if (verdict?.status !== 'False' || volume.spec.sizeBytes > leftBytes) continue
     if (repairs.length === limits.maximumMoves) break
+
     const move = repair(volume)
     if (!move) continue
+
     leftBytes -= move.copiedBytes
     repairs.push({ ...move, number: repairs.length + 1, step: repairs.length + 1 })
   }
+
   return repairs
 }
 
@@ -49,20 +52,25 @@ function createRepairer(view: FleetView, fleet: Fleet, nodes: Uint8Array) {
     const { meta, status } = record
     const volume = fleet.volumes.get(meta.name)
     if (!volume || volume.pinned) return undefined
+
     const [broken] = brokenVolumeRules(view.state, record)
     if (!broken) return undefined
+
     // An attached replica moves last: its node is where the data is needed.
     const isUsed = (node: string) => status.attachments?.some((one) => one.node === node) ?? false
     const leaving = status.replicas
       .filter((one) => isDiskful(one) && broken.nodes.includes(one.node))
       .sort((a, b) => Number(isUsed(a.node)) - Number(isUsed(b.node)))
+
     for (const { node } of leaving) {
       const fromPool = volume.pools.find((pool) => fleet.nodes[poolNode[pool]!]!.name === node)
       if (fromPool === undefined || nodes[poolNode[fromPool]!] !== 1) continue
+
       const beside = volume.pools.filter((pool) => pool !== fromPool).map((pool) => poolNode[pool]!)
       const { witnesses } = rules.votes(meta.name)
       const toPool = finder.find(volume, rules.room(meta.name), beside, witnesses)
       if (toPool < 0 || nodes[poolNode[toPool]!] !== 1) continue
+
       const pools = volume.pools.map((pool) => (pool === fromPool ? toPool : pool))
       fleet.putVolume({ ...volume, pools })
       finder.changed(toPool)
@@ -80,6 +88,7 @@ function createRepairer(view: FleetView, fleet: Fleet, nodes: Uint8Array) {
         after: [],
       }
     }
+
     return undefined
   }
 }

@@ -82,11 +82,13 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     if (dynamic || !vmMasks.has(name)) vmMasks.set(name, rules.vmNodes(name, fleet))
     return vmMasks.get(name)
   }
+
   function poolMask(unit: MoveUnit, volume: number): Uint8Array | undefined {
     const { dynamic, name } = unit.volumes[volume]!
     if (dynamic || !poolMasks.has(name)) poolMasks.set(name, rules.volumePools(name, fleet))
     return poolMasks.get(name)
   }
+
   const takesPart = (node: number) => !nodes || nodes[node] === 1
 
   function poolsFor(unit: MoveUnit, volume: number, node: number): readonly number[] {
@@ -110,6 +112,7 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     pools: UnitPlacement['pools'],
   ): readonly VmNodePair[] {
     if (!unit.vm) return usersStay(unit, pools) ? NO_SEAT : []
+
     const complete = completeNodes(unit, pools)
     const mask = vmMask(unit)
     const allowed = (node: number) => takesPart(node) && (!mask || mask[node] === 1)
@@ -117,6 +120,7 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     const found: VmNodePair[] = []
     for (const node of nodesFor(unit, place, complete, still)) {
       if (node !== place.node && !allowed(node)) continue
+
       for (const standby of standbysFor(
         unit,
         place,
@@ -130,6 +134,7 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
         }
       }
     }
+
     return found
   }
 
@@ -142,6 +147,7 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     if (vm!.pinned || !takesPart(node)) {
       return locality !== 'Required' || complete.includes(node) || still ? [node] : []
     }
+
     if (locality === 'Required') return complete
     if (locality === 'Ignored') return still ? everyNode : [node]
     return complete.includes(node) ? complete : [...complete, node]
@@ -180,6 +186,7 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
         if (!found.includes(node)) found.push(node)
       }
     }
+
     return found
   }
 
@@ -189,24 +196,34 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     { from, to, volume }: ReplicaRelocation,
   ) {
     if (from === to || !takesPart(from) || !takesPart(to)) return undefined
+
     const after = [...pools]
     for (let v = 0; v < pools.length; v++) {
       if (volume >= 0 && v !== volume) continue
+
       const rows = pools[v]!
       const index = rows.findIndex((pool) => poolNode[pool] === from)
       if (index < 0) continue
+
       const pool = emptiest(poolsFor(unit, v, to))
       if (pool < 0) return undefined
+
       after[v] = rows.with(index, pool)
       if (!allows(unit, v, rows, after[v]!)) return undefined
     }
+
     return after
   }
+
   function emptiest(pools: readonly number[]): number {
     let best = -1
-    for (const pool of pools) if (best < 0 || fullness(pool) < fullness(best)) best = pool
+    for (const pool of pools) {
+      if (best < 0 || fullness(pool) < fullness(best)) best = pool
+    }
+
     return best
   }
+
   function allows(
     unit: MoveUnit,
     volume: number,
@@ -215,15 +232,19 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
   ): boolean {
     const { pinned, spread } = unit.volumes[volume]!
     if (pinned) return false
+
     const mask = poolMask(unit, volume)
     for (const [index, pool] of after.entries()) {
       if (mask && mask[pool] !== 1 && !before.includes(pool)) return false
+
       for (let other = 0; other < index; other++) {
         if (poolNode[after[other]!] === poolNode[pool]) return false
       }
     }
+
     return spread.every((rule) => broken(rule, after) <= broken(rule, before))
   }
+
   /** Replicas that are where the rule does not want them. */
   function broken({ domains, maximumPerDomain, mode }: DomainRule, pools: readonly number[]) {
     const replicas = new Map<number, number>()
@@ -231,8 +252,10 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
       const domain = domains[poolNode[pool]!]!
       replicas.set(domain, (replicas.get(domain) ?? 0) + 1)
     }
+
     const unknown = replicas.get(-1) ?? 0
     replicas.delete(-1)
+
     const sums = [...replicas.values()]
     if (mode === 'Same') return unknown + Math.max(0, sums.length - 1)
     return sums.reduce((many, sum) => many + Math.max(0, sum - maximumPerDomain), unknown)

@@ -68,23 +68,28 @@ export function anneal(
       cost: moveCostBytes(game, unit, place) - moveCostBytes(game, unit, here),
     }
   }
+
   /** The best of some places for a unit, which is lifted for it, when `so far` comes with it. */
   function best(unit: MoveUnit, places: readonly UnitPlacement[], soFar: Change): Try | undefined {
     let found: Try | undefined
     for (const place of places) {
       const after = board.probe(place)
       if (after === Number.POSITIVE_INFINITY) continue
+
       const change = changeOf(unit, place)
       const both = { bytes: soFar.bytes + change.bytes, cost: soFar.cost + change.cost }
       const loss = after - score + price * both.cost
       if (!found || loss < found.loss) found = { unit, place, after, change: both, loss }
     }
+
     return found
   }
+
   function accepts({ change, loss }: Try): boolean {
     if (change.bytes > 0 && bytes + change.bytes > budgetBytes) return false
     return loss <= 0 || (heat > 0 && chance.next() < Math.exp(-loss / heat))
   }
+
   /** Puts the lifted unit down for good. */
   function take({ after, change, place, unit }: Try): void {
     game.put(unit, place)
@@ -92,28 +97,37 @@ export function anneal(
     bytes += change.bytes
     cost += change.cost
   }
+
   function step(unit: MoveUnit, targets: readonly UnitPlacement[]): void {
     const from = board.places[unit.row]!
     board.lift(unit)
+
     const alone = best(unit, targets, NOTHING)
     if (!alone) return board.put(from)
     if (accepts(alone)) return take(alone)
+
     const way = findMoveDirection(game, alone.place, from)
     if (!way) return board.put(from)
+
     game.put(unit, alone.place)
+
     let chosen: Try | undefined
     for (let tries = 0; tries < PARTNERS; tries++) {
       const partner = findSwapPartner(game, way, unit, movable, chance)
       if (!partner) break
+
       board.lift(partner.unit)
+
       const pair = best(partner.unit, partner.places, alone.change)
       board.put(board.places[partner.unit.row]!)
       if (pair && (!chosen || pair.loss < chosen.loss)) chosen = pair
     }
+
     if (chosen && accepts(chosen)) {
       board.lift(chosen.unit)
       return take(chosen)
     }
+
     board.lift(unit)
     game.put(unit, from)
   }
@@ -123,10 +137,13 @@ export function anneal(
     const unit = movable[chance.below(movable.length)]!
     const targets = randomTargets(game, unit, chance)
     if (targets.length > 0) step(unit, targets)
+
     done = board.probes() - first
+
     const total = score + price * cost
     if (total < leader.total) leader = { total, places: [...board.places] }
   }
+
   applyUnitPlacements(game, leader.places)
 }
 
@@ -138,6 +155,7 @@ export function applyUnitPlacements(
   for (const unit of units) {
     const place = places[unit.row]!
     if (board.places[unit.row] === place) continue
+
     board.lift(unit)
     put(unit, place)
   }

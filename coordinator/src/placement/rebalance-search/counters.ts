@@ -60,12 +60,14 @@ export function createCounters(
       }
     },
     addStandby({ counts }, slot, sign) {
-      for (let t = 0; t < rows.length; t++)
+      for (let t = 0; t < rows.length; t++) {
         counts[t * MAX_TOUCHED_NODES + slot]! += sign * rows[t]!.byStandby
+      }
     },
     addBytes({ counts }, slot, bytes) {
-      for (let t = 0; t < rows.length; t++)
+      for (let t = 0; t < rows.length; t++) {
         counts[t * MAX_TOUCHED_NODES + slot]! += bytes * rows[t]!.byByte
+      }
     },
     finish({ count, counts, nodes }, after) {
       for (const t of special) {
@@ -85,6 +87,7 @@ function rowOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measure): Row 
   const row: Row = { of: measure.of, ...nothing, room: undefined }
   const perVm = (count: (unit: MoveUnit) => number) =>
     Float64Array.from(units, (unit) => (unit.vm ? count(unit) : 0))
+
   switch (measure.of) {
     case 'column': {
       const column = fleet.columnRow(measure.column)
@@ -109,7 +112,10 @@ function rowOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measure): Row 
 
 /** What a unit's VM takes of a column. */
 export function unitResourceAmount({ vm }: MoveUnit, column: number): number {
-  for (const taken of vm?.amounts ?? []) if (taken.column === column) return taken.amount
+  for (const taken of vm?.amounts ?? []) {
+    if (taken.column === column) return taken.amount
+  }
+
   return 0
 }
 
@@ -121,16 +127,21 @@ function roomOf(
   const needs = Object.entries(amounts).map(
     ([name, amount]) => [fleet.columnRow(name), amount] as const,
   )
+
   const storage = storageOf(fleet)
+
   return (slot, node, after) => {
     let most = Number.POSITIVE_INFINITY
     if (storageBytes > 0) most = (storage[node]! - after.bytes(slot)) / storageBytes
+
     for (const [column, amount] of needs) {
       const capacity = fleet.columns[column]!.capacity[node]!
       const free = capacity - after.used(column, slot) - after.kept(column, slot)
       most = Math.min(most, free / amount)
     }
+
     if (!(most > 0)) return 0
+
     const whole = Math.floor(most)
     return whole + (most - whole) ** 2
   }
@@ -145,9 +156,11 @@ function storageOf({ nodeCount, poolCapacity, poolNode }: Fleet): Float64Array {
 
 function totalsOf(fleet: Fleet, measure: Measure): Float64Array {
   if (measure.of === 'storage') return storageOf(fleet)
+
   if (measure.of === 'column' || measure.of === 'reserve') {
     return fleet.columns[fleet.columnRow(measure.column)]!.capacity
   }
+
   return new Float64Array(fleet.nodeCount).fill(1)
 }
 
@@ -155,12 +168,15 @@ function countsOf(fleet: Fleet, units: readonly MoveUnit[], row: Row): Float64Ar
   const counts = new Float64Array(fleet.nodeCount)
   for (const { vm, row: unit } of units) {
     if (!vm) continue
+
     counts[vm.node]! += row.byVm?.[unit] ?? 0
     if (vm.standby >= 0) counts[vm.standby]! += row.byStandby
   }
+
   for (const { pools, sizeBytes } of fleet.volumes.values()) {
     for (const pool of pools) counts[fleet.poolNode[pool]!]! += sizeBytes * row.byByte
   }
+
   const { columns, poolNode, poolPromised } = fleet
   const bytes = new Float64Array(fleet.nodeCount)
   for (const [pool, node] of poolNode.entries()) bytes[node]! += poolPromised[pool]!
@@ -169,9 +185,11 @@ function countsOf(fleet: Fleet, units: readonly MoveUnit[], row: Row): Float64Ar
     kept: (column, node) => columns[column]!.standby?.reserve[node] ?? 0,
     bytes: (node) => bytes[node]!,
   }
+
   for (let node = 0; node < counts.length; node++) {
     if (row.room) counts[node] = row.room(node, node, after)
     else if (row.of === 'reserve') counts[node] = after.kept(row.column, node)
   }
+
   return counts
 }

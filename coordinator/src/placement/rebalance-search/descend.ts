@@ -30,14 +30,18 @@ export function runGreedyDescent(
   )
   for (let moved = true; moved && board.probes() < last; ) {
     moved = false
+
     for (const unit of movable) {
       if (board.probes() >= last) break
+
       queue.ask(unit)
     }
+
     for (let offer = queue.take(); offer && board.probes() < last; offer = queue.take()) {
       const { place, unit } = offer
       const more = bytesToCopy(game, unit, place) - bytesToCopy(game, unit, board.places[unit.row]!)
       if (more > 0 && spent + more > game.budgetBytes) continue
+
       board.lift(unit)
       game.put(unit, place)
       spent += more
@@ -53,20 +57,25 @@ function bestStep(game: RebalanceSearch, unit: MoveUnit): MoveCandidate | undefi
   const here = board.places[unit.row]!
   const targets = oneStepTargets(game, unit, here)
   if (targets.length === 0) return undefined
+
   const before = board.score()
   const bytesHere = bytesToCopy(game, unit, here)
   let best: UnitPlacement | undefined
   let bestRank = 0
   board.lift(unit)
+
   for (const place of targets) {
     const gain = before - board.probe(place)
     const bytes = bytesToCopy(game, unit, place) - bytesHere
     if (gain - price * bytes < SMALLEST_GAIN) continue
+
     const rank = rankByGainPerByte(gain, bytes)
     if (best && rank <= bestRank) continue
+
     best = place
     bestRank = rank
   }
+
   board.put(here)
   return best && { unit, place: best, rank: bestRank }
 }

@@ -38,6 +38,7 @@ function flatBook(lossDomains: Int32Array, width: number, from: FailoverReserve)
   for (let node = 0; node < lossDomains.length; node++) {
     for (const [domain, sum] of from.toNode(node)) sums[node * width + domain] = sum
   }
+
   return {
     reserve,
     reserveWith: (node, domain, amount) =>
@@ -46,12 +47,15 @@ function flatBook(lossDomains: Int32Array, width: number, from: FailoverReserve)
       const before = sums[node * width + domain]!
       const after = before + amount
       sums[node * width + domain] = after
-      if (after >= reserve[node]!) reserve[node] = after
-      else if (before === reserve[node]) {
+
+      if (after >= reserve[node]!) {
+        reserve[node] = after
+      } else if (before === reserve[node]) {
         let largest = 0
         for (let i = node * width; i < (node + 1) * width; i++) {
           if (sums[i]! > largest) largest = sums[i]!
         }
+
         reserve[node] = largest
       }
     },

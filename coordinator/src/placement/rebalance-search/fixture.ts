@@ -51,11 +51,13 @@ export function randomFleet(shape: RandomFleetOptions): Fleet {
     standbyColumns: ['memory'],
     lossLabel: rack > 0 ? 'rack' : '',
   })
+
   const usable = Math.max(replicas + 1, Math.ceil(nodes * 0.8))
   for (let index = 0, tries = 0; index < vms && tries < 50 * vms; tries++) {
     const pools = [...new Set(Array.from({ length: replicas }, () => chance.below(usable)))]
     const standby = pools.find((pool) => fleet.lossDomains[pool] !== fleet.lossDomains[pools[0]!])
     if (pools.length < replicas || standby === undefined) continue
+
     const size = 2 ** chance.below(4)
     const name = `m-${index}`
     const own = Array.from({ length: volumes }, (_, volume) => `${name}-v${volume}`)
@@ -63,17 +65,22 @@ export function randomFleet(shape: RandomFleetOptions): Fleet {
     for (const volume of own) {
       fleet.putVolume({ name: volume, sizeBytes: size * 8, pools, pinned })
     }
+
     const amounts = [
       { column: 0, amount: size },
       { column: 1, amount: 1000 * Math.ceil(size / 4) },
     ]
+
     fleet.putVm({ name, node: pools[0]!, standby, amounts, volumes: own, pinned })
-    if (brokenRules(fleet).length === 0) index++
-    else {
+
+    if (brokenRules(fleet).length === 0) {
+      index++
+    } else {
       fleet.removeVm(name)
       for (const volume of own) fleet.removeVolume(volume)
     }
   }
+
   return fleet
 }
 
@@ -85,35 +92,46 @@ export function brokenRules(fleet: Fleet): string[] {
   for (const { name, pools } of fleet.volumes.values()) {
     if (new Set(nodesOf(name)).size < pools.length) broken.push(`${name} twice on one host`)
   }
+
   for (const { node, name, standby, volumes } of fleet.vms.values()) {
     if (!volumes.every((volume) => nodesOf(volume).includes(node))) broken.push(`${name} is remote`)
+
     if (standby < 0 || !volumes.every((volume) => nodesOf(volume).includes(standby))) {
       broken.push(`${name} has its standby on ${standby}, without its data`)
-    } else if (lossDomains[standby] === lossDomains[node]) broken.push(`${name} lost with standby`)
+    } else if (lossDomains[standby] === lossDomains[node]) {
+      broken.push(`${name} lost with standby`)
+    }
   }
+
   for (let pool = 0; pool < fleet.poolCount; pool++) {
     let promised = 0
     for (const { pools, sizeBytes } of fleet.volumes.values()) {
       if (pools.includes(pool)) promised += sizeBytes
     }
+
     if (promised > fleet.poolCapacity[pool]!) broken.push(`pool ${pool} promises ${promised}`)
   }
+
   for (const [column, { capacity, standby: kept }] of fleet.columns.entries()) {
     const amountOf = (amounts: readonly { column: number; amount: number }[]) =>
       amounts.reduce((sum, taken) => sum + (taken.column === column ? taken.amount : 0), 0)
+
     for (let node = 0; node < fleet.nodeCount; node++) {
       let used = 0
       const inbound = new Map<number, number>()
       for (const vm of fleet.vms.values()) {
         if (vm.node === node) used += amountOf(vm.amounts)
         if (vm.standby !== node || !kept) continue
+
         const domain = lossDomains[vm.node]!
         inbound.set(domain, (inbound.get(domain) ?? 0) + amountOf(vm.amounts))
       }
+
       const all = used + Math.max(0, ...inbound.values())
       if (all > capacity[node]!) broken.push(`host ${node} needs ${all} of column ${column}`)
     }
   }
+
   return broken
 }
 

@@ -56,6 +56,7 @@ export function createIncrementalScore(
   function refresh(): void {
     for (let t = 0; t < rows.length; t++) refreshRow(rows[t]!, counts[t]!)
   }
+
   refresh()
 
   return {
@@ -72,13 +73,16 @@ export function createIncrementalScore(
         for (let slot = 0; slot < count; slot++) {
           const node = nodes[slot]!
           if (factor[node] === 0) continue
+
           const value = (after[t * MAX_TOUCHED_NODES + slot]! + besides[node]!) * factor[node]!
           const change = value - values[node]!
           sum += change
           squares += change * (value + values[node]! - 2 * reference)
         }
+
         score += part(row, sum, squares)
       }
+
       return score
     },
     apply({ count, counts: after, nodes }) {
@@ -88,6 +92,7 @@ export function createIncrementalScore(
         for (let slot = 0; slot < count; slot++) {
           const node = nodes[slot]!
           if (factor[node] === 0) continue
+
           const value = (after[t * MAX_TOUCHED_NODES + slot]! + besides[node]!) * factor[node]!
           const change = value - values[node]!
           row.sum += change
@@ -125,11 +130,14 @@ function refreshRow(row: Row, counts: Float64Array): void {
     values[node] = (counts[node]! + besides[node]!) * factor[node]!
     total += values[node]!
   }
+
   row.reference = members === 0 ? 0 : total / members
   row.sum = 0
   row.squares = 0
+
   for (let node = 0; node < values.length; node++) {
     if (factor[node] === 0) continue
+
     const difference = values[node]! - row.reference
     row.sum += difference
     row.squares += difference * difference
@@ -139,6 +147,7 @@ function refreshRow(row: Row, counts: Float64Array): void {
 function part({ kind, members, reference, weight }: Row, sum: number, squares: number): number {
   if (members === 0) return 0
   if (kind === 'sum') return weight * (sum + members * reference)
+
   const mean = sum / members
   if (kind === 'mean') return weight * (mean + reference)
   return weight * Math.sqrt(Math.max(0, squares / members - mean * mean))

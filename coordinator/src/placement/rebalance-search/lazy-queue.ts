@@ -41,9 +41,13 @@ export function createLazyQueue(offerOf: (unit: MoveUnit) => MoveCandidate | und
     const offer = offerOf(unit)
     latest.delete(unit)
     if (!offer) return
+
     latest.set(unit, offer)
-    if (entries.length > MOST_STALE * latest.size)
+
+    if (entries.length > MOST_STALE * latest.size) {
       entries = entries.filter((entry) => latest.get(entry.offer.unit) === entry.offer)
+    }
+
     let low = 0
     let high = entries.length
     while (low < high) {
@@ -51,6 +55,7 @@ export function createLazyQueue(offerOf: (unit: MoveUnit) => MoveCandidate | und
       if (entries[middle]!.offer.rank < offer.rank) low = middle + 1
       else high = middle
     }
+
     entries.splice(low, 0, { offer, version })
   }
 
@@ -63,12 +68,15 @@ export function createLazyQueue(offerOf: (unit: MoveUnit) => MoveCandidate | und
       for (let entry = entries.pop(); entry; entry = entries.pop()) {
         const { offer } = entry
         if (latest.get(offer.unit) !== offer) continue
-        if (entry.version < version) ask(offer.unit)
-        else {
+
+        if (entry.version < version) {
+          ask(offer.unit)
+        } else {
           latest.delete(offer.unit)
           return offer
         }
       }
+
       return undefined
     },
   }

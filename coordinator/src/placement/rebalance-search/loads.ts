@@ -34,30 +34,38 @@ export function createLoads(fleet: Fleet): Loads {
 
   const loadOf = (column: number, node: number) =>
     node < 0 ? 0 : used[column]![node]! + (books[column]?.reserve[node] ?? 0)
+
   function ceiling(column: number, node: number): number {
     const capacity = columns[column]!.capacity[node]!
     if (node === old.node) return Math.max(capacity, loadOnNode[column]!)
     if (node === old.standby) return Math.max(capacity, loadOnStandby[column]!)
     return capacity
   }
+
   function fitsNodes({ vm }: MoveUnit, { node, standby }: UnitPlacement): boolean {
     if (!vm) return true
+
     for (const { amount, column } of vm.amounts) {
       if (amount === 0) continue
       if (loadOf(column, node) + amount > ceiling(column, node)) return false
+
       const book = books[column]
       if (!book || standby < 0) continue
+
       const kept = book.reserveWith(standby, lossDomains[node]!, amount)
       if (used[column]![standby]! + kept > ceiling(column, standby)) return false
     }
+
     return true
   }
+
   function promise({ volumes }: MoveUnit, pools: UnitPlacement['pools'], sign: 1 | -1): void {
     for (let v = 0; v < pools.length; v++) {
       const rows = pools[v]!
       for (let i = 0; i < rows.length; i++) promised[rows[i]!]! += sign * volumes[v]!.sizeBytes
     }
   }
+
   function fitsPools(unit: MoveUnit, { pools }: UnitPlacement): boolean {
     promise(unit, pools, 1)
     let fits = true
@@ -65,11 +73,13 @@ export function createLoads(fleet: Fleet): Loads {
       const rows = pools[v]!
       const before = old.pools[v]!
       if (rows === before) continue
+
       for (let i = 0; i < rows.length; i++) {
         const pool = rows[i]!
         if (promised[pool]! > poolCapacity[pool]! && !before.includes(pool)) fits = false
       }
     }
+
     promise(unit, pools, -1)
     return fits
   }
@@ -82,6 +92,7 @@ export function createLoads(fleet: Fleet): Loads {
       poolCapacity[pool]! > 0 ? promised[pool]! / poolCapacity[pool]! : Number.POSITIVE_INFINITY,
     remember(place) {
       old = place
+
       for (let column = 0; column < columns.length; column++) {
         loadOnNode[column] = loadOf(column, place.node)
         loadOnStandby[column] = loadOf(column, place.standby)
@@ -94,7 +105,9 @@ export function createLoads(fleet: Fleet): Loads {
         used[column]![node]! += sign * amount
         if (standby >= 0) books[column]?.add(standby, lossDomains[node]!, sign * amount)
       }
+
       promise(unit, pools, sign)
+
       for (let v = 0; v < pools.length; v++) {
         for (const pool of pools[v]!) bytes[poolNode[pool]!]! += sign * unit.volumes[v]!.sizeBytes
       }

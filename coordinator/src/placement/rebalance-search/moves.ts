@@ -4,7 +4,6 @@ import { type Fleet, MEMORY } from '../fleet/index.ts'
 import { unitResourceAmount } from './counters.ts'
 import type { MoveUnit, UnitPlacement } from './units.ts'
 
-/** One move. */
 export interface PlannedMove {
   /** Counts from 1. */
   readonly number: number
@@ -74,9 +73,11 @@ export function stepToMoves(
       },
     ]
   }
+
   const replicas = replicaMoves(fleet, unit, from, to)
   const last = replicas.at(-1)
   if (last) return [...replicas.slice(0, -1), { ...last, ...standby }]
+
   assert(vm !== undefined, 'a step without moves')
   return [
     {
@@ -131,8 +132,10 @@ export function numberMoves(
       const gain = part === parts.length - 1 ? before - step.score : 0
       moves.push({ number: moves.length + 1, step: index + 1, ...move, gain, after: step.parts })
     }
+
     before = step.score
   }
+
   return moves
 }
 
@@ -150,6 +153,7 @@ export function applyMove(fleet: Fleet, move: PlannedMove): void {
     const pools = volume.pools.map((pool) => (pool === fromPool ? toPool! : pool))
     fleet.putVolume({ ...volume, pools })
   }
+
   if (kind === 'Migrate') {
     const vm = fleet.vms.get(subject)
     const there = vm?.node === move.fromNode

@@ -34,6 +34,7 @@ export function takeSteps(
     neighbours.add(unit, nodesOf(poolNode, board.places[unit.row]!))
     neighbours.add(unit, nodesOf(poolNode, end))
   }
+
   const queue = createLazyQueue((unit) => bestStop(game, poolNode, unit, pending.get(unit)!))
   for (const unit of pending.keys()) queue.ask(unit)
   const steps: RebalanceStep[] = []
@@ -44,20 +45,29 @@ export function takeSteps(
     const { place, unit } = offer
     const here = board.places[unit.row]!
     if (bytes + copiedBytes(unit, here, place) > budgetBytes) continue
+
     const taken = stepsTo(game, fleet, unit, place)
     if (!taken) blocked.add(unit)
+
     const more = taken?.reduce((sum, step) => sum + step.moves, 0) ?? 0
     if (!taken || moves + more > maximumMoves) continue
+
     for (const step of taken) steps.push(walk(game, step))
     bytes += copiedBytes(unit, here, place)
     moves += more
     if (isSamePlacement(place, pending.get(unit)!)) pending.delete(unit)
+
     queue.moved()
     neighbours.add(unit, nodesOf(poolNode, place))
+
     const touched = [...nodesOf(poolNode, here), ...nodesOf(poolNode, place)]
-    for (const other of neighbours.of(touched, blocked)) if (pending.has(other)) queue.ask(other)
+    for (const other of neighbours.of(touched, blocked)) {
+      if (pending.has(other)) queue.ask(other)
+    }
+
     blocked.clear()
   }
+
   return steps
 }
 
@@ -71,7 +81,10 @@ function createNeighbours() {
     /** The units of these nodes plus the others given, deduplicated and in row order. */
     of(nodes: readonly number[], others: Iterable<MoveUnit>): readonly MoveUnit[] {
       const found = new Set(others)
-      for (const node of new Set(nodes)) for (const unit of byNode.get(node) ?? []) found.add(unit)
+      for (const node of new Set(nodes)) {
+        for (const unit of byNode.get(node) ?? []) found.add(unit)
+      }
+
       return [...found].sort((one, other) => one.row - other.row)
     },
   }
@@ -88,6 +101,7 @@ function pendingOf(
     const target = alignReplicaOrder(here, targets[unit.row]!)
     if (!isSamePlacement(here, target)) pending.set(unit, target)
   }
+
   return pending
 }
 
@@ -103,6 +117,7 @@ function stepsTo(
   const { board, reach } = game
   const here = board.places[unit.row]!
   board.lift(unit)
+
   const groups = groupReplicaChanges(fleet.poolNode, here, to)
   const path = findShortestRoute(board, reach, groups, { unit, from: here, to })
   board.put(here)
@@ -136,21 +151,26 @@ function bestStop(
   const spent = bytesToCopy(game, unit, here)
   const groups = groupReplicaChanges(poolNode, here, end)
   let best: MoveCandidate | undefined
+
   const look = (place: UnitPlacement) => {
     const gain = before - board.probe(place)
     if (gain === Number.NEGATIVE_INFINITY) return
+
     const bytes = bytesToCopy(game, unit, place) - spent
     const rank = rankByGainPerByte(gain, bytes)
     if (!best || rank > best.rank) best = { unit, place, rank }
   }
+
   board.lift(unit)
   if (groups.length <= MOST_GROUPS) look(end)
+
   if (groups.length > 1) {
     for (const group of groups) {
       const pools = withReplicaChanges(here.pools, [group])
       for (const seat of reach.seats(unit, here, pools)) look({ ...seat, pools })
     }
   }
+
   board.put(here)
   return best
 }

@@ -13,17 +13,21 @@ import { applyMove, type Objective, planRebalance, type RebalancePlan } from './
 function ganetiScore(fleet: Fleet): number {
   const nodes = Array.from({ length: fleet.nodeCount }, (_, node) => node)
   const vms = fleet.vms.values()
+
   const sd = (values: readonly number[]) => {
     const mean = values.reduce((sum, value) => sum + value, 0) / values.length
     return Math.sqrt(values.reduce((sum, value) => sum + (value - mean) ** 2, 0) / values.length)
   }
+
   const taken = ({ amounts }: PlacedVm, column: number) =>
     amounts.reduce((sum, each) => sum + (each.column === column ? each.amount : 0), 0)
+
   const on = (node: number) => vms.filter((vm) => vm.node === node)
   const behind = (node: number) => vms.filter((vm) => vm.standby === node)
   const memory = nodes.map((node) => fleet.columns[0]!.capacity[node]!)
   const used = (column: number) =>
     nodes.map((node) => on(node).reduce((sum, vm) => sum + taken(vm, column), 0))
+
   const kept = nodes.map((node) =>
     Math.max(
       0,
@@ -34,11 +38,13 @@ function ganetiScore(fleet: Fleet): number {
       ),
     ),
   )
+
   const promised = nodes.map((node) =>
     fleet.volumes
       .values()
       .reduce((sum, { pools, sizeBytes }) => sum + (pools.includes(node) ? sizeBytes : 0), 0),
   )
+
   const places = nodes.map((node) => on(node).length + behind(node).length)
   const reserve = kept.map((amount, node) => amount / memory[node]!)
   return (
@@ -82,6 +88,7 @@ function walk(fleet: Fleet, { moves }: RebalancePlan, look: (fleet: Fleet, at: n
     applyMove(at, move)
     if (moves[index + 1]?.step !== move.step) look(at, index)
   }
+
   return at
 }
 
@@ -112,6 +119,7 @@ describe.each(SHAPES)('a plan for $hosts hosts, seed $seed', (shape) => {
         at.poolPromised[toPool!]! += copiedBytes
         expect(at.poolPromised[toPool!]!).toBeLessThanOrEqual(at.poolCapacity[toPool!]!)
       }
+
       for (const { copiedBytes, toPool } of added) at.poolPromised[toPool!]! -= copiedBytes
       for (const move of moves) applyMove(at, move)
     }
@@ -126,12 +134,14 @@ describe.each(SHAPES)('a plan for $hosts hosts, seed $seed', (shape) => {
       expect(gain).toBeCloseTo(before - score, 9)
       before = score
     })
+
     expect(plan.after.score).toBeCloseTo(ganetiScore(end), 9)
     expect(plan.trajectory.at(-1)?.score).toBeCloseTo(plan.after.score, 9)
   })
   test('claims the bytes it copies', () => {
     const copied = plan.moves.reduce((sum, move) => sum + move.copiedBytes, 0)
     expect(plan.copiedBytes).toBe(copied)
+
     for (const { copiedBytes, kind, subject } of plan.moves) {
       expect(copiedBytes).toBe(kind === 'Replica' ? fleet.volumes.get(subject)!.sizeBytes : 0)
     }

@@ -55,7 +55,6 @@ export interface PlanCheckpoint {
   readonly score: number
 }
 
-/** A plan. */
 export interface RebalancePlan {
   readonly moves: readonly PlannedMove[]
   /** Bytes of volumes. */
@@ -88,6 +87,7 @@ export function planRebalance(
   for (const [stage, each] of thrifts.entries()) {
     runStage(desk, steps, { thrift: each, stagesLeft: thrifts.length - stage })
   }
+
   return {
     moves: numberMoves(fleet, steps, before.score),
     copiedBytes: steps.reduce((sum, step) => sum + step.copiedBytes, 0),
@@ -107,9 +107,11 @@ function stopsOf(steps: readonly RebalanceStep[], before: number): readonly Plan
     copiedBytes += step.copiedBytes
     moves += step.moves
     if (step.score >= best) continue
+
     best = step.score
     stops.push({ moves, copiedBytes, score: best })
   }
+
   return stops
 }
 
@@ -131,6 +133,7 @@ function createDesk(fleet: Fleet, rules: MoveRules, options: RebalanceOptions) {
     nodes: options.nodes,
     fullness: board.fullness,
   })
+
   const movable = units.filter(reach.movable)
   const shadowed = units.some(({ dynamic, volumes }) => dynamic || volumes.some((v) => v.dynamic))
   return {
@@ -169,15 +172,21 @@ function runStage(
     budgetBytes: (options.budgetBytes ?? Number.POSITIVE_INFINITY) - spent,
     price: 0,
   }
+
   const left = evaluations - board.probes()
   if (movable.length === 0 || left <= 0) return
+
   runGreedyDescent(free, movable, left / 2)
+
   const promised = fleet.poolPromised.reduce((sum, bytes) => sum + bytes, 0)
   desk.unitPrice ??= promised > 0 ? Math.abs(board.score()) / promised : 0
+
   const game = { ...free, price: desk.unitPrice * thrift }
   anneal(game, movable, (evaluations - board.probes()) / stagesLeft, chance)
+
   const targets = [...board.places]
   applyUnitPlacements(game, game.start)
+
   const moves = steps.reduce((sum, step) => sum + step.moves, 0)
   const maximumMoves = (options.maximumMoves ?? Number.POSITIVE_INFINITY) - moves
   const before = appraise(board.parts()).score
@@ -187,6 +196,7 @@ function runStage(
     board.lift(unit)
     desk.put(unit, from)
   }
+
   steps.push(...taken.slice(0, useful))
 }
 
@@ -206,5 +216,6 @@ function usefulSteps(
     const total = score + game.price * cost
     if (total < best.total - SMALLEST_GAIN) best = { total, steps: index + 1 }
   }
+
   return best.steps
 }

@@ -24,12 +24,14 @@ export function groupReplicaChanges(
     for (const [index, before] of rows.entries()) {
       const pool = target.pools[volume]![index]!
       if (pool === before) continue
+
       const key = `${poolNode[before]}>${poolNode[pool]}`
       const changes = groups.get(key) ?? []
       changes.push({ volume, index, pool })
       groups.set(key, changes)
     }
   }
+
   return [...groups.values()].map((changes) => ({ changes }))
 }
 
@@ -39,10 +41,12 @@ export function withReplicaChanges(
   groups: readonly Group[],
 ): UnitPlacement['pools'] {
   if (groups.length === 0) return pools
+
   const after = [...pools]
   for (const { changes } of groups) {
     for (const { index, pool, volume } of changes) after[volume] = after[volume]!.with(index, pool)
   }
+
   return after
 }
 
@@ -70,14 +74,19 @@ export function findShortestRoute(
   const stops: Stop[] = [{ place: from, gone: 0, before: undefined }]
   for (const stop of stops) {
     if (isSamePlacement(stop.place, to)) return pathTo(stop)
+
     for (const next of onward(reach, groups, unit, stop)) {
       const key = `${next.place.node} ${next.place.standby} ${next.gone}`
       if (seen.has(key)) continue
+
       seen.add(key)
-      if (nodes.includes(next.place.node) && board.probe(next.place) < Number.POSITIVE_INFINITY)
+
+      if (nodes.includes(next.place.node) && board.probe(next.place) < Number.POSITIVE_INFINITY) {
         stops.push(next)
+      }
     }
   }
+
   return undefined
 }
 
@@ -91,15 +100,19 @@ function* onward(
   for (const seat of reach.seats(unit, place, place.pools)) {
     yield { place: { ...seat, pools: place.pools }, gone, before: stop }
   }
+
   for (const [index, group] of groups.entries()) {
     if (gone & (1 << index)) continue
+
     const pools = withReplicaChanges(place.pools, [group])
     const allowed = group.changes.every(({ volume }) =>
       reach.allows(unit, volume, place.pools[volume]!, pools[volume]!),
     )
     if (!allowed) continue
+
     for (const seat of reach.seats(unit, place, pools)) {
       if (seat.node !== place.node) continue
+
       yield { place: { ...seat, pools }, gone: gone | (1 << index), before: stop }
     }
   }

@@ -59,9 +59,11 @@ export function createRebalanceState(
     nodes: new Int32Array(MAX_TOUCHED_NODES),
     counts: new Float64Array(counts.length * MAX_TOUCHED_NODES),
   }
+
   const roles = new Uint8Array(MAX_TOUCHED_NODES)
   const bytes = new Float64Array(MAX_TOUCHED_NODES)
   let lifted: MoveUnit
+
   /** Loss domain of the VM being probed. */
   let domain = -1
   let changes = 0
@@ -82,28 +84,38 @@ export function createRebalanceState(
   }
 
   function slotOf(node: number): number {
-    for (let slot = 0; slot < touched.count; slot++) if (touched.nodes[slot] === node) return slot
+    for (let slot = 0; slot < touched.count; slot++) {
+      if (touched.nodes[slot] === node) return slot
+    }
+
     const slot = touched.count++
     touched.nodes[slot] = node
     roles[slot] = 0
     bytes[slot] = 0
-    for (let t = 0; t < counts.length; t++)
+
+    for (let t = 0; t < counts.length; t++) {
       touched.counts[t * MAX_TOUCHED_NODES + slot] = counts[t]![node]!
+    }
+
     return slot
   }
+
   /** Accounts for a placement on the nodes it affects. */
   function touch({ node, pools, standby }: UnitPlacement, sign: 1 | -1): void {
     touched.count = 0
+
     if (node >= 0) {
       const slot = slotOf(node)
       roles[slot]! |= VM
       counters.addVm(touched, slot, lifted.row, sign)
     }
+
     if (standby >= 0) {
       const slot = slotOf(standby)
       roles[slot]! |= STANDBY
       counters.addStandby(touched, slot, sign)
     }
+
     for (let v = 0; v < pools.length; v++) {
       const size = sign * lifted.volumes[v]!.sizeBytes
       const rows = pools[v]!
@@ -114,17 +126,20 @@ export function createRebalanceState(
       }
     }
   }
+
   function settle(place: UnitPlacement, sign: 1 | -1): void {
     touch(place, sign)
     loads.settle(lifted, place, sign)
     roles.fill(0, 0, touched.count)
     bytes.fill(0, 0, touched.count)
     counters.finish(touched, after)
+
     for (let t = 0; t < counts.length; t++) {
       for (let slot = 0; slot < touched.count; slot++) {
         counts[t]![touched.nodes[slot]!] = touched.counts[t * MAX_TOUCHED_NODES + slot]!
       }
     }
+
     gauge.apply(touched)
     if (++changes % REFRESH_AFTER === 0) gauge.refresh()
   }
@@ -146,6 +161,7 @@ export function createRebalanceState(
     probe(place) {
       probes++
       if (!loads.fits(lifted, place)) return Number.POSITIVE_INFINITY
+
       domain = place.node < 0 ? -1 : fleet.lossDomains[place.node]!
       touch(place, 1)
       counters.finish(touched, after)

@@ -28,6 +28,7 @@ function smallFleet(nodes: number, places: readonly (readonly [number, number])[
     standbyColumns: ['memory'],
     lossLabel: '',
   })
+
   for (const [index, pools] of places.entries()) {
     const name = String.fromCharCode(97 + index)
     fleet.putVolume({ name: `${name}-data`, sizeBytes: 10, pools, pinned: false })
@@ -40,6 +41,7 @@ function smallFleet(nodes: number, places: readonly (readonly [number, number])[
       pinned: false,
     })
   }
+
   return fleet
 }
 
@@ -54,6 +56,7 @@ const EVEN_VMS: Objective = {
   name: 'machines',
   terms: [{ measure: { of: 'vms' }, weight: 1, kind: 'sd' }],
 }
+
 const EVEN_STORAGE: Objective = {
   name: 'storage',
   terms: [{ measure: { of: 'storage' }, weight: 1, kind: 'sd' }],
@@ -156,6 +159,7 @@ test.each(CASES)('$title', ({ fleet, nodes, objective, plan, rules }) => {
       ? { nodes: Uint8Array.from(fleet.nodes, (_, row) => Number(nodes.includes(row))) }
       : {}),
   }
+
   expect(told(planRebalance(fleet, { ...STRICT_RULES, ...rules }, options))).toEqual(plan)
 })
 
@@ -172,6 +176,7 @@ function after(fleet: Fleet, objective: Objective, rules: Partial<MoveRules> = {
     { ...STRICT_RULES, ...rules },
     { objective, seed: 1, evaluations: 5000 },
   )
+
   expect(plan.after.score).toBeLessThan(plan.before.score)
   const end = fleet.clone()
   for (const move of plan.moves) applyMove(end, move)
@@ -192,6 +197,7 @@ test('the objective of capacity frees a large hole', () => {
     [1, 2],
     [2, 0],
   ])
+
   for (const node of [0, 1, 2]) fleet.setCapacity(node, 0, 4)
   const needs = { amounts: { memory: 3 }, storageBytes: 0 }
   const holes = (at: Fleet) =>
@@ -199,6 +205,7 @@ test('the objective of capacity frees a large hole', () => {
       const { capacity, standby, used } = at.columns[0]!
       return capacity[node]! - used[node]! - standby!.reserve[node]! >= 3
     }).length
+
   expect(holes(fleet)).toBe(0)
   expect(holes(after(fleet, capacityObjective(needs)))).toBe(1)
 })
@@ -210,12 +217,14 @@ test('the objective of load separates the busy', () => {
     [1, 0],
     [1, 0],
   ])
+
   const load = new Map([
     ['a', 900],
     ['b', 900],
     ['c', 10],
     ['d', 10],
   ])
+
   const { vms } = after(fleet, loadObjective(load, Float64Array.of(1000, 1000)))
   expect(vms.get('a')!.node).not.toBe(vms.get('b')!.node)
 })
@@ -225,6 +234,7 @@ test('a volume without a machine moves by itself', () => {
   for (const name of ['x', 'y', 'z']) {
     fleet.putVolume({ name, sizeBytes: 10, pools: [0], pinned: false })
   }
+
   expect([...after(fleet, EVEN_STORAGE).poolPromised]).toEqual([10, 10, 10])
 })
 
@@ -233,16 +243,20 @@ test('a volume that machines share stays with all of them', () => {
     [0, 1],
     [0, 1],
   ])
+
   fleet.putVolume({ name: 'shared', sizeBytes: 40, pools: [0, 1], pinned: false })
+
   for (const name of ['a', 'b']) {
     const vm = fleet.vms.get(name)!
     fleet.putVm({ ...vm, volumes: [...vm.volumes, 'shared'] })
   }
+
   const plan = planRebalance(fleet, STRICT_RULES, {
     objective: EVEN_STORAGE,
     seed: 1,
     evaluations: 5000,
   })
+
   for (const move of plan.moves) {
     applyMove(fleet, move)
     expect(brokenRules(fleet)).toEqual([])
@@ -255,6 +269,7 @@ test('a machine that needs no data at hand goes anywhere, with its standby elsew
     [0, 1],
     [0, 1],
   ])
+
   const end = after(fleet, EVEN_VMS, { locality: () => 'Ignored', standby: () => 'Any' })
   const vms = [...end.vms.values()]
   expect(vms.map(({ node }) => node).sort()).toEqual([0, 1, 2])
@@ -269,6 +284,7 @@ test('what is too full already gets emptier, not fuller', () => {
     [0, 1],
     [0, 2],
   ])
+
   fleet.setCapacity(0, 0, 2)
   const end = after(fleet, EVEN_VMS)
   expect(end.columns[0]!.used[0]).toBeLessThanOrEqual(2)
@@ -279,6 +295,7 @@ test('an empty fleet has an empty plan', () => {
     objective: SPREAD_OBJECTIVE,
     seed: 1,
   })
+
   expect(plan.moves).toEqual([])
 })
 
@@ -287,6 +304,7 @@ test('a move that does not begin where its subject is, is a mistake', () => {
     [0, 1],
     [0, 1],
   ])
+
   const options = { objective: EVEN_VMS, seed: 1, evaluations: 2000 }
   const [move] = planRebalance(fleet, STRICT_RULES, options).moves
   applyMove(fleet, move!)
@@ -296,25 +314,31 @@ test('a move that does not begin where its subject is, is a mistake', () => {
 test.each([1, 2, 3])('replicas never share a rack on the way, seed %i', (seed) => {
   const fleet = randomFleet({ seed, nodes: 12, vms: 40, rack: 4, replicas: 3 })
   const racks = fleet.domainsOf('rack')
+
   const shared = (at: Fleet, volume: string) => {
     const { pools } = at.volumes.get(volume)!
     return pools.length - new Set(pools.map((pool) => racks[at.poolNode[pool]!])).size
   }
+
   const rules: MoveRules = {
     ...STRICT_RULES,
     volumeSpread: () => [{ domains: racks, mode: 'Different', maximumPerDomain: 1 }],
   }
+
   const plan = planRebalance(fleet, rules, {
     objective: SPREAD_OBJECTIVE,
     seed,
     evaluations: 20_000,
   })
+
   expect(plan.moves.some(({ kind }) => kind === 'Replica')).toBe(true)
+
   for (const move of plan.moves) {
     const { kind, subject } = move
     const before = kind === 'Replica' ? shared(fleet, subject) : 0
     applyMove(fleet, move)
     if (kind === 'Replica') expect(shared(fleet, subject)).toBeLessThanOrEqual(before)
+
     expect(brokenRules(fleet)).toEqual([])
   }
 })

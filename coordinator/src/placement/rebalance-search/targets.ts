@@ -54,13 +54,17 @@ export function oneStepTargets(
   place: UnitPlacement,
 ): UnitPlacement[] {
   const found: UnitPlacement[] = []
+
   const add = (pools: UnitPlacement['pools']) => {
     for (const { node, standby } of reach.seats(unit, place, pools)) {
       if (pools === place.pools && node === place.node && standby === place.standby) continue
+
       found.push({ node, standby, pools })
     }
   }
+
   add(place.pools)
+
   for (const volume of movingVolumes(unit)) {
     for (const from of reach.sources(place)) {
       for (let to = 0; to < nodeCount; to++) {
@@ -69,6 +73,7 @@ export function oneStepTargets(
       }
     }
   }
+
   return found
 }
 
@@ -83,6 +88,7 @@ export function randomTargets(
   if (unit.volumes.length === 0 || chance.next() < SEAT_ONLY) {
     return seated(game, unit, place, place.pools)
   }
+
   const sources = reach.sources(place)
   const volumes = movingVolumes(unit)
   const pools = reach.switched(unit, place.pools, {
@@ -90,6 +96,7 @@ export function randomTargets(
     to: chance.below(nodeCount),
     volume: volumes[chance.below(volumes.length)]!,
   })
+
   return pools ? seated(game, unit, place, pools) : []
 }
 
@@ -112,6 +119,7 @@ export function findMoveDirection(
   after: UnitPlacement,
 ): MoveDirection | undefined {
   if (before.pools === after.pools) return undefined
+
   const old = reach.sources(before)
   const now = reach.sources(after)
   const from = old.find((node) => !now.includes(node))
@@ -132,11 +140,13 @@ export function findSwapPartner(
     const unit = movable[chance.below(movable.length)]!
     const place = board.places[unit.row]!
     if (unit === not || !reach.stands(place, way.from)) continue
+
     const volumes = movingVolumes(unit)
     const volume = volumes[chance.below(volumes.length)]!
     const pools = reach.switched(unit, place.pools, { ...way, volume })
     if (pools) return { unit, places: seated(game, unit, place, pools) }
   }
+
   return undefined
 }
 

@@ -25,7 +25,6 @@ export interface MoveRules {
   dynamic(name: string): boolean
 }
 
-/** A volume of a unit. */
 export interface UnitVolume {
   readonly name: string
   readonly sizeBytes: number
@@ -70,6 +69,7 @@ export function buildMoveUnits(
       if (fleet.volumes.has(volume)) users.set(volume, [...(users.get(volume) ?? []), name])
     }
   }
+
   const alone = namesOf(fleet.volumes).filter((name) => users.get(name)?.length !== 1)
   const volumeRows = new Map(alone.map((name, index) => [name, vms.length + index]))
   const vmRows = new Map(vms.map((name, row) => [name, row]))
@@ -79,6 +79,7 @@ export function buildMoveUnits(
       .volumes.filter(
         (volume) => fleet.volumes.has(volume) && (users.get(volume)!.length === 1) === own,
       )
+
   const units: MoveUnit[] = [
     ...vms.map(
       (name, row): MoveUnit => ({
@@ -105,6 +106,7 @@ export function buildMoveUnits(
       }),
     ),
   ]
+
   return { units, places: units.map((unit) => placeOf(fleet, unit)) }
 }
 
@@ -139,7 +141,9 @@ export function writePlacement(
     const pools = place.pools[index]!
     if (volume.pools !== pools) fleet.putVolume({ ...volume, pools })
   }
+
   if (!vm) return
+
   const now = fleet.vms.get(vm.name)!
   const { node, standby } = place
   if (now.node !== node || now.standby !== standby) fleet.putVm({ ...now, node, standby })
@@ -152,10 +156,12 @@ export function copiedBytes({ volumes }: MoveUnit, from: UnitPlacement, to: Unit
     const before = from.pools[volume]!
     const after = to.pools[volume]!
     if (before === after) continue
+
     for (let i = 0; i < after.length; i++) {
       if (!before.includes(after[i]!)) bytes += volumes[volume]!.sizeBytes
     }
   }
+
   return bytes
 }
 
@@ -175,6 +181,7 @@ export function alignReplicaOrder(from: UnitPlacement, to: UnitPlacement): UnitP
     const added = rows.filter((row) => !before.includes(row))
     return before.map((row) => (rows.includes(row) ? row : added.shift()!))
   })
+
   return { ...to, pools }
 }
 

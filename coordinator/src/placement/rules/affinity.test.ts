@@ -30,6 +30,7 @@ const affinity = (names: readonly string[]): fc.Arbitrary<AffinityRule> =>
     strength: fc.constant('Required' as const),
     weight: fc.constant(1),
   })
+
 /** All members of the group state the same, or there would be nothing to place. */
 const group: fc.Arbitrary<GroupRule> = fc.record({
   name: fc.constant('g'),
@@ -45,10 +46,12 @@ const situation = group.chain((rule) => {
       affinities: fc.array(affinity(names), { maxLength: 2 }),
       groups: fc.constantFrom([], [rule]),
     })
+
   const neighbour = (name: string) =>
     fc
       .record({ node: fc.nat({ max: 5 }), rules: rules([NEWCOMER, 'other']) })
       .map((one): Neighbour => ({ name, node: one.node, rules: { ...NO_RULES, ...one.rules } }))
+
   return fc.record({
     neighbours: fc.tuple(...['m0', 'm1', 'm2'].map(neighbour)),
     own: rules(['m0', 'm1', 'm2', 'absent']).map((own) => ({ ...NO_RULES, ...own })),
@@ -71,6 +74,7 @@ function domainOf(failureDomain: string, node: number): string | undefined {
 function allows(node: number, own: PlacementRules, neighbours: readonly Neighbour[]): boolean {
   const near = (failureDomain: string, one: Neighbour) =>
     domainOf(failureDomain, one.node) === domainOf(failureDomain, node)
+
   const keepsAffinities = own.affinities.every(({ failureDomain, names, relation: how }) => {
     const others = neighbours.filter(({ name }) => names.includes(name))
     if (others.length === 0) return true
@@ -79,19 +83,23 @@ function allows(node: number, own: PlacementRules, neighbours: readonly Neighbou
       ? others.every((one) => !near(failureDomain, one))
       : others.every((one) => near(failureDomain, one))
   })
+
   const isLeftAlone = neighbours.every((one) =>
     one.rules.affinities.every(
       ({ failureDomain, names, relation: how }) =>
         how !== 'Apart' || !names.includes(NEWCOMER) || !near(failureDomain, one),
     ),
   )
+
   const keepsGroups = own.groups.every(({ failureDomain, maximumPerDomain, relation: how }) => {
     const members = neighbours.filter(({ rules }) => rules.groups.length > 0)
     if (how === 'Together' && members.length === 0) return true
     if (domainOf(failureDomain, node) === undefined) return false
+
     const there = members.filter((one) => near(failureDomain, one)).length
     return how === 'Together' ? there > 0 : there < maximumPerDomain
   })
+
   return keepsAffinities && isLeftAlone && keepsGroups
 }
 

@@ -50,6 +50,7 @@ interface NeighbourRule extends Rule {
 /** Falls fast, and goes on falling: where others are everywhere, a place with fewer is better. */
 function keptBy({ check, surplus }: NeighbourRule, node: number): number {
   if (check(node) === null) return 1
+
   const count = surplus?.(node) ?? Infinity
   return 1 / (1 + count) ** 2
 }
@@ -74,29 +75,39 @@ export function compileAffinityRules(
   const { affinities, groups } = newcomer.rules
   const boundOthers = others.filter(({ rules }) => constrainsOthers(rules))
   if (affinities.length + groups.length + view.bound.size + boundOthers.length === 0) return NONE
+
   const rules: Rule[] = []
   const preferences: Preference[] = []
+
   const add = (rule: NeighbourRule, strength: AffinityRule['strength'], weight: number) => {
     if (strength === 'Required') rules.push(rule)
     else preferences.push({ weight, keeps: (node) => keptBy(rule, node) })
   }
+
   const notItself = (thing: AffinitySubject) =>
     affinitySubjectId(thing) !== affinitySubjectId(newcomer)
+
   const bound = [...placedBound(view), ...boundOthers].filter(notItself)
   for (const affinity of affinities) {
     const targets = targetsOf(view, affinity, others).filter(notItself)
     const rule = affinityRule(view, affinity, targets, shared)
     if (rule) add(rule, affinity.strength, affinity.weight || 1)
   }
-  for (const thing of bound)
-    for (const affinity of thing.rules.affinities)
-      if (affinity.strength === 'Required' && affinity.relation === 'Apart')
+
+  for (const thing of bound) {
+    for (const affinity of thing.rules.affinities) {
+      if (affinity.strength === 'Required' && affinity.relation === 'Apart') {
         if (isTarget(affinity, newcomer)) rules.push(repelledBy(view, thing, affinity, shared))
+      }
+    }
+  }
+
   for (const group of groups) {
     const members = membersOf(bound, newcomer, group)
     const rule = groupRule(view, group, members, shared)
     if (rule) add(rule, group.strength, 1)
   }
+
   return { rules, preferences }
 }
 
@@ -174,24 +185,29 @@ export function findAffinitySubject(
 
     const nodesOf = (volume: string): number[] =>
       (fleet.volumes.get(volume)?.pools ?? []).map((pool) => fleet.poolNode[pool]!)
+
     const subject = { kind, ...identityOf(record.meta), rules: record.spec.rules ?? NO_RULES }
     const successor = successorOf(state, record)
     if (successor === undefined) {
       const expected = spaceReservedBy(state, state.nodeIndex.vmsOf(name))
         .filter(({ volume }) => volume === name)
         .map(({ node }) => fleet.nodeRow(node))
+
       return { ...subject, nodes: [...nodesOf(name), ...expected.filter((row) => row >= 0)] }
     }
 
     const destination = nodesOf(successor)
     return { ...subject, nodes: [...new Set([...nodesOf(name), ...destination])], destination }
   }
+
   const record = state.virtualMachines.get(name)
   if (!record) return undefined
+
   // One that migrates is in both places until it has arrived.
   const nodes = [record.status.node, incomingCompute(record)?.node ?? record.status.targetNode]
     .map((node) => fleet.nodeRow(node))
     .filter((node) => node >= 0)
+
   return { kind, ...identityOf(record.meta), rules: record.spec.rules, nodes }
 }
 
@@ -218,7 +234,9 @@ function* selected(
   labelSelector: string,
 ): Generator<string> {
   const selects = parseSelector(labelSelector)
-  for (const { meta } of table.values()) if (selects(meta.labels)) yield meta.name
+  for (const { meta } of table.values()) {
+    if (selects(meta.labels)) yield meta.name
+  }
 }
 
 /** What a rule speaks of. Names are looked up, selectors and tenants look at everything. */
@@ -231,6 +249,7 @@ function targetsOf(
   const more = others.filter((thing) => isTarget(rule, thing))
   const find = (kind: AffinitySubject['kind'], ids: Iterable<string>) =>
     [...ids].flatMap((name) => findAffinitySubject(view, kind, name) ?? [])
+
   const { virtualMachines, volumes } = view.state
   const found =
     target === 'Tenant'
@@ -244,6 +263,7 @@ function targetsOf(
             target,
             [...selected(target === 'Volume' ? volumes : virtualMachines, labelSelector)].sort(),
           )
+
   return [...found.filter((thing) => isTarget(rule, thing)), ...more]
 }
 
@@ -269,6 +289,7 @@ function affinityRule(
     ({ nodes }) => nodes.length > 0,
   )
   if (placed.length === 0) return undefined
+
   const domains = view.domains(label, shared)
   const domainsOf = (things: readonly PlacedAffinitySubject[]) =>
     new Set(things.flatMap(({ nodes }) => nodes.map((node) => domains[node]!)))
@@ -276,21 +297,27 @@ function affinityRule(
     const taken = domainsOf(placed)
     const countIn = (domain: number) =>
       placed.filter(({ nodes }) => nodes.some((node) => domains[node] === domain)).length
+
     return {
       name: 'affinity',
       surplus: (node) => (domains[node]! < 0 ? Infinity : countIn(domains[node]!)),
       check(node) {
-        if (domains[node]! < 0)
+        if (domains[node]! < 0) {
           return `node has no label ${label}, which an anti-affinity rule needs`
+        }
+
         if (!taken.has(domains[node]!)) return null
+
         const there = placed.filter((thing) =>
           thing.nodes.some((one) => domains[one] === domains[node]),
         )
+
         const who = abbreviateNames(there.map(affinitySubjectId), 3)
         return `anti-affinity with ${who}, which is on ${domainName(view, label, node)}`
       },
     }
   }
+
   // All that are named have to be there, but only one of those that a selector or tenant means.
   const each = names.length > 0 && target !== 'Tenant' ? placed.map((thing) => [thing]) : [placed]
   const wanted = each.map((things) => ({ things, domains: domainsOf(things) }))
@@ -299,6 +326,7 @@ function affinityRule(
     check(node) {
       const missing = wanted.find((one) => domains[node]! < 0 || !one.domains.has(domains[node]!))
       if (!missing) return null
+
       const where = abbreviateNames(
         [
           ...new Set(
@@ -307,6 +335,7 @@ function affinityRule(
         ],
         3,
       )
+
       return `affinity with ${abbreviateNames(missing.things.map(affinitySubjectId), 3)}, which is on ${where}`
     },
   }
@@ -339,22 +368,29 @@ function membersOf(
   const members: PlacedAffinitySubject[] = []
   for (const thing of bound) {
     if (thing.tenant !== newcomer.tenant) continue
+
     const other = thing.rules.groups.find(({ name }) => name === group.name)
     if (!other) continue
+
     const difference = differenceOf(group, other)
-    if (difference)
+    if (difference) {
       throw new KeelsonError(
         'FAILED_PRECONDITION',
         `${affinitySubjectId(newcomer)} and ${affinitySubjectId(thing)} state different rules for group "${group.name}": ${difference}`,
       )
+    }
+
     members.push(thing)
   }
+
   return members
 }
 
 function differenceOf(a: GroupRule, b: GroupRule): string | undefined {
-  for (const key of ['relation', 'failureDomain', 'strength', 'maximumPerDomain'] as const)
+  for (const key of ['relation', 'failureDomain', 'strength', 'maximumPerDomain'] as const) {
     if (a[key] !== b[key]) return `${key} is ${a[key] || '""'} and ${b[key] || '""'}`
+  }
+
   return undefined
 }
 
@@ -367,21 +403,29 @@ function groupRule(
   const { failureDomain: label, maximumPerDomain, name, relation } = group
   const domains = view.domains(label, shared)
   const counts = new Map<number, number>()
-  for (const { nodes } of relation === 'Together' ? members.map(atDestination) : members)
-    for (const domain of new Set(nodes.map((node) => domains[node]!)))
+  for (const { nodes } of relation === 'Together' ? members.map(atDestination) : members) {
+    for (const domain of new Set(nodes.map((node) => domains[node]!))) {
       counts.set(domain, (counts.get(domain) ?? 0) + 1)
+    }
+  }
+
   if (relation === 'Together' && counts.size === 0) return undefined
+
   const surplus = (node: number) =>
     domains[node]! < 0 ? Infinity : (counts.get(domains[node]!) ?? 0) - maximumPerDomain + 1
+
   return {
     name: 'group',
     ...(relation === 'Apart' && { surplus }),
     check(node) {
       if (domains[node]! < 0) return `node has no label ${label}, which group "${name}" needs`
+
       const there = counts.get(domains[node]!) ?? 0
       const where = domainName(view, label, node)
-      if (relation === 'Together')
+      if (relation === 'Together') {
         return there > 0 ? null : `affinity group "${name}" has no member on ${where}`
+      }
+
       if (there < maximumPerDomain) return null
       return `${where} has ${there} of group "${name}", at most ${maximumPerDomain} allowed`
     },

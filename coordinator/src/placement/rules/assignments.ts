@@ -28,18 +28,22 @@ export function assignmentsOn(
   planned: readonly PlacedAffinitySubject[],
 ): Assignments {
   const node = fleet.nodes[host]!.name
+
   const reservedBy = (one: VmRecord): HostReservation | undefined => {
     const place = one.status.node === node ? one.status : incomingCompute(one)
     return place?.node === node ? place.reserved : undefined
   }
+
   const neighbours = vmsReservedOn(state, node)
     .filter((name) => name !== vm)
     .map((name): VmRecord => state.virtualMachines.get(name)!)
+
   const others = planned
     .filter(({ nodes }) => nodes.includes(host))
     .map(({ reserved }) => reserved)
     .concat(neighbours.map(reservedBy))
     .filter((reserved) => reserved !== undefined)
+
   const bindings = neighbours.flatMap(({ binding }) => (binding?.node === node ? binding : []))
   const cells = others.flatMap(({ numaNodes }) => numaNodes)
   const record = state.virtualMachines.get(vm)
@@ -97,8 +101,10 @@ export function assignDevices(
 ): readonly DeviceReservation[] {
   const taken = new Set(pciAddresses)
   const { iommuGroups } = facts(node)
-  for (const [address, group] of iommuGroups)
+  for (const [address, group] of iommuGroups) {
     if (whyGroupUnusable(group, pciAddresses)) taken.add(address)
+  }
+
   const preferred = own ? [...addressesOf(own)] : []
   return devices.flatMap((demand, demandIndex) => {
     const all = facts(node).devices.get(deviceColumn(demand)) ?? []
@@ -128,6 +134,7 @@ export function iommuObstacle(
       const why = whyGroupUnusable(iommuGroups.get(address) ?? [], assigned.pciAddresses)
       return why ? `device ${address} shares its IOMMU group with ${why}` : []
     })
+
   return reasons[0] ?? null
 }
 
@@ -140,8 +147,11 @@ function whyGroupUnusable(
 ): string | undefined {
   for (const { address, driver } of group) {
     if (ofOtherVms.has(address)) return `${address}, which another VM has`
-    if (driver && !SAFE_DRIVER.test(driver))
+
+    if (driver && !SAFE_DRIVER.test(driver)) {
       return `${address}, which must be bound to vfio-pci instead of ${driver}`
+    }
   }
+
   return undefined
 }

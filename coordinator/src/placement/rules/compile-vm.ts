@@ -96,15 +96,18 @@ export function compileVm(
     compute,
     reservationFor(compute, cpuOvercommitPercent),
   )
+
   const volumes = demand.newVolumes.map((volume, index) =>
     compileVolume(view, { name: newVolumes[index] ?? `${name}-${index}`, uid }, volume, options),
   )
+
   const replicated = volumes.some(({ replicas }) => replicas > 1)
   const standing = [
     ...rules.standing,
     ...missing.map(unknownResource),
     ...(replicated ? [reachesReplicated(view)] : []),
   ]
+
   const key = JSON.stringify([
     compute,
     own,
@@ -113,6 +116,7 @@ export function compileVm(
     usesLibvirt(view.state, subject),
     ...parts.flatMap(({ bitsPerSecond, network }) => (bitsPerSecond > 0 ? network : [])),
   ])
+
   const mask = buildRuleMask(view.nodeMasks, key, standing, rules.moving, fleet.nodeCount)
   const data = dataRules(view, demand, volumes, policy.weights.locality ?? 1)
   const preferences = weighPreferences([...rules.preferences, ...data.preferences], fleet.nodeCount)
@@ -132,6 +136,7 @@ export function compileVm(
     preference: preferences?.byNode,
     seed,
   }
+
   return {
     subject: `vm/${name}`,
     policy,
@@ -188,13 +193,16 @@ function dataRules(
   const single =
     newVolumes.some(({ replicas }) => replicas === 1) ||
     (newVolumes.length > 0 && hasLimitedDrbd(view))
-  if (!single || volumeLocality === 'Required')
+  if (!single || volumeLocality === 'Required') {
     return { attached, locality: volumeLocality, preferences: [] }
+  }
+
   const near = volumeLocality === 'Preferred' ? attached : []
   const preferences = near.map((rows) => ({
     weight,
     keeps: (node: number) => Number(rows.includes(node)),
   }))
+
   return { attached: [], locality: 'Required', preferences }
 }
 
@@ -225,10 +233,13 @@ export function standbyMode(
 ): VmRequest['standby'] {
   const asked = guaranteedLabels(view.policy(demand), mode).length > 0
   if (demand.rules.pinned || !asked) return 'None'
+
   const lone = (volume: string) => (view.fleet.volumes.get(volume)?.pools.length ?? 2) < 2
   if (newVolumes.some(({ replicas }) => replicas < 2) || demand.volumes.some(lone)) return 'None'
+
   const isLocal =
     demand.volumeLocality === 'Required' || (newVolumes.length > 0 && hasLimitedDrbd(view))
+
   return isLocal ? 'Replica' : 'Any'
 }
 

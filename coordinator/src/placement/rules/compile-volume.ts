@@ -63,16 +63,19 @@ export function compileVolume(
   const classKey = storageClass
     ? `${storageClass.meta.uid}@${storageClass.meta.resourceVersion}`
     : ''
+
   const key = JSON.stringify([classKey, replicated, { ...demand, sizeBytes: 0 }])
   const mask = buildRuleMask(view.poolMasks, key, standing, moving, poolCount)
   const preferences = weighPreferences(
     [...taintPreferences(view, own.tolerations), ...neighbours.preferences],
     nodeCount,
   )
+
   const spread = [
     ...wanted.replicaRules.map((rule) => domainRule(view, rule, shared)),
     ...moduleRule(view, wanted.replicas),
   ]
+
   return {
     subject: `volume/${name}`,
     policy,
@@ -120,11 +123,13 @@ export function volumeRules(
     ...volumeIsolation(view, newcomer),
     ...(copyBytes > 0 ? [copySpaceRule(view, policy, copyBytes)] : []),
   ]
+
   return { demand, moving, neighbours, policy, shared, standing, wanted }
 }
 
 function classOf({ state }: FleetView, { storageClass: name }: VolumeDemand) {
   if (name === '') return undefined
+
   const storageClass = state.classes.get(name)
   if (!storageClass) throw new KeelsonError('NOT_FOUND', `class "${name}" does not exist`)
   return storageClass
@@ -143,6 +148,7 @@ const NO_CLASS: StorageClassSpec = {
 export function withClass(view: FleetView, demand: VolumeDemand): ResolvedVolumeDemand {
   const { failureDomain, failureDomainMode, poolKinds, poolSelector, replication, ...rest } =
     classOf(view, demand)?.spec ?? NO_CLASS
+
   const ofClass = { failureDomain, mode: failureDomainMode, maximumPerDomain: 1 }
   const replicas = demand.replicas || rest.replicas
   const guaranteed = guaranteeRules(view.policy(demand), replicas)
@@ -198,7 +204,7 @@ function standingRules(
 function poolSelectionRules({ pools }: FleetView, wanted: ResolvedVolumeDemand): Rule[] {
   const { pool: name, poolKinds, poolSelector } = wanted
   const found: Rule[] = []
-  if (name !== '')
+  if (name !== '') {
     found.push({
       name: 'pool-name',
       check(row) {
@@ -206,7 +212,9 @@ function poolSelectionRules({ pools }: FleetView, wanted: ResolvedVolumeDemand):
         return pool.meta.name === name ? null : `pool is "${pool.meta.name}", needs "${name}"`
       },
     })
-  if (poolKinds.length > 0)
+  }
+
+  if (poolKinds.length > 0) {
     found.push({
       name: 'pool-kind',
       check(row) {
@@ -215,7 +223,9 @@ function poolSelectionRules({ pools }: FleetView, wanted: ResolvedVolumeDemand):
         return `pool kind is ${kind}, needs ${poolKinds.join(' or ')}`
       },
     })
-  if (wanted.encryptionRequiredBy)
+  }
+
+  if (wanted.encryptionRequiredBy) {
     found.push({
       name: 'pool-encrypted',
       check: (row) =>
@@ -223,6 +233,8 @@ function poolSelectionRules({ pools }: FleetView, wanted: ResolvedVolumeDemand):
           ? null
           : `pool is not encrypted, which the ${wanted.encryptionRequiredBy} requires`,
     })
+  }
+
   if (poolSelector !== '') {
     const selects = parseSelector(poolSelector)
     found.push({
@@ -233,6 +245,7 @@ function poolSelectionRules({ pools }: FleetView, wanted: ResolvedVolumeDemand):
           : `pool labels do not match "${poolSelector}" of the class`,
     })
   }
+
   return found
 }
 
@@ -260,6 +273,7 @@ function poolConditionRules({ pools }: FleetView, policy: EffectivePolicy): Rule
       check(row) {
         const { conditions, phase } = pools[row]!.pool.status
         if (phase === 'Ready') return null
+
         const why = conditions.find((condition) => condition.type === 'Ready')?.message
         return `pool is ${phase}${why ? `: ${why}` : ''}`
       },
@@ -290,6 +304,7 @@ function poolConditionRules({ pools }: FleetView, policy: EffectivePolicy): Rule
       check(row) {
         const { metadataFreeBytes = 0, metadataTotalBytes = 0 } = pools[row]!.pool.status
         if (metadataFreeBytes * 100 >= metadataTotalBytes * minFreeMetadataPercent) return null
+
         const room = `${formatSize(metadataFreeBytes)} of ${formatSize(metadataTotalBytes)}`
         return `${room} of pool metadata space free, the minimum is ${minFreeMetadataPercent} %`
       },
@@ -331,10 +346,12 @@ function labelRules(
   policy: EffectivePolicy,
 ): Rule[] {
   if (wanted.replicas <= 1 || policy.missingLabelAction === 'Warn') return []
+
   const labels = wanted.replicaRules
     .filter(({ mode }) => mode !== 'PreferDifferent')
     .map(({ failureDomain }) => failureDomain)
   if (labels.length === 0) return []
+
   const { nodes } = view.fleet
   const domain: Rule = {
     name: 'failure-domain',
@@ -343,6 +360,7 @@ function labelRules(
       return missing === undefined ? null : `node has no label ${missing}`
     },
   }
+
   return [domain]
 }
 
@@ -361,11 +379,15 @@ function labelWarnings(
 ): string[] {
   return rules.flatMap(({ failureDomain: label, mode }) => {
     if (label === '' || mode === 'PreferDifferent') return []
+
     const domains = fleet.domainsOf(label)
     const without = new Set<number>()
-    for (const [row, node] of poolNode.entries())
+    for (const [row, node] of poolNode.entries()) {
       if (open[row] === 1 && domains[node]! < 0) without.add(node)
+    }
+
     if (without.size === 0) return []
+
     const count = `${without.size} node${without.size > 1 ? 's' : ''}`
     return [`${count} without label ${label} count as one ${shortLabel(label)}`]
   })

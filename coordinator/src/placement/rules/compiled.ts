@@ -70,12 +70,14 @@ export function weighPreferences(
   nodeCount: number,
 ): Preferences | undefined {
   if (preferences.length === 0) return undefined
+
   const byNode = new Float64Array(nodeCount)
   let total = 0
   for (const { keeps, weight } of preferences) {
     total += weight
     for (let node = 0; node < nodeCount; node++) byNode[node]! += weight * keeps(node)
   }
+
   return { byNode, total }
 }
 
@@ -86,6 +88,7 @@ export function preferencePart(
   node: number,
 ): ScorePart[] {
   if (!preferences || preferences.total === 0) return []
+
   const { byNode, total } = preferences
   return [{ name: 'preference', value: byNode[node]! / total, weight: weight * total }]
 }
@@ -100,12 +103,15 @@ export function buildRuleMask(
 ): Mask {
   const base = cache.get(key, standing)
   if (moving.length === 0) return base
+
   const own = computeMask(moving, rowCount)
   for (let row = 0; row < rowCount; row++) {
     if (base.open[row] === 0) own.failed[row] = base.failed[row]!
     else if (own.open[row] === 0) own.failed[row]! += standing.length
+
     own.open[row] = own.failed[row] === 0 ? 1 : 0
   }
+
   return own
 }
 

@@ -33,8 +33,10 @@ function affinityContradictions({ affinities }: PlacementRules): string[] {
     required.slice(index + 1).flatMap((b) => {
       if (a.relation === b.relation || a.target !== b.target) return []
       if (a.failureDomain !== b.failureDomain || a.labelSelector !== b.labelSelector) return []
+
       const both = a.names.filter((name) => b.names.includes(name))
       if (both.length === 0 && a.names.length + b.names.length > 0) return []
+
       const whom = both.length > 0 ? both.join(', ') : `"${a.labelSelector}"`
       const domain = a.failureDomain === '' ? 'node' : shortLabel(a.failureDomain)
       return [`its rules require both the same ${domain} as ${whom} and a different one`]
@@ -45,6 +47,7 @@ function affinityContradictions({ affinities }: PlacementRules): string[] {
 function replicaContradictions(rules: readonly ReplicaRule[]): string[] {
   return rules.flatMap(({ failureDomain, mode }, index) => {
     if (mode === 'PreferDifferent') return []
+
     const other = rules
       .slice(index + 1)
       .find((rule) => rule.failureDomain === failureDomain && rule.mode !== mode)
@@ -59,9 +62,12 @@ export function volumeContradictions(view: FleetView, volume: CompiledVolume): s
   const { replicas, request } = volume
   const nodes = new Set(fleet.poolNode)
   if (nodes.size === 0) return []
+
   const found: string[] = []
-  if (replicas > nodes.size)
+  if (replicas > nodes.size) {
     found.push(`${replicas} replicas need ${replicas} nodes with pools, there are ${nodes.size}`)
+  }
+
   return [
     ...found,
     ...domainContradictions(view, volume, nodes),
@@ -77,12 +83,15 @@ function domainContradictions(
   if (replicas < 2) return []
   return request.spread.flatMap(({ domains, maximumPerDomain, mode }) => {
     const counts = new Map<number, number>()
-    for (const node of nodes)
+    for (const node of nodes) {
       if (domains[node]! >= 0) counts.set(domains[node]!, (counts.get(domains[node]!) ?? 0) + 1)
+    }
+
     const label = labelOf(view, domains)
     if (mode === 'Different') {
       const places = [...counts.values()].reduce((sum, n) => sum + Math.min(n, maximumPerDomain), 0)
       if (places >= replicas) return []
+
       const needed = Math.ceil(replicas / maximumPerDomain)
       return [
         counts.size < needed
@@ -90,6 +99,7 @@ function domainContradictions(
           : `${replicas} replicas with at most ${maximumPerDomain} in one ${label} need more nodes: only ${places} can be placed`,
       ]
     }
+
     const largest = Math.max(0, ...counts.values())
     if (mode !== 'Same' || largest >= replicas) return []
     return [
@@ -101,10 +111,14 @@ function domainContradictions(
 /** Name of the label that gave these domains. */
 function labelOf(view: FleetView, domains: Int32Array): string {
   if (domains === view.modules()) return 'version of DRBD'
+
   const labels = new Set(view.fleet.nodes.flatMap(({ labels }) => Object.keys(labels)))
-  for (const label of labels)
-    if (view.domains(label, true) === domains || view.domains(label, false) === domains)
+  for (const label of labels) {
+    if (view.domains(label, true) === domains || view.domains(label, false) === domains) {
       return shortLabel(label)
+    }
+  }
+
   return 'domain'
 }
 
@@ -119,6 +133,7 @@ function sizeContradictions(
   const capacityOf = (row: number) => Math.max(0, fleet.poolCapacity[row]!)
   const [largest] = rows.toSorted((a, b) => capacityOf(b) - capacityOf(a))
   if (largest === undefined || sizeBytes <= capacityOf(largest)) return []
+
   const { node, name } = fleet.pools[largest]!
   const where = `${fleet.nodes[node]!.name}/${name} with ${formatSize(capacityOf(largest))}`
   const isAny = rows.length === all.length
@@ -127,6 +142,7 @@ function sizeContradictions(
     sizeBytes <= sum
       ? `; all ${isAny ? 'pools' : 'of these'} together have ${formatSize(sum)}, but a replica must fit in one pool`
       : ''
+
   return [
     `${formatSize(sizeBytes)} is more than the largest pool ${isAny ? '' : 'it may use '}can ` +
       `provision, ${where}${together}`,

@@ -28,5 +28,6 @@ export function whyCopyDoesNotFit(
   const reserve = `${formatSize(copyReserveBytes(pool, policy))} must stay free`
   const others =
     pool.incomingBytes > 0 ? ` and other copies need ${formatSize(pool.incomingBytes)}` : ''
+
   return `the copy needs ${formatSize(copyBytes)}; ${formatSize(pool.freeBytes)} are physically free, of which ${reserve}${others}`
 }

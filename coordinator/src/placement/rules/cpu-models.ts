@@ -51,16 +51,23 @@ export function nodeCpuInfo(view: FleetView, node: number, isLibvirt: boolean): 
 /** Why a node cannot be the model; null if it can. */
 export function modelObstacle(model: string, node: NodeCpuInfo): string | null {
   if (model === '' || model === 'host-model' || model === 'host-passthrough') return null
-  if (node.usableModels)
+
+  if (node.usableModels) {
     return node.usableModels.includes(model)
       ? null
       : `libvirt does not list CPU model ${model} as usable`
+  }
+
   if (node.labels[`cpu-model.node.kubevirt.io/${model}`] === 'true') return null
+
   const known = MODELS[model.replace(/-(noTSX|IBRS|v\d+)/g, '')]
   if (!known) return `node has no label cpu-model.node.kubevirt.io/${model}`
   if (!node.flags) return 'CPU features of the node are not known'
-  if (node.vendor !== undefined && node.vendor !== known.vendor)
+
+  if (node.vendor !== undefined && node.vendor !== known.vendor) {
     return `CPU is from ${node.vendor}, ${model} is from ${known.vendor}`
+  }
+
   const missing = known.flags.filter((flag) => !node.flags?.has(flag))
   return missing.length > 0 ? `CPU lacks ${missing.join(', ')} of ${model}` : null
 }
@@ -106,6 +113,7 @@ export function missingFeatures(
 ): readonly string[] | undefined {
   const open = wanted.filter((flag) => labels[`cpu-feature.node.kubevirt.io/${flag}`] !== 'true')
   if (open.length > 0 && !flags) return undefined
+
   // libvirt writes sse4.2 where the kernel writes sse4_2.
   return open.filter((flag) => !flags?.has(flag) && !flags?.has(flag.replace(/[.-]/g, '_')))
 }

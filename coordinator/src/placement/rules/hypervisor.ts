@@ -19,18 +19,23 @@ export function whyNoHypervisor(view: FleetView, node: number, isLibvirt: boolea
   const { meta, status } = view.nodes[node] ?? {}
   const { capabilities = [], hypervisor } = status ?? {}
   const mayEmulate = meta?.labels[EMULATION_LABEL] === 'true'
-  if (isLibvirt && isTalos(status?.os) && !status?.simulated && !hypervisor?.accelerator)
+  if (isLibvirt && isTalos(status?.os) && !status?.simulated && !hypervisor?.accelerator) {
     return 'Talos has no libvirt; install KubeVirt to run VMs there'
+  }
+
   if (isLibvirt && hypervisor) {
     const { accelerator, problem } = hypervisor
     if (accelerator === '') return problem
     if (accelerator === 'kvm' || mayEmulate) return null
     return `${problem}, or allow slow emulation with the label ${EMULATION_LABEL}=true`
   }
+
   // Older agents report "machine-move" always, and "machine" while libvirt responds.
   const hasLibvirt = capabilities.includes('machine')
-  if (isLibvirt && !hasLibvirt && capabilities.includes('machine-move'))
+  if (isLibvirt && !hasLibvirt && capabilities.includes('machine-move')) {
     return 'libvirt does not respond; install libvirt-daemon-system and qemu-system-x86'
+  }
+
   if (view.facts(node).kvm || (mayEmulate && (hasLibvirt || !isLibvirt))) return null
   if (!hasLibvirt) return 'node cannot run VMs (no KVM)'
   return `node has no KVM, and emulates guests only with the label ${EMULATION_LABEL}=true`

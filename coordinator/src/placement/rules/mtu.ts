@@ -15,6 +15,7 @@ export function whyMtuTooLarge(
   isEncrypted: boolean = state.cluster.get('info')?.transitEncryption !== undefined,
 ): string | undefined {
   if (spec.mtuBytes === 0) return undefined
+
   const nics = state.inventory.get(`${node.meta.name}/nics`)?.facts as NicFacts | undefined
   const links = nics?.links ?? []
   const isOverlay = spec.kind === 'Geneve'
@@ -23,11 +24,14 @@ export function whyMtuTooLarge(
   const underlay = tunnelAddressOf(node).split(':').length > 2 ? 'ipv6' : 'ipv4'
   const neededBytes = spec.mtuBytes + (isOverlay ? GENEVE_OVERHEAD_BYTES[underlay] : 0)
   if (link?.mtu === undefined) return undefined
+
   if (isOverlay && isEncrypted) {
     const maxBytes = mtuInsideWireguard(link.mtu) - GENEVE_OVERHEAD_BYTES[underlay]
-    if (spec.mtuBytes > maxBytes)
+    if (spec.mtuBytes > maxBytes) {
       return `MTU ${spec.mtuBytes} exceeds the ${maxBytes} that ${link.name} carries with encryption`
+    }
   }
+
   if (link.mtu >= neededBytes) return undefined
   return `MTU ${spec.mtuBytes} needs a link MTU of ${neededBytes}, and ${link.name} has ${link.mtu}`
 }

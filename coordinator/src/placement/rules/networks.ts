@@ -61,22 +61,30 @@ function missingFor(
   node: number,
 ): string | null {
   const owner = fleet.nodes[node]!.labels[SWITCH_LABEL] ?? SHARED_SWITCH
-  if (owner !== SHARED_SWITCH)
+  if (owner !== SHARED_SWITCH) {
     return `node cannot carry network "${meta.name}" (${owner} controls its Open vSwitch)`
+  }
+
   if (!nodes[node]?.status.capabilities.includes(CAPABILITY)) {
     const why = isTalos(nodes[node]?.status.os)
       ? 'the agent runs no OVN on Talos; use the pod network'
       : 'Open vSwitch or OVN is not responding'
+
     return `node cannot carry network "${meta.name}" (${why})`
   }
+
   const isRouted = spec.routedRanges ?? spec.ipv6From ?? spec.slaac
-  if (isRouted && !nodes[node].status.capabilities.includes(ROUTED_NETWORKS))
+  if (isRouted && !nodes[node].status.capabilities.includes(ROUTED_NETWORKS)) {
     return `node cannot carry network "${meta.name}" (its agent does not support routed networks)`
+  }
+
   const mtuProblem = whyMtuTooLarge(state, nodes[node], spec)
   if (mtuProblem) return `node cannot carry network "${meta.name}" (${mtuProblem})`
   if (spec.kind === 'Geneve') return null
+
   const bridge = bridgeTo(spec, fleet.nodes[node]!.labels)
   if (bridge !== undefined && facts(node).links.has(bridge)) return null
+
   const why = bridge === undefined ? 'no bridge is mapped to it' : `no bridge ${bridge}`
   return `node does not reach "${spec.physicalNetwork}" (${why})`
 }
@@ -101,8 +109,10 @@ export function linkRule(
     check(node) {
       const uplinks = (links.ofWay.has(way) && links.nodes[node]!.get(way)) || []
       const { name } = fleet.nodes[node]!
-      if (uplinks.length === 0)
+      if (uplinks.length === 0) {
         return `link of ${name} for network "${network}" is not known${label}`
+      }
+
       const silent = uplinks.find(({ bitsPerSecond }) => bitsPerSecond === undefined)
       return silent ? `link ${silent.name} of ${name} does not report its speed` : null
     },

@@ -30,6 +30,7 @@ export function selectionRules(view: FleetView, rules: PlacementRules): Rule[] {
       check: (node) => (wanted.has(hosts[node]!.name) ? null : reason),
     })
   }
+
   if (excludedNodes.length > 0) {
     const excluded = new Set(excludedNodes)
     found.push({
@@ -37,6 +38,7 @@ export function selectionRules(view: FleetView, rules: PlacementRules): Rule[] {
       check: (node) => (excluded.has(hosts[node]!.name) ? 'node is excluded by the request' : null),
     })
   }
+
   if (nodeSelector !== '') {
     const selects = parseSelector(nodeSelector)
     const reason = `node labels do not match "${nodeSelector}"`
@@ -45,6 +47,7 @@ export function selectionRules(view: FleetView, rules: PlacementRules): Rule[] {
       check: (node) => (selects(hosts[node]!.labels) ? null : reason),
     })
   }
+
   return found
 }
 
@@ -71,6 +74,7 @@ export function nodeRules({ nodes }: FleetView, tolerations: readonly Toleration
         const taint = taints?.find(
           (one) => one.effect !== 'PreferNoSchedule' && !isTolerated(one, tolerations),
         )
+
         return taint ? `taint ${shown(taint)} is not tolerated` : null
       },
     },
@@ -99,10 +103,14 @@ export function taintPreferences(
   tolerations: readonly Toleration[],
 ): Preference[] {
   const disliked = new Set<number>()
-  for (const node of tainted)
-    for (const taint of nodes[node]?.spec.taints ?? [])
-      if (taint.effect === 'PreferNoSchedule' && !isTolerated(taint, tolerations))
+  for (const node of tainted) {
+    for (const taint of nodes[node]?.spec.taints ?? []) {
+      if (taint.effect === 'PreferNoSchedule' && !isTolerated(taint, tolerations)) {
         disliked.add(node)
+      }
+    }
+  }
+
   return disliked.size === 0 ? [] : [{ weight: 1, keeps: (node) => Number(!disliked.has(node)) }]
 }
 

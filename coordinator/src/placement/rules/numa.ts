@@ -33,19 +33,24 @@ export function fitNuma(
 ): NumaFit {
   const cells = freeCells(view, node, compute.hugepageSizeBytes, except, others)
   if (cells.length === 0) return { reason: "the node's NUMA topology is not known" }
+
   const memoryBytes =
     compute.memoryBytes + (compute.hugepageSizeBytes > 0 ? 0 : overheadBytes(compute))
+
   const dedicated = dedicatedCpus(compute)
   const cpus = Math.ceil(cpuMillis(compute, overcommitPercent) / 1000)
-  if (compute.numaPolicy === 'Single')
+  if (compute.numaPolicy === 'Single') {
     return (
       fitParts(cells, 1, memoryBytes, cpus, dedicated > 0) ?? {
         reason: misfit(cells, memoryBytes, cpus),
       }
     )
+  }
+
   for (let parts = 2; parts <= cells.length; parts++) {
     const pages = compute.hugepageSizeBytes > 0 ? memoryBytes / compute.hugepageSizeBytes : 0
     if (compute.vcpus % parts !== 0 || pages % parts !== 0) continue
+
     const fit = fitParts(
       cells,
       parts,
@@ -55,6 +60,7 @@ export function fitNuma(
     )
     if (fit) return fit
   }
+
   if (cells.length < 2) return { reason: 'node has 1 NUMA node, but spreading needs at least 2' }
   return {
     reason: `${compute.vcpus} vCPUs and ${formatSize(memoryBytes)} cannot be split evenly over its ${cells.length} NUMA nodes`,
@@ -72,6 +78,7 @@ function freeCells(
   const taken = assigned.others
     .filter(({ hugepageSizeBytes }) => hugepageSizeBytes === pageBytes)
     .flatMap(({ numaNodes }) => numaNodes)
+
   return view.facts(node).cells.map(({ cpuIds, hugepages, id, memoryBytes }) => {
     const isHere = ({ numaNode }: NumaReservation): boolean => numaNode === id
     const all = pageBytes > 0 ? (hugepages.get(pageBytes) ?? 0) : memoryBytes
@@ -112,8 +119,10 @@ function fitParts(
 function misfit(cells: readonly FreeCell[], memoryBytes: number, cpus: number): string {
   const memory = Math.max(...cells.map((cell) => cell.memoryBytes))
   const most = Math.max(...cells.map(({ cpuIds }) => cpuIds.length))
-  if (memory < memoryBytes)
+  if (memory < memoryBytes) {
     return `needs ${formatSize(memoryBytes)} on one NUMA node, at most ${formatSize(Math.max(0, memory))} is free`
+  }
+
   if (most < cpus) return `needs ${cpus} CPUs on one NUMA node, at most ${most} are free`
   return `no NUMA node has both ${cpus} CPUs and ${formatSize(memoryBytes)}`
 }

@@ -26,8 +26,10 @@ export function sharedVolumeCheck(
   const others = vmsSharing(state, vm, volume)
   const [first] = others
   if (!first) return undefined
+
   const migrating = others.find(({ status }) => status.targetNode !== '')
   if (migrating) return () => `volume "${volume}" is shared with a VM that is migrating`
+
   // If the VMs are on several nodes already, the node that has the volume attached wins.
   const nodes = [...others, state.virtualMachines.get(vm)].map((one) => one?.status.node)
   const { attachments } = state.volumes.get(volume)!.status

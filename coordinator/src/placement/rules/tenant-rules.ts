@@ -22,9 +22,11 @@ export function restrictToTenantNodes<T extends Owned>(state: StateView, demand:
   const selectors = tenantAncestry(tenant).flatMap(
     (name) => state.table('tenant').get(name)?.spec.nodeSelector || [],
   )
+
   // A demand may come here twice.
   const missing = selectors.filter((selector) => !rules.nodeSelector.includes(selector))
   if (missing.length === 0) return demand
+
   const nodeSelector = [rules.nodeSelector, ...missing].filter(Boolean).join(',')
   return { ...demand, rules: { ...rules, nodeSelector } }
 }
@@ -45,6 +47,7 @@ function boundariesOf(
     const level = state.table('tenant').get(name)?.spec.isolationLevel
     return level !== undefined && APART[kind].includes(level)
   }
+
   return tenantAncestry(tenant).filter(isApart).join()
 }
 
@@ -58,6 +61,7 @@ export function vmIsolation(
   others: readonly PlacedAffinitySubject[],
 ): Rule[] {
   if (state.tenancy.isolated.size === 0) return []
+
   const own = boundariesOf(state, tenant, 'VirtualMachine')
   const isStranger = (one: string) => boundariesOf(state, one, 'VirtualMachine') !== own
   return [
@@ -67,10 +71,12 @@ export function vmIsolation(
         const there = vmsReservedOn(state, fleet.nodes[node]!.name).filter(
           (vm) => vm !== name && isStranger(state.virtualMachines.get(vm)?.meta.tenant ?? ''),
         ).length
+
         const coming = others.filter(
           (one) =>
             one.kind === 'VirtualMachine' && one.nodes.includes(node) && isStranger(one.tenant),
         ).length
+
         return refusal(there + coming, 'node', 'VM')
       },
     },
@@ -83,6 +89,7 @@ export function volumeIsolation(
   { name, tenant }: { readonly name: string; readonly tenant: string },
 ): Rule[] {
   if (state.tenancy.isolated.size === 0 || isImageCopy(name)) return []
+
   const own = boundariesOf(state, tenant, 'Volume')
   return [
     {
@@ -91,6 +98,7 @@ export function volumeIsolation(
         const { meta, spec } = pools[row]!.pool
         const isHere = ({ node, pool }: Pick<Replica, 'node' | 'pool'>): boolean =>
           node === spec.node && pool === meta.name
+
         const expected = spaceReservedBy(state, state.nodeIndex.vmsExpectedOn(spec.node))
           .filter(isHere)
           .map(({ volume }) => volume)
@@ -109,6 +117,7 @@ export function volumeIsolation(
             )
           },
         )
+
         return refusal(strangers.length, 'pool', 'volume')
       },
     },

@@ -41,6 +41,7 @@ export function compileTiebreaker(
   const wanted = withClass(view, demand)
   const { replicaRules, replicas, rules, tieBreakerMode } = wanted
   if (tieBreakerMode === 'Never' || replicas < 2 || replicas % 2 === 1) return undefined
+
   const { nodeSelector, nodes, excludedNodes, tolerations } = rules
   const key = JSON.stringify(['tie-breaker', nodeSelector, nodes, excludedNodes, tolerations])
   const mask = view.nodeMasks.get(key, [
@@ -48,6 +49,7 @@ export function compileTiebreaker(
     ...nodeRules(view, tolerations),
     votingRule(view),
   ])
+
   const preferences = taintPreferences(view, tolerations)
   const { guarantees, missingLabelAction } = view.policy(demand)
   const shared = missingLabelAction === 'Warn'

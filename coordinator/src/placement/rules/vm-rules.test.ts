@@ -47,6 +47,7 @@ const cpu = (changes: Partial<CpuFacts>): CpuFacts => ({
   vulnerabilities: {},
   ...changes,
 })
+
 const numa = (cells: readonly number[]): NumaFacts => ({
   nodes: cells.map((memoryGib, id) => ({
     id,
@@ -56,6 +57,7 @@ const numa = (cells: readonly number[]): NumaFacts => ({
     hugePages: [{ pageBytes: GIB, total: 4 }],
   })),
 })
+
 const gpus = (count: number, driver: string): PciFacts => ({
   devices: Array.from({ length: count }, (_, index) => ({
     address: `0000:0${index}:00.0`,
@@ -320,6 +322,7 @@ describe('a machine', () => {
       ['volume/new-0', true],
       ['volume/new-1', true],
     ])
+
     const large = [...volumes, volumeDemand({ sizeBytes: 200 * GIB })]
     const refused = place(scene, vmDemand({ newVolumes: large }))
     expect(refused).toMatchObject({ node: '', volumes: [], reserved: undefined })
@@ -330,6 +333,7 @@ describe('a machine', () => {
     const scene = twoNodes()
     scene.node('n3', 'c')
     scene.volume('db', 1, ['n2', 'n3'])
+
     const newVolumes = [volumeDemand()]
     const near = place(scene, vmDemand({ volumes: ['db'], newVolumes }))
     expect(['n2', 'n3']).toContain(near.node)
@@ -343,10 +347,12 @@ describe('a machine', () => {
     const scene = twoNodes()
     const label = 'topology.kubernetes.io/rack'
     scene.policy({ guarantees: [{ failureDomain: label, losses: 1, mode: 'Enforce' }] })
+
     const demand = vmDemand({ compute: { memoryBytes: 30 * GIB } })
     const found = place(scene, demand)
     expect([found.node, found.standbyNode].sort()).toEqual(['n1', 'n2'])
     scene.vm('large', 'n2', { memoryBytes: 40 * GIB })
+
     const { node, report } = place(scene, demand)
     expect(node).toBe('')
     expect(report.nodes.map(({ node: name, rejectedBy }) => [name, rejectedBy])).toEqual([
@@ -375,6 +381,7 @@ describe('a machine', () => {
     const scene = createPlacementFixture()
     scene.node('n1', 'a')
     scene.facts('n1', 'numa', numa([32, 32]))
+
     const compute = { numaPolicy: 'Single', cpuPolicy: 'Dedicated', vcpus: 5 } as const
     const demand = vmDemand({ compute })
     const wanted = ['m1', 'm2', 'm3'].map((name) => ({
@@ -382,6 +389,7 @@ describe('a machine', () => {
       demand,
       newVolumes: [],
     }))
+
     const placed = placeVms(scene.state, wanted)
     expect(placed.map(({ reserved }) => reserved?.numaNodes.map((cell) => cell.cpuIds))).toEqual([
       [[0, 1, 2, 3, 4]],
@@ -405,6 +413,7 @@ describe('machines placed together', () => {
       wanted('odd', { rules: { nodeSelector: 'a b c' } }),
       wanted('m2'),
     ])
+
     expect(placed.map(({ node }) => node !== '')).toEqual([true, false, false, true])
     expect(placed[1]!.report.closestMiss).toMatch(/^n\d lacks .* GiB of memory$/)
     expect(placed[2]!.report.summary).toContain('is not a label selector term')
@@ -418,11 +427,13 @@ describe('machines placed together', () => {
       strength: 'Required',
       maximumPerDomain: 1,
     } as const
+
     const rules = { groups: [rule] }
     const placed = placeVms(
       twoNodes().state,
       ['m1', 'm2', 'm3'].map((name) => wanted(name, { rules })),
     )
+
     expect(
       placed
         .slice(0, 2)

@@ -59,10 +59,12 @@ function processorRules(view: FleetView, compute: ComputeDemand, isLibvirt: bool
       },
     },
   ]
-  if (!['', 'host-model', 'host-passthrough'].includes(cpuModel))
+  if (!['', 'host-model', 'host-passthrough'].includes(cpuModel)) {
     found.push({ name: 'cpu-model', check: (node) => modelObstacle(cpuModel, known(node)) })
+  }
+
   const neededBits = addressBitsFor(compute.memoryBytes)
-  if (neededBits !== undefined && isLibvirt)
+  if (neededBits !== undefined && isLibvirt) {
     found.push({
       name: 'address-width',
       check(node) {
@@ -71,7 +73,9 @@ function processorRules(view: FleetView, compute: ComputeDemand, isLibvirt: bool
         return `CPU has ${bits} physical address bits, and the VM's memory needs ${neededBits}`
       },
     })
-  if (cpuFeatures.length > 0)
+  }
+
+  if (cpuFeatures.length > 0) {
     found.push({
       name: 'cpu-features',
       check(node) {
@@ -80,6 +84,8 @@ function processorRules(view: FleetView, compute: ComputeDemand, isLibvirt: bool
         return missing.length > 0 ? `CPU lacks ${missing.join(', ')}` : null
       },
     })
+  }
+
   return found
 }
 
@@ -92,11 +98,13 @@ const CONFIDENTIAL_FLAGS: Readonly<Record<ConfidentialMode, string>> = {
 
 function extraRules(view: FleetView, { confidentialMode, tpm }: ComputeDemand): Rule[] {
   const found: Rule[] = []
-  if (tpm)
+  if (tpm) {
     found.push({
       name: 'tpm',
       check: (node) => (view.facts(node).tpm ? null : 'node does not report a TPM'),
     })
+  }
+
   if (confidentialMode !== undefined) {
     const flag = CONFIDENTIAL_FLAGS[confidentialMode]
     found.push({
@@ -107,6 +115,7 @@ function extraRules(view: FleetView, { confidentialMode, tpm }: ComputeDemand): 
           : `node does not report ${confidentialMode} support (CPU feature ${flag})`,
     })
   }
+
   return found
 }
 
@@ -120,12 +129,14 @@ export function dynamicVmRules(
 ): Rule[] {
   const { compute } = demand
   const found = demand.volumes.flatMap((volume) => reachRule(view, volume) ?? [])
-  if (compute.devices.some(({ pciId }) => pciId !== ''))
+  if (compute.devices.some(({ pciId }) => pciId !== '')) {
     found.push({
       name: 'iommu-group',
       check: (node) => iommuObstacle(view, node, compute, assignmentsOn(view, node, name, others)),
     })
-  if (compute.numaPolicy !== 'Any')
+  }
+
+  if (compute.numaPolicy !== 'Any') {
     found.push({
       name: 'numa',
       check(node) {
@@ -133,6 +144,8 @@ export function dynamicVmRules(
         return 'reason' in fit ? fit.reason : null
       },
     })
+  }
+
   return found
 }
 
@@ -143,36 +156,47 @@ export function dynamicVmRules(
 function reachRule({ fleet, nodes, state }: FleetView, name: string): Rule | undefined {
   const { move, replicas } = state.volumes.get(name)?.status ?? {}
   if (!replicas) return undefined
+
   if (move?.offline && move.transfer) {
     const why = `volume "${name}" is offline while it moves; wait for ${move.operation}, or cancel it`
     return { name: 'volume-reach', check: () => why }
   }
+
   const replicated = replicas.some(({ drbdMinor }) => drbdMinor !== undefined)
   const near = replicas.some(
     ({ node }) => replicationProfileOf(state.nodes.get(node))?.quorum === false,
   )
+
   const kept = replicas.filter(({ phase }) => replicated || phase !== 'Deleting')
   const with_ = new Set(kept.flatMap(({ node, role }) => (role === 'Diskful' ? [node] : [])))
+
   // A node with a replica cannot be a diskless client, even if it cannot open that replica.
   const unusable = replicas.filter(
     ({ node, pool }) =>
       replicated && state.pools.get(poolId(node, pool))?.status.phase === 'Failed',
   )
+
   return {
     name: 'volume-reach',
     check(node) {
       if (unusable.some((one) => one.node === fleet.nodes[node]!.name)) {
         return `the pool with its replica of volume "${name}" has failed`
       }
+
       if (with_.has(fleet.nodes[node]!.name)) return null
       if (!replicated) return `volume "${name}" is only on ${[...with_].join(', ')}`
+
       const profile = replicationProfileOf(nodes[node])
       if (!profile) return `node cannot reach volume "${name}" (no DRBD)`
-      if (!near && !needsLocalReplica(nodes[node]))
+
+      if (!near && !needsLocalReplica(nodes[node])) {
         return replicationAddressProblem(nodes[node]) ?? null
+      }
+
       const { moduleVersion } = near
         ? replicationProfileOf(state.nodes.get(replicas[0]!.node))!
         : profile
+
       return (
         `volume "${name}" is only on ${[...with_].join(', ')}, and DRBD ${moduleVersion} does ` +
         'not support diskless clients'

@@ -11,8 +11,10 @@ function fourNodes(): PlacementFixture {
     ['a2', 'a'],
     ['b1', 'b'],
     ['x1', ''],
-  ] as const)
+  ] as const) {
     scene.node(name, rack)
+  }
+
   return scene
 }
 
@@ -280,12 +282,15 @@ describe('a volume', () => {
     const scene = fourNodes()
     for (const node of ['a1', 'a2', 'x1']) scene.node(node, 'a', taint('PreferNoSchedule'))
     scene.volume('db', 50, ['b1'])
+
     const { places, report } = placeVolume(scene.state, subject, volumeDemand(), { explain: true })
     expect(places.map(({ node }) => node)).toEqual(['b1'])
+
     const parts = report.nodes.map(({ node, scores }) => [
       node,
       scores.find(({ name }) => name === 'preference')?.value,
     ])
+
     expect(Object.fromEntries(parts)).toEqual({ a1: 0, a2: 0, b1: 1, x1: 0 })
   })
 
@@ -293,11 +298,13 @@ describe('a volume', () => {
     const scene = fourNodes()
     scene.node('x2', '')
     scene.policy({ missingLabelAction: 'Warn' })
+
     const rule = { failureDomain: RACK_LABEL, mode: 'Different' as const, maximumPerDomain: 1 }
     const place = (replicas: number) =>
       placeVolume(scene.state, subject, volumeDemand({ replicas, replicaRules: [rule] }), {
         explain: false,
       })
+
     const { places, report } = place(3)
     expect(places.length).toBe(3)
     expect(places.filter(({ node }) => node.startsWith('x')).length).toBe(1)
@@ -372,6 +379,7 @@ describe('a contradiction is named', () => {
       '150 GiB is more than the largest pool can provision, a1/p with 100 GiB; all pools together have 400 GiB, but a replica must fit in one pool',
     ],
   ]
+
   it.each(contradictions)('%s', (_name, demand, sentence) => {
     const { places, report } = placeVolume(fourNodes().state, subject, demand, { explain: false })
     expect(places).toEqual([])

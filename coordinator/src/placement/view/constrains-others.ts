@@ -6,5 +6,6 @@ export function constrainsOthers({ affinities, groups }: PlacementRules): boolea
   const repels = affinities.some(
     ({ relation, strength }) => relation === 'Apart' && strength === 'Required',
   )
+
   return repels || groups.length > 0
 }

@@ -37,6 +37,7 @@ export function demandOfVolume({
 function withNodes(rules: PlacementRules, nodes: readonly string[]): PlacementRules {
   if (nodes.length === 0) return rules
   if (rules.nodes.length === 0) return { ...rules, nodes }
+
   const both = nodes.filter((node) => rules.nodes.includes(node))
   const excluded = both.length > 0 ? [] : nodes
   return {

@@ -42,6 +42,7 @@ export function createEmptyViewData(structure: ViewStructure): ViewData {
     tainted: new Set(),
     bound: new Set(),
   }
+
   for (let row = 0; row < nodeNames.length; row++) takeTaints(kept, row)
   return kept
 }
@@ -71,12 +72,15 @@ export function cloneViewDataForTrial(trial: StateView, kept: ViewData): ViewDat
 export function* loadAllRecords(structure: ViewStructure): Generator<undefined, ViewData> {
   const { state } = structure
   const kept = createEmptyViewData(structure)
+
   function* takeAll(names: readonly string[], takeOne: (kept: ViewData, name: string) => void) {
     for (let index = 0; index < names.length; index++) {
       if (index % AT_ONCE === 0) yield
+
       takeOne(kept, names[index]!)
     }
   }
+
   yield* takeAll(state.volumes.sortedIds(), takeVolume)
   yield* takeAll(state.snapshots.sortedIds(), takeSnapshot)
   updatePoolCapacities(kept)
@@ -117,6 +121,7 @@ function takeNode(kept: ViewData, name: string): void {
   const { facts, fleet, nodes, state } = kept
   const row = fleet.nodeRow(name)
   if (row < 0) return
+
   nodes[row] = state.nodes.get(name)
   facts[row] = readNodeFacts(state, name)
   takeTaints(kept, row)
@@ -147,17 +152,22 @@ function takeVolume(kept: ViewData, name: string): void {
   const rules = volume?.spec.rules
   if (rules && constrainsOthers(rules)) bound.add(`volume/${name}`)
   else if (bound.size > 0) bound.delete(`volume/${name}`)
+
   const pools: number[] = []
   for (const { node, pool, role } of volume?.status.replicas ?? []) {
     const row = role === 'Diskful' ? poolRows.get(poolId(node, pool)) : undefined
     if (row !== undefined) pools.push(row)
   }
+
   if (volume) {
     const pinned = rules?.pinned === true || volume.meta.deletionRequestedAt !== undefined
     // An array that has grown holds memory for many more elements.
     const placed = { name, sizeBytes: volume.spec.sizeBytes, pools: pools.slice(), pinned }
     if (!sameData(before, placed)) fleet.putVolume(placed)
-  } else fleet.removeVolume(name)
+  } else {
+    fleet.removeVolume(name)
+  }
+
   for (const row of before?.pools ?? []) takePool(kept, row)
   for (const row of pools) takePool(kept, row)
 }
@@ -176,6 +186,7 @@ function takeClaims(
   const rows = places.flatMap(({ node, pool }) => poolRows.get(poolId(node, pool)) ?? [])
   if (rows.length > 0) claimedPools.set(subject, rows)
   else claimedPools.delete(subject)
+
   for (const row of [...before, ...rows]) takePool(kept, row)
 }
 
@@ -186,7 +197,9 @@ export function migrationName(vm: string): string {
 
 /** Takes a VM out of a fleet, with the capacity it has where it goes. */
 export function withoutVm(fleet: Fleet, vm: string): void {
-  for (const name of [vm, migrationName(vm)]) if (fleet.vms.has(name)) fleet.removeVm(name)
+  for (const name of [vm, migrationName(vm)]) {
+    if (fleet.vms.has(name)) fleet.removeVm(name)
+  }
 }
 
 function takeVm(kept: ViewData, name: string): void {
@@ -195,6 +208,7 @@ function takeVm(kept: ViewData, name: string): void {
   const rules = vm?.spec.rules
   if (rules && constrainsOthers(rules)) bound.add(`vm/${name}`)
   else if (bound.size > 0) bound.delete(`vm/${name}`)
+
   put(fleet, name, vm && placedVm(kept, vm))
   put(fleet, migrationName(name), vm && placedMigration(kept, vm))
   takeClaims(kept, `vm/${name}`, vm ? reservedSpaceOf(vm) : [])
@@ -226,6 +240,7 @@ function placedMigration(kept: ViewData, vm: VirtualMachine): PlacedVm | undefin
   const incoming = incomingCompute(vm)
   const node = kept.fleet.nodeRow(incoming?.node ?? status.targetNode)
   if (node < 0) return undefined
+
   const amounts = amountsTaken(kept, vm, incoming?.reserved ?? status.reserved)
   const name = migrationName(meta.name)
   return { name, node, standby: -1, amounts, volumes: [], pinned: true }

@@ -51,12 +51,14 @@ export function readNodeEgressPaths(
   const section: HardwareSection | undefined = state.inventory.get(`${node}/nics`)
   const facts = section?.facts as NicFacts | undefined
   if (!facts) return NO_WAYS
+
   const host = state.nodes.get(node)
   const labels = host?.meta.labels ?? NO_LABELS
   const address = tunnelAddressOf(host)
   const bridges = state.table('ovsBridge')
   const own = bridges.idsWithPrefix(`${node}/`).map((id) => bridges.get(id)!)
   if (own.length === 0 && mapped.size === 0) return plainWays(facts)(labels)(address)
+
   const ownBridges = new Map(own.map(({ meta, spec }) => [meta.name, spec]))
   return waysOf(facts, { labels, address }, ownBridges, mapped)
 }
@@ -69,6 +71,7 @@ const NOTHING: ReadonlyMap<string, never> = new Map<string, never>()
 const plainWays = memoizeBySection((facts: NicFacts) =>
   memoizeBySection((labels: Labels) => {
     const known = new Map<string, NodeEgressPaths>()
+
     return (address: string) => {
       const ways = known.get(address) ?? waysOf(facts, { labels, address }, NOTHING, NOTHING)
       known.set(address, ways)
@@ -89,19 +92,24 @@ function waysOf(
     if (bridge) devices.set(name, name)
     if (ovs?.bridge) devices.set(ovs.bridge, ovs.bridge)
   }
+
   for (const name of bridges.keys()) devices.set(name, name)
+
   for (const [label, bridge] of Object.entries(labels)) {
     const name = label.slice(NETWORK_LABEL_PREFIX.length)
     if (label.startsWith(NETWORK_LABEL_PREFIX)) devices.set(name, bridge || name)
   }
+
   for (const [way, spec] of mapped) devices.set(way, bridgeTo(spec, labels))
   const tunnels = links.find(({ ipAddresses }) => ipAddresses?.includes(address))
   devices.set(TUNNEL_PATH, labels[TUNNEL_LABEL] || (tunnels?.name ?? onlyUplink(wiring)))
+
   const ways = new Map<EgressPath, readonly Uplink[]>()
   for (const [way, device] of devices) {
     const uplinks = device === undefined ? [] : findUplinks(wiring, device)
     if (uplinks.length > 0) ways.set(way, uplinks)
   }
+
   return ways
 }
 
@@ -122,11 +130,15 @@ export function buildLinkColumns(
   const ofNetwork = new Map(names.map((name) => [name, networkEgressPath(state, name)]))
   const counted = countedWays(ways)
   const columns = new Map<string, readonly EgressPath[]>()
-  for (const one of counted)
+  for (const one of counted) {
     for (const [column, { together }] of columnsOf(one)) columns.set(column, together)
+  }
+
   const ofWay = new Map<EgressPath, string[]>()
-  for (const [column, together] of columns)
+  for (const [column, together] of columns) {
     for (const way of together) ofWay.set(way, [...(ofWay.get(way) ?? []), column])
+  }
+
   return {
     links: { nodes: ways, ofWay, mapped, ofNetwork },
     withLinks(row, own) {
@@ -137,6 +149,7 @@ export function buildLinkColumns(
         capacity[column] = uplink ? (uplink.bitsPerSecond ?? 0) : UNLIMITED
         if (uplink) links[column] = uplink.name
       }
+
       return { capacity, links }
     },
   }
@@ -151,9 +164,12 @@ const MOST_WAYS = 64
  */
 function countedWays(nodes: readonly NodeEgressPaths[]): readonly NodeEgressPaths[] {
   const counts = new Map<EgressPath, number>()
-  for (const ways of nodes)
+  for (const ways of nodes) {
     for (const way of ways.keys()) counts.set(way, (counts.get(way) ?? 0) + 1)
+  }
+
   if (counts.size <= MOST_WAYS) return nodes
+
   const common = [...counts].sort(([a, m], [b, n]) => n - m || (a < b ? -1 : 1)).slice(0, MOST_WAYS)
   const kept = new Set(common.map(([way]) => way))
   return nodes.map((ways) => new Map([...ways].filter(([way]) => kept.has(way))))
@@ -168,12 +184,14 @@ interface SharedLink {
 /** The link behind each of a node's columns; the slowest, if several carry the same paths. */
 const columnsOf = memoizeBySection((ways: NodeEgressPaths): ReadonlyMap<string, SharedLink> => {
   const links = new Map<string, SharedLink>()
-  for (const [way, uplinks] of ways)
+  for (const [way, uplinks] of ways) {
     for (const uplink of uplinks) {
       const known = links.get(uplink.name)
       if (!known) links.set(uplink.name, { uplink, together: [way] })
       else if (!known.together.includes(way)) known.together.push(way)
     }
+  }
+
   const rate = ({ uplink }: SharedLink) => uplink.bitsPerSecond ?? 0
   const columns = new Map<string, SharedLink>()
   for (const link of links.values()) {
@@ -181,6 +199,7 @@ const columnsOf = memoizeBySection((ways: NodeEgressPaths): ReadonlyMap<string, 
     const other = columns.get(column)
     if (!other || rate(link) < rate(other)) columns.set(column, link)
   }
+
   return columns
 })
 
@@ -192,8 +211,11 @@ export function linkAmounts(
   reservations: readonly NetworkReservation[],
 ): Amount[] {
   const sums = new Map<string, number>()
-  for (const { bitsPerSecond, network } of reservations)
-    for (const column of ofWay.get(networkEgressPath(state, network)) ?? [])
+  for (const { bitsPerSecond, network } of reservations) {
+    for (const column of ofWay.get(networkEgressPath(state, network)) ?? []) {
       sums.set(column, (sums.get(column) ?? 0) + bitsPerSecond)
+    }
+  }
+
   return [...sums].map(([name, amount]) => ({ column: fleet.columnRow(name), amount }))
 }

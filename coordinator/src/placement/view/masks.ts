@@ -40,11 +40,15 @@ export function computeMask(rules: readonly Rule[], rowCount: number): Mask {
     failed[row] = firstFailed(rules, row)
     open[row] = failed[row] === 0 ? 1 : 0
   }
+
   return { open, failed }
 }
 
 function firstFailed(rules: readonly Rule[], row: number): number {
-  for (let i = 0; i < rules.length; i++) if (rules[i]!.check(row) !== null) return i + 1
+  for (let i = 0; i < rules.length; i++) {
+    if (rules[i]!.check(row) !== null) return i + 1
+  }
+
   return 0
 }
 
@@ -60,6 +64,7 @@ export function createRowChanges(): RowChanges {
     note(row) {
       rows.push(row)
       if (rows.length < 2 * kept) return
+
       rows = rows.slice(kept)
       dropped += kept
     },
@@ -77,6 +82,7 @@ export function createMaskCache(rowCount: number, changes: RowChanges): MaskCach
       const { position } = changes
       const known = masks.get(key)
       if (known?.position === position) return known.mask
+
       const changed = known && changes.since(known.position)
       const mask = changed ? judgeAgain(known.mask, rules, changed) : computeMask(rules, rowCount)
       masks.delete(key)
@@ -94,8 +100,10 @@ function judgeAgain(mask: Mask, rules: readonly Rule[], rows: readonly number[])
     const failed = firstFailed(rules, row)
     if (failed === next.failed[row]) continue
     if (next === mask) next = { open: mask.open.slice(), failed: mask.failed.slice() }
+
     next.failed[row] = failed
     next.open[row] = failed === 0 ? 1 : 0
   }
+
   return next
 }

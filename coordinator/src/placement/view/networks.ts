@@ -14,8 +14,10 @@ export function bridgeTo(
   { bridgeMappings, physicalNetwork }: RecordTypes['network']['spec'],
   labels: Labels,
 ): string | undefined {
-  if (bridgeMappings.length > 0)
+  if (bridgeMappings.length > 0) {
     return bridgeMappings.find(({ nodeSelector }) => parseSelector(nodeSelector)(labels))?.bridge
+  }
+
   const said = labels[`${NETWORK_LABEL_PREFIX}${physicalNetwork}`]
   return said === 'false' ? undefined : said || physicalNetwork
 }
@@ -53,7 +55,9 @@ export function mappedEgressPaths(
   state: StateView,
 ): ReadonlyMap<EgressPath, RecordTypes['network']['spec']> {
   const ways = new Map<EgressPath, RecordTypes['network']['spec']>()
-  for (const { spec } of state.table('network').values())
+  for (const { spec } of state.table('network').values()) {
     if (spec.kind !== 'Geneve' && spec.bridgeMappings.length > 0) ways.set(mappedWay(spec), spec)
+  }
+
   return ways
 }

@@ -92,12 +92,14 @@ const NO_LINKS: FactsBySection['nics'] = { links: [] }
 /** Sections stay as they are for months, so what is read out of one is kept with it. */
 export function memoizeBySection<K extends object, V>(read: (facts: K) => V): (facts: K) => V {
   const known = new WeakMap<K, V>()
+
   return (section) => {
     let value = known.get(section)
     if (value === undefined) {
       value = read(section)
       known.set(section, value)
     }
+
     return value
   }
 }
@@ -105,9 +107,11 @@ export function memoizeBySection<K extends object, V>(read: (facts: K) => V): (f
 const flagsOf = memoizeBySection(
   (cpu: FactsBySection['cpu']): ReadonlySet<string> => new Set(cpu.flags),
 )
+
 const cellsOf = memoizeBySection((numa: FactsBySection['numa']): readonly NumaCell[] =>
   numa.nodes.map(cellOf),
 )
+
 const iommuGroupsOf = memoizeBySection(
   (devices: readonly PciDevice[]): NodeFacts['iommuGroups'] => {
     const keyOf = ({ address, iommuGroup }: PciDevice): number | string => iommuGroup ?? address
@@ -116,6 +120,7 @@ const iommuGroupsOf = memoizeBySection(
     return new Map(offered.map((device) => [device.address, groups.get(keyOf(device))!]))
   },
 )
+
 const linksOf = memoizeBySection(
   (nics: FactsBySection['nics']): ReadonlySet<string> =>
     new Set(nics.links.map((link) => link.name)),
@@ -156,16 +161,20 @@ function devicesOf(
   const devices = new Map<string, string[]>()
   for (const { address, deviceId = '', driver, vendorId = '' } of pci?.devices ?? []) {
     if (driver !== PASSTHROUGH_DRIVER) continue
+
     const pciId = `${vendorId.replace(/^0x/, '')}:${deviceId.replace(/^0x/, '')}`.toLowerCase()
     const column = deviceColumn({ resource: '', pciId })
     devices.set(column, [...(devices.get(column) ?? []), address])
   }
+
   for (const [label, value] of Object.entries(labels)) {
     const count = Number(value)
     if (!label.startsWith(DEVICE_LABEL_PREFIX) || !Number.isInteger(count) || count < 0) continue
+
     const column = `device/${label.slice(DEVICE_LABEL_PREFIX.length)}`
     devices.set(column, new Array<string>(Math.min(count, 1024)).fill(''))
   }
+
   return devices
 }
 
@@ -189,6 +198,7 @@ export function vmCapacity(
     const column = hugepageColumn(pageBytes)
     if (column !== undefined) columns[column] = bytes
   }
+
   const { allocatable, capacity, podUse = NO_PODS } = node?.status ?? {}
   const left = (memoryBytes: number, cpuMillis: number) => ({
     ...columns,
@@ -197,6 +207,7 @@ export function vmCapacity(
   })
   if (allocatable) return left(allocatable.memoryBytes, allocatable.cpuMillis)
   if (!capacity || capacity.memoryBytes <= 0 || capacity.cpuMillis <= 0) return undefined
+
   const keptBytes = Math.max(GIB, Math.ceil(capacity.memoryBytes * 0.05))
   return left(capacity.memoryBytes - keptBytes - paged, capacity.cpuMillis - 1000)
 }

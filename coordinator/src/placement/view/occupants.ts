@@ -12,6 +12,7 @@ export function vmsReservedOn({ nodeIndex, virtualMachines }: StateView, node: s
   const expected = [...nodeIndex.vmsExpectedOn(node)].filter(
     (name) => !present.has(name) && incomingCompute(virtualMachines.get(name)!)?.node === node,
   )
+
   return [...present, ...expected]
 }
 

@@ -35,21 +35,32 @@ export function remapViewData(before: ViewData, changes: readonly Change[]): Vie
   const changed = new Set(
     changes.filter(isOfNode).map(({ id, kind }) => (kind === 'node' ? id : nodeOfSection(id))),
   )
+
   const structure = readStructure(before.state, { before, changed })
   if (!sameData(columnsOf(before), columnsOf(structure))) return undefined
+
   const kept = createEmptyViewData(structure)
   carry(before, kept)
+
   for (const node of changed) {
     for (const id of nodeIndex.volumesOn(node)) applyRecordChange(kept, { kind: 'volume', id })
     for (const id of nodeIndex.snapshotsOn(node)) applyRecordChange(kept, { kind: 'snapshot', id })
+
     for (const id of [...nodeIndex.vmsOn(node), ...nodeIndex.vmsExpectedOn(node)]) {
       applyRecordChange(kept, { kind: 'virtualMachine', id })
     }
   }
-  for (const change of changes) if (!isOfNode(change)) applyRecordChange(kept, change)
-  if (changes.some(({ kind }) => kind === 'policy'))
-    for (const { meta } of unreserved(virtualMachines))
+
+  for (const change of changes) {
+    if (!isOfNode(change)) applyRecordChange(kept, change)
+  }
+
+  if (changes.some(({ kind }) => kind === 'policy')) {
+    for (const { meta } of unreserved(virtualMachines)) {
       applyRecordChange(kept, { kind: 'virtualMachine', id: meta.name })
+    }
+  }
+
   updatePoolCapacities(kept)
   return kept
 }
@@ -64,6 +75,7 @@ function carry(before: ViewData, { bound, fleet, poolRows, claimedPools }: ViewD
   const poolTo = Array.from(before.poolRows.keys(), (id) => poolRows.get(id) ?? -1)
   const rowsOf = (rows: readonly number[]) =>
     rows.map((row) => poolTo[row]!).filter((row) => row >= 0)
+
   for (const name of before.bound) bound.add(name)
   for (const [name, rows] of before.claimedPools) claimedPools.set(name, rowsOf(rows))
   fleet.adopt(before.fleet, { nodes: nodeTo, pools: poolTo })

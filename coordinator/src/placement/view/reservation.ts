@@ -65,19 +65,25 @@ export function reservationByColumn(
     { column: MEMORY, amount: reserved.memoryBytes },
     { column: CPU, amount: reserved.cpuMillis },
   ]
+
   const missing: string[] = []
+
   const add = (name: string, amount: number) => {
     const column = fleet.columnRow(name)
     if (column < 0) missing.push(name)
     else amounts.push({ column, amount })
   }
-  if (reserved.hugepageBytes > 0)
+
+  if (reserved.hugepageBytes > 0) {
     add(hugepageColumn(reserved.hugepageSizeBytes) ?? 'hugepages', reserved.hugepageBytes)
+  }
+
   const counts = new Map<string, number>()
   for (const demand of compute.devices) {
     const name = deviceColumn(demand)
     counts.set(name, (counts.get(name) ?? 0) + demand.count)
   }
+
   for (const [name, count] of counts) add(name, count)
   return { amounts, missing }
 }

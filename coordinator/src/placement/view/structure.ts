@@ -50,20 +50,25 @@ export function readStructure(state: StateView, known?: Known): ViewStructure {
   const rowsBefore = nodeNames.map((name) =>
     before && !known.changed.has(name) ? before.fleet.nodeRow(name) : -1,
   )
+
   /** The cached value for an unchanged node. */
   const earlier = <T>(byRow: readonly T[] | undefined, row: number) =>
     rowsBefore[row]! < 0 ? undefined : byRow?.[rowsBefore[row]!]
+
   const facts = nodeNames.map(
     (name, row) => earlier(before?.facts, row) ?? readNodeFacts(state, name),
   )
+
   const capacities = nodeNames.map(
     (name, row) =>
       earlier(before?.capacities, row) ?? vmCapacity(state.nodes.get(name), facts[row]!),
   )
+
   const mapped = mappedEgressPaths(state)
   const ways = nodeNames.map(
     (name, row) => earlier(before?.links.nodes, row) ?? readNodeEgressPaths(state, name, mapped),
   )
+
   const { links, withLinks } = buildLinkColumns(state, ways, mapped)
   const nodes = nodeNames.map(
     (name, row): NodeInput =>
@@ -73,10 +78,15 @@ export function readStructure(state: StateView, known?: Known): ViewStructure {
         ...withLinks(row, capacities[row] ?? {}),
       },
   )
+
   const columns = new Set<string>()
-  for (const { capacity } of nodes) for (const column in capacity) columns.add(column)
+  for (const { capacity } of nodes) {
+    for (const column in capacity) columns.add(column)
+  }
+
   columns.delete('memory')
   columns.delete('cpu')
+
   const more = [...columns].sort(compare)
   const cover = lossCover(state, nodes)
   const fleet = createFleet({
@@ -90,13 +100,17 @@ export function readStructure(state: StateView, known?: Known): ViewStructure {
     standbyColumns: cover.enforced ? ['memory', 'cpu', ...more] : [],
     lossLabel: cover.label,
   })
+
   return { state, fleet, pools, poolRows, nodeNames, facts, capacities, links }
 }
 
 /** Those that have a record, and those that only pools speak of. */
 function nodeNamesOf({ nodes }: StateView, pools: readonly PoolCandidate[]): readonly string[] {
   const unknown = new Set<string>()
-  for (const { pool } of pools) if (!nodes.has(pool.spec.node)) unknown.add(pool.spec.node)
+  for (const { pool } of pools) {
+    if (!nodes.has(pool.spec.node)) unknown.add(pool.spec.node)
+  }
+
   return [...nodes.sortedIds(), ...unknown].sort(compare)
 }
 
@@ -113,6 +127,7 @@ function rowsOf(names: readonly string[]): ReadonlyMap<string, number> {
  */
 function nominalBytes({ overcommitPercent, thin, totalBytes }: PoolCandidate): number {
   if (totalBytes <= 0) return 0
+
   const bytes = thin ? (totalBytes * overcommitPercent) / 100 : totalBytes
   return Math.round(2 ** (Math.round(Math.log2(bytes) * 8) / 8))
 }
@@ -122,6 +137,7 @@ function lossCover(state: StateView, nodes: readonly NodeInput[]): LossCover {
   const labels = enforcedForVms(state)
   const domainCount = (label: string) =>
     label === '' ? nodes.length + 1 : new Set(nodes.map((node) => node.labels[label])).size
+
   labels.sort((a, b) => domainCount(a) - domainCount(b) || compare(a, b))
   return { label: labels[0] ?? '', enforced: labels.length > 0 }
 }
@@ -133,6 +149,7 @@ function compare(a: string, b: string): number {
 /** Whether a change leaves rows, columns, labels and policies as they are. */
 export function keepsStructure(structure: ViewStructure, { kind, id }: Change): boolean {
   const { fleet, pools, poolRows, state } = structure
+
   switch (kind) {
     case 'policy':
       return false
@@ -188,19 +205,26 @@ export function resizeFleet(structure: ViewStructure, changes: readonly Change[]
       const row = poolRows.get(id)!
       const capacityBytes = nominalBytes(structure.pools[row]!)
       if (capacityBytes === fleet.pools[row]!.capacityBytes) continue
+
       pools ??= [...fleet.pools]
       pools[row] = { ...pools[row]!, capacityBytes }
     }
+
     if (kind !== 'node' && kind !== 'inventory') continue
+
     const row = fleet.nodeRow(kind === 'node' ? id : nodeOfSection(id))
     const now = row < 0 ? undefined : capacityNow(structure, row)
     if (!now || sameData(capacities[row] ?? {}, now)) continue
+
     capacities[row] = now
     nodes ??= [...fleet.nodes]
     nodes[row] = { ...nodes[row]!, capacity: { ...nodes[row]!.capacity, ...now } }
-    for (const [column, amount] of Object.entries(now))
+
+    for (const [column, amount] of Object.entries(now)) {
       fleet.setCapacity(row, fleet.columnRow(column), amount)
+    }
   }
+
   if (!nodes && !pools) return fleet
   return fleet.describedAs({ nodes: nodes ?? fleet.nodes, pools: pools ?? fleet.pools })
 }

@@ -21,21 +21,27 @@ const MOST_LEVELS = 8
 /** What a device sends by: itself, or what is below it. Empty if no link is known. */
 export function findUplinks(wiring: NodeWiring, device: string, level = 0): readonly Uplink[] {
   if (level > MOST_LEVELS) return []
+
   const below = (names: readonly string[]) =>
     names.flatMap((name) => findUplinks(wiring, name, level + 1))
+
   const ports = switchPorts(wiring, device)
-  if (ports.length > 0)
+  if (ports.length > 0) {
     return ports.flatMap(({ balances, links, name }) =>
       links.length === 1 ? below(links) : bondOf(wiring, name, links, balances),
     )
+  }
+
   const link = wiring.links.get(device)
   const { bond, bridge, vlan } = link ?? {}
   if (bridge) return below(bridge.ports)
   if (vlan) return below(vlan.parent === undefined ? [] : [vlan.parent])
+
   if (bond) {
     const balances = BALANCING.has(bond.mode ?? '')
     return bondOf(wiring, device, bond.slaves, balances, bond.activeSlave)
   }
+
   return link && isPort(link) ? [{ name: device, bitsPerSecond: speedOf(link) }] : []
 }
 
@@ -45,6 +51,7 @@ export function onlyUplink({ links }: NodeWiring): string | undefined {
   const all = [...links.values()].filter(
     (link) => link.bond || (isPort(link) && !inBond.has(link.name)),
   )
+
   const up = all.filter((link) => speedOf(link) !== 0)
   const [only, ...others] = up.length > 0 ? up : all
   return others.length > 0 ? undefined : only?.name
@@ -64,7 +71,7 @@ interface SwitchPort {
 /** Ports that are links of the node: as desired or, for unmanaged bridges, as reported. */
 function switchPorts({ bridges, links }: NodeWiring, name: string): readonly SwitchPort[] {
   const wanted = bridges.get(name)
-  if (wanted)
+  if (wanted) {
     return [
       ...wanted.ports.map((port) => ({ name: port, links: [port], balances: false })),
       ...(wanted.bonds ?? []).map((bond) => ({
@@ -73,12 +80,16 @@ function switchPorts({ bridges, links }: NodeWiring, name: string): readonly Swi
         balances: bond.mode !== 'ActiveBackup',
       })),
     ]
+  }
+
   const ports = new Map<string, string[]>()
   for (const { kind, name: link, ovs } of links.values()) {
     if (ovs?.bridge !== name || kind === 'OVS_INTERNAL' || link === name) continue
+
     const port = ovs.port ?? link
     ports.set(port, [...(ports.get(port) ?? []), link])
   }
+
   // Reports omit the mode of such a bond; by default, Open vSwitch uses one link.
   return [...ports].map(([port, members]) => ({ name: port, links: members, balances: false }))
 }
@@ -104,6 +115,7 @@ function bondOf(
   const told = up.filter((speed) => speed !== undefined)
   if (told.length < up.length) return [{ name, bitsPerSecond: undefined }]
   if (balances) return [{ name, bitsPerSecond: told.reduce((sum, speed) => sum + speed, 0) }]
+
   const used = active === undefined ? 0 : speedOf(links.get(active))
   return [{ name, bitsPerSecond: used || (told.length > 0 ? Math.min(...told) : 0) }]
 }

@@ -49,15 +49,17 @@ describe('a view', () => {
     fc.assert(
       fc.property(arbitraryWalks(60), (actions) => {
         const world = createPopulatedWorld()
-        for (const action of actions)
+        for (const action of actions) {
           for (const command of actionToCommands(world, action)) {
             try {
               world.decide(command)
             } catch (error) {
               if (!(error instanceof KeelsonError)) throw error
             }
+
             expectSame(world.state)
           }
+        }
       }),
       walkRunOptions(20),
     )
@@ -67,21 +69,26 @@ describe('a view', () => {
     fc.assert(
       fc.property(arbitraryWalks(30), arbitraryWalks(30), (first, then) => {
         const [origin, ahead] = [createPopulatedWorld(), createPopulatedWorld()]
+
         const walk = function* (world: typeof origin, actions: typeof first) {
-          for (const action of actions)
-            for (const command of actionToCommands(world, action))
+          for (const action of actions) {
+            for (const command of actionToCommands(world, action)) {
               try {
                 yield world.decide(command).writes
               } catch (error) {
                 if (!(error instanceof KeelsonError)) throw error
               }
+            }
+          }
         }
+
         for (const world of [origin, ahead]) Array.from(walk(world, first))
         const trial = createTrialState(origin.state)
         for (const writes of walk(ahead, then)) {
           trial.apply(writes, ahead.state.revision)
           expectSame(trial)
         }
+
         expectSame(origin.state)
       }),
       walkRunOptions(20),
@@ -94,25 +101,30 @@ describe('a view', () => {
       volumeDemand({ replicas: 2 }),
       volumeDemand({ pool: 'p0', rules: { nodes: ['n0', 'n1'] } }),
     ]
+
     fc.assert(
       fc.property(arbitraryWalks(40), (actions) => {
         const world = createPopulatedWorld()
-        for (const action of actions)
+        for (const action of actions) {
           for (const command of actionToCommands(world, action)) {
             try {
               world.decide(command)
             } catch (error) {
               if (!(error instanceof KeelsonError)) throw error
             }
+
             const subject = { name: 'new', uid: 'new' }
             for (const demand of demands) {
               const kept = compileVolume(fleetView(world.state), subject, demand)
               const anew = compileVolume(createFleetView(world.state), subject, demand)
               expect(kept.mask).toEqual(anew.mask)
-              for (const [row, open] of kept.mask.open.entries())
+
+              for (const [row, open] of kept.mask.open.entries()) {
                 expect(kept.rules.every(({ check }) => check(row) === null)).toBe(open === 1)
+              }
             }
           }
+        }
       }),
       walkRunOptions(10),
     )
@@ -121,6 +133,7 @@ describe('a view', () => {
   it('is the same as long as the structure is, and another after a label has changed', () => {
     const scene = createPlacementFixture()
     scene.node('n1', 'a')
+
     const view = fleetView(scene.state)
     scene.volume('v', 10, ['n1'])
     expect(fleetView(scene.state)).toBe(view)
@@ -135,6 +148,7 @@ describe('a view', () => {
     scene.node('n1', 'a')
     scene.volume('v', 10, ['n1'])
     scene.vm('m', 'n1')
+
     const { fleet } = fleetView(scene.state)
     scene.node('n2', 'b')
     expect(fleetView(scene.state).fleet.volumes.get('v')).toBe(fleet.volumes.get('v'))
@@ -151,6 +165,7 @@ describe('a view', () => {
         const guarantee = { failureDomain: RACK, losses: 1, mode: 'Enforce' } as const
         scene.policy({ guarantees: [guarantee] })
         fleetView(scene.state)
+
         for (const { act, node, looks, name, other } of steps) {
           const placeVm = (field: 'standbyNode' | 'targetNode') => {
             scene.vm(name, node)
@@ -158,6 +173,7 @@ describe('a view', () => {
             const status = { ...vm.status, [field]: other === node ? '' : other }
             scene.write({ kind: 'virtualMachine', id: name, value: { ...vm, status } })
           }
+
           const acts = [
             () => scene.node(node, name),
             () => scene.pool(node, 'other', 50),
@@ -176,6 +192,7 @@ describe('a view', () => {
             () => scene.policy({ guarantees: [], cpuOvercommitPercent: 200 }),
             () => scene.policy({ guarantees: [{ ...guarantee, failureDomain: '' }] }),
           ]
+
           acts[act]!()
           if (looks) expectSame(scene.state)
         }
@@ -187,6 +204,7 @@ describe('a view', () => {
   it('stays when the total of a pool wavers, and keeps what is placed when it has grown', () => {
     const scene = createPlacementFixture()
     scene.node('n1', 'a')
+
     const view = fleetView(scene.state)
     scene.pool('n1', 'p', 100.5)
     expect(fleetView(scene.state)).toBe(view)
@@ -201,9 +219,11 @@ describe('a view', () => {
     const scene = createPlacementFixture()
     for (const name of ['n1', 'n2']) scene.node(name, 'a')
     scene.vm('m', 'n1')
+
     const vm = scene.state.virtualMachines.get('m')!
     const status = { ...vm.status, targetNode: 'n2' }
     scene.write({ kind: 'virtualMachine', id: 'm', value: { ...vm, status } })
+
     const [memory] = fleetView(scene.state).fleet.columns
     expect(memory!.used[0]).toBe(vm.status.reserved!.memoryBytes)
     expect(memory!.used[1]).toBe(memory!.used[0])
@@ -219,6 +239,7 @@ describe('a view', () => {
     scene.node('silent', 'a', {
       status: { capacity: { cpuMillis: 0, memoryBytes: 0, storageBytes: 0 } },
     })
+
     const view = fleetView(scene.state)
     const [memory, cpu] = view.fleet.columns
     expect([...memory!.capacity]).toEqual([64 * GIB - Math.ceil(64 * GIB * 0.05), 60 * GIB, 0])
@@ -236,6 +257,7 @@ describe('a view', () => {
         { failureDomain: RACK, losses: 1, mode: 'Enforce' },
       ],
     })
+
     const { columns, lossDomains } = fleetView(scene.state).fleet
     expect(columns.every(({ standby }) => standby !== undefined)).toBe(true)
     expect([...lossDomains]).toEqual([0, 0, 1])

@@ -85,6 +85,7 @@ export function fleetView(state: StateView): FleetView {
 function viewOfTrial(trial: StateView): KeptView | undefined {
   const origin = trialOriginOf(trial)
   if (!origin) return undefined
+
   fleetView(origin)
   return viewOf(cloneViewDataForTrial(trial, views.get(origin)!.kept), 0)
 }
@@ -103,6 +104,7 @@ export function* prepareView(state: StateView): Generator<undefined, void> {
 export function catchUpFleetView(state: StateView): void {
   const known = views.get(state)
   if (!known || known.behind() < MOST_BEHIND) return
+
   const view = known.catchUp()
   if (view) views.set(state, view)
   else views.delete(state)
@@ -148,17 +150,20 @@ function viewOf(kept: ViewData, since = kept.state.journal.position): KeptView {
     domains(label, shared) {
       const plain = fleet.domainsOf(label)
       if (!shared || !plain.includes(-1)) return plain
+
       const known = sharedDomains.get(label) ?? withSharedDomain(plain)
       sharedDomains.set(label, known)
       return known
     },
     modules() {
       if (!areModulesKnown) modules = modulesOf(nodes, modules)
+
       areModulesKnown = true
       return modules?.includes(0) && modules.includes(1) ? modules : undefined
     },
     chooser(weights) {
       if (newest?.weights === weights) return newest.chooser
+
       const key = JSON.stringify(weights)
       const chooser = choosers.get(key) ?? createChooser(fleet, weights)
       choosers.set(key, chooser)
@@ -171,20 +176,25 @@ function viewOf(kept: ViewData, since = kept.state.journal.position): KeptView {
     catchUp() {
       const { journal } = state
       if (journal.position === position) return view
+
       const changes = journal.since(position)
       const others = changes?.filter((change) => !keepsStructure(kept, change))
       if (!changes || !others?.every(canRemapAfter)) return undefined
+
       if (others.length > 0) {
         const next = remapViewData(kept, changes)
         return next && viewOf(next)
       }
+
       position = journal.position
       for (const change of changes) applyRecordChange(kept, change)
       if (changes.some(({ kind }) => kind === 'node')) areModulesKnown = false
+
       const next = resizeFleet(kept, changes)
       return next === fleet ? view : viewOf({ ...kept, fleet: next })
     },
   }
+
   return view
 }
 
@@ -196,6 +206,7 @@ function modulesOf(
     const profile = replicationProfileOf(node)
     return profile ? Number(profile.quorum) : -1
   })
+
   return known?.every((module, node) => module === now[node]) ? known : now
 }
 

@@ -27,10 +27,12 @@ export function simulateNodeDrain(
 ): DrainLeftovers {
   const { fleet } = play
   markNodeCordoned(play, node)
+
   const chooser = createChooser(fleet)
   const vms = fleet.vms
     .byName((vm) => vm.node === node)
     .filter((vm) => vm.pinned || !migrate(play, chooser, vm, notes))
+
   const volumes = moveReplicas(play, node, notes)
   reassignStandbys(play)
   return { vms, volumes }
@@ -49,6 +51,7 @@ function migrate(
   const { fleet, rules } = play
   const bare = { ...vm, standby: -1 }
   fleet.putVm(bare)
+
   const rule = rules.vm(vm.name)
   const alone = loneVolumes(play, vm)
   const request: VmRequest = {
@@ -56,6 +59,7 @@ function migrate(
     volumes: alone.map((volume) => requestOf(play, volume)),
     attached: vmPlacementRequest(play, withoutVolumes(bare, alone), rule.nodes).attached,
   }
+
   const choice =
     chooser.choose({ ...request, standby: rule.standby === 'Replica' ? 'Any' : rule.standby }) ??
     chooser.choose(request)
@@ -63,6 +67,7 @@ function migrate(
     fleet.putVm(vm)
     return false
   }
+
   const after = alone.map((volume, index) => {
     const pool = choice.pools[index]![0]!
     fleet.putVolume({ ...volume, pools: [pool] })
@@ -75,7 +80,9 @@ function migrate(
       notes,
     )
   })
+
   fleet.putVm({ ...bare, node: choice.node, standby: choice.standby })
+
   const { name: toNode } = fleet.nodes[choice.node]!
   addMove(notes, {
     kind: 'Migrate',
@@ -86,6 +93,7 @@ function migrate(
     reason: `${toNode} takes ${describeVmNeeds(fleet, vm)}`,
     after,
   })
+
   return true
 }
 
@@ -131,12 +139,16 @@ function moveReplicas(play: WhatIfSimulation, node: number, notes: StepEffects):
       if (!volume.pinned) missingBytes += volume.sizeBytes
       continue
     }
+
     fleet.putVolume({ ...volume, pools: volume.pools.with(index, found) })
     finder.changed(found)
     addReplicaMove(play, volume, from, found, 'the least full pool its rules allow', notes)
   }
-  if (missingBytes > 0)
+
+  if (missingBytes > 0) {
     addShortages(notes, [{ resource: 'storage_bytes', where: '', missing: missingBytes }])
+  }
+
   return remaining
 }
 

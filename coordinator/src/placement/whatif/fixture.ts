@@ -70,22 +70,28 @@ function withNodes(
   const [first] = fleet.nodes
   const [pool] = fleet.pools
   const { length } = fleet.nodes
+
   // In front, so that every row moves.
   const nodes = [...names.map((name) => ({ ...first!, name, labels })), ...fleet.nodes]
   const pools = [
     ...names.map((_, node) => ({ ...pool!, node })),
     ...fleet.pools.map((one) => ({ ...one, node: one.node + nodes.length - length })),
   ]
+
   const bigger = createFleet({ nodes, pools, standbyColumns: ['memory'], lossLabel: 'rack' })
   const shift = names.length
-  for (const vm of fleet.vms.values())
+  for (const vm of fleet.vms.values()) {
     bigger.putVm({
       ...vm,
       node: vm.node + shift,
       standby: vm.standby < 0 ? -1 : vm.standby + shift,
     })
-  for (const volume of fleet.volumes.values())
+  }
+
+  for (const volume of fleet.volumes.values()) {
     bigger.putVolume({ ...volume, pools: volume.pools.map((row) => row + shift) })
+  }
+
   return bigger
 }
 
@@ -113,11 +119,13 @@ export function createTestFlavor(name: string, memoryGib: number): Flavor {
     tenant: '',
     volumeLocality: 'Preferred',
   }
+
   return { name, demand: { type: 'VirtualMachine', virtualMachine: demand } }
 }
 
 function wantedOf(fleet: Fleet, { demand }: Flavor, name: string): CompiledFlavor {
   if (demand.type === 'Volume') throw new KeelsonError('UNIMPLEMENTED', 'machines only')
+
   const { memoryBytes } = demand.virtualMachine.compute
   return {
     type: 'Machine',
@@ -189,10 +197,12 @@ export function createTestState(
     ],
     1,
   )
+
   if (guarantees) {
     const policy = { scope: 'Cluster', name: '', version: 1, weights: {}, guarantees } as const
     state.apply([{ kind: 'policy', id: 'cluster', value: { versions: [policy] } }], 2)
   }
+
   return state
 }
 
@@ -257,6 +267,7 @@ function volumeOf(name: string, nodes: readonly string[]): Volume {
       ...(nodes.length > 1 && { drbdMinor: 1000 }),
     }
   })
+
   const diskful = replicas.filter(({ role }) => role === 'Diskful').length
   return {
     meta: metaOf(name),
@@ -281,6 +292,7 @@ function vmOf(
 ): VirtualMachine {
   const flavor = createTestFlavor(name, gib)
   if (flavor.demand.type === 'Volume') throw new Error('a machine is no volume')
+
   const { compute } = flavor.demand.virtualMachine
   return {
     meta: metaOf(name),

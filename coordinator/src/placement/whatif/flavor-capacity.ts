@@ -49,6 +49,7 @@ export function createFlavorCounter(
   const byNode = lossFleet(view, '')
   const byDomain = lossFleet(view, failureDomain)
   const options = { seed: 0, effort }
+
   return (flavor) => {
     const request = restrict(view.fleet, requestOf(view, flavor), selected)
     const now = countIn(view.fleet, request, options, '')
@@ -90,6 +91,7 @@ function requestOf(view: FleetView, flavor: Flavor): VmRequest {
           preference: undefined,
           seed: wanted.seed,
         }
+
   return wanted.possible ? request : { ...request, nodes: new Uint8Array(view.fleet.nodeCount) }
 }
 
@@ -99,8 +101,10 @@ function restrict(
   selected: Uint8Array | undefined,
 ): VmRequest {
   if (!selected) return request
+
   const both = (mask: Uint8Array | undefined) =>
     mask ? mask.map((open, node) => open & selected[node]!) : selected
+
   return {
     ...request,
     nodes: both(request.nodes),
@@ -134,6 +138,7 @@ function lossFleet(view: FleetView, lossLabel: string): LossFleet {
     standbyColumns: names,
     lossLabel,
   })
+
   for (const volume of volumes.values()) fleet.putVolume(volume)
   for (const vm of vms.values()) fleet.putVm(vm)
   const { assigned, impossible } = assignStandbys(fleet, placedRules(view))
@@ -148,8 +153,10 @@ function withLoss(
   options: CapacityOptions,
 ): CapacityCount {
   const lost = label === '' ? 'node' : domainName(label, '').replace(/^no /, '')
-  if (request.volumes.some(({ replicas }) => replicas === 1))
+  if (request.volumes.some(({ replicas }) => replicas === 1)) {
     return nothing(`a volume with one replica is lost with its ${lost}`)
+  }
+
   const alone = request.amounts.length === 0
   const standby: StandbyMode = request.locality === 'Required' ? 'Replica' : 'Any'
   const domains = fleet.domainsOf(label)
@@ -159,9 +166,11 @@ function withLoss(
     const maximumPerDomain = Math.floor(volume.replicas / 2)
     return { ...volume, spread: [...volume.spread, { ...apart, maximumPerDomain }] }
   })
+
   const kept = { ...request, volumes, standby: alone ? ('None' as const) : standby }
   const already =
     unprotected > 0 ? `; ${plural(unprotected, 'VM')} there could not fail over today` : ''
+
   return countIn(fleet, kept, options, already)
 }
 
@@ -190,6 +199,7 @@ function toCount(
   const proof = count === bound ? 'and no more' : `proven upper bound ${upperBound}`
   const first =
     bindingResource === '' ? '' : `; ${bindingResource} ${LIMITS[bindingResource] ?? RUNS_OUT}`
+
   return { count, upperBound, bindingResource, summary: `${count} fit, ${proof}${first}${remark}` }
 }
 
@@ -211,6 +221,7 @@ function bindingOf(resources: readonly { readonly name: string }[]): string {
     if (name.startsWith(LINK_COLUMN)) return 'links'
     if (name === 'memory' || name === 'storage' || name === 'domains') return name
   }
+
   return resources.length > 0 ? 'domains' : ''
 }
 
@@ -227,6 +238,7 @@ function domainsOf(
       const own = label === '' ? name : (labels[label] ?? '')
       return own === domain ? (request.nodes?.[node] ?? 1) : 0
     })
+
   const effort = (options.effort ?? 1) / Math.max(1, new Set(domains).size)
   const found = countByDomain(fleet, request, label, options).map(
     ({ count, domain, upperBound }): DomainCapacity => {
@@ -235,10 +247,12 @@ function domainsOf(
       return { domain, capacity: toCount(count, upperBound, binding, '') }
     },
   )
-  if (domains.includes(-1))
+  if (domains.includes(-1)) {
     found.push({
       domain: '',
       capacity: countIn(fleet, { ...request, nodes: within('') }, options, ''),
     })
+  }
+
   return found.sort((a, b) => compareNatural(a.domain, b.domain))
 }

@@ -44,15 +44,22 @@ export function findAffectedWorkloads(
 ): AffectedWorkloads {
   const vms: PlacedVm[] = []
   const volumes: PlacedVolume[] = []
-  for (const vm of fleet.vms.values()) if (nodes[vm.node] === 1) vms.push(vm)
+  for (const vm of fleet.vms.values()) {
+    if (nodes[vm.node] === 1) vms.push(vm)
+  }
+
   const witnessed = new Set<PlacedVolume>()
-  for (const [node, wanted] of nodes.entries())
-    if (wanted === 1)
+  for (const [node, wanted] of nodes.entries()) {
+    if (wanted === 1) {
       for (const volume of tiebreakerVolumesOn(fleet, rules, node)) witnessed.add(volume)
+    }
+  }
+
   for (const volume of fleet.volumes.values()) {
     const data = volume.pools.some((pool) => nodes[fleet.poolNode[pool]!] === 1)
     if (data || witnessed.has(volume)) volumes.push(volume)
   }
+
   return { vms, volumes }
 }
 
@@ -84,14 +91,17 @@ function unusableOf(
       if (rule.witnesses.some((node) => down[node] === 1)) revoted.add(volume.name)
       continue
     }
+
     const forGood = evaluateVolumeSurvival(fleet, volume, rule, removed).upToDate === 0
     const impact: Impact = {
       subject: `volume/${volume.name}`,
       kind: forGood ? 'DataLost' : 'Unavailable',
       reason: describeVolumeLoss(volume, survival),
     }
+
     lost.set(volume.name, { volume, impact })
   }
+
   return lost
 }
 
@@ -106,15 +116,22 @@ function restartAll(
   for (const homeless of inOrder(play, vms, countedColumns(play.fleet))) {
     const { vm } = homeless
     const volume = vm.volumes.find((name) => lost.has(name))
-    if (volume !== undefined)
+    if (volume !== undefined) {
       stop(play, vm, `it needs volume/${volume}, which is not usable`, notes)
-    else if (vm.pinned) stop(play, vm, 'it is pinned to its node', notes)
-    else able.push(homeless)
+    } else if (vm.pinned) {
+      stop(play, vm, 'it is pinned to its node', notes)
+    } else {
+      able.push(homeless)
+    }
   }
+
   const { left, places, shortages } = planRestarts(play, able)
   for (const { node, vm, why } of places) restart(play, vm, node, why, notes)
-  for (const one of left)
+
+  for (const one of left) {
     stop(play, one.vm, whyCannotRestart(play.fleet, play.rules, one, play.down), notes)
+  }
+
   addShortages(notes, shortages)
 }
 
@@ -139,36 +156,45 @@ function planRestarts(play: WhatIfSimulation, able: readonly DisplacedVm[]): Res
   const { down, fleet } = play
   const columns = countedColumns(fleet)
   const places: Restart[] = []
+
   const go = ({ vm }: DisplacedVm, node: number, why: string) => {
     places.push({ vm, node, why })
     fleet.putVm({ ...vm, node, standby: -1 })
   }
+
   const waiting = able.filter((one) => {
     const fits = standbyFits(play, one, columns)
     if (fits) go(one, one.vm.standby, 'its reserved failover node')
     return !fits
   })
+
   const chooser = createChooser(fleet)
   const without = waiting.filter((one) => {
     const node = chooseNode(play, chooser, one)
     if (node >= 0) go(one, node, 'which has the most free capacity')
     return node < 0
   })
+
   const room = capacityAfterLoss(fleet, down, columns)
   const { nodes, left } = repackVms(room, without)
   for (const one of without) {
     const node = nodes.get(one.vm.name)
     if (node !== undefined) go(one, node, KEPT_FOR_OTHERS)
   }
+
   for (const { vm } of places) fleet.putVm(vm)
   if (left.length === 0) return { places, left, shortages: [] }
+
   const tight = findFailoverCapacity(fleet, able, down)
-  if (tight.refit.left.length >= left.length)
+  if (tight.refit.left.length >= left.length) {
     return { places, left, shortages: computeShortages(fleet, room, left, '') }
+  }
+
   const anew = able.flatMap(({ vm }): Restart[] => {
     const node = tight.refit.nodes.get(vm.name)
     return node === undefined ? [] : [{ vm, node, why: KEPT_FOR_OTHERS }]
   })
+
   const shortages = tight.room ? computeShortages(fleet, tight.room, tight.refit.left, '') : []
   return { places: anew, left: tight.refit.left, shortages }
 }
@@ -211,6 +237,7 @@ function chooseNode(
   const choice = chooser.choose(
     vmPlacementRequest(play, vm, near ? maskOf(play, near, mask) : mask),
   )
+
   return choice ? choice.node : -1
 }
 
@@ -225,6 +252,7 @@ export function vmPlacementRequest(
     const placed = fleet.volumes.get(volume)
     return placed ? [nodesWithData(fleet, placed, rules.votes(volume), down)] : []
   })
+
   return {
     name,
     amounts,
@@ -245,7 +273,10 @@ function maskOf(
   mask: Uint8Array | undefined,
 ) {
   const near = new Uint8Array(fleet.nodeCount)
-  for (const row of rows) if (maskAllows(mask, row)) near[row] = 1
+  for (const row of rows) {
+    if (maskAllows(mask, row)) near[row] = 1
+  }
+
   return near
 }
 
@@ -262,6 +293,7 @@ function restart(
   rememberOriginalPlacement(vmsBefore, vm)
   stopped.delete(vm.name)
   fleet.putVm({ ...vm, node, standby: -1 })
+
   const subject = `vm/${vm.name}`
   notes.impacts.push({ subject, kind: 'Restarts', reason: `it restarts on ${to}, ${why}` })
   addMove(notes, {
@@ -275,6 +307,7 @@ function restart(
 
 function stop(play: WhatIfSimulation, vm: PlacedVm, reason: string, notes: StepEffects): void {
   if (play.stopped.has(vm.name)) return
+
   play.stopped.add(vm.name)
   notes.impacts.push({ subject: `vm/${vm.name}`, kind: 'Stops', reason })
 }
@@ -282,10 +315,12 @@ function stop(play: WhatIfSimulation, vm: PlacedVm, reason: string, notes: StepE
 /** VMs on other nodes also stop when one of their volumes is unusable. */
 function stopUsersOf(play: WhatIfSimulation, lost: Unusable, notes: StepEffects): void {
   if (lost.size === 0) return
+
   for (const vm of play.fleet.vms.values()) {
     const volume = vm.volumes.find((name) => lost.has(name))
-    if (volume !== undefined)
+    if (volume !== undefined) {
       stop(play, vm, `it needs volume/${volume}, which is not usable`, notes)
+    }
   }
 }
 
@@ -293,14 +328,19 @@ function stopUsersOf(play: WhatIfSimulation, lost: Unusable, notes: StepEffects)
 export function reassignStandbys(play: WhatIfSimulation): void {
   const { closed, down, fleet, vmsBefore, rules } = play
   if (!fleet.columns.some(({ standby }) => standby)) return
+
   const hasLost = ({ name, standby }: PlacedVm) =>
     standby >= 0 ? closed[standby] === 1 : vmsBefore.has(name)
+
   for (const vm of fleet.vms.byName(hasLost)) {
     const { node, name, pinned } = vm
     if (pinned || down[node] === 1 || rules.vm(name).standby === 'None') continue
+
     rememberOriginalPlacement(vmsBefore, vm)
+
     const bare = { ...vm, standby: -1 }
     fleet.putVm(bare)
+
     const found = bestStandby(fleet, rules, bare, closed)
     if (found >= 0) fleet.putVm({ ...bare, standby: found })
   }

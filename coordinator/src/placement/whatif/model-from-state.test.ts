@@ -60,6 +60,7 @@ describe('a play on the records of a cluster', () => {
       { type: 'ReturnNode', node: 'n1' },
       failRack,
     )[1]!
+
     expect(back).toEqual(play(createTestState(FOUR, STANDING), failRack)[0]!)
   })
 
@@ -78,6 +79,7 @@ describe('a play on the records of a cluster', () => {
       count: 2,
       labels: { [RACK_LABEL]: 'd' },
     })
+
     const place: WhatIfStep = { type: 'Place', flavor, count: 3 }
     const results = play(
       createTestState(FOUR),
@@ -87,6 +89,7 @@ describe('a play on the records of a cluster', () => {
       add('like:n1'),
       failRack,
     )
+
     expect(results.map(({ summary }) => summary)).toEqual([
       expect.stringMatching(/^0 of 3 × big placed: /),
       '2 nodes ax162 added: ax162-new-1, ax162-new-2',
@@ -105,8 +108,10 @@ describe('a play on the records of a cluster', () => {
       } catch (error) {
         return KeelsonError.from(error)
       }
+
       return undefined
     })()
+
     expect(refused).toMatchObject({ code: 'INVALID_ARGUMENT' })
     expect(refused!.details.join('\n')).toContain('ax162: AMD EPYC 9454P, 48 cores, 256 GiB')
     expect(refused!.details).toHaveLength(Object.keys(PROFILES).length)
@@ -124,6 +129,7 @@ describe('a play on the records of a cluster', () => {
       weights: {},
       guarantees,
     }
+
     const state = createTestState(FOUR, { vms: { web: ['n1', 8] } })
     const before = JSON.stringify([...state.nodes.values(), ...state.policies.values()])
     const [result] = play(state, { type: 'SetPolicy', policy })
@@ -134,6 +140,7 @@ describe('a play on the records of a cluster', () => {
   it('leaves the view as a new one would be', () => {
     const state = createTestState(FOUR, STANDING)
     play(state, failRack, { type: 'DrainNode', node: 'n3' })
+
     const { fleet } = fleetView(state)
     const fresh = createFleetView(state).fleet
     expect(fleet.columns.map(({ capacity, used }) => [capacity, used])).toEqual(
@@ -168,16 +175,21 @@ describe('the capacity for a flavor', () => {
     const [count] = [createTestFlavor('m', 4)].map(
       createFlavorCounter(fleetView(createTestState(FOUR)), question),
     )
+
     expect(count).toMatchObject({
       flavor: 'm',
       now: { bindingResource: 'memory' },
       domains: [{ domain: 'a' }, { domain: 'b' }, { domain: 'c' }],
     })
+
     const counts = [count!.now, count!.withNodeLoss, count!.withDomainLoss].map((one) => one.count)
     expect(counts).toEqual([...counts].sort((a, b) => b - a))
     expect(counts[2]).toBeLessThan(counts[0]!)
-    for (const one of [count!.now, count!.withNodeLoss, count!.withDomainLoss])
+
+    for (const one of [count!.now, count!.withNodeLoss, count!.withDomainLoss]) {
       expect(one.upperBound).toBeGreaterThanOrEqual(one.count)
+    }
+
     const [a] = count!.domains
     expect(count!.domains.reduce((sum, one) => sum + one.capacity.count, 0)).toBe(count!.now.count)
     expect(a!.capacity.count * 2).toBe(count!.now.count)
@@ -191,6 +203,7 @@ describe('the capacity for a flavor', () => {
         labelSelector: '!topology.kubernetes.io/rack',
       }),
     )
+
     expect(count!.domains.map(({ domain }) => domain)).toEqual(['', 'a', 'b', 'c'])
     expect(count!.domains[0]!.capacity.count).toBe(count!.now.count)
     expect(count!.domains[1]!.capacity.count).toBe(0)
@@ -209,8 +222,10 @@ describe('the capacity for a flavor', () => {
         tieBreakerMode: 'Auto',
         tenant: '',
       }
+
       return { name: `r${replicas}`, demand: { type: 'Volume', volume } }
     })
+
     const [one, two] = flavors.map(createFlavorCounter(fleetView(createTestState(FOUR)), question))
     expect([one!.now.count, one!.withNodeLoss.count]).toEqual([40, 0])
     expect(one!.withNodeLoss.summary).toBe(

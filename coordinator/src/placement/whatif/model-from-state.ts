@@ -54,6 +54,7 @@ export function placedRules(view: FleetView): PlacedRules {
   const vms = new Map<string, VmRules>()
   const votes = new Map<string, VolumeVotes>()
   const vmMasks = createMaskShare()
+
   // Without diskless clients, each VM's nodes depend on where its own replicas are.
   const isLimited = nodes.some(needsLocalReplica)
   const volumeMasks = createMaskShare()
@@ -83,6 +84,7 @@ type MaskShare = <T>(key: string, compile: () => T) => T
 
 function createMaskShare(): MaskShare {
   const known = new Map<string, unknown>()
+
   return <T>(key: string, compile: () => T) => {
     if (!known.has(key)) known.set(key, compile())
     return known.get(key) as T
@@ -101,11 +103,13 @@ function vmRules(
   const isLone = (volume: string) => (fleet.volumes.get(volume)?.pools.length ?? 2) < 2
   const volumes = status.disks.map(({ volume }) => volume)
   const lone = volumes.some(isLone)
+
   // What has one replica is only where its data is: that is a matter of locality, not of the mask.
   const reached = volumes.filter((volume) => !isLone(volume))
   const replicated = reached.every((volume) =>
     state.volumes.get(volume)?.status.replicas.some(({ drbdMinor }) => drbdMinor !== undefined),
   )
+
   const hasAssignments = spec.compute.numaPolicy !== 'Any' || spec.compute.devices.length > 0
   const own =
     isLimited ||
@@ -113,14 +117,17 @@ function vmRules(
     hasAssignments ||
     !replicated ||
     sharesVolume(state, name)
+
   const networks = spec.interfaces.map(({ network, reservedBitsPerSecond: rate = 0 }) => [
     network,
     rate > 0,
   ])
+
   const engine = engineOf(state, record)
   const alike = [engine, spec.compute, spec.rules, networks, meta.tenant, reached.length > 0]
   const compiled = () =>
     compileVm(view, { name, uid, labels }, { ...demandOfVm(record), volumes: reached }, [])
+
   const kept = fleet.columns.some(({ standby }) => standby !== undefined)
   return {
     get nodes() {
@@ -145,16 +152,20 @@ function votesOf(state: StateView, view: FleetView, record: Volume | undefined):
   for (const { node, phase, pool, role } of record?.status.replicas ?? []) {
     const host = view.fleet.nodeRow(node)
     if (role === 'TieBreaker' && host >= 0) witnesses = [...witnesses, host]
+
     // The replica state on an offline node is unknown; offline nodes are checked elsewhere.
     if (role !== 'Diskful' || phase === 'Ready' || phase === 'Unknown') continue
+
     const row = view.poolRow(poolId(node, pool))
     if (row >= 0) stale = [...stale, row]
   }
+
   return { witnesses, stale, quorumMode: record ? quorumModeOf(state, record) : 'Auto' }
 }
 
 function roomOf(view: FleetView, record: Volume | undefined, share: MaskShare): ReplicaConstraints {
   if (!record) return { pools: undefined, spread: [] }
+
   const { labels, name, uid } = record.meta
   const demand = demandOfVolume(record)
   const own = view.bound.has(`volume/${name}`)
@@ -177,6 +188,7 @@ export function compileFlavor(view: FleetView, { demand }: Flavor, name: string)
       report: (fleet, choice) => volumeReport(view, fleet, volume, choice?.pools[0] ?? [], BRIEF),
     }
   }
+
   const { compute, newVolumes } = demand.virtualMachine
   const names = newVolumes.map((_, index) => `${name}-${index}`)
   const vm = compileVm(view, subject, demand.virtualMachine, names)

@@ -14,11 +14,15 @@ import {
 
 /** FAILED_PRECONDITION if the node has not failed. */
 export function simulateNodeReturn(play: WhatIfSimulation, node: string, notes: StepEffects): void {
-  if (play.world.rules.gone?.[play.world.fleet.nodeRow(node)] === 1)
+  if (play.world.rules.gone?.[play.world.fleet.nodeRow(node)] === 1) {
     switchClusterModel(play, play.world.change({ type: 'ReturnNode', node }))
+  }
+
   const host = play.fleet.nodeRow(node)
-  if (play.down[host] !== 1 || play.removed[host] === 1)
+  if (play.down[host] !== 1 || play.removed[host] === 1) {
     throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has not failed`)
+  }
+
   restoreNodeCapacity(play, host)
   bringBack(play, notes)
   resume(play, notes)
@@ -28,16 +32,21 @@ export function simulateNodeReturn(play: WhatIfSimulation, node: string, notes: 
 /** Where everything a failure moved was before, all of it is there again. */
 function bringBack(play: WhatIfSimulation, notes: StepEffects): void {
   const { closed, down, fleet, vmsBefore, revoted, volumesBefore, world } = play
-  for (const name of revoted)
+  for (const name of revoted) {
     if (world.rules.votes(name).witnesses.every((node) => down[node] !== 1)) revoted.delete(name)
+  }
+
   for (const [name, before] of volumesBefore) {
     const now = fleet.volumes.get(name)
     if (!now || before.pools.some((pool) => closed[fleet.poolNode[pool]!] === 1)) continue
+
     fleet.putVolume(before)
     volumesBefore.delete(name)
+
     for (const [index, pool] of before.pools.entries()) {
       const from = now.pools[index]!
       if (from === pool) continue
+
       addMove(notes, {
         kind: 'Replica',
         subject: `volume/${name}`,
@@ -49,10 +58,12 @@ function bringBack(play: WhatIfSimulation, notes: StepEffects): void {
       })
     }
   }
+
   for (const [name, before] of vmsBefore) {
     const now = fleet.vms.get(name)
     const away = closed[before.node] === 1 || (before.standby >= 0 && closed[before.standby] === 1)
     if (!now || away) continue
+
     fleet.putVm(before)
     vmsBefore.delete(name)
     if (now.node !== before.node) migrateBack(play, now, before, notes)
@@ -87,12 +98,15 @@ function resume(play: WhatIfSimulation, notes: StepEffects): void {
   for (const name of [...stopped]) {
     const vm = fleet.vms.get(name)
     if (!vm || down[vm.node] === 1) continue
+
     const usable = vm.volumes.every((volume) => {
       const placed = fleet.volumes.get(volume)
       return !placed || evaluateVolumeSurvival(fleet, placed, rules.votes(volume), down).usable
     })
     if (!usable) continue
+
     stopped.delete(name)
+
     const { name: node } = fleet.nodes[vm.node]!
     notes.impacts.push({
       subject: `vm/${name}`,
@@ -107,9 +121,14 @@ export function retryUnplaced(play: WhatIfSimulation, notes: StepEffects): void 
   const again = createStepEffects()
   const offset = notes.moves.length
   simulateHealing(play, findAffectedWorkloads(play, play.down), again)
-  for (const impact of again.impacts)
-    if (impact.kind === 'Restarts' || impact.kind === 'RedundancyReduced')
+
+  for (const impact of again.impacts) {
+    if (impact.kind === 'Restarts' || impact.kind === 'RedundancyReduced') {
       notes.impacts.push(impact)
-  for (const { number, ...move } of again.moves)
+    }
+  }
+
+  for (const { number, ...move } of again.moves) {
     addMove(notes, { ...move, after: move.after.map((before) => before + offset) })
+  }
 }

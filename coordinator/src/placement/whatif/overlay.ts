@@ -33,6 +33,7 @@ export function overlayState(state: StateView, overlay: Overlay): StateView {
     const ids = poolsOn.get(spec.node) ?? new Set(state.nodeIndex.poolsOn(spec.node))
     poolsOn.set(spec.node, ids.add(id))
   }
+
   return {
     ...state,
     nodes: overlayTable(state.nodes, nodes),
@@ -87,6 +88,7 @@ function overlayTable<T>(
   over: ReadonlyMap<string, T> = new Map(),
 ): ReadonlyTable<T> {
   if (over.size === 0) return base
+
   const table = createTable(base)
   for (const [id, record] of over) table.set(id, record)
   return table

@@ -37,6 +37,7 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
     mode: 'PreferDifferent',
     maximumPerDomain: 1,
   }
+
   const orders = new Map<Uint8Array | undefined, Order>()
   const fullness = (mask: Uint8Array | undefined, pool: number) =>
     poolCapacity[pool]! > 0 && maskAllows(mask, pool)
@@ -46,8 +47,10 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
   function orderOf(mask: Uint8Array | undefined): Order {
     const known = orders.get(mask)
     if (known) return known
+
     const ranking = createRanking(poolCount)
     ranking.fill((pool) => fullness(mask, pool))
+
     const order = { ranking, tooLargeBytes: Infinity }
     orders.set(mask, order)
     return order
@@ -58,19 +61,24 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
       const voters = kept || witnesses.length > 0 ? [...nodes, ...witnesses] : []
       const order = orderOf(mask)
       if (sizeBytes >= order.tooLargeBytes) return -1
+
       order.ranking.begin(0)
+
       let second = -1
       let room = false
       for (let place = 0; ; place++) {
         const pool = order.ranking.at(place)
         if (pool < 0) break
         if (poolPromised[pool]! + sizeBytes > poolCapacity[pool]!) continue
+
         room = true
+
         const node = poolNode[pool]!
         const fit = nodes.includes(node) ? 'No' : fitOf(spread, nodes, node)
         if (fit === 'Well' && fitOf([apart], voters, node) === 'Well') return pool
         if (fit !== 'No' && second < 0) second = pool
       }
+
       if (!room) order.tooLargeBytes = sizeBytes
       return second
     },
@@ -90,13 +98,18 @@ function fitOf(
   for (const { domains, maximumPerDomain, mode } of spread) {
     const domain = domains[node]!
     let there = 0
-    for (const other of nodes) if (domains[other] === domain) there++
+    for (const other of nodes) {
+      if (domains[other] === domain) there++
+    }
+
     if (mode === 'Same') {
       if (domain < 0 || there < nodes.length) return 'No'
     } else if (domain < 0 || there >= maximumPerDomain) {
       if (mode === 'Different') return 'No'
+
       fit = 'Poorly'
     }
   }
+
   return fit
 }

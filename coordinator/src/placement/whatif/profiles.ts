@@ -66,6 +66,7 @@ export function newNodes(state: StateView, { labels, names, profile }: NewNodes)
   const model = profile.startsWith(LIKE_NODE_PREFIX)
     ? likeNode(state, profile.slice(LIKE_NODE_PREFIX.length))
     : ofProfile(profile)
+
   const nodes = new Map<string, Node>()
   const pools = new Map<string, StoragePool>()
   const inventory = new Map<string, HardwareSection>()
@@ -73,10 +74,14 @@ export function newNodes(state: StateView, { labels, names, profile }: NewNodes)
     const { meta } = model.node
     const own = { ...meta, name, uid: name, labels: { ...meta.labels, ...labels } }
     nodes.set(name, { ...model.node, meta: own })
-    for (const pool of model.pools)
+
+    for (const pool of model.pools) {
       pools.set(poolId(name, pool.meta.name), { ...pool, spec: { ...pool.spec, node: name } })
+    }
+
     for (const section of model.sections) inventory.set(`${name}/${section.name}`, section)
   }
+
   return { nodes, pools, inventory }
 }
 
@@ -89,6 +94,7 @@ interface Model {
 function likeNode(state: StateView, name: string): Model {
   const node = state.nodes.get(name)
   if (!node) throw new KeelsonError('NOT_FOUND', `node "${name}" not found`)
+
   const pools = [...state.nodeIndex.poolsOn(name)].map((id) => state.pools.get(id)!)
   const sections = state.inventory.idsWithPrefix(`${name}/`).map((id) => state.inventory.get(id)!)
   return {
@@ -107,12 +113,14 @@ function likeNode(state: StateView, name: string): Model {
 
 function ofProfile(name: string): Model {
   const profile = Object.hasOwn(PROFILES, name) ? PROFILES[name] : undefined
-  if (!profile)
+  if (!profile) {
     throw new KeelsonError('INVALID_ARGUMENT', `there is no hardware profile "${name}"`, {
       details: Object.entries(PROFILES).map(
         ([known, { description }]) => `${known}: ${description}`,
       ),
     })
+  }
+
   const { diskGigabytes, disks, logicalCpus, memoryGib } = profile
   const storageBytes = disks * diskGigabytes * 1e9
   const capacity = { cpuMillis: logicalCpus * 1000, memoryBytes: memoryGib * 2 ** 30, storageBytes }

@@ -26,6 +26,7 @@ export function rebuildReplicas(
   let missingBytes = 0
   for (const volume of volumes) {
     if (lost.has(volume.name)) continue
+
     const room = rules.room(volume.name)
     const { witnesses } = rules.votes(volume.name)
     const pools = [...volume.pools]
@@ -35,12 +36,14 @@ export function rebuildReplicas(
     for (const [index, pool] of volume.pools.entries()) {
       const from = fleet.poolNode[pool]!
       if (down[from] !== 1) continue
+
       const found = finder.find(volume, room, nodes, witnesses)
       if (found < 0) {
         unmade++
         missingBytes += volume.sizeBytes
         continue
       }
+
       pools[index] = found
       nodes.push(fleet.poolNode[found]!)
       made.push(
@@ -53,16 +56,21 @@ export function rebuildReplicas(
         ),
       )
     }
+
     if (made.length > 0) {
       rememberOriginalPlacement(volumesBefore, volume)
       fleet.putVolume({ ...volume, pools })
       for (const pool of [...pools, ...volume.pools]) finder.changed(pool)
     }
-    if (made.length + unmade > 0)
+
+    if (made.length + unmade > 0) {
       notes.impacts.push(reducedImpact(volume, nodes.length, made, unmade))
+    }
   }
-  if (missingBytes > 0)
+
+  if (missingBytes > 0) {
     addShortages(notes, [{ resource: 'storage_bytes', where: '', missing: missingBytes }])
+  }
 }
 
 function addReplica(
@@ -77,6 +85,7 @@ function addReplica(
   const fullness = Math.round(
     (100 * (fleet.poolPromised[pool]! + sizeBytes)) / fleet.poolCapacity[pool]!,
   )
+
   addMove(notes, {
     kind: 'AddReplica',
     subject: `volume/${name}`,
@@ -85,6 +94,7 @@ function addReplica(
     copiedBytes: sizeBytes,
     reason: `${why}; ${toNode}/${toPool} becomes ${fullness} % full`,
   })
+
   return `${toNode}/${toPool}`
 }
 
@@ -96,12 +106,14 @@ function reducedImpact(
 ): Impact {
   const subject = `volume/${name}`
   const size = formatSize(sizeBytes)
-  if (unmade === 0)
+  if (unmade === 0) {
     return {
       subject,
       kind: 'RedundancyReduced',
       reason: `${there - made.length} of ${pools.length} replicas until ${size} are copied to ${made.join(' and ')}`,
     }
+  }
+
   return {
     subject,
     kind: 'RedundancyLost',

@@ -36,13 +36,16 @@ export function simulateSteps(world: ClusterModel, steps: readonly WhatIfStep[])
     try {
       const { headline, report } = simulateStep(play, step, notes)
       const failing = checksOf(play, steps.length)
-      if (failing.length > 0)
+      if (failing.length > 0) {
         broken ??= brokenKeys(checksOf(createWhatIfSimulation(world), steps.length))
+      }
+
       const newly = failing.filter((check) => !broken?.has(keyOf(check)))
       broken = brokenKeys(failing)
       return resultOf(headline, notes, newly, report)
     } catch (error) {
       if (!(error instanceof KeelsonError)) throw error
+
       const { code, details, reason } = error
       throw new KeelsonError(code, `steps[${index}]: ${error.message}`, {
         details,
@@ -147,7 +150,9 @@ function countText({ count, kind }: ImpactCount): string {
 }
 
 function movesText({ copiedBytes, moves }: StepEffects): string[] {
-  if (copiedBytes > 0)
+  if (copiedBytes > 0) {
     return [`${plural(moves.length, 'move')}, ${formatSize(copiedBytes)} to copy`]
+  }
+
   return moves.length > 0 ? [plural(moves.length, 'move')] : []
 }

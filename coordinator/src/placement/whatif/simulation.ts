@@ -57,10 +57,17 @@ export function createWhatIfSimulation(world: ClusterModel): WhatIfSimulation {
     stopped: new Set(),
     counts: new Map(),
   }
+
   play.rules = rulesOf(play)
-  for (const [node, gone] of (world.rules.gone ?? []).entries())
+
+  for (const [node, gone] of (world.rules.gone ?? []).entries()) {
     if (gone === 1) markNodeFailed(play, node)
-  for (const { node, name } of fleet.vms.values()) if (down[node] === 1) play.stopped.add(name)
+  }
+
+  for (const { node, name } of fleet.vms.values()) {
+    if (down[node] === 1) play.stopped.add(name)
+  }
+
   return play
 }
 
@@ -104,10 +111,14 @@ export function restoreNodeCapacity(
 ): void {
   closed[node] = 0
   down[node] = 0
-  for (const [column, { capacity }] of world.fleet.columns.entries())
+
+  for (const [column, { capacity }] of world.fleet.columns.entries()) {
     fleet.setCapacity(node, column, capacity[node]!)
-  for (const pool of fleet.poolsOf(node))
+  }
+
+  for (const pool of fleet.poolsOf(node)) {
     fleet.setPoolCapacity(pool, world.fleet.poolCapacity[pool]!)
+  }
 }
 
 /** Writes a move down. */
@@ -131,6 +142,7 @@ export function switchClusterModel(play: WhatIfSimulation, world: ClusterModel):
     const row = nodeRows[node]!
     return row < 0 ? -1 : to.poolsOf(row).find((pool) => to.pools[pool]!.name === name)!
   })
+
   const columns = from.columns.map(({ name }) => to.columnRow(name))
   const vm = (placed: PlacedVm): PlacedVm => ({
     ...placed,
@@ -142,26 +154,33 @@ export function switchClusterModel(play: WhatIfSimulation, world: ClusterModel):
       return row < 0 ? [] : { amount, column: row }
     }),
   })
+
   const volume = (placed: PlacedVolume): PlacedVolume => ({
     ...placed,
     pools: placed.pools.map((pool) => poolRows[pool]!),
   })
+
   for (const placed of from.vms.values()) to.putVm(vm(placed))
   for (const placed of from.volumes.values()) to.putVolume(volume(placed))
   for (const [name, placed] of play.vmsBefore) play.vmsBefore.set(name, vm(placed))
   for (const [name, placed] of play.volumesBefore) play.volumesBefore.set(name, volume(placed))
+
   const carry = (mask: Uint8Array) => {
     const carried = new Uint8Array(to.nodeCount)
     for (const [row, value] of mask.entries()) carried[nodeRows[row]!] = value
     return carried
   }
+
   play.down = carry(play.down)
   play.closed = carry(play.closed)
   play.removed = carry(play.removed)
   play.world = world
   play.fleet = to
   play.rules = rulesOf(play)
-  for (const [row, shut] of play.closed.entries()) if (shut === 1) markNodeCordoned(play, row)
+
+  for (const [row, shut] of play.closed.entries()) {
+    if (shut === 1) markNodeCordoned(play, row)
+  }
 }
 
 /** Keeps where something was when it was first moved away. */
@@ -178,6 +197,7 @@ export function addShortages(notes: StepEffects, more: readonly Shortage[]): voi
     const index = notes.shortages.findIndex(
       (one) => one.resource === resource && one.where === where,
     )
+
     const before = notes.shortages[index]?.missing ?? 0
     const sum = { resource, where, missing: before + missing }
     if (index < 0) notes.shortages.push(sum)

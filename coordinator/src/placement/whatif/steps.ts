@@ -93,21 +93,26 @@ function failNodes(
   notes: StepEffects,
 ): StepOutcome {
   const failing = rows.filter((row) => play.down[row] !== 1)
-  if (failing.length === 0)
+  if (failing.length === 0) {
     throw new KeelsonError('FAILED_PRECONDITION', `${name} has already failed`)
+  }
+
   const mask = new Uint8Array(play.fleet.nodeCount)
   for (const row of failing) {
     mask[row] = 1
     markNodeFailed(play, row)
   }
+
   simulateHealing(play, findAffectedWorkloads(play, mask), notes)
   return { headline: `${name} fails` }
 }
 
 function drain(play: WhatIfSimulation, node: string, notes: StepEffects): StepOutcome {
   const host = rowOf(play, node)
-  if (play.down[host] === 1)
+  if (play.down[host] === 1) {
     throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has failed: remove or return it`)
+  }
+
   const remains = simulateNodeDrain(play, host, notes)
   return { headline: `${node} is drained${staysText(play, remains)}` }
 }
@@ -118,6 +123,7 @@ function staysText(play: WhatIfSimulation, { vms, volumes }: DrainLeftovers): st
     ...(volumes.length > 0 ? [plural(volumes.length, 'replica')] : []),
   ]
   if (parts.length === 0) return ''
+
   const [first] = vms
   const why = first ? `; vm/${first.name}: ${whyStays(play, first)}` : ''
   const find = vms.length + volumes.length === 1 ? 'finds' : 'find'
@@ -127,6 +133,7 @@ function staysText(play: WhatIfSimulation, { vms, volumes }: DrainLeftovers): st
 /** Why a VM stays on a draining node. */
 function whyStays({ closed, down, fleet, rules }: WhatIfSimulation, vm: PlacedVm): string {
   if (vm.pinned) return 'it is pinned to the node'
+
   const mask = rules.vm(vm.name).nodes
   return whyCannotRestart(
     fleet,
@@ -144,12 +151,15 @@ function remove(play: WhatIfSimulation, node: string, notes: StepEffects): StepO
   markNodeFailed(play, host)
   play.removed[host] = 1
   for (const volume of remains.volumes) leaveBehind(play, volume, notes)
+
   for (const vm of remains.vms) {
     if (play.stopped.has(vm.name)) continue
+
     play.stopped.add(vm.name)
     const reason = whyStays(play, vm)
     notes.impacts.push({ subject: `vm/${vm.name}`, kind: 'Stops', reason })
   }
+
   return { headline: `${node} is removed${failed ? ' after it failed' : ''}` }
 }
 
@@ -173,9 +183,11 @@ function leaveBehind(play: WhatIfSimulation, volume: PlacedVolume, notes: StepEf
   if (evaluateVolumeSurvival(fleet, volume, rule, removed).upToDate === 0) {
     const reason =
       all === 1 ? 'its only replica is removed' : `the last of its ${all} replicas is removed`
+
     notes.impacts.push({ subject, kind: 'DataLost', reason })
     return
   }
+
   const { replicas, usable } = evaluateVolumeSurvival(fleet, volume, rule, down)
   const reason = `${replicas} of ${all} replicas are left, and there is no capacity for another`
   notes.impacts.push({ subject, kind: usable ? 'RedundancyLost' : 'Unavailable', reason })
@@ -193,8 +205,10 @@ function addNodes(
     while (play.fleet.nodeRow(name) >= 0)
     return name
   })
+
   switchClusterModel(play, play.world.change({ type: 'AddNodes', names, profile, labels }))
   retryUnplaced(play, notes)
+
   const what = profile.startsWith('like:') ? `like ${stem}` : stem
   const more = count > 4 ? ', …' : ''
   const headline = `${plural(count, 'node')} ${what} added: ${names.slice(0, 4).join(', ')}${more}`
@@ -217,13 +231,17 @@ function place(play: WhatIfSimulation, flavor: Flavor, count: number): StepOutco
     const choice = choose(chooser, wanted)
     if (!choice || placed === count - 1) report = wanted.report(fleet, choice)
     if (!choice) break
-    if (wanted.type === 'Machine') applyChoice(fleet, wanted.request, choice)
-    else {
+
+    if (wanted.type === 'Machine') {
+      applyChoice(fleet, wanted.request, choice)
+    } else {
       const { name, sizeBytes } = wanted.request
       fleet.putVolume({ name, sizeBytes, pools: choice.pools[0]!, pinned: false })
     }
+
     placed++
   }
+
   const all = placed === count ? `${placed}` : `${placed} of ${count}`
   const why = report && !report.placeable ? `: ${report.closestMiss || report.summary}` : ''
   return { headline: `${all} × ${flavor.name} placed${why}`, ...(report && { report }) }
@@ -232,6 +250,7 @@ function place(play: WhatIfSimulation, flavor: Flavor, count: number): StepOutco
 function choose(chooser: Chooser, wanted: CompiledFlavor): PlacementChoice | null {
   if (!wanted.possible) return null
   if (wanted.type === 'Machine') return chooser.choose(wanted.request)
+
   const pools = chooser.chooseVolume(wanted.request, wanted.seed)
   return pools && { node: -1, standby: -1, pools: [pools], cost: 0 }
 }
@@ -244,6 +263,7 @@ function setPolicy(play: WhatIfSimulation, policy: PlacementPolicy): StepOutcome
   const { assigned, impossible } = kept
     ? assignStandbys(fleet, rules)
     : { assigned: [], impossible: [] }
+
   for (const { vm, standby } of assigned) fleet.putVm({ ...fleet.vms.get(vm)!, standby })
   const parts = [`policy of ${scope} replaced`]
   if (assigned.length > 0) parts.push(`${plural(assigned.length, 'VM gets', 'VMs get')} a standby`)

@@ -34,8 +34,10 @@ function reasonsIn({ state }: PlacementFixture) {
   const [played] = simulateSteps(buildClusterModel(view), [
     { type: 'FailDomain', domain: { label: RACK_LABEL, value: 'a' } },
   ])
+
   const why = (impacts: typeof proof.breaks) =>
     impacts.filter(({ kind }) => kind === 'Stops').map(({ reason }) => reason)
+
   expect(why(played!.impacts)).toEqual(why(proof.breaks))
   return { reasons: why(proof.breaks), summary: proof.summary }
 }
@@ -46,6 +48,7 @@ describe('a machine that finds no other host', () => {
       vm('web-1', 'a1', {}, SPREAD)
       vm('web-2', 'b1', {}, SPREAD)
     })
+
     const { reasons, summary } = reasonsIn(scene)
     expect(reasons).toEqual([
       'its rules allow none of the 2 nodes left: rack=b has 1 of group "web", at most 1 allowed',
@@ -60,6 +63,7 @@ describe('a machine that finds no other host', () => {
       vm('db', 'a1', { memoryBytes: 40 * GIB }, { nodes: ['a1', 'b1'] })
       vm('full', 'b1', { memoryBytes: 40 * GIB })
     })
+
     expect(reasonsIn(scene).reasons).toEqual([
       expect.stringMatching(
         /^no remaining node that its rules allow has capacity for its 40.* GiB of memory .*: only a1, b1 may/,
@@ -72,6 +76,7 @@ describe('a machine that finds no other host', () => {
       vm('db', 'a1', { memoryBytes: 40 * GIB })
       for (const node of ['b1', 'b2']) vm(`full-${node}`, node, { memoryBytes: 40 * GIB })
     })
+
     expect(reasonsIn(scene).reasons).toEqual([
       expect.stringMatching(/^no remaining node has capacity for/),
     ])
@@ -82,6 +87,7 @@ describe('a machine that finds no other host', () => {
     const [result] = simulateSteps(buildClusterModel(createFleetView(state)), [
       { type: 'DrainNode', node: 'a1' },
     ])
+
     expect(result!.summary).toBe(
       'a1 is drained, but 1 VM finds no other place; vm/db: its rules allow none of the 3 ' +
         'nodes left: only a1 may be used',

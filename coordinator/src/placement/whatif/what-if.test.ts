@@ -144,6 +144,7 @@ describe('a step', () => {
       { type: 'FailNode', node: 'n1' },
       { type: 'ReturnNode', node: 'n1' },
     ]
+
     expect(play(smallCluster(), steps)).toMatchInlineSnapshot(`
       "n1 fails: 1 volume cannot be used; 1 VM stops; 1 volume is temporarily degraded; 1 VM restarts; 2 moves, 100 GiB to copy
         Unavailable volume/scratch: its only replica is lost
@@ -211,6 +212,7 @@ describe('a step', () => {
       { type: 'FailNode', node: 'n1' },
       { type: 'AddNodes', profile: 'like:n1', count: 2, labels: { rack: 'z' } },
     ]
+
     expect(play(fleet, steps)).toMatchInlineSnapshot(`
       "n1 fails: 1 VM stops
         Stops vm/a: no remaining node has capacity for its 12 GiB of memory
@@ -228,6 +230,7 @@ describe('a step', () => {
       { type: 'Place', flavor, count: 3 },
       { type: 'Place', flavor, count: 9 },
     ]
+
     const results = simulateSteps(createTestClusterModel(fleet), steps)
     expect(results.map(({ summary }) => summary)).toEqual([
       '3 × small placed',
@@ -247,6 +250,7 @@ describe('a step', () => {
       weights: {},
       guarantees,
     }
+
     expect(play(fleet, [{ type: 'SetPolicy', policy }])).toMatchInlineSnapshot(
       '"policy of the cluster replaced, 3 VMs get a standby"',
     )
@@ -288,6 +292,7 @@ describe('a step that cannot be played', () => {
       'remove or return it',
     ],
   ]
+
   it.each(cases)('%s', (_name, steps, code, message) => {
     const run = () => simulateSteps(createTestClusterModel(smallCluster()), steps)
     expect(run).toThrow(expect.objectContaining({ code }))
@@ -323,8 +328,10 @@ const anyCluster = fc
     const lines = nodes.map(({ gib, rack }, i): NodeLine => [`n${i}`, gib, `r${rack}`])
     const fleet = createTestFleet(lines, 'rack', poolGib * GIB)
     const at = (row: number) => `n${row % nodes.length}`
-    for (const [i, volume] of volumes.entries())
+    for (const [i, volume] of volumes.entries()) {
       putVolume(fleet, `v${i}`, volume.gib, [...new Set(volume.nodes.map(at))])
+    }
+
     for (const [i, { gib, node, standby, volume }] of vms.entries()) {
       const racks = fleet.lossDomains
       const row = standby < nodes.length ? standby : -1
@@ -334,6 +341,7 @@ const anyCluster = fc
         volumes: volume < volumes.length ? [`v${volume}`] : [],
       })
     }
+
     return fleet
   })
 
@@ -374,13 +382,15 @@ function playPossible(
 ) {
   const possible: WhatIfStep[] = []
   let results: readonly WhatIfResult[] = []
-  for (const step of steps)
+  for (const step of steps) {
     try {
       results = simulateSteps(createTestClusterModel(fleet, options), [...possible, step])
       possible.push(step)
     } catch (error) {
       expect(error).toHaveProperty('code', expect.stringMatching(/NOT_FOUND|FAILED_PRECONDITION/))
     }
+  }
+
   return { possible, results }
 }
 
@@ -409,6 +419,7 @@ describe('properties', () => {
           { type: 'ReturnNode', node },
           fail,
         ])
+
         expect(isDeepStrictEqual(second, first)).toBe(true)
         moved += first!.moves.length
         expect(back!.shortages).toEqual([])
@@ -424,10 +435,14 @@ describe('properties', () => {
       fc.property(anyCluster, fc.nat(3), (fleet, rack) => {
         const nodes = fleet.nodes.filter(({ labels }) => labels.rack === `r${rack}`)
         if (nodes.length === 0) return
+
         const play = createWhatIfSimulation(createTestClusterModel(fleet))
         simulateStep(play, failRack(`r${rack}`), createStepEffects())
-        for (const { name: node } of nodes)
+
+        for (const { name: node } of nodes) {
           simulateStep(play, { type: 'ReturnNode', node }, createStepEffects())
+        }
+
         expect(contentsOf(play.fleet)).toEqual(contentsOf(fleet))
         expect(play.stopped.size).toBe(0)
       }),
@@ -444,7 +459,9 @@ describe('properties', () => {
           ({ domains }) => domains[0] === `r${rack}`,
         )
         if (!check?.holds) return
+
         held++
+
         const [result] = simulateSteps(world, [failRack(`r${rack}`)])
         const single = (name: string) => fleet.volumes.get(name)!.pools.length === 1
         const stops = result!.impacts.filter(({ kind, subject }) => {
@@ -452,6 +469,7 @@ describe('properties', () => {
           if (kind === 'Unavailable') return !single(name)
           return kind === 'Stops' && !fleet.vms.get(name)!.volumes.some(single)
         })
+
         expect(stops).toEqual([])
       }),
       walkRunOptions(400),
@@ -463,6 +481,7 @@ describe('properties', () => {
     fc.assert(
       fc.property(anyCluster, anyStep, (fleet, step) => {
         if (step.type === 'AddNodes' || step.type === 'Place') return
+
         const { results } = playPossible(fleet, [step])
         const vms = fleet.vms.copy()
         const copy = createFleet({
@@ -471,12 +490,16 @@ describe('properties', () => {
           standbyColumns: [],
           lossLabel: '',
         })
+
         for (const vm of vms.values()) copy.putVm(vm)
+
         for (const { kind, subject, toNode } of results.flatMap(({ moves }) => moves)) {
           if (kind !== 'Restart' && kind !== 'Migrate') continue
+
           const node = copy.nodeRow(toNode)
           const before = copy.columns[0]!.used[node]!
           copy.putVm({ ...vms.get(subject.slice(3))!, node })
+
           const { capacity, used } = copy.columns[0]!
           expect(used[node], `${subject} to ${toNode}`).toBeLessThanOrEqual(
             Math.max(capacity[node]!, before),

@@ -67,6 +67,7 @@ export function imagesOf(
   const tags = new Set(
     snapshots.filter(({ id }) => backups.includes(id)).flatMap((one) => one.tags),
   )
+
   return snapshots.filter(({ id }) => tags.has(`needs=${id}`))
 }
 

@@ -26,8 +26,10 @@ const OWNERS = ['', 'abc']
 
 async function uploadImages(directory: string): Promise<ImageContent[]> {
   const uploads = openUploads(join(directory, 'images'), 0)
-  for (const owner of OWNERS)
+  for (const owner of OWNERS) {
     await uploads.of(owner).write({ sha256, sizeBytes: IMAGE.length, offsetBytes: 0, data: IMAGE })
+  }
+
   return storedImages(
     uploads,
     OWNERS.map((owner) => ({ owner, sha256 })),
@@ -40,6 +42,7 @@ it('restores the images of a backup file, and reports a truncated one', async ()
   const files = (await uploadImages(directory.path)).map(({ file }) => file)
   await writeBackup(openMemoryStore(createMemoryDisk()), path, createFakeClock(), files)
   await appendFile(path, Buffer.concat([IMAGE, IMAGE.subarray(0, 3)]))
+
   const images = appendedImages(await verifyBackup(path))
   const restored = openUploads(join(directory.path, 'restored'), 0)
   expect([...(await restoreImages(restored, images))]).toEqual([
@@ -47,8 +50,10 @@ it('restores the images of a backup file, and reports a truncated one', async ()
   ])
   await appendFile(path, IMAGE.subarray(3))
   await restoreImages(restored, images)
-  for (const owner of OWNERS)
+
+  for (const owner of OWNERS) {
     expect((await restored.of(owner).read(sha256, 0))?.data).toEqual(IMAGE)
+  }
 })
 
 it('stores one backup per run, ignores a truncated upload, and applies retention', async () => {
@@ -67,29 +72,36 @@ it('stores one backup per run, ignores a truncated upload, and applies retention
     runStartedAt: 1,
     images: (await uploadImages(location)).slice(1),
   }
+
   const from = { location, region: '', keyFile: join(location, 'key'), credentialsFile: undefined }
   await writeFile(from.keyFile, `\uFEFF${job.recoveryKey}\r\n`, 'utf16le')
   await expect(uploadClusterBackup(job)).rejects.toThrow('finds no backup target')
   await mkdir(join(location, MARKER_REPOSITORY))
+
   const first = await uploadClusterBackup(job)
   clock.set(1_000)
   expect(await uploadClusterBackup(job)).toEqual(first)
 
   const repository = openRepository(job.target, repositoryAccess(job.recoveryKey, STATE_REPOSITORY))
   await repository.store(STATE_FILE, [Buffer.from('trunc')], ['cluster=c1', 'schedule=state'])
+
   const lines: string[] = []
   await printClusterBackups(from, (line) => lines.push(line))
   expect(lines.map((line) => line.split(' ')[0])).toEqual(['ID', first.id.slice(0, 12)])
 
   await job.store.commit({ guards: [], operations: [{ type: 'put', key: 'added', value: '1' }] })
+
   const second = await uploadClusterBackup({ ...job, runStartedAt: 2 })
   expect((await repository.snapshotIds()).size).toBe(3)
+
   const { images } = await downloadClusterBackup(
     from,
     second.id.slice(0, 12),
     join(location, 'file'),
   )
+
   expect(await readFile(join(location, 'file'), 'utf8')).toContain('"added"')
+
   const restored = openUploads(join(location, 'restored'), 0)
   await restoreImages(restored, images)
   expect([await restored.has(sha256), await restored.of('abc').has(sha256)]).toEqual([false, true])

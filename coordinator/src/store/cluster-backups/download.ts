@@ -35,6 +35,7 @@ async function readSecret<T>(path: string, parse: (text: string, path: string) =
   const bytes = await readFile(path).catch((cause) => {
     throw new KeelsonError('INVALID_ARGUMENT', `cannot read ${path}`, { cause })
   })
+
   return parse(decodeText(bytes), path)
 }
 
@@ -64,9 +65,11 @@ export async function printClusterBackups(
     String(revision),
     schedule,
   ])
+
   const widths = [SHORT_ID_LENGTH, 24, 36, 10, 0]
-  for (const row of [['ID', 'CREATED', 'CLUSTER', 'REVISION', 'SCHEDULE'], ...rows])
+  for (const row of [['ID', 'CREATED', 'CLUSTER', 'REVISION', 'SCHEDULE'], ...rows]) {
     print(row.map((cell, index) => cell.padEnd(widths[index]!)).join('  '))
+  }
 }
 
 /** Writes a backup to `path`. `wanted` is "latest" or a prefix of its ID. */
@@ -82,6 +85,7 @@ export async function downloadClusterBackup(
     file: imageFileIn(snapshot),
     read: () => repository.read(snapshot.id, IMAGE_FILE),
   }))
+
   return { ...backup, images }
 }
 

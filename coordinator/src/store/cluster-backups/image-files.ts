@@ -22,9 +22,11 @@ export async function storedImages(
   for (const { owner, sha256 } of files) {
     const sizeBytes = await uploads.of(owner).sizeOf(sha256)
     if (sizeBytes === undefined) continue
+
     const file = { owner, sha256, sizeBytes }
     images.set(`${owner}/${sha256}`, { file, read: () => readStored(uploads, file) })
   }
+
   return [...images.values()]
 }
 
@@ -34,8 +36,10 @@ async function* readStored(
 ): AsyncGenerator<Uint8Array> {
   for (let offsetBytes = 0; offsetBytes < sizeBytes; ) {
     const piece = await uploads.of(owner).read(sha256, offsetBytes)
-    if (!piece?.data.length)
+    if (!piece?.data.length) {
       throw new KeelsonError('ABORTED', 'an image was deleted during the backup; try again')
+    }
+
     offsetBytes += piece.data.length
     yield piece.data
   }
@@ -57,10 +61,12 @@ export async function restoreImages(
   images: readonly ImageContent[],
 ): Promise<Map<string, string>> {
   const errors = new Map<string, string>()
-  for (const image of images)
+  for (const image of images) {
     await restoreImage(uploads, image).catch((error) =>
       errors.set(image.file.sha256, errorChain(error)),
     )
+  }
+
   return errors
 }
 
@@ -68,9 +74,13 @@ async function restoreImage(uploads: UploadStore, { file, read }: ImageContent):
   const { owner, sha256, sizeBytes } = file
   const files = uploads.of(owner)
   if (await files.has(sha256)) return
+
   await files.remove(sha256)
+
   let offsetBytes = 0
-  for await (const data of read())
+  for await (const data of read()) {
     offsetBytes = await files.write({ sha256, sizeBytes, offsetBytes, data })
+  }
+
   if (offsetBytes < sizeBytes) throw new KeelsonError('DATA_LOSS', 'the backup is truncated')
 }

@@ -59,6 +59,7 @@ export async function uploadClusterBackup(job: ClusterBackupJob): Promise<Cluste
   const images = repeated ? [] : await storeImages(repository, job, intact)
   const newest = completeBackups(all).find(({ cluster }) => cluster === job.cluster)
   const backup = repeated ?? (await storeState(repository, job, images, newest))
+
   // A damaged backup displaces no good one, and stays as long as usual: its data may come back.
   const backups = [earlier, completeBackups(own)].flatMap((some) => retained(backup, some, job))
   const kept = new Set([...backups, ...images, ...imagesOf(own, backups).map(({ id }) => id)])
@@ -67,15 +68,19 @@ export async function uploadClusterBackup(job: ClusterBackupJob): Promise<Cluste
     await repository.forget(unneeded.map(({ id }) => id))
     await pruneDespiteDamage(repository)
   }
+
   return backup
 }
 
 /** Repairs the repository, and returns the IDs of the snapshots that remain unreadable. */
 async function findDamaged(repository: Repository): Promise<ReadonlySet<string>> {
   if (!(await repairRepository(repository, 'Sample'))) return new Set()
+
   let damage = await inspectRepository(repository, 'Sample')
-  if (damage && (await indexStrayPacks(repository, damage)))
+  if (damage && (await indexStrayPacks(repository, damage))) {
     damage = await inspectRepository(repository, 'Sample')
+  }
+
   return new Set(damage?.defects.keys())
 }
 
@@ -112,6 +117,7 @@ async function storeImages(
     const known = stored.find((one) => sameData(imageFileIn(one), file))
     ids.push(known?.id ?? (await repository.store(IMAGE_FILE, read(), tags)))
   }
+
   return ids
 }
 
@@ -120,11 +126,13 @@ async function prepareRepository(job: ClusterBackupJob): Promise<Repository> {
   const access = repositoryAccess(recoveryKey, STATE_REPOSITORY)
   const repository = openRepository(target, access, { signal })
   // The coordinator does not run as root, so it cannot look inside a directory target's marker.
-  if (!(await listTarget(target, '', signal)).includes(MARKER_REPOSITORY))
+  if (!(await listTarget(target, '', signal)).includes(MARKER_REPOSITORY)) {
     throw new BackupError(
       'Unreachable',
       'the coordinator finds no backup target at its location; mount it on every coordinator, or use S3',
     )
+  }
+
   await repository.ensure()
   return repository
 }
@@ -144,7 +152,9 @@ async function storeState(
     `schedule=${schedule}`,
     ...images.map((image) => `needs=${image}`),
   ])
+
   await fetchStateFile(repository, id, path)
+
   const { clusterRevision: revision, createdAt } = await verifyBackup(path)
   const orderedAt = Math.max(createdAt, (previous?.orderedAt ?? 0) + 1)
   const backup: ClusterBackup = {
@@ -156,6 +166,7 @@ async function storeState(
     orderedAt,
     revision,
   }
+
   await markComplete(repository, backup)
   return backup
 }

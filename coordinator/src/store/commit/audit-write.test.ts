@@ -18,6 +18,7 @@ it.each([
     onFailure: () => undefined,
     auditWrite: () => ({ kind: 'generation', id: 'entry', value: { generation: 1 } }),
   })
+
   const admission = createAdmission({ clock: createFakeClock(), rng: seededRng(1) })
   const authority = { certificatePem: 'x'.repeat(sample.sizeBytes), privateKeyPem: 'key' }
   await pipeline.submit(admission.plain('InitializeCluster', 'test', { clusterId: 'c', authority }))

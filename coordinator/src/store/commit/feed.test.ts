@@ -12,6 +12,7 @@ function follower(feed: WritableFeed, after: number) {
   const done = (async () => {
     for await (const { revision } of feed.follow(after, abort.signal)) revisions.push(revision)
   })()
+
   return { revisions, done, stop: () => abort.abort() }
 }
 
@@ -31,6 +32,7 @@ describe('following', () => {
     expect(fromStart.revisions).toEqual([11, 12, 13, 14])
     expect(fromMiddle.revisions).toEqual([13, 14])
     expect(fromNow.revisions).toEqual([14])
+
     for (const { stop, done } of [fromStart, fromMiddle, fromNow]) {
       stop()
       await done
@@ -44,6 +46,7 @@ describe('following', () => {
     waiting.stop()
     await waiting.done
     feed.publish(commit(1))
+
     const late = follower(feed, 0)
     late.stop()
     await late.done
@@ -59,6 +62,7 @@ describe('following', () => {
     first.stop()
     await first.done
     feed.publish(commit(3))
+
     const second = follower(feed, first.revisions.at(-1)!)
     feed.publish(commit(4))
     await settle()
@@ -78,6 +82,7 @@ describe('a feed that has forgotten', () => {
     })
     for (const revision of [6, 7, 8, 9]) feed.publish(commit(revision))
     await expect(follower(feed, 5).done).rejects.toMatchObject({ reason: 'compacted' })
+
     const kept = follower(feed, 7)
     await settle()
     kept.stop()
@@ -103,17 +108,20 @@ describe('a feed that has forgotten', () => {
         const reader = feed.follow(0, abort.signal)
         let newest = 0
         let position = 0
-        for (const step of sequence)
-          if (step === 'publish') feed.publish(commit(++newest))
-          else if (position < newest) {
+        for (const step of sequence) {
+          if (step === 'publish') {
+            feed.publish(commit(++newest))
+          } else if (position < newest) {
             const read = reader.next().catch((error) => error)
             const { value, code } = await read
             if (code !== undefined) {
               expect(newest - position).toBeGreaterThanOrEqual(capacity)
               return
             }
+
             expect(value.revision).toBe(++position)
           }
+        }
       }),
       { numRuns: 200 },
     )
@@ -131,6 +139,7 @@ describe('a feed that has ended', () => {
     feed.end(end)
     feed.end(new KeelsonError('UNAVAILABLE', 'too late'))
     await expect(waiting.done).rejects.toBe(end)
+
     const late = follower(feed, 1)
     await expect(late.done).rejects.toBe(end)
     expect([waiting.revisions, late.revisions]).toEqual([[1, 2], [2]])

@@ -41,9 +41,11 @@ export function createFeed(revision: number, capacity: number): WritableFeed {
   const subscribers = new Set<Subscriber>()
   const kept: Commit[] = []
   const waiting = new Set<() => void>()
+
   /** Revision before the oldest kept transaction. */
   let forgotten = revision
   let ended: KeelsonError | undefined
+
   const wakeAll = () => {
     for (const wake of [...waiting]) wake()
   }
@@ -56,25 +58,30 @@ export function createFeed(revision: number, capacity: number): WritableFeed {
     async *follow(after, signal) {
       let position = after
       while (!signal.aborted) {
-        if (position < forgotten)
+        if (position < forgotten) {
           throw new KeelsonError(
             'OUT_OF_RANGE',
             `revision ${position} is too old, changes are kept from ${forgotten}`,
             { reason: 'compacted', details: ['list again and watch from there'] },
           )
+        }
+
         const next = kept[firstAfter(kept, position)]
         if (next) {
           position = next.revision
           yield next
           continue
         }
+
         if (ended) throw ended
+
         await new Promise<void>((resolve) => {
           const wake = () => {
             waiting.delete(wake)
             signal.removeEventListener('abort', wake)
             resolve()
           }
+
           waiting.add(wake)
           signal.addEventListener('abort', wake, { once: true })
         })
@@ -82,11 +89,13 @@ export function createFeed(revision: number, capacity: number): WritableFeed {
     },
     publish(commit) {
       kept.push(commit)
+
       // Dropping half at once keeps the cost of forgetting constant per transaction.
       if (kept.length >= capacity * 2) {
         const dropped = kept.splice(0, capacity)
         forgotten = dropped[dropped.length - 1]!.revision
       }
+
       for (const subscriber of subscribers) subscriber(commit)
       wakeAll()
     },
@@ -105,5 +114,6 @@ function firstAfter(commits: readonly Commit[], revision: number): number {
     if (commits[middle]!.revision <= revision) low = middle + 1
     else high = middle
   }
+
   return low
 }

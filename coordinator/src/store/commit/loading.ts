@@ -51,8 +51,10 @@ export async function runYielding(steps: Iterable<unknown>): Promise<void> {
 function* takePage(state: ClusterState, { records, revision }: Page, forms: RecordSchemas) {
   for (const [index, { key, modRevision, value }] of records.entries()) {
     if (index % RECORDS_AT_ONCE === RECORDS_AT_ONCE - 1) yield
+
     state.apply([writeOf(key, value, forms)], modRevision)
   }
+
   state.apply([], revision)
 }
 
@@ -69,6 +71,7 @@ function takeChanges(
   const gone = writes.filter(
     ({ id, kind, value }) => uidOf(state.table(kind).get(id)) !== uidOf(value),
   )
+
   state.apply(
     gone.map(({ id, kind }) => ({ id, kind, value: undefined }) as Write),
     state.revision,

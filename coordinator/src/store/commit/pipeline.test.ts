@@ -58,6 +58,7 @@ function startPipeline(faults: MemoryFaults = {}, state = createClusterState()):
     checked: true,
     onFailure: (error) => failures.push(error),
   })
+
   pipeline.feed.subscribe((commit) => published.push(commit))
   return {
     pipeline,
@@ -70,6 +71,7 @@ function startPipeline(faults: MemoryFaults = {}, state = createClusterState()):
 }
 
 let uids = 0
+
 function createClass(name: string, replicas = 1, dryRun = false): Command {
   return {
     type: 'CreateClass',
@@ -103,6 +105,7 @@ function watched<T>(promise: Promise<T>): { readonly outcome: () => string } {
       outcome = error.code
     },
   )
+
   return { outcome: () => outcome }
 }
 
@@ -121,6 +124,7 @@ describe('a reply', () => {
     const { pipeline, settle, flush } = startPipeline()
     void pipeline.submit(createClass('gold'))
     await settle()
+
     const again = watched(pipeline.submit(createClass('gold')))
     await settle()
     expect(again.outcome()).toBe('pending')
@@ -132,6 +136,7 @@ describe('a reply', () => {
     const { pipeline, settle, flush } = startPipeline()
     void pipeline.submit(createClass('gold'))
     void pipeline.submit(deleteClass('gold'))
+
     const again = watched(pipeline.submit(deleteClass('gold')))
     await settle()
     expect(again.outcome()).toBe('pending')
@@ -144,6 +149,7 @@ describe('a reply', () => {
     const created = pipeline.submit(createClass('gold'))
     const deleted = pipeline.submit(deleteClass('gold'))
     await flush()
+
     const { revision, record } = await created
     expect(record('class', 'gold')?.meta.resourceVersion).toBe(revision)
     expect((await deleted).record('class', 'gold')).toBeUndefined()
@@ -171,11 +177,14 @@ describe('a transaction the store could never take', () => {
   it('is refused, changes nothing, and the next one is taken', async () => {
     const { pipeline, failures, flush } = startPipeline()
     const large = { ...createClass('large'), labels: { note: 'x'.repeat(2_000_000) } } as Command
-    for (const dryRun of [true, false])
+    for (const dryRun of [true, false]) {
       await expect(pipeline.submit({ ...large, dryRun } as Command)).rejects.toMatchObject({
         code: 'INVALID_ARGUMENT',
       })
+    }
+
     expect([pipeline.state.revision, pipeline.state.classes.size]).toEqual([0, 0])
+
     const next = watched(pipeline.submit(createClass('small')))
     await flush()
     expect([next.outcome(), failures]).toEqual(['done', []])
@@ -189,6 +198,7 @@ describe('readers', () => {
     await settle()
     expect(idle.outcome()).toBe('done')
     void pipeline.submit(createClass('gold'))
+
     const busy = watched(pipeline.settled())
     await settle()
     expect(busy.outcome()).toBe('pending')
@@ -205,12 +215,15 @@ describe('followers', () => {
     void pipeline.submit(createClass('gold', 2))
     await flush()
     expect(published.map(({ revision }) => revision)).toEqual([1, 2, 3])
+
     const shown = published.map(({ changes }) => {
       const change = changes.find(({ kind }) => kind === 'class')
       const replicas = (record: unknown) =>
         (record as { spec: { replicas: number } } | undefined)?.spec.replicas
+
       return [replicas(change?.before), replicas(change?.value)]
     })
+
     expect(shown).toEqual([
       [undefined, 1],
       [1, undefined],
@@ -223,6 +236,7 @@ describe('followers', () => {
     const { pipeline, published, settle, flush } = startPipeline({
       beforeCommit: () => (++commits > 2 ? new KeelsonError('UNAVAILABLE', 'gone') : undefined),
     })
+
     const token = (user: string): Command => ({
       type: 'CreateUserToken',
       stamp: { now: 1, actor: 'user/ada', uid: 'uid' },
@@ -231,14 +245,18 @@ describe('followers', () => {
       user,
       role: 'admin',
     })
+
     void pipeline.submit(token('durable'))
     await settle()
+
     // The second group is under way when the third transaction changes the same record.
     const lost = [pipeline.submit(token('lost')), pipeline.submit(token('lost too'))].map(watched)
     await flush()
+
     const users = published.flatMap(({ changes }) =>
       changes.flatMap((change) => (change.kind === 'userToken' ? change.value?.user : [])),
     )
+
     expect(users).toEqual(['durable'])
     expect(lost.map(({ outcome }) => outcome())).toEqual(['UNAVAILABLE', 'UNAVAILABLE'])
   })
@@ -256,6 +274,7 @@ describe('a store that refuses a transaction', () => {
     const { pipeline, failures, disk, settle, flush } = bench
     const first = watched(pipeline.submit(createClass('a')))
     await settle()
+
     // One group with the broken transaction and one behind it; then one more group.
     const broken = ['b', 'c'].map((name) => watched(pipeline.submit(createClass(name))))
     const reader = watched(pipeline.settled())
@@ -281,9 +300,11 @@ describe('a store that refuses a transaction', () => {
       const { signal } = new AbortController()
       for await (const { revision } of pipeline.feed.follow(0, signal)) seen.push(revision)
     })()
+
     const ended = watched(watching)
     void pipeline.submit(createClass('a'))
     await flush()
+
     const lost = watched(pipeline.submit(createClass('b')))
     await flush()
     expect([seen, ended.outcome(), lost.outcome()]).toEqual([[1], 'UNAVAILABLE', 'UNAVAILABLE'])
@@ -304,23 +325,28 @@ describe('a store that refuses a transaction', () => {
     const { pipeline, disk, flush } = startPipeline({
       afterCommit: () => new KeelsonError('UNAVAILABLE', 'the answer got lost'),
     })
+
     const lost = pipeline.submit(createClass('a'))
     const refused = expect(lost).rejects.toMatchObject({
       code: 'UNAVAILABLE',
       reason: 'outcome-unknown',
     })
+
     await flush()
     await refused
     disk.crash()
+
     const store = openMemoryStore(disk)
     const state = await loadState(store)
     expect(state.classes.has('a')).toBe(true)
+
     const next = createPipeline({
       store,
       state,
       checked: true,
       onFailure: () => undefined,
     })
+
     await expect(next.submit(createClass('a'))).resolves.toMatchObject({ outcome: { name: 'a' } })
     expect(disk.revision).toBe(1)
   })
@@ -335,6 +361,7 @@ describe('stopping', () => {
     expect([first.outcome(), stopped.outcome()]).toEqual(['pending', 'pending'])
     await flush()
     expect([first.outcome(), stopped.outcome()]).toEqual(['done', 'done'])
+
     const { signal } = new AbortController()
     await expect(pipeline.feed.follow(1, signal).next()).rejects.toThrow('is stopping')
     expect(failures).toEqual([])
@@ -347,6 +374,7 @@ describe('loading the state', () => {
     ['text that is not JSON', 'class/a', '{"v":1', 'record class/a is not readable'],
     ['a text without a form', 'class/a', '{"r":{}}', 'record class/a lacks a schema'],
   ]
+
   it.each(damaged)('refuses %s', async (_name, key, value, message) => {
     const store = openMemoryStore(createMemoryDisk())
     await store.commit({ guards: [], operations: [{ type: 'put', key, value }] })
@@ -382,10 +410,12 @@ async function walkUntilCrash(
 ): Promise<Ending> {
   const disk = createMemoryDisk()
   let commits = 0
+
   const fault = () => {
     if (++commits === crashAt) disk.crash()
     return undefined
   }
+
   const store = openMemoryStore(disk, { faults: { [when]: fault } })
   const state = createClusterState()
   const scene: CommandContext = { state, ...createStamps() }
@@ -393,17 +423,21 @@ async function walkUntilCrash(
   const pipeline = createPipeline(parts)
   const published: Commit[] = []
   pipeline.feed.subscribe((commit) => published.push(commit))
+
   const history = new Map([[0, fingerprint(state)]])
   const replies: Promise<Committed | undefined>[] = []
+
   async function submitAll(commands: Iterable<Command>): Promise<void> {
     for (const command of commands) {
       scene.advance(1_000)
       replies.push(pipeline.submit(command).catch(() => undefined))
       history.set(state.revision, fingerprint(state))
+
       // Some go out together, some wait for those before.
       if (replies.length % 3 === 0) await replies.at(-1)
     }
   }
+
   await submitAll([initializeCluster(scene)])
   await submitAll(populate(scene))
   for (const action of actions) await submitAll(actionToCommands(scene, action))
@@ -435,8 +469,9 @@ describe('after a crash at any moment of any walk', () => {
         const { disk, state, stamps } = await walkUntilCrash(actions, 0, 'afterCommit')
         const loaded = await loadState(openMemoryStore(disk))
         const since = stamps.now()
-        for (const action of next)
+        for (const action of next) {
           expect(outcomes(loaded, since, action)).toEqual(outcomes(state, since, action))
+        }
       }),
       walkRunOptions(40),
     )
@@ -457,12 +492,15 @@ describe('a state that follows the store', () => {
             const value = write.value && RECORD_SCHEMAS.encode(write, RECORD_SCHEMAS.newest)
             heard.set(key, { key, revision, value })
           }
+
           if (revision % most > 0 && revision < state.revision) continue
+
           stateCopier().follow(copy, [...heard.values()], revision)
           heard.clear()
           expect(fingerprint(copy)).toBe(history.get(revision))
           expect(checkInvariants(copy)).toEqual([])
         }
+
         expect(copy.revision).toBe(state.revision)
       }),
       walkRunOptions(20),
@@ -486,7 +524,7 @@ function outcomes(state: ClusterState, since: number, action: WalkAction): unkno
   const stamps = createStamps()
   stamps.advance(since - stamps.now() + state.revision * 1_000)
   const results: unknown[] = []
-  for (const command of actionToCommands({ state, ...stamps }, action))
+  for (const command of actionToCommands({ state, ...stamps }, action)) {
     try {
       const { writes } = decide(state, command)
       state.apply(writes, state.revision + 1)
@@ -494,5 +532,7 @@ function outcomes(state: ClusterState, since: number, action: WalkAction): unkno
     } catch (error) {
       results.push((error as Error).message)
     }
+  }
+
   return results
 }

@@ -58,7 +58,6 @@ export interface PipelineOptions {
   readonly onFailure: (error: KeelsonError) => void
 }
 
-/** The running pipeline. */
 export interface Pipeline {
   readonly state: StateView
   readonly feed: Feed
@@ -103,6 +102,7 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
       feed.end(new KeelsonError('UNAVAILABLE', 'the coordinator is reloading its state; try again'))
       options.onFailure(known)
     }
+
     return known
   }
 
@@ -131,17 +131,21 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
     const { operations, sizeBytes } = encode(writes)
     const entry = options.auditWrite?.(command, decision)
     if (!entry) return write(writes, operations, strayed)
+
     if (
       writes.length === MAX_TRANSACTION_ITEMS ||
       sizeBytes > MAX_TRANSACTION_BYTES - AUDIT_ENTRY_BYTES
-    )
+    ) {
       return Promise.all([write(writes, operations, strayed), append([entry])]).then(([own]) => own)
+    }
+
     operations.push(operation(entry, forms, formOf(writes, state)))
     return write([...writes, entry], operations, strayed)
   }
 
   async function append(writes: readonly Write[]): Promise<void> {
     if (failure) refuse()
+
     await write(writes, encode(writes).operations, () => [])
   }
 
@@ -153,18 +157,22 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
     const revision = state.revision + 1
     const before = writes.map((item) => state.table(item.kind).get(item.id))
     state.apply(writes, revision)
+
     // Taken now: once this is durable, the state may show later writes that are not.
     const changes = writes.map(
       (item, index): Change => ({ ...stamped(state, item), before: before[index] }),
     )
     if (options.checked) assertSound(state, strayed())
+
     const committed = store.commit({ guards: [], operations })
     last = committed
+
     try {
       const reached = await committed
       assert(reached === revision, `store is at ${reached}, state at ${revision}`)
     } catch (error) {
       fail(error)
+
       // The store may have committed despite a lost response, so callers must check before
       // retrying.
       return refuse({
@@ -172,6 +180,7 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
         details: ['the change may still have been applied; check before retrying'],
       })
     }
+
     feed.publish({ revision, changes })
     return { revision, record: recordsOf(changes) }
   }
@@ -190,6 +199,7 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
     append,
     async submit(command) {
       if (failure) refuse()
+
       const strayed = options.checked ? createTransitionCheck(state, command) : () => []
       let decision: Decision
       try {
@@ -197,22 +207,28 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
       } catch (error) {
         // What it was refused for may not be durable yet.
         await settled()
+
         // A decision changes nothing, so its failed assertion need not end the process.
-        if (error instanceof AssertionError && !options.checked)
+        if (error instanceof AssertionError && !options.checked) {
           throw new Error(`${command.type} failed`, { cause: error })
+        }
+
         throw error
       }
+
       const { writes, outcome } = decision
       if (command.dryRun) {
         encode(writes)
         return { outcome, revision: state.revision, record: recordsOf(writes) }
       }
+
       if (writes.length === 0) {
         // Nothing to write, but what it saw may not be durable yet.
         const { revision } = state
         await settled()
         return { outcome, revision, record: recordsOf(writes) }
       }
+
       return { outcome, ...(await writeAudited(command, decision, strayed)) }
     },
     async stop() {

@@ -32,6 +32,7 @@ export async function createScratchPipeline(
     checked: false,
     onFailure: () => undefined,
   })
+
   let shortages = 0
   return {
     ...pipeline,
@@ -58,12 +59,15 @@ function assumedReady(state: ClusterState, type: string, id: string): Write[] {
     const status = { ...pool.status, ...sizes, phase: 'Ready' as const }
     return [{ kind: 'pool', id, value: { ...pool, status } }]
   }
+
   const image = type === 'CreateImage' ? state.table('image').get(id) : undefined
   if (image?.status.phase !== 'Pending') return []
+
   const status = {
     ...image.status,
     sizeBytes: image.status.sizeBytes || ASSUMED_IMAGE_BYTES,
     phase: 'Ready' as const,
   }
+
   return [{ kind: 'image', id, value: { ...image, status } }]
 }

@@ -93,11 +93,14 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
       ...(isIP(hostOf(address)) && { 'grpc.ssl_target_name_override': 'etcd.invalid' }),
     }),
   }))
+
   const channel = channelOver(connections, { connectTimeoutMs: CONNECT_TIMEOUT_MS })
   const identity = createIdentity(channel, user)
   const cache = new Map<string, { at: number; facts: Promise<EndpointFacts> }>()
+
   const asUser = async <T>(act: (metadata: Record<string, string>) => Promise<T>): Promise<T> => {
     await own?.refresh()
+
     try {
       const metadata = await identity.metadata()
       try {
@@ -111,6 +114,7 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
       throw explain(error, { user: user?.name, certificate: own?.problem() })
     }
   }
+
   return {
     prefix,
     location: `etcd ${endpoints.join(',')}${prefix}`,
@@ -122,8 +126,10 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
           return await callUnary(channel, method, request, options)
         } catch (error) {
           // A member that hangs would be asked again and again.
-          if (isCode(error, 'DEADLINE_EXCEEDED') || isCode(error, 'UNAVAILABLE'))
+          if (isCode(error, 'DEADLINE_EXCEEDED') || isCode(error, 'UNAVAILABLE')) {
             channel.avoid(first)
+          }
+
           throw error
         }
       }),
@@ -136,6 +142,7 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
               metadata,
               timeoutMs,
             }).catch((error) => KeelsonError.from(error))
+
             return { endpoint: connection.address, answer }
           }),
         ),
@@ -144,20 +151,26 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
       await own?.refresh()
       const headers = await identity.metadata()
       signal.throwIfAborted()
+
       const connection = channel.connections()[0]!
       const metadata = new Metadata()
-      for (const [name, value] of Object.entries({ ...headers, hasleader: 'true' }))
+      for (const [name, value] of Object.entries({ ...headers, hasleader: 'true' })) {
         metadata.set(name, value)
+      }
+
       const call = connection.client.makeBidiStreamRequest(
         method.path,
         method.requestSerialize,
         method.responseDeserialize,
         metadata,
       )
+
       // The loop below reports errors; an error event without a listener would end the process.
       call.on('error', () => undefined)
+
       const cancel = () => call.cancel()
       signal.addEventListener('abort', cancel, { once: true })
+
       try {
         call.write(request)
         yield* call
@@ -180,6 +193,7 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
     async factsOf(endpoint) {
       const known = cache.get(endpoint)
       if (known && Date.now() - known.at < FACTS_MS) return known.facts
+
       const facts = readEndpointFacts(endpoint, own?.current(), CONNECT_TIMEOUT_MS)
       cache.set(endpoint, { at: Date.now(), facts })
 
@@ -207,16 +221,20 @@ export function withLocalReads(client: EtcdClient): EtcdClient {
 function createIdentity(channel: Channel, user: EtcdOptions['user']) {
   let token: Promise<string> | undefined
   let current = ''
+
   const authenticate = async ({ name, passwordFile }: NonNullable<typeof user>) => {
     const password = (await readSecret(passwordFile)).toString('utf8').trim()
     const request = { name, password }
     return (await callUnary(channel, AuthService.authenticate, request, { timeoutMs: TIMEOUT_MS }))
       .token
   }
+
   return {
     async metadata(): Promise<Record<string, string>> {
       if (user === undefined) return {}
+
       token ??= authenticate(user)
+
       try {
         current = await token
         return { token: current }
@@ -231,11 +249,13 @@ function createIdentity(channel: Channel, user: EtcdOptions['user']) {
      */
     isStale(error: unknown, { token: used }: Record<string, string>): boolean {
       if (used === undefined || !STALE.test(errorChain(error))) return false
+
       // Others may have found out before, and have asked for the next one already.
       if (used === current) {
         token = undefined
         current = ''
       }
+
       return true
     },
   }
@@ -256,15 +276,18 @@ function explain(
     const who = user ? `user ${user} with this password` : 'anonymous clients'
     return new KeelsonError('UNAUTHENTICATED', `etcd denies access to ${who}`, { cause: error })
   }
-  if (code === 'RESOURCE_EXHAUSTED' && FULL.test(message))
+
+  if (code === 'RESOURCE_EXHAUSTED' && FULL.test(message)) {
     return new KeelsonError(code, 'etcd has reached its space quota and rejects writes', {
       cause: error,
       details: [
         'compact, defragment, disarm: docs/how-to/install/high-availability.md#free-space-in-etcd',
       ],
     })
+  }
+
   // The end of a connection does not say whose certificate it was for.
-  if (certificate !== undefined && (isTransientEtcdError(error) || code === 'UNAUTHENTICATED'))
+  if (certificate !== undefined && (isTransientEtcdError(error) || code === 'UNAUTHENTICATED')) {
     return new KeelsonError(
       'UNAVAILABLE',
       `the etcd client certificate is not usable: ${certificate}`,
@@ -273,6 +296,8 @@ function explain(
         details: ['replace the certificate file; it is reloaded automatically'],
       },
     )
+  }
+
   return error
 }
 

@@ -31,8 +31,10 @@ export async function registerCoordinator(
     } catch {
       // Others see it as gone until a later round works.
     }
+
     await sleep(clock, INTERVAL_MS, signal).catch(() => undefined)
   }
+
   await client.call(LeaseService.leaseRevoke, { ID: lease }).catch(() => undefined)
 }
 

@@ -55,8 +55,10 @@ describe('an etcd that asks for certificates', () => {
       ipAddresses: ['127.0.0.1'],
       validForMs: HOUR_MS,
     })
+
     const authorityFile = await put('ca.pem', pair.certificatePem)
     tls = { authorityFile, ...(await renew()) }
+
     const certificateFile = await put('etcd.pem', server.certificatePem)
     const keyFile = await put('etcd.key', server.privateKeyPem)
     etcd = await startSecureEtcd({ authorityFile, certificateFile, keyFile }, tls)
@@ -76,6 +78,7 @@ describe('an etcd that asks for certificates', () => {
       clusterId: 'c1',
       validForMs: HOUR_MS,
     })
+
     return {
       certificateFile: await put('own.pem', certificatePem),
       keyFile: await put('own.key', privateKeyPem),
@@ -119,18 +122,23 @@ describe('an etcd whose tokens end with every change of its users', () => {
       publicKeyEncoding: { type: 'spki', format: 'pem' },
       privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
     })
+
     const files = [await put('jwt.pub', keys.publicKey), await put('jwt.key', keys.privateKey)]
     const jwt = `jwt,pub-key=${files[0]},priv-key=${files[1]},sign-method=RS256,ttl=10m`
     etcd = await startEtcd('--auth-token', jwt)
     await administer('user/add', { name: 'root', password: 'admin' })
     await administer('user/grant', { user: 'root', role: 'root' })
     await administer('enable', {})
+
     const user = { name: 'root', passwordFile: await put('password', 'admin\n') }
     client = await createEtcdClient({ endpoints: [etcd.endpoint], user })
+
     const store = await openEtcdStore(client, { clock: systemClock, rng: systemRng })
     const write = (value: string) =>
       store.commit({ guards: [], operations: [{ type: 'put', key: 'a', value }] })
+
     expect(await write('before')).toBe(1)
+
     const { token } = await administer('authenticate', { name: 'root', password: 'admin' })
     await administer('user/add', { name: 'ada', password: 'x' }, token)
     expect(await Promise.all([write('after'), write('later')])).toEqual([2, 3])

@@ -44,23 +44,29 @@ export async function createTlsCredentials(files: TlsFiles): Promise<TlsCredenti
   let lookedAt = Date.now()
   const forAuthority = new Set<experimental.CaCertificateUpdateListener>()
   const forOwn = new Set<experimental.IdentityCertificateUpdateListener>()
+
   const tell = () => {
     const { ca, cert, key } = content
     for (const listener of forAuthority) listener({ caCertificate: ca })
-    for (const listener of forOwn)
+
+    for (const listener of forOwn) {
       listener(cert && key ? { certificate: cert, privateKey: key } : null)
+    }
   }
+
   // The transport must finish subscribing before it is notified, or it loses the update.
   const add = <T>(listeners: Set<T>, listener: T) => {
     listeners.add(listener)
     process.nextTick(tell)
   }
+
   const provider: experimental.CertificateProvider = {
     addCaCertificateListener: (listener) => add(forAuthority, listener),
     removeCaCertificateListener: (listener) => forAuthority.delete(listener),
     addIdentityCertificateListener: (listener) => add(forOwn, listener),
     removeIdentityCertificateListener: (listener) => forOwn.delete(listener),
   }
+
   const own = files.certificateFile === undefined ? null : provider
   return {
     channelTo: (host) =>
@@ -71,15 +77,19 @@ export async function createTlsCredentials(files: TlsFiles): Promise<TlsCredenti
     current: () => content,
     async refresh() {
       if (Date.now() - lookedAt < LOOK_MS) return
+
       lookedAt = Date.now()
+
       // Files that are being replaced do not belong together for a moment.
       const next = await readContent(files).catch(() => content)
       if (isSame(next, content)) return
+
       content = next
       tell()
     },
     problem() {
       if (content.cert === undefined) return undefined
+
       const { notAfter, notBefore } = validityOf(content.cert.toString())
       const now = Date.now()
       const at = (time: number) => new Date(time).toISOString()
@@ -94,6 +104,7 @@ async function readContent(files: TlsFiles): Promise<TlsContent> {
   const { authorityFile, certificateFile, keyFile } = files
   const ca = await readSecret(authorityFile)
   if (certificateFile === undefined || keyFile === undefined) return { ca }
+
   const [cert, key] = [await readSecret(certificateFile), await readSecret(keyFile)]
   try {
     if (new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) return { ca, cert, key }
@@ -101,6 +112,7 @@ async function readContent(files: TlsFiles): Promise<TlsContent> {
     const problem = `${certificateFile} or ${keyFile} is not PEM`
     throw new KeelsonError('INVALID_ARGUMENT', problem, { cause })
   }
+
   throw new KeelsonError('INVALID_ARGUMENT', `${keyFile} is not the key of ${certificateFile}`)
 }
 

@@ -12,14 +12,18 @@ it('shrinks a mostly unused file, but not while another member is down', async (
   const degraded = await createEtcdClient({
     endpoints: [etcd.endpoint, `127.0.0.1:${await freePort()}`],
   })
+
   onTestFinished(client.close)
   onTestFinished(degraded.close)
+
   const store = await openEtcdStore(client, { clock: systemClock, rng: systemRng })
   const put = (value: string): Promise<unknown> =>
     store.commit({ guards: [], operations: [{ type: 'put', key: 'a', value }] })
+
   for (let round = 0; round < 8; round++) await put('x'.repeat(500_000))
   await put('kept')
   await store.compact(store.revision)
+
   async function attempt(): Promise<string | undefined> {
     // etcd counts the freed pages at a later commit.
     await put('kept')
@@ -27,6 +31,7 @@ it('shrinks a mostly unused file, but not while another member is down', async (
     expect.soft(await defragmentNext(client)).toBeUndefined()
     return defragmentNext(client, 3_000_000)
   }
+
   await expect.poll(attempt).toBe(etcd.endpoint)
   await expect.poll(async () => (await store.status()).sizeBytes).toBeLessThan(1_000_000)
   expect(await store.get('a')).toMatchObject({ value: 'kept' })

@@ -17,11 +17,13 @@ export async function defragmentNext(
   const due: string[] = []
   for (const { answer, endpoint } of await client.callEach(MaintenanceService.status, {})) {
     if (answer instanceof KeelsonError || answer.leader === 0n) return undefined
+
     const unusedBytes = answer.dbSize - answer.dbSizeInUse
     if (unusedBytes < minUnusedBytes || unusedBytes < answer.dbSizeInUse) continue
     if (answer.leader === answer.header?.memberId) due.push(endpoint)
     else due.unshift(endpoint)
   }
+
   const [next] = due
   if (next !== undefined) await client.callAt(next, MaintenanceService.defragment, {}, TIMEOUT_MS)
   return next

@@ -57,20 +57,24 @@ export async function campaign(
   let waitsFor = ''
   for (let failures = 0; ; ) {
     signal.throwIfAborted()
+
     try {
       await options.checkRight?.()
       const leadership = await stand(client, options, length)
       if (typeof leadership !== 'string') return leadership
       if (leadership !== waitsFor) onWaiting?.(leadership)
+
       waitsFor = leadership
       failures = 0
       await untilVacant(client, clock, signal)
     } catch (error) {
       signal.throwIfAborted()
+
       // etcd answers NOT_FOUND if the lease expired before the leader key was written.
       if (isCode(error, 'NOT_FOUND')) length.expired()
       else if (!isTransientEtcdError(error)) throw error
       if (failures === 0) onTrouble?.(error)
+
       await sleep(clock, backoffMs(++failures, RETRY, rng), signal)
     }
   }
@@ -101,14 +105,17 @@ async function stand(
     success: [putStep(key, Buffer.from(name), lease)],
     failure: [readStep(key)],
   })
+
   const resign = async () => {
     await client.call(LeaseService.leaseRevoke, { ID: lease }).catch(() => undefined)
   }
+
   if (succeeded) {
     const leadership = hold(client, lease, { ...options, leaseMs, askedAt, resign })
     leadership.lost.addEventListener('abort', length.expired)
     return leadership
   }
+
   await resign()
   return recordRead(responses[0])?.value.toString('utf8') ?? ''
 }
@@ -126,30 +133,37 @@ function hold(
   const { askedAt, clock, etcd, leaseMs, resign } = options
   const lost = new AbortController()
   const ended = new AbortController()
+
   // Etcd counts from when it heard us, which is later; so this side is always the first to know.
   let validUntil = askedAt + leaseMs
   const thread = etcd && startLeaseThread({ etcd, lease, leaseMs })
   const leftMs = () => Math.max(validUntil - clock.now(), thread ? leaseMs - thread.ageMs() : 0)
+
   const renew = async () => {
     while (!ended.signal.aborted && !lost.signal.aborted) {
       await sleep(clock, leaseMs / 4, ended.signal)
       thread?.beat()
       const sentAt = clock.now()
-      if (await tryRenewLease(client, lease, leaseMs / 4, ended.signal))
+      if (await tryRenewLease(client, lease, leaseMs / 4, ended.signal)) {
         validUntil = sentAt + leaseMs
+      }
     }
   }
+
   const watch = async () => {
     while (!ended.signal.aborted) {
       if (leftMs() <= 0) await waitForPendingInput()
+
       const left = leftMs()
       if (left <= 0) {
         lost.abort(new KeelsonError('UNAVAILABLE', `the leader lease was lost after ${leaseMs} ms`))
         return thread?.stop()
       }
+
       await sleep(clock, left, ended.signal)
     }
   }
+
   renew().catch(() => undefined)
   watch().catch(() => undefined)
   return {
@@ -187,6 +201,7 @@ async function watchLeader(client: EtcdClient, signal: AbortSignal): Promise<voi
   const request = { requestUnion: { $case: 'createRequest', value } } as const
   for await (const { created, events } of client.follow(WatchService.watch, request, signal)) {
     if (events.some(({ type }) => type === 1)) return
+
     // It may have gone before the watch began.
     if (created && (await findLeader(client)) === undefined) return
   }

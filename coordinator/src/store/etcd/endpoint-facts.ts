@@ -23,12 +23,14 @@ export async function readEndpointFacts(
   const request = tls
     ? get(`https:${path}`, { ...tls, signal, agent: false })
     : getPlain(`http:${path}`, { signal, agent: false })
+
   let validity: EndpointFacts['validity']
   request.on('error', () => resolve(''))
   request.on('response', (response) => {
     const { socket } = response
     const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined
     validity = certificate && validityOf(certificate)
+
     let text = ''
     response.setEncoding('utf8')
     response.on('data', (part) => {
@@ -37,6 +39,7 @@ export async function readEndpointFacts(
     response.on('end', () => resolve(text))
     response.on('error', () => resolve(''))
   })
+
   const quota = /^etcd_server_quota_backend_bytes (\S+)$/m.exec(await promise)?.[1]
   return { quotaBytes: Number(quota) || undefined, validity }
 }

@@ -26,6 +26,7 @@ afterAll(async () => {
 })
 
 const parts = { clock: systemClock, rng: systemRng }
+
 async function connect(prefix = `/test-${++count}`): Promise<EtcdClient> {
   const client = await createEtcdClient({ endpoints: [etcd.endpoint], prefix })
   clients.push(client)
@@ -45,8 +46,10 @@ describe('two clusters in one etcd', () => {
       await openEtcdStore(await connect(), parts),
       await openEtcdStore(await connect(), parts),
     ]
+
     await one.commit(put('a'))
     await other.commit(put('a'))
+
     const commits = Array.from({ length: 20 }, (_, index) => one.commit(put(`k${index}`)))
     expect(await Promise.all(commits)).toEqual(Array.from({ length: 20 }, (_, index) => index + 2))
     expect(await other.commit(put('b'))).toBe(2)
@@ -58,8 +61,10 @@ describe('a cluster that two coordinators write to', () => {
     const client = await connect()
     const first = await openEtcdStore(client, parts)
     await first.commit(put('a', 'first'))
+
     const second = await openEtcdStore(client, parts)
     await second.commit(put('a', 'second'))
+
     const late = first.commit(put('a', 'late'))
     await expect(late).rejects.toMatchObject({ code: 'UNAVAILABLE' })
     await expect(first.commit(put('b'))).rejects.toMatchObject({ code: 'UNAVAILABLE' })
@@ -73,14 +78,17 @@ describe('a coordinator that stands by', () => {
   const copier: RecordCopier<Map<string, string | undefined>> = {
     async load(pages) {
       const copy = new Map<string, string>()
-      for await (const { records } of pages)
+      for await (const { records } of pages) {
         for (const { key, value } of records) copy.set(key, value)
+      }
+
       return copy
     },
     follow(copy, changes) {
       for (const { key, value } of changes) copy.set(key, value)
     },
   }
+
   const lead = (client: EtcdClient, name: string) =>
     createSharedStore(client, { ...parts, copier, name, version: '1.0.0' }).lead(signal)
 
@@ -89,6 +97,7 @@ describe('a coordinator that stands by', () => {
     const { store: first } = await lead(client, 'one')
     await first.commit(put('a', 'old'))
     await first.commit(put('b'))
+
     const next = lead(client, 'two')
     const coordinators = async () => (await first.status()).coordinators
     const standby = { address: 'two', version: '1.0.0', revision: 2 }
@@ -96,6 +105,7 @@ describe('a coordinator that stands by', () => {
     await first.commit({ guards: [], operations: [{ type: 'delete', key: 'b' }] })
     await first.commit(put('a', 'new'))
     await first.close()
+
     const { copy, store } = await next
     await store.commit(put('c'))
     expect([...copy!]).toEqual([
@@ -110,6 +120,7 @@ describe('a leader whose own thread is held up', () => {
   it('keeps its lease by another thread', async () => {
     const client = await connect()
     const thread = { endpoints: [etcd.endpoint], prefix: client.prefix }
+
     // Its own renewals never get through.
     const mute: EtcdClient = {
       ...client,
@@ -117,12 +128,14 @@ describe('a leader whose own thread is held up', () => {
         throw new Error('held up')
       },
     }
+
     const { signal } = new AbortController()
     const leaseMs = 600_000
     let skippedMs = 0
     const clock = { ...systemClock, now: () => systemClock.now() + skippedMs }
     const options = { ...parts, clock, name: 'busy', etcd: thread, leaseMs }
     const leading = await campaign(mute, options, signal)
+
     // The grant has expired by this clock, so only a renewal that etcd confirmed can count.
     skippedMs = leaseMs + 1_000
     await expect.poll(leading.isHeld).toBe(true)
@@ -136,6 +149,7 @@ describe('a leader whose own thread is held up', () => {
     const thread = startLeaseThread({ etcd: { endpoints: [etcd.endpoint] }, lease, leaseMs: 400 })
     const beats = setInterval(thread.beat, 50)
     await expect.poll(thread.ageMs).toBeLessThan(60_000)
+
     // Renewals continue for longer than the thread would wait without a beat.
     const since = performance.now()
     await expect.poll(() => performance.now() - thread.ageMs()).toBeGreaterThan(since + 1_500)
@@ -152,13 +166,18 @@ describe('a starved coordinator', () => {
   async function starved(expiring: number) {
     const real = await connect()
     const seconds: bigint[] = []
+
     const call: EtcdClient['call'] = async (method, request, ...rest) => {
       const response = await real.call(method, request, ...rest)
       if (method.path !== LeaseService.leaseGrant.path) return response
-      if (seconds.push((request as { TTL: bigint }).TTL) <= expiring)
+
+      if (seconds.push((request as { TTL: bigint }).TTL) <= expiring) {
         await real.call(LeaseService.leaseRevoke, { ID: (response as { ID: bigint }).ID })
+      }
+
       return response
     }
+
     return { client: { ...real, call }, seconds }
   }
 
@@ -180,6 +199,7 @@ describe('a starved coordinator', () => {
         throw new Error('held up')
       },
     }
+
     const leading = await campaign(mute, { ...parts, clock, name: 'slow' }, signal, length)
     await clock.advance(3_000)
     await expect.poll(() => leading.lost.aborted).toBe(true)
@@ -197,6 +217,7 @@ describe('an etcd that does not answer for a while', () => {
     const trouble = new Promise((onTrouble) => {
       campaign(client, { ...parts, name: 'c', onTrouble }, stop.signal).catch(() => undefined)
     })
+
     expect(await trouble).toMatchObject({ code: 'UNAVAILABLE' })
     stop.abort()
     client.close()
@@ -211,8 +232,10 @@ describe('an etcd that does not answer for a while', () => {
     etcd.signal('SIGSTOP')
     await new Promise((resolve) => setTimeout(resolve, 7_000))
     etcd.signal('SIGCONT')
+
     const revisions = await Promise.all(commits)
     expect(revisions).toEqual(revisions.map((_, index) => before + 1 + index))
+
     const seen = await changes
     expect(seen).toEqual([...new Set(seen)].sort((a, b) => Number(a) - Number(b)))
   })
@@ -224,5 +247,6 @@ async function collect(store: Store, from: number, last: string): Promise<(strin
     values.push(...batch.map(({ value }) => value))
     if (values.at(-1) === last) break
   }
+
   return values
 }

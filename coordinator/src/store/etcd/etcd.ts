@@ -83,11 +83,13 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
   async function write(group: readonly Transaction[]): Promise<readonly TransactionOutcome[]> {
     const known = needsReadFirst(group[0]!) ? await look(group[0]!) : undefined
     if (known) return [known]
+
     let { revision } = writer
     const { next, request } = encodeBatchRequest(layout, group, writer, `${own}/${++requests}`)
     const found = await send(request)
     // An earlier try whose answer was lost had its effect.
     if (found && found.mark !== next.mark) throw takenOver(client)
+
     writer = next
     return group.map((transaction) => {
       revision = nextRevision(revision, transaction)
@@ -104,15 +106,18 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
     const { responses } = await insist(() =>
       client.call(KVService.txn, { compare: [], success: keys.map(readStep), failure: [] }),
     )
+
     const records = responses.map(recordRead)
     for (const [guard, { modRevision }] of guards.entries()) {
       const record = records[guard]
       const actual = record ? decodeRecord(record, layout).modRevision : 0
       if (actual !== modRevision) return { type: 'conflict', guard, modRevision: actual }
     }
+
     const changes = operations.some(
       ({ type }, index) => type === 'put' || records[guards.length + index] !== undefined,
     )
+
     return changes ? undefined : { type: 'committed', revision: writer.revision, idle: [] }
   }
 
@@ -129,6 +134,7 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
         return await call()
       } catch (error) {
         if (!isTransientEtcdError(error) || clock.now() >= giveUpAt) throw error
+
         await sleep(clock, backoffMs(++failures, RETRY, rng))
       }
     }
@@ -155,6 +161,7 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
     async *range(prefix): AsyncGenerator<Page> {
       checkPrefix(prefix)
       assertOpen()
+
       const { at, writer: then } = await insist(() => readWriter(client, layout))
       const { revision } = then
       const read = (span: PageRange): Promise<RangeResponse> =>
@@ -164,10 +171,12 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
           span.limit > INITIAL_PAGE_RECORDS ? LARGE_PAGE : {},
         ).catch((error) => {
           if (isCode(error, 'OUT_OF_RANGE')) throw etcdCompactedError(revision, error)
+
           // Records are small, but for a few; a page of those alone is too large for one answer.
           if (span.limit === 1 || !isCode(error, 'RESOURCE_EXHAUSTED')) throw error
           return read({ ...span, limit: Math.ceil(span.limit / 8) })
         })
+
       const whole = firstPageRange(layout, prefix, pageRecords)
       let span: PageRange | undefined = whole
       for (let next = read(whole); span; ) {
@@ -175,10 +184,14 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
         const { kvs } = page
         assertOpen()
         if (span === whole && kvs.length === 0) yield { revision, records: [] }
+
         span = nextPageRange(layout, whole, span, page, pageRecords)
+
         // It comes while this page is taken in.
         if (span) next = read(span)
+
         next.catch(() => undefined)
+
         // In parts: texts that wait long for their turn are moved about by the garbage collector.
         for (let from = 0; from < kvs.length; from += INITIAL_PAGE_RECORDS) {
           const part = kvs.slice(from, from + INITIAL_PAGE_RECORDS)
@@ -194,8 +207,11 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
     async compact(revision) {
       assertOpen()
       if (revision <= compactedRevision) return
-      if (revision > queue.revision)
+
+      if (revision > queue.revision) {
         throw new KeelsonError('OUT_OF_RANGE', `revision ${revision} is in the future`)
+      }
+
       // What travelled with the next revision has to stay.
       const at = (await insist(() => findEtcdRevision(client, layout, revision + 1))) - 1
       await insist(() => client.call(KVService.compact, { revision: BigInt(at) })).catch(
@@ -209,10 +225,12 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
     async status() {
       // A failed store still reports the cause.
       if (isClosed) assertOpen()
+
       const [{ count }, membership] = await Promise.all([
         rangeOf(layout.records, { rangeEnd: prefixRangeEnd(layout.records), countOnly: true }),
         readMembership(client),
       ])
+
       return {
         engine: 'etcd',
         location: client.location,

@@ -96,6 +96,7 @@ describe('an etcd without space', () => {
     for (;;) {
       const member = (await status()).members![0]!
       if (member.quotaBytes !== undefined) return member.problem
+
       await sleep(systemClock, 100)
     }
   }
@@ -106,10 +107,12 @@ describe('an etcd without space', () => {
     const store = await openEtcdStore(client, parts)
 
     etcd.signal('SIGSTOP')
+
     const [facts, { members }] = await Promise.all([
       client.factsOf(etcd.endpoint),
       readMembership(client),
     ])
+
     etcd.signal('SIGCONT')
 
     expect(facts.quotaBytes).toBeUndefined()
@@ -124,9 +127,11 @@ describe('an etcd without space', () => {
     const client = await connect()
     const store = await openEtcdStore(client, parts)
     expect(await problem(store)).toBe('')
+
     const fill = async (done: () => Promise<boolean>) => {
       while (!(await done())) await store.commit(put('a', 'x'.repeat(1_000_000)))
     }
+
     await fill(async () => (await problem(store)) !== '')
     expect(await problem(store)).toMatch(
       /^its database uses \d+(\.\d)? MiB of 57\.2 MiB: etcdctl defrag would reclaim/,
@@ -142,8 +147,10 @@ describe('an etcd without space', () => {
     const { header } = await client.call(KVService.range, rangeRequest('a'))
     await administer('kv/compaction', { revision: String(header?.revision), physical: true })
     await administer('maintenance/defragment', {})
+
     const memberID = String(header?.memberId)
     await administer('maintenance/alarm', { action: 'DEACTIVATE', alarm: 'NOSPACE', memberID })
+
     const again = await openEtcdStore(client, parts)
     await again.commit(put('b'))
     expect(await problem(again)).toBe('')
@@ -159,23 +166,30 @@ describe('a lease that is lost during a commit', () => {
     const first = await shared.lead(signal)
     await first.store.commit(put('a', 'before'))
     etcd.signal('SIGSTOP')
+
     const outcome = first.store.commit(put('a', 'during')).then(
       () => 'done',
       (error) => error.code,
     )
+
     await new Promise((resolve) => first.lost.addEventListener('abort', resolve, { once: true }))
     expect(first.isHeld()).toBe(false)
     etcd.signal('SIGCONT')
+
     const second = await createSharedStore(await connect(), {
       ...parts,
       name: 'two',
       version: '',
     }).lead(signal)
+
     const value = (await second.store.get('a'))?.value
     const revision = second.store.revision
     expect(['done', 'UNAVAILABLE']).toContain(await outcome)
-    if ((await outcome) === 'done')
+
+    if ((await outcome) === 'done') {
       expect({ value, revision }).toEqual({ value: 'during', revision: 2 })
+    }
+
     await expect(first.store.commit(put('a', 'after'))).rejects.toMatchObject({
       code: 'UNAVAILABLE',
     })

@@ -84,6 +84,7 @@ async function startMember(
     ],
     { stdio: 'ignore' },
   )
+
   const exited = once(process, 'exit')
   const endpoint = `127.0.0.1:${client}`
   const probe = await createEtcdClient({ endpoints: [endpoint], ...access })
@@ -92,10 +93,13 @@ async function startMember(
       ({ leader }) => leader !== 0n,
       () => false,
     )
+
   while (!(await isUp())) {
     if (process.exitCode !== null) throw new Error(`etcd ended with ${process.exitCode}`)
+
     await delay(50)
   }
+
   probe.close()
   return {
     endpoint,

@@ -65,6 +65,7 @@ export function createSharedStore<T>(
   const { clock, copier, name: address, recordForm = 1, version } = options
   const leaseLength = createLeaseLength(clock, options.leaseMs)
   let replica: StandbyCopy<T> | undefined
+
   const keepCopy = () => {
     replica ??= copier && startStandbyCopy(client, copier, options)
   }
@@ -76,15 +77,18 @@ export function createSharedStore<T>(
     const store = await openEtcdStore(client, { ...options, takeOver: true })
     const copy = await replica?.take(store.revision)
     if (!options.restores) await checkRestored(store)
+
     const history = keepShort(store, options)
     const { close, status } = store
     store.status = () => statusOf(status, client)
     store.forgetCoordinator = (address) => unregister(client, address)
+
     store.close = async () => {
       history.cancel()
       await close()
       await leave()
     }
+
     return { store, copy, lost, isHeld }
   }
 
@@ -109,10 +113,12 @@ export function createSharedStore<T>(
         () => ({ address, version, revision: revision(), recordForm }),
         gone.signal,
       )
+
       const leave = async () => {
         gone.abort()
         await leadership?.resign()
       }
+
       const waiting: ElectionOptions = {
         ...options,
         checkRight: () => checkStore(client, options),
@@ -125,22 +131,27 @@ export function createSharedStore<T>(
           options.onTrouble?.(error)
         },
       }
+
       try {
         leadership = await campaign(client, waiting, signal, leaseLength)
         owned = await takeOver(leadership, leave)
         return owned
       } catch (error) {
         await leave()
-        if (!leadership?.lost.aborted)
+
+        if (!leadership?.lost.aborted) {
           throw KeelsonError.from(error, 'UNAVAILABLE', 'cannot take over the store as leader')
+        }
       } finally {
         replica?.close()
         replica = undefined
       }
+
       // The lease expired during the takeover.
       return shared.lead(signal)
     },
   }
+
   return shared
 }
 
@@ -150,6 +161,7 @@ async function statusOf(status: Store['status'], client: EtcdClient): Promise<St
     listCoordinators(client),
     listRegistered(client),
   ])
+
   return { ...known, coordinators, registered }
 }
 
@@ -165,10 +177,14 @@ async function checkStore(client: EtcdClient, options: LeadingOptions): Promise<
 /** Lets go of old changes, and looks at the members, now and then. What fails has to wait. */
 function keepShort(store: Store, { clock, onCompacted, onUnwell }: LeadingOptions): Timer {
   let timer: Timer
+
   const tell = async () => {
     const { members = [] } = await store.status()
-    for (const member of members) if (member.problem !== '') onUnwell?.(member)
+    for (const member of members) {
+      if (member.problem !== '') onUnwell?.(member)
+    }
   }
+
   const wait = (revision: number) => {
     timer = clock.after(HISTORY_MS, () => {
       store.compact(revision).then(onCompacted, () => undefined)
@@ -176,6 +192,7 @@ function keepShort(store: Store, { clock, onCompacted, onUnwell }: LeadingOption
       wait(store.revision)
     })
   }
+
   wait(store.revision)
   return { cancel: () => timer.cancel() }
 }

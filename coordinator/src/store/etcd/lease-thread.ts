@@ -14,6 +14,7 @@ let heardAt = performance.now()
 port.on('message', () => {
   heardAt = performance.now()
 })
+
 const client = await createEtcdClient(etcd)
 const { signal } = new AbortController()
 for (;;) {
@@ -21,5 +22,6 @@ for (;;) {
   const isAlive = performance.now() - heardAt < PATIENCE * leaseMs
   // It waits longer for an answer than the coordinator, which turns to another member meanwhile.
   if (isAlive && (await tryRenewLease(client, lease, leaseMs / 2, signal))) port.postMessage(sent)
+
   await delay(leaseMs / 8)
 }

@@ -16,13 +16,15 @@ export async function tryRenewLease(
   const timer = setTimeout(() => waitForPendingInput().then(() => late.abort()), timeoutMs)
   const either = AbortSignal.any([signal, late.signal])
   try {
-    for await (const { TTL } of client.follow(LeaseService.leaseKeepAlive, { ID }, either))
+    for await (const { TTL } of client.follow(LeaseService.leaseKeepAlive, { ID }, either)) {
       return TTL > 0n
+    }
   } catch {
     // The next try, or the end of the lease, follows soon.
   } finally {
     clearTimeout(timer)
   }
+
   return false
 }
 
@@ -49,7 +51,6 @@ export interface LeaseThreadOptions {
  */
 export type DualClockTime = readonly [wall: number, steady: number]
 
-/** Now. */
 export const dualClockNow = (): DualClockTime => [Date.now(), Number(process.hrtime.bigint()) / 1e6]
 
 /** A thread that renews a lease while the coordinator is busy. */
@@ -68,13 +69,16 @@ export function startLeaseThread(order: Omit<LeaseThreadOptions, 'port'>): Lease
     workerData: { ...order, port },
     transferList: [port],
   })
+
   worker.on('error', () => undefined).unref()
   let sent: DualClockTime | undefined
   return {
     beat: () => own.postMessage(true),
     ageMs() {
-      for (let told = receiveMessageOnPort(own); told; told = receiveMessageOnPort(own))
+      for (let told = receiveMessageOnPort(own); told; told = receiveMessageOnPort(own)) {
         sent = told.message
+      }
+
       const [wall, steady] = dualClockNow()
       return sent ? Math.max(wall - sent[0], steady - sent[1]) : Number.POSITIVE_INFINITY
     },

@@ -17,6 +17,7 @@ it.each(['different', 'equal'])('finds separate clusters with %s IDs', async (id
     ids === 'equal'
       ? [`--initial-advertise-peer-urls=${peer}`, `--initial-cluster=default=${peer}`]
       : []
+
   await using a = await startEtcd(...flags)
   await using b = await startEtcd(...flags)
   const client = await connect(a, b)
@@ -32,13 +33,16 @@ it('counts each voter once, whichever endpoints are configured', async () => {
   const [a, b, c] = (await startEtcdCluster(['127.0.0.11', '127.0.0.12', '127.0.0.13'])).map(
     (member) => stack.use(member),
   )
+
   const alias = ({ endpoint }: TestEtcd): { endpoint: string } => ({
     endpoint: endpoint.replace('127.0.0.1', 'localhost'),
   })
+
   const voters = async (client: EtcdClient): Promise<readonly string[]> =>
     (await readMembership(client)).voters
       .map(({ hosts, isDown }) => `${hosts[0]} ${isDown ? 'down' : 'up'}`)
       .sort()
+
   const some = await connect(a!, alias(a!))
   const all = await connect(a!, b!, alias(c!))
   for (const client of [some, all]) {
@@ -47,6 +51,7 @@ it('counts each voter once, whichever endpoints are configured', async () => {
       .toEqual(['127.0.0.11 up', '127.0.0.12 up', '127.0.0.13 up'])
     await checkOneCluster(client)
   }
+
   c!.signal('SIGKILL')
   await expect
     .poll(() => voters(all))

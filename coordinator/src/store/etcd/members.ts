@@ -44,16 +44,19 @@ export async function readMembership(client: EtcdClient): Promise<Membership> {
   const members = await Promise.all(
     probes.map((probe) => describeEndpoint(client, probe, matched.get(probe))),
   )
+
   const voters = all
     .filter(({ isLearner }) => !isLearner)
     .map(async (member): Promise<EtcdVoter> => {
       const own = probes.filter((probe) => matched.get(probe) === member)
       const known = members.find(({ endpoint }) => endpoint === own[0]?.endpoint)
+
       // A member that was added but has never started has no name.
       const isDown = known ? !own.some(isServing) : member.name === ''
       const endpoint = known?.endpoint ?? (member.name || member.peerURLs.join())
       return { endpoint, hosts: known?.hosts ?? (await hostsOf(member.peerURLs)), isDown }
     })
+
   // Without a member list, no quorum can be vouched for.
   const unknown = members.map(({ endpoint, hosts }) => ({ endpoint, hosts, isDown: true }))
   const separateClusters = findSeparate(probes)
@@ -81,6 +84,7 @@ async function probeEndpoints(client: EtcdClient, timeoutMs?: number): Promise<r
     client.callEach(MaintenanceService.status, {}, timeoutMs),
     client.callEach(ClusterService.memberList, {}, timeoutMs),
   ])
+
   return statuses.map(({ answer: status, endpoint }, index) => {
     const list = lists[index]!.answer
     return { endpoint, status, members: list instanceof KeelsonError ? [] : list.members }
@@ -99,6 +103,7 @@ function findSeparate(probes: readonly Probe[]): string | undefined {
   const [first, ...rest] = probes.filter(hasAnswered).filter(({ members }) => members.length > 0)
   const others = rest.filter((other) => areSeparate(first!, other))
   if (others.length === 0) return undefined
+
   const endpoints = others.map(({ endpoint }) => endpoint).join(' and ')
   return `${first!.endpoint} is not in the same etcd cluster as ${endpoints}`
 }
@@ -109,13 +114,16 @@ function findSeparate(probes: readonly Probe[]): string | undefined {
  */
 function areSeparate(a: Answered, b: Answered): boolean {
   if (a.status.header?.clusterId !== b.status.header?.clusterId) return true
+
   const identity = ({ clientURLs, ID, name }: Member): string => `${ID} ${name} ${clientURLs}`
   const known = new Set(a.members.map(identity))
   if (!b.members.some((member) => known.has(identity(member)))) return true
+
   // After --force-new-cluster, the members that were left behind still list the one that has gone.
   const hasTwoLeaders = isServing(a) && isServing(b) && a.status.leader !== b.status.leader
   const lists = (one: Answered, other: Answered): boolean =>
     one.members.some(({ ID }) => ID === other.status.header?.memberId)
+
   return hasTwoLeaders && !(lists(a, b) && lists(b, a))
 }
 
@@ -133,10 +141,14 @@ function matchMembers(
     )
     if (member) matched.set(probe, member)
   }
+
   const left = members.filter((member) => ![...matched.values()].includes(member))
-  for (const probe of probes)
-    if (!hasAnswered(probe) && !matched.has(probe) && left.length > 0)
+  for (const probe of probes) {
+    if (!hasAnswered(probe) && !matched.has(probe) && left.length > 0) {
       matched.set(probe, left.shift()!)
+    }
+  }
+
   return matched
 }
 
@@ -146,7 +158,7 @@ async function describeEndpoint(
   member: Member | undefined,
 ): Promise<EtcdEndpoint> {
   const hosts = await hostsOf([...(member?.peerURLs ?? []), `http://${endpoint}`])
-  if (status instanceof KeelsonError)
+  if (status instanceof KeelsonError) {
     return {
       endpoint,
       hosts,
@@ -155,6 +167,8 @@ async function describeEndpoint(
       sizeBytes: 0,
       problem: errorChain(status),
     }
+  }
+
   const facts = await client.factsOf(endpoint)
   const quotaBytes = Number(status.dbSizeQuota) || facts.quotaBytes
   const learner = member?.isLearner ? ['is a learner and rejects writes: promote it'] : []
@@ -174,6 +188,7 @@ async function hostsOf(urls: readonly string[]): Promise<readonly string[]> {
   const names = new Set(
     urls.flatMap((url) => URL.parse(url)?.hostname.replace(/^\[|\]$/g, '') ?? []),
   )
+
   const lookups = Promise.all([...names].map((name) => lookup(name, { all: true }).catch(() => [])))
   const found = await Promise.race([lookups, delay(LOOKUP_MS, [], { ref: false })])
   return [...new Set([...names, ...found.flat().map(({ address }) => address)])]
@@ -182,6 +197,7 @@ async function hostsOf(urls: readonly string[]): Promise<readonly string[]> {
 /** A short-lived certificate is reported only in the last tenth of its life. */
 function expiryProblems({ validity }: EndpointFacts): string[] {
   if (!validity) return []
+
   const { notAfter, notBefore } = validity
   const isDue = notAfter - Date.now() < Math.min(EXPIRY_WARNING_MS, (notAfter - notBefore) / 10)
   return isDue ? [`its certificate expires at ${new Date(notAfter).toISOString()}`] : []
@@ -192,6 +208,7 @@ function problemsOf(status: StatusResponse, quotaBytes: number | undefined): str
   const problems = [...(status.leader === 0n ? ['has no leader'] : []), ...status.errors]
   const sizeBytes = Number(status.dbSize)
   if (quotaBytes === undefined || sizeBytes < FULL * quotaBytes) return problems
+
   const unused = formatSize(sizeBytes - Number(status.dbSizeInUse))
   const sizes = `its database uses ${formatSize(sizeBytes)} of ${formatSize(quotaBytes)}`
   return [...problems, `${sizes}: etcdctl defrag would reclaim ${unused}`]

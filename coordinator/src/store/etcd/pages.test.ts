@@ -15,9 +15,11 @@ function readAll(keys: readonly string[], prefix: string, most: number) {
     const page = within.slice(0, limit)
     read.push(...page)
     counted += within.length
+
     const kvs = page.map((one) => ({ key: Buffer.from(LAYOUT.records + one), value: Buffer.of(1) }))
     span = nextPageRange(LAYOUT, first, span, { kvs, more: within.length > limit }, most)
   }
+
   return { read, counted }
 }
 
@@ -36,6 +38,7 @@ describe('pages of etcd', () => {
     const many = [...'abcde'].flatMap((kind) =>
       Array.from({ length: 200 }, (_, index) => `${kind}/${100 + index}`),
     )
+
     // 50,500 with one end for all pages.
     expect(readAll(many, '', 10).counted).toBeLessThan(13_000)
   })

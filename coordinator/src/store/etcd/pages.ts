@@ -46,6 +46,7 @@ export function nextPageRange(
   most: number,
 ): PageRange | undefined {
   if (!more) return span.end === first.end ? undefined : { ...first, key: span.end }
+
   const last = kvs.at(-1)!.key.toString('latin1')
   const kind = last.slice(0, last.indexOf('/', records.length) + 1)
   const hasOthers = kind.length > first.key.length

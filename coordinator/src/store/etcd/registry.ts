@@ -19,6 +19,7 @@ export async function listRegistered(
     KVService.range,
     rangeRequest(prefix, { rangeEnd: prefixRangeEnd(prefix) }),
   )
+
   return kvs.map(({ value }) => JSON.parse(value.toString('utf8')) as RegisteredCoordinator)
 }
 
@@ -29,6 +30,7 @@ export async function register(
 ): Promise<readonly RegisteredCoordinator[]> {
   const all = await listRegistered(client)
   if (all.some((one) => sameData(one, own))) return all
+
   const put = putStep(Buffer.from(prefixOf(client) + own.address), Buffer.from(JSON.stringify(own)))
   await client.call(KVService.txn, { compare: [], success: [put], failure: [] })
   return listRegistered(client)

@@ -9,9 +9,11 @@ function etcd(knows: (at: number) => boolean): EtcdClient {
   const call = async (_: unknown, { revision }: { revision: bigint }) => {
     const at = Number(revision) || 100
     if (!knows(at)) throw new KeelsonError('OUT_OF_RANGE', `revision ${at} is not there`)
+
     const value = JSON.stringify({ revision: Math.floor(at / 2), mark: '', removed: {} })
     return { header: { revision: 100n }, kvs: [{ version: 1n, value: Buffer.from(value) }] }
   }
+
   return { call } as unknown as EtcdClient
 }
 

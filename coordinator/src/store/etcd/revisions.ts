@@ -41,6 +41,7 @@ export async function findEtcdRevision(
 ): Promise<number> {
   const newest = await readWriter(client, layout)
   if (revision > newest.writer.revision) return newest.at + 1
+
   // The first moment, of those that are kept, at which the store had come so far.
   let [from, to] = [0, newest.at]
   while (to - from > 1) {
@@ -51,6 +52,7 @@ export async function findEtcdRevision(
     if (moment !== undefined && moment.writer.revision >= revision) to = middle
     else from = middle
   }
+
   // Only the preceding etcd revision proves that nothing is missing. A lagging member answers as if
   // newer revisions were compacted, which makes the search overshoot.
   if (from > 0) {
@@ -60,6 +62,7 @@ export async function findEtcdRevision(
     })
     if (before.writer.revision >= revision) throw etcdCompactedError(revision)
   }
+
   return to
 }
 

@@ -59,6 +59,7 @@ export function startStandbyCopy<T>(
   async function load(): Promise<{ readonly loaded: T; readonly at: number }> {
     let at = 0
     const store = await openEtcdStore(client, { clock, rng })
+
     async function* pages() {
       for await (const page of store.range('')) {
         signal.throwIfAborted()
@@ -66,6 +67,7 @@ export function startStandbyCopy<T>(
         yield page
       }
     }
+
     return { loaded: await copier.load(pages()).finally(() => store.close()), at }
   }
 
@@ -80,6 +82,7 @@ export function startStandbyCopy<T>(
       clock,
       rng,
     }
+
     for await (const commit of followEtcd(client, options)) {
       // Who has taken the copy writes to it alone.
       signal.throwIfAborted()
@@ -96,6 +99,7 @@ export function startStandbyCopy<T>(
       await sleep(clock, backoffMs(++failures, RETRY, rng), signal)
     }
   }
+
   keep().catch(() => undefined)
 
   return {
@@ -108,7 +112,11 @@ export function startStandbyCopy<T>(
         () => true,
         () => true,
       )
-      while (revision < wanted) if (await Promise.race([late, moved.promise])) break
+
+      while (revision < wanted) {
+        if (await Promise.race([late, moved.promise])) break
+      }
+
       ended.abort()
       return revision === wanted ? known : undefined
     },

@@ -69,6 +69,7 @@ export function needsReadFirst({ guards, operations }: Transaction): boolean {
 /** How many of the transactions can share one request. */
 export function countBatchable(transactions: readonly Transaction[]): number {
   if (transactions.slice(0, 1).some(needsReadFirst)) return 1
+
   const bytes = new Map<string, number>()
   let total = 0
   for (const [index, transaction] of transactions.entries()) {
@@ -77,9 +78,11 @@ export function countBatchable(transactions: readonly Transaction[]): number {
       total += size - (bytes.get(operation.key) ?? 0)
       bytes.set(operation.key, size)
     }
+
     const isLarge = bytes.size > MAX_TRANSACTION_ITEMS || total > MAX_TRANSACTION_BYTES
     if (index > 0 && (isLarge || needsReadFirst(transaction))) return index
   }
+
   return transactions.length
 }
 
@@ -102,22 +105,28 @@ export function encodeBatchRequest(
   let { revision } = writer
   for (const transaction of transactions) {
     revision = nextRevision(revision, transaction)
+
     for (const operation of transaction.operations) {
       // A record goes once, at the first revision that removes it.
-      if (operation.type === 'delete' && last.get(operation.key)?.operation.type === 'delete')
+      if (operation.type === 'delete' && last.get(operation.key)?.operation.type === 'delete') {
         continue
+      }
+
       // In the order of the last writes.
       last.delete(operation.key)
       last.set(operation.key, { operation, revision })
     }
   }
+
   const removed: Record<string, number> = {}
   const steps = [...last.values()].map(({ operation, revision }): RequestOp => {
     const key = Buffer.from(layout.records + operation.key)
     if (operation.type === 'put') return putStep(key, Buffer.from(`${revision} ${operation.value}`))
+
     removed[operation.key] = revision
     return { request: { $case: 'requestDeleteRange', value: { key, rangeEnd: NOTHING } } }
   })
+
   const next = { version: writer.version + 1, revision, mark, removed }
   return { request: fencedRequest(layout, writer, next, steps), next }
 }
@@ -175,6 +184,7 @@ export function compareVersion(key: string, version: number): Compare {
 /** The writer's record as etcd has it; one that was never written if there is none. */
 export function decodeWriterRecord(record: EtcdRecord | undefined): WriterRecord {
   if (record === undefined) return { version: 0, revision: 0, mark: '', removed: {} }
+
   const { mark, removed, revision } = JSON.parse(record.value.toString('utf8'))
   return { version: Number(record.version), revision, mark, removed }
 }

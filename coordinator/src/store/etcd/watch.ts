@@ -43,6 +43,7 @@ export async function* watchEtcd(
     const wanted = changes.filter(({ key }) => key.startsWith(prefix))
     if (wanted.length > 0) yield wanted
   }
+
   if (!signal.aborted) throw stop.reason
 }
 
@@ -66,9 +67,11 @@ export async function* followEtcd(
         failures = 0
         if (answer.compactRevision > 0n) throw etcdCompactedError(next)
         if (answer.canceled) throw new KeelsonError('UNAVAILABLE', answer.cancelReason)
+
         for (const events of Map.groupBy(answer.events, ({ kv }) => kv!.modRevision).values()) {
           const { changes, revision } = commitOf(events, layout)
           if (revision < next) continue
+
           yield { revision, changes: changes.filter((change) => change.revision >= next) }
           next = revision + 1
         }
@@ -76,6 +79,7 @@ export async function* followEtcd(
     } catch (error) {
       if (signal.aborted) return
       if (isCode(error, 'OUT_OF_RANGE')) throw error
+
       await sleep(clock, backoffMs(++failures, RETRY, rng), signal).catch(() => undefined)
     }
   }
@@ -86,9 +90,11 @@ function commitOf(events: readonly Event[], layout: EtcdKeyLayout): Commit {
   const { removed, revision } = decodeWriterRecord(events.find(isWriter)?.kv)
   const changes = events.flatMap((event): Change[] => {
     if (isWriter(event)) return []
+
     const { key, modRevision, value } = decodeRecord(event.kv!, layout)
     if (event.type === 0) return [{ revision: modRevision, key, value }]
     return [{ revision: removed[key] ?? 0, key, value: undefined }]
   })
+
   return { revision, changes }
 }

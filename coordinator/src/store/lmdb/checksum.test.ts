@@ -39,8 +39,10 @@ describe('a stored record', () => {
   it('is damaged under another key, cut short, or too short to be one', () => {
     const bytes = encodeRecord('a', 1, 'value')
     expect(decodeRecord('b', bytes)).toBeUndefined()
-    for (let length = 0; length < bytes.length; length++)
+
+    for (let length = 0; length < bytes.length; length++) {
       expect(decodeRecord('a', bytes.subarray(0, length))).toBeUndefined()
+    }
   })
 })
 

@@ -17,6 +17,7 @@ async function writeAndKill(directory: string, count: number): Promise<number[]>
   const writer = spawn(process.execPath, [WRITER, directory], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
+
   const exit = once(writer, 'exit')
   const acknowledged: number[] = []
   for await (const line of createInterface(writer.stdout)) {
@@ -24,6 +25,7 @@ async function writeAndKill(directory: string, count: number): Promise<number[]>
     acknowledged.push(Number(line))
     if (acknowledged.length === count) writer.kill('SIGKILL')
   }
+
   expect((await exit)[1]).toBe('SIGKILL')
   return acknowledged
 }
@@ -43,15 +45,18 @@ describe('a store whose process is killed', () => {
       const store = await openLmdbStore({ directory, create: false })
       const { revision, records } = await readAll(store, '')
       await store.close()
+
       const values = new Map(records.map(({ key, value }) => [key, value]))
 
       // Every acknowledged transaction is there; transactions are whole, and there is none between.
       expect(Math.max(...acknowledged)).toBeLessThanOrEqual(revision)
+
       const expected = new Map([[`token/${revision}`, `${revision}`]])
       for (let n = 1; n <= revision; n++) {
         expected.set(`left/${n}`, `${n}`.padEnd(n % 3000, '.'))
         expected.set(`right/${n}`, `${n}`)
       }
+
       expect(values).toEqual(expected)
     },
   )

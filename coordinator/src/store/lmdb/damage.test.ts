@@ -34,6 +34,7 @@ function churn(engine: LmdbEngine, seed: number, transactions: number): void {
       const value = `${key} ${n} `.padEnd(below(12) === 0 ? below(20_000) : below(900), '.')
       operations.set(key, below(4) === 0 ? { type: 'delete', key } : { type: 'put', key, value })
     }
+
     engine.commit([{ guards: [], operations: [...operations.values()] }])
   }
 }
@@ -68,6 +69,7 @@ async function openContent(content: Buffer): Promise<LmdbEngine | KeelsonError> 
 async function judge(content: Buffer, seed: number): Promise<string> {
   const engine = await openContent(content)
   if (engine instanceof KeelsonError) return engine.code
+
   expect(engine.firstPage('').records).toEqual(expected)
   churn(engine, seed, 10)
   expect(engine.firstPage('').records.length).toBe(engine.facts().keys)
@@ -80,12 +82,15 @@ const edited = (edit: (bytes: Buffer) => void): Buffer => {
   edit(bytes)
   return bytes
 }
+
 /** Replaces every copy of `text`, also on pages no longer in use. */
 const replaced = (text: string, by: string) =>
   edited((bytes) => {
-    for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 1))
+    for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 1)) {
       bytes.write(by, at, 'latin1')
+    }
   })
+
 const transactionOf = (metaPage: number) =>
   Number(whole.readBigUInt64LE(metaPage * PAGE + 24 + 128))
 
@@ -120,6 +125,7 @@ describe('a damaged store file', () => {
     ],
     ['all pages zero', () => edited((b) => b.fill(0, 2 * PAGE)), 'is of transaction 0'],
   ]
+
   it.each(cases)('%s', async (_, damage, message) => {
     const error = await openContent(damage())
     expect(error).toMatchObject({
@@ -143,6 +149,7 @@ describe('a damaged store file', () => {
     for (let at = 2 * PAGE; at < older.length; at += PAGE) {
       const before = older.subarray(at, at + PAGE)
       if (before.equals(whole.subarray(at, at + PAGE))) continue
+
       outcomes.push(
         await judge(
           edited((bytes) => before.copy(bytes, at)),
@@ -150,6 +157,7 @@ describe('a damaged store file', () => {
         ),
       )
     }
+
     expect(outcomes).toContain('DATA_LOSS')
     expect(new Set(outcomes)).toEqual(new Set(['DATA_LOSS', 'harmless']))
   })
@@ -170,9 +178,11 @@ describe('a damaged store file', () => {
         () => edited((b) => b.copy(b, page, below(whole.length / PAGE) * PAGE, whole.length)),
         () => whole.subarray(0, at),
       ]
+
       const outcome = await judge((kinds[seed % kinds.length] as () => Buffer)(), seed)
       outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1)
     }
+
     expect([...outcomes.keys()].sort()).toEqual(['DATA_LOSS', 'harmless'])
   })
 })

@@ -65,6 +65,7 @@ const putRecord = (store: Store, key: string, sizeBytes = 50_000) =>
       { type: 'put', key: 'newest', value: key },
     ],
   })
+
 const keysOf = async (store: Store) => (await readAll(store, 'k')).records.map(({ key }) => key)
 
 /** Commits `k100`, `k101` and so on, two at a time, until it fails; what became of them. */
@@ -76,6 +77,7 @@ async function commitUntilFailure(
     const keys = [`k${index}`, `k${index + 1}`]
     const results = await Promise.allSettled(keys.map((key) => putRecord(store, key)))
     acknowledged.push(...keys.filter((_, at) => results[at]?.status === 'fulfilled'))
+
     const failed = keys.filter((key) => !acknowledged.includes(key))
     const first = results.find((result) => result.status === 'rejected')
     if (first) return { acknowledged, failed, error: first.reason }
@@ -90,10 +92,12 @@ describe.each([
   beforeEach(() => {
     mountPoint = mountFileSystem()
   })
+
   const freeBytes = () => {
     const { bavail, bsize } = statfsSync(mountPoint)
     return bavail * bsize
   }
+
   /** Writes a file until `roomBytes` are left, or nothing more goes in. */
   const fillUp = (roomBytes: number) => {
     const ballast = join(mountPoint, 'ballast')
@@ -108,6 +112,7 @@ describe.each([
     const directory = join(mountPoint, 'store')
     let store = await openLmdbStore({ directory })
     fillUp(MIB)
+
     const { acknowledged, error } = await commitUntilFailure(store)
     expect(acknowledged.length).toBeGreaterThan(3)
     expect(error).toMatchObject({
@@ -125,6 +130,7 @@ describe.each([
     store = await openLmdbStore({ directory, create: false })
     expect(await keysOf(store)).toEqual(acknowledged)
     expect((await store.get('newest'))?.value).toBe(acknowledged.at(-1))
+
     const large = putRecord(store, 'large', MIB)
     await expect(large).rejects.toMatchObject({ code: 'RESOURCE_EXHAUSTED' })
     await store.close()
@@ -144,6 +150,7 @@ describe.each([
     const directory = join(mountPoint, 'store')
     await expect(openLmdbStore({ directory })).rejects.toMatchObject({ code: 'RESOURCE_EXHAUSTED' })
     rmSync(join(mountPoint, 'ballast'))
+
     const store = await openLmdbStore({ directory })
     expect(await putRecord(store, 'k')).toBe(1)
     await store.close()
@@ -157,6 +164,7 @@ describe('a store on a disk that fails', () => {
     writeFileSync(disk, '')
     truncateSync(disk, 512 * MIB)
     execFileSync('mkfs.xfs', ['-q', disk])
+
     const backing = mountImage('backing', disk)
     const image = makeImage(join(backing, 'image'), 64 * MIB)
     const mountPoint = mountImage('failing', image)
@@ -165,6 +173,7 @@ describe('a store on a disk that fails', () => {
     for (const key of ['k001', 'k002']) await putRecord(store, key)
     const failure = commitUntilFailure(store)
     await promisify(execFile)('xfs_io', ['-x', '-c', 'shutdown', backing])
+
     const { acknowledged, failed, error } = await failure
     acknowledged.unshift('k001', 'k002')
     expect(error).toMatchObject({
@@ -178,10 +187,12 @@ describe('a store on a disk that fails', () => {
     unmount(mountPoint)
     unmount(backing)
     mountImage('backing', disk)
+
     // Its exit code tells that errors were corrected.
     spawnSync('e2fsck', ['-fy', image])
     mountImage('failing', image)
     store = await openLmdbStore({ directory, create: false })
+
     // A disk can write what it then fails to confirm: the last group is there whole, or not at all.
     const keys = await keysOf(store)
     expect([acknowledged, [...acknowledged, ...failed]]).toContainEqual(keys)
@@ -204,8 +215,10 @@ describe('a store whose machine loses power', () => {
         await putRecord(store, key, index * 1000)
         acknowledged.push(key)
       }
+
       const afterPowerCut = join(root, `image-${cut}`)
       copyFileSync(image, afterPowerCut)
+
       const mountPoint = mountImage(`cut-${cut}`, afterPowerCut)
       const survivor = await openLmdbStore({ directory: join(mountPoint, 'store'), create: false })
       expect(await keysOf(survivor)).toEqual(acknowledged)
@@ -213,6 +226,7 @@ describe('a store whose machine loses power', () => {
       await survivor.close()
       unmount(mountPoint)
     }
+
     await store.close()
   })
 })

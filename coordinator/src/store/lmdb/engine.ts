@@ -119,21 +119,25 @@ function commitGroup(
   try {
     database.transactionSync(() => {
       checkUnchanged(database, header, directory)
+
       for (const transaction of group) {
         const conflict = findConflict(database, transaction)
         if (conflict) {
           outcomes.push(conflict)
           continue
         }
+
         const { header: after, idle } = applyTransaction(database, next, transaction)
         next = after
         outcomes.push({ type: 'committed', revision: after.revision, idle })
       }
+
       if (next !== header) putHeader(database, next)
     })
   } catch (error) {
     throw lmdbError(error, 'cannot commit to the store', directory)
   }
+
   return { outcomes, next }
 }
 
@@ -157,6 +161,7 @@ function findConflict(
     const modRevision = bytes ? storedRevision(bytes) : 0
     if (modRevision !== wanted) return { type: 'conflict', guard, modRevision }
   }
+
   return undefined
 }
 
@@ -173,13 +178,18 @@ function applyTransaction(
     const key = Buffer.from(operation.key)
     const before = database.getBinaryFast(key)
     if (before) digest = countRecord(digest, storedChecksum(before), -1)
+
     if (operation.type === 'put') {
       const bytes = encodeRecord(operation.key, revision, operation.value)
       digest = countRecord(digest, storedChecksum(bytes), 1)
       database.putSync(key, bytes)
-    } else if (before) database.removeSync(key)
-    else idle.push(index)
+    } else if (before) {
+      database.removeSync(key)
+    } else {
+      idle.push(index)
+    }
   }
+
   if (idle.length === operations.length) return { header, idle }
   return { header: { version: STORE_VERSION, revision, ...digest }, idle }
 }
@@ -213,6 +223,7 @@ function createCursors(
   function read(id: number): LmdbPage {
     const cursor = cursors.get(id)
     assert(cursor, 'the cursor is open')
+
     const { start, end, transaction, revision } = cursor
     const records: KeyValue[] = []
     let characters = 0
@@ -223,6 +234,7 @@ function createCursors(
           cursor.start = Buffer.from(keyBytes)
           return { revision, records, cursor: id }
         }
+
         const record = readRecord(path, keyBytes.toString('latin1'), value)
         records.push(record)
         characters += record.value.length
@@ -231,6 +243,7 @@ function createCursors(
       close(id)
       throw lmdbError(error, 'cannot read the store', directory)
     }
+
     close(id)
     return { revision, records }
   }
@@ -249,6 +262,7 @@ function createCursors(
         start: prefix === '' ? FIRST_KEY : Buffer.from(prefix),
         end: prefix === '' ? undefined : after(prefix),
       })
+
       return read(id)
     },
     next: read,

@@ -74,6 +74,7 @@ export async function openLmdbFile(
   const { directory, mapSizeBytes } = options
   try {
     if (!existsSync(dataFile(directory))) await createStore(options)
+
     const header = inspectStore(dataFile(directory))
     reserveLockFile(directory)
     return { database: openDatabase(directory, mapSizeBytes), header }
@@ -118,20 +119,25 @@ function openDatabase(directory: string, mapSizeBytes: number): LmdbDatabase {
     mapSize: mapSizeBytes,
     permissionsMode: 0o600,
   }
+
   return open<Buffer, Buffer>(options)
 }
 
 /** Makes the file aside and moves it into place, so that a file in place is always complete. */
 async function createStore({ directory, create, mapSizeBytes }: LmdbFileOptions): Promise<void> {
-  if (existsSync(join(directory, LOCK_FILE)))
+  if (existsSync(join(directory, LOCK_FILE))) {
     throw new KeelsonError('DATA_LOSS', `${dataFile(directory)} has vanished`, {
       details: [RESTORE_HINT],
     })
+  }
+
   if (!create) throw new KeelsonError('NOT_FOUND', `there is no store in ${directory}`)
+
   const aside = join(directory, 'new')
   rmSync(aside, { recursive: true, force: true })
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   mkdirSync(aside, { mode: 0o700 })
+
   try {
     reserveLockFile(aside)
     const database = openDatabase(aside, mapSizeBytes)
@@ -142,6 +148,7 @@ async function createStore({ directory, create, mapSizeBytes }: LmdbFileOptions)
   } finally {
     rmSync(aside, { recursive: true, force: true })
   }
+
   for (const at of [directory, dirname(directory)]) syncDirectory(at)
 }
 
@@ -159,6 +166,7 @@ function reserveLockFile(directory: string): void {
   const path = join(directory, LOCK_FILE)
   const file = existsSync(path) ? statSync(path) : undefined
   if (file && file.size >= LOCK_FILE_BYTES && file.blocks * 512 >= file.size) return
+
   writeFileSync(path, Buffer.alloc(LOCK_FILE_BYTES), { mode: 0o600, flush: true })
 }
 
@@ -172,24 +180,31 @@ function inspectStore(path: string): StoreHeader {
     else found.digest = countRecord(found.digest, storedChecksum(bytes), 1)
     return undefined
   })
+
   const { header, digest } = found
-  if (header && header.version > STORE_VERSION)
+  if (header && header.version > STORE_VERSION) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `${path} has store version ${header.version}, but this release reads up to ${STORE_VERSION}`,
       NEWER_RECORDS,
     )
+  }
+
   const damages = [...inspection.damages]
   if (damages.length === 0) {
-    if (!header) damages.push('the store header is missing')
-    else if (digest.count !== header.count)
+    if (!header) {
+      damages.push('the store header is missing')
+    } else if (digest.count !== header.count) {
       damages.push(`${digest.count} records were found, ${header.count} were written`)
-    else if (digest.sum !== header.sum)
+    } else if (digest.sum !== header.sum) {
       damages.push(
         `the checksum of all ${digest.count} records together is wrong: some are older versions`,
       )
+    }
   }
+
   if (header && damages.length === 0) return header
+
   const more = damages.length === MAX_DAMAGES ? ' or more' : ''
   throw new KeelsonError('DATA_LOSS', `${path} is damaged in ${damages.length}${more} places`, {
     details: [...damages, RESTORE_HINT],
@@ -207,15 +222,20 @@ const ALMOST_FULL_BYTES = 1024 * 1024
 /** What LMDB or the file system raised, as one of the errors of `Store.commit`. */
 export function lmdbError(error: unknown, problem: string, directory: string): KeelsonError {
   if (error instanceof KeelsonError) return error
+
   const message = `${problem} in ${directory}`
   const code = (error as { code?: unknown }).code
-  if (FULL.has(code) || (code === EIO && filesystemFreeBytes(directory) < ALMOST_FULL_BYTES))
+  if (FULL.has(code) || (code === EIO && filesystemFreeBytes(directory) < ALMOST_FULL_BYTES)) {
     return new KeelsonError(
       'RESOURCE_EXHAUSTED',
       `${message}: the disk is full, ${filesystemFreeBytes(directory)} bytes are free`,
       { cause: error },
     )
-  if (DAMAGED.has(code))
+  }
+
+  if (DAMAGED.has(code)) {
     return new KeelsonError('DATA_LOSS', message, { cause: error, details: [RESTORE_HINT] })
+  }
+
   return new KeelsonError('UNAVAILABLE', message, { cause: error })
 }

@@ -18,6 +18,7 @@ const open = (create: boolean) =>
     pageRecords: 1000,
     pageCharacters: 1024 ** 3,
   })
+
 const put = (engine: LmdbEngine, key: string, value: string) =>
   engine.commit([{ guards: [], operations: [{ type: 'put', key, value }] }])
 
@@ -26,6 +27,7 @@ beforeAll(async () => {
   const engine = await open(true)
   for (let index = 10; index < 70; index++) put(engine, `k${index}`, 'old'.padEnd(300, '.'))
   put(engine, 'large', 'x'.repeat(10_000))
+
   // A page that was in use before and differs from the one in use now by this value only.
   put(engine, 'k40', 'new'.padEnd(300, '.'))
   await engine.close()
@@ -43,17 +45,23 @@ function fieldsOf(bytes: Buffer) {
   const rootOf = (tree: number) => number(tree + 40) * PAGE
   const node = (page: number, index: number) =>
     page + HEADER + bytes.readUInt16LE(page + HEADER + 2 * index)
+
   const key = (at: number) => bytes.toString('latin1', at + 8, at + 8 + bytes.readUInt16LE(at + 6))
   const child = (page: number, index: number) => bytes.readUInt32LE(node(page, index)) * PAGE
   const nodes = (page: number) => bytes.readUInt16LE(page + 20) / 2
   const root = rootOf(records)
   const leaves = Array.from({ length: nodes(root) }, (_, index) => child(root, index))
+
   const find = (wanted: string) => {
-    for (const leaf of leaves)
-      for (let index = 0; index < nodes(leaf); index++)
+    for (const leaf of leaves) {
+      for (let index = 0; index < nodes(leaf); index++) {
         if (key(node(leaf, index)) === wanted) return { leaf, index, node: node(leaf, index) }
+      }
+    }
+
     throw new Error(`no record ${wanted}`)
   }
+
   return { metaAt, newest, free, records, root, rootOf, node, key, child, nodes, leaves, find }
 }
 
@@ -74,9 +82,11 @@ describe('inspecting a file', () => {
       keys.push(key.toString())
       return undefined
     })
+
     expect(keys).toEqual(keys.toSorted())
     expect(keys).toHaveLength(62)
     expect(inspection.damages).toEqual([])
+
     const { recordPages, freeListPages, freePages } = inspection
     expect(2 + recordPages + freeListPages + freePages).toBe(whole.length / PAGE)
     expect(freePages).toBeGreaterThan(0)
@@ -86,6 +96,7 @@ describe('inspecting a file', () => {
     const { damages } = inspectLmdbFile(file, (key) =>
       key.toString() === 'k33' ? 'k33 is bad' : undefined,
     )
+
     expect(damages).toEqual(['k33 is bad'])
   })
 
@@ -227,6 +238,7 @@ describe('inspecting a file', () => {
       /page 99999 is missing: it is the root of transaction/,
     ],
   ]
+
   it.each(cases)('finds %s that is wrong', (_, edit, message) => {
     expect(inspectEdited(edit).join('\n')).toMatch(message)
   })
@@ -237,11 +249,13 @@ describe('inspecting a file', () => {
     const { leaf } = find('k40')
     const keysOf = (page: number) =>
       Array.from({ length: nodes(page) }, (_, index) => key(node(page, index))).join()
+
     // The page as it was before its last change, still in the file because pages are not reused
     // at once. Every record on it is whole, only one of them is not the newest.
     const stale = Array.from({ length: whole.length / PAGE - 2 }, (_, index) => (index + 2) * PAGE)
       .filter((page) => page !== leaf && bytes.readUInt16LE(page + 18) === 2)
       .filter((page) => keysOf(page) === keysOf(leaf))
+
     expect(stale.length).toBeGreaterThan(0)
     bytes.copy(bytes, leaf + 8, Number(stale[0]) + 8, Number(stale[0]) + PAGE)
     writeFileSync(file, bytes)
@@ -251,6 +265,7 @@ describe('inspecting a file', () => {
       details: [expect.stringMatching(/all 61 records together is wrong/), expect.any(String)],
     })
     writeFileSync(file, whole)
+
     const engine = await open(false)
     expect(engine.get('k40')?.value).toMatch(/^new/)
     await engine.close()

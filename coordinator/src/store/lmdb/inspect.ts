@@ -61,6 +61,7 @@ function inspect(file: number, sizeBytes: number, visit: RecordVisitor): Inspect
   let recordPages = 0
   let freeListPages = 0
   let freePages = 0
+
   // Runs one part; a Damage ends that part only, so that several are reported at once.
   const attempt = (part: () => void) => {
     try {
@@ -70,6 +71,7 @@ function inspect(file: number, sizeBytes: number, visit: RecordVisitor): Inspect
       if (damages.length < MAX_DAMAGES) damages.push(error.message)
     }
   }
+
   attempt(() => {
     const meta = readNewestMeta(file, sizeBytes)
     const pages = createPageReader(file, sizeBytes, meta)
@@ -81,11 +83,16 @@ function inspect(file: number, sizeBytes: number, visit: RecordVisitor): Inspect
       if (damage !== undefined) throw new Damage(damage)
     })
     recordPages = pages.used() - freeListPages
-    for (const page of free)
-      if (pages.isUsed(page))
+
+    for (const page of free) {
+      if (pages.isUsed(page)) {
         attempt(() => throwDamage(`page ${page} is in use and listed as free`))
+      }
+    }
+
     freePages = free.length
   })
+
   return { damages, recordPages, freeListPages, freePages }
 }
 
@@ -108,8 +115,10 @@ function walk(
       attempt(() => {
         entries++
         const key = nodeKey(page, bytes, node)
-        if ((previous && compare(previous, key) >= 0) || (floor && compare(floor, key) > 0))
+        if ((previous && compare(previous, key) >= 0) || (floor && compare(floor, key) > 0)) {
           throwDamage(`page ${page} has keys out of order`)
+        }
+
         previous = key
         visit(key, nodeValue(pages, page, bytes, node, key.length))
       })
@@ -121,16 +130,20 @@ function walk(
       walkLeaf(page, pages.read(page, 1, LEAF_PAGE))
       return
     }
+
     const bytes = pages.read(page, 1, BRANCH_PAGE)
     for (const [index, node] of nodesOf(page, bytes).entries()) {
       attempt(() => {
         const key = nodeKey(page, bytes, node)
         // The first key of a branch stands for "everything before the second" and is not compared.
         if (index > 0) {
-          if (previous && compare(previous, key) >= 0)
+          if (previous && compare(previous, key) >= 0) {
             throwDamage(`page ${page} has keys out of order`)
+          }
+
           floor = key
         }
+
         const child = bytes.readUInt32LE(node) + bytes.readUInt16LE(node + 4) * 2 ** 32
         const before = entries
         walkPage(child, depth + 1)
@@ -142,11 +155,13 @@ function walk(
   attempt(() => {
     if (tree.root === NO_PAGE && tree.depth === 0) return
     if (tree.depth < 1 || tree.depth > MAX_DEPTH) throwDamage(`${tree.name}: depth ${tree.depth}`)
+
     walkPage(tree.root, 1)
   })
   attempt(() => {
-    if (entries !== tree.entries)
+    if (entries !== tree.entries) {
       throwDamage(`${tree.name}: ${entries} entries were found, ${tree.entries} should be there`)
+    }
   })
 }
 
@@ -155,15 +170,20 @@ function nodesOf(page: number, bytes: Buffer): number[] {
   const body = bytes.length - PAGE_HEADER_BYTES
   const lower = bytes.readUInt16LE(20)
   const upper = bytes.readUInt16LE(22)
-  if (lower % 2 !== 0 || lower > upper || upper > body)
+  if (lower % 2 !== 0 || lower > upper || upper > body) {
     throwDamage(`page ${page} has a wrong layout`)
+  }
+
   const nodes: number[] = []
   for (let at = PAGE_HEADER_BYTES; at < PAGE_HEADER_BYTES + lower; at += 2) {
     const node = bytes.readUInt16LE(at)
-    if (node < upper || node % 2 !== 0 || node + NODE_HEADER_BYTES > body)
+    if (node < upper || node % 2 !== 0 || node + NODE_HEADER_BYTES > body) {
       throwDamage(`page ${page} has a node at ${node}`)
+    }
+
     nodes.push(PAGE_HEADER_BYTES + node)
   }
+
   return nodes
 }
 
@@ -185,17 +205,24 @@ function nodeValue(
   const flags = bytes.readUInt16LE(node + 4)
   const start = node + NODE_HEADER_BYTES + keyBytes
   const end = start + (flags === BIG_DATA ? 24 : size)
-  if ((flags !== 0 && flags !== BIG_DATA) || end > bytes.length)
+  if ((flags !== 0 && flags !== BIG_DATA) || end > bytes.length) {
     throwDamage(`page ${page} has a value past its end`)
+  }
+
   if (flags === 0) return bytes.subarray(start, end)
+
   // A large value is on pages of its own; the node says which and how many. They can be more than
   // it needs, because a smaller value that takes the place of a larger one keeps its pages.
   const count = readNumber(bytes, start + 16)
-  if (PAGE_HEADER_BYTES + size > count * pages.pageBytes)
+  if (PAGE_HEADER_BYTES + size > count * pages.pageBytes) {
     throwDamage(`page ${page} has a value of ${size} bytes on ${count} pages`)
+  }
+
   const large = pages.read(readNumber(bytes, start), count, OVERFLOW_PAGE)
-  if (large.readUInt32LE(20) !== count)
+  if (large.readUInt32LE(20) !== count) {
     throwDamage(`page ${page} has an inconsistent overflow value`)
+  }
+
   return large.subarray(PAGE_HEADER_BYTES, PAGE_HEADER_BYTES + size)
 }
 
@@ -212,17 +239,22 @@ function collectFree(key: Buffer, value: Buffer, meta: MetaPage, free: number[])
   const name = `free list entry ${key.toString('hex')}`
   const length = value.length >= 8 ? readNumber(value, 0) : NO_PAGE
   if (key.length !== 8 || length * 8 + 8 > value.length) throwDamage(`${name} has a wrong length`)
+
   for (let index = 1; index <= length; index++) {
     let page = Number(value.readBigInt64LE(index * 8))
     let count = 1
     if (page === 0) continue
+
     if (page < 0) {
       count = -page
       index++
       page = index <= length ? Number(value.readBigInt64LE(index * 8)) : 0
     }
-    if (page < META_PAGES || page + count - 1 > meta.lastPage)
+
+    if (page < META_PAGES || page + count - 1 > meta.lastPage) {
       throwDamage(`${name} lists pages outside 2..${meta.lastPage}`)
+    }
+
     for (let at = page; at < page + count; at++) free.push(at)
   }
 }

@@ -55,6 +55,7 @@ describe("an lmdb store's directory", () => {
     const modes = [directory, join(directory, 'data.mdb'), join(directory, 'lock.mdb')].map(
       (path) => statSync(path).mode & 0o777,
     )
+
     expect(modes).toEqual([0o700, 0o600, 0o600])
   })
 
@@ -69,6 +70,7 @@ describe("an lmdb store's directory", () => {
     await put(store, 'a')
     await store.close()
     rmSync(join(directory, 'data.mdb'))
+
     const opening = openLmdbStore({ directory })
     await expect(opening).rejects.toMatchObject({
       code: 'DATA_LOSS',
@@ -86,6 +88,7 @@ describe("an lmdb store's directory", () => {
   it('left behind half made is made anew', async () => {
     mkdirSync(join(directory, 'new'), { recursive: true })
     writeFileSync(join(directory, 'new', 'data.mdb'), 'half')
+
     const store = await openLmdbStore({ directory })
     expect(await put(store, 'a')).toBe(1)
     await store.close()
@@ -105,6 +108,7 @@ describe("an lmdb store's directory", () => {
     const store = await openLmdbStore({ directory })
     await put(store, 'a', 'kept')
     await store.close()
+
     for (const content of ['', 'garbage'.repeat(3000)]) {
       writeFileSync(join(directory, 'lock.mdb'), content)
       const reopened = await openLmdbStore({ directory })
@@ -140,11 +144,13 @@ describe('an lmdb engine', () => {
     const other = await openLmdbEngine({ ...options, create: false })
     const put = (engine: LmdbEngine, key: string) =>
       engine.commit([{ guards: [], operations: [{ type: 'put', key, value: 'x' }] }])
+
     put(one, 'a')
     expect(() => put(other, 'b')).toThrow(/another process .* at revision 1, expected 0$/)
     put(one, 'c')
     await other.close()
     await one.close()
+
     const reopened = await openLmdbEngine({ ...options, create: false })
     expect(reopened.firstPage('').records.map(({ key }) => key)).toEqual(['a', 'c'])
     await reopened.close()
@@ -168,9 +174,11 @@ describe('an lmdb store', () => {
       seen.push(...page.records.map((record) => record.key))
       for (let index = 0; index < 50; index++) await put(store, `large/${index}`, value)
     }
+
     expect(seen).toEqual(['a', 'b', 'c'])
     expect((await store.status()).sizeBytes).toBeGreaterThan(5_000_000)
     await store.close()
+
     const reopened = await openLmdbStore({ directory, mapSizeBytes: 128 * 1024 })
     const { records } = await readAll(reopened, 'large/')
     expect(records.every((record) => record.value === value) && records.length).toBe(50)
@@ -181,10 +189,12 @@ describe('an lmdb store', () => {
     const store = await openLmdbStore({ directory, pageRecords: 1 })
     await put(store, 'a')
     await put(store, 'b')
+
     const reading = store.range('')[Symbol.asyncIterator]()
     await reading.next()
     await store.close()
     await expect(reading.next()).rejects.toMatchObject({ code: 'UNAVAILABLE' })
+
     const reopened = await openLmdbStore({ directory })
     expect((await reopened.status()).keys).toBe(2)
     await reopened.close()
@@ -196,15 +206,19 @@ describe('an lmdb store', () => {
     for (const key of ['a', 'b', 'c']) await put(source, key)
     await writeBackup(source, path, systemClock)
     await source.close()
+
     const target = await openLmdbStore({ directory: join(directory, 'target') })
+
     // The second transaction of a restore is the one with the records.
     const dying: Store = {
       ...target,
       commit: (transaction) =>
         target.revision > 0 ? Promise.reject(new Error('power cut')) : target.commit(transaction),
     }
+
     await expect(restoreBackup(path, dying)).rejects.toThrow('power cut')
     await target.close()
+
     const opening = openLmdbStore({ directory: join(directory, 'target') })
     await expect(opening).rejects.toMatchObject({
       code: 'FAILED_PRECONDITION',

@@ -46,6 +46,7 @@ export async function openLmdbStore(options: LmdbStoreOptions): Promise<Store> {
     pageRecords: options.pageRecords ?? 1000,
     pageCharacters: 1024 ** 2,
   })
+
   const store = createLmdbStore(thread, directory, options.history)
   try {
     await checkRestored(store)
@@ -66,6 +67,7 @@ function createLmdbStore(thread: Thread, directory: string, limits?: HistoryLimi
     // One turn of the event loop lets every request that is ready join the first flush.
     gather: () => new Promise((resolve) => setImmediate(resolve)),
   })
+
   let closed: Promise<void> | undefined
   thread.onExit((error) => queue.stop(error))
 
@@ -87,6 +89,7 @@ function createLmdbStore(thread: Thread, directory: string, limits?: HistoryLimi
           cursor = page.cursor
           yield { revision: page.revision, records: page.records }
           if (cursor === undefined) return
+
           page = await thread.call('nextPage', cursor)
         }
       } finally {
@@ -100,6 +103,7 @@ function createLmdbStore(thread: Thread, directory: string, limits?: HistoryLimi
     },
     async compact(upTo) {
       if (closed) throw new KeelsonError('UNAVAILABLE', 'the store is closed')
+
       history.compact(upTo)
     },
     async status() {
@@ -141,12 +145,16 @@ const openDirectories = new Set<string>()
 
 async function startThread(options: LmdbEngineOptions): Promise<Thread> {
   const { directory } = options
-  if (openDirectories.has(directory))
+  if (openDirectories.has(directory)) {
     throw new KeelsonError('FAILED_PRECONDITION', `the store in ${directory} is open already`)
+  }
+
   openDirectories.add(directory)
+
   const waiting = new Map<number, PromiseWithResolvers<unknown>>()
   const opened = Promise.withResolvers<unknown>()
   waiting.set(0, opened)
+
   let nextId = 1
   let ended: KeelsonError | undefined
   let crash: unknown
@@ -174,6 +182,7 @@ async function startThread(options: LmdbEngineOptions): Promise<Thread> {
 
   function call(method: LmdbMethod, ...args: readonly unknown[]): Promise<unknown> {
     if (ended) return Promise.reject(ended)
+
     const id = nextId++
     const result = Promise.withResolvers<unknown>()
     waiting.set(id, result)
@@ -191,6 +200,7 @@ async function startThread(options: LmdbEngineOptions): Promise<Thread> {
       },
       async close() {
         if (!ended) await call('close')
+
         await exited
       },
     }

@@ -10,7 +10,6 @@ export function throwDamage(message: string): never {
   throw new Damage(message)
 }
 
-/** Bytes of the header of a page. */
 export const PAGE_HEADER_BYTES = 24
 /** Bytes of the header of a node on a page. */
 export const NODE_HEADER_BYTES = 8
@@ -71,24 +70,32 @@ export interface PageReader {
 export function createPageReader(file: number, sizeBytes: number, meta: MetaPage): PageReader {
   const { pageBytes, lastPage, transaction } = meta
   const pagesInFile = Math.floor(sizeBytes / pageBytes)
-  if (lastPage > pagesInFile + MAX_UNWRITTEN_PAGES)
+  if (lastPage > pagesInFile + MAX_UNWRITTEN_PAGES) {
     throwDamage(
       `page ${lastPage} is said to be the last, the file ends after page ${pagesInFile - 1}`,
     )
+  }
+
   const seen = new Uint8Array(pagesInFile)
   let used = 0
 
   function claim(page: number, count: number): void {
-    if (page < META_PAGES || page + count - 1 > lastPage)
+    if (page < META_PAGES || page + count - 1 > lastPage) {
       throwDamage(`page ${page} is referred to but outside 2..${lastPage}`)
-    if (page + count > pagesInFile)
+    }
+
+    if (page + count > pagesInFile) {
       throwDamage(
         `page ${page + count - 1} is missing: the file ends after page ${pagesInFile - 1}`,
       )
+    }
+
     for (let at = page; at < page + count; at++) {
       if (seen[at]) throwDamage(`page ${at} is used twice`)
+
       seen[at] = 1
     }
+
     used += count
   }
 
@@ -98,10 +105,14 @@ export function createPageReader(file: number, sizeBytes: number, meta: MetaPage
       claim(page, count)
       const bytes = readAt(file, page * pageBytes, count * pageBytes)
       const kind = bytes.readUInt16LE(18) & KIND_MASK
-      if (readNumber(bytes, 0) !== page || (kind & kinds) === 0 || (kind & (kind - 1)) !== 0)
+      if (readNumber(bytes, 0) !== page || (kind & kinds) === 0 || (kind & (kind - 1)) !== 0) {
         throwDamage(`page ${page} has an unexpected header`)
-      if (readNumber(bytes, 8) > transaction)
+      }
+
+      if (readNumber(bytes, 8) > transaction) {
         throwDamage(`page ${page} is from a later transaction`)
+      }
+
       return bytes
     },
     used: () => used,
@@ -116,10 +127,12 @@ function readAt(file: number, position: number, length: number): Buffer {
     if (count !== length) throwDamage(`file ends at byte ${position + count}`)
   } catch (error) {
     if (error instanceof Damage) throw error
+
     throwDamage(
       `bytes ${position} to ${position + length - 1} cannot be read: ${errorChain(error)}`,
     )
   }
+
   return bytes
 }
 
@@ -134,12 +147,15 @@ export function readNumber(bytes: Buffer, at: number): number {
 export function readNewestMeta(file: number, sizeBytes: number): MetaPage {
   const first = readMeta(file, sizeBytes, 0, 0)
   const second = readMeta(file, sizeBytes, 1, first.pageBytes)
+
   // Transaction n writes meta page n mod 2 and leaves the one of n - 1 as it is; anything else
   // would let LMDB go back to an older state in silence.
   const distance = first.transaction - second.transaction
   const untouched = distance === 0 && first.transaction === 0
-  if (Math.abs(distance) !== 1 && !untouched)
+  if (Math.abs(distance) !== 1 && !untouched) {
     throwDamage(`meta pages are of transactions ${first.transaction} and ${second.transaction}`)
+  }
+
   for (const meta of [first, second]) checkRoot(file, sizeBytes, meta)
   return distance > 0 ? first : second
 }
@@ -147,34 +163,52 @@ export function readNewestMeta(file: number, sizeBytes: number): MetaPage {
 /** Every transaction writes a new root for the records, so the two have the same number. */
 function checkRoot(file: number, sizeBytes: number, { records, ...meta }: MetaPage): void {
   if (meta.transaction === 0) return
+
   const at = records.root * meta.pageBytes
-  if (at + meta.pageBytes > sizeBytes)
+  if (at + meta.pageBytes > sizeBytes) {
     throwDamage(
       `page ${records.root} is missing: it is the root of transaction ${meta.transaction}`,
     )
+  }
+
   const transaction = readNumber(readAt(file, at, PAGE_HEADER_BYTES), 8)
-  if (transaction !== meta.transaction)
+  if (transaction !== meta.transaction) {
     throwDamage(`the root of transaction ${meta.transaction} is of transaction ${transaction}`)
+  }
 }
 
 function readMeta(file: number, sizeBytes: number, page: number, pageBytes: number): MetaPage {
   const at = page * pageBytes
   if (sizeBytes < at + 4096) throwDamage(`file has ${sizeBytes} bytes, too few for its meta pages`)
+
   const bytes = readAt(file, at, PAGE_HEADER_BYTES + META_BYTES)
   const meta = bytes.subarray(PAGE_HEADER_BYTES)
-  if ((bytes.readUInt16LE(18) & META) === 0 || meta.readUInt32LE(0) !== MAGIC)
+  if ((bytes.readUInt16LE(18) & META) === 0 || meta.readUInt32LE(0) !== MAGIC) {
     throwDamage(`meta page ${page} has no LMDB signature`)
-  if (meta.readUInt32LE(4) !== DATA_VERSION)
+  }
+
+  if (meta.readUInt32LE(4) !== DATA_VERSION) {
     throwDamage(
       `meta page ${page} is of data version ${meta.readUInt32LE(4)}, known is ${DATA_VERSION}`,
     )
+  }
+
   const size = meta.readUInt32LE(24)
-  if (size < 4096 || size > 65_536 || (size & (size - 1)) !== 0 || (page > 0 && size !== pageBytes))
+  if (
+    size < 4096 ||
+    size > 65_536 ||
+    (size & (size - 1)) !== 0 ||
+    (page > 0 && size !== pageBytes)
+  ) {
     throwDamage(`meta page ${page} declares a page size of ${size} bytes`)
+  }
+
   const free = readTree('free list', meta.subarray(24))
   const records = readTree('records', meta.subarray(72))
-  if (free.flags !== INTEGER_KEY || records.flags !== 0)
+  if (free.flags !== INTEGER_KEY || records.flags !== 0) {
     throwDamage(`meta page ${page} has unknown flags ${free.flags} and ${records.flags}`)
+  }
+
   const lastPage = readNumber(meta, 120)
   return { pageBytes: size, free, records, lastPage, transaction: readNumber(meta, 128) }
 }

@@ -57,5 +57,6 @@ await answer(0, async () => {
       if (method === 'close') port.close()
     })
   })
+
   return engine.facts()
 })

@@ -81,13 +81,17 @@ const ID_DIGITS = 32
 /** The files below a directory, which is created for the first one. */
 export function openUploads(directory: string, keptBytes = KEPT_BYTES): UploadStore {
   const opened = new Map([['', openDirectory(directory, keptBytes)]])
+
   function of(owner: string): Uploads {
-    if (!/^[\da-f-]*$/.test(owner))
+    if (!/^[\da-f-]*$/.test(owner)) {
       throw new KeelsonError('INVALID_ARGUMENT', 'owner: is not a UID')
+    }
+
     const files = opened.get(owner) ?? openDirectory(join(directory, TENANTS, owner), keptBytes)
     opened.set(owner, files)
     return files
   }
+
   return { ...of(''), of, owners: async () => ['', ...(await namesIn(join(directory, TENANTS)))] }
 }
 
@@ -98,6 +102,7 @@ function openDirectory(directory: string, keptBytes: number): Uploads {
 
   function pathOf(id: string, digits = SUM_DIGITS): string {
     if (id.length === digits && /^[\da-f]+$/.test(id)) return join(directory, id)
+
     const field = digits === SUM_DIGITS ? 'sha256' : 'upload_id'
     const problem = `"${id.slice(0, 80)}" is not ${digits} hexadecimal digits in lower case`
     throw new KeelsonError('INVALID_ARGUMENT', `${field}: ${problem}`)
@@ -114,26 +119,36 @@ function openDirectory(directory: string, keptBytes: number): Uploads {
       const end = `the chunk ends at ${offsetBytes + data.length}`
       throw new KeelsonError('INVALID_ARGUMENT', `size_bytes is ${sizeBytes}, and ${end}`)
     }
-    if (expected && (await sizeOf(path)) !== undefined)
+
+    if (expected && (await sizeOf(path)) !== undefined) {
       return { receivedBytes: sizeBytes, sha256: expected }
+    }
+
     const part = path + PART
     await mkdir(directory, { recursive: true, mode: 0o700 })
+
     let receivedBytes = (await sizeOf(part)) ?? 0
     await requireRoom(directory, keptBytes, sizeBytes - receivedBytes)
+
     await using file = await open(part, 'a', 0o600)
     const hash = hashes.get(part) ?? (await hashOf(part))
+
     // After a failed write, the hash no longer matches the file.
     hashes.delete(part)
+
     if (offsetBytes === receivedBytes) {
       await file.appendFile(data)
       hash.update(data)
       receivedBytes += data.length
     }
+
     if (receivedBytes < sizeBytes) {
       hashes.set(part, hash)
       return { receivedBytes, sha256: '' }
     }
+
     await file.sync()
+
     const sha256 = hash.digest('hex')
     if (expected && sha256 !== expected) {
       await drop(part)
@@ -141,7 +156,9 @@ function openDirectory(directory: string, keptBytes: number): Uploads {
         details: [`expected ${expected}`, 'if the file changed during the upload, upload it again'],
       })
     }
+
     await rename(part, pathOf(sha256))
+
     await using parent = await open(directory)
     await parent.sync()
     return { receivedBytes: sizeBytes, sha256 }
@@ -155,6 +172,7 @@ function openDirectory(directory: string, keptBytes: number): Uploads {
     async read(sha256, offsetBytes) {
       const sizeBytes = await sizeOf(pathOf(sha256))
       if (sizeBytes === undefined) return undefined
+
       await using file = await open(pathOf(sha256))
       const buffer = Buffer.allocUnsafe(PIECE_BYTES)
       const { bytesRead } = await file.read(buffer, 0, PIECE_BYTES, offsetBytes)
@@ -170,8 +188,9 @@ function openDirectory(directory: string, keptBytes: number): Uploads {
         await drop(path + PART)
       }),
     async sweep(before, kept) {
-      for (const { id, path, writtenAt } of await filesIn(directory))
+      for (const { id, path, writtenAt } of await filesIn(directory)) {
         if (!kept.has(id) && writtenAt < before) await queue.run(id, () => drop(path))
+      }
     },
   }
 }
@@ -188,6 +207,7 @@ async function filesIn(directory: string): Promise<readonly Entry[]> {
     if (!found?.isFile()) return []
     return { id: name.replace(PART, ''), path, sizeBytes: found.size, writtenAt: found.mtimeMs }
   })
+
   return (await Promise.all(entries)).flat()
 }
 
@@ -209,6 +229,7 @@ async function requireRoom(path: string, keptBytes: number, neededBytes: number)
   const { bavail, bsize } = await statfs(path)
   const roomBytes = Math.max(0, bavail * bsize - keptBytes)
   if (neededBytes <= roomBytes) return
+
   const room = `only ${formatSize(roomBytes)} free above its reserve of ${formatSize(keptBytes)}`
   throw new KeelsonError(
     'RESOURCE_EXHAUSTED',

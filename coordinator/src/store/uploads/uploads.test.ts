@@ -12,6 +12,7 @@ const piece = (offsetBytes: number, text: string) => ({
   offsetBytes,
   data: Buffer.from(text),
 })
+
 let directory: string
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'keelson-uploads-'))
@@ -23,6 +24,7 @@ it('takes each piece once, also after a restart, and gives none before all are t
   const twice = [piece(0, 'keel'), piece(0, 'keel'), piece(6, 'n')]
   expect(await Promise.all(twice.map(uploads.write))).toEqual([4, 4, 4])
   expect(await uploads.read(sha256, 0)).toBeUndefined()
+
   const next = openUploads(directory, 0)
   expect([await next.write(piece(0, '')), await next.write(piece(4, 'son'))]).toEqual([4, 7])
   expect(await next.read(sha256, 2)).toEqual(piece(2, 'elson'))

@@ -43,7 +43,11 @@ export function createFloodControl(
   function flush(): void {
     timer?.cancel()
     timer = undefined
-    for (const { summary } of usages.values()) if (summary) record(summary)
+
+    for (const { summary } of usages.values()) {
+      if (summary) record(summary)
+    }
+
     usages.clear()
   }
 
@@ -52,11 +56,13 @@ export function createFloodControl(
     const key = auditPartitionKey(draft)
     const usage: Usage = usages.get(key) ?? { total: 0, byAddress: new Map() }
     usages.set(key, usage)
+
     const fromAddress = usage.byAddress.get(draft.address) ?? 0
     if (fromAddress >= PER_ADDRESS || usage.total >= PER_PARTITION) {
       usage.summary = merge(usage.summary ?? draft, draft)
       return
     }
+
     usage.total++
     usage.byAddress.set(draft.address, fromAddress + 1)
     record(draft)
@@ -67,7 +73,10 @@ export function createFloodControl(
 
 function merge(summary: AuditDraft, draft: AuditDraft): AuditDraft {
   const merged = { ...summary, count: (summary.count ?? 0) + 1 }
-  for (const field of SUMMARIZED) if (merged[field] !== draft[field]) merged[field] = ''
+  for (const field of SUMMARIZED) {
+    if (merged[field] !== draft[field]) merged[field] = ''
+  }
+
   if (draft.outcome === 'Denied') merged.outcome = 'Denied'
   return merged
 }

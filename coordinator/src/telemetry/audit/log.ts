@@ -51,6 +51,7 @@ export function startAuditLog(
     const key = auditPartitionKey(entry)
     const entries = partitions.get(key) ?? []
     if (entries.push(entry) === 1) partitions.set(key, entries)
+
     sequence = Math.max(sequence, entry.sequence)
     return entries
   }
@@ -59,15 +60,19 @@ export function startAuditLog(
     const cutoff = clock.now() - retention.days * DAY_MS
     const isKept = (entry: AuditEntry, at: number): boolean =>
       entry.time > cutoff && entries.length - at <= partitionCapacity(entry, retention)
+
     const firstKept = entries.findIndex(isKept)
     const expired = entries.splice(0, firstKept < 0 ? entries.length : firstKept)
+
     // A failed write ends the term, and the next one prunes again.
-    while (expired.length > 0)
+    while (expired.length > 0) {
       pipeline.append(deletionOf(expired.splice(0, PRUNE_BATCH))).catch(() => undefined)
+    }
   }
 
   function sweep(): void {
     for (const entries of partitions.values()) prune(entries)
+
     // A table remembers deleted IDs until it is next listed.
     table.sortedIds()
     timer = clock.after(SWEEP_MS, sweep)
@@ -79,8 +84,11 @@ export function startAuditLog(
     const value: AuditEntry = { sequence: Math.max(sequence + 1, time * 1_000), time, ...draft }
     const entries = index(value)
     counts[draft.outcome] += draft.count ?? 1
-    if (entries.length === partitionCapacity(value, retention) + PRUNE_BATCH)
+
+    if (entries.length === partitionCapacity(value, retention) + PRUNE_BATCH) {
       queueMicrotask(() => prune(entries))
+    }
+
     return { kind: 'securityAudit', id: eventId(value.sequence), value }
   }
 
@@ -89,8 +97,11 @@ export function startAuditLog(
     forms.has('securityAudit', storedSchemaVersions(state.cluster.get('info')).written)
 
   for (const id of table.sortedIds()) index(table.get(id)!)
-  for (const expiry of state.table('securityAuditExpiry').values())
+
+  for (const expiry of state.table('securityAuditExpiry').values()) {
     sequence = Math.max(sequence, expiry.sequence)
+  }
+
   if (retention.days > 0) timer = clock.after(SWEEP_MS, sweep)
   return {
     counts,

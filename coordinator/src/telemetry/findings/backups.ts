@@ -10,6 +10,7 @@ const GRACE_MS = 24 * 3_600_000
 export function backupFindings(state: StateView, now: number): readonly FindingGroup[] {
   const hasTarget = state.table('dataBackupTarget').size > 0
   if (!hasTarget && state.table('schedule').size === 0) return []
+
   const coverage = backupCoverage(state, now)
   return [
     misdatedBackups(state, now),

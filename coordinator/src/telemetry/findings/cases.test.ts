@@ -8,11 +8,13 @@ it('looks at all records once, then at those that have changed', () => {
     seen.push(id)
     return value > 1 ? [['Large', { subject: id }]] : []
   })
+
   const table = createTable<number>()
   const told = () =>
     casesOf(table)
       .get('Large')
       ?.map(({ subject }) => subject)
+
   for (const [id, value] of Object.entries({ c: 2, a: 2, b: 1 })) table.set(id, value)
   expect(told()).toEqual(['a', 'c'])
   expect(told()).toEqual(['a', 'c'])

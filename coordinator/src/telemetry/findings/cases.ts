@@ -34,14 +34,17 @@ export function createCaseFinder<T>(
   look: (record: T, id: string) => RecordCases,
 ): (table: ReadonlyTable<T>) => CasesByReason {
   const known = new WeakMap<ReadonlyTable<T>, Kept>()
+
   const lookAtAll = (table: ReadonlyTable<T>) => {
     const found = new Map<string, RecordCases>()
     for (const [id, record] of table.entries()) {
       const own = look(record, id)
       if (own.length > 0) found.set(id, own)
     }
+
     return found
   }
+
   return (table) => {
     const kept = known.get(table)
     if (!kept) {
@@ -51,6 +54,7 @@ export function createCaseFinder<T>(
       if (changed) known.set(table, { changed, found, cases })
       return cases
     }
+
     let isSame = true
     for (const id of kept.changed) {
       const record = table.get(id)
@@ -58,6 +62,7 @@ export function createCaseFinder<T>(
       if (own.length > 0) kept.found.set(id, own)
       if (own.length > 0 || kept.found.delete(id)) isSame = false
     }
+
     kept.changed.clear()
     if (!isSame) kept.cases = byReason(kept.found)
     return kept.cases
@@ -66,12 +71,14 @@ export function createCaseFinder<T>(
 
 function byReason(found: ReadonlyMap<string, RecordCases>): CasesByReason {
   const cases = new Map<string, FindingCase[]>()
-  for (const id of [...found.keys()].sort())
+  for (const id of [...found.keys()].sort()) {
     for (const [reason, one] of found.get(id)!) {
       const same = cases.get(reason)
       if (same) same.push(one)
       else cases.set(reason, [one])
     }
+  }
+
   return cases
 }
 
@@ -84,6 +91,7 @@ export function failedConditionCase(
 ): RecordCases {
   const condition = conditions.find((one) => one.type === type && one.status === 'False')
   if (!condition) return []
+
   const { lastTransitionAt: since, message } = condition
   return [[reason, { subject, since, message }]]
 }

@@ -63,6 +63,7 @@ function withUrgencyOfEffects(groups: readonly ExplainedGroup[]): readonly Expla
   const urgentCauses = new Set(
     groups.filter(({ urgency }) => urgency === 'Now').map(({ causedBy }) => causedBy),
   )
+
   return groups.map((group) =>
     urgentCauses.has(group.reason) ? { ...group, urgency: 'Now' } : group,
   )

@@ -61,6 +61,7 @@ export function clusterFindings(
     now,
     separateClusters,
   } = around
+
   const days = Math.floor((caExpiresAt - now) / DAY_MS)
   const { createdAt = now, lastBackupAt } = state.cluster.get('info') ?? {}
   const backupDays = Math.floor((now - (lastBackupAt ?? createdAt)) / DAY_MS)

@@ -28,6 +28,7 @@ export function convergenceFindings(
         cases: [],
       })
     }
+
     groups.get(problem.reason)!.cases.push({ subject, message, since, causes })
   }
 

@@ -27,6 +27,7 @@ it('attributes a dead coordinator and etcd member to their offline node', () => 
   const node = state.nodes.get('n1')!
   const value = { ...node, status: { ...node.status, phase: 'Offline' as const } }
   state.apply([{ kind: 'node', id: 'n1', value }], state.revision + 1)
+
   const causes = (...nodes: string[]) =>
     findingsOf(state, {
       ...well,
@@ -49,6 +50,7 @@ it('tells of parts to look at, and of hosts that one switch cuts off', () => {
     id: `n1/${section}`,
     value: { name: section, meta: {}, facts } as never,
   })
+
   const sound = { id: 'S1', verdict: 'OK', reasons: [] }
   const reasons = [{ code: 'memory-errors', message: '37 errors corrected' }]
   const links = ['eno1', 'eno2'].map((name) => ({ name, neighbour: { systemName: 'tor-1' } }))
@@ -68,12 +70,14 @@ it('tells of links apart from other parts, each by what is wrong with it', () =>
     verdict: 'WARN',
     reasons: codes.map((code) => ({ code, message: `it ${code}s` })),
   })
+
   const links = [
     link('eno1', 'link-lost-in-bond'),
     link('eno2', 'link-lost-in-bond', 'link-flaps'),
     link('eno3', 'link-half-duplex'),
     link('eno4', 'link-down'),
   ]
+
   const facts = { disks: [], memoryModules: [], links, pciDevices: [] }
   const value = { name: 'health', meta: {}, facts } as never
   state.apply([{ kind: 'inventory', id: 'n1/health', value }], state.revision + 1)
@@ -89,8 +93,10 @@ it('tells of links apart from other parts, each by what is wrong with it', () =>
 
 it('tells the same trouble of many things once, the most urgent first', () => {
   const { run, state } = createPopulatedWorld()
-  for (const node of ['n0', 'n1'])
+  for (const node of ['n0', 'n1']) {
     run('SetNodePhase', node, { node, phase: 'Offline', reason: 'silent' })
+  }
+
   const pool = state.pools.get('n2/p0')!
   const unsound: Condition = {
     type: 'Sound',
@@ -99,9 +105,11 @@ it('tells the same trouble of many things once, the most urgent first', () => {
     message: 'sda: FAILING',
     lastTransitionAt: 5,
   }
+
   const conditions = [...pool.status.conditions, unsound]
   const value = { ...pool, status: { ...pool.status, conditions } }
   state.apply([{ kind: 'pool', id: 'n2/p0', value }], state.revision + 1)
+
   const controllers = [{ name: 'healing', lastError: 'no room' }]
   const found = findingsOf(state, { ...well, caExpiresAt: 30 * DAY_MS, controllers })
   expect(found.map(({ urgency, summary }) => `${urgency}: ${summary}`)).toEqual([
@@ -127,9 +135,11 @@ it('tells of a backup that is missing or old, not of one each week', () => {
     findingsOf(state, { ...well, now, caExpiresAt: now + 1_000 * DAY_MS }).map(
       ({ since, summary }) => [summary, since],
     )
+
   expect(told(createdAt + 8 * DAY_MS - 1)).toEqual([])
   expect(told(createdAt + 8 * DAY_MS)).toEqual([['No backup for 8 days', undefined]])
   run('RecordBackup', 'user/ada', { revision: 1 })
+
   const { lastBackupAt = 0 } = state.cluster.get('info')!
   expect(told(lastBackupAt + 8 * DAY_MS - 1)).toEqual([])
   expect(told(lastBackupAt + 30 * DAY_MS)).toEqual([['No backup for 30 days', lastBackupAt]])
@@ -138,6 +148,7 @@ it('tells of a backup that is missing or old, not of one each week', () => {
 it('tells of networks that are full, and of hosts that cannot have theirs', () => {
   const { run, state } = createPopulatedWorld()
   run('RecordHello', 'n0', { hello: helloOf('n0'), address: '10.0.0.1' })
+
   const spec = admitNetworkSpec({
     kind: 'Geneve',
     vni: 0,
@@ -150,11 +161,14 @@ it('tells of networks that are full, and of hosts that cannot have theirs', () =
     sharedWithChildren: false,
     subnets: [{ cidr: '10.1.0.0/30', gateway: '10.1.0.1', excludedRanges: [] }],
   })
+
   run('CreateNetwork', 'lan', { name: 'lan', labels: {}, spec })
+
   const interfaces = [{ name: 'eth0', network: 'lan', macAddress: '', ipAddresses: [] }]
   const vm = vmSpec({ interfaces, rules: { ...NO_RULES, nodes: ['n0'] } })
   run('CreateVirtualMachine', 'web', { name: 'web', labels: {}, spec: vm, volumeUids: [] })
   run('TellCarriers', 'hosts', { carriers: pendingAssignments(state) })
+
   const { uid } = state.table('network').get('lan')!.meta
   const item = { kind: 'network', uid, phase: 'Failed', message: 'no OVN', status: {} } as const
   run('RecordObserved', 'n0', { node: 'n0', observed: reportOf({ items: [item] }) })

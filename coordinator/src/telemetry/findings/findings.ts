@@ -24,7 +24,6 @@ import { tenantFindings } from './tenants.ts'
 
 const SHOWN = 10
 
-/** The reason of a node's finding. */
 export interface NodeFindingReason {
   readonly reason: string
   readonly message: string
@@ -37,12 +36,15 @@ export function worstFindingByNode(state: StateView): ReadonlyMap<string, NodeFi
   const diverged = convergenceFindings(state, new Map(), 0).filter(({ cases }) =>
     /^(node|pool)\//.test(cases[0]!.subject),
   )
+
   const troubles = [...diverged, ...nodeFindings(state), ...poolFindings(state)]
-  for (const { cases, reason } of inOrder(troubles))
+  for (const { cases, reason } of inOrder(troubles)) {
     for (const { message = '', subject } of cases) {
       const [, node = ''] = subject.split('/')
       if (!found.has(node)) found.set(node, { reason, message })
     }
+  }
+
   return found
 }
 

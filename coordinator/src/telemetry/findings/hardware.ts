@@ -40,6 +40,7 @@ export const hardwareCases = createCaseFinder<HardwareSection>(({ facts }, id): 
       ),
     ]
   }
+
   const said = section === 'nics' && onOneSwitch(facts as NicFacts)
   return said ? [['OneSwitch', caseOf(said)]] : []
 })
@@ -55,6 +56,7 @@ function suspectParts(facts: HealthFacts): readonly string[] {
   const said = Object.entries(PARTS).flatMap(([kind, word]) =>
     facts[kind as Parts].filter(isSuspect).map((part) => `${word} ${describe(part)}`),
   )
+
   return facts.bmc && isSuspect(facts.bmc) ? [...said, describe(facts.bmc)] : said
 }
 

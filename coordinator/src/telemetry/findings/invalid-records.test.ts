@@ -6,6 +6,7 @@ it('names invalid stored records until they are repaired or deleted', () => {
   const { run, state } = createPopulatedWorld()
   const findings = () =>
     findingsOf(state, { now: 0, caExpiresAt: 2 ** 50, members: [], controllers: [] })
+
   const spec = { machineSelector: '=', rules: [] }
   for (const name of ['db', 'web']) run('CreateSecurityGroup', name, { name, labels: {}, spec })
   expect(findings()).toMatchObject([
@@ -16,6 +17,7 @@ it('names invalid stored records until they are repaired or deleted', () => {
       command: 'keelson security-group show db',
     },
   ])
+
   const repaired = { ...spec, machineSelector: 'tier=db' }
   run('UpdateSecurityGroup', 'db', { name: 'db', spec: repaired, expectedResourceVersion: 0 })
   expect(findings()).toMatchObject([{ summary: 'security-group/web is no longer valid' }])

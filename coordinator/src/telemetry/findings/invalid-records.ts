@@ -26,8 +26,10 @@ function invalidOfKind(state: StateView, kind: RecordKind): readonly FindingCase
   const table = state.table(kind)
   // A tenant's view hides records that the rules need.
   if (!table.follow) return []
+
   const ids = suspects.get(table) ?? watchSuspects(state, kind)
   suspects.set(table, ids)
+
   const noun = KINDS.find(({ resource }) => resource?.kind === kind)?.resource?.noun ?? kind
   const cases: FindingCase[] = []
   for (const id of [...ids].sort()) {
@@ -35,6 +37,7 @@ function invalidOfKind(state: StateView, kind: RecordKind): readonly FindingCase
     if (message === undefined) ids.delete(id)
     else cases.push({ subject: `${noun}/${id}`, message })
   }
+
   return cases
 }
 
@@ -42,11 +45,15 @@ function watchSuspects(state: StateView, kind: RecordKind): Set<string> {
   const table = state.table(kind)
   const ids = table.follow!()
   for (const id of table.sortedIds()) ids.add(id)
+
   // New restrictions on a tenant can invalidate records that have not changed.
   state.table('tenant').listen?.((name, before, now) => {
     if (!before || before.meta.generation === now?.meta.generation) return
-    for (const [id, record] of table.entries())
+
+    for (const [id, record] of table.entries()) {
       if (isWithin((record as { meta?: ObjectMeta }).meta?.tenant ?? '', name)) ids.add(id)
+    }
   })
+
   return ids
 }

@@ -4,12 +4,15 @@ import { isolationFindings } from './isolation.ts'
 
 it('names an old agent only while it has a pool that it does not zero', () => {
   const world = createPopulatedWorld()
+
   const subjectsWith = (agentVersion: string): string[] => {
     const hello = helloOf('n1', { agentVersion, simulated: false })
     world.run('RecordHello', 'n1', { hello, address: '' })
     return isolationFindings(world.state)[0]!.cases.map(({ subject }) => subject)
   }
+
   expect(subjectsWith('0.3.0')).toEqual([])
+
   const spec = { node: 'n1', kind: 'LVM', path: 'thick', overcommitPercent: 100 } as const
   world.run('CreatePool', 'thick', { name: 'thick', labels: {}, spec })
   expect(subjectsWith('0.3.0')).toEqual(['node/n1'])

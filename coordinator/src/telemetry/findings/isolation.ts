@@ -13,6 +13,7 @@ export function isolationFindings(state: StateView): readonly FindingGroup[] {
     const message = exposureOn(state, meta.name)
     return message === undefined ? [] : [{ subject: `node/${meta.name}`, message }]
   })
+
   return [
     {
       reason: 'AgentLacksIsolation',
@@ -29,14 +30,19 @@ export function isolationFindings(state: StateView): readonly FindingGroup[] {
 function exposureOn(state: StateView, node: string): string | undefined {
   for (const id of state.nodeIndex.poolsOn(node)) {
     const { spec, status } = state.pools.get(id)!
-    if (spec.kind === 'LVM' || status.unzeroed)
+    if (spec.kind === 'LVM' || status.unzeroed) {
       return `new replicas in pool ${id} can show the data of deleted volumes`
+    }
   }
-  for (const name of state.nodeIndex.vmsOn(node))
+
+  for (const name of state.nodeIndex.vmsOn(node)) {
     for (const { network } of state.virtualMachines.get(name)?.status.interfaces ?? []) {
       const spec = state.table('network').get(network)?.spec
-      if (spec?.domain && spec.sharedWithChildren && !spec.shareNames)
+      if (spec?.domain && spec.sharedWithChildren && !spec.shareNames) {
         return `its VMs can resolve the names of all tenants on network ${network}`
+      }
     }
+  }
+
   return undefined
 }

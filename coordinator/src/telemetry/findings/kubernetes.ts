@@ -20,6 +20,7 @@ export function kubernetesFindings(
     ({ meta, status }) =>
       status.phase === 'Offline' && meta.labels[PLATFORM_ROLE_LABEL] === 'control-plane',
   )
+
   // An offline node has its own finding.
   const unready = nodes.filter(
     ({ meta, status }) => status.phase === 'Online' && !isPlatformReady(meta.labels, status.bootId),

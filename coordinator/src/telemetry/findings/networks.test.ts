@@ -5,6 +5,7 @@ import { convergenceFindings } from './convergence.ts'
 
 it('reports a failed bridge, and its router until the gateway has moved', async () => {
   const world = createWorld()
+
   async function findingsAfter(...commands: string[]): Promise<string[]> {
     await replayScript([...commands, '----'].join('\n'), createDecideScript(world))
     return convergenceFindings(world.state, new Map(), 0).flatMap(({ cases, reason }) =>
@@ -24,6 +25,7 @@ it('reports a failed bridge, and its router until the gateway has moved', async 
     'router create edge --networks lan --exit out',
     'vm create web --networks lan',
   )
+
   expect(healthy).toEqual([])
 
   const bridgeDown = 'BridgeDown bridge/a1/br-ex: no such device'

@@ -54,6 +54,7 @@ export function nodeFindings(state: StateView): readonly FindingGroup[] {
       commandOfMany: 'keelson node power status',
     },
   ])
+
   const ofHardware = withCases(hardwareCases(state.inventory), [
     {
       reason: 'PartSuspect',
@@ -88,6 +89,7 @@ export function nodeFindings(state: StateView): readonly FindingGroup[] {
       command: 'keelson node hardware show {} --section nics',
     },
   ])
+
   const withoutAddress: FindingGroup = {
     reason: 'NoReplicationAddress',
     urgency: 'Soon',
@@ -99,6 +101,7 @@ export function nodeFindings(state: StateView): readonly FindingGroup[] {
       ({ subject }) => replicationPeerNodes(state, subject.slice('node/'.length)).length > 0,
     ),
   }
+
   return [...ofNodes, withoutAddress, ...ofHardware]
 }
 
@@ -110,6 +113,7 @@ export function effectOfOffline(state: StateView, cases: readonly FindingCase[])
   const { revision } = state
   const said = SAID.get(state)
   if (said?.revision === revision) return said.effect
+
   const effect = onNodes(state, cases)
   SAID.set(state, { revision, effect })
   return effect

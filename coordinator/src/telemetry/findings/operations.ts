@@ -6,6 +6,7 @@ import { type FindingGroup, withCases } from './finding-group.ts'
 
 const findStalled = createCaseFinder<Operation>(({ kind, meta, phase, subject, waiting }) => {
   if (phase !== 'Running' || !waiting?.stalled) return []
+
   const { node, reason, remedy, since } = waiting
   const message = `${kind} of ${subject} is waiting for ${reason}${remedy && `; ${remedy}`}`
   return [

@@ -13,6 +13,7 @@ export function recoveryFindings(state: StateView): readonly FindingGroup[] {
     subject: `node/${node}`,
     message: `deletions that need confirmation on ${node}: ${all.length}`,
   }))
+
   const awaited = awaitedNodes(nodes).map(({ meta }) => ({ subject: `node/${meta.name}` }))
   const unmanaged = nodesWithUnmanaged(nodes).flatMap(({ meta, unmanagedVms = [] }) =>
     unmanagedVms.map(({ name, uid }) => ({
@@ -22,6 +23,7 @@ export function recoveryFindings(state: StateView): readonly FindingGroup[] {
       uid,
     })),
   )
+
   return [
     {
       reason: 'RestoreAwaitsNode',

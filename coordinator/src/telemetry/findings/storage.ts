@@ -68,6 +68,7 @@ function missingVotes(state: StateView): FindingGroup {
     if (policy?.quorum === 'Off' || policy?.tieBreakerMode === 'Never') return false
     return status.replicas.every(({ node }) => replicationProfileOf(state.nodes.get(node))?.quorum)
   })
+
   return {
     reason: 'NoThirdVote',
     urgency: 'Soon',

@@ -23,6 +23,7 @@ export function tenantFindings(state: StateView): readonly FindingGroup[] {
       if (usages.length === 0) return []
       return { subject: `tenant/${tenant}`, message: usages.map(describeUsage).join(', '), usages }
     })
+
   const all = cases.flatMap(({ usages }) => usages)
 
   return [

@@ -52,27 +52,33 @@ export function diffSamples(
     before?.names.length === now.names.length &&
     now.names.every((name, index) => name === before.names[index])
   if (isAlike && now.numbers.every((number, index) => number === before.numbers[index])) return
+
   const changes: Record<string, number | null> = {}
   let count = 0
+
   // A module, a disk or a link came or went.
   const others = isAlike ? undefined : new Map(before?.names.map((name, n) => [name, n]))
   for (const [index, name] of now.names.entries()) {
     const at = others ? others.get(name) : index
     others?.delete(name)
     if (at !== undefined && before?.numbers[at] === now.numbers[index]) continue
+
     changes[name] = now.numbers[index]!
     count++
   }
+
   for (const name of others?.keys() ?? []) {
     changes[name] = null
     count++
   }
+
   return count > 0 || before === undefined ? changes : undefined
 }
 
 /** The values after a change. */
 export function changedValues(before: MetricValues, changes: MetricChanges): MetricValues {
   if (changes === null) return {}
+
   const all = Object.entries({ ...before, ...changes })
   return Object.fromEntries(all.filter((entry): entry is [string, number] => entry[1] !== null))
 }
@@ -96,6 +102,7 @@ export async function packPage(at: number, lines: readonly PageLine[]): Promise<
   const byPart = Array.from({ length: count }, (): string[] => [])
   for (const { hash, text } of lines) byPart[hash % count]!.push(text)
   const parts: Buffer[] = []
+
   // One after the other: the threads that do this also serve the store.
   for (const texts of byPart) parts.push(await pack(texts.join('')))
   const lengths = parts.map(({ length }) => length)
@@ -115,11 +122,13 @@ export async function* readSubjectChanges(
   for (let start = 0; ; ) {
     const found = readHead(await read(start, HEAD_BYTES))
     if (found === undefined) return
+
     const { at, bodyAt, parts } = found
     const index = parts.length > 0 ? crc32(of) % parts.length : 0
     const length = parts[index] ?? 0
     const part = await read(start + bodyAt + sum(parts.slice(0, index)), length)
     if (part.length < length) return
+
     yield { at, changes: length === 0 ? undefined : findLine(part, of) }
     start += bodyAt + sum(parts)
   }
@@ -132,6 +141,7 @@ const sum = (lengths: readonly number[]) => lengths.reduce((all, length) => all 
 function windowOf(file: FileHandle): (position: number, length: number) => Promise<Buffer> {
   let from = 0
   let bytes = Buffer.alloc(0)
+
   return async (position, length) => {
     if (position < from || position + length > from + bytes.length) {
       const room = Buffer.allocUnsafe(Math.max(length, WINDOW_BYTES))
@@ -139,6 +149,7 @@ function windowOf(file: FileHandle): (position: number, length: number) => Promi
       from = position
       bytes = room.subarray(0, bytesRead)
     }
+
     return bytes.subarray(position - from, position - from + length)
   }
 }
@@ -147,13 +158,16 @@ function windowOf(file: FileHandle): (position: number, length: number) => Promi
 function readHead(head: Buffer) {
   const end = head.indexOf('\n')
   if (end < 0) return
+
   try {
     const { at, crc, parts } = JSON.parse(head.toString('utf8', 0, end))
-    if (crc === checksumOf(at, parts))
+    if (crc === checksumOf(at, parts)) {
       return { at: at as number, bodyAt: end + 1, parts: parts as readonly number[] }
+    }
   } catch {
     // A torn page, as after a power cut.
   }
+
   return
 }
 

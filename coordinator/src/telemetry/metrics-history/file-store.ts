@@ -11,7 +11,6 @@ import {
   type RetentionLevel,
 } from './retention.ts'
 
-/** The files. */
 export interface MetricsFileStore {
   files(): Promise<readonly MetricsFile[]>
   pathOf(name: string): string
@@ -42,25 +41,31 @@ const SPARED_PART = 0.1
 export function createMetricsFileStore(directory: string): MetricsFileStore {
   let known: Promise<Map<string, number>> | undefined
   const pathOf = (name: string) => join(directory, name)
+
   const sizes = () => {
     known ??= sizesIn(directory).catch((error) => {
       known = undefined
       throw error
     })
+
     return known
   }
+
   const files = async () => [...(await sizes())].map(([name, sizeBytes]) => ({ name, sizeBytes }))
 
   async function makeRoom(level: RetentionLevel, now: number, moreBytes: number): Promise<void> {
     const all = await sizes()
     await checkDisk(directory)
+
     for (const { name } of filesToEvict(await files(), level, now, moreBytes)) {
       await rm(pathOf(name), { force: true })
       all.delete(name)
     }
+
     const own = (await files()).filter(
       ({ name }) => parseMetricsFileName(name)?.level === level.name,
     )
+
     const sizeBytes = own.reduce((sum, file) => sum + file.sizeBytes, moreBytes)
     if (sizeBytes <= level.mostBytes) return
     throw new KeelsonError(
@@ -82,6 +87,7 @@ export function createMetricsFileStore(directory: string): MetricsFileStore {
       await makeRoom(level, now, data.length)
       const all = await sizes()
       if ((all.get(name) ?? 0) !== offset) return false
+
       await appendAt(pathOf(name), offset, data).catch((error) => {
         // Files may have been deleted externally: the next call rereads the directory.
         known = undefined
@@ -92,8 +98,10 @@ export function createMetricsFileStore(directory: string): MetricsFileStore {
     },
     async piece(name, offset) {
       const sizeBytes = (await sizes()).get(name)
-      if (sizeBytes === undefined)
+      if (sizeBytes === undefined) {
         throw new KeelsonError('NOT_FOUND', `metrics history file "${name}" does not exist`)
+      }
+
       const length = Math.min(COPY_CHUNK_BYTES, Math.max(0, sizeBytes - offset))
       await using file = await open(pathOf(name))
       const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, offset)
@@ -108,8 +116,10 @@ async function appendAt(path: string, offset: number, data: Uint8Array): Promise
   const flags = offset > 0 ? constants.O_WRONLY | constants.O_APPEND : 'a'
   await using file = await open(path, flags, 0o600)
   const { size } = await file.stat()
-  if (size !== offset)
+  if (size !== offset) {
     throw new KeelsonError('ABORTED', `${path} shrank to ${size} bytes from ${offset}`)
+  }
+
   try {
     await file.appendFile(data)
   } catch (error) {
@@ -123,8 +133,10 @@ async function sizesIn(directory: string): Promise<Map<string, number>> {
   await mkdir(directory, { recursive: true, mode: 0o700 })
   await chmod(directory, 0o700)
   const sizes = new Map<string, number>()
-  for (const name of await readdir(directory))
+  for (const name of await readdir(directory)) {
     if (parseMetricsFileName(name)) sizes.set(name, (await stat(join(directory, name))).size)
+  }
+
   return sizes
 }
 

@@ -22,6 +22,7 @@ const [minutes, quarters, hours] = RETENTION_LEVELS as [
   (typeof RETENTION_LEVELS)[0],
   (typeof RETENTION_LEVELS)[0],
 ]
+
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
 const DAY_MS = 24 * HOUR_MS
@@ -33,6 +34,7 @@ let seed = 0
 /** As after a start of the coordinator. */
 const openAnew = (at = directory, levels = RETENTION_LEVELS) =>
   createMetricsHistory(at, seededRng(++seed), levels)
+
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'keelson-readings-'))
 })
@@ -46,10 +48,11 @@ const one = (of: string, values: MetricValues): MetricsSample => ({
 
 /** Tells the load of host a every minute; it is the number of the minute. */
 async function tell(history: MetricsHistory, from: number, to: number, stepMs = MINUTE_MS) {
-  for (let at = from; at < to; at += stepMs)
+  for (let at = from; at < to; at += stepMs) {
     await history.record(at, () => [
       one('node/a', { load: (at - START_MS) / MINUTE_MS, errors: 7 }),
     ])
+  }
 }
 
 /** Values of a reading by the minute of their interval. */
@@ -72,6 +75,7 @@ describe('readings in files', () => {
       290: 290,
       295: 295,
     })
+
     const day = await valuesOf(history, now, { level: quarters })
     expect(Object.keys(day)).toHaveLength(20)
     expect(day).toMatchObject({ 0: 0, 15: 15, 285: 285 })
@@ -87,10 +91,13 @@ describe('readings in files', () => {
     const history = openAnew()
     const now = START_MS + 60 * DAY_MS
     await tell(history, START_MS, now, 2 * HOUR_MS)
+
     const week = await valuesOf(history, now, { level: quarters, since: now - 7 * DAY_MS })
     expect(Object.keys(week)).toHaveLength(7 * 12 - 1)
+
     const weeks = await valuesOf(history, now, { level: hours, since: now - 35 * DAY_MS })
     expect(Object.keys(weeks)).toHaveLength(35 * 12 - 1)
+
     const spans = RETENTION_LEVELS.reduce((sum, level) => sum + level.spans, 0)
     expect(await readdir(directory)).toHaveLength(spans)
   })
@@ -110,6 +117,7 @@ describe('readings in files', () => {
     const both = [one('node/a', { load: 1 }), one('node/b', { load: 2 })]
     await history.record(START_MS, () => both.slice(0, 1))
     await history.record(START_MS + 5 * MINUTE_MS, () => both)
+
     const level = quarters
     expect(await valuesOf(history, START_MS + HOUR_MS, { level, of: 'node/b' })).toEqual({ 0: 2 })
   })
@@ -119,20 +127,26 @@ describe('readings in files', () => {
     const load = (at: number, n: number) => (at * 7_919 + n) % 1_000
     const all = (at: number) =>
       Array.from({ length: 5_000 }, (_, n) => one(`node/${n}`, { load: load(at, n) }))
+
     for (const at of [0, 1]) await history.record(START_MS + at * MINUTE_MS, () => all(at))
-    for (const n of [0, 17, 4_999])
+
+    for (const n of [0, 17, 4_999]) {
       expect(await valuesOf(history, START_MS + HOUR_MS, { of: `node/${n}` })).toEqual({
         0: load(0, n),
         1: load(1, n),
       })
+    }
+
     expect(await valuesOf(history, START_MS + HOUR_MS, { of: 'node/5000' })).toEqual({})
   })
 
   it('are for the coordinator alone', async () => {
     await tell(openAnew(), START_MS, START_MS + MINUTE_MS)
     expect((await stat(directory)).mode & 0o777).toBe(0o700)
-    for (const name of await readdir(directory))
+
+    for (const name of await readdir(directory)) {
       expect((await stat(join(directory, name))).mode & 0o777).toBe(0o600)
+    }
   })
 })
 
@@ -147,9 +161,11 @@ describe('what goes wrong with files', () => {
     const path = await file()
     const before = (await stat(path)).size
     await tell(openAnew(), START_MS + 2 * MINUTE_MS, START_MS + 3 * MINUTE_MS)
+
     const other = (await readdir(directory)).find(
       (name) => first.test(name) && !path.endsWith(name),
     )!
+
     const page = await readFile(join(directory, other))
     for (let length = 0; length < page.length; length++) {
       await truncate(path, before)
@@ -157,6 +173,7 @@ describe('what goes wrong with files', () => {
       await rm(join(directory, other), { force: true })
       expect(await valuesOf(openAnew(), now), `${length} bytes`).toEqual({ 0: 0, 1: 1 })
     }
+
     // Some file systems give the file its length, and zeros.
     await truncate(path, before + 20)
     await appendFile(path, Buffer.alloc(4_096))
@@ -173,8 +190,10 @@ describe('what goes wrong with files', () => {
       const damaged = Buffer.from(whole)
       damaged[at]! ^= 1 << (at % 8)
       await writeFile(path, damaged)
-      for (const [name, told] of Object.entries(metrics))
+
+      for (const [name, told] of Object.entries(metrics)) {
         expect(told, `byte ${at}`).toMatchObject(await valuesOf(openAnew(), now, { name }))
+      }
     }
   })
 
@@ -184,16 +203,19 @@ describe('what goes wrong with files', () => {
     const history = openAnew()
     await tell(history, START_MS, START_MS + DAY_MS, HOUR_MS)
     expect(await readdir(directory)).toEqual(expect.arrayContaining(strange))
+
     const names = (await history.files()).map(({ name }) => name)
     expect(names.filter((name) => strange.includes(name))).toEqual([])
   })
 
   it('stops it while the disk is nearly full, and only then', async () => {
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=2m', 'none', directory])
+
     try {
       const history = openAnew(join(directory, 'readings'))
       await tell(history, START_MS, START_MS + 2 * MINUTE_MS)
       await writeFile(join(directory, 'store'), Buffer.alloc(1_900_000))
+
       const full = tell(history, START_MS + 2 * MINUTE_MS, START_MS + 4 * MINUTE_MS)
       await expect(full).rejects.toThrow(
         /^metrics history is not being written: .* the last 204.8 KiB are reserved for/,
@@ -219,6 +241,7 @@ describe('what goes wrong with files', () => {
   it('is tried again when there is no directory to write to', async () => {
     const path = join(directory, 'readings')
     await writeFile(path, 'in the way')
+
     const history = openAnew(path)
     await expect(tell(history, START_MS, START_MS + 1)).rejects.toThrow('EEXIST')
     await rm(path)
@@ -232,6 +255,7 @@ describe('a clock that is set', () => {
     const history = openAnew()
     await tell(history, START_MS + 2 * HOUR_MS, START_MS + 2 * HOUR_MS + 2 * MINUTE_MS)
     await tell(history, START_MS + HOUR_MS, START_MS + HOUR_MS + 2 * MINUTE_MS)
+
     const all = { 60: 60, 61: 61, 120: 120, 121: 121 }
     expect(await valuesOf(history, START_MS + 3 * HOUR_MS)).toEqual(all)
     expect(await valuesOf(history, START_MS + 90 * MINUTE_MS)).toEqual({ 60: 60, 61: 61 })
@@ -243,6 +267,7 @@ describe('a clock that is set', () => {
     await tell(history, START_MS, now, 2 * HOUR_MS)
     for (const wrong of [now + 3_650 * DAY_MS, 0]) await tell(history, wrong, wrong + MINUTE_MS)
     await tell(history, now, now + 1)
+
     const level = quarters
     const days = await valuesOf(history, now, { level, since: now - 7 * DAY_MS })
     expect(Object.keys(days).length).toBeGreaterThanOrEqual(6 * 12)
@@ -254,6 +279,7 @@ describe('the size of files', () => {
   const small = { ...minutes, spans: 100, mostBytes: 60_000 }
   const many = (at: number) =>
     Array.from({ length: 1_000 }, (_, n) => one(`node/${n}`, { load: Math.sin(at + n) }))
+
   const sizeOf = async (history: MetricsHistory) =>
     (await history.files()).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 
@@ -263,6 +289,7 @@ describe('the size of files', () => {
       await history.record(START_MS + hour * HOUR_MS, () => many(hour))
       expect(await sizeOf(history)).toBeLessThanOrEqual(small.mostBytes)
     }
+
     const now = START_MS + 12 * HOUR_MS
     const kept = Object.keys(await valuesOf(history, now, { level: small, of: 'node/1' }))
     expect(kept.length).toBeGreaterThan(1)
@@ -271,17 +298,22 @@ describe('the size of files', () => {
 
   it('has a bound for the present span too: then nothing more is written, and it says so', async () => {
     const history = openAnew(directory, [small, quarters])
+
     const hour = async () => {
-      for (let at = 0; at < 60; at++)
+      for (let at = 0; at < 60; at++) {
         await history.record(START_MS + at * MINUTE_MS, () => many(at))
+      }
     }
+
     await expect(hour()).rejects.toThrow(
       /^per-1m metrics history would take .* the limit is 58.6 KiB$/,
     )
     expect(await valuesOf(history, START_MS + HOUR_MS, { of: 'node/1' })).toHaveProperty('0')
     await history.record(START_MS + 45 * MINUTE_MS, () => many(1)).catch(() => undefined)
+
     const other = { of: 'node/1', level: quarters }
     expect(await valuesOf(history, START_MS + HOUR_MS, other)).toHaveProperty('45')
+
     const minutesOnly = (await history.files()).filter(({ name }) => name.includes('-1m-'))
     const sizeBytes = minutesOnly.reduce((sum, file) => sum + file.sizeBytes, 0)
     expect(sizeBytes).toBeLessThanOrEqual(small.mostBytes)
@@ -303,8 +335,10 @@ describe('another coordinator', () => {
     await tell(leader, START_MS + 3 * MINUTE_MS, START_MS + 4 * MINUTE_MS)
     await standby.copy(leader, START_MS + 4 * MINUTE_MS)
     await tell(standby, START_MS + 6 * MINUTE_MS, START_MS + 7 * MINUTE_MS)
+
     const all = { 0: 0, 1: 1, 2: 2, 3: 3, 6: 6 }
     expect(await valuesOf(openAnew(copies), START_MS + HOUR_MS)).toEqual(all)
+
     // The first comes back, and learns what it has missed.
     const back = openAnew()
     await back.copy(standby, START_MS + 7 * MINUTE_MS)
@@ -318,10 +352,13 @@ describe('another coordinator', () => {
     const leader = openAnew()
     const at = START_MS + 10 * DAY_MS
     await tell(leader, START_MS, START_MS + 1)
+
     const noise = Array.from({ length: 15_000 }, (_, n) =>
       one(`node/${n}`, { load: Math.sin(n), errors: Math.cos(n) }),
     )
+
     await leader.record(at, () => noise)
+
     const asked: string[] = []
     const source = {
       files: leader.files,
@@ -330,11 +367,13 @@ describe('another coordinator', () => {
         return leader.piece(name, offset)
       },
     }
+
     const own = { ...minutes, spans: 1 }
     const standby = openAnew(copies, [own])
     await standby.copy(source, at)
     expect(asked.length).toBeGreaterThan(2)
     expect(new Set(asked).size).toBe(1)
+
     const [copy] = await standby.files()
     expect(
       (await leader.files()).some(

@@ -96,8 +96,10 @@ export function createMetricsHistory(
     const present = books.get(level)
     const isLate = present?.from === from && present.interval === interval
     if (isLate && present.look === look) return []
+
     // What cannot be written is not known: the next file begins with all there is.
     books.delete(level)
+
     const known = present?.from === from ? present : undefined
     const name = known?.name ?? formatMetricsFileName({ from, level: level.name, mark: rng.hex(4) })
     const [sizeBytes, samples] = [known?.sizeBytes ?? 0, known?.known ?? new Map()]
@@ -109,8 +111,10 @@ export function createMetricsHistory(
     if (!isLate || lines.length > 0) {
       const page = await packPage(now, lines)
       if (!(await shelf.append(level, book.name, book.sizeBytes, page, now))) return
+
       book.sizeBytes += page.length
     }
+
     books.set(level, book)
   }
 
@@ -121,19 +125,24 @@ export function createMetricsHistory(
       alone(async () => {
         const drafts = levels.flatMap((level) => begin(level, now))
         if (drafts.length === 0) return
+
         await shelf.checkDisk()
+
         const present = new Set<string>()
         for (const sample of samplesNow()) {
           present.add(sample.of)
           note(drafts, sample)
           if (present.size % THINGS_AT_ONCE === 0) await turn()
         }
+
         const failures: unknown[] = []
         for (const draft of drafts) {
           if (!draft.isLate) await noteGone(draft, present)
+
           // Running out of space for the fine-grained history must not affect the long-term one.
           await finish(draft, now).catch((error) => failures.push(error))
         }
+
         if (failures.length > 0) throw failures[0]
       }),
 
@@ -143,14 +152,19 @@ export function createMetricsHistory(
         const isWanted = own === level.name && from <= now && from + level.spanMs > since
         return isWanted ? [name] : []
       })
+
       const series = new Map<string, Map<number, number>>()
-      for (const name of files.sort())
+      for (const name of files.sort()) {
         for await (const { at, values } of valuesIn(shelf.pathOf(name), of)) {
           if (at <= since || at > now) continue
+
           const begin = Math.floor(at / level.intervalMs) * level.intervalMs
-          for (const [reading, value] of Object.entries(values))
+          for (const [reading, value] of Object.entries(values)) {
             series.set(reading, (series.get(reading) ?? new Map()).set(begin, value))
+          }
         }
+      }
+
       return toMetricSeries(series)
     },
 
@@ -160,7 +174,7 @@ export function createMetricsHistory(
         await source.files(),
         levels,
         now,
-      ))
+      )) {
         for (;;) {
           const own = (await shelf.files()).find((file) => file.name === name)
           const offset = own?.sizeBytes ?? 0
@@ -168,6 +182,7 @@ export function createMetricsHistory(
           if (data.length === 0) break
           if (!(await alone(() => shelf.append(level, name, offset, data, now)))) break
         }
+      }
     },
   }
 }
@@ -180,11 +195,14 @@ function note(drafts: readonly Draft[], sample: MetricsSample): void {
   for (const { book, isLate, lines } of drafts) {
     const before = book.known.get(sample.of)
     if (isLate && before) continue
+
     if (!last || last.before !== before) {
       const changes = diffSamples(before, sample)
       last = { before, line: changes ? encodePageLine(sample.of, changes) : undefined }
     }
+
     if (!last.line) continue
+
     lines.push(last.line)
     book.known.set(sample.of, sample)
   }
@@ -197,6 +215,7 @@ async function noteGone({ book: { known }, lines }: Draft, present: ReadonlySet<
     if (known.size === present.size) return
     if (++looked % NAMES_AT_ONCE === 0) await turn()
     if (present.has(of)) continue
+
     lines.push(encodePageLine(of, null))
     known.delete(of)
   }
@@ -206,10 +225,12 @@ async function noteGone({ book: { known }, lines }: Draft, present: ReadonlySet<
 async function* valuesIn(path: string, of: string) {
   const file = await open(path).catch(() => undefined)
   if (file === undefined) return
+
   try {
     let values: MetricValues = {}
     for await (const { at, changes } of readSubjectChanges(file, of)) {
       if (changes !== undefined) values = changedValues(values, changes)
+
       yield { at, values }
     }
   } finally {

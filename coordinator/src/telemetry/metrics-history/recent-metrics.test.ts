@@ -61,8 +61,10 @@ describe('the readings of a host', () => {
     const log = createRecentMetrics()
     const names = (prefix: string) => Array.from({ length: 60 }, (_, n) => `${prefix}${n}`)
     const count = (minute: number) => log.read('n1', at(minute), day).length
-    for (const [minute, prefix] of [...'abcdefg'].entries())
+    for (const [minute, prefix] of [...'abcdefg'].entries()) {
       log.add('n1', at(minute), load(1, names(prefix)))
+    }
+
     expect(count(7)).toBe(384)
     for (let minute = 7; minute < 1500; minute += 15) log.add('n1', at(minute), load(1, names('g')))
     expect(count(1500)).toBe(63)
@@ -73,6 +75,7 @@ describe('the readings of a host', () => {
       laterMinutes: fc.constantFrom(0, 0.5, 1, 1, 7, 70, 1_500),
       changes: fc.array(fc.constantFrom(1, 1, 1, 1, 1, 1, 2, undefined), { minLength: 3 }),
     })
+
     fc.assert(
       fc.property(fc.array(report, { size: 'medium' }), (reports) => {
         const log = createRecentMetrics()
@@ -83,16 +86,20 @@ describe('the readings of a host', () => {
           const links = changes.flatMap((carrierChanges, number) =>
             carrierChanges === undefined ? [] : { name: `l${number}`, carrierChanges },
           )
+
           log.add('n1', at(minute), { ...load(0), links })
           if (Math.floor(entered.at(-1)?.minute ?? -1) === Math.floor(minute)) entered.pop()
+
           entered.push({ minute, changes })
         }
+
         for (const period of METRICS_PERIODS) {
           const { intervalMs, slots } = period
           const startOf = (one: number) => at(one) - (at(one) % intervalMs)
           const kept = entered.filter(
             (one) => startOf(minute) - startOf(one.minute) < slots * intervalMs,
           )
+
           const series = log.read('n1', at(minute), period)
           for (const number of [0, 1, 2]) {
             const came = kept.filter(({ changes }) => changes[number] !== undefined)
@@ -107,8 +114,10 @@ describe('the readings of a host', () => {
 
   it('begin with the first value that is a number', () => {
     const log = createRecentMetrics()
-    for (const [minute, value] of [Number.NaN, 1e300, 3, 4].entries())
+    for (const [minute, value] of [Number.NaN, 1e300, 3, 4].entries()) {
       log.add('n1', at(minute), load(value))
+    }
+
     expect(loads(log, 3)).toEqual([3, 4])
   })
 

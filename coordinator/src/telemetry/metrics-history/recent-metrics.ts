@@ -91,15 +91,20 @@ export function createRecentMetrics(): RecentMetrics {
       const host = known && !isSetBack ? known : newNode()
       nodes.set(node, host)
       if (intervalOf(at, 0) !== intervalOf(host.at, 0)) enterNewest(host)
-      if (intervalOf(at, -1) !== intervalOf(host.at, -1))
+
+      if (intervalOf(at, -1) !== intervalOf(host.at, -1)) {
         rearrange(host, new Map(), namesLeft(host, at))
+      }
+
       host.at = at
       host.newest = metrics
     },
     read(node, now, period) {
       const host = nodes.get(node)
       if (!host) return []
+
       enterNewest(host)
+
       const rows = rowsOf(host, METRICS_PERIODS.indexOf(period), Math.max(now, host.at))
       const steady = steadyOf(host)
       return [...steady.keys(), ...host.columns.keys()]
@@ -108,6 +113,7 @@ export function createRecentMetrics(): RecentMetrics {
             at: host.intervals[row]! * period.intervalMs,
             value: valueAt(host, steady, name, row),
           }))
+
           return { name, points: points.filter(({ value }) => !Number.isNaN(value)) }
         })
         .filter(({ points }) => points.length > 0)
@@ -127,22 +133,28 @@ const steadyOf = (node: NodeLog): Steady => new Map(JSON.parse(node.steady))
 function enterNewest(node: NodeLog): void {
   const { at, columns, newest } = node
   if (!newest) return
+
   node.newest = undefined
+
   const steady = steadyOf(node)
   const read = new Map<string, number>()
   eachMetric(newest, (name, value) => read.set(name, Math.fround(value)))
+
   const changed = [...steady.keys()].filter((name) => read.get(name) !== steady.get(name)![0])
   rearrange(node, steady, [...columns.keys(), ...changed])
+
   const kept = steady.size
   const hasRoom = () => steady.size + columns.size < MOST_SERIES
   const rows = METRICS_PERIODS.map((_, period) => rowFor(node, period, intervalOf(at, period)))
   for (const [name, value] of read) {
     const column = columns.get(name)
-    if (column !== undefined)
+    if (column !== undefined) {
       for (const row of rows) node.values[row * columns.size + column] = value
-    else if (!steady.has(name) && hasRoom() && Number.isFinite(value))
+    } else if (!steady.has(name) && hasRoom() && Number.isFinite(value)) {
       steady.set(name, [value, intervalOf(at, 0)])
+    }
   }
+
   if (changed.length > 0 || steady.size > kept) node.steady = JSON.stringify([...steady])
 }
 
@@ -151,6 +163,7 @@ function valueAt(node: NodeLog, steady: Steady, name: string, row: number): numb
   const { columns, intervals, values } = node
   const known = steady.get(name)
   if (!known) return values[row * columns.size + columns.get(name)!]!
+
   const [value, since] = known
   const period = FIRST_ROWS.findLastIndex((first) => first <= row)
   const first = intervalOf(since * METRICS_PERIODS[0]!.intervalMs, period)
@@ -168,8 +181,10 @@ function rowOf(period: number, interval: number): number {
 /** The row of an interval; what it had of an earlier one is gone. */
 function rowFor({ columns, intervals, values }: NodeLog, period: number, interval: number): number {
   const row = rowOf(period, interval)
-  if (intervals[row] !== interval)
+  if (intervals[row] !== interval) {
     values.fill(Number.NaN, row * columns.size, (row + 1) * columns.size)
+  }
+
   intervals[row] = interval
   return row
 }
@@ -189,6 +204,7 @@ function namesLeft(node: NodeLog, now: number): readonly string[] {
   const rows = rowsOf(node, METRICS_PERIODS.length - 1, now)
   const hasValue = (column: number) =>
     rows.some((row) => !Number.isNaN(values[row * columns.size + column]))
+
   return [...columns].flatMap(([name, column]) => (hasValue(column) ? name : []))
 }
 
@@ -199,13 +215,19 @@ function namesLeft(node: NodeLog, now: number): readonly string[] {
 function rearrange(node: NodeLog, steady: Steady, names: readonly string[]): void {
   const { columns, intervals } = node
   if (names.length === columns.size) return
+
   const values = new Float32Array(ROWS * names.length)
-  for (const [row, interval] of intervals.entries())
-    if (interval > 0)
-      for (const [column, name] of names.entries())
+  for (const [row, interval] of intervals.entries()) {
+    if (interval > 0) {
+      for (const [column, name] of names.entries()) {
         values[row * names.length + column] = valueAt(node, steady, name, row)
+      }
+    }
+  }
+
   node.values = values
   columns.clear()
+
   for (const [column, name] of names.entries()) {
     columns.set(name, column)
     steady.delete(name)

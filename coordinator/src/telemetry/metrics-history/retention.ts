@@ -70,7 +70,6 @@ export interface FileName {
 /** "2026-12-24T13-15m-3fa9c2d1.readings-1": the last number is the format version. */
 const FILE_NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d+[mh])-([0-9a-f]{8})\.readings-1$/
 
-/** The name of a file. */
 export function formatMetricsFileName({ from, level, mark }: FileName): string {
   return `${new Date(from).toISOString().slice(0, 13)}-${level}-${mark}.readings-1`
 }
@@ -79,6 +78,7 @@ export function formatMetricsFileName({ from, level, mark }: FileName): string {
 export function parseMetricsFileName(name: string): FileName | undefined {
   const [, hour, level, mark] = FILE_NAME.exec(name) ?? []
   if (hour === undefined || level === undefined || mark === undefined) return
+
   const from = Date.parse(`${hour}:00Z`)
   return Number.isNaN(from) ? undefined : { from, level, mark }
 }

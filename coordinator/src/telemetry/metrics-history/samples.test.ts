@@ -33,8 +33,10 @@ it('of a host there is what somebody asks for, in seven digits; nothing while it
     [n0, n1].map((value) => ({ kind: 'node', id: value.meta.name, value }) as never),
     1,
   )
+
   const samples = [...collectSamples(state, (node) => (node === 'n0' ? metrics : undefined))]
   expect(samples.map(({ of }) => of)).toEqual(['node/u0'])
+
   const [{ names = [], numbers = [] } = {}] = samples
   expect(Object.fromEntries(names.map((name, index) => [name, numbers[index]]))).toEqual({
     'load.oneMinute': 0.1234568,
@@ -60,6 +62,7 @@ it('of a machine there is what its host says that it uses', () => {
     spec: vmSpec({}),
     volumeUids: [],
   })
+
   const { uid } = state.virtualMachines.get('web')!.meta
   const counters = { diskReadBytes: 0, diskWrittenBytes: 0, diskReads: 0, diskWrites: 0 }
   const rates = {
@@ -71,6 +74,7 @@ it('of a machine there is what its host says that it uses', () => {
     receivedBytesPerSecond: 0,
     sentBytesPerSecond: 0,
   }
+
   const used = { ...counters, cpuSeconds: 9, memoryBytes: 9, receivedBytes: 0, sentBytes: 0, rates }
   const machines = { collectedAt: 1, machines: [{ uid, ...used }] }
   const samples = [...collectSamples(state, () => ({ ...metrics, machines }))]

@@ -49,26 +49,34 @@ export function* collectSamples(
     const metrics = metricsOf(name)
     const node = nodes.get(name)
     if (node && metrics) yield sampleOfNode(node.meta, metrics)
+
     for (const vm of metrics?.machines?.machines ?? []) used.set(vm.uid, vm)
   }
+
   for (const id of pools.sortedIds()) {
     const pool = pools.get(id)
     if (!pool || pool.status.totalBytes === 0) continue
+
     const { freeBytes, totalBytes } = pool.status
     const promisedBytes = nodeIndex.candidate(poolId(pool.spec.node, pool.meta.name))?.promisedBytes
     yield sample('pool', pool.meta, { freeBytes, promisedBytes, totalBytes })
   }
+
   for (const name of volumes.sortedIds()) {
     const volume = volumes.get(name)
     if (!volume) continue
+
     const { actualSizeBytes, replicas } = volume.status
+
     // Replicas hold the same: one that is being filled has less.
     const allocatedBytes = Math.max(0, ...replicas.map((replica) => replica.allocatedBytes))
     yield sample('volume', volume.meta, { actualSizeBytes, allocatedBytes })
   }
+
   for (const name of virtualMachines.sortedIds()) {
     const vm = virtualMachines.get(name)
     if (!vm) continue
+
     const { phase, reserved } = vm.status
     const reading = used.get(vm.meta.uid)
     yield sample('vm', vm.meta, {
@@ -101,9 +109,11 @@ function sample(
   const [names, numbers]: [string[], number[]] = [[], []]
   for (const name in values) {
     if (values[name] === undefined) continue
+
     names.push(name)
     numbers.push(roundMetricValue(values[name]))
   }
+
   // Hundreds of thousands are kept, and an array that has grown holds memory for many more
   // elements.
   const key = names.join()
@@ -118,20 +128,30 @@ function sample(
 function sampleOfNode(meta: ObjectMeta, metrics: HardwareReadings): MetricsSample {
   const names: string[] = []
   const numbers: number[] = []
+
   const keep = (where: string, from: object, fields: readonly string[]) => {
     for (const field of fields) {
       const value = (from as Readonly<Record<string, unknown>>)[field]
       if (typeof value !== 'number') continue
+
       names.push(`${where}.${field}`)
       numbers.push(roundMetricValue(value))
     }
   }
-  for (const [field, fields] of Object.entries(KEPT))
+
+  for (const [field, fields] of Object.entries(KEPT)) {
     keep(field, metrics[field as keyof typeof KEPT] ?? {}, fields)
-  for (const [list, [key, ...fields]] of Object.entries(KEPT_OF_PARTS))
-    for (const part of metrics[list as keyof typeof KEPT_OF_PARTS].slice(0, MOST_PARTS))
+  }
+
+  for (const [list, [key, ...fields]] of Object.entries(KEPT_OF_PARTS)) {
+    for (const part of metrics[list as keyof typeof KEPT_OF_PARTS].slice(0, MOST_PARTS)) {
       keep(`${list}[${(part as unknown as Readonly<Record<string, string>>)[key]}]`, part, fields)
-  for (const sensor of metrics.bmc?.sensors ?? [])
+    }
+  }
+
+  for (const sensor of metrics.bmc?.sensors ?? []) {
     if (SENSOR_UNITS.has(sensor.unit)) keep(`bmc.sensors[${sensor.name}]`, sensor, ['value'])
+  }
+
   return { of: metricsSubjectKey('node', meta), names, numbers }
 }

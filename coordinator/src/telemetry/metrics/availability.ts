@@ -19,6 +19,7 @@ export function availabilityMetrics(
     control_plane: tolerance.controlPlane,
     ...(tolerance.kubernetes && { kubernetes: tolerance.kubernetes }),
   }
+
   return [
     gauge(
       'coordinator_up',

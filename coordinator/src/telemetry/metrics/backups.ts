@@ -17,11 +17,13 @@ export function backupMetrics(state: StateView, now: number): readonly Metric[] 
       labels: { source: row.subject, tenant: row.tenant },
       value: read(row),
     }))
+
   const perSchedule = (read: (status: ScheduleStatus) => number): Sample[] =>
     [...state.table('schedule').values()].map(({ meta, spec, status }) => ({
       labels: { schedule: meta.name, action: spec.action },
       value: read(status),
     }))
+
   return [
     gauge(
       'backups',

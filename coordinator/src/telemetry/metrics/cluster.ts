@@ -47,6 +47,7 @@ export async function clusterMetrics(
     now: Date.now(),
     caExpiresAt: authorityExpiresAt,
   })
+
   const metrics = metricsOf(term)
   return [
     ...nodeMetrics(term, metrics),
@@ -111,14 +112,19 @@ function tenantMetrics(state: StateView): readonly Metric[] {
       .sortedIds()
       .map((tenant) => [tenant, totalOwnUsage(state.tenancy.standing(tenant))]),
   )
+
   const inTree = new Map([...used.keys()].map((tenant) => [tenant, new Map<string, number>()]))
-  for (const [tenant, amounts] of used)
-    for (const above of tenantAncestry(tenant))
+  for (const [tenant, amounts] of used) {
+    for (const above of tenantAncestry(tenant)) {
       addAmounts(inTree.get(above) ?? new Map(), amounts, 1)
+    }
+  }
+
   const each = (read: (tenant: string) => Amounts) =>
     [...used.keys()].flatMap((tenant) =>
       [...read(tenant)].map(([resource, value]) => ({ labels: { tenant, resource }, value })),
     )
+
   return [
     gauge(
       'tenant_used',
@@ -169,6 +175,7 @@ function partSamples(state: StateView): Sample[] {
   return state.nodes.sortedIds().flatMap((node) => {
     const health = state.inventory.get(`${node}/health`)?.facts as HealthFacts | undefined
     if (!health) return []
+
     const parts: Record<string, readonly PartHealth[]> = {
       disk: health.disks,
       memory_module: health.memoryModules,
@@ -176,6 +183,7 @@ function partSamples(state: StateView): Sample[] {
       pci_device: health.pciDevices,
       bmc: health.bmc ? [health.bmc] : [],
     }
+
     return Object.entries(parts).flatMap(([part, all]) =>
       counted(all, ({ verdict }) => ({ node, part, verdict })),
     )
@@ -201,6 +209,7 @@ function nodeMetrics(
       const value = read(node)
       return value === undefined ? [] : [{ labels: { node: node.meta.name }, value }]
     })
+
   return [
     gauge('nodes', 'Nodes by phase.', byPhase(pipeline.state.nodes)),
     gauge(
@@ -258,6 +267,7 @@ function storageMetrics(state: StateView): readonly Metric[] {
       labels: { node: pool.spec.node, pool: pool.meta.name },
       value: read(pool),
     }))
+
   const replicas = [...state.volumes.values()].flatMap(({ status }) => status.replicas)
   return [
     gauge(
@@ -319,6 +329,7 @@ function resyncMetrics({ controllers, pipeline }: Term): readonly Metric[] {
   const migrations = pipeline.state
     .runningOperations()
     .filter(({ kind }) => kind === 'VolumeMigration')
+
   const resyncs = controllers.resyncs()
   const remaining = resyncs.reduce((sum, { remainingBytes }) => sum + remainingBytes, 0)
   return [
@@ -337,6 +348,7 @@ function controllerMetrics({ controllers }: Term): readonly Metric[] {
   const all = controllers.status()
   const each = (read: (one: (typeof all)[number]) => number) =>
     all.map((one) => ({ labels: { controller: one.name }, value: read(one) }))
+
   return [
     {
       name: 'keelson_controller_passes_total',

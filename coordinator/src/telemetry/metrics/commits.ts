@@ -16,12 +16,15 @@ export function timeCommits(seconds = () => performance.now() / 1_000): CommitTi
   const counts = BUCKETS_SECONDS.map(() => 0)
   let count = 0
   let sum = 0
+
   function note(took: number): void {
     const bucket = BUCKETS_SECONDS.findIndex((most) => took <= most)
     if (bucket >= 0) counts[bucket]!++
+
     count++
     sum += took
   }
+
   return {
     watch(owned) {
       const { store } = owned
@@ -47,6 +50,7 @@ export function timeCommits(seconds = () => performance.now() / 1_000): CommitTi
         below += counts[index]!
         return { suffix: '_bucket', labels: { le: String(most) }, value: below }
       })
+
       return {
         name: 'keelson_commit_duration_seconds',
         help: 'Commit latency of store transactions.',

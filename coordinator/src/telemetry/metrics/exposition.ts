@@ -43,6 +43,7 @@ function labelText(labels: Sample['labels'] = {}): string {
   const texts = Object.entries(labels).map(
     ([name, value]) => `${name}="${onOneLine(value).replaceAll('"', '\\"')}"`,
   )
+
   return texts.length === 0 ? '' : `{${texts.join(',')}}`
 }
 

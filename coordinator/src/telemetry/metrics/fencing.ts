@@ -10,6 +10,7 @@ export function fencingMetrics({ pipeline, power }: Term): readonly Metric[] {
     labels: { node: meta.name },
     ...status.power!,
   }))
+
   return [
     gauge('fencer_sessions', 'Number of connected fencers.', [{ value: fencerCount }]),
     gauge(

@@ -9,6 +9,7 @@ export function imageMetrics(state: StateView): readonly Metric[] {
     labels: { image: meta.name, tenant: meta.tenant ?? '' },
     status,
   }))
+
   return [
     gauge(
       'image_ready',

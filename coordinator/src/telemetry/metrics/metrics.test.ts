@@ -82,10 +82,13 @@ async function leaderMetrics(): Promise<string> {
   await pipeline.submit(
     stampedCommand(scene, 'RecordInventory', 'n0', { node: 'n0', sections: [HEALTH] }),
   )
+
   const forms = { written: RECORD_SCHEMAS.newest, oldest: 1 }
   await pipeline.submit(stampedCommand(scene, 'SetRecordForms', 'cluster', { forms }))
+
   const root = { tenants: [{ name: 'root', uid: 'root' }] }
   await pipeline.submit(stampedCommand(scene, 'MakeTenants', 'root', root))
+
   for (const [name, parent, virtualMachines] of [
     ['shop', 'root', 3],
     ['shop-web', 'shop', 1],
@@ -96,6 +99,7 @@ async function leaderMetrics(): Promise<string> {
     const creation = { name, labels: {}, tenant: name, volumeUids: [], spec: vmSpec({}) }
     await pipeline.submit(stampedCommand(scene, 'CreateVirtualMachine', name, creation))
   }
+
   const subnets = [{ cidr: '10.1.0.0/30', gateway: '', excludedRanges: [] }]
   const lan = admitNetworkSpec({
     kind: 'Geneve',
@@ -109,13 +113,17 @@ async function leaderMetrics(): Promise<string> {
     isolatePorts: false,
     sharedWithChildren: false,
   })
+
   await pipeline.submit(
     stampedCommand(scene, 'CreateNetwork', 'lan', { name: 'lan', labels: {}, spec: lan }),
   )
+
   const offline = { node: 'n1', phase: 'Offline' as const, reason: 'silent' }
   await pipeline.submit(stampedCommand(scene, 'SetNodePhase', 'n1', offline))
+
   const power = { problem: 'no fencer is connected' }
   await pipeline.submit(stampedCommand(scene, 'RecordNodePower', 'n1', { node: 'n1', power }))
+
   const admission = createAdmission({ clock, rng: seededRng(1) })
   const dispatcher = createDispatcher({
     pipeline,
@@ -124,10 +132,12 @@ async function leaderMetrics(): Promise<string> {
     heartbeatIntervalMs: 1_000,
     onError: () => undefined,
   })
+
   const link = { node: 'n0', address: '', offer: () => true, close: () => undefined }
   const session = dispatcher.accept(link)
   await session.receive({ type: 'hello', hello: helloOf('n0') })
   await session.receive({ type: 'heartbeat', ledgerGeneration: 0, readings: METRICS })
+
   const member = {
     endpoint: 'etcd-1:2379',
     hosts: ['etcd-1'],
@@ -136,6 +146,7 @@ async function leaderMetrics(): Promise<string> {
     sizeBytes: 1,
     problem: '',
   }
+
   const controller = { name: 'healing', passes: 3, lastDurationMs: 1, lastError: 'no room' }
   const term = {
     pipeline,
@@ -145,6 +156,7 @@ async function leaderMetrics(): Promise<string> {
     layers: {},
     power: { status: () => ({ attempts: { succeeded: 1, failed: 0 }, fencerCount: 1 }) },
   } as unknown as Term
+
   const text = await renderMetrics({
     version: '1.0',
     commits,
@@ -152,6 +164,7 @@ async function leaderMetrics(): Promise<string> {
     forwardedCount: () => 0,
     term: () => term,
   })
+
   dispatcher.stop(new KeelsonError('CANCELLED', 'end of the test'))
   return text
 }
@@ -179,8 +192,10 @@ describe('the metrics of a coordinator that leads', () => {
       'keelson_node_parts{node="n0",part="disk",verdict="FAILING"} 1',
       'keelson_tenant_used{tenant="shop",resource="virtualMachines"} 1',
       'keelson_tenant_used_in_tree{tenant="shop",resource="virtualMachines"} 2',
-    ])
+    ]) {
       expect(text.split('\n')).toContain(line)
+    }
+
     expect(text).toMatch(/^keelson_pool_promised_bytes\{node="n0",pool="p0"\} \d+$/m)
   })
 
@@ -188,12 +203,14 @@ describe('the metrics of a coordinator that leads', () => {
     using directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-metrics-'))
     const file = join(directory.path, 'metrics')
     writeFileSync(file, await leaderMetrics())
+
     const args = ['-c', 'promtool check metrics <"$0"', file]
     const { stderr, stdout } = await createLocalRunner().run({
       file: 'sh',
       args,
       timeoutMs: 300_000,
     })
+
     expect(stderr + stdout).toBe('')
   })
 
@@ -202,10 +219,13 @@ describe('the metrics of a coordinator that leads', () => {
     const deploy = fileURLToPath(new URL('../../../../deploy/', import.meta.url))
     const files = globSync('{prometheus/keelson.rules.yaml,grafana/*.json}', { cwd: deploy })
     expect(files.length).toBeGreaterThan(6)
+
     const asked = files.flatMap(
       (file) => readFileSync(join(deploy, file), 'utf8').match(/keelson_\w+/g) ?? [],
     )
+
     expect(asked.length).toBeGreaterThan(99)
+
     const isKnown = (name: string) => new RegExp(`^${name}[ {]`, 'm').test(text)
     expect([...new Set(asked)].filter((name) => !isKnown(name))).toEqual([])
   })
@@ -266,12 +286,15 @@ it('commits are counted by how long they took', async () => {
   let now = 0
   const commits = timeCommits(() => now)
   const store = openMemoryStore(createMemoryDisk())
+
   const slow = async () => {
     now += 0.04
     return 1
   }
+
   const timed = commits.watch<{ store: Store }>({ store: { ...store, commit: slow } })
   await timed.store.commit({ guards: [], operations: [] })
+
   const text = formatExposition([commits.metric()])
   expect(text).toContain('_bucket{le="0.025"} 0\n')
   expect(text).toContain('_bucket{le="0.05"} 1\n')

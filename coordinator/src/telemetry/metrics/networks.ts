@@ -9,22 +9,27 @@ export function networkMetrics(state: StateView): readonly Metric[] {
   const networks = [...state.table('network').values()].map((one) => resource.present!(one, sight))
   const each = (read: (one: (typeof networks)[number]) => number) =>
     networks.map((one): Sample => ({ labels: { network: one.meta.name }, value: read(one) }))
+
   const subnets = networks.flatMap(({ meta, status }) =>
     status.subnets.map((subnet) => ({
       labels: { network: meta.name, subnet: subnet.cidr },
       subnet,
     })),
   )
+
   const ranges = networks.flatMap(({ meta, status: { routedRanges = [] } }) =>
     routedRanges.map((usage) => ({ labels: { network: meta.name, range: usage.cidr }, usage })),
   )
+
   const speakers = networks.flatMap(({ meta, status: { bgpSpeakers = [] } }) =>
     bgpSpeakers.map((speaker) => ({ labels: { network: meta.name, node: speaker.node }, speaker })),
   )
+
   const routers = [...state.table('router').values()].filter(({ spec }) => spec.exit)
   const phases = [...state.table('floatingIp').values()].map(
     (ip) => floatingIpStatus(state, ip).phase,
   )
+
   return [
     gauge(
       'floating_ips',

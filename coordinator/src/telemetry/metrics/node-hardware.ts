@@ -23,13 +23,15 @@ const UNITS: readonly (readonly [end: RegExp, unit: string, factor: number])[] =
 export function nodeHardwareMetrics(nodes: Iterable<HardwareReadings>): readonly Metric[] {
   const samples = new Map<string, Sample[]>()
   // VMs and ports are exported with their names, which nodes do not know.
-  for (const { machines: _vms, ports: _ports, ...metrics } of nodes)
+  for (const { machines: _vms, ports: _ports, ...metrics } of nodes) {
     for (const reading of flattenMetrics(metrics)) {
       const { name, sample } = metricOf(metrics.node, reading)
       const known = samples.get(name)
       if (known) known.push(sample)
       else samples.set(name, [sample])
     }
+  }
+
   return [...samples]
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, all]) => ({
@@ -48,6 +50,7 @@ function metricOf(node: string, { path, value }: FlatMetric) {
   const things = path.flatMap(({ field, key }) =>
     key === undefined ? [] : [[snakeCase(singular(field)), key] as const],
   )
+
   const sample = { labels: { node, ...Object.fromEntries(things) }, value: value * factor }
   return { name, sample }
 }

@@ -10,6 +10,7 @@ export function notificationMetrics(state: StateView): readonly Metric[] {
       labels: { target: meta.name },
       value: read(status),
     }))
+
   return [
     gauge(
       'notifications_queued',

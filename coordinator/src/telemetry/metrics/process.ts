@@ -13,12 +13,14 @@ export function processMetrics(): readonly Metric[] {
   const { heapUsed, rss } = process.memoryUsage()
   const longest = delays.max / 1e9
   delays.reset()
+
   const one = (name: string, help: string, value: number, type: Metric['type'] = 'gauge') => ({
     name,
     help,
     type,
     samples: [{ value }],
   })
+
   return [
     one('process_cpu_seconds_total', 'CPU time used.', (user + system) / 1e6, 'counter'),
     one('process_resident_memory_bytes', 'Memory in use.', rss),

@@ -22,6 +22,7 @@ export async function renderMetrics(source: MetricsSource): Promise<string> {
   const term = source.term()
   const one = (name: string, help: string, value: number, labels = {}) =>
     ({ name: `keelson_${name}`, help, type: 'gauge', samples: [{ labels, value }] }) as const
+
   return formatExposition([
     one('build_info', 'Version of the coordinator.', 1, { version: source.version }),
     one(

@@ -25,6 +25,7 @@ async function start(listen: string, refused: unknown[] = []) {
     render: async () => 'up 1\n',
     onError: () => undefined,
   })
+
   const { port } = server
   return (path: string, token?: string) =>
     new Promise<string>((resolve, reject) => {

@@ -49,6 +49,7 @@ export async function serveMetrics(options: MetricsServerOptions): Promise<Metri
     )
     server.listen(Number(options.listen.slice(colon + 1)), host, resolve)
   })
+
   return {
     port: (server.address() as AddressInfo).port,
     close() {
@@ -63,7 +64,9 @@ function serveTls({ certificate }: MetricsServerOptions, listener: RequestListen
     const { certificatePem, privateKeyPem } = certificate()
     return { cert: certificatePem, key: privateKeyPem }
   }
+
   const server = createTlsServer(context(), listener)
+
   // Certificates are renewed while the server runs; each connection begins with the present one.
   return server.prependListener('connection', () => server.setSecureContext(context()))
 }
@@ -87,16 +90,21 @@ function answer(options: MetricsServerOptions, isOpen: boolean): RequestListener
         .end(text)
     if (request.url !== '/metrics') return say(404, 'there is only /metrics\n')
     if (request.method !== 'GET') return say(405, 'only GET\n', { allow: 'GET' })
+
     try {
       if (!isOpen) checkToken(options, request)
+
       const text = await options.render()
       say(200, text, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' })
     } catch (error) {
       const { code, message } = KeelsonError.from(error)
-      if (CODES[code] === CODES.UNAUTHENTICATED)
+      if (CODES[code] === CODES.UNAUTHENTICATED) {
         return say(401, `${message}\n`, { 'www-authenticate': 'Bearer' })
+      }
+
       if (CODES[code] === CODES.PERMISSION_DENIED) return say(403, `${message}\n`)
       if (code === 'RESOURCE_EXHAUSTED') return say(429, `${message}\n`)
+
       options.onError(error)
       say(503, 'the metrics cannot be read at present\n')
     }

@@ -25,6 +25,7 @@ export function tenantTrafficMetric(state: StateView): Metric {
         }),
       )
     })
+
   return {
     name: 'keelson_tenant_traffic_bytes_total',
     help: 'Traffic of the tenant without descendants, as in its usage report. Resets each month.',

@@ -9,6 +9,7 @@ export function vmOperationMetrics(state: StateView, now: number): readonly Metr
   const holds = [...state.virtualMachines.values()].flatMap(
     ({ status }) => status.conditions.find(({ type }) => type === 'Held')?.reason ?? [],
   )
+
   const held = VM_HOLDS.map((reason) => ({
     labels: { reason },
     value: holds.filter((one) => one === reason).length,

@@ -15,12 +15,14 @@ const OF_PORTS: readonly Counter<PortReading>[] = [
   ['receivedPackets', 'received_packets', 'Packets that the VM received.'],
   ['sentPackets', 'sent_packets', 'Packets that the VM sent.'],
 ]
+
 const LOSSES_OF_PORTS: readonly Counter<PortReading>[] = [
   ['receivedDrops', 'received_drops', 'Dropped packets to the VM.'],
   ['sentDrops', 'sent_drops', 'Dropped packets from the VM.'],
   ['receivedErrors', 'received_errors', 'Errors on packets to the VM.'],
   ['sentErrors', 'sent_errors', 'Errors on packets from the VM.'],
 ]
+
 const OF_VMS = [
   ['cpuSeconds', 'cpu_seconds', 'CPU time used by the VM.'],
   ['diskReadBytes', 'disk_read_bytes', "Bytes read from the VM's disks."],
@@ -30,6 +32,7 @@ const OF_VMS = [
   ['receivedBytes', 'received_bytes', "Bytes received on all of the VM's interfaces."],
   ['sentBytes', 'sent_bytes', "Bytes sent on all of the VM's interfaces."],
 ] as const
+
 const MEMORY_OF_VMS = [
   ['memoryBytes', 'memory_bytes', 'Host memory used by the VM.'],
   ['guestMemoryBytes', 'guest_memory_bytes', 'Memory in use in the guest, excluding caches.'],
@@ -47,14 +50,17 @@ function vmMetrics(state: StateView, nodes: readonly HardwareReadings[]): readon
   const names = new Map(
     [...state.virtualMachines.values()].map(({ meta }) => [meta.uid, meta.name]),
   )
+
   const known = nodes.flatMap(({ machines, node }) =>
     (machines?.machines ?? []).flatMap((reading) => {
       const machine = names.get(reading.uid)
       return machine === undefined ? [] : [{ labels: { machine, node }, reading }]
     }),
   )
+
   const each = (field: (typeof OF_VMS | typeof MEMORY_OF_VMS)[number][0]) =>
     known.flatMap(({ labels, reading }) => sampleOf(labels, reading[field]))
+
   return [
     ...OF_VMS.map(([field, name, help]) =>
       metric('counter', `virtual_machine_${name}_total`, help, each(field)),
@@ -74,12 +80,14 @@ function portMetrics(state: StateView, nodes: readonly HardwareReadings[]): read
       ]),
     ),
   )
+
   const known = nodes.flatMap(({ node, ports }) =>
     (ports?.ports ?? []).flatMap((reading, index) => {
       const name = names.get(reading.id)
       return name ? [{ labels: { ...name, node }, reading, isFirst: index < MOST_PORTS }] : []
     }),
   )
+
   return [
     ...OF_PORTS.map(([field, name, help]) =>
       metric(

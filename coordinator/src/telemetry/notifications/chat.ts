@@ -59,6 +59,7 @@ export function teamsRequests({ clusterId, message }: Delivery): WebhookRequest[
       .split('\n')
       .map((line, index) => ({ ...cardLine(line), spacing: index === 0 ? 'default' : 'none' })),
   )
+
   const content = {
     type: 'AdaptiveCard',
     version: '1.2',
@@ -89,6 +90,7 @@ export function ntfyRequests({ clusterId, message, secrets }: Delivery): Webhook
   if (message.changes?.opened.some(({ urgency }) => urgency === 'Now')) {
     headers['x-priority'] = 'high'
   }
+
   if (secrets.accessToken) headers.authorization = `Bearer ${secrets.accessToken}`
 
   return [{ body: truncate(formatDetails(message, clusterId), NTFY_MESSAGE_LIMIT), headers }]

@@ -54,9 +54,12 @@ async function deliverNext(deps: DeliveryDeps, name: string, signal: AbortSignal
   const { messages } = pipeline.state.table('notificationQueue').get(name)!
   const message = messages[0] ?? dueHeartbeat(deps, target)
   if (!message) return
+
   const delivery = deliveryTo(pipeline.state, name, message)
+
   // The next leader would give an uncommitted message another ID.
   await pipeline.settled()
+
   const result = await deps.send(delivery, signal)
   const report = { name, targetUid: target.meta.uid, messageId: message.id, result }
   await pipeline.submit(admission.plain('ReportNotificationDelivery', ACTOR, report))

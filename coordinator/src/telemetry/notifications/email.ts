@@ -28,6 +28,7 @@ export async function sendEmail(
     tls: { ca: trustedCas() },
     auth: spec.username ? { user: spec.username, pass: secrets.password ?? '' } : undefined,
   })
+
   const { rejected } = await transport.sendMail({
     from: { name: 'Keelson', address: spec.sender },
     to: [...spec.recipients],
@@ -38,6 +39,7 @@ export async function sendEmail(
     headers: { 'auto-submitted': 'auto-generated' },
     signal,
   })
+
   const error = rejected.length > 0 ? `the mail server refused ${rejected.join(', ')}` : ''
   return { isDelivered: true, error }
 }

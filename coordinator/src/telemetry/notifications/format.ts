@@ -40,8 +40,10 @@ export function formatText(message: Notification, clusterId: string): string {
 export function formatDetails(message: Notification, clusterId: string): string {
   const { changes, droppedMessages, time } = message
   const paragraphs = changes ? sections(changes) : []
-  if (droppedMessages)
+  if (droppedMessages) {
     paragraphs.push(`${plural(droppedMessages, 'earlier message')} could not be delivered.`)
+  }
+
   return [...paragraphs, `Cluster ${clusterId} at ${isoTime(time)}`].join('\n\n')
 }
 
@@ -100,6 +102,7 @@ export function formatPayload(message: Notification, clusterId: string): string 
       droppedMessages,
     },
   }
+
   return JSON.stringify(payload, (key, value) =>
     key === 'since' || key === 'time' ? isoTime(value) : value,
   )

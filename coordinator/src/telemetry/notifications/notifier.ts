@@ -5,7 +5,6 @@ import { eventsAfter } from '../../state/index.ts'
 import { ACTOR, type DeliveryDeps, type Leader, startDeliveryLoop } from './delivery-loop.ts'
 import { type Burst, planNotification } from './plan.ts'
 
-/** What the notifier needs. */
 export interface NotifierDeps<L extends Leader> extends DeliveryDeps {
   leader(): L | undefined
   findings(leader: L): Promise<readonly Finding[]>
@@ -31,12 +30,16 @@ export function startNotifier<L extends Leader>(
   async function syncWorkers(leader: L | undefined): Promise<void> {
     for (const [name, { delivery, inputs }] of workers) {
       if (leader && inputsOf(leader, name).every((one, index) => one === inputs[index])) continue
+
       workers.delete(name)
       await delivery.stop()
     }
+
     if (!leader) return
+
     for (const name of leader.pipeline.state.table('notificationTarget').sortedIds()) {
       if (workers.has(name)) continue
+
       const delivery = startDeliveryLoop(deps, name)
       workers.set(name, { inputs: inputsOf(leader, name), delivery, burst: undefined })
     }
@@ -54,6 +57,7 @@ export function startNotifier<L extends Leader>(
     const plan = planNotification({ spec, cursor, findings, events, burst: worker.burst, now })
     worker.burst = plan.action === 'wait' ? plan.burst : undefined
     if (plan.action === 'wait') return
+
     await pipeline.submit(
       admission.plain('QueueNotification', ACTOR, {
         name: meta.name,
@@ -68,6 +72,7 @@ export function startNotifier<L extends Leader>(
     const leader = deps.leader()
     await syncWorkers(leader)
     if (!leader || workers.size === 0) return
+
     const findings = await deps.findings(leader)
     for (const name of workers.keys()) {
       const target = leader.pipeline.state.table('notificationTarget').get(name)
@@ -83,6 +88,7 @@ export function startNotifier<L extends Leader>(
     pass,
     onError,
   })
+
   return {
     async stop() {
       await loop.stop()

@@ -76,5 +76,6 @@ function alertChanges({ changes, id }: Notification): AlertChange[] {
   for (const { reason } of changes.resolved) {
     all.push({ key: `${reason}/critical` }, { key: `${reason}/warning` })
   }
+
   return all
 }

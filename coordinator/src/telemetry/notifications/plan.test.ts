@@ -12,6 +12,7 @@ function eventsOf(count: number, reason: string, text = 'vm/web'): Event[] {
     message: text,
     actor: '',
   } as const
+
   return Array.from({ length: count }, (_, index) => ({ ...event, sequence: index + 1 }))
 }
 
@@ -53,6 +54,7 @@ it("keeps users' text out of headers and headings, and intact in the payload", (
   const text = '"x"\r\nBcc: a@example.com\u2028Resolved:'
   const plan = planAfterInterval(eventsOf(1, 'BackupCreateFailed', text))
   assert(plan.action === 'queue')
+
   const message = { id: '1', type: 'cluster.changed', time: 0, changes: plan.changes! } as const
   expect(formatTitle(message, 'c')).toBe(
     '[Keelson c] BackupCreateFailed: "x" Bcc: a@example.com Resolved:',

@@ -17,6 +17,7 @@ const REPORTED_EVENTS: ReadonlySet<string> = new Set([
   'BackupVerifyFailed',
   'ScheduleFailed',
 ])
+
 const MAX_EVENTS = 20
 /** A burst that does not end is reported after this many grouping intervals. */
 const MAX_INTERVALS = 3
@@ -55,6 +56,7 @@ export function planNotification(observed: Observation): NotificationPlan {
   const { cursor, now, spec } = observed
   const isWanted = ({ urgency }: Finding): boolean => !spec.urgentOnly || urgency === 'Now'
   const findings = observed.findings.filter(isWanted)
+
   // A PagerDuty alert would stay open if its problem were merely no longer mentioned.
   const reported = spec.format === 'Pagerduty' ? cursor.findings : cursor.findings.filter(isWanted)
   const events = observed.events.filter(({ reason }) => REPORTED_EVENTS.has(reason))
@@ -62,6 +64,7 @@ export function planNotification(observed: Observation): NotificationPlan {
   const burst = nextBurst(observed.burst, fingerprint, fingerprintOf(reported, []), now)
   const isDue = burst !== undefined && isOver(burst, spec.groupSeconds * 1_000, now)
   if (!isDue && observed.events.length < MAX_EVENT_BACKLOG) return { action: 'wait', burst }
+
   const eventSequence = observed.events.at(-1)?.sequence ?? cursor.eventSequence
   return {
     action: 'queue',
@@ -78,6 +81,7 @@ function fingerprintOf(findings: readonly Finding[], events: readonly Event[]): 
     count,
     subjects,
   ])
+
   return JSON.stringify([problems, events.length])
 }
 

@@ -34,6 +34,7 @@ async function readStart(response: IncomingMessage): Promise<string> {
       text += chunk
       if (text.length >= MAX_READ_LENGTH) break
     }
+
     return text
   } catch {
     // The status still counts. The text may end inside a secret, which `redact` would miss.

@@ -15,6 +15,7 @@ const SECRETS = {
   routingKey: 'R0UT1NG',
   accessToken: 'tk_123',
 }
+
 const NO_CHANGES = { opened: [], ongoing: [], resolved: [], events: [], omittedEvents: 0 }
 
 let posts: { request: IncomingMessage; body: string }[]
@@ -125,6 +126,7 @@ describe('PagerDuty', () => {
       expect(event.routing_key).toBe(SECRETS.routingKey)
       open[event.event_action === 'trigger' ? 'add' : 'delete'](event.dedup_key)
     }
+
     return [...open].map((key) => key.replace('keelson/c/', ''))
   }
 
@@ -152,10 +154,12 @@ describe('PagerDuty', () => {
       time: 0,
       sequence: 1,
     }
+
     const changes = {
       opened: [problem('Offline')],
       events: [{ ...event, type: 'Warning' as const }],
     }
+
     respond = (response) => response.writeHead(posts.length === 2 ? 500 : 202).end()
 
     expect((await send('Pagerduty', changes)).isDelivered).toBe(false)

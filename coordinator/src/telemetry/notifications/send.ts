@@ -24,6 +24,7 @@ export async function sendNotification(
     const cause = timeout.aborted
       ? `no response within ${timeoutMs / 1_000} s`
       : describeError(error as NodeJS.ErrnoException)
+
     return { isDelivered: false, error: cause }
   }
 }

@@ -40,6 +40,7 @@ export async function sendWebhook(
     if (format !== 'Generic' || statusCode !== 400) return refusal
     return { ...refusal, error: `${refusal.error}; for a chat or paging service, set --format` }
   }
+
   return { isDelivered: true, error: '' }
 }
 
@@ -60,8 +61,9 @@ async function post(
     'webhook-timestamp': String(timestamp),
     ...ownHeaders,
   }
-  if (secrets.signingKey)
+  if (secrets.signingKey) {
     headers['webhook-signature'] = sign(secrets.signingKey, `${message.id}.${timestamp}.${body}`)
+  }
 
   const request = (url.protocol === 'https:' ? https : http).request(url, {
     method: 'POST',
@@ -70,8 +72,10 @@ async function post(
     headers,
     signal,
   })
+
   // An error after the response has no other listener.
   request.on('error', () => undefined).end(body)
+
   const [response] = (await once(request, 'response', { signal })) as [IncomingMessage]
   return response
 }

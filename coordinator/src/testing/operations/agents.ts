@@ -26,6 +26,7 @@ export function nextReport(state: StateView, node: string): ObservedState {
   const hasReturned = [...state.volumes.values()].some(({ status }) =>
     status.replicas.some((one) => one.node === node && one.phase === 'Unknown'),
   )
+
   return { items: [], ...report, full: hasReturned }
 }
 
@@ -43,16 +44,19 @@ function drbdFaults(state: StateView, node: string, desired: DesiredReplica): Re
   const dataPeers = peers
     .filter(({ role }) => role === 'Diskful')
     .map((peer) => replicaOn(peer.node))
+
   const reachable = dataPeers.filter((peer) => isOnline(state, peer.node) && wasProvisioned(peer))
   const reachesAll = reachable.length === dataPeers.length
   const hasData =
     isUpToDate({ ...own, ...own.lastWords }) ||
     (wasProvisioned(own) && (reachable.some(isUpToDate) || (firstSync && reachesAll)))
+
   const isSyncing = desired.role === 'Diskful' && !parked && !hasData
 
   const apart = new Map(
     peers.filter((peer) => !isOnline(state, peer.node)).map((peer) => [peer.node, 0]),
   )
+
   const voters = peers.filter(({ role }) => role !== 'Diskless')
   const absent = voters.filter((peer) => apart.has(peer.node))
   return {
@@ -70,5 +74,6 @@ function canMigrate(state: StateView, target: string, uid: string): boolean {
   const isShared = status.disks.every(({ volume }) =>
     state.volumes.get(volume)!.status.attachments?.some(({ node }) => node === target),
   )
+
   return isShared && isOnline(state, status.node)
 }

@@ -21,18 +21,29 @@ function healthyReplicas(state: StateView, volume: Volume): readonly Replica[] {
 /** An up-to-date replica goes only if a healthy one stays, and a healthy one only if enough do. */
 export const keepsData: CommandCheck = (state, { type }) => {
   const volumes = [...state.volumes.values()]
+
   return () => {
     for (const before of volumes) {
       const after = state.volumes.get(before.meta.name)
-      if (!after || after === before || after.status.phase === 'Deleting' || after.status.rollback)
+      if (
+        !after ||
+        after === before ||
+        after.status.phase === 'Deleting' ||
+        after.status.rollback
+      ) {
         continue
+      }
+
       if (contentUidOf(after) !== contentUidOf(before)) {
         if (!before.status.migration) continue
+
         expect(after.status.migration?.copyState, `${type} switches copies`).toBe('Complete')
         expect(dataReplicas(after).filter(isUpToDate)).toHaveLength(after.spec.replicas)
         continue
       }
+
       const kept = dataReplicas(after).map(({ node }) => node)
+
       // A transferred copy is not the volume's data until the move switches over.
       const transferred = before.status.move?.offline && before.status.move.toNode
       for (const { node } of dataReplicas(before).filter(isUpToDate)) {
@@ -40,8 +51,10 @@ export const keepsData: CommandCheck = (state, { type }) => {
           kept.includes(node) ||
           node === transferred ||
           state.nodes.get(node)?.meta.deletionRequestedAt
-        )
+        ) {
           continue
+        }
+
         // DRBD 8.4 has disconnected the source of a move, which rejoins when the move ends.
         const rejoining = Number(after.status.discardingNode !== undefined)
         const needed = isOnline(state, node) ? after.spec.replicas - rejoining : 1
@@ -62,6 +75,7 @@ export const keepsDataAndNotifiesNodes: CommandCheck = (state, command) => {
   const checkData = keepsData(state, command)
   const known = desiredStorage.get(state) ?? new Map<string, string>()
   desiredStorage.set(state, known)
+
   function checkNodes(): void {
     for (const node of state.nodes.sortedIds()) {
       const { generation, replicas, snapshots } = deriveDesiredState(state, node)
@@ -69,10 +83,13 @@ export const keepsDataAndNotifiesNodes: CommandCheck = (state, command) => {
       const storage = JSON.stringify([replicas, snapshots])
       const before = known.get(key) ?? storage
       if (storage !== before) expect(storage, `${command.type} changes ${node}`).toBe(before)
+
       known.set(key, storage)
     }
   }
+
   if (known.size === 0) checkNodes()
+
   return () => {
     checkData()
     checkNodes()
@@ -88,18 +105,24 @@ export function expectRecovered(state: StateView): void {
   const stranded = volumes.filter((volume) =>
     healthyReplicas(state, volume).every(({ node }) => node === volume.status.discardingNode),
   )
+
   for (const { kind, waiting } of state.runningOperations()) {
     const label = `${kind} waits for ${waiting?.reason}`
     expect(waiting?.remedy ?? '', label).toContain('keelson ')
+
     const { node, reason } = waiting!
     if (USER_WAITS.test(reason) && (node === '' || isOnline(state, node))) continue
+
     // Only the node itself can erase its replicas.
     if (kind === 'TenantDelete' && state.nodes.get(node)?.status.phase === 'Offline') continue
+
     const hasOnlyData = stranded.some(({ status }) =>
       status.replicas.some((one) => one.node === node && isDiskful(one)),
     )
+
     expect(hasOnlyData && !isOnline(state, node), label).toBe(true)
   }
+
   for (const volume of volumes.filter((one) => !stranded.includes(one))) {
     const { meta, spec, status } = volume
     const label = `${meta.name}: ${status.replicas.map((one) => `${one.node} ${one.role} ${one.phase}`)}; ${status.conditions.map(({ message }) => message)}`
@@ -108,6 +131,7 @@ export function expectRecovered(state: StateView): void {
       .sortedIds()
       .some((node) => isOnline(state, node) && healthy.every((one) => one.node !== node))
     if (!hasFreeNode && status.phase === 'Degraded') continue
+
     expect(status.phase, label).toBe('Ready')
     if (!status.move) expect(healthy, label).toHaveLength(spec.replicas)
   }

@@ -69,6 +69,7 @@ export function saveCluster({ now, state }: Pick<World, 'now' | 'state'>): Store
       RECORD_SCHEMAS.encode({ kind, value }, written),
     ]),
   )
+
   return { now: now(), records: Object.fromEntries(records) }
 }
 
@@ -78,9 +79,12 @@ function loadWorld({ now, records }: StoredCluster, check?: CommandCheck): World
     const { id, kind } = parseRecordKey(key)
     return { kind, id, value: RECORD_SCHEMAS.decode(kind, id, text) } as Write
   })
+
   state.apply(writes, 1)
+
   const stamps = createStamps()
   stamps.advance(now - stamps.now())
+
   const world: World = {
     ...stamps,
     state,
@@ -88,12 +92,15 @@ function loadWorld({ now, records }: StoredCluster, check?: CommandCheck): World
     stamp: (subject, actor) => stamps.stamp(`${now} ${subject}`, actor),
     decide(command) {
       if (command.type === 'LoseNode') reportLostPeer(world, command.node)
+
       const decision = decide(state, command)
       if (decision.writes.length === 0 || command.dryRun) return decision
+
       const strayed = createTransitionCheck(state, command)
       const verify = check?.(state, command)
       state.apply(decision.writes, state.revision + 1)
       stamps.advance(10)
+
       const broken = [...checkInvariants(state), ...strayed()]
       assert(broken.length === 0, `${command.type} breaks ${JSON.stringify(broken)}`)
       verify?.()
@@ -102,6 +109,7 @@ function loadWorld({ now, records }: StoredCluster, check?: CommandCheck): World
     run: (type, subject, fields) =>
       world.decide(stampedCommand(world, type, subject, fields)).outcome,
   }
+
   return world
 }
 
@@ -118,6 +126,7 @@ function reportLostPeer({ run, state }: World, lost: string): void {
       const replicas = all
         .filter(({ volumeUid }) => state.nodeIndex.volumeByUid(volumeUid) === name)
         .map((replica) => ({ ...replica, replication: { ...replication, peers } }))
+
       const observed = {
         appliedGeneration,
         observedAt,
@@ -126,6 +135,7 @@ function reportLostPeer({ run, state }: World, lost: string): void {
         pools: [],
         snapshots: [],
       }
+
       run('RecordObserved', node, { node, observed })
     }
   }
@@ -135,6 +145,7 @@ function reportLostPeer({ run, state }: World, lost: string): void {
 export function loadCluster(stored: StoredCluster, check?: CommandCheck): ModelCluster {
   const world = loadWorld(stored, check)
   const { state } = world
+
   const refusalOf = (command: Command): KeelsonError | undefined => {
     try {
       world.decide(command)
@@ -144,6 +155,7 @@ export function loadCluster(stored: StoredCluster, check?: CommandCheck): ModelC
       throw error
     }
   }
+
   const cluster: ModelCluster = {
     ...world,
     async script(...lines) {
@@ -155,6 +167,7 @@ export function loadCluster(stored: StoredCluster, check?: CommandCheck): ModelC
       for (let round = 0, start = 0; start < state.revision; round++) {
         assert(round < MAX_ROUNDS, 'the cluster settles')
         start = state.revision
+
         for (const command of oneRound(world)) {
           const before = state.revision
           const refusal = refusalOf({
@@ -173,6 +186,7 @@ export function loadCluster(stored: StoredCluster, check?: CommandCheck): ModelC
     },
     save: () => saveCluster(world),
   }
+
   return cluster
 }
 
@@ -186,35 +200,57 @@ function* oneRound(world: World): Generator<Command> {
   const { state } = world
   const command = <T extends Command['type']>(type: T, fields: Fields<T>): Command =>
     stampedCommand(world, type, '', fields)
+
   yield command('RefreshVolumes', {
     volumes: state.volumes.sortedIds().filter((name) => needsRefresh(state, name)),
   })
-  for (const node of state.nodes.sortedIds())
-    if (isOnline(state, node))
+
+  for (const node of state.nodes.sortedIds()) {
+    if (isOnline(state, node)) {
       yield command('RecordObserved', { node, observed: nextReport(state, node) })
+    }
+  }
+
   for (const name of steppedOperations(state)) yield command('AdvanceOperation', { name })
-  for (const operation of state.rebalances.sortedIds())
+
+  for (const operation of state.rebalances.sortedIds()) {
     yield command('AdvanceRebalance', { operation })
-  for (const uid of state.table('volumeExport').sortedIds())
+  }
+
+  for (const uid of state.table('volumeExport').sortedIds()) {
     yield command('AdvanceExport', { uid, idleMs: 0 })
-  for (const name of state.table('dataBackupTarget').sortedIds())
+  }
+
+  for (const name of state.table('dataBackupTarget').sortedIds()) {
     yield command('AdvanceBackupTarget', { name })
+  }
+
   for (const name of activeBackups(state).endedRestores) yield command('CleanUpRestore', { name })
   for (const fields of finishedCopies(state)) yield command('RecordImportProgress', fields)
   yield* healingCommands(world)
   if (state.virtualMachines.size === 0) return
+
   yield command('RefreshVirtualMachines', { machines: state.virtualMachines.sortedIds() })
   yield command('FinishDetaches', { volumes: state.volumes.sortedIds() })
-  for (const name of state.table('vmSnapshot').sortedIds())
+
+  for (const name of state.table('vmSnapshot').sortedIds()) {
     yield command('RefreshVmSnapshot', { name })
-  for (const name of [...vmsNeedingFailover(state), ...vmsWithoutQuorum(state)])
+  }
+
+  for (const name of [...vmsNeedingFailover(state), ...vmsWithoutQuorum(state)]) {
     yield command('MoveVirtualMachine', { name, toNode: '', isOutvoted: true })
+  }
+
   yield command('TellCarriers', { carriers: pendingAssignments(state) })
+
   for (const item of [...state.table('hostItem').values()]) {
     const { node } = item
-    for (const volume of volumesToAttach(state, item))
+    for (const volume of volumesToAttach(state, item)) {
       yield command('AttachVolume', { volume, node, sharedMs: 0, force: false })
-    for (const volume of volumesNeedingDualPrimary(state, item, world.now()))
+    }
+
+    for (const volume of volumesNeedingDualPrimary(state, item, world.now())) {
       yield command('AttachVolume', { volume, node, sharedMs: DUAL_PRIMARY_MS, force: false })
+    }
   }
 }

@@ -12,6 +12,7 @@ export function importRequest(volumeUid: string): CommandFields<'ImportVirtualMa
     compute: { vcpus: 1, memoryBytes: 2n ** 30n },
     disks: [{ name: 'root', source: { $case: 'newVolume', value } }],
   })
+
   const spec = virtualMachineSpecCodec.read(wire, 'spec')
   return { name: 'imported', labels: {}, spec, volumeUids: [volumeUid] }
 }
@@ -23,6 +24,7 @@ export function* finishedCopies(
   for (const { diskImport, meta } of importingVms(state)) {
     const { disks, session, stage } = diskImport
     if (stage !== 'Copying' || !disks.every(({ node }) => isOnline(state, node))) continue
+
     yield {
       name: meta.name,
       session,

@@ -34,6 +34,7 @@ export interface Scenario {
 const CAPABILITIES =
   'file,drbd,kvm,image,machine,machine-watchdog,machine-move,machine-disk-copy,' +
   'machine-sparse-copy,backupJob,volumeCopy,volumeExport,volumeImport'
+
 const SNAPSHOT = 'snapshot create s --volume v'
 const ATTACH = 'volume attach v --node a'
 const MOVE = 'volume move v --from a --to d'
@@ -50,6 +51,7 @@ function createTarget({ run }: ModelCluster): void {
     maxJobsPerNode: 1,
     readOnly: false,
   }
+
   run('CreateBackupTarget', 't', { name: 't', labels: {}, spec })
   run('SetBackupTargetSecrets', 't', {
     name: 't',
@@ -137,6 +139,7 @@ function applyPlan({ decide, run, stamp }: ModelCluster): void {
     concurrency: 0,
     dryRun: true,
   }).outcome
+
   const { copiedBytes, moves } = drain!
   run('ApplyRebalance', 'plan', {
     plan: {
@@ -312,10 +315,12 @@ export async function prepareCluster({
 }: Omit<Scenario, 'start'>): Promise<ModelCluster> {
   const cluster = loadCluster(saveCluster(createWorld()))
   cluster.run('SetRecordForms', '', { forms: { oldest: 1, written: RECORD_SCHEMAS.newest } })
+
   const join = (node: string): string[] => [
     `node ${node} --transfers --capabilities ${CAPABILITIES}`,
     `drbd ${node} ${layout === 'DRBD 8.4' ? 8 : 9}`,
   ]
+
   const spare = layout === 'three nodes' ? '' : 'def'
   const pools = [...'abc', ...spare].map((node) => `pool ${node} p LVM_THIN 100GiB`)
   const replicas = layout === 'unreplicated' ? 1 : layout === 'three replicas' ? 3 : 2
@@ -327,9 +332,11 @@ export async function prepareCluster({
     ...pools.slice(replicas),
   )
   cluster.settle()
+
   for (const step of prepare) {
     await runSteps(cluster, [step])
     cluster.settle()
   }
+
   return cluster
 }

@@ -9,6 +9,7 @@ const NONE: AppEvidence = {
   quotas: [],
   warnings: [],
 }
+
 const metadata = { name: 'db-1', uid: '1' }
 const pod = (status: NonNullable<Pod['status']>): Pod => ({ metadata, status })
 
@@ -35,6 +36,7 @@ it("quotes an operator's warning, unless the app has been ready since", () => {
     objects: [{ apiVersion: 'opensearch.opster.io/v1', kind, metadata }],
     warnings: [{ involvedObject, lastTimestamp, message: 'Failed to Resize', metadata }],
   }
+
   const cause = { reason: 'Progressing', message: '2 of 3' }
   expect(withOperatorWarnings(cause, evidence, Date.parse(lastTimestamp)).message).toBe(
     '2 of 3; last warning of OpenSearchCluster db-1: Failed to Resize',
@@ -51,6 +53,7 @@ it('blames a full quota only while a replica is missing', () => {
       pods: [pod({ phase: 'Running' })],
       quotas: [{ metadata: { name: 'tenant' }, status }],
     })
+
   expect(causeWith(1)).toBeUndefined()
   expect(causeWith(2)?.message).toBe(
     'the next replica needs 512Mi of limits.memory, but 768Mi of 1Gi in quota tenant is used',

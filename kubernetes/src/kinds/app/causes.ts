@@ -86,6 +86,7 @@ const WAITING_REASONS: Readonly<Record<string, string>> = {
   CreateContainerConfigError: 'PodPending',
   CreateContainerError: 'PodPending',
 }
+
 const LOG_CHARACTERS = 1_200
 
 /** The most basic cause: a pending claim, for example, explains an unschedulable pod. */
@@ -93,6 +94,7 @@ export function findNotReadyCause(evidence: AppEvidence): NotReadyCause | undefi
   const pods = evidence.pods.filter(
     ({ metadata, status }) => !metadata.deletionTimestamp && status?.phase !== 'Succeeded',
   )
+
   const failed = pods.filter(({ status }) => status?.phase === 'Failed')
   const active = pods.filter((pod) => !failed.includes(pod))
   const replicas = active.filter((pod) => hasClaims(pod, evidence))
@@ -123,6 +125,7 @@ export function withOperatorWarnings(
     if (!isRecent || !object.apiVersion?.includes('.')) return []
     return `last warning of ${object.kind} ${object.metadata.name}: ${event.message}`
   })
+
   return { ...cause, message: [cause.message, ...warnings].join('; ') }
 }
 
@@ -146,6 +149,7 @@ function lastWarning(
 
 function claimCause(claim: Claim, evidence: AppEvidence): NotReadyCause | undefined {
   if (claim.status?.phase !== 'Pending') return undefined
+
   const cause = claim.spec?.storageClassName
     ? lastWarning(claim, evidence)?.message
     : 'the cluster has no default StorageClass; mark one as the default, or recreate the app with storageClass'
@@ -162,6 +166,7 @@ function creationCause(object: ObjectWithStatus, evidence: AppEvidence): NotRead
       metadata.ownerReferences?.some(({ uid }) => uid === object.metadata.uid) &&
       (metadata.creationTimestamp ?? '') > (event?.lastTimestamp ?? ''),
   )
+
   const isCurrent = event?.reason === 'FailedCreate' && !hasPodSince
   const message = condition?.message ?? (isCurrent ? event.message : undefined)
   if (message === undefined) return undefined
@@ -170,14 +175,18 @@ function creationCause(object: ObjectWithStatus, evidence: AppEvidence): NotRead
 
 function pendingCause(pod: Pod, evidence: AppEvidence): NotReadyCause | undefined {
   if (pod.status?.phase !== 'Pending') return undefined
+
   const { name } = pod.metadata
   const { conditions = [] } = pod.status
   const condition = conditions.find(({ reason }) => reason === 'Unschedulable')
-  if (condition)
+  if (condition) {
     return { reason: 'Unschedulable', message: `pod ${name} fits no node: ${condition.message}` }
+  }
+
   const hasSandbox = conditions.some(
     ({ status, type }) => type === 'PodReadyToStartContainers' && status === 'True',
   )
+
   const event = lastWarning(pod, evidence)
   if (hasSandbox || !event || event.reason === 'FailedScheduling') return undefined
   return { reason: 'PodPending', message: `pod ${name} cannot start: ${event.message}` }
@@ -188,19 +197,24 @@ function containerCauses({ metadata, status }: Pod): NotReadyCause[] {
     ...(status?.initContainerStatuses ?? []),
     ...(status?.containerStatuses ?? []),
   ]
+
   return containers.flatMap(({ lastState, name, state }) => {
     const title = `container ${name} of pod ${metadata.name}`
     const reason = WAITING_REASONS[state?.waiting?.reason ?? '']
     if (reason) return { reason, message: `${title} cannot start: ${state?.waiting?.message}` }
+
     const isLooping = state?.waiting?.reason === 'CrashLoopBackOff'
     const exit = isLooping ? lastState?.terminated : state?.terminated
     if (!exit || (exit.exitCode === 0 && !isLooping)) return []
+
     const detail =
       exit.message?.trim().slice(-LOG_CHARACTERS) || `see kubectl logs ${metadata.name} -c ${name}`
+
     const message =
       exit.reason === 'OOMKilled'
         ? `${title} runs out of memory: raise resources.memory or resourcesPreset`
         : `${title} exits with code ${exit.exitCode}: ${detail}`
+
     return { reason: 'CrashLoop', message }
   })
 }
@@ -212,25 +226,32 @@ function quotaCause(
   evidence: AppEvidence,
 ): NotReadyCause | undefined {
   if (!spec?.resources || pods >= (spec.instances ?? spec.replicas ?? 0)) return undefined
+
   const needs = (['limits', 'requests'] as const).flatMap((side) =>
     Object.entries(spec.resources?.[side] ?? {}).map(([resource, amount]): [string, string] => [
       `${side}.${resource}`,
       amount,
     ]),
   )
-  if (spec.storage?.size && evidence.claims.length <= pods)
+  if (spec.storage?.size && evidence.claims.length <= pods) {
     needs.push(['requests.storage', spec.storage.size])
-  for (const { metadata, status } of evidence.quotas)
+  }
+
+  for (const { metadata, status } of evidence.quotas) {
     for (const [resource, amount] of needs) {
       const limit = status?.hard?.[resource]
       const used = status?.used?.[resource] ?? '0'
       if (
         limit === undefined ||
         parseQuantity(used) + parseQuantity(amount) <= parseQuantity(limit)
-      )
+      ) {
         continue
+      }
+
       const message = `the next replica needs ${amount} of ${resource}, but ${used} of ${limit} in quota ${metadata.name} is used`
       return { reason: 'QuotaExceeded', message }
     }
+  }
+
   return undefined
 }

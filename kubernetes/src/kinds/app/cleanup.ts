@@ -28,10 +28,13 @@ export async function hasOrphans(
     const object =
       kind?.namespaced && (await api.get(kind, appObjectKey(kind, owner.namespace, named.name)))
     if (!object || isAdopted(object)) continue
+
     // A StatefulSet recreates a deleted claim without an owner.
     if (named.kind !== CLAIM && !object.metadata.ownerReferences?.length) return true
+
     objects.push(object)
   }
+
   return objects.length > 0 && !objects.some((object) => isOwnedBy(owner, object))
 }
 
@@ -49,15 +52,20 @@ export async function cleanUp(
     const query = { labelSelector: labelSelector(selection.labels) }
     // An empty selector would match the whole namespace.
     if (!kind?.namespaced || query.labelSelector === '') continue
+
     for (const object of await world.api.list(kind, { namespace: owner.namespace, query })) {
       const { deletionTimestamp, finalizers = [], resourceVersion } = object.metadata
       const kept = finalizers.filter((name) => !selection.finalizers?.includes(name))
       const release = { metadata: { finalizers: kept, resourceVersion } }
-      if (!deletionTimestamp) await world.api.remove(kind, object)
-      else if (kept.length < finalizers.length)
+      if (!deletionTimestamp) {
+        await world.api.remove(kind, object)
+      } else if (kept.length < finalizers.length) {
         await ifFound(world.api.patch(kind, keyOf(object), release))
+      }
+
       remaining.push(`${kind.kind} ${object.metadata.name}`)
     }
   }
+
   return remaining
 }

@@ -34,6 +34,7 @@ it('applies nothing for an app whose deletion has not reached the cache', async 
       return { metadata: { ...metadata, deletionTimestamp: since } }
     },
   }
+
   const context = { api, objects: () => cache, now: () => BEGAN }
 
   await createAppController(apps[0]!, context as never).reconcile('tenant-shop/a')

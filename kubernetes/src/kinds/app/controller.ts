@@ -67,6 +67,7 @@ export function createAppController(app: App, world: ControllerContext): Control
   const orders = objects<Order>(kind)
   const live = getLiveObjects(world)
   const addresses = watchPendingAddresses(world, app.kind, () => orders.all())
+
   /** UIDs by key. The orphan finalizer can come and go between two passes. */
   const orphaning = new Map<string, string | undefined>()
 
@@ -84,6 +85,7 @@ export function createAppController(app: App, world: ControllerContext): Control
       platformTemplateValues(world, namespace),
       ownerAndAncestorNamespaces(world, namespace),
     ])
+
     const instance: Instance = {
       name,
       namespace,
@@ -93,12 +95,15 @@ export function createAppController(app: App, world: ControllerContext): Control
       previousUsers: kept.users,
       live: {},
     }
+
     const { own, read } = await readAppObjects(live, app, instance)
     const desired = app.render({ ...instance, live: { ...own, ...read } })
     await kept.keep(desired, owner.reference)
+
     const needsHold =
       app.cleanup(instance).length > 0 || (await hasClusterScopedObjects(live, desired))
     if (needsHold !== isHeld(order)) await (needsHold ? hold : letGo)(world.api, kind, order)
+
     const { deleting, spare, waiting } = await pruneAppObjects(world, live, owner, desired)
     const { current, failures, named, warnings } = await unlessNamesTaken(
       live,
@@ -106,6 +111,7 @@ export function createAppController(app: App, world: ControllerContext): Control
       desired.objects,
       () => applyAppObjects(world, live, owner, desired, own),
     )
+
     failures.push(...(await applyAppPatches(world, live, owner, desired)))
 
     // The status describes the objects as they are after this pass.
@@ -113,6 +119,7 @@ export function createAppController(app: App, world: ControllerContext): Control
     const rendered = hasChanged
       ? app.render({ ...instance, passwords: desired.passwords, live: { ...current, ...read } })
       : desired
+
     let cause = failures[0] ?? unfinished(rendered, current, read, deleting)
     let isUrgent = false
     if (cause && failures.length === 0) {
@@ -120,24 +127,30 @@ export function createAppController(app: App, world: ControllerContext): Control
         desired: [...desired.objects.values()],
         objects: [...Object.values(current), ...Object.values(read).filter(isWorkload)],
       })
+
       const since = notReadySince(order) ?? world.now()
       cause = findNotReadyCause(evidence) ?? withOperatorWarnings(cause, evidence, since)
       if (cause.reason !== 'QuotaExceeded') await retryStalledJobs(world, evidence)
+
       isUrgent = await followSentinel(world, evidence.pods)
     }
+
     if (cause && rendered.isReady) await retryFailedObjects(world, live, owner)
+
     // The app still serves clients inside the cluster, so it stays ready.
     const unaddressed = await addresses.warningsOf(order)
     const message = [rendered.progress, unaddressed[0]].filter(Boolean).join('; ')
     const ready: ConditionInput = cause
       ? notReady(cause)
       : { type: 'Ready', status: 'True', reason: 'Ready', message }
+
     const facts = [
       ready,
       ...notesOn(app, order),
       ...spareFacts(spare),
       ...warningConditions([...rendered.warnings, ...warnings, ...unaddressed]),
     ]
+
     await updateObjectStatus(world, kind, order, facts, {
       objects: [...named, ...waiting, ...deleting, ...spare],
       progress: ready.message,
@@ -147,12 +160,14 @@ export function createAppController(app: App, world: ControllerContext): Control
         Object.entries(rendered.glance).map(([field, text]) => [field, text || null]),
       ),
     })
+
     if (isUrgent) return SOON_MS
     return cause ? requeueDelayMs(order, world.now()) : PERIOD_MS
   }
 
   async function finalize(key: string, order: Order): Promise<number | undefined> {
     if (!isHeld(order)) return undefined
+
     const owner = ownerOf(order)
     const isOrphaning = hasOrphanFinalizer(order) || orphaning.get(key) === order.metadata.uid
     if (!isOrphaning && !(await hasOrphans(world, live, owner))) {
@@ -163,6 +178,7 @@ export function createAppController(app: App, world: ControllerContext): Control
         return DELETING_MS
       }
     }
+
     await letGo(world.api, kind, order)
     return undefined
   }
@@ -179,6 +195,7 @@ export function createAppController(app: App, world: ControllerContext): Control
         const order = orders.all().get(key)
         if (!order) orphaning.delete(key)
         else if (hasOrphanFinalizer(order)) orphaning.set(key, order.metadata.uid)
+
         look(key)
       })
       addresses.onChange(look)
@@ -204,6 +221,7 @@ export function createAppController(app: App, world: ControllerContext): Control
         return await keep(order)
       } catch (error) {
         if (!isCode(error, 'INVALID_ARGUMENT') && !isCode(error, 'PERMISSION_DENIED')) throw error
+
         await reportOnly(order, { reason: 'Refused', message: KeelsonError.from(error).message })
         return requeueDelayMs(order, world.now())
       }
@@ -237,16 +255,19 @@ function unfinished(
   deleting: readonly NamedObject[],
 ): NotReadyCause | undefined {
   if (!isReady && progress !== '') return { reason: 'Progressing', message: progress }
+
   if (!isReady) {
     const [first] = waiting
     const message = first ? `${first[0]} waits for ${first[1]}` : 'the app is being created'
     return { reason: 'Waiting', message }
   }
+
   const message = [
     ...[...objects].map(([id, part]) => !isOptional(part) && pendingChange(part, current[id])),
     ...Object.values(read).map((object) => isWorkload(object) && pendingChange(object, object)),
     ...deleting.map(({ kind, name }) => `${kind} ${name} is being deleted`),
   ].find(Boolean)
+
   return message ? { reason: 'Progressing', message } : undefined
 }
 
@@ -257,6 +278,7 @@ function notReady({ message, reason }: NotReadyCause): ConditionInput {
 
 function spareFacts(spare: readonly NamedObject[]): readonly ConditionInput[] {
   if (spare.length === 0) return []
+
   const names = spare.map(({ name }) => name).join(', ')
   const message = `no server uses ${names} now; delete unneeded claims with kubectl delete pvc`
   return [{ type: 'DisksSpare', status: 'True', reason: 'Kept', message }]

@@ -110,19 +110,23 @@ export function createCustomAppController(
     const taken = [...running].some(
       ([other, { plural }]) => other !== name && plural === app.plural,
     )
-    if (builtIn.has(app.plural) || taken)
+    if (builtIn.has(app.plural) || taken) {
       throw new KeelsonError(
         'ALREADY_EXISTS',
         `another app definition already uses the plural ${app.plural}`,
       )
+    }
+
     if (before?.hash !== hash) {
       const kept = keptBy(app)
       for (const one of manifestsForKind(kept)) await install(api, one, version)
       before?.stop()
       running.set(name, { hash, plural: app.plural, stop: run(kept.controllers(world)) })
       if (before) catalogue.delete(before.plural)
+
       catalogue.set(app.plural, app)
     }
+
     const message = `${app.kind} apps can be created`
     return { type: 'Ready', status: 'True', reason: 'Installed', message }
   }
@@ -138,15 +142,19 @@ export function createCustomAppController(
         const gone = running.get(name)
         gone?.stop()
         if (gone) catalogue.delete(gone.plural)
+
         running.delete(name)
         return undefined
       }
+
       const fact = await begin(name, object.spec.file).catch((error): ConditionInput => {
         const { code, details, message } = KeelsonError.from(error)
         if (code !== 'INVALID_ARGUMENT' && code !== 'ALREADY_EXISTS') throw error
+
         const told = [message, ...details].join('; ')
         return { type: 'Ready', status: 'False', reason: 'Refused', message: told }
       })
+
       await updateObjectStatus(world, KIND, object, [fact])
       return undefined
     },

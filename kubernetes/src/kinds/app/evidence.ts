@@ -28,12 +28,14 @@ export async function collectEvidence(
         throw error
       }),
     )
+
   const [allPods, allClaims, warnings, quotas] = await Promise.all([
     list<Pod>(PODS),
     list<Claim>(CLAIMS),
     list<WarningEvent>(EVENTS, { fieldSelector: 'type=Warning' }),
     list<Quota>(QUOTAS),
   ])
+
   const uids = new Set(objects.map(({ metadata }) => metadata.uid))
   const belongs = ({ metadata: { labels = {}, ownerReferences = [] } }: KubeObject) =>
     (labels[APP_KIND] === reference.kind && labels[APP_NAME] === reference.name) ||
@@ -44,9 +46,11 @@ export async function collectEvidence(
     const { kind, name } = involvedObject
     const apiVersion = CREATORS[kind]
     if (reason !== 'FailedCreate' || !apiVersion) continue
+
     const creator = await live.get({ apiVersion, kind, metadata: { name } }, namespace)
     if (creator && belongs(creator)) creators.push(creator)
   }
+
   const pods = allPods.filter(belongs)
   const volumes = pods.flatMap(({ spec }) => spec?.volumes ?? [])
   const mounted = new Set(volumes.map((volume) => volume.persistentVolumeClaim?.claimName))

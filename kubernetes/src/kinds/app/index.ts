@@ -35,6 +35,7 @@ export function managedApp(app: ManagedApp): GroupKindModule {
     items: { type: 'string' },
     description: `Names of ${what}.`,
   })
+
   return {
     definition: appDefinition({
       description,

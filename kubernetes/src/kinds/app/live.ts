@@ -59,6 +59,7 @@ const lives = new WeakMap<ControllerContext, LiveObjects>()
 export function getLiveObjects(world: ControllerContext): LiveObjects {
   const known = lives.get(world)
   if (known) return known
+
   const fresh = createLive(world)
   lives.set(world, fresh)
   return fresh
@@ -69,6 +70,7 @@ function createLive(world: ControllerContext): LiveObjects {
   const kinds = new Map<string, ObjectKind>()
   const mirrors = new Map<ObjectKind, Mirror<KubeObject>>()
   const listeners: ((app: string) => void)[] = []
+
   /** Apps by the cluster-scoped object ("kind name") or list ("kind") that they have read. */
   const readers = new Map<string, Set<string>>()
 
@@ -79,17 +81,23 @@ function createLive(world: ControllerContext): LiveObjects {
   function notifyReaders(id: string): void {
     const waiting = readers.get(id) ?? []
     readers.delete(id)
-    for (const reader of waiting) for (const listen of listeners) listen(reader)
+
+    for (const reader of waiting) {
+      for (const listen of listeners) listen(reader)
+    }
   }
 
   function watched(kind: ObjectKind): Mirror<KubeObject> {
     const known = mirrors.get(kind)
     if (known) return known
+
     const mirror = objects<KubeObject & { readonly status?: unknown }>(
       kind,
       ({ metadata, status }) => ({ metadata, status }),
     )
+
     mirrors.set(kind, mirror)
+
     const owners = new Map<string, string>()
     mirror.onChange((key) => {
       notifyReaders(`${kind.kind} ${key}`)
@@ -101,9 +109,11 @@ function createLive(world: ControllerContext): LiveObjects {
       const { [APP_KIND]: owner, [APP_NAME]: name } = labels
       const app = owner && name ? `${owner} ${namespace}/${name}` : owners.get(key)
       if (app === undefined) return
+
       owners.set(key, app)
       for (const listen of listeners) listen(app)
     })
+
     return mirror
   }
 
@@ -111,16 +121,21 @@ function createLive(world: ControllerContext): LiveObjects {
     const id = `${apiVersion} ${kind}`
     const known = READ[id] ?? kinds.get(id)
     if (known) return known
-    for (const one of await discoverKinds(world, apiVersion))
+
+    for (const one of await discoverKinds(world, apiVersion)) {
       kinds.set(`${apiVersion} ${one.kind}`, one)
+    }
+
     return kinds.get(id)
   }
 
   async function get(object: AppObject, namespace: string): Promise<KubeObject | undefined> {
     const kind = await kindOf(object)
     if (!kind) return undefined
+
     const key = appObjectKey(kind, namespace, object.metadata.name)
     if (READ[`${object.apiVersion} ${object.kind}`]) return api.get(kind, key)
+
     const mirror = watched(kind)
     await mirror.listed
     return mirror.all().get(key)
@@ -132,6 +147,7 @@ function createLive(world: ControllerContext): LiveObjects {
     async whole(object, namespace, reader) {
       const kind = await kindOf(object)
       if (!kind) return undefined
+
       if (object.metadata.name === undefined) {
         const query = { labelSelector: labelSelector(object.metadata.labels) }
         if (!kind.namespaced) {

@@ -6,6 +6,7 @@ const APP = {
   metadata: { name: 'db', namespace: 'tenant-a', uid: '1' },
   status: { services: ['db-primary'] },
 }
+
 const spec = { type: 'LoadBalancer' }
 
 it.each([
@@ -22,12 +23,15 @@ it.each([
   const addresses = watchPendingAddresses(context, 'MariaDB', () => new Map([['db', APP]]))
   const notified: string[] = []
   addresses.onChange((key) => notified.push(key))
+
   const warningsAfter = (service: object): Promise<readonly string[]> => {
     services.set('key', { metadata: { name: 'x', namespace: 'tenant-a', ...fields }, ...service })
     listeners[0]!('key')
     return addresses.warningsOf(APP)
   }
+
   expect(await warningsAfter({ spec })).toHaveLength(count)
+
   const status = { loadBalancer: { ingress: [{ ip: '192.0.2.1' }] } }
   expect(await warningsAfter({ spec, status })).toEqual([])
   expect(await warningsAfter({ spec: { ...spec, externalIPs: ['192.0.2.1'] } })).toEqual([])

@@ -34,11 +34,17 @@ export function watchPendingAddresses(
     const [before, service] = [pending.get(key), services.all().get(key)]
     if (service && isPending(service)) pending.set(key, service)
     else pending.delete(key)
+
     const changed = pending.get(key) ?? before
     if (!changed) return
-    for (const [ownerKey, owner] of owners())
-      if (belongsTo(changed, kind, owner)) for (const listen of listeners) listen(ownerKey)
+
+    for (const [ownerKey, owner] of owners()) {
+      if (belongsTo(changed, kind, owner)) {
+        for (const listen of listeners) listen(ownerKey)
+      }
+    }
   })
+
   return {
     async warningsOf(owner) {
       await services.listed

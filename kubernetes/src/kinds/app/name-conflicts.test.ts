@@ -16,6 +16,7 @@ it('gives a name to only one of two tenants that ask at once, until it is delete
       stored = { metadata: { name: 'vpc-1', annotations: { [TENANT_ANNOTATION]: tenant } } }
       return 'applied'
     }).catch(String)
+
   expect(await Promise.all([create('tenant-a'), create('tenant-b')])).toEqual([
     'applied',
     expect.stringContaining('Vpc vpc-1 belongs to another tenant'),

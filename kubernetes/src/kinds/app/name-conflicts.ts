@@ -21,9 +21,11 @@ export async function unlessNamesTaken<T>(
   apply: () => Promise<T>,
 ): Promise<T> {
   if ((await countFreeNames(live, namespace, objects)) === 0) return apply()
+
   const creation = Promise.allSettled([lastCreation.get(live)])
     .then(() => countFreeNames(live, namespace, objects))
     .then(apply)
+
   lastCreation.set(live, creation)
   return creation
 }
@@ -38,15 +40,19 @@ async function countFreeNames(
   for (const object of objects.values()) {
     const kind = await live.kindOf(object)
     if (!kind || kind.namespaced) continue
+
     const { annotations = {} } = (await live.get(object, namespace))?.metadata ?? {}
     const tenant = annotations[TENANT_ANNOTATION] ?? annotations[HELM_NAMESPACE]
-    if (tenant === undefined) free++
-    else if (tenant !== namespace)
+    if (tenant === undefined) {
+      free++
+    } else if (tenant !== namespace) {
       throw new KeelsonError(
         'INVALID_ARGUMENT',
         `${object.kind} ${object.metadata.name} belongs to another tenant: ` +
           'create this app under another name',
       )
+    }
   }
+
   return free
 }

@@ -68,6 +68,7 @@ export async function readAppObjects(
   instance: Instance,
 ): Promise<{ readonly read: FoundObjects; readonly own: FoundObjects }> {
   const reader = `${app.kind} ${instance.namespace}/${instance.name}`
+
   async function find(
     parts: Iterable<[string, Part]>,
     get: LiveObjects['whole'],
@@ -75,11 +76,14 @@ export async function readAppObjects(
     const found = await Promise.all(
       [...parts].map(async ([id, part]) => [id, await get(part, instance.namespace, reader)]),
     )
+
     return Object.fromEntries(found.filter(([, object]) => object !== undefined))
   }
+
   const direct = app.reads(instance)
   const read = await find(Object.entries(direct), live.whole)
   const own = await find(app.render({ ...instance, live: read }).objects, live.get)
+
   // Some names come from the status of other objects, such as those of an operator's pods.
   const all = Object.entries(app.reads({ ...instance, live: { ...own, ...read } }))
   const dependent = all.filter(([id]) => !(id in direct))
@@ -123,15 +127,18 @@ export async function applyAppObjects(
     const named = { id, apiVersion: part.apiVersion, kind: part.kind, name: part.metadata.name }
     const kind = await live.kindOf(part)
     if (!kind && isOptional(part)) continue
+
     if (!kind) {
       const message = `the cluster has no ${part.kind} of ${part.apiVersion}: install its operator`
       result.failures.push({ reason: 'OperatorMissing', message })
     }
+
     // A StatefulSet would create the missing claim itself, with the wrong size and class.
     if (!kind || (lacksClaim && part.kind === 'StatefulSet')) {
       result.named.push(named)
       continue
     }
+
     const hash = digestOf(part)
     let object = own[id] ?? (await live.get(part, owner.namespace))
     try {
@@ -139,16 +146,20 @@ export async function applyAppObjects(
         object = await applyOne(world, kind, owned(part, kind, owner, object), object)
         written.push([kind, object])
       }
+
       result.named.push({ ...named, hash })
     } catch (error) {
       const failure = failureOf(named, error)
       if (isOptional(part)) result.warnings.push(failure.message)
       else result.failures.push(failure)
+
       lacksClaim ||= part.kind === CLAIM && !object
       result.named.push(named)
     }
+
     if (object) result.current[id] = object
   }
+
   await Promise.all(written.map(([kind, object]) => untilCached(world, kind, object)))
   return result
 }
@@ -157,6 +168,7 @@ export async function applyAppObjects(
 async function untilCached({ objects }: ControllerContext, kind: ObjectKind, object: KubeObject) {
   // Core kinds are read from the API server.
   if (kind.apiVersion === 'v1') return
+
   const version = BigInt(object.metadata.resourceVersion ?? 0)
   const timeout = AbortSignal.timeout(WATCH_TIMEOUT_MS)
   await objects(kind).until(keyOf(object), version, () => true, timeout)
@@ -166,6 +178,7 @@ function owned(part: Part, kind: ObjectKind, owner: OwnerApp, before?: KubeObjec
   const { namespace, reference } = owner
   const old = before?.metadata.annotations?.[OLD_HASH]
   const { annotations, ...named } = part.metadata
+
   // An object of the whole cluster cannot belong to one in a namespace.
   const hasOwner = kind.namespaced && !isAdopted(part)
   const tenant = hasOwner ? {} : { [TENANT_ANNOTATION]: namespace }
@@ -175,6 +188,7 @@ function owned(part: Part, kind: ObjectKind, owner: OwnerApp, before?: KubeObjec
     ownerReferences: hasOwner ? [reference] : undefined,
     annotations: { ...annotations, ...tenant, ...(old !== undefined && { [OLD_HASH]: old }) },
   }
+
   return { ...part, metadata } as KubeObject
 }
 
@@ -189,7 +203,9 @@ async function applyOne(
   } catch (error) {
     const mayReplace = object.metadata.annotations?.[UPDATE_POLICY] === 'replace'
     if (!before || !mayReplace || !IMMUTABLE.test(KeelsonError.from(error).message)) throw error
+
     await api.remove(kind, before)
+
     // If a finalizer holds the old object, the pass after its removal creates the new one.
     return (await api.get(kind, keyOf(before))) ?? api.apply(kind, object)
   }
@@ -212,6 +228,7 @@ export async function applyAppPatches(
       failures.push(failureOf({ kind: patch.kind, name }, error))
     }
   }
+
   return failures
 }
 
@@ -222,6 +239,7 @@ function failureOf(
   const { code, message: cause } = KeelsonError.from(error)
   const message = `cannot apply ${kind} ${name}: ${cause}`
   if (cause.includes('exceeded quota')) return { reason: 'QuotaExceeded', message }
+
   const isRefusal = code === 'INVALID_ARGUMENT' || code === 'PERMISSION_DENIED'
   return { reason: isRefusal ? 'Refused' : 'ApplyFailed', message }
 }
@@ -248,22 +266,28 @@ export async function pruneAppObjects(
     const { id, name } = named
     if (waiting.has(id)) result.waiting.push(named)
     if (waiting.has(id) || objects.get(id)?.metadata.name === name) continue
+
     const kind = await live.kindOf(named)
     const object = kind && (await api.get(kind, appObjectKey(kind, owner.namespace, name)))
     if (!kind || !object || !isOwnedBy(owner, object)) continue
+
     const { annotations, deletionTimestamp, finalizers = [] } = object.metadata
+
     // Another object of the app may have taken the name. The annotation alone does not prove it,
     // because operators copy the annotations of their objects to the claims that they create.
     const holderId = annotations?.[OBJECT_ID] ?? id
     const holder = objects.get(holderId) ?? owner.recorded.find((one) => one.id === holderId)
     if (holderId !== id && (holder ?? named).kind === named.kind) continue
+
     if (named.kind === CLAIM) {
       result.spare.push(named)
       continue
     }
+
     if (!deletionTimestamp) await api.remove(kind, object)
     if (finalizers.length > 0) result.deleting.push(named)
   }
+
   return result
 }
 

@@ -8,6 +8,7 @@ const VHOSTS = {
   plural: 'vhosts',
   namespaced: true,
 }
+
 const USERS = { ...VHOSTS, apiVersion: 'kafka.strimzi.io/v1beta2', kind: 'KafkaUser' }
 
 it.each([
@@ -22,11 +23,15 @@ it.each([
     kindOf: async () => kind,
     get: async () => ({ metadata, status: { conditions: [{ type, status }] } }),
   }
+
   const patch = vi.fn()
   patch.mockImplementation(async (_kind, _key, change) => Object.assign(metadata, change.metadata))
+
   const api = { patch } as Partial<ApiServer> as ApiServer
   const owner = { namespace: 'tenant-a', recorded: [{ ...kind, id: 'shop', name: 'shop' }] }
-  for (const now of [100_000, 101_000, 130_000])
+  for (const now of [100_000, 101_000, 130_000]) {
     await retryFailedObjects({ api, now: () => now }, live, owner)
+  }
+
   expect(patch.mock.calls.map(([, key]) => key)).toEqual(Array(retries).fill('tenant-a/shop'))
 })

@@ -23,6 +23,7 @@ export async function retryFailedObjects(
     const kind = await live.kindOf(named)
     const object = await live.get({ ...named, metadata: { name: named.name } }, namespace)
     if (!kind || !object || !isDue(object as ObjectWithStatus, now())) continue
+
     const metadata = { annotations: { [RETRIED_AT]: new Date(now()).toISOString() } }
     await ifFound(api.patch(kind, appObjectKey(kind, namespace, named.name), { metadata }))
   }
@@ -30,6 +31,7 @@ export async function retryFailedObjects(
 
 function isDue({ metadata, status }: ObjectWithStatus, now: number): boolean {
   if (!status?.conditions) return false
+
   const isReady = status.conditions.some((one) => one.type === 'Ready' && one.status === 'True')
   if (isReady && !metadata.deletionTimestamp) return false
   return now - (Date.parse(metadata.annotations?.[RETRIED_AT] ?? '') || 0) >= INTERVAL_MS

@@ -30,6 +30,7 @@ export async function loadAppPasswords(
   const [kept, credentials] = await Promise.all(
     [name, `${app}-credentials`].map((one) => api.get<Secret>(SECRETS, `${namespace}/${one}`)),
   )
+
   // Apps migrated from Cozystack have their passwords in the Secret for users.
   const stored = decoded(kept)
   const storedUsers = kept?.metadata.annotations?.[USERS] ?? '[]'
@@ -40,20 +41,23 @@ export async function loadAppPasswords(
       const fresh = Object.entries(passwords).filter(([key, text]) => stored[key] !== text)
       const annotations = { [USERS]: JSON.stringify(users) }
       if (fresh.length === 0 && annotations[USERS] === storedUsers) return
+
       const data = Object.fromEntries(
         fresh.map(([key, text]) => [key, Buffer.from(text).toString('base64')]),
       )
+
       const { resourceVersion } = kept?.metadata ?? {}
-      if (kept)
+      if (kept) {
         await api.patch(SECRETS, `${namespace}/${name}`, {
           metadata: { annotations, resourceVersion },
           data,
         })
-      else
+      } else {
         await api.create(SECRETS, {
           metadata: { annotations, name, namespace, ownerReferences: [owner] },
           data,
         })
+      }
     },
   }
 }

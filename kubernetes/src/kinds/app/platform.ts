@@ -22,9 +22,11 @@ export async function platformTemplateValues(
     cachedRequest(world, 'settings', () => readSettings(api)),
     discoverKinds(world, METRICS),
   ])
+
   const services = Object.entries(space?.metadata.labels ?? {}).flatMap(([label, value]) =>
     label.startsWith(SERVICE) ? [[label.slice(SERVICE.length), value] as const] : [],
   )
+
   const { externalIPs, ...plain } = settings
   return {
     ...plain,

@@ -11,6 +11,7 @@ function pod(name: string, component: string, podIP: string, role = ''): Pod {
     'app.kubernetes.io/component': component,
     'redisfailovers-role': role,
   }
+
   return { metadata: { name, labels }, status: { phase: 'Running', podIP } }
 }
 
@@ -28,12 +29,14 @@ it.each([
     socket.once('data', () => socket.end(replies.pop()!)),
   )
   await once(server.listen(0, '127.0.0.1'), 'listening')
+
   const patched: string[] = []
   const api = {
     async patch(_kind: unknown, key: string, { metadata }: Pod) {
       patched.push(`${key} ${metadata.labels?.['redisfailovers-role']}`)
     },
   } as Partial<ApiServer> as ApiServer
+
   const pods = [...sentinels, pod('new', 'redis', NEW, 'slave'), pod('old', 'redis', OLD, 'master')]
   expect(await followSentinel({ api }, pods, (server.address() as AddressInfo).port)).toBe(true)
   expect(patched).toEqual(expected)

@@ -33,13 +33,16 @@ export async function followSentinel(
     ({ status }) => votes.filter((address) => address === status?.podIP).length >= QUORUM,
   )
   if (!primary) return sentinels.length > 0
+
   // Demotions come first, so that a Service never has two primaries.
   for (const pod of [...servers.filter((one) => one !== primary), primary]) {
     const { labels, uid } = pod.metadata
     const role = pod === primary ? 'master' : 'slave'
-    if (labels?.[ROLE] !== role)
+    if (labels?.[ROLE] !== role) {
       await ifFound(api.patch(PODS, keyOf(pod), { metadata: { uid, labels: { [ROLE]: role } } }))
+    }
   }
+
   return true
 }
 

@@ -22,11 +22,14 @@ export function cachedRequest<T>(
     round = { began: now(), answers: new Map() }
     rounds.set(api, round)
   }
+
   const { answers } = round
   const known = answers.get(question) as Promise<T> | undefined
   if (known) return known
+
   const answer = ask()
   answers.set(question, answer)
+
   // The next caller retries.
   answer.catch(() => answers.delete(question))
   return answer

@@ -15,5 +15,6 @@ it('may make all that apps become', async () => {
       apiVersion.includes('/') ? apiVersion.slice(0, apiVersion.indexOf('/')) : '',
     ),
   )
+
   expect([...new Set(needed)].filter((group) => !groups.has(group))).toEqual([])
 })

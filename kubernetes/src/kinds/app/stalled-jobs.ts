@@ -20,7 +20,8 @@ export async function retryStalledJobs(
     const job = ownerReferences?.find(({ kind }) => kind === JOBS.kind)
     const isWaiting = labels?.['cnpg.io/jobRole'] === 'join' && pod.status?.phase === 'Pending'
     const isOverdue = now() - Date.parse(creationTimestamp) > GRACE_MS
-    if (job && isWaiting && isOverdue && !hasClaims(pod, evidence))
+    if (job && isWaiting && isOverdue && !hasClaims(pod, evidence)) {
       await api.remove(JOBS, { metadata: { name: job.name, namespace, uid: job.uid } })
+    }
   }
 }

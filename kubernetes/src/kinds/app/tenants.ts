@@ -13,6 +13,7 @@ export async function ownerAndAncestorNamespaces(
   const object = await cachedRequest(world, `namespace ${namespace}`, () =>
     world.api.get(NAMESPACES, namespace),
   )
+
   return Object.keys(object?.metadata.labels ?? {})
     .filter((label) => label.startsWith(LABEL_PREFIX))
     .map((label) => label.slice(LABEL_PREFIX.length))

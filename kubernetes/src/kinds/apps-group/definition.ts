@@ -142,6 +142,7 @@ export function appDefinition(app: AppDefinition): KubeObject & { readonly spec:
     },
     ...(rules.length > 0 && { 'x-kubernetes-validations': rules }),
   }
+
   const version = {
     name: VERSION,
     served: true,
@@ -153,6 +154,7 @@ export function appDefinition(app: AppDefinition): KubeObject & { readonly spec:
     ],
     schema: { openAPIV3Schema: schema },
   }
+
   const names = { kind: kind.kind, plural: kind.plural, singular: kind.kind.toLowerCase() }
   return {
     metadata: { name: `${kind.plural}.${group}`, labels: MANAGED_BY_LABEL },

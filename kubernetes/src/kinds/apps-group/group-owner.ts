@@ -34,12 +34,15 @@ export function findForeignServer(
   services: Iterable<ApiService>,
   group: string,
 ): ForeignGroupServer | undefined {
-  for (const { metadata, spec } of services)
-    if (spec.group === group && spec.service)
+  for (const { metadata, spec } of services) {
+    if (spec.group === group && spec.service) {
       return {
         object: { ...API_SERVICES, metadata },
         service: `${spec.service.namespace}/${spec.service.name}`,
       }
+    }
+  }
+
   return undefined
 }
 

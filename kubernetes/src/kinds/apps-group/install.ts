@@ -61,6 +61,7 @@ function installApps(
   const all = new Map(
     [...kinds, ...parts].map((one) => [`${one.kind.plural} ${one.object.metadata.name}`, one]),
   )
+
   let isTold = false
   return {
     name: group,
@@ -68,6 +69,7 @@ function installApps(
       const lookAtAll = () => {
         for (const key of all.keys()) look(key)
       }
+
       lookAtAll()
       serving.onChange(lookAtAll)
     },
@@ -77,9 +79,11 @@ function installApps(
         const message =
           `${group} is served by ${other.service}: Keelson installs no kinds of this group ` +
           `and changes none of its objects until APIService ${other.object.metadata.name} is gone`
+
         log.warn(message)
         tell({ object: other.object, type: 'Warning', reason: 'GroupTaken', message })
       }
+
       isTold = other !== undefined
       if (!other) await install(api, all.get(key)!, version)
       return PERIOD_MS

@@ -12,6 +12,7 @@ const POLICIES: ObjectKind = {
   kind: 'ValidatingAdmissionPolicy',
   plural: 'validatingadmissionpolicies',
 }
+
 const BINDINGS: ObjectKind = {
   apiVersion: GROUP,
   kind: 'ValidatingAdmissionPolicyBinding',

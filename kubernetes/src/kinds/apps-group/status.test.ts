@@ -11,10 +11,12 @@ it('keeps the time of a fact until it changes', () => {
     reason: 'A',
     message: 'a',
   })
+
   const conditions = [{ ...fact('True'), lastTransitionTime: EARLIER }]
   const object = { metadata: { name: 'x', generation: 3 }, status: { conditions } }
   const timeOf = (status: ConditionInput['status']) =>
     buildObjectStatus(object, [fact(status)], {}, NOW).conditions?.[0]?.lastTransitionTime
+
   expect(timeOf('True')).toBe(EARLIER)
   expect(timeOf('False')).toBe('2026-01-02T00:00:00Z')
   expect(buildObjectStatus(object, [], { size: 1 }, NOW)).toEqual({

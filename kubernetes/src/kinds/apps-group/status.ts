@@ -52,6 +52,7 @@ export function buildObjectStatus(
     const lastTransitionTime = isSame ? before.lastTransitionTime : time
     return { ...fact, lastTransitionTime, observedGeneration }
   })
+
   return { ...fields, conditions, observedGeneration }
 }
 

@@ -26,11 +26,13 @@ export function fieldWarnings(definition: KubeObject): readonly InstallManifest[
   const { group, names, versions } = (definition as Definition).spec
   const spec = versions[0]!.schema.openAPIV3Schema.properties?.spec ?? {}
   const resource = { apiGroups: [group], apiVersions: ['*'], resources: [names.plural] }
+
   // Reading an expression takes the API server longer than twice the time for twice the length.
   const parts = notesOn(spec, 'dyn(object).spec', "'spec'", 1).map((expression, at) => ({
     name: `part${at}`,
     expression,
   }))
+
   const all = parts.map(({ name }) => `variables.${name}`)
   const text = `variables.notes.substring(2).replace('\\n', ' ')`
   return admissionPolicy(`keelson-fields-${names.plural}`, 'Warn', {
@@ -62,28 +64,35 @@ function notesOn(schema: Schema, value: string, path: string, depth: number): re
   const one = `x${depth}`
   const forEach = (inner: readonly string[]) =>
     inner.map((notes) => `${value}.map(${one}, ${notes}).join()`)
-  if (items && additionalProperties)
+  if (items && additionalProperties) {
     return Object.entries({ list: { items }, map: { additionalProperties } }).flatMap(
       ([type, form]) =>
         notesOn(form, value, path, depth).map(
           (notes) => `(type(${value}) == ${type} ? ${notes} : '')`,
         ),
     )
+  }
+
   if (items) return forEach(notesOn(items, one, `${path} + '[]'`, depth + 1))
+
   if (additionalProperties) {
     const place = `${path} + '.' + ${one}`
     return forEach(notesOn(additionalProperties, `${value}[${one}]`, place, depth + 1))
   }
+
   if (!properties) return []
+
   const names = Object.keys(properties)
   const idle = names.filter((name) => properties[name]!.description?.startsWith(IDLE))
   const known = names.filter((name) => !idle.includes(name))
   const problem =
     `${one} in ${JSON.stringify(idle)} ? ' does nothing' : ` +
     `' is not known' + ${suggestionFor(one, known)}`
+
   const here =
     `${value}.filter(${one}, !(${one} in ${JSON.stringify(known)}))` +
     `.map(${one}, '; ' + ${path} + '.' + ${one} + (${problem})).join()`
+
   const below = known.flatMap((name) => {
     const key = JSON.stringify(name)
     const place = `${path} + ${JSON.stringify(`.${name}`)}`
@@ -91,6 +100,7 @@ function notesOn(schema: Schema, value: string, path: string, depth: number): re
       (notes) => `(${key} in ${value} ? ${notes} : '')`,
     )
   })
+
   return [here, ...below]
 }
 
@@ -103,9 +113,11 @@ function suggestionFor(word: string, known: readonly string[]): string {
     const [lower, middle] = [name.toLowerCase(), Math.ceil(name.length / 2)]
     return [name, lower.slice(0, middle), lower.slice(middle)]
   })
+
   const isNear =
     `size(${word}) <= size(n[0]) + 2 && size(n[0]) <= size(${word}) + 2 && ` +
     `(${word}.lowerAscii().startsWith(n[1]) || ${word}.lowerAscii().endsWith(n[2]))`
+
   const near = `[${JSON.stringify(halves)}.filter(n, ${isNear})]`
   return `${near}.map(n, size(n) > 0 ? '; did you mean "' + n[0][0] + '"?' : '').join()`
 }

@@ -10,6 +10,7 @@ const TYPES: ObjectKind = {
   kind: 'VirtualMachineClusterInstancetype',
   plural: 'virtualmachineclusterinstancetypes',
 }
+
 const PREFERENCES: ObjectKind = {
   apiVersion: TYPES.apiVersion,
   kind: 'VirtualMachineClusterPreference',
@@ -26,6 +27,7 @@ export interface InstanceType {
 export async function findType(api: ApiServer, name: string): Promise<InstanceType | undefined> {
   const object = await api.get<KubeObject & { readonly spec: InstanceTypeSpec }>(TYPES, name)
   if (object) return { spec: object.spec, isObject: true }
+
   const spec = KNOWN_TYPES.get(name)
   return spec && { spec, isObject: false }
 }

@@ -24,8 +24,10 @@ it.each([
 
 it('has no size that a series lacks', () => {
   expect(KNOWN_TYPES.size).toBe(65)
-  for (const name of ['rt1.nano', 'o1.2xmedium', 'u1.medium1gi', 'cx1.nano'])
+
+  for (const name of ['rt1.nano', 'o1.2xmedium', 'u1.medium1gi', 'cx1.nano']) {
     expect(KNOWN_TYPES.has(name), name).toBe(false)
+  }
 })
 
 it('sets memory aside in whole units', () => {
@@ -34,6 +36,7 @@ it('sets memory aside in whole units', () => {
       cpu: { guest: 1 },
       memory: { guest, ...(pageSize && { hugepages: { pageSize } }) },
     }).memoryBytes
+
   expect([bytesOf('1500M'), bytesOf('1500M', '1Gi')]).toEqual([1_431n * 2n ** 20n, 2n * GIB])
 })
 

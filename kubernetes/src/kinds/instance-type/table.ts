@@ -16,6 +16,7 @@ const USUAL = [
   '4xlarge:16/64Gi',
   '8xlarge:32/128Gi',
 ]
+
 const WITH_MORE_CPU = [...USUAL, '2xmedium:2/4Gi']
 const COMPUTE = [
   'medium:1/2Gi',
@@ -25,6 +26,7 @@ const COMPUTE = [
   '4xlarge:16/32Gi',
   '8xlarge:32/64Gi',
 ]
+
 const MEMORY = [
   'large:2/16Gi',
   'xlarge:4/32Gi',
@@ -32,6 +34,7 @@ const MEMORY = [
   '4xlarge:16/128Gi',
   '8xlarge:32/256Gi',
 ]
+
 const NETWORK = [
   'medium:4/4Gi',
   'large:4/8Gi',
@@ -76,6 +79,7 @@ export const KNOWN_TYPES: ReadonlyMap<string, InstanceTypeSpec> = new Map(
         },
         memory: { guest: memory!, ...(pages && { hugepages: { pageSize: pages } }) },
       })
+
       const usual = [`${name}.${size}`, specWith(series.pages)] as const
       return series.alsoLargePages ? [usual, [`${usual[0]}1gi`, specWith('1Gi')] as const] : [usual]
     }),

@@ -59,21 +59,28 @@ export function createVmAdoptionController(world: ControllerContext): Controller
       const found = await engine.find()
       if (!found) return AGAIN_MS
       if (key === FIND) return undefined
+
       const [namespace = '', object = ''] = key.split('/')
       const name = recordName(VIRTUAL_MACHINES.kind, namespace, object)
       const record = virtualMachines.all().get(name)
       const theirs = found.machines.all().get(key)
       if (!theirs) {
         // Nothing is lost with the record: its volumes are those of claims.
-        if (record && !record.meta!.deletionRequestedAt)
+        if (record && !record.meta!.deletionRequestedAt) {
           await calls.deleteVirtualMachine({ name, keepVolumes: true })
+        }
+
         return undefined
       }
-      if (theirs.metadata.labels?.[VM_NAME_LABEL] || theirs.metadata.deletionTimestamp)
+
+      if (theirs.metadata.labels?.[VM_NAME_LABEL] || theirs.metadata.deletionTimestamp) {
         return undefined
+      }
+
       const { engine: told, node = '' } = record?.status ?? {}
       const spec = await specOf(theirs, node !== '' && told?.node === node)
       if (!spec) return undefined
+
       try {
         if (!record) {
           const { uid = '' } = theirs.metadata
@@ -81,6 +88,7 @@ export function createVmAdoptionController(world: ControllerContext): Controller
           await calls.createVirtualMachine({ name, spec, tenant: tenantOf(namespace), kubernetes })
           return undefined
         }
+
         const { compute, disks } = record.spec!
         const changed = VirtualMachineSpec.fromPartial({
           ...record.spec!,
@@ -88,12 +96,16 @@ export function createVmAdoptionController(world: ControllerContext): Controller
           compute: { ...compute, ...spec.compute },
           disks: spec.disks.length > 0 ? spec.disks : disks,
         })
+
         const expectedResourceVersion = record.meta!.resourceVersion
-        if (!sameData(changed, record.spec))
+        if (!sameData(changed, record.spec)) {
           await calls.updateVirtualMachine({ name, spec: changed, expectedResourceVersion })
+        }
+
         return undefined
       } catch (error) {
         if (isCode(error, 'ABORTED')) throw error
+
         const { message } = KeelsonError.from(error)
         const about = { ...VIRTUAL_MACHINES, metadata: theirs.metadata }
         tell({ object: about, type: 'Warning', reason: 'NoRoomKept', message })

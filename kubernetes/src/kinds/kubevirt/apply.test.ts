@@ -22,17 +22,20 @@ it('writes what differs, and what was written long ago, whoever wrote it', async
       there = { ...there, metadata: { ...there.metadata, ...change.metadata } }
     },
   } as Partial<ApiServer> as ApiServer
+
   const begin = () => createApplier({ api, now: () => now })
   const first = begin()
   await first(KIND, thing(1))
   await first(KIND, thing(1))
   await begin()(KIND, thing(1), there)
   expect(applied).toBe(1)
+
   const second = begin()
   await second(KIND, thing(2), there)
   expect(applied).toBe(2)
   await second(KIND, thing(2), thing(2, 7))
   expect(applied).toBe(3)
+
   const third = begin()
   await third(KIND, thing(2), { ...there, metadata: { ...there.metadata, generation: 8 } })
   expect(applied).toBe(4)

@@ -25,6 +25,7 @@ export function createApplier({ api, now }: Pick<ControllerContext, 'api' | 'now
     const { annotations, generation } = metadata
     const [digest = '', before] = annotations?.[APPLIED]?.split('-') ?? []
     if (before !== String(generation)) return undefined
+
     // Not all of them are written again at the same time.
     const ageMs = Number.parseInt(digest.slice(0, 8), 16) % TRUSTED_MS
     return { digest, generation, at: now() - ageMs }
@@ -44,6 +45,7 @@ export function createApplier({ api, now }: Pick<ControllerContext, 'api' | 'now
       written.set(key, before)
       return
     }
+
     const resourceVersion = seen?.metadata.resourceVersion
     const guarded = { ...object.metadata, ...(resourceVersion && { resourceVersion }) }
     const { metadata } = await api.apply(kind, { ...object, metadata: guarded })
@@ -51,6 +53,7 @@ export function createApplier({ api, now }: Pick<ControllerContext, 'api' | 'now
       const annotations = { [APPLIED]: `${digest}-${metadata.generation}` }
       await api.patch(kind, keyOf(object), { metadata: { annotations } })
     }
+
     written.set(key, { digest, generation: metadata.generation, at: now() })
   }
 }

@@ -20,6 +20,7 @@ function worldWith(cached: readonly object[], listed = cached): ControllerContex
     VirtualMachineInstance: { 'shop/web': held },
     VolumeAttachment: cached,
   }
+
   return {
     api: { get: async () => ({}), list: async () => listed, patch: vi.fn() },
     now: () => 0,
@@ -44,6 +45,7 @@ it('explains why a VM does not restart', async () => {
   const attachError = { message: 'rpc error: code = FailedPrecondition desc = it is in use' }
   const world = worldWith([{ ...on('b'), status: { attachError } }, on('a')])
   expect(await attachmentProblem(world, held)).toMatch('kubelet on a or b to release data')
+
   const next = { ...held, metadata: { name: 'web', namespace: 'shop' }, status: {} }
   expect(await attachmentProblem(world, next)).toBe('cannot attach data on b: it is in use')
   expect(await attachmentProblem(world, { ...held, status: { phase: 'Running' } })).toBe('')

@@ -55,17 +55,21 @@ export async function attachmentProblem(
   instance: KubeVirtVmi | undefined,
 ): Promise<string> {
   if (!instance || instance.status?.phase === 'Running') return ''
+
   const disks = await attachedDisks(world, instance)
   const shared = DUAL_ATTACH.isHeld(instance) && disks.find(isOnTwoNodes)
   if (shared) {
     const nodes = shared.attachments.map(({ spec }) => spec.nodeName).sort()
     return `waiting for the kubelet on ${nodes.join(' or ')} to release ${shared.claim} after a migration`
   }
-  for (const { attachments, claim } of disks)
+
+  for (const { attachments, claim } of disks) {
     for (const { spec, status } of attachments) {
       const cause = status?.attachError?.message?.replace(RPC_ERROR, '')
       if (cause) return `cannot attach ${claim} on ${spec.nodeName}: ${cause}`
     }
+  }
+
   return instance.status?.phase === 'Scheduling' ? publishProblem(world, instance) : ''
 }
 
@@ -88,18 +92,22 @@ export function createDualAttachController(world: ControllerContext): Controller
     name: 'dual-attach',
     follow(look) {
       engine.follow(look)
+
       // This key starts the watch once KubeVirt is installed.
       look('installed')
     },
     async reconcile(key) {
       const found = await engine.find()
       if (!found) return INSTALLED_CHECK_MS
+
       const instance = found.instances.all().get(key)
       if (!instance || !DUAL_ATTACH.isHeld(instance)) return undefined
       if ((await attachedDisks(world, instance)).some(isOnTwoNodes)) return RECHECK_MS
+
       // The second attachment is older than the finalizer, but the cache may not have it yet.
       const listed = await api.list<Attachment>(ATTACHMENTS)
       if ((await attachedDisks(world, instance, listed)).some(isOnTwoNodes)) return RECHECK_MS
+
       await ifFound(DUAL_ATTACH.letGo(api, INSTANCES, instance))
       return undefined
     },

@@ -27,10 +27,13 @@ export function createClaimCleanupController({
     async reconcile(name) {
       const volume = there.all().get(name)
       if (!volume || handleOf(volume) !== name || cluster.volumes.all().has(name)) return undefined
+
       await claims.listed
+
       const { claimRef } = volume.spec
       const claim = claims.all().get(`${claimRef?.namespace}/${claimRef?.name}`)
       if (!claim || !isManagedByKeelson(claim) || claim.spec.volumeName !== name) return undefined
+
       // It stays until the claim is gone, so that a crash between the two is made good.
       if (!volume.metadata.deletionTimestamp) await api.remove(PERSISTENT_VOLUMES, volume)
       if (!claim.metadata.deletionTimestamp) await api.remove(CLAIMS, claim)

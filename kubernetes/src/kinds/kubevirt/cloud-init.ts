@@ -33,6 +33,7 @@ export function createSeedWriter(
       userdata: cloudInit.userData || EMPTY_USER_DATA,
       ...(networkData && { networkdata: networkData }),
     })
+
     await apply(SECRETS, data)
 
     const entries = cloudInit.sshKeys.map((key, index) => [`key${index}`, key])

@@ -72,6 +72,7 @@ export function createKubeVirtController(
   async function guestOf(vm: VirtualMachine): Promise<Guest | string> {
     const { kubernetes } = vm.meta!
     if (!kubernetes) return plainGuest(vm)
+
     const resolver = guests[kubernetes.kind]
     return resolver
       ? resolver.resolve(vm, kubernetes)
@@ -88,6 +89,7 @@ export function createKubeVirtController(
     const remark = (await attachmentProblem(world, instance)) || refusal
     await tell({ machine, seen, instance }, trouble, remark)
     if (trouble || machine.status!.targetNode) return SOON_MS
+
     // A failed attachment does not change the instance.
     return remark || instance?.status?.phase === 'Scheduling' ? AGAIN_MS : undefined
   }
@@ -99,20 +101,26 @@ export function createKubeVirtController(
   ): Promise<void> {
     const found = engineReport(seen, instance, places.hostOf)
     if (!found) return
+
     const { meta, status } = machine
     const isMoving = status!.targetNode !== ''
+
     // A new message fails a migration, so remarks that do not hinder it wait until it has ended.
     const message = isMoving
       ? trouble || found.message
       : found.message || trouble || refusal || pendingRestartOf(seen)
+
     // An obstacle reported before the migration is withdrawn once, so that it counts as new.
     const isOnSource =
       found.phase === VirtualMachinePhase.VIRTUAL_MACHINE_PHASE_RUNNING &&
       found.node === status!.node
+
     const isRepeated =
       isMoving && isOnSource && trouble !== '' && trouble === status!.engine?.message
+
     const report = { ...found, message: isRepeated ? '' : message }
     if (isReportRecorded(report, status!.engine)) return
+
     await calls.reportVirtualMachine({ name: meta!.name, report })
   }
 
@@ -123,22 +131,27 @@ export function createKubeVirtController(
   async function followPowerRequest({ machine, seen }: Scene): Promise<boolean> {
     const request = seen && powerRequestOf(seen)
     if (!seen || !request || request === toRunStrategy(machine.spec!.runPolicy)) return false
+
     await forwardPowerRequest(world, machine, request).catch((error: unknown) => {
       if (!isCode(error, 'RESOURCE_EXHAUSTED') && !isCode(error, 'FAILED_PRECONDITION')) throw error
+
       const { message } = KeelsonError.from(error)
       const object = { ...VIRTUAL_MACHINES, metadata: seen.metadata }
       world.tell({ object, type: 'Warning', reason: 'Refused', message })
     })
+
     return request === 'Halted'
   }
 
   /** Returns KubeVirt's refusal, if any. A VM with a refused change can still stop and migrate. */
   async function applyVm(wanted: KubeVirtVm, seen: KubeVirtVm | undefined): Promise<string> {
     const cause = await apply(VIRTUAL_MACHINES, wanted, seen).then(() => '', refusalOf)
-    if (cause && seen)
+    if (cause && seen) {
       await world.api
         .patch(VIRTUAL_MACHINES, keyOf(seen), powerAndPlacement(wanted, seen))
         .catch(refusalOf)
+    }
+
     return cause && `KubeVirt refuses the ${seen ? 'change' : 'VM'}: ${cause}`
   }
 
@@ -152,6 +165,7 @@ export function createKubeVirtController(
       const { volume = '' } = machine.status!.disks.find(({ name }) => name === disk.name) ?? {}
       return world.cluster.volumes.all().get(volume)?.status?.attachments[0]?.node
     })
+
     const disks = desired.disks.filter((one) => !held.some(({ disk }) => disk === one))
     const guest = { ...desired, disks }
     const canHotplug = instance && !machine.status!.targetNode
@@ -166,6 +180,7 @@ export function createKubeVirtController(
       (seen && !isManagedByKeelson(seen) && takenBy(seen)) ||
       whyUnsupportedByKubeVirt(machine.spec!.compute!) ||
       places.problem(machine)
+
     const found = problem || (await guestOf(machine))
     const guest = typeof found === 'string' ? found : await plug(machine, found)
     if (typeof guest === 'string') {
@@ -173,23 +188,35 @@ export function createKubeVirtController(
       if (machine.status!.node) await tell(scene, guest)
       return AGAIN_MS
     }
+
     if (await followPowerRequest(scene)) {
       await tell(scene, '')
       return SOON_MS
     }
+
     const [attached, obstacle] = await attachDisks(scene, guest)
     const wanted = buildKubeVirtVm(machine, attached, places.of(machine))
     if (obstacle && !instance && wanted.spec.runStrategy !== 'Halted') {
       await tell(scene, obstacle)
       return AGAIN_MS
     }
+
     // Reported in advance, so that the VM's record stays until KubeVirt releases it.
     if (!machine.status!.engine) await tell({ ...scene, seen: wanted }, '')
+
     await places.label(machine.meta!.name, machine)
+
     const refusal = await applyVm(wanted, seen)
     // KubeVirt shuts it down, and makes another one.
-    if (seen && instance && !instance.metadata.deletionTimestamp && predatesRestart(instance, seen))
+    if (
+      seen &&
+      instance &&
+      !instance.metadata.deletionTimestamp &&
+      predatesRestart(instance, seen)
+    ) {
       await world.api.remove(INSTANCES, instance)
+    }
+
     return machine.status!.engine && lead({ ...scene, seen: seen ?? wanted }, refusal || obstacle)
   }
 
@@ -203,6 +230,7 @@ export function createKubeVirtController(
       await removeSeed(world, machine)
       await calls.reportVirtualMachine({ name: machine.meta!.name, gone: true })
     }
+
     return undefined
   }
 
@@ -217,6 +245,7 @@ export function createKubeVirtController(
       const machine = virtualMachines.all().get(name)
       if (!machine) await places.label(name)
       if (!machine || isRunElsewhere(machine)) return undefined
+
       const found = await engine.find()
       const key = kubeVirtVmKey(machine)
       const seen = found?.machines.all().get(key)
@@ -225,6 +254,7 @@ export function createKubeVirtController(
       // Objects go with their definitions: without KubeVirt there are none.
       if (deletionRequestedAt) return end(scene)
       if (!found || !(await isForKubeVirt(world, machine))) return AGAIN_MS
+
       await places.listed
 
       // The suspension controller halts the VM, and applying its record would start it again.
@@ -235,6 +265,7 @@ export function createKubeVirtController(
 
       if (!isAdoptedVm(kubernetes)) return run(scene)
       if (!scene.instance || !places.mustStop(machine)) return seen && lead(scene)
+
       await tell(scene, 'the VM cannot be migrated live; its owner has to stop it')
       return AGAIN_MS
     },

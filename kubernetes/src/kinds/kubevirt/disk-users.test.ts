@@ -28,6 +28,7 @@ function reasonWith(
       return lists[kind] as never
     },
   }
+
   return requestDualAttach(api as never, Volume.fromPartial({ meta: { name: 'pvc-1' } }))
 }
 
@@ -57,6 +58,7 @@ it('allows a migration only once its instance cannot be replaced', async () => {
     VirtualMachineInstance: [running],
     VirtualMachineInstanceMigration: [migration('Scheduling')],
   }
+
   const patch = vi.fn().mockRejectedValue(new KeelsonError('ABORTED', 'changed'))
   await expect(reasonWith(lists, patch)).rejects.toThrow('changed')
   expect(patch.mock.lastCall?.[2].metadata.finalizers).toEqual(['keelson.io/dual-attach'])
@@ -72,6 +74,7 @@ it('withholds a disk until its former guest has released it', () => {
   const guest = { name: 'db', namespace: 'shop', disks: [{ name: 'moved', claim: 'data' }] }
   const held = (other: KubeVirtVmi) =>
     findHeldDisks(guest, undefined, new Map([['', other]]), () => undefined)
+
   const volumeStatus = [{ name: 'root', persistentVolumeClaimInfo: { claimName: 'data' } }]
   expect(held(running)[0]?.message).toMatch('disk "moved" is still in use by web')
   expect(held({ ...running, spec: {}, status: { volumeStatus } })).toHaveLength(1)

@@ -46,11 +46,13 @@ function ownsClaim(spec: InstanceSpec, claim: string): boolean {
 /** An unplugged volume stays in the status until the guest has released it. */
 function holdsClaim({ spec, status }: KubeVirtVmi, claim: string): boolean {
   if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return false
+
   const isUnplugging = status?.volumeStatus?.some(
     ({ name, persistentVolumeClaimInfo }) =>
       persistentVolumeClaimInfo?.claimName === claim &&
       !spec.volumes?.some((one) => one.name === name),
   )
+
   return isUnplugging || ownsClaim(spec, claim)
 }
 
@@ -77,6 +79,7 @@ function mayWrite({ metadata, spec, status }: Pod, claim: string): boolean {
 async function findClaim(api: Pick<ApiServer, 'get'>, volume: Volume): Promise<readonly string[]> {
   const labelled = claimOf(volume)
   if (labelled) return labelled.split('/')
+
   const object = await api.get<PersistentVolume>(PERSISTENT_VOLUMES, volume.meta!.name)
   const { name = '', namespace = '' } = object?.spec.claimRef ?? {}
   return [namespace, name]
@@ -102,11 +105,14 @@ export async function requestDualAttach(
 async function tryDualAttach(api: ApiServer, volume: Volume): Promise<string | undefined> {
   const [namespace, claim] = await findClaim(api, volume)
   if (!namespace || !claim) return undefined
+
   const list = async <T extends KubeObject>(kind: ObjectKind): Promise<readonly T[]> =>
     (await ifFound(api.list<T>(kind, { namespace }))) ?? []
+
   const instances = (await list<KubeVirtVmi>(INSTANCES)).filter((one) => holdsClaim(one, claim))
   const [instance] = instances
   if (instances.length > 1) return `${instances.length} VMs in ${namespace} use it`
+
   if (instance?.status?.phase === 'Running' && !instance.metadata.deletionTimestamp) {
     const open = (await list<Migration>(MIGRATIONS)).filter((one) => !hasEnded(one))
     if (open.some(({ spec }) => spec.vmiName === instance.metadata.name)) {
@@ -118,11 +124,13 @@ async function tryDualAttach(api: ApiServer, volume: Volume): Promise<string | u
       return undefined
     }
   }
+
   const user =
     instance ??
     (await list<KubeVirtVm>(VIRTUAL_MACHINES)).find(({ spec }) =>
       ownsClaim(spec.template.spec, claim),
     )
+
   return user && `VM ${namespace}/${user.metadata.name} is not migrating`
 }
 
@@ -146,6 +154,7 @@ export function findHeldDisks(
     const holders = [...instances.values()].filter(
       (one) => one.metadata.namespace === guest.namespace && holdsClaim(one, disk.claim),
     )
+
     const other = holders.find(({ metadata }) => metadata.name !== guest.name)
     if (other) {
       const message = `disk "${disk.name}" is still in use by ${other.metadata.name}; restart or stop that VM`

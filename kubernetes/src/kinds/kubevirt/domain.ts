@@ -45,6 +45,7 @@ export function domainResources(compute: ComputeDemand, sockets = 1) {
   const { cpuFeatures, cpuModel, hugepageSizeBytes, memoryBytes, vcpus } = compute
   const isDedicated = compute.cpuPolicy === CpuPolicy.CPU_POLICY_DEDICATED
   const hasPages = hugepageSizeBytes > 0n
+
   // KubeVirt shows a guest its NUMA nodes only if CPUs and huge pages are its own.
   const seesNodes = isDedicated && hasPages && compute.numaPolicy !== NumaPolicy.NUMA_POLICY_ANY
   return {
@@ -67,10 +68,14 @@ export function domainResources(compute: ComputeDemand, sockets = 1) {
 }
 
 function launchSecurity({ confidentialMode }: ComputeDemand) {
-  if (confidentialMode === ConfidentialMode.CONFIDENTIAL_MODE_SEV)
+  if (confidentialMode === ConfidentialMode.CONFIDENTIAL_MODE_SEV) {
     return { launchSecurity: { sev: {} } }
-  if (confidentialMode === ConfidentialMode.CONFIDENTIAL_MODE_SEV_ES)
+  }
+
+  if (confidentialMode === ConfidentialMode.CONFIDENTIAL_MODE_SEV_ES) {
     return { launchSecurity: { sev: { policy: { encryptedState: true } } } }
+  }
+
   return {}
 }
 
@@ -84,8 +89,10 @@ export function whyUnsupportedByKubeVirt({
   confidentialMode,
   devices,
 }: ComputeDemand): string | undefined {
-  if (NOT_ASKED_FOR.has(confidentialMode))
+  if (NOT_ASKED_FOR.has(confidentialMode)) {
     return 'memory encryption with SEV-SNP or TDX is not supported with KubeVirt yet'
+  }
+
   const nameless = devices.find(({ resource }) => resource === '')
   if (!nameless) return undefined
   return (
@@ -101,6 +108,7 @@ export function domainDevices({ headless, tpm }: ComputeDemand, guest: Guest) {
     ...diskDevice(disk, guest),
     bootOrder: disk.bootOrder ?? index + 1,
   }))
+
   return {
     disks: [...disks, ...cloudInit],
     interfaces: [...podNetwork(guest), ...guest.networks].map(({ macAddress, model, name }) => ({

@@ -31,8 +31,10 @@ export function isInstalled(
 ) {
   let isThere = false
   let askedAt = Number.NEGATIVE_INFINITY
+
   return async (): Promise<boolean> => {
     if (now() - askedAt < FRESH_MS) return isThere
+
     isThere = (await api.get(CRD_KIND, definition)) !== undefined
     askedAt = now()
     return isThere
@@ -47,8 +49,10 @@ export function watchKubeVirt(world: ControllerContext) {
   const isThere = isInstalled(world, `${VIRTUAL_MACHINES.plural}.kubevirt.io`)
   let engine: KubeVirtMirrors | undefined
   let listen: Listener = () => undefined
+
   /** VM names by object key, because an object is already gone when its deletion is reported. */
   const names = new Map<string, string>()
+
   /** Keys of instances, by the keys of their open migrations. */
   const open = new Map<string, string>()
 
@@ -58,12 +62,14 @@ export function watchKubeVirt(world: ControllerContext) {
   }
 
   function watch({ instances, machines }: KubeVirtMirrors): void {
-    for (const mirror of [machines, instances] as const)
+    for (const mirror of [machines, instances] as const) {
       mirror.onChange((key) => {
         const name = mirror.all().get(key)?.metadata.labels?.[VM_NAME_LABEL]
         if (name) names.set(key, name)
+
         notify(key)
       })
+    }
   }
 
   function watchMigrations(migrations: Mirror<Migration>): void {
@@ -72,6 +78,7 @@ export function watchKubeVirt(world: ControllerContext) {
       const before = open.get(key)
       if (!migration || hasEnded(migration)) open.delete(key)
       else open.set(key, `${migration.metadata.namespace}/${migration.spec.vmiName}`)
+
       const instance = open.get(key) ?? before
       if (instance) notify(instance)
     })
@@ -84,6 +91,7 @@ export function watchKubeVirt(world: ControllerContext) {
     /** Undefined if the cluster has no KubeVirt. */
     async find(): Promise<KubeVirtMirrors | undefined> {
       if (!(await isThere())) return undefined
+
       if (!engine) {
         const machines = world.objects<KubeVirtVm>(VIRTUAL_MACHINES)
         const hasOpenMigration = (key: string) => [...open.values()].includes(key)
@@ -91,6 +99,7 @@ export function watchKubeVirt(world: ControllerContext) {
         watch(engine)
         watchMigrations(world.objects<Migration>(MIGRATIONS))
       }
+
       await Promise.all([engine.machines.listed, engine.instances.listed])
       return engine
     },

@@ -33,7 +33,6 @@ export interface GuestNetwork {
   readonly model?: InterfaceModel | undefined
 }
 
-/** A guest. */
 export interface Guest {
   readonly namespace: string
   /** Name of its VirtualMachine. */

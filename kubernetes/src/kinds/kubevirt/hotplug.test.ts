@@ -38,8 +38,9 @@ it.each([{ bus: 'sata' }, { isOptical: true }, { name: 'leaving' }])(
 )
 
 it('removes only the disks that it has hotplugged', () => {
-  for (const disks of [[], [{ ...extra, claim: 'another' }]])
+  for (const disks of [[], [{ ...extra, claim: 'another' }]]) {
     expect(planHotplug({ disks }, instance)).toEqual({ add: [], remove: ['disk-extra'] })
+  }
 })
 
 it('leaves an instance alone until it runs', () => {

@@ -22,20 +22,24 @@ export function planHotplug(
   { metadata, spec, status }: KubeVirtVmi,
 ): HotplugPlan {
   if (status?.phase !== 'Running' || metadata.deletionTimestamp) return { add: [], remove: [] }
+
   const { domain, volumes = [] } = spec
   const present = new Set([...volumes, ...(status.volumeStatus ?? [])].map(({ name }) => name))
+
   // KubeVirt applies a preference only at the start, so its bus is read from an existing disk.
   const defaultBus = preference && domain?.devices?.disks?.find(({ disk }) => disk)?.disk?.bus
   const add = disks
     .filter(({ isOptical, name }) => !isOptical && !present.has(DISK_DEVICE_PREFIX + name))
     .map((disk) => ({ ...disk, bus: disk.bus || defaultBus || 'virtio' }))
     .filter(({ bus }) => HOTPLUG_BUSES.includes(bus))
+
   const wanted = new Map(disks.map(({ claim, name }) => [DISK_DEVICE_PREFIX + name, claim]))
   const remove = volumes.flatMap(({ name, persistentVolumeClaim: claim }) => {
     // `virtctl addvolume` names its volumes after their claims.
     const isOwn = name.startsWith(DISK_DEVICE_PREFIX) && claim?.claimName !== name
     return isOwn && claim?.hotpluggable && wanted.get(name) !== claim.claimName ? [name] : []
   })
+
   return { add, remove }
 }
 
@@ -51,15 +55,19 @@ export async function hotplugDisks(
     api.put(SUBRESOURCES, keyOf(instance), body, verb).catch((error: unknown) => {
       const { code, message } = KeelsonError.from(error)
       // A conflict means that the instance has changed, which triggers another pass.
-      if (code !== 'ABORTED')
+      if (code !== 'ABORTED') {
         refusal = `disk changes take effect at the next start, because hotplug failed: ${message}`
+      }
     })
+
   for (const name of remove) await request('removevolume', { name })
+
   for (const one of add) {
     const disk = diskDevice(one, guest)
     const volumeSource = { persistentVolumeClaim: { claimName: one.claim } }
     await request('addvolume', { name: disk.name, disk, volumeSource })
   }
+
   return refusal
 }
 
@@ -69,7 +77,9 @@ export function withHotpluggedDisks(guest: Guest, instance: KubeVirtVmi | undefi
     const volume = instance?.spec.volumes?.find(
       ({ name }) => name === DISK_DEVICE_PREFIX + disk.name,
     )
+
     return { ...disk, isHotplugged: volume?.persistentVolumeClaim?.hotpluggable === true }
   })
+
   return { ...guest, disks }
 }

@@ -9,11 +9,13 @@ const instance: KubeVirtVmi = {
   spec: {},
   status: { nodeName: 'n1' },
 }
+
 const way = (hostname: string, phase: string): Migration => ({
   metadata: { name: `${hostname}-${phase}`, labels: MANAGED_BY_LABEL },
   spec: { vmiName: 'web', addedNodeSelector: { 'kubernetes.io/hostname': hostname } },
   status: { phase, migrationState: { failureReason: 'the network is slow' } },
 })
+
 const plan = (...there: Migration[]) => planMigration(instance, there, target, 1_000)
 
 it('begins a way, once', () => {
@@ -57,8 +59,9 @@ it.each([
   ['selects a zone', foreign('Pending', { addedNodeSelector: { zone: 'a' } })],
   ['leads to another cluster', foreign('Pending', { sendTo: {} })],
 ])('leaves a migration to KubeVirt that %s', (_, migration) => {
-  for (const to of [target, undefined])
+  for (const to of [target, undefined]) {
     expect(planMigration(instance, [migration], to, 1_000)).toEqual({ end: [], trouble: '' })
+  }
 })
 
 it('gives up a migration that a quota keeps rejecting, and names the cause', () => {
@@ -69,6 +72,7 @@ it('gives up a migration that a quota keeps rejecting, and names the cause', () 
     spec,
     status: { phase: 'Pending', conditions },
   }
+
   expect(plan(rejected)).toEqual({ end: [], trouble: '' })
   expect(planMigration(instance, [rejected], target, 120_000)).toEqual({
     end: [rejected],

@@ -35,15 +35,20 @@ export function planMigration(
     isManagedByKeelson(one) &&
     target !== undefined &&
     one.spec.addedNodeSelector?.[HOSTNAME_LABEL] === target.hostname
+
   const wrong = open.filter((one) => isManagedByKeelson(one) && !leadsThere(one))
   if (!target || status?.nodeName === target.node) return { end: wrong, trouble: '' }
+
   const failed = there.filter((one) => leadsThere(one) && failureOf(one, now))
   if (failed.length > 0) {
     const trouble = `migration to ${target.node} failed: ${failureOf(failed[0]!, now)}`
     return { end: failed, trouble }
   }
-  if (open.length > 0)
+
+  if (open.length > 0) {
     return { end: [...wrong, ...open.filter(isMigrationReplaceable)], trouble: '' }
+  }
+
   const begin: Migration = {
     metadata: {
       name: `${name}-${now.toString(36)}`,
@@ -52,6 +57,7 @@ export function planMigration(
     },
     spec: { vmiName: name, addedNodeSelector: { [HOSTNAME_LABEL]: target.hostname } },
   }
+
   return { begin, end: [], trouble: '' }
 }
 
@@ -62,6 +68,7 @@ function failureOf({ metadata, status }: Migration, now: number): string | undef
     const told = conditions.find(({ message }) => message)?.message
     return migrationState?.failureReason || told || 'KubeVirt reported no reason'
   }
+
   const isRejected = conditions.some(({ type }) => type === 'migrationRejectedByResourceQuota')
   const isOverdue = now - Date.parse(metadata.creationTimestamp ?? '') >= QUOTA_WAIT_MS
   if (phase !== 'Pending' || !isRejected || !isOverdue) return undefined
@@ -106,11 +113,14 @@ export function createMigrationReconciler(
       refusals.delete(name)
       return ''
     }
+
     const cause = foreign
       ? `migration ${foreign.metadata.name} is waiting`
       : `${instance.status?.nodeName} is being drained`
+
     const refusal = refusals.get(name)
     if (refusal && now() - refusal.at < REFUSED_MS) return `${cause}: ${refusal.message}`
+
     const hostname = foreign?.spec.addedNodeSelector?.[HOSTNAME_LABEL]
     try {
       const toNode = hostname ? places.hostNamed(hostname) : ''
@@ -125,6 +135,7 @@ export function createMigrationReconciler(
     const since = waiting.get(name) ?? now()
     waiting.set(name, since)
     if (now() - since < TAKEN_OVER_MS) return ''
+
     waiting.delete(name)
     return `KubeVirt cannot migrate the VM to ${node}: restart the VM once, or undo its pending changes and use vmRolloutStrategy LiveUpdate`
   }
@@ -142,7 +153,9 @@ export function createMigrationReconciler(
     const { name } = vm.meta!
     const target = places.target(vm)
     if (target && !affinityAdmits(instance, target.node)) return awaitAffinity(name, target)
+
     waiting.delete(name)
+
     const there = target || isMigrating ? await migrationsOf(instance) : []
     const { begin, end, trouble } = planMigration(instance, there, target, now())
     for (const one of end) await api.remove(MIGRATIONS, one)

@@ -10,6 +10,7 @@ export const INSTANCE_PREFIX = 'vm-instance-'
 export function kubeVirtVmKey({ meta }: VirtualMachine): string {
   const { kubernetes, name, tenant } = meta!
   if (!kubernetes) return `${vmNamespace(tenant)}/${name}`
+
   const prefix = isAdoptedVm(kubernetes) ? '' : INSTANCE_PREFIX
   return `${kubernetes.namespace}/${prefix}${kubernetes.name}`
 }

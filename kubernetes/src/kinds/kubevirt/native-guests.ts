@@ -23,17 +23,20 @@ export function createNativeGuestResolver(world: ControllerContext) {
     for (const [index, disk] of spec!.disks.entries()) {
       const volume = volumes.all().get(status!.disks[index]!.volume)
       if (!volume) return `disk "${disk.name}" has no volume`
+
       const [space, known] = claimOf(volume)?.split('/') ?? []
       const claiming = {
         namespace,
         name: space === namespace && known ? known : volume.meta!.name,
         storageClass: volume.spec!.storageClass,
       }
+
       const trouble = await claim(volume, claiming).catch((error) => {
         if (!isCode(error, 'NOT_FOUND')) throw error
         return `namespace ${namespace} of the VM's tenant does not exist`
       })
       if (trouble) return trouble
+
       const bus = BUSES[disk.bus]
       disks.push({
         name: disk.name,
@@ -43,9 +46,11 @@ export function createNativeGuestResolver(world: ControllerContext) {
         ...bus,
       })
     }
+
     const devices = spec!.compute!.devices.flatMap(({ count, resource }) =>
       Array<string>(count || 1).fill(resource),
     )
+
     const networks = spec!.interfaces
     const uuid = spec!.smbiosUuid || uid
     return withSeed(vm, { namespace, name, labels: {}, uuid, disks, devices, networks })

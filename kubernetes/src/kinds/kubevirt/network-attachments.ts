@@ -53,6 +53,7 @@ export function createNetworkAttacher(world: ControllerContext) {
   const { api, cluster } = world
   const apply = createApplier(world)
   const hasMultus = isInstalled(world, `${NETWORK_ATTACHMENTS.plural}.k8s.cni.cncf.io`)
+
   /** Port names, which never change, by VM and interface. */
   const known = new Map<string, string>()
 
@@ -65,6 +66,7 @@ export function createNetworkAttacher(world: ControllerContext) {
       const port = ports.find((one) => one.virtualMachine === name && one.interface === nic)
       if (port?.id) known.set(key, port.id)
     }
+
     return known.get(key)
   }
 
@@ -73,8 +75,11 @@ export function createNetworkAttacher(world: ControllerContext) {
     async plug(vm: VirtualMachine, guest: Guest): Promise<Guest | string> {
       const ports = new Map(keelsonNetworkPorts(vm).map((port) => [port.name, port]))
       if (ports.size === 0) return guest
-      if (!(await hasMultus()))
+
+      if (!(await hasMultus())) {
         return `network "${keelsonNetworkPorts(vm)[0]!.network}" needs Multus and its plugin ovs-cni here`
+      }
+
       const networks: GuestNetwork[] = []
       for (const network of guest.networks) {
         const port = ports.get(network.name)
@@ -85,27 +90,38 @@ export function createNetworkAttacher(world: ControllerContext) {
           networks.push(network)
           continue
         }
+
         const id = await portId(vm, port.name, port.network)
         if (!id) return `interface "${port.name}" has no port in network "${port.network}" yet`
+
         const wanted: KubeObject = buildNetworkAttachment(vm.meta!.name, guest, port, id)
         const seen = await api.get<KubeObject>(NETWORK_ATTACHMENTS, keyOf(wanted))
-        if (seen && !isManagedByKeelson(seen))
+        if (seen && !isManagedByKeelson(seen)) {
           return `${NETWORK_ATTACHMENTS.kind} ${keyOf(wanted)} is not managed by Keelson: delete or rename it`
+        }
+
         await (seen
           ? apply(NETWORK_ATTACHMENTS, wanted, seen)
           : api.apply(NETWORK_ATTACHMENTS, wanted))
+
         const { name } = wanted.metadata
         networks.push({ ...network, network: name, macAddress: port.macAddress })
       }
+
       return { ...guest, networks }
     },
     /** Removes the objects created for a VM in a namespace. */
     async unplug(vm: VirtualMachine, namespace: string): Promise<void> {
       if (keelsonNetworkPorts(vm).length === 0 || !(await hasMultus())) return
+
       const query = { labelSelector: `${VM_NAME_LABEL}=${vm.meta!.name}` }
-      for (const one of await api.list<KubeObject>(NETWORK_ATTACHMENTS, { namespace, query }))
+      for (const one of await api.list<KubeObject>(NETWORK_ATTACHMENTS, { namespace, query })) {
         if (isManagedByKeelson(one)) await api.remove(NETWORK_ATTACHMENTS, one)
-      for (const key of known.keys()) if (key.startsWith(vm.meta!.uid)) known.delete(key)
+      }
+
+      for (const key of known.keys()) {
+        if (key.startsWith(vm.meta!.uid)) known.delete(key)
+      }
     },
   }
 }

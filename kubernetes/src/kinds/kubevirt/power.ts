@@ -23,14 +23,18 @@ export async function forwardPowerRequest(
       runPolicy: toRunPolicy({ runStrategy }),
       expectedResourceVersion: resourceVersion,
     })
+
     return
   }
+
   const key = `${kubernetes.namespace}/${kubernetes.name}`
   const instance = await api.get<VmInstance>(VM_INSTANCES, key)
   if (!instance) return
+
   const isOwned = instance.metadata.ownerReferences?.some(
     ({ apiVersion, kind }) => apiVersion === SIMPLE_VMS.apiVersion && kind === SIMPLE_VMS.kind,
   )
+
   // A new runStrategy would override later changes to a manifest that uses `running`.
   const usesRunning = instance.spec.running !== undefined && !instance.spec.runStrategy
   const change = usesRunning ? { running: runStrategy === 'Always' } : { runStrategy }

@@ -9,11 +9,13 @@ const vm = (printableStatus: string, runStrategy = 'Always') =>
     spec: { runStrategy, template: { spec: {} } },
     status: { printableStatus },
   }) satisfies KubeVirtVm
+
 const instance = (status: KubeVirtVmi['status'], metadata = {}): KubeVirtVmi => ({
   metadata: { name: 'web', ...metadata },
   spec: {},
   status: { nodeName: 'ip-1', ...status },
 })
+
 const report = (one: KubeVirtVm | undefined, running?: KubeVirtVmi) =>
   engineReport(one, running, (node) => `host-of-${node}`)
 
@@ -56,6 +58,7 @@ it('tells where it runs, since when, with which addresses, and what hinders it',
       { type: 'Synchronized', status: 'False', message: 'the disk is gone' },
     ],
   })
+
   expect(report(vm('Running'), running)).toEqual({
     name: 'KubeVirt',
     phase: Phase.VIRTUAL_MACHINE_PHASE_RUNNING,

@@ -22,6 +22,7 @@ export function engineReport(
 ): EngineReport | undefined {
   const phase = phaseOf(vm, instance)
   if (phase === undefined) return undefined
+
   const { interfaces = [], nodeName, phaseTransitionTimestamps = [] } = instance?.status ?? {}
   const running = phaseTransitionTimestamps.find((one) => one.phase === 'Running')
   const startedAt = running?.phaseTransitionTimestamp
@@ -46,15 +47,18 @@ function phaseOf(vm: KubeVirtVm | undefined, instance: KubeVirtVmi | undefined):
   const { printableStatus = '' } = vm?.status ?? {}
   if (!instance) {
     if (BROKEN.includes(printableStatus)) return Phase.VIRTUAL_MACHINE_PHASE_FAILED
+
     const isOff = vm?.spec.runStrategy === 'Halted' || printableStatus === 'Stopped'
     return isOff ? Phase.VIRTUAL_MACHINE_PHASE_STOPPED : Phase.VIRTUAL_MACHINE_PHASE_STARTING
   }
+
   const { migrationState, phase } = instance.status ?? {}
   if (phase === 'Succeeded') return Phase.VIRTUAL_MACHINE_PHASE_STOPPED
   if (phase === 'Failed') return Phase.VIRTUAL_MACHINE_PHASE_FAILED
   if (instance.metadata.deletionTimestamp) return Phase.VIRTUAL_MACHINE_PHASE_STOPPING
   if (BEFORE_RUNNING.includes(phase)) return Phase.VIRTUAL_MACHINE_PHASE_STARTING
   if (phase !== 'Running') return undefined
+
   const isMoving = migrationState?.startTimestamp && !migrationState.completed
   return isMoving && !migrationState.failed
     ? Phase.VIRTUAL_MACHINE_PHASE_MIGRATING
@@ -71,8 +75,10 @@ function troubleOf(conditions: readonly KubeVirtCondition[]): string {
       (type === 'Failure' ? status === 'True' : NEEDED.includes(type) && status === 'False'),
   )
   // KubeVirt 1.8 can keep this record of a force-deleted pod after its guest has ended.
-  if (trouble?.message?.includes('ghost record when entry already exists'))
+  if (trouble?.message?.includes('ghost record when entry already exists')) {
     return 'virt-handler still knows the previous guest; if this lasts, stop the VM and start it again'
+  }
+
   return trouble?.message ?? ''
 }
 

@@ -32,9 +32,11 @@ export async function isForKubeVirt(
 ): Promise<boolean> {
   if (status?.engine) return status.engine.name === ENGINE
   if (meta!.kubernetes) return true
+
   const answer = await cluster.api.virtualMachines
     .getVmEngine({ virtualMachine: meta!.name })
     .catch(ignoreOlderCoordinator)
+
   return answer === undefined || answer.status?.engine === ENGINE
 }
 

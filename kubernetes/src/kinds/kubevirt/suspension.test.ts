@@ -5,6 +5,7 @@ import { planHalt, planResume } from './suspension.ts'
 
 const vmWith = (spec: object, annotations = {}) =>
   ({ metadata: { name: 'web', annotations }, spec }) as KubeVirtVm
+
 const instanceIn = (phase: string) => ({ status: { phase } }) as KubeVirtVmi
 
 it.each([

@@ -36,10 +36,12 @@ it('finds its claims, and when it runs', () => {
     { name: 'data', persistentVolumeClaim: { claimName: 'data' } },
     { name: 'seed', cloudInitNoCloud: {} },
   ]
+
   expect(diskClaims(vm({ volumes }))).toEqual([
     ['root', 'node-1-root'],
     ['data', 'data'],
   ])
+
   const { RUN_POLICY_ALWAYS, RUN_POLICY_HALTED, RUN_POLICY_ONCE } = RunPolicy
   expect(
     [{}, { running: false }, { runStrategy: 'Once' }].map((more) => toRunPolicy(vm({}, more).spec)),

@@ -18,6 +18,7 @@ const vm = VirtualMachine.fromPartial({
   spec: { runPolicy: RunPolicy.RUN_POLICY_ALWAYS, compute: { vcpus: 4, memoryBytes: 2n ** 33n } },
   status: {},
 })
+
 const guest: Guest = {
   namespace: 'tenant-shop',
   name: 'vm-instance-web',
@@ -38,10 +39,12 @@ const assigned = { matchExpressions: [{ key: 'vm.keelson.io/shop-web-1', operato
 it('binds a machine to its hosts, its own first', () => {
   const made = buildKubeVirtVm(vm, guest, ['n1', 'n2'])
   expect(made.spec.runStrategy).toBe('Always')
+
   const rules = made.spec.template.spec.affinity?.nodeAffinity
   const at = (node: string) => ({
     matchFields: [{ key: 'metadata.name', operator: 'In', values: [node] }],
   })
+
   expect(rules).toEqual({
     requiredDuringSchedulingIgnoredDuringExecution: {
       nodeSelectorTerms: [at('n1'), at('n2'), assigned],
@@ -49,10 +52,12 @@ it('binds a machine to its hosts, its own first', () => {
     preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference: at('n1') }],
   })
   expect(affinityAdmits({ ...made, spec: made.spec.template.spec }, 'n3')).toBe(true)
+
   // Instances that an earlier release started have no term for the label.
   const nodeAffinity = {
     requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [at('n1')] },
   }
+
   const older = { ...made, spec: { affinity: { nodeAffinity } } }
   expect(['n1', 'n3'].map((node) => affinityAdmits(older, node))).toEqual([true, false])
 })
@@ -60,6 +65,7 @@ it('binds a machine to its hosts, its own first', () => {
 it('does not run what has no place', () => {
   const { spec } = buildKubeVirtVm(vm, guest, [])
   expect(spec.runStrategy).toBe('Halted')
+
   // Not even after `virtctl start`, until the coordinator has placed it.
   expect(spec.template.spec.affinity?.nodeAffinity).toMatchObject({
     requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [assigned] },
@@ -69,10 +75,12 @@ it('does not run what has no place', () => {
 it('writes the size out unless KubeVirt has the type', () => {
   const domain = (more: Partial<Guest>) =>
     buildKubeVirtVm(vm, { ...guest, ...more }, ['n1']).spec.template.spec.domain
+
   expect(domain({ sockets: 2 })).toMatchObject({
     cpu: { sockets: 2, cores: 2, threads: 1 },
     memory: { guest: '8192Mi' },
   })
+
   const typed = domain({ instanceType: 'u1.xlarge', cpuModel: 'Haswell' }) as object
   expect(typed).toMatchObject({ cpu: { model: 'Haswell' } })
   expect(typed).not.toHaveProperty('memory')
@@ -87,6 +95,7 @@ it('asks for CPUs, pages and NUMA nodes of its own', () => {
     cpuPolicy: CpuPolicy.CPU_POLICY_DEDICATED,
     numaPolicy: NumaPolicy.NUMA_POLICY_SINGLE,
   }
+
   const large = VirtualMachine.fromPartial({ ...vm, spec: { compute } })
   expect(buildKubeVirtVm(large, guest, ['n1']).spec.template.spec.domain).toMatchObject({
     cpu: {
@@ -101,6 +110,7 @@ it('asks for CPUs, pages and NUMA nodes of its own', () => {
 it('gives the guest its disks, networks and secrets', () => {
   const { domain, volumes, networks, accessCredentials } = buildKubeVirtVm(vm, guest, ['n1']).spec
     .template.spec as Record<string, { devices: unknown }>
+
   expect(domain!.devices).toEqual({
     disks: [
       { name: 'disk-root', bootOrder: 1, disk: { bus: 'virtio' }, serial: 'root' },
@@ -133,6 +143,7 @@ it('says what KubeVirt cannot be asked for', () => {
   const { compute } = VirtualMachine.fromPartial({
     spec: { compute: { devices: [{ pciId: '10de:1eb8' }] } },
   }).spec!
+
   expect(whyUnsupportedByKubeVirt(compute!)).toMatch(/10de:1eb8 has none;/)
   expect(whyUnsupportedByKubeVirt({ ...compute!, devices: [] })).toBeUndefined()
 })
@@ -140,6 +151,7 @@ it('says what KubeVirt cannot be asked for', () => {
 it('finds the object of a machine', () => {
   const of = (kubernetes: object) =>
     kubeVirtVmKey(VirtualMachine.fromPartial({ meta: { name: 'x', kubernetes } }))
+
   expect(kubeVirtVmKey(vm)).toBe('tenant-root/shop-web-1')
   expect(of({ kind: 'VMInstance', namespace: 'shop', name: 'web' })).toBe('shop/vm-instance-web')
   expect(of({ kind: 'VirtualMachine', namespace: 'shop', name: 'node' })).toBe('shop/node')

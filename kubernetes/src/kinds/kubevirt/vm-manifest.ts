@@ -24,6 +24,7 @@ const STARTS = 'keelson.io/starts'
 export function predatesRestart({ metadata }: KubeVirtVmi, { spec }: KubeVirtVm): boolean {
   const startsOf = (annotations?: Readonly<Record<string, string>>) =>
     Number(annotations?.[STARTS] ?? 0)
+
   return startsOf(metadata.annotations) < startsOf(spec.template.metadata?.annotations)
 }
 
@@ -40,6 +41,7 @@ export function buildKubeVirtVm(
   const labels = { ...guest.labels, ...MANAGED_BY_LABEL, [VM_NAME_LABEL]: meta!.name }
   const compute = spec!.compute!
   const { architecture } = compute
+
   // The VM "shop/web" is "shop--web" here, and its guest is "web".
   const [, tenant, hostname] = /^(.+?)--([a-z0-9].*)$/.exec(name) ?? []
   const runStrategy = nodes.length > 0 ? toRunStrategy(spec!.runPolicy) : 'Halted'
@@ -108,6 +110,7 @@ function affinityTo(vm: string, nodes: readonly string[]) {
   const terms = nodes.map((node) => ({
     matchFields: [{ key: 'metadata.name', operator: 'In', values: [node] }],
   }))
+
   const assigned = { matchExpressions: [{ key: assignmentLabel(vm), operator: 'Exists' }] }
   const nodeSelectorTerms = [...terms, assigned]
   return {
@@ -125,6 +128,7 @@ function connectionsOf(guest: Guest) {
     name: DISK_DEVICE_PREFIX + name,
     persistentVolumeClaim: { claimName: claim, ...(isHotplugged && { hotpluggable: true }) },
   }))
+
   const secretRef = { name: cloudInit }
   const cloudInitNoCloud = { secretRef, ...(hasNetworkData && { networkDataSecretRef: secretRef }) }
 

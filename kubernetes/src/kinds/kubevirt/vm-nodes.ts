@@ -44,6 +44,7 @@ export function watchVmNodeMapping(world: ControllerContext): VmNodeMapping {
       const node = [...all().values()].find(
         ({ metadata }) => metadata.labels?.[HOSTNAME_LABEL] === hostname,
       )
+
       return hostOf(node?.metadata.name ?? hostname)
     },
     listed,
@@ -51,6 +52,7 @@ export function watchVmNodeMapping(world: ControllerContext): VmNodeMapping {
     of(vm) {
       const { node, phase, standbyNode, targetNode } = vm.status!
       if (node === '' || mustStop(vm)) return []
+
       // Only the coordinator knows when the guest on an unreachable node has stopped.
       const standby = phase === VirtualMachinePhase.VIRTUAL_MACHINE_PHASE_UNKNOWN ? '' : standbyNode
       return [...new Set([node, targetNode, standby])].flatMap((host) =>
@@ -62,14 +64,16 @@ export function watchVmNodeMapping(world: ControllerContext): VmNodeMapping {
       const hosts = [vm?.status?.node, vm?.status?.targetNode]
       for (const [node, { metadata }] of all()) {
         const value = hosts.includes(hostOf(node)) ? '' : null
-        if ((metadata.labels?.[label] ?? null) !== value)
+        if ((metadata.labels?.[label] ?? null) !== value) {
           await world.api.patch(NODES, node, { metadata: { labels: { [label]: value } } })
+        }
       }
     },
     target(vm) {
       const { targetNode } = vm.status!
       const [node] = targetNode && !mustStop(vm) ? nodesOf(targetNode) : []
       if (node === undefined) return undefined
+
       const { labels } = all().get(node)!.metadata
       return { node, hostname: labels?.[HOSTNAME_LABEL] ?? node }
     },

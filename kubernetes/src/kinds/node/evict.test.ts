@@ -24,11 +24,13 @@ it('leaves machines and their volumes to the coordinator, which moves them', () 
     metadata: { name: persistentVolumeName },
     spec: { attacher: 'csi.keelson.io', nodeName: 'n1', source: { persistentVolumeName } },
   })
+
   const all = [[pod({}), launcher], ['data', 'root'].map(attachment)] as const
   expect(podsToEvictFirst(...all, new Map([['web', vm]]))).toEqual({
     pods: [pod({})],
     attached: [attachment('data')],
   })
+
   // Nobody else would move one that has no record.
   expect(podsToEvictFirst(...all, new Map())).toEqual({ pods: all[0], attached: all[1] })
 })
@@ -40,6 +42,7 @@ it('waits for neither the pod nor the attachment of a hotplugged volume', () => 
     ...pod({ namespace: 'shop', ownerReferences: owner('Pod') }),
     spec: { volumes: [{ persistentVolumeClaim: { claimName: 'extra' } }] },
   }
+
   const claims = new Map([['shop/extra', { spec: { volumeName: 'pvc-1' } } as Claim]])
   const attachment = { spec: { source: { persistentVolumeName: 'pvc-1' } } } as Attachment
   const first = (...pods: RunningPod[]) => podsToEvictFirst(pods, [attachment], vms, claims)

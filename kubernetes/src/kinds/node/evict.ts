@@ -45,6 +45,7 @@ export function needsEviction({ metadata, status }: RunningPod): boolean {
   const isOfHost =
     (metadata.ownerReferences ?? []).some(({ kind }) => kind === 'DaemonSet' || kind === 'Node') ||
     metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined
+
   return !isOfHost && !['Failed', 'Succeeded'].includes(status?.phase ?? '')
 }
 
@@ -60,15 +61,18 @@ export function podsToEvictFirst(
 ) {
   const launchers = pods.filter(({ metadata }) => vms.has(vmOfPod(metadata) ?? ''))
   const uids = new Set(launchers.map(({ metadata }) => metadata.uid))
+
   // KubeVirt attaches hotplugged volumes in a pod that the launcher owns. It migrates too.
   const hotplug = pods.filter(({ metadata }) =>
     metadata.ownerReferences?.some(({ uid }) => uids.has(uid)),
   )
+
   const ofVms = new Set([...launchers, ...hotplug])
   const known = new Set([
     ...[...vms.values()].flatMap(({ status }) => status!.disks.map(volumeOf)),
     ...[...ofVms].flatMap(claimKeys).map((key) => claims.get(key)?.spec.volumeName),
   ])
+
   return {
     pods: pods.filter((pod) => needsEviction(pod) && !ofVms.has(pod)),
     // Objects of volumes that were made for claims are called like these.
@@ -96,28 +100,34 @@ export function createEvictionController(world: ControllerContext): Controller {
       const node = nodes.all().get(name)
       const host = cluster.nodes.all().get(nodes.hostOf(name))
       if (!node || !host) return undefined
+
       const { labels, name: hostName } = host.meta!
       if (labels[EVICTS_LABEL] === undefined) {
         const setLabels = { [EVICTS_LABEL]: 'true' }
         await cluster.api.resources.updateLabels({ kind: 'node', name: hostName, setLabels })
       }
+
       const isCordoned = node.metadata.annotations?.[CORDONED] !== undefined
       if (host.spec!.schedulable) {
         if (isCordoned) await cordon(api, name, false)
         return undefined
       }
+
       const query = { fieldSelector: `spec.nodeName=${name}` }
       const there = await api.list<RunningPod>(PODS, { query })
       const used = (await api.list<Attachment>(ATTACHMENTS)).filter(
         ({ spec }) => spec.nodeName === name,
       )
+
       const vms = cluster.virtualMachines.all()
       const { attached, pods } = podsToEvictFirst(there, used, vms, claimed().claims)
+
       // Without a drain that waits for them, pods stay.
       const report = { name: hostName, podsLeft: Math.max(pods.length, attached.length) }
       const { waiting } = await cluster.api.nodes.reportEviction(report)
       if (!waiting) return AGAIN_MS
       if (!isCordoned) await cordon(api, name, true)
+
       const kept = await evictAll(api, pods)
       if (kept !== undefined) await cluster.api.nodes.reportEviction({ ...report, message: kept })
       return AGAIN_MS
@@ -135,14 +145,17 @@ async function evictAll(api: ApiServer, pods: readonly RunningPod[]): Promise<st
   let kept: string | undefined
   for (const { metadata } of pods) {
     if (metadata.deletionTimestamp !== undefined) continue
+
     const { name, namespace } = metadata
     const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name, namespace } }
     try {
       await api.create(PODS, eviction as KubeObject, 'eviction')
     } catch (error) {
       if (isCode(error, 'NOT_FOUND')) continue
+
       kept ??= `${namespace}/${name}: ${KeelsonError.from(error).message}`
     }
   }
+
   return kept
 }

@@ -20,12 +20,14 @@ it.each([
     const status = { node, engine: { node: 'n1' }, disks: [{ volume }] }
     return [volume, VirtualMachine.fromPartial({ spec: {}, status })] as const
   })
+
   const volumes = {
     attachVolume: () => Promise.reject(new Error('is attached read-write to a VM')),
     async detachVolume({ dryRun, volume }: { dryRun: boolean; volume: string }): Promise<void> {
       if (!dryRun || volume === writable) throw new Error('may still write')
     },
   }
+
   const cluster = { api: { volumes }, virtualMachines: { all: () => new Map(vms) } }
   const used = vms.map(([name]) => Volume.fromPartial({ meta: { name }, status: { replicas } }))
   expect(await isFenced(cluster as unknown as Cluster, LOST, used, wasFenced)).toBe(expected)

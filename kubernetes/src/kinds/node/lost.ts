@@ -29,17 +29,21 @@ export async function isFenced(
   wasFenced: boolean,
 ): Promise<boolean> {
   if (host.status?.confirmedOff) return true
+
   const name = host.meta!.name
   const shared = used.flatMap(({ meta, status }) => {
     const other = status!.replicas.find(
       ({ node, role }) => node !== name && role === ReplicaRole.REPLICA_ROLE_DISKFUL,
     )
+
     return other ? [{ volume: meta!.name, node: other.node }] : []
   })
+
   const vms = [...virtualMachines.all().values()].filter((vm) =>
     shared.some(({ volume }) => writesTo(vm, volume)),
   )
   if (!wasFenced && awaitsFailover(vms, name)) return false
+
   for (const { node, volume } of shared) {
     // The disk of a VM can be attached only on the VM's node, whatever its quorum.
     const probe = vms.some((vm) => writesTo(vm, volume))
@@ -47,6 +51,7 @@ export async function isFenced(
       : api.volumes.attachVolume({ volume, node, dryRun: true })
     if (!(await isFree(probe))) return false
   }
+
   return shared.length > 0
 }
 

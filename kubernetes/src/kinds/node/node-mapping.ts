@@ -51,6 +51,7 @@ export function watchNodeMapping({ cluster, objects }: ControllerContext): NodeM
       conditions: (status?.conditions ?? []).map(({ status, type }) => ({ status, type })),
     },
   }))
+
   const drivers = objects<CsiNode>(CSI_NODES)
   const hostNow = (node: string) => keelsonNodeName(node, drivers.all())
   return {
@@ -60,6 +61,7 @@ export function watchNodeMapping({ cluster, objects }: ControllerContext): NodeM
       const hosts = new Map<string, string>()
       /** Kubernetes nodes by Keelson node: a full scan for each is slow with thousands of nodes. */
       const byNode = new Map<string, Set<string>>()
+
       const change = (node: string) => {
         const host = hostNow(node)
         byNode.get(hosts.get(node) ?? '')?.delete(node)
@@ -67,6 +69,7 @@ export function watchNodeMapping({ cluster, objects }: ControllerContext): NodeM
         byNode.set(host, (byNode.get(host) ?? new Set()).add(node))
         look(node)
       }
+
       nodes.onChange(change)
       drivers.onChange(change)
       cluster.nodes.onChange((host) => {

@@ -31,6 +31,7 @@ export function planSwitchLabel(
   const [, owner] =
     Object.entries(OWNERS).find(([name]) => metadata.annotations?.[name] !== undefined) ?? []
   if (label === undefined) return owner && (isUsed() ? SHARED : owner)
+
   // What people write stays.
   if (label === owner || !Object.values(OWNERS).includes(label)) return undefined
   return owner ?? null
@@ -45,6 +46,7 @@ export function createOvsOwnerController(world: ControllerContext): Controller {
     ({ status }: VirtualMachine) =>
       [status!.node, status!.targetNode].includes(host) &&
       status!.interfaces.some(({ portKey }) => portKey !== undefined)
+
   return {
     name: 'switches',
     follow: nodes.follow,
@@ -53,15 +55,18 @@ export function createOvsOwnerController(world: ControllerContext): Controller {
       const node = nodes.all().get(name)
       const host = hosts.all().get(nodes.hostOf(name))
       if (!node || !host) return undefined
+
       const { labels, name: hostName } = host.meta!
       const isUsed = () => [...virtualMachines.all().values()].some(hasPorts(hostName))
       const label = planSwitchLabel(node, labels[SWITCH_LABEL], isUsed)
       if (label === undefined) return undefined
+
       await world.cluster.api.resources.updateLabels({
         kind: 'node',
         name: hostName,
         ...(label ? { setLabels: { [SWITCH_LABEL]: label } } : { removeLabels: [SWITCH_LABEL] }),
       })
+
       return undefined
     },
   }

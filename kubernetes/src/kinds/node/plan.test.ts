@@ -19,15 +19,18 @@ const host = (isSound: boolean) =>
       ],
     },
   })
+
 const node = (labels: Record<string, string>, taints?: KubeNode['spec']['taints']): KubeNode => ({
   metadata: { name: 'web-1', resourceVersion: '7', labels },
   spec: taints ? { taints } : {},
 })
+
 const SAID = { 'keelson.io/host': 'n1', 'keelson.io/hardware-profile': 'storage', [RACK]: 'r1' }
 
 it('says what is known, and nothing twice', () => {
   expect(planNodePatch(node({}), host(true))).toEqual({ metadata: { labels: SAID } })
   expect(planNodePatch(node({ ...SAID, other: 'y' }), host(true))).toBeUndefined()
+
   // Where a cloud has said which rack it is, that counts.
   expect(planNodePatch(node({ ...SAID, [RACK]: 'b' }), host(true))).toBeUndefined()
 })
@@ -44,6 +47,7 @@ it('keeps pods away from unsound hosts, and leaves other taints alone', () => {
     metadata: { labels: {}, resourceVersion: '7' },
     spec: { taints },
   })
+
   expect(planNodePatch(node(SAID, [other]), host(false))).toEqual(change([other, unsound]))
   expect(planNodePatch(node(SAID, [other, unsound]), host(false))).toBeUndefined()
   expect(planNodePatch(node(SAID, [unsound, other]), host(true))).toEqual(change([other]))
@@ -55,10 +59,12 @@ it('gives up the pods of a dead host, until it is heard again', () => {
   expect(taints(planNodePatch(node(SAID), host(true), true))).toEqual([ours])
   expect(planNodePatch(node(SAID, [ours]), host(true), true)).toBeUndefined()
   expect(taints(planNodePatch(node(SAID, [ours]), host(true), false))).toEqual([])
+
   // What a person said is theirs to take back.
   const theirs = { ...ours, value: 'nodeshutdown' }
-  for (const isOut of [true, false])
+  for (const isOut of [true, false]) {
     expect(planNodePatch(node(SAID, [theirs]), host(true), isOut)).toBeUndefined()
+  }
 })
 
 it('finds the host of a node by what its agent said, or by its name', () => {

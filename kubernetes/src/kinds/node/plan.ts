@@ -50,6 +50,7 @@ export function planNodePatch(
   const labels = labelChanges(node, host)
   const taints = taintChange(node.spec.taints ?? [], host, isOut)
   if (Object.keys(labels).length === 0 && !taints) return undefined
+
   const { resourceVersion } = node.metadata
   return {
     metadata: { labels, ...(taints && { resourceVersion }) },
@@ -64,8 +65,11 @@ function labelChanges(node: KubeNode, host: Node | undefined): Record<string, st
     [HOST]: host?.meta?.name,
     [PROFILE]: host?.spec?.profile || undefined,
   }
-  for (const domain of [ZONE, RACK_LABEL])
+
+  for (const domain of [ZONE, RACK_LABEL]) {
     if (there[domain] === undefined && known[domain] !== undefined) wanted[domain] = known[domain]
+  }
+
   return Object.fromEntries(
     Object.entries(wanted)
       .filter(([label, value]) => there[label] !== value)
@@ -81,16 +85,19 @@ function taintChange(
 ): readonly KubeTaint[] | undefined {
   const isOurs = ({ key, value }: KubeTaint) =>
     key === UNSOUND || (key === OUT_OF_SERVICE && value === BY_US)
+
   const others = there.filter((one) => !isOurs(one))
   const ours = [
     ...(isUnsound(host) ? [{ key: UNSOUND, effect: 'NoSchedule' }] : []),
     ...(isOut ? [{ key: OUT_OF_SERVICE, value: BY_US, effect: 'NoExecute' }] : []),
   ].filter(({ key }) => others.every((one) => one.key !== key))
+
   const keysOf = (taints: readonly KubeTaint[]) =>
     taints
       .map(({ key }) => key)
       .sort()
       .join()
+
   return keysOf(there.filter(isOurs)) === keysOf(ours) ? undefined : [...others, ...ours]
 }
 

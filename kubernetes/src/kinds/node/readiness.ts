@@ -30,8 +30,10 @@ export function createReadinessController({ api, cluster }: ControllerContext): 
         const change = bootId
           ? { setLabels: { [PLATFORM_READY_LABEL]: bootId } }
           : { removeLabels: [PLATFORM_READY_LABEL] }
+
         await cluster.api.resources.updateLabels({ kind: 'node', name, ...change })
       }
+
       return POLL_MS
     },
   }
@@ -48,8 +50,10 @@ async function readyBootId(
   // Each API server uses only its node's etcd member, so this covers both.
   if (role === 'control-plane') {
     const { addresses } = await readApiEndpoints(api)
-    if (!node.status?.addresses?.some(({ address }) => addresses.includes(address)))
+    if (!node.status?.addresses?.some(({ address }) => addresses.includes(address))) {
       return undefined
+    }
   }
+
   return node.status?.nodeInfo?.bootID || undefined
 }

@@ -13,8 +13,10 @@ import { NODES, watchNodeMapping } from './node-mapping.ts'
 export function createVolumeReachController(world: ControllerContext): Controller {
   const { api, cluster } = world
   const nodes = watchNodeMapping(world)
+
   /** Keelson nodes with DRBD 8.4. */
   const oldPeers = new Set<string>()
+
   /** Kubernetes nodes whose labels depend on their replicas. */
   const limited = new Set<string>()
   return {
@@ -24,8 +26,11 @@ export function createVolumeReachController(world: ControllerContext): Controlle
         const hadOldPeers = oldPeers.size > 0
         if (refusesClients(cluster.nodes.all().get(name))) oldPeers.add(name)
         else oldPeers.delete(name)
+
         const hasOldPeers = oldPeers.size > 0
-        if (hadOldPeers !== hasOldPeers) for (const node of nodes.all().keys()) look(node)
+        if (hadOldPeers !== hasOldPeers) {
+          for (const node of nodes.all().keys()) look(node)
+        }
       })
       cluster.volumes.onChange(() => {
         for (const node of limited) look(node)
@@ -35,16 +40,20 @@ export function createVolumeReachController(world: ControllerContext): Controlle
     async reconcile(name) {
       await nodes.listed
       limited.delete(name)
+
       const node = nodes.all().get(name)
       if (!node || node.metadata.deletionTimestamp) return undefined
+
       const host = cluster.nodes.all().get(nodes.hostOf(name))
       const hasOldPeers = oldPeers.size > 0
       if (hasOldPeers || needsLocalReplica(host)) limited.add(name)
+
       const volumes = cluster.volumes.all().values()
       const wanted = new Set(reachLabelsOfNode(host, volumes, cluster.nodes.all(), hasOldPeers))
       const present = new Set(
         Object.keys(node.metadata.labels ?? {}).filter((key) => key.startsWith(REACH_PREFIX)),
       )
+
       const changed = [...wanted, ...present].filter((key) => wanted.has(key) !== present.has(key))
       const labels = Object.fromEntries(
         changed.map((key) => [key, wanted.has(key) ? 'true' : null]),

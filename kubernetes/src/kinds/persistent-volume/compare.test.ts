@@ -11,6 +11,7 @@ const volumes = new Map(
     { name: 'c', labels: {} },
   ].map((meta) => [meta.name, Volume.fromPartial({ meta })]),
 )
+
 const object = (name: string, volumeHandle: string, driver = 'csi.keelson.io') =>
   [name, { metadata: { name }, spec: { csi: { driver, volumeHandle } } }] as const
 
@@ -21,6 +22,7 @@ it('names what only one side has, and volumes with two objects', () => {
     object('pv-x', 'x'),
     object('other', 'y', 'z'),
   ])
+
   expect(
     findVolumeMismatches(volumes, objects).map((one) => `${one.subject}: ${one.message}`),
   ).toEqual([

@@ -17,16 +17,23 @@ export function findVolumeMismatches(
   for (const [name, object] of objects) {
     const handle = handleOf(object)
     if (handle === undefined) continue
+
     const other = names.get(handle)
-    if (other !== undefined)
+    if (other !== undefined) {
       tell(`persistentvolume/${name}`, `volume "${handle}" is also used by ${other}`)
-    else names.set(handle, name)
+    } else {
+      names.set(handle, name)
+    }
+
     if (!volumes.has(handle)) tell(`persistentvolume/${name}`, `Keelson has no volume "${handle}"`)
   }
+
   for (const [name, volume] of volumes) {
     const claim = claimOf(volume)
-    if (claim !== undefined && !names.has(name) && !volume.meta!.deletionRequestedAt)
+    if (claim !== undefined && !names.has(name) && !volume.meta!.deletionRequestedAt) {
       tell(`volume/${name}`, `Kubernetes has no PersistentVolume for this volume of claim ${claim}`)
+    }
   }
+
   return found
 }

@@ -9,14 +9,12 @@ export const CLAIMS: ObjectKind = {
   plural: 'persistentvolumeclaims',
   namespaced: true,
 }
-/** PersistentVolumes. */
 export const PERSISTENT_VOLUMES: ObjectKind = {
   apiVersion: 'v1',
   kind: 'PersistentVolume',
   plural: 'persistentvolumes',
 }
 
-/** A claim. */
 export interface Claim extends KubeObject {
   readonly spec: { readonly volumeName?: string; readonly storageClassName?: string }
 }

@@ -10,6 +10,7 @@ const LABELS = {
   'csi.keelson.io/volume-mode': 'Filesystem',
   'csi.keelson.io/filesystem': 'xfs',
 }
+
 const CREATED = Date.UTC(2026, 0, 1)
 const volume = (labels: Record<string, string> = LABELS, name = 'pvc-1') =>
   Volume.fromPartial({
@@ -17,6 +18,7 @@ const volume = (labels: Record<string, string> = LABELS, name = 'pvc-1') =>
     spec: { sizeBytes: 2n ** 30n },
     status: { replicas: [{ node: 'n1' }] },
   })
+
 const object: PersistentVolume = {
   metadata: { name: 'pvc-1' },
   spec: {
@@ -26,6 +28,7 @@ const object: PersistentVolume = {
     volumeMode: 'Filesystem',
   },
 }
+
 const claim = (uid: string, volumeName?: string): Claim => ({
   metadata: { name: 'data', namespace: 'acme', uid },
   spec: volumeName ? { volumeName } : {},
@@ -55,6 +58,7 @@ it('makes a lost object for the claim that had it, and for no other', () => {
     claim('1', 'pvc-1'),
     CREATED,
   ) as PersistentVolume
+
   expect(lost.spec).toMatchObject({
     capacity: { storage: '1048576Ki' },
     persistentVolumeReclaimPolicy: 'Retain',
@@ -63,6 +67,7 @@ it('makes a lost object for the claim that had it, and for no other', () => {
     csi: { volumeHandle: 'pvc-1', fsType: 'xfs' },
   })
   expect(JSON.stringify(lost.spec.nodeAffinity)).toContain('"values":["n1"]')
+
   // A claim made anew under the old name gets its data back.
   const anew = planMissingPersistentVolume(volume(), claim('2'), CREATED) as PersistentVolume
   expect(anew.spec.claimRef).toEqual({ namespace: 'acme', name: 'data' })

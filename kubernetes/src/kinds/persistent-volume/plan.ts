@@ -56,6 +56,7 @@ export function labelChange(volume: Volume, object: PersistentVolume): LabelChan
         [FILESYSTEM]: csi?.fsType,
         [MODE]: volumeMode,
       }
+
   const there = volume.meta!.labels
   const changed = Object.entries(wanted).filter(
     ([label, value]) => there[label] !== (value || undefined) && isLabel(label, value),
@@ -85,6 +86,7 @@ export function nodeAffinityOf(volume: Volume): object {
   const places = isReplicated(volume)
     ? reachLabelsOfVolume(volume).map((key) => ({ key, operator: 'In', values: ['true'] }))
     : [{ key: NODE_SEGMENT, operator: 'In', values: nodes }]
+
   return { required: { nodeSelectorTerms: places.map((one) => ({ matchExpressions: [one] })) } }
 }
 
@@ -104,10 +106,12 @@ export function planMissingPersistentVolume(
   const [namespace, name] = claimOf(volume)?.split('/') ?? []
   const { createdAt, deletionRequestedAt, labels, name: handle } = volume.meta!
   if (!namespace || !name || deletionRequestedAt) return undefined
+
   // The provisioner that created the volume for this claim is about to create the object.
   const isBeingMade = !claim?.spec.volumeName && (!claim || handle === `pvc-${claim.metadata.uid}`)
   const earlyMs = (createdAt?.getTime() ?? 0) + PROVISIONING_MS - now
   if (isBeingMade && earlyMs > 0) return earlyMs
+
   const isBound = claim?.spec.volumeName === handle
   const filesystem = labels[FILESYSTEM]
   return {

@@ -11,6 +11,7 @@ it('finds the volumes of a pod through its claims', () => {
       `acme/${name}`,
       { metadata: { name, namespace: 'acme' }, spec: volumeName ? { volumeName } : {} },
     ] as const
+
   const known = {
     claims: new Map([claim('data', 'pv-1'), claim('web-tmp', 'pv-2'), claim('new')]),
     persistentVolumes: new Map(
@@ -30,12 +31,14 @@ it('finds the volumes of a pod through its claims', () => {
       ['log', log],
     ]),
   }
+
   const volumes = [
     { name: 'a', persistentVolumeClaim: { claimName: 'data' } },
     { name: 'tmp', ephemeral: {} },
     { name: 'b', persistentVolumeClaim: { claimName: 'new' } },
     { name: 'c' },
   ]
+
   const pod = { metadata: { name: 'web', namespace: 'acme' }, spec: { volumes } }
   expect(findPodVolumes(pod, known)).toEqual([db, log])
 })

@@ -34,6 +34,7 @@ export async function reconcilePlaceholder(
     api.get<SizedNode>(NODES, name),
     api.get<FullPod>(PODS, key),
   ])
+
   const allocatableBytes = quantityOrZero(node?.status?.allocatable?.memory)
 
   // Requests are reported rounded up, which must not take them past the limit.
@@ -51,8 +52,11 @@ export async function reconcilePlaceholder(
     const { node: placedOn, use } = placedPod(pod)
     const isActive = placedOn !== undefined
     if (isActive && use.memoryBytes === wantedBytes) return
-    if (isActive && ((await resize(api, key, wantedBytes)) || use.memoryBytes === fittingBytes))
+
+    if (isActive && ((await resize(api, key, wantedBytes)) || use.memoryBytes === fittingBytes)) {
       return
+    }
+
     await api.remove(PODS, pod)
   }
 

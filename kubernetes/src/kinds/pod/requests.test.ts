@@ -6,6 +6,7 @@ const container = (cpu: string, memory: string, restartPolicy?: string) => ({
   resources: { requests: { cpu, memory } },
   ...(restartPolicy && { restartPolicy }),
 })
+
 const pod = (spec: Partial<FullPod['spec']>, phase = 'Running') =>
   placedPod({
     metadata: { name: 'x' },

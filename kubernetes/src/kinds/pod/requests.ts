@@ -66,8 +66,10 @@ function requested(
   let most = 0
   for (const one of initContainers) {
     if (one.restartPolicy === 'Always') lasting += of(one)
+
     most = Math.max(most, lasting + (one.restartPolicy === 'Always' ? 0 : of(one)))
   }
+
   const together = containers.reduce((sum, one) => sum + of(one), lasting)
   const whole = resources?.requests?.[what]
   return (
@@ -82,7 +84,9 @@ export const STEPS: PodRequests = { cpuMillis: 100, memoryBytes: 64 * 2 ** 20 }
 export function sumPodRequests(uses: Iterable<PodRequests>): PodRequests | undefined {
   const all = [...uses]
   if (all.length === 0) return undefined
+
   const sum = (key: keyof PodRequests) =>
     Math.ceil(all.reduce((total, use) => total + use[key], 0) / STEPS[key]) * STEPS[key]
+
   return { cpuMillis: sum('cpuMillis'), memoryBytes: sum('memoryBytes') }
 }

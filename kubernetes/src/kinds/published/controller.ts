@@ -34,6 +34,7 @@ function publish<T extends Resource>(
 ): Controller {
   const records = view.recordsOf(cluster)
   const shown = objects<Shown>(view.kind)
+
   /** Keys of the records by the names of their objects. */
   const keys = new Map<string, string>()
   return {

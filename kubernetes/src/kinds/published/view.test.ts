@@ -19,6 +19,7 @@ it('shows a record with what there is to say', () => {
     spec: { sizeBytes: 2n ** 30n },
     status: { phase: VolumePhase.VOLUME_PHASE_PENDING },
   })
+
   const { metadata, status } = buildPublishedObject(volumes, 'pvc-1', volume)
   expect(metadata.labels).toMatchObject(labels)
   expect(status).toEqual({ claim: 'acme/data', phase: 'Pending', size: '1Gi' })

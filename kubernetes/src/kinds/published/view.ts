@@ -59,15 +59,18 @@ export function buildCrd<T extends Resource, Name extends string>(view: View<T, 
       { description, type, ...(type === 'integer' && { format: 'int64' }) },
     ]),
   )
+
   const columns = entries.flatMap(([name, { column, type, wide }]) =>
     column ? [{ name: column, type, jsonPath: `.status.${name}`, priority: wide ? 1 : 0 }] : [],
   )
+
   const age = { name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp' }
   const status = {
     description: 'Status last reported by the coordinator.',
     type: 'object',
     properties,
   }
+
   const version = {
     name: VERSION,
     served: true,
@@ -75,6 +78,7 @@ export function buildCrd<T extends Resource, Name extends string>(view: View<T, 
     additionalPrinterColumns: [...columns, age],
     schema: { openAPIV3Schema: { description, type: 'object', properties: { status } } },
   }
+
   const singular = kind.kind.toLowerCase()
   const names = { kind: kind.kind, plural: kind.plural, singular, shortNames }
   return {

@@ -32,6 +32,7 @@ const SIDES = {
 export function ciliumPolicies(group: SecurityGroup): readonly KubeObject[] {
   const limits = restrictedDirections(group)
   if (limits.length === 0) return []
+
   const { attachments = [], egress = [], ingress = [] } = group.spec
   const member = memberLabel(group.metadata.name)
   const isOut = limits.includes('egress')
@@ -39,10 +40,12 @@ export function ciliumPolicies(group: SecurityGroup): readonly KubeObject[] {
     endpointSelector: select({ ...member, ...app }),
     ...Object.fromEntries(limits.map((one) => [one, [{ [SIDES[one].pods]: [select(app)] }]])),
   }))
+
   const toApiServer = {
     endpointSelector: select({ ...member, ...TO_API_SERVER }),
     egress: [{ toEntities: ['kube-apiserver'] }],
   }
+
   const spec = {
     endpointSelector: select(member),
     ...(limits.includes('ingress') && {
@@ -55,11 +58,13 @@ export function ciliumPolicies(group: SecurityGroup): readonly KubeObject[] {
       ],
     }),
   }
+
   const policy = {
     metadata: policyMetadata(group, group.metadata.name),
     spec,
     specs: [...ownApp, ...(isOut ? [toApiServer] : [])],
   }
+
   return [policy]
 }
 
@@ -72,6 +77,7 @@ function rulesFor(direction: Direction, { cidrs, domains, pods, ports }: Allowed
     ...(cidrs.length > 0 ? [{ [side.cidrs]: cidrs, ...toPorts }] : []),
     ...(domains.length > 0 ? [{ toFQDNs: domains, ...toPorts }] : []),
   ]
+
   return rules.length > 0 ? rules : [toPorts]
 }
 

@@ -30,6 +30,7 @@ export function nameTakenCondition(name: string): ConditionInput {
   const message =
     `CiliumNetworkPolicy ${name} is not managed by Keelson, so the rules are not enforced: ` +
     'delete it, or rename the group'
+
   return not('Ready', 'NameTaken', message)
 }
 
@@ -48,6 +49,7 @@ export function unknownReferencesCondition(
     ...apps.map(({ kind, name }) => `${kind} ${name}`),
     ...groups.map((name) => `SecurityGroup ${name}`),
   ]
+
   const message = `there is no ${names.join(', no ')}: the reference matches no pods until it exists`
   return not('Resolved', 'NotFound', message)
 }

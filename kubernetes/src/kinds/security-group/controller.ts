@@ -67,6 +67,7 @@ export function createSecurityGroupController(world: ControllerContext): Control
 
   const labelled = (kind: ObjectKind, namespace: string, labelSelector: string) =>
     api.list<KubeObject>(kind, { namespace, query: { labelSelector } })
+
   const membersOf = ({ metadata: { name, namespace = '' } }: SecurityGroup) =>
     labelled(PODS, namespace, Object.keys(memberLabel(name)).join())
 
@@ -76,28 +77,37 @@ export function createSecurityGroupController(world: ControllerContext): Control
     const isCilium = (await discoverKinds(world, CILIUM_POLICIES.apiVersion)).some(
       ({ kind }) => kind === CILIUM_POLICIES.kind,
     )
+
     const around = {
       ancestors: ancestorNamespaces(namespace),
       apiServers: await apiServersOf(world),
     }
+
     const policies = isCilium ? ciliumPolicies(group) : standardNetworkPolicies(group, around)
     const kind = isCilium ? CILIUM_POLICIES : NETWORK_POLICIES
     const found = await Promise.all(
       policies.map((one) => api.get<KubeObject>(kind, `${namespace}/${one.metadata.name}`)),
     )
+
     const isTaken = found.some((seen) => seen && isForeign(seen))
     const wanted = isTaken ? [] : policies
     for (const [index, policy] of wanted.entries()) {
       const seen = found[index]
       // Cozystack's would wait for a controller that is gone.
-      if (seen && !isManagedByKeelson(seen) && seen.metadata.finalizers)
+      if (seen && !isManagedByKeelson(seen) && seen.metadata.finalizers) {
         await api.patch(kind, keyOf(seen), { metadata: { finalizers: null } })
+      }
+
       await (seen ? apply(kind, policy, seen) : api.apply(kind, policy))
     }
+
     const names = new Set(wanted.map(({ metadata }) => metadata.name))
-    for (const one of isCilium ? [CILIUM_POLICIES, NETWORK_POLICIES] : [NETWORK_POLICIES])
-      for (const policy of await labelled(one, namespace, `${GROUP_NAME_LABEL}=${name}`))
+    for (const one of isCilium ? [CILIUM_POLICIES, NETWORK_POLICIES] : [NETWORK_POLICIES]) {
+      for (const policy of await labelled(one, namespace, `${GROUP_NAME_LABEL}=${name}`)) {
         if (one !== kind || !names.has(policy.metadata.name)) await api.remove(one, policy)
+      }
+    }
+
     if (isTaken) return nameTakenCondition(name)
     return isCilium || ciliumOnlyFields(group).length === 0
       ? undefined
@@ -112,10 +122,12 @@ export function createSecurityGroupController(world: ControllerContext): Control
     const isThere = await Promise.all(
       named.apps.map(async ({ apiGroup, kind, name }) => {
         if (apiGroup && apiGroup !== APPS_GROUP) return true
+
         const where = kinds.find((one) => one.kind === kind)
         return where !== undefined && (await api.get(where, `${namespace}/${name}`)) !== undefined
       }),
     )
+
     const apps = named.apps.filter((_, index) => !isThere[index])
     const others = named.groups.filter((name) => !groups.all().has(`${namespace}/${name}`))
     return apps.length + others.length > 0 ? unknownReferencesCondition(apps, others) : undefined
@@ -129,6 +141,7 @@ export function createSecurityGroupController(world: ControllerContext): Control
       await updateObjectStatus(world, KIND, group, [noTenantCondition(namespace)], NOTHING)
       return AGAIN_MS
     }
+
     const trouble = await settle(group)
     const missing = await missingFor(group)
     const members = (await membersOf(group)).length
@@ -144,8 +157,11 @@ export function createSecurityGroupController(world: ControllerContext): Control
     name: KIND.plural,
     follow(look) {
       const lookIn = (namespace: string) => {
-        for (const key of groups.all().keys()) if (namespaceOfKey(key) === namespace) look(key)
+        for (const key of groups.all().keys()) {
+          if (namespaceOfKey(key) === namespace) look(key)
+        }
       }
+
       groups.onChange((key) => {
         // Groups that refer to this one must see its creation or deletion.
         lookIn(namespaceOfKey(key))
@@ -161,20 +177,25 @@ export function createSecurityGroupController(world: ControllerContext): Control
         toldAt.delete(key)
         return undefined
       }
+
       if (group.metadata.deletionTimestamp) {
         if (!isHeld(group)) return undefined
         if ((await membersOf(group)).length > 0) return STEP_MS
+
         await letGo(api, KIND, group)
         return undefined
       }
+
       if (!isHeld(group)) {
         // The change brings the key back.
         await hold(api, KIND, group)
         return undefined
       }
+
       const isKnown = group.status?.observedGeneration === group.metadata.generation
       const restMs = (toldAt.get(key) ?? 0) + REST_MS - now()
       if (isKnown && restMs > 0) return restMs
+
       toldAt.set(key, now())
       return keep(group)
     },
@@ -189,9 +210,11 @@ async function apiServersOf(world: ControllerContext): Promise<readonly string[]
   const slices = await cachedRequest(world, 'addresses of the API server', () =>
     world.api.list<Slice>(ENDPOINTS, { namespace: 'default', query }),
   )
+
   const addresses = slices.flatMap(({ endpoints }) =>
     (endpoints ?? []).flatMap((one) => one.addresses),
   )
+
   return addresses.toSorted().map(asNetwork)
 }
 

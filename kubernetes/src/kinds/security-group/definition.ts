@@ -48,7 +48,6 @@ export interface EgressRule {
   readonly toPorts?: readonly PortRule[]
 }
 
-/** A security group. */
 export interface SecurityGroup extends AppObject {
   readonly spec: {
     readonly attachments?: readonly AppReference[]
@@ -92,11 +91,13 @@ const APPS: Schema = {
     },
   },
 }
+
 const GROUPS: Schema = {
   type: 'array',
   maxItems: 64,
   items: { type: 'string', maxLength: LABEL, minLength: 1 },
 }
+
 const ADDRESSES: Schema = {
   type: 'array',
   maxItems: 256,
@@ -108,6 +109,7 @@ const ADDRESSES: Schema = {
     ],
   },
 }
+
 const PORTS: Schema = {
   type: 'array',
   maxItems: 40,
@@ -147,6 +149,7 @@ const PORTS: Schema = {
     },
   },
 }
+
 const DOMAINS: Schema = {
   type: 'array',
   maxItems: 256,

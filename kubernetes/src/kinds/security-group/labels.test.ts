@@ -12,11 +12,13 @@ const group = (
   spec: { attachments: [DB] },
   ...(limits && { status: { limits } }),
 })
+
 const app = {
   'apps.cozystack.io/application.group': 'apps.cozystack.io',
   'apps.cozystack.io/application.kind': 'Postgres',
   'apps.cozystack.io/application.name': 'db',
 }
+
 const MEMBER = 'securitygroup.sdn.cozystack.io/a'
 const LIMITED = 'keelson.io/limited-ingress'
 
@@ -27,6 +29,7 @@ it('marks members of a group whose policies are there', () => {
     [LIMITED]: '',
   })
   expect(labelChange({}, DB, [group('a', [])])).toEqual({ ...app, [MEMBER]: '' })
+
   // Without policies they would be closed to everybody.
   expect(labelChange({}, DB, [group('a', undefined)])).toEqual(app)
   expect(labelChange({}, undefined, [group('a', ['ingress'])])).toBeUndefined()

@@ -29,12 +29,15 @@ export function labelChange(
     const { limits } = status ?? {}
     const isMember = own && spec.attachments?.some((one) => isSame(appLabels(one), own))
     if (!isMember || !limits || metadata.deletionTimestamp) continue
+
     Object.assign(wanted, memberLabel(metadata.name))
     for (const direction of limits as readonly Direction[]) wanted[limitLabel(direction)] = ''
   }
+
   const spare = Object.keys(labels).filter(
     (name) => !(name in wanted) && (name.startsWith(MEMBER_PREFIX) || LIMITS.includes(name)),
   )
+
   const missing = Object.entries(wanted).filter(([name, value]) => labels[name] !== value)
   const change = [...missing, ...spare.map((name) => [name, null] as const)]
   return change.length > 0 ? Object.fromEntries(change) : undefined

@@ -18,6 +18,7 @@ export function createGroupMemberController(world: ControllerContext): Controlle
   const appOf = appFinder(world)
   const groupsIn = (space: string) =>
     [...groups.all().values()].filter(({ metadata }) => metadata.namespace === space)
+
   return {
     name: 'members of security groups',
     follow(look) {
@@ -25,8 +26,9 @@ export function createGroupMemberController(world: ControllerContext): Controlle
         if (groupsIn(namespaceOfKey(key)).length > 0) look(key)
       })
       groups.onChange((group) => {
-        for (const key of pods.all().keys())
+        for (const key of pods.all().keys()) {
           if (namespaceOfKey(key) === namespaceOfKey(group)) look(key)
+        }
       })
     },
     async reconcile(key) {
@@ -34,6 +36,7 @@ export function createGroupMemberController(world: ControllerContext): Controlle
       const there = groupsIn(namespaceOfKey(key))
       const pod = there.length > 0 ? await api.get<KubeObject>(PODS, key) : undefined
       if (!pod) return undefined
+
       const labels = labelChange(pod.metadata.labels, await appOf(pod), there)
       if (labels) await ifFound(api.patch(PODS, key, { metadata: { labels } }))
       return undefined

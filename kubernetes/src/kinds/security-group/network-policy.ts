@@ -39,6 +39,7 @@ export function standardNetworkPolicies(
   const { attachments = [], egress = [], ingress = [] } = group.spec
   const limits = restrictedDirections(group)
   if (limits.length === 0) return []
+
   const member = memberLabel(group.metadata.name)
   const policy = (suffix: string, labels: Labels, rules: Readonly<Record<string, object[]>>) => ({
     metadata: policyMetadata(group, `securitygroup-${group.metadata.name}${suffix}`),
@@ -48,6 +49,7 @@ export function standardNetworkPolicies(
       ...rules,
     },
   })
+
   const isOut = limits.includes('egress')
   const rules = {
     ...(limits.includes('ingress') && {
@@ -61,6 +63,7 @@ export function standardNetworkPolicies(
       ],
     }),
   }
+
   const ownApp = attachments
     .map(appLabels)
     .map((app) =>
@@ -70,6 +73,7 @@ export function standardNetworkPolicies(
         Object.fromEntries(limits.map((one) => [one, [{ [SIDES[one]]: [podsWith(app)] }]])),
       ),
     )
+
   const toApiServer = { egress: [{ to: around.apiServers.map(network) }] }
   return [
     policy('', {}, rules),

@@ -23,12 +23,15 @@ export function appFinder(world: ControllerContext) {
     const [group = ''] = apiVersion.split('/')
     if (group === APPS_GROUP) return { apiGroup: group, kind, name }
     if (known.has(uid) || way === LONGEST) return known.get(uid)
+
     const where = (await discoverKinds(world, apiVersion)).find((one) => one.kind === kind)
     const key = where?.namespaced ? `${namespace}/${name}` : name
+
     // Kinds that the layer may not read are none that apps become.
     const seen = where && (await readable(ifFound(api.get<KubeObject>(where, key))))
     const found = seen && (await next(seen, namespace, way + 1))
     if (known.size >= MOST) known.clear()
+
     known.set(uid, found)
     return found
   }

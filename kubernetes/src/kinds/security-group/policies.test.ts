@@ -7,6 +7,7 @@ const groupOf = (spec: SecurityGroup['spec'], name = 'db'): SecurityGroup => ({
   metadata: { name, namespace: 'tenant-shop', uid: 'u' },
   spec,
 })
+
 // biome-ignore lint/suspicious/noExplicitAny: objects as the API server has them.
 const cilium = (spec: SecurityGroup['spec']): any => ciliumPolicies(groupOf(spec))[0]
 // biome-ignore lint/suspicious/noExplicitAny: the same.
@@ -22,6 +23,7 @@ const app = (kind: string, name: string) => ({
   'apps.cozystack.io/application.kind': kind,
   'apps.cozystack.io/application.name': name,
 })
+
 const MEMBER = { 'securitygroup.sdn.cozystack.io/db': '' }
 
 it('becomes for Cilium what Cozystack makes of it', () => {
@@ -35,6 +37,7 @@ it('becomes for Cilium what Cozystack makes of it', () => {
       },
     ],
   })
+
   expect(policy.metadata.name).toBe('db')
   expect(policy.metadata.labels).toMatchObject({ 'sdn.cozystack.io/securitygroup': 'true' })
   expect(policy.spec).toEqual({
@@ -49,6 +52,7 @@ it('becomes for Cilium what Cozystack makes of it', () => {
       },
     ],
   })
+
   // Its servers copy from each other.
   const own = app('Postgres', 'db')
   expect(policy.specs).toEqual([
@@ -65,6 +69,7 @@ it('gives each kind of peer a rule of its own, which Cilium asks for', () => {
     { fromEndpoints: [{ matchLabels: { 'securitygroup.sdn.cozystack.io/a': '' } }] },
     { fromCIDR: ['10.0.0.0/8', '192.0.2.7/32', 'fd00::1/128'] },
   ])
+
   const names = { toFQDNs: [{ matchName: 'example.org' }], toPorts: [{ ports: [{ port: '443' }] }] }
   const [toNames, toDns] = cilium({ egress: [names] }).spec.egress
   expect(toNames).toEqual({
@@ -85,6 +90,7 @@ it('becomes policies that every network knows', () => {
       },
     ],
   })
+
   expect(policy.spec).toEqual({
     podSelector: { matchLabels: MEMBER },
     policyTypes: ['Ingress'],
@@ -114,6 +120,7 @@ it.each([
   const [{ spec }] = plain({ ingress: [rule] })
   expect(spec.policyTypes).toEqual(['Ingress'])
   expect(spec.ingress).toEqual(ports.map((port) => ({ ports: [{ port, protocol: 'TCP' }] })))
+
   // To Cilium an empty rule is one for nobody.
   const [same] = cilium({ ingress: [rule] }).spec.ingress
   expect(same).toEqual(ports.length > 0 ? { toPorts: rule.toPorts } : {})
@@ -126,6 +133,7 @@ it('stays closed where a plain network cannot say what is meant', () => {
   expect(policy.spec.policyTypes).toEqual(['Egress'])
   expect(toNetwork).toEqual({ to: [{ ipBlock: { cidr: '10.0.0.0/8' } }] })
   expect(toDns.ports).toHaveLength(2)
+
   // Each names someone: a rule without a name would be for everybody.
   for (const { to } of toServices) expect(to).toHaveLength(1)
   expect(toApiServer.spec.egress).toEqual([{ to: [{ ipBlock: { cidr: '192.0.2.1/32' } }] }])

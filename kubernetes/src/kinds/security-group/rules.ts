@@ -101,10 +101,12 @@ function portsOf(rules: readonly PortRule[]): AllowedTraffic['ports'] {
       protocol: (protocol || 'ANY').toUpperCase(),
     })),
   )
+
   const isOpen = all.some(
     (ports) =>
       ports.length === 0 || ports.some((one) => one.port === '0' && one.protocol === 'ANY'),
   )
+
   return isOpen ? [] : all
 }
 
@@ -116,10 +118,12 @@ export function referencedGroupsAndApps({ spec }: SecurityGroup) {
     ...ingress.flatMap(({ fromApp = [] }) => fromApp),
     ...egress.flatMap(({ toApp = [] }) => toApp),
   ]
+
   const groups = [
     ...ingress.flatMap(({ fromSG = [] }) => fromSG),
     ...egress.flatMap(({ toSG = [] }) => toSG),
   ]
+
   const unique = new Map(apps.map((app) => [JSON.stringify(appLabels(app)), app]))
   return { apps: [...unique.values()], groups: [...new Set(groups)] }
 }

@@ -7,7 +7,6 @@ import type { ControllerContext } from '../context.ts'
 /** The ConfigMap is polled at this interval, so that the layer need not cache all ConfigMaps. */
 export const SETTINGS_POLL_MS = 10_000
 
-/** A ConfigMap. */
 export interface ConfigMap extends KubeObject {
   readonly data?: Readonly<Record<string, string>>
 }

@@ -42,6 +42,7 @@ export function desiredStorageClass(
   const known = classes.get(name)
   const parameters = known ? { class: name } : FROM_THE_START[name]
   if (!parameters) return undefined
+
   const filesystem = known?.spec?.filesystem
   const copies = known?.spec?.replicas ?? Number(parameters.replicas)
   return {
@@ -79,25 +80,33 @@ export function createStorageClassController({
       const wanted = desiredStorageClass(name, cluster.storageClasses.all())
       const seen = there.all().get(name)
       if (seen && !isManagedByKeelson(seen)) {
-        if (wanted && seen.provisioner !== DRIVER)
+        if (wanted && seen.provisioner !== DRIVER) {
           tell({
             object: { ...STORAGE_CLASS_KIND, ...seen },
             type: 'Warning',
             reason: 'NameTaken',
             message: `this StorageClass is not managed by Keelson, so Keelson's class "${name}" cannot be published`,
           })
+        }
+
         return undefined
       }
-      if (seen && !(wanted && sameData(rulesOf(seen), rulesOf(wanted))))
+
+      if (seen && !(wanted && sameData(rulesOf(seen), rulesOf(wanted)))) {
         await api.remove(STORAGE_CLASS_KIND, seen)
-      else if (seen) return undefined
+      } else if (seen) {
+        return undefined
+      }
+
       if (!wanted) return undefined
+
       // A class that is recreated stays the default.
       const annotations = seen?.metadata.annotations ?? {}
       await api.create(STORAGE_CLASS_KIND, {
         ...wanted,
         metadata: { ...wanted.metadata, annotations },
       })
+
       return undefined
     },
   }

@@ -17,5 +17,6 @@ it.each<[string, Record<string, Record<string, string>>, string | undefined, obj
   const classes = Object.entries(given).map(([name, annotations]) => ({
     metadata: { name, annotations },
   }))
+
   expect(Object.fromEntries(planDefaultClass(classes, setting))).toEqual(expected)
 })

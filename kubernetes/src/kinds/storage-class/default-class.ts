@@ -18,6 +18,7 @@ export function planDefaultClass(
     ({ metadata: { annotations = {} } }) =>
       annotations[DEFAULT] === 'true' && !annotations[FROM_SETTINGS],
   )
+
   const changes = new Map<string, boolean>()
   for (const { metadata } of classes) {
     const { annotations = {}, name } = metadata
@@ -26,6 +27,7 @@ export function planDefaultClass(
     if (isWanted && annotations[DEFAULT] === undefined) changes.set(name, true)
     if (!isWanted && annotations[FROM_SETTINGS]) changes.set(name, false)
   }
+
   return changes
 }
 
@@ -47,6 +49,7 @@ export function createDefaultClassController({ api, objects }: ControllerContext
         const annotations = { [DEFAULT]: value, [FROM_SETTINGS]: value }
         await api.patch(STORAGE_CLASS_KIND, name, { metadata: { annotations } })
       }
+
       return SETTINGS_POLL_MS
     },
   }

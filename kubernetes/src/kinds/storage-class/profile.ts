@@ -23,6 +23,7 @@ const UNREPLICATED = [
   { accessModes: ['ReadWriteOnce'], volumeMode: 'Block' },
   { accessModes: ['ReadWriteOnce'], volumeMode: 'Filesystem' },
 ]
+
 /** KubeVirt migrates a VM only if its disks are ReadWriteMany. */
 const REPLICATED = [{ accessModes: ['ReadWriteMany'], volumeMode: 'Block' }, ...UNREPLICATED]
 /** Any other value was written by an administrator, and stays. */
@@ -43,14 +44,18 @@ export function createStorageProfileController({
     async reconcile(name) {
       const { parameters = {}, provisioner } = classes.all().get(name) ?? {}
       if (provisioner !== DRIVER) return undefined
+
       const profile = await api.get<Profile>(PROFILES, name)
       if (!profile) return POLL_MS
+
       const known = cluster.storageClasses.all().get(parameters.class ?? '')
       const replicas = Number(parameters.replicas) || known?.spec?.replicas || 1
       const claimPropertySets = replicas > 1 ? REPLICATED : UNREPLICATED
       const current = digestOf(profile.spec?.claimPropertySets ?? [])
-      if (current !== digestOf(claimPropertySets) && REPLACEABLE.includes(current))
+      if (current !== digestOf(claimPropertySets) && REPLACEABLE.includes(current)) {
         await api.patch(PROFILES, name, { spec: { claimPropertySets } })
+      }
+
       return POLL_MS
     },
   }

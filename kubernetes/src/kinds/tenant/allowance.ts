@@ -43,8 +43,10 @@ export function watchAllowances({
     const allowance = vm && allowanceOf(vm)
     const namespace = allowance ? kubeVirtVmKey(vm).split('/')[0] : namespaces.get(name)
     if (namespace === undefined) return
+
     const members = byNamespace.get(namespace) ?? new Map<string, Allowance>()
     if (sameData(members.get(name), allowance)) return
+
     if (allowance) {
       byNamespace.set(namespace, members.set(name, allowance))
       namespaces.set(name, namespace)
@@ -52,6 +54,7 @@ export function watchAllowances({
       members.delete(name)
       namespaces.delete(name)
     }
+
     listener(namespace)
   })
 
@@ -60,6 +63,7 @@ export function watchAllowances({
       const members = [...(byNamespace.get(namespace)?.values() ?? [])]
       const overhead = sumAmounts(members.map((member) => member.overhead))
       const loan = sumAmounts(members.map((member) => member.loan))
+
       // Any pod can use a loan. Without this, each migration could raise the usage further.
       const isRefused = Object.keys(loan).length > 0 && (await isOverQuota(api, namespace))
       return { overhead, loan: isRefused ? {} : loan }
@@ -77,18 +81,22 @@ async function isOverQuota(api: Cluster['api'], namespace: string): Promise<bool
     const within = tenant?.status?.conditions.find(({ type }) => type === 'WithinQuota')
     if (within?.status === ConditionStatus.CONDITION_STATUS_FALSE) return true
   }
+
   return false
 }
 
 function allowanceOf({ spec, status }: VirtualMachine): Allowance | undefined {
   if (status?.engine?.name !== ENGINE || status.node === '') return undefined
+
   const { cpuPolicy, isolateEmulatorThread, memoryBytes, vcpus } = spec!.compute!
   const extraMillis = SIDECAR_MILLIS + (isolateEmulatorThread ? 1_000 : 0)
+
   // The quota allows requests of a tenth of the limits; dedicated CPUs are requested in full.
   const pinnedMillis = cpuPolicy === CpuPolicy.CPU_POLICY_DEDICATED ? vcpus * 900 : 0
   const overheadBytes = (status.reserved?.overheadBytes ?? 0n) + SIDECAR_BYTES
   const overhead = computeOf(extraMillis, extraMillis + pinnedMillis, overheadBytes)
   if (status.targetNode === '') return { overhead, loan: {} }
+
   // Two containers with the LimitRange's ephemeral storage.
   const pod = {
     pods: 1,
@@ -96,6 +104,7 @@ function allowanceOf({ spec, status }: VirtualMachine): Allowance | undefined {
     'limits.ephemeral-storage': '4Gi',
     'requests.ephemeral-storage': '100Mi',
   }
+
   const guest = computeOf(vcpus * 1_000, vcpus * 100, memoryBytes)
   return { overhead, loan: sumAmounts([guest, overhead, pod]) }
 }
@@ -118,10 +127,12 @@ export function sumAmounts(all: readonly Amounts[]): Amounts {
 export function adjustAmounts(base: Amounts, change: Amounts, sign: 1n | -1n): Amounts {
   const entries = Object.entries(base).map(([name, amount]) => {
     if (change[name] === undefined) return [name, amount]
+
     const parts = name.endsWith('.cpu') ? 1_000n : 1n
     const result = quantityToInteger(amount, parts) + sign * quantityToInteger(change[name], parts)
     if (result <= 0n) return [name, '0']
     return [name, parts === 1n ? formatByteQuantity(result) : `${result}m`]
   })
+
   return Object.fromEntries(entries)
 }

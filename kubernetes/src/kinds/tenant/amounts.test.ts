@@ -21,6 +21,7 @@ it('knows what a Tenant asks for, and how Kubernetes is told', () => {
     persistentvolumeclaims: '7',
     'fast.storageclass.storage.k8s.io/requests.storage': '50GB',
   }
+
   const wanted = parseTenantQuotas(quotas)
   expect(wanted).toMatchObject({
     cpuMillis: 60_000n,
@@ -31,6 +32,7 @@ it('knows what a Tenant asks for, and how Kubernetes is told', () => {
     devices: { 'nvidia.com/gpu': 1n },
     extended: { pods: 5n, 'services.loadbalancers': 2n, 'ephemeral-storage': 80n * GIB },
   })
+
   const hard = toHardLimits(wanted)
   expect(hard).toEqual({
     'limits.cpu': '60',

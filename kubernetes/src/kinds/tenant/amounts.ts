@@ -33,10 +33,12 @@ export function parseTenantQuotas(quotas: Amounts): TenantResources {
       `resourceQuotas has ${follows}, which is derived from ${plain}: set that instead`,
     )
   }
+
   const hard = Object.entries(quotas).map(([name, amount]) => {
     if (name in PART) return [`limits.${name}`, amount]
     return [name === 'storage' || isDevice(name) ? `requests.${name}` : name, amount]
   })
+
   return parseResourceQuota(Object.fromEntries(hard))
 }
 
@@ -46,6 +48,7 @@ export function toTenantQuotas(resources: TenantResources): Amounts {
     const [, kind, what = name] = /^(limits|requests)\.(.*)/.exec(name) ?? []
     return kind === 'requests' && what in PART ? [] : [[what, amount]]
   })
+
   return Object.fromEntries(plain)
 }
 
@@ -62,19 +65,26 @@ export function parseResourceQuota(hard: Amounts): TenantResources {
   const extended: Record<string, bigint> = {}
   for (const [name, quantity] of Object.entries(hard)) {
     const requested = /^requests\.(.*)/.exec(name)?.[1]
-    if (name === 'limits.cpu') amounts.cpuMillis = quantityToInteger(quantity, 1000n)
-    else if (name === 'limits.memory') amounts.memoryBytes = quantityToInteger(quantity)
-    else if (name === 'limits.ephemeral-storage')
+    if (name === 'limits.cpu') {
+      amounts.cpuMillis = quantityToInteger(quantity, 1000n)
+    } else if (name === 'limits.memory') {
+      amounts.memoryBytes = quantityToInteger(quantity)
+    } else if (name === 'limits.ephemeral-storage') {
       extended['ephemeral-storage'] = quantityToInteger(quantity)
-    else if (requested === 'storage') amounts.storageBytes = quantityToInteger(quantity)
-    else if (requested !== undefined && requested in PART) continue
-    else if (requested !== undefined) devices[requested] = quantityToInteger(quantity)
-    else if (name.endsWith(CLASS_STORAGE))
+    } else if (requested === 'storage') {
+      amounts.storageBytes = quantityToInteger(quantity)
+    } else if (requested !== undefined && requested in PART) {
+    } else if (requested !== undefined) {
+      devices[requested] = quantityToInteger(quantity)
+    } else if (name.endsWith(CLASS_STORAGE)) {
       classStorageBytes[name.slice(0, -CLASS_STORAGE.length)] = quantityToInteger(quantity)
-    else if (name in COUNTED)
+    } else if (name in COUNTED) {
       amounts[COUNTED[name as keyof typeof COUNTED]] = Number(quantityToInteger(quantity))
-    else extended[name] = quantityToInteger(quantity)
+    } else {
+      extended[name] = quantityToInteger(quantity)
+    }
   }
+
   return TenantResources.fromPartial({ ...amounts, classStorageBytes, devices, extended })
 }
 
@@ -106,6 +116,7 @@ function bounded(
   textOf: (amount: bigint) => string,
 ): Record<string, string> {
   if (limit === undefined) return {}
+
   const part = PART[name]!
   return {
     [`limits.${name}`]: textOf(limit),
@@ -143,5 +154,6 @@ export function maxAmounts(one: Amounts, other: Amounts): Amounts {
       one[name] === undefined ||
       quantityToInteger(amount, 1000n) > quantityToInteger(one[name], 1000n),
   )
+
   return { ...one, ...Object.fromEntries(higher) }
 }

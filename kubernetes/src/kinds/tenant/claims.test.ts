@@ -6,6 +6,7 @@ it('sums up what claims ask for, as far as it is bounded', () => {
     metadata: { name: 'data' },
     spec: { resources: { requests: { storage } }, ...(storageClassName && { storageClassName }) },
   })
+
   const claims = [claim('1Gi', 'gold'), claim('512Mi'), claim('1Ki', 'silver')]
   const gold = 'gold.storageclass.storage.k8s.io/requests.storage'
   expect(sumClaimedStorage(claims, { 'requests.storage': '0', [gold]: '5Gi' })).toEqual({

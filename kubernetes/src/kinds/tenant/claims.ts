@@ -19,8 +19,10 @@ export function sumClaimedStorage(claims: readonly StorageClaim[], hard: Amounts
   const used: Record<string, bigint> = {}
   for (const { spec } of claims) {
     const bytes = quantityToInteger(spec.resources?.requests?.storage ?? 0)
-    for (const name of ['requests.storage', `${spec.storageClassName}${CLASS_STORAGE}`])
+    for (const name of ['requests.storage', `${spec.storageClassName}${CLASS_STORAGE}`]) {
       if (name in hard) used[name] = (used[name] ?? 0n) + bytes
+    }
   }
+
   return Object.fromEntries(Object.entries(used).map(([name, bytes]) => [name, `${bytes}`]))
 }

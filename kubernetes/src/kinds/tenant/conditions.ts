@@ -61,6 +61,7 @@ export function suspendedCondition({ reason, tenant }: TenantSuspension): Condit
   const message =
     `tenant "${tenant}" is suspended${reason && ` (${reason})`}, ` +
     'and has read access until an administrator resumes it'
+
   return { type: 'Suspended', status: 'True', reason: 'Suspended', message }
 }
 
@@ -74,11 +75,13 @@ export function ignoredFieldNotes({ spec }: Tenant): readonly ConditionInput[] {
     const message = 'isolated: false does nothing: tenants are always isolated'
     facts.push({ type: 'Isolated', status: 'True', reason: 'Always', message })
   }
+
   const ignored = IGNORED_FIELDS.filter((field) => spec[field])
   if (ignored.length > 0) {
     const message = ignored.map((field) => `spec.${field} does nothing`).join('; ')
     facts.push({ type: 'FieldsIgnored', status: 'True', reason: 'NoEffect', message })
   }
+
   return facts
 }
 
@@ -99,6 +102,7 @@ export async function refusalCondition(
     return undefined
   } catch (error) {
     if (!REFUSALS.some((code) => isCode(error, code))) throw error
+
     const { details } = KeelsonError.from(error)
     return notReady('Refused', [errorChain(error), ...details].join('; '))
   }

@@ -53,16 +53,23 @@ export function createTenantController(world: ControllerContext, grant: GrantQuo
       await updateObjectStatus(world, KIND, tenant, [missingParentCondition(tenant)])
       return SOON_MS
     }
+
     const { namespace } = seat
     const clash = findDomainConflict(tenant, seat, tenants.all())
     const host = clash ? '' : seat.host
+
     const lookBelow = () => {
-      for (const key of tenants.all().keys()) if (key.startsWith(`${namespace}/`)) look(key)
+      for (const key of tenants.all().keys()) {
+        if (key.startsWith(`${namespace}/`)) look(key)
+      }
     }
+
     const refusal = isReadOnly(tenant)
       ? undefined
       : await refusalCondition(syncTenantRecord(cluster, tenant))
+
     const record = cluster.tenants.all().get(tenantNameOf(namespace))
+
     // A change that is refused to a tenant takes nothing away from it.
     const isThere = !refusal || (record !== undefined && isRecordManagedBy(record, tenant))
 
@@ -73,6 +80,7 @@ export function createTenantController(world: ControllerContext, grant: GrantQuo
     const taken = clash && domainTakenCondition(seat.host, clash)
     const facts = [refusal ?? trouble ?? taken ?? READY_CONDITION, ...ignoredFieldNotes(tenant)]
     if (suspension) facts.push(suspendedCondition(suspension))
+
     await updateObjectStatus(world, KIND, tenant, facts, { namespace, host })
     return refusal || trouble || taken ? SOON_MS : settler.dueMs(namespace)
   }
@@ -81,6 +89,7 @@ export function createTenantController(world: ControllerContext, grant: GrantQuo
   async function makeRoot(): Promise<number | undefined> {
     const record = cluster.tenants.all().get(tenantNameOf(ROOT_NAMESPACE))
     if (!record) return STEP_MS
+
     const [namespace = '', name = ''] = tenantObjectKey(ROOT_NAMESPACE).split('/')
     const labels = { [tenantLabel(ROOT_NAMESPACE)]: '' }
     await api.apply(NAMESPACES, { metadata: { name: namespace, labels } })
@@ -106,13 +115,17 @@ export function createTenantController(world: ControllerContext, grant: GrantQuo
       await tenants.listed
       const tenant = tenants.all().get(key)
       if (!tenant) return key === tenantObjectKey(ROOT_NAMESPACE) ? makeRoot() : undefined
+
       if (!tenant.metadata.deletionTimestamp) {
         if (isHeld(tenant) || isReadOnly(tenant)) return keep(tenant)
+
         // The change brings the key back.
         await hold(api, KIND, tenant)
         return undefined
       }
+
       if (!isHeld(tenant)) return undefined
+
       // What only shows a tenant takes nothing with it.
       const waited = isReadOnly(tenant)
         ? undefined
@@ -121,6 +134,7 @@ export function createTenantController(world: ControllerContext, grant: GrantQuo
         await updateObjectStatus(world, KIND, tenant, [deletionBlockedCondition(waited)])
         return STEP_MS
       }
+
       settler.forget(namespaceOfTenant(tenant))
       await letGo(api, KIND, tenant)
       return undefined

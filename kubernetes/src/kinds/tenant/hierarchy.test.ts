@@ -17,6 +17,7 @@ const tenants: Tenants = new Map([
   tenant('tenant-root/shop', { host: 'shop.test' }),
   tenant('tenant-lost/child'),
 ])
+
 const at = (key: string) => tenants.get(key)!
 
 it('inherits what is not its own', () => {
@@ -34,10 +35,13 @@ it('inherits what is not its own', () => {
 it('gives a host to who had it first', () => {
   const clash = (key: string) =>
     findDomainConflict(at(key), resolveTenant(at(key), tenants)!, tenants)
+
   expect(clash('tenant-root/late')).toEqual({
     host: 'acme.example.org',
     namespace: 'tenant-acme',
   })
-  for (const key of ['tenant-root/root', 'tenant-acme/dev', 'tenant-root/shop'])
+
+  for (const key of ['tenant-root/root', 'tenant-acme/dev', 'tenant-root/shop']) {
     expect(clash(key)).toBe(undefined)
+  }
 })

@@ -54,10 +54,12 @@ export function namespaceOfTenant({ metadata }: Tenant): string {
 export function resolveTenant(tenant: Tenant, tenants: Tenants): ResolvedTenant | undefined {
   const namespace = namespaceOfTenant(tenant)
   if (!isTenantNamespace(namespace)) return undefined
+
   const parent = parentNamespace(namespace)
   const above = parent === undefined ? undefined : tenants.get(tenantObjectKey(parent))
   const parentSeat = above && resolveTenant(above, tenants)
   if (parent !== undefined && !parentSeat) return undefined
+
   const { spec } = tenant
   const own = INHERITED_SERVICES.filter((name) => spec[name]).map((name) => [name, namespace])
   const derived = parentSeat?.host ? `${tenant.metadata.name}.${parentSeat.host}` : ''
@@ -87,7 +89,9 @@ export function findDomainConflict(
   tenants: Tenants,
 ): DomainConflict | undefined {
   if (seat.host === '') return undefined
+
   const touches = (host: string) => isWithin(host, seat.host) || isWithin(seat.host, host)
+
   /** By namespace: thousands share a parent, and each of them is compared with all others. */
   const hosts = new Map<string, string>()
   for (const other of tenants.values()) {
@@ -95,11 +99,14 @@ export function findDomainConflict(
     const above = hosts.get(parent) ?? hostIn(parent, tenants)
     hosts.set(parent, above)
     if (!touches(other.spec.host || `${name}.${above}`)) continue
+
     const namespace = namespaceOfTenant(other)
     if (isInLine(namespace, seat.namespace) || !isOlder(other, tenant)) continue
+
     const host = resolveTenant(other, tenants)?.host
     if (host && touches(host)) return { host, namespace }
   }
+
   return undefined
 }
 
@@ -125,5 +132,6 @@ function isOlder(one: Tenant, other: Tenant): boolean {
   const [a, b] = [one, other].map(
     ({ metadata }) => `${metadata.creationTimestamp ?? ''} ${metadata.uid ?? ''}`,
   )
+
   return a! < b!
 }

@@ -34,8 +34,9 @@ export function createVmAccessController({ api, cluster, objects }: ControllerCo
     follow: (look) => services.onChange(look),
     async reconcile(key) {
       const service = services.all().get(key)
-      if (!service || !isOfTenant(service) || service.metadata.labels?.[VM_ACCESS] !== 'true')
+      if (!service || !isOfTenant(service) || service.metadata.labels?.[VM_ACCESS] !== 'true') {
         return undefined
+      }
 
       const ranges = await sourceRanges(cluster, tenantNameOf(service.metadata.namespace!))
       if (!sameData(ranges, service.spec.loadBalancerSourceRanges)) {
@@ -45,8 +46,10 @@ export function createVmAccessController({ api, cluster, objects }: ControllerCo
           loadBalancerSourceRanges: ranges,
           allocateLoadBalancerNodePorts: false,
         }
+
         await api.patch(SERVICES, key, { spec })
       }
+
       return POLL_MS
     },
   }
@@ -103,6 +106,7 @@ function isOfTenant({ metadata }: Service): boolean {
 function policyOf({ metadata, spec }: Service, podSubnet: string): KubeObject & { spec: object } {
   const { name, namespace = '', uid = '' } = metadata
   const ownerReferences = [{ apiVersion: 'v1', kind: 'Service', name, uid }]
+
   // A security group alone decides who reaches its members.
   const isOpen = { key: limitLabel('ingress'), operator: 'DoesNotExist' }
   const from = [{ ipBlock: { cidr: '0.0.0.0/0', except: [podSubnet] } }]

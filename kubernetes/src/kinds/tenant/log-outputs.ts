@@ -64,16 +64,20 @@ export function createLogOutputController({ api, log, objects }: ControllerConte
     async reconcile() {
       await tenants.listed
       if (!(await api.get(CONFIG_MAPS, `${NAMESPACE}/platform-log-outputs`))) return POLL_MS
+
       const namespaces = receivers(tenants.all())
       const skipped = namespaces.slice(MAX_OUTPUTS)
-      if (skipped.length > 0)
+      if (skipped.length > 0) {
         log.warn({ skipped }, `only ${MAX_OUTPUTS} tenants get their pod logs`)
+      }
+
       const text = namespaces.slice(0, MAX_OUTPUTS).map(logOutput).join('')
       const current = await api.get<ConfigMap>(CONFIG_MAPS, key)
       if ((current?.data?.[FILE] ?? '') !== text) {
         const metadata = { name: NAME, namespace: NAMESPACE, labels: MANAGED_BY_LABEL }
         await api.apply<ConfigMap>(CONFIG_MAPS, { metadata, data: text ? { [FILE]: text } : {} })
       }
+
       return POLL_MS
     },
   }

@@ -13,6 +13,7 @@ const ACCOUNTS: ObjectKind = {
   plural: 'serviceaccounts',
   namespaced: true,
 }
+
 const RBAC = 'rbac.authorization.k8s.io'
 const BINDINGS: ObjectKind = {
   apiVersion: `${RBAC}/v1`,
@@ -20,13 +21,13 @@ const BINDINGS: ObjectKind = {
   plural: 'rolebindings',
   namespaced: true,
 }
+
 const LAYER_ACCOUNT = {
   kind: 'ServiceAccount',
   name: 'keelson-kubernetes',
   namespace: 'keelson-csi',
 }
 
-/** An object of a tenant. */
 export interface TenantOwnedObject extends InstallManifest {
   /** Whether clusters may lack its kind. */
   readonly isOptional?: boolean
@@ -50,6 +51,7 @@ export function tenantNamespaceObjects(
     ...ACCESS_LEVELS.map((level) => binding(seat, level)),
     ...modulesOf(seat),
   ]
+
   return all.map(({ object, ...one }) => ({
     ...one,
     object: { ...object, metadata: { ...object.metadata, labels: MANAGED_BY_LABEL } },
@@ -102,6 +104,7 @@ function subjectsOf(tenant: ResolvedTenant, level?: AccessLevel): readonly objec
   const demoted = line
     .slice(activeCount)
     .flatMap((one) => [undefined, ...ACCESS_LEVELS].map((former) => subjectOf(one, former)))
+
   return [...active, ...demoted]
 }
 

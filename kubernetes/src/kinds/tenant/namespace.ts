@@ -9,11 +9,11 @@ export function tenantLabel(namespace: string): string {
   return `tenant.cozystack.io/${namespace}`
 }
 
-/** All labels of a namespace. */
 export function namespaceLabels(seat: ResolvedTenant): Readonly<Record<string, string>> {
   const { ancestors, host, namespace, schedulingClass, services } = seat
   const of = (name: string, value: string | undefined) =>
     value ? { [`namespace.cozystack.io/${name}`]: value } : {}
+
   return {
     ...MANAGED_BY_LABEL,
     ...Object.fromEntries([...ancestors, namespace].map((one) => [tenantLabel(one), ''])),

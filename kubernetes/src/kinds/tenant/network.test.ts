@@ -42,13 +42,16 @@ function reaches(from: string, to: string, pod: Labels = {}): boolean {
     'kubernetes.io/metadata.name': from,
     ...(isTenant && namespaceLabels(seat(from))),
   }
+
   return networkPolicies(seat(to)).some(({ object }) => {
     const { spec } = object as unknown as {
       spec: { podSelector: Selector; ingress: { from: Record<string, Selector>[] }[] }
     }
+
     const peers = spec.ingress.flatMap((rule) => rule.from)
     const isIn = ({ namespaceSelector, podSelector }: Record<string, Selector>) =>
       namespaceSelector ? selects(namespaceSelector, labels) : podSelector && from === to
+
     return selects(spec.podSelector, pod) && peers.some(isIn)
   })
 }
@@ -79,9 +82,11 @@ it('leaves pods that a security group limits to its rules', () => {
   expect(reaches('tenant-a', 'tenant-a', limited)).toBe(false)
   expect(reaches('tenant-root', 'tenant-a', limited)).toBe(true)
   expect(reaches('monitoring', 'tenant-a', limited)).toBe(true)
+
   const open = (ciliumRules(seat('tenant-a')).specs as { endpointSelector: Selector }[]).filter(
     ({ endpointSelector }) => endpointSelector.matchExpressions,
   )
+
   expect(JSON.stringify(open)).toMatch(/limited-ingress.*"world".*limited-egress.*"world"/)
   expect(open).toHaveLength(2)
 })
@@ -89,6 +94,7 @@ it('leaves pods that a security group limits to its rules', () => {
 it('keeps pods of tenants from reaching out, except for those at the top', () => {
   const outwards = (namespace: string) =>
     JSON.stringify(ciliumRules(seat(namespace))).match(/"egress"/g)
+
   expect(outwards('tenant-root')).toBe(null)
   expect(outwards('tenant-a')).toHaveLength(3)
 })

@@ -57,6 +57,7 @@ interface Selector {
 const SERVICES: Selector = {
   matchExpressions: [{ key: 'cozystack.io/service', operator: 'Exists' }],
 }
+
 const MONITORING: Selector = { matchLabels: { 'app.kubernetes.io/name': 'vminsert' } }
 /** Pods that publish what is for everybody. */
 const INGRESS: Selector = { matchLabels: { 'cozystack.io/service': 'ingress' } }
@@ -73,6 +74,7 @@ export function networkPolicies({
     ...(ancestors.length > 0 ? [{ namespaceSelector: { matchExpressions: [named] } }] : []),
     { namespaceSelector: { matchExpressions: [platform] } },
   ]
+
   const isOpen = { key: limitLabel('ingress'), operator: 'DoesNotExist' }
   const policy = (name: string, podSelector: object, from: readonly object[]): InstallManifest => ({
     kind: NETWORK_POLICIES,
@@ -81,6 +83,7 @@ export function networkPolicies({
       spec: { podSelector, policyTypes: ['Ingress'], ingress: [{ from }] },
     },
   })
+
   return [
     policy('tenant-open', { matchExpressions: [isOpen] }, [{ podSelector: {} }, ...WORLD]),
     policy('tenant', {}, above),
@@ -96,6 +99,7 @@ export const TO_API_SERVER = { 'policy.cozystack.io/allow-to-apiserver': 'true' 
 /** Services of ancestors that pods of a tenant always reach, as peers of a policy. */
 export function servedPeers({ ancestors }: Pick<ResolvedTenant, 'ancestors'>): readonly object[] {
   if (ancestors.length === 0) return []
+
   const named = { key: 'kubernetes.io/metadata.name', operator: 'In', values: ancestors }
   return [SERVICES, MONITORING].map((podSelector) => ({
     namespaceSelector: { matchExpressions: [named] },
@@ -119,6 +123,7 @@ export function ciliumRules({ ancestors, namespace }: ResolvedTenant): {
     ...endpointSelector,
     matchExpressions: [{ key: `k8s:${limitLabel(direction)}`, operator: 'DoesNotExist' }],
   })
+
   const inwards = [
     { endpointSelector: open('ingress'), ingress: [{ fromEntities: ['world'] }] },
     {
@@ -126,15 +131,18 @@ export function ciliumRules({ ancestors, namespace }: ResolvedTenant): {
       ingress: [{ fromEntities: ['host', 'remote-node', 'kube-apiserver'] }],
     },
   ]
+
   const served = [SERVICES, MONITORING].map((selector) => ({
     ...selector,
     matchExpressions: [...(selector.matchExpressions ?? []), within(ancestors)],
   }))
+
   const ofIts = { matchExpressions: [{ key: ofTenant(namespace), operator: 'Exists' }] }
   const outwards = {
     endpointSelector: open('egress'),
     egress: [{ toEntities: ['world'] }, { toEndpoints: [ofIts] }],
   }
+
   const toServices = {
     endpointSelector,
     egress: [
@@ -146,12 +154,14 @@ export function ciliumRules({ ancestors, namespace }: ResolvedTenant): {
       },
     ],
   }
+
   const toApiServer = {
     endpointSelector: {
       matchLabels: { [POD_NAMESPACE]: namespace, ...TO_API_SERVER },
     },
     egress: [{ toEntities: ['kube-apiserver'] }],
   }
+
   // The tenant at the top is the platform's own.
   const above = ancestors.length > 0 ? [outwards, toServices, toApiServer] : []
   return { specs: [...inwards, ...above] }

@@ -31,10 +31,12 @@ export function sumPodUsage(pods: readonly CountedPod[], hard: Amounts): Amounts
     ({ metadata, status }) =>
       !metadata.deletionTimestamp && status?.phase !== 'Succeeded' && status?.phase !== 'Failed',
   )
+
   const containers = active.flatMap(({ spec }) => [
     ...spec.containers,
     ...(spec.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always'),
   ])
+
   const used = { ...sumAmounts(containers.map(limitsOf)), pods: active.length }
   return Object.fromEntries(Object.entries(used).filter(([name]) => name in hard))
 }

@@ -20,6 +20,7 @@ it('makes all of it again when something changes or time has passed, and not aft
     async apply(_kind: unknown, object: KubeObject) {
       applied++
       if (object.metadata.name !== seat.namespace || object.metadata.namespace) return object
+
       space = { metadata: { ...space?.metadata, ...object.metadata, uid: 'u1' } }
       return space
     },
@@ -27,16 +28,21 @@ it('makes all of it again when something changes or time has passed, and not aft
       space = { metadata: { ...space!.metadata, ...change.metadata } }
     },
   } as Partial<ApiServer> as ApiServer
+
   const begin = () => createTenantProvisioner({ api, now: () => now }, async () => undefined)
+
   const settle = async (settler = begin(), wanted = seat) => {
     applied = 0
     expect(await settler.settle(wanted, () => undefined)).toBe(undefined)
     return applied
   }
+
   const all = await settle()
   expect(all).toBeGreaterThan(5)
+
   const settler = begin()
   expect(await settle(settler)).toBe(0)
+
   const dueMs = settler.dueMs(seat.namespace)
   expect(dueMs).toBeGreaterThan(0)
   now += dueMs

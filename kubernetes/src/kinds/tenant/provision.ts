@@ -41,12 +41,14 @@ export function createTenantProvisioner(
       const before = made.get(namespace)
       const text = JSON.stringify(seat)
       if (before?.seat === text && now() - before.at < PERIOD_MS) return undefined
+
       const there = await api.get(NAMESPACES, namespace)
       const isMine =
         !there ||
         isManagedByKeelson(there) ||
         tenantLabel(namespace) in (there.metadata.labels ?? {})
       if (!isMine) return namespaceTakenCondition(namespace)
+
       const digest = digestOfAll(seat, there?.metadata.uid)
       if (!before && there?.metadata.annotations?.[SETTLED] === digest) {
         // Not all of them come back at the same time.
@@ -54,13 +56,17 @@ export function createTenantProvisioner(
         made.set(namespace, { seat: text, at: now() - ageMs })
         return undefined
       }
+
       const { metadata } = await api.apply<KubeObject>(NAMESPACES, namespaceObject(seat))
+
       // No permissions are granted before the quota exists.
       await grant(namespace)
+
       for (const { isOptional, kind, object } of tenantNamespaceObjects(seat, metadata.uid!)) {
         const applied = api.apply(kind, object)
         await (isOptional ? ifFound(applied) : applied)
       }
+
       const annotations = { [SETTLED]: digestOfAll(seat, metadata.uid) }
       await api.patch(NAMESPACES, namespace, { metadata: { annotations } })
       made.set(namespace, { seat: text, at: now() })

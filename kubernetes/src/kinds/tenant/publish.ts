@@ -38,25 +38,32 @@ export function createTenantPublisher({
       const record = cluster.tenants.all().get(tenantNameOf(namespace))
       const seen = tenants.all().get(tenantObjectKey(namespace))
       if (seen && !isReadOnly(seen)) return undefined
+
       if (record && !record.meta!.kubernetes && namespace !== ROOT_NAMESPACE) {
         const [parent = '', name = ''] = tenantObjectKey(namespace).split('/')
         const spec = toObjectSpec(record.spec!)
         if (seen && sameData({ ...seen.spec, ...spec }, seen.spec)) return undefined
+
         const labels = { ...MANAGED_BY_LABEL, [READ_ONLY_MARKER]: 'true' }
+
         // Its parent's namespace comes first.
         const made = api.apply(KIND, {
           metadata: { name, namespace: parent, labels },
           spec,
         })
+
         return (await ifFound(made)) ? undefined : SOON_MS
       }
+
       if (!record && seen) {
         const label = (name: string, value: string | null) => ({
           metadata: { labels: { [name]: value } },
         })
+
         // Without the label it would be taken for one to keep here.
         await api.patch(KIND, tenantObjectKey(namespace), label(READ_ONLY_MARKER, DELETION_ALLOWED))
         await api.remove(KIND, seen)
+
         // Only who made it knows whether something in it is needed.
         await ifFound(api.patch(NAMESPACES, namespace, label(GUARDED_MARKER, null)))
         tell({
@@ -67,6 +74,7 @@ export function createTenantPublisher({
             'its tenant was deleted in Keelson: delete this namespace if it is no longer needed',
         })
       }
+
       return undefined
     },
   }

@@ -29,15 +29,19 @@ const UNITS: Readonly<Record<string, readonly [ten: number, binary: number]>> = 
 export function quantityToInteger(quantity: number | string, parts = 1n): bigint {
   const [, whole = '', fraction = '', exponent = '0', unit = ''] =
     /^\+?(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d{1,3}))?([A-Za-z]*)$/.exec(String(quantity)) ?? []
+
   const powers = UNITS[unit.replace(/B$/, '')]
-  if (!powers || whole + fraction === '')
+  if (!powers || whole + fraction === '') {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `"${quantity}" is not a quantity such as 4, 500m or 8Gi`,
     )
+  }
+
   const ten = powers[0] + Number(exponent) - fraction.length
   const amount = BigInt(whole + fraction) * parts * 1024n ** BigInt(powers[1])
   if (ten >= 0) return amount * 10n ** BigInt(ten)
+
   const divisor = 10n ** BigInt(-ten)
   return (amount + divisor - 1n) / divisor
 }
@@ -50,5 +54,6 @@ export function formatByteQuantity(bytes: bigint): string {
     value /= 1024n
     unit++
   }
+
   return `${value}${units[unit]}`
 }

@@ -10,6 +10,7 @@ function cluster(answers: readonly bigint[], pods: readonly object[] = []) {
   const objects = new Map<string, KubeObject>([
     ['Namespace', { metadata: { name: 'tenant-acme', labels } }],
   ])
+
   const asked: (bigint | undefined)[] = []
   const reported: TenantResources[] = []
   const left = [...answers]
@@ -19,14 +20,17 @@ function cluster(answers: readonly bigint[], pods: readonly object[] = []) {
     apply: async ({ kind }: { kind: string }, object: KubeObject) =>
       void objects.set(kind, { ...objects.get(kind), ...object }),
   }
+
   const grantQuota = async ({ enforced, used }: GrantQuotaRequest) => {
     reported.push(used!)
     asked.push(enforced!.storageBytes)
     const storageBytes = left.shift()
+
     // The first answer takes longest.
     await new Promise((resolve) => setTimeout(resolve, left.length * 5))
     return { limits: TenantResources.fromPartial({ storageBytes: storageBytes! }) }
   }
+
   const world = { api, cluster: { api: { tenants: { grantQuota } } } }
   return {
     asked,
@@ -46,6 +50,7 @@ it('counts what the API server may allow, even before it says so', async () => {
     spec: { hard: { 'requests.storage': '10' } },
   })
   await grant('tenant-acme')
+
   const quota = objects.get('ResourceQuota')!
   objects.set('ResourceQuota', { ...quota, status: { hard: { 'requests.storage': '10' } } })
   await grant('tenant-acme')
@@ -67,11 +72,13 @@ it('reports the pods that Kubernetes missed in a recount', async () => {
     containers: [container],
     initContainers: [container, { ...container, restartPolicy: 'Always' }],
   }
+
   const pods = ['Running', 'Pending', 'Succeeded'].map((phase) => ({
     metadata: { name: phase },
     spec,
     status: { phase },
   }))
+
   const { grant, objects, reported } = cluster([0n], pods)
   const hard = { 'limits.cpu': '8', 'limits.memory': '8Gi', 'requests.nvidia.com/gpu': '8' }
   const used = { 'limits.cpu': '500m', 'limits.memory': '5Gi', 'requests.nvidia.com/gpu': '2' }

@@ -36,12 +36,14 @@ const QUOTAS: ObjectKind = {
   plural: 'resourcequotas',
   namespaced: true,
 }
+
 const RANGES: ObjectKind = {
   apiVersion: 'v1',
   kind: 'LimitRange',
   plural: 'limitranges',
   namespaced: true,
 }
+
 const NAME = 'tenant-quota'
 /** Annotation with the part of `spec.hard` that is an allowance for VMs, as JSON. */
 const ALLOWANCE = 'keelson.io/vm-allowance'
@@ -67,12 +69,15 @@ export function createQuotaGranter(
   allowanceOf: Allowances['of'] = watchAllowances(world.cluster).of,
 ): GrantQuota {
   const latest = new Map<string, Promise<void>>()
+
   return async (namespace) => {
     const before = latest.get(namespace) ?? Promise.resolve()
     const turn = before
       .catch(() => undefined)
       .then(async () => grant(world, namespace, await allowanceOf(namespace)))
+
     latest.set(namespace, turn)
+
     try {
       await turn
     } finally {
@@ -92,9 +97,11 @@ async function grant(
   ])
   // Nothing can be made in one that is on its way out, and others keep theirs as they like.
   if (!space || !isManagedByKeelson(space) || space.metadata.deletionTimestamp) return
+
   const asked = quota?.spec?.hard ?? {}
   const { hard = {}, used = {} } = quota?.status ?? {}
   const isStorageBounded = Object.keys(hard).some((name) => name.endsWith('requests.storage'))
+
   // Asked after the quota: what was let in by it is there by now.
   const claims = isStorageBounded ? await api.list<StorageClaim>(CLAIMS, { namespace }) : []
   const arePodsBounded = Object.keys(hard).some(isUsedByPods)
@@ -111,15 +118,18 @@ async function grant(
       maxAmounts(chargedOf(recounted, allowance, lastUsed), sumClaimedStorage(claims, hard)),
     ),
   })
+
   const granted = toHardLimits(most!)
   const added = sumAmounts([allowance.overhead, allowance.loan])
   const wanted = adjustAmounts(granted, added, 1n)
   const annotation = JSON.stringify(added, Object.keys(granted).sort())
   if (areHardLimitsEqual(wanted, asked) && annotation === written) return
+
   const metadata = { name: NAME, namespace, labels: MANAGED_BY_LABEL }
   const limits = defaultsFor(wanted)
   // A request may be waiting for the returned quota, so nothing else is done first.
   if (!sameData(limits, defaultsFor(asked))) await api.apply(RANGES, { metadata, spec: { limits } })
+
   const annotations = { [ALLOWANCE]: annotation }
   await api.apply(QUOTAS, { metadata: { ...metadata, annotations }, spec: { hard: wanted } })
 }
@@ -132,6 +142,7 @@ function chargedOf(
 ): Amounts {
   const own = adjustAmounts(used, overhead, -1n)
   const before = Object.keys(loan).length > 0 && lastCharged()
+
   // Until the target pod exists, subtracting its loan would hide other pods.
   return before ? maxAmounts(adjustAmounts(own, loan, -1n), toHardLimits(before)) : own
 }
@@ -146,8 +157,10 @@ const DEFAULTS: Readonly<Record<string, { readonly limit: string; readonly reque
 function defaultsFor(hard: Amounts): readonly object[] {
   const bounded = Object.entries(DEFAULTS).filter(([name]) => `limits.${name}` in hard)
   if (bounded.length === 0) return []
+
   const each = (which: 'limit' | 'request') =>
     Object.fromEntries(bounded.map(([name, amounts]) => [name, amounts[which]]))
+
   return [{ type: 'Container', default: each('limit'), defaultRequest: each('request') }]
 }
 
@@ -160,6 +173,7 @@ export function createQuotaController(
   const quotas = objects(QUOTAS, ({ metadata: { name, namespace = '' } }) => ({
     metadata: { name, namespace },
   }))
+
   return {
     name: 'quotas',
     follow(look) {
@@ -172,6 +186,7 @@ export function createQuotaController(
     },
     async reconcile(namespace) {
       if (!cluster.tenants.all().has(tenantNameOf(namespace))) return undefined
+
       await ifFound(grant(namespace))
       return quotas.all().has(`${namespace}/${NAME}`) ? PERIOD_MS : UNBOUNDED_MS
     },

@@ -32,14 +32,18 @@ export async function syncTenantRecord({ api }: Cluster, tenant: Tenant): Promis
     await api.tenants.createTenant({ kubernetes, name, spec: { parent, ...wanted } })
     return
   }
+
   const { kubernetes: owner, resourceVersion: expectedResourceVersion } = record.meta!
   // An object that showed it, and no longer does, was handed over.
-  if (!owner && namespace !== ROOT_NAMESPACE && !isManagedByKeelson(tenant))
+  if (!owner && namespace !== ROOT_NAMESPACE && !isManagedByKeelson(tenant)) {
     throw new KeelsonError('ALREADY_EXISTS', `tenant "${name}" was made in Keelson`, {
       details: ['change it there, or choose another name'],
     })
+  }
+
   const spec = { ...record.spec, ...wanted }
   if (owner?.uid === kubernetes.uid && sameData(record.spec, spec)) return
+
   await api.tenants.updateTenant({ expectedResourceVersion, kubernetes, name, spec })
 }
 

@@ -39,8 +39,10 @@ export async function advanceTenantDeletion(
 async function childrenOf({ api }: ControllerContext, namespace: string, tenants: Tenants) {
   const children = [...tenants.values()].filter(({ metadata }) => metadata.namespace === namespace)
   const shown = children.filter(isReadOnly)
-  if (shown.length > 0)
+  if (shown.length > 0) {
     return `${listOf('tenant', shown.map(nameOf))}, made in Keelson: delete it there`
+  }
+
   return removeAll(api, KIND, children)
 }
 
@@ -57,9 +59,11 @@ function strangersOf({ cluster }: ControllerContext, tenant: string): string | u
     const all = [...cluster[kind].all().values()].map(({ meta }) => meta!)
     const strange = all.filter((meta) => meta.tenant === tenant && !meta.kubernetes)
     const names = strange.map(({ name }) => name)
-    if (names.length > 0)
+    if (names.length > 0) {
       return `${listOf(what, names)}, made in Keelson: delete it there if it is no longer needed`
+    }
   }
+
   return undefined
 }
 
@@ -67,14 +71,17 @@ async function appsIn({ api }: ControllerContext, namespace: string): Promise<st
   const kinds = (await api.kindsIn(KIND.apiVersion)).filter(({ plural }) => plural !== KIND.plural)
   const stages = [kinds.filter(({ plural }) => !LAST.includes(plural))]
   for (const last of LAST) stages.push(kinds.filter(({ plural }) => plural === last))
+
   for (const stage of stages) {
     const left: string[] = []
     for (const kind of stage) {
       const waited = await removeAll(api, kind, await api.list(kind, { namespace }))
       if (waited !== undefined) left.push(waited)
     }
+
     if (left.length > 0) return left.join(', ')
   }
+
   return undefined
 }
 
@@ -85,12 +92,14 @@ async function removeNamespace(
   const seen = await api.get<KubeObject & { readonly status?: Terminating }>(NAMESPACES, name)
   // One that is not guarded was never the tenant's, or was left to its owner.
   if (seen?.metadata.labels?.[GUARDED_MARKER] === undefined) return undefined
+
   if (!seen.metadata.deletionTimestamp) {
     await api.patch(NAMESPACES, name, {
       metadata: { labels: { [GUARDED_MARKER]: DELETION_ALLOWED } },
     })
     await api.remove(NAMESPACES, seen)
   }
+
   const left = (seen.status?.conditions ?? []).filter(({ status }) => status === 'True')
   return [`namespace ${name}`, ...left.map(({ message }) => message)].join(': ')
 }
@@ -113,8 +122,10 @@ async function removeAll(
   kind: ObjectKind,
   objects: readonly KubeObject[],
 ): Promise<string | undefined> {
-  for (const object of objects)
+  for (const object of objects) {
     if (!object.metadata.deletionTimestamp) await api.remove(kind, object)
+  }
+
   return objects.length === 0 ? undefined : listOf(kind.kind, objects.map(nameOf))
 }
 

@@ -9,7 +9,6 @@ import { MANAGED_BY_LABEL } from '../published/index.ts'
 
 /** Levels of access, the least first. */
 export const ACCESS_LEVELS = ['view', 'use', 'admin', 'super-admin'] as const
-/** One of them. */
 export type AccessLevel = (typeof ACCESS_LEVELS)[number]
 
 const ROLES: ObjectKind = {

@@ -24,12 +24,15 @@ export function createRootDomainController({ api, objects }: ControllerContext):
       const { rootHost } = await readSettings(api)
       const root = tenants.all().get(key)
       if (!root || !rootHost || root.spec.host === rootHost) return SETTINGS_POLL_MS
+
       const { annotations, resourceVersion } = root.metadata
-      if (!root.spec.host || root.spec.host === annotations?.[FROM_SETTINGS])
+      if (!root.spec.host || root.spec.host === annotations?.[FROM_SETTINGS]) {
         await api.patch(KIND, key, {
           metadata: { resourceVersion, annotations: { [FROM_SETTINGS]: rootHost } },
           spec: { host: rootHost },
         })
+      }
+
       return SETTINGS_POLL_MS
     },
   }

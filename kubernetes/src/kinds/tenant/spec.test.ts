@@ -9,6 +9,7 @@ it.each(ISOLATION_LEVELS)('says all that is wanted, and takes it back: %s', (iso
     nodeSelector: 'pool=shop',
     resourceQuotas: { storage: '5Gi' },
   }
+
   expect(toObjectSpec(TenantSpec.fromPartial(toCoordinatorSpec(spec)))).toEqual(spec)
 })
 

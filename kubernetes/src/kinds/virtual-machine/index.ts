@@ -30,22 +30,29 @@ function keepSimpleVms(world: ControllerContext): Controller {
     async reconcile(key) {
       const vm = vms.all().get(key)
       if (!vm || vm.metadata.deletionTimestamp) return undefined
+
       await Promise.all([disks.listed, instances.listed])
+
       const [disk, instance] = [disks.all().get(key), instances.all().get(key)]
-      for (const seen of [disk, instance])
+      for (const seen of [disk, instance]) {
         if (isForeign(vm, seen)) {
           const message = `there is another ${seen!.kind} "${vm.metadata.name}": delete one`
           const fact = { status: 'False', reason: 'NameTaken', message } as const
           await updateObjectStatus(world, SIMPLE_VMS, vm, [{ type: 'Ready', ...fact }])
           return AGAIN_MS
         }
+      }
+
       const wanted = toVmDisk(vm, true)
       const hasImage = resolveDiskSource(wanted, claimed()).as !== 'Missing'
+
       // What a disk begins with is decided once.
       const { storage } = wanted.spec
       if (!disk) await api.create(VM_DISKS, toVmDisk(vm, hasImage))
       else if (disk.spec.storage !== storage) await api.patch(VM_DISKS, key, { spec: { storage } })
+
       await api.apply(VM_INSTANCES, toVmInstance(vm))
+
       const { conditions = [], phase, host, address } = instance?.status ?? {}
       const fields = { phase: phase ?? null, host: host ?? null, address: address ?? null }
       await updateObjectStatus(world, SIMPLE_VMS, vm, conditions, fields)

@@ -48,6 +48,7 @@ export function createVmDiskController(world: ControllerContext): Controller {
   const grow = createDiskResizer(world)
   const dispose = createDiskDeleter(world)
   const hasImporter = isInstalled(world, 'datavolumes.cdi.kubevirt.io')
+
   /** Keys of disks by the names of their volumes. */
   const keys = new Map<string, string>()
 
@@ -62,6 +63,7 @@ export function createVmDiskController(world: ControllerContext): Controller {
     await updateObjectStatus(world, VM_DISKS, disk, [
       { type: 'Ready', status: 'False', ...waiting },
     ])
+
     return againMs
   }
 
@@ -69,8 +71,11 @@ export function createVmDiskController(world: ControllerContext): Controller {
   async function make(disk: VmDisk, beginning: ResolvedDiskSource): Promise<number | undefined> {
     const found = findClass(disk.spec.storageClass, classes.all())
     if (typeof found === 'string') return wait(disk, { reason: 'NoClass', message: found })
-    if (beginning.as === 'Missing')
+
+    if (beginning.as === 'Missing') {
       return wait(disk, { reason: 'SourceMissing', message: beginning.message })
+    }
+
     const { creationTimestamp = '', name, namespace = '', uid = '' } = disk.metadata
     const kubernetes = { kind: VM_DISKS.kind, namespace, name, uid }
     const owner = { tenant: tenantOf(namespace), kubernetes }
@@ -78,12 +83,14 @@ export function createVmDiskController(world: ControllerContext): Controller {
     if (beginning.as === 'Copy') {
       const importing = beginning.claim && (await fillingOf(beginning.claim))
       if (importing) return wait(disk, { reason: 'SourceNotReady', message: importing })
+
       const { replicas, sizeBytes, storageClass } = wanted.spec
       const copy = { volume: beginning.volume.meta!.name, name: wanted.name }
       const like = { replicas, sizeBytes, storageClass }
       await cluster.api.volumes.cloneVolume({ ...copy, ...owner, ...like })
       return undefined
     }
+
     const maker = isPendingCloneSource(disk, disks.all().values())
       ? undefined
       : findCreatingVm(disk, users.all().values(), cluster.virtualMachines.all())
@@ -91,8 +98,10 @@ export function createVmDiskController(world: ControllerContext): Controller {
       const message = `the disk is created together with VMInstance "${maker.metadata.name}"`
       return wait(disk, { reason: 'WaitsForMachine', message })
     }
+
     const earlyMs = Date.parse(creationTimestamp) + TOGETHER_MS - now()
     if (earlyMs > 0) return earlyMs
+
     await cluster.api.volumes.createVolume({ ...wanted, ...owner, omitReport: true })
     return undefined
   }
@@ -101,12 +110,14 @@ export function createVmDiskController(world: ControllerContext): Controller {
   async function tend(disk: VmDisk, volume: Volume, beginning: ResolvedDiskSource) {
     const { name, namespace = '' } = disk.metadata
     const isFilled = beginning.as !== 'Fill'
-    if (!isFilled && !(await hasImporter()))
+    if (!isFilled && !(await hasImporter())) {
       return wait(disk, {
         reason: 'NoImporter',
         message:
           'cannot populate the disk: install CDI, the Containerized Data Importer of KubeVirt',
       })
+    }
+
     const claimName = `${DISK_PREFIX}${name}`
     const found = findClass(disk.spec.storageClass, classes.all())
     const trouble = await claim(volume, {
@@ -116,6 +127,7 @@ export function createVmDiskController(world: ControllerContext): Controller {
       owner: [ownerReference(VM_DISKS, disk)],
       ...(beginning.as === 'Fill' && { fill: beginning.with }),
     })
+
     const growing = await grow(disk, volume)
     const filling = isFilled ? undefined : await fillingOf(`${namespace}/${claimName}`)
     const waiting =
@@ -123,6 +135,7 @@ export function createVmDiskController(world: ControllerContext): Controller {
       (growing && { reason: 'Growing', message: growing }) ||
       (filling && { reason: 'Filling', message: filling }) ||
       undefined
+
     await updateObjectStatus(
       world,
       VM_DISKS,
@@ -130,6 +143,7 @@ export function createVmDiskController(world: ControllerContext): Controller {
       [diskReadyCondition(volume, waiting)],
       diskStatusFields(volume),
     )
+
     return waiting && SOON_MS
   }
 
@@ -139,6 +153,7 @@ export function createVmDiskController(world: ControllerContext): Controller {
       disks.onChange((key) => {
         const disk = disks.all().get(key)
         if (disk) keys.set(volumeName(disk), key)
+
         look(key)
       })
       cluster.volumes.onChange((name) => {
@@ -154,8 +169,10 @@ export function createVmDiskController(world: ControllerContext): Controller {
       await Promise.all([users.listed, classes.listed])
       const disk = disks.all().get(key)
       if (!disk) return undefined
+
       const volume = cluster.volumes.all().get(volumeName(disk))
       if (disk.metadata.deletionTimestamp) return dispose(disk, volume)
+
       if (!isHeld(disk)) {
         await hold(api, VM_DISKS, disk)
         return undefined
@@ -166,6 +183,7 @@ export function createVmDiskController(world: ControllerContext): Controller {
       const beginning: ResolvedDiskSource = isRestored
         ? { as: 'Blank' }
         : resolveDiskSource(disk, claimed())
+
       try {
         return volume ? await tend(disk, volume, beginning) : await make(disk, beginning)
       } catch (error) {

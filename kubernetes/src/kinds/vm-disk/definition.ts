@@ -7,10 +7,8 @@ import {
   type Schema,
 } from '../apps-group/index.ts'
 
-/** Disks of VMs. */
 export const VM_DISKS = appKind('VMDisk', 'vmdisks')
 
-/** A disk of VMs. */
 export interface VmDisk extends AppObject {
   readonly spec: {
     /** What it begins with; nothing for a blank one. */

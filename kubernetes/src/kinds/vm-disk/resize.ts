@@ -17,6 +17,7 @@ interface SizedClaim extends Claim {
 /** Creates the function that grows a disk's volume and returns the reason for any wait. */
 export function createDiskResizer({ api, cluster, objects }: ControllerContext) {
   const claims = objects<SizedClaim>(CLAIMS)
+
   return async (disk: VmDisk, volume: Volume): Promise<string | undefined> => {
     const sizeBytes = diskSizeBytes(disk)
     const { name, namespace } = disk.metadata
@@ -26,11 +27,15 @@ export function createDiskResizer({ api, cluster, objects }: ControllerContext) 
     // The claim first: a quota of its namespace may refuse it. Kubernetes grows only what is bound.
     if (claim && asked < Number(sizeBytes)) {
       if (claim.status?.phase !== 'Bound') return 'the disk grows once its claim is bound'
+
       const storage = `${sizeBytes / 1_024n}Ki`
       await api.patch(CLAIMS, key, { spec: { resources: { requests: { storage } } } })
     }
-    if (volume.spec!.sizeBytes < sizeBytes)
+
+    if (volume.spec!.sizeBytes < sizeBytes) {
       await cluster.api.volumes.resizeVolume({ name: volume.meta!.name, sizeBytes })
+    }
+
     return volume.status!.actualSizeBytes < sizeBytes
       ? `growing to ${formatSize(Number(sizeBytes))}`
       : undefined

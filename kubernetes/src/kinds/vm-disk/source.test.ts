@@ -11,6 +11,7 @@ const object = (driver: string, volumeHandle: string) => ({
   metadata: { name: volumeHandle },
   spec: { csi: { driver, volumeHandle } },
 })
+
 const volume = Volume.fromPartial({ meta: { name: 'golden' } })
 const known: ClaimLookup = {
   claims: new Map([
@@ -24,6 +25,7 @@ const known: ClaimLookup = {
   ]),
   volumes: new Map([['golden', volume]]),
 }
+
 const disk = (source?: VmDisk['spec']['source']): VmDisk => ({
   metadata: { name: 'new', namespace: 'tenant-shop' },
   spec: { ...(source && { source }), storage: '5Gi', storageClass: 'replicated' },
@@ -76,10 +78,12 @@ it('names the images that there are', () => {
 it('asks for what the class says', () => {
   const classOf = (name: string, provisioner: string, annotations = {}) =>
     [name, { metadata: { name, annotations }, provisioner, parameters: { replicas: '2' } }] as const
+
   const classes = new Map([
     classOf('replicated', 'csi.keelson.io'),
     classOf('other', 'other', { 'storageclass.kubernetes.io/is-default-class': 'true' }),
   ])
+
   const found = findClass('replicated', classes)
   expect(found).toBe(classes.get('replicated'))
   expect(buildVolumeRequest(disk(), classes.get('replicated')!)).toMatchObject({

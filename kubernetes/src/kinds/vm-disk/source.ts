@@ -30,11 +30,14 @@ export function resolveDiskSource(
   if (http) return { as: 'Fill', with: { http: { url: http.url } } }
   if (upload) return { as: 'Fill', with: { upload: {} } }
   if (volume) return copyOfVolume(volume.name, metadata.namespace ?? '', known)
+
   if (disk) {
     const message = `waiting for source disk "${disk.name}"`
     return copyOf([`${metadata.namespace}/${DISK_PREFIX}${disk.name}`], known, message)
   }
+
   if (!image) return { as: 'Blank' }
+
   const keys = IMAGE_PREFIXES.map((prefix) => `${IMAGE_NAMESPACE}/${prefix}${image.name}`)
   return copyOf(keys, known, `there is no image "${image.name}": ${imagesIn(known)}`)
 }
@@ -42,9 +45,11 @@ export function resolveDiskSource(
 function copyOf(keys: readonly string[], known: ClaimLookup, message: string): ResolvedDiskSource {
   const key = keys.find((one) => known.claims.get(one)?.spec.volumeName)
   if (key === undefined) return { as: 'Missing', message }
+
   const object = known.persistentVolumes.get(known.claims.get(key)!.spec.volumeName!)
   const volume = known.volumes.get(handleOf(object) ?? '')
   if (volume) return { as: 'Copy', volume, claim: key }
+
   const [namespace, name] = key.split('/')
   return { as: 'Fill', with: { pvc: { namespace, name } }, claim: key }
 }
@@ -55,6 +60,7 @@ function copyOfVolume(name: string, namespace: string, known: ClaimLookup): Reso
   const isOffered = ({ meta }: Volume): boolean =>
     (meta!.tenant ?? '') === tenant &&
     (tenant !== '' || meta!.labels[NAMESPACE_LABEL] === namespace)
+
   const volume = [...(tenant ? [flatName(`${tenant}/${name}`)] : []), name]
     .map((one) => known.volumes.get(one))
     .find((one) => one && isOffered(one))
@@ -62,6 +68,7 @@ function copyOfVolume(name: string, namespace: string, known: ClaimLookup): Reso
     const scope = tenant ? `of tenant ${tenant}` : `with the label ${NAMESPACE_LABEL}=${namespace}`
     return { as: 'Missing', message: `waiting for volume "${name}" ${scope}` }
   }
+
   const handles = [...known.persistentVolumes.values()].map(handleOf)
   if (!claimOf(volume) && !handles.includes(volume.meta!.name)) return { as: 'Copy', volume }
   return {
@@ -75,6 +82,7 @@ function imagesIn({ claims }: ClaimLookup): string {
     const prefix = IMAGE_PREFIXES.find((one) => key.startsWith(`${IMAGE_NAMESPACE}/${one}`))
     return prefix ? key.slice(IMAGE_NAMESPACE.length + 1 + prefix.length) : []
   })
+
   return names.length > 0
     ? `there are ${[...new Set(names)].sort().join(', ')}`
     : `namespace ${IMAGE_NAMESPACE} has none; create a VMDisk with that name there`

@@ -23,6 +23,7 @@ it.each([
 it('tells how far an import is, and what hinders it', () => {
   const filling = (status: object) =>
     cdiImportProgress({ metadata: { name: 'root', namespace: 'shop' }, status })
+
   expect([cdiImportProgress(undefined), filling({ phase: 'Succeeded' })]).toEqual([
     undefined,
     undefined,

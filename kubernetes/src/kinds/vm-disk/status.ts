@@ -25,8 +25,11 @@ export function diskReadyCondition(
   waiting: NotReadyReason | undefined,
 ): ConditionInput {
   if (waiting) return { type: 'Ready', status: 'False', ...waiting }
-  if (status!.phase === VolumePhase.VOLUME_PHASE_READY)
+
+  if (status!.phase === VolumePhase.VOLUME_PHASE_READY) {
     return { type: 'Ready', status: 'True', reason: 'Ready', message: '' }
+  }
+
   const state = UNHEALTHY[status!.phase] ?? CREATING
   const message = failingConditionsText(status!.conditions) || state.message
   return { type: 'Ready', status: 'False', reason: state.reason, message }
@@ -46,6 +49,7 @@ export function diskStatusFields({ meta, spec, status }: Volume) {
 export function cdiImportProgress(filling: DataVolume | undefined): string | undefined {
   const { conditions = [], phase = 'Pending', progress = 'N/A' } = filling?.status ?? {}
   if (!filling || phase === 'Succeeded') return undefined
+
   const { name, namespace } = filling.metadata
   const trouble = conditions.find(({ message, type }) => type === 'Running' && message)
   const parts = [phase, ...(progress === 'N/A' ? [] : [progress]), trouble?.message ?? []].flat()

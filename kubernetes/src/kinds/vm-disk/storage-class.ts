@@ -28,10 +28,12 @@ export function findClass(
   const found = name
     ? classes.get(name)
     : all.find(({ metadata }) => metadata.annotations?.[DEFAULT] === 'true')
-  if (!found)
+  if (!found) {
     return name
       ? `there is no StorageClass "${name}"; ${names}`
       : `there is no default StorageClass: set storageClass; ${names}`
+  }
+
   if (found.provisioner === DRIVER) return found
   return `StorageClass "${found.metadata.name}" is provisioned by ${found.provisioner}, not by Keelson; ${names}`
 }

@@ -9,6 +9,7 @@ const disk = (name: string, source = {}): VmDisk => ({
   metadata: { name, namespace: 'shop' },
   spec: { source, storage: '1Gi', storageClass: 'replicated' },
 })
+
 const user = (name: string, disks: readonly string[], namespace = 'shop'): DiskUser => ({
   metadata: { name, namespace },
   spec: { disks: disks.map((one) => ({ name: one })) },
@@ -19,12 +20,14 @@ it('makes a disk with the first machine that asks for it', () => {
   const users = [user('far', ['root'], 'other'), user('web', ['root']), user('large', many)]
   const makerFor = (name: string, vms = new Map<string, VirtualMachine>()) =>
     findCreatingVm(disk(name), users, vms)?.metadata.name
+
   expect(['root', 'disk-7', 'disk-8', 'alone'].map((name) => makerFor(name))).toEqual([
     'web',
     'large',
     undefined,
     undefined,
   ])
+
   // A machine that is there gets no more volumes of its own.
   const web = recordName('VMInstance', 'shop', 'web')
   expect(makerFor('root', new Map([[web, VirtualMachine.fromPartial({})]]))).toBeUndefined()
@@ -43,5 +46,6 @@ it('finds the machines that use a volume', () => {
     meta: { name: 'web' },
     status: { disks: [{ volume: 'v1' }] },
   })
+
   expect(['v1', 'v2'].map((volume) => vmsUsingVolume(volume, [vm]))).toEqual([['web'], []])
 })

@@ -40,10 +40,12 @@ export function findCreatingVm(
   for (const user of users) {
     const { deletionTimestamp, name, namespace = '' } = user.metadata
     if (namespace !== metadata.namespace || deletionTimestamp) continue
+
     const index = (user.spec.disks ?? []).findIndex((disk) => disk.name === metadata.name)
     if (index < 0 || !isCreatedWithVm(index)) continue
     if (!vms.has(recordName('VMInstance', namespace, name))) return user
   }
+
   return undefined
 }
 

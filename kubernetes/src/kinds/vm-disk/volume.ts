@@ -10,7 +10,6 @@ const BLOCK_BYTES = 4_096
 /** No volume is smaller. */
 const SMALLEST_BYTES = 2 ** 20
 
-/** Name of the volume. */
 export function volumeName({ metadata: { name, namespace = '' } }: VmDisk): string {
   return recordName(VM_DISKS.kind, namespace, name)
 }

@@ -35,27 +35,32 @@ function hasProxy(world: Pick<ControllerContext, 'api' | 'now'>): Promise<boolea
 export function createCompanionReconciler(world: Pick<ControllerContext, 'api' | 'now' | 'tell'>) {
   const { api } = world
   const apply = createApplier(world)
+
   return async (instance: VmInstance): Promise<void> => {
     for (const secret of buildSecrets(instance)) await apply(SECRETS, secret)
     const { external, externalMethod } = instance.spec
     const isProxied = external === true && (await hasProxy(world))
-    if (external && externalMethod === 'WholeIP' && !isProxied)
+    if (external && externalMethod === 'WholeIP' && !isProxied) {
       world.tell({
         object: { ...VM_INSTANCES, metadata: instance.metadata },
         type: 'Warning',
         reason: 'NoProxy',
         message: 'only externalPorts are reachable: install cozy-proxy to use WholeIP',
       })
+    }
+
     const service = buildService(instance, isProxied)
     try {
       await apply(SERVICES, service)
     } catch (error) {
       if (!isCode(error, 'INVALID_ARGUMENT')) throw error
+
       // A Service cannot change between an in-cluster name and an external address, so it is
       // recreated.
       const { name, namespace } = service.metadata
       const seen = await api.get<Service>(SERVICES, `${namespace}/${name}`)
       if (!seen || !isManagedByKeelson(seen) || seen.spec.type === service.spec.type) throw error
+
       await api.remove(SERVICES, seen)
       await apply(SERVICES, service)
     }

@@ -41,6 +41,7 @@ export function createVmInstanceController(world: ControllerContext): Controller
   const ownNetworks = createKeelsonNetworkFinder(world)
   const addresses = watchPendingAddresses(world, VM_INSTANCES.kind, () => instances.all())
   const hasEngine = isInstalled(world, 'virtualmachines.kubevirt.io')
+
   /** Object keys by VM name. */
   const keys = new Map<string, string>()
 
@@ -54,6 +55,7 @@ export function createVmInstanceController(world: ControllerContext): Controller
       ...(await addresses.warningsOf(instance)),
       ...(manifestOf(instance, disks.all()) ? [] : [TOO_LARGE]),
     ])
+
     await updateObjectStatus(world, VM_INSTANCES, instance, [...facts, ...warnings], fields)
   }
 
@@ -71,19 +73,24 @@ export function createVmInstanceController(world: ControllerContext): Controller
           { type: 'Placed', ...fact },
           { type: 'Ready', ...fact },
         ]
+
     await tell(instance, facts, vm)
     return AGAIN_MS
   }
 
   async function dispose(instance: VmInstance, vm: VirtualMachine | undefined) {
     if (!isHeld(instance)) return undefined
+
     if (!vm) {
       await letGo(api, VM_INSTANCES, instance)
       return undefined
     }
+
     const { deletionRequestedAt, name } = vm.meta!
-    if (!deletionRequestedAt)
+    if (!deletionRequestedAt) {
       await cluster.api.virtualMachines.deleteVirtualMachine({ name, keepVolumes: true })
+    }
+
     await tell(instance, instanceConditions(vm, await hasEngine()), vm)
     return SOON_MS
   }
@@ -107,13 +114,17 @@ export function createVmInstanceController(world: ControllerContext): Controller
         tenant: tenantOf(namespace),
         kubernetes,
       })
+
       return
     }
+
     const spec = changedSpec(vm, instance, size, found, networks)
+
     // An object that was lost with its API server and recreated adopts its VM.
     const stored = vm.meta!.kubernetes
     const isOutdated = stored?.uid !== uid || stored.manifest !== manifest
     if (!spec && !isOutdated) return
+
     await calls.updateVirtualMachine({
       name: vm.meta!.name,
       ...(spec && { spec, expectedResourceVersion: vm.meta!.resourceVersion }),
@@ -130,10 +141,12 @@ export function createVmInstanceController(world: ControllerContext): Controller
         const instance = instances.all().get(key)
         const { name, namespace = '' } = instance?.metadata ?? { name: '' }
         if (instance) keys.set(recordName(VM_INSTANCES.kind, namespace, name), key)
+
         for (const disk of instance?.spec.disks ?? []) {
           const diskKey = `${namespace}/${disk.name}`
           users.set(diskKey, (users.get(diskKey) ?? new Set()).add(key))
         }
+
         look(key)
       })
       addresses.onChange(look)
@@ -149,26 +162,33 @@ export function createVmInstanceController(world: ControllerContext): Controller
       await Promise.all([disks.listed, classes.listed])
       const instance = instances.all().get(key)
       if (!instance) return undefined
+
       const { name, namespace = '' } = instance.metadata
       const record = recordName(VM_INSTANCES.kind, namespace, name)
       const vm = cluster.virtualMachines.all().get(record)
       if (instance.metadata.deletionTimestamp) return dispose(instance, vm)
+
       if (!isHeld(instance)) {
         await hold(api, VM_INSTANCES, instance)
         return undefined
       }
-      if (vm?.meta?.deletionRequestedAt)
+
+      if (vm?.meta?.deletionRequestedAt) {
         return refuse(
           instance,
           undefined,
           'NameInUse',
           'the previous VM of this name is still being deleted',
         )
+      }
+
       const size = await resolveInstanceSize(api, instance)
       if (typeof size === 'string') return refuse(instance, vm, 'NoSuchType', size)
+
       const known = { ...claimed(), disks: disks.all(), classes: classes.all() }
       const found = resolveInstanceDisks(instance, known, !vm)
       if (typeof found === 'string') return refuse(instance, vm, 'WaitsForDisks', found)
+
       try {
         await companion(instance)
         await follow(instance, vm, size, found)
@@ -177,6 +197,7 @@ export function createVmInstanceController(world: ControllerContext): Controller
         const reason = code === 'RESOURCE_EXHAUSTED' ? 'NoRoom' : 'Refused'
         return refuse(instance, vm, reason, [message, ...details].join('; '))
       }
+
       // The status of a created or changed VM is written once the coordinator reports it.
       if (vm) await tell(instance, instanceConditions(vm, await hasEngine()), vm)
       return undefined

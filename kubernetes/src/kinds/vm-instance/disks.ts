@@ -34,14 +34,18 @@ export function resolveInstanceDisks(
     const names = missing.map((name) => `"${name}"`).join(', ')
     return `it waits for VMDisk ${names} of namespace ${metadata.namespace}, which does not exist`
   }
+
   const found: Disk[] = []
   for (const [index, name] of wanted.entries()) {
     const disk = known.disks.get(keyOf(name))!
     if (disk.metadata.deletionTimestamp) return `VMDisk "${name}" is being deleted`
+
     const one = diskOf(disk, known, isNew && isCreatedWithVm(index))
     if (typeof one === 'string') return one
+
     found.push(one)
   }
+
   return found
 }
 
@@ -50,11 +54,13 @@ function diskOf(disk: VmDisk, known: DiskLookups, mayMake: boolean): Disk | stri
   const volume = volumeName(disk)
   const there = { name, volume, isReadOnly: disk.spec.optical === true }
   if (known.volumes.has(volume)) return there
+
   const { as } = resolveDiskSource(disk, known)
   if (!mayMake || as === 'Copy' || as === 'Missing') {
     const ready = disk.status?.conditions?.find(({ type }) => type === 'Ready')
     return `it waits for VMDisk "${name}": ${ready?.message || 'its volume is not made yet'}`
   }
+
   const found = findClass(disk.spec.storageClass, known.classes)
   if (typeof found === 'string') return `VMDisk "${name}": ${found}`
   return { ...there, make: buildVolumeRequest(disk, found) }

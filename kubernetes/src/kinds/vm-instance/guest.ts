@@ -11,20 +11,23 @@ import { instanceNetworkNames } from './networks.ts'
 import { firmwareUuid, fullName, secretNames, serviceSelector } from './objects.ts'
 import { resolveInstanceSize } from './size.ts'
 
-/** Creates the resolver. */
 export function createInstanceGuestResolver(world: ControllerContext): GuestResolver {
   const { api, objects } = world
   const instances = objects<VmInstance>(VM_INSTANCES)
   const disks = objects<VmDisk>(VM_DISKS)
+
   const resolve: GuestResolver['resolve'] = async (vm, { name, namespace, uid }) => {
     if (uid === '') return createRestoredObjects(world, vm)
 
     await Promise.all([instances.listed, disks.listed])
+
     const instance = instances.all().get(`${namespace}/${name}`)
     if (instance?.metadata.uid !== uid) return `VMInstance ${namespace}/${name} is gone`
+
     const { spec } = instance
     const size = await resolveInstanceSize(api, instance)
     if (typeof size === 'string') return size
+
     const preference = spec.instanceProfile ?? ''
     return {
       namespace,
@@ -49,6 +52,7 @@ export function createInstanceGuestResolver(world: ControllerContext): GuestReso
       ...secretNames(instance),
     }
   }
+
   return {
     resolve,
     follow(look) {
@@ -62,7 +66,9 @@ export function createInstanceGuestResolver(world: ControllerContext): GuestReso
 
 function bootloaderOf(firmware: VmInstance['spec']['firmware']) {
   const { bootloader, efiPersistent = false, secureBoot = false } = firmware ?? {}
-  if (bootloader === 'uefi')
+  if (bootloader === 'uefi') {
     return { bootloader: { efi: { secureBoot, persistent: efiPersistent } } }
+  }
+
   return bootloader === 'bios' ? { bootloader: { bios: {} } } : {}
 }

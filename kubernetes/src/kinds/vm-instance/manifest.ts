@@ -52,6 +52,7 @@ export async function createRestoredObjects(
   const { virtualMachine } = await cluster.api.virtualMachines.getVirtualMachine({
     name: meta!.name,
   })
+
   const { disks, instance } = restoredObjects(virtualMachine!)
   const title = `VMInstance ${instance.metadata.namespace}/${instance.metadata.name}`
 

@@ -28,6 +28,7 @@ export function createKeelsonNetworkFinder({
     const there = new Set(
       vm?.spec?.interfaces.flatMap(({ name, network }) => (ports.has(name) ? network : [])),
     )
+
     const own: string[] = []
     for (const name of instanceNetworkNames(spec)) {
       // What the namespace defines itself comes first.
@@ -37,6 +38,7 @@ export function createKeelsonNetworkFinder({
           (await canUse(cluster, tenantOf(namespace!), name)))
       if (isOwn) own.push(name)
     }
+
     return own
   }
 }
@@ -53,5 +55,6 @@ async function canUse(
     const isShared = spec?.sharedWithChildren && isWithin(tenant, meta?.tenant ?? '')
     if (meta && (tenant === '' || meta.tenant === tenant || isShared)) return true
   }
+
   return false
 }

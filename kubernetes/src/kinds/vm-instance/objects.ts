@@ -50,6 +50,7 @@ export function secretNames(instance: VmInstance) {
 export function buildSecrets(instance: VmInstance): readonly Secret[] {
   const { cloudInit, sshKeys = [] } = instance.spec
   const encode = (text: string) => Buffer.from(text).toString('base64')
+
   // Without user data a guest would not look for the keys that are beside it.
   const userData = cloudInit || '#cloud-config\n'
   const names = secretNames(instance)
@@ -67,7 +68,6 @@ export function buildSecrets(instance: VmInstance): readonly Secret[] {
 /** An unused port: a Service must have at least one. */
 const NO_PORT = 65_535
 
-/** A Service. */
 export interface Service extends KubeObject {
   readonly spec: { readonly type: string; readonly [field: string]: unknown }
 }
@@ -77,17 +77,21 @@ export function buildService(instance: VmInstance, hasProxy = true): Service {
   const { external, externalAllowICMP = true, externalMethod, externalPorts = [] } = instance.spec
   const selector = serviceSelector(instance)
   const user = { 'apps.cozystack.io/user-service': 'true' }
-  if (!external)
+  if (!external) {
     return {
       metadata: metaOf(instance, '', user),
       spec: { type: 'ClusterIP', clusterIP: 'None', selector, ports: [{ port: NO_PORT }] },
     }
+  }
+
   const isWhole = externalMethod === 'WholeIP'
   const ports = externalPorts.map((port) => ({ name: `port-${port}`, port, targetPort: port }))
+
   // Cozystack's proxy lets in TCP and UDP: with this port the address is there and nothing open.
   const none = isWhole
     ? { port: NO_PORT }
     : { name: 'no-ports', port: NO_PORT, protocol: 'SCTP' as const }
+
   return {
     metadata: {
       ...metaOf(instance, '', {

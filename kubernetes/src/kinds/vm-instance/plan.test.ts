@@ -10,10 +10,12 @@ const instance = (spec: VmInstance['spec'] = {}): VmInstance => ({
   metadata: { name: 'test', namespace: 'tenant-test', uid: 'u' },
   spec,
 })
+
 const size = (guest: number) => ({
   compute: instanceTypeToDemand({ cpu: { guest }, memory: { guest: '1Gi' } }),
   sockets: 1,
 })
+
 const make = { name: 'v1', spec: { sizeBytes: 2n ** 30n } }
 const root = { name: 'root', volume: 'v1', isReadOnly: false }
 
@@ -31,6 +33,7 @@ it('makes disks together with the machine, and keeps them', () => {
     { ...root, make },
     { name: 'iso', volume: 'v2', isReadOnly: true },
   ])
+
   expect(disks).toEqual([
     {
       name: 'root',
@@ -45,6 +48,7 @@ it('changes only what is to be different', () => {
   const spec = newVm(instance(), size(1), [{ ...root, make }])
   const vm = VirtualMachine.fromPartial({ spec, status: { disks: [{ volume: 'v1' }] } })
   expect(changedSpec(vm, instance(), size(1), [root])).toBeUndefined()
+
   const more = { name: 'data', volume: 'v2', isReadOnly: false }
   const changed = changedSpec(vm, instance({ running: false }), size(2), [root, more])
   expect(changed).toMatchObject({
@@ -94,5 +98,6 @@ it('hands an external Service to cozy-proxy only if the cluster runs it', () => 
     buildService(instance({ external: true }), hasProxy).metadata.labels?.[
       'service.kubernetes.io/service-proxy-name'
     ]
+
   expect([proxyOf(true), proxyOf(false)]).toEqual(['cozy-proxy', undefined])
 })

@@ -68,6 +68,7 @@ export function changedSpec(
       (name) => before.interfaces.find((one) => one.network === name) ?? { name, network: name },
     ),
   }
+
   const changed = VirtualMachineSpec.fromPartial(after)
   return sameData(changed, before) ? undefined : changed
 }

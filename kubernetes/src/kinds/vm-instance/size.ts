@@ -4,7 +4,6 @@ import type { ApiServer } from '../../api-server/index.ts'
 import { countDevices, findType, instanceTypeToDemand, TYPE_NAMES } from '../instance-type/index.ts'
 import type { VmInstance } from './definition.ts'
 
-/** A size. */
 export interface InstanceSize {
   readonly compute: ReturnType<typeof instanceTypeToDemand>
   /** Sockets that the CPUs are spread over. */
@@ -21,11 +20,14 @@ export async function resolveInstanceSize(
   const { cpuModel, gpus = [], instanceType = '', resources = {} } = spec
   const { cpu, memory, sockets } = resources
   const type = cpu && memory && sockets ? undefined : await findType(api, instanceType)
-  if (!type && !(cpu && memory && sockets))
+  if (!type && !(cpu && memory && sockets)) {
     return `there is no instanceType "${instanceType}"${suggestion(instanceType, TYPE_NAMES)}`
+  }
+
   const size = type
     ? type.spec
     : { cpu: { guest: Number(cpu) * Number(sockets) }, memory: { guest: String(memory) } }
+
   const compute = instanceTypeToDemand(size)
   const asked = countDevices(gpus.map(({ name }) => name))
   return {

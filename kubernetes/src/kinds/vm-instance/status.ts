@@ -24,12 +24,14 @@ export function instanceConditions(
     status: STATUS[truth] ?? 'Unknown',
   }))
   if (facts.some(({ type }) => type === 'Ready')) return facts
+
   const why = hasEngine
     ? { reason: 'Starting', message: "KubeVirt has not reported the VM's status yet" }
     : {
         reason: 'NoEngine',
         message: 'capacity is reserved, but the VM cannot start: this cluster has no KubeVirt',
       }
+
   return [...facts, { type: 'Ready', status: 'False', ...why }]
 }
 

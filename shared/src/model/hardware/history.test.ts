@@ -16,6 +16,7 @@ function memory([gib, status = 'OK']: Report): HardwareSection {
   const dimms = gib.flatMap((size, slot) =>
     size === 0 ? [] : [{ locator: `A${slot + 1}`, sizeBytes: size * 2 ** 30 }],
   )
+
   return {
     name: 'memory',
     meta: { status },
@@ -30,9 +31,11 @@ function after(reports: readonly Report[]) {
   reports.forEach((report, time) => {
     const section = memory(report)
     const seen = { lastSeenAt: time - 0.5, firstSeenAt: time }
+
     ;({ history } = nextHistory(history, [before, section], seen))
     before = section
   })
+
   const parts = Object.fromEntries(knownParts(before, history))
   return { ...history!, section: 'memory' as const, parts }
 }
@@ -51,10 +54,12 @@ describe('the history of a section', () => {
     ['finds what went unseen', [[[64, 64]], [[], 'PARTIAL'], [[64]]], ['2 A2: 64 GiB → -']],
     ['takes what can be read at last for old', [[[64], 'PARTIAL'], [[64, 64]]], []],
   ]
+
   it.each(cases)('%s', (_, reports, found) => {
     const texts = after(reports).changes.map(
       (one) => `${one.firstSeenAt} ${one.part.slice(-2)}: ${one.before} → ${one.after}`,
     )
+
     expect(texts).toEqual(found)
   })
 
@@ -80,6 +85,7 @@ describe('the parts at an earlier time', () => {
     [2, ['A1 64 GiB', 'A2 32 GiB']],
     [3, ['A2 32 GiB', 'A3 16 GiB']],
   ]
+
   it.each(cases)('%s are those reported then', (at, slots) => {
     const parts = [...partsAt(timeline, at)].map(([part, size]) => `${part.slice(-2)} ${size}`)
     expect(parts.toSorted()).toEqual(slots)

@@ -46,6 +46,7 @@ export function nextHistory(
   const changes = differences
     .filter((one) => !unread.includes(one) && (one.here !== NO_PART || isWhole))
     .map(({ here, part, there }) => ({ part, before: here, after: there, ...seen }))
+
   const all = [...(history?.changes ?? []), ...changes]
   const lastDropped = all.at(-KEPT_PART_CHANGES - 1)
   return {
@@ -64,8 +65,11 @@ export function partsAt(sections: readonly SectionTimeline[], at: number): Parts
   const parts = new Map<string, string>()
   for (const section of sections.filter(({ since }) => since <= at)) {
     for (const [part, value] of Object.entries(section.parts)) parts.set(part, value)
-    for (const { before, firstSeenAt, part } of section.changes.toReversed())
+
+    for (const { before, firstSeenAt, part } of section.changes.toReversed()) {
       if (firstSeenAt > at) parts.set(part, before)
+    }
   }
+
   return new Map([...parts].filter(([, value]) => value !== NO_PART))
 }

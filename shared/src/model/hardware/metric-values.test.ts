@@ -15,6 +15,7 @@ it('finds every number of the readings, under the name it has there', () => {
     disks: [{ uid: 'serial:X:1', collectedAt: 1, mediaErrors: 4 }],
     gaps: [{ path: 'load', reason: 'none' }],
   }
+
   const found = new Map<string, number>()
   eachMetric(metrics, (name, value) => found.set(name, value))
   expect(flattenMetrics(metrics).map(({ value }) => value)).toEqual([...found.values()])

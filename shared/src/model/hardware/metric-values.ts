@@ -25,6 +25,7 @@ export function flattenMetrics(metrics: HardwareReadings): readonly FlatMetric[]
     step: (above, field, key) => [...above, key === undefined ? { field } : { field, key }],
     visit: (path, value) => values.push({ path, value }),
   })
+
   return values
 }
 
@@ -51,15 +52,19 @@ function walk<Path>(metrics: HardwareReadings, top: Path, { step, visit }: Walk<
       if (field !== skipped && field !== 'collectedAt') take(fields[field], above, field)
     }
   }
+
   function take(value: unknown, above: Path, field: string): void {
-    if (typeof value === 'number' || typeof value === 'boolean') visit(step(above, field), +value)
-    else if (Array.isArray(value))
+    if (typeof value === 'number' || typeof value === 'boolean') {
+      visit(step(above, field), +value)
+    } else if (Array.isArray(value)) {
       for (const entry of value.slice(0, MOST_ENTRIES)) {
         const [first] = Object.keys(entry)
         if (first !== undefined) enter(entry, step(above, field, String(entry[first])), first)
       }
-    else if (typeof value === 'object' && value !== null)
+    } else if (typeof value === 'object' && value !== null) {
       enter(value as never, step(above, field), '')
+    }
   }
+
   enter(metrics as never, top, 'gaps')
 }

@@ -17,6 +17,7 @@ function build({ dimms = [64, 64], firmware = ['0105', '0105'], ...rest }: Build
     locator: `A${slot + 1}`,
     sizeBytes: size * 2 ** 30,
   }))
+
   const disks = firmware.map((version) => ({ model: 'CD8', firmware: version, serial: version }))
   const sections = {
     system: { vendor: 'Dell Inc.', product: 'PowerEdge R660', serial },
@@ -33,6 +34,7 @@ function build({ dimms = [64, 64], firmware = ['0105', '0105'], ...rest }: Build
       ],
     },
   }
+
   const list = Object.entries(sections).map(([name, facts]) => ({ name, facts }))
   return listHardwareParts(list as unknown as readonly HardwareSection[])
 }
@@ -56,6 +58,7 @@ describe('memory slots', () => {
     const section = { name: 'memory', facts: { dimms, emptySlots } } as unknown as HardwareSection
     return [...listHardwareParts([section]).keys()]
   }
+
   const module = (bank: string) => ({ locator: 'DIMM 0', bank, sizeBytes: 2 ** 34 })
 
   it('are told apart by their bank where the board numbers them anew in each', () => {
@@ -76,6 +79,7 @@ describe('the difference of two hosts', () => {
     ['a slower link', { speedMbps: 10_000 }, ['ports ice 8086']],
     ['firmware', { firmware: ['0105', '0104'] }, ['disks CD8']],
   ]
+
   it.each(cases)('in %s', (_, other, found) => {
     expect(partDifferences(build(), build(other)).map(({ part }) => part)).toEqual(found)
   })

@@ -45,6 +45,7 @@ export function comparableSections(
     .filter(({ name }) => name !== 'health')
     .map((section) => {
       if (section.name !== 'nics' || section.facts === undefined) return section
+
       const links = section.facts.links.map(({ neighbour: _, ...link }) => link)
       return { ...section, facts: { links } }
     })
@@ -66,6 +67,7 @@ export function partDifferences(here: Parts, there: Parts): readonly PartDiffere
 
 function partsOfSection({ facts, name }: HardwareSection): Part[] {
   if (facts === undefined) return []
+
   switch (name) {
     case 'system':
       return systemParts(facts)
@@ -127,6 +129,7 @@ function memoryParts(facts: MemoryFacts): Part[] {
     const slot = words(!isUnique && dimm.bank, dimm.locator)
     return [`memory slot ${slot}`, words(size(dimm.sizeBytes), dimm.type, speed)]
   })
+
   return [
     ['memory', size(installedBytes)],
     ['persistent memory', size(persistentBytes)],
@@ -145,6 +148,7 @@ function bmcParts({ firmware, product, vendor }: BmcFacts): Part[] {
 function healthParts({ bmc, disks, links, memoryModules, pciDevices }: HealthFacts): Part[] {
   const named = (kind: string, judged: readonly PartHealth[]) =>
     judged.map((one): Part => [`health of ${kind} ${one.id}`, describeHealth(one)])
+
   return [
     ...named('disk', disks),
     ...memoryModules.map((one): Part => [`health of ${memoryPart(one.id)}`, describeHealth(one)]),
@@ -167,6 +171,7 @@ function portParts({ links }: NicFacts): Part[] {
     const to = neighbour && `${neighbour.systemName ?? neighbour.chassisId} ${neighbour.portId}`
     return [`cable of ${name}`, to ?? '']
   })
+
   const kinds = grouped(ports, (port) => [
     words('ports', port.driver, [port.vendorId, port.deviceId].filter(Boolean).join(':')),
     words(
@@ -174,6 +179,7 @@ function portParts({ links }: NicFacts): Part[] {
       port.firmware && `firmware ${port.firmware}`,
     ),
   ])
+
   return [...kinds, ...cables]
 }
 

@@ -26,6 +26,7 @@ describe('a taint', () => {
     const taint = parseTaint('a=1:NoSchedule')
     expect(() => checkTaints([taint, parseTaint('a=1:NoExecute')])).not.toThrow()
     expect(() => checkTaints([taint, parseTaint('a=2:NoSchedule')])).toThrow('is listed twice')
+
     const many = Array.from({ length: 33 }, (_, index) => ({ ...taint, key: `k${index}` }))
     expect(() => checkTaints(many.slice(1))).not.toThrow()
     expect(() => checkTaints(many)).toThrow('33 taints, at most 32')

@@ -15,19 +15,25 @@ const MOST_TAINTS = 32
 
 /** Checks keys and values, and that none is there twice; raises INVALID_ARGUMENT. */
 export function checkTaints(taints: readonly Taint[]): readonly Taint[] {
-  if (taints.length > MOST_TAINTS)
+  if (taints.length > MOST_TAINTS) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${taints.length} taints, at most ${MOST_TAINTS} are possible`,
     )
+  }
+
   const seen = new Set<string>()
   for (const { effect, key, value } of taints) {
     checkLabelKey(key)
     checkLabelValue(key, value)
-    if (seen.has(`${key}:${effect}`))
+
+    if (seen.has(`${key}:${effect}`)) {
       throw new KeelsonError('INVALID_ARGUMENT', `taint ${key}:${effect} is listed twice`)
+    }
+
     seen.add(`${key}:${effect}`)
   }
+
   return taints
 }
 
@@ -40,11 +46,13 @@ export function formatTaint({ effect, key, value }: Taint): string {
 export function parseTaint(text: string): Taint {
   const [, key = '', value = '', word = ''] = /^([^=:]+)(?:=([^:]*))?:(\w+)$/.exec(text) ?? []
   const effect = EFFECTS.find((known) => known === word)
-  if (key === '' || !effect)
+  if (key === '' || !effect) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `"${text}" is not a taint such as key=value:NoSchedule (${EFFECTS.join(', ')})`,
     )
+  }
+
   checkTaints([{ key, value, effect }])
   return { key, value, effect }
 }
@@ -55,13 +63,16 @@ export function parseTaint(text: string): Taint {
  */
 export function parseToleration(text: string): Toleration {
   if (text === '*') return { key: '' }
+
   const [, key = '', value, word] = /^([^=:]+)(?:=([^:]*))?(?::(\w+))?$/.exec(text) ?? []
   const effect = EFFECTS.find((known) => known === word)
-  if (key === '' || (word !== undefined && !effect))
+  if (key === '' || (word !== undefined && !effect)) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `"${text}" is not a toleration such as key, key=value or key=value:NoSchedule`,
     )
+  }
+
   checkLabelKey(key)
   if (value !== undefined) checkLabelValue(key, value)
   return { key, ...(value !== undefined && { value }), ...(effect && { effect }) }

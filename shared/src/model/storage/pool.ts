@@ -14,6 +14,7 @@ export const DISK_MISSING = 'DiskMissing'
  */
 export function whyPoolClosed({ meta, spec, status }: StoragePool): string | undefined {
   if (!spec.cordoned) return undefined
+
   const sound = status.conditions.find(({ type }) => type === SOUND_CONDITION)
   const since =
     sound?.status === 'True'
@@ -21,6 +22,7 @@ export function whyPoolClosed({ meta, spec, status }: StoragePool): string | und
       : sound?.status === 'False'
         ? `: ${sound.message}`
         : ''
+
   return `closed to new volumes${since}; to open it: keelson pool resume ${spec.node}/${meta.name}`
 }
 

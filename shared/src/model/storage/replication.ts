@@ -29,6 +29,7 @@ export function isLinked(peer: Pick<PeerState, 'connection' | 'replication'>): b
  */
 export function supportsDisklessClients(moduleVersion: string): boolean {
   if (moduleVersion === '') return true
+
   const [major = 0, minor = 0, patch = 0] = moduleVersion.split(/\D/).map(Number)
   if (major !== 9) return major > 9
   return minor > 3 || (minor === 3 && patch >= 3) || (minor === 2 && patch >= 19)

@@ -80,9 +80,11 @@ export function isConsistencyGroupOpen({ meta, status }: Snapshot): boolean {
  */
 export function snapshotPhase(snapshot: Snapshot): SnapshotPhase {
   if (snapshot.meta.deletionRequestedAt !== undefined) return 'Deleting'
+
   const { moment } = snapshot.status
   const replicas = snapshotCopies(snapshot)
   if (replicas.some((replica) => replica.phase === 'Failed')) return 'Failed'
+
   const taken = replicas.every((replica) => replica.phase === 'Ready')
   return taken && (moment?.stage ?? 'Taken') === 'Taken' ? 'Ready' : 'Pending'
 }
@@ -90,6 +92,7 @@ export function snapshotPhase(snapshot: Snapshot): SnapshotPhase {
 /** Whether a snapshot was completed and is not being deleted, even if a copy has failed since. */
 export function wasCompleted(snapshot: Snapshot | undefined): boolean {
   if (!snapshot || snapshot.status.phase === 'Deleting') return false
+
   const { moment, phase } = snapshot.status
   if (phase === 'Ready') return true
   return (moment?.stage ?? 'Taken') === 'Taken' && snapshotCopies(snapshot).every(wasTaken)

@@ -189,9 +189,11 @@ export function phaseOfVolume(volume: Volume): contract.VolumePhase {
   const deleting = meta.deletionRequestedAt !== undefined
   const phase = volumePhase(deleting, countedReplicas(volume), spec.replicas)
   if ((phase === 'Ready' || phase === 'Degraded') && isRestoring(volume)) return 'Pending'
+
   const replicasDiffer =
     status.discardingNode !== undefined ||
     status.conditions.some(({ type }) => type === OUT_OF_SYNC)
+
   return phase === 'Ready' && replicasDiffer ? 'Degraded' : phase
 }
 
@@ -214,13 +216,16 @@ export function isDiskful({ role }: Pick<Replica, 'role'>): boolean {
 /** Whether a replica is usable and, as far as its node knows, connected to all these peers. */
 function isWhole({ phase, replication }: Replica, others: readonly Replica[]): boolean {
   if (phase !== 'Ready') return false
+
   // A device is there a moment before it knows of any connection.
   if (replication?.peers.length === 0 && others.length > 1) return false
+
   // Those that have just met again still find out what differs: WFBitMapS, WFSyncUUID, …
   const apart =
     replication?.peers.filter(
       (peer) => peer.connection !== 'Connected' || peer.replication.startsWith('WF'),
     ) ?? []
+
   return !apart.some((peer) => others.some(({ node }) => node === peer.node))
 }
 
@@ -236,9 +241,11 @@ export function volumePhase(
   wanted = 0,
 ): contract.VolumePhase {
   if (deleting) return 'Deleting'
+
   const kept = replicas.filter(({ phase, role }) => phase !== 'Deleting' && role !== 'Diskless')
   // During a rollback to a snapshot, all replicas are deleted and recreated.
   if (replicas.length > 0 && kept.length === 0) return 'Pending'
+
   const copies = kept.filter(isDiskful)
   const isComplete = kept.length > 0 && copies.length >= wanted
   if (isComplete && kept.every((replica) => isWhole(replica, kept))) return 'Ready'

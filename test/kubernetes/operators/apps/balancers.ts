@@ -19,6 +19,7 @@ const startOrigin = once(async ({ node }: Tenant) => {
   const metadata = { name: 'web', namespace: NAMESPACE, labels: { app: 'web' } }
   const config = `daemon off; pid /tmp/pid; events {}
     http { server { listen 8080; expires 1d; return 200 "page $request_id"; } }`
+
   const command = ['sh', '-c', 'echo "$0" >/tmp/config; exec nginx -c /tmp/config', config]
   const ports = [80, 443].map((port) => ({ name: `tcp-${port}`, port, targetPort: 8080 }))
   await node.apply(
@@ -43,7 +44,6 @@ async function fetchPage(tenant: Tenant, service: string, path = '/'): Promise<s
   return curl(tenant, `http://${await tenant.node.serviceAddress(NAMESPACE, service)}${path}`)
 }
 
-/** Declares the tests. */
 export function tcpBalancerTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'TCPBalancer', 'front')
   const get = () => fetchPage(tenant(), 'tcp-balancer-front-haproxy')
@@ -53,9 +53,11 @@ export function tcpBalancerTests(tenant: () => Tenant): void {
   it('keeps endpoints with short Service names up', async () => {
     const endpoints = ['web', `web2.${NAMESPACE}`, `web3.${NAMESPACE}.svc`, 'absent', '::1']
     await app.apply({ replicas: 1, httpAndHttps: { endpoints } })
+
     const [pod] = await list(tenant(), 'pods', 'apps.cozystack.io/application.name=front')
     const metric = async (pattern: RegExp) =>
       Number(pattern.exec(await curl(tenant(), `http://${pod.status.podIP}:8404/metrics`))?.[1])
+
     // HAProxy gives up on a name that its own resolver has not found for 30 s.
     await eventually(
       async () => (await metric(/^haproxy_process_uptime_seconds (\d+)/m)) > 40,
@@ -90,7 +92,6 @@ export function tcpBalancerTests(tenant: () => Tenant): void {
   })
 }
 
-/** Declares the tests. */
 export function httpCacheTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'HTTPCache', 'pages')
   const get = (path?: string) => fetchPage(tenant(), 'http-cache-pages-haproxy', path)

@@ -32,6 +32,7 @@ function select(name: string, settings: Readonly<Record<string, string>> = {}) {
     ...NO_BUNDLE_OPTIONS,
     settings: { ...SETTINGS, ...settings },
   }).find((one) => one.component.release === name)!
+
   return { bundle, selected }
 }
 
@@ -46,7 +47,9 @@ export async function renderComponent(
   const { chart, ignore, namespace } = component
   const [, ...prerequisites] = prerequisiteObjects(bundle, [selected])
   await node.apply(...prerequisites)
+
   const directory = await copyChart(chart, node.directory, ignore)
+
   // Concurrent installations each need their own working files.
   const cluster = { ...node, directory }
   const all = await renderChart(cluster, { directory, name, namespace, patches, values })
@@ -65,22 +68,29 @@ export async function installComponent(
   if ((await node.ask('GET', `${markers}/${marker}`)).status === 200) return
 
   await installCertificateKinds(node)
+
   const { cluster, documents: rendered } = await renderComponent(node, name)
   const documents = rendered.filter(isWanted).map(relaxDeployment)
   await applyDocuments(cluster, namespace, documents)
+
   const certificates = await issueCertificates(node, namespace)
   for (const document of documents) {
     if (!fieldOf(document, 'kind').endsWith('WebhookConfiguration')) continue
+
     if (!document.includes('cert-manager.io/inject-ca-from')) {
       await node.apply(parse(document))
       continue
     }
+
     const object = parse(document)
     const [, source] = object.metadata.annotations['cert-manager.io/inject-ca-from'].split('/')
-    for (const { clientConfig } of object.webhooks)
+    for (const { clientConfig } of object.webhooks) {
       clientConfig.caBundle = certificates.get(source)!['ca.crt']
+    }
+
     await node.apply(object)
   }
+
   await node.kubectl('rollout', 'status', 'deployment', '-n', namespace, '--timeout=10m')
   await node.ask('POST', markers, { metadata: { name: marker } })
 }
@@ -88,6 +98,7 @@ export async function installComponent(
 /** Removes image digests, and the limits and probes that a busy machine fails. */
 function relaxDeployment(document: string): string {
   if (fieldOf(document, 'kind') !== 'Deployment') return document
+
   const deployment = parse(document)
   for (const container of deployment.spec.template.spec.containers) {
     container.image = container.image.split('@')[0]
@@ -96,5 +107,6 @@ function relaxDeployment(document: string): string {
     container.livenessProbe = undefined
     if (container.readinessProbe) container.readinessProbe.timeoutSeconds = 30
   }
+
   return stringify(deployment)
 }

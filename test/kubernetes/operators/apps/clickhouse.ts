@@ -12,6 +12,7 @@ const SERVERS = 'clickhouse.altinity.com/chi'
 const KEEPERS = 'clickhouse-keeper.altinity.com/chk'
 const CONFIG = `<clickhouse><users_config>users.xml</users_config>
   <http_port>8123</http_port><tcp_port>9000</tcp_port></clickhouse>`
+
 const USERS = `<clickhouse><quotas><default/></quotas>
   <users><default><password/></default></users></clickhouse>`
 
@@ -42,7 +43,6 @@ async function install(node: TestNode): Promise<void> {
   await installComponent(node, 'clickhouse-operator')
 }
 
-/** Declares the tests. */
 export function clickHouseTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'ClickHouse', 'events')
   const isSkipped =
@@ -56,6 +56,7 @@ export function clickHouseTests(tenant: () => Tenant): void {
     const args = ['-sSm60', '--user', `${user}:${password}`, `http://${address}:8123`]
     return (query) => node.run('curl', [...args, '--data', query])
   }
+
   const read = async (user: string) => (await clientOf(user))('SELECT * FROM fruit')
 
   describe.skipIf(isSkipped)('with its operator', () => {
@@ -70,6 +71,7 @@ export function clickHouseTests(tenant: () => Tenant): void {
         size: '512Mi',
         users: { ann: {}, eve: { readonly: true } },
       })
+
       const [ann, eve] = [await clientOf('ann'), await clientOf('eve')]
       const table = "fruit ENGINE MergeTree ORDER BY name AS SELECT 'apple' AS name"
       await eventually(() => ann(`CREATE TABLE IF NOT EXISTS ${table}`)).toEqual('')
@@ -85,8 +87,11 @@ export function clickHouseTests(tenant: () => Tenant): void {
       const uid = await podUid()
       const before = [await clientOf('ann'), await clientOf('eve')]
       await app.apply({ users: { ann: { password: '<correct & horse>' }, eve: null } })
-      for (const client of before)
+
+      for (const client of before) {
         await eventually(() => client('SELECT 1')).toMatch('Authentication failed')
+      }
+
       await eventually(() => read('ann')).toEqual('apple\n')
       expect(await podUid()).toBe(uid)
     })

@@ -51,6 +51,7 @@ export async function issueCertificate(
     '-keyout',
     keyFile,
   ])
+
   // cert-manager does not use PKCS #8 either, which Kamaji cannot read.
   const key = await runCommand('openssl', ['ec', '-in', keyFile])
   await node.ask('POST', `/api/v1/namespaces/${namespace}/secrets`, {
@@ -80,6 +81,7 @@ async function install(
     startupProbe: undefined,
     readinessProbe: { tcpSocket: { port: container.ports.at(-1).containerPort } },
   })
+
   const others = documents.filter((one) => one !== text && !/^apiVersion: cert-manager/m.test(one))
   const path = join(node.directory, 'manifest.yaml')
   await writeFile(path, [...others, stringify(deployment)].join('\n---\n'))
@@ -95,6 +97,7 @@ async function isInstalled(node: TestNode, name: string): Promise<boolean> {
 /** Installs the operator, with PostgreSQL 15 as its default. */
 export const installCloudNativePg = once(async (node: TestNode) => {
   if (await isInstalled(node, 'cnpg-controller-manager')) return
+
   const name = `ghcr.io/cloudnative-pg/cloudnative-pg:${VERSION}`
   await addImage(node, POSTGRES)
   await addImage(node, {
@@ -103,6 +106,7 @@ export const installCloudNativePg = once(async (node: TestNode) => {
     script: 'ln -s operator/manager_amd64 manager',
     user: 65532,
   })
+
   const file = suppliedPart(CNPG_MANIFEST)
   await install(node, file, name, { name: 'POSTGRES_IMAGE_NAME', value: POSTGRES.name })
 })
@@ -110,6 +114,7 @@ export const installCloudNativePg = once(async (node: TestNode) => {
 /** Installs the Barman Cloud plugin, with Debian's Barman. */
 export async function installBackupPlugin(node: TestNode): Promise<void> {
   if (await isInstalled(node, 'barman-cloud')) return
+
   const name = 'registry.example/plugin-barman-cloud:1'
   await addImage(node, {
     name,
@@ -124,6 +129,7 @@ export async function installBackupPlugin(node: TestNode): Promise<void> {
   })
   await issueCertificate(node, NAMESPACE, 'barman-cloud-server-tls', ['barman-cloud'])
   await issueCertificate(node, NAMESPACE, 'barman-cloud-client-tls', ['barman-cloud-client'])
+
   const file = suppliedPart(BARMAN_MANIFEST)
   await install(node, file, name, { name: 'SIDECAR_IMAGE', value: name })
 }

@@ -12,7 +12,6 @@ import { eventually, list, NAMESPACE, type Tenant, testApp } from './tenant.ts'
 const MEMBERS = 'etcd-operator.cozystack.io/cluster=etcd'
 const LOGIN = '--cert=cert --key=key'
 
-/** Declares the tests. */
 export function etcdTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'Etcd', 'etcd')
   const certificates = () => issueCertificates(tenant().node, NAMESPACE, 'etcd-')
@@ -23,8 +22,10 @@ export function etcdTests(tenant: () => Tenant): void {
     const files = [keys['ca.crt'], keys['tls.crt'], keys['tls.key']].map(atob)
     const script = `cd /tmp; echo "$1" >ca; echo "$2" >cert; echo "$3" >key
       etcdctl --endpoints=https://etcd-client.${NAMESPACE}.svc:2379 --cacert=ca ${args}`
+
     return runPod(tenant(), 'etcdctl', { debian: ['etcd-client'] }, script, ...files)
   }
+
   const readBack = () => eventually(() => etcdctl(`${LOGIN} get fruit`)).toEqual('fruit\napple\n')
 
   describe.skipIf(isSkipped)('with its operator', () => {
@@ -55,9 +56,11 @@ export function etcdTests(tenant: () => Tenant): void {
     it('applies new resources through the steps in its status', async () => {
       await app.apply({ resources: { memory: '300Mi' } }, /set replicas to 3/)
       await app.apply({ replicas: 3 }, /1 with an earlier .* kubectl delete etcdmember/)
+
       const [command] = /delete etcdmember [\w-]+/.exec((await app.status()).progress)!
       await tenant().node.kubectl('-n', NAMESPACE, ...command.split(' '))
       await app.reaches(/^Ready: 3 of 3/)
+
       const pods = await list(tenant(), 'pods', MEMBERS)
       expect(pods.map(({ spec }) => spec.containers[0].resources.limits.memory)).toEqual(
         Array(3).fill('300Mi'),

@@ -9,7 +9,6 @@ import { eventually, readSecret, type Tenant, testApp } from './tenant.ts'
 
 const EXTENSIONS = ['rum', 'postgis-3'].map((name) => `postgresql-15-${name}`)
 
-/** Declares the tests. */
 export function ferretDbTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'FerretDB', 'docs')
   let passwords: Record<string, string>

@@ -11,6 +11,7 @@ const IMAGES = {
   strimzi: 'quay.io/strimzi/operator:0.45.2',
   kafka: 'quay.io/strimzi/kafka:0.45.2-kafka-3.9.2',
 }
+
 const SERVER = { replicas: 1, size: '512Mi' }
 const ORDERS = { name: 'orders', partitions: 1, replicas: 1 }
 
@@ -47,6 +48,7 @@ export async function installKafka(node: TestNode): Promise<void> {
       workingDirectory: home,
     })
   }
+
   await relaxProbes(node, 'strimzi.io/cluster')
   await installComponent(node, 'kafka-operator')
 }
@@ -59,10 +61,10 @@ async function assignAddresses(tenant: Tenant): Promise<string[]> {
     const status = { loadBalancer: { ingress: [{ ip: spec.clusterIP, ipMode: 'Proxy' }] } }
     await tenant.node.ask('PATCH', `${CORE}/services/${metadata.name}/status`, { status })
   }
+
   return balancers.map(({ spec }) => spec.clusterIP)
 }
 
-/** Declares the tests. */
 export function kafkaTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'Kafka', 'log')
   const isSkipped = lacksParts('Kafka', ...Object.keys(IMAGES)) || lacksCharts('Kafka')
@@ -81,6 +83,7 @@ export function kafkaTests(tenant: () => Tenant): void {
         `sasl.password=${password}`,
       )
     }
+
     const args = [`-b${address}:9094`, '-torders', '-m15', ...settings.map((one) => `-X${one}`)]
     const kcat = (mode: string, input = '') => tenant().node.run('kcat', [...args, mode], { input })
     return {
@@ -111,6 +114,7 @@ export function kafkaTests(tenant: () => Tenant): void {
       const roles = (await list(tenant(), 'pods', 'strimzi.io/controller=strimzipodset')).map(
         ({ metadata }) => metadata.labels['strimzi.io/controller-role'],
       )
+
       expect(roles.sort()).toEqual(['false', 'true'])
     })
 
@@ -118,8 +122,11 @@ export function kafkaTests(tenant: () => Tenant): void {
       const before = [await clientOf('ann'), await clientOf('bob')]
       const users = { ann: { password: 'correct horse' }, bob: null }
       await app.apply({ topics: [{ ...ORDERS, partitions: 2 }], users })
-      for (const client of before)
+
+      for (const client of before) {
         await eventually(() => client.describe().catch(String)).toMatch('invalid credentials')
+      }
+
       await eventually(async () => (await clientOf('ann')).describe()).toMatch('with 2 partitions')
       await expect(app.apply({ topics: [ORDERS] })).rejects.toThrow(/cannot remove partitions/)
     })

@@ -15,11 +15,15 @@ const NAMESPACE = 'cozy-kamaji'
 export async function installKamaji(node: TestNode): Promise<void> {
   await addImage(node, programImage(`${REGISTRY}/kamaji:1`, suppliedPart('kamaji')))
   await node.ask('POST', '/api/v1/namespaces', { metadata: { name: NAMESPACE } })
+
   const secret = 'kamaji-webhook-server-cert'
   await issueCertificate(node, NAMESPACE, secret, [`kamaji-webhook-service.${NAMESPACE}.svc`])
+
   const chart = await copyChart('packages/system/kamaji', node.directory, ['.helmignore'])
-  for (const kind of ['certificate', 'issuer'])
+  for (const kind of ['certificate', 'issuer']) {
     await rm(join(chart, `charts/kamaji/templates/certmanager_${kind}.yaml`))
+  }
+
   const values = {
     image: { repository: `${REGISTRY}/kamaji`, tag: '1' },
     podSecurityContext: { runAsUser: 65532 },
@@ -31,6 +35,7 @@ export async function installKamaji(node: TestNode): Promise<void> {
     livenessProbe: { timeoutSeconds: 60 },
     readinessProbe: { initialDelaySeconds: 1, timeoutSeconds: 60 },
   }
+
   await node.run(await kubernetesProgram('helm'), [
     'upgrade',
     'kamaji',
@@ -43,6 +48,7 @@ export async function installKamaji(node: TestNode): Promise<void> {
     `--kubeconfig=${join(node.root, 'etc/kubernetes/kubeconfig.yaml')}`,
     `--set-json=kamaji=${JSON.stringify(values)}`,
   ])
+
   const { data } = (await node.ask('GET', `/api/v1/namespaces/${NAMESPACE}/secrets/${secret}`)).body
   for (const type of ['mutating', 'validating']) {
     const path = `/apis/admissionregistration.k8s.io/v1/${type}webhookconfigurations/kamaji-${type}-webhook-configuration`
@@ -66,12 +72,16 @@ export async function startEtcd(node: TestNode, namespace: string): Promise<void
   await addImage(node, { name: image, debian: ['etcd-client', 'etcd-server'] })
   await node.ask('POST', '/api/v1/namespaces', { metadata: { name: namespace } })
   await node.kubectl('wait', '-n', namespace, '--for=create', 'serviceaccount/default')
+
   const host = `etcd-client.${namespace}.svc`
+
   // One self-signed certificate serves as the CA, the server and Kamaji's client.
   await issueCertificate(node, namespace, 'etcd-ca-tls', ['root', host])
+
   const secrets = `/api/v1/namespaces/${namespace}/secrets`
   const { data } = (await node.ask('GET', `${secrets}/etcd-ca-tls`)).body
   await node.ask('POST', secrets, { metadata: { name: 'etcd-kamaji-tls' }, data })
+
   const command = [
     'etcd',
     '--data-dir=/tmp/data',
@@ -83,6 +93,7 @@ export async function startEtcd(node: TestNode, namespace: string): Promise<void
     '--cert-file=/tls/tls.crt',
     '--key-file=/tls/tls.key',
   ]
+
   const metadata = { name: 'etcd-client', namespace, labels: { app: 'etcd' } }
   const pod = {
     containers: [
@@ -90,6 +101,7 @@ export async function startEtcd(node: TestNode, namespace: string): Promise<void
     ],
     volumes: [{ name: 'tls', secret: { secretName: 'etcd-ca-tls' } }],
   }
+
   const service = { selector: metadata.labels, ports: [{ port: 2379 }] }
   await node.apply(
     { apiVersion: 'v1', kind: 'Pod', metadata, spec: pod },
@@ -103,12 +115,14 @@ export async function addControlPlaneImages(
   version: string,
   programOf = kubernetesProgram,
 ): Promise<void> {
-  for (const name of ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'])
+  for (const name of ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl']) {
     await addImage(node, {
       name: `registry.k8s.io/${name}:v${version}`,
       debian: ['libc6'],
       files: { [`/usr/bin/${name}`]: await programOf(name) },
     })
+  }
+
   // There are no nodes to tunnel to, so Konnectivity's container only answers its probe.
   await addImage(node, {
     name: `registry.k8s.io/kas-network-proxy/proxy-server:v0.${version.split('.')[1]}.0`,

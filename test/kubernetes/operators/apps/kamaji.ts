@@ -57,7 +57,6 @@ function tenantControlPlane(): object {
   }
 }
 
-/** Declares the tests. */
 export function kamajiTests(tenant: () => Tenant): void {
   const manage = (...args: string[]) => tenant().node.kubectl('-n', SPACE, ...args)
   const field = (object: string, path: string) => manage('get', object, `-ojsonpath={${path}}`)
@@ -70,6 +69,7 @@ export function kamajiTests(tenant: () => Tenant): void {
       file,
       atob(await field(`secret/${NAME}-admin-kubeconfig`, '.data.admin\\.conf')),
     )
+
     return node.run(await kubernetesProgram('kubectl'), [
       `--kubeconfig=${file}`,
       `--server=https://${await node.serviceAddress(SPACE, NAME)}:6443`,
@@ -106,7 +106,9 @@ export function kamajiTests(tenant: () => Tenant): void {
         )
         await kubectl('apply', '--filename', file)
         await node.apply(objectOf('Deployment', csi), objectOf('Deployment', vmagent))
+
         const available = (name: string) => field(`deployment/${name}`, '.status.availableReplicas')
+
         // Without nodes, a DaemonSet is complete, but a Deployment with a replica is not.
         await eventually(() => available(csi)).toEqual('1')
         await eventually(() => manage('get', 'events')).toMatch(

@@ -45,6 +45,7 @@ export const installMariaDb = once(async (node: TestNode) => {
     debian: ['prometheus-mysqld-exporter'],
     entrypoint: ['prometheus-mysqld-exporter'],
   })
+
   // Without this kind, the operator starts no exporter.
   await node.apply(schemalessDefinition('monitoring.coreos.com/v1', 'ServiceMonitor'))
   await installComponent(node, 'mariadb-operator')

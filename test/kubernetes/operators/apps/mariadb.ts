@@ -24,6 +24,7 @@ export function mariaDbClient(tenant: () => Tenant, name: string, service = `${n
   return async (user: string, query: string, address?: string): Promise<string> => {
     const { node } = tenant()
     Object.assign(passwords, await readSecret(tenant(), `${name}-credentials`))
+
     const host = address ?? (await node.serviceAddress(NAMESPACE, service))
     const args = ['--no-defaults', '--connect-timeout=30', '-Nh', host, '-u', user, 'my_shop']
     const env = { MYSQL_PWD: passwords[user]! }
@@ -31,7 +32,6 @@ export function mariaDbClient(tenant: () => Tenant, name: string, service = `${n
   }
 }
 
-/** Declares the tests. */
 export function mariaDbTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'MariaDB', 'db')
   const sql = mariaDbClient(tenant, 'mariadb-db')
@@ -95,6 +95,7 @@ export function mariaDbTests(tenant: () => Tenant): void {
       await app.apply({ replicas: 2 })
       await sql('ann', "INSERT INTO items VALUES ('fig')")
       await app.apply({ replicas: 3 }, /kubectl delete pvc storage-mariadb-db-2/)
+
       const claim = `${CORE}/persistentvolumeclaims/storage-mariadb-db-2`
       expect((await tenant().ask('DELETE', claim)).status).toBe(200)
       await app.reaches(/^Ready/)
@@ -113,7 +114,6 @@ export function mariaDbTests(tenant: () => Tenant): void {
   })
 }
 
-/** Declares the tests. */
 export function mariaDbBackupTests(tenant: () => Tenant): void {
   const source = testApp(tenant, 'MySQL', 'source')
   const restored = testApp(tenant, 'MariaDB', 'again')

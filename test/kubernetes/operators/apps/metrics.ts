@@ -31,11 +31,16 @@ export async function expectMetrics(
 ): Promise<void> {
   await eventually(async () => {
     let scraped = ''
-    for (const { spec, status } of await list(tenant, 'pods', selector))
-      for (const { ports = [] } of spec.containers)
-        for (const { containerPort, name } of ports)
-          if (name === port)
+    for (const { spec, status } of await list(tenant, 'pods', selector)) {
+      for (const { ports = [] } of spec.containers) {
+        for (const { containerPort, name } of ports) {
+          if (name === port) {
             scraped += await curl(tenant, `http://${status.podIP}:${containerPort}/metrics`)
+          }
+        }
+      }
+    }
+
     return missingMetrics(kind, scraped, appSpec)
   }).toEqual([])
 }

@@ -4,7 +4,6 @@ import { addImage } from '../../node/index.ts'
 import { operatorProgram } from '../../programs.ts'
 import { eventually, NAMESPACE, readSecret, type Tenant, testApp } from './tenant.ts'
 
-/** Declares the tests. */
 export function natsTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'NATS', 'bus')
   let client: string
@@ -16,6 +15,7 @@ export function natsTests(tenant: () => Tenant): void {
     const url = `nats://${user && `${user}:${passwords[user]}@`}${address}`
     return node.run('sh', ['-c', '"$0" "$@" 2>&1', client, '-s', url, subject, payload])
   }
+
   const readBack = (user: string) => request(user, '$JS.API.STREAM.MSG.GET.orders', '{"seq":1}')
 
   beforeAll(async () => {
@@ -27,6 +27,7 @@ export function natsTests(tenant: () => Tenant): void {
       files: { '/usr/bin/nats-server': server },
       entrypoint: ['nats-server'],
     })
+
     // No package has the exporter, so its container only idles.
     await addImage(node, {
       name: 'docker.io/natsio/prometheus-nats-exporter:0.17.3',
@@ -38,6 +39,7 @@ export function natsTests(tenant: () => Tenant): void {
     await app.apply({ jetstream: { size: '128Mi' }, users: { ann: {}, bob: {} } })
     expect((await app.status()).conditions[1].message).toContain('set replicas to 3')
     passwords = await readSecret(tenant(), 'nats-bus-credentials')
+
     const stream = JSON.stringify({ name: 'orders', num_replicas: 2 })
     await eventually(() => request('ann', '$JS.API.STREAM.CREATE.orders', stream)).toMatch(
       '"created"',
@@ -48,8 +50,10 @@ export function natsTests(tenant: () => Tenant): void {
   it('grows to three servers, and locks a removed user out', async () => {
     await app.apply({ replicas: 3, users: { bob: null } })
     expect((await app.status()).conditions).toHaveLength(1)
-    for (const user of ['bob', ''])
+
+    for (const user of ['bob', '']) {
       await expect(readBack(user)).rejects.toThrow(/Authorization Violation/)
+    }
   })
 
   it('keeps the message when it loses all pods', async () => {

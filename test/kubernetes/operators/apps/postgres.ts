@@ -23,12 +23,12 @@ export function postgresClient(tenant: () => Tenant, name: string) {
       PGPASSWORD: credentials[user] ?? passwords[user]!,
       PGDATABASE: database,
     }
+
     passwords[user] = env.PGPASSWORD
     return (await node.run('psql', ['-XqAt', '-c', query], { env })).trim()
   }
 }
 
-/** Declares the tests. */
 export function postgresTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'Postgres', 'db')
   const sql = postgresClient(tenant, 'db')
@@ -55,8 +55,10 @@ export function postgresTests(tenant: () => Tenant): void {
 
   it("shares the operator's CA certificate with the tenant, but no key", async () => {
     expect(Object.keys(await readSecret(tenant(), 'postgres-db.tenant-ca'))).toEqual(['ca.crt'])
-    for (const name of ['postgres-db-ca', 'postgres-db-superuser'])
+
+    for (const name of ['postgres-db-ca', 'postgres-db-superuser']) {
       expect((await tenant().ask('GET', `${CORE}/secrets/${name}`)).status).toBe(403)
+    }
   })
 
   it('limits rights to the named database', async () => {
@@ -65,10 +67,14 @@ export function postgresTests(tenant: () => Tenant): void {
       'ALTER TABLE items ADD price int; CREATE SCHEMA s; CREATE TABLE s.t AS SELECT 1',
     )
     expect([await sql('eve', ITEMS), await sql('eve', 'TABLE s.t')]).toEqual(['apple', '1'])
-    for (const query of ['DELETE FROM items', 'CREATE TABLE mine ()', 'TABLE pg_authid'])
+
+    for (const query of ['DELETE FROM items', 'CREATE TABLE mine ()', 'TABLE pg_authid']) {
       await expect(sql('eve', query)).rejects.toThrow(/permission denied/)
-    for (const user of ['eve', 'bob'])
+    }
+
+    for (const user of ['eve', 'bob']) {
       await expect(sql(user, 'TABLE cards', PAY)).rejects.toThrow(/permission denied for database/)
+    }
   })
 
   it('ends the login and sessions of a removed user, and keeps its tables', async () => {
@@ -112,7 +118,6 @@ export function postgresTests(tenant: () => Tenant): void {
   it('leaves nothing behind', () => app.remove())
 }
 
-/** Declares the test. */
 export function postgresBackupTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'Postgres', 'source')
   const sql = postgresClient(tenant, 'source')
@@ -124,17 +129,21 @@ export function postgresBackupTests(tenant: () => Tenant): void {
     await app.apply(shop)
     await sql('ann', "CREATE TABLE items AS SELECT 'apple' AS name")
     await installBackupPlugin(tenant().node)
+
     const backup = {
       destinationPath: 's3://backups/shop',
       endpointURL: 'http://archive-s3:8333',
       s3CredentialsSecret: { name: 'archive-admin' },
     }
+
     const postgresql = { parameters: { archive_timeout: '20s' } }
     await app.apply({ backup: { ...backup, enabled: true }, postgresql })
     await eventually(async () => (await app.status()).lastBackup).toMatch(/^\d{4}-/)
     await sql('ann', "INSERT INTO items VALUES ('pear')")
+
     const recoveryTime = await sql('ann', 'SELECT now()')
     await sql('ann', 'DELETE FROM items')
+
     const wal = await sql('ann', 'SELECT pg_walfile_name(pg_current_wal_lsn())')
     const isArchived = `SELECT last_archived_wal >= '${wal}' FROM pg_stat_archiver`
     await eventually(() => sql('ann', isArchived)).toEqual('t')

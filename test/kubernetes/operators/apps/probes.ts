@@ -17,14 +17,17 @@ export async function relaxProbes(node: TestNode, label: string): Promise<void> 
         name: c.name, ${probe}: Object.spec.containers.${probe}{${fields}}
       })
     }}`
+
     return { patchType: 'ApplyConfiguration', applyConfiguration: { expression } }
   })
+
   const matchConstraints = {
     objectSelector: { matchExpressions: [{ key: label, operator: 'Exists' }] },
     resourceRules: [
       { operations: ['CREATE'], apiGroups: [''], apiVersions: ['v1'], resources: ['pods'] },
     ],
   }
+
   const policy = { matchConstraints, mutations, reinvocationPolicy: 'Never' }
   const binding = { policyName: metadata.name }
   await node.apply(

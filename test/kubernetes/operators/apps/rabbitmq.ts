@@ -33,7 +33,6 @@ export async function installRabbitMq(node: TestNode): Promise<void> {
   await installComponent(node, 'rabbitmq-operator')
 }
 
-/** Declares the tests. */
 export function rabbitMqTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'RabbitMQ', 'queue')
   const address = () => tenant().node.serviceAddress(NAMESPACE, 'rabbitmq-queue')
@@ -62,6 +61,7 @@ export function rabbitMqTests(tenant: () => Tenant): void {
         users: { ann: {}, eve: {} },
         vhosts: { shop: { roles: { admin: ['ann'], readonly: ['eve'] } }, other: {} },
       })
+
       const [ann, eve] = [await clientOf('ann'), await clientOf('eve')]
       await ann.declare()
       await ann.publish('apple')

@@ -21,15 +21,18 @@ async function blockPod({ node }: Tenant, name: string): Promise<AsyncDisposable
       validations: [{ expression: `object.metadata.name != "${name}"` }],
     },
   })
+
   const bindings = `${ADMISSION}/validatingadmissionpolicybindings`
   await node.ask('POST', bindings, {
     metadata,
     spec: { policyName: name, validationActions: ['Deny'] },
   })
+
   const pod = { metadata, spec: { containers: [{ name, image: 'busybox' }] } }
   await eventually(
     async () => (await node.ask('POST', `${CORE}/pods?dryRun=All`, pod)).body.message,
   ).toMatch('ValidatingAdmissionPolicy')
+
   return {
     async [Symbol.asyncDispose]() {
       await node.ask('DELETE', `${bindings}/${name}`)
@@ -59,7 +62,6 @@ export async function installRedis(node: TestNode, part?: string): Promise<void>
   await installComponent(node, 'redis-operator')
 }
 
-/** Declares the tests. */
 export function redisTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'Redis', 'cache')
 
@@ -92,6 +94,7 @@ export function redisTests(tenant: () => Tenant): void {
       it("follows Sentinel's failover while the old primary cannot return", async () => {
         const replicas = () => send('rfs-redis-cache', 'INFO sentinel', {}, 26_379)
         await eventually(replicas).toMatch('slaves=1,sentinels=3')
+
         const [{ metadata }] = await list(tenant(), 'pods', PRIMARY)
         await using _ = await blockPod(tenant(), metadata.name)
         const path = `${CORE}/pods/${metadata.name}`

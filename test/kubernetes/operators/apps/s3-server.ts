@@ -16,7 +16,9 @@ export async function startS3Server(tenant: Tenant, bucket: string): Promise<voi
     env: { AWS_ACCESS_KEY_ID: s3AccessKey, AWS_SECRET_ACCESS_KEY: s3SecretKey },
     cmd: ['weed', 'server', '-s3', '-dir=/tmp', '-volume.max=30', '-master.volumeSizeLimitMB=64'],
   })
+
   const metadata = { name: 's3', namespace: 'default', labels: { app: 's3' } }
+
   // SeaweedFS would take the Service's variable S3_PORT for a flag.
   const pod = { containers: [{ name: 's3', image }], enableServiceLinks: false }
   const service = { selector: metadata.labels, ports: [{ port: 8333 }] }
@@ -24,6 +26,7 @@ export async function startS3Server(tenant: Tenant, bucket: string): Promise<voi
     { apiVersion: 'v1', kind: 'Pod', metadata, spec: pod },
     { apiVersion: 'v1', kind: 'Service', metadata, spec: service },
   )
+
   const url = `http://${await node.serviceAddress('default', 's3')}:8333/${bucket}`
   const signing = ['--aws-sigv4', 'aws:amz:us-east-1:s3', '--user', `${s3AccessKey}:${s3SecretKey}`]
   await eventually(() =>

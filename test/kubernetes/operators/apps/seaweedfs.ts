@@ -27,6 +27,7 @@ const prepare = once(async (node: TestNode) => {
 export async function startSeaweedFs(tenant: Tenant, name: string): Promise<TestApp> {
   const { node } = tenant
   await prepare(node)
+
   const app = testApp(() => tenant, 'SeaweedFS', name)
   const one = { replicas: 1 }
   await issueCertificate(node, NAMESPACE, `${name}-tls`, [name, `*.${NAMESPACE}`])
@@ -38,6 +39,7 @@ export async function startSeaweedFs(tenant: Tenant, name: string): Promise<Test
     filer: one,
     s3: one,
   })
+
   return app
 }
 
@@ -56,7 +58,6 @@ export async function s3(
   return curl(tenant, ...signing, ...headers, ...args, `http://${address}:8333${path}`)
 }
 
-/** Declares the tests. */
 export function seaweedFsTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'SeaweedFS', 'store')
   const content = randomBytes(30_000).toString('hex')
@@ -64,10 +65,12 @@ export function seaweedFsTests(tenant: () => Tenant): void {
 
   it('stores objects in several buckets', async () => {
     await startSeaweedFs(tenant(), 'store')
+
     for (const bucket of ['photos', 'videos', 'letters']) {
       await s3(tenant(), 'store', `/${bucket}`, '-XPUT')
       await s3(tenant(), 'store', `/${bucket}/cat`, '-XPUT', '--data-raw', content)
     }
+
     expect(await readBack()).toBe(content)
     await expectScrape(tenant(), 'SeaweedFS', 'store')
   })

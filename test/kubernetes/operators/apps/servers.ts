@@ -18,7 +18,6 @@ function specsOf(appKind: string, kind: string, spec: Record<string, unknown>): 
   return objectsOf(app, 'a', spec).flatMap((object) => (object.kind === kind ? [object.spec] : []))
 }
 
-/** Declares the tests. */
 export function serverTests(tenant: () => Tenant): void {
   it('MariaDB limits a grant to its database, and revokes that of an admin', async () => {
     const spec = { databases: { my_db: { roles: ROLES } } }
@@ -26,6 +25,7 @@ export function serverTests(tenant: () => Tenant): void {
       ({ database, privileges, username }) =>
         `CREATE USER ${username}; GRANT ${privileges} ON \`${database}\`.* TO ${username};`,
     )
+
     const metadata = { name: 'ann', uid: '1', deletionTimestamp: 'now' }
     const live = { grants: { items: [{ metadata, spec: { privileges: ['ALL PRIVILEGES'] } }] } }
     const app = APPS.find(({ kind }) => kind === 'MariaDB')!
@@ -41,6 +41,7 @@ export function serverTests(tenant: () => Tenant): void {
       mariadb -u ann my2db -e 'SHOW TABLES' || true
       mariadb -e 'REVOKE ${privileges},GRANT OPTION ON \`my\\_db\`.* FROM ann'
       mariadb -u ann my_db -e 'SHOW TABLES' || true`
+
     const [{ myCnf }] = specsOf('MariaDB', 'MariaDB', spec)
     const debian = ['mariadb-server']
     const log = await runPod(tenant(), 'mariadb', { debian }, script, myCnf, grants.join(''))
@@ -55,6 +56,7 @@ export function serverTests(tenant: () => Tenant): void {
     const script = `redis-server --bind 127.0.0.1 >/dev/null &
       until redis-cli ping >/dev/null 2>&1; do kill -0 $!; sleep 1; done
       for line; do echo "CONFIG SET $line" | redis-cli; done`
+
     const debian = ['redis-server']
     const log = await runPod(tenant(), 'redis', { debian }, script, ...redis.customConfig)
     expect(log).toBe('OK\nOK\nOK\n')
@@ -65,8 +67,10 @@ export function serverTests(tenant: () => Tenant): void {
     const flags = Object.entries(options).map(
       ([key, value]) => `--${key.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}=${value}`,
     )
+
     const script = `etcd --data-dir=/tmp/data "$@" 2>/dev/null &
       until wget -qO- http://127.0.0.1:2379/metrics; do kill -0 $!; sleep 1; done`
+
     const log = await runPod(tenant(), 'etcd', { debian: ['etcd-server'] }, script, ...flags)
     expect(missingMetrics('Etcd', log)).toEqual([])
   })
@@ -76,17 +80,20 @@ export function serverTests(tenant: () => Tenant): void {
       users: { ann: {}, eve: {} },
       databases: { shop: { roles: ROLES } },
     })
+
     const exporter = await operatorProgram('github.com/percona/mongodb_exporter@v0.47.2')
     const image = {
       conda: ['mongodb'],
       debian: ['python3-pymongo'],
       files: { '/exporter': exporter, '/client.py': join(import.meta.dirname, 'mongodb-roles.py') },
     }
+
     const script = `mkdir /tmp/data; echo testsecret >/tmp/key; chmod 400 /tmp/key
       mongod --dbpath /tmp/data --replSet rs0 --keyFile /tmp/key --fork --logpath /tmp/log
       /usr/bin/python3 /client.py "$1"; shift
       MONGODB_USER=monitor MONGODB_PASSWORD=secret /exporter "$@" &
       until wget -qO- http://127.0.0.1:9216/metrics; do kill -0 $!; sleep 1; done`
+
     const { args } = replsets[0].sidecars[0]
     const log = await runPod(tenant(), 'mongodb', image, script, JSON.stringify(users), ...args)
     expect(log.match(/(?<=^allowed: ).*/gm)).toEqual([
@@ -110,6 +117,7 @@ export function serverTests(tenant: () => Tenant): void {
         vhost,
       })),
     })
+
     const script = `cd /tmp; echo "$1" >definitions.json; echo '[rabbitmq_prometheus].' >plugins
       echo 'load_definitions = /tmp/definitions.json' >rabbitmq.conf
       HOME=/tmp RABBITMQ_CONFIG_FILE=/tmp/rabbitmq.conf RABBITMQ_ENABLED_PLUGINS_FILE=/tmp/plugins \\
@@ -127,6 +135,7 @@ export function serverTests(tenant: () => Tenant): void {
         sleep 1
       done
       cat metrics`
+
     const image = { conda: ['rabbitmq-server'], debian: ['amqp-tools', 'bash'] }
     const log = await runPod(tenant(), 'rabbitmq', image, script, definitions)
     expect(log).toContain('one apple')
@@ -146,6 +155,7 @@ export function serverTests(tenant: () => Tenant): void {
           .reduceRight((inner, tag) => `<${tag}>${inner}</${tag}>`, String(value)),
       ),
     )
+
     const script = `cd /etc/clickhouse-server; mkdir -p users.d; export TZ=UTC
       for xml; do echo "$xml" >users.d/$((n += 1)).xml; done
       for user in ann eve backup; do
@@ -157,6 +167,7 @@ export function serverTests(tenant: () => Tenant): void {
       sql eve:e "SELECT concat('read ', toString(n + 1)) FROM t"
       sql eve:e 'DROP TABLE t'
       sql ann:e 'SELECT 1'`
+
     const debian = ['clickhouse-server', 'curl', 'tzdata']
     const log = await runPod(tenant(), 'clickhouse', { debian }, script, ...files)
     expect(log).toContain('read 42')
@@ -170,6 +181,7 @@ export function serverTests(tenant: () => Tenant): void {
       until wget -qO- http://127.0.0.1:9200/_cluster/health; do kill -0 $!; sleep 2; done
       prometheus-elasticsearch-exporter --es.uri=http://127.0.0.1:9200 --es.all --es.timeout=1m &
       until wget -qO- http://127.0.0.1:9114/metrics; do kill -0 $!; sleep 1; done`
+
     const image = {
       conda: ['opensearch'],
       debian: ['prometheus-elasticsearch-exporter', 'bash'],
@@ -180,6 +192,7 @@ export function serverTests(tenant: () => Tenant): void {
       script: 'chown -R 1000 opt/conda; ln -s /bin/env usr/bin/env',
       user: 1000,
     }
+
     const log = await runPod(tenant(), 'opensearch', image, script)
     expect(missingMetrics('OpenSearch', log)).toEqual([])
   })

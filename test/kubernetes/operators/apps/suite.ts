@@ -16,6 +16,7 @@ export async function disableLeaderElection(node: TestNode): Promise<void> {
     container.args = container.args.filter((flag: string) => !flag.startsWith('--leader-'))
     container.livenessProbe = undefined
   }
+
   await node.ask('PATCH', path, { spec: { replicas: 1, template } })
   await node.kubectl('rollout', 'status', 'deployment', '-n', 'keelson-csi', '--timeout=10m')
 }

@@ -41,6 +41,7 @@ function coreOf(namespace: string): string {
 export function eventually(get: () => Promise<unknown>) {
   const until = (check: (actual: unknown) => void) =>
     vi.waitFor(async () => check(await get()), { interval: 3_000, timeout: 900_000 })
+
   return {
     toEqual: (value: unknown) => until((actual) => expect(actual).toEqual(value)),
     toMatch: (text: RegExp | string) => until((actual) => expect(actual).toMatch(text)),
@@ -50,6 +51,7 @@ export function eventually(get: () => Promise<unknown>) {
 /** Runs a setup step once, however many suites need it. */
 export function once<T>(setUp: (argument: T) => Promise<void>): (argument: T) => Promise<void> {
   let done: Promise<void> | undefined
+
   return (argument) => {
     done ??= setUp(argument)
     return done
@@ -71,6 +73,7 @@ export async function createTenant(node: TestNode, name = 'apps'): Promise<Tenan
     'tenant-root',
     '--timeout=10m',
   )
+
   const token = await node.kubectl('create', 'token', namespace, '-n', namespace, '--duration=6h')
   const authority = await readFile(join(node.root, 'etc/kubernetes/ca.crt'), 'utf8')
   return {
@@ -126,13 +129,15 @@ export function testApp(tenant: () => Tenant, kind: string, name: string): TestA
   const app: TestApp = {
     async apply(spec, state = /^Ready/) {
       let answer = await ask('PATCH', path(), { spec })
-      if (answer.status === 404)
+      if (answer.status === 404) {
         answer = await ask('POST', collection(), {
           apiVersion: GROUP,
           kind,
           metadata: { name },
           spec,
         })
+      }
+
       expect(answer.status, answer.body.message).toBeLessThan(300)
       await app.reaches(state)
     },
@@ -148,14 +153,18 @@ export function testApp(tenant: () => Tenant, kind: string, name: string): TestA
       const find = () => list(tenant(), 'pods', `${labels},${selector}`)
       const victims = (await find()).filter(({ metadata }) => !metadata.deletionTimestamp)
       expect(victims).not.toEqual([])
-      for (const { metadata } of victims)
+
+      for (const { metadata } of victims) {
         await ask(
           'DELETE',
           `${coreOf(metadata.namespace)}/pods/${metadata.name}?gracePeriodSeconds=1`,
         )
+      }
+
       const isReplacement = ({ metadata, status }: Answer['body']) =>
         !metadata.deletionTimestamp &&
         status.containerStatuses?.every(({ ready }: { ready: boolean }) => ready)
+
       await eventually(async () => (await find()).filter(isReplacement).length).toEqual(
         victims.length,
       )
@@ -165,11 +174,16 @@ export function testApp(tenant: () => Tenant, kind: string, name: string): TestA
       const claims = await claimsOf(tenant(), labels)
       const { objects = [] } = await app.status()
       expect((await ask('DELETE', path())).status).toBe(200)
-      for (const resource of ['pods', 'services', 'persistentvolumeclaims'])
+
+      for (const resource of ['pods', 'services', 'persistentvolumeclaims']) {
         await eventually(() => list(tenant(), resource, labels)).toEqual([])
+      }
+
       const kinds = new Set<string>()
-      for (const { apiVersion, kind } of objects)
+      for (const { apiVersion, kind } of objects) {
         if (apiVersion.includes('.')) kinds.add(`${kind}.${apiVersion.split('/')[0]}`)
+      }
+
       const query = [
         'get',
         ['pods', ...kinds].join(),
@@ -179,12 +193,15 @@ export function testApp(tenant: () => Tenant, kind: string, name: string): TestA
         labels,
         '-oname',
       ]
+
       await eventually(() => tenant().node.kubectl(...query)).toEqual('')
+
       for (const { spec } of claims.filter((claim) => claim.spec.volumeName)) {
         const volume = `/api/v1/persistentvolumes/${spec.volumeName}`
         await eventually(async () => (await tenant().node.ask('GET', volume)).status).toEqual(404)
       }
     },
   }
+
   return app
 }

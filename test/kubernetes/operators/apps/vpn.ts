@@ -23,7 +23,6 @@ async function startSite({ node }: Tenant): Promise<void> {
   await node.kubectl('wait', '--for=condition=Ready', 'pod/site', '--timeout=10m')
 }
 
-/** Declares the tests. */
 export function vpnTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'VPN', 'office')
   const links = () => readSecret(tenant(), 'vpn-office-urls')
@@ -35,6 +34,7 @@ export function vpnTests(tenant: () => Tenant): void {
         -l 8080 -L ${site}:80 >/dev/null &
       until netstat -ltn | grep -q :8080; do kill -0 $!; sleep 1; done
       timeout 30 wget -qO- http://127.0.0.1:8080 || echo refused`
+
     return runPod(tenant(), 'shadowsocks', { debian: ['shadowsocks-libev'] }, script, key)
   }
 
@@ -48,8 +48,10 @@ export function vpnTests(tenant: () => Tenant): void {
     it('carries traffic to a public address, but not into the cluster', async () => {
       await app.apply({ replicas: 1, users: { ann: {}, bob: {} } }, /has no address: set spec.host/)
       await app.apply({ host: 'vpn-office-vpn' })
+
       const { bob } = await links()
       expect(await browse(bob!)).toContain('welcome')
+
       const inside = await tenant().node.serviceAddress('default', 'site')
       expect(await browse(bob!, inside)).toContain('refused')
       await expectScrape(tenant(), 'VPN', 'vpn-office')

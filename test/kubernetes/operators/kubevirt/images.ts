@@ -63,6 +63,7 @@ export function kubeVirtImage(program: string): string {
 /** Imports the images of KubeVirt. */
 export async function addKubeVirtImages(node: WorkerNode): Promise<void> {
   if (await hasImage(node, kubeVirtImage('launcher'))) return
+
   await addImage(node, BASE)
   await extendImage(
     node,
@@ -71,10 +72,13 @@ export async function addKubeVirtImages(node: WorkerNode): Promise<void> {
     { '/': suppliedPart('kubevirt') },
     { User: '1001' },
   )
+
   const unprivileged = ['api', 'controller', 'exportproxy'].map(kubeVirtImage)
   await node.exec('ctr', 'images', 'tag', '--force', kubeVirtImage('operator'), ...unprivileged)
-  for (const program of ['handler', 'launcher'])
+
+  for (const program of ['handler', 'launcher']) {
     await extendImage(node, kubeVirtImage(program), kubeVirtImage('operator'), {}, { User: '0' })
+  }
 }
 
 /** Imports the images of CDI, after those of KubeVirt. */
@@ -82,8 +86,10 @@ export async function addCdiImages(node: WorkerNode): Promise<void> {
   const nameOf = (program: string): string => `${REGISTRY}/cdi-${program}:${CDI_VERSION}`
   const common = `registry.example/cdi:${CDI_VERSION}`
   if (await hasImage(node, nameOf('uploadserver'))) return
+
   await extendImage(node, common, BASE.name, { '/': suppliedPart('cdi') }, { User: '1001' })
-  for (const program of CDI_PROGRAMS)
+
+  for (const program of CDI_PROGRAMS) {
     await extendImage(
       node,
       nameOf(program),
@@ -91,4 +97,5 @@ export async function addCdiImages(node: WorkerNode): Promise<void> {
       {},
       { Entrypoint: [`/usr/bin/cdi-${program}`] },
     )
+  }
 }

@@ -20,6 +20,7 @@ const OPERATORS = {
   },
   'kubevirt-cdi': { deployment: 'cdi-operator', path: '/apis/cdi.kubevirt.io/v1beta1/cdis/cdi' },
 } as const
+
 const PREFERENCE = '/apis/instancetype.kubevirt.io/v1beta1/virtualmachineclusterpreferences/ubuntu'
 
 /** A busy machine fails these probes. */
@@ -59,12 +60,16 @@ async function installComponent(node: TestNode, wanted: string): Promise<void> {
   const bundle = loadBundle('paas-full', (name) =>
     readFileSync(join(BUNDLES, `${name}.yaml`), 'utf8'),
   )
+
   const settings = { 'root-host': 'example.org', 'keelson-registry': 'registry.example' }
   const chosen = selectComponents(bundle, { ...NO_BUNDLE_OPTIONS, settings }).filter(
     ({ component }) => component.name.startsWith('kubevirt'),
   )
-  for (const object of prerequisiteObjects(bundle, chosen))
+
+  for (const object of prerequisiteObjects(bundle, chosen)) {
     if (object.kind === 'Namespace') await node.ask('POST', '/api/v1/namespaces', object)
+  }
+
   await node.ask('POST', '/api/v1/namespaces', { metadata: { name: 'cozy-public' } })
 
   const selected = chosen.find(({ component }) => component.name === wanted)!
@@ -75,6 +80,7 @@ async function installComponent(node: TestNode, wanted: string): Promise<void> {
     const patch = JSON.stringify({ apiVersion: 'apps/v1', metadata: { name }, ...override })
     patches.push({ target: { kind: override.kind }, patch })
   }
+
   const directory = await copyChart(chart, node.directory, ignore)
   const release = { directory, name, namespace, patches, values: selected.values }
   const documents = await renderChart(node, release)
@@ -92,6 +98,7 @@ export async function installOperated(
 
   for (const component of components) {
     if ((await node.ask('GET', OPERATORS[component].path)).status === 200) continue
+
     await installComponent(node, `${component}-operator`)
     await installComponent(node, component)
   }
@@ -112,6 +119,7 @@ export async function installKubeVirtAndCdi(node: TestNode): Promise<void> {
 
   // The tests drain the second node, so no controller may start there.
   await node.kubectl('cordon', 'node-2')
+
   // CDI is first, because KubeVirt's programs restart when its CRDs appear.
   await installOperated(node, ['kubevirt-cdi', 'kubevirt'])
   await node.kubectl('uncordon', 'node-2')

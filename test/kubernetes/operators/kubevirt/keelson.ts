@@ -52,16 +52,19 @@ export async function startKeelson(
   await using starting = new AsyncDisposableStack()
   const directory = join(first.root, 'var/lib/keelson')
   const config = join(directory, 'config.yaml')
+
   // A kept node's agents know the earlier address.
   const coordinators = existsSync(config) ? [(await access(config)).server] : 1
   const processes = starting.use(await createCluster({ directory, coordinators }))
   processes.startCoordinator()
+
   const { authority: authorityPem, server, token } = await access(config)
   const cli = processes.keelson
   const ask = askerOf(cli)
 
   const channel = createChannel({ servers: [server], authorityPem, token })
   starting.defer(() => channel.close())
+
   const { signal } = starting.adopt(new AbortController(), (watches) => watches.abort())
   const cluster = openCluster({ channel, clock, signal, onInterruption: () => undefined })
   await cluster.nodes.listed
@@ -86,24 +89,30 @@ export async function startKeelson(
       itemDrivers: [...simulatedDrivers({ node: name, links: [] }), announceWatchdog],
       log: createLogger({ process: 'agent', level: 'silent' }),
     })
+
     agents.set(name, agent)
     starting.defer(agent.stop)
     await agent.start()
     await until(`${name} to join`, () => cluster.nodes.all().get(name)?.status?.capabilities[0])
+
     const node = nodes.get(name)
     if (!node) continue
+
     await ask(`pool create main --node ${name} --kind FILE_THIN --path /pool`)
     for (const container of await startNodePlugin(node)) starting.defer(container.stop)
   }
+
   await ask(`node witness ${WITNESS}`)
   serveSharedDisks(cluster, nodes)
 
   await applyShippedRbac(first)
+
   const pod = await startPod(first, { directory, keelson: cli }, [
     'keelson',
     'provisioner',
     'attacher',
   ])
+
   for (const container of pod.values()) starting.defer(container.stop)
   const resources = starting.move()
   return { agents, cli, cluster, [Symbol.asyncDispose]: () => resources.disposeAsync() }

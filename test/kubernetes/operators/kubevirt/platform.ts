@@ -41,10 +41,12 @@ export async function startPlatform(): Promise<Platform> {
     [NODE_NAME, node],
     ['node-2', second],
   ])
+
   for (const one of nodes.values()) {
     await addKubeVirtImages(one)
     await addCdiImages(one)
   }
+
   await installKubeVirtAndCdi(node)
 
   const site = join(node.root, 'var/www')
@@ -54,6 +56,7 @@ export async function startPlatform(): Promise<Platform> {
       cwd: site,
     })
   }
+
   const args = [node.root, 'net', 'busybox', 'httpd', '-f', '-p', WEB_SERVER, '-h', site]
   starting.defer(startContainer({ program: CTL, args, environment: {}, log: '/dev/null' }).stop)
 
@@ -63,6 +66,7 @@ export async function startPlatform(): Promise<Platform> {
     admin: join(node.root, 'etc/kubernetes/kubeconfig.yaml'),
     tenant: await tenantKubeconfig(tenant),
   }
+
   const resources = starting.move()
   return {
     ...tenant,
@@ -84,6 +88,7 @@ async function tenantKubeconfig({ node }: Tenant): Promise<string> {
   const token = await node.kubectl('create', 'token', NAMESPACE, '-n', NAMESPACE, '--duration=6h')
   config.users[0].user.token = token.trim()
   config.clusters[0].cluster.server = 'https://127.0.0.1:6443'
+
   const path = join(node.directory, 'tenant.kubeconfig')
   await writeFile(path, JSON.stringify(config), { mode: 0o600 })
   return path

@@ -19,8 +19,10 @@ export async function startNodePlugin({ root }: WorkerNode): Promise<readonly Co
   rmSync(join(root, VOLUMES), { recursive: true, force: true })
   for (const path of [DATA, PLUGIN, VOLUMES]) mkdirSync(join(root, path), { recursive: true })
   const registrar = await runCommand(join(import.meta.dirname, '../../programs/registrar'), [])
-  if (!existsSync(join(root, 'opt/registrar')))
+  if (!existsSync(join(root, 'opt/registrar'))) {
     copyFileSync(registrar.trim(), join(root, 'opt/registrar'))
+  }
+
   const socket = `${PLUGIN}/csi.sock`
   const script = '/opt/checkout/test/kubernetes/operators/kubevirt/node-plugin.ts'
   const commands = [
@@ -33,6 +35,7 @@ export async function startNodePlugin({ root }: WorkerNode): Promise<readonly Co
       '--timeout=1m',
     ],
   ]
+
   return commands.map((command) =>
     startContainer({
       program: CTL,
@@ -57,11 +60,13 @@ export function serveSharedDisks(
     const volume = volumes.all().get(name)
     for (const [node, { root }] of nodes) {
       const record = join(root, VOLUMES, name)
-      if (!volume || !volumeWriterNodes(volume).includes(node)) rmSync(record, { force: true })
-      else if (!existsSync(record)) {
+      if (!volume || !volumeWriterNodes(volume).includes(node)) {
+        rmSync(record, { force: true })
+      } else if (!existsSync(record)) {
         const sizeBytes = Number(volume.spec!.sizeBytes)
         const file = dataFile(nodes.get(NODE_NAME)!, volume.meta!.uid)
         execFileSync('truncate', [`--size=${sizeBytes}`, file])
+
         const device = execFileSync('losetup', ['--find', '--nooverlap', '--show', file])
         const devicePath = device.toString().trim()
         writeFileSync(

@@ -45,6 +45,7 @@ const KUBE_OVN: ImageSpec = {
     for name in ip{,6}tables{,-save,-restore}; do ln -sf xtables-nft-multi usr/sbin/$name; done`,
   workingDirectory: '/kube-ovn',
 }
+
 const MULTUS: ImageSpec = {
   name: 'ghcr.io/cozystack/cozystack/multus-cni:v1.6.2',
   files: { '/usr/src/multus-cni/bin': suppliedPart('multus') },
@@ -63,6 +64,7 @@ export async function installKubeOvn(node: TestNode): Promise<void> {
       mount --bind /opt/cni/bin /usr/lib/cni
     fi`)
   await install(node, 'kubeovn')
+
   // Multus expects the file in which Cilium chains itself to Kube-OVN.
   await shell('cd /etc/cni/net.d && cp 10-kube-ovn.conflist 05-cilium.conflist')
   await install(node, 'multus')
@@ -75,6 +77,7 @@ export async function installMetalLb(node: TestNode): Promise<void> {
     const image = partImage(`quay.io/metallb/${name}:v0.16.1`, `metallb-${name}`)
     await addImage(node, { ...image, user: 0 })
   }
+
   await install(node, 'metallb')
 }
 
@@ -85,34 +88,45 @@ async function install(node: TestNode, name: string): Promise<void> {
     const { cluster, documents } = await renderComponent(node, name, SETTINGS)
     const adapted = documents.flatMap(adapt)
     await applyDocuments(cluster, namespace, adapted)
-    for (const document of adapted)
-      if (fieldOf(document, 'kind').endsWith('WebhookConfiguration'))
+
+    for (const document of adapted) {
+      if (fieldOf(document, 'kind').endsWith('WebhookConfiguration')) {
         await eventually(() => node.apply(parse(document))).toEqual(undefined)
+      }
+    }
   }
+
   await node.kubectl('rollout', 'status', 'daemonset,deployment', '-n', namespace, '--timeout=10m')
 }
 
 function adapt(document: string): readonly string[] {
-  if (!/^(DaemonSet|Deployment|\w+WebhookConfiguration)$/.test(fieldOf(document, 'kind')))
+  if (!/^(DaemonSet|Deployment|\w+WebhookConfiguration)$/.test(fieldOf(document, 'kind'))) {
     return [document]
+  }
+
   const object: KubeObject = parse(document)
   if (OMITTED.test(object.metadata.name)) return []
+
   const { containers = [], initContainers = [] } = object.spec?.template.spec ?? {}
   for (const container of [...initContainers, ...containers]) {
     container.image = container.image.split('@')[0]
     container.resources = {}
     container.livenessProbe = undefined
+
     // The node's API server has no WatchList.
     container.env = [
       ...(container.env ?? []),
       { name: 'KUBE_FEATURE_WatchListClient', value: 'false' },
     ]
+
     if (container.readinessProbe) container.readinessProbe.timeoutSeconds = 30
+
     if (container.name === 'openvswitch') {
       // The userspace datapath needs /dev/net/tun.
       container.securityContext = { privileged: true }
       container.readinessProbe = undefined
     }
   }
+
   return [stringify(object)]
 }

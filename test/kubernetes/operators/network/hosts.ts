@@ -30,6 +30,7 @@ export async function requestHost(
   // Kubernetes binds this account to a role that may create pods.
   const accounts = '/api/v1/namespaces/kube-system/serviceaccounts'
   await node.ask('POST', accounts, { metadata: { name: 'job-controller' } })
+
   const { token } = (await node.ask('POST', `${accounts}/job-controller/token`, {})).body.status
   const authority = await readFile(join(node.root, 'etc/kubernetes/ca.crt'), 'utf8')
   const ask = createAsk({ authority, server: node.server, token })
@@ -51,11 +52,14 @@ export async function startHost(
   const { namespace, node } = tenant
   const { body, status } = await requestHost(tenant, name, annotations)
   expect(status, body.message).toBe(201)
+
   const path = `/api/v1/namespaces/${namespace}/pods/${name}`
   const pod = (): Promise<Answer> => node.ask('GET', path)
   await eventually(async () => (await pod()).body.status.phase).toEqual('Running')
+
   const run = async (script: string): Promise<string> =>
     (await node.kubectl('exec', '-n', namespace, name, '--', 'sh', '-c', script)).trim()
+
   return {
     podAddress: (await pod()).body.status.podIP,
     fetch: (address) => run(`timeout 10 wget -qO- 'http://${address}:8080'`),

@@ -15,10 +15,10 @@ const CONNECT_CLIENT = `[ -e /run/netns/client ] && exit
   ip -n client address add ${CLIENT}/24 dev lan
   ip -n client link set lo up
   ip -n client link set lan up`
+
 const NO_ADDRESS = /^Ready: .*Service \S+ has no external address: .*missing or exhausted/
 const HAS_ADDRESS = /^Ready: 1 of 1 balancers are ready$/
 
-/** Declares the tests. */
 export function loadBalancerTests(tenant: () => Tenant): void {
   const first = testApp(tenant, 'TCPBalancer', 'first')
   const second = testApp(tenant, 'TCPBalancer', 'second')
@@ -33,6 +33,7 @@ export function loadBalancerTests(tenant: () => Tenant): void {
   function configure(kind: string, spec: object): Promise<void> {
     const metadata = { name: 'public', namespace: 'cozy-metallb' }
     const object = { apiVersion: 'metallb.io/v1beta1', kind, metadata, spec }
+
     // The webhook starts later than its pod is ready.
     return eventually(() => tenant().node.apply(object)).toEqual(undefined)
   }
@@ -81,7 +82,9 @@ export function loadBalancerTests(tenant: () => Tenant): void {
 
   it('stops answering for deleted apps', async () => {
     await Promise.all([first.remove(), second.remove()])
-    for (const address of [ADDRESS, SECOND_ADDRESS])
+
+    for (const address of [ADDRESS, SECOND_ADDRESS]) {
       await eventually(() => get(address)).toMatch('Failed to connect')
+    }
   })
 }

@@ -39,7 +39,6 @@ async function expectIsolated(from: Host, to: Host, address: string): Promise<vo
   expect(await to.pingsReceived()).toBe(before)
 }
 
-/** Declares the tests. */
 export function vpcTests(apps: () => Tenant, bank: () => Tenant): void {
   const shop = testApp(apps, KIND, SHOP)
   const ledger = testApp(bank, KIND, 'ledger')
@@ -77,6 +76,7 @@ export function vpcTests(apps: () => Tenant, bank: () => Tenant): void {
       { 'ovn.kubernetes.io/logical_switch': theirs },
       { [NETWORKS]: own, [`${own}.tenant-bank.ovn.kubernetes.io/logical_switch`]: theirs },
     ]
+
     for (const annotations of attempts) {
       const { body } = await requestHost(bank(), 'stranger', annotations)
       expect(body.message).toContain('must name networks of tenant-bank')
@@ -90,6 +90,7 @@ export function vpcTests(apps: () => Tenant, bank: () => Tenant): void {
       /^Refused: .*under another name/,
     )
     await twin.remove()
+
     const { version } = await shop.status()
     const { body } = await apps().node.ask('GET', `/apis/kubeovn.io/v1/vpcs/${version}`)
     expect(body.metadata.deletionTimestamp).toBeUndefined()
@@ -103,6 +104,7 @@ export function vpcTests(apps: () => Tenant, bank: () => Tenant): void {
     await shop.apply({ subnets: { bad: { cidr: '224.0.0.0/24' } } }, /^Progressing: .*multicast/)
     await eventually(() => shopData.fetch('10.1.0.10')).toEqual('shop-web')
     await shop.apply({ subnets: { bad: null } })
+
     const network = await fromProgress(shop, 'web is network')
     const host = await startHost(apps(), 'neighbor', { [NETWORKS]: network })
     await eventually(() => host.fetch('10.1.0.10')).toEqual('shop-web')
@@ -117,6 +119,7 @@ export function vpcTests(apps: () => Tenant, bank: () => Tenant): void {
     await expectIsolated(bankVault, shopData, '10.2.0.10')
 
     await shop.apply({ peers: toLedger })
+
     const viaLedger = await fromProgress(shop, 'next hop to ledger is')
     await shop.apply({ routes: [{ cidr: '10.3.0.0/24', nextHopIP: viaLedger }] })
     await eventually(() => bankVault.fetch('10.2.0.10')).toEqual('shop-data')
@@ -136,6 +139,7 @@ export function vpcTests(apps: () => Tenant, bank: () => Tenant): void {
     )
     await eventually(shop.status).toEqual('Failure')
     await eventually(() => bankVault.ping('10.2.0.10')).toEqual(false)
+
     const subnets = { web: { cidr: '10.6.0.0/24' }, data: { cidr: '10.2.0.0/24' } }
     await shop.apply({ subnets }, /^Progressing: .*the previous web is being deleted/)
     await Promise.all([shopWeb.remove(), shopData.remove()])
@@ -161,6 +165,7 @@ export function vpcTests(apps: () => Tenant, bank: () => Tenant): void {
           'show',
         ),
       )
+
     expect(await inOvn()).toBe(true)
     await Promise.all([shopWeb, shopData, bankWeb, bankVault].map((host) => host.remove()))
     await Promise.all([shop.remove(), ledger.remove()])

@@ -14,6 +14,7 @@ const IMAGES = {
   'cosi-sidecar': 'gcr.io/k8s-staging-sig-storage/objectstorage-sidecar:v0.2.2',
   'seaweedfs-cosi-driver': 'ghcr.io/seaweedfs/seaweedfs-cosi-driver:v0.3.1',
 }
+
 /** The files that these tests need in KEELSON_PARTS. */
 export const BUCKET_PARTS: readonly string[] = Object.keys(IMAGES)
 const DENIED = 'error: 403'
@@ -35,7 +36,6 @@ async function installCosi({ node }: Tenant): Promise<void> {
   await installDatabaseKind(node)
 }
 
-/** Declares the tests. */
 export function bucketTests(tenant: () => Tenant): void {
   const store = testApp(tenant, 'SeaweedFS', 'seaweedfs')
   const photos = testApp(tenant, 'Bucket', 'photos')
@@ -67,9 +67,11 @@ export function bucketTests(tenant: () => Tenant): void {
   it('waits until the tenant has a SeaweedFS', async () => {
     const { node } = tenant()
     await installCosi(tenant())
+
     const users = { ann: {}, bob: {}, eve: { readonly: true } }
     await photos.apply({ users }, /set seaweedfs: true/)
     await issueCertificate(node, NAMESPACE, 'seaweedfs-tls', ['seaweedfs', `*.${NAMESPACE}`])
+
     const one = { replicas: 1 }
     const spec = { replicationFactor: 1, db: one, volume: one, master: one, filer: one, s3: one }
     await store.apply(spec, /./)
@@ -86,6 +88,7 @@ export function bucketTests(tenant: () => Tenant): void {
     await eventually(() => read(eve)).toEqual(content)
     expect(await write(eve)).toContain(DENIED)
     expect(await request(ann)).toContain(DENIED)
+
     const stranger = await accessOf('admin', 'letters')
     await eventually(() => write(stranger)).toEqual('')
     expect(await read({ ...stranger, bucketName: ann.bucketName })).toContain(DENIED)
@@ -97,6 +100,7 @@ export function bucketTests(tenant: () => Tenant): void {
     await photos.apply({ users: { bob: { readonly: true }, eve: null } })
     await eventually(() => read(eve)).toMatch(DENIED)
     await eventually(() => write(bob)).toMatch(DENIED)
+
     const demoted = await accessOf('bob')
     await eventually(() => read(demoted)).toEqual(content)
     expect(await write(demoted)).toContain(DENIED)
@@ -111,6 +115,7 @@ export function bucketTests(tenant: () => Tenant): void {
   it('starts empty and with new keys under the name of a deleted bucket', async () => {
     const before = await accessOf('ann')
     await photos.remove()
+
     const app = ['buckets.apps.cozystack.io/photos', '-n', NAMESPACE]
     await tenant().node.kubectl('wait', '--for=delete', '--timeout=10m', ...app)
     await photos.apply({ users: { ann: {} } })
@@ -122,6 +127,7 @@ export function bucketTests(tenant: () => Tenant): void {
     const { node } = tenant()
     expect(await s3(tenant(), 'seaweedfs', '/')).toContain('bucket-')
     await Promise.all([photos.remove(), letters.remove()])
+
     const query = ['get', 'secrets,buckets.objectstorage.k8s.io', '-n', NAMESPACE, '-oname']
     await eventually(() => node.kubectl(...query)).toEqual(expect.not.stringContaining('bucket-'))
     expect(await s3(tenant(), 'seaweedfs', '/')).not.toContain('bucket-')

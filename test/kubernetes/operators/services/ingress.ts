@@ -75,17 +75,18 @@ async function get(tenant: Tenant, origin: string, ...args: readonly string[]): 
   const authority = join(node.directory, 'web.crt')
   const { data } = (await node.ask('GET', `${CORE}/secrets/web-tls`)).body
   await writeFile(authority, data['ca.crt'], 'base64')
+
   const options = ['--connect-to', `::${address}:`, '--cacert', authority, ...args]
   return curl(tenant, ...options, `${origin}/cgi-bin/run`).catch(String)
 }
 
-/** Declares the tests. */
 export function ingressTests(tenant: () => Tenant, controller: 'nginx' | 'traefik'): void {
   const app = testApp(tenant, 'Ingress', 'ingress')
 
   async function expectAnswer(answer: unknown, ...args: readonly string[]): Promise<void> {
-    for (const scheme of ['http', 'https'])
+    for (const scheme of ['http', 'https']) {
       await eventually(() => get(tenant(), `${scheme}://${SHOP}`, ...args)).toEqual(answer)
+    }
   }
 
   it("serves the tenant's hosts, and tells them the client's address", async () => {

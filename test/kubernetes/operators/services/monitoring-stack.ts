@@ -17,6 +17,7 @@ const VICTORIA_IMAGES = {
   vmselect: 'vmselect:v1.136.0-cluster',
   vmstorage: 'vmstorage:v1.136.0-cluster',
 }
+
 /** The files that the stack needs in KEELSON_PARTS. */
 export const MONITORING_PARTS: readonly string[] = [...Object.keys(VICTORIA_IMAGES), 'fluent-bit']
 
@@ -51,8 +52,10 @@ const FLUENT_BIT_IMAGES: readonly ImageSpec[] = [
 export async function installMonitoringStack(node: TestNode): Promise<void> {
   // With a recent client-go, the config reloader would wait forever for a WatchList's bookmark.
   const env = { KUBE_FEATURE_WatchListClient: 'false' }
-  for (const [part, name] of Object.entries(VICTORIA_IMAGES))
+  for (const [part, name] of Object.entries(VICTORIA_IMAGES)) {
     await addImage(node, { ...partImage(`docker.io/victoriametrics/${name}`, part), env, user: 0 })
+  }
+
   await addImage(node, ALERTMANAGER)
   await installDatabaseKind(node)
   await node.apply(...GRAFANA_KINDS.map((kind) => schemalessDefinition(GRAFANA, kind)))

@@ -27,7 +27,6 @@ function tenantsIn(text: string): string[] {
   return BOTH.filter((namespace) => text.includes(namespace))
 }
 
-/** Declares the tests. */
 export function monitoringTests(tenant: () => Tenant): void {
   const app = testApp(tenant, 'Monitoring', 'monitoring')
 
@@ -48,6 +47,7 @@ export function monitoringTests(tenant: () => Tenant): void {
 
   const metrics = (namespace: string, text: string): Promise<string> =>
     query(namespace, 'metrics-shortterm', '/api/v1/query?nocache=1', text)
+
   const logs = (namespace: string, text: string): Promise<string> =>
     query(namespace, 'logs-generic', '/select/logsql/query', text)
 
@@ -58,19 +58,24 @@ export function monitoringTests(tenant: () => Tenant): void {
     await startWebServer(node, 'default', 'receiver', RECEIVER)
     await app.apply(specOf(NAMESPACE), /until the Tenant has monitoring: true/)
     await create(OTHER, 'Monitoring', 'monitoring', specOf(OTHER))
+
     for (const namespace of BOTH) {
       await updateTenant(node, namespace, { monitoring: true })
       await simulateGrafana(node, namespace)
       await create(namespace, 'TCPBalancer', 'edge', BALANCER)
     }
+
     await app.reaches(/^Ready/)
   })
 
   it("has the metrics of its tenant's apps, and no others", async () => {
-    for (const namespace of BOTH)
+    for (const namespace of BOTH) {
       await eventually(() => metrics(namespace, 'haproxy_backend_status')).toMatch(namespace)
-    for (const namespace of BOTH)
+    }
+
+    for (const namespace of BOTH) {
       expect(tenantsIn(await metrics(namespace, 'up'))).toEqual([namespace])
+    }
   })
 
   it('refuses a retention that its servers reject, and a second app with its stores', async () => {
@@ -83,6 +88,7 @@ export function monitoringTests(tenant: () => Tenant): void {
   it("has the logs of its tenant's apps, and no others", async () => {
     const { node } = tenant()
     await installFluentBit(node)
+
     for (const namespace of BOTH) {
       const balancer = await node.serviceAddress(namespace, 'tcp-balancer-edge-haproxy')
       await eventually(async () => {
@@ -90,6 +96,7 @@ export function monitoringTests(tenant: () => Tenant): void {
         return logs(namespace, 'NOSRV')
       }).toMatch('tcp-balancer-edge')
     }
+
     for (const namespace of BOTH) {
       const sources = await logs(namespace, '* | uniq by (kubernetes_namespace_name)')
       expect(JSON.parse(sources)).toEqual({ kubernetes_namespace_name: namespace })
@@ -105,14 +112,17 @@ export function monitoringTests(tenant: () => Tenant): void {
   it("sends its tenant's alerts, and no others, to the receiver", async () => {
     const receiver = await tenant().node.serviceAddress('default', 'receiver')
     const received = (namespace: string) => curl(tenant(), `http://${receiver}/${namespace}`)
-    for (const namespace of BOTH)
+    for (const namespace of BOTH) {
       await eventually(() => received(namespace)).toMatch(`TCPBalancer ${namespace}/edge: `)
+    }
+
     for (const namespace of BOTH) expect(tenantsIn(await received(namespace))).toEqual([namespace])
   })
 
   it('lists the alert in both Alertmanagers', async () => {
     const pods = await list(tenant(), 'pods', 'app.kubernetes.io/name=vmalertmanager')
     expect(pods).toHaveLength(2)
+
     for (const { status } of pods) {
       const alerts = () => curl(tenant(), `http://${status.podIP}:9093/api/v2/alerts`)
       await eventually(alerts).toMatch('TCPBalancer')
@@ -122,8 +132,11 @@ export function monitoringTests(tenant: () => Tenant): void {
   it('keeps its data when it changes and loses its storage pods', async () => {
     await tenant().node.kubectl('delete', 'tcpbalancer/edge', '-n', NAMESPACE)
     await app.apply({ metricsStorages: [{ ...METRICS, retentionPeriod: '24h' }] })
-    for (const { spec } of await list(tenant(), 'pods', 'app.kubernetes.io/name=vmstorage'))
+
+    for (const { spec } of await list(tenant(), 'pods', 'app.kubernetes.io/name=vmstorage')) {
       expect(spec.containers[0].args).toContain('-retentionPeriod=24h')
+    }
+
     await app.killPods(encodeURI('app.kubernetes.io/name in (vmstorage,vlstorage)'))
     await eventually(() => metrics(NAMESPACE, 'haproxy_backend_status[1h]')).toMatch(NAMESPACE)
     await eventually(() => logs(NAMESPACE, 'NOSRV')).toMatch('tcp-balancer-edge')

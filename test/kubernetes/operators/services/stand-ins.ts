@@ -35,6 +35,7 @@ export function startWebServer(
 ): Promise<void> {
   const serve = `mkdir /tmp/cgi-bin; echo "$0" >/tmp/cgi-bin/run; chmod +x /tmp/cgi-bin/run
     exec httpd -f -h /tmp`
+
   const program = `#!/bin/sh\necho Content-Type: text/plain; echo\n${script}`
   const command = ['sh', '-c', serve, program]
   return startServer(node, { namespace, name, image: BUSYBOX.name, port: 80, command })
@@ -55,6 +56,7 @@ export async function startDatabase(node: TestNode, name: string): Promise<void>
   await addImage(node, POSTGRES)
   const script = `export PGDATA=/tmp/data; initdb --no-sync
     echo host all all all trust >>$PGDATA/pg_hba.conf; exec postgres -F -h 0.0.0.0 -k /tmp`
+
   const command = ['sh', '-ec', script]
   await startServer(node, { namespace: NAMESPACE, name, image: POSTGRES.name, port: 5432, command })
   await node.apply({
@@ -63,6 +65,7 @@ export async function startDatabase(node: TestNode, name: string): Promise<void>
     metadata: { name: `${name}-app`, namespace: NAMESPACE },
     stringData: { host: name, dbname: 'postgres', username: 'postgres', password: 'unused' },
   })
+
   const cluster = `/apis/${CNPG}/namespaces/${NAMESPACE}/clusters/${name}`
   await reportStatus(node, cluster, { readyInstances: 1 })
 }

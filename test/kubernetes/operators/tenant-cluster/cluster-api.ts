@@ -32,8 +32,10 @@ export async function installClusterApi(node: TestNode): Promise<void> {
     const documents = documentsOf(text.replace(VARIABLE, '$1').replace(CONVERSION, ''))
     deployments.push(await installProvider(node, part, documents))
   }
-  for (const path of deployments)
+
+  for (const path of deployments) {
     await eventually(async () => (await node.ask('GET', path)).body.status.readyReplicas).toEqual(1)
+  }
 }
 
 /** Returns the path of the provider's Deployment. */
@@ -44,6 +46,7 @@ async function installProvider(
 ): Promise<string> {
   const ofKind = (pattern: RegExp): string[] =>
     documents.filter((document) => pattern.test(fieldOf(document, 'kind')))
+
   const deployment = parse(ofKind(/^Deployment$/)[0]!)
   const { name, namespace } = deployment.metadata
   const path = `/apis/apps/v1/namespaces/${namespace}/deployments/${name}`
@@ -53,6 +56,7 @@ async function installProvider(
   if ((await node.ask('GET', path)).status === 200) return path
 
   await node.ask('POST', '/api/v1/namespaces', { metadata: { name: namespace } })
+
   for (const certificate of ofKind(/^Certificate$/)) {
     const { dnsNames, secretName } = parse(certificate).spec
     // The Service's name is too long for a common name.
@@ -64,14 +68,17 @@ async function installProvider(
         webhook.clientConfig.caBundle = secret.body.data['ca.crt']
         webhook.timeoutSeconds = 30
       }
+
       await node.ask('POST', `/apis/${object.apiVersion}/${object.kind.toLowerCase()}s`, object)
     }
   }
+
   // A busy machine loses leases and fails probes.
   container.args = container.args.filter((flag: string) => flag !== '--leader-elect')
   container.resources = {}
   container.livenessProbe = undefined
   container.readinessProbe.timeoutSeconds = 30
+
   const unchanged = ofKind(/CustomResourceDefinition|Role|Service/)
   await applyDocuments(node, namespace, [...unchanged, stringify(deployment)])
   return path

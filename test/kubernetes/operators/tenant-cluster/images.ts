@@ -59,8 +59,9 @@ export async function addManagementImages(node: TestNode): Promise<void> {
     programImage(imageOf('csi-provisioner'), await kubernetesProgram('csi-provisioner')),
     programImage(imageOf('csi-attacher'), await kubernetesProgram('csi-attacher')),
     ...['cluster-autoscaler', 'csi-resizer', 'csi-snapshotter'].map((name) => idleImage(name)),
-  ])
+  ]) {
     await addImage(node, image)
+  }
 }
 
 /** The images of the pods on a worker. */

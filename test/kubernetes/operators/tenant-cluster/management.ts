@@ -17,30 +17,40 @@ export async function installManagement(node: TestNode): Promise<void> {
   installTools(['test/kubernetes/operators/tenant-cluster'])
   const disk = join(node.root, 'var/www/worker.qcow2')
   if (!existsSync(disk)) await makeWorkerDisk(disk, await workerImages())
+
   await addManagementImages(node)
+
   const lacks = async (path: string) => (await node.ask('GET', path)).status === 404
   if (await lacks('/apis/kamaji.clastix.io')) await installKamaji(node)
+
   if (await lacks(`${CORE}/pods/etcd-client`)) {
     await startEtcd(node, NAMESPACE)
+
     // As in the Etcd app. Otherwise a stopping API server could write after Kamaji's cleanup.
     await eventually(() => etcdctl(node, 'user add root --no-password')).toMatch('created')
     await etcdctl(node, 'auth enable')
   }
+
   await installClusterApi(node)
 
   const releases = schemalessDefinition(HELM, 'HelmRelease')
   Object.assign(releases.spec.versions[0]!, { subresources: { status: {} } })
+
   const repositories = schemalessDefinition('source.toolkit.fluxcd.io/v1', 'HelmRepository')
-  for (const definition of [releases, repositories])
+  for (const definition of [releases, repositories]) {
     await node.ask('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', definition)
+  }
+
   const policy = join(import.meta.dirname, 'local-disk.yaml')
   await node.kubectl('apply', '--server-side', '--validate=false', `--filename=${policy}`)
+
   const tenant = '/apis/apps.cozystack.io/v1alpha1/namespaces/tenant-root/tenants/apps'
   await patch(node, tenant, { spec: { etcd: true } })
 
   const root = '/apis/apps.cozystack.io/v1alpha1/namespaces/tenant-root'
   await patch(node, `${root}/tenants/root`, { spec: { host: 'example.org', ingress: true } })
   await patch(node, `${root}/ingresses/ingress`, { spec: { replicas: 1 } })
+
   // The node's DNS server has this address for the domain.
   await assignAddress(node, 'ingress-controller', '10.96.0.200', 'tenant-root')
 }
@@ -55,6 +65,7 @@ export function etcdctl(node: TestNode, command: string): Promise<string> {
     '--dial-timeout=1m',
     '--command-timeout=1m',
   ]
+
   const args = ['etcdctl', ...flags, ...command.split(' ')]
   return node.kubectl('exec', '-n', NAMESPACE, 'etcd-client', '--', ...args)
 }
@@ -102,6 +113,7 @@ export async function reportAddOnsReady(node: TestNode): Promise<void> {
       observedGeneration: metadata.generation,
       message: '',
     }
+
     await patch(node, `${path}/${metadata.name}/status`, { status: { conditions: [ready] } })
   }
 }

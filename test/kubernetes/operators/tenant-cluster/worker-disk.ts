@@ -25,10 +25,14 @@ export async function makeWorkerDisk(path: string, images: readonly ImageSpec[])
   await using work = await mkdtempDisposable(join(tmpdir(), 'keelson-worker-'))
   const root = join(work.path, 'root')
   const debian = await runCommand(join(import.meta.dirname, '../../node/unpack-debian'), PACKAGES)
-  for (const tree of [debian.trim(), join(WORKER, 'root')])
+  for (const tree of [debian.trim(), join(WORKER, 'root')]) {
     await runCommand('cp', ['--archive', '--no-target-directory', tree, root])
-  for (const name of ['kubeadm', 'kubelet'])
+  }
+
+  for (const name of ['kubeadm', 'kubelet']) {
     await runCommand('cp', [await kubernetesProgram(name), join(root, 'usr/bin')])
+  }
+
   await unpackImages(root, work.path, images)
   await runCommand(join(WORKER, 'make-disk'), [root, path])
 }
@@ -44,6 +48,7 @@ async function unpackImages(
   const disabled = ['grpc.v1.cri', 'internal.v1.opt', 'snapshotter.v1.aufs']
   const plugins = JSON.stringify(disabled.map((name) => `io.containerd.${name}`))
   await writeFile(config, `version = 2\ndisabled_plugins = ${plugins}\n`)
+
   const containerd = startContainer({
     program: 'containerd',
     args: [
@@ -55,6 +60,7 @@ async function unpackImages(
     environment: {},
     log: join(work, 'containerd.log'),
   })
+
   try {
     await until('containerd', () => existsSync(socket) || undefined)
     const env = { CONTAINERD_ADDRESS: socket, CONTAINERD_NAMESPACE: 'k8s.io' }

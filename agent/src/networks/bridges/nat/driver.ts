@@ -50,6 +50,7 @@ export function withHostNat(
     }
 
     loaded = { source, listing: await listRules(runner) }
+
     if (!source.includes(`table inet ${HOST_NAT.table}`) && loaded.listing === undefined) {
       throw new KeelsonError(
         'FAILED_PRECONDITION',
@@ -89,6 +90,7 @@ function uplinkStatus(routes: readonly DefaultRoute[]): ItemStatus<'bridge'> {
   const outward = routes.filter(
     ({ dev, flags }) => dev !== WIREGUARD_INTERFACE && !flags.includes('dead'),
   )
+
   // Other tables count only on a node that relies on policy routing.
   const route = outward.find(({ table }) => table === undefined) ?? outward[0]
   if (!route) return { noDefaultRoute: true }

@@ -129,6 +129,7 @@ async function query(
     acceptExitCodes: [0, 1],
     timeoutMs: TIMEOUT_MS,
   })
+
   return exitCode === 0 ? stdout : undefined
 }
 

@@ -12,10 +12,12 @@ import { readNodeLinks } from '../host-links.ts'
 import type { AgentOptions, TestAgentInput, TestAgentReport } from './node-fixture.ts'
 
 const options = JSON.parse(process.argv[2]!) as AgentOptions
-if (readlinkSync('/proc/self/ns/net') === options.forbiddenNamespace)
+if (readlinkSync('/proc/self/ns/net') === options.forbiddenNamespace) {
   throw new Error('this is no place for trials: the links are those of the machine')
+}
 
 let left = options.diesAt
+
 function step(): void {
   left--
   if (left === 0) process.kill(process.pid, 'SIGKILL')
@@ -28,9 +30,11 @@ const runner: CommandRunner = {
     return local.run(command)
   },
 }
+
 const log = { debug() {}, info() {}, warn() {} }
 const { links, path, patienceMs, servers, socket } = options
 const parts = { runner, clock: systemClock, rng: seededRng(1) }
+
 const create: CreateDriver = ({ wake }) => {
   const readLinks = () => readNodeLinks({ ...parts, links, tables: '/proc/self/net', servers })
   const trial = { path, servers: () => servers, patienceMs }
@@ -38,6 +42,7 @@ const create: CreateDriver = ({ wake }) => {
     { ...parts, socket, readLinks, trial, clusterId: () => 'c1' },
     () => wake(),
   )
+
   return {
     ...driver,
     perform(what, { onProgress, signal }) {
@@ -45,16 +50,19 @@ const create: CreateDriver = ({ wake }) => {
         step()
         onProgress(message)
       }
+
       return driver.perform(what as never, { signal, onProgress: told })
     },
   }
 }
+
 const itemRunner = startRunner([create], { ...parts, log, onChange: () => undefined })
 let number = 0
 let said: TestAgentReport | undefined
 setInterval(() => {
   const told = { number, items: itemRunner.observed() }
   if (said && sameData(said, told)) return
+
   said = told
   process.send?.(told)
 }, 20)

@@ -2,7 +2,6 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 
-/** An address of a link. */
 export interface LinkAddress {
   /** Such as "192.0.2.7/24". */
   readonly address: string
@@ -60,12 +59,14 @@ export async function readLinkState(runner: CommandRunner, link: string): Promis
     // Without any route it prints nothing at all.
     return JSON.parse(stdout || '[]') as T
   }
+
   const [shown] = await ip<{ address: string; addr_info: ShownAddress[] }[]>(
     'address',
     'show',
     'dev',
     link,
   )
+
   // Asked for one link, it would leave out routes over several.
   const routes = async (family: string) => {
     const all = await ip<ShownRoute[]>(family, 'route', 'show', 'table', 'all')
@@ -73,6 +74,7 @@ export async function readLinkState(runner: CommandRunner, link: string): Promis
       [{ dev }, ...nexthops].some((one) => one.dev === link),
     )
   }
+
   return {
     mac: shown?.address ?? '',
     addresses: readAddresses(shown?.addr_info ?? []),
@@ -107,18 +109,22 @@ function readRoutes(shown: readonly ShownRoute[], isIpv6: boolean): readonly Lin
   const own = shown.filter(({ protocol }) => protocol !== 'kernel')
   const routes = own.map((route) => {
     const odd = Object.keys(route).find((key) => !(key in KNOWN) && !OTHERS.includes(key))
-    if (odd !== undefined)
+    if (odd !== undefined) {
       throw new KeelsonError(
         'FAILED_PRECONDITION',
         `the route to ${route.dst} cannot be moved: it has ${odd}`,
       )
+    }
+
     const settings = Object.entries(KNOWN).flatMap(([key, word]) =>
       route[key] === undefined ? [] : [word, String(route[key])],
     )
+
     const metrics = (route.metrics ?? []).flatMap((one) => Object.entries(one).flat().map(String))
     const onlink = route.flags?.includes('onlink') ? ['onlink'] : []
     return { isIpv6, words: [route.dst, ...settings, ...metrics, ...onlink] }
   })
+
   // Gateways are reached by the others.
   return routes.toSorted(
     (a, b) => Number(a.words.includes('via')) - Number(b.words.includes('via')),

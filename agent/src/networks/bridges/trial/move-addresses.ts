@@ -55,6 +55,8 @@ export async function applyAddressMoves(
   { give, take }: AddressMoves,
 ): Promise<void> {
   for (const args of give) await runner.run({ file: 'ip', args, timeoutMs: 10_000 })
-  for (const args of take)
+
+  for (const args of take) {
     await runner.run({ file: 'ip', args, timeoutMs: 10_000, acceptExitCodes: [0, 1, 2] })
+  }
 }

@@ -67,18 +67,23 @@ export async function createTrialNode(patienceMs: number): Promise<TrialNode> {
   await vswitch.start('server')
   await vswitch.start('daemon')
   vswitch.vsctl('--no-wait', 'init')
+
   const { ip } = vswitch
   const outside = spawn('unshare', ['--net', 'sleep', '3600'], { stdio: 'ignore' })
   await until(() => readlinkSync(`/proc/${outside.pid}/exe`).endsWith('sleep'))
+
   const into = (pid: number | undefined) => ['--net', `--target=${pid}`]
   const there = (...args: string[]) => execFileSync('nsenter', [...into(outside.pid), ...args])
   ip('link', 'add', 'eth0', 'type', 'veth', 'peer', 'name', 'far', 'netns', `${outside.pid}`)
+
   // The userspace datapath does not finish checksums that were left to the hardware.
   execFileSync('nsenter', [...into(vswitch.pid), 'ethtool', '-K', 'eth0', 'tx', 'off'])
   there('ethtool', '-K', 'far', 'tx', 'off')
   there('ip', 'link', 'set', 'far', 'up')
+
   const mend = () => void there('ip', 'address', 'replace', `${COORDINATOR}/24`, 'dev', 'far')
   mend()
+
   const server = spawn('nsenter', [...into(outside.pid), process.execPath, '-e', LISTEN])
   await once(server.stdout, 'data')
 
@@ -91,6 +96,7 @@ export async function createTrialNode(patienceMs: number): Promise<TrialNode> {
     links: join(`/proc/${vswitch.pid}/root`, directory, 'sys/class/net'),
     forbiddenNamespace: readlinkSync('/proc/self/ns/net'),
   }
+
   let agent: ChildProcess | undefined
   let told: TestAgentReport | undefined
   let number = 0
@@ -114,6 +120,7 @@ export async function createTrialNode(patienceMs: number): Promise<TrialNode> {
       const child = agent
       agent = undefined
       if (!child || child.exitCode !== null || child.signalCode !== null) return
+
       child.kill(signal)
       await once(child, 'exit')
     },
@@ -128,6 +135,7 @@ export async function createTrialNode(patienceMs: number): Promise<TrialNode> {
       ip('address', 'replace', '192.0.2.8/24', 'dev', 'eth0')
       ip('address', 'replace', '2001:db8::7/64', 'dev', 'eth0', 'nodad')
       ip('route', 'replace', 'default', 'via', '192.0.2.254', 'dev', 'eth0', 'metric', '100')
+
       const office = ['198.51.100.0/24', 'via', '192.0.2.253', 'dev', 'eth0', 'table', '100']
       ip('route', 'replace', ...office, 'proto', 'static', 'mtu', '1400', 'onlink')
       ip('-6', 'route', 'replace', 'default', 'via', '2001:db8::1', 'dev', 'eth0')
@@ -147,6 +155,7 @@ export async function createTrialNode(patienceMs: number): Promise<TrialNode> {
         execFileSync('nsenter', [...into(vswitch.pid), process.execPath, '-e', script], {
           stdio: 'ignore',
         })
+
         return true
       } catch {
         return false
@@ -160,6 +169,7 @@ export async function createTrialNode(patienceMs: number): Promise<TrialNode> {
       rmSync(directory, { recursive: true, force: true })
     },
   }
+
   node.configure()
   return node
 }

@@ -25,6 +25,7 @@ export async function canReachCoordinator(
     if ((await Promise.all(answers)).includes(true)) return !signal.aborted
     if (signal.aborted) return false
     if (clock.now() + PAUSE_MS >= until) return false
+
     await sleep(clock, PAUSE_MS, signal).catch(() => undefined)
   }
 }

@@ -12,18 +12,22 @@ async function seen(wanted: Partial<ObservedItem>): Promise<void> {
   const told = expect.objectContaining(wanted)
   await expect.poll(() => node.told()).toEqual([told])
 }
+
 const item = (uid: string, ports: unknown[], rest = {}) =>
   bridgeItem(uid, 'br-host', ports, { trial: true, ...rest })
 
 const onBridge = () => before.map((line) => line.replaceAll('eth0', 'br-host')).sort()
+
 /** Everything is as if nobody had ever tried. */
 async function isBack(): Promise<void> {
   await expect.poll(() => node.carriedBy('eth0')).toEqual(before)
   await expect.poll(() => portsOf('br-host')).toEqual([])
   await expect.poll(() => node.carriedBy('br-host')).toEqual([])
 }
+
 const portsOf = (bridge: string) =>
   node.vswitch.vsctl('list-ports', bridge).split('\n').filter(Boolean)
+
 /** In secure mode the bridge drops all packets, so a trial starts but cannot be confirmed. */
 const setFailMode = (mode: 'secure' | 'standalone'): string =>
   node.vswitch.vsctl('set-fail-mode', 'br-host', mode)
@@ -38,18 +42,23 @@ it('goes into the bridge with all it has, and comes back when it is not wanted t
   expect(node.reaches()).toBe(true)
   node.startAgent()
   node.want([item('u1', ['eth0'], { trial: false })])
+
   const way = 'port eth0 carries management traffic: the route to 192.0.2.1 is eth0'
   const advice =
     'use --trial to move it with 192.0.2.7, 192.0.2.8, 2001:db8::7 and its routes, with automatic rollback'
+
   await seen({ phase: 'Failed', message: `${way}; ${advice}` })
   expect(node.carriedBy('eth0')).toEqual(before)
+
   const hop = ['nexthop', 'via', '192.0.2.3', 'dev', 'eth0']
   node.vswitch.ip('route', 'add', '203.0.113.0/24', ...hop, 'nexthop', 'via', '192.0.2.4')
   node.want([item('u1', ['eth0'])])
+
   const odd = 'the route to 203.0.113.0/24 cannot be moved: it has nexthops'
   await seen({ phase: 'Failed', message: odd })
   node.vswitch.ip('route', 'delete', '203.0.113.0/24')
   expect(node.carriedBy('eth0')).toEqual(before)
+
   const mac = (link: string) => node.vswitch.ip('link', 'show', link).match(/ether (\S+)/)?.[1]
   await seen({ phase: 'Ready', message: '' })
   expect(node.carriedBy('eth0')).toEqual([])
@@ -69,9 +78,11 @@ it('may be one link of a bond, if nobody else has the others', async () => {
   const { ip, vsctl } = node.vswitch
   ip('link', 'add', 'eth1', 'type', 'veth', 'peer', 'name', 'eth1-far')
   ip('address', 'add', '203.0.113.7/24', 'dev', 'eth1')
+
   const bond = { name: 'bond0', links: ['eth0', 'eth1'], mode: 'ActiveBackup', lacp: 'Off' }
   node.startAgent()
   node.want([item('u0', [bond])])
+
   const message = 'port eth1 is in use: 203.0.113.7 would become unreachable'
   await seen({ phase: 'Failed', message })
   expect(node.carriedBy('eth0')).toEqual(before)
@@ -93,6 +104,7 @@ it('comes back when no coordinator answers, and is not tried again by itself', a
   setFailMode('secure')
   node.want([item('u2', ['eth0'])])
   await expect.poll(() => portsOf('br-host'), { interval: 5 }).toEqual(['eth0'])
+
   const message = 'port eth0 was rolled back: no coordinator answered within 3 s'
   await seen({ phase: 'Failed', message })
   await isBack()
@@ -126,6 +138,7 @@ describe('a host that has booted', () => {
     await node.vswitch.start('server')
     await node.vswitch.start('daemon')
   }
+
   const isIn = () => expect.poll(() => node.carriedBy('br-host')).toEqual(onBridge())
 
   it('moves everything again, and waits for a coordinator that comes later', async () => {
@@ -142,6 +155,7 @@ describe('a host that has booted', () => {
     node.cut()
     node.startAgent()
     node.want([wanted])
+
     const message = 'port eth0 waits until a coordinator answers'
     await seen({ phase: 'Failed', message })
     await isBack()
@@ -204,6 +218,7 @@ it('comes back when agents die on the way, and on the way back', async () => {
   node.startAgent()
   node.want([empty])
   await seen({ phase: 'Ready' })
+
   let steps = 0
   for (;;) {
     steps++
@@ -212,8 +227,10 @@ it('comes back when agents die on the way, and on the way back', async () => {
     node.want([item('u5', ['eth0'])])
     await expect.poll(() => node.hasDied() || node.told()[0]?.phase === 'Ready').toBe(true)
     if (!node.hasDied()) break
+
     // These are told nothing: what was begun is put back all the same.
     node.startAgent(steps)
+
     const isDone = () => node.hasDied() || isDeepStrictEqual(node.carriedBy('eth0'), before)
     await expect.poll(isDone).toBe(true)
     await node.endAgent()
@@ -223,5 +240,6 @@ it('comes back when agents die on the way, and on the way back', async () => {
     node.want([empty])
     await seen({ phase: 'Ready', message: '' })
   }
+
   expect(steps).toBeGreaterThan(10)
 })

@@ -22,7 +22,6 @@ import { applyAddressMoves, planAddressMoves } from './move-addresses.ts'
 import { canReachCoordinator } from './reachability.ts'
 import { openTrialRecordStore, type TrialRecord } from './record.ts'
 
-/** What trials need. */
 export interface TrialDeps {
   /** File for what has to be put back. */
   readonly path: string
@@ -86,6 +85,7 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
         if (there) await transact(detachManagementPort(there, port.name, carried.mac))
       })(),
     ])
+
     const failed = results.find(({ status }) => status === 'rejected')
     if (failed) throw (failed as PromiseRejectedResult).reason
   }
@@ -104,6 +104,7 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
     async pass() {
       const note = await book.read()
       if (note?.state !== 'Trying' || isBusy) return
+
       await undo(note, INTERRUPTED)
       deps.onBack()
     },
@@ -113,6 +114,7 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
   async function carriedBy({ bridge, link }: Trial, before?: TrialRecord): Promise<LinkState> {
     const own = await readLinkState(runner, link)
     if (before?.state !== 'Confirmed') return own
+
     const there = await readLinkState(runner, bridge.name)
     const both = {
       mac: own.mac,
@@ -128,13 +130,17 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
     const addresses = note.carried.addresses.map(({ address }) => address).join(', ')
     call.onProgress(`moving ${link} into ${bridge.name} with ${addresses}`)
     await book.write(note)
+
     const owner = { uid: note.uid, clusterId: clusterId() }
     await transact(attachManagementPort(bridge, port, owner, note.carried.mac))
     call.onProgress(`moving ${addresses} from ${link} to ${bridge.name}`)
     await applyAddressMoves(runner, planAddressMoves(note.carried, link, bridge.name))
     call.onProgress(`${link} is in ${bridge.name} on trial: waiting for a coordinator to respond`)
-    if (await canReachCoordinator(() => findOthers(links), patienceMs, clock, call.signal))
+
+    if (await canReachCoordinator(() => findOthers(links), patienceMs, clock, call.signal)) {
       return book.write({ ...note, state: 'Confirmed', hasWorked: true, failures: 0 })
+    }
+
     const problem = `no coordinator answered within ${patienceMs / 1_000} s`
     throw refusal(call.signal.aborted ? INTERRUPTED : problem)
   }
@@ -144,8 +150,10 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
     const own = new Set([...addresses.values()].flat())
     const ends = await resolveCoordinators(servers(), clock)
     const others = ends.filter(({ address }) => !own.has(address) && !/^(127\.|::1$)/.test(address))
-    if (ends.length > 0 && others.length === 0)
+    if (ends.length > 0 && others.length === 0) {
       throw refusal('a trial needs a coordinator on another host to confirm connectivity')
+    }
+
     return others
   }
 
@@ -155,6 +163,7 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
     const there = await readLinkState(runner, bridge.name)
     const known = new Set(there.addresses.map(({ address }) => address))
     if (known.size === 0 || !own.addresses.every(({ address }) => known.has(address))) return false
+
     await applyAddressMoves(runner, planAddressMoves(own, link, bridge.name))
     return true
   }
@@ -168,29 +177,38 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
   ) {
     const { bridge, link } = trial
     const isThere = bridges().some(({ uid }) => uid === last?.uid)
-    if (last && last.uid !== bridge.uid && last.state !== 'Undone' && isThere)
+    if (last && last.uid !== bridge.uid && last.state !== 'Undone' && isThere) {
       throw refusal(`port ${link} has to wait: ${last.link} is on trial in ${last.bridge}`)
+    }
+
     const before = isSame(last, trial) ? last : undefined
-    if (before && before.failures >= (before.hasWorked ? MOST_FAILURES : 1))
+    if (before && before.failures >= (before.hasWorked ? MOST_FAILURES : 1)) {
       throw refusal(`port ${link} was rolled back: ${before.why}`)
-    if (!(await canReachCoordinator(() => findOthers(links), BEFORE_MS, clock, call.signal)))
+    }
+
+    if (!(await canReachCoordinator(() => findOthers(links), BEFORE_MS, clock, call.signal))) {
       throw new KeelsonError('UNAVAILABLE', `port ${link} waits until a coordinator answers`)
+    }
   }
 
   return {
     note: book.read,
     async enter(trial, links, call) {
       const { bridge, link, port } = trial
-      if (!links.names.includes(bridge.name))
+      if (!links.names.includes(bridge.name)) {
         throw new KeelsonError('UNAVAILABLE', 'ovs-vswitchd has not applied the configuration yet')
+      }
+
       const last = await book.read()
       const before = last?.uid === bridge.uid ? last : undefined
+
       // On a booting node the link is already in the bridge, so the node is unreachable until this
       // ends.
       const isIn =
         before?.state === 'Confirmed' && bridge.ports.some(({ name }) => name === port.name)
       if (isIn && (await tidies(trial).catch(() => false))) return
       if (!isIn) await check(trial, links, last, call)
+
       const { failures = 0, hasWorked = false } = isIn || isSame(last, trial) ? (last ?? {}) : {}
       let note: TrialRecord = {
         uid: bridge.uid ?? '',
@@ -204,8 +222,10 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
         why: '',
       }
       isBusy = true
+
       try {
         if (isIn) note = { ...note, carried: await carriedBy(trial, before) }
+
         await attempt(note, trial, links, call)
       } catch (error) {
         const why = describeError(error)
@@ -219,15 +239,18 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
     async leave() {
       const note = await book.read()
       isBusy = true
+
       try {
         if (note?.state === 'Confirmed') {
           const there = await readLinkState(runner, note.bridge).catch(() => undefined)
           const { mac } = note.carried
           const carried = there?.addresses.length ? { ...there, mac } : note.carried
+
           // From here on, a restarted agent continues the rollback.
           await book.write({ ...note, carried, state: 'Trying' })
           await putBack({ ...note, carried })
         }
+
         await book.forget()
       } finally {
         isBusy = false

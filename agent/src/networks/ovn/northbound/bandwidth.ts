@@ -15,6 +15,7 @@ const DIRECTIONS = { 'from-lport': 'inport', 'to-lport': 'outport' } as const
 export function bandwidthRows(network: Network): readonly Row[] {
   return network.ports.flatMap(({ isOurs, spec: { limitKbps: rate }, uid }) => {
     if (!isOurs || rate === undefined) return []
+
     const burst = Math.max(MIN_BURST_KILOBITS, Math.round(rate * BURST_SECONDS))
     return Object.entries(DIRECTIONS).map(([direction, field]) => ({
       table: 'QoS',

@@ -20,18 +20,21 @@ export function dhcpRows({ ports, spec, uid }: Network): readonly Row[] {
   return subnets.flatMap((subnet) => {
     const { cidr, dhcp } = subnet
     if (dhcp === undefined) return []
+
     const row = (options: Record<string, string>, privateDomain?: string): Row => ({
       table: 'DHCP_Options',
       uid: markOf(uid, cidr, privateDomain),
       network: uid,
       columns: { cidr, options },
     })
-    if (isIPv6(stripPrefixLength(cidr)))
+    if (isIPv6(stripPrefixLength(cidr))) {
       return row({
         server_id: server,
         ...(spec.slaac && { dhcpv6_stateless: 'true' }),
         ...names('dns_server', dhcp.dnsServers.filter(isIPv6)),
       })
+    }
+
     return [undefined, ...localPrivateDomains(ports)].map((privateDomain) => {
       const searchDomains = searchListOf(dhcp, spec.domain, privateDomain)
       const options = versionFourOptions(subnet, { ...dhcp, searchDomains }, spec)
@@ -59,6 +62,7 @@ function searchListOf(
   privateDomain: string | undefined,
 ): readonly string[] {
   if (domain === undefined) return searchDomains
+
   const list = searchDomains.length === 0 ? [domain] : searchDomains
   if (privateDomain === undefined) return list
   return list.toSpliced(
@@ -83,6 +87,7 @@ function versionFourOptions(
       (address) => ({ destination: `${address}/32`, nextHop: ON_LINK }),
     ),
   ]
+
   // A client that receives static routes ignores the router option.
   const way = gateway && routes.length > 0 ? [{ destination: '0.0.0.0/0', nextHop: gateway }] : []
   const all = [...routes, ...way].flatMap(({ destination, nextHop }) => [destination, nextHop])
@@ -108,6 +113,7 @@ function markOf(network: string, cidr: string, privateDomain?: string): string {
 function isWithin(address: string, cidr: string): boolean {
   const network = stripPrefixLength(cidr)
   if (isIP(network) !== isIP(address)) return false
+
   const family = isIPv6(address) ? 'ipv6' : 'ipv4'
   const list = new BlockList()
   list.addSubnet(network, Number(cidr.slice(network.length + 1)), family)

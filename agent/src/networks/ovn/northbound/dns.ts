@@ -14,6 +14,7 @@ export const NAME_SERVER = '169.254.0.53'
 export function dnsRows({ ports, spec, uid }: Network): readonly Row[] {
   const { domain, key } = spec
   if (domain === undefined) return []
+
   const records = Object.fromEntries(recordsOf(ports, domain))
   const door = dnsPortTag(uid)
   const addresses = [`${derivedMac('names', key)} ${NAME_SERVER}`]
@@ -34,31 +35,42 @@ function recordsOf(ports: readonly Port[], domain: string): ReadonlyMap<string, 
   const records = new Map<string, string>()
   const add = (name: string, value: string): unknown =>
     records.set(name.toLowerCase(), value.toLowerCase())
+
   const byDomain = Map.groupBy(ports, ({ spec }) => spec.privateDomain)
   const published = byDomain.get(undefined) ?? []
   const publishedHosts = addressesByHost(published)
   for (const [host, addresses] of publishedHosts) add(`${host}.${domain}`, addresses)
-  for (const port of published)
-    for (const address of port.spec.addresses)
+
+  for (const port of published) {
+    for (const address of port.spec.addresses) {
       add(reverseOf(address), `${hostnamesOf(port)[0]}.${domain}`)
+    }
+  }
+
   for (const privateDomain of localPrivateDomains(ports)) {
     // OVN does not answer for unknown names, and a resolver may stop its search at a timeout.
     for (const [host, addresses] of publishedHosts) add(`${host}.${privateDomain}`, addresses)
+
     for (const [host, addresses] of addressesByHost(byDomain.get(privateDomain)!)) {
       add(`${host}.${privateDomain}`, addresses)
+
       // Many resolvers also apply the search list to a full name that was not found.
       add(`${host}.${domain}.${privateDomain}`, addresses)
     }
   }
+
   return records
 }
 
 /** The addresses of all of a VM's ports, as OVN takes them. */
 function addressesByHost(ports: readonly Port[]): ReadonlyMap<string, string> {
   const found = new Map<string, string>()
-  for (const port of ports.filter(({ spec }) => spec.addresses.length > 0))
-    for (const host of hostnamesOf(port))
+  for (const port of ports.filter(({ spec }) => spec.addresses.length > 0)) {
+    for (const host of hostnamesOf(port)) {
       found.set(host, [found.get(host) ?? [], port.spec.addresses].flat().join(' '))
+    }
+  }
+
   return found
 }
 
@@ -66,6 +78,7 @@ function hostnamesOf({ spec }: Port): readonly string[] {
   // Port names have the form "vm/interface".
   const { hostnames = [spec.name.replace(/\/.*/, '')], privateDomain } = spec
   if (privateDomain === undefined) return hostnames
+
   // In its own domain, a VM keeps its short name even if another tenant uses that name too.
   return [...new Set(hostnames.flatMap((host) => [host.split('.')[0]!, host]))]
 }
@@ -83,6 +96,7 @@ export function dnsPortTag(network: string): string {
 /** As "2.0.1.10.in-addr.arpa". */
 function reverseOf(address: string): string {
   if (isIPv4(address)) return `${address.split('.').toReversed().join('.')}.in-addr.arpa`
+
   const [head = '', tail] = address.split('::')
   const parts = (text: string) => (text === '' ? [] : text.split(':'))
   const [before, after] = [parts(head), parts(tail ?? '')]

@@ -24,6 +24,7 @@ const ENDS = {
   inner: { key: 1, addresses: ['169.254.254.1/30', 'fd6b:6565:6c73::1/64'] },
   outer: { key: 2, addresses: ['169.254.254.2/30', 'fd6b:6565:6c73::2/64'] },
 } as const
+
 type End = keyof typeof ENDS
 
 const EVERYWHERE = ['0.0.0.0/0', '::/0']
@@ -64,6 +65,7 @@ export function transitNetworkRows(
       ? switchRouterPortRow(gatewayTransitPortName(router), `${router}/outer`, ENDS.outer.key)
       : remoteExitRow(router, exit),
   ]
+
   const other_config = { 'requested-tnl-key': String(exit.joinKey), 'interconn-ts': uid }
   const links = { ports: marksOf(ports) }
   return [{ table: 'Logical_Switch', uid, columns: { name: uid, other_config }, links }, ...ports]
@@ -76,6 +78,7 @@ function remoteExitRow(router: string, { joinKey, node }: NatGatewaySpec): Row {
     'requested-tnl-key': String(ENDS.outer.key),
     'requested-chassis': chassisOf(node),
   }
+
   const columns = { name: uid, type: 'remote', addresses, options }
   return { table: 'Logical_Switch_Port', uid, columns }
 }
@@ -92,20 +95,24 @@ export function gatewayRows(owner: Router, exit: NatGatewaySpec): readonly Row[]
     transitPortRow(router, exit, 'outer', { gateway_mtu: String(mtuBytes) }),
     routerPortRow(outside, exit.macAddress, exit.addresses),
   ]
+
   const doors = [
     switchRouterPortRow(`${street}/door`, outside),
     localnetPortRow(`${street}/wire`, exit.physical),
   ]
+
   const routes = [
     ...EVERYWHERE.flatMap((all) => routeRows(uid, all, exit.nextHops)),
     ...subnets.flatMap((subnet) => routeRows(uid, subnet, addressesOf('inner'))),
   ]
+
   const nat = natRows(uid, exit, subnets)
   const policies = gatewayPolicies(owner, exit, outside)
   const options = {
     chassis: chassisOf(exit.node),
     mac_binding_age_threshold: String(MAC_AGE_SECONDS),
   }
+
   const links = {
     ports: marksOf(ports),
     static_routes: marksOf(routes),
@@ -113,6 +120,7 @@ export function gatewayRows(owner: Router, exit: NatGatewaySpec): readonly Row[]
     policies: marksOf(policies),
     load_balancer: balancerRowTags({ spec }, (one) => one.network === '' || one.isPublic === true),
   }
+
   return [
     { table: 'Logical_Router', uid, columns: { name: uid, options }, links },
     {
@@ -135,6 +143,7 @@ function natRows(uid: string, exit: NatGatewaySpec, subnets: readonly string[]):
     uid: `${uid}/${type}/${external_ip}/${logical_ip}`,
     columns: { type, external_ip, logical_ip },
   })
+
   const [own] = exit.addresses.map(stripPrefixLength).filter((address) => isIPv4(address))
   const hidden = subnets.filter((subnet) => isIPv4(stripPrefixLength(subnet)))
   return [

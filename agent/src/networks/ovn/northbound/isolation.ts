@@ -20,9 +20,12 @@ export function isolationRows({ ports, uid: network }: Network): readonly Row[] 
     columns,
     links,
   })
+
   const setRow = (part: string, addresses: readonly string[]) =>
     row('Address_Set', part, { name: `${name}_${part}`, addresses })
+
   const addresses = ports.flatMap(({ spec }) => spec.addresses)
+
   // OVN itself makes sets that are called like the group with "_ip4" and "_ip6".
   const sets = [
     setRow('mac', [...new Set(ports.map(({ spec }) => spec.macAddress))]),
@@ -35,6 +38,7 @@ export function isolationRows({ ports, uid: network }: Network): readonly Row[] 
       addresses.filter((address) => !isIPv4(address)),
     ),
   ]
+
   const senders = `eth.src == $${name}_mac || ip4.src == $${name}_4 || ip6.src == $${name}_6`
   const match = `outport == @${name} && (${senders})`
   const acl = row('ACL', 'rule', {
@@ -43,6 +47,7 @@ export function isolationRows({ ports, uid: network }: Network): readonly Row[] 
     match,
     action: 'drop',
   })
+
   const here = ports.filter(({ isOurs }) => isOurs)
   const links = { ports: here.map(({ uid }) => uid), acls: marksOf([acl]) }
   return [row('Port_Group', 'guests', { name }, links), acl, ...sets]

@@ -20,6 +20,7 @@ export function balancerRows(router: Owner): readonly Row[] {
     (['Tcp', 'Udp'] as const).flatMap((protocol): readonly Row[] => {
       const ports = balancer.ports.filter((port) => port.protocol === protocol)
       if (ports.length === 0) return []
+
       const uid = markOf(balancer, protocol)
       const vips = Object.fromEntries(ports.map((port) => [frontOf(balancer, port), dealt(port)]))
       const checks = balancer.isChecked ? Object.keys(vips).map((vip) => checkRow(uid, vip)) : []
@@ -31,6 +32,7 @@ export function balancerRows(router: Owner): readonly Row[] {
         // Rejects connections immediately if there is no backend.
         options: { reject: 'true' },
       }
+
       const links = { health_check: marksOf(checks) }
       return [{ table: 'Load_Balancer', uid, columns, links }, ...checks]
     }),

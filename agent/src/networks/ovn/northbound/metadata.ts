@@ -17,6 +17,7 @@ export const metadataMacAddress = (key: number): string => derivedMac('metadata'
 /** The same on every node; metadata traffic never leaves the node. */
 export function metadataRows({ spec, uid }: Network): readonly Row[] {
   if (!spec.hasMetadata) return []
+
   const name = metadataPortUid(uid)
   const addresses = [`${metadataMacAddress(spec.key)} ${METADATA_ADDRESS}`]
   const columns = { name, type: 'localport', addresses, port_security: [], options: {} }

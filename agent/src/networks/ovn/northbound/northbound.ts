@@ -109,19 +109,23 @@ export function changingNetworks(
       ...routers.flatMap(({ spec }) => [spec.key, spec.exit?.joinKey]),
     ].map(String),
   )
+
   const replaced = [...(tables.get('Logical_Switch')?.values() ?? [])]
     .filter((row) => keys.has(decodeStringMap(row.other_config).get('requested-tnl-key') ?? ''))
     .flatMap((row) => decodeStringMap(row.external_ids).get(UID_KEY) ?? [])
+
   return new Set([...networks.map(({ uid }) => uid), ...absent, ...replaced])
 }
 
 function networkRows(network: Network, routers: readonly Router[]): readonly Row[] {
   const { spec, uid } = network
   const { isolatePorts, key, physical } = spec
+
   // On a wire the others are found as anybody is there.
   const ports = network.ports.filter(
     (port) => port.isOurs || (physical === undefined && port.spec.tunnelAddress !== ''),
   )
+
   const router = routerOf(uid, routers)
   const inside = [
     ...ports.map((port) => portRow(network, port, router)),
@@ -130,10 +134,12 @@ function networkRows(network: Network, routers: readonly Router[]): readonly Row
     sshRelayRow(network),
     ...(physical ? [{ ...localnetPortRow(`${uid}/wire`, physical), network: uid }] : []),
   ]
+
   const other_config = {
     'requested-tnl-key': String(key),
     ...(physical === undefined && { 'interconn-ts': uid }),
   }
+
   const names = dnsRows(network)
   const limits = bandwidthRows(network)
   const near = router ? [router, ...router.peers] : []
@@ -143,6 +149,7 @@ function networkRows(network: Network, routers: readonly Router[]): readonly Row
     qos_rules: marksOf(limits),
     dns_records: nearNames(network, near),
   }
+
   return [
     {
       table: 'Logical_Switch',
@@ -176,16 +183,19 @@ function portRow(network: Network, { isOurs, spec, uid }: Port, router: Router |
   const { addresses, key, macAddress, node } = spec
   const { allowSpoofing, isolatePorts } = network.spec
   const own = [macAddress, ...addresses].join(' ')
+
   // Port security limits destinations as well as sources.
   const forwarded = (router?.spec.routes ?? [])
     .filter(({ nextHop }) => addresses.includes(nextHop))
     .map(({ destination }) => destination)
+
   // Who is kept from the others is known by its MAC address.
   const security = allowSpoofing
     ? isolatePorts
       ? [macAddress]
       : []
     : [[own, ...forwarded].join(' ')]
+
   const isAnybody = security.length === 0
   return {
     table: 'Logical_Switch_Port',

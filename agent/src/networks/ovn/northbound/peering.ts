@@ -38,6 +38,7 @@ export function peerRows({ peers, spec, uid }: Router): PeerRows {
       })),
     }
   })
+
   return { ports: links.map(({ port }) => port), routes: links.flatMap(({ routes }) => routes) }
 }
 

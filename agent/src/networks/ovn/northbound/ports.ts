@@ -39,6 +39,7 @@ export function localnetPortRow(
     tag: vlanId === 0 ? [] : [vlanId],
     options: { network_name: bridge },
   }
+
   return { table: 'Logical_Switch_Port', uid, columns }
 }
 

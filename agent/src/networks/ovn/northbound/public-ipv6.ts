@@ -41,6 +41,7 @@ export function publicIpv6Rows(network: Network, router: Router | undefined): re
     ports: ports.filter(({ isOurs }) => isOurs).map((port) => port.uid),
     acls: marksOf(acls),
   }
+
   return [
     { table: 'Port_Group', uid: `${uid}/public`, network: uid, columns: { name }, links },
     ...acls,

@@ -22,9 +22,11 @@ export function routerRows(router: Router, node: string): readonly Row[] {
     ...(exit ? [transitPortRow(uid, exit, 'inner')] : []),
     ...links.ports,
   ]
+
   const throughGuests = (spec.routes ?? []).flatMap(({ destination, nextHop }) =>
     routeRows(uid, destination, [nextHop]),
   )
+
   const routes = [...(exit ? gatewayRoutes(uid) : []), ...links.routes, ...throughGuests]
   const policies = peeringPolicies(router)
   const columns = { name: uid, options: { 'requested-tnl-key': String(key) } }
@@ -59,6 +61,7 @@ export function switchRouterPortRows(uid: string, routers: readonly Router[]): r
 function interfaceRow(router: Router, { network, spec }: RouterInterface): Row {
   const { macAddress } = spec
   const addresses = [...spec.addresses, ...balancedAddresses(router, network.uid)]
+
   // Guests learn their IPv6 default route only from these advertisements.
   const ipv6_ra_configs = {
     address_mode: addressMode(network.spec),
@@ -67,6 +70,7 @@ function interfaceRow(router: Router, { network, spec }: RouterInterface): Row {
     send_periodic: 'true',
     max_interval: String(ADVERTISEMENT_SECONDS),
   }
+
   const hasVersionSix = addresses.some((address) => address.includes(':'))
   const name = nameOf(router.uid, network.uid)
   return routerPortRow(name, macAddress, addresses, hasVersionSix ? { ipv6_ra_configs } : {})

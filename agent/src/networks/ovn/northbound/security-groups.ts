@@ -16,6 +16,7 @@ const SIDES = {
   Ingress: { direction: 'to-lport', own: 'outport', peer: 'src' },
   Egress: { direction: 'from-lport', own: 'inport', peer: 'dst' },
 } as const
+
 type Side = keyof typeof SIDES
 
 /** Without this a guest has no address, so it passes whatever the rules say. */
@@ -33,6 +34,7 @@ export function securityGroupRows(groups: readonly DesiredSecurityGroup[]): read
   const limiting = groups.filter(({ rules }) =>
     rules.some(({ direction }) => direction === 'Egress'),
   )
+
   return [
     ...groups.flatMap(rowsOfGroup),
     ...closedRows('Ingress', groups),
@@ -46,6 +48,7 @@ function rowsOfGroup({ ports, rules, uid }: DesiredSecurityGroup): readonly Row[
   const acls = parts.map(({ rule, ...part }) =>
     aclRow(part.name, rule.direction, name, matchOf(rule, part), ALLOWED),
   )
+
   const sets = parts.flatMap(({ name: set, peers }) => (peers ? [setRow(set, peers)] : []))
   return [portGroupRow(name, ports, acls), ...acls, ...sets]
 }
@@ -81,12 +84,14 @@ function matchOf(rule: GroupRuleSpec, { name, peers, version }: RulePart): strin
 function closedRows(side: Side, groups: readonly DesiredSecurityGroup[]): readonly Row[] {
   const ports = [...new Set(groups.flatMap((group) => group.ports))]
   if (ports.length === 0) return []
+
   const name = `closed_${side}`
   const acls = [
     aclRow(`${name}/dhcp`, side, name, DHCP[side], ALLOWED),
     ...(side === 'Ingress' ? [aclRow(`${name}/ssh`, side, name, RELAYED_SSH, ALLOWED)] : []),
     aclRow(`${name}/rest`, side, name, 'ip', REFUSED),
   ]
+
   return [portGroupRow(name, ports, acls), ...acls]
 }
 

@@ -48,6 +48,7 @@ export function gatewayPolicies(
       .filter(({ network }) => network === '')
       .map(({ address }) => address),
   ]
+
   const internal = internalIpv6Ranges(router)
   const hidden = internal.filter((range) => !allowedRanges.includes(range))
   const [leaving, arriving] = [`outport == "${outside}"`, `inport == "${outside}"`]
@@ -82,6 +83,7 @@ function isIn(end: 'src' | 'dst', ranges: readonly string[]): string {
   const matches = [...byVersion].map(
     ([version, own]) => `ip${version}.${end} == {${own.join(', ')}}`,
   )
+
   return `(${matches.join(' || ')})`
 }
 

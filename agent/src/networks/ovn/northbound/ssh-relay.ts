@@ -28,6 +28,7 @@ export function sshRelayRow({ ports, spec, uid }: Network): Row {
 /** The port group, if the node has networks. */
 export function sshRelayGroupRows(networks: readonly Network[]): readonly Row[] {
   if (networks.length === 0) return []
+
   const links = { ports: marksOf(networks.map(sshRelayRow)) }
   return [{ table: 'Port_Group', uid: SSH_RELAY_GROUP, columns: { name: SSH_RELAY_GROUP }, links }]
 }

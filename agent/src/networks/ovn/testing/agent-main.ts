@@ -18,17 +18,20 @@ const parts = {
   datapath: () => 'netdev',
   clusterId: () => 'c1',
 }
+
 const runner = startRunner([(context) => createOvnDriver(parts, context)], {
   clock: systemClock,
   rng: seededRng(1),
   log,
   onChange: () => undefined,
 })
+
 let document = 0
 let said: TestAgentReport | undefined
 setInterval(() => {
   const told = { document, observed: runner.observed(), kinds: runner.capabilities() }
   if (said && sameData(said, told)) return
+
   said = told
   process.send?.(told)
 }, 20)

@@ -55,10 +55,14 @@ export async function plugGuest(
   const link = ['link', 'add', 'eth0', 'address', macAddress, 'mtu', '1442', 'type', 'veth']
   await inside.run('ip', ...link, 'peer', 'name', name, 'netns', String(vswitch.pid))
   vswitch.ip('link', 'set', name, 'up')
-  for (const address of addresses)
+
+  for (const address of addresses) {
     await inside.run('ip', 'address', 'add', address, 'dev', 'eth0', 'nodad')
+  }
+
   await inside.run('ip', 'link', 'set', 'eth0', 'up')
   if (gateway) await inside.run('ip', 'route', 'add', 'default', 'via', gateway, 'dev', 'eth0')
+
   // The userspace datapath does not finish checksums that were left to the hardware.
   await inside.run('ethtool', '-K', 'eth0', 'tx', 'off')
   vswitch.vsctl(
@@ -68,17 +72,22 @@ export async function plugGuest(
     ...(vlanId ? ['--', 'set', 'Port', name, `tag=${vlanId}`] : []),
     ...(port ? ['--', 'set', 'Interface', name, `external_ids:iface-id=${port}`] : []),
   )
+
   const script = join(directory, 'dhcp')
   mkdirSync(join(directory, 'cgi-bin'), { recursive: true })
   writeFileSync(join(directory, 'cgi-bin/caller'), CALLER_SCRIPT, { mode: 0o700 })
   writeFileSync(join(directory, 'name'), name)
   writeFileSync(script, DHCP_SCRIPT, { mode: 0o700 })
-  for (const tcpPort of ['80', '8080'])
+
+  for (const tcpPort of ['80', '8080']) {
     inside.serve('busybox', 'httpd', '-f', '-p', tcpPort, '-h', directory)
+  }
+
   const get = (address: string, path: string, port = 80) => {
     const url = `http://${address.includes(':') ? `[${address}]` : address}:${port}/${path}`
     return inside.run('timeout', '1', 'busybox', 'wget', '-qO-', url).catch(() => '')
   }
+
   return {
     name,
     run: inside.run,
@@ -94,6 +103,7 @@ export async function plugGuest(
     },
     async unplug() {
       vswitch.vsctl('--if-exists', '--no-wait', 'del-port', name)
+
       // With its namespace it would go some time later.
       vswitch.ip('link', 'del', name)
       await inside.stop()

@@ -17,6 +17,7 @@ export function routerItem(
     macAddress: `06:00:00:00:${key}:00`,
     addresses: [`10.${index + 1}.0.1/24`, `fd00:${index + 1}::1/64`],
   }))
+
   const own = { name: `router-${key}`, key, node, interfaces }
   const spec: RouterSpec = { ...own, ...(exit && { exit }), ...more }
   return { kind: 'router', uid: `router-${key}`, intent: 'Present', spec }

@@ -27,7 +27,9 @@ export async function createNamespace(): Promise<Namespace> {
     env: toolEnvironment,
     stdio: ['ignore', 'pipe', 'ignore'],
   })
+
   await once(holder.stdout!, 'data')
+
   const processes: ChildProcess[] = [holder]
   const inside = ['--net', `--target=${holder.pid}`]
   return {
@@ -49,6 +51,7 @@ export async function createNamespace(): Promise<Namespace> {
 /** As `kill -9`; returns when it has ended. */
 export async function endProcess(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return
+
   const ended = once(child, 'exit')
   child.kill('SIGKILL')
   await ended

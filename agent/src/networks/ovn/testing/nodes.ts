@@ -22,7 +22,6 @@ export interface TestAgentInput {
   readonly items: readonly DesiredItem[]
 }
 
-/** An agent's report. */
 export interface TestAgentReport {
   /** Number of the agent's latest desired state. */
   readonly document: number
@@ -33,7 +32,6 @@ export interface TestAgentReport {
 const NOTHING: TestAgentReport = { document: 0, observed: [], kinds: [] }
 const PATIENCE_MS = 300_000
 
-/** A test node. */
 export interface TestNode extends TestAgentConfig {
   readonly tunnelAddress: string
   readonly vswitch: TestSwitch
@@ -75,10 +73,12 @@ export async function createTestNodes(
   const wire = await createNamespace()
   await wire.run('ip', 'link', 'add', 'wire', 'mtu', '1600', 'type', 'bridge')
   await wire.run('ip', 'link', 'set', 'wire', 'up')
+
   const numbers = Array.from({ length: count }, (_, index) => index + 1)
   const hosts = await Promise.all(
     numbers.map((number) => createVmTestNode(number, names[number - 1] ?? `h${number}`, wire)),
   )
+
   return {
     hosts,
     async want(itemsOf) {
@@ -102,8 +102,10 @@ async function createVmTestNode(number: number, node: string, wire: Namespace): 
     stateDirectory: join(directory, 'state'),
     runDirectory: join(directory, 'run'),
   }
+
   const programs = join(directory, 'bin')
   mkdirSync(programs)
+
   const env = { ...process.env, PATH: `${programs}:${process.env.PATH}` }
   const guests = new Set<Guest>()
   let agent: ChildProcess | undefined
@@ -115,11 +117,14 @@ async function createVmTestNode(number: number, node: string, wire: Namespace): 
   await wire.run('ip', 'link', 'set', node, 'mtu', '1600', 'master', 'wire', 'up')
 
   const daemons = () => daemonsIn(agentNode.runDirectory)
+
   async function killAgent(): Promise<void> {
     if (agent) await endProcess(agent)
+
     agent = undefined
     told = NOTHING
   }
+
   async function crash(): Promise<void> {
     await killAgent()
     for (const pid of daemons().values()) process.kill(Number(pid), 'SIGKILL')
@@ -148,8 +153,10 @@ async function createVmTestNode(number: number, node: string, wire: Namespace): 
     async settled() {
       const isDone = () =>
         told.document === document && told.observed.every(({ phase }) => phase !== 'Pending')
-      for (const endsAt = Date.now() + PATIENCE_MS; !isDone(); await sleep(20))
+
+      for (const endsAt = Date.now() + PATIENCE_MS; !isDone(); await sleep(20)) {
         if (Date.now() > endsAt) throw new Error(`${node} is not done: ${JSON.stringify(told)}`)
+      }
     },
     async written() {
       const remote = `--db=unix:${join(agentNode.runDirectory, 'nb.sock')}`
@@ -158,15 +165,18 @@ async function createVmTestNode(number: number, node: string, wire: Namespace): 
     async plug(options) {
       const guest = await plugGuest(vswitch, join(directory, options.name), options)
       guests.add(guest)
+
       const unplug = async () => {
         if (guests.delete(guest)) await guest.unplug()
       }
+
       return { ...guest, unplug }
     },
     async boot() {
       await vswitch.start('server')
       vswitch.vsctl('--no-wait', 'init')
       await vswitch.start('daemon')
+
       // In the userspace datapath tunnels leave through a bridge that has the address.
       vswitch.vsctl(
         '--may-exist',
@@ -193,6 +203,7 @@ async function createVmTestNode(number: number, node: string, wire: Namespace): 
       rmSync(directory, { recursive: true })
     },
   }
+
   await host.boot()
   return host
 }
@@ -201,6 +212,7 @@ async function createVmTestNode(number: number, node: string, wire: Namespace): 
 export function connectBridges(one: TestNode, other: TestNode): void {
   const peer = ['peer', 'name', 'street', 'netns', String(other.vswitch.pid)]
   one.vswitch.ip('link', 'add', 'street', 'type', 'veth', ...peer)
+
   for (const { vswitch } of [one, other]) {
     vswitch.ip('link', 'set', 'street', 'up')
     vswitch.vsctl(

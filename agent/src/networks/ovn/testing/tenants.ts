@@ -51,6 +51,7 @@ export function createTenant(name: string, key: number, part = 1): TestTenant {
         ],
         ...rest,
       }
+
       return { kind: 'network', uid, intent: 'Present', spec }
     },
     port(number, node, rest) {
@@ -64,6 +65,7 @@ export function createTenant(name: string, key: number, part = 1): TestTenant {
         tunnelAddress: node.tunnelAddress,
         ...rest,
       }
+
       return { kind: 'port', uid: uidOf(number), intent: 'Present', spec }
     },
     plug: (number, node, asksForAddress = false) =>

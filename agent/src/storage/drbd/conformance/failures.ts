@@ -23,15 +23,19 @@ export function describeFailures(current: () => ReplicaPair): void {
       await reconcileUntil(pair, 'noticed', () => stateOf(pair, 0).peers[0]?.disk === 'DUnknown')
       await first.write(stateOf(pair, 0), MIB, TEXT)
       expect(stateOf(pair, 0)).toMatchObject({ role: 'Primary', disk: 'UpToDate' })
+
       const isReached = async () =>
         (await first.driver.read(stateOf(pair, 0).uid))?.peers.map(isLinked)
+
       expect(await isReached()).toEqual([false])
       await pair.h.setNetwork(true)
       await reconcileUntil(pair, 'healed', () => isHealthy(pair))
       expect(await isReached()).toEqual([true])
       await moveTo(pair, 1)
-      for (const offset of [4096, MIB])
+
+      for (const offset of [4096, MIB]) {
         expect(await second.read(stateOf(pair, 1), offset, TEXT.length)).toBe(TEXT)
+      }
     })
 
     it('never gives up changes by itself after both sides were written apart', async () => {
@@ -44,10 +48,12 @@ export function describeFailures(current: () => ReplicaPair): void {
       await reconcileUntil(pair, 'both primary', () => stateOf(pair, 1).role === 'Primary')
       await second.write(stateOf(pair, 1), 0, 'other')
       await pair.h.setNetwork(true)
+
       for (let turn = 0; turn < 10; turn++) {
         await reconcileUntil(pair, 'a look', () => true)
         await pair.h.pause()
       }
+
       expect(isHealthy(pair)).toBe(false)
       expect(await first.read(stateOf(pair, 0), 0, 5)).toBe('first')
       expect(await second.read(stateOf(pair, 1), 0, 5)).toBe('other')
@@ -66,12 +72,16 @@ export function describeFailures(current: () => ReplicaPair): void {
       for (const node of [0, 1] as const) setDesiredConfig(pair, node, {}, shared)
       await reconcileUntil(pair, 'both primary', () => stateOf(pair, 1).role === 'Primary')
       await pair.h.setNetwork(false)
+
       const isApart = (node: 0 | 1) => stateOf(pair, node).peers[0]?.disk === 'DUnknown'
       await reconcileUntil(pair, 'noticed', () => isApart(0) && isApart(1))
       await first.write(stateOf(pair, 0), 0, 'first')
+
       // The one that has written is not in use either: it must not be the one that follows.
-      for (const node of [0, 1] as const)
+      for (const node of [0, 1] as const) {
         setDesiredConfig(pair, node, {}, { twoPrimariesUntil: 0, primary: false })
+      }
+
       await reconcileUntil(pair, 'let go', () => stateOf(pair, 1).role === 'Secondary')
       await pair.h.setNetwork(true)
       await reconcileUntil(pair, 'together', () => isHealthy(pair))
@@ -84,9 +94,11 @@ export function describeFailures(current: () => ReplicaPair): void {
       const [first, second] = pair.h.hosts
       await first.write(stateOf(pair, 0), 4096, TEXT)
       await second.driver.removeResource(pair.wanted[1].uid)
+
       const numbers = { nodeId: 2, minor: 1007, port: 7107 }
       const disk = await second.createDisk(40 * MIB)
       setDesiredConfig(pair, 1, { ...numbers, disk })
+
       const peers = pair.wanted[0].replication.peers.map((peer) => ({ ...peer, ...numbers }))
       setDesiredConfig(pair, 0, {}, { peers })
       await reconcileUntil(pair, 'copied', () => isHealthy(pair))

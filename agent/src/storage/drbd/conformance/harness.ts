@@ -21,7 +21,6 @@ export interface ReplicationHarness {
   close(): Promise<void>
 }
 
-/** One node. */
 export interface ReplicationNode {
   readonly name: string
   /** Address for replication. */
@@ -85,13 +84,17 @@ export async function reconcileUntil(pair: ReplicaPair, what: string, isTrue: ()
     for (const [index, node] of pair.h.hosts.entries()) {
       const config = pair.wanted[index as 0 | 1]
       if (node.driver.list() === undefined || node.driver.lacks(config) === undefined) continue
+
       await node.driver.ensureResource(config).catch((error) => {
         problem = error
       })
     }
+
     if (isTrue()) return
+
     await pair.h.pause()
   }
+
   throw new Error(
     `waited in vain: ${what} (${problem ?? 'nothing failed'})\n${describePair(pair)}`,
     { cause: problem },
@@ -119,5 +122,6 @@ function describePair(pair: ReplicaPair): string {
     const lack = driver.list() && driver.lacks(pair.wanted[node])
     return `${name}: lacks ${lack}; ${JSON.stringify(findState(pair, node))}`
   })
+
   return lines.join('\n')
 }

@@ -23,6 +23,7 @@ export function replicationDriverConformance(
       pair = { h, wanted: await newVolume(h) }
     })
     afterEach(() => pair.h.close())
+
     const current = () => pair
 
     describeLifecycle(current)
@@ -41,6 +42,7 @@ export async function newVolume(h: ReplicationHarness): Promise<ReplicaPair['wan
       minor: 1000 + number,
       port: 7100 + number,
     })
+
     return {
       uid: 'volume-a',
       name: 'data',
@@ -67,6 +69,7 @@ export async function newVolume(h: ReplicationHarness): Promise<ReplicaPair['wan
       },
     }
   })
+
   return (await Promise.all(configs)) as ReplicaPair['wanted']
 }
 

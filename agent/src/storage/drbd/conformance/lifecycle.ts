@@ -20,10 +20,12 @@ export function describeLifecycle(current: () => ReplicaPair): void {
       const [first, second] = pair.h.hosts
       setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+
       const state = stateOf(pair, 0)
       expect(state).toMatchObject({ name: 'data', role: 'Primary', sizeBytes: 32 * MIB })
       expect(state.peers).toMatchObject([{ node: second.name, role: 'Secondary' }])
       expect(state.peers[0]?.outOfSyncBytes).toBe(0)
+
       const end = state.sizeBytes - TEXT.length
       await first.write(state, end, TEXT)
 
@@ -45,6 +47,7 @@ export function describeLifecycle(current: () => ReplicaPair): void {
       const pair = current()
       const { firstSync: _, ...replication } = pair.wanted[0].replication
       pair.wanted[0] = { ...pair.wanted[0], replication }
+
       const isConnected = () => findState(pair, 0)?.peers[0]?.connection === 'Connected'
       await reconcileUntil(pair, 'connected', isConnected)
       expect(stateOf(pair, 0)).toMatchObject({ disk: 'Inconsistent', role: 'Secondary' })
@@ -55,9 +58,11 @@ export function describeLifecycle(current: () => ReplicaPair): void {
       const pair = current()
       setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+
       const before = stateOf(pair, 0)
       for (const node of pair.h.hosts) await node.restartAgent()
       await reconcileUntil(pair, 'known again', () => isHealthy(pair))
+
       const { devicePath, kernelDevice, configHash } = before
       expect(stateOf(pair, 0)).toMatchObject({ role: 'Primary', devicePath, kernelDevice })
       expect(stateOf(pair, 0).configHash).toBe(configHash)
@@ -68,9 +73,11 @@ export function describeLifecycle(current: () => ReplicaPair): void {
       const [first] = pair.h.hosts
       setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+
       const release = await first.hold(stateOf(pair, 0))
       setDesiredConfig(pair, 0, {}, { primary: false })
       expect(first.driver.lacks(pair.wanted[0])).toMatch(/./)
+
       const inUse = { code: 'FAILED_PRECONDITION', reason: 'in-use' }
       await expectError(first.driver.ensureResource(pair.wanted[0]), inUse)
       await expectError(first.driver.removeResource(pair.wanted[0].uid), inUse)
@@ -121,6 +128,7 @@ export function describeLifecycle(current: () => ReplicaPair): void {
     it('is gone from a host when removed there, and may be removed again', async () => {
       const pair = current()
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+
       const { driver } = pair.h.hosts[1]
       for (let times = 0; times < 2; times++) await driver.removeResource(pair.wanted[1].uid)
       await pair.h.pause()
@@ -134,6 +142,7 @@ export function describeLifecycle(current: () => ReplicaPair): void {
       const pair = current()
       setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+
       const { driver } = pair.h.hosts[0]
       const { uid } = pair.wanted[0]
       const isSuspended = () => stateOf(pair, 0).suspended.includes('user')
@@ -141,6 +150,7 @@ export function describeLifecycle(current: () => ReplicaPair): void {
       await reconcileUntil(pair, 'suspended', isSuspended)
       expect(await lease.resume()).toBe(true)
       await reconcileUntil(pair, 'resumed', () => !isSuspended())
+
       const short = await driver.suspend([uid], 10_000)
       await reconcileUntil(pair, 'resumed by itself', () => !isSuspended())
       expect(await short.resume()).toBe(false)

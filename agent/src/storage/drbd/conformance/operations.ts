@@ -21,11 +21,14 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       const [first, second] = pair.h.hosts
       setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+
       const twoPrimariesUntil = pair.h.now() + 40_000
       setDesiredConfig(pair, 0, {}, { twoPrimariesUntil })
       setDesiredConfig(pair, 1, {}, { twoPrimariesUntil, primary: true })
+
       const areBoth = () =>
         ([0, 1] as const).every((node) => stateOf(pair, node).role === 'Primary')
+
       await reconcileUntil(pair, 'both primary', areBoth)
       await first.write(stateOf(pair, 0), 0, TEXT)
       expect(await second.read(stateOf(pair, 1), 0, TEXT.length)).toBe(TEXT)
@@ -35,10 +38,12 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       await reconcileUntil(pair, 'time is over', () => pair.h.now() > twoPrimariesUntil + 2_000)
       await reconcileUntil(pair, 'healthy again', () => isHealthy(pair))
       setDesiredConfig(pair, 0, {}, { primary: true })
+
       for (let turn = 0; turn < 5; turn++) {
         await reconcileUntil(pair, 'a look', () => true)
         await pair.h.pause()
       }
+
       expect(stateOf(pair, 0).role).toBe('Secondary')
     })
 
@@ -49,8 +54,10 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
       setDesiredConfig(pair, 0, {}, shared)
       setDesiredConfig(pair, 1, {}, shared)
+
       const isPrimary = (node: 0 | 1) => stateOf(pair, node).role === 'Primary'
       await reconcileUntil(pair, 'both primary', () => isPrimary(0) && isPrimary(1))
+
       const release = await pair.h.hosts[1].hold(stateOf(pair, 1))
       setDesiredConfig(pair, 0, {}, { twoPrimariesUntil: 0, primary: false })
       setDesiredConfig(pair, 1, {}, { twoPrimariesUntil: 0 })
@@ -63,12 +70,16 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       const pair = current()
       setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+
       const shared = { twoPrimariesUntil: pair.h.now() + 40_000, primary: true }
       setDesiredConfig(pair, 0, {}, shared)
       setDesiredConfig(pair, 1, {}, shared)
+
       const isPrimary = (node: 0 | 1) => stateOf(pair, node).role === 'Primary'
       await reconcileUntil(pair, 'both primary', () => isPrimary(0) && isPrimary(1))
+
       const release = await pair.h.hosts[1].hold(stateOf(pair, 1))
+
       // The nodes get no new desired state, because the coordinator is down.
       await reconcileUntil(pair, 'one is left', () => !isPrimary(0) && isPrimary(1))
       expect(pair.h.now()).toBeGreaterThanOrEqual(shared.twoPrimariesUntil)
@@ -85,6 +96,7 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       setDesiredConfig(pair, 0, {}, { syncPaused: true })
       await reconcileUntil(pair, 'a look', () => true)
       await pair.h.setNetwork(true)
+
       const isWaiting = () => stateOf(pair, 0).peers[0]?.replication === 'PausedSyncS'
       await reconcileUntil(pair, 'waiting', isWaiting)
       expect(stateOf(pair, 0).peers[0]?.outOfSyncBytes).toBeGreaterThan(0)
@@ -109,9 +121,11 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       const [first, second] = pair.h.hosts
       setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+
       const [former, latter] = [pair.wanted[1], pair.wanted[0].replication.peers]
       setDesiredConfig(pair, 1, {}, { parked: true, peers: [] })
       await reconcileUntil(pair, 'parked', () => stateOf(pair, 1).disk === 'Unconfigured')
+
       // Written while the peer slot counts as another node's, so DRBD never saw the data without a
       // peer.
       setDesiredConfig(pair, 0, {}, { peers: [] })

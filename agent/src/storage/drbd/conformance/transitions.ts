@@ -64,16 +64,19 @@ export async function playTransitions(
     for (const action of step.split('; ')) await perform(run, action)
     played.push(`${step}\n${await settle(run, recorded.join('\n'))}\n`)
   }
+
   return played.join('> ')
 }
 
 async function perform(run: Run, step: string): Promise<void> {
   const { configs, harness, writes } = run
   const [verb, node = '', other = ''] = step.split(' ')
+
   const want = (change: Partial<DesiredReplication>): void => {
     const config = configs.get(node)!
     configs.set(node, { ...config, replication: { ...config.replication, ...change } })
   }
+
   switch (verb) {
     case 'create':
       return create(run, Number(node), !step.endsWith('without quorum'))
@@ -97,8 +100,10 @@ async function perform(run: Run, step: string): Promise<void> {
     case 'isolate':
       return harness.isolate(node)
     case 'heal':
-      for (const peer of configs.keys())
+      for (const peer of configs.keys()) {
         if (peer !== node && (other === '' || other === peer)) harness.setLink(node, peer, true)
+      }
+
       return
     case 'restart':
       return harness.restart(node)
@@ -108,6 +113,7 @@ async function perform(run: Run, step: string): Promise<void> {
         () => writes.set(node, 'done'),
         () => writes.set(node, 'failed'),
       )
+
       return
     default:
       throw new Error(`unknown step: ${step}`)
@@ -120,8 +126,10 @@ async function create({ configs, harness }: Run, replicas: number, quorum: boole
     sizeBytes: 16 * MIB,
     replication: { quorum, options: QUICK_TIMEOUTS },
   }
-  for (const config of await configureVolume(harness.hosts, volume))
+
+  for (const config of await configureVolume(harness.hosts, volume)) {
     configs.set(config.node, config)
+  }
 }
 
 /** Reconciles every node until their state has settled, and returns that state. */
@@ -130,14 +138,19 @@ async function settle(run: Run, recorded: string): Promise<string> {
   const startedAt = harness.now()
   let last = { state: '', since: startedAt }
   while (harness.now() - startedAt < GIVE_UP_MS) {
-    for (const { driver, name } of harness.hosts)
+    for (const { driver, name } of harness.hosts) {
       await driver.ensureResource(configs.get(name)!).catch(() => undefined)
+    }
+
     await harness.pause()
+
     const state = harness.hosts.map(({ name }) => describeNode(run, name)).join('\n')
     if (state !== last.state) last = { state, since: harness.now() }
+
     const isSettled = harness.now() - last.since >= harness.settleMs
     if (isSettled && (harness.isRecording || state === recorded)) break
   }
+
   return last.state
 }
 
@@ -149,10 +162,12 @@ function stateOf({ configs, harness }: Run, node: string): ResourceState | undef
 function describeNode(run: Run, node: string): string {
   const state = stateOf(run, node)
   if (state === undefined) return `${node} down`
+
   const peers = state.peers.filter(isLinked).map((peer) => peer.node)
   const words = [node, state.role, state.disk]
   // Not simulated: a tiebreaker denies itself quorum if its peers' data is older than it has seen.
   if (state.disk !== 'Diskless') words.push(`quorum:${state.quorum ? 'yes' : 'no'}`)
+
   words.push(`peers:${peers.join() || 'none'}`)
   if (run.writes.has(node)) words.push(`write:${run.writes.get(node)}`)
   return words.join(' ')

@@ -53,10 +53,12 @@ export function createFakeDriver(
   async function call<R>(about: FakeReplicationCall, effect: () => R | Promise<R>): Promise<R> {
     await options.beforeCall?.(about)
     if (!kernel.powered) throw new KeelsonError('CANCELLED', `${kernel.node} has no power`)
+
     const result = await effect()
     await options.afterCall?.(about)
     return result
   }
+
   return {
     abilities: profile.abilities,
     backingBytes: (sizeBytes) => backingBytes(profile.kind, sizeBytes),
@@ -76,6 +78,7 @@ export function createFakeDriver(
         const group = getReplicaGroup(fabric, uid)
         const member = group.members.get(kernel.node)
         if (member) takeDown({ fabric, group }, member)
+
         kernel.records.delete(uid)
       }),
     read: async (uid) => listFakeResources(fabric, kernel).get(uid),
@@ -84,14 +87,17 @@ export function createFakeDriver(
       const releases = await call(about, () =>
         Promise.all(uids.map((uid) => hold(fabric, kernel, uid, leaseMs))),
       )
+
       const resume = async () => releases.map((release) => release()).every(Boolean)
       try {
-        for (const uid of uids)
+        for (const uid of uids) {
           requireSynced(kernel.records.get(uid)!, findView(fabric, kernel, uid)!)
+        }
       } catch (error) {
         await resume()
         throw error
       }
+
       return { resume }
     },
     async stop() {
@@ -133,6 +139,7 @@ function fingerprintOf(
   const inputs = [hostName, twoPrimaries, config]
   const known = fingerprints.get(config.replication)
   if (known && sameData(known.inputs, inputs)) return known.hash
+
   const hash = hashResourceConfig(renderResource(config, { profile, hostName, twoPrimaries }))
   fingerprints.set(config.replication, { inputs, hash })
   return hash
@@ -172,7 +179,9 @@ function ensure(
     const situation = situationOf(fabric, kernel, attempts, config)
     const step = planResourceStep(situation)?.step
     if (step === undefined || done.has(step)) return
+
     done.add(step)
+
     const place: FakeResourceContext = {
       fabric,
       kernel,
@@ -184,6 +193,7 @@ function ensure(
         kernel.records.set(uid, { ...record, ...change })
       },
     }
+
     const key = stepRetryKey(uid, step)
     if (FAKE_STEPS[step](place)) attempts.forget(key)
     else attempts.note(key, config.replication.primary ? 15_000 : undefined)
@@ -200,6 +210,7 @@ function hold(
   const group = getReplicaGroup(fabric, uid)
   const member = group.members.get(kernel.node)
   if (!member) throw new KeelsonError('NOT_FOUND', `volume ${uid} has no replicated device here`)
+
   member.lease?.timer.cancel()
   return new Promise((resolve, reject) => {
     const lease: Lease = {
@@ -209,13 +220,16 @@ function hold(
       }),
       drained: () => resolve(release),
     }
+
     const release = () => {
       if (member.lease !== lease) return false
+
       lease.timer.cancel()
       member.lease = undefined
       settleReplicaGroup(fabric, group)
       return true
     }
+
     member.lease = lease
     settleReplicaGroup(fabric, group)
   })

@@ -29,20 +29,24 @@ describe('acknowledged writes survive', () => {
         syncBytesPerSecond: 2 ** 28,
         rng: seededRng(seed),
       })
+
       const configs = await configureVolume(net.hosts, { witnesses })
       const volume: Volume = { seed, net, configs, acknowledged: new Set(), off: new Set() }
       await calm(volume)
       await chaos(volume, seededRng(seed))
       await calm(volume)
       writes += volume.acknowledged.size
+
       const contents = volume.configs
         .map(({ disk }, index) => disk && [...net.hosts[index]!.contentOf(disk).keys()].sort())
         .filter((content) => content !== undefined)
+
       for (const content of contents) {
         expect(content, `seed ${seed}`).toEqual(contents[0])
         expect(missing(volume, new Set(content as number[])), `seed ${seed}`).toEqual([])
       }
     }
+
     expect(writes).toBeGreaterThan(SEEDS * 50)
   })
 })
@@ -61,19 +65,24 @@ async function chaos(volume: Volume, rng: Rng): Promise<void> {
   for (let turn = 0; turn < TURNS; turn++) {
     breakSomething(volume, rng)
     if (rng.next() < 0.1) wantPrimary(volume, Math.floor(rng.next() * 2))
+
     await reconcile(volume)
+
     for (const { kernel, driver, name } of net.hosts) {
       const state = driver.list()?.get('v')
       if (state?.role !== 'Primary' || state.suspended.length > 0) continue
+
       const lost = [...acknowledged].filter((known) => kernel.read('v', known) === undefined)
       expect(lost, `seed ${seed}, turn ${turn}, on ${name}`).toEqual([])
       offset += 4096
+
       const mine = offset
       kernel.write('v', mine, 'x').then(
         () => acknowledged.add(mine),
         () => undefined,
       )
     }
+
     await net.clock.advance(rng.next() * 500)
   }
 }
@@ -88,21 +97,26 @@ function breakSomething({ net, off }: Volume, rng: Rng): void {
   } else if (dice < 0.3) {
     node.kernel.powerOn()
     off.delete(node)
-  } else if (other && dice < 0.4) net.network.setLink(node.name, other.name, false)
-  else if (other && dice < 0.6) net.network.setLink(node.name, other.name, true)
+  } else if (other && dice < 0.4) {
+    net.network.setLink(node.name, other.name, false)
+  } else if (other && dice < 0.6) {
+    net.network.setLink(node.name, other.name, true)
+  }
 }
 
 function wantPrimary({ configs }: Volume, chosen: number): void {
-  for (const [index, config] of configs.entries())
+  for (const [index, config] of configs.entries()) {
     configs[index] = {
       ...config,
       replication: { ...config.replication, primary: index === chosen },
     }
+  }
 }
 
 async function reconcile({ net, configs, off }: Volume): Promise<void> {
-  for (const [index, node] of net.hosts.entries())
+  for (const [index, node] of net.hosts.entries()) {
     if (!off.has(node)) await node.driver.ensureResource(configs[index]!).catch(() => undefined)
+  }
 }
 
 async function calm(volume: Volume): Promise<void> {
@@ -110,15 +124,20 @@ async function calm(volume: Volume): Promise<void> {
   for (const node of net.hosts) {
     node.kernel.powerOn()
     off.delete(node)
-    for (const other of net.hosts)
+
+    for (const other of net.hosts) {
       if (other !== node) net.network.setLink(node.name, other.name, true)
+    }
   }
+
   for (let turn = 0; turn < 60; turn++) {
     await reconcile(volume)
     await net.clock.advance(500)
   }
-  for (const { driver } of net.hosts)
+
+  for (const { driver } of net.hosts) {
     expect(driver.list()?.get('v'), `seed ${volume.seed}`).toMatchObject({
       disk: expect.stringMatching(/UpToDate|Diskless/),
     })
+  }
 }

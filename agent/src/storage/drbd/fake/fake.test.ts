@@ -1,7 +1,7 @@
 import { replicationDriverConformance } from '../conformance/index.ts'
 import { createTestNetwork } from './fixture.ts'
 
-for (const moduleVersion of ['9.2.19', '9.2.9', '8.4.11'])
+for (const moduleVersion of ['9.2.19', '9.2.9', '8.4.11']) {
   replicationDriverConformance(`simulated DRBD ${moduleVersion}`, async () => {
     const { clock, hosts, network } = await createTestNetwork(2, { moduleVersion })
     return {
@@ -13,3 +13,4 @@ for (const moduleVersion of ['9.2.19', '9.2.9', '8.4.11'])
       close: async () => undefined,
     }
   })
+}

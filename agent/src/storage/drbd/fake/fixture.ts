@@ -56,10 +56,12 @@ async function createVmTestNode(
   const disk = createFakeDisk({ totalBytes: 2 ** 40 })
   const storage = createFakeStorage({ disk, clock })
   await storage.preparePool(POOL)
+
   const kernel = network.host(name, disk)
   let driver: ReplicationDriver = kernel.createDriver()
   const grow = (uid: string, sizeBytes: number) =>
     storage.ensureVolume(POOL, { uid, name: uid, sizeBytes, backing: true })
+
   const volumes = () => disk.pools.get(POOL.path)!.volumes
   const uidOf = (path: string) => path.replace('/dev/fake-', '')
   return {
@@ -115,6 +117,7 @@ export function configureVolume(
     port: 7000,
     role: index < nodes.length - witnesses ? ('Diskful' as const) : ('TieBreaker' as const),
   }))
+
   return Promise.all(
     members.map(async ({ role, address, ...numbers }, index): Promise<ResourceConfig> => {
       const host = nodes[index]!

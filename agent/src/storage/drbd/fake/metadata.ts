@@ -69,6 +69,7 @@ export function compareGenerations(a: FakeMetadata, b: FakeMetadata): Generation
 /** Begins a generation of the data. */
 export function beginGeneration(data: FakeMetadata, name: string): void {
   if (data.generation !== '') data.ancestors.add(data.generation)
+
   data.generation = name
 }
 
@@ -76,6 +77,7 @@ export function beginGeneration(data: FakeMetadata, name: string): void {
 export function dirtyBlocksFor(data: FakeMetadata, node: string): DirtyBlocks {
   const known = data.dirt.get(node)
   if (known) return known
+
   const none: DirtyBlocks = { wholeBytes: 0, blocks: new Set() }
   data.dirt.set(node, none)
   return none
@@ -84,6 +86,7 @@ export function dirtyBlocksFor(data: FakeMetadata, node: string): DirtyBlocks {
 /** Adds what `more` names. */
 export function addDirtyBlocks(dirt: DirtyBlocks, more: DirtyBlocks | undefined): void {
   if (more === undefined) return
+
   dirt.wholeBytes = Math.max(dirt.wholeBytes, more.wholeBytes)
   for (const block of more.blocks) dirt.blocks.add(block)
 }
@@ -101,11 +104,13 @@ export function copyContent(
   dirt: DirtyBlocks,
 ): FakeContent {
   if (dirt.wholeBytes > 0) return source
+
   const content = new Map(target)
   for (const block of dirt.blocks) {
     const data = source.get(block)
     if (data === undefined) content.delete(block)
     else content.set(block, data)
   }
+
   return content
 }

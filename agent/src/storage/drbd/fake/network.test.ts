@@ -36,8 +36,10 @@ function change(
 /** Lets hosts do what they lack, and time pass. */
 async function pass({ clock, configs, hosts }: Cluster, seconds: number): Promise<void> {
   for (let turn = 0; turn < seconds * 4; turn++) {
-    for (const [index, { driver }] of hosts.entries())
+    for (const [index, { driver }] of hosts.entries()) {
       await driver.ensureResource(configs[index]!).catch(() => undefined)
+    }
+
     await clock.advance(250)
   }
 }
@@ -47,7 +49,10 @@ const stateOf = ({ driver }: TestNode) => driver.list()?.get('v')
 /** Cuts a host off from all others, or joins it again. */
 function cutOff({ hosts, network }: Cluster, name: string, connected = false): void {
   if (!connected) network.isolate(name)
-  for (const other of hosts) if (other.name !== name) network.setLink(name, other.name, connected)
+
+  for (const other of hosts) {
+    if (other.name !== name) network.setLink(name, other.name, connected)
+  }
 }
 
 describe('a simulated volume of two replicas and a tie-breaker', () => {
@@ -63,10 +68,12 @@ describe('a simulated volume of two replicas and a tie-breaker', () => {
     expect(stateOf(second)).toMatchObject({ disk: 'UpToDate' })
     cutOff(cluster, 'n1')
     expect(stateOf(first)).toMatchObject({ quorum: false, suspended: ['quorum'] })
+
     let ended = false
     const held = first.kernel.write('v', 4096, 'b').then(() => {
       ended = true
     })
+
     await clock.advance(60_000)
     expect(ended).toBe(false)
     cutOff(cluster, 'n1', true)
@@ -123,15 +130,20 @@ describe('a simulated copy', () => {
     const configs = await configureVolume(net.hosts, {
       replication: { firstSync: 'Full', quorum: false },
     })
+
     configs[1] = { ...configs[1]!, replication: without(configs[1]!) }
+
     const cluster = { ...net, configs }
     await pass(cluster, 4)
+
     const [peer] = stateOf(net.hosts[0]!)!.peers
     expect(peer).toMatchObject({ replication: 'SyncSource', disk: 'Inconsistent' })
     expect(peer!.outOfSyncBytes).toBeGreaterThan(0.5 * GIB)
+
     const setPaused = (syncPaused: boolean) => change(configs, 0, { syncPaused })
     setPaused(true)
     await pass(cluster, 1)
+
     const left = stateOf(net.hosts[0]!)!.peers[0]!
     expect(left.replication).toBe('PausedSyncS')
     await pass(cluster, 30)
@@ -180,6 +192,7 @@ it('replicates a write that a resync between two secondaries has interrupted', a
 
   // Only n2 receives the write before n1 loses quorum. It then resyncs from n3.
   network.dropPackets('n1', 'n3')
+
   const write = hosts[0]!.kernel.write('v', 0, 'x')
   await pass(cluster, 1)
   network.setLink('n1', 'n2', false)

@@ -108,12 +108,14 @@ export function createFakeReplicationNetwork(
     cuts: new Set(),
     lossy: new Set(),
   }
+
   return {
     host(node, disk) {
       disk.replication ??= new Map()
       const records = disk.replication as FakeKernel['records']
       const known = fabric.kernels.get(node)
       if (known) return createNode(fabric, Object.assign(known, { disk, records }))
+
       const watchers = new Set<() => void>()
       const kernel: FakeKernel = { node, disk, powered: true, records, watchers, news: undefined }
       fabric.kernels.set(node, kernel)
@@ -121,8 +123,10 @@ export function createFakeReplicationNetwork(
     },
     isolate(node) {
       for (const other of fabric.kernels.keys()) fabric.cuts.add(nodePairKey(node, other))
-      for (const group of [...fabric.groups.values()])
+
+      for (const group of [...fabric.groups.values()]) {
         if (group.members.has(node)) settleReplicaGroup(fabric, group)
+      }
     },
     dropPackets: (from, to) => fabric.lossy.add(`${from}>${to}`),
     isLinked: (a, b) =>
@@ -130,11 +134,16 @@ export function createFakeReplicationNetwork(
       !fabric.lossy.has(`${a}>${b}`) &&
       !fabric.lossy.has(`${b}>${a}`),
     setLink(a, b, connected) {
-      if (!connected) for (const path of [`${a}>${b}`, `${b}>${a}`]) fabric.lossy.delete(path)
+      if (!connected) {
+        for (const path of [`${a}>${b}`, `${b}>${a}`]) fabric.lossy.delete(path)
+      }
+
       if (connected) fabric.cuts.delete(nodePairKey(a, b))
       else fabric.cuts.add(nodePairKey(a, b))
-      for (const group of [...fabric.groups.values()])
+
+      for (const group of [...fabric.groups.values()]) {
         if (group.members.has(a) && group.members.has(b)) settleReplicaGroup(fabric, group)
+      }
     },
   }
 }
@@ -145,11 +154,13 @@ function createNode(fabric: Fabric, kernel: FakeKernel): FakeReplicationNode {
     if (member) return member
     throw new KeelsonError('NOT_FOUND', `volume ${uid} is not up on ${kernel.node}`)
   }
+
   function primaryOf(uid: string): Member {
     const member = memberOf(uid)
     if (member.primary) return member
     throw new KeelsonError('FAILED_PRECONDITION', `${kernel.node} is not primary of ${uid}`)
   }
+
   return {
     createDriver: (options = {}) => createFakeDriver(fabric, kernel, options),
     powerOff() {
@@ -157,6 +168,7 @@ function createNode(fabric: Fabric, kernel: FakeKernel): FakeReplicationNode {
       kernel.news?.cancel()
       kernel.news = undefined
       kernel.watchers.clear()
+
       for (const group of [...fabric.groups.values()]) {
         const member = group.members.get(kernel.node)
         if (member) removeMember(fabric, group, member, false)
@@ -175,6 +187,7 @@ function createNode(fabric: Fabric, kernel: FakeKernel): FakeReplicationNode {
       const source = isUpToDate(member)
         ? member
         : connectedTo(getReplicaGroup(fabric, uid), member).find(isUpToDate)
+
       assert(source?.volume, `no data of ${uid} can be read`)
       return source.volume.content.get(offset)
     },
@@ -189,6 +202,7 @@ function createNode(fabric: Fabric, kernel: FakeKernel): FakeReplicationNode {
         const member = group.members.get(kernel.node)
         if (member?.config.name === name) return deviceOf(fabric, group, member)
       }
+
       return undefined
     },
   }
@@ -207,6 +221,7 @@ function deviceOf(fabric: Fabric, group: ReplicaGroup, member: Member): FakeDrbd
     content: () => [member, ...connectedTo(group, member)].find(isUpToDate)?.volume?.content,
     async write(offset, text) {
       if (!isWritable()) throw new KeelsonError('UNAVAILABLE', 'input/output error')
+
       const item = { primary: member, offset, text }
       await write(fabric, group, item, () => settleWrites(fabric, group))
     },

@@ -15,8 +15,14 @@ import {
 /** Recomputes quorum on every node. Diskless nodes go last, because they follow their peers. */
 export function updateQuorum(group: ReplicaGroup): void {
   const members = [...group.members.values()]
-  for (const member of members) if (member.volume) vote(group, member)
-  for (const member of members) if (!member.volume) vote(group, member)
+  for (const member of members) {
+    if (member.volume) vote(group, member)
+  }
+
+  for (const member of members) {
+    if (!member.volume) vote(group, member)
+  }
+
   for (const member of members) {
     const reachable = [...reachableFrom(group, member)]
     member.reachable = new Set(reachable.map(nodeOf))
@@ -46,15 +52,19 @@ const majorityOf = (count: number): number => Math.floor(count / 2) + 1
 function hasQuorum(group: ReplicaGroup, member: Member): boolean {
   const peers = connectedTo(group, member)
   if (!member.volume && peers.some((peer) => peer.quorum && isUpToDate(peer))) return true
+
   const { present, outdated, departed, unknown, diskless, missingDiskless } = countVotes(
     member,
     peers,
   )
+
   const absent = outdated + departed + unknown
+
   // Absent nodes lose their votes when none of them can be promoted.
   const mayHaveRival = unknown > 0 || (departed > 0 && absent >= majorityOf(present + absent))
   const voters = mayHaveRival ? present + absent : present
   if (present >= majorityOf(voters)) return true
+
   // A tiebreaker keeps quorum but never grants it: a rebooted node may have missed writes.
   const isTie = voters > 0 && present * 2 === voters
   return isTie && member.wonVote && diskless > missingDiskless
@@ -71,7 +81,9 @@ function countVotes(member: Member, peers: readonly Member[]): Votes {
     diskless: 0,
     missingDiskless: 0,
   }
+
   votes[data ? 'present' : 'diskless']++
+
   for (const { node, role } of member.config.replication.peers) {
     if (role !== 'Diskful') votes[connected.has(node) ? 'diskless' : 'missingDiskless']++
     else if (connected.has(node)) votes.present++
@@ -79,5 +91,6 @@ function countVotes(member: Member, peers: readonly Member[]): Votes {
     else if (member.quorum && !member.reachable.has(node)) votes.departed++
     else votes.unknown++
   }
+
   return votes
 }

@@ -152,8 +152,10 @@ export function activeLinks(group: ReplicaGroup, member: Member): Link[] {
 
 /** The link between two nodes, whether up or down. */
 export function linkBetween(group: ReplicaGroup, member: Member, node: string): Link | undefined {
-  for (const link of group.links)
+  for (const link of group.links) {
     if (link.ends.includes(member) && nodeOf(peerOf(link, member)) === node) return link
+  }
+
   return undefined
 }
 
@@ -165,7 +167,10 @@ export function connectedTo(group: ReplicaGroup, member: Member): Member[] {
 /** Everybody this member reaches, also by way of others, without itself. */
 export function reachableFrom(group: ReplicaGroup, member: Member): Set<Member> {
   const found = new Set([member])
-  for (const next of found) for (const peer of connectedTo(group, next)) found.add(peer)
+  for (const next of found) {
+    for (const peer of connectedTo(group, next)) found.add(peer)
+  }
+
   found.delete(member)
   return found
 }

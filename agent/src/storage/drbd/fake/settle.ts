@@ -33,7 +33,6 @@ const EVENT_MS = 5
 /** One way over the network, at most. */
 const TRAVEL_MS = 2
 
-/** The key for a pair of nodes. */
 export const nodePairKey = (a: string, b: string): string => [a, b].sort().join('|')
 
 /** Derives everything that follows from the present state of a volume. */
@@ -41,17 +40,27 @@ export function settleReplicaGroup(fabric: Fabric, group: ReplicaGroup): void {
   const again = () => settleReplicaGroup(fabric, group)
   const lost = [...group.links].filter(({ ends }) => !mayConnect(fabric, group, ...ends))
   for (const link of lost) dropLink(fabric, group, link)
+
   // A replica that loses the primary asks the others, and outdates itself if they still reach it.
-  for (const end of lost.flatMap(({ ends, up }) => (up ? ends : [])))
-    if (end.primary && reachesData(group, end))
+  for (const end of lost.flatMap(({ ends, up }) => (up ? ends : []))) {
+    if (end.primary && reachesData(group, end)) {
       outdateOthers(group, end, new Set(connectedTo(group, end)))
+    }
+  }
+
   const members = [...group.members.values()]
   members.forEach((member, index) => {
-    for (const other of members.slice(index + 1))
-      if (!linkBetween(group, member, nodeOf(other)) && mayConnect(fabric, group, member, other))
+    for (const other of members.slice(index + 1)) {
+      if (!linkBetween(group, member, nodeOf(other)) && mayConnect(fabric, group, member, other)) {
         beginLink(fabric, group, member, other)
+      }
+    }
   })
-  for (const member of members) if (!member.volume) outdateOlderPeers(group, member)
+
+  for (const member of members) {
+    if (!member.volume) outdateOlderPeers(group, member)
+  }
+
   updateQuorum(group)
   while (advanceResyncs(fabric, group, again) || advanceWrites(fabric, group, again));
   noteRecovered(group)
@@ -84,6 +93,7 @@ function outdateOlderPeers(group: ReplicaGroup, member: Member): void {
   for (const { ancestors } of peers) {
     for (const generation of ancestors) member.superseded.add(generation)
   }
+
   for (const data of peers) {
     if (member.primary && member.superseded.has(data.generation)) data.state = 'Outdated'
   }
@@ -92,6 +102,7 @@ function outdateOlderPeers(group: ReplicaGroup, member: Member): void {
 /** Events reach the agent a moment later, several at once. */
 function tell({ clock }: Fabric, kernel: FakeKernel): void {
   if (kernel.watchers.size === 0) return
+
   kernel.news ??= clock.after(EVENT_MS, () => {
     kernel.news = undefined
     for (const watcher of kernel.watchers) watcher()
@@ -101,14 +112,17 @@ function tell({ clock }: Fabric, kernel: FakeKernel): void {
 function mayConnect(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): boolean {
   const [toB, toA] = [peerConfig(a, b), peerConfig(b, a)]
   if (!toA || !toB || a.config.replication.secret !== b.config.replication.secret) return false
+
   // Two diskless nodes need no connection.
   if (toA.role !== 'Diskful' && toB.role !== 'Diskful') return false
+
   // DRBD has no bitmap for such a peer: "The peer is configured to be diskless but presents ...".
   if ((a.volume && toA.role !== 'Diskful') || (b.volume && toB.role !== 'Diskful')) return false
   if (fabric.cuts.has(nodePairKey(nodeOf(a), nodeOf(b)))) return false
   if (a.standAlone.has(nodeOf(b)) || b.standAlone.has(nodeOf(a))) return false
   if (!a.primary || !b.primary || allowsDualPrimary(fabric.clock.now(), a, b)) return true
   if (isStalePrimary(group, a, b) || isStalePrimary(group, b, a)) return true
+
   // Two that were allowed to share stay connected; others do not get that far.
   return linkBetween(group, a, nodeOf(b))?.up ?? false
 }
@@ -125,6 +139,7 @@ function isStalePrimary(group: ReplicaGroup, member: Member, peer: Member): bool
   const isReplaced = [peer, ...connectedTo(group, peer)].some(
     (one) => one !== member && one.primary,
   )
+
   return isReplaced && member.config.replication.twoPrimariesUntil === undefined
 }
 
@@ -157,18 +172,22 @@ function beginLink(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): v
     sync: undefined,
     verify: undefined,
   }
+
   group.links.add(link)
   link.timer = fabric.clock.after(fabric.rng.next() * HANDSHAKE_MS, shakeHands)
 
   function shakeHands(): void {
     link.timer = undefined
-    for (const end of link.ends)
+
+    for (const end of link.ends) {
       if (isStalePrimary(group, end, peerOf(link, end))) forceSecondary(group, end)
+    }
 
     if (joinsDistantPrimaries(group, a, b)) {
       const suspended = link.ends.filter(
         (end) => end.primary && ioSuspendReasons(group, end).length > 0,
       )
+
       for (const end of suspended) forceSecondary(group, end)
       link.timer = fabric.clock.after(RETRY_MS, shakeHands)
       settleReplicaGroup(fabric, group)
@@ -176,16 +195,23 @@ function beginLink(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): v
     }
 
     link.up = true
+
     for (const end of link.ends) {
       const peer = peerOf(link, end)
       if (peer.volume) attachedMetadataOf(end)?.seen.add(nodeOf(peer))
+
       attachedMetadataOf(end)?.outdated.delete(nodeOf(peer))
       end.missed.delete(nodeOf(peer))
     }
+
     agreeOnSize(link)
+
     if (runSyncHandshake(group, link, true) === 'refused') {
       for (const end of link.ends) end.standAlone.add(nodeOf(peerOf(link, end)))
-    } else compareNeighbours(group, link)
+    } else {
+      compareNeighbours(group, link)
+    }
+
     settleReplicaGroup(fabric, group)
   }
 }
@@ -200,18 +226,24 @@ function joinsDistantPrimaries(group: ReplicaGroup, a: Member, b: Member): boole
 function agreeOnSize({ ends }: Link): void {
   const [one, other] = ends.map(attachedMetadataOf)
   if (!one || !other) return
+
   const isNew = [one, other].map(({ generation }) => generation === '')
-  if (isNew[0] && isNew[1])
+  if (isNew[0] && isNew[1]) {
     one.sizeBytes = other.sizeBytes = Math.min(one.sizeBytes, other.sizeBytes)
-  else if (isNew[0]) one.sizeBytes = other.sizeBytes
-  else if (isNew[1]) other.sizeBytes = one.sizeBytes
+  } else if (isNew[0]) {
+    one.sizeBytes = other.sizeBytes
+  } else if (isNew[1]) {
+    other.sizeBytes = one.sizeBytes
+  }
 }
 
 /** Who is connected to a primary now may have missed what its other peers have. */
 function compareNeighbours(group: ReplicaGroup, link: Link): void {
-  for (const end of link.ends)
-    for (const other of activeLinks(group, end))
+  for (const end of link.ends) {
+    for (const other of activeLinks(group, end)) {
       if (other !== link) runSyncHandshake(group, other, false)
+    }
+  }
 }
 
 /** Ends a connection; what was on its way over it stays noted as different. */
@@ -220,13 +252,21 @@ export function dropLink(fabric: Fabric, group: ReplicaGroup, link: Link): void 
   link.timer?.cancel()
   link.verify?.cancel()
   group.links.delete(link)
+
   // A target that loses its sync source continues from another peer.
-  for (const other of link.sync ? activeLinks(group, link.sync.target) : [])
+  for (const other of link.sync ? activeLinks(group, link.sync.target) : []) {
     if (!other.sync) runSyncHandshake(group, other, false)
-  for (const write of group.writes)
-    for (const end of link.ends) if (write.primary === end) write.waiting.delete(peerOf(link, end))
+  }
+
+  for (const write of group.writes) {
+    for (const end of link.ends) {
+      if (write.primary === end) write.waiting.delete(peerOf(link, end))
+    }
+  }
+
   for (const end of link.ends) {
     if (!end.primary) continue
+
     // The others may have got different parts of what it wrote last.
     const cutOff = peerOf(link, end)
     for (const other of activeLinks(group, cutOff)) {
@@ -239,10 +279,13 @@ export function dropLink(fabric: Fabric, group: ReplicaGroup, link: Link): void 
 
 /** A peer that is seen up to date again regains its vote. */
 function noteRecovered(group: ReplicaGroup): void {
-  for (const { ends, up } of group.links)
-    for (const [one, other] of [ends, [...ends].reverse()] as const)
-      if (up && one && other && isUpToDate(other))
+  for (const { ends, up } of group.links) {
+    for (const [one, other] of [ends, [...ends].reverse()] as const) {
+      if (up && one && other && isUpToDate(other)) {
         attachedMetadataOf(one)?.outdated.delete(nodeOf(other))
+      }
+    }
+  }
 }
 
 /**
@@ -256,20 +299,28 @@ export function removeMember(
 ): void {
   const data = attachedMetadataOf(member)
   const others = connectedTo(group, member)
+
   // DRBD outdates only with quorum turned on, and never the last data that a primary can reach.
   const writesOn = (peer: Member): boolean =>
     peer.primary &&
     [peer, ...connectedTo(group, peer)].some((one) => one !== member && isUpToDate(one))
   if (orderly && member.config.replication.quorum && data && others.some(writesOn)) {
     if (data.state === 'UpToDate') data.state = 'Outdated'
+
     for (const other of others) attachedMetadataOf(other)?.outdated.add(nodeOf(member))
   }
+
   failWrites(group, member, new KeelsonError('UNAVAILABLE', `${nodeOf(member)} has gone`))
-  for (const link of [...group.links]) if (link.ends.includes(member)) dropLink(fabric, group, link)
+
+  for (const link of [...group.links]) {
+    if (link.ends.includes(member)) dropLink(fabric, group, link)
+  }
+
   member.lease?.timer.cancel()
   member.lease?.drained()
   member.lease = undefined
   if (member.volume) member.volume.inUse = false
+
   group.members.delete(nodeOf(member))
   settleReplicaGroup(fabric, group)
 }

@@ -111,6 +111,7 @@ function memberOf({ group, kernel }: FakeResourceContext): Member {
 /** A pending write means that the device is open. */
 function checkClosed(group: ReplicaGroup, member: Member): void {
   if (!member.open && ![...group.writes].some(({ primary }) => primary === member)) return
+
   const problem = `volume ${member.config.name} is held open on ${nodeOf(member)}`
   throw new KeelsonError('FAILED_PRECONDITION', problem, { reason: 'in-use' })
 }
@@ -118,10 +119,13 @@ function checkClosed(group: ReplicaGroup, member: Member): void {
 function createMetadata({ fabric, kernel, config, remember }: FakeResourceContext): boolean {
   const volume = findDevice(kernel, config)
   const room = dataBytes(fabric.profile.kind, volume.sizeBytes)
-  if (room < config.sizeBytes)
+  if (room < config.sizeBytes) {
     throw new KeelsonError('FAILED_PRECONDITION', `${config.disk} has room for ${room} bytes`)
+  }
+
   if (config.provisioned) checkMetadata(config, volume)
   else volume.replication = makeMetadata(config.sizeBytes)
+
   remember({ hasMetadata: true, ...(!config.provisioned && { origin: 'Created' }) })
   return true
 }
@@ -132,9 +136,12 @@ function checkMetadata({ name }: ResourceConfig, volume: FakeVolume): void {
 }
 
 function findDevice({ disk }: FakeKernel, config: ResourceConfig): FakeVolume {
-  for (const { volumes } of disk.pools.values())
-    for (const volume of volumes.values())
+  for (const { volumes } of disk.pools.values()) {
+    for (const volume of volumes.values()) {
       if (volume.attached && `/dev/fake-${volume.uid}` === config.disk) return volume
+    }
+  }
+
   throw new KeelsonError('FAILED_PRECONDITION', `${config.disk} is not there`)
 }
 
@@ -142,11 +149,13 @@ function configure(place: FakeResourceContext): boolean {
   const { fabric, group, kernel, config, situation, remember } = place
   const volume = config.disk === undefined ? undefined : findDevice(kernel, config)
   if (volume) checkMetadata(config, volume)
+
   let member = group.members.get(kernel.node)
   if (member && member.config.nodeId !== config.nodeId) {
     takeDown(place, member)
     member = undefined
   }
+
   if (!member) {
     member = {
       kernel,
@@ -169,21 +178,28 @@ function configure(place: FakeResourceContext): boolean {
     fabric.groups.set(group.uid, group)
     group.members.set(kernel.node, member)
   }
+
   const isShared = member.primary && connectedTo(group, member).some((other) => other.primary)
-  if (isShared && !situation.twoPrimaries)
+  if (isShared && !situation.twoPrimaries) {
     throw new KeelsonError('FAILED_PRECONDITION', 'two primaries are not forbidden while there are')
+  }
+
   if (member.volume !== volume) {
     // Attaching or detaching a disk changes the data state, so all connections restart.
     for (const link of activeLinks(group, member)) dropLink(fabric, group, link)
     if (member.volume) member.volume.inUse = false
     if (volume) volume.inUse = true
+
     member.volume = volume
   }
+
   member.config = config
   forgetPeers(member)
   trackNewPeers(member)
   if (fabric.profile.kind !== 'Full') partFromFormerPeer(place, member)
+
   settleReplicaGroup(fabric, group)
+
   const { peers, twoPrimariesUntil = 0 } = config.replication
   remember({
     configHash: situation.configHash,
@@ -192,6 +208,7 @@ function configure(place: FakeResourceContext): boolean {
     sizeBytes: Math.max(config.sizeBytes, situation.record?.sizeBytes ?? 0),
     peers: peers.map(({ node, nodeId }) => ({ node, nodeId })),
   })
+
   return true
 }
 
@@ -202,10 +219,15 @@ function configure(place: FakeResourceContext): boolean {
 function forgetPeers(member: Member): void {
   const nodes = new Set(member.config.replication.peers.map(({ node }) => node))
   const data = attachedMetadataOf(member)
-  for (const node of data?.seen ?? [])
+  for (const node of data?.seen ?? []) {
     if (data && !nodes.has(node)) dirtyBlocksFor(data, node).wholeBytes = data.sizeBytes
-  for (const known of [data?.seen, data?.outdated, member.missed, member.standAlone])
-    for (const node of [...(known ?? [])]) if (!nodes.has(node)) known?.delete(node)
+  }
+
+  for (const known of [data?.seen, data?.outdated, member.missed, member.standAlone]) {
+    for (const node of [...(known ?? [])]) {
+      if (!nodes.has(node)) known?.delete(node)
+    }
+  }
 }
 
 /**
@@ -233,6 +255,7 @@ function partFromFormerPeer({ fabric, situation }: FakeResourceContext, member: 
     peers.every(({ node }) => node !== old.node),
   )
   if (!hasParted || data?.state !== 'UpToDate') return
+
   beginGeneration(data, `${nodeOf(member)} at ${fabric.clock.now()}`)
   for (const { node } of peers) dirtyBlocksFor(data, node).wholeBytes = data.sizeBytes
 }
@@ -242,23 +265,37 @@ function setPrimary(place: FakeResourceContext, primary: boolean): boolean {
   const member = memberOf(place)
   if (!primary && needsForcedDemotion(place.situation)) forceSecondary(group, member)
   else if (!primary || member.failsIo) checkClosed(group, member)
+
   const others = [...reachableFrom(group, member)].filter((other) => other.primary)
   // All who can be reached are asked, also by way of others.
-  if (primary && others.length > 0 && !allowsDualPrimary(fabric.clock.now(), member, ...others))
+  if (primary && others.length > 0 && !allowsDualPrimary(fabric.clock.now(), member, ...others)) {
     return false
+  }
+
   const data = attachedMetadataOf(member)
   if (primary && data && acceptsOutdatedData(place.situation)) {
     beginGeneration(data, fabric.rng.hex(8))
     data.state = 'UpToDate'
   }
-  if (primary && !member.quorum && overridesQuorum(place.situation))
-    for (const { node } of member.config.replication.peers)
+
+  if (primary && !member.quorum && overridesQuorum(place.situation)) {
+    for (const { node } of member.config.replication.peers) {
       if (!member.reachable.has(node)) data?.outdated.add(node)
+    }
+  }
+
   member.primary = primary
   if (primary) member.discard.clear()
+
   member.missed.clear()
+
   // A peer that was partitioned only from this primary can now resync from the others.
-  if (!primary) for (const link of group.links) if (link.up) runSyncHandshake(group, link, false)
+  if (!primary) {
+    for (const link of group.links) {
+      if (link.up) runSyncHandshake(group, link, false)
+    }
+  }
+
   settleReplicaGroup(fabric, group)
   return true
 }
@@ -276,11 +313,13 @@ function reconnect(place: FakeResourceContext, discards: boolean): boolean {
   const { fabric, group } = place
   const member = memberOf(place)
   if (discards && member.primary) checkClosed(group, Object.assign(member, { open: true }))
+
   for (const { node } of member.config.replication.peers) {
     member.standAlone.delete(node)
     if (discards) member.discard.add(node)
     else member.discard.delete(node)
   }
+
   settleReplicaGroup(fabric, group)
   return false
 }
@@ -308,6 +347,7 @@ function firstSync(place: FakeResourceContext): boolean {
     data.state = 'UpToDate'
     data.dirt.clear()
   }
+
   for (const link of activeLinks(group, member)) runSyncHandshake(group, link, false)
   settleReplicaGroup(fabric, group)
   return true
@@ -316,8 +356,10 @@ function firstSync(place: FakeResourceContext): boolean {
 /** Simulated peers share one state, so comparing their data is all that a handshake adds. */
 function repeatHandshake(place: FakeResourceContext): boolean {
   const { fabric, group } = place
-  for (const link of activeLinks(group, memberOf(place)))
+  for (const link of activeLinks(group, memberOf(place))) {
     if (link.up) runSyncHandshake(group, link, false)
+  }
+
   settleReplicaGroup(fabric, group)
   return false
 }
@@ -330,14 +372,17 @@ function resize(place: FakeResourceContext): boolean {
   const diskful = all.filter(({ volume }) => volume)
   const lowest = Math.min(...diskful.map((one) => one.config.nodeId))
   if (!all.some(({ primary }) => primary) && lowest !== config.nodeId) return false
+
   const roomFor = ({ volume }: Member) =>
     volume ? dataBytes(fabric.profile.kind, volume.sizeBytes) : Number.POSITIVE_INFINITY
   if (all.some((one) => roomFor(one) < config.sizeBytes)) return false
+
   for (const one of all) {
     one.sizeBytes = config.sizeBytes
     const data = attachedMetadataOf(one)
     if (data) data.sizeBytes = config.sizeBytes
   }
+
   settleReplicaGroup(fabric, group)
   return true
 }
@@ -351,9 +396,12 @@ function setPaused(place: FakeResourceContext, paused: boolean): boolean {
 function verify(place: FakeResourceContext): boolean {
   const { fabric, group, config, remember } = place
   const member = memberOf(place)
-  for (const link of activeLinks(group, member))
-    if (peerOf(link, member).volume && !link.sync && !link.verify)
+  for (const link of activeLinks(group, member)) {
+    if (peerOf(link, member).volume && !link.sync && !link.verify) {
       beginVerify(fabric, link, () => settleReplicaGroup(fabric, group))
+    }
+  }
+
   remember({ verifyToken: config.replication.verifyToken })
   settleReplicaGroup(fabric, group)
   return true

@@ -37,22 +37,28 @@ export function runSyncHandshake(group: ReplicaGroup, link: Link, fresh: boolean
   const [a, b] = link.ends
   const [dataA, dataB] = [attachedMetadataOf(a), attachedMetadataOf(b)]
   if (!dataA || !dataB || link.sync?.running) return 'connected'
+
   link.sync = undefined
+
   const relation = compareGenerations(dataA, dataB)
   if (relation === 'apart' || relation === 'unrelated') {
     const victim = link.ends.find((end) => end.discard.has(nodeOf(peerOf(link, end))))
     if (relation === 'unrelated' || !victim || victim.primary) return 'refused'
+
     beginSync(link, peerOf(link, victim), victim)
     return 'connected'
   }
+
   const differs = fresh || relation !== 'equal' || differences(group, link) > 0
   const source = differs
     ? chooseSource(a, b, relation === 'equal' ? undefined : relation)
     : undefined
   if (!source) return 'connected'
+
   const target = peerOf(link, source)
   // Data in use on a primary cannot be overwritten by a resync.
   if (target.primary && isUpToDate(target)) return 'refused'
+
   beginSync(link, source, target)
   return 'connected'
 }
@@ -61,9 +67,12 @@ export function runSyncHandshake(group: ReplicaGroup, link: Link, fresh: boolean
 function differences(group: ReplicaGroup, { ends: [a, b] }: Link): number {
   const [dataA, dataB] = [attachedMetadataOf(a)!, attachedMetadataOf(b)!]
   if (dataA.state !== dataB.state) return 1
+
   const dirt = unite(dataA, a, dataB, b)
-  for (const write of group.writes)
+  for (const write of group.writes) {
     if (reaches(write, a) && reaches(write, b)) dirt.blocks.delete(write.offset)
+  }
+
   return dirtyBlockBytes(dirt)
 }
 
@@ -87,6 +96,7 @@ function chooseSource(
   if (relation) return relation === 'newer' ? a : b
   if (isUpToDate(a) !== isUpToDate(b)) return isUpToDate(a) ? a : b
   if (a.primary !== b.primary) return a.primary ? a : b
+
   // If the primary failed with writes in flight, the replica with the newest write has them all.
   return dataB.newestWrite > dataA.newestWrite ? b : a
 }
@@ -95,9 +105,11 @@ function beginSync(link: Link, source: Member, target: Member): void {
   const [from, to] = [attachedMetadataOf(source)!, attachedMetadataOf(target)!]
   const dirt = unite(from, source, to, target)
   if (to.generation === '') dirt.wholeBytes = from.sizeBytes
+
   from.dirt.set(nodeOf(target), dirt)
   to.dirt.set(nodeOf(source), { wholeBytes: dirt.wholeBytes, blocks: new Set(dirt.blocks) })
   if (dirtyBlockBytes(dirt) > 0) to.state = 'Inconsistent'
+
   link.sync = { source, target, running: undefined }
 }
 
@@ -107,12 +119,14 @@ export function advanceResyncs(fabric: Fabric, group: ReplicaGroup, changed: () 
   for (const link of group.links) {
     const { sync } = link
     if (!sync) continue
+
     const bytes = dirtyBlockBytes(attachedMetadataOf(sync.source)?.dirt.get(nodeOf(sync.target)))
-    if (!mayRun(group, link)) stopSync(fabric, link)
-    else if (bytes === 0) {
+    if (!mayRun(group, link)) {
+      stopSync(fabric, link)
+    } else if (bytes === 0) {
       finishSync(group, link)
       ended = true
-    } else if (!sync.running)
+    } else if (!sync.running) {
       sync.running = {
         since: fabric.clock.now(),
         timer: fabric.clock.after((bytes / fabric.syncBytesPerSecond) * 1000, () => {
@@ -123,7 +137,9 @@ export function advanceResyncs(fabric: Fabric, group: ReplicaGroup, changed: () 
           changed()
         }),
       }
+    }
   }
+
   return ended
 }
 
@@ -172,9 +188,11 @@ function missesWrites(group: ReplicaGroup, target: Member): boolean {
 export function stopSync(fabric: Fabric, link: Link): void {
   const { sync } = link
   if (!sync?.running) return
+
   const left = outOfSyncBytes(fabric, link)
   sync.running.timer.cancel()
   sync.running = undefined
+
   for (const [one, other] of [
     [sync.source, sync.target],
     [sync.target, sync.source],
@@ -191,6 +209,7 @@ export function outOfSyncBytes({ clock, syncBytesPerSecond }: Fabric, link: Link
     attachedMetadataOf(link.sync?.source ?? a)?.dirt.get(nodeOf(link.sync?.target ?? b)),
   )
   if (!link.sync?.running) return bytes
+
   const seconds = (clock.now() - link.sync.running.since) / 1000
   return Math.max(0, Math.round(bytes - seconds * syncBytesPerSecond))
 }
@@ -200,6 +219,7 @@ function spread(group: ReplicaGroup, source: Member, target: Member, copied: Dir
   const [from, to] = [attachedMetadataOf(source)!, attachedMetadataOf(target)!]
   for (const { node, role } of target.config.replication.peers) {
     if (role !== 'Diskful' || node === nodeOf(source)) continue
+
     const dirt = dirtyBlocksFor(to, node)
     const other = linkBetween(group, source, node)
     const third = other && peerOf(other, source)
@@ -208,10 +228,17 @@ function spread(group: ReplicaGroup, source: Member, target: Member, copied: Dir
       for (const known of [dirt, dirtyBlocksFor(attachedMetadataOf(third)!, nodeOf(target))]) {
         known.wholeBytes = 0
         known.blocks.clear()
-        for (const { offset, sent } of group.writes) if (sent) known.blocks.add(offset)
+
+        for (const { offset, sent } of group.writes) {
+          if (sent) known.blocks.add(offset)
+        }
       }
-    } else addDirtyBlocks(dirt, copied)
+    } else {
+      addDirtyBlocks(dirt, copied)
+    }
+
     addDirtyBlocks(dirt, from.dirt.get(node))
+
     // What passed the source by, the target misses from now on.
     if (third) addDirtyBlocks(dirt, attachedMetadataOf(third)?.dirt.get(nodeOf(source)))
   }
@@ -221,6 +248,7 @@ function finishSync(group: ReplicaGroup, link: Link): void {
   const { running, source, target } = link.sync!
   // Writes can clear the last dirty blocks before the copy is due.
   running?.timer.cancel()
+
   const [from, to] = [attachedMetadataOf(source)!, attachedMetadataOf(target)!]
   to.ancestors.clear()
   for (const ancestor of from.ancestors) to.ancestors.add(ancestor)
@@ -231,10 +259,14 @@ function finishSync(group: ReplicaGroup, link: Link): void {
   to.dirt.delete(nodeOf(source))
   target.discard.delete(nodeOf(source))
   link.sync = undefined
-  for (const write of group.writes)
+
+  for (const write of group.writes) {
     if (reaches(write, source) && reaches(write, target)) noteWrite(write, source, target)
-  for (const other of activeLinks(group, target))
+  }
+
+  for (const other of activeLinks(group, target)) {
     if (other !== link) runSyncHandshake(group, other, false)
+  }
 }
 
 /** What one end has and the other may still lack stays noted until it is acknowledged. */
@@ -254,11 +286,13 @@ export function beginVerify(fabric: Fabric, link: Link, changed: () => void): vo
   link.verify = fabric.clock.after((sizeBytes / fabric.syncBytesPerSecond) * 1000, () => {
     link.verify = undefined
     const [one, other] = [a.volume!.content, b.volume!.content]
-    for (const offset of new Set([...one.keys(), ...other.keys()]))
+    for (const offset of new Set([...one.keys(), ...other.keys()])) {
       if (one.get(offset) !== other.get(offset)) {
         dirtyBlocksFor(attachedMetadataOf(a)!, nodeOf(b)).blocks.add(offset)
         dirtyBlocksFor(attachedMetadataOf(b)!, nodeOf(a)).blocks.add(offset)
       }
+    }
+
     changed()
   })
 }

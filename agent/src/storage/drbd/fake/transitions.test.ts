@@ -16,6 +16,7 @@ it.each(RECORDINGS.map((path) => [basename(path), path]))(
     const { clock, hosts, network } = await createTestNetwork(countNodes(recording), {
       moduleVersion: '9.3.3',
     })
+
     const kernelOf = (node: string) => hosts.find(({ name }) => name === node)!.kernel
     const harness: TransitionHarness = {
       hosts,
@@ -31,6 +32,7 @@ it.each(RECORDINGS.map((path) => [basename(path), path]))(
       pause: () => clock.advance(1_000),
       now: () => clock.now(),
     }
+
     expect(await playTransitions(harness, recording)).toBe(recording)
   },
 )

@@ -48,12 +48,13 @@ function viewPeer(
 ): KernelPeer {
   const { node } = desired
   const isClient = desired.role !== 'Diskful'
+
   // The one peer of 8.4 has neither a name nor a number.
   const isFull = fabric.profile.kind === 'Full'
   const nodeId = isFull ? desired.nodeId : 0
   const name = isFull ? node : 'peer'
   const link = linkBetween(group, member, node)
-  if (!link?.up)
+  if (!link?.up) {
     return {
       isClient,
       nodeId,
@@ -66,10 +67,13 @@ function viewPeer(
       connection: member.standAlone.has(node) ? 'StandAlone' : 'Connecting',
       outOfSyncBytes: dirtyBlockBytes(attachedMetadataOf(member)?.dirt.get(node)),
     }
+  }
+
   const peer = peerOf(link, member)
   const sent = [...group.writes].filter(({ primary, waiting }) =>
     [member, peer].some((end) => end === primary || waiting.has(end)),
   )
+
   return {
     isClient,
     nodeId,
@@ -98,6 +102,7 @@ function markedBytes(fabric: Fabric, group: ReplicaGroup, link: Link): number {
 function replicationOf({ sync, verify, ends }: Link, member: Member): string {
   if (verify) return ends[0] === member ? 'VerifyS' : 'VerifyT'
   if (!sync) return 'Established'
+
   const isSource = sync.source === member
   if (sync.running) return isSource ? 'SyncSource' : 'SyncTarget'
   return isSource ? 'PausedSyncS' : 'PausedSyncT'

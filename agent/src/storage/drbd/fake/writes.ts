@@ -43,6 +43,7 @@ export function write(
         else resolve()
       },
     }
+
     group.writes.add(item)
     again()
   })
@@ -52,6 +53,7 @@ export function write(
 export function failWrites(group: ReplicaGroup, primary: Member, error: Error): void {
   for (const item of [...group.writes]) {
     if (item.primary !== primary) continue
+
     evenOut(group, item)
     item.settle(error)
   }
@@ -64,8 +66,12 @@ export function failWrites(group: ReplicaGroup, primary: Member, error: Error): 
 function evenOut(group: ReplicaGroup, item: PendingWrite): void {
   const holder = [...item.applied].find((member) => member !== item.primary && isUpToDate(member))
   if (holder === undefined) return
+
   const others = connectedTo(group, holder).filter((one) => one !== item.primary && isUpToDate(one))
-  for (const other of others) if (!item.applied.has(other)) apply(item, other)
+  for (const other of others) {
+    if (!item.applied.has(other)) apply(item, other)
+  }
+
   clearDirt([holder, ...others], item.offset)
 }
 
@@ -81,40 +87,55 @@ export function advanceWrites(fabric: Fabric, group: ReplicaGroup, again: () => 
       item.settle(new KeelsonError('UNAVAILABLE', 'input/output error: no quorum'))
       continue
     }
+
     if (!item.sent && suspended.length === 0) send(fabric, group, item, again)
+
     // Writes sent before the suspension still complete.
-    if (item.sent && item.waiting.size === 0 && suspended.every((reason) => reason === 'user'))
+    if (item.sent && item.waiting.size === 0 && suspended.every((reason) => reason === 'user')) {
       finish(group, item)
+    }
+
     // No further event would resend a write that was lost with its link.
     if (!item.sent && suspended.length === 0) send(fabric, group, item, again)
   }
-  for (const member of group.members.values())
-    if (![...group.writes].some(({ primary, sent }) => primary === member && sent))
+
+  for (const member of group.members.values()) {
+    if (![...group.writes].some(({ primary, sent }) => primary === member && sent)) {
       member.lease?.drained()
+    }
+  }
+
   return group.writes.size < before
 }
 
 function send(fabric: Fabric, group: ReplicaGroup, item: PendingWrite, again: () => void): void {
   const { primary } = item
   noteAbsent(fabric, group, primary)
+
   const targets = activeLinks(group, primary).filter((link) => takesWrites(peerOf(link, primary)))
   const sent = new Set([primary, ...targets.map((link) => peerOf(link, primary))])
   item.sent = sent
   outdateOthers(group, primary, sent)
   if (primary.volume) item.done.add(primary)
+
   apply(item, primary)
+
   for (const link of targets) {
     const peer = peerOf(link, primary)
     item.waiting.add(peer)
+
     // Every message is lost with its connection.
     const travel = (from: Member, to: Member, arrive: () => void): void => {
       if (fabric.lossy.has(`${nodeOf(from)}>${nodeOf(to)}`)) return
+
       fabric.clock.after(link.travelMs, () => group.links.has(link) && arrive())
     }
+
     travel(primary, peer, () => {
       apply(item, peer)
       travel(peer, primary, () => {
         if (!item.waiting.delete(peer)) return
+
         item.done.add(peer)
         again()
       })
@@ -135,9 +156,12 @@ export function outdateOthers(
   for (const member of reachable) {
     const data = attachedMetadataOf(member)
     if (targets.has(member) || !data || !isUpToDate(member)) continue
+
     data.state = 'Outdated'
-    for (const witness of [primary, ...reachable])
+
+    for (const witness of [primary, ...reachable]) {
       attachedMetadataOf(witness)?.outdated.add(nodeOf(member))
+    }
   }
 }
 
@@ -152,21 +176,27 @@ function noteAbsent(fabric: Fabric, group: ReplicaGroup, primary: Member): void 
     .filter(({ node, role }) => role === 'Diskful' && !present.has(node))
     .map(({ node }) => node)
   if (absent.every((node) => primary.missed.has(node))) return
+
   for (const node of absent) primary.missed.add(node)
   const generation = fabric.rng.hex(8)
+
   // One instant for all; a primary that dies between two of them is not simulated.
-  for (const member of [primary, ...connected])
+  for (const member of [primary, ...connected]) {
     if (isUpToDate(member)) beginGeneration(attachedMetadataOf(member)!, generation)
+  }
 }
 
 function apply(item: PendingWrite, member: Member): void {
   const data = attachedMetadataOf(member)
   if (!data || !member.volume) return
+
   member.volume.content = new Map(member.volume.content).set(item.offset, item.text)
   data.newestWrite = Math.max(data.newestWrite, item.id)
   item.applied.add(member)
-  for (const { node, role } of member.config.replication.peers)
+
+  for (const { node, role } of member.config.replication.peers) {
     if (role === 'Diskful') dirtyBlocksFor(data, node).blocks.add(item.offset)
+  }
 }
 
 function finish(group: ReplicaGroup, item: PendingWrite): void {
@@ -192,8 +222,11 @@ function finish(group: ReplicaGroup, item: PendingWrite): void {
 
 /** These have the same at this offset. */
 function clearDirt(members: readonly Member[], offset: number): void {
-  for (const member of members)
-    for (const other of members)
-      if (member !== other)
+  for (const member of members) {
+    for (const other of members) {
+      if (member !== other) {
         attachedMetadataOf(member)?.dirt.get(nodeOf(other))?.blocks.delete(offset)
+      }
+    }
+  }
 }

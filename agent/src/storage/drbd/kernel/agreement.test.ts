@@ -14,10 +14,12 @@ const RESYNCED = ['device disk:Inconsistent', 'device disk:UpToDate']
 /** A healthy pair after `changes`. DRBD 8.4 calls its peer "peer". */
 function stateAfter(peerName: string, changes: readonly string[]): KernelState {
   const state = createKernelState()
+
   const apply = (kind: string, text: string): void => {
     const peer = /^(connection|peer-)/.test(text) ? ` peer-node-id:0 conn-name:${peerName}` : ''
     state.apply(parseEvent(`${kind} ${text.replace(' ', ` name:data${peer} `)}`)!)
   }
+
   apply('exists', DEMOTED)
   apply('exists', 'connection connection:Connected role:Secondary')
   apply('exists', 'device disk:UpToDate')

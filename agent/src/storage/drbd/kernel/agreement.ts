@@ -11,8 +11,10 @@ import type { KernelPeer, KernelResource } from './state.ts'
  */
 export function findDisputedPeer(kernel: KernelResource | undefined): KernelPeer | undefined {
   if (kernel?.device?.disk !== 'UpToDate') return undefined
+
   const maySupplyData = ({ disk, role }: KernelPeer): boolean =>
     disk === 'UpToDate' || role === 'Primary'
+
   return kernel.peers.find(
     (peer) =>
       peer.replication === 'Established' &&
@@ -54,6 +56,7 @@ export function canClearOutOfSyncBlocks(kernel: KernelResource, peer: KernelPeer
   // A block that a verify marked can be damaged on either side.
   if (!isOutOfSyncWithoutResync(peer) || !peer.isUnverified) return false
   if (kernel.role === 'Primary') return peer.role !== 'Primary'
+
   // DRBD 9 leaves marks for writes that both sides got from a third node.
   return !peer.mayLackLocalWrites || (peer.role !== 'Primary' && kernel.peers.length > 1)
 }

@@ -14,6 +14,7 @@ change connection name:data peer-node-id:0 conn-name:peer
 call helper name:data peer-node-id:0 conn-name:peer volume:0 minor:1000 helper:split-brain
 response helper name:data helper:split-brain status:0
 `
+
 const NEW = `2026-01-02T03:04:05.000001+00:00 exists resource name:data role:Secondary suspended:user,quorum force-io-failures:yes may_promote:no promotion_score:0
 2026-01-02T03:04:05.000001+00:00 exists connection name:data peer-node-id:2 conn-name:n3 connection:Connected role:Primary ap-in-flight:3
 2026-01-02T03:04:05.000001+00:00 exists device name:data volume:0 minor:1000 backing_dev:none disk:Diskless client:yes quorum:no size:32768
@@ -27,8 +28,10 @@ function follow(text: string) {
   for (const line of text.trimEnd().split('\n')) {
     const event = parseEvent(line)
     if (event === undefined) throw new Error(`not understood: ${line}`)
+
     state.apply(event)
   }
+
   return state
 }
 
@@ -58,6 +61,7 @@ describe('events of DRBD', () => {
   it('forget what is gone', () => {
     const state = follow(`${NEW}destroy peer-device name:data peer-node-id:2 conn-name:n3 volume:0
 destroy connection name:data peer-node-id:2 conn-name:n3`)
+
     expect(state.find('data')?.peers).toEqual([])
     state.apply({ kind: 'destroy', object: 'resource', resource: 'data', fields: {} })
     expect(state.names()).toEqual([])

@@ -37,14 +37,17 @@ export function parseEvent(line: string): DrbdEvent | undefined {
   if (kind === 'exists' && object === '-') return { kind: 'complete' }
   if (kind === '-' && object === 'skipped') return { kind: 'skipped', count: Number(words[0]) }
   if (!STATE_KINDS.has(kind) && !['rename', 'call', 'response'].includes(kind)) return undefined
+
   const fields = parseFields(words)
   const resource = fields?.name
   if (fields === undefined || resource === undefined || object === '') return undefined
   if (kind === 'call') return { kind, resource, helper: fields.helper ?? '' }
+
   if (kind === 'rename') {
     const newName = fields.new_name
     return newName === undefined ? undefined : { kind, resource, newName }
   }
+
   if (kind === 'response' || !OBJECTS.has(object)) return { kind: 'other' }
   return { kind: kind as 'exists', object: object as EventObject, resource, fields }
 }
@@ -55,7 +58,9 @@ function parseFields(words: readonly string[]): Fields | undefined {
   for (const word of words) {
     const colon = word.indexOf(':')
     if (colon <= 0) return undefined
+
     fields[word.slice(0, colon)] = word.slice(colon + 1)
   }
+
   return fields
 }

@@ -13,6 +13,7 @@ const PEER: KernelPeer = {
   outOfSyncBytes: 0,
   inFlight: 0,
 }
+
 const resource = (
   peer: Partial<KernelPeer>,
   change: Partial<KernelResource> = {},
@@ -35,8 +36,10 @@ function remediesAfter(minutes: readonly (readonly KernelResource[])[]) {
     history = look.history
     last = look.problems.map(({ remedy }) => remedy)
   }
+
   return last
 }
+
 const lasting = (state: KernelResource, minutes: number) =>
   Array.from({ length: minutes + 1 }, () => [state])
 
@@ -50,6 +53,7 @@ describe('states that should not last', () => {
     lowerPending: 0,
     upperPending: 0,
   }
+
   const waiting = { replication: 'PausedSyncT', syncSuspended: ['dependency'] }
   it.each<[string, KernelResource, number, string | undefined]>([
     ['a healthy one', resource({}), 0, undefined],
@@ -75,9 +79,11 @@ describe('states that should not last', () => {
     ],
   ])('%s', (_, state, minutes, remedy) => {
     if (remedy === undefined) return expect(remediesAfter(lasting(state, 60))).toEqual([])
+
     expect(remediesAfter(lasting(state, minutes - 1))).toEqual([])
     expect(remediesAfter(lasting(state, minutes))).toEqual([remedy])
   })
+
   const written = { outOfSyncBytes: 4096, isUnverified: true, mayLackLocalWrites: true }
   it.each<[string, string, Partial<KernelPeer>]>([
     ['blocks that a verify found', 'Primary', { outOfSyncBytes: 4096 }],
@@ -122,6 +128,7 @@ describe('states that should not last', () => {
     const slow = Array.from({ length: 60 }, (_, minute) => [
       resource({ ...copying, outOfSyncBytes: 4096 * (100 - minute) }),
     ])
+
     expect(remediesAfter(slow)).toEqual([])
     const queued = slow.map(([first]) => [first as KernelResource, resource(waiting)])
     expect(remediesAfter(queued)).toEqual([])

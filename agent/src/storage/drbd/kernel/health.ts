@@ -54,7 +54,7 @@ export function findHealthProblems(
   const isSomethingCopied = resources.some(({ peers }) => peers.some(isCopying))
   const history = new Map<string, number>()
   const problems: HealthProblem[] = []
-  for (const resource of resources)
+  for (const resource of resources) {
     for (const suspicion of suspicionsOf(resource, isSomethingCopied)) {
       const { patienceMs, progress = '', ...problem } = suspicion
       const key = `${resource.name} ${problem.text} ${progress}`
@@ -62,6 +62,8 @@ export function findHealthProblems(
       history.set(key, since)
       if (now - since >= patienceMs) problems.push(problem)
     }
+  }
+
   return { problems, history }
 }
 
@@ -73,14 +75,17 @@ function suspicionsOf(resource: KernelResource, isSomethingCopied: boolean): Sus
     const text = `has suspended I/O (${reasons.join(', ')})`
     found.push({ resource: name, text, patienceMs: MINUTE_MS })
   }
+
   // The I/O errors were meant for the process that had the device open when it was demoted.
-  if (forcesIoFailures && role === 'Secondary')
+  if (forcesIoFailures && role === 'Secondary') {
     found.push({
       resource: name,
       text: 'still returns I/O errors after a forced demotion',
       remedy: 'restart',
       patienceMs: MINUTE_MS / 2,
     })
+  }
+
   return found.filter((suspicion) => suspicion !== undefined)
 }
 
@@ -91,6 +96,7 @@ function suspicionOf(
 ): Suspicion | undefined {
   const { name: resource, device } = kernel
   const { name, nodeId, connection, outOfSyncBytes, replication, syncSuspended } = peer
+
   // Disconnecting two primaries would cause a split brain.
   const isDualPrimary = kernel.role === 'Primary' && peer.role === 'Primary'
   const toHelp = isDualPrimary ? {} : ({ remedy: 'reconnect', nodeId } as const)
@@ -98,29 +104,37 @@ function suspicionOf(
     const text = `has a stalled connection to ${name}: ${connection}`
     return { resource, text, ...toHelp, patienceMs: MINUTE_MS }
   }
+
   if (device?.disk === 'UpToDate' && isOutOfSyncWithoutResync(peer)) {
     const text = `has blocks marked out of sync with ${name}, but no resync is running`
-    if (canClearOutOfSyncBlocks(kernel, peer))
+    if (canClearOutOfSyncBlocks(kernel, peer)) {
       return { resource, text, ...toHelp, patienceMs: MINUTE_MS, progress: outOfSyncBytes }
+    }
+
     const advice = 'it needs a manual repair, because a resync could overwrite the only good copy'
     return { resource, text: `${text}: ${advice}`, patienceMs: MINUTE_MS }
   }
+
   if (syncSuspended.includes('dependency') && !isSomethingCopied) {
     const text = `has a resync with ${name} queued, but no other resync is running`
     return { resource, text, ...toHelp, patienceMs: 2 * MINUTE_MS }
   }
+
   if (peer === findIdleSyncSource(kernel)) {
     const text = `is Inconsistent, but no resync from ${name} is running`
     // An Inconsistent primary reads its data through this connection.
     return { resource, text, ...(kernel.role === 'Primary' ? {} : toHelp), patienceMs: MINUTE_MS }
   }
+
   if (BEFORE_RESYNC.test(replication)) {
     const text = `is stuck in ${replication} with ${name}`
     // The bitmap that is exchanged grows with the volume.
     const tebibytes = Math.floor((device?.sizeBytes ?? 0) / 2 ** 40)
     return { resource, text, ...toHelp, patienceMs: (1 + tebibytes) * MINUTE_MS }
   }
+
   if (!isCopying(peer)) return undefined
+
   const text = `has a stalled resync with ${name}`
   return { resource, text, ...toHelp, patienceMs: 5 * MINUTE_MS, progress: outOfSyncBytes }
 }

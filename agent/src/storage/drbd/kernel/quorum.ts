@@ -13,5 +13,6 @@ export async function readResourcesWithoutQuorum(
     const event = parseEvent(line)
     return event?.kind === 'exists' && event.fields.quorum === 'no' ? event.resource : []
   })
+
   return new Set(names)
 }

@@ -91,22 +91,28 @@ export function createKernelState(): KernelState {
   return {
     apply(event) {
       if (event.kind === 'complete') complete = true
+
       if (event.kind === 'rename') {
         const objects = resources.get(event.resource)
         if (objects) resources.set(event.newName, objects)
+
         resources.delete(event.resource)
         built.delete(event.resource)
       }
+
       if (!('object' in event)) return
+
       built.delete(event.resource)
       applyTo(resources, event)
     },
     applyNumbers(event) {
       if (!('object' in event)) return
+
       const key = keyOf(event)
       const known = resources.get(event.resource)?.get(key)
       // The numbers of a resync that has ended since would look like unsent writes.
       if (known === undefined || known.replication !== event.fields.replication) return
+
       const numbers = Object.entries(event.fields).filter(([name]) => NUMBERS.has(name))
       resources.get(event.resource)?.set(key, { ...known, ...Object.fromEntries(numbers) })
       built.delete(event.resource)
@@ -115,6 +121,7 @@ export function createKernelState(): KernelState {
     find(name) {
       const objects = resources.get(name)
       if (objects === undefined || !objects.has('resource ')) return undefined
+
       const resource = built.get(name) ?? build(name, objects)
       built.set(name, resource)
       return resource
@@ -137,20 +144,25 @@ function applyTo(resources: Map<string, Objects>, event: StateEvent): void {
     resources.delete(resource)
     return
   }
-  if (kind === 'destroy') objects.delete(key)
-  else {
+
+  if (kind === 'destroy') {
+    objects.delete(key)
+  } else {
     const before = kind === 'change' ? objects.get(key) : undefined
     objects.set(key, { ...before, ...fields, ...verifyHistory(event) })
     trackLocalWrites(objects, event)
   }
+
   resources.set(resource, objects)
 }
 
 /** The kernel does not report why a block is out of sync, so this is derived from its events. */
 function verifyHistory({ kind, fields }: StateEvent): Fields {
   if (fields.replication?.startsWith('Verify')) return { unverified: 'no' }
+
   const isDrbd9 = (fields['conn-name'] ?? ONLY_PEER) !== ONLY_PEER
   const isClean = fields['out-of-sync'] === '0'
+
   // DRBD 8.4 keeps the marks of a verify across a reconnect.
   const resetsMarks = fields.replication === 'Off' && (isClean || isDrbd9)
   return (kind === 'exists' && isClean) || resetsMarks ? { unverified: 'yes' } : {}
@@ -164,10 +176,13 @@ function trackLocalWrites(objects: Objects, event: StateEvent): void {
   const isCaughtUp =
     fields.replication?.startsWith('Sync') ||
     (fields['out-of-sync'] === '0' && (kind === 'exists' || fields.replication === 'Established'))
+
   for (const [key, peer] of objects) {
     if (!key.startsWith('peer-device ')) continue
-    if (isPrimary || isOverwritten || (isCaughtUp && key === keyOf(event)))
+
+    if (isPrimary || isOverwritten || (isCaughtUp && key === keyOf(event))) {
       objects.set(key, { ...peer, 'local-writes': isPrimary ? 'yes' : 'no' })
+    }
   }
 }
 

@@ -26,8 +26,10 @@ async function startWatch(outOfSync = 0, planMs = 0) {
     onComplete: ignore,
     warn: ignore,
   })
+
   onTestFinished(() => watch.stop())
   await clock.settle()
+
   const tell = streams[0]!
   tell('exists resource name:data role:Secondary')
   tell('exists connection name:data peer-node-id:1 connection:Connected')
@@ -63,6 +65,7 @@ it.each([
     tell(`change ${PEER}${drbd.fields} replication:${replication}`)
     return peer()?.isUnverified
   })
+
   // DRBD 8.4 keeps the marks of a verify across a reconnect.
   expect(seen).toEqual([drbd.isReset, drbd.isReset, false, false])
 })

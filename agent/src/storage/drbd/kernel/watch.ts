@@ -27,7 +27,6 @@ export interface KernelWatch {
   stop(): Promise<void>
 }
 
-/** What a watch needs. */
 export interface WatchOptions {
   readonly tools: DrbdTools
   readonly clock: Clock
@@ -73,6 +72,7 @@ export function watchKernel(options: WatchOptions): KernelWatch {
 
   let news: Timer | undefined
   let pauseUntil = 0
+
   const notify = () => {
     // A booting node has bursts of events, and each notification replans all volumes.
     const pauseMs = Math.min(LONGEST_PAUSE_MS, pauseUntil - clock.now())
@@ -84,70 +84,90 @@ export function watchKernel(options: WatchOptions): KernelWatch {
     })
     for (const look of [...waiting]) look()
   }
+
   const startOver = (why: string) => {
     warn(`reading the state of DRBD again: ${why}`)
     state = createKernelState()
     stream?.stop()
   }
+
   let missingEvents = 0
   let gap: Timer | undefined
+
   const noteSkipped = (count: number) => {
     missingEvents += count
     gap?.cancel()
     if (missingEvents > 0) gap = clock.after(REORDER_MS, () => startOver('events were lost'))
   }
+
   let areCountersStale = false
+
   const onLine = (own: KernelState) => (line: string) => {
     if (own !== state || stopped) return
+
     const event = parseEvent(line)
     if (event === undefined) return startOver(`drbdsetup printed an unknown line: ${line}`)
     if (event.kind === 'skipped') return noteSkipped(event.count)
     if (event.kind === 'change' && event.object === 'peer-device') areCountersStale = true
+
     state.apply(event)
     if (event.kind === 'complete') options.onComplete()
     if (event.kind === 'call') options.onHelper(event.resource, event.helper)
     else if (event.kind !== 'other' && state.isComplete()) notify()
   }
+
   const begin = async () => {
     const own = createKernelState()
     state = own
     missingEvents = 0
     gap?.cancel()
+
     try {
       stream = await options.follow(onLine(own))
       if (stopped) stream.stop()
+
       const end: KeelsonError = await stream.ended
       if (!stopped) warn(`the DRBD event stream ended: ${end.message}`)
     } catch (error) {
       warn(`cannot follow DRBD events: ${errorChain(error)}`)
     }
+
     if (stopped) return
+
     state = createKernelState()
     restart = clock.after(RESTART_MS, () => {
       running = begin()
     })
   }
+
   let running = begin()
 
   const refresh = async () => {
     const own = state
     const output = await tools.setup(['events2', '--now', '--statistics'])
     if (own !== state || !own.isComplete()) return
+
     for (const event of eventsIn(output)) own.applyNumbers(event)
     notify()
   }
+
   const areCountersMoving = () =>
     state.names().some((name) => state.find(name)?.peers.some(hasMovingCounters))
+
   let refreshing = Promise.resolve()
   let timer: Timer
+
   const tick = () => {
     timer = clock.after(REFRESH_MS, () => {
-      if (areCountersStale || areCountersMoving())
+      if (areCountersStale || areCountersMoving()) {
         refreshing = refresh().catch((error) => warn(errorChain(error)))
+      }
+
       areCountersStale = false
       refreshing = refreshing.then(() => void (stopped || tick()))
     })
   }
+
   tick()
 
   return {
@@ -163,14 +183,17 @@ export function watchKernel(options: WatchOptions): KernelWatch {
           signal?.removeEventListener('abort', onAbort)
           settle()
         }
+
         const look = () => {
           if (isTrue()) end(() => resolve(true))
         }
+
         const onAbort = () => end(() => reject(signal?.reason))
         const late = clock.after(timeoutMs, () => end(() => resolve(isTrue())))
         waiting.add(look)
         if (signal?.aborted) onAbort()
         else look()
+
         signal?.addEventListener('abort', onAbort, { once: true })
       })
     },

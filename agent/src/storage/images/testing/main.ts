@@ -15,11 +15,13 @@ const node = {
   deviceDirectory: join(directory, 'devices'),
   readUpload: () => Promise.reject(new Error('nothing was uploaded')),
 }
+
 const runner = startRunner([(context) => createImageDriver(node, context)], {
   clock: systemClock,
   rng: seededRng(1),
   log: createLogger({ process: 'agent', level: 'silent' }),
   onChange: () => process.send?.(runner.observed()),
 })
+
 process.on('message', (items) => runner.offer(items as DesiredItem[]))
 process.on('disconnect', () => process.exit())

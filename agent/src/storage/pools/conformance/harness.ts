@@ -56,6 +56,7 @@ export async function expectError(
     () => undefined,
     (reason) => reason,
   )
+
   expect(error).toBeInstanceOf(KeelsonError)
   expect(error).toMatchObject(expected)
   return error

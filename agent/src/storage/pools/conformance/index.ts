@@ -30,11 +30,13 @@ export function storageDriverConformance(
       driver = h.createDriver()
     })
     afterEach(() => h.close())
+
     const current = () => ({ h, driver, pool })
 
     describeSizes(current)
     describeSnapshots(current)
     if (!isThin(kind)) describePreallocation(current)
+
     describePools(current)
     describeVanishedPools(current)
     describeVolumes(current)

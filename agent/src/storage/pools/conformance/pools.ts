@@ -11,6 +11,7 @@ export function describePools(current: StorageTestContext): void {
       const state = await driver.preparePool(pool)
       expect(state.totalBytes).toBeGreaterThanOrEqual(state.freeBytes)
       expect(state.freeBytes).toBeGreaterThan(h.capacityBytes / 2)
+
       // What a pool writes down about itself takes space a moment later.
       const same = { ...state, freeBytes: expect.closeTo(state.freeBytes, -6) }
       expect(await h.createDriver().preparePool(pool)).toEqual(same)
@@ -34,15 +35,17 @@ export function describePools(current: StorageTestContext): void {
         () => driver.listPool(foreign),
         () => driver.ensureVolume(foreign, DATA),
         () => driver.removePool(foreign),
-      ])
+      ]) {
         await expectError(attempt(), {
           code: 'FAILED_PRECONDITION',
           message: expect.stringMatching(/belongs to pool/),
         })
+      }
     })
     it('keeps what is foreign and lists it', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
+
       const orphan = await h.addForeign()
       await driver.ensureVolume(pool, DATA)
       await driver.removeVolume(pool, DATA.uid)
@@ -57,6 +60,7 @@ export function describePools(current: StorageTestContext): void {
       await driver.preparePool(pool)
       await driver.ensureVolume(pool, DATA)
       await driver.createSnapshot(pool, SNAP)
+
       const refusal = { code: 'FAILED_PRECONDITION', reason: 'in-use' }
       await expectError(driver.removePool(pool), refusal)
       await driver.removeVolume(pool, DATA.uid)
@@ -76,10 +80,12 @@ export function describeVanishedPools(current: StorageTestContext): void {
     it('is an error, and nothing is created in its place', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
+
       const volume = await driver.ensureVolume(pool, DATA)
       await h.write(volume, 0, TEXT)
+
       const bringBack = await h.hidePool()
-      for (const again of [driver, h.createDriver()])
+      for (const again of [driver, h.createDriver()]) {
         for (const attempt of [
           () => again.preparePool(pool),
           () => again.listPool(pool),
@@ -87,13 +93,17 @@ export function describeVanishedPools(current: StorageTestContext): void {
           () => again.ensureVolume(pool, OTHER),
           () => again.removeVolume(pool, DATA.uid),
           () => again.removePool(pool),
-        ])
+        ]) {
           await expectError(attempt(), {
             code: 'FAILED_PRECONDITION',
             message: `${poolPathNoun(pool.kind)} ${pool.path} has vanished`,
           })
+        }
+      }
+
       await bringBack()
       await driver.preparePool(pool)
+
       const back = await driver.ensureVolume(pool, DATA)
       expect(await h.read(back, 0, TEXT.length)).toBe(TEXT)
     })
@@ -112,6 +122,7 @@ export function describeVanishedPools(current: StorageTestContext): void {
     it('can be forgotten', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
+
       const bringBack = await h.hidePool()
       await driver.removePool(pool, { lost: true })
       await driver.removePool(pool)

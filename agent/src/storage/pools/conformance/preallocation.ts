@@ -12,10 +12,13 @@ export function describePreallocation(current: StorageTestContext): void {
       const error = await expectError(driver.ensureVolume(pool, huge), {
         code: 'RESOURCE_EXHAUSTED',
       })
+
       expect(error.message).toMatch(/^volume data needs .*iB, pool local has .* free$/)
       await driver.ensureVolume(pool, OTHER)
+
       const growth = driver.ensureVolume(pool, { ...OTHER, sizeBytes: huge.sizeBytes })
       await expectError(growth, { code: 'RESOURCE_EXHAUSTED' })
+
       const { state, volumes } = await driver.listPool(pool)
       expect(volumes.map((volume) => [volume.uid, volume.sizeBytes, volume.ready])).toEqual([
         [OTHER.uid, OTHER.sizeBytes, true],
@@ -28,6 +31,7 @@ export function describePreallocation(current: StorageTestContext): void {
       const large = { ...DATA, sizeBytes: Math.floor(freeBytes * 0.7) }
       await driver.ensureVolume(pool, large)
       await driver.removeVolume(pool, large.uid)
+
       const next = await driver.ensureVolume(pool, { ...large, uid: 'volume-c' })
       expect(next.ready).toBe(true)
       expect(await h.createDriver().reclaim(pool)).toEqual({ removedCount: 0, freedBytes: 0 })

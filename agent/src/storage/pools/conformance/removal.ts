@@ -9,6 +9,7 @@ export function describeRemoval(current: StorageTestContext): void {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
       await driver.ensureVolume(pool, DATA)
+
       const other = await driver.ensureVolume(pool, OTHER)
       await h.write(other, 0, TEXT)
       await driver.removeVolume(pool, DATA.uid)
@@ -31,6 +32,7 @@ export function describeRemoval(current: StorageTestContext): void {
     it('is refused while the device is in use, and works afterwards', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
+
       const volume = await driver.ensureVolume(pool, DATA)
       const release = await h.hold(volume)
       const refusal = { code: 'FAILED_PRECONDITION', reason: 'in-use' }
@@ -45,9 +47,11 @@ export function describeRemoval(current: StorageTestContext): void {
     it('frees its name for another volume, which starts with zeros', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
+
       const old = await driver.ensureVolume(pool, DATA)
       await h.write(old, 0, TEXT)
       await driver.removeVolume(pool, DATA.uid)
+
       const young = await driver.ensureVolume(pool, { ...DATA, uid: 'volume-c' })
       expect(young.devicePath).toBe(old.devicePath)
       expect(await h.read(young, 0, 4)).toBe('\0\0\0\0')
@@ -55,14 +59,17 @@ export function describeRemoval(current: StorageTestContext): void {
     it('holds the space until it is reclaimed', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
+
       const volume = await driver.ensureVolume(pool, DATA)
       await h.write(volume, 0, TEXT)
       await driver.removeVolume(pool, DATA.uid)
       h.advance(h.trashHoldMs - 1)
       expect(await driver.reclaim(pool)).toEqual({ removedCount: 0, freedBytes: 0 })
+
       const { trashBytes } = (await driver.listPool(pool)).state
       expect(trashBytes).toBeGreaterThan(0)
       h.advance(1)
+
       const restarted = h.createDriver()
       expect(await restarted.reclaim(pool)).toEqual({ removedCount: 1, freedBytes: trashBytes })
       expect((await restarted.listPool(pool)).state.trashBytes).toBe(0)

@@ -10,6 +10,7 @@ export function describeSnapshots(current: StorageTestContext): void {
       const { supportsReflink } = await driver.preparePool(pool)
       const volume = await driver.ensureVolume(pool, DATA)
       await h.write(volume, 4096, TEXT)
+
       const snapshot = await driver.createSnapshot(pool, SNAP)
       const method = supportsReflink ? 'Reflink' : 'Copy'
       expect(snapshot).toMatchObject({ ...SNAP, sizeBytes: DATA.sizeBytes, method })
@@ -24,6 +25,7 @@ export function describeSnapshots(current: StorageTestContext): void {
       const restored = await driver.ensureVolume(pool, wanted)
       expect(await h.read(restored, 4096, TEXT.length)).toBe(TEXT)
       await h.write(restored, 4096, TEXT.toUpperCase())
+
       const second = await driver.ensureVolume(pool, { ...wanted, uid: 'volume-c', name: 'third' })
       expect(await h.read(second, 4096, TEXT.length)).toBe(TEXT)
     })
@@ -31,6 +33,7 @@ export function describeSnapshots(current: StorageTestContext): void {
       const { driver, pool } = current()
       await driver.preparePool(pool)
       await driver.ensureVolume(pool, DATA)
+
       const unlinked = { ready: false, kernelDevice: expect.any(String) }
       expect(await driver.ensureVolume(pool, { ...DATA, unlinked: true })).toMatchObject(unlinked)
       await driver.createSnapshot(pool, SNAP)
@@ -41,6 +44,7 @@ export function describeSnapshots(current: StorageTestContext): void {
       const { driver, pool } = current()
       await driver.preparePool(pool)
       await expectError(driver.createSnapshot(pool, SNAP), { code: 'NOT_FOUND' })
+
       const wanted = { ...OTHER, sourceSnapshotUid: SNAP.uid }
       await expectError(driver.ensureVolume(pool, wanted), { code: 'NOT_FOUND' })
       expect(await driver.listPool(pool)).toMatchObject({ volumes: [], snapshots: [] })
@@ -51,6 +55,7 @@ export function describeSnapshots(current: StorageTestContext): void {
       await driver.ensureVolume(pool, DATA)
       await driver.ensureVolume(pool, OTHER)
       await driver.createSnapshot(pool, SNAP)
+
       const other = driver.createSnapshot(pool, { ...SNAP, volumeUid: OTHER.uid })
       await expectError(other, { code: 'ALREADY_EXISTS' })
     })
@@ -63,9 +68,11 @@ export function describeRestoring(current: StorageTestContext): void {
     it('becomes a larger volume, and is not needed once it has', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
+
       const volume = await driver.ensureVolume(pool, DATA)
       await h.write(volume, DATA.sizeBytes - TEXT.length, TEXT)
       await driver.createSnapshot(pool, SNAP)
+
       const wanted = { ...OTHER, sizeBytes: 24 * MIB, sourceSnapshotUid: SNAP.uid }
       const restored = await driver.ensureVolume(pool, wanted)
       expect(restored.sizeBytes).toBe(24 * MIB)
@@ -82,6 +89,7 @@ export function describeRestoring(current: StorageTestContext): void {
       await driver.preparePool(pool)
       await driver.ensureVolume(pool, DATA)
       await driver.createSnapshot(pool, SNAP)
+
       const wanted = { ...OTHER, sizeBytes: MIB, sourceSnapshotUid: SNAP.uid }
       await expectError(driver.ensureVolume(pool, wanted), {
         code: 'INVALID_ARGUMENT',

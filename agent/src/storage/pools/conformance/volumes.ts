@@ -19,13 +19,16 @@ export function describeVolumes(current: StorageTestContext): void {
     it('is a device of zeros that keeps what is written', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
+
       const volume = await driver.ensureVolume(pool, DATA)
       expect(volume).toMatchObject({ ...DATA, ready: true })
       expect(volume.devicePath.endsWith('/data')).toBe(true)
       expect(volume.kernelDevice).toMatch(/^\/dev\//)
+
       const reserved = isThin(pool.kind) ? 0 : DATA.sizeBytes
       expect(volume.allocatedBytes).toBeGreaterThanOrEqual(reserved)
       expect(volume.allocatedBytes).toBeLessThan(reserved + OVERHEAD_BYTES)
+
       const last = DATA.sizeBytes - TEXT.length
       expect(await h.read(volume, last, 4)).toBe('\0\0\0\0')
       await h.write(volume, last, TEXT)
@@ -34,27 +37,36 @@ export function describeVolumes(current: StorageTestContext): void {
     it('is the same one when ensured again and after a restart', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
+
       const volume = await driver.ensureVolume(pool, DATA)
       await h.write(volume, 4096, TEXT)
+
       const again = await driver.ensureVolume(pool, DATA)
       const restarted = await h.createDriver().ensureVolume(pool, DATA)
-      for (const state of [again, restarted])
+      for (const state of [again, restarted]) {
         expect(state).toMatchObject({ kernelDevice: volume.kernelDevice, ready: true })
+      }
+
       expect(await h.read(restarted, 4096, TEXT.length)).toBe(TEXT)
       expect((await driver.listPool(pool)).volumes).toEqual([restarted])
     })
     it('is detached by a reboot and brought back under the same path', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
+
       const before = await driver.ensureVolume(pool, DATA)
       await h.write(before, 0, TEXT)
       await h.reboot()
+
       const restarted = h.createDriver()
       await restarted.preparePool(pool)
+
       const [listed] = (await restarted.listPool(pool)).volumes
       expect(listed).toMatchObject({ uid: DATA.uid, ready: false })
+
       // Importing a zpool creates the devices of all its zvols.
       if (!pool.kind.startsWith('ZFS')) expect(listed?.kernelDevice).toBeUndefined()
+
       const after = await restarted.ensureVolume(pool, DATA)
       expect(after).toMatchObject({ devicePath: before.devicePath, ready: true })
       expect(await h.read(after, 0, TEXT.length)).toBe(TEXT)
@@ -62,6 +74,7 @@ export function describeVolumes(current: StorageTestContext): void {
     it('is one of many that are made, kept and removed at once', async () => {
       const { h, pool } = current()
       await h.createDriver().preparePool(pool)
+
       const driver = h.createDriver()
       const numbers = Array.from({ length: 6 }, (_, index) => index)
       const lives = numbers.map(async (index) => {
@@ -77,9 +90,11 @@ export function describeVolumes(current: StorageTestContext): void {
         if (index % 2 === 0) await driver.removeVolume(pool, wanted.uid)
         else expect(await h.read(volume, 0, 16)).toBe(`volume ${index}`.padEnd(16))
       })
+
       // All have ended before any failure ends the test.
       await Promise.allSettled(lives)
       await Promise.all(lives)
+
       const { volumes, snapshots, orphans } = await driver.listPool(pool)
       expect(volumes.map((volume) => volume.uid).sort()).toEqual([
         'volume-1',
@@ -100,8 +115,10 @@ export function describeVolumes(current: StorageTestContext): void {
     it('has a device and no path for consumers below a replicated device', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
+
       const backing = await driver.ensureVolume(pool, { ...DATA, backing: true })
       expect(backing).toMatchObject({ sizeBytes: DATA.sizeBytes, ready: true })
+
       const other = await driver.ensureVolume(pool, OTHER)
       expect(dirname(backing.devicePath)).not.toBe(dirname(other.devicePath))
       await h.write(backing, 0, TEXT)
@@ -127,14 +144,18 @@ export function describeSizes(current: StorageTestContext): void {
     it('grows in place, keeps its data, and never shrinks', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
+
       const small = await driver.ensureVolume(pool, DATA)
       await h.write(small, 0, TEXT)
+
       const large = await driver.ensureVolume(pool, { ...DATA, sizeBytes: 32 * MIB })
       expect(large).toMatchObject({ sizeBytes: 32 * MIB, kernelDevice: small.kernelDevice })
       expect(await h.read(large, 0, TEXT.length)).toBe(TEXT)
+
       const end = 32 * MIB - TEXT.length
       expect(await h.read(large, end, 2)).toBe('\0\0')
       await h.write(large, end, TEXT)
+
       const kept = await driver.ensureVolume(pool, DATA)
       expect(kept.sizeBytes).toBe(32 * MIB)
       expect(await h.read(kept, end, TEXT.length)).toBe(TEXT)
@@ -151,6 +172,7 @@ export function describeSizes(current: StorageTestContext): void {
     it('is refused where no device can have it, and so are paths for names', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
+
       for (const change of [
         { sizeBytes: 0 },
         { sizeBytes: -4096 },
@@ -158,10 +180,12 @@ export function describeSizes(current: StorageTestContext): void {
         { sizeBytes: Number.POSITIVE_INFINITY },
         { name: '../data' },
         { uid: 'a/b' },
-      ])
+      ]) {
         await expectError(driver.ensureVolume(pool, { ...DATA, ...change }), {
           code: 'INVALID_ARGUMENT',
         })
+      }
+
       expect((await driver.listPool(pool)).volumes).toEqual([])
     })
   })
@@ -174,6 +198,7 @@ export function describeLostVolumes(current: StorageTestContext): void {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
       await h.destroyData(await driver.ensureVolume(pool, DATA))
+
       for (const again of [driver, h.createDriver()]) {
         await expectError(again.ensureVolume(pool, DATA), { code: 'DATA_LOSS' })
         expect(await again.listPool(pool)).toMatchObject({
@@ -181,6 +206,7 @@ export function describeLostVolumes(current: StorageTestContext): void {
           missingVolumes: [DATA.uid],
         })
       }
+
       await expectError(driver.removePool(pool), { code: 'FAILED_PRECONDITION', reason: 'in-use' })
       await driver.removeVolume(pool, DATA.uid)
       expect((await driver.listPool(pool)).missingVolumes).toEqual([])
@@ -189,6 +215,7 @@ export function describeLostVolumes(current: StorageTestContext): void {
     it('is never made anew when the caller remembers it', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
+
       const known = { ...DATA, provisioned: true }
       await expectError(driver.ensureVolume(pool, known), { code: 'DATA_LOSS' })
       expect(await driver.listPool(pool)).toMatchObject({ volumes: [], missingVolumes: [] })

@@ -18,6 +18,7 @@ export async function readPoolCapacity(
     listSnapshots(pool, directory),
     readTrashBytes(pool, directory),
   ])
+
   const snapshots = stored.map((snapshot) => snapshot.state)
   return readPoolState(context, pool, directory, { volumes, snapshots, trashBytes })
 }

@@ -35,21 +35,25 @@ export async function scanSnapshot(
   { baseUid, onRange, signal }: ScanOptions,
 ): Promise<ScanResult> {
   const directory = await openPoolDirectory(pool)
+
   async function find(wanted: string): Promise<StoredSnapshot> {
     const snapshot = await findSnapshot(pool, directory, wanted)
     if (snapshot === undefined) throw missingSnapshotError(pool, wanted)
     return snapshot
   }
+
   const list = (path: string): AsyncGenerator<string> =>
     streamLines({ file: 'filefrag', args: ['-s', '-e', `-b${SECTOR_BYTES}`, path], signal })
 
   const { path, state } = await find(uid)
   const tracksChanges = state.method === 'Reflink'
-  if (!MAPPED_FILESYSTEMS.has((await statfs(path)).type) || (baseUid && !tracksChanges))
+  if (!MAPPED_FILESYSTEMS.has((await statfs(path)).type) || (baseUid && !tracksChanges)) {
     throw new KeelsonError(
       'UNIMPLEMENTED',
       `the file system of pool ${pool.name} tracks no changes`,
     )
+  }
+
   const before = baseUid === undefined ? [] : list((await find(baseUid)).path)
   await compareExtents(parseExtents(before), parseExtents(list(path)), onRange)
   return { tracksChanges }
@@ -61,11 +65,14 @@ export async function* parseExtents(
 ): AsyncGenerator<FileExtent, undefined> {
   for await (const line of lines) {
     if (!/^ *\d+:/.test(line)) continue
+
     const match = EXTENT_LINE.exec(line)
     if (!match) throw new KeelsonError('INTERNAL', `unexpected output of filefrag: ${line}`)
+
     const [, first, last, physical, flagList = ''] = match
     const flags = flagList.split(',').filter((flag) => !PLAIN_FLAGS.has(flag))
     if (flags.join() === 'unwritten') continue
+
     const start = Number(first) * SECTOR_BYTES
     const shift = flags.length === 0 ? Number(physical) * SECTOR_BYTES - start : undefined
     yield { start, end: (Number(last) + 1) * SECTOR_BYTES, shift }
@@ -90,6 +97,7 @@ export async function compareExtents(
       const isShared = hadData && old.shift !== undefined && old.shift === current.shift
       if (hasData && !isShared) onRange('Data', offset, end - offset)
       if (hadData && !hasData) onRange('Zero', offset, end - offset)
+
       offset = end
     }
   } finally {

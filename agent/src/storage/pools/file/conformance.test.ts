@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe } from 'vitest'
 import { storageDriverConformance } from '../conformance/index.ts'
 import { createFileHarness, mountTestFilesystem, type TestFilesystem } from './testing.ts'
 
-for (const filesystem of ['ext4', 'xfs'] as const)
+for (const filesystem of ['ext4', 'xfs'] as const) {
   describe(`on a real ${filesystem}`, () => {
     let mounted: TestFilesystem
     beforeAll(async () => {
@@ -10,8 +10,10 @@ for (const filesystem of ['ext4', 'xfs'] as const)
     })
     afterAll(() => mounted.unmount())
 
-    for (const kind of ['FILE', 'FILE_THIN'] as const)
+    for (const kind of ['FILE', 'FILE_THIN'] as const) {
       storageDriverConformance(`${kind} on ${filesystem}`, kind, () =>
         createFileHarness(mounted.directory, kind),
       )
+    }
   })
+}

@@ -55,6 +55,7 @@ describe("after the agent's pod is replaced", () => {
   it('reuses, grows and detaches the existing loop device', async () => {
     const same = { kernelDevice: device, ready: true, warnings: [] }
     expect(await driver.listPool(h.pool)).toMatchObject({ volumes: [same], orphans: [] })
+
     const larger = { ...DATA, sizeBytes: 2 * DATA.sizeBytes }
     expect(await driver.ensureVolume(h.pool, larger)).toMatchObject(same)
     await driver.removeVolume(h.pool, DATA.uid)
@@ -68,6 +69,7 @@ describe("after the agent's pod is replaced", () => {
     await writeFile(join(place, 'fresh'), 'not synced')
     await driver.createSnapshot(h.pool, { uid: 'snap', name: 'snap', volumeUid: DATA.uid })
     await runTool('umount', place)
+
     const restored = { ...DATA, uid: 'copy', name: 'copy', sourceSnapshotUid: 'snap' }
     await runTool('mount', (await driver.ensureVolume(h.pool, restored)).devicePath, place)
     expect(await readFile(join(place, 'fresh'), 'utf8')).toBe('not synced')
@@ -76,6 +78,7 @@ describe("after the agent's pod is replaced", () => {
   it('links the mounted device again where a duplicate has taken its place', async () => {
     await runTool('mkfs.ext4', '-q', device)
     await runTool('mount', '--mkdir', device, join(mounted.directory, 'claim'))
+
     const duplicate = await runTool('losetup', '--find', '--show', join(h.pool.path, FILE))
     await unlink(volume.devicePath)
     await symlink(duplicate, volume.devicePath)
@@ -114,6 +117,7 @@ describe('a pool path in a container', () => {
 2 1 8:1 /srv/pool /srv/pool rw - ext4 /dev/sda1 rw
 3 1 8:1 /var/lib/kubelet/pods/1/volumes/kubernetes.io~empty-dir/a /scratch rw - ext4 /dev/sda1 rw
 4 1 0:23 / /run rw - tmpfs tmpfs rw`
+
     const paths = ['/srv', '/srv/pool', '/srv/pool/a', '/srv/pool2', '/scratch/a', '/run/a']
     const lasting = paths.filter((path) => !isOnEphemeralMount(mountinfo, path))
     expect(lasting).toEqual(['/srv/pool', '/srv/pool/a'])

@@ -25,6 +25,7 @@ const RESTORED: VolumeConfig = {
   sizeBytes: 16 * MIB,
   sourceSnapshotUid: 'snap-a',
 }
+
 const SNAP = { uid: 'snap-a', name: 'before', volumeUid: DATA.uid } as const
 const TEXT = 'the beam that ties the frame to the keel'
 const runner = createLocalRunner()
@@ -59,6 +60,7 @@ async function killedAt(h: FileHarness, call: Call, killAt: number): Promise<voi
     call,
     killAt,
   }
+
   const args = ['--input-type=module', '-e', CHILD, JSON.stringify(task)]
   const env = { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? '' }
   const child = runner.run({ file: process.execPath, args, env, timeoutMs: 60_000 })
@@ -161,7 +163,7 @@ const SETTINGS: readonly (readonly ['ext4' | 'xfs', StoragePoolKind])[] = [
   ['xfs', 'FILE_THIN'],
 ]
 
-for (const [filesystem, kind] of SETTINGS)
+for (const [filesystem, kind] of SETTINGS) {
   describe(`${kind} on ${filesystem}, killed`, () => {
     let mounted: TestFilesystem
     let h: FileHarness
@@ -180,10 +182,12 @@ for (const [filesystem, kind] of SETTINGS)
       for (const call of scenario.given) {
         await make(driver, h, call)
         if (call[0] !== 'ensureVolume') continue
+
         const [volume] = (await driver.listPool(h.pool)).volumes
         if (volume !== undefined) await h.write(volume, 0, TEXT)
       }
     }
+
     /** What there is to see from outside, with names of devices and times left out. */
     const look = async () => ({
       files: (await exists(h.pool.path)) ? (await h.files()).map(withoutTime) : [],
@@ -193,7 +197,7 @@ for (const [filesystem, kind] of SETTINGS)
       records: await readdir(join(h.pool.path, 'records')).catch(() => []),
     })
 
-    for (const scenario of scenarios(filesystem === 'xfs'))
+    for (const scenario of scenarios(filesystem === 'xfs')) {
       describe(`while ${scenario.name}`, () => {
         it('announces every step', async () => {
           await prepare(scenario)
@@ -208,26 +212,32 @@ for (const [filesystem, kind] of SETTINGS)
             const undisturbed = await outcomeOf(scenario)
             await prepare(scenario)
             await killedAt(h, scenario.call, index)
+
             const driver = h.createDriver()
             await make(driver, h, scenario.call)
             if (scenario.call[0] !== 'removePool') await driver.reclaim(h.pool)
+
             expect(await look()).toEqual(undisturbed)
             await expectText(driver, scenario)
           },
         )
       })
+    }
 
     /** What the call leads to when nobody is killed, seen in a pool of its own. */
     const outcomeOf = async (scenario: Scenario) => {
       await prepare(scenario)
       await make(h.createDriver(), h, scenario.call)
+
       const outcome = await look()
       await h.close()
       h = await createFileHarness(mounted.directory, kind)
       return outcome
     }
+
     const expectText = async (driver: StorageDriver, scenario: Scenario) => {
       if (scenario.call[0] === 'removePool' || scenario.call[0] === 'preparePool') return
+
       for (const volume of (await driver.listPool(h.pool)).volumes) {
         const isNew = scenario.name === 'creating a volume'
         expect(await h.read(volume, 0, TEXT.length)).toBe(isNew ? '\0'.repeat(TEXT.length) : TEXT)
@@ -240,12 +250,15 @@ for (const [filesystem, kind] of SETTINGS)
       async (name) => {
         const scenario = scenarios(filesystem === 'xfs').find((item) => item.name === name)
         if (scenario === undefined) throw new Error(`no scenario ${name}`)
+
         for (const index of scenario.steps.keys()) {
           await prepare(scenario)
           await killedAt(h, scenario.call, index)
+
           const driver = h.createDriver()
           for (const { uid } of [DATA, RESTORED]) await driver.removeVolume(h.pool, uid)
           await driver.removeSnapshot(h.pool, SNAP.uid)
+
           // The killed process had its own clock.
           h.advance(h.trashHoldMs + 3_600_000)
           await driver.reclaim(h.pool)
@@ -262,6 +275,7 @@ for (const [filesystem, kind] of SETTINGS)
       },
     )
   })
+}
 
 function withoutTime(path: string): string {
   return path.replace(/^trash\/\d+\./, 'trash/<time>.')

@@ -8,6 +8,7 @@ import { parseMountinfo } from '../mounts.ts'
 export async function isEphemeral(path: string, stateDirectory: string): Promise<boolean> {
   const isImage = process.env.KEELSON_CONTAINER === '1'
   if (!isImage && !(await hasOwnRoot())) return false
+
   const mountinfo = await readFile('/proc/self/mountinfo', 'utf8')
   // In a chroot that also holds the agent's state, a pool lasts as long as the node does.
   if (!isImage && isOnEphemeralMount(mountinfo, await nearestExisting(stateDirectory))) return false
@@ -17,6 +18,7 @@ export async function isEphemeral(path: string, stateDirectory: string): Promise
 /** Whether a path is on a container's root file system, in memory, or in an emptyDir volume. */
 export function isOnEphemeralMount(mountinfo: string, path: string): boolean {
   if (path === '/') return true
+
   const line = mountinfo.split('\n').findLast((one) => parseMountinfo(one)?.mountPoint === path)
   if (line === undefined) return isOnEphemeralMount(mountinfo, dirname(path))
   return / - (dev)?tmpfs |\/kubernetes\.io~empty-dir\//.test(line)

@@ -21,7 +21,7 @@ const DATA = { uid: 'volume-a', name: 'data', sizeBytes: 32 * MIB } as const
 const SNAP = { uid: 'snap-a', name: 'before', volumeUid: DATA.uid } as const
 const TEXT = 'the beam that ties the frame to the keel'
 
-for (const filesystem of ['ext4', 'xfs'] as const)
+for (const filesystem of ['ext4', 'xfs'] as const) {
   describe(`the file driver on ${filesystem}`, () => {
     let mounted: TestFilesystem
     let h: FileHarness
@@ -30,12 +30,15 @@ for (const filesystem of ['ext4', 'xfs'] as const)
       mounted = await mountTestFilesystem(filesystem)
     })
     afterAll(() => mounted.unmount())
+
     const start = (kind: StoragePoolKind) => async () => {
       h = await createFileHarness(mounted.directory, kind)
       driver = h.createDriver()
       await driver.preparePool(h.pool)
     }
+
     afterEach(() => h.close())
+
     const image = (volume: VolumeState) =>
       join(h.pool.path, 'volumes', `${volume.name}.${volume.uid}.img`)
 
@@ -51,13 +54,17 @@ for (const filesystem of ['ext4', 'xfs'] as const)
       it('reserves the space that discards give back and takes it again, data and all', async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         await h.write(volume, 20 * MIB, TEXT)
+
         const { freeBytes } = (await driver.listPool(h.pool)).state
         await runTool('blkdiscard', '--length', String(8 * MIB), volume.devicePath)
+
         const { volumes, state } = await driver.listPool(h.pool)
         expect(Math.abs(state.freeBytes - freeBytes)).toBeLessThan(MIB)
+
         const [listed] = volumes
         expect(listed?.ready).toBe(true)
         expect(listed?.repair).toMatch(/ MiB of its space were given back by discards$/)
+
         const healed = await driver.ensureVolume(h.pool, DATA)
         expect(healed).toMatchObject({ ready: true, warnings: [] })
         expect(healed.repair).toBeUndefined()
@@ -67,12 +74,15 @@ for (const filesystem of ['ext4', 'xfs'] as const)
         const trashed = { uid: 'volume-b', name: 'other', sizeBytes: 100 * MIB }
         await driver.ensureVolume(h.pool, trashed)
         await driver.removeVolume(h.pool, trashed.uid)
+
         const filler = join(mounted.directory, 'filler')
         const runner = runnerWithHook('fallocate', async () => {
           if (await exists(filler)) return
+
           const { freeBytes } = (await driver.listPool(h.pool)).state
           await runTool('fallocate', '--length', String(freeBytes - 8 * MIB), filler)
         })
+
         const volume = await h.createDriver({ runner }).ensureVolume(h.pool, DATA)
         expect(volume.ready).toBe(true)
         expect(await readdir(join(h.pool.path, 'trash'))).toEqual([])
@@ -85,16 +95,20 @@ for (const filesystem of ['ext4', 'xfs'] as const)
       it('leaves a volume as it was when growing fails half way', async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         await h.write(volume, 0, TEXT)
+
         const filler = join(mounted.directory, 'filler')
         const runner = runnerWithHook('fallocate', async () => {
           const { freeBytes } = (await driver.listPool(h.pool)).state
           await runTool('fallocate', '--length', String(freeBytes - 8 * MIB), filler)
         })
+
         const grown = h
           .createDriver({ runner })
           .ensureVolume(h.pool, { ...DATA, sizeBytes: 64 * MIB })
+
         await expect(grown).rejects.toMatchObject({ code: 'RESOURCE_EXHAUSTED' })
         await rm(filler)
+
         const [listed] = (await driver.listPool(h.pool)).volumes
         expect(listed).toMatchObject({ sizeBytes: DATA.sizeBytes, ready: true })
         expect(listed?.allocatedBytes).toBeLessThan(DATA.sizeBytes + MIB)
@@ -106,9 +120,11 @@ for (const filesystem of ['ext4', 'xfs'] as const)
         await runTool('dd', 'if=/dev/urandom', `of=${volume.devicePath}`, 'bs=1M', 'count=16')
         await runTool('sync', volume.devicePath)
         await driver.createSnapshot(h.pool, SNAP)
+
         const left = (await driver.listPool(h.pool)).state.freeBytes
         expect(freeBytes - left).toBeGreaterThanOrEqual(DATA.sizeBytes + 16 * MIB)
         expect(freeBytes - left).toBeLessThan(DATA.sizeBytes + 16 * MIB + 2 * MIB)
+
         const source = { sourceSnapshotUid: SNAP.uid, uid: 'volume-b', name: 'restored' }
         const restored = await driver.ensureVolume(h.pool, { ...DATA, ...source })
         const [a, b] = [volume, restored].map((v) => runTool('md5sum', v.devicePath))
@@ -133,14 +149,17 @@ for (const filesystem of ['ext4', 'xfs'] as const)
       it('says who has the volume mounted', async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         await runTool('mkfs.ext4', '-q', volume.devicePath)
+
         const mountPoint = join(mounted.directory, 'a mount')
         await mkdir(mountPoint)
         await runTool('mount', volume.devicePath, mountPoint)
+
         const refused = driver.removeVolume(h.pool, DATA.uid)
         await expect(refused).rejects.toMatchObject({
           reason: 'in-use',
           details: [`mounted at ${mountPoint}`],
         })
+
         const [listed] = (await driver.listPool(h.pool)).volumes
         expect(listed?.kernelDevice).toBe(volume.kernelDevice)
         await runTool('umount', mountPoint)
@@ -157,6 +176,7 @@ for (const filesystem of ['ext4', 'xfs'] as const)
         const volume = await driver.ensureVolume(h.pool, DATA)
         await runTool('dd', 'if=/dev/urandom', `of=${volume.devicePath}`, 'bs=1M', 'count=8')
         await runTool('sync', volume.devicePath)
+
         const used = (await driver.listPool(h.pool)).volumes[0]?.allocatedBytes
         expect(used).toBeGreaterThanOrEqual(8 * MIB)
         await runTool('blkdiscard', volume.devicePath)
@@ -182,6 +202,7 @@ for (const filesystem of ['ext4', 'xfs'] as const)
       it('snapshots a mounted file system as a power cut would leave it', async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         await runTool('mkfs.ext4', '-q', volume.devicePath)
+
         const mountPoint = join(mounted.directory, 'inner')
         await mkdir(mountPoint)
         await runTool('mount', volume.devicePath, mountPoint)
@@ -190,6 +211,7 @@ for (const filesystem of ['ext4', 'xfs'] as const)
         await driver.createSnapshot(h.pool, SNAP)
         await rm(join(mountPoint, 'keel'))
         await runTool('umount', mountPoint)
+
         const wanted = { ...DATA, uid: 'volume-b', name: 'restored', sourceSnapshotUid: SNAP.uid }
         const restored = await driver.ensureVolume(h.pool, wanted)
         await runTool('mount', restored.devicePath, mountPoint)
@@ -202,6 +224,7 @@ for (const filesystem of ['ext4', 'xfs'] as const)
         const runner: CommandRunner = {
           run: () => Promise.reject(new Error('a process was started')),
         }
+
         const { volumes } = await h.createDriver({ runner }).listPool(h.pool)
         expect(volumes).toEqual([volume])
       })
@@ -210,6 +233,7 @@ for (const filesystem of ['ext4', 'xfs'] as const)
         await createLocalRunner()
           .run({ file: 'dd', args: ['if=/dev/zero', `of=${filler}`, 'bs=1M'], timeoutMs: 60_000 })
           .catch(() => undefined)
+
         const { state } = await h.createDriver().listPool(h.pool)
         await rm(filler)
         expect(state.freeBytes).toBeLessThan(MIB)
@@ -219,9 +243,11 @@ for (const filesystem of ['ext4', 'xfs'] as const)
         const volume = await driver.ensureVolume(h.pool, DATA)
         await h.write(volume, 0, TEXT)
         await driver.removeVolume(h.pool, DATA.uid)
+
         const trash = join(h.pool.path, 'trash')
         const [name = ''] = await readdir(trash)
         await rename(join(trash, name), image(volume))
+
         const back = await driver.ensureVolume(h.pool, DATA)
         expect(await h.read(back, 0, TEXT.length)).toBe(TEXT)
       })
@@ -232,6 +258,7 @@ for (const filesystem of ['ext4', 'xfs'] as const)
           code: 'DATA_LOSS',
           details: [expect.stringContaining(`${volume.kernelDevice} still has the data`)],
         })
+
         const { orphans } = await driver.listPool(h.pool)
         expect(orphans).toEqual([`${volume.kernelDevice} over ${image(volume)} (deleted)`])
       })
@@ -248,22 +275,28 @@ for (const filesystem of ['ext4', 'xfs'] as const)
         const first = await driver.ensureVolume(h.pool, DATA)
         await h.write(first, 0, TEXT)
         await runTool('losetup', '--detach', first.kernelDevice ?? '')
+
         // A device far from the free ones that other tests are given while this one has no file.
         const device = `/dev/loop${10_000 + process.pid}`
         await runTool('losetup', '--sector-size', '512', device, image(first))
+
         const volume = await driver.ensureVolume(h.pool, DATA)
         expect(volume.kernelDevice).toBe(device)
         await runTool('losetup', '--detach', device)
+
         // The link survived, and its device now belongs to a stranger.
         const stranger = join(mounted.directory, 'stranger')
         await runTool('truncate', '--size', '1M', stranger)
         await runTool('losetup', volume.kernelDevice ?? '', stranger)
+
         const [listed] = (await driver.listPool(h.pool)).volumes
         expect(listed).toMatchObject({ kernelDevice: undefined, ready: false })
+
         const repaired = await driver.ensureVolume(h.pool, DATA)
         expect(repaired.kernelDevice).not.toBe(volume.kernelDevice)
         expect(await h.read(repaired, 0, TEXT.length)).toBe(TEXT)
         await driver.removeVolume(h.pool, DATA.uid)
+
         const backing = await runTool('losetup', '-n', '-O', 'BACK-FILE', volume.kernelDevice ?? '')
         expect(backing).toBe(stranger)
         await runTool('losetup', '--detach', volume.kernelDevice ?? '')
@@ -288,6 +321,7 @@ for (const filesystem of ['ext4', 'xfs'] as const)
         const other = await createFileHarness(mounted.directory, 'FILE_THIN')
         const otherDriver = other.createDriver()
         await otherDriver.preparePool(other.pool)
+
         const ours = await driver.ensureVolume(h.pool, DATA)
         const theirs = await otherDriver.ensureVolume(other.pool, DATA)
         await h.write(ours, 0, 'ours')
@@ -297,6 +331,7 @@ for (const filesystem of ['ext4', 'xfs'] as const)
         await driver.reclaim(h.pool)
         await driver.removePool(h.pool)
         expect(await other.read(theirs, 0, 6)).toBe('theirs')
+
         const { kernelDevice } = await otherDriver.ensureVolume(other.pool, DATA)
         expect(kernelDevice).toBe(theirs.kernelDevice)
         await other.close()
@@ -304,8 +339,10 @@ for (const filesystem of ['ext4', 'xfs'] as const)
       it('refuses one device path to two volumes', async () => {
         const second = { ...h.pool, uid: 'pool-b', name: 'second', path: `${h.pool.path}-2` }
         await driver.preparePool(second)
+
         const first = await driver.ensureVolume(h.pool, DATA)
         await h.write(first, 0, TEXT)
+
         const twin = { ...DATA, uid: 'volume-b' }
         await expect(driver.ensureVolume(second, twin)).rejects.toMatchObject({
           code: 'ALREADY_EXISTS',
@@ -327,14 +364,17 @@ for (const filesystem of ['ext4', 'xfs'] as const)
         const path = `${h.pool.path}-link`
         await mkdir(`${path}-target`)
         await symlink(`${path}-target`, path)
+
         const linked = { ...h.pool, uid: 'pool-b', path }
         await driver.preparePool(linked)
+
         const volume = await driver.ensureVolume(linked, DATA)
         expect((await h.createDriver().listPool(linked)).volumes).toEqual([volume])
         await driver.removeVolume(linked, DATA.uid)
       })
     })
   })
+}
 
 describe('a disk of 4096-byte sectors', () => {
   let mounted: TestFilesystem
@@ -346,8 +386,10 @@ describe('a disk of 4096-byte sectors', () => {
   it('has volumes without direct I/O, which says so', async () => {
     mounted = await mountTestFilesystem('xfs', 4096)
     h = await createFileHarness(mounted.directory, 'FILE')
+
     const driver = h.createDriver()
     await driver.preparePool(h.pool)
+
     const volume = await driver.ensureVolume(h.pool, DATA)
     expect(volume.warnings).toEqual(['attached without direct I/O: data is cached twice'])
     expect(volume.ready).toBe(true)

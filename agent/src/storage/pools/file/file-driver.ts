@@ -20,6 +20,7 @@ export function createFileDriver(options: DriverOptions): StorageDriver {
     busy: new Set(),
     capabilities: new Map(),
   }
+
   return assembleStorageDriver(context, {
     preparePool,
     removePool,

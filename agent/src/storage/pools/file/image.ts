@@ -24,6 +24,7 @@ export interface ImageFacts {
 export async function readImage(path: string): Promise<ImageFacts | undefined> {
   const facts = await wrapSystemErrors(`read ${path}`, () => ifExists(stat(path)))
   if (facts === undefined) return undefined
+
   const modifiedAt = Math.round(facts.mtimeMs)
   return { sizeBytes: facts.size, allocatedBytes: facts.blocks * 512, modifiedAt }
 }
@@ -40,6 +41,7 @@ export async function growImage(
   options: CallOptions,
 ): Promise<void> {
   if (pool.kind === 'FILE') await allocate(context, path, sizeBytes, options)
+
   options.signal?.throwIfAborted()
   await wrapSystemErrors(`grow ${path} to ${sizeBytes} bytes`, () => truncate(path, sizeBytes))
   await syncFile(path)
@@ -77,12 +79,15 @@ async function giveBackSurplus(path: string): Promise<void> {
 
 function explainAllocation(error: unknown, path: string): unknown {
   const text = error instanceof KeelsonError ? error.details.join('\n') : ''
-  if (text.includes('No space left') || text.includes('quota exceeded'))
+  if (text.includes('No space left') || text.includes('quota exceeded')) {
     return new KeelsonError('RESOURCE_EXHAUSTED', `no space for ${path}`, { cause: error })
+  }
+
   if (text.includes('not supported')) {
     const problem = `the file system of ${path} cannot preallocate; use a FILE_THIN pool`
     return new KeelsonError('FAILED_PRECONDITION', problem, { cause: error })
   }
+
   return error
 }
 
@@ -101,10 +106,14 @@ export async function createEmpty(path: string): Promise<void> {
 export async function reflink(source: string, path: string, runner?: CommandRunner): Promise<void> {
   await wrapSystemErrors(`reflink ${source} to ${path}`, async () => {
     await ifExists(unlink(path))
+
     if (runner) {
       const args = ['--reflink=always', '--', source, path]
       await runner.run({ file: 'cp', args, timeoutMs: 60_000, failureCode: 'INTERNAL' })
-    } else await copyFile(source, path, constants.COPYFILE_FICLONE_FORCE)
+    } else {
+      await copyFile(source, path, constants.COPYFILE_FICLONE_FORCE)
+    }
+
     // A clone has its source's mode, and a snapshot's says read-only.
     await chmod(path, 0o600)
   })
@@ -144,15 +153,20 @@ function reportProgress(
 ): () => void {
   const { onProgress } = options
   if (onProgress === undefined) return () => undefined
+
   let stopped = false
+
   const report = async () => {
     // Progress is a courtesy: what is wrong with the file shows in the copy itself.
     const image = await readImage(path).catch(() => undefined)
     if (stopped) return
+
     onProgress({ copiedBytes: Math.min(image?.allocatedBytes ?? 0, totalBytes), totalBytes })
     timer = context.clock.after(1_000, () => void report())
   }
+
   let timer = context.clock.after(0, () => void report())
+
   return () => {
     stopped = true
     timer.cancel()
@@ -177,6 +191,7 @@ export async function makeImage(
 ): Promise<void> {
   const path = incomingPath(directory, fileName)
   context.busy.add(path)
+
   try {
     await make(path)
     await syncFile(path)

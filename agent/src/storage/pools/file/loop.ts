@@ -40,6 +40,7 @@ export function findLoops(isWanted: (backingFile: string) => boolean): LoopDevic
     const backing = readBacking(name)
     return backing !== undefined && isWanted(backing.backingFile)
   })
+
   return wanted.map(readLoop).filter((loop) => loop !== undefined)
 }
 
@@ -52,6 +53,7 @@ export function readLoopAt(devicePath: string): LoopDevice | undefined {
 function readBacking(name: string): Pick<LoopDevice, 'backingFile' | 'backingDeleted'> | undefined {
   const text = readAttribute(name, 'loop/backing_file')
   if (text === undefined) return undefined
+
   const backingDeleted = text.endsWith(DELETED)
   return { backingDeleted, backingFile: backingDeleted ? text.slice(0, -DELETED.length) : text }
 }
@@ -104,12 +106,15 @@ export async function attachLoop(
     failureCode: 'FAILED_PRECONDITION',
     signal,
   })
+
   const path = stdout.trim()
   const loop = readLoopAt(path)
   if (loop?.backingFile === backingFile) return loop
+
   // A device that cannot be recognised would be attached again and again, and two devices over one
   // file corrupt it.
   await runner.run({ file: 'losetup', args: ['--detach', path], ...TOOL_LIMITS })
+
   const shown = loop === undefined ? 'nothing' : loop.backingFile
   const problem = `${path} was attached to ${backingFile}, but the kernel shows ${shown}`
   throw new KeelsonError('FAILED_PRECONDITION', problem)
@@ -128,6 +133,7 @@ export async function growLoop(
     failureCode: 'FAILED_PRECONDITION',
     signal,
   })
+
   return readLoopAt(loop.path) ?? loop
 }
 
@@ -140,6 +146,7 @@ export async function claimDevice(loop: LoopDevice): Promise<FileHandle | 'in-us
   const claim = await openExclusively(loop.path)
   if (claim === undefined) return 'in-use'
   if (readLoopAt(loop.path)?.kernelPath === loop.kernelPath) return claim
+
   await claim.close()
   return 'gone'
 }
@@ -172,11 +179,14 @@ export async function detachLoop(
   } finally {
     await claim.close()
   }
+
   for (let waits = 0; waits < 100; waits++) {
     const now = readLoopAt(loop.path)
     if (now?.kernelPath !== loop.kernelPath) return true
+
     await sleep(clock, 20, signal)
   }
+
   return false
 }
 
@@ -204,8 +214,9 @@ export interface WriteCounters {
  */
 export async function countWrites(loop: LoopDevice): Promise<void> {
   const name = loop.path.slice('/dev/'.length)
-  if (readAttribute(name, 'queue/iostats') === '0')
+  if (readAttribute(name, 'queue/iostats') === '0') {
     await writeFile(`/sys/block/${name}/queue/iostats`, '1')
+  }
 }
 
 /** Reads the device's counters; undefined when it does not count. */
@@ -233,11 +244,14 @@ export function describeWrites(
   before: WriteCounters | undefined,
   after: WriteCounters | undefined,
 ): string[] {
-  if (before === undefined || after === undefined)
+  if (before === undefined || after === undefined) {
     return [`${loop.path} was detached or stopped counting its writes`]
+  }
+
   const writeCount = after.writeCount - before.writeCount
   const discardCount = after.discardCount - before.discardCount
   if (writeCount === 0 && discardCount === 0 && after.inFlightCount === 0) return []
+
   const writtenBytes = formatSize(after.writtenBytes - before.writtenBytes)
   return [
     `${writeCount} writes of ${writtenBytes} and ${discardCount} discards to ${loop.path}, ` +

@@ -23,6 +23,7 @@ describe.each([
   let h: FileHarness
   let mounted: TestFilesystem
   const mountPoints: string[] = []
+
   const mount = async (device: string, name: string) => {
     const mountPoint = join(mounted.directory, name)
     await mkdir(mountPoint)
@@ -30,6 +31,7 @@ describe.each([
     mountPoints.push(mountPoint)
     return mountPoint
   }
+
   afterEach(async () => {
     for (const mountPoint of mountPoints.splice(0)) await runTool('umount', mountPoint)
     await h.close()
@@ -39,24 +41,33 @@ describe.each([
   it('keeps in a snapshot what was written before, although it is being written', async () => {
     mounted = await mountTestFilesystem(pool)
     h = await createFileHarness(mounted.directory, 'FILE_THIN')
+
     const driver = h.createDriver()
     await driver.preparePool(h.pool)
+
     const volume = await driver.ensureVolume(h.pool, DATA)
     await runTool(`mkfs.${kind}`, '-q', volume.devicePath)
+
     const place = await mount(volume.devicePath, 'used')
     await writeFile(join(place, 'go-on'), '')
+
     const counting = runTool('sh', '-c', COUNT, 'count', place)
     const count = async (directory: string) =>
       Number(await readFile(join(directory, 'count'), 'utf8').catch(() => 0))
+
     await expect.poll(() => count(place)).toBeGreaterThan(3)
+
     // Nobody has asked for this one to be on the disk.
     await writeFile(join(place, 'letter'), 'dear reader '.repeat(50_000))
+
     const counted = await count(place)
 
     await driver.createSnapshot(h.pool, SNAP)
+
     // Writers go on, or this would never end.
     await rm(join(place, 'go-on'))
     await counting
+
     const copy = { ...DATA, uid: 'volume-b', name: 'copy', sourceSnapshotUid: SNAP.uid }
     const restored = await mount((await driver.ensureVolume(h.pool, copy)).devicePath, 'copy')
     expect(await readFile(join(restored, 'letter'), 'utf8')).toHaveLength(600_000)

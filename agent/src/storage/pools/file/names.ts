@@ -35,7 +35,6 @@ const VOLUME = /^([a-z0-9-]+)\.([a-z0-9-]+)\.img$/
 const SNAPSHOT = /^([a-z0-9-]+)\.([a-z0-9-]+)\.([a-z0-9-]+)\.(reflink|copy)\.img$/
 const TRASH = /^(\d+)\.(volume|snapshot)\.(.+)$/
 
-/** File name of a volume. */
 export function volumeFileName(volume: VolumeName): string {
   return `${volume.name}.${volume.uid}.img`
 }
@@ -46,7 +45,6 @@ export function parseVolumeFileName(fileName: string): VolumeName | undefined {
   return name !== undefined && uid !== undefined ? { name, uid } : undefined
 }
 
-/** File name of a snapshot. */
 export function snapshotFileName(snapshot: SnapshotName): string {
   const { name, uid, volumeUid, method } = snapshot
   return `${name}.${uid}.${volumeUid}.${method.toLowerCase()}.img`
@@ -71,9 +69,13 @@ export function trashFileName(
 /** What the trash holds under a name, or undefined for a foreign name. */
 export function parseTrashFileName(trashName: string): TrashName | undefined {
   const [, removedAt, kind, fileName = ''] = TRASH.exec(trashName) ?? []
-  if (kind === 'volume' && parseVolumeFileName(fileName))
+  if (kind === 'volume' && parseVolumeFileName(fileName)) {
     return { kind, removedAt: Number(removedAt) }
-  if (kind === 'snapshot' && parseSnapshotFileName(fileName))
+  }
+
+  if (kind === 'snapshot' && parseSnapshotFileName(fileName)) {
     return { kind, removedAt: Number(removedAt) }
+  }
+
   return undefined
 }

@@ -52,17 +52,22 @@ describe('a pool directory', () => {
   ])('is refused when its marker is %s', async (_, marker, code, message) => {
     await driver.preparePool(h.pool)
     await writeFile(join(h.pool.path, 'keelson-pool.json'), marker)
-    for (const attempt of [() => driver.preparePool(h.pool), () => driver.listPool(h.pool)])
+
+    for (const attempt of [() => driver.preparePool(h.pool), () => driver.listPool(h.pool)]) {
       await expect(attempt()).rejects.toMatchObject({
         code,
         message: expect.stringMatching(message),
       })
+    }
   })
   it('is refused when a part of it was removed by hand', async () => {
     await driver.preparePool(h.pool)
     await rm(join(h.pool.path, 'volumes'), { recursive: true })
-    for (const attempt of [() => driver.preparePool(h.pool), () => driver.listPool(h.pool)])
+
+    for (const attempt of [() => driver.preparePool(h.pool), () => driver.listPool(h.pool)]) {
       await expect(attempt()).rejects.toMatchObject({ code: 'DATA_LOSS' })
+    }
+
     expect(await exists(join(h.pool.path, 'volumes'))).toBe(false)
   })
   it('is taken over by its marker when the agent lost its own records', async () => {
@@ -70,9 +75,11 @@ describe('a pool directory', () => {
     const volume = await driver.ensureVolume(h.pool, DATA)
     await h.write(volume, 0, TEXT)
     await rm(h.stateDirectory, { recursive: true })
+
     const fresh = h.createDriver()
     await fresh.preparePool(h.pool)
     expect(await h.read(await fresh.ensureVolume(h.pool, DATA), 0, TEXT.length)).toBe(TEXT)
+
     const bringBack = await h.hidePool()
     await expect(fresh.preparePool(h.pool)).rejects.toThrow('has vanished')
     await bringBack()
@@ -87,6 +94,7 @@ describe('a pool directory', () => {
     await mkdir(h.pool.path)
     await writeFile(join(h.pool.path, 'notes'), 'mine')
     await driver.preparePool(h.pool)
+
     const foreign = ['incoming/data.img', 'trash/1700000000000.volume.data.img', 'trash/old']
     for (const path of foreign) await writeFile(join(h.pool.path, path), 'mine')
     await driver.ensureVolume(h.pool, DATA)
@@ -104,8 +112,10 @@ describe('a pool directory', () => {
   it('on a tmpfs works with a warning', async () => {
     await mkdir(h.pool.path)
     await runTool('mount', '-t', 'tmpfs', '-o', 'size=64m', 'none', h.pool.path)
+
     const { warnings } = await driver.preparePool(h.pool)
     expect(warnings).toContain(`${h.pool.path} is on tmpfs: a reboot destroys every volume`)
+
     const volume = await driver.ensureVolume(h.pool, DATA)
     await h.write(volume, 0, TEXT)
     expect(await h.read(volume, 0, TEXT.length)).toBe(TEXT)

@@ -45,6 +45,7 @@ interface Marker {
 export async function openPoolDirectory(pool: PoolConfig): Promise<PoolDirectory> {
   const marker = await readMarker(pool)
   if (marker === undefined) throw vanishedPoolError(pool)
+
   checkMarker(pool, marker)
   return partsOf(await realpath(pool.path))
 }
@@ -56,18 +57,27 @@ export async function preparePoolDirectory(
 ): Promise<PoolDirectory> {
   checkPool(pool)
   await checkIsDirectory(pool)
+
   const record = await readPoolRecord(context.stateDirectory, pool)
   const marker = await readMarker(pool)
   if (marker !== undefined) checkMarker(pool, marker)
+
   checkPoolRecord(pool, record)
+
   if (marker === undefined) {
     requireNewPool(pool, record)
     await createPoolDirectory(context, pool)
   }
+
   const directory = partsOf(await realpath(pool.path))
-  if (record?.phase === 'removing') await createParts(directory)
-  else for (const part of SUBDIRECTORIES) await listPoolSubdirectory(pool, directory, part)
+  if (record?.phase === 'removing') {
+    await createParts(directory)
+  } else {
+    for (const part of SUBDIRECTORIES) await listPoolSubdirectory(pool, directory, part)
+  }
+
   if (record?.phase !== 'prepared') await writePoolRecord(context.stateDirectory, pool, 'prepared')
+
   context.step('pool recorded')
   return directory
 }
@@ -78,10 +88,12 @@ async function createPoolDirectory(context: FileContext, pool: PoolConfig): Prom
   await wrapSystemErrors(`create pool directory ${pool.path}`, () =>
     mkdir(pool.path, { recursive: true, mode: 0o700 }),
   )
+
   const directory = partsOf(await realpath(pool.path))
   await createParts(directory)
   await syncDirectory(dirname(directory.root))
   context.step('pool created')
+
   const { uid, name, kind, clusterId } = pool
   const marker: Marker = { version: VERSION, uid, name, kind, clusterId }
   await wrapSystemErrors(`mark pool directory ${pool.path}`, () =>
@@ -106,10 +118,13 @@ export async function removePoolDirectory(
     if (record !== undefined && record.phase !== 'removing' && !lost) throw vanishedPoolError(pool)
     return forgetPool(context.stateDirectory, pool)
   }
+
   checkMarker(pool, marker)
+
   const directory = partsOf(await realpath(pool.path))
   // Once removal has begun nothing is left to look at; what is not empty is not removed anyway.
   if (record?.phase !== 'removing') await emptyOut(directory)
+
   await writePoolRecord(context.stateDirectory, pool, 'removing')
   context.step('pool removal recorded')
   for (const part of SUBDIRECTORIES) await removeEmpty(directory[part])
@@ -139,6 +154,7 @@ function checkPool(pool: PoolConfig): void {
   assert(isFile(pool.kind), `the file driver keeps no ${pool.kind} pools`)
   checkUid('pool', pool.uid)
   if (pool.path !== '/' && resolve(pool.path) === pool.path) return
+
   const path = JSON.stringify(pool.path)
   const problem = `pool path ${path} is not an absolute path in its shortest form`
   throw new KeelsonError('INVALID_ARGUMENT', problem)
@@ -148,9 +164,13 @@ function checkMarker(pool: PoolConfig, marker: Marker): void {
   const refuse = (problem: string) => {
     throw new KeelsonError('FAILED_PRECONDITION', `pool directory ${pool.path} ${problem}`)
   }
+
   if (marker.version !== VERSION) refuse(`has layout version ${marker.version}, not ${VERSION}`)
-  if (marker.uid !== pool.uid || marker.clusterId !== pool.clusterId)
+
+  if (marker.uid !== pool.uid || marker.clusterId !== pool.clusterId) {
     refuse(`belongs to pool ${marker.name} (${marker.uid}) of cluster ${marker.clusterId}`)
+  }
+
   if (marker.kind !== pool.kind) refuse(`is of kind ${marker.kind}, not ${pool.kind}`)
 }
 
@@ -162,6 +182,7 @@ async function checkIsDirectory(pool: PoolConfig): Promise<void> {
 
 async function checkNotEphemeral({ stateDirectory }: FileContext, pool: PoolConfig): Promise<void> {
   if (!(await isEphemeral(pool.path, stateDirectory))) return
+
   const problem = `pool path ${pool.path} is inside the agent's container and would be lost with it`
   const example = join(dirname(stateDirectory), 'pools', pool.name)
   throw new KeelsonError('FAILED_PRECONDITION', problem, {
@@ -176,15 +197,18 @@ async function checkNotInsidePool(pool: PoolConfig): Promise<void> {
       const problem = `pool directory ${pool.path} lies inside the pool at ${at}`
       throw new KeelsonError('FAILED_PRECONDITION', problem)
     }
+
     if (at === dirname(at)) return
   }
 }
 
 async function createParts(directory: PoolDirectory): Promise<void> {
-  for (const part of SUBDIRECTORIES)
+  for (const part of SUBDIRECTORIES) {
     await wrapSystemErrors(`create ${directory[part]}`, () =>
       mkdir(directory[part], { recursive: true, mode: 0o700 }),
     )
+  }
+
   await syncDirectory(directory.root)
 }
 

@@ -21,20 +21,25 @@ export async function findPoolLoops(
 ): Promise<LoopDevice[]> {
   const inPool = (file: string): string =>
     file.startsWith(`${root}/`) ? file : join(root, basename(dirname(file)), basename(file))
+
   let attached: Promise<ReadonlyMap<string, string>> | undefined
 
   async function isMatch(loop: LoopDevice): Promise<boolean> {
     if (loop.backingFile === loop.kernelPath) return true
+
     // A deleted file has no inode to compare, but the pool still has the volume's record.
     if (loop.backingDeleted) {
       const volume = parseVolumeFileName(basename(loop.kernelPath))
       const isRecorded = volume !== undefined && existsSync(join(records, volume.uid))
       return isRecorded && loop.backingFile.endsWith(loop.kernelPath)
     }
+
     const inode = await inodeOf(loop.backingFile)
     if (inode === undefined) return false
+
     const visible = await inodeOf(loop.kernelPath)
     if (visible !== undefined) return visible === inode
+
     attached ??= readBackingInodes(runner)
     return (await attached).get(loop.path) === inode
   }
@@ -43,6 +48,7 @@ export async function findPoolLoops(
     ...loop,
     backingFile: inPool(loop.kernelPath),
   }))
+
   const matches = await Promise.all(candidates.map(isMatch))
   return candidates.filter((_, index) => matches[index])
 }

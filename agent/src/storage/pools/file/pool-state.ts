@@ -41,12 +41,15 @@ export async function readPoolState(
   const room = await wrapSystemErrors(`read the free space of ${directory.root}`, () =>
     statfs(directory.root),
   )
+
   const { dev } = await wrapSystemErrors(`look at ${directory.root}`, () => stat(directory.root))
   const capabilities = await readCapabilities(context, directory)
   const filesystem = FILESYSTEMS.get(room.type >>> 0) ?? `0x${(room.type >>> 0).toString(16)}`
   const warnings = warningsFor(pool, filesystem, capabilities)
-  if (await isEphemeral(directory.root, context.stateDirectory))
+  if (await isEphemeral(directory.root, context.stateDirectory)) {
     warnings.push(`${pool.path} is inside the agent's container: replacing it destroys all volumes`)
+  }
+
   return {
     totalBytes: room.blocks * room.bsize,
     freeBytes: Math.max(0, room.bavail * room.bsize - reservedBytes(pool, contents)),
@@ -65,11 +68,16 @@ export async function readPoolState(
  */
 function reservedBytes(pool: PoolConfig, contents: PoolContents): number {
   if (pool.kind !== 'FILE') return 0
+
   let total = 0
-  for (const volume of contents.volumes)
+  for (const volume of contents.volumes) {
     total += Math.max(0, volume.sizeBytes - volume.allocatedBytes)
-  for (const snapshot of contents.snapshots)
+  }
+
+  for (const snapshot of contents.snapshots) {
     if (snapshot.method === 'Reflink') total += snapshot.allocatedBytes
+  }
+
   return total
 }
 
@@ -79,12 +87,18 @@ function warningsFor(
   capabilities: PoolCapabilities,
 ): string[] {
   const warnings: string[] = []
-  if (filesystem === 'tmpfs' || filesystem === 'ramfs')
+  if (filesystem === 'tmpfs' || filesystem === 'ramfs') {
     warnings.push(`${pool.path} is on ${filesystem}: a reboot destroys every volume`)
-  if (filesystem === 'btrfs' && pool.kind === 'FILE')
+  }
+
+  if (filesystem === 'btrfs' && pool.kind === 'FILE') {
     warnings.push('btrfs rewrites blocks elsewhere: a write can fail for lack of space')
-  if (!capabilities.supportsDirectIo)
+  }
+
+  if (!capabilities.supportsDirectIo) {
     warnings.push(`${filesystem} has no direct I/O: data is cached twice`)
+  }
+
   return warnings
 }
 
@@ -96,13 +110,17 @@ export async function readCapabilities(
   const known = context.capabilities.get(directory.root)
   const found = known ?? probe(directory.incoming)
   context.capabilities.set(directory.root, found)
+
   try {
     return await found
   } catch (error) {
     context.capabilities.delete(directory.root)
+
     // A full or read-only pool must still be listed; its nature is found out when it is better.
-    if (UNWRITABLE.includes(errnoOf(error) ?? ''))
+    if (UNWRITABLE.includes(errnoOf(error) ?? '')) {
       return { supportsReflink: false, supportsDirectIo: true }
+    }
+
     throw error
   }
 }

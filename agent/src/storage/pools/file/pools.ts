@@ -39,6 +39,7 @@ export async function preparePool(
 ): Promise<PoolState> {
   options.signal?.throwIfAborted()
   const directory = await preparePoolDirectory(context, pool)
+
   // The path may lead to another file system than when a call last looked.
   context.capabilities.delete(directory.root)
   return readPoolCapacity(context, pool, directory)
@@ -70,10 +71,12 @@ async function checkNothingLeft(
 ): Promise<void> {
   const existing = async (part: (typeof SUBDIRECTORIES)[number]) =>
     (await ifExists(readdir(directory[part]))) ?? []
+
   const volumes = (await existing('volumes')).map((name) => parseVolumeFileName(name)?.uid)
   const snapshots = (await existing('snapshots')).filter(parseSnapshotFileName)
   const uids = new Set([...volumes, ...(await existing('records'))].filter((uid) => uid))
   checkPoolEmpty(pool, uids.size, snapshots.length)
+
   const loops = await findPoolLoops(context.runner, directory)
   if (loops.length === 0) return
   throw new KeelsonError('FAILED_PRECONDITION', `files of pool ${pool.name} are attached`, {
@@ -97,6 +100,7 @@ export async function listPool(
       describeVolume(context, pool, image, loopsOf(directory, loops, image.uid)),
     ),
   )
+
   const snapshots = (await listSnapshots(pool, directory)).map((snapshot) => snapshot.state)
   const trashBytes = await readTrashBytes(pool, directory)
   const present = new Set(images.map((image) => image.uid))
@@ -151,5 +155,6 @@ async function findForeignFiles(pool: PoolConfig, directory: PoolDirectory): Pro
     const names = await listPoolSubdirectory(pool, directory, part)
     foreign.push(...names.filter((name) => !IS_OURS[part](name)).map((name) => `${prefix}/${name}`))
   }
+
   return foreign.sort()
 }

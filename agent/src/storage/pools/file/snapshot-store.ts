@@ -43,6 +43,7 @@ async function readSnapshot(
   const path = join(directory.snapshots, fileName)
   const facts = await readImage(path)
   if (facts === undefined) return undefined
+
   const { sizeBytes, allocatedBytes, modifiedAt } = facts
   return {
     path,

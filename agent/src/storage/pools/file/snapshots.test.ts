@@ -25,6 +25,7 @@ describe('a snapshot of a volume that is being written', () => {
     await h.close()
     await mounted.unmount()
   })
+
   const start = async (filesystem: 'ext4' | 'xfs', onStep: (step: string) => void) => {
     mounted = await mountTestFilesystem(filesystem)
     h = await createFileHarness(mounted.directory, 'FILE_THIN')
@@ -32,6 +33,7 @@ describe('a snapshot of a volume that is being written', () => {
     await driver.preparePool(h.pool)
     return { driver, volume: await driver.ensureVolume(h.pool, DATA) }
   }
+
   const writeNow = (path: string, text: string) => {
     const device = openSync(path, 'r+')
     writeSync(device, text, 0)
@@ -43,11 +45,14 @@ describe('a snapshot of a volume that is being written', () => {
     let writes = 0
     const { driver, volume } = await start('ext4', (step) => {
       if (step !== 'snapshot copied' || writes === 2) return
+
       writes++
       writeNow(volume.devicePath, `version ${writes}`)
     })
+
     await driver.createSnapshot(h.pool, SNAP)
     expect(writes).toBe(2)
+
     const wanted = { ...DATA, uid: 'volume-b', name: 'restored', sourceSnapshotUid: SNAP.uid }
     expect(await h.read(await driver.ensureVolume(h.pool, wanted), 0, 9)).toBe('version 2')
   })
@@ -55,10 +60,12 @@ describe('a snapshot of a volume that is being written', () => {
     const { driver, volume } = await start('ext4', (step) => {
       if (step === 'snapshot copied') writeNow(volume.devicePath, 'again')
     })
+
     const error = await driver.createSnapshot(h.pool, SNAP).then(
       () => undefined,
       (reason) => reason,
     )
+
     expect(error).toMatchObject({ code: 'FAILED_PRECONDITION', reason: 'in-use' })
     expect(error.message).toBe('volume data was written during each of 3 tries to copy it')
     expect(error.details).toHaveLength(4)
@@ -69,6 +76,7 @@ describe('a snapshot of a volume that is being written', () => {
     const { driver, volume } = await start('ext4', (step) => {
       if (step === 'snapshot copied') writeNow(volume.devicePath, 'again')
     })
+
     await writeFile(`/sys/block/${basename(volume.kernelDevice ?? '')}/queue/iostats`, '0')
     const refused = driver.createSnapshot(h.pool, SNAP)
     await expect(refused).rejects.toMatchObject({ reason: 'in-use' })
@@ -76,14 +84,18 @@ describe('a snapshot of a volume that is being written', () => {
   it('tells how far its copy is', async () => {
     const { volume } = await start('ext4', () => undefined)
     await runTool('dd', 'if=/dev/urandom', `of=${volume.devicePath}`, 'bs=1M', 'count=8')
+
     const seen: CopyProgress[] = []
+
     // The first report comes before the copy ends, because the copy waits for it.
     const reported = Promise.withResolvers<void>()
     const runner = runnerWithHook('cp', () => reported.promise)
+
     const onProgress = (progress: CopyProgress) => {
       seen.push(progress)
       reported.resolve()
     }
+
     await h.createDriver({ runner }).createSnapshot(h.pool, SNAP, { onProgress })
     expect(seen[0]?.copiedBytes).toBe(0)
     expect(seen[0]?.totalBytes).toBeGreaterThanOrEqual(8 * MIB)
@@ -91,10 +103,12 @@ describe('a snapshot of a volume that is being written', () => {
   it('stops copying when cancelled', async () => {
     const { volume } = await start('ext4', () => undefined)
     await h.write(volume, 0, TEXT)
+
     const abort = new AbortController()
     const runner = runnerWithHook('cp', () =>
       abort.abort(new KeelsonError('CANCELLED', 'operation cancelled')),
     )
+
     const driver = h.createDriver({ runner })
     const snapshot = driver.createSnapshot(h.pool, SNAP, { signal: abort.signal })
     await expect(snapshot).rejects.toMatchObject({ message: 'operation cancelled' })
@@ -107,18 +121,25 @@ describe('a snapshot of a volume that is being written', () => {
     await using device = await open(volume.kernelDevice ?? '', constants.O_RDWR | constants.O_SYNC)
     let stopped = false
     let count = 0
+
     const writeCount = async () => {
       count++
-      for (const offset of [0, 16 * MIB])
+
+      for (const offset of [0, 16 * MIB]) {
         await device.write(String(count).padStart(16), offset, 'latin1')
+      }
     }
+
     await writeCount()
+
     const writer = (async () => {
       while (!stopped) await writeCount()
     })()
+
     for (let i = 0; i < 5; i++) await driver.createSnapshot(h.pool, { ...SNAP, uid: `snap-${i}` })
     stopped = true
     await writer
+
     for (let i = 0; i < 5; i++) {
       const source = { uid: `volume-${i}`, name: `restored-${i}`, sourceSnapshotUid: `snap-${i}` }
       const restored = await driver.ensureVolume(h.pool, { ...DATA, ...source })

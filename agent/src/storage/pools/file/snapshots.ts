@@ -37,15 +37,19 @@ export async function createSnapshot(
 ): Promise<SnapshotState> {
   options.signal?.throwIfAborted()
   checkSnapshot(snapshot)
+
   const directory = await openPoolDirectory(pool)
   const existing = await findSnapshot(pool, directory, snapshot.uid)
   if (existing !== undefined) return sameSnapshot(existing.state, snapshot)
+
   const volume = await findVolume(pool, directory, snapshot.volumeUid)
   if (volume === undefined) {
     const problem = `volume ${snapshot.volumeUid} is not in pool ${pool.name}`
     throw new KeelsonError('NOT_FOUND', problem)
   }
+
   await makeSnapshot(context, pool, directory, snapshot, volume, options)
+
   const made = await findSnapshot(pool, directory, snapshot.uid)
   if (made !== undefined) return made.state
   throw new KeelsonError('DATA_LOSS', `snapshot ${snapshot.name} was removed outside Keelson`)
@@ -72,15 +76,18 @@ async function makeSnapshot(
       await chmod(path, 0o400)
       context.step('snapshot filled')
     })
-  if (method === 'Reflink')
+  if (method === 'Reflink') {
     return make(async (path) => {
       for (const loop of loops) await flushDevice(loop)
       const still = await createFreezingRunner(context.runner, pathsOf(loops))
       await reflink(volume.path, path, still)
+
       // Shared blocks use no space until overwritten, but a FILE pool must have capacity for that.
       const shared = pool.kind === 'FILE' ? ((await readImage(path))?.allocatedBytes ?? 0) : 0
       await ensureFreeSpace(context, pool, directory, { what, neededBytes: shared, state })
     })
+  }
+
   // How much of a preallocated file was ever written shows only while it is copied.
   const neededBytes = pool.kind === 'FILE' ? 0 : volume.allocatedBytes
   await withSpace(context, pool, directory, { what, neededBytes, state }, () =>
@@ -100,20 +107,25 @@ async function copyUnwritten(
 ): Promise<void> {
   const seen: string[] = []
   for (const loop of loops) await countWrites(loop)
+
   for (let tries = 1; tries <= COPY_TRIES; tries++) {
     const still =
       tries === COPY_TRIES && (await createFreezingRunner(context.runner, pathsOf(loops)))
     if (still) return copySparsely({ ...context, runner: still }, volume.path, path, options)
+
     await syncFilesystems(context.runner, pathsOf(loops))
     for (const loop of loops) await flushDevice(loop)
     const before = loops.map(readWriteCounters)
     await copySparsely(context, volume.path, path, options)
     context.step('snapshot copied')
+
     const after = loops.map(readWriteCounters)
     const written = loops.flatMap((loop, i) => describeWrites(loop, before[i], after[i]))
     if (written.length === 0) return
+
     seen.push(...written.map((text) => `try ${tries}: ${text}`))
   }
+
   throw new KeelsonError(
     'FAILED_PRECONDITION',
     `volume ${volume.name} was written during each of ${COPY_TRIES} tries to copy it`,
@@ -136,6 +148,7 @@ export async function readSnapshot(
 ): Promise<void> {
   const snapshot = await findSnapshot(pool, await openPoolDirectory(pool), uid)
   if (snapshot === undefined) throw missingSnapshotError(pool, uid)
+
   await read(snapshot.path)
 }
 

@@ -64,6 +64,7 @@ export async function mountTestFilesystem(
   const directory = join(base, 'mount')
   await mkdir(directory)
   await runTool('truncate', '--size', String(capacityBytes), image)
+
   const size = ['--sector-size', String(sectorBytes)]
   const device = await runTool('losetup', '--find', '--show', ...size, image)
   await runTool(`mkfs.${kind}`, '-q', device)
@@ -103,13 +104,16 @@ export async function createFileHarness(
   const deviceDirectory = join(work, 'devices')
   const stateDirectory = join(work, 'state')
   const foreign = join(path, 'volumes', 'holiday.img')
+
   // The present, because tests also make calls from processes that have the real clock.
   let now = Date.now()
   const clock: Clock = { now: () => now, after: systemClock.after }
   const loops = () => findLoops((file) => file.startsWith(`${base}/`))
+
   const detachAll = async () => {
     for (const loop of loops()) await runTool('losetup', '--detach', loop.path)
   }
+
   return {
     pool,
     capacityBytes: CAPACITY_BYTES,
@@ -182,6 +186,7 @@ async function unmountUnder(directory: string): Promise<void> {
   const inside = mounts
     .map((line) => line.split(' ')[1]?.replaceAll('\\040', ' ') ?? '')
     .filter((mountPoint) => mountPoint.startsWith(`${directory}/`))
+
   for (const mountPoint of inside.reverse()) await runTool('umount', mountPoint)
 }
 

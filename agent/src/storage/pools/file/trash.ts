@@ -45,8 +45,10 @@ export async function readTrashBytes(pool: PoolConfig, directory: PoolDirectory)
   let totalBytes = 0
   for (const name of await listPoolSubdirectory(pool, directory, 'trash')) {
     if (parseTrashFileName(name) === undefined) continue
+
     totalBytes += (await readImage(join(directory.trash, name)))?.allocatedBytes ?? 0
   }
+
   return totalBytes
 }
 
@@ -66,6 +68,7 @@ export async function emptyTrash(
     ...(await unfinished(context, pool, directory)),
   ]
   if (due.length === 0) return { removedCount: 0, freedBytes: 0 }
+
   const loops = await findPoolLoops(context.runner, directory, (file) => due.includes(file))
   const attached = new Set(loops.map((loop) => loop.backingFile))
   let removedCount = 0
@@ -74,10 +77,12 @@ export async function emptyTrash(
     signal?.throwIfAborted()
     const image = await readImage(path)
     if (image === undefined || attached.has(path) || context.busy.has(path)) continue
+
     await wrapSystemErrors(`remove ${path}`, () => ifExists(unlink(path)))
     removedCount++
     freedBytes += image.allocatedBytes
   }
+
   return { removedCount, freedBytes }
 }
 
@@ -91,6 +96,7 @@ async function dueTrash(
     const trashed = parseTrashFileName(name)
     return trashed !== undefined && trashed.removedAt <= removedUntil
   })
+
   return due.map((name) => join(directory.trash, name))
 }
 

@@ -41,6 +41,7 @@ export async function findVolume(
     const name = parseVolumeFileName(fileName)
     if (name?.uid === uid) return readVolumeImage(directory, name)
   }
+
   return undefined
 }
 
@@ -84,8 +85,12 @@ export async function chooseLoop(
   const serving = loops
     .filter(canServe)
     .sort((a, b) => Number(b.path === linked) - Number(a.path === linked))
-  if (serving.length > 1)
-    for (const loop of serving) if ((await findHolders(loop.path)).length > 0) return loop
+  if (serving.length > 1) {
+    for (const loop of serving) {
+      if ((await findHolders(loop.path)).length > 0) return loop
+    }
+  }
+
   return serving[0]
 }
 
@@ -108,12 +113,15 @@ export async function describeVolume(
     readLink(context, image, false, loops),
     readLink(context, image, true, loops),
   ])
+
   const { devicePath, linked } = backing.linked ? backing : own
   const loop = linked ?? loops.find(canServe)
   const chosen = linked && (await chooseLoop(loops, linked.path))
   const warnings: string[] = []
-  for (const other of loops.filter((other) => other !== loop))
+  for (const other of loops.filter((other) => other !== loop)) {
     warnings.push(`${other.path} is attached to the same file: writing through both corrupts it`)
+  }
+
   if (loop?.directIo === false) warnings.push('attached without direct I/O: data is cached twice')
   return {
     uid: image.uid,
@@ -163,6 +171,7 @@ export async function recordVolume(directory: PoolDirectory, uid: string): Promi
   const path = join(directory.records, uid)
   const isNew = await wrapSystemErrors(`record volume ${uid}`, async () => {
     if (await readImage(path)) return false
+
     await (await open(path, 'a', 0o600)).close()
     return true
   })

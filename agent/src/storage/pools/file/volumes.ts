@@ -49,17 +49,23 @@ export async function ensureVolume(
   const directory = await openPoolDirectory(pool)
   const links = linkDirectory(context, wanted.backing ?? false)
   await checkDeviceLink(links, wanted)
+
   let image = await findVolume(pool, directory, wanted.uid)
-  if (image === undefined) image = await createVolume(context, pool, directory, wanted, options)
-  else if (image.name !== wanted.name)
+  if (image === undefined) {
+    image = await createVolume(context, pool, directory, wanted, options)
+  } else if (image.name !== wanted.name) {
     throw new KeelsonError('ALREADY_EXISTS', `volume ${wanted.uid} is called ${image.name}`)
-  else if (image.sizeBytes < wanted.sizeBytes || lacksSpace(pool, image))
+  } else if (image.sizeBytes < wanted.sizeBytes || lacksSpace(pool, image)) {
     image = await growVolume(context, pool, directory, image, wanted.sizeBytes, options)
+  }
+
   await recordVolume(directory, wanted.uid)
   context.step('volume recorded')
+
   const loop = await attachVolume(context, directory, image, links, options)
   if (wanted.unlinked) await removeDeviceLink(links, image)
   else await ensureDeviceLink(links, image, loop.path)
+
   context.step('volume linked')
   return describeVolume(context, pool, image, [loop])
 }
@@ -71,10 +77,13 @@ async function createVolume(
   volume: VolumeConfig,
   options: CallOptions,
 ): Promise<VolumeImage> {
-  if (volume.provisioned || (await listRecords(pool, directory)).includes(volume.uid))
+  if (volume.provisioned || (await listRecords(pool, directory)).includes(volume.uid)) {
     throw lostVolumeError(pool, volume.uid, await rescueHints(context, directory, volume.uid))
+  }
+
   const source = await findSource(pool, directory, volume)
   const { supportsReflink } = await readCapabilities(context, directory)
+
   // A preallocated volume owns every block, so it never shares those of its source.
   const shares = supportsReflink && pool.kind === 'FILE_THIN'
   const copiedBytes = shares ? 0 : (source?.allocatedBytes ?? 0)
@@ -83,26 +92,31 @@ async function createVolume(
     neededBytes: pool.kind === 'FILE' ? volume.sizeBytes : copiedBytes,
     state: await readPoolCapacity(context, pool, directory),
   }
+
   await withSpace(context, pool, directory, request, () =>
     makeImage(context, directory, 'volumes', volumeFileName(volume), async (path) => {
       if (source === undefined) await createEmpty(path)
       else if (shares) await reflink(source.path, path)
       else await copySparsely(context, source.path, path, options)
+
       context.step('volume filled')
       await growImage(context, pool, path, volume.sizeBytes, options)
     }),
   )
+
   return imageInPlace(directory, volume)
 }
 
 async function findSource(pool: PoolConfig, directory: PoolDirectory, volume: VolumeConfig) {
   const uid = volume.sourceSnapshotUid
   if (uid === undefined) return undefined
+
   const source = await findSnapshot(pool, directory, uid)
   if (source === undefined) {
     const problem = `volume ${volume.name} starts from snapshot ${uid}, which is not in pool ${pool.name}`
     throw new KeelsonError('NOT_FOUND', problem)
   }
+
   checkSource(volume, source.state)
   return { path: source.path, allocatedBytes: source.state.allocatedBytes }
 }
@@ -132,6 +146,7 @@ async function growVolume(
     neededBytes: pool.kind === 'FILE' ? sizeBytes - image.sizeBytes : 0,
     state: await readPoolCapacity(context, pool, directory),
   }
+
   await withSpace(context, pool, directory, request, () =>
     growImage(context, pool, image.path, sizeBytes, options),
   )
@@ -161,10 +176,12 @@ async function attachVolume(
     loop = await attachLoop(context.runner, image.path, options.signal)
     context.step('volume attached')
   }
+
   if (loop.sizeBytes !== image.sizeBytes) {
     loop = await growLoop(context.runner, loop, options.signal)
     context.step('device grown')
   }
+
   return loop
 }
 
@@ -177,10 +194,13 @@ export async function removeVolume(
 ): Promise<void> {
   options.signal?.throwIfAborted()
   checkUid('volume', uid)
+
   const directory = await openPoolDirectory(pool)
   const image = await findVolume(pool, directory, uid)
-  for (const loop of await findVolumeLoops(context, directory, uid))
+  for (const loop of await findVolumeLoops(context, directory, uid)) {
     await detachVolume(context, directory, loop, options)
+  }
+
   if (image !== undefined) {
     await removeLinks(context, image)
     context.step('volume unlinked')
@@ -188,13 +208,15 @@ export async function removeVolume(
     await ifExists(unlink(incomingPath(directory, fileName)))
     await moveToTrash(context, directory, 'volume', fileName)
   }
+
   await forgetVolume(directory, uid)
   context.step('volume forgotten')
 }
 
 async function removeLinks(context: FileContext, volume: VolumeName): Promise<void> {
-  for (const isBacking of [false, true])
+  for (const isBacking of [false, true]) {
     await removeDeviceLink(linkDirectory(context, isBacking), volume)
+  }
 }
 
 /** Detaches one device of a volume, or explains who needs it. */
@@ -210,13 +232,19 @@ async function detachVolume(
       reason: 'in-use',
       details: await describeHolders(loop.path),
     })
+
   const claim = await claimDevice(loop)
   if (claim === 'gone') return
   if (claim === 'in-use') throw await inUse()
+
   // No new user comes by the stable path once the device is about to go.
   if (volume !== undefined) await removeLinks(context, volume)
+
   context.step('device claimed')
-  if (!(await detachLoop(context.runner, context.clock, loop, claim, options.signal)))
+
+  if (!(await detachLoop(context.runner, context.clock, loop, claim, options.signal))) {
     throw await inUse()
+  }
+
   context.step('device detached')
 }

@@ -18,6 +18,7 @@ export async function createSealedKey(
   const args = ['encrypt', pin, JSON.stringify(config)]
   try {
     if (encryption.tpm) await requireTool('clevis-encrypt-tpm2')
+
     const result = await runner.run({ file: 'clevis', args, input, timeoutMs: TIMEOUT_MS, signal })
     return result.stdout.trim()
   } catch (cause) {
@@ -42,6 +43,7 @@ export async function unsealKey(
 
 function pinOf({ tang, tpm }: PoolEncryption): readonly [pin: string, config: object] {
   if (tpm) return ['tpm2', {}]
+
   const servers = tang.map(({ thumbprint, url }) => ({ url, thp: thumbprint }))
   if (servers.length === 1) return ['tang', servers[0]!]
   return ['sss', { t: 1, pins: { tang: servers } }]

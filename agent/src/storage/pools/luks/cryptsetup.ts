@@ -20,12 +20,14 @@ export async function readHeader(
   disk: string,
 ): Promise<LuksHeader | undefined> {
   if (!(await exists(disk))) return undefined
+
   const { stdout } = await runner.run({
     file: 'blkid',
     args: ['--probe', '--match-types', 'crypto_LUKS', '--output', 'export', disk],
     acceptExitCodes: [0, BLKID_NOTHING_FOUND],
     ...LIMITS,
   })
+
   const uuid = /^UUID=([0-9a-f-]{36})$/m.exec(stdout)?.[1]
   return uuid ? { uuid, label: /^LABEL=(.*)$/m.exec(stdout)?.[1] ?? '' } : undefined
 }
@@ -52,6 +54,7 @@ export async function formatDisk(
     '--key-file=-',
     disk,
   ]
+
   await runner.run({ ...cryptsetup(args), input: key })
 }
 
@@ -87,16 +90,19 @@ export async function openDisk(
   key: string,
 ): Promise<void> {
   if (await exists(decryptedDevicePath(uuid))) return
+
   const command = cryptsetup(['open', '--allow-discards', '--key-file=-', disk, `luks-${uuid}`])
   const { exitCode } = await runner.run({ ...command, input: key, acceptExitCodes: [0, WRONG_KEY] })
-  if (exitCode === WRONG_KEY)
+  if (exitCode === WRONG_KEY) {
     throw new KeelsonError('INVALID_ARGUMENT', `the key does not unlock ${disk}`)
+  }
 }
 
 /** Removes the mapping, if there is one. */
 export async function closeDisk(runner: CommandRunner, uuid: string): Promise<void> {
-  if (await exists(decryptedDevicePath(uuid)))
+  if (await exists(decryptedDevicePath(uuid))) {
     await runner.run(cryptsetup(['close', `luks-${uuid}`]))
+  }
 }
 
 /** Destroys the key slots, after which no key decrypts the disk. */

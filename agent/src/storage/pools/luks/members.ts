@@ -20,9 +20,11 @@ export async function findLocked(runner: CommandRunner, record: LuksRecord): Pro
   const locked: LuksMember[] = []
   for (const member of record.members) {
     if (await exists(decryptedDevicePath(member.uuid))) continue
+
     const disk = await locate(runner, member)
     if (disk) locked.push({ ...member, disk })
   }
+
   return locked
 }
 
@@ -31,8 +33,10 @@ async function locate(
   runner: CommandRunner,
   { disk, uuid }: LuksMember,
 ): Promise<string | undefined> {
-  for (const path of [disk, `/dev/disk/by-uuid/${uuid}`])
+  for (const path of [disk, `/dev/disk/by-uuid/${uuid}`]) {
     if ((await readHeader(runner, path))?.uuid === uuid) return path
+  }
+
   return undefined
 }
 
@@ -60,13 +64,16 @@ export async function addMember(
     await checkDisksFree(runner, [disk], { wipe })
     await saveRecord(context, pool, { ...record, formatting: member })
     if (wipe) await wipeDisk(runner, disk)
+
     await formatDisk(runner, disk, { uuid: member.uuid, label: pool.uid }, key)
     context.step('disk formatted')
     await writeToken(runner, disk, record.sealedKey)
     context.step('token written')
   }
+
   await openDisk(runner, disk, member.uuid, key)
   context.step('disk opened')
+
   const members = [...record.members, member]
   return saveRecord(context, pool, { ...record, members, formatting: undefined })
 }
@@ -80,6 +87,7 @@ export async function findEmpty(runner: CommandRunner, record: LuksRecord): Prom
     )
     if (signatures?.length === 0 && (await locate(runner, member))) empty.push(member)
   }
+
   return empty
 }
 
@@ -91,6 +99,7 @@ export async function eraseMember(
   await closeDisk(runner, member.uuid)
   const disk = await locate(runner, member)
   if (!disk) return
+
   await eraseKeys(runner, disk)
   step('keys erased')
   await wipeWithPartitions(runner, disk)

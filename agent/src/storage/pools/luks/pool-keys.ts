@@ -32,8 +32,9 @@ export function createPoolKeys(options: DriverOptions): PoolKeys {
   return {
     reveal: async (pool) => unsealKey(runner, (await recordOf(pool)).sealedKey),
     async unlock(pool, recoveryKey) {
-      for (const { disk, uuid } of await findLocked(runner, await recordOf(pool)))
+      for (const { disk, uuid } of await findLocked(runner, await recordOf(pool))) {
         await openDisk(runner, disk, uuid, recoveryKey)
+      }
     },
   }
 }

@@ -53,16 +53,19 @@ async function preparePool(
   let record =
     (await loadRecord(context, pool)) ?? (await createRecord(context, pool, encryption, call))
   await unlock(context, pool, record, call)
+
   const added = disksToAdd(pool, record)
   if (added.length > 0) {
     // An existing pool must work even if its new disks cannot be added.
     if (!record.initialDisks) await inner.preparePool(decrypted(pool, record), call)
+
     const key = await unsealKey(runner, record.sealedKey, call.signal)
     for (const disk of added) {
       call.signal?.throwIfAborted()
       record = await addMember(context, pool, record, { disk, key })
     }
   }
+
   const state = await inner.preparePool(decrypted(pool, record), call)
   await saveRecord(context, pool, { ...record, initialDisks: undefined })
   return state
@@ -77,11 +80,15 @@ async function createRecord(
 ): Promise<LuksRecord> {
   const { disks = [], wipe = false } = pool
   requireNewPool(pool, await readPoolRecord(context.stateDirectory, pool))
-  if (disks.length === 0)
+
+  if (disks.length === 0) {
     throw new KeelsonError('INVALID_ARGUMENT', `encrypted pool ${pool.name} has no disks`)
+  }
+
   await requireTool('cryptsetup')
   await requireTool('clevis')
   await checkDisksFree(context.runner, disks, { wipe, signal })
+
   const sealedKey = await createSealedKey(context.runner, encryption, signal)
   return saveRecord(context, pool, { sealedKey, members: [], initialDisks: disks })
 }
@@ -94,6 +101,7 @@ async function unlock(
 ): Promise<void> {
   const locked = await findLocked(runner, record)
   if (locked.length === 0) return
+
   try {
     const key = await unsealKey(runner, record.sealedKey, signal)
     for (const { disk, uuid } of locked) await openDisk(runner, disk, uuid, key)
@@ -110,9 +118,12 @@ async function listPool(
   const record = await loadRecord(context, pool)
   if (!record) throw vanishedPoolError(pool)
   if ((await findLocked(context.runner, record)).length > 0) throw lockedPool(pool)
+
   // No volume may exist while the disks can still be wiped.
-  if (record.initialDisks)
+  if (record.initialDisks) {
     throw new KeelsonError('FAILED_PRECONDITION', `pool ${pool.name} is still being created`)
+  }
+
   const inventory = await context.inner.listPool(decrypted(pool, record), call)
   const repair = describeAddedDisks(disksToAdd(pool, record))
   return repair ? { ...inventory, state: { ...inventory.state, repair } } : inventory
@@ -126,6 +137,7 @@ async function removePool(
 ): Promise<void> {
   let record = await loadRecord(context, pool)
   if (!record) return context.inner.removePool({ ...pool, disks: [] }, call)
+
   if (!record.isErasing) {
     await unlock(context, pool, record, call).catch((error: unknown) => {
       if (!call.lost) throw error
@@ -134,6 +146,7 @@ async function removePool(
     const members = await findEmpty(context.runner, record)
     record = await saveRecord(context, pool, { ...record, members, isErasing: true })
   }
+
   for (const member of record.members) await eraseMember(context, member)
   await deleteRecord(context, pool)
 }

@@ -39,11 +39,13 @@ export async function loadRecord(
 ): Promise<LuksRecord | undefined> {
   const stored = await readJsonFile<LuksRecord>(pathOf(context, pool))
   if (stored) return stored
+
   const members: LuksMember[] = []
   for (const disk of pool.disks ?? []) {
     const header = await readHeader(context.runner, disk)
     if (header?.label === pool.uid) members.push({ disk, uuid: header.uuid })
   }
+
   const [first] = members
   return first && { members, sealedKey: await readToken(context.runner, first.disk) }
 }

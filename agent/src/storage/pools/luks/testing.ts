@@ -24,6 +24,7 @@ export async function crashAtEveryStep(call: InterruptedCall): Promise<string[]>
     // The same steps come again for each disk.
     const position = `${step} ${record.members?.length} ${Object.keys(record).sort()}`
     if (crashes.has(position)) return
+
     crashes.set(position, step)
     throw new Error(`crashed after: ${step}`)
   }

@@ -7,17 +7,20 @@ import type { LvmContext } from './context.ts'
 function recordingContext() {
   const runs: string[][] = []
   const queue = createKeyedQueue(Number.POSITIVE_INFINITY)
+
   const run = async (line: readonly string[]) => {
     const names = line.filter((word) => word.startsWith('group/'))
     runs.push(names.map((name) => name.slice('group/'.length)))
     if (names.includes('group/broken')) throw new Error('broken')
   }
+
   const context: Pick<LvmContext, 'activating' | 'change' | 'changeTogether' | 'clock'> = {
     clock: systemClock,
     activating: new Map(),
     change: (group, line) => queue.run(group, () => run(line)),
     changeTogether: (group, work) => queue.run(group, () => work(run)),
   }
+
   return { context: context as LvmContext, runs }
 }
 

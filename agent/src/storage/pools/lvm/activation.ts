@@ -35,12 +35,15 @@ export async function withActiveSnapshot<T>(
   read: (path: string) => Promise<T>,
 ): Promise<T> {
   const path = `${group}/${name}`
+
   const count = (change: number) => {
     const readers = (context.readers.get(path) ?? 0) + change
     if (readers === 0) context.readers.delete(path)
     else context.readers.set(path, readers)
   }
+
   count(+1)
+
   try {
     await activateVolume(context, group, name)
     return await read(devicePath(group, name))

@@ -64,6 +64,7 @@ export async function createThinSnapshot(
   const activation = volume.isActive
     ? [...NO_AUTOACTIVATION, '--activate', 'y']
     : ['--setactivationskip', 'y', '--activate', 'n']
+
   const line = ['lvcreate', '--yes', '--snapshot', ...activation, ...identity(volume)]
   const kept = { name: volume.name, tags: tagsOf(volume.marks), origin: origin.name }
   const adds = { ...origin, ...kept, isActive: false, skipsActivation: true, dataShare: undefined }
@@ -93,6 +94,7 @@ export async function createFilledVolume(
     await context.changeTogether(group, async (run) => {
       // Two active devices with one file system on them confuse everything that looks for it.
       if (!volume.isActive) await run(['lvchange', '--activate', 'n', `${group}/${name}`])
+
       await run(['lvrename', group, name, volume.name])
     })
     context.step('volume in place')
@@ -113,7 +115,9 @@ export async function withTemporaryVolume<T>(
   const key = `${group}/${name}`
   const leftover = contents.unfinished.filter((one) => one.name === name)
   if (leftover.length > 0) await destroyLogicalVolumes(context, pool, group, leftover)
+
   context.busy.add(key)
+
   let isDone = false
   try {
     const result = await work()
@@ -121,6 +125,7 @@ export async function withTemporaryVolume<T>(
     return result
   } finally {
     context.busy.delete(key)
+
     // What stays after this is left to `reclaim`.
     const remains = [{ name, isActive: true }]
     if (!isDone) await destroyLogicalVolumes(context, pool, group, remains).catch(() => undefined)

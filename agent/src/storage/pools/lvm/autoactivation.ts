@@ -27,6 +27,7 @@ function autoactivatedPaths({
 }: LvmPoolContents): string[] {
   // LVM does not change a group that lacks a disk.
   if (group.missingDiskCount > 0) return []
+
   const items = [...volumes, ...snapshots, ...trash].map(({ volume }) => volume)
   return items
     .concat(thinPool ?? [])

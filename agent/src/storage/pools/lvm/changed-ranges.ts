@@ -37,11 +37,13 @@ export async function scanSnapshot(
 ): Promise<ScanResult> {
   const { group, snapshots, thinPool } = await openPool(context, pool)
   if (!thinPool) throw new KeelsonError('UNIMPLEMENTED', `pool ${pool.name} is not a thin pool`)
+
   const configuration = lvmConfiguration(await context.hostFilter())
 
   async function thinId(wanted: string): Promise<string> {
     const snapshot = snapshots.find((one) => one.uid === wanted)
     if (snapshot === undefined) throw missingSnapshotError(pool, wanted)
+
     const line = [
       'lvm',
       'lvs',
@@ -50,6 +52,7 @@ export async function scanSnapshot(
       'thin_id',
       `${group.name}/${snapshot.volume.name}`,
     ]
+
     return (await runLvmTool(context.runner, configuration, line, READ_COMMAND_LIMITS)).trim()
   }
 
@@ -58,12 +61,14 @@ export async function scanSnapshot(
   const id = await thinId(uid)
   const selection =
     baseUid === undefined ? ['--dev-id', id] : ['--snap1', await thinId(baseUid), '--snap2', id]
+
   const args = ['--metadata-snap', ...selection, `/dev/mapper/${device}_tmeta`]
   await reservations.run(device, () =>
     withMetadataSnapshot(context, device, () =>
       parseThinRanges(streamLines({ file, args, signal }), onRange),
     ),
   )
+
   return { tracksChanges: true }
 }
 
@@ -74,6 +79,7 @@ async function withMetadataSnapshot(
   read: () => Promise<void>,
 ): Promise<void> {
   const marker = join(stateDirectory, `${device}.metadata-snapshot`)
+
   async function send(message: string, acceptExitCodes: number[] = [0]): Promise<void> {
     const args = ['message', `${device}-tpool`, '0', message]
     await runner.run({
@@ -85,14 +91,18 @@ async function withMetadataSnapshot(
   }
 
   if (existsSync(marker)) await send('release_metadata_snap', [0, 1])
+
   await writeFileDurably(marker, '')
+
   try {
     await send('reserve_metadata_snap')
   } catch (error) {
     await rm(marker)
     throw error
   }
+
   step('metadata snapshot reserved')
+
   try {
     await read()
   } finally {
@@ -110,16 +120,23 @@ export async function parseThinRanges(
   let isComplete = false
   for await (const line of lines) {
     const element = /<(\/?\w+)/.exec(line)?.[1] ?? ''
-    if (element === 'superblock')
+    if (element === 'superblock') {
       blockBytes = Number(/ data_block_size="(\d+)"/.exec(line)?.[1]) * SECTOR_BYTES
+    }
+
     isComplete ||= element === '/device' || element === '/diff'
+
     const kind = RANGE_KINDS[element]
     if (kind === undefined) continue
+
     const start = Number(/ (?:begin|origin_begin|origin_block)="(\d+)"/.exec(line)?.[1])
     const length = element === 'single_mapping' ? 1 : Number(/ length="(\d+)"/.exec(line)?.[1])
-    if (Number.isNaN(start + length + blockBytes))
+    if (Number.isNaN(start + length + blockBytes)) {
       throw new KeelsonError('INTERNAL', `unexpected thin pool mapping: ${line}`)
+    }
+
     onRange(kind, start * blockBytes, length * blockBytes)
   }
+
   if (!isComplete) throw new KeelsonError('INTERNAL', "the thin pool's mappings are incomplete")
 }

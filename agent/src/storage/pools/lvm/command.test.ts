@@ -37,6 +37,7 @@ describe('a tool of LVM that failed', () => {
   it('names a kernel that cannot do it', () => {
     const text =
       '/dev/mapper/control: open failed\nFailure to communicate with kernel device-mapper driver.'
+
     expect(explainFailure(['lvcreate'], text).message).toBe('this kernel lacks what LVM needs')
   })
 })

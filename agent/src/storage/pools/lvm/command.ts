@@ -14,6 +14,7 @@ const MEANINGS: readonly Meaning[] = [
   [/ in use|is used by another device|contains a filesystem/, 'FAILED_PRECONDITION', 'in-use'],
   [/insufficient (suitable |free )|reached threshold|Insufficient/, 'RESOURCE_EXHAUSTED'],
 ]
+
 const UNKNOWN_MEANING: Meaning = [/^/, 'FAILED_PRECONDITION']
 const FAILED = 5
 /**
@@ -66,13 +67,16 @@ export function explainFailure(line: readonly string[], stderr: string): Keelson
     .split('\n')
     .map((text) => text.trim())
     .filter((text) => text !== '')
+
   const telling = all.filter((text) => !NOISE.test(text))
   const lines = telling.length > 0 ? telling : all
   const command = `command: ${line.join(' ')}`
-  if (/device-mapper (driver|is)|device-mapper target/.test(stderr))
+  if (/device-mapper (driver|is)|device-mapper target/.test(stderr)) {
     return new KeelsonError('FAILED_PRECONDITION', 'this kernel lacks what LVM needs', {
       details: [...lines, command],
     })
+  }
+
   const said = lines.join('\n')
   const [, code, reason] = MEANINGS.find(([text]) => text.test(said)) ?? UNKNOWN_MEANING
   return new KeelsonError(code, `${line[0]} failed: ${lines[0] ?? 'no error output'}`, {

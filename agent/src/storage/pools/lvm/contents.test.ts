@@ -10,6 +10,7 @@ const POOL: PoolConfig = {
   path: 'fast',
   clusterId: 'c1',
 }
+
 const OURS = ['keelson', 'keelson.pool=p1', 'keelson.name=data']
 
 function volume(name: string, facts: Partial<LogicalVolume> = {}): LogicalVolume {
@@ -35,6 +36,7 @@ describe('what is in a volume group', () => {
         volume('root', { tags: OURS }),
       ]),
     )
+
     expect(contents.marks).toMatchObject({ pool: 'p1', name: 'data' })
     expect(contents.volumes.map((item) => item.uid)).toEqual(['a'])
     expect(contents.snapshots.map((item) => item.uid)).toEqual(['a'])
@@ -56,6 +58,7 @@ describe('what is in a volume group', () => {
         ],
       ),
     )
+
     expect(contents.marks.pool).toBe('p1')
     expect(contents.volumes.map((item) => item.uid)).toEqual(['a'])
     expect(contents.orphans).toEqual(['mine'])

@@ -40,6 +40,7 @@ export function readContents(pool: PoolConfig, group: VolumeGroup): LvmPoolConte
   const thinPool = group.volumes.find((one) => one.isThinPool && one.name === thinPoolName)
   const isInside = (one: LogicalVolume) =>
     thinPoolName === undefined || one.poolName === thinPoolName
+
   const items: Record<ItemKind, StoredItem[]> = { volume: [], snap: [] }
   const trash: TrashItem[] = []
   const unfinished: LogicalVolume[] = []
@@ -52,6 +53,7 @@ export function readContents(pool: PoolConfig, group: VolumeGroup): LvmPoolConte
     else if (item.role === 'unfinished') unfinished.push(volume)
     else items[item.role].push({ uid: item.uid, marks, volume })
   }
+
   return {
     group,
     thinPool,

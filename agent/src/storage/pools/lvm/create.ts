@@ -29,8 +29,10 @@ export async function createVolume(
   wanted: VolumeConfig,
   options: CallOptions,
 ): Promise<StoredItem> {
-  if (wanted.provisioned || (await listRecords(context, pool)).includes(wanted.uid))
+  if (wanted.provisioned || (await listRecords(context, pool)).includes(wanted.uid)) {
     throw lostVolumeError(pool, wanted.uid, rescueHints(contents, wanted.uid))
+  }
+
   const source = findSource(pool, contents, wanted)
   const deviceBytes = alignUp(wanted.sizeBytes, contents.group.extentBytes)
   const marks: LvmTags = {
@@ -40,13 +42,16 @@ export async function createVolume(
     size: sizeTagOf(contents.group, wanted.sizeBytes),
     backing: wanted.backing ? 'yes' : undefined,
   }
+
   const name = volumeDeviceName(wanted.uid)
   const volume = { name, marks, deviceBytes }
   await enableZeroing(context, contents, options)
+
   const isThin = contents.thinPool !== undefined
   const request = { what: `volume ${wanted.name}`, neededBytes: isThin ? 0 : deviceBytes }
   return withSpace(context, pool, contents, request, async () => {
     if (isThin) return createThin(context, contents, wanted.uid, volume, source, options)
+
     await createThick(context, pool, contents, volume, source, options)
     return stored(wanted.uid, marks, { name, sizeBytes: deviceBytes })
   })
@@ -66,11 +71,13 @@ async function createThin(
     await createThinVolume(context, contents, volume, options)
     return stored(uid, marks, { name, sizeBytes: deviceBytes, poolName })
   }
+
   // Larger than its source it becomes like any other volume, by growing.
   const { sizeBytes } = source.volume
   const sourceMarks = { ...marks, size: sizeBytes === deviceBytes ? marks.size : source.marks.size }
   const shared = { name, marks: sourceMarks, isActive: true }
   await createThinSnapshot(context, contents, source.volume, shared, options)
+
   const dataShare = takenBytes(source) / sizeBytes
   return stored(uid, sourceMarks, { name, sizeBytes, poolName, dataShare })
 }
@@ -84,15 +91,19 @@ async function createThick(
   options: CallOptions,
 ): Promise<void> {
   const group = contents.group.name
+
   const fill = async (path: string) => {
     const copiedBytes = source?.volume.sizeBytes ?? 0
-    if (source !== undefined)
+    if (source !== undefined) {
       await withActiveSnapshot(context, group, source.volume.name, (from) =>
         copyDevice(context, from, path, copiedBytes, options),
       )
+    }
+
     const rest = { offsetBytes: copiedBytes, sizeBytes: volume.deviceBytes }
     await zeroDevice(context, path, rest, options)
   }
+
   await createFilledVolume(context, pool, contents, { ...volume, isActive: true }, fill, options)
 }
 
@@ -103,11 +114,13 @@ function findSource(
 ): StoredItem | undefined {
   const uid = wanted.sourceSnapshotUid
   if (uid === undefined) return undefined
+
   const source = contents.snapshots.find((snapshot) => snapshot.uid === uid)
   if (source === undefined) {
     const problem = `volume ${wanted.name} starts from snapshot ${uid}`
     throw new KeelsonError('NOT_FOUND', `${problem}, which is not in pool ${pool.name}`)
   }
+
   const sizeBytes = sizeOf(contents.group, source)
   checkSource(wanted, { name: source.marks.name ?? uid, sizeBytes })
   return source
@@ -143,5 +156,6 @@ function stored(
     problems: [],
     ...facts,
   }
+
   return { uid, marks, volume }
 }

@@ -47,6 +47,7 @@ export async function isClaimed(group: string, name: string): Promise<boolean> {
     const claim = await ifExists(
       open(devicePath(group, name), constants.O_RDONLY | constants.O_EXCL),
     )
+
     await claim?.close()
     return false
   } catch (error) {
@@ -63,16 +64,20 @@ export async function zeroDevice(
   options: CallOptions,
 ): Promise<void> {
   if (offsetBytes >= sizeBytes) return
+
   const range = ['--offset', String(offsetBytes), '--length', String(sizeBytes - offsetBytes)]
   const args = ['--zeroout', '--step', String(ZERO_STEP_BYTES), ...range, path]
   const totalBytes = sizeBytes - offsetBytes
+
   const onProgress = (progress: CopyProgress): void => {
     const note = `zeroed ${formatSize(progress.copiedBytes)} of ${formatSize(totalBytes)}`
     options.onProgress?.({ ...progress, note })
   }
+
   await whileReporting(context, path, totalBytes, { onProgress }, () =>
     fill(context, 'blkdiscard', args, options),
   )
+
   // The tool leaves what it wrote in the disk's own cache.
   await using device = await open(path, 'r+')
   await device.sync()
@@ -111,13 +116,16 @@ async function whileReporting(
   work: () => Promise<void>,
 ): Promise<void> {
   if (onProgress === undefined) return work()
+
   const name = basename(await realpath(path))
   const before = readWrittenBytes(name)
+
   const report = () => {
     const writtenBytes = readWrittenBytes(name) - before
     onProgress({ copiedBytes: Math.min(writtenBytes, totalBytes), totalBytes })
     timer = context.clock.after(1_000, report)
   }
+
   let timer = context.clock.after(0, report)
   try {
     await work()

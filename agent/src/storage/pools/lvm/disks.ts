@@ -30,10 +30,16 @@ export async function createVolumeGroup(
 ): Promise<void> {
   const wanted = pool.disks ?? []
   await releasePendingDisks(context, pool)
+
   const disks = await checkDisksFree(context.runner, wanted, { wipe: pool.wipe ?? false, signal })
   await recordPendingDisks(context, pool, disks)
-  if (pool.wipe) for (const disk of disks) await wipeDisk(context.runner, disk, signal)
+
+  if (pool.wipe) {
+    for (const disk of disks) await wipeDisk(context.runner, disk, signal)
+  }
+
   context.step('disks checked')
+
   const { group } = requirePoolLocation(pool)
   await context.change(group, ['vgcreate', ...addTags(marks), group, ...disks], { signal })
   context.step('volume group created')
@@ -58,6 +64,7 @@ export async function releasePendingDisks(context: LvmContext, pool: PoolConfig)
   for (const disk of note?.disks ?? []) {
     const signatures = await unlessRefused(readSignatures(context.runner, disk))
     if (signatures?.length !== 1 || signatures[0]?.type !== 'LVM2_member') continue
+
     // LVM refuses where the disk is part of a group.
     await unlessRefused(context.change(group, ['pvremove', disk]))
     context.step('disk given back')

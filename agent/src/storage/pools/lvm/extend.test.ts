@@ -32,24 +32,30 @@ function fakeGroup(first: string, thin: boolean, crashAfter?: string) {
       sizeBytes: disks.length * SIZE_BYTES,
       volumes: thin ? [{ ...thinPool, sizeBytes: dataBytes, metadataBytes }] : [],
     }) as unknown as VolumeGroup
+
   const change = async (_: string, [tool, ...args]: readonly string[]) => {
     lines.push([tool, ...args].join(' '))
     if (tool === 'vgextend') disks = [...disks, ...args.slice(1).map(disk)]
     if (tool !== 'lvextend') return
+
     const bytes = Number(args[1]?.slice(1, -1))
     if (args[0] === '--size') dataBytes += bytes
     else metadataBytes += bytes
+
     disks = disks.map((one) =>
       args.includes(one.path) ? { ...one, freeBytes: one.freeBytes - bytes } : one,
     )
   }
+
   let isWhole = true
+
   const step = (name: string) => {
     if (isWhole && name === crashAfter) {
       isWhole = false
       throw new Error(`crash after: ${name}`)
     }
   }
+
   return { group, change, lines, step }
 }
 
@@ -66,6 +72,7 @@ async function setup(disks: readonly string[], directory: string, thin = false, 
     change: fake.change,
     step: fake.step,
   }
+
   const contents = () => readContents(pool, fake.group())
   return {
     pool,
@@ -96,9 +103,11 @@ describe('a pool that gets one more disk', () => {
       'metadata of the thin pool extended',
       'thin pool extended',
     ]
+
     for (const crash of [undefined, ...steps]) {
       const { contents, extend, lack } = await setup(loops.disks, loops.directory, true, crash)
       if (crash) await expect(extend()).rejects.toThrow('crash')
+
       await extend()
       expect(await lack()).toBeUndefined()
       expect(contents().thinPool).toMatchObject({
@@ -113,6 +122,7 @@ describe('a pool that gets one more disk', () => {
     const [, second = ''] = loops.disks
     const runner = createLocalRunner()
     await runner.run({ file: 'mkfs.ext4', args: ['-q', second], timeoutMs: 60_000 })
+
     const { extend, lines, pool } = await setup(loops.disks, loops.directory)
     Object.assign(pool, { wipe: true })
     await expect(extend()).rejects.toThrow(`disk ${second} is not empty: it has ext4`)

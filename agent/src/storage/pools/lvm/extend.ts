@@ -20,8 +20,10 @@ export async function describeExtension(
   contents: LvmPoolContents,
 ): Promise<string | undefined> {
   const idle = idleDisks(pool, contents)
-  if (idle.length > 0)
+  if (idle.length > 0) {
     return `the thin pool does not use ${idle.map(({ path }) => path).join(', ')}`
+  }
+
   return describeAddedDisks(await disksToAdd(pool, contents))
 }
 
@@ -40,12 +42,15 @@ export async function extendPool(
     const disks = await checkDisksFree(context.runner, added, { wipe: false, signal })
     await recordPendingDisks(context, pool, disks)
     context.step('new disks checked')
+
     const group = contents.group.name
     await context.change(group, ['vgextend', group, ...disks], options)
     context.step('volume group extended')
     current = await openPool(context, pool)
   }
+
   if (idleDisks(pool, current).length === 0) return current
+
   await extendThinPool(context, pool, current, options)
   return openPool(context, pool)
 }
@@ -57,6 +62,7 @@ function isExtensible(pool: PoolConfig, { group }: LvmPoolContents): boolean {
 
 async function disksToAdd(pool: PoolConfig, contents: LvmPoolContents): Promise<string[]> {
   if (!isExtensible(pool, contents)) return []
+
   const members = contents.group.disks.map(({ path }) => path)
   return findAddedDisks(pool.disks ?? [], members)
 }
@@ -78,11 +84,13 @@ async function extendThinPool(
   options: CallOptions,
 ): Promise<void> {
   const { group, thinPool } = contents
+
   const extend = async (option: string, bytes: number) => {
     const disks = idleDisks(pool, contents).map(({ path }) => path)
     const line = ['lvextend', option, `+${bytes}b`, pool.path, ...disks]
     await context.change(group.name, line, options)
   }
+
   const { extentBytes, sizeBytes } = group
   const { metadataBytes } = planThinPool({ freeBytes: sizeBytes, extentBytes })
   const addedBytes = metadataBytes - (thinPool?.metadataBytes ?? 0)
@@ -90,6 +98,7 @@ async function extendThinPool(
     await extend('--poolmetadatasize', addedBytes)
     context.step('metadata of the thin pool extended')
   }
+
   const left = idleDisks(pool, await openPool(context, pool))
   await extend(
     '--size',

@@ -27,6 +27,7 @@ export function parseHostFilter(text: string, canReplicate: boolean): HostFilter
       return [line.slice(0, end), line.slice(end + 1)] as const
     }),
   )
+
   return {
     globalFilter: patternsOf(settings.get('global_filter')),
     filter: patternsOf(settings.get('filter')),
@@ -52,11 +53,14 @@ export function lvmConfiguration(host: HostFilter): string {
   const quoted = [...REJECTED, ...loops, ...own].map(
     (pattern) => `"${pattern.replace(/["\\]/g, (character) => `\\${character}`)}"`,
   )
+
   const devices = `devices { global_filter=[${quoted.join(',')}] scan_lvs=0 issue_discards=0 }`
+
   // A write that waits for space in a thin pool blocks its VM, whereas a failed write can be
   // handled. LVM would archive its metadata for a month before each change; the latest backup is
   // still kept.
   const others = 'activation { error_when_full=1 } backup { archive=0 }'
+
   // LVM on Debian 13 would put errors in its report, where the agent does not look for them.
   return `${devices} ${others} log { report_command_log=0 }`
 }
@@ -81,5 +85,6 @@ function rejects(patterns: readonly string[]): boolean {
       return false
     }
   })
+
   return decisive?.startsWith('r') ?? false
 }

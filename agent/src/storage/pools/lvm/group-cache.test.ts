@@ -11,6 +11,7 @@ function counted() {
     clock,
     async () => ({ sizeBytes: ++count, volumes: [] as unknown }) as VolumeGroup,
   )
+
   const recent = async () => (await readings.recent('fast'))?.sizeBytes
   return { clock, readings, recent }
 }
@@ -28,6 +29,7 @@ describe('the last reading of a volume group', () => {
     await recent()
     await readings.whileChanging('fast', async () => undefined)
     expect(await recent()).toBe(2)
+
     const broken = readings.whileChanging('fast', () => Promise.reject(new Error('broken')))
     await expect(broken).rejects.toThrow('broken')
     expect(await recent()).toBe(3)
@@ -39,6 +41,7 @@ describe('the last reading of a volume group', () => {
     await recent()
     await readings.whileChanging('fast', async () => undefined, adds)
     expect(await readings.recent('fast')).toEqual({ sizeBytes: 1, volumes: [adds] })
+
     const broken = readings.whileChanging('fast', () => Promise.reject(new Error('broken')), adds)
     await expect(broken).rejects.toThrow('broken')
     expect(await readings.recent('fast')).toEqual({ sizeBytes: 2, volumes: [] })

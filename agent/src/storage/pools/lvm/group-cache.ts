@@ -29,12 +29,15 @@ export function createVolumeGroupCache(
 ): VolumeGroupCache {
   const clock = createSteadyClock(wall)
   const known = new Map<string, { readonly group: VolumeGroup; readonly readAt: number }>()
+
   /** Counts beginnings and ends: during a change, of which there is one at a time, it is odd. */
   const changes = new Map<string, number>()
+
   const noteChange = (name: string) => {
     known.delete(name)
     changes.set(name, (changes.get(name) ?? 0) + 1)
   }
+
   const readNow = coalesceCalls(async (name) => {
     const before = changes.get(name) ?? 0
     const readAt = clock.now()
@@ -43,6 +46,7 @@ export function createVolumeGroupCache(
     if (group && isWhole) known.set(name, { group, readAt })
     return group
   })
+
   return {
     read: readNow,
     async recent(name) {
@@ -53,11 +57,13 @@ export function createVolumeGroupCache(
       const last = known.get(name)
       noteChange(name)
       const result = await change().finally(() => noteChange(name))
-      if (last && adds)
+      if (last && adds) {
         known.set(name, {
           ...last,
           group: { ...last.group, volumes: [...last.group.volumes, adds] },
         })
+      }
+
       return result
     },
   }

@@ -24,6 +24,7 @@ export async function readGroup(
 /** LVM refuses to touch groups that share a name, and so do we: one of them is not ours. */
 function explainTwins(error: unknown, name: string): unknown {
   if (!(error instanceof KeelsonError) || !error.message.includes('Multiple VGs')) return error
+
   const problem = `several volume groups of this node are called ${name}`
   return new KeelsonError('FAILED_PRECONDITION', problem, {
     details: [...error.details, 'give one another name: vgrename <its uuid> <new name>'],
@@ -33,14 +34,17 @@ function explainTwins(error: unknown, name: string): unknown {
 /** Reads the host's filter on first use, and again if the caller passes `anew`. */
 export function createFilterReader(runner: CommandRunner): (anew?: boolean) => Promise<HostFilter> {
   let known: Promise<HostFilter> | undefined
+
   const read = async () => {
     const settings = ['global_filter', 'filter', 'use_devicesfile']
     const args = ['--type', 'full', ...settings.map((name) => `devices/${name}`)]
+
     // Older versions do not know the last one, say so, and print the others.
     const command = { file: 'lvmconfig', args, ...READ_COMMAND_LIMITS, acceptExitCodes: [0, 5] }
     const { stdout } = await runner.run(command)
     return parseHostFilter(stdout, existsSync('/sys/module/drbd'))
   }
+
   return (anew = false) => {
     if (known === undefined || anew) {
       const reading = read()
@@ -49,6 +53,7 @@ export function createFilterReader(runner: CommandRunner): (anew?: boolean) => P
         if (known === reading) known = undefined
       })
     }
+
     return known.then((filter) => ({ ...filter, volumeLoops: findVolumeLoopPaths() }))
   }
 }

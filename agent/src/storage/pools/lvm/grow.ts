@@ -35,6 +35,7 @@ export async function growVolume(
     )
     context.step('volume grown')
   }
+
   const size = sizeTagOf(group, sizeBytes)
   await changeVolumeTag(context, contents, item, 'size', size)
   return { ...item, marks: { ...marks, size }, volume: { ...volume, sizeBytes: deviceBytes } }
@@ -49,11 +50,13 @@ export async function changeVolumeTag(
   value: string | undefined,
 ): Promise<void> {
   if (marks[key] === value) return
+
   const tag = (text: string) => `keelson.${key}=${text}`
   const change = [
     ...(marks[key] === undefined ? [] : ['--deltag', tag(marks[key])]),
     ...(value === undefined ? [] : ['--addtag', tag(value)]),
   ]
+
   await context.change(group.name, ['lvchange', ...change, `${group.name}/${volume.name}`])
   context.step('mark changed')
 }
@@ -96,8 +99,10 @@ async function addZeros(
       options,
     )
     context.step('space zeroed')
+
     const spareNow = (await context.readGroup(group))?.volumes.find((one) => one.name === name)
     const ranges = spareNow?.ranges ?? []
+
     // Without them LVM would take any space, with old data on it.
     assert(ranges.length > 0, `LVM does not say where ${group}/${name} lies`)
     await context.changeTogether(group, async (run) => {

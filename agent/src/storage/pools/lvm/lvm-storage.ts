@@ -37,16 +37,20 @@ function createContext(options: DriverOptions): LvmContext {
   const { runner } = options
   const hostFilter = createFilterReader(runner)
   const queue = createKeyedQueue(Number.POSITIVE_INFINITY)
+
   const run = async (line: readonly string[], signal?: AbortSignal) => {
     signal?.throwIfAborted()
     await runLvmTool(runner, lvmConfiguration(await hostFilter()), line, WRITE_COMMAND_LIMITS)
   }
+
   const shared = driverContext(options)
   const readings = createVolumeGroupCache(shared.clock, (name) =>
     readGroup(runner, hostFilter, name),
   )
+
   const changeGroup = <T>(group: string, work: () => Promise<T>, adds?: LogicalVolume) =>
     queue.run(group, () => readings.whileChanging(group, work, adds))
+
   return {
     ...shared,
     hostFilter,

@@ -32,13 +32,15 @@ const KIB = 1024
 export function parseItemName(name: string): ItemName | undefined {
   const [, role, uid] = PLAIN.exec(name) ?? []
   if (role !== undefined && uid !== undefined) return { role: role as ItemKind, uid }
+
   const [, removedAt, takenKib] = TRASH.exec(name) ?? []
-  if (removedAt !== undefined)
+  if (removedAt !== undefined) {
     return { role: 'trash', removedAt: Number(removedAt), takenBytes: Number(takenKib) * KIB }
+  }
+
   return UNFINISHED.test(name) ? { role: 'unfinished' } : undefined
 }
 
-/** Name of a snapshot. */
 export function snapshotName(uid: string): string {
   return `snap.${uid}`
 }

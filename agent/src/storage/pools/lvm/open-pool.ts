@@ -10,8 +10,10 @@ import { type LvmPoolLocation, parsePoolLocation } from './names.ts'
 export function requirePoolLocation(pool: PoolConfig): LvmPoolLocation {
   assert(pool.kind === 'LVM' || pool.kind === 'LVM_THIN', `LVM keeps no ${pool.kind} pools`)
   checkUid('pool', pool.uid)
+
   const place = parsePoolLocation(pool)
   if (place !== undefined) return place
+
   const wanted = pool.kind === 'LVM' ? '"group"' : '"group/thin-pool"'
   const problem = `pool path ${JSON.stringify(pool.path)} is not of the form ${wanted}`
   throw new KeelsonError('INVALID_ARGUMENT', problem)
@@ -35,6 +37,7 @@ export async function openPool(
 ): Promise<LvmPoolContents> {
   const contents = await readPoolLocation(context, pool, read)
   if (contents?.marks.pool === undefined) throw vanishedPoolError(pool)
+
   checkPoolTags(pool, contents)
   return contents
 }
@@ -47,7 +50,10 @@ export function checkPoolTags(pool: PoolConfig, { marks }: LvmPoolContents): voi
       `${poolPathNoun(pool.kind)} ${pool.path} ${problem}`,
     )
   }
-  if (marks.pool !== pool.uid || marks.cluster !== pool.clusterId)
+
+  if (marks.pool !== pool.uid || marks.cluster !== pool.clusterId) {
     refuse(`belongs to pool ${marks.name} (${marks.pool}) of cluster ${marks.cluster}`)
+  }
+
   if (marks.kind !== pool.kind) refuse(`is of kind ${marks.kind}, not ${pool.kind}`)
 }

@@ -42,13 +42,16 @@ export async function preparePool(
   const host = await context.hostFilter(true)
   const record = await readPoolRecord(context.stateDirectory, pool)
   checkPoolRecord(pool, record)
+
   let contents = await readPoolLocation(context, pool)
   if (contents?.marks.pool === undefined) {
     requireNewPool(pool, record)
     await preparePoolLocation(context, pool, contents, options)
     contents = await openPool(context, pool)
   }
+
   checkPoolTags(pool, contents)
+
   if (contents.thinPool !== undefined && contents.thinPool.dataShare === undefined) {
     // Only an active thin pool reports its usage.
     const path = `${place.group}/${place.thinPool}`
@@ -56,10 +59,14 @@ export async function preparePool(
     await context.change(place.group, line, options)
     contents = await openPool(context, pool)
   }
+
   if (record?.phase !== 'prepared') await writePoolRecord(context.stateDirectory, pool, 'prepared')
+
   context.step('pool recorded')
   if (await enableZeroing(context, contents, options)) contents = await openPool(context, pool)
+
   await disableAutoactivation(context, contents, options)
+
   // Last, because the pool works also without the disks that cannot be added.
   contents = await extendPool(context, pool, contents, options)
   await clearPendingDisks(context, pool)
@@ -83,6 +90,7 @@ export async function listPool(
     listRecords(context, pool),
     Promise.all(contents.volumes.map((item) => describeVolume(context, contents.group, item))),
   ])
+
   return {
     state: { ...describePool(pool, contents, host), ...(repair && { repair }) },
     volumes,
@@ -107,11 +115,14 @@ export async function removePool(
     if (!isLost) await finishRemoval(context, pool, contents)
     return forget(context, pool)
   }
+
   checkPoolTags(pool, contents)
+
   const records = await listRecords(context, pool)
   const uids = new Set([...contents.volumes.map((volume) => volume.uid), ...records])
   checkPoolEmpty(pool, uids.size, contents.snapshots.length)
   await emptyTrash(context, pool, ALL_TRASH_CUTOFF, options.signal)
+
   const left = await openPool(context, pool)
   checkNothingOpen(pool, left)
   await writePoolRecord(context.stateDirectory, pool, 'removing')
@@ -153,6 +164,7 @@ async function releasePlace(
     const line = ['lvchange', '--setactivationskip', 'n', ...deleteTags(thinPool.tags), path]
     await context.change(group.name, line)
   }
+
   context.step('pool released')
 }
 
@@ -171,6 +183,7 @@ async function finishRemoval(
     if (group.volumes.length === 0 && !isShared) await removeVolumeGroup(context, pool, group)
     else await context.change(group.name, ['vgchange', ...deleteTags(tags), group.name])
   }
+
   await releasePendingDisks(context, pool)
 }
 

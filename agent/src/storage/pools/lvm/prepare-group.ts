@@ -23,29 +23,37 @@ export async function preparePoolLocation(
   const place = requirePoolLocation(pool)
   const hasDisks = (pool.disks ?? []).length > 0
   const isOwn = found !== undefined && parseLvmTags(found.group.tags).made === pool.uid
-  if (hasDisks && found !== undefined && !isOwn)
+  if (hasDisks && found !== undefined && !isOwn) {
     throw new KeelsonError('FAILED_PRECONDITION', `volume group ${place.group} already exists`, {
       details: ['omit the disks to adopt it, or choose another volume group name'],
     })
-  if (!hasDisks && found === undefined)
+  }
+
+  if (!hasDisks && found === undefined) {
     throw new KeelsonError('FAILED_PRECONDITION', `there is no volume group ${place.group}`, {
       details: ['specify disks to create it on, or name an existing volume group'],
     })
+  }
+
   if (place.thinPool === undefined) {
     const marks = { ...poolMarks(pool), made: hasDisks ? pool.uid : undefined }
     if (found === undefined) return createVolumeGroup(context, pool, marks, options)
+
     await context.change(place.group, ['vgchange', ...addTags(marks), place.group], options)
   } else {
     if (found === undefined) {
       const marks = { cluster: pool.clusterId, made: pool.uid }
       await createVolumeGroup(context, pool, marks, options)
     }
-    if (found?.thinPool === undefined) await makeThinPool(context, pool, hasDisks, options)
-    else {
+
+    if (found?.thinPool === undefined) {
+      await makeThinPool(context, pool, hasDisks, options)
+    } else {
       const line = ['lvchange', ...addTags(poolMarks(pool)), pool.path]
       await context.change(place.group, line, options)
     }
   }
+
   context.step('pool marked')
 }
 
@@ -58,12 +66,16 @@ async function makeThinPool(
 ): Promise<void> {
   const { group: groupName, thinPool = '' } = requirePoolLocation(pool)
   const group = await context.readGroup(groupName)
-  if (!isWanted || group === undefined)
+  if (!isWanted || group === undefined) {
     throw new KeelsonError('FAILED_PRECONDITION', `there is no thin pool ${pool.path}`, {
       details: [`create it with: lvcreate --type thin-pool -l 90%FREE -n ${thinPool} ${groupName}`],
     })
-  if (group.volumes.some((volume) => volume.name === thinPool))
+  }
+
+  if (group.volumes.some((volume) => volume.name === thinPool)) {
     throw new KeelsonError('FAILED_PRECONDITION', `${pool.path} is not a thin pool`)
+  }
+
   const layout = planThinPool(group)
   const sizes = [
     '--size',
@@ -75,6 +87,7 @@ async function makeThinPool(
     '--poolmetadataspare',
     'y',
   ]
+
   const behaviour = ['--zero', 'y', '--discards', 'passdown']
   const identity = ['--name', thinPool, ...addTags(poolMarks(pool))]
   const line = ['lvcreate', '--yes', '--type', 'thin-pool', ...identity, ...sizes, ...behaviour]

@@ -87,6 +87,7 @@ export function parseReport(text: string): VolumeGroup | undefined {
   const sections = report[0]
   const group = sections?.vg?.[0]
   if (sections === undefined || group === undefined) return undefined
+
   const segments = Map.groupBy(sections.seg ?? [], (segment) => segment.lv_name)
   return {
     name: group.vg_name ?? '',

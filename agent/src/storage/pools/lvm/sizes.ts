@@ -78,26 +78,36 @@ function groupWarnings(group: VolumeGroup): string[] {
 
 function thinPoolWarnings(group: VolumeGroup, pool: LogicalVolume): string[] {
   const path = `${group.name}/${pool.name}`
-  if (pool.dataShare === undefined || pool.metadataShare === undefined)
+  if (pool.dataShare === undefined || pool.metadataShare === undefined) {
     return [`thin pool ${path} is not active: its free space is not known`]
+  }
+
   const warnings = pool.problems.map(
     (problem) => `LVM reports a problem with thin pool ${path}: ${problem}`,
   )
-  if (pool.dataShare >= DATA_ALARM)
+  if (pool.dataShare >= DATA_ALARM) {
     warnings.push(
       `${percent(pool.dataShare)} of thin pool ${path} is used: writes fail when it is full`,
     )
-  if (pool.metadataShare >= METADATA_ALARM)
+  }
+
+  if (pool.metadataShare >= METADATA_ALARM) {
     warnings.push(
       `${percent(pool.metadataShare)} of the metadata of thin pool ${path} is used: ` +
         `run lvextend --poolmetadatasize +1G ${path}`,
     )
-  if (!pool.errorsWhenFull)
+  }
+
+  if (!pool.errorsWhenFull) {
     warnings.push(
       `writes to thin pool ${path} hang when it is full: lvchange --errorwhenfull y ${path}`,
     )
-  if (!pool.zeroes)
+  }
+
+  if (!pool.zeroes) {
     warnings.push(`thin pool ${path} shows old data to new volumes: run lvchange --zero y ${path}`)
+  }
+
   return warnings
 }
 

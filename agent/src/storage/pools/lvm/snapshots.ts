@@ -32,17 +32,21 @@ export async function createSnapshot(
 ): Promise<SnapshotState> {
   options.signal?.throwIfAborted()
   checkSnapshot(snapshot)
+
   const isThin = pool.kind === 'LVM_THIN'
+
   // Writes may be suspended during this call. A thin snapshot needs no space, so it relies on
   // nothing that could be stale.
   const contents = await openPool(context, pool, isThin ? context.recentGroup : context.readGroup)
   const existing = contents.snapshots.find((one) => one.uid === snapshot.uid)
   if (existing !== undefined) return sameSnapshot(describeSnapshot(contents, existing), snapshot)
+
   const volume = contents.volumes.find((one) => one.uid === snapshot.volumeUid)
   if (volume === undefined) {
     const problem = `volume ${snapshot.volumeUid} is not in pool ${pool.name}`
     throw new KeelsonError('NOT_FOUND', problem)
   }
+
   const marks: LvmTags = {
     pool: pool.uid,
     cluster: pool.clusterId,
@@ -52,6 +56,7 @@ export async function createSnapshot(
     size: volume.marks.size,
     taken: isThin ? String(takenBytes(volume)) : undefined,
   }
+
   const name = snapshotName(snapshot.uid)
   if (isThin) {
     const shared = { name, marks, isActive: false }
@@ -59,12 +64,14 @@ export async function createSnapshot(
     await withSpace(context, pool, contents, request, () =>
       createThinSnapshot(context, contents, volume.volume, shared, options),
     )
-  } else await copyVolume(context, pool, contents, volume, { uid: snapshot.uid, marks }, options)
+  } else {
+    await copyVolume(context, pool, contents, volume, { uid: snapshot.uid, marks }, options)
+  }
+
   const made = { uid: snapshot.uid, marks, volume: { ...volume.volume, name } }
   return describeSnapshot(contents, made)
 }
 
-/** Describes a snapshot. */
 export function describeSnapshot(
   { group, thinPool }: LvmPoolContents,
   item: StoredItem,
@@ -91,6 +98,7 @@ async function copyVolume(
   const { name: group, extentBytes } = contents.group
   const deviceBytes = volume.sizeBytes
   const frozen = frozenName(snapshot.uid)
+
   // Each chunk that is overwritten meanwhile is kept, with a note of where it was.
   const fullBytes = alignUp(deviceBytes * (1 + FROZEN_NOTES), extentBytes) + extentBytes
   const leastBytes = Math.min(fullBytes, alignUp(deviceBytes * LEAST_FROZEN, extentBytes))
@@ -100,9 +108,11 @@ async function copyVolume(
     what: `snapshot ${snapshot.marks.name}`,
     neededBytes: deviceBytes + frozenBytes,
   }
+
   await withSpace(context, pool, contents, request, () =>
     withTemporaryVolume(context, pool, contents, frozen, async () => {
       if (!volume.isActive) await activateVolume(context, group, volume.name)
+
       const tags = addTags({ pool: pool.uid, cluster: pool.clusterId })
       const view = ['--snapshot', '--size', `${frozenBytes}b`, '--name', frozen, ...tags]
       await context.change(
@@ -111,7 +121,9 @@ async function copyVolume(
         options,
       )
       context.step('volume frozen')
+
       const copy = { ...snapshot, name: snapshotName(snapshot.uid), deviceBytes, isActive: false }
+
       const fill = async (path: string) => {
         try {
           await copyDevice(context, devicePath(group, frozen), path, deviceBytes, options)
@@ -119,6 +131,7 @@ async function copyVolume(
           if (!options.signal?.aborted) await checkFrozen(context, group, frozen, frozenBytes)
         }
       }
+
       await createFilledVolume(context, pool, contents, copy, fill, options)
     }),
   )
@@ -134,6 +147,7 @@ async function checkFrozen(
 ): Promise<void> {
   const view = (await context.readGroup(group))?.volumes.find((one) => one.name === frozen)
   if (view?.dataShare !== undefined && view.dataShare < 1 && view.isActive) return
+
   const problem = `more than ${formatSize(frozenBytes)} were written while the volume was copied`
   throw new KeelsonError('RESOURCE_EXHAUSTED', problem)
 }
@@ -148,6 +162,7 @@ export async function readSnapshot(
   const { group, snapshots } = await openPool(context, pool)
   const snapshot = snapshots.find((one) => one.uid === uid)
   if (snapshot === undefined) throw missingSnapshotError(pool, uid)
+
   await withActiveSnapshot(context, group.name, snapshot.volume.name, read)
 }
 

@@ -53,17 +53,22 @@ export async function createLvmHarness(
     await writeFile(image, '')
     await truncate(image, CAPACITY_BYTES / images.length)
   }
+
   const attach = async () => {
     const devices: string[] = []
     for (const image of images) devices.push(await runTool('losetup', '--find', '--show', image))
     return devices
   }
+
   const disks = await attach()
   if (origin === 'adopted') {
     await runTool('vgcreate', group, ...disks)
-    if (kind === 'LVM_THIN')
+
+    if (kind === 'LVM_THIN') {
       await runTool('lvcreate', '--type', 'thin-pool', '-l', '90%FREE', '-n', 'thin', group)
+    }
   }
+
   const pool: PoolConfig = {
     uid: 'pool-a',
     name: 'local',
@@ -72,11 +77,14 @@ export async function createLvmHarness(
     clusterId: 'cluster-a',
     ...(origin === 'made' && { disks }),
   }
+
   const deviceDirectory = join(work, 'devices')
+
   const detach = async () => {
     await runTool('vgchange', '--activate', 'n', group)
     await runTool('losetup', '--detach', ...disks)
   }
+
   let now = Date.now()
   const clock: Clock = { now: () => now, after: systemClock.after }
   let ran: string[] = []
@@ -86,6 +94,7 @@ export async function createLvmHarness(
       return runner.run(command)
     },
   }
+
   const crashedAfter = new Set<string>()
   const createDriver = (onStep?: DriverOptions['onStep']) =>
     createLvmStorage({
@@ -96,6 +105,7 @@ export async function createLvmHarness(
       trashHoldMs: TRASH_HOLD_MS,
       ...(onStep && { onStep }),
     })
+
   return {
     pool,
     group,
@@ -106,6 +116,7 @@ export async function createLvmHarness(
     createCrashingDriver: () =>
       createDriver((step) => {
         if (crashedAfter.has(step)) return
+
         crashedAfter.add(step)
         throw new Error(`crash after: ${step}`)
       }),
@@ -114,6 +125,7 @@ export async function createLvmHarness(
       const driver = createDriver((step) => {
         if (step === 'space allocated') abort.abort(new KeelsonError('CANCELLED', 'enough'))
       })
+
       const { signal } = abort
       return {
         ...driver,
@@ -150,6 +162,7 @@ export async function createLvmHarness(
     },
     async hidePool() {
       await detach()
+
       return async () => {
         await attach()
       }
@@ -171,8 +184,11 @@ export async function createLvmHarness(
     async close() {
       const groups = await runTool('vgs', '--noheadings', '-o', 'name')
       if (groups.split(/\s+/).includes(group)) await runTool('vgremove', '--force', '--yes', group)
-      for (const loop of findLoops((file) => file.startsWith(`${work}/`)))
+
+      for (const loop of findLoops((file) => file.startsWith(`${work}/`))) {
         await runTool('losetup', '--detach', loop.path)
+      }
+
       await rm(work, { recursive: true, force: true })
     },
   }

@@ -53,8 +53,10 @@ export async function emptyTrash(
       .map((volume) => ({ volume, takenBytes: takenBytes({ marks: {}, volume }) })),
   ]
   if (due.length === 0) return { removedCount: 0, freedBytes: 0 }
+
   const volumes = due.map((item) => item.volume)
   await destroyLogicalVolumes(context, pool, before.group.name, volumes, signal)
+
   const left = new Set((await openPool(context, pool)).group.volumes.map((volume) => volume.name))
   const gone = due.filter((item) => !left.has(item.volume.name))
   return {
@@ -84,10 +86,14 @@ export async function destroyLogicalVolumes(
       const others = idle.filter((volume) => !isFrozen(volume))
       const active = others.filter((volume) => volume.isActive)
       // A frozen view is active as long as its volume, so it goes as it is.
-      if (frozen.length > 0)
+      if (frozen.length > 0) {
         await unlessHeld(run(['lvremove', '--yes', ...selection(pool, frozen), group]))
-      if (active.length > 0)
+      }
+
+      if (active.length > 0) {
         await unlessHeld(run(['lvchange', '--activate', 'n', ...selection(pool, active), group]))
+      }
+
       if (others.length > 0) await unlessHeld(run(['lvremove', ...selection(pool, others), group]))
     })
     context.step('trash destroyed')

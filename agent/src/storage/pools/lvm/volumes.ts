@@ -32,16 +32,22 @@ export async function ensureVolume(
   const wanted = checkVolume(volume)
   const contents = await openPool(context, pool)
   if (!wanted.backing) await checkDeviceLink(context.deviceDirectory, wanted)
+
   let item = contents.volumes.find((one) => one.uid === wanted.uid)
   item ??= await createVolume(context, pool, contents, wanted, options)
-  if (item.marks.name !== wanted.name)
+
+  if (item.marks.name !== wanted.name) {
     throw new KeelsonError('ALREADY_EXISTS', `volume ${wanted.uid} is called ${item.marks.name}`)
+  }
+
   await recordVolume(context, pool, wanted.uid)
   context.step('volume recorded')
+
   if (sizeOf(contents.group, item) < wanted.sizeBytes) {
     await thaw(context, pool, contents, item)
     item = await growVolume(context, pool, contents, item, wanted.sizeBytes, options)
   }
+
   item = await attachVolume(context, contents, item, wanted)
   return describeVolume(context, contents.group, item)
 }
@@ -60,11 +66,16 @@ async function attachVolume(
     await activateVolume(context, group, volume.name)
     context.step('volume activated')
   }
+
   const backing = isBacking ? 'yes' : undefined
   if (isBacking || unlinked) await removeDeviceLink(context.deviceDirectory, named)
+
   await changeVolumeTag(context, contents, item, 'backing', backing)
-  if (!isBacking && !unlinked)
+
+  if (!isBacking && !unlinked) {
     await ensureDeviceLink(context.deviceDirectory, named, devicePath(group, volume.name))
+  }
+
   context.step('volume linked')
   return { uid, marks: { ...marks, backing }, volume: { ...volume, isActive: true } }
 }
@@ -106,15 +117,18 @@ export async function removeVolume(
 ): Promise<void> {
   options.signal?.throwIfAborted()
   checkUid('volume', uid)
+
   const contents = await openPool(context, pool)
   const item = contents.volumes.find((one) => one.uid === uid)
   if (item !== undefined) {
     await thaw(context, pool, contents, item)
     if (item.volume.isActive) await detachVolume(context, contents, item)
+
     await removeDeviceLink(context.deviceDirectory, { uid, name: nameOf(item) })
     context.step('volume unlinked')
     await moveToTrash(context, contents, item)
   }
+
   await forgetVolume(context, pool, uid)
   context.step('volume forgotten')
 }
@@ -127,6 +141,7 @@ async function detachVolume(
 ): Promise<void> {
   const { name } = item.volume
   if (await isClaimed(group.name, name)) throw await deviceInUse(group.name, name, nameOf(item))
+
   try {
     // LVM waits some seconds for those that only look, such as udev.
     await context.change(group.name, ['lvchange', '--activate', 'n', `${group.name}/${name}`])
@@ -134,6 +149,7 @@ async function detachVolume(
     if (!isCode(error, 'FAILED_PRECONDITION') || error.reason !== 'in-use') throw error
     throw await deviceInUse(group.name, name, nameOf(item))
   }
+
   context.step('volume deactivated')
 }
 

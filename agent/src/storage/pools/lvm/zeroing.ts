@@ -18,6 +18,7 @@ export async function enableZeroing(
   options: CallOptions,
 ): Promise<boolean> {
   if (thinPool === undefined || thinPool.zeroes) return false
+
   const path = `${group.name}/${thinPool.name}`
   await context.change(group.name, ['lvchange', '--zero', 'y', path], options)
   context.step('zeroing enabled')

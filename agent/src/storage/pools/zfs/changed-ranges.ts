@@ -21,6 +21,7 @@ export async function scanSnapshot(
   { baseUid, onRange, signal }: ScanOptions,
 ): Promise<ScanResult> {
   const { snapshots } = await openPool(context, pool)
+
   function datasetOf(wanted: string): string {
     const snapshot = snapshots.find((one) => one.uid === wanted)
     if (snapshot === undefined) throw missingSnapshotError(pool, wanted)
@@ -34,6 +35,7 @@ export async function scanSnapshot(
   await parseSendRecords(records, (kind, offsetBytes, lengthBytes) => {
     if (kind === 'Data' || baseUid !== undefined) onRange(kind, offsetBytes, lengthBytes)
   })
+
   return { tracksChanges: true }
 }
 
@@ -48,12 +50,16 @@ export async function parseSendRecords(
     const summary = /Total DRR_(?:WRITE\w*|FREE) records = (\d+)/.exec(line)
     if (summary) total = (total ?? 0) + Number(summary[1])
     if (/^(WRITE\w*|FREE) object = \d+ /.test(line)) seen++
+
     const type = DATA_RECORD.exec(line)?.[1]
     if (type === undefined) continue
+
     const range = / offset = (\d+) (?:logical_size|length) = (-1|\d+)\b/.exec(line)
     if (!range) throw new KeelsonError('INTERNAL', `unexpected output of zstream: ${line}`)
+
     const lengthBytes = range[2] === '-1' ? Infinity : Number(range[2])
     onRange(type === 'FREE' ? 'Zero' : 'Data', Number(range[1]), lengthBytes)
   }
+
   if (seen !== total) throw new KeelsonError('INTERNAL', 'the output of zstream is incomplete')
 }

@@ -21,6 +21,7 @@ describe('a failed run', () => {
     ["cannot open 'tank': pool I/O is currently suspended", 'UNAVAILABLE'],
     ['something new', 'FAILED_PRECONDITION'],
   ]
+
   it.each(failures)('%s', (stderr, code, reason) => {
     expect(explainFailure(['zfs', 'verb', 'tank/a'], `${stderr}\nmore\n`)).toMatchObject({
       code,
@@ -37,6 +38,7 @@ describe('a failed run', () => {
     const stderr = `cannot import 'tank': pool was previously in use from another system.
 Last accessed by rack-a-1 (hostid=1f2e3d4c) at Tue May  5 10:00:00 2026
 The pool can be imported, use 'zpool import -f' to import the pool.`
+
     expect(parseLastHost(explainFailure(['zpool', 'import', 'tank'], stderr))).toBe('rack-a-1')
   })
 })

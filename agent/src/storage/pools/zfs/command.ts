@@ -48,7 +48,7 @@ export function explainFailure(line: readonly string[], stderr: string): Keelson
   const [file, verb] = line
   const lines = stderr.split('\n').filter((text) => text.trim() !== '')
   const missing = /modules? (are|is) not loaded|modprobe/.test(stderr)
-  if (missing)
+  if (missing) {
     return new KeelsonError(
       'FAILED_PRECONDITION',
       'this kernel has no ZFS (Debian package zfs-dkms)',
@@ -56,6 +56,8 @@ export function explainFailure(line: readonly string[], stderr: string): Keelson
         details: lines,
       },
     )
+  }
+
   const [, code, reason] = MEANINGS.find(([text]) => text.test(stderr)) ?? UNKNOWN_MEANING
   return new KeelsonError(code, `${file} ${verb} failed: ${lines[0] ?? 'no error output'}`, {
     ...(reason && { reason }),

@@ -19,6 +19,7 @@ function line(name: string, type: string, fields: Readonly<Record<string, string
     'keelson:kind': 'ZFS_THIN',
     'keelson:name': 'local',
   }
+
   const values: Record<string, string> = { name, type, ...inherited, ...fields }
   return DATASET_COLUMNS.split(',')
     .map((column) => values[column] ?? '-')
@@ -81,6 +82,7 @@ describe('the contents of a pool', () => {
       'tank/keelson/volume.a@old',
       'tank/keelson/volume.a@young',
     ])
+
     const clones = findSnapshotClones(contents, 'tank/keelson/volume.a@old')
     expect(clones.map((clone) => clone.name)).toEqual(['tank/keelson/volume.b'])
   })

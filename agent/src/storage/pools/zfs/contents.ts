@@ -48,14 +48,18 @@ export function classifyDatasets(
   const baseName = baseOf(pool)
   const base = datasets.find((dataset) => dataset.name === baseName)
   if (base?.marks.pool === undefined) return undefined
+
   checkOwner(pool, base)
+
   const volumes: StoredVolume[] = []
   const snapshots: StoredSnapshot[] = []
   const trash: TrashItem[] = []
   const husks: Dataset[] = []
   const foreign: string[] = []
+
   const visit = (dataset: Dataset) => {
     if (foreign.some((name) => isInside(dataset.name, name))) return
+
     const [volumeName = '', snapshotName] = dataset.name.slice(baseName.length + 1).split('@')
     const isSnapshot = snapshotName !== undefined
     const said = isSnapshot ? parseSnapshotName(snapshotName) : parseVolumeName(volumeName)
@@ -66,18 +70,26 @@ export function classifyDatasets(
     else if (said.state === 'trash') trash.push({ dataset, removedAt: said.removedAt })
     else (isSnapshot ? snapshots : volumes).push({ uid: said.uid, dataset })
   }
-  for (const dataset of datasets) if (dataset !== base) visit(dataset)
+
+  for (const dataset of datasets) {
+    if (dataset !== base) visit(dataset)
+  }
+
   const orphans = foreign.map((name) => name.slice(pool.path.length + 1)).sort()
   return { base, volumes, snapshots, trash, husks, orphans, datasets }
 }
 
 function checkOwner(pool: PoolConfig, base: Dataset): void {
   const { pool: uid, cluster, name, kind } = base.marks
+
   const refuse = (problem: string) => {
     throw new KeelsonError('FAILED_PRECONDITION', `dataset ${base.name} ${problem}`)
   }
-  if (uid !== pool.uid || cluster !== pool.clusterId)
+
+  if (uid !== pool.uid || cluster !== pool.clusterId) {
     refuse(`belongs to pool ${name} (${uid}) of cluster ${cluster}`)
+  }
+
   if (kind !== pool.kind) refuse(`is of kind ${kind}, not ${pool.kind}`)
 }
 

@@ -29,14 +29,17 @@ export async function createVolume(
   volume: VolumeConfig,
   options: CallOptions,
 ): Promise<void> {
-  if (volume.provisioned || (await listRecords(context, pool)).includes(volume.uid))
+  if (volume.provisioned || (await listRecords(context, pool)).includes(volume.uid)) {
     throw lostVolumeError(pool, volume.uid, [])
+  }
+
   const target = `${baseOf(pool)}/${volumeName(volume.uid)}`
   const marks = markVolume(context, volume)
   if (isBegun(contents, target, volume)) {
     await runZfsTool(context.runner, 'zfs', ['set', ...marks, target], options)
     return
   }
+
   const properties = marks.flatMap((mark) => ['-o', mark])
   const neededBytes = isThin(pool.kind) ? 0 : reservationBytes(volume.sizeBytes)
   await withSpace(context, pool, contents, { what: `volume ${volume.name}`, neededBytes }, () =>
@@ -64,6 +67,7 @@ function markVolume(context: ZfsContext, volume: VolumeConfig): string[] {
 function isBegun(contents: ZfsPoolContents, target: string, volume: VolumeConfig): boolean {
   const begun = contents.datasets.find((dataset) => dataset.name === target)
   if (begun?.type !== 'volume' || begun.marks.volume !== undefined) return false
+
   const source = contents.snapshots.find((snapshot) => snapshot.uid === volume.sourceSnapshotUid)
   const isSame = begun.origin === source?.dataset.name
   return isSame && begun.writtenBytes <= EMPTY_BYTES && snapshotsOn(contents, target).length === 0
@@ -98,7 +102,9 @@ async function cloneSource(
       const what = `volume ${volume.name} starts from snapshot ${volume.sourceSnapshotUid}`
       throw new KeelsonError('NOT_FOUND', `${what}, which is not in pool ${pool.name}`)
     }
+
     checkSource(volume, describeSnapshot(source))
+
     const args = ['clone', ...clone.properties, source.dataset.name, clone.target]
     try {
       await runZfsTool(context.runner, 'zfs', args, { signal })
@@ -107,6 +113,7 @@ async function cloneSource(
       // Emptying the trash may have moved the snapshot to another volume.
       if (!isCode(error, 'NOT_FOUND') || tries === SOURCE_TRIES) throw error
     }
+
     now = await openPool(context, pool)
   }
 }

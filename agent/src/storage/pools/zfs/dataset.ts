@@ -59,8 +59,10 @@ export function parseDatasets(text: string): Dataset[] {
 
 function parseDataset(line: string): Dataset {
   const fields = line.split('\t')
-  if (fields.length !== COLUMNS.length + MARKS.length)
+  if (fields.length !== COLUMNS.length + MARKS.length) {
     throw new KeelsonError('INTERNAL', `zfs list printed ${JSON.stringify(line)}`)
+  }
+
   const text = (column: string) => fields[COLUMNS.indexOf(column)] ?? '-'
   const number = (column: string) => (/^\d+$/.test(text(column)) ? Number(text(column)) : 0)
   const marks = MARKS.map(([key], index) => [key, fields[COLUMNS.length + index]] as const)

@@ -44,8 +44,10 @@ export async function waitForDevice(
     const device = await readKernelDevice(dataset.name)
     if (device !== undefined && (await isDeviceOf(context, device, dataset))) return device
     if (waitedMs % UDEV_MS === UDEV_MS - POLL_MS) await askUdevAgain(context)
+
     await sleep(context.clock, POLL_MS, signal)
   }
+
   const path = zvolPath(dataset.name)
   throw new KeelsonError('UNAVAILABLE', `${path} did not appear in ${NODE_TIMEOUT_MS / 1_000} s`, {
     details: ['check that udev is running and has the ZFS rules'],
@@ -64,10 +66,12 @@ async function askUdevAgain({ runner }: ZfsContext): Promise<void> {
 
 async function isDeviceOf(context: ZfsContext, device: string, dataset: Dataset): Promise<boolean> {
   if (context.knownDevices.get(dataset.guid) === device) return true
+
   const acceptExitCodes = [0, 1, 2]
   const command = { file: IDENTIFY, args: [device], timeoutMs: 30_000, acceptExitCodes }
   const { stdout } = await context.runner.run(command)
   if (stdout.trim() !== dataset.name) return false
+
   context.knownDevices.set(dataset.guid, device)
   return true
 }
@@ -83,21 +87,26 @@ export async function whileUnused<T>(
 ): Promise<T> {
   const device = await readKernelDevice(volume.datasetName)
   if (device === undefined) return action()
+
   const inUse = (details: readonly string[]) =>
     new KeelsonError('FAILED_PRECONDITION', `volume ${volume.name} is in use`, {
       reason: 'in-use',
       details,
     })
+
   const claim = await openExclusively(device)
   if (claim === undefined) throw inUse(await describeHolders(device))
+
   try {
     // Programs such as hypervisors open a device without claiming it.
     for (let waitedMs = 0; ; waitedMs += POLL_MS) {
       const openers = await findOpeners(device)
       if (openers.length === 0) break
       if (waitedMs >= OPENERS_TIMEOUT_MS) throw inUse(openers)
+
       await sleep(context.clock, POLL_MS)
     }
+
     return await action()
   } finally {
     await claim.close()

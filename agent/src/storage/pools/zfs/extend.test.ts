@@ -16,17 +16,22 @@ function setup(disks: readonly string[], directory: string, group?: string, heal
   const local = createLocalRunner()
   const values: Record<string, string> = { name: 'tank', [PROPERTIES.madeFor]: 'p1' }
   const dataset = DATASET_COLUMNS.split(',').map((column) => values[column] ?? '-')
+
   const answer = ([verb, ...args]: readonly string[], file: string) => {
     if (file === 'zfs') return `${dataset.join('\t')}\n`
     if (verb === 'list') return `tank\t4711\t67108864\t1\t${health}\n`
-    if (verb === 'add') members.push(...args.slice(3))
-    else if (verb === 'status') {
+
+    if (verb === 'add') {
+      members.push(...args.slice(3))
+    } else if (verb === 'status') {
       const row = (indent: number, name: string) => `\t${' '.repeat(indent)}${name} ${health} 0 0 0`
       const rows = [...(group ? [row(2, group)] : []), ...members.map((disk) => row(4, disk))]
       return ['config:', '', row(0, 'tank'), ...rows, '', 'errors: No known data errors'].join('\n')
     }
+
     return ''
   }
+
   const runner: CommandRunner = {
     async run(command) {
       const { args, file } = command
@@ -35,6 +40,7 @@ function setup(disks: readonly string[], directory: string, group?: string, heal
       return { stdout: answer(args, file), stderr: '', exitCode: 0, durationMs: 0 }
     },
   }
+
   const parts: Partial<ZfsContext> = { runner, stateDirectory: directory, step: () => undefined }
   const context = parts as ZfsContext
   const pool: PoolConfig = {
@@ -45,10 +51,12 @@ function setup(disks: readonly string[], directory: string, group?: string, heal
     clusterId: 'c1',
     disks,
   }
+
   const lacking = async () => {
     const zpool = await readZpool(context, 'tank')
     return zpool && findLackingDisks(context, pool, zpool)
   }
+
   return { context, lacking, lines, pool }
 }
 

@@ -25,9 +25,11 @@ export async function findLackingDisks(
   { facts, status }: Zpool,
 ): Promise<string[]> {
   if ((pool.disks ?? []).length === 0 || facts.health !== 'ONLINE') return []
+
   const members = await disksOfVdevs(status.vdevs.map(({ name }) => name))
   const added = await findAddedDisks(pool.disks ?? [], members)
   if (added.length === 0) return []
+
   const [root] = await listDatasets(context.runner, [facts.name])
   return root?.marks.madeFor === pool.uid ? added : []
 }
@@ -42,16 +44,20 @@ export async function extendZpool(
   const zpool = await readZpool(context, name)
   const added = zpool ? await findLackingDisks(context, pool, zpool) : []
   if (zpool === undefined || added.length === 0) return false
+
   checkLayout(zpool, added)
+
   const devices = await Promise.all(added.map((disk) => realpath(disk)))
   const unfinished = await unfinishedDisks(context, pool)
   await releaseDisks(
     context.runner,
     unfinished.filter((disk) => devices.includes(disk)),
   )
+
   const free = await checkDisksFree(context.runner, added, { wipe: false, signal })
   await recordDisks(context, pool, free, zpool.facts.guid)
   context.step('new disks recorded')
+
   const args = ['add', '-o', 'ashift=12', name, ...added]
   await runZfsTool(context.runner, 'zpool', args, { signal, timeoutMs: ADD_TIMEOUT_MS })
   context.step('zpool extended')
@@ -62,6 +68,7 @@ export async function extendZpool(
 function checkLayout({ facts, status }: Zpool, added: readonly string[]): void {
   const group = redundantGroup(status)
   if (group === undefined) return
+
   const problem = `zpool ${facts.name} would lose its redundancy by adding`
   throw new KeelsonError('FAILED_PRECONDITION', `${problem} ${added.join(', ')} beside ${group}`, {
     details: [`add a redundant vdev manually, such as: zpool add ${facts.name} mirror DISK DISK`],

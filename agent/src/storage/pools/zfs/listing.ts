@@ -22,5 +22,6 @@ export async function listDatasets(
   const lists = names.map((name) =>
     ifFound(runZfsTool(runner, 'zfs', ['list', '-Hp', '-o', DATASET_COLUMNS, name])),
   )
+
   return (await Promise.all(lists)).flatMap((text) => parseDatasets(text ?? ''))
 }

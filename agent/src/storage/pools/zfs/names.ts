@@ -46,6 +46,7 @@ const PATH = /^[A-Za-z][A-Za-z0-9_.:-]*(\/[A-Za-z0-9_.:-]+)*$/
 /** Raises INVALID_ARGUMENT unless a pool's path is a zpool or a dataset of one. */
 export function checkPath(pool: PoolConfig): void {
   if (PATH.test(pool.path) && pool.path.length <= LONGEST_PATH) return
+
   const path = JSON.stringify(pool.path)
   const problem = `pool path ${path} is not a ZFS pool or dataset of at most ${LONGEST_PATH} bytes`
   throw new KeelsonError('INVALID_ARGUMENT', problem)
@@ -94,8 +95,10 @@ const TRASH_SNAPSHOT = /^trash\.(\d+)\.\d+$/
 export function parseVolumeName(name: string): NamedState | undefined {
   const kept = parseVolumeDeviceName(name)
   if (kept !== undefined) return { state: 'kept', uid: kept }
+
   const husk = HUSK.exec(name)?.[1]
   if (husk !== undefined) return { state: 'husk', uid: husk }
+
   const [, removedAt, uid] = TRASH.exec(name) ?? []
   return uid === undefined ? undefined : { state: 'trash', removedAt: Number(removedAt), uid }
 }
@@ -103,6 +106,7 @@ export function parseVolumeName(name: string): NamedState | undefined {
 /** Reads what stands after the `@` of a snapshot. */
 export function parseSnapshotName(name: string): NamedState | undefined {
   if (SNAPSHOT.test(name)) return { state: 'kept', uid: name }
+
   const removedAt = TRASH_SNAPSHOT.exec(name)?.[1]
   return removedAt === undefined ? undefined : { state: 'trash', removedAt: Number(removedAt) }
 }

@@ -27,11 +27,14 @@ export async function findPool(
   const zpool = zpoolOf(pool.path)
   const state = await readKernelState(zpool)
   if (state === undefined) return undefined
+
   // Commands about it would fail or wait for the disks for ever.
-  if (state === 'SUSPENDED')
+  if (state === 'SUSPENDED') {
     throw new KeelsonError('UNAVAILABLE', `zpool ${zpool} is suspended: its disks do not answer`, {
       details: [`bring them back, then: zpool clear ${zpool}`],
     })
+  }
+
   return classifyDatasets(pool, await context.listTree(baseOf(pool)))
 }
 

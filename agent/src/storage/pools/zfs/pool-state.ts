@@ -39,6 +39,7 @@ async function readCapacity(context: ZfsContext, facts: ZpoolFacts): Promise<num
   const key = `${facts.guid}:${facts.rawBytes}`
   const known = context.capacities.get(key)
   if (known !== undefined) return known
+
   const [root] = await listDatasets(context.runner, [facts.name])
   const capacityBytes = (root?.usedBytes ?? 0) + (root?.availableBytes ?? 0)
   context.capacities.set(key, capacityBytes)

@@ -40,19 +40,24 @@ export async function preparePool(
 ): Promise<PoolState> {
   options.signal?.throwIfAborted()
   checkPool(pool)
+
   const record = await readPoolRecord(context.stateDirectory, pool)
   checkPoolRecord(pool, record)
   await bringBack(context, pool, options)
+
   let contents = await findPool(context, pool)
   if (contents === undefined) {
     requireNewPool(pool, record)
     await createPool(context, pool, options)
     contents = await openPool(context, pool)
   }
+
   const guid = (await readZpoolRecord(context, pool))?.guid
   if (guid === undefined) await rememberZpool(context, pool)
   if (record?.phase !== 'prepared') await writePoolRecord(context.stateDirectory, pool, 'prepared')
+
   context.step('pool recorded')
+
   // Last, because the pool works also without the disks that cannot be added.
   if (await extendZpool(context, pool, options)) contents = await openPool(context, pool)
   if ((await readZpoolRecord(context, pool))?.disks) await rememberZpool(context, pool)
@@ -67,9 +72,12 @@ async function bringBack(
 ): Promise<void> {
   const zpool = zpoolOf(pool.path)
   if ((await readKernelState(zpool)) !== undefined) return
+
   const guid = (await readZpoolRecord(context, pool))?.guid
-  if (await importZpool(context, guid ?? zpool, guid !== undefined, signal))
+  if (await importZpool(context, guid ?? zpool, guid !== undefined, signal)) {
     context.step('zpool imported')
+  }
+
   context.knownDevices.clear()
 }
 
@@ -81,6 +89,7 @@ async function bringBackKnown(
 ): Promise<void> {
   if ((await readKernelState(zpoolOf(pool.path))) !== undefined) return
   if ((await readZpoolRecord(context, pool))?.guid === undefined) return
+
   await bringBack(context, pool, options)
 }
 
@@ -92,33 +101,43 @@ async function createPool(
   const zpool = zpoolOf(pool.path)
   const disks = pool.disks ?? []
   if ((await readKernelState(zpool)) === undefined) {
-    if (disks.length === 0)
+    if (disks.length === 0) {
       throw new KeelsonError('FAILED_PRECONDITION', `there is no zpool ${zpool} on this node`, {
         details: ['specify disks to create it on, or name an existing volume group'],
       })
+    }
+
     await createZpool(context, pool, disks, options)
   }
+
   const [root, parent, base] = await readPlaces(context, pool)
   const isOwn = root?.marks.madeFor === pool.uid
-  if (disks.length > 0 && !isOwn)
+  if (disks.length > 0 && !isOwn) {
     throw new KeelsonError('FAILED_PRECONDITION', `zpool ${zpool} already exists`, {
       details: ['omit the disks to adopt it, or choose another zpool name'],
     })
-  if (parent?.marks.pool !== undefined)
+  }
+
+  if (parent?.marks.pool !== undefined) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `${pool.path} lies inside pool ${parent.marks.pool}`,
     )
-  if (parent === undefined && !isOwn)
+  }
+
+  if (parent === undefined && !isOwn) {
     throw new KeelsonError('FAILED_PRECONDITION', `there is no dataset ${pool.path}`, {
       details: [`create it with: zfs create ${pool.path}`],
     })
+  }
+
   const marks = [
     `${PROPERTIES.pool}=${pool.uid}`,
     `${PROPERTIES.cluster}=${pool.clusterId}`,
     `${PROPERTIES.name}=${pool.name}`,
     `${PROPERTIES.kind}=${pool.kind}`,
   ]
+
   const settings = [
     'mountpoint=none',
     'canmount=off',
@@ -128,10 +147,12 @@ async function createPool(
     // Snapshots of others would keep every removed volume alive.
     'com.sun:auto-snapshot=false',
   ]
+
   const args =
     base === undefined
       ? ['create', '-p', ...[...marks, ...settings].flatMap((property) => ['-o', property])]
       : ['set', ...marks, ...settings]
+
   await runZfsTool(context.runner, 'zfs', [...args, baseOf(pool)], options)
   context.step('pool created')
 }
@@ -151,16 +172,22 @@ export async function removePool(
 ): Promise<void> {
   options.signal?.throwIfAborted()
   checkPool(pool)
+
   const record = await readPoolRecord(context.stateDirectory, pool)
   await bringBackKnown(context, pool, options)
+
   const contents = await findPool(context, pool)
   if (contents === undefined) {
-    if (record !== undefined && record.phase !== 'removing' && !options.lost)
+    if (record !== undefined && record.phase !== 'removing' && !options.lost) {
       throw vanishedPoolError(pool)
+    }
+
     return forget(context, pool)
   }
+
   await checkNothingLeft(context, pool, contents)
   await emptyTrash(context, pool, ALL_TRASH_CUTOFF, options.signal)
+
   const left = await openPool(context, pool)
   await checkNothingOpen(pool, left)
   await writePoolRecord(context.stateDirectory, pool, 'removing')
@@ -184,6 +211,7 @@ function checkNothingOpen(pool: PoolConfig, contents: ZfsPoolContents): void {
   const left = [...contents.trash.map((item) => item.dataset), ...contents.husks]
   const isHeld = (name: string) =>
     contents.orphans.some((orphan) => `${pool.path}/${orphan}`.startsWith(`${name}@`))
+
   const open = left.filter((dataset) => !isHeld(dataset.name))
   if (open.length === 0) return
   throw new KeelsonError('FAILED_PRECONDITION', `removed volumes of pool ${pool.name} are in use`, {
@@ -203,12 +231,14 @@ async function takeApart(
     await runZfsTool(context.runner, 'zfs', ['inherit', PROPERTIES.pool, base.name])
     return
   }
+
   const [root] = await readPlaces(context, pool)
   if (root?.marks.madeFor === pool.uid) {
     const all = await context.listTree(root.name)
     const isOurs = (name: string) => name === base.name || base.name.startsWith(`${name}/`)
     if (all.every((dataset) => isOurs(dataset.name))) return destroyZpool(context, pool)
   }
+
   await runZfsTool(context.runner, 'zfs', ['destroy', base.name])
   context.step('pool destroyed')
 }
@@ -229,6 +259,7 @@ export async function listPool(
   options.signal?.throwIfAborted()
   checkPool(pool)
   await bringBackKnown(context, pool, options)
+
   const contents = await openPool(context, pool)
   const present = new Set(contents.volumes.map((volume) => volume.uid))
   const [state, records, volumes] = await Promise.all([
@@ -236,6 +267,7 @@ export async function listPool(
     listRecords(context, pool),
     Promise.all(contents.volumes.map((volume) => describeVolume(context, pool, volume))),
   ])
+
   return {
     state,
     volumes,

@@ -35,14 +35,17 @@ export async function createSnapshot(
 ): Promise<SnapshotState> {
   options.signal?.throwIfAborted()
   checkSnapshot(snapshot)
+
   const contents = await openPool(context, pool)
   const existing = findSnapshot(contents, snapshot.uid)
   if (existing !== undefined) return sameSnapshot(describeSnapshot(existing), snapshot)
+
   const volume = contents.volumes.find((volume) => volume.uid === snapshot.volumeUid)
   if (volume === undefined) {
     const problem = `volume ${snapshot.volumeUid} is not in pool ${pool.name}`
     throw new KeelsonError('NOT_FOUND', problem)
   }
+
   const { dataset } = volume
   const marks = [
     `${PROPERTIES.snapshot}=${snapshot.uid}`,
@@ -51,6 +54,7 @@ export async function createSnapshot(
     `${PROPERTIES.size}=${requestedSizeBytes(dataset)}`,
     `${PROPERTIES.created}=${context.clock.now()}`,
   ].flatMap((property) => ['-o', property])
+
   // A volume that owns its space must be able to rewrite every block the snapshot keeps.
   const neededBytes = isThin(pool.kind) ? 0 : dataset.referencedBytes
   const device = await readKernelDevice(dataset.name)
@@ -64,6 +68,7 @@ export async function createSnapshot(
     ),
   )
   context.step('snapshot created')
+
   const made = findSnapshot(await openPool(context, pool), snapshot.uid)
   if (made !== undefined) return describeSnapshot(made)
   throw new KeelsonError('DATA_LOSS', `snapshot ${snapshot.name} was removed outside Keelson`)
@@ -83,17 +88,21 @@ export async function readSnapshot(
   const contents = await openPool(context, pool)
   const snapshot = findSnapshot(contents, uid)
   if (snapshot === undefined) throw missingSnapshotError(pool, uid)
+
   const cloneUid = `${SCRATCH_PREFIX}${uid}`
   const findClone = ({ volumes }: ZfsPoolContents) => volumes.find((one) => one.uid === cloneUid)
   if (!findClone(contents)) {
     const { sizeBytes } = describeSnapshot(snapshot)
     const clone = { uid: cloneUid, name: cloneUid, sizeBytes, sourceSnapshotUid: uid }
+
     // The clone is never written, so it needs no reservation in a thick pool either.
     await createVolume(context, { ...pool, kind: 'ZFS_THIN' }, contents, clone, {})
   }
+
   try {
     const clone = findClone(await openPool(context, pool))
     if (clone === undefined) throw missingSnapshotError(pool, uid)
+
     await read(await waitForDevice(context, clone.dataset, undefined))
   } finally {
     await removeVolume(context, pool, cloneUid, {})
@@ -108,10 +117,12 @@ export async function removeSnapshot(
   options: CallOptions,
 ): Promise<void> {
   checkUid('snapshot', uid)
+
   for (let tries = 1; ; tries++) {
     options.signal?.throwIfAborted()
     const snapshot = findSnapshot(await openPool(context, pool), uid)
     if (snapshot === undefined) return
+
     const { name, guid } = snapshot.dataset
     const trash = `${name.split('@')[0]}@${trashSnapshotName(context.clock.now(), guid)}`
     try {

@@ -45,12 +45,14 @@ export async function createZfsHarness(
   const image = join(work, 'image')
   await writeFile(image, '')
   await truncate(image, CAPACITY_BYTES)
+
   const attach = () => runTool('losetup', '--find', '--show', '--partscan', image)
   let disk = await attach()
   if (origin === 'adopted') {
     await runTool('zpool', 'create', '-O', 'mountpoint=none', zpool, disk)
     await runTool('zfs', 'create', `${zpool}/vm`)
   }
+
   const pool: PoolConfig = {
     uid: 'pool-a',
     name: 'local',
@@ -59,6 +61,7 @@ export async function createZfsHarness(
     clusterId: 'cluster-a',
     ...(origin === 'made' && { disks: [disk] }),
   }
+
   const deviceDirectory = join(work, 'devices')
   const foreign = `${pool.path}/keelson/holiday`
   let now = Date.now()
@@ -73,6 +76,7 @@ export async function createZfsHarness(
       trashHoldMs: TRASH_HOLD_MS,
       ...(onStep && { onStep }),
     })
+
   return {
     pool,
     zpool,
@@ -82,6 +86,7 @@ export async function createZfsHarness(
     createCrashingDriver: () =>
       createDriver((step) => {
         if (crashedAfter.has(step)) return
+
         crashedAfter.add(step)
         throw new Error(`crash after: ${step}`)
       }),
@@ -98,6 +103,7 @@ export async function createZfsHarness(
       await using device = await open(volume.devicePath, 'r+')
       await device.write(Buffer.from(data), 0, data.length, offsetBytes)
       await device.sync()
+
       // ZFS counts the space of a write when it has left the log, some seconds later.
       await runTool('zpool', 'sync', zpool)
     },
@@ -113,6 +119,7 @@ export async function createZfsHarness(
     async hidePool() {
       await runTool('zpool', 'export', zpool)
       await runTool('losetup', '--detach', disk)
+
       return async () => {
         disk = await attach()
       }
@@ -134,6 +141,7 @@ export async function createZfsHarness(
     async close() {
       const imported = await runTool('zpool', 'list', '-H', '-o', 'name')
       if (imported.split('\n').includes(zpool)) await runTool('zpool', 'destroy', '-f', zpool)
+
       await runTool('losetup', '--detach', disk)
       await rm(work, { recursive: true, force: true })
     },

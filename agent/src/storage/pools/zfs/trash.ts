@@ -35,6 +35,7 @@ export function emptyTrash(
   return context.trashQueue.run(pool.uid, async () => {
     let removedCount = 0
     let freedBytes = 0
+
     // What one round takes away may have held something else; each round removes a dataset.
     for (;;) {
       const round = await emptyOnce(context, await openPool(context, pool), removedUntil, signal)
@@ -56,17 +57,21 @@ async function emptyOnce(
   let removedCount = 0
   let freedBytes = 0
   let again = false
+
   const count = (dataset: Dataset) => {
     removedCount++
     freedBytes += dataset.ownBytes
   }
+
   for (const { dataset } of due.filter((item) => item.dataset.type === 'snapshot')) {
     signal?.throwIfAborted()
     if (findSnapshotClones(contents, dataset.name).length > 0) continue
     if (!(await destroy(context, dataset.name))) continue
+
     destroyed.add(dataset)
     count(dataset)
   }
+
   const removed = due.map((item) => item.dataset).filter((dataset) => dataset.type === 'volume')
   for (const dataset of [...removed, ...contents.husks]) {
     signal?.throwIfAborted()
@@ -76,6 +81,7 @@ async function emptyOnce(
     if (outcome !== 'kept' && !isHusk) count(dataset)
     if (outcome === 'promoted') again = true
   }
+
   return { removedCount, freedBytes, again }
 }
 
@@ -89,16 +95,21 @@ async function discard(
 ): Promise<'destroyed' | 'promoted' | 'emptied' | 'kept'> {
   const latest = snapshots.at(-1)
   if (latest === undefined) return (await destroy(context, dataset.name)) ? 'destroyed' : 'kept'
+
   const [heir] = findSnapshotClones(contents, latest.name)
   if (heir !== undefined && (await succeeds(context, ['promote', heir.name]))) {
     context.step('clone promoted')
+
     // What hung on the volume hangs on its clone now.
     return (await destroy(context, dataset.name)) ? 'promoted' : 'kept'
   }
+
   if (isHusk) return 'kept'
+
   const release = ['set', 'refreservation=none', 'volmode=none', dataset.name]
   if (!(await succeeds(context, release))) return 'kept'
   if (!(await succeeds(context, ['rollback', latest.name]))) return 'kept'
+
   const uid = dataset.marks.volume ?? ''
   const base = contents.base.name
   const husk = `${base}/${huskName(dataset.guid, uid)}`
@@ -110,10 +121,13 @@ async function destroy(context: ZfsContext, name: string): Promise<boolean> {
   for (let tries = 1; ; tries++) {
     const refusal = await findRefusal(context, ['destroy', name])
     if (refusal === undefined) break
+
     // udev looks into a device whenever its name has changed.
     if (!refusal.message.includes('busy') || tries === DESTROY_TRIES) return false
+
     await sleep(context.clock, BUSY_MS)
   }
+
   context.step('dataset destroyed')
   return true
 }

@@ -65,7 +65,6 @@ export async function describeVolume(
   }
 }
 
-/** Describes a snapshot. */
 export function describeSnapshot({ dataset, uid }: StoredSnapshot): SnapshotState {
   return {
     uid,

@@ -32,24 +32,32 @@ export async function ensureVolume(
   const wanted = checkVolume(volume)
   const contents = await openPool(context, pool)
   if (!wanted.backing) await checkDeviceLink(context.deviceDirectory, wanted)
+
   let stored = findVolume(contents, wanted.uid)
   if (stored === undefined) {
     await createVolume(context, pool, contents, wanted, options)
     stored = await readVolume(context, pool, wanted)
   }
-  if (datasetVolumeName(stored) !== wanted.name)
+
+  if (datasetVolumeName(stored) !== wanted.name) {
     throw new KeelsonError(
       'ALREADY_EXISTS',
       `volume ${wanted.uid} is called ${datasetVolumeName(stored)}`,
     )
-  if (await adjustVolume(context, pool, contents, stored, wanted, options))
+  }
+
+  if (await adjustVolume(context, pool, contents, stored, wanted, options)) {
     stored = await readVolume(context, pool, wanted)
+  }
+
   await recordVolume(context, pool, wanted.uid)
   context.step('volume recorded')
   await waitForDevice(context, stored.dataset, options.signal)
+
   const device = zvolPath(stored.dataset.name)
   if (wanted.backing || wanted.unlinked) await removeDeviceLink(context.deviceDirectory, wanted)
   else await ensureDeviceLink(context.deviceDirectory, wanted, device)
+
   context.step('volume linked')
   return describeVolume(context, pool, stored)
 }
@@ -81,19 +89,26 @@ async function adjustVolume(
   const sizeBytes = Math.max(deviceBytes(volume.sizeBytes), dataset.volumeBytes)
   const grows = sizeBytes > dataset.volumeBytes
   if (grows) changes.push(`volsize=${sizeBytes}`)
-  if (volume.sizeBytes > Number(dataset.marks.size))
+
+  if (volume.sizeBytes > Number(dataset.marks.size)) {
     changes.push(`${PROPERTIES.size}=${volume.sizeBytes}`)
-  if (!isThin(pool.kind) && (grows || lacksSpace(pool, dataset)))
+  }
+
+  if (!isThin(pool.kind) && (grows || lacksSpace(pool, dataset))) {
     changes.push('refreservation=auto')
+  }
+
   const backing = volume.backing ? 'yes' : 'no'
   if (dataset.marks.backing !== backing) changes.push(`${PROPERTIES.backing}=${backing}`)
   if (changes.length === 0) return false
+
   const request = {
     what: `growing volume ${volume.name} to ${formatSize(sizeBytes)}`,
     neededBytes: isThin(pool.kind)
       ? 0
       : Math.max(0, reservationBytes(sizeBytes) - dataset.reservedBytes),
   }
+
   await withSpace(context, pool, contents, request, () =>
     runZfsTool(context.runner, 'zfs', ['set', ...changes, dataset.name], { signal }),
   )
@@ -110,6 +125,7 @@ export async function removeVolume(
 ): Promise<void> {
   options.signal?.throwIfAborted()
   checkUid('volume', uid)
+
   const stored = findVolume(await openPool(context, pool), uid)
   if (stored !== undefined) {
     const { dataset } = stored
@@ -124,6 +140,7 @@ export async function removeVolume(
     context.knownDevices.delete(dataset.guid)
     context.step('volume in trash')
   }
+
   await forgetVolume(context, pool, uid)
   context.step('volume forgotten')
 }

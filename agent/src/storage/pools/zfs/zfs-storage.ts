@@ -24,6 +24,7 @@ export function createZfsStorage(options: DriverOptions): StorageDriver {
     knownDevices: new Map(),
     capacities: new Map(),
   }
+
   return assembleStorageDriver(context, {
     preparePool,
     removePool,

@@ -18,10 +18,12 @@ export async function disksOfVdevs(names: readonly string[]): Promise<string[]> 
   for (const name of names.filter((name) => name.startsWith('/dev/'))) {
     const device = await ifExists(realpath(name))
     if (device === undefined) continue
+
     const parent = dirname(await realpath(`/sys/class/block/${basename(device)}`))
     const disk = `/dev/${basename(parent)}`
     disks.push((await findZfsPartitions(disk)).includes(device) ? disk : device)
   }
+
   return disks
 }
 
@@ -30,6 +32,7 @@ export async function releaseDisks(runner: CommandRunner, disks: readonly string
   for (const disk of disks) {
     const partitions = await findZfsPartitions(disk)
     if (partitions.length === 0) await eraseLabels(runner, disk)
+
     let isFree = true
     for (const partition of partitions) isFree = (await eraseLabels(runner, partition)) && isFree
     if (partitions.length > 0 && isFree) await erase(runner, disk)
@@ -42,9 +45,11 @@ async function findZfsPartitions(disk: string): Promise<string[]> {
   const prefix = /\d$/.test(name) ? `${name}p` : name
   const directory = `/sys/class/block/${name}`
   const entries = await readdir(directory).catch(() => [])
+
   // Partitions are the only things in there that carry the disk's name.
   const partitions = entries.filter((entry) => entry.startsWith(name))
   if (partitions.sort().join() !== `${prefix}1,${prefix}9`) return []
+
   const sectors = await readFile(`${directory}/${prefix}9/size`, 'utf8')
   return sectors.trim() === RESERVED_SECTORS ? partitions.map((entry) => `/dev/${entry}`) : []
 }

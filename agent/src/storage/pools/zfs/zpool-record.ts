@@ -58,7 +58,6 @@ export async function unfinishedDisks(
   return record?.boot === (await readBootId()) ? (record.disks ?? []) : []
 }
 
-/** Forgets the zpool. */
 export async function forgetZpool(context: ZfsContext, pool: PoolConfig): Promise<void> {
   await ifExists(unlink(recordPath(context, pool)))
 }

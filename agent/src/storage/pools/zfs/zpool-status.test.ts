@@ -77,6 +77,7 @@ describe('the group that outlasts the loss of any disk', () => {
     ['config:', '', '\tNAME  STATE  READ WRITE CKSUM', '\ttank  ONLINE  0  0  0', ...lines].join(
       '\n',
     )
+
   const disk = (name: string, depth = 1) => `\t${'  '.repeat(depth)}${name}  ONLINE  0  0  0`
   const group = (name: string) => [disk(name), disk(`/dev/${name}a`, 2), disk(`/dev/${name}b`, 2)]
 

@@ -22,8 +22,10 @@ export function parseZpools(text: string): ZpoolFacts[] {
     .filter((line) => line !== '')
     .map((line) => {
       const [name = '', guid = '', size, capacity, health] = line.split('\t')
-      if (health === undefined)
+      if (health === undefined) {
         throw new KeelsonError('INTERNAL', `zpool list printed ${JSON.stringify(line)}`)
+      }
+
       return { name, guid, rawBytes: Number(size), usedPercent: Number(capacity), health }
     })
 }
@@ -66,8 +68,11 @@ export function parseZpoolStatus(text: string): ZpoolStatus {
     if (title !== undefined && !line.startsWith('\t')) {
       section = [rest ?? '']
       sections.set(title, section)
-    } else section.push(line)
+    } else {
+      section.push(line)
+    }
   }
+
   const one = (title: string) => (sections.get(title) ?? []).join(' ').replace(/\s+/g, ' ').trim()
   const errors = one('errors')
   return {
@@ -89,6 +94,7 @@ function parseVdevs(lines: readonly string[]): Vdev[] {
     const row = VDEV.exec(line)
     return row === null ? [] : [{ row, section, indent: row[1]?.length ?? 0 }]
   })
+
   const top = rows[1]?.indent
   return rows.map(({ indent, row, section }, index) => ({
     name: row[2] ?? '',
@@ -114,6 +120,7 @@ export function redundantGroup({ vdevs }: ZpoolStatus): string | undefined {
   const isRedundant = parts.every(
     ({ isGroup, name }) => isGroup && /^(mirror|raidz|draid)/.test(name),
   )
+
   return isRedundant ? parts[0]?.name : undefined
 }
 
@@ -124,26 +131,35 @@ const FULL_PERCENT = 90
 export function zpoolWarnings(facts: ZpoolFacts, status: ZpoolStatus): string[] {
   const { name, health, usedPercent } = facts
   const warnings: string[] = []
-  if (health !== 'ONLINE')
+  if (health !== 'ONLINE') {
     warnings.push(`zpool ${name} is ${health}${status.explanation && `: ${status.explanation}`}`)
-  else if (status.explanation && /error|corrupt|fail/i.test(status.explanation))
+  } else if (status.explanation && /error|corrupt|fail/i.test(status.explanation)) {
     warnings.push(`zpool ${name}: ${status.explanation}`)
-  for (const vdev of status.vdevs.filter((vdev) => !vdev.isGroup))
+  }
+
+  for (const vdev of status.vdevs.filter((vdev) => !vdev.isGroup)) {
     warnings.push(...vdevWarnings(vdev))
+  }
+
   if (status.dataErrors !== '') warnings.push(`zpool ${name} has lost data: ${status.dataErrors}`)
-  if (usedPercent > FULL_PERCENT)
+
+  if (usedPercent > FULL_PERCENT) {
     warnings.push(`zpool ${name} is ${usedPercent} % full: writes fail when it is full`)
-  else if (usedPercent > SLOW_PERCENT)
+  } else if (usedPercent > SLOW_PERCENT) {
     warnings.push(`zpool ${name} is ${usedPercent} % full: writes get slower from here on`)
+  }
+
   return warnings
 }
 
 function vdevWarnings(vdev: Vdev): string[] {
   const { name, state, readErrors, writeErrors, checksumErrors } = vdev
   const warnings = state === 'ONLINE' ? [] : [`${name} is ${state}`]
-  if (readErrors + writeErrors + checksumErrors > 0)
+  if (readErrors + writeErrors + checksumErrors > 0) {
     warnings.push(
       `${name} has had errors: ${readErrors} reading, ${writeErrors} writing, ${checksumErrors} in checksums`,
     )
+  }
+
   return warnings
 }

@@ -46,6 +46,7 @@ export async function readZpool(context: ZfsContext, zpool: string): Promise<Zpo
     ifFound(runZfsTool(context.runner, 'zpool', ['list', '-Hp', '-o', ZPOOL_COLUMNS, zpool])),
     ifFound(runZfsTool(context.runner, 'zpool', ['status', '-pP', zpool])),
   ])
+
   const [facts] = parseZpools(list ?? '')
   return facts && status !== undefined ? { facts, status: parseZpoolStatus(status) } : undefined
 }
@@ -68,6 +69,7 @@ export async function importZpool(
       signal,
       timeoutMs: IMPORT_TIMEOUT_MS,
     }).then(() => true)
+
   try {
     return (await ifFound(run([]))) ?? false
   } catch (error) {
@@ -81,11 +83,13 @@ export async function importZpool(
 async function listDiskPaths(): Promise<string[]> {
   const devices = await listNodeDevices()
   const paths: string[] = []
-  for (const directory of DISK_DIRECTORIES)
+  for (const directory of DISK_DIRECTORIES) {
     for (const name of (await ifExists(readdir(directory))) ?? []) {
       const path = `${directory}/${name}`
       if (devices.has(await realpath(path).catch(() => ''))) paths.push(path)
     }
+  }
+
   return paths
 }
 
@@ -111,7 +115,11 @@ export async function createZpool(
   const devices = await checkDisksFree(context.runner, disks, { wipe, signal })
   await recordDisks(context, pool, devices)
   context.step('disks recorded')
-  if (wipe) for (const device of devices) await wipeDisk(context.runner, device, signal)
+
+  if (wipe) {
+    for (const device of devices) await wipeDisk(context.runner, device, signal)
+  }
+
   const options = ['-o', 'ashift=12', '-o', 'autotrim=on']
   const properties = [
     'compression=lz4',
@@ -119,6 +127,7 @@ export async function createZpool(
     'canmount=off',
     `${PROPERTIES.madeFor}=${pool.uid}`,
   ].flatMap((property) => ['-O', property])
+
   const args = ['create', ...options, ...properties, zpoolOf(pool.path), ...disks]
   await runZfsTool(context.runner, 'zpool', args, { signal, timeoutMs: IMPORT_TIMEOUT_MS })
   context.step('zpool created')

@@ -48,9 +48,11 @@ export const adopt = defineVerb({
   ],
   async run({ flags: { dryRun, kubeconfig, to }, session }) {
     if (!dryRun && to === undefined) throw usageError('specify --output-dir DIRECTORY or --dry-run')
+
     const verdicts = planAdoption(await readCozystack(createKubectl(kubeconfig, session.terminal)))
     const isWritten = !dryRun && to !== undefined
     if (isWritten) await writeFiles(to, verdicts)
+
     const shown = verdicts.map(({ object: _, ...verdict }) => verdict)
     await session.print({
       json: { items: shown },
@@ -64,9 +66,11 @@ export const adopt = defineVerb({
 async function writeFiles(directory: string, verdicts: readonly AdoptionVerdict[]): Promise<void> {
   const tenants = verdicts.filter(({ object }) => object)
   await mkdir(directory, { recursive: true })
+
   const write = (file: string, content: string) => writeFileDurably(join(directory, file), content)
   await write(FILES.suspend, scriptOf(tenants, true))
   await write(FILES.back, scriptOf(tenants, false))
+
   const texts = await Promise.all(tenants.map(({ object }) => toYaml(object)))
   await write(FILES.tenants, texts.join('---\n'))
 }
@@ -78,6 +82,7 @@ function scriptOf(tenants: readonly AdoptionVerdict[], suspend: boolean): string
     ({ name, namespace }) =>
       `kubectl patch helmrelease tenant-${name} -n ${namespace} --type merge --patch '${patch}'`,
   )
+
   return ['#!/bin/sh', 'set -e', ...lines, ''].join('\n')
 }
 

@@ -8,6 +8,7 @@ export async function readCozystack(kubectl: Kubectl): Promise<CozystackObjects>
   const releases = await kubectl.list(['helmreleases.helm.toolkit.fluxcd.io']).catch((cause) => {
     throw new KeelsonError('FAILED_PRECONDITION', 'cannot read Flux HelmReleases', { cause })
   })
+
   return {
     releases,
     claims: await kubectl.list(['persistentvolumeclaims']),

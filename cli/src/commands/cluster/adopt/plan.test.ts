@@ -5,10 +5,12 @@ const release = (name: string, values: object, labels = {}): KubeObject => ({
   metadata: { name, namespace: 'tenant-root', labels },
   spec: { values },
 })
+
 const claim = (name: string, volumeName: string): KubeObject => ({
   metadata: { name, namespace: 'tenant-root' },
   spec: { volumeName, resources: { requests: { storage: '5Gi' } } },
 })
+
 const volume = (name: string, driver: string): KubeObject => ({
   metadata: { name },
   spec: { csi: { driver } },
@@ -19,6 +21,7 @@ it('takes tenants over, and says of machines and disks what they need', () => {
     'apps.cozystack.io/application.kind': 'Postgres',
     'apps.cozystack.io/application.name': 'db',
   }
+
   const verdicts = planAdoption({
     releases: [
       release('postgres-db', {}, labels),
@@ -31,6 +34,7 @@ it('takes tenants over, and says of machines and disks what they need', () => {
     claims: [claim('vm-disk-old', 'pv-1'), claim('vm-disk-new', 'pv-2')],
     volumes: [volume('pv-1', 'linstor.csi.linbit.com'), volume('pv-2', 'csi.keelson.io')],
   })
+
   expect(
     verdicts.map(({ kind, message, name, outcome }) => [kind, name, outcome, message]),
   ).toEqual([

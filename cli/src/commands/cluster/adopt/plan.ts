@@ -42,6 +42,7 @@ const PREFIXES = {
   'vm-disk-': 'VMDisk',
   'tenant-': 'Tenant',
 } as const
+
 const KINDS: ReadonlySet<string> = new Set(Object.values(PREFIXES))
 /** Driver of Keelson's volumes. */
 const DRIVER = 'csi.keelson.io'
@@ -56,6 +57,7 @@ export function identifyReleaseApp({ metadata }: KubeObject): App | undefined {
   const { [`${GROUP}/application.kind`]: kind, [`${GROUP}/application.name`]: name } =
     metadata.labels ?? {}
   if (kind && name) return { kind, name }
+
   const prefix = Object.keys(PREFIXES).find((one) => metadata.name.startsWith(one))
   if (!prefix) return undefined
   return {
@@ -73,24 +75,31 @@ export function planAdoption({
   const drivers = new Map(
     volumes.map(({ metadata, spec }) => [metadata.name, spec?.csi?.driver ?? 'another driver']),
   )
+
   const byClaim = new Map(
     claims.map((claim) => [`${claim.metadata.namespace}/${claim.metadata.name}`, claim]),
   )
+
   const verdicts = releases.flatMap((release): AdoptionVerdict[] => {
     const app = identifyReleaseApp(release)
     const namespace = release.metadata.namespace ?? ''
     if (!app) return []
+
     const thing = { ...app, namespace }
     if (app.kind === 'Tenant') return [tenantVerdict(thing, release)]
+
     if (app.kind === 'VMDisk') {
       const claim = byClaim.get(`${namespace}/${release.metadata.name}`)
       return [diskVerdict(thing, claim, drivers.get(claim?.spec?.volumeName ?? ''))]
     }
+
     const message = KINDS.has(app.kind)
       ? 'keeps running; it can be recreated once its disks are migrated'
       : 'Flux keeps managing its release'
+
     return [{ ...thing, outcome: 'stays', message }]
   })
+
   return verdicts.sort(
     (a, b) =>
       rankOf(a) - rankOf(b) ||
@@ -137,8 +146,10 @@ function diskVerdict(
   driver: string | undefined,
 ): AdoptionVerdict {
   const size = claim?.spec?.resources?.requests?.storage ?? 'unknown size'
-  if (driver === DRIVER)
+  if (driver === DRIVER) {
     return { ...thing, outcome: 'stays', message: `${size}, already a Keelson volume` }
+  }
+
   const where = driver === undefined ? 'no volume yet' : `on ${driver}`
   return { ...thing, outcome: 'copy', message: `${size}, ${where}: its data has to be copied` }
 }

@@ -6,7 +6,6 @@ import { bundle } from './trust.ts'
 
 export { trust } from './trust.ts'
 
-/** The group. */
 export const ca: VerbGroup = {
   name: 'ca',
   summary: 'inspect and rotate the cluster CA',

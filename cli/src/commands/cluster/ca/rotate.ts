@@ -35,6 +35,7 @@ export const rotate = defineVerb({
       const outcome = response.status?.next ? 'is being rotated already' : 'would be rotated'
       return session.print(outcomeView('cluster/ca', outcome, RotateCaResponse.toJSON(response)))
     }
+
     await updateContext(session)
     await session.print(statusView(await (wait ? waitForNodes(session) : fetchStatus(session))))
   },
@@ -56,10 +57,12 @@ export const retire = defineVerb({
   async run({ flags: { dryRun, ignoreClients, ignoreNodes }, session }) {
     // Otherwise --ignore-clients could lock out the caller.
     if (!dryRun) await updateContext(session)
+
     const client = await session.client()
     const request = { dryRun, ignoreClients, ignoreNodes }
     const response = await client.call(ClusterServiceService.retireCa, request)
     if (!dryRun) await updateContext(session)
+
     const { pendingNodes } = requireResponseField(response.status, 'CA status')
     await session.print({
       json: RetireCaResponse.toJSON(response),
@@ -72,6 +75,7 @@ export const retire = defineVerb({
           ['Join tokens to replace', response.joinTokenIds.join(', ')],
           ['Next step', dryRun ? '' : 'keelson cluster backup create FILE'],
         ])
+
         return to.text()
       },
     })
@@ -100,8 +104,10 @@ async function waitForNodes(session: Session): Promise<CaStatus> {
         if (!isCode(error, 'UNAVAILABLE')) throw error
       })
       if (status && !isProgressing(status)) return status
+
       const next = status ? `${stageText(status)}: ${status.pendingNodes.length} left` : line
       if (next !== line) deadline = clock.now() + timeoutMs
+
       line = next
       progress.show(line)
       await sleep(clock, POLL_MS, signal)
@@ -109,6 +115,7 @@ async function waitForNodes(session: Session): Promise<CaStatus> {
   } finally {
     progress.clear()
   }
+
   throw new KeelsonError('DEADLINE_EXCEEDED', 'some nodes have not followed the rotation yet', {
     details: ['the rotation continues; keelson cluster ca status names them'],
   })
@@ -116,6 +123,7 @@ async function waitForNodes(session: Session): Promise<CaStatus> {
 
 function isProgressing({ pendingNodes, stage }: CaStatus): boolean {
   if (pendingNodes.some(({ progressing }) => progressing)) return true
+
   // The leader is about to start the next stage, unless an online node prevents it.
   return stage === CaStage.CA_STAGE_TRUSTING && !pendingNodes.some(({ online }) => online)
 }

@@ -53,17 +53,22 @@ export function statusView(status: CaStatus): View {
         ['Rotation', stageText(status)],
         ['Revoked nodes', revokedNodes.join(', '), 'warning'],
       ])
-      if (pendingNodes.length > 0)
+
+      if (pendingNodes.length > 0) {
         to.section('Pending nodes', (inner) =>
           inner.fields(pendingNodes.map(({ name, reason }) => [name, reason])),
         )
-      if (pendingClients.length > 0)
+      }
+
+      if (pendingClients.length > 0) {
         to.section('Pending clients', (inner) =>
           inner.fields(
             pendingClients.map(({ reason, tokenId, user }) => [`${user} (${tokenId})`, reason]),
           ),
         )
-      if (next)
+      }
+
+      if (next) {
         to.section('Next steps', (inner) =>
           inner.fields([
             ['Update other CLI contexts', 'keelson context update'],
@@ -72,6 +77,8 @@ export function statusView(status: CaStatus): View {
             ['Retire the old CA', 'keelson cluster ca retire'],
           ]),
         )
+      }
+
       return to.text()
     },
   }

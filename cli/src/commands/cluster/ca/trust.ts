@@ -47,17 +47,21 @@ export async function trustBundle(
 ): Promise<{ readonly path: string; readonly context: string }> {
   const target = await session.target()
   const source = target.authoritySource
-  if (!source)
+  if (!source) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       'the CA comes from --ca or KEELSON_CA; replace that file with the output of keelson cluster ca export',
     )
+  }
+
   const client = await session.client()
   const { bundlePem } = await client.call(ClusterServiceService.getCaBundle, {})
   if (dryRun) return source
+
   await saveAuthority(source.path, source.context, bundlePem).catch((cause) => {
     throw new KeelsonError('FAILED_PRECONDITION', `cannot update ${source.path}`, { cause })
   })
+
   // A request with the new bundle shows the leader that this client has followed.
   await (await session.reconnect()).call(ClusterServiceService.getCaBundle, {})
   return source
@@ -71,6 +75,7 @@ async function saveAuthority(link: string, context: string, bundlePem: string): 
   const contexts: readonly { name?: string }[] = file.toJS().contexts
   const index = contexts.findIndex(({ name = '' }) => name === context)
   file.setIn(['contexts', index, 'authority'], bundlePem)
+
   const draft = `${path}.${process.pid}`
   await writeFileDurably(draft, String(file), { mode: 0o600 })
   await rename(draft, path)

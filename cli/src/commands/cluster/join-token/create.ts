@@ -27,12 +27,14 @@ export const create = defineVerb({
   ],
   async run({ flags, session }) {
     if (flags.dryRun) return session.print(outcomeView('joinToken', 'would be made', {}))
+
     const client = await session.client()
     const response = await client.call(ClusterServiceService.createJoinToken, {
       validForSeconds: Math.ceil((flags.validFor ?? 0) / 1_000),
       uses: flags.uses ?? 0,
       node: flags.node ?? '',
     })
+
     const { token, joinToken } = response
     await session.print(
       secretView({

@@ -16,10 +16,13 @@ export const remove = defineVerb({
     const client = await session.client()
     if (dryRun) {
       const { joinTokens } = await client.call(ClusterServiceService.listJoinTokens, {})
-      if (!joinTokens.some((each) => each.id === id))
+      if (!joinTokens.some((each) => each.id === id)) {
         throw new KeelsonError('NOT_FOUND', `join token "${id}" does not exist`)
+      }
+
       return session.print(deletionView(`joinToken/${id}`, {}, { dryRun, gone: false }))
     }
+
     const response = await client.call(ClusterServiceService.deleteJoinToken, { id })
     const json = DeleteJoinTokenResponse.toJSON(response)
     await session.print(deletionView(`joinToken/${id}`, json, { dryRun, gone: true }))

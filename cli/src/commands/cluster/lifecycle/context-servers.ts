@@ -17,6 +17,7 @@ export async function updateContextServers(
   const { addressBookPath, authoritySource, servers } = await session.target()
   const next = [...new Set([...servers, ...added])].filter((one) => one !== removed)
   if (!addressBookPath || !authoritySource || next.join() === servers.join()) return
+
   const { context, path } = authoritySource
   try {
     const { parseDocument } = await import('yaml')
@@ -24,6 +25,7 @@ export async function updateContextServers(
     const entries: readonly { readonly name?: string }[] = document.toJS().contexts
     const index = entries.findIndex(({ name = '' }) => name === context)
     document.setIn(['contexts', index, 'servers'], next)
+
     // On a server, the file belongs to the coordinator's user.
     const { gid, uid } = await stat(path)
     await writeFileDurably(await realpath(path), document.toString())
@@ -31,5 +33,6 @@ export async function updateContextServers(
   } catch (error) {
     return session.progress.warn(`cannot update the addresses in ${path}: ${errorChain(error)}`)
   }
+
   await session.reconnect()
 }

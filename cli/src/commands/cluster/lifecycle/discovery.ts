@@ -40,8 +40,10 @@ export interface ControlPlane {
 /** Logs in to the servers one at a time, because each may need a question about its host key. */
 export async function discover(session: Session, logins: Logins): Promise<ControlPlane> {
   const status = await readStatus(session)
-  if (status.storeEngine === '')
+  if (status.storeEngine === '') {
     throw new KeelsonError('PERMISSION_DENIED', "a tenant's token cannot manage the control plane")
+  }
+
   const nodes = (await nodesBy(session, '')).filter((node) => !node.status?.simulated)
   const listed: ListedServer[] = []
   const reached = (): InspectedServer[] => listed.flatMap(({ server }) => server ?? [])
@@ -60,13 +62,17 @@ export async function discover(session: Session, logins: Logins): Promise<Contro
     apiAddress?: string,
   ): Promise<void> {
     if (listed.some((one) => one.address === address)) return
+
     const name = node || nodes.find((one) => one.status?.address === address)?.meta?.name || address
     const ssh = await logins.addressOf(name, address)
     const host = await logins.connect(ssh).catch((error) => KeelsonError.from(error))
     session.terminal.signal.throwIfAborted()
+
     const absent = { name, address, apiAddress, server: undefined }
     if (host instanceof KeelsonError) return void listed.push({ ...absent, loginError: host })
+
     await logins.lock(host, name)
+
     const state = await inspectServer(host)
     const role = state.isWitness ? 'witness' : 'coordinator'
     const server: InspectedServer = { name: state.memberName || name, address, host, role, state }
@@ -74,16 +80,22 @@ export async function discover(session: Session, logins: Logins): Promise<Contro
       'FAILED_PRECONDITION',
       `${sshUrl(ssh)} does not have its data in /var/lib`,
     )
+
     listed.push(
       isOurs(server) ? { ...absent, name: server.name, server } : { ...absent, loginError },
     )
   }
 
-  for (const { address, node } of [...status.coordinators, ...status.missingCoordinators])
+  for (const { address, node } of [...status.coordinators, ...status.missingCoordinators]) {
     await visit(hostOf(address), node, address)
+  }
+
   await visit(hostOf(status.leader), undefined, status.leader)
-  if (status.storeEngine !== 'etcd' || !reached().some(({ state }) => state.isManaged))
+
+  if (status.storeEngine !== 'etcd' || !reached().some(({ state }) => state.isManaged)) {
     return { status, nodes, listed, etcd: undefined }
+  }
+
   const members = (await readEtcd(reached()))?.members ?? []
   for (const { address, name } of members) await visit(address, name)
   for (const { endpoint, node } of status.storeMembers) await visit(hostOf(endpoint), node)
@@ -111,10 +123,13 @@ export function requireLogin({ loginError, name, server }: ListedServer): Inspec
 /** Raises FAILED_PRECONDITION unless the CLI has set up the cluster's etcd. */
 export function requireManaged({ etcd, listed, status }: ControlPlane): EtcdView {
   if (etcd) return etcd
-  if (status.storeEngine !== 'etcd')
+
+  if (status.storeEngine !== 'etcd') {
     throw new KeelsonError('FAILED_PRECONDITION', 'the coordinator uses its embedded store', {
       details: ['move it to etcd first: keelson cluster coordinator migrate ssh://…'],
     })
+  }
+
   if (listed.every(({ server }) => !server)) listed.forEach(requireLogin)
   throw new KeelsonError('FAILED_PRECONDITION', "this cluster's etcd was set up by hand", {
     details: ['change its members with etcdctl: docs/how-to/install/external-etcd.md'],
@@ -125,6 +140,7 @@ export function requireManaged({ etcd, listed, status }: ControlPlane): EtcdView
 export function requireHealthyEtcd({ etcd, listed }: ControlPlane, except?: string): void {
   const failed = etcd && failedVoters(etcd).find(({ address }) => address !== except)
   if (!failed) return
+
   listed.filter(({ address }) => address === failed.address).forEach(requireLogin)
   throw new KeelsonError('FAILED_PRECONDITION', `the etcd member on ${failed.name} is down`, {
     details: [

@@ -6,7 +6,6 @@ import { discover, requireHealthyEtcd, requireManaged } from './discovery.ts'
 import { createLogins, loginFlags } from './logins.ts'
 import { approve, printOutcome, reporter } from './prompts.ts'
 
-/** The verb. */
 export const rotateEtcdCa: Verb = defineVerb({
   name: 'rotate',
   summary: "replace etcd's CA and certificates over SSH",
@@ -20,6 +19,7 @@ export const rotateEtcdCa: Verb = defineVerb({
     const plane = await discover(session, logins)
     const { healthy } = requireManaged(plane)
     requireHealthyEtcd(plane)
+
     const names = healthy.map(({ name }) => name).join(', ')
     if (
       !(await approve(
@@ -27,8 +27,10 @@ export const rotateEtcdCa: Verb = defineVerb({
         [`Replace the etcd CA, and restart etcd on ${names} in turn.`],
         flags,
       ))
-    )
+    ) {
       return
+    }
+
     await rotateEtcdAuthority(session, healthy, reporter(session))
     await untilStatus(session, 'a leader')
     await printOutcome(session, 'ca/etcd', 'rotated')

@@ -42,6 +42,7 @@ export async function findOutdatedFencers(
       session.progress.warn(`fencer ${name} is not upgraded: ${errorChain(error)}`)
     }
   }
+
   return { fencers, skippedFencers }
 }
 
@@ -53,8 +54,10 @@ async function connectFencer(
 ): Promise<RemoteHost> {
   const server = listed.find((one) => one.name === name)?.server
   if (server) return server.host
+
   const node = nodes.find(({ meta }) => meta?.name === name)
   if (node) return logins.connectNode(node)
+
   const address = logins.givenAddressOf(name)
   if (address) return logins.connect(address)
   throw new KeelsonError('NOT_FOUND', `its server is unknown; pass --ssh ${name}=URL`)
@@ -73,8 +76,10 @@ export async function upgradeFencers(
     const working = served.find(
       ({ meta, status }) => meta?.name !== fencer.name && status?.power?.problem === '',
     )
+
     const request = { name: (working ?? served[0])!.meta!.name }
     reporter(session)(fencer.name, 'upgrading the fencer')
+
     const service = fencerService(session, fencer, release, async () => {
       const { connectedFencers, node } = await orRetry(
         client.call(NodeServiceService.checkNodePower, request),
@@ -82,6 +87,7 @@ export async function upgradeFencers(
       if (!connectedFencers.includes(fencer.name)) return false
       return !working || node?.status?.power?.problem === ''
     })
+
     await upgradeService(session, fencer, service)
   }
 }

@@ -22,6 +22,7 @@ export async function untilImageFilesCopied(
     const copied = (await inParallel(staying, listFiles)).flat()
     const unique = (await listFiles(leaving)).filter((path) => !copied.includes(path))
     if (unique.length === 0) return true
+
     const { items } = await listPages(
       (pageSize, pageToken) =>
         orRetry(
@@ -32,6 +33,7 @@ export async function untilImageFilesCopied(
         ),
       ({ images }) => images,
     )
+
     const needed = items.flatMap(({ spec, status }) => [spec?.sha256, status?.sha256])
     return !unique.some((path) => needed.includes(path.split('/').at(-1)))
   })

@@ -36,12 +36,18 @@ export async function checkJoining(
 ): Promise<void> {
   const { name, survey } = server
   const problems: Check[] = serverProblems([...members, server])
-  if (![status.clusterId, ''].includes(survey.agent.clusterId))
+  if (![status.clusterId, ''].includes(survey.agent.clusterId)) {
     problems.push(failedCheck(name, `is a node of cluster ${survey.agent.clusterId}`))
-  for (const member of members)
-    for (const port of [ETCD_PORT, ETCD_PEER_PORT])
-      if (!(await canConnect(server, member.address, port)))
+  }
+
+  for (const member of members) {
+    for (const port of [ETCD_PORT, ETCD_PEER_PORT]) {
+      if (!(await canConnect(server, member.address, port))) {
         problems.push(failedCheck(name, `cannot reach ${member.name} on port ${port}`))
+      }
+    }
+  }
+
   refuseProblems(problems)
 }
 
@@ -54,8 +60,9 @@ export async function stageSoftware(
 ): Promise<Release> {
   const release = await findRelease(session, file)
   reporter(session)(server.name, 'installing the software')
+
   const version = await naming(server.name, deliverRelease(server.host, release))
-  if (version !== status.version)
+  if (version !== status.version) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `the cluster runs ${status.version}, but this release is ${version}`,
@@ -63,6 +70,8 @@ export async function stageSoftware(
         details: [`use the CLI of ${status.version}, or first run: keelson cluster upgrade`],
       },
     )
+  }
+
   await installControlPlanePackages(session, server)
   return release
 }
@@ -80,6 +89,7 @@ export async function join(
     report: reporter(session),
   })
   if (server.role === 'coordinator') await naming(server.name, installStateBackups(server.host))
+
   await updateContextServers(session, servers)
   await untilStatus(session, 'all coordinators to register', ({ coordinators }) =>
     servers.every((address) => coordinators.some((one) => one.address === address)),
@@ -94,11 +104,13 @@ async function untilAgentsHaveLearned(session: Session): Promise<void> {
     const nodes = await orRetry(nodesBy(session, ''))
     const behind = nodes.filter(({ meta, status }) => {
       if (status?.phase !== NodePhase.NODE_PHASE_ONLINE) return false
+
       const seenAt = status.lastSeenAt?.getTime()
       if (seenAt === undefined) return true
       if (!firstSeen.has(meta?.name)) firstSeen.set(meta?.name, seenAt)
       return seenAt === firstSeen.get(meta?.name)
     })
+
     return behind.length === 0
   })
 }

@@ -35,22 +35,31 @@ export function unknownServer({ listed }: ControlPlane, given: string): KeelsonE
 export function checkLeaving(plane: ControlPlane, leaving: ListedServer, force: boolean): void {
   const etcd = requireManaged(plane)
   // A running coordinator must be stopped or reconfigured, so it must be reachable.
-  for (const one of plane.listed)
-    if (plane.status.coordinators.some(({ address }) => address === one.apiAddress))
+  for (const one of plane.listed) {
+    if (plane.status.coordinators.some(({ address }) => address === one.apiAddress)) {
       requireLogin(one)
+    }
+  }
+
   const problem = whyNotRemove(etcd, leaving.address)
-  if (problem)
+  if (problem) {
     throw new KeelsonError('FAILED_PRECONDITION', `cannot remove ${leaving.name}: ${problem}`)
+  }
+
   // The Kubernetes layer runs from the coordinator's release. A failed member stays replaceable.
-  if (etcd.healthy.some(({ address }) => address === leaving.address))
+  if (etcd.healthy.some(({ address }) => address === leaving.address)) {
     refuseKubernetesNode(
       plane.nodes.find(({ meta }) => meta?.name === leaving.name),
       'control-plane',
     )
+  }
+
   if (force || !leaving.server?.state.isCoordinatorRunning) return
+
   const staying = etcd.healthy.filter(
     ({ address, state }) => address !== leaving.address && state.isCoordinatorRunning,
   )
+
   const knownSince = Math.min(...staying.map(({ state }) => state.joinedAt))
   const stranded = plane.nodes.filter(
     ({ status }) =>
@@ -58,6 +67,7 @@ export function checkLeaving(plane: ControlPlane, leaving: ListedServer, force: 
       (status.offlineSince?.getTime() ?? 0) < knownSince,
   )
   if (stranded.length === 0) return
+
   const names = stranded.map(({ meta }) => meta?.name).join(', ')
   throw new KeelsonError(
     'FAILED_PRECONDITION',
@@ -89,8 +99,10 @@ export async function leave(
   const etcd = requireManaged(plane)
   const coordinators = etcd.healthy.filter(({ role }) => role === 'coordinator')
   const staying = coordinators.filter(({ address }) => address !== leaving.address)
-  if (leaving.server?.state.isCoordinatorRunning && etcd.healthy.includes(leaving.server))
+  if (leaving.server?.state.isCoordinatorRunning && etcd.healthy.includes(leaving.server)) {
     await untilImageFilesCopied(session, leaving.server, staying)
+  }
+
   await updateContextServers(
     session,
     staying.map(({ address }) => endpointOf(address, API_PORT)),
@@ -107,14 +119,18 @@ export async function forget(
   await untilStatus(session, `the lease of ${name} to expire`, ({ coordinators }) =>
     coordinators.every((one) => one.address !== address),
   )
+
   const client = await session.client()
-  if (address !== undefined)
+  if (address !== undefined) {
     await waitFor(session, 'a leader', async () => {
       await orRetry(
         ifFound(client.call(ClusterServiceService.forgetCoordinator, { address, dryRun: false })),
       )
+
       return true
     })
+  }
+
   session.progress.note(
     `${name} still has the cluster's keys. If others can get at its disk, run "keelson cluster etcd-ca rotate" and "keelson cluster ca rotate".`,
   )

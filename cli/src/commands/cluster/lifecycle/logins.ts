@@ -65,6 +65,7 @@ export function createLogins(session: Session, flags: LoginValues): Logins {
     hostKey: undefined,
     trustedKeys: flags.hostKey,
   }
+
   const hosts = new Map<string, RemoteHost>()
   const failures = new Map<string, unknown>()
   const lockedBootIds = new Set<string>()
@@ -74,29 +75,36 @@ export function createLogins(session: Session, flags: LoginValues): Logins {
     async addressOf(name, address) {
       const given = logins.givenAddressOf(name) ?? logins.givenAddressOf(address)
       if (given) return given
+
       const known = await readKnownHosts(session.terminal)
       const saved =
         known.find(({ node }) => node === name) ??
         known.find(({ ssh }) => parseSshAddress(ssh).host === address)
+
       return saved ? parseSshAddress(saved.ssh) : { host: address }
     },
     async connect(address) {
       const url = sshUrl(address)
       if (failures.has(url)) throw failures.get(url)
+
       session.progress.show(`connecting to ${url}`)
+
       try {
         hosts.set(url, hosts.get(url) ?? (await connectHost(session, address, values)))
       } catch (error) {
         failures.set(url, error)
         throw error
       }
+
       return hosts.get(url)!
     },
     async connectNode({ meta, status }) {
       const name = meta?.name ?? ''
       const address = await logins.addressOf(name, status?.address ?? '')
-      if (address.host === '')
+      if (address.host === '') {
         throw new KeelsonError('NOT_FOUND', `no SSH address is known for ${name}`)
+      }
+
       const host = await logins.connect(address)
       if ((await readBootId(host)) === status?.bootId) return host
       throw new KeelsonError(
@@ -107,13 +115,16 @@ export function createLogins(session: Session, flags: LoginValues): Logins {
     },
     async lock(host, name) {
       if (flags.dryRun) return
+
       const bootId = await readBootId(host)
       if (!lockedBootIds.has(bootId)) await lockServer(host, name)
+
       lockedBootIds.add(bootId)
     },
     [Symbol.dispose]() {
       for (const host of hosts.values()) host.close()
     },
   }
+
   return logins
 }

@@ -65,14 +65,17 @@ export const add: Verb = defineVerb({
   async run({ args, flags, session }) {
     using logins = createLogins(session, flags)
     await logins.connect(parseSshAddress(args.url))
+
     const plane = await discover(session, logins)
     const { healthy } = requireManaged(plane)
     const found = await openNewServer(session, logins, args.url, flags, healthy[0]!.address)
     const server: NewServer = { ...found, role: flags.witness ? 'witness' : 'coordinator' }
     requireHealthyEtcd(plane)
+
     const members = healthy.filter(({ address }) => address !== server.address)
     await checkJoining(plane, members, server)
     if (!(await approve(session, [describeJoining(server)], flags))) return
+
     const release = await stageSoftware(session, plane, server, flags.release)
     await protectFromVms(session, logins, plane.nodes, server)
     await join(session, members, server, release)
@@ -100,15 +103,19 @@ export const remove: Verb = defineVerb({
     using logins = createLogins(session, flags)
     const plane = await discover(session, logins)
     const { members } = requireManaged(plane)
+
     // If two share a name, the one that is down comes last.
     const leaving = serversNamed(plane, args.server).at(-1)
     if (!leaving) throw unknownServer(plane, args.server)
+
     checkLeaving(plane, leaving, flags.force)
     warnOfTwoVoters(
       session,
       members.filter((one) => !one.isLearner && one.address !== leaving.address).length,
     )
+
     if (!(await approve(session, describeLeaving(leaving), flags))) return
+
     await leave(session, plane, leaving)
     await forget(session, leaving)
     await printOutcome(session, `coordinator/${leaving.name}`, 'removed', {
@@ -140,6 +147,7 @@ export const replace: Verb = defineVerb({
   async run({ args, flags, session }) {
     using logins = createLogins(session, flags)
     await logins.connect(parseSshAddress(args.url))
+
     const plane = await discover(session, logins)
     const etcd = requireManaged(plane)
     const found = await openNewServer(session, logins, args.url, flags, etcd.healthy[0]!.address)
@@ -149,38 +157,50 @@ export const replace: Verb = defineVerb({
     const members = etcd.healthy.filter(
       ({ address }) => address !== server.address && !(leavesFirst && address === old.address),
     )
+
     requireHealthyEtcd(plane, old?.address)
     if (leavesFirst) checkLeaving(plane, old, flags.force)
+
     await checkJoining(plane, members, server)
+
     const [joining, leaving] = [describeJoining(server), old ? describeLeaving(old) : []]
     if (
       !(await approve(session, leavesFirst ? [...leaving, joining] : [joining, ...leaving], flags))
-    )
+    ) {
       return
+    }
 
     const release = await stageSoftware(session, plane, server, flags.release)
     await protectFromVms(session, logins, plane.nodes, server)
+
     const isInPlace = old?.address === server.address
     if (leavesFirst) {
       // The server's etcd version is known only now.
       refuseProblems(serverProblems(await inspectServers([...members, server])))
+
       // This records the role on the new server, for a repeat that no longer finds the old one.
-      if (!server.state.hasEtcdData)
+      if (!server.state.hasEtcdData) {
         await prepareEtcdMember(session, server, await readEtcdAuthority(members[0]!), {
           release,
           report: reporter(session),
         })
+      }
+
       if (isInPlace) await resetMember(session, etcd, server, reporter(session))
       else await leave(session, plane, old)
     }
+
     await join(session, members, server, release)
+
     if (old && !leavesFirst) {
       const grown = await discover(session, logins)
       const current = { ...old, server: serversNamed(grown, old.address)[0]?.server }
       checkLeaving(grown, current, flags.force)
       await leave(session, grown, current)
     }
+
     if (old && !isInPlace) await forget(session, old)
+
     const outcome = old ? `has replaced ${old.name}` : 'is a healthy member'
     await printOutcome(session, `${server.role}/${server.name}`, outcome, {
       address: server.address,
@@ -201,6 +221,7 @@ function matchReplacement(
     isHealthy(etcd, found) &&
     plane.status.storeMembers.some(({ endpoint }) => hostOf(endpoint) === found.address)
   if (named.length === 0 && (!hasBegun || isComplete)) throw unknownServer(plane, given)
+
   const old =
     named.find(({ address }) => address !== found.address) ??
     named.find((one) => !isHealthy(etcd, one))
@@ -210,10 +231,12 @@ function matchReplacement(
     memberAt(etcd.members, old.address) &&
     isHealthy(etcd, found) &&
     etcd.members.length % 2 === 1
-  )
+  ) {
     throw new KeelsonError('FAILED_PRECONDITION', `${found.name} is already an etcd member`, {
       details: [`name another server, or run: keelson cluster coordinator remove ${old.name}`],
     })
+  }
+
   const oldRole = old?.server?.role ?? (old?.apiAddress ? 'coordinator' : 'witness')
   const ownRole = found.state.isWitness ? 'witness' : 'coordinator'
   return {
@@ -231,8 +254,9 @@ function describeJoining({ address, name, role }: NewServer): string {
 }
 
 function warnOfTwoVoters({ progress }: Session, voters: number): void {
-  if (voters === 2)
+  if (voters === 2) {
     progress.warn(
       'with two etcd members, the failure of either stops the control plane; add a third',
     )
+  }
 }

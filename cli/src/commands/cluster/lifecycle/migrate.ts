@@ -31,8 +31,10 @@ export const migrate: Verb = defineVerb({
     const { address, name, state } = server
     const problem = whyNotMigrate(state)
     if (problem) throw new KeelsonError('FAILED_PRECONDITION', `cannot migrate ${name}: ${problem}`)
+
     const plan = `Stop the coordinator on ${name}, and move cluster ${state.clusterId} to a new etcd at ${address}.`
     if (!(await approve(session, [plan], flags))) return
+
     const release = await findRelease(session, flags.release)
     await installControlPlanePackages(session, server)
     await migrateToEtcd(session, server, { release, report: reporter(session) })
@@ -45,9 +47,14 @@ export const migrate: Verb = defineVerb({
 function whyNotMigrate(state: ServerState): string | undefined {
   if (state.hasOtherEtcd) return 'etcd.service is running there'
   if (state.isRecovering) return 'its recovery was interrupted; repeat keelson cluster recover'
-  if (state.hasEmbeddedStore && state.knownVoters.length > 0)
+
+  if (state.hasEmbeddedStore && state.knownVoters.length > 0) {
     return 'it has both an embedded store and an etcd that has been in use'
-  if (state.clusterId === '' || !(state.hasEmbeddedStore || state.hasEtcdData))
+  }
+
+  if (state.clusterId === '' || !(state.hasEmbeddedStore || state.hasEtcdData)) {
     return 'it has no embedded store in /var/lib/keelson'
+  }
+
   return undefined
 }

@@ -12,16 +12,20 @@ it("extends the rules of NAT nodes outside a new coordinator's subnet", async ()
   const nodes = Object.entries(ADDRESSES).map(([name, address]) =>
     Node.fromPartial({ meta: { name }, status: { address } }),
   )
+
   const bridges = ['down', 'far', 'near'].map((node) =>
     Bridge.fromPartial({ meta: { name: NAT_BRIDGE }, spec: { node } }),
   )
+
   const warn = vi.fn()
   const session = {
     client: async () => ({ call: async () => ListBridgesResponse.fromPartial({ bridges }) }),
     progress: { warn },
     terminal: { signal: new AbortController().signal },
   } as unknown as Session
+
   const loaded: Record<string, unknown> = {}
+
   async function connectNode({ meta }: Node): Promise<RemoteHost> {
     if (meta?.name === 'down') throw new Error('no route')
     return {
@@ -32,6 +36,7 @@ it("extends the rules of NAT nodes outside a new coordinator's subnet", async ()
       close: () => undefined,
     }
   }
+
   await protectFromVms(session, { connectNode }, nodes, { ipv4Subnet: '10.9.0.0/24' })
   expect(loaded).toEqual({ far: expect.stringContaining('{ 10.0.0.0/24, 10.9.0.0/24 }') })
   expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/^down: no route; add 10.9/))

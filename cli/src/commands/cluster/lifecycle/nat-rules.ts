@@ -19,6 +19,7 @@ export async function protectFromVms(
   { ipv4Subnet }: Pick<NewServer, 'ipv4Subnet'>,
 ): Promise<void> {
   if (ipv4Subnet === undefined) return
+
   const client = await session.client()
   const { items: bridges } = await listPages(
     (pageSize, pageToken) =>
@@ -28,12 +29,14 @@ export async function protectFromVms(
       ),
     (page) => page.bridges,
   )
+
   for (const node of nodes) {
     const name = node.meta?.name
     const hasNat = bridges.some(
       ({ meta, spec }) => meta?.name === NAT_BRIDGE && spec?.node === name,
     )
     if (!hasNat || cidrContains(ipv4Subnet, node.status?.address ?? '')) continue
+
     try {
       await protectSubnets(await logins.connectNode(node), [ipv4Subnet])
     } catch (error) {

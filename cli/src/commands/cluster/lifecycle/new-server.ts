@@ -59,24 +59,27 @@ export async function openNewServer(
   const ssh = parseSshAddress(url)
   const host = await logins.connect(ssh)
   await logins.lock(host, ssh.host)
+
   const survey = await surveyHost(host, [
     clockSection(() => session.terminal.clock.now()),
     systemSection,
     agentSection,
     controlPlaneSection,
   ])
+
   const state = survey.controlPlane
   const member = state.hasEtcdData ? state : undefined
   const name = checkName(
     'node',
     member?.memberName || survey.agent.node || given.name || nodeNameOf(survey.hostName),
   )
+
   const links = await host.run('ip -o address show scope global')
   const own = [...links.matchAll(/ inet6? ([^/ ]+)/g)].map((match) => match[1]!)
   const route = peer && isIP(peer) ? await host.run(`ip route get ${peer} || true`) : ''
   const detected = / src (\S+)/.exec(route)?.[1] ?? (own.length === 1 ? own[0] : undefined)
   const address = member?.memberAddress ?? given.address ?? detected
-  if (address === undefined || !own.includes(address))
+  if (address === undefined || !own.includes(address)) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `${name} ${address ? `lacks the address ${address}` : 'has several addresses'}`,
@@ -86,6 +89,8 @@ export async function openNewServer(
           : [`pass --address with one of ${own.join(', ')}`],
       },
     )
+  }
+
   const skewMs = Math.abs(survey.clockAheadMs)
   const problems = [
     !survey.hasSystemd && 'systemd is not running',
@@ -94,7 +99,9 @@ export async function openNewServer(
       given.name !== name &&
       `already has this name, and cannot become ${given.name}`,
   ]
+
   refuseProblems(problems.flatMap((problem) => (problem ? failedCheck(name, problem) : [])))
+
   const cidr = links.split(/\s+/).find((word) => word.startsWith(`${address}/`))
   const ipv4Subnet = isIP(address) === 4 ? subnetOf(cidr ?? `${address}/32`) : undefined
   return { name, address, ipv4Subnet, host, role: 'coordinator', state, survey, url: sshUrl(ssh) }

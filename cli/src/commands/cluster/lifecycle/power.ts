@@ -71,34 +71,44 @@ export const shutdown: Verb = defineVerb({
       stopsPods,
       dryRun: true,
     })
+
     const servers = flags.powerOff ? await logInToAll(session, logins) : []
+
     // Only a warning, because a shutdown may be urgent.
     await inParallel(servers, async ({ host, name }) => {
       const problem = await naming(name, checkNextKernel(host))
       if (problem) session.progress.warn(`${name}: ${problem}`)
     })
+
     const names = servers.map(({ name }) => name)
     const plan = [
       `Shut down ${plural(vmCount, 'VM')}.`,
       ...(flags.powerOff ? [`Power off ${names.join(', ')}.`] : []),
     ]
     if (!(await approve(session, plan, flags))) return
+
     await client.call(ClusterServiceService.shutDownCluster, { force, stopsPods, dryRun: false })
+
     const { clusterId } = await untilStatus(session, 'the VMs to stop', (status) => {
       if (!status.shutdown) throw new KeelsonError('ABORTED', 'the cluster was started again')
+
       const [next] = status.shutdown.pending
       if (next) session.progress.note(`waiting: ${next}`)
       return next === undefined
     })
+
     const backup = await backUpBefore(session, 'shutdown')
+
     // Pods must flush their data while all replicas are up. They start again with their nodes.
     await inParallel(servers, (server) =>
       stopPods(server).catch((error) => {
         if (!force) throw error
+
         session.progress.warn(`pods end with their node: ${errorChain(error)}`)
       }),
     )
-    for (const isLast of [false, true])
+
+    for (const isLast of [false, true]) {
       await inParallel(
         servers.filter(({ isControlPlane }) => isControlPlane === isLast),
         ({ bootId, host, name }) => {
@@ -106,6 +116,8 @@ export const shutdown: Verb = defineVerb({
           return naming(name, restartHost(host, bootId, 'poweroff'))
         },
       )
+    }
+
     session.progress.note('To resume, power the servers on and run: keelson cluster start')
     await printOutcome(session, `cluster/${clusterId}`, 'shut down', { backup, poweredOff: names })
   },
@@ -117,25 +129,31 @@ async function logInToAll(session: Session, logins: Logins): Promise<RunningServ
   const servers: RunningServer[] = []
   const skip = (name: string, why: string): void =>
     session.progress.warn(`${name} is not powered off: ${why}`)
+
   for (const one of listed) {
     if (!one.server && !status.coordinators.some(({ address }) => address === one.apiAddress)) {
       skip(one.name, errorChain(one.loginError))
       continue
     }
+
     const { host, name } = requireLogin(one)
     servers.push({ name, host, bootId: await readBootId(host), isControlPlane: true })
   }
+
   for (const node of nodes) {
     const name = nameOf(node)
     const { bootId = '' } = node.status ?? {}
     if (servers.some((one) => one.bootId === bootId)) continue
+
     if (!isOnline(node)) {
       skip(name, 'it is offline')
       continue
     }
+
     const host = await logins.connectNode(node)
     servers.push({ name, host, bootId, isControlPlane: false })
   }
+
   return servers
 }
 
@@ -157,14 +175,17 @@ export const start: Verb = defineVerb({
     const { clusterId, shutdown } = await (dryRun
       ? readStatus(session)
       : untilStatus(session, 'a leader'))
+
     const subject = `cluster/${clusterId}`
     if (!shutdown) return printOutcome(session, subject, 'is not shut down')
+
     const client = await session.client()
     const request = { withoutNodes: [...flags.without], dryRun }
     const { vms } = await waitFor(session, 'the nodes', () =>
       orRetry(client.call(ClusterServiceService.startCluster, request)).catch(
         (error: KeelsonError) => {
           if (dryRun || !isCode(error, 'FAILED_PRECONDITION')) throw error
+
           session.progress.note(`waiting: ${error.message}`)
           throw new KeelsonError('UNKNOWN', 'not yet', {
             details: [error.message, ...error.details],
@@ -172,13 +193,20 @@ export const start: Verb = defineVerb({
         },
       ),
     )
-    if (dryRun)
+    if (dryRun) {
       return printOutcome(session, subject, `would start ${plural(vms.length, 'VM')}`, { vms })
-    for (const node of flags.without)
+    }
+
+    for (const node of flags.without) {
       session.progress.note(
         `If ${node} is off, let its VMs fail over: keelson node confirm-off ${node}`,
       )
-    if (flags.wait) for (const name of vms) await untilStarted(session, name)
+    }
+
+    if (flags.wait) {
+      for (const name of vms) await untilStarted(session, name)
+    }
+
     await printOutcome(session, subject, 'started', { vms })
   },
 })
@@ -189,13 +217,18 @@ async function untilStarted(session: Session, name: string): Promise<void> {
     const { virtualMachine } = await orRetry(
       client.call(VirtualMachineServiceService.getVirtualMachine, { name }),
     )
+
     const { engine, phase } = virtualMachine?.status ?? {}
     if (engine?.message) session.progress.note(`vm/${name}: ${engine.message}`)
-    if (phase === VirtualMachinePhase.VIRTUAL_MACHINE_PHASE_FAILED)
+
+    if (phase === VirtualMachinePhase.VIRTUAL_MACHINE_PHASE_FAILED) {
       throw new KeelsonError('ABORTED', `the cluster has started, but vm/${name} has failed`)
+    }
+
     const isStarting =
       phase === VirtualMachinePhase.VIRTUAL_MACHINE_PHASE_STARTING ||
       phase === VirtualMachinePhase.VIRTUAL_MACHINE_PHASE_STOPPING
+
     return engine !== undefined && !isStarting
   })
 }

@@ -21,12 +21,15 @@ export async function approve(
 ): Promise<boolean> {
   const text = plan.map((line) => `${line}\n`).join('')
   session.progress.clear()
+
   if (dryRun) {
     await session.print({ json: { plan }, names: [], human: () => text })
     session.progress.note('Dry run: nothing was changed.')
     return false
   }
+
   if (yes) return true
+
   const { ask } = session.terminal
   if (!ask) throw usageError('cannot ask for confirmation without a terminal; pass --yes')
   if (/^y(es)?$/i.test((await ask(`${text}Continue? [y/N] `)).trim())) return true

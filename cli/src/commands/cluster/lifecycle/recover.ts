@@ -27,7 +27,6 @@ import { approve, printOutcome, reporter, yesFlag } from './prompts.ts'
 
 const LEADER_PROBE_MS = 10_000
 
-/** The verb. */
 export const recover: Verb = defineVerb({
   name: 'recover',
   summary: 'recover from a permanent loss of etcd quorum',
@@ -50,37 +49,49 @@ export const recover: Verb = defineVerb({
   ],
   async run({ args, flags, session }) {
     const backup = flags.backup && resolve(session.terminal.directory, flags.backup)
-    if (backup && !(await exists(backup)))
+    if (backup && !(await exists(backup))) {
       throw new KeelsonError('INVALID_ARGUMENT', `${backup} does not exist`)
+    }
+
     using logins = createLogins(session, flags)
     const server = await openNewServer(session, logins, args.url, flags)
     const problem =
       (await whyNotRecover(server, backup !== undefined)) ??
       (await findOtherLeader(session, server))
-    if (problem)
+    if (problem) {
       throw new KeelsonError('FAILED_PRECONDITION', `cannot recover on ${server.name}: ${problem}`)
+    }
+
     if (!(await approve(session, describeRecovery(server, backup), flags))) return
+
     const report = reporter(session)
     await installControlPlanePackages(session, server)
+
     const { authorityPem } = backup
       ? await recoverFromBackup(session, server, backup, {
           release: await findRelease(session, flags.release),
           report,
         })
       : await recoverFromMember(session, server, report)
+
     await installStateBackups(server.host)
     await recordNode(session.terminal, server.name, server.url)
+
     const target = await session.target().catch(() => undefined)
-    if (target?.authorityPem.trim() === authorityPem.trim())
+    if (target?.authorityPem.trim() === authorityPem.trim()) {
       await updateContextServers(session, [endpointOf(server.address, API_PORT)])
-    else
+    } else {
       session.progress.note(
         `For a CLI context, copy /var/lib/keelson/config.yaml from ${server.name}.`,
       )
-    if (server.state.clusterId === '')
+    }
+
+    if (server.state.clusterId === '') {
       session.progress.warn(
         `unless a coordinator had this address before, no agent finds it: add ${endpointOf(server.address, API_PORT)} to KEELSON_SERVER in each node's /etc/keelson/agent.env, and restart keelson-agent`,
       )
+    }
+
     session.progress.note(
       'Next, run "keelson node confirm-off" for each node that is powered off, and return to three coordinators.',
     )

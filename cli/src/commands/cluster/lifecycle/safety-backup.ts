@@ -12,6 +12,7 @@ export async function backUpBefore(session: Session, event: string): Promise<str
     authoritySource ? dirname(authoritySource.path) : directory,
     `before-${event}-${time}.backup`,
   )
+
   await saveBackup(session, path)
   session.progress.note(`saved the cluster state in ${path}`)
   return path

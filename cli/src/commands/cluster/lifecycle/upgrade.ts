@@ -34,7 +34,6 @@ import { backUpBefore } from './safety-backup.ts'
 
 const RECONNECT_MS = 300_000
 
-/** The verb. */
 export const upgrade: Verb = defineVerb({
   name: 'upgrade',
   summary: "upgrade coordinators, fencers and agents to this CLI's release",
@@ -59,14 +58,20 @@ export const upgrade: Verb = defineVerb({
     using logins = createLogins(session, flags)
     const plane = await discover(session, logins)
     requireHealthyEtcd(plane)
+
     const servers = plane.listed.map(
       (one): UpgradeTarget => ({ ...requireLogin(one), apiAddress: one.apiAddress }),
     )
+
     const release = await findRelease(session, flags.release)
     const pending = upgradeOrder(servers, plane.status.leader, release)
-    for (const server of pending) if (!server.state.isManaged) await readReleaseDropIn(server)
+    for (const server of pending) {
+      if (!server.state.isManaged) await readReleaseDropIn(server)
+    }
+
     const members = plane.etcd?.healthy ?? []
     refuseProblems(etcdRestartProblems(members))
+
     const outdated = members.filter(({ state }) => state.isEtcdOutdated)
     const { fencers, skippedFencers } = await findOutdatedFencers(session, logins, plane, release)
     const hasAgents = flags.agents && plane.nodes.length > 0
@@ -82,17 +87,22 @@ export const upgrade: Verb = defineVerb({
     const agent = hasAgents ? await findAgent(session, flags.agent) : undefined
     const report = reporter(session)
     await inParallel(pending, (server) => deliver(session, plane, server, release))
+
     const backup =
       pending.length + outdated.length > 0 ? await backUpBefore(session, 'upgrade') : undefined
+
     for (const server of pending) {
       await upgradeService(session, server, coordinatorService(session, server, release, report))
     }
+
     for (const server of outdated) {
       report(server.name, 'restarting etcd')
       await restartEtcd(session, server, members)
     }
+
     const { clusterId, version } = await untilStatus(session, 'a leader')
     await upgradeFencers(session, plane, fencers, release)
+
     const nodes = agent ? await upgradeAgents(session, logins, plane, agent) : []
     const fields = {
       version,
@@ -102,6 +112,7 @@ export const upgrade: Verb = defineVerb({
       skippedFencers,
       nodes,
     }
+
     await printOutcome(session, `cluster/${clusterId}`, `runs ${version}`, fields)
   },
 })
@@ -119,7 +130,7 @@ export function upgradeOrder(
     (one) =>
       one.role === 'coordinator' && !one.state.isCoordinatorRunning && !one.state.isUpgrading,
   )
-  if (down)
+  if (down) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `the coordinator on ${down.name} is not running`,
@@ -127,11 +138,14 @@ export function upgradeOrder(
         details: ['start or remove it first; see there: journalctl -u keelson-coordinator'],
       },
     )
+  }
+
   function rank(server: UpgradeTarget): number {
     if (server.state.isUpgrading) return 0
     if (server.role === 'witness') return 3
     return server.apiAddress === leader ? 2 : 1
   }
+
   return servers.filter((one) => !runsRelease(one, release)).sort((a, b) => rank(a) - rank(b))
 }
 
@@ -168,12 +182,15 @@ async function upgradeAgents(
       offline.push(name)
       continue
     }
+
     // It may still be reconnecting to the new leader.
     await untilHealthy(session, name, new Map(), session.givenTimeoutMs ?? RECONNECT_MS)
     const address = await logins.addressOf(name, status.address)
-    if (await upgradeAgent(session, name, agent, { ...logins.values, address, dryRun: false }))
+    if (await upgradeAgent(session, name, agent, { ...logins.values, address, dryRun: false })) {
       upgraded.push(name)
+    }
   }
+
   if (offline.length === 0) return upgraded
   throw new KeelsonError(
     'FAILED_PRECONDITION',

@@ -3,7 +3,6 @@ import type { VerbGroup } from '../../../verb/index.ts'
 import { set } from './set.ts'
 import { show } from './show.ts'
 
-/** The group. */
 export const replication: VerbGroup = {
   name: 'replication',
   summary: 'configure automatic replica replacement and resync limits',

@@ -38,8 +38,10 @@ export const set = defineVerb({
     const { resyncs, resyncsPerNode } = flags
     const healing = [heal, healAfter, healMaximumOffline, evacuateFailingDisks]
     const given = [...healing, resyncs, resyncsPerNode]
-    if (given.every((value) => value === undefined))
+    if (given.every((value) => value === undefined)) {
       throw usageError('there is nothing to change; specify at least one setting')
+    }
+
     const client = await session.client()
     const { updateReplicationSettings } = ReplicationServiceService
     const response = await client.call(updateReplicationSettings, {
@@ -51,6 +53,7 @@ export const set = defineVerb({
       evacuateFailingDisks: evacuateFailingDisks && evacuateFailingDisks === 'on',
       dryRun,
     })
+
     const settings = requireResponseField(response.settings, 'settings')
     const json = UpdateReplicationSettingsResponse.toJSON(response)
     await session.print(settingsView(settings, json, dryRun ? 'The settings would be:' : ''))

@@ -12,6 +12,7 @@ export function settingsView(settings: ReplicationSettings, json: unknown, headi
     human({ paint }) {
       const to = describe(paint)
       if (heading !== '') to.line(heading)
+
       to.fields([
         ['Lost replicas', heal ? 'are replaced' : 'are not replaced', heal ? 'plain' : 'warning'],
         ['After a node is offline for', duration(Number(healAfterMs))],
@@ -20,6 +21,7 @@ export function settingsView(settings: ReplicationSettings, json: unknown, headi
         ['Concurrent resyncs per node', `${resyncsPerNode || 2}`],
         ['Copying', resyncPaused ? 'held' : 'enabled', resyncPaused ? 'warning' : 'plain'],
       ])
+
       return to.text()
     },
   }

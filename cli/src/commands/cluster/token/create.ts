@@ -44,6 +44,7 @@ export const create = defineVerb({
   ],
   async run({ flags, session }) {
     if (flags.dryRun) return session.print(outcomeView('userToken', 'would be made', {}))
+
     const client = await session.client()
     const response = await client.call(ClusterServiceService.createUserToken, {
       user: flags.user,
@@ -51,6 +52,7 @@ export const create = defineVerb({
       validForSeconds: Math.ceil((flags.validFor ?? 0) / 1_000),
       tenant: flags.tenant ?? '',
     })
+
     const { token, userToken } = response
     await session.print(
       secretView({

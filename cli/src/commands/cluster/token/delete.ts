@@ -16,10 +16,13 @@ export const remove = defineVerb({
     const client = await session.client()
     if (dryRun) {
       const { userTokens } = await client.call(ClusterServiceService.listUserTokens, {})
-      if (!userTokens.some((each) => each.id === id))
+      if (!userTokens.some((each) => each.id === id)) {
         throw new KeelsonError('NOT_FOUND', `user token "${id}" does not exist`)
+      }
+
       return session.print(deletionView(`userToken/${id}`, {}, { dryRun, gone: false }))
     }
+
     const response = await client.call(ClusterServiceService.deleteUserToken, { id })
     const json = DeleteUserTokenResponse.toJSON(response)
     await session.print(deletionView(`userToken/${id}`, json, { dryRun, gone: true }))

@@ -4,7 +4,6 @@ import { create } from './create.ts'
 import { remove } from './delete.ts'
 import { list } from './list.ts'
 
-/** The group. */
 export const token: VerbGroup = {
   name: 'token',
   summary: 'manage API tokens',

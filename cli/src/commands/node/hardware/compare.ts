@@ -35,12 +35,14 @@ export function findHardwareOutliers(nodes: ReadonlyMap<string, Parts>): readonl
     [...nodes],
     ([, parts]) => parts.get(SERVER_MODEL_PART) ?? 'an unknown model',
   )
+
   return [...kinds].flatMap(([machine, alike]) => {
     const parts = new Set(alike.flatMap(([, own]) => [...own.keys()]))
     return [...parts].flatMap((part) => {
       const values = Map.groupBy(alike, ([, own]) => own.get(part) ?? NO_PART)
       const [usual, most] = [...values].reduce((a, b) => (b[1].length > a[1].length ? b : a))
       if (most.length * 2 <= alike.length) return []
+
       const about = { machine, part, usual, count: most.length, of: alike.length }
       return [...values].flatMap(([has, nodes]) =>
         has === usual ? [] : nodes.map(([node]) => ({ node, has, ...about })),

@@ -32,6 +32,7 @@ export function describeCpu(
   ])
   to.table(packageColumns, cpu.packages)
   to.section('Caches:', (inner) => inner.table(cacheColumns, cachesByKind(cpu.caches)))
+
   const vulnerabilities = Object.entries(cpu.vulnerabilities).sort(([a], [b]) => (a < b ? -1 : 1))
   const shown = wide ? vulnerabilities : vulnerabilities.filter(([, state]) => isVulnerable(state))
   to.section(wide ? 'Vulnerabilities:' : 'Vulnerable to:', (inner) =>
@@ -89,6 +90,7 @@ function cachesByKind(caches: readonly CpuCache[]): readonly CacheGroup[] {
     caches,
     ({ level, kind, sizeBytes }) => `${level} ${kind} ${sizeBytes}`,
   )
+
   return [...groups.values()].map((group) => ({ ...group[0]!, count: group.length }))
 }
 
@@ -114,6 +116,7 @@ export function describeNuma(
     { title: 'DISTANCES', cell: ({ distances }) => distances.join(',') },
     { title: 'HUGEPAGES', cell: ({ hugePages }) => formatHugePages(hugePages) },
   ]
+
   to.table(columns, numa.nodes)
 }
 

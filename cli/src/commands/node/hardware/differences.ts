@@ -34,17 +34,20 @@ export async function printDifferences(
   const { alike, here, there } = other.startsWith('@')
     ? await thenAndNow(session, sections, node, other.slice(1))
     : await twoNodes(session, sections, node, other)
+
   const found = partDifferences(here[1], there[1])
   const columns: Column<PartDifference>[] = [
     { title: 'PART', cell: ({ part }) => part },
     { title: here[0].toUpperCase(), cell: (one) => one.here },
     { title: there[0].toUpperCase(), cell: (one) => one.there },
   ]
+
   const json = found.map((one) => ({
     part: one.part,
     [here[0]]: one.here,
     [there[0]]: one.there,
   }))
+
   await session.print({
     json: { differences: json },
     names: found.map(({ part }) => part),
@@ -62,6 +65,7 @@ async function twoNodes(
   there: string,
 ): Promise<Comparison> {
   const client = await session.client()
+
   const read = async (node: string) => {
     const request = { node, sections: [...sections] }
     const { hardware } = await client.call(NodeServiceService.getNodeHardware, request)
@@ -69,6 +73,7 @@ async function twoNodes(
       decodeComparableSections(requireResponseField(hardware, `hardware of node "${node}"`)),
     )
   }
+
   const [own, other] = await Promise.all([read(here), read(there)])
   return {
     here: [here, own],
@@ -91,6 +96,7 @@ async function thenAndNow(
     sections: [...sections],
     since: new Date(at),
   })
+
   const all = response.sections.map((one) => sectionTimelineCodec.read(one, 'section'))
   const known = all.filter(({ since }) => since <= at)
   const then = timestamp(new Date(at))
@@ -101,8 +107,11 @@ async function thenAndNow(
       details,
     })
   }
-  for (const { section, since } of all.filter((one) => !known.includes(one)))
+
+  for (const { section, since } of all.filter((one) => !known.includes(one))) {
     session.progress.note(`skipped ${section}: its history starts at ${timestamp(new Date(since))}`)
+  }
+
   return {
     here: ['then', partsAt(known, at)],
     there: ['now', partsAt(known, now)],

@@ -32,20 +32,26 @@ export function describeDisks(
   to: Description,
 ): void {
   if (disks.length === 0) return to.line('no disks')
+
   to.table(diskColumns, disks)
   to.section('Behind RAID controllers:', (inner) => inner.table(controllerColumns, controllerDisks))
+
   const names = new Map([
     ...disks.map(({ kernelName, uid }) => [uid, kernelName] as const),
     ...controllerDisks.map(({ device, uid }) => [uid, device] as const),
   ])
+
   const told = (metrics?.disks ?? []).map((reading) => ({
     ...reading,
     name: names.get(reading.uid) ?? reading.uid,
   }))
+
   to.section('SMART data:', (inner) => inner.table(readingColumns, told))
+
   const partitions = disks.flatMap((disk) =>
     disk.partitions.map((partition) => ({ disk, partition })),
   )
+
   to.section('Partitions:', (inner) => inner.table(partitionColumns, partitions))
 }
 

@@ -27,6 +27,7 @@ export async function fetchHardwareReports(
       ),
     (page) => page.nodes,
   )
+
   const nodes: ReportedNode[] = []
   for (let start = 0; start < items.length; start += AT_ONCE) {
     const answers = await Promise.all(
@@ -34,11 +35,14 @@ export async function fetchHardwareReports(
         const request = { node: node.meta?.name ?? '', sections: [] }
         const answer = await ifFound(client.call(NodeServiceService.getNodeHardware, request))
         if (!answer?.hardware) return []
+
         const { sections } = hardwareInventoryCodec.read(answer.hardware, 'hardware')
         return [{ node, sections }]
       }),
     )
+
     nodes.push(...answers.flat())
   }
+
   return nodes
 }

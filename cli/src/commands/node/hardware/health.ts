@@ -29,6 +29,7 @@ export function describeVerdicts(
 ): void {
   const of = (kind: string, parts: readonly PartHealth[]) =>
     parts.map((part): JudgedPart => ({ ...part, kind }))
+
   const parts = [
     ...of('disk', health.disks),
     ...health.memoryModules.map((part) => ({
@@ -39,6 +40,7 @@ export function describeVerdicts(
     ...of('PCI device', health.pciDevices),
     ...of('controller', health.bmc ? [health.bmc] : []),
   ]
+
   const well = parts.filter(({ verdict }) => verdict === HealthVerdict.HEALTH_VERDICT_OK)
   to.line(`${well.length} of ${parts.length} components are healthy`)
   to.table(columns, wide ? parts : parts.filter((part) => !well.includes(part)))
@@ -75,6 +77,7 @@ export function describeBmc(
   to: Description,
 ): void {
   if (!bmc.present) return to.line('no BMC is accessible from the kernel')
+
   const source = bmc.addressSource ? ` (${bmc.addressSource})` : ''
   to.fields([
     ['Controller', [bmc.vendor, bmc.product].filter(Boolean).join(' ')],

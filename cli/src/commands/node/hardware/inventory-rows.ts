@@ -32,6 +32,7 @@ export function inventoryRows(
 
 function partsIn({ facts, name }: HardwareSection): readonly Omit<InventoryRow, 'node'>[] {
   if (facts === undefined) return []
+
   switch (name) {
     case 'system': {
       const { bios, board, product, serial, vendor } = facts

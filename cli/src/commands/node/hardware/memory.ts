@@ -25,6 +25,7 @@ export function describeMemory(
   const faulty = (metrics?.memoryModules ?? []).filter(
     ({ correctableErrors, uncorrectableErrors }) => correctableErrors + uncorrectableErrors > 0n,
   )
+
   to.section('Errors since boot:', (inner) => inner.table(errorColumns, faulty))
 }
 
@@ -37,12 +38,14 @@ const errorColumns: readonly Column<MemoryModuleReading>[] = [
 function swap(totalBytes: bigint | undefined, freeBytes: bigint | undefined): string {
   if (totalBytes === undefined) return ''
   if (totalBytes === 0n) return 'none'
+
   const free = freeBytes === undefined ? '' : `, ${size(freeBytes)} free`
   return `${size(totalBytes)}${free}`
 }
 
 function slots({ slots, dimms, emptySlots }: MemoryFacts): string {
   if (slots === undefined) return ''
+
   const empty = emptySlots.length === 0 ? '' : `; empty: ${emptySlots.join(', ')}`
   return `${dimms.length} of ${slots} used${empty}`
 }

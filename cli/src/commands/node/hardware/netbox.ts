@@ -16,7 +16,6 @@ export interface NetboxPlace {
   readonly role: string
 }
 
-/** Devices. */
 export function netboxDevices({ node, sections }: ReportedNode, place: NetboxPlace): CsvRow[] {
   const system = sectionFacts({ node: '', collectedAt: 0, sections }, 'system')
   return [
@@ -58,6 +57,7 @@ export function netboxMacAddresses({ node, sections }: ReportedNode): CsvRow[] {
     const address = permanentMac ?? mac
     // A bond borrows the address of one of its ports.
     if (address === undefined || kind === 'BOND') return []
+
     const device = node.meta?.name
     return [{ mac_address: address, device, interface: name, is_primary: true }]
   })

@@ -11,6 +11,7 @@ import { type Column, count, type Description, enumLabel, yesNo } from '../../..
 /** All links, with what they belong to and what belongs to them. */
 export function describeNics({ links }: NicFacts, to: Description): void {
   if (links.length === 0) return to.line('no links')
+
   to.table(columns, links)
 }
 
@@ -42,6 +43,7 @@ const columns: readonly Column<NetworkLink>[] = [
 /** The port at the other end of the cable: "tor-a-12/Ethernet12/1". */
 function neighbourOf(neighbour: LinkNeighbour | undefined): string {
   if (neighbour === undefined) return ''
+
   const { chassisId, portId, systemName } = neighbour
   return `${systemName ?? chassisId}/${portId}`
 }
@@ -55,13 +57,16 @@ function stateOf({ adminUp, carrier, operstate }: NetworkLink): string {
 
 function speedOf({ speedMbps, duplex }: NetworkLink): string {
   if (speedMbps === undefined) return ''
+
   const speed = speedMbps % 1_000 === 0 ? `${speedMbps / 1_000}Gbit/s` : `${speedMbps}Mbit/s`
   return duplex === LinkDuplex.LINK_DUPLEX_HALF ? `${speed},half` : speed
 }
 
 function belongsTo({ master, ovs, vlan, physicalFunction }: NetworkLink): string {
-  if (ovs?.bridge)
+  if (ovs?.bridge) {
     return ovs.port && ovs.port !== ovs.bridge ? `${ovs.bridge}/${ovs.port}` : ovs.bridge
+  }
+
   return master ?? vlan?.parent ?? physicalFunction ?? ''
 }
 
@@ -70,8 +75,11 @@ function detailOf({ bond, bridge, vlan, ovs, sriov }: NetworkLink): string {
   if (bond) details.push(`${bond.mode ?? 'bond'} of ${bond.slaves.join(',') || 'none'}`)
   if (bond?.activeSlave) details.push(`active ${bond.activeSlave}`)
   if (bridge) details.push(`ports ${bridge.ports.join(',') || 'none'}`)
-  if (bridge?.vlanFiltering !== undefined)
+
+  if (bridge?.vlanFiltering !== undefined) {
     details.push(`VLAN filtering ${yesNo(bridge.vlanFiltering)}`)
+  }
+
   if (vlan) details.push(`VLAN ${vlan.id}`)
   if (ovs?.tag !== undefined) details.push(`tag ${ovs.tag}`)
   if (sriov) details.push(`${sriov.enabledFunctions ?? '?'} of ${sriov.totalFunctions} functions`)

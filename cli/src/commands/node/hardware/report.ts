@@ -61,11 +61,14 @@ export function describeHardware(
 ): void {
   const position = (section: HardwareSection) =>
     (SECTIONS as readonly string[]).indexOf(section.meta?.name ?? '')
+
   for (const section of [...report.sections].sort((a, b) => position(a) - position(b))) {
     to.section(titleOf(section, style.nowMs), (inner) => {
       describeFacts(section, metrics, inner, style)
-      for (const { path, reason } of section.meta?.gaps ?? [])
+
+      for (const { path, reason } of section.meta?.gaps ?? []) {
         inner.line(`not readable: ${path}: ${reason}`, 'warning')
+      }
     })
     to.line('')
   }
@@ -78,6 +81,7 @@ function titleOf({ meta }: HardwareSection, nowMs: number): string {
     status === SectionStatus.SECTION_STATUS_OK
       ? ''
       : `, ${enumLabel(sectionStatusToJSON(status), 'SECTION_STATUS_').toLowerCase()}`
+
   return `${TITLES[name] ?? name} (read ${age(meta?.collectedAt, nowMs)} ago${remark})`
 }
 

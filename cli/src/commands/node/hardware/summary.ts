@@ -10,6 +10,7 @@ import { size } from '../../../output/index.ts'
  */
 export function hardwareSummary(report: HardwareInventory | undefined): string {
   if (report === undefined) return 'no report yet'
+
   const parts = report.sections.map(({ facts }) => {
     switch (facts?.$case) {
       case 'system':
@@ -30,5 +31,6 @@ export function hardwareSummary(report: HardwareInventory | undefined): string {
         return ''
     }
   })
+
   return parts.filter(Boolean).join(', ') || 'no data'
 }

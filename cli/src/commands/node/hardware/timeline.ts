@@ -24,6 +24,7 @@ export async function printTimeline(
   const rows = response.sections
     .flatMap(({ changes, section }) => changes.map((change): Row => ({ ...change, section })))
     .sort((a, b) => Number(a.firstSeenAt) - Number(b.firstSeenAt))
+
   const begin = Math.min(...response.sections.map((one) => Number(one.since)))
   const from = since ?? (Number.isFinite(begin) ? new Date(begin) : undefined)
   await session.print({

@@ -144,11 +144,13 @@ describe('a host of the cluster', () => {
     const fleet = fleetOf()
     await fleet.begin('n1')
     await fleet.reboot('n1')
+
     const pending: string[] = []
     for (const second of [1, 2, 3]) {
       seen({ bootId: 'b0-2', lastSeenAt: new Date(second * 1_000) })
       pending.push((await fleet.look('n1')).pending)
     }
+
     expect(pending).toEqual(['the agent is not connected', 'the agent is not connected', ''])
   })
 
@@ -156,6 +158,7 @@ describe('a host of the cluster', () => {
     const fleet = fleetOf({ isDraining: true })
     const { OPERATION_PHASE_FAILED, OPERATION_PHASE_RUNNING, OPERATION_PHASE_SUCCEEDED } =
       OperationPhase
+
     let phase: OperationPhase = OPERATION_PHASE_RUNNING
     cluster.services.operations = {
       getOperation: async () => ({ operation: sampleOperation('op-1', phase) }),

@@ -30,7 +30,6 @@ import {
 } from './progress-label.ts'
 import type { Fleet } from './run.ts'
 
-/** What the fleet needs. */
 export interface FleetOptions {
   readonly client: Client
   readonly clock: Clock
@@ -98,6 +97,7 @@ export function createFleet({
   async function movesLeft(name: string): Promise<string> {
     const drain = drains.get(name)
     if (!drain) return ''
+
     const answer = await client.call(OperationServiceService.getOperation, { name: drain })
     const operation = requireResponseField(answer.operation, `operation "${drain}"`)
     const { message, progressPercent } = operation
@@ -112,10 +112,12 @@ export function createFleet({
       // After an interruption the previously ready volumes are unknown, so all must be ready.
       const all = async () =>
         new Map((await volumesOn(client, name)).map(({ meta }) => [meta?.name ?? '', 0]))
+
       const before = volumesBefore.get(name) ?? (await all())
       watch = watchHealth(client, name, before)
       watches.set(name, watch)
     }
+
     const { problem } = await watch()
     return (await pending?.(name)) || problem
   }
@@ -131,20 +133,24 @@ export function createFleet({
 
     async begin(name) {
       const { bootId, mark, node } = await find(name)
-      if (node.status?.phase !== NodePhase.NODE_PHASE_ONLINE)
+      if (node.status?.phase !== NodePhase.NODE_PHASE_ONLINE) {
         throw new KeelsonError(
           'FAILED_PRECONDITION',
           `node/${name} is not online: bring it back first`,
         )
+      }
+
       const duty = node.spec?.schedulable || mark?.duty === 'uncordon' ? 'uncordon' : 'keep'
       await update(name, { bootId, beganAt: clock.now(), duty }, false)
+
       const keepReplicas =
         moveVms && duty === 'uncordon' && (await supportsMaintenance(client, name))
       if (!isDraining && !keepReplicas) return
+
       const request = { name, concurrency: 0, dryRun: false, keepReplicas }
       const { blockers, operation } = await client.call(NodeServiceService.drainNode, request)
       // An operation also reports blockers when it ends, and one may already be running.
-      if (operation === '' && blockers.length > 0)
+      if (operation === '' && blockers.length > 0) {
         throw new KeelsonError(
           'FAILED_PRECONDITION',
           `${blockers.length} resources cannot be moved off ${name}`,
@@ -153,6 +159,8 @@ export function createFleet({
             details: blockers.map(({ reason, subject }) => `${subject}: ${reason}`),
           },
         )
+      }
+
       drains.set(name, operation)
     },
 
@@ -160,7 +168,9 @@ export function createFleet({
       const whyNot = async () => (await client.call(checkReboot, { name })).reasons
       const reasons = await whyNot()
       if (reasons.length > 0) return reasons
+
       volumesBefore.set(name, await readyVolumes(client, name))
+
       const { bootId } = await find(name)
       return restart(name, bootId, whyNot)
     },
@@ -168,9 +178,12 @@ export function createFleet({
     async release(name) {
       const { bootId, mark } = await find(name)
       if (!mark) return
+
       // Ends a drain, too.
-      if (mark.duty === 'uncordon')
+      if (mark.duty === 'uncordon') {
         await client.call(NodeServiceService.restoreNode, { name, dryRun: false })
+      }
+
       await update(name, mark.bootId === bootId ? undefined : { ...mark, duty: 'done' })
     },
 

@@ -34,13 +34,16 @@ export async function withTalosNodes(
   for (const name of names) {
     const status = (await findNode(await session.client(), name))?.status
     if (!status || !isTalos(status.os)) continue
+
     // Loaded on demand, to keep the other node commands fast.
     const { createTalosRestart, openTalosCluster } = await import('../../../talos/index.ts')
     cluster ??= await openTalosCluster(session, login)
+
     // The agent's connection to a coordinator pod may come from an address of the CNI plugin.
     const address = status.replication?.address || status.transferAddress || status.address
     restarts.set(name, createTalosRestart(cluster, address))
   }
+
   const talos = createTalosRebooter(restarts)
   const of = (node: string): Rebooter => (restarts.has(node) ? talos : other)
   return {

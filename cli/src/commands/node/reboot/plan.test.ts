@@ -45,6 +45,7 @@ describe('the stage of a host', () => {
     ['returning', '', { bootId: 'new', pending: '1 of 2 volumes' }],
     ['back', '', { bootId: 'new' }],
   ]
+
   it.each(cases)('is %s after the orders "%s" with %j', (stage, orders, changed) => {
     const given = { isBegun: orders.includes('begun'), isTold: orders.includes('told') }
     expect(currentRebootStage({ ...seen, ...changed }, given)).toBe(stage)
@@ -71,10 +72,12 @@ describe('the next step', () => {
     ['away emptying waiting', 2, 'release n2', true],
     ['away waiting', 2, 'wait', true],
   ]
+
   it.each(cases)('of %s with %d at once is %s', (stages, maxUnavailable, text, isStopping) => {
     const nodes = stages
       .split(' ')
       .map((stage, index) => ({ name: `n${index + 1}`, stage: stage as RebootStage }))
+
     const step = nextStep(nodes, { isStopping: isStopping ?? false, maxUnavailable })
     const about = 'hosts' in step ? step.hosts : 'host' in step ? [step.host] : []
     expect([step.type, ...about].join(' ')).toBe(text)

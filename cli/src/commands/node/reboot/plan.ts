@@ -94,11 +94,15 @@ export function nextStep(
     ({ stage }) => stage === 'back' || (isStopping && canSkipReboot(stage)),
   )
   if (finished) return { type: 'release', host: finished.name }
+
   const next = isStopping ? undefined : nodes.find(({ stage }) => stage === 'waiting')
   if (next && underWay.length < maxUnavailable) return { type: 'begin', host: next.name }
   if (underWay.length === 0) return { type: 'end' }
+
   const cordoned = underWay.filter(({ stage }) => stage === 'cordoned')
-  if (cordoned.length === 0 || underWay.some(({ stage }) => CHANGING.has(stage)))
+  if (cordoned.length === 0 || underWay.some(({ stage }) => CHANGING.has(stage))) {
     return { type: 'wait' }
+  }
+
   return { type: 'reboot', hosts: cordoned.map(({ name }) => name) }
 }

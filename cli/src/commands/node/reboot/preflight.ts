@@ -37,8 +37,11 @@ export function checkNodes(nodes: readonly RebootPreflightFacts[]): RebootCheck[
       isHarm,
     })
     if (stages[index] === 'done') return [check('done', 'already rebooted by the previous run')]
-    if (stages[index] !== 'waiting')
+
+    if (stages[index] !== 'waiting') {
       return [check('waits', 'already rebooted by the previous run, but not yet recovered')]
+    }
+
     if (!sight.isOnline) return [check('fails', 'offline: bring it back first')]
     if (hostProblem !== '') return [check('fails', hostProblem)]
     if (reasons.length === 0) return [check('ok', 'safe to reboot')]
@@ -50,6 +53,7 @@ export function checkNodes(nodes: readonly RebootPreflightFacts[]): RebootCheck[
 export function requireChecksPassed(checks: readonly RebootCheck[]): void {
   const failed = checks.filter(({ result }) => result === 'fails')
   if (failed.length === 0) return
+
   const nodes = new Set(failed.map(({ node }) => node))
   const isHarm = failed.every((check) => check.isHarm)
   const message = `${[...nodes].join(', ')} cannot be rebooted now; nothing was done to any node`
@@ -73,6 +77,7 @@ export function checksView(
     human({ headers, paint, wide }) {
       const to = describe(paint, wide)
       if (plan) describeSteps(to, plan.steps)
+
       to.line('Dry run: nothing was changed.')
       return `${renderTable(checkColumns, checks, { wide: false, headers, paint })}${to.text()}`
     },
@@ -81,7 +86,6 @@ export function checksView(
 
 const TONES: Readonly<Record<string, Tone>> = { ok: 'good', waits: 'warning', fails: 'bad' }
 
-/** Columns of the checks. */
 export const checkColumns: readonly Column<RebootCheck>[] = [
   { title: 'NODE', cell: ({ node }) => node },
   { title: 'RESULT', cell: ({ result }) => result, tone: (text) => TONES[text] ?? 'plain' },

@@ -38,6 +38,7 @@ export function readRebootMarker(
 ): RebootMarker | undefined {
   const found = /^([\da-f-]+)\.(\d+)\.(uncordon|keep|done)$/.exec(labels[REBOOT_LABEL] ?? '')
   if (!found) return undefined
+
   const beganAt = Number(found[2]) * 1_000
   const duty = found[3] as RebootMarker['duty']
   if (now - beganAt <= LIFE_MS) return { bootId: found[1]!, beganAt, duty }

@@ -90,10 +90,12 @@ async function lookAtAll(
   for (const name of names) {
     session.progress.show(`checking node/${name}, ${found.length + 1} of ${names.length}`)
     const sight = await fleet.look(name)
+
     // The other nodes are already in progress, or unreachable.
     const isNext = sight.isOnline && currentRebootStage(sight, NO_ISSUED_ACTIONS) === 'waiting'
     const hostProblem = isNext ? await rebooter.check(name, sight.bootId).catch(errorChain) : ''
     session.terminal.signal.throwIfAborted()
+
     let reasons: readonly string[] = []
     if (isNext && flags.drain) {
       const request = { name, concurrency: 0, dryRun: true }
@@ -103,8 +105,10 @@ async function lookAtAll(
       const moveVms = flags.rolling && (await findNode(client, name))?.spec?.schedulable
       reasons = (await client.call(NodeServiceService.checkReboot, { name, moveVms })).reasons
     }
+
     found.push({ name, sight, hostProblem, reasons })
   }
+
   session.progress.clear()
   return found
 }
@@ -115,10 +119,15 @@ function refuseUnfinished(
   runs: readonly NodeRebootProgress[],
 ): void {
   const rest = describeRest(runs)
-  if (terminal.signal.aborted) for (const line of rest) progress.warn(line)
+  if (terminal.signal.aborted) {
+    for (const line of rest) progress.warn(line)
+  }
+
   terminal.signal.throwIfAborted()
+
   const failure = runs.find((run) => run.failure)?.failure
   if (!failure) return
+
   const { code, details, message, reason } = failure
   throw new KeelsonError(code, message, {
     cause: failure.cause,

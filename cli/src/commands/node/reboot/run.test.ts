@@ -38,29 +38,37 @@ function createFakeFleet(names: readonly string[], troubles: Troubles = {}) {
   const log: string[] = []
   const tell = (text: string) => log.push(`${clock.now() / SECOND_MS} ${text}`)
   const secondsSince = (at = Number.NEGATIVE_INFINITY) => (clock.now() - at) / SECOND_MS
+
   const isUp = (name: string) => {
     const { toldAt } = hosts.get(name)!
     const seconds = secondsSince(toldAt)
     if (toldAt === undefined) return true
     return seconds < SHUTDOWN || (seconds >= BOOT && !troubles.dead?.includes(name))
   }
+
   const isWell = (name: string) => {
     const seconds = secondsSince(hosts.get(name)!.toldAt)
     return isUp(name) && (seconds < SHUTDOWN || seconds >= BOOT + RESYNC)
   }
+
   /** As the coordinator knows it: it misses a silent host a little later. */
   const isOnline = (name: string) => isUp(name) || secondsSince(hosts.get(name)!.toldAt) < NOTICED
+
   const ask = (name: string) => {
     const [from, to] = troubles.silent ?? [0, 0]
-    if (clock.now() >= from * SECOND_MS && clock.now() < to * SECOND_MS)
+    if (clock.now() >= from * SECOND_MS && clock.now() < to * SECOND_MS) {
       throw new KeelsonError('UNAVAILABLE', 'no coordinator answers')
+    }
+
     return hosts.get(name)!
   }
+
   const fleet: Fleet = {
     async look(name) {
       const { mark, toldAt } = ask(name)
       const hasBooted = toldAt !== undefined && isUp(name) && secondsSince(toldAt) >= BOOT
       if (hasBooted) hosts.get(name)!.bootId = `${name}-2`
+
       const pending = hasBooted && !isWell(name) ? '1 of 1 volumes is not ready' : ''
       return { bootId: hosts.get(name)!.bootId, isOnline: isOnline(name), mark, pending }
     },
@@ -72,13 +80,17 @@ function createFakeFleet(names: readonly string[], troubles: Troubles = {}) {
     async reboot(name) {
       const node = ask(name)
       if (troubles.harm?.[name]) return [troubles.harm[name]]
+
       const known = names.filter((other) => other !== name && (!isOnline(other) || !isWell(other)))
       if (known.length > 0) return [`${known.join()} lacks changes`]
       if (!isUp(name)) throw new KeelsonError('UNAVAILABLE', 'no ssh connection')
+
       // Told again while it shuts down it still reboots once.
       if (secondsSince(node.toldAt) < SHUTDOWN) return []
+
       node.toldAt = clock.now()
       tell(`reboot ${name}`)
+
       // The property that all of this is for.
       expect(names.filter((other) => !isWell(other))).toEqual([])
       return []
@@ -90,6 +102,7 @@ function createFakeFleet(names: readonly string[], troubles: Troubles = {}) {
       else if (node.mark) node.mark = { ...node.mark, duty: 'done' }
     },
   }
+
   return { clock, fleet, hosts, log }
 }
 
@@ -104,7 +117,10 @@ async function run(
   if (interruptAt !== undefined) {
     await clock.advance(interruptAt * SECOND_MS)
     terminal.interrupt()
-  } else await clock.advance(3_600_000)
+  } else {
+    await clock.advance(3_600_000)
+  }
+
   const runs = await ended
   const failure = runs.find((one) => one.failure)?.failure
   return { failure, rest: describeRest(runs), stderr: terminal.output.stderr }
@@ -194,12 +210,14 @@ describe('a rolling reboot', () => {
       ],
     ],
   ]
+
   it.each(endings)('stops when a host %s', async (_, troubles, maxUnavailable, told) => {
     const fake = createFakeFleet(['n1', 'n2', 'n3'], troubles)
     const { failure, rest } = await run(fake, { maxUnavailable })
     const message = [failure?.message, (failure?.cause as Error | undefined)?.message]
     const last = 'repeat the command to resume; completed nodes are skipped'
     expect([message.filter(Boolean).join(': '), ...rest]).toEqual([...told, last])
+
     const cordoned = [...fake.hosts].filter(([, { mark }]) => mark && mark.duty !== 'done')
     expect(cordoned.map(([name]) => name)).toEqual(
       troubles.harm ? [] : [...(troubles.dead ?? ['n1'])],
@@ -211,8 +229,10 @@ describe('a rolling reboot', () => {
     async (interruptAt) => {
       const fake = createFakeFleet(['n1', 'n2', 'n3'])
       await run(fake, { interruptAt })
+
       const { failure } = await run(fake)
       expect(failure).toBeUndefined()
+
       const reboots = fake.log.flatMap((line) => line.match(/reboot (.*)/)?.[1] ?? [])
       expect(reboots).toEqual(['n1', 'n2', 'n3'])
       expect([...fake.hosts.values()].map(({ mark }) => mark?.duty)).toEqual([

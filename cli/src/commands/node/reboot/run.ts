@@ -58,25 +58,34 @@ export async function rebootAll(
     const flags = { isBegun: false, isTold: false, isLeft: false }
     return { name, stage: 'waiting', text: '', changedAt: clock.now(), ...flags }
   })
+
   const work = { runs, fleet, options }
   let moving: readonly NodeRebootProgress[] = runs
   while (!signal.aborted) {
     let isSeen = true
-    for (const run of moving) if (!run.isLeft) isSeen = (await look(run, work)) && isSeen
+    for (const run of moving) {
+      if (!run.isLeft) isSeen = (await look(run, work)) && isSeen
+    }
+
     const open = runs.filter(({ isLeft }) => !isLeft)
     const isStopping = runs.some(({ failure }) => failure !== undefined)
+
     // A node whose state could not be read may have changed, so no decision is made.
     const step = isSeen ? nextStep(open, { isStopping, maxUnavailable }) : { type: 'wait' as const }
     if (step.type === 'end') break
+
     await carryOut(step, work)
+
     if (isSeen) {
       // The others wait for their turn, or are done.
       const isTouched = ({ name }: NodeRebootProgress) => 'host' in step && step.host === name
       moving = open.filter((run) => isUnderWay(run.stage) || isTouched(run))
       progress.show(progressText(runs, maxUnavailable))
     }
+
     if (!('host' in step)) await sleep(clock, LOOK_MS, signal).catch(() => undefined)
   }
+
   progress.clear()
   return runs
 }
@@ -85,6 +94,7 @@ function look(run: NodeRebootProgress, { fleet, options }: Work): Promise<boolea
   return attempt(run, options, async () => {
     const sight = await fleet.look(run.name)
     const stage = currentRebootStage(sight, run)
+
     // Why a reboot would do harm is not seen by looking.
     change(run, stage, sight.pending || (stage === run.stage ? run.text : ''), options.clock)
   })
@@ -92,11 +102,13 @@ function look(run: NodeRebootProgress, { fleet, options }: Work): Promise<boolea
 
 function change(run: NodeRebootProgress, stage: RebootStage, text: string, clock: Clock): void {
   if (run.stage === stage && run.text === text) return
+
   Object.assign(run, { stage, text, changedAt: clock.now() })
 }
 
 async function carryOut(step: RebootStep, work: Work): Promise<void> {
   const find = (node: string) => work.runs.find(({ name }) => name === node)!
+
   switch (step.type) {
     case 'begin':
       return begin(find(step.host), work)
@@ -109,10 +121,12 @@ async function carryOut(step: RebootStep, work: Work): Promise<void> {
 
 async function begin(run: NodeRebootProgress, work: Work): Promise<void> {
   if (run.beganAt === undefined) run.beganAt = run.changedAt = work.options.clock.now()
+
   await attempt(run, work.options, async () => {
     await work.fleet.begin(run.name)
     run.isBegun = true
   })
+
   // It may be cordoned already.
   if (run.failure) await release(run, work)
 }
@@ -140,6 +154,7 @@ async function release(run: NodeRebootProgress, { fleet, options, runs }: Work):
   await attempt(run, options, async () => {
     await fleet.release(run.name)
     if (run.stage !== 'back') return
+
     change(run, 'done', '', options.clock)
     options.progress.note(`node/${run.name} ${doneText(run, runs, options.maxUnavailable)}`)
   })
@@ -160,13 +175,18 @@ async function attempt(
   } catch (error) {
     problem = error
   }
+
   if (signal.aborted) return false
+
   const isSilent = isCode(problem, 'UNAVAILABLE') || isCode(problem, 'DEADLINE_EXCEEDED')
   if (problem && (run.failure || !isSilent)) fail(run, KeelsonError.from(problem))
   else if (problem) progress.show(`node/${run.name}: ${errorChain(problem)}`)
+
   const isWaitedFor = isUnderWay(run.stage) || problem !== undefined
-  if (!run.failure && isWaitedFor && clock.now() - run.changedAt >= patienceMs)
+  if (!run.failure && isWaitedFor && clock.now() - run.changedAt >= patienceMs) {
     fail(run, tooLate(run, patienceMs, problem))
+  }
+
   return problem === undefined
 }
 

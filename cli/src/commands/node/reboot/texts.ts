@@ -44,9 +44,11 @@ export function doneText(
 function share(runs: readonly NodeRebootProgress[], maxUnavailable: number): string[] {
   const done = runs.filter(({ stage }) => stage === 'done')
   if (runs.length === 1 || done.length === 0) return []
+
   const times = done.flatMap(({ beganAt, changedAt }) =>
     beganAt === undefined ? [] : [changedAt - beganAt],
   )
+
   const meanMs = times.reduce((sum, ms) => sum + ms, 0) / times.length
   const leftMs = Math.ceil((runs.length - done.length) / maxUnavailable) * meanMs
   const left = leftMs > 0 ? `, about ${duration(leftMs)} left` : ''
@@ -61,6 +63,7 @@ function standing({ stage, text }: NodeRebootProgress): string {
 export function describeRest(runs: readonly NodeRebootProgress[]): string[] {
   const named = (stage: RebootStage) =>
     runs.filter((run) => run.stage === stage).map(({ name }) => name)
+
   const [done, waiting] = [named('done'), named('waiting')]
   return [
     ...(done.length > 0 ? [`done: ${done.join(', ')}`] : []),

@@ -22,18 +22,22 @@ export const history = defineVerb({
   async run({ flags, session }) {
     const client = await session.client()
     const whose = policyScopeFromFlags(flags)
+
     const get = async (version: bigint) => {
       const request = { ...whose, version, effective: false }
       const response = await client.call(PlacementServiceService.getPolicy, request)
       return requireResponseField(response.policy, `policy of ${describePolicyScope(whose)}`)
     }
+
     const versions = [await get(0n).catch(explainMissingPolicy)]
     for (let version = versions[0]!.version - 1n; version > 0n; version--) {
       // Versions past the oldest that is kept are gone, which ends the list.
       const older = await ifFound(get(version))
       if (!older) break
+
       versions.push(older)
     }
+
     await session.print({
       json: { versions: versions.map((policy) => PlacementPolicy.toJSON(policy)) },
       names: versions.map(

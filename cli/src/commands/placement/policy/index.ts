@@ -7,7 +7,6 @@ import { history } from './history.ts'
 import { set } from './set.ts'
 import { show } from './show.ts'
 
-/** The group. */
 export const policy: VerbGroup = {
   name: 'policy',
   summary: 'manage placement policies: weights, limits and failover guarantees',

@@ -36,6 +36,7 @@ describe('placement policy', () => {
         },
       },
     }
+
     const { stdout } = await cluster.run('placement policy show --class fast --effective')
     expect(asked).toMatchObject({ scope: 2, name: 'fast', effective: true, version: 0n })
     expect(stdout).toMatch(/^Version: +4$/m)
@@ -64,8 +65,10 @@ describe('placement policy', () => {
         },
       },
     }
+
     const shown = await cluster.run('placement policy show -o yaml')
     await writeFile(file, shown.stdout)
+
     const { code, stdout } = await cluster.run(`placement policy set --file ${file}`)
     expect(asked).toEqual({ ...policy(4n), expectedVersion: 4n, dryRun: false })
     expect(stdout).toContain('policy of the cluster is version 5')
@@ -99,6 +102,7 @@ describe('placement policy', () => {
         },
       },
     }
+
     for (const verb of ['show', 'history']) {
       const { code, stderr } = await cluster.run(`placement policy ${verb}`)
       expect([code, stderr]).toEqual([7, expect.stringContaining('policy show --effective')])
@@ -127,6 +131,7 @@ describe('placement policy', () => {
         },
       },
     }
+
     const { stdout } = await cluster.run('placement policy history --no-headers')
     expect(stdout.split('\n').map((line) => line.trim().split(' ')[0])).toEqual(['5', '4', ''])
   })

@@ -19,12 +19,18 @@ export function policyScopeFromFlags(flags: {
   readonly class: string | undefined
   readonly tenant: string | undefined
 }): { readonly scope: PolicyScope; readonly name: string } {
-  if (flags.class !== undefined && flags.tenant !== undefined)
+  if (flags.class !== undefined && flags.tenant !== undefined) {
     throw usageError('--class and --tenant are mutually exclusive')
-  if (flags.class !== undefined)
+  }
+
+  if (flags.class !== undefined) {
     return { scope: PolicyScope.POLICY_SCOPE_STORAGE_CLASS, name: flags.class }
-  if (flags.tenant !== undefined)
+  }
+
+  if (flags.tenant !== undefined) {
     return { scope: PolicyScope.POLICY_SCOPE_TENANT, name: flags.tenant }
+  }
+
   return { scope: PolicyScope.POLICY_SCOPE_CLUSTER, name: '' }
 }
 

@@ -43,6 +43,7 @@ export const set = defineVerb({
       expectedVersion: BigInt(flags.replaces ?? policy.version),
       dryRun: flags.dryRun,
     })
+
     await session.print(outcomeView(response, flags.dryRun))
   },
 })
@@ -53,15 +54,20 @@ export async function readPolicy(path: string, directory = '.'): Promise<Placeme
   const { findFieldProblem, expandEnumNames, resolveUnquoted, unquoted } = await import(
     '@keelson/shared/fields'
   )
+
   const written = await readDocument(resolve(directory, path), path, unquoted)
   const value = resolveUnquoted('keelson.v1.PlacementPolicy', written)
-  if (value === null || typeof value !== 'object' || Array.isArray(value))
+  if (value === null || typeof value !== 'object' || Array.isArray(value)) {
     throw usageError(`${path} has no policy in it`)
+  }
+
   const problem = findFieldProblem('keelson.v1.PlacementPolicy', value)
   if (problem !== undefined) throw usageError(`${path}: ${problem}`)
+
   const { guarantees, ...policy } = expandEnumNames('keelson.v1.PlacementPolicy', value) as {
     readonly guarantees?: readonly Record<string, unknown>[] | null
   }
+
   return PlacementPolicy.fromJSON({ ...policy, guarantees: guarantees?.map(withFullLabel) ?? [] })
 }
 
@@ -87,6 +93,7 @@ function outcomeView(response: SetPolicyResponse, dryRun: boolean): View {
             : `${what} is version ${policy.version}`,
         )
       }
+
       to.section('Violated guarantees:', (inner) =>
         inner.table<GuaranteeCheck>(
           [
@@ -96,6 +103,7 @@ function outcomeView(response: SetPolicyResponse, dryRun: boolean): View {
           brokenGuarantees,
         ),
       )
+
       return to.text()
     },
   }

@@ -37,6 +37,7 @@ export const show = defineVerb({
     const response = await client
       .call(PlacementServiceService.getPolicy, request)
       .catch(explainMissingPolicy)
+
     const policy = requireResponseField(response.policy, `policy of ${describePolicyScope(whose)}`)
     await session.print(policyView(policy, PlacementPolicy.toJSON(policy)))
   },

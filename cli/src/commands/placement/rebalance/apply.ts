@@ -44,19 +44,23 @@ export const apply = defineVerb({
   async run({ args, flags, session }) {
     const planId = args.plan ?? (await planAndShow(session, flags))
     if (planId === undefined) return
+
     if (
       args.plan !== undefined &&
       (flags.objective ?? flags.budget ?? flags.maxMoves) !== undefined
-    )
+    ) {
       throw usageError(
         'the objective, budget and moves of a saved plan cannot be changed; omit these flags or the plan ID',
       )
+    }
+
     const client = await session.client()
     const response = await client.call(PlacementServiceService.applyRebalance, {
       planId,
       limits: limitsOf(flags),
       dryRun: flags.dryRun,
     })
+
     let rebalance = requireResponseField(response.rebalance, 'the rebalance')
     if (!flags.dryRun && flags.wait) {
       const { operation } = rebalance
@@ -64,6 +68,7 @@ export const apply = defineVerb({
       const after = await client.call(PlacementServiceService.getRebalance, { operation })
       rebalance = requireResponseField(after.rebalance, `rebalance "${operation}"`)
     }
+
     await session.print(rebalanceView(rebalance, ApplyRebalanceResponse.toJSON({ rebalance })))
   },
 })
@@ -76,8 +81,10 @@ async function planAndShow(
   const plan = await requestRebalancePlan(session, wishes)
   const forPeople = session.format === 'table' || session.format === 'wide'
   const useless = plan.moves.length === 0
-  if (forPeople || useless)
+  if (forPeople || useless) {
     await session.print(planView(plan, { plan: RebalancePlan.toJSON(plan) }))
+  }
+
   return useless ? undefined : plan.id
 }
 

@@ -5,7 +5,6 @@ import { pause, resume } from './pause.ts'
 import { plan } from './plan.ts'
 import { show } from './show.ts'
 
-/** The group. */
 export const rebalance: VerbGroup = {
   name: 'rebalance',
   summary: 'rebalance VMs and replicas across nodes',

@@ -50,5 +50,6 @@ export async function requestRebalancePlan(
     maxMoves: maxMoves ?? 0,
     labelSelector: selector ?? '',
   })
+
   return requireResponseField(plan, 'the plan')
 }

@@ -54,6 +54,7 @@ const PLAN = RebalancePlan.fromPartial({
   summary: '2 moves copying 2 GiB lower the imbalance from 0.2 to 0.1',
   expiresAt: new Date(Date.now() + 899_000),
 })
+
 const rebalance = (phase: RebalancePhase) =>
   Rebalance.fromPartial({
     operation: 'op-1',

@@ -89,6 +89,7 @@ export function rebalanceView(rebalance: Rebalance, json: unknown): View {
         ],
         ['Bandwidth', rate === 0n ? '' : `${size(rate)}/s`],
       ])
+
       const statuses = new Map(rebalance.moves.map((status) => [status.number, status]))
       to.section('Moves:', (inner) =>
         inner.table(
@@ -96,6 +97,7 @@ export function rebalanceView(rebalance: Rebalance, json: unknown): View {
           (plan?.moves ?? []).map((move) => ({ move, status: statuses.get(move.number) })),
         ),
       )
+
       return to.text()
     },
   }

@@ -72,6 +72,7 @@ export async function bootstrapCluster(
   await workspace.write('kubeconfig', await workspace.onNode(controlPlanes[0]!, readKubeconfig))
 
   session.progress.note(`waiting for Kubernetes at ${endpoint}`)
+
   const kubectl = createKubectl(workspace.path('kubeconfig'), session.terminal)
 
   // The chart chooses the coordinators' nodes once, among those that have registered.
@@ -97,6 +98,7 @@ async function installTalos(session: Session, workspace: Workspace, plan: InitPl
       const machine = await workspace.onNode(node, readMachine)
       return ['booting', 'running'].includes(machine.stage) && machine
     })
+
     await naming(
       node.host,
       booted.then((machine) => requireExtensions(machine, extensions)),
@@ -121,6 +123,7 @@ async function bootstrapEtcd(
       workspace.onNode(first, bootstrap),
     )
   }
+
   await workspace.save({ isBootstrapped: true })
 
   for (const node of controlPlanes) {
@@ -132,6 +135,7 @@ async function bootstrap(talos: TalosConnection): Promise<true> {
   await talos.call(MachineServiceService.bootstrap, {}).catch((error: unknown) => {
     if (!isCode(error, 'ALREADY_EXISTS')) throw error
   })
+
   return true
 }
 

@@ -92,9 +92,11 @@ async function checkPlan(
   report: Report,
 ): Promise<void> {
   checkArtifacts(plan, report)
+
   for (const program of PROGRAMS) {
     if (!(await findTool(program))) report.fail('', `${program} is not installed on this computer`)
   }
+
   refuseFailures(report.problems)
 
   const unconfigured = plan.nodes.filter(({ installation }) => installation)
@@ -111,6 +113,7 @@ async function checkPlan(
       report.fail(node.host, describeFailure(error)),
     )
   }
+
   refuseFailures(report.problems)
 }
 

@@ -46,6 +46,7 @@ export async function installBundle(
     kind: 'List',
     items: addressPoolObjects({ addresses }),
   })
+
   const apply = ['apply', '--server-side', '--namespace=cozy-metallb', '--filename', 'list.json']
   await retry(session, 'MetalLB', () => kubectl.runOther('kubectl', apply, { 'list.json': list }))
 }

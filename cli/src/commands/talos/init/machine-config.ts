@@ -28,6 +28,7 @@ export async function writeCredentials(workspace: Workspace, plan: InitPlan): Pr
   }
 
   const flags = ['--output-types=talosconfig', `--with-secrets=${path('secrets.yaml')}`]
+
   // A node whose clock is behind would refuse a new client certificate until it has caught up.
   const config = parse(
     existsSync(path('talosconfig'))
@@ -57,6 +58,7 @@ export function machineConfigOf(
     ...clusterPatches(plan),
     ...(node.type === 'controlplane' ? [CONTROL_PLANE_PATCH] : []),
   ]
+
   const patches = [
     ...own.map((patch) => JSON.stringify(patch)),
     ...node.patches.map((file) => `@${file}`),
@@ -94,6 +96,7 @@ function clusterPatches({ bundle, registry }: InitPlan): readonly object[] {
     podSubnets: settings['ipv4-pod-cidr']?.split(','),
     serviceSubnets: settings['ipv4-svc-cidr']?.split(','),
   }
+
   const patches: object[] = [{ cluster: { network } }]
 
   // Pods cannot load kernel modules on Talos.

@@ -103,6 +103,7 @@ function findDisk(node: UnconfiguredNode, path: string): PhysicalDisk {
   const disk = node.disks.find(
     ({ kernelName, links }) => path === `/dev/${kernelName}` || links.includes(path),
   )
+
   return disk ?? refuse(`it has no disk ${path}; ${listDisks(node)}`)
 }
 

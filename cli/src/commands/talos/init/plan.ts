@@ -95,12 +95,14 @@ function chooseControlPlane(
     controlPlanes: hosts.slice(0, hosts.length >= 3 ? 3 : 1),
     endpoint: options.endpoint ?? `https://${atPort(hosts[0]!, KUBERNETES_PORT)}`,
   }
+
   const advice = `its files are in ${directory}; for another cluster, pass --name`
 
   const missing = chosen.controlPlanes.filter((host) => !hosts.includes(host))
   if (missing.length > 0) {
     throw usageError(`list the control plane of cluster "${name}": ${missing.join(', ')}`, advice)
   }
+
   if (options.endpoint && options.endpoint !== chosen.endpoint) {
     throw usageError(`cluster "${name}" has the endpoint ${chosen.endpoint}`, advice)
   }
@@ -129,6 +131,7 @@ async function planBundle(
   const selected = selectComponents(bundle, { ...given, settings })
   const components = selected.map(({ component }) => component.name)
   if (!components.includes(KEELSON_COMPONENT)) throw usageError(`${name} does not install Keelson`)
+
   if (options.addresses && !components.includes('metallb')) {
     throw usageError('--addresses needs the component metallb')
   }

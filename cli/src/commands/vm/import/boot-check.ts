@@ -27,8 +27,9 @@ const LINUX_MODULES: Readonly<Record<string, string>> = {
 
 /** What a guest needs in order to boot from a bus that is new to it. */
 export function driverAdvice(bus: string, isWindows: boolean): string {
-  if (!isWindows)
+  if (!isWindows) {
     return `the guest needs its driver at boot (Linux: ${LINUX_MODULES[bus]} in the initramfs)`
+  }
 
   return bus === 'sata'
     ? 'if Windows stops with INACCESSIBLE_BOOT_DEVICE, start it once in Safe Mode'

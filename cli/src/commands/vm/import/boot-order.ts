@@ -23,6 +23,7 @@ export function drivesInBootOrder(system: XmlElement, devices: readonly Device[]
   const controllers = drives
     .map(({ item }) => field(item, 'Parent'))
     .map((parent) => devices.find(({ id }) => id !== '' && id === parent))
+
   const ranked = drives.map((drive, index) => {
     const controller = controllers[index]
     const bus = numberIn(controller, 'Address') || numberIn(controller, 'BusNumber')
@@ -38,8 +39,10 @@ export function drivesInBootOrder(system: XmlElement, devices: readonly Device[]
       rank(devices, (one) => one === controller),
       unit,
     ]
+
     return { drive: { ...drive, address }, keys }
   })
+
   return ranked
     .sort((a, b) => a.keys.map((key, index) => key - b.keys[index]!).find(Boolean) ?? 0)
     .map(({ drive }) => drive)
@@ -56,9 +59,11 @@ function bootEntries(system: XmlElement): readonly BootEntry[] {
     kind: bootKind(attribute(one, 'type')),
     id: attribute(one, 'instanceId'),
   }))
+
   const virtualBox = find(system, 'Order')
     .sort((a, b) => Number(attribute(a, 'position')) - Number(attribute(b, 'position')))
     .map((one) => attribute(one, 'device'))
+
   const words = [...listSetting(system, 'bios.bootorder'), ...virtualBox]
   return [...sections, ...words.map((word) => ({ kind: bootKind(word), id: '' }))]
 }

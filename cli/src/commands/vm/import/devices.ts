@@ -40,6 +40,7 @@ export function deploymentOptions(envelope: XmlElement): readonly string[] {
 export function readDevices(system: XmlElement): readonly Device[] {
   const [hardware] = find(system, 'VirtualHardwareSection')
   if (!hardware) refuse('has no VirtualHardwareSection', 'export the VM again')
+
   const items = find(hardware, 'Item', 'StorageItem', 'EthernetPortItem').filter(
     (item) => !/^(min|max)$/.test(attribute(item, 'bound')),
   )
@@ -56,6 +57,7 @@ function kindOf(item: XmlElement): Device['kind'] {
   const subtype = field(item, 'ResourceSubType')
   if (subtype === 'vmware.vtpm') return 'tpm'
   if (/nvme/i.test(subtype)) return 'nvme'
+
   const type = field(item, 'ResourceType')
   const kinds = Object.keys(RESOURCE_TYPES) as (keyof typeof RESOURCE_TYPES)[]
   return kinds.find((kind) => RESOURCE_TYPES[kind].some((one) => one === type)) ?? 'other'
@@ -65,6 +67,7 @@ function kindOf(item: XmlElement): Device['kind'] {
 export function devicesOfOption(devices: readonly Device[], option: string): readonly Device[] {
   const optionsOf = ({ item }: Device): readonly string[] =>
     attribute(item, 'configuration').split(' ').filter(Boolean)
+
   const specific = devices.filter((one) => optionsOf(one).includes(option))
   return devices.filter((one) =>
     optionsOf(one).length > 0 ? specific.includes(one) : !specific.some(({ id }) => id === one.id),

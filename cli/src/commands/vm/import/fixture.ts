@@ -9,6 +9,7 @@ export function item(fields: Readonly<Record<string, string | number>>): string 
   const elements = Object.entries(fields).map(
     ([name, value]) => `<rasd:${name}>${value}</rasd:${name}>`,
   )
+
   return `<Item>${elements.join('')}</Item>`
 }
 
@@ -16,6 +17,7 @@ export function item(fields: Readonly<Record<string, string | number>>): string 
 export function descriptor(capacityMib: number, settings = ''): string {
   const disk = (id: string, address: number): string =>
     item({ AddressOnParent: address, HostResource: `ovf:/disk/${id}`, Parent: 3, ResourceType: 17 })
+
   const mib = 'byte * 2^20'
   return `<?xml version="1.0"?>
 <Envelope xmlns="http://schemas.dmtf.org/ovf/envelope/1">
@@ -53,13 +55,16 @@ export function streamOptimizedVmdk(rawPath: string): Buffer {
     rawPath,
     path,
   ])
+
   const stream = readFileSync(path)
   rmSync(path)
+
   // A footer marker, a copy of the header, and the end-of-stream marker.
   const footer = Buffer.alloc(3 * 512)
   footer.writeUInt32LE(1, 0)
   footer.writeUInt32LE(3, 12)
   stream.copy(footer, 512, 0, 512)
+
   const grainDirectoryOffset = 56
   stream.writeBigInt64LE(-1n, grainDirectoryOffset)
   return Buffer.concat([stream, footer])
@@ -75,6 +80,7 @@ export function packOva(
   const manifest = Object.entries(files).map(
     ([name, data]) => `SHA256(${name})= ${createHash('sha256').update(data).digest('hex')}\n`,
   )
+
   const all = { 'vm.mf': manifest.join(''), ...files }
   mkdirSync(directory)
   for (const [name, data] of Object.entries(all)) writeFileSync(join(directory, name), data)

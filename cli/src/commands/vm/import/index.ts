@@ -14,10 +14,10 @@ const SERVER_FLAGS: FlagNames = [
   'identityFile',
   'hostKey',
 ]
+
 const OVA_FLAGS: FlagNames = ['deploymentOption', 'maxDiskSize']
 const SINGLE_VM_FLAGS: FlagNames = ['source', 'network', 'bootDisk', 'skipDisk']
 
-/** `vm import`. */
 export const importVms = defineVerb({
   name: 'import',
   summary: 'import VMs from Proxmox, libvirt or an OVA file',
@@ -40,14 +40,18 @@ export const importVms = defineVerb({
   ],
   // Both readers are loaded on demand, to keep the XML parser out of the start of other commands.
   async run({ args: { name }, flags, session }) {
-    if (flags.all === (name !== undefined))
+    if (flags.all === (name !== undefined)) {
       throw usageError('give either the name of the new VM, or --all')
+    }
+
     if (flags.from.startsWith('ssh://')) {
       refuseFlags(flags, OVA_FLAGS, 'applies only to an OVA')
       if (flags.all) refuseFlags(flags, SINGLE_VM_FLAGS, 'cannot be combined with --all')
+
       const { importFromServer } = await import('./server/index.ts')
       return importFromServer(session, name, flags)
     }
+
     refuseFlags(flags, SERVER_FLAGS, 'needs a server, such as --from ssh://root@pve1')
     const { runImport } = await import('./run.ts')
     await runImport(session, name!, flags)

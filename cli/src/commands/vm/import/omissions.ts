@@ -36,6 +36,7 @@ export function omissionsOf(
   const macs = devices
     .filter(({ kind }) => kind === 'ethernet')
     .map(({ item }) => field(item, 'Address'))
+
   return [
     ...leftOut('devices', devices.filter(isUnsupported).map(deviceName)),
     ...leftOut('settings', unsupportedSettings(system, devices)),
@@ -48,6 +49,7 @@ export function omissionsOf(
 export function leftOut(what: string, names: readonly string[], advice = ''): readonly string[] {
   const unique = [...new Set(names)].filter(Boolean)
   if (unique.length === 0) return []
+
   const listed = unique.slice(0, MAX_LISTED).map((one) => one.replace(/\p{C}/gu, ' ').slice(0, 80))
   const more = unique.length > MAX_LISTED ? ` and ${unique.length - MAX_LISTED} more` : ''
   return [`${what} left out: ${listed.join(', ')}${more}${advice}`]
@@ -71,11 +73,15 @@ function unsupportedSettings(system: XmlElement, devices: readonly Device[]): re
     .filter((key) => settings.get(key) === 'true')
     .map((key) => FEATURES[key]!)
   if (bootsFromNetwork(system)) names.push('network boot')
+
   for (const { item, kind } of devices) {
     const cores = Number(field(item, 'CoresPerSocket'))
     if (cores > 1) names.push(`CPU topology (${cores} cores per socket)`)
-    for (const name of ['Limit', 'Reservation'])
+
+    for (const name of ['Limit', 'Reservation']) {
       if (Number(field(item, name)) > 0) names.push(`${kind} ${name.toLowerCase()}`)
+    }
   }
+
   return names
 }

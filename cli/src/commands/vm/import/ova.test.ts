@@ -30,6 +30,7 @@ async function firstDisk(path: string, cutAt?: number) {
   const sizeBytes = cutAt ?? (await file.stat()).size
   const content = (await readOva({ name: 'vm.ova', file, startBytes: 0, sizeBytes })).disks[0]!
     .content!
+
   return { ...content, text: String(await readChunk(content, 0)) }
 }
 
@@ -53,6 +54,7 @@ it('reads the hardware, with the disks in the order of their addresses', () => {
 
 const cpus = (configuration: string, count: number): string =>
   `<Item ovf:configuration="${configuration}"><InstanceID>1</InstanceID><ResourceType>3</ResourceType><VirtualQuantity>${count}</VirtualQuantity></Item>`
+
 const OPTIONS =
   '<DeploymentOptionSection><Configuration id="s"/><Configuration id="l" default="true"/></DeploymentOptionSection>'
 
@@ -86,6 +88,7 @@ it('reads OVF 0.9 like OVF 1', () => {
     .replace('<VirtualSystem', '<Content xsi:type="ovf:VirtualSystem_Type"')
     .replace('</VirtualSystem', '</Content')
     .replaceAll('InstanceID', 'InstanceId')
+
   expect(parseOvf(old)).toEqual(parseOvf(OVF))
 })
 
@@ -102,6 +105,7 @@ function appliance(extra = ''): string {
     item({ InstanceID: 23, ResourceType: 15, Parent: 22, HostResource: 'ovf:/file/cd' }),
     item({ InstanceID: 24, ResourceType: 15, Parent: 22, AddressOnParent: 1 }),
   ]
+
   return descriptor(32, extra)
     .replace('<Item>', `${devices.join('')}<Item>`)
     .replace('<File', '<File ovf:id="cd" ovf:href="setup.iso"/><File')
@@ -129,12 +133,15 @@ it('imports CDs and blank disks, and follows the choices of the user', async () 
     const { size: sizeBytes } = await file.stat()
     return await readOva({ name: 'vm.ova', file, startBytes: 0, sizeBytes }, choices)
   }
+
   const { disks } = await read('setup.iso', { bootDisk: 'scsi1:0' })
   expect(disks.map(({ capacityBytes }) => capacityBytes)).toEqual([5 * MIB, 32 * MIB, 8 * MIB, 3])
+
   for (const ova of [await read('other.iso'), await read('setup.iso', { skipCds: true })]) {
     expect(ova.disks).toHaveLength(3)
     expect(ova.omissions).toEqual([expect.stringContaining('CD images left out: setup.iso')])
   }
+
   await expect(read('setup.iso', { bootDisk: 'sata0:0' })).rejects.toThrow('has no disk at')
 })
 
@@ -164,6 +171,7 @@ it.each(['gnu', 'pax'])('finds a disk with a long name in a %s archive', async (
 it.each(['utf8', 'utf16le'] as const)('reads %s with a BOM and CRLF', async (encoding) => {
   const saved = (text: string): Buffer =>
     Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, encoding)
+
   const files = { 'vm.ovf': saved(OVF), 'vm.mf': saved('SHA1 (disk.vmdk) = ab12\n') }
   expect(await firstDisk(pack(files))).toMatchObject({ text: 'data', checksums: { sha1: 'ab12' } })
 })
@@ -177,8 +185,9 @@ it.each([0, 1, 200])('says that a text file of %i words is not an OVA', async (c
 it('refuses an archive that is cut off between its first header and the end of its last disk', async () => {
   const path = pack({})
   const { startBytes } = await firstDisk(path)
-  for (let cutAt = 512; cutAt <= startBytes; cutAt += 128)
+  for (let cutAt = 512; cutAt <= startBytes; cutAt += 128) {
     await expect(firstDisk(path, cutAt)).rejects.toThrow(/truncated|no \.ovf descriptor/)
+  }
 })
 
 it.each([

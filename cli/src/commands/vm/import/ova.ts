@@ -47,8 +47,10 @@ export async function readOva(archive: FileRange, choices: OvaChoices = {}): Pro
       ({ name }) =>
         name.toLowerCase().endsWith(extension) && !posix.basename(name).startsWith('._'),
     )
+
   const descriptor = withExtension('.ovf')
   if (!descriptor) throw invalid(archive, 'contains no .ovf descriptor')
+
   const system = parseOvf(await readText(descriptor), choices.deploymentOption)
   const manifest = withExtension('.mf')
   const checksums = manifest && parseManifest(manifest, await readText(manifest))
@@ -59,6 +61,7 @@ export async function readOva(archive: FileRange, choices: OvaChoices = {}): Pro
       const member = members.get(posix.join(directory, name))
       if (member) return { ...member, checksums: checksums?.get(posix.normalize(name)) ?? {} }
     }
+
     return undefined
   }
 
@@ -75,12 +78,14 @@ export async function readOva(archive: FileRange, choices: OvaChoices = {}): Pro
   const skipped = system.disks.filter(
     ({ href, isCd }) => isCd && (choices.skipCds || !findFile(href!)?.sizeBytes),
   )
+
   const disks = system.disks
     .filter((disk) => !skipped.includes(disk))
     .map(({ href, ...disk }): OvaDisk => {
       const content = href === undefined ? undefined : fileAt(href)
       return { ...disk, capacityBytes: disk.capacityBytes || content!.sizeBytes, content }
     })
+
   const cds = skipped.map(({ href }) => href!)
   const cause = choices.skipCds ? '' : '; they are not in the archive'
   return {
@@ -94,13 +99,16 @@ export async function readOva(archive: FileRange, choices: OvaChoices = {}): Pro
 function withFirst(archive: FileRange, disks: readonly OvaDisk[], address: string): OvaDisk[] {
   const first = disks.find((disk) => disk.address === address)
   if (first) return [first, ...disks.filter((disk) => disk !== first)]
+
   const known = disks.map((disk) => disk.address).join(', ')
   throw invalid(archive, `has no disk at "${address}"`, `--boot-disk takes one of: ${known}`)
 }
 
 async function readText(member: FileRange): Promise<string> {
-  if (member.sizeBytes > MAX_TEXT_BYTES)
+  if (member.sizeBytes > MAX_TEXT_BYTES) {
     throw invalid(member, `is larger than ${formatSize(MAX_TEXT_BYTES)}`)
+  }
+
   return decodeText(await readChunk(member, 0))
 }
 
@@ -108,9 +116,12 @@ function parseManifest(manifest: FileRange, text: string): ReadonlyMap<string, C
   const checksums = new Map<string, Checksums>()
   for (const [index, line] of text.split('\n').entries()) {
     if (line.trim() === '') continue
+
     const [, algorithm, name = '', sum = ''] = MANIFEST_LINE.exec(line.trim()) ?? []
     if (!algorithm) throw invalid(manifest, `has no SHA checksum in line ${index + 1}`)
+
     checksums.set(posix.normalize(name), { [algorithm.toLowerCase().replace(/2?-/, '')]: sum })
   }
+
   return checksums
 }

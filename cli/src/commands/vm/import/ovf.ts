@@ -56,15 +56,20 @@ export function parseOvf(xml: string, option?: string): OvfSystem {
   const envelope = parseEnvelope(xml)
   const systems = find(envelope, 'VirtualSystem')
   const [system] = systems
-  if (!system || systems.length > 1)
+  if (!system || systems.length > 1) {
     refuse(`describes ${systems.length} VMs`, 'export each VM as an OVA of its own')
+  }
+
   const options = deploymentOptions(envelope)
-  if (option !== undefined && !options.includes(option))
+  if (option !== undefined && !options.includes(option)) {
     refuse(`has no deployment option "${option}"; it has ${options.join(', ') || 'none'}`)
+  }
+
   const all = readDevices(system)
   const devices = devicesOfOption(all, option ?? options[0] ?? '')
   const itemsOf = (kind: Device['kind']): XmlElement[] =>
     devices.filter((one) => one.kind === kind).map(({ item }) => item)
+
   const [cpu] = itemsOf('cpu')
   const [memory] = itemsOf('memory')
   const [os] = find(system, 'OperatingSystemSection')
@@ -93,6 +98,7 @@ function declaredIn(envelope: XmlElement): Declared {
         .toReversed()
         .map((one) => [attribute(one, id), one]),
     )
+
   return {
     disks: byId('Disk', 'diskId'),
     files: byId('File', 'id'),
@@ -107,27 +113,36 @@ function itemBytes(what: string, item: XmlElement, defaultUnit: string): number 
 
 function diskOf({ address, item, medium: id }: Drive, declared: Declared): OvfDisk {
   const empty = { address, isCd: false, href: undefined }
-  if (id === '')
+  if (id === '') {
     return { ...empty, capacityBytes: itemBytes(`capacity of disk ${address}`, item, 'byte') }
+  }
+
   const disk = declared.disks.get(id) ?? refuse(`does not declare the disk "${id}"`)
-  if (attribute(disk, 'parentRef'))
+  if (attribute(disk, 'parentRef')) {
     refuse(`has a parent for disk "${id}"`, 'consolidate the snapshots and export the VM again')
+  }
+
   const unit = unitBytes(attribute(disk, 'capacityAllocationUnits') || 'byte')
   const capacity = attribute(disk, 'capacity').replace(/^\$\{(.*)\}$/, (_, key) =>
     attribute(declared.properties.get(key), 'value'),
   )
+
   const capacityBytes = quantity(`capacity of disk "${id}"`, capacity, unit)
   const fileRef = attribute(disk, 'fileRef')
   if (fileRef === '') return { ...empty, capacityBytes }
+
   const file = declared.files.get(fileRef) ?? refuse(`does not declare the file "${fileRef}"`)
-  if (attribute(file, 'chunkSize'))
+  if (attribute(file, 'chunkSize')) {
     refuse(`splits disk "${id}" into chunks`, 'export the VM again without a chunk size')
+  }
+
   return { ...empty, capacityBytes, href: attribute(file, 'href') }
 }
 
 /** Undefined for an empty drive. VirtualBox declares a CD image as a disk. */
 function cdOf({ address, medium }: Drive, { disks, files }: Declared): OvfDisk | undefined {
   if (medium === '') return undefined
+
   const file = files.get(medium) ?? files.get(attribute(disks.get(medium), 'fileRef'))
   return { address, isCd: true, capacityBytes: 0, href: attribute(file, 'href') || medium }
 }
@@ -145,10 +160,12 @@ function unusedMedia(
   const unattached = [...disks.keys()].filter(
     (id) => !used.has(id) && attribute(disks.get(id), 'fileRef') !== '',
   )
+
   const hrefOf = (id: string): string => attribute(files.get(id), 'href')
   const setting = settingsOf(system).get('nvram')
   const isNvram = (id: string): boolean =>
     /\.nvram$/i.test(hrefOf(id)) || setting === `ovf:/file/${id.toLowerCase()}`
+
   return [
     ...leftOut('unattached disks', unattached),
     ...leftOut(
@@ -166,9 +183,11 @@ function firmwareOf(system: XmlElement): OvfSystem['firmware'] {
     settings.get('firmware') === 'efi' ||
     attribute(find(system, 'Firmware')[0], 'type').startsWith('EFI')
   if (!isEfi) return 'bios'
+
   const isSecure = [...settings].some(
     ([key, value]) => /secureboot\.?enabled$/.test(key) && value === 'true',
   )
+
   return isSecure ? 'uefi-secure-boot' : 'uefi'
 }
 

@@ -63,13 +63,16 @@ export async function runImport(session: Session, name: string, flags: ImportFla
   )
   const stats = await file.stat()
   if (!stats.isFile()) throw usageError(`--from ${flags.from} is not a regular file`)
+
   const ova = await readOva({ name: flags.from, file, startBytes: 0, sizeBytes: stats.size }, flags)
   await verifiedSha256(session, ova.descriptor, ova.descriptor.checksums)
+
   const cloudInit = await cloudInitOf(session.terminal.directory, flags)
   const vm: ImportTarget = { name, tenant: flags.tenant ?? scopeOf(name) }
   const job: Import = { session, ova, flags, cloudInit, vm }
   describe(job)
   requireBootable(job)
+
   const empty = ova.disks.map(({ capacityBytes }) => ({ sizeBytes: capacityBytes }))
   if (flags.dryRun) {
     const response = await createVm(job, empty, true)
@@ -77,15 +80,18 @@ export async function runImport(session: Session, name: string, flags: ImportFla
     const { placementReport: report, virtualMachine } = response
     return session.print(placementView(`vm/${name}`, { json, report, created: virtualMachine }))
   }
+
   const conflict = await createVm(job, empty, true).then(
     () => undefined,
     (error: unknown) => (isCode(error, 'ALREADY_EXISTS') ? error : Promise.reject(error)),
   )
+
   const images = await planImages(job)
   try {
     const created = conflict
       ? await findResumed(job, images, conflict)
       : await createFromImages(job, images)
+
     await waitForDisks(session, created)
   } finally {
     await removeImages(
@@ -93,10 +99,12 @@ export async function runImport(session: Session, name: string, flags: ImportFla
       images.filter((image) => image !== undefined),
     )
   }
+
   const virtualMachine = await getVm(job)
   const json = CreateVirtualMachineResponse.toJSON(
     CreateVirtualMachineResponse.fromPartial({ virtualMachine }),
   )
+
   await session.print(rowView(vmKind, virtualMachine, json))
 }
 
@@ -105,19 +113,26 @@ function describe({ flags, ova, session: { progress } }: Import): void {
   progress.note(
     `${flags.from}: vCPUs ${ova.vcpus}, memory ${formatSize(ova.memoryBytes)}, firmware ${ova.firmware}, disks ${disks || 'none'}`,
   )
+
   if (ova.disks.length > 1) {
     const order = ova.disks.map(({ address }, index) => `${diskName(ova, index)} (${address})`)
     progress.note(`boot order: ${order.join(', ')}; change it with --boot-disk`)
   }
+
   if (ova.options.length > 1 && flags.deploymentOption === undefined) {
     const [chosen, ...others] = ova.options
     progress.note(`using "${chosen}"; --deployment-option also takes ${others.join(', ')}`)
   }
-  for (const network of ova.networks.slice(flags.network.length))
+
+  for (const network of ova.networks.slice(flags.network.length)) {
     progress.warn(`the interface on "${network}" is left out; add a --network for it`)
+  }
+
   for (const omission of ova.omissions) progress.warn(omission)
-  if (ova.hasTpm)
+
+  if (ova.hasTpm) {
     progress.warn('the VM gets an empty TPM; encrypted disks need their recovery keys')
+  }
 }
 
 function requireBootable({ flags, ova, session: { progress } }: Import): void {
@@ -167,6 +182,7 @@ async function planImages({ flags, ova, session, vm }: Import): Promise<DiskImag
     const limitBytes = Number(flags.maxDiskSize ?? wholeMib(declaredBytes))
     images.push(content && (await planImage(session, vm, content, limitBytes)))
   }
+
   return images
 }
 
@@ -178,6 +194,7 @@ async function createFromImages(job: Import, images: DiskImages): Promise<Virtua
     const imageBytes = image ? await stageImage(session, vm, image) : 0
     sources.push({ sizeBytes: Math.max(capacityBytes, imageBytes), image: image?.name })
   }
+
   const { migrationWarning, virtualMachine } = await createVm(job, sources, false)
   if (migrationWarning) session.progress.warn(migrationWarning)
   return requireResponseField(virtualMachine, `VM "${vm.name}"`)
@@ -196,6 +213,7 @@ async function findResumed(
     if (!spec || localName(spec.image ?? '') !== localName(image?.name ?? '')) throw conflict
     return { sizeBytes: Number(spec.sizeBytes), image: image?.name }
   })
+
   // Refuses flags that differ from the first run.
   await createVm(job, sources, true)
   return existing
@@ -209,7 +227,8 @@ async function waitForDisks(session: Session, { meta, status }: VirtualMachine):
     const { operations } = await client.call(OperationServiceService.listOperations, request)
     const copy = operations.find(({ kind }) => kind === OperationKind.OPERATION_KIND_VOLUME_CLONE)
     // An older operation belongs to an earlier volume of this name.
-    if (copy?.meta && Number(copy.meta.createdAt) >= Number(meta?.createdAt))
+    if (copy?.meta && Number(copy.meta.createdAt) >= Number(meta?.createdAt)) {
       await waitForOperation(session, copy.meta.name)
+    }
   }
 }

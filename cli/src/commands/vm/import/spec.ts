@@ -143,8 +143,10 @@ export function importedSpec(
 ): VirtualMachineSpec {
   const vcpus = flags.cpu ?? ova.vcpus
   const memoryBytes = flags.memory ?? BigInt(wholeMib(ova.memoryBytes))
-  if (!vcpus || vcpus > 1024 || !memoryBytes)
+  if (!vcpus || vcpus > 1024 || !memoryBytes) {
     throw usageError('the OVA has no usable CPU count or memory size', 'specify --cpu and --memory')
+  }
+
   const { bus, isWindows } = guestOf(ova, flags)
   const isEmulated = flags.nicModel ? flags.nicModel === 'e1000e' : isWindows
   const model = isEmulated ? InterfaceModel.INTERFACE_MODEL_E1000E : undefined
@@ -155,6 +157,7 @@ export function importedSpec(
     tpm: ova.hasTpm,
     guestOs: isWindows ? GUEST_SYSTEMS.windows : undefined,
   })
+
   const disks = ova.disks.map(({ isCd }, index) =>
     copyFields('VirtualMachineDisk', 'import', VirtualMachineDisk.fromPartial({ readOnly: isCd }), {
       name: diskName(ova, index),
@@ -166,6 +169,7 @@ export function importedSpec(
       },
     }),
   )
+
   const smbiosUuid = flags.newUuid ? undefined : ova.smbiosUuid
   const described = VirtualMachineSpec.fromPartial({ compute, disks, smbiosUuid })
   const requested = VirtualMachineSpec.fromPartial({
@@ -174,6 +178,7 @@ export function importedSpec(
     interfaces: interfacesOf(flags.network.map((one) => ({ model, ...one }))),
     cloudInit,
   })
+
   return VirtualMachineSpec.fromPartial(
     copyFields('VirtualMachineSpec', 'import', described, requested),
   )

@@ -48,6 +48,7 @@ export async function stageImage(
 ): Promise<number> {
   const { content, maxSizeBytes, name, sha256 } = staged
   await uploadRange(session, content, sha256, vm.tenant)
+
   const client = await session.client()
   const request = CreateImageRequest.fromPartial({
     name,
@@ -55,6 +56,7 @@ export async function stageImage(
     labels: { 'import-for': localName(vm.name) },
     spec: { sha256, maxSizeBytes: BigInt(maxSizeBytes), private: true },
   })
+
   const { image } = await client.call(ImageServiceService.createImage, request)
   try {
     const { status } = await waitForImage(
@@ -62,9 +64,11 @@ export async function stageImage(
       requireResponseField(image, `image "${name}"`),
       'ready',
     )
+
     return Number(status?.sizeBytes)
   } catch (error) {
     if (!isCode(error, 'FAILED_PRECONDITION')) throw error
+
     const cause = errorChain(error).replace(/^image ".*?": /, '')
     throw new KeelsonError('FAILED_PRECONDITION', `cannot import ${content.name}: ${cause}`, {
       details: ['the VM was not created'],
@@ -78,11 +82,13 @@ export async function removeImages(
   images: readonly StagedImage[],
 ): Promise<void> {
   const client = await session.client()
-  for (const { name } of images)
+  for (const { name } of images) {
     await client.call(ImageServiceService.deleteImage, { name, dryRun: false }).catch((error) => {
-      if (!isCode(error, 'NOT_FOUND'))
+      if (!isCode(error, 'NOT_FOUND')) {
         session.progress.warn(
           `repeat the command to resume the import, or run: keelson image delete ${name}`,
         )
+      }
     })
+  }
 }

@@ -30,9 +30,14 @@ export function find(parent: XmlElement, ...names: string[]): XmlElement[] {
   const stack = parent.children.toReversed()
   for (let node = stack.pop(); node; node = stack.pop()) {
     if (!(node instanceof XmlElement)) continue
-    if (names.includes(nameOf(node))) found.push(node)
-    else for (const child of node.children.toReversed()) stack.push(child)
+
+    if (names.includes(nameOf(node))) {
+      found.push(node)
+    } else {
+      for (const child of node.children.toReversed()) stack.push(child)
+    }
   }
+
   return found
 }
 
@@ -62,13 +67,17 @@ export function settingsOf(system: XmlElement): ReadonlyMap<string, string> {
 /** Of "byte * 2^20", "byte*1024*1024", "MegaBytes" or "MB". */
 export function unitBytes(unit: string): number {
   const text = unit.replaceAll(' ', '').toLowerCase()
-  if (/^bytes?(\*\d+(\^\d+)?){0,4}$/.test(text))
+  if (/^bytes?(\*\d+(\^\d+)?){0,4}$/.test(text)) {
     return [...text.matchAll(/(\d+)(?:\^(\d+))?/g)].reduce(
       (bytes, [, base, exponent = '1']) => bytes * Number(base) ** Number(exponent),
       1,
     )
-  if (!/^([kmgt]b|(kilo|mega|giga|tera)bytes?)$/.test(text))
+  }
+
+  if (!/^([kmgt]b|(kilo|mega|giga|tera)bytes?)$/.test(text)) {
     refuse(`has the unknown unit "${unit}"`)
+  }
+
   return 1024 ** ('kmgt'.indexOf(text[0]!) + 1)
 }
 

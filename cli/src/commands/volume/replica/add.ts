@@ -32,13 +32,18 @@ export const add = defineVerb({
       pool: flags.pool ?? '',
       dryRun: flags.dryRun,
     })
+
     const json = AddReplicaResponse.toJSON(response)
-    if (flags.dryRun)
+    if (flags.dryRun) {
       return session.print(
         placementView(`volume/${name}`, { json, report: response.placementReport }),
       )
+    }
+
     if (!flags.wait) return session.print(rowView(volumeKind, response.volume, json))
+
     await waitForOperation(session, response.operation)
+
     const after = await client.call(VolumeServiceService.getVolume, { name })
     const volume = requireResponseField(after.volume, `volume "${name}"`)
     const added = AddReplicaResponse.toJSON({ ...response, volume })

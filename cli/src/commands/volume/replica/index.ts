@@ -4,7 +4,6 @@ import { move } from '../move.ts'
 import { add } from './add.ts'
 import { remove } from './remove.ts'
 
-/** The group. */
 export const replica: VerbGroup = {
   name: 'replica',
   summary: 'add, migrate or remove volume replicas',

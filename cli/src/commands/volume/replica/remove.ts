@@ -40,13 +40,16 @@ export const remove = defineVerb({
       const outcome = `would lose its replica on ${node}`
       return session.print(outcomeView(`volume/${name}`, outcome, json))
     }
+
     const asked = requireResponseField(response.volume, `volume "${name}"`)
     const without: VolumeGoal = {
       what: `rid of its replica on ${node}`,
       isReached: (now) => replicasOf(now).every((replica) => replica.node !== node),
     }
+
     const move = asked.status?.move
     if (wait && move?.fromNode === node) await waitForOperation(session, move.operation)
+
     const volume = wait ? await waitForVolume(session, asked, without) : asked
     await session.print(rowView(volumeKind, volume, RemoveReplicaResponse.toJSON({ volume })))
   },

@@ -26,6 +26,7 @@ export function TopologyDiagram({
   const byId = new Map(boxes.map((box) => [box.id, box]))
   const left = (column: number): number => column * (WIDTH + GAP) + 2
   const top = ({ id }: ResourceBox): number => TOP + (rows.get(id) ?? 0) * ROW
+
   const edge = (from: ResourceBox, to: ResourceBox): JSX.Element => {
     const [x, y, endY] = [left(from.column) + WIDTH, top(from) + HEIGHT / 2, top(to) + HEIGHT / 2]
     const path = `M${x} ${y}C${x + GAP} ${y} ${x} ${endY} ${x + GAP} ${endY}H${left(to.column)}`
@@ -37,6 +38,7 @@ export function TopologyDiagram({
       />
     )
   }
+
   return (
     <svg
       class="network-diagram"

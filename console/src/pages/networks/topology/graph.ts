@@ -30,13 +30,16 @@ export function useTopologyGraph(
   const reserved = useReservedIps(values)
   const balancers = useQuery(listLoadBalancers, query, { on: ['loadBalancer'] }).value
     ?.loadBalancers
+
   const vms = useQuery(listVirtualMachines, { ...query, pageSize: MAX_VMS }, { on: ['vm'] }).value
   if (!networks || !routers || !balancers || !vms) return undefined
+
   const floatingIps = new Map(
     routers
       .flatMap(({ status }) => status.floatingAddresses)
       .map((ip) => [ip.virtualMachine, ip.address]),
   )
+
   for (const { spec, status } of reserved) floatingIps.set(spec.virtualMachine, status.address)
   const boxes = [
     ...networks.map((network): ResourceBox => {
@@ -84,5 +87,6 @@ export function useTopologyGraph(
       }),
     ),
   ]
+
   return { boxes, isTruncated: vms.nextPageToken !== '' }
 }

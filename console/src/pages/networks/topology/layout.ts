@@ -15,12 +15,14 @@ export function assignRows(vertices: readonly Vertex[]): ReadonlyMap<string, num
   const children = Map.groupBy(vertices, ({ parents }) => parents.find((id) => ids.has(id)))
   const rows = new Map<string, number>()
   let nextRow = 0
+
   const place = ({ id }: Vertex): void => {
     rows.set(id, nextRow)
     const below = children.get(id)
     if (below) below.forEach(place)
     else nextRow++
   }
+
   children.get(undefined)?.forEach(place)
   return rows
 }

@@ -72,6 +72,7 @@ export function Topology({ query }: HashRoute): JSX.Element {
     from && to && !errors.port
       ? { from, to, protocol: protocol as TrafficProtocol, port: Number(port) }
       : undefined
+
   const trace = useQuery(tracePackets, request, { on: TRACED_KINDS })
   const graph = useTopologyGraph(values)
   const command = request
@@ -79,6 +80,7 @@ export function Topology({ query }: HashRoute): JSX.Element {
         port: [protocol.toLowerCase(), port].filter(Boolean).join(':'),
       })
     : cli('network list', [], { tenant })
+
   return (
     <div class="page">
       <header class="title">
@@ -120,11 +122,13 @@ export function Topology({ query }: HashRoute): JSX.Element {
 
 function marksOf(trace: TracePacketsResponse | undefined, from: string, to: string): TraceMarks {
   if (!trace) return new Map()
+
   const steps = [
     { subject: from, passes: true },
     ...trace.steps,
     { subject: to, passes: trace.arrives },
   ]
+
   return new Map(steps.map(({ passes, subject }) => [subject, passes ? 'passes' : 'blocked']))
 }
 

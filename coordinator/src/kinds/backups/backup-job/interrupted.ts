@@ -11,6 +11,7 @@ export const INTERRUPTED = 'the cluster state was restored while it was running'
 /** A backup's, restore's or job's record as a restored cluster state gets it. */
 export function markInterrupted(kind: string, record: object): object {
   if (kind === 'dataBackupJob') return { ...record, phase: 'Cancelled' }
+
   const isUnfinished = kind === 'dataBackup' && !(record as BackupRecord).status.completedAt
   return isUnfinished || kind === 'dataBackupRestore' ? { ...record, isInterrupted: true } : record
 }

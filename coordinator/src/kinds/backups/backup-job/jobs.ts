@@ -45,6 +45,7 @@ export function canRunJobs(state: StateView, node: string): boolean {
 export function chooseNode(state: StateView, preferred = ''): string | undefined {
   const isUsable = (node: string): boolean => isOnline(state, node) && canRunJobs(state, node)
   if (isUsable(preferred)) return preferred
+
   const usable = state.nodes.sortedIds().filter(isUsable)
   return usable.sort((a, b) => jobCount(state, a) - jobCount(state, b))[0]
 }
@@ -72,6 +73,7 @@ export function startJob(
     maxJobs: spec.maxJobsPerNode,
     writer: spec.readOnly ? undefined : draft.get('cluster', 'info')?.clusterId,
   }
+
   draft.put('dataBackupJob', id, {
     id,
     uid: derivedUid(draft.stamp.uid, id),
@@ -92,6 +94,7 @@ export function endJobs(draft: Draft, owner: string): void {
   for (const job of jobsOf(draft.state, owner)) {
     draft.remove('dataBackupJob', job.id)
     if (!draft.state.nodes.has(job.node)) continue
+
     draft.touchNode(job.node)
     const id = `cancelled/${job.uid}`
     if (job.phase === 'Pending') draft.put('dataBackupJob', id, { ...job, id, phase: 'Cancelled' })
@@ -126,6 +129,7 @@ export function failureOf(draft: Draft, jobs: readonly BackupJob[]): string | un
   const lost = jobs.find(
     ({ node, phase }) => phase !== 'Ready' && offlineMs(draft, node) > JOB_NODE_TIMEOUT_MS,
   )
+
   return jobError(jobs) ?? (lost && `node ${lost.node} is offline`)
 }
 

@@ -20,12 +20,15 @@ export const onNodes: DirectOnNodes<'backupJob'> = {
   observed(draft, { name }, { message, phase, status }) {
     const job = draft.get('dataBackupJob', name)
     if (job?.phase !== 'Pending') return
+
     // Tenants read the messages of their backups, and do not see where targets are.
     const { target, task } = job.spec
     const text = task.type === 'Check' ? message : message.replaceAll(target.location, job.target)
     const next = { ...job, message: text, phase, status }
-    if (!sameData(next, job))
+    if (!sameData(next, job)) {
       draft.put('dataBackupJob', name, { ...next, updatedAt: draft.stamp.now })
+    }
+
     recordJobResult(draft, next)
   },
   removed: (draft, { name }) => draft.remove('dataBackupJob', name),

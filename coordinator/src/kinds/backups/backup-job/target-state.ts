@@ -45,8 +45,10 @@ export function requestScan(draft: Draft, name: string, delayMs = 0, suspect?: s
 
 /** Marks a target as one that cannot be opened, and plans the next attempt. */
 export function failTarget(draft: Draft, name: string, message: string): void {
-  if (draft.get('dataBackupTarget', name)!.status.phase !== 'Failed')
+  if (draft.get('dataBackupTarget', name)!.status.phase !== 'Failed') {
     draft.event('Warning', 'BackupTargetFailed', `backup-target/${name}`, message)
+  }
+
   putTargetStatus(draft, name, { phase: 'Failed', message })
   requestScan(draft, name, RETRY_MS)
 }
@@ -57,11 +59,15 @@ export function recordJobResult(draft: Draft, job: BackupJob): void {
   const { type } = job.spec.task
   const before = draft.get('dataBackupTarget', name)?.status
   if (!before || phase === 'Pending' || type === 'Check' || type === 'Scan') return
+
   const message = `on ${node}: ${job.message}`
   const isWrite = type !== 'Restore' && type !== 'Verify'
   if (status.failure === 'Unreachable') return failTarget(draft, name, message)
-  if (isWrite && (status.failure === 'Full' || status.failure === 'Denied'))
+
+  if (isWrite && (status.failure === 'Full' || status.failure === 'Denied')) {
     putTargetStatus(draft, name, { writeError: message, otherWriter: status.otherWriter })
+  }
+
   // Only a scan can tell whether the fault is in one repository or in the whole target.
   const isDoubtful =
     status.failure === 'WrongKey' ||
@@ -72,6 +78,7 @@ export function recordJobResult(draft: Draft, job: BackupJob): void {
   if (type === 'Commit') putTargetStatus(draft, name, { writeError: undefined })
   if (type === 'Delete' && before.writeError) requestScan(draft, name, RETRY_MS)
   if (before.phase !== 'Failed') return
+
   putTargetStatus(draft, name, { phase: 'Ready', message: '' })
   requestScan(draft, name)
 }

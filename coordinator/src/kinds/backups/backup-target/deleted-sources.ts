@@ -28,15 +28,18 @@ function knownSources(state: StateView, backups: readonly BackupRecord[]): Map<s
     if (countByUid(table).has(status.sourceUid)) sources.set(repository, false)
     else if (uploads.length > 0) sources.set(repository, true)
   }
+
   // A restored volume has a new UID, and relies on the old backups until it has its own.
   for (const { repository, spec, status } of backups) {
     const heir = sources.get(repository) && state.volumes.get(spec.volume)?.meta
     if (!heir || (status.restoredAt ?? 0) < heir.createdAt) continue
+
     const hasOwn = backups.some(
       (one) => one.status.sourceUid === heir.uid && one.status.completedAt,
     )
     if (!hasOwn) sources.set(repository, false)
   }
+
   return sources
 }
 
@@ -49,11 +52,13 @@ function mark(
   const outdated = backups.filter(
     ({ repository, status }) => sources.get(repository) === (status.sourceDeletedAt === undefined),
   )
+
   for (const backup of outdated.slice(0, BATCH)) {
     const { sourceDeletedAt, ...status } = backup.status
     const changes = sourceDeletedAt === undefined ? { sourceDeletedAt: draft.stamp.now } : {}
     putBackup(draft, { ...backup, status }, changes)
   }
+
   return outdated.length > 0
 }
 

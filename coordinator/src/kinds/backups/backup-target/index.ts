@@ -26,7 +26,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const backupTarget = defineKind({
   resource: backupTargets,
   decisions: {

@@ -18,6 +18,7 @@ export const backupTargets = defineResource({
   convergence: backupTargetCheck,
   present(target, { isTenant }) {
     if (!isTenant) return target
+
     const spec = { ...target.spec, location: '', region: '' }
     const { otherWriter: _writer, writeError: _error, ...status } = target.status
     return { ...target, spec, status: { ...status, message: '' } }
@@ -34,16 +35,23 @@ export const backupTargets = defineResource({
 function admitTargetSpec(spec: BackupTargetSpec): BackupTargetSpec {
   const { bandwidthBytesPerSecond, location, maxJobsPerNode, region } = spec
   // The value is not quoted, because it may contain a password.
-  if (!isValidLocation(location))
+  if (!isValidLocation(location)) {
     refuseField(
       'spec.location',
       'must be an absolute path, or a URL without credentials such as "https://s3.example.com/bucket"',
     )
+  }
+
   if (!/^[\w-]{0,63}$/.test(region)) refuseField('spec.region', 'is not a name such as "eu-west-1"')
-  if (maxJobsPerNode > MAX_JOBS)
+
+  if (maxJobsPerNode > MAX_JOBS) {
     refuseField('spec.max_jobs_per_node', `${maxJobsPerNode} exceeds the limit of ${MAX_JOBS}`)
-  if (bandwidthBytesPerSecond > 0 && bandwidthBytesPerSecond < MIN_BYTES_PER_SECOND)
+  }
+
+  if (bandwidthBytesPerSecond > 0 && bandwidthBytesPerSecond < MIN_BYTES_PER_SECOND) {
     refuseField('spec.bandwidth_bytes_per_second', 'must be at least 1 KiB, or 0 for no limit')
+  }
+
   return {
     ...spec,
     location: location.replace(/(?<!\/)\/+$/, ''),

@@ -34,6 +34,7 @@ export function beginScan(draft: Draft, target: TargetRecord, options: ScanOptio
     readData: options.readData || earlier === true || [...new Set([...earlier, ...suspects])],
     takeOver: options.takeOver || running?.takeOver || false,
   }
+
   const { name, uid } = target.meta
   endJobs(draft, uid)
   draft.put('dataBackupTarget', name, {
@@ -41,6 +42,7 @@ export function beginScan(draft: Draft, target: TargetRecord, options: ScanOptio
     scan,
     nextScanAt: draft.stamp.now + SCAN_INTERVAL_MS,
   })
+
   // A known target keeps its phase, so that its finding does not come and go with each attempt.
   const phase = target.status.scannedAt === undefined ? 'Pending' : target.status.phase
   const message = phase === 'Failed' ? target.status.message : ''
@@ -53,8 +55,10 @@ export function advanceScan(draft: Draft, target: TargetRecord): void {
     if (isScanDue(target, draft.stamp.now) && chooseNode(draft.state)) beginScan(draft, target)
     return
   }
+
   const [job] = jobsOf(draft.state, target.meta.uid)
   if (!job) return startCheck(draft, target)
+
   const failure = failureOf(draft, [job])
   if (failure) return failScan(draft, target, failure)
   if (job.phase !== 'Ready') return
@@ -67,11 +71,13 @@ function finishCheck(draft: Draft, target: TargetRecord, job: BackupJob): void {
   const { otherWriter, repositories, writeError } = job.status
   const scannedAt = target.status.scannedAt ?? draft.stamp.now
   putTargetStatus(draft, name, { phase: 'Ready', message: '', otherWriter, writeError, scannedAt })
+
   // A deletion rewrites packs, which a scan would take for lost ones.
   const isPruning = [...draft.state.table('dataBackupJob').values()].some(
     (one) => one.target === name && one.spec.task.type === 'Delete' && one.phase === 'Pending',
   )
   if (isPruning) return
+
   endJobs(draft, uid)
   if (repositories || backupsIn(draft.state, name).length > 0) startPage(draft, target, job)
   else finishScan(draft, name)
@@ -82,10 +88,15 @@ function finishPage(draft: Draft, target: TargetRecord, job: BackupJob): void {
   const problems = importPage(draft, target, job)
   if (!problems || importDeletedSources(draft, job)) return
   if (!applyHealth(draft, job, backupsOnPage(draft.state, job))) return
-  for (const problem of problems.slice(0, MAX_EVENTS))
+
+  for (const problem of problems.slice(0, MAX_EVENTS)) {
     draft.event('Warning', 'BackupUnreadable', `backup-target/${name}`, problem)
-  if (problems[0])
+  }
+
+  if (problems[0]) {
     putTargetStatus(draft, name, { message: `not all backups are readable: ${problems[0]}` })
+  }
+
   endJobs(draft, uid)
   if (job.status.next) startPage(draft, target, job)
   else finishScan(draft, name)
@@ -115,8 +126,10 @@ function startCheck(draft: Draft, target: TargetRecord): void {
   const { meta, scan, spec, status } = target
   const node = chooseNode(draft.state, preferredNode(draft.state, meta.name))
   if (!node) return failScan(draft, target, NO_NODE)
+
   const { recoveryKey } = draft.get('dataBackupSecret', meta.name)!
   const repository = repositoryAccess(recoveryKey, MARKER_REPOSITORY)
+
   // If a known target looks empty, its share is not mounted.
   const create = !spec.readOnly && status.scannedAt === undefined
   const job = { id: `${meta.uid}/scan`, node, target: meta.name }
@@ -134,6 +147,7 @@ function startPage(draft: Draft, { meta, scan }: TargetRecord, previous: BackupJ
   const known = backupsIn(draft.state, meta.name)
     .filter(({ hasData }) => hasData)
     .map((backup) => backup.meta.uid)
+
   const after = previous.status.next
   startJob(draft, previous, {
     type: 'Scan',
@@ -151,14 +165,18 @@ function importPage(draft: Draft, { meta }: BackupTarget, job: BackupJob): strin
       .filter(({ hasData, status }) => hasData || status.phase !== 'Failed')
       .map((one) => [one.meta.uid, one.spec.target]),
   )
+
   const problems = [...(job.status.problems ?? [])]
   let imported = 0
   for (const { manifest, repository } of job.status.found ?? []) {
     const owner = owners.get(manifest.uid)
-    if (owner && owner !== meta.name)
+    if (owner && owner !== meta.name) {
       problems.push(`backup "${manifest.name}" is already listed in target "${owner}"`)
+    }
+
     if (owner) continue
     if (imported === BATCH) return undefined
+
     try {
       importBackup(draft, meta.name, repository, manifest)
       owners.set(manifest.uid, meta.name)
@@ -167,6 +185,7 @@ function importPage(draft: Draft, { meta }: BackupTarget, job: BackupJob): strin
       problems.push(`backup ${manifest.uid} in ${repository}: ${errorChain(error)}`)
     }
   }
+
   return imported > 0 || reassignBackupsOfDeletedTenants(draft, BATCH / 2) ? undefined : problems
 }
 

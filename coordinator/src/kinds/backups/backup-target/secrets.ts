@@ -21,16 +21,21 @@ export function decideSetSecrets(
     accessKeyId: command.accessKeyId || (before?.accessKeyId ?? ''),
     secretAccessKey: command.secretAccessKey || (before?.secretAccessKey ?? ''),
   }
-  if (!/^[0-9a-f]{64}$/.test(secrets.recoveryKey))
+  if (!/^[0-9a-f]{64}$/.test(secrets.recoveryKey)) {
     refuseField('recovery_key', 'must be 64 hexadecimal digits')
+  }
+
   const isS3 = isS3Location(target.spec.location)
   checkCredential('access_key_id', secrets.accessKeyId, isS3)
   checkCredential('secret_access_key', secrets.secretAccessKey, isS3)
-  if (target.status.scannedAt !== undefined && secrets.recoveryKey !== before?.recoveryKey)
+
+  if (target.status.scannedAt !== undefined && secrets.recoveryKey !== before?.recoveryKey) {
     refusePrecondition(
       `backup target "${name}" is encrypted with another recovery key`,
       'a key cannot be replaced: create a target in another location',
     )
+  }
+
   const draft = createDraft(state, stamp)
   draft.put('dataBackupSecret', name, secrets)
   beginScan(draft, target)
@@ -40,6 +45,8 @@ export function decideSetSecrets(
 
 function checkCredential(field: string, value: string, isRequired: boolean): void {
   if (isRequired && value === '') refuseField(field, 'is required for an S3 target')
-  if (!/^[ -~]{0,256}$/.test(value))
+
+  if (!/^[ -~]{0,256}$/.test(value)) {
     refuseField(field, 'must be at most 256 printable ASCII characters')
+  }
 }

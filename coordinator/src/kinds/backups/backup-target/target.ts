@@ -21,9 +21,12 @@ export function decideCreateTarget(
   { labels, name, spec, stamp }: CommandOf<'CreateBackupTarget'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  if (isRepeatedCreate('backup-target', state.table('dataBackupTarget').get(name), spec))
+  if (isRepeatedCreate('backup-target', state.table('dataBackupTarget').get(name), spec)) {
     return draft.decision({ name })
+  }
+
   refuseUsedLocation(state, spec.location)
+
   const message = `it has no recovery key: keelson backup-target update ${name} --save-key FILE`
   draft.put('dataBackupTarget', name, {
     meta: newMeta(name, labels, stamp),
@@ -36,12 +39,14 @@ export function decideCreateTarget(
 
 /** Two targets would list, and delete, the same backups. */
 function refuseUsedLocation(state: StateView, location: string): void {
-  for (const { meta, spec } of state.table('dataBackupTarget').values())
-    if (spec.location === location)
+  for (const { meta, spec } of state.table('dataBackupTarget').values()) {
+    if (spec.location === location) {
       refuseOccupied(
         `${location} is already backup target "${meta.name}"`,
         'choose another location',
       )
+    }
+  }
 }
 
 /** Replaces the spec. Running jobs keep the old limits. */
@@ -51,26 +56,35 @@ export function decideUpdateTarget(
 ): Decision {
   const before = findTarget(state, name)
   checkVersion('backup-target', name, before.meta, expectedResourceVersion)
+
   const draft = createDraft(state, stamp)
   if (sameData(spec, before.spec)) return draft.decision({ name })
+
   if (spec.location !== before.spec.location) {
-    if (before.status.scannedAt !== undefined)
+    if (before.status.scannedAt !== undefined) {
       refusePrecondition(
         `the location of backup target "${name}" cannot change`,
         'if its data has moved, delete the target and create it again with --key-file',
       )
+    }
+
     refuseUsedLocation(state, spec.location)
   }
+
   const generation = before.meta.generation + 1
   const target = { ...before, meta: { ...before.meta, generation }, spec }
   draft.put('dataBackupTarget', name, target)
+
   const needsCheck =
     before.status.phase !== 'Ready' ||
     spec.region !== before.spec.region ||
     spec.readOnly !== before.spec.readOnly
+
   const takeOver = before.spec.readOnly && !spec.readOnly
-  if (needsCheck && state.table('dataBackupSecret').has(name))
+  if (needsCheck && state.table('dataBackupSecret').has(name)) {
     beginScan(draft, target, { takeOver })
+  }
+
   draft.event('Normal', 'BackupTargetUpdated', `backup-target/${name}`, `generation ${generation}`)
   return draft.decision({ name })
 }
@@ -81,13 +95,16 @@ export function decideScanTarget(
   { name, readData, stamp, takeOver }: CommandOf<'ScanBackupTarget'>,
 ): Decision {
   const target = findTarget(state, name)
-  if (!state.table('dataBackupSecret').has(name))
+  if (!state.table('dataBackupSecret').has(name)) {
     refusePrecondition(`cannot scan backup target "${name}": ${target.status.message}`)
+  }
+
   const draft = createDraft(state, stamp)
   if (takeOver) {
     refuseReadOnly(target)
     draft.event('Normal', 'BackupTargetUpdated', `backup-target/${name}`, 'takeover requested')
   }
+
   beginScan(draft, target, { readData, takeOver })
   return draft.decision({ name })
 }
@@ -100,8 +117,10 @@ export function decideDeleteTarget(
   const target = requireFound(state.table('dataBackupTarget').get(name), 'backup-target', name)
   const draft = createDraft(state, stamp)
   if (target.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
+
   requireNoConflict(state, `backup-target/${name}`, 'delete', 'cannot be deleted')
   endJobs(draft, target.meta.uid)
+
   const meta = { ...target.meta, deletionRequestedAt: stamp.now }
   draft.put('dataBackupTarget', name, { ...target, meta })
   forgetBackups(draft, target)
@@ -115,8 +134,10 @@ function forgetBackups(draft: Draft, { meta: { name } }: BackupTarget): void {
     endJobs(draft, pruneOwner(backup))
     draft.remove('dataBackup', backup.meta.name)
   }
+
   if (backups.length > BATCH) return
   if (draft.get('dataBackupSecret', name)) draft.remove('dataBackupSecret', name)
+
   draft.remove('dataBackupTarget', name)
 }
 

@@ -54,6 +54,7 @@ export function snapshotLabels({ meta }: BackupRecord): Labels {
 export function markAsBase(draft: Draft, name: string): void {
   const snapshot = draft.get('snapshot', name)
   if (!snapshot) return
+
   const labels = { ...snapshot.meta.labels, [BASE_LABEL]: 'true' }
   draft.put('snapshot', name, { ...snapshot, meta: { ...snapshot.meta, labels } })
 }
@@ -66,10 +67,12 @@ export function isBackupSnapshot({ meta }: Snapshot): boolean {
 /** Undefined for other snapshots, and if the backup is gone. */
 export function withBackup(state: StateView, snapshot: Snapshot): BackupSnapshot | undefined {
   if (!isBackupSnapshot(snapshot)) return undefined
+
   const id = idOfFlatName(state, 'dataBackup', snapshot.meta.labels[BACKUP_LABEL]!)
   const backup = state.table('dataBackup').get(id ?? '')
   const index = backup?.uploads.findIndex((one) => one.snapshot === snapshot.meta.name) ?? -1
   if (!backup || index < 0) return undefined
+
   const { node } = backup.status.disks[index]!
   return { snapshot, backup, node, layers: backup.uploads[index]!.layers }
 }
@@ -104,6 +107,7 @@ export function hasReplicaAt({ status }: Volume, place: Pick<Replica, 'node' | '
 export function cannotSuspend(volume: Volume): boolean {
   const isInSync =
     dataReplicas(volume).every(({ phase }) => phase === 'Ready') && !disconnectedReplicaPair(volume)
+
   return writerNodes(volume).length > 0 && !isInSync
 }
 
@@ -140,30 +144,37 @@ function canSnapshot(state: StateView, volume: Volume, replica: Replica): boolea
 /** Among those with space, the replica with the base, or else a secondary on an uncordoned node. */
 export function chooseReplica(state: StateView, volume: Volume, backup: BackupRecord): Replica {
   const replicas = dataReplicas(volume).filter((one) => isCurrent(state, volume, one))
-  if (replicas.length === 0)
+  if (replicas.length === 0) {
     refuseVolume(
       volume,
       `cannot be backed up: it is ${volume.status.phase}, and no online replica can give a consistent snapshot of its newest data`,
       `keelson volume show ${volume.meta.name}`,
     )
+  }
+
   const usable = replicas.filter((one) => canSnapshot(state, volume, one))
-  if (usable.length === 0)
+  if (usable.length === 0) {
     refuseVolume(
       volume,
       `cannot be backed up while it is attached on ${writerNodes(volume).join(' and ')}: ` +
         'its pools take snapshots as full copies, which only the writing node can make; ' +
         'detach it, or use it on a node with a replica',
     )
+  }
+
   const able = usable.filter(({ node }) => canRunJobs(state, node))
-  if (able.length === 0)
+  if (able.length === 0) {
     refuseVolume(
       volume,
       `cannot be backed up: restic is not installed on ${usable.map(({ node }) => node).join(', ')}`,
       'install restic there, or upgrade the agent',
     )
+  }
+
   const base = backup.spec.full ? undefined : baseOf(state, volume, backup)
   const cost = ({ node }: Replica): number =>
     Number(writerNodes(volume).includes(node)) + (state.nodes.get(node)?.spec.schedulable ? 0 : 2)
+
   const ranked = able.toSorted((a, b) => cost(a) - cost(b))
   const withSpace = ranked.filter((one) => hasSpaceForSnapshot(state, volume, one))
   return withSpace.find(({ node }) => node === base?.node) ?? withSpace[0] ?? ranked[0]!
@@ -174,7 +185,8 @@ export function endChain(draft: Draft, backup: BackupRecord): void {
   const { state } = draft
   for (const other of backupsIn(state, backup.spec.target)) {
     const hasBase = other.uploads.some(({ snapshot }) => state.snapshots.has(snapshot))
-    if (hasBase && isSameRepository(other, backup))
+    if (hasBase && isSameRepository(other, backup)) {
       putBackup(draft, { ...draft.get('dataBackup', other.meta.name)!, endsChain: true })
+    }
   }
 }

@@ -17,6 +17,7 @@ const DAMAGED: Problem = {
   many: '{} backups are damaged',
   commandOfMany: 'keelson backup list --where status.damaged=true',
 }
+
 const BACKUP_NOT_READY = notReady('BackupNotReady', 'backup')
 
 const backupsOfSource = createGrouping(({ status }: Backup) => status.sourceUid)
@@ -30,6 +31,7 @@ export const backupCheck: ConvergenceCheck<Backup> = {
     if (status.phase === 'Ready') {
       const message =
         'it cannot be restored, and can keep deletions from freeing space; create a new backup, then bring its data back or delete it'
+
       return [{ problem: DAMAGED, message }]
     }
 

@@ -60,9 +60,13 @@ interface TakenDisk extends DiskUpload {
 export function decideCreateBackup(state: StateView, command: CommandOf<'CreateBackup'>): Decision {
   const { full, name, stamp, virtualMachine, volume } = command
   checkScopedName('backup', name)
-  if ((volume === '') === (virtualMachine === ''))
+
+  if ((volume === '') === (virtualMachine === '')) {
     refuseInvalid('set one of volume and virtual_machine')
+  }
+
   refuseImageCacheName(volume)
+
   const draft = createDraft(state, stamp)
   const existing = state.table('dataBackup').get(name)
   const target = command.target || existing?.spec.target || defaultTarget(state)
@@ -72,6 +76,7 @@ export function decideCreateBackup(state: StateView, command: CommandOf<'CreateB
     const operation = state.runningOperation('BackupCreate', `backup/${name}`)?.meta.name ?? ''
     return draft.decision({ name, operation })
   }
+
   const vm = volume === '' ? withOwnDisks(state, findVm(state, virtualMachine)) : undefined
   const volumes = (vm?.spec.disks.map(volumeOf) ?? [volume]).map((one) => findVolume(state, one))
   const source = describeSource(state, volumes, vm)
@@ -93,7 +98,9 @@ export function decideCreateBackup(state: StateView, command: CommandOf<'CreateB
     hasData: false,
     ...(command.ignoresQuota && { ignoresQuota: true }),
   }
+
   checkBackup(state, backup, volumes.length)
+
   const taken = vm ? snapshotVm(draft, backup, vm) : [snapshotVolume(draft, backup, volumes[0]!)]
   const disks = volumes.map((one, index) => ({
     name: vm?.spec.disks[index]?.name ?? 'data',
@@ -103,7 +110,9 @@ export function decideCreateBackup(state: StateView, command: CommandOf<'CreateB
     layers: 0,
     layerBytes: 0,
   }))
+
   putBackup(draft, { ...backup, uploads: taken.map(({ node: _, ...upload }) => upload) }, { disks })
+
   const operation = startOperation(draft, 'BackupCreate', subjectOf(backup), message)
   draft.event('Normal', 'BackupStarted', subjectOf(backup), `${nameSource(backup)} to ${target}`)
   return draft.decision({ name, operation })
@@ -112,8 +121,10 @@ export function decideCreateBackup(state: StateView, command: CommandOf<'CreateB
 /** After the clock was set back, the date of a new backup does not show that it is the newest. */
 function orderAfterOthers({ stamp, state }: Draft, tenant: string): { orderedAt?: number } {
   let last = 0
-  for (const other of state.table('dataBackup').values())
+  for (const other of state.table('dataBackup').values()) {
     if ((other.meta.tenant ?? '') === tenant) last = Math.max(last, backupOrder(other))
+  }
+
   return last > stamp.now ? { orderedAt: last + 1 } : {}
 }
 
@@ -121,8 +132,9 @@ function orderAfterOthers({ stamp, state }: Draft, tenant: string): { orderedAt?
 function refuseOtherSource(state: StateView, backup: BackupRecord): void {
   const { meta, spec, status } = backup
   const source = state.volumes.get(spec.volume) ?? state.virtualMachines.get(spec.virtualMachine)
-  if (source && source.meta.uid !== status.sourceUid)
+  if (source && source.meta.uid !== status.sourceUid) {
     refuseConflictingSpec('backup', meta.name, [`its source is an earlier ${nameSource(backup)}`])
+  }
 }
 
 /** A volume that another owner shares read-only is that owner's to back up. */
@@ -131,6 +143,7 @@ function withOwnDisks(state: StateView, vm: VirtualMachine): VirtualMachine {
     const { tenant = '' } = findVolume(state, volumeOf(disk)).meta
     return !disk.readOnly || isWithin(tenant, vm.meta.tenant ?? '')
   })
+
   return { ...vm, spec: { ...vm.spec, disks } }
 }
 
@@ -157,29 +170,37 @@ function checkBackup(state: StateView, backup: BackupRecord, diskCount: number):
   const { name } = target.meta
   requireWritable(target)
   requireBackupQuota(state, backup)
+
   // The first scan proves the key. A later one that failed must not stop all backups.
-  if (target.status.scannedAt === undefined)
+  if (target.status.scannedAt === undefined) {
     refusePrecondition(
       `backup target "${name}" is ${target.status.phase}`,
       `keelson backup-target show ${name}`,
     )
-  if (diskCount > MAX_DISKS)
+  }
+
+  if (diskCount > MAX_DISKS) {
     refusePrecondition(
       `${nameSource(backup)} has ${diskCount} disks, and the limit for a backup is ${MAX_DISKS}`,
       'back up its volumes instead',
     )
-  if (JSON.stringify(backup.source).length > MAX_SOURCE_BYTES)
+  }
+
+  if (JSON.stringify(backup.source).length > MAX_SOURCE_BYTES) {
     refusePrecondition(
       `the specs of ${nameSource(backup)} and its networks exceed ${formatSize(MAX_SOURCE_BYTES)}`,
       'back up its volumes instead',
     )
+  }
+
   const running = backupsInProgress(state.table('dataBackup'))
   const other = running.find((one) => isSameRepository(one, backup))
-  if (other)
+  if (other) {
     refuseOccupied(
       `${nameSource(backup)} is already being backed up to "${name}"`,
       `wait for backup "${other.meta.name}", or delete it`,
     )
+  }
 }
 
 function snapshotVolume(draft: Draft, backup: BackupRecord, volume: Volume): TakenDisk {
@@ -193,29 +214,34 @@ function snapshotVolume(draft: Draft, backup: BackupRecord, volume: Volume): Tak
     snapshotLabels(backup),
     needsCoordination([wanted]),
   )
+
   return { snapshot: wanted.name, snapshotOperation: operation, node: replica.node }
 }
 
 function snapshotVm(draft: Draft, backup: BackupRecord, vm: VirtualMachine): readonly TakenDisk[] {
   const written = writableDisks(vm.spec).map((disk) => findVolume(draft.state, volumeOf(disk)))
   const degraded = written.length > 1 && written.find(cannotSuspend)
-  if (degraded)
+  if (degraded) {
     refusePrecondition(
       `cannot snapshot the disks of ${nameSource(backup)} together: volume "${degraded.meta.name}" is degraded`,
       'wait for its replicas, stop the VM, or back up its volumes one by one',
     )
+  }
+
   const labels = snapshotLabels(backup)
   const readerOf = (volume: Volume): Replica => chooseReplica(draft.state, volume, backup)
   const suspendsWrites = written.length > 1 && mayUseDisks(draft.state, vm)
   const copying =
     suspendsWrites && written.map(readerOf).find((one) => copiesInFull(draft.state, one))
   if (copying) refuseFullCopies(vm, copying)
+
   const group = snapshotVmDisks(draft, vm, (_, uid) => backupSnapshotName(uid), labels, readerOf)
   return vm.spec.disks.map((disk) => {
     const volume = findVolume(draft.state, volumeOf(disk))
     const snapshot = group.disks.find(({ name }) => name === disk.name)?.snapshot
     // The group leaves out read-only disks, but a new cluster needs them too.
     if (!snapshot) return snapshotVolume(draft, backup, volume)
+
     const { node } = readerOf(volume)
     return { snapshot, snapshotOperation: group.operation, node }
   })

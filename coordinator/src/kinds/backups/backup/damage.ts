@@ -28,11 +28,14 @@ function defectOf({ defect = 'Corrupt', status }: BackupRecord): BackupRecord['d
 
 function verdictOn({ meta }: BackupRecord, health: RepositoryHealth | undefined): Verdict {
   if (health?.intact.includes(meta.uid)) return { defect: undefined, message: '' }
+
   const defect = health?.damaged.find(({ backup }) => backup === meta.uid)?.defect
   if (defect) return { defect, message: MESSAGES[defect] }
+
   const message = health?.error
     ? `its repository cannot be opened: ${health.error}`
     : 'it is missing from the target'
+
   return { defect: 'Missing', message }
 }
 
@@ -47,8 +50,10 @@ function newVerdict(backup: BackupRecord, job: BackupJob): Verdict | undefined {
   const verdict = verdictOn(backup, health)
   const known = defectOf(backup)
   if (verdict.defect === known || known === 'Invalid') return undefined
+
   // A sample can miss corruption.
   if (known === 'Corrupt' && !readsAll(job, backup.repository)) return undefined
+
   // The backup may have been completed, or found damaged, after the node looked.
   const isNewer = backup.meta.resourceVersion > (job.startRevision ?? 0)
   const isNamed = health?.damaged.some((one) => one.backup === backup.meta.uid)
@@ -76,6 +81,7 @@ export function applyHealth(
   examined: readonly BackupRecord[],
 ): boolean {
   if (!job.status.health) return true
+
   const changes = examined
     .filter(({ status }) => status.phase === 'Ready')
     .sort((a, b) => backupOrder(b) - backupOrder(a))
@@ -83,11 +89,16 @@ export function applyHealth(
       const verdict = newVerdict(backup, job)
       return verdict ? { backup, verdict } : []
     })
-  for (const { backup, verdict } of changes.slice(0, BATCH))
+
+  for (const { backup, verdict } of changes.slice(0, BATCH)) {
     putVerdict(draft, backup.meta.name, verdict)
+  }
+
   // The cause may have passed, and the next regular scan is hours away.
-  if (changes.length > 0 && job.status.health.some(({ error }) => error))
+  if (changes.length > 0 && job.status.health.some(({ error }) => error)) {
     requestScan(draft, job.target, RETRY_MS)
+  }
+
   return changes.length <= BATCH
 }
 
@@ -95,18 +106,22 @@ export function applyHealth(
 export function recordDamage(draft: Draft, backup: BackupRecord, jobs: readonly BackupJob[]): void {
   const job = jobs.find(({ status }) => status.failure === 'Damaged')
   if (!job) return
+
   const [health] = job.status.health ?? []
   const found = health ? (verdictOn(backup, health).defect ?? 'Invalid') : 'Corrupt'
   const defect = found === 'Missing' ? (defectOf(backup) ?? found) : found
   const others = backupsInRepository(draft.state, backup).filter(
     ({ meta }) => meta.uid !== backup.meta.uid,
   )
+
   applyHealth(draft, job, others)
   putVerdict(draft, backup.meta.name, { defect, message: job.message })
   endChain(draft, backup)
+
   // Backups of other chains can share corrupt chunks, and other repositories may lack data too.
-  if (health)
+  if (health) {
     requestScan(draft, backup.spec.target, 0, found === 'Corrupt' ? backup.repository : '')
+  }
 }
 
 /** Whether a new backup in the repository of `backup` could reuse corrupt data. */
@@ -123,9 +138,11 @@ export function recordUploadChecks(
   const reports = uploads.filter(({ status }) => status.health)
   const [job] = reports.sort((a, b) => b.updatedAt - a.updatedAt)
   if (!job) return
+
   const earlier = backupsInRepository(draft.state, backup)
   const hasNews = earlier.some((one) => one.status.phase === 'Ready' && newVerdict(one, job))
   applyHealth(draft, job, earlier)
+
   // The loss may extend to other repositories, or another target may be mounted here.
   if (hasNews) requestScan(draft, backup.spec.target)
 }

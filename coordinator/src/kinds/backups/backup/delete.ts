@@ -15,20 +15,27 @@ export function decideDeleteBackup(
   const backup = requireFound(state.table('dataBackup').get(name), 'backup', name)
   const draft = createDraft(state, stamp)
   if (backup.status.phase === 'Deleting') return draft.decision({ name })
+
   const target = state.table('dataBackupTarget').get(backup.spec.target)
+
   // The cluster that writes to the target may have deleted it, which leaves only the record here.
   const isGone =
     backup.status.damaged &&
     backup.defect === 'Missing' &&
     (target?.spec.readOnly || target?.status.otherWriter)
+
   const hasData = backup.hasData && !isGone
   if (hasData) requireWritable(findTarget(state, backup.spec.target))
+
   requireNoConflict(state, subjectOf(backup), 'delete', 'cannot be deleted')
+
   for (const kind of ['BackupCreate', 'BackupVerify'] as const) {
     const operation = runningOperation(draft, kind, subjectOf(backup))
     if (operation) endOperation(draft, operation, 'Cancelled', 'the backup was deleted')
   }
+
   endJobs(draft, backup.meta.uid)
+
   const meta = { ...backup.meta, deletionRequestedAt: stamp.now }
   putBackup(draft, { ...backup, meta }, { phase: 'Deleting', message: '' })
   draft.event('Normal', 'BackupDeleting', subjectOf(backup), 'deletion requested')

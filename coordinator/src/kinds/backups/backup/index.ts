@@ -51,7 +51,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const backup = defineKind({
   resource: backups,
   tenancy,

@@ -17,31 +17,37 @@ export function findTarget(state: StateView, name: string): BackupTarget {
 export function requireWritable(target: BackupTarget): void {
   const { name } = target.meta
   refuseReadOnly(target)
-  if (target.status.otherWriter)
+
+  if (target.status.otherWriter) {
     refusePrecondition(
       `another cluster writes to backup target "${name}"`,
       `if that cluster is gone: keelson backup-target take-over ${name}`,
     )
+  }
 }
 
 /** FAILED_PRECONDITION for a read-only target. */
 export function refuseReadOnly({ meta, spec }: BackupTarget): void {
-  if (spec.readOnly)
+  if (spec.readOnly) {
     refusePrecondition(
       `backup target "${meta.name}" is read-only`,
       `if no other cluster writes to it: keelson backup-target update ${meta.name} --no-read-only`,
     )
+  }
 }
 
 /** A backup that can be restored or verified. */
 export function findReadyBackup(state: StateView, name: string): BackupRecord {
   const backup = requireFound(state.table('dataBackup').get(name), 'backup', name)
   findTarget(state, backup.spec.target)
-  if (backup.status.phase !== 'Ready')
+
+  if (backup.status.phase !== 'Ready') {
     refusePrecondition(
       `backup "${name}" is ${backup.status.phase}`,
       'choose a Ready one: keelson backup list',
     )
+  }
+
   return backup
 }
 
@@ -93,6 +99,7 @@ export function putBackup(
   changes: Partial<BackupStatus> = {},
 ): void {
   const next = { ...backup, status: { ...backup.status, ...changes } }
-  if (!sameData(next, draft.get('dataBackup', backup.meta.name)))
+  if (!sameData(next, draft.get('dataBackup', backup.meta.name))) {
     draft.put('dataBackup', backup.meta.name, next)
+  }
 }

@@ -61,11 +61,15 @@ export function importBackup(
   const { uid: sourceUid, vm, volumes } = saved
   const tenant = isOfDeletedTenant(draft.state, saved, createdAt) ? '' : saved.tenant
   const isComplete = disks.length > 0 && volumes?.length === disks.length
-  if (!isComplete || repository !== repositoryName(vm ? 'vm' : 'volume', sourceUid))
+  if (!isComplete || repository !== repositoryName(vm ? 'vm' : 'volume', sourceUid)) {
     refuseInvalid('its manifest does not describe the source of this repository')
+  }
+
   if (tenant !== '') checkName('tenant', tenant)
+
   const id = freeId(draft, tenant, checkName('backup', localName(name)), uid)
   const stamp = { ...draft.stamp, now: createdAt, uid }
+
   // The manifest does not show whether the backup was pinned later, or is another cluster's.
   const { [SCHEDULE_LABEL]: _, ...labels } = checkLabels(backupLabels as Labels)
   const backup: BackupRecord = {
@@ -96,6 +100,7 @@ export function importBackup(
     uploads: [],
     hasData: true,
   }
+
   // A record that cannot be encoded would break every listing.
   backupCodec.read(backupCodec.write(backup), 'manifest')
   draft.put('dataBackup', id, backup)
@@ -109,8 +114,10 @@ export function reassignBackupsOfDeletedTenants(draft: Draft, limit: number): bo
   const { state } = draft
   const backups = [...state.table('dataBackup').values()]
   const deletions = new Map<string, number>()
-  for (const { namesakeDeletedAt = 0, tenant } of backups.map(sourceOf))
+  for (const { namesakeDeletedAt = 0, tenant } of backups.map(sourceOf)) {
     if (namesakeDeletedAt > (deletions.get(tenant) ?? 0)) deletions.set(tenant, namesakeDeletedAt)
+  }
+
   const inherited = backups.filter((backup) => {
     const { createdAt, deletionRequestedAt, name, tenant } = backup.meta
     if (!tenant || deletionRequestedAt || backup.uploads.length > 0) return false
@@ -119,6 +126,7 @@ export function reassignBackupsOfDeletedTenants(draft: Draft, limit: number): bo
       claimsOn(state, `backup/${name}`).length === 0
     )
   })
+
   for (const backup of inherited.slice(0, limit)) giveToAdministrator(draft, backup)
   return inherited.length > 0
 }
@@ -138,8 +146,10 @@ function freeId(draft: Draft, tenant: string, name: string, uid: string): string
   const ids = [name, `${name.slice(0, 54)}-${uid.slice(0, 8)}`].map((one) =>
     qualifiedName(tenant, one),
   )
+
   const id =
     ids.find((one) => (draft.get('dataBackup', one)?.meta.uid ?? uid) === uid) ??
     refuseInvalid('its name is taken')
+
   return checkScopedName('backup', id)
 }

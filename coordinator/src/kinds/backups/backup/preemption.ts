@@ -14,8 +14,10 @@ export function preemptionReason(
   backup: BackupRecord,
 ): string | undefined {
   if (!(SCHEDULE_LABEL in backup.meta.labels)) return undefined
+
   const deleted = deletedSource(state, backup)
   if (deleted) return `cancelled because ${deleted} was deleted`
+
   const snapshots = backup.uploads.flatMap(({ snapshot }) => state.snapshots.get(snapshot) ?? [])
   const overdue = snapshots
     .filter(
@@ -23,18 +25,23 @@ export function preemptionReason(
         status.phase === 'Pending' && stamp.now >= meta.createdAt + DRAIN_GRACE_MS,
     )
     .map(({ spec }) => spec.volume)
+
   const drained =
     drainAwaiting(state, overdue) ?? snapshots.flatMap((one) => drainedPlaces(state, one))[0]
+
   return drained && `cancelled for the drain of ${drained}`
 }
 
 function deletedSource(state: StateView, { spec, status }: BackupRecord): string | undefined {
-  if (state.virtualMachines.get(spec.virtualMachine)?.meta.deletionRequestedAt !== undefined)
+  if (state.virtualMachines.get(spec.virtualMachine)?.meta.deletionRequestedAt !== undefined) {
     return `VM "${spec.virtualMachine}"`
+  }
+
   const disk = status.disks.find(({ volume }) => {
     const meta = state.volumes.get(volume)?.meta
     return !meta || meta.deletionRequestedAt !== undefined
   })
+
   return disk && `volume "${disk.volume}"`
 }
 

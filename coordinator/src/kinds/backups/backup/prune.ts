@@ -50,8 +50,10 @@ export function advancePrune(draft: Draft, backup: BackupRecord): void {
   const [job] = jobsOf(draft.state, pruneOwner(backup))
   if (!job) return startPrune(draft, backup)
   if (job.phase === 'Ready') return finishPrune(draft, backup, job)
+
   const failure = failureOf(draft, [job])
   if (!failure) return
+
   explain(draft, backup, `the deletion failed and is retried: ${failure}`)
   if (Math.abs(draft.stamp.now - job.updatedAt) >= RETRY_MS) endJobs(draft, pruneOwner(backup))
 }
@@ -70,14 +72,17 @@ function startPrune(draft: Draft, backup: BackupRecord): void {
   const obstacle = obstacleOf(state, backup)
   const node = !obstacle && chooseNode(state, backup.status.disks[0]?.node)
   if (!node) return explain(draft, backup, obstacle ?? NO_NODE)
+
   // After a restore of older cluster state, a backup that completed later looks like a failed one.
   const isPartial = ({ isInterrupted, status }: BackupRecord): boolean =>
     isInterrupted || status.phase === 'Failed'
+
   const partialOnly = isPartial(backup)
   const backups = waitingWith(state, backup)
     .filter((one) => isPartial(one) === partialOnly)
     .slice(0, BATCH)
     .map(({ meta }) => meta.uid)
+
   const job = { id: `${pruneOwner(backup)}/delete`, node, target: backup.spec.target }
   startJob(draft, job, {
     type: 'Delete',
@@ -91,20 +96,24 @@ function obstacleOf(state: StateView, backup: BackupRecord): string | undefined 
   const { meta, spec, status } = state.table('dataBackupTarget').get(backup.spec.target)!
   if (spec.readOnly || meta.deletionRequestedAt !== undefined) return 'the target is not writable'
   if (status.otherWriter) return 'another cluster writes to the target'
+
   const isInTheWay = ({ node, phase, spec: { task }, target }: BackupJob): boolean =>
     target === meta.name &&
     (task.type === 'Check' || task.type === 'Scan' || task.repository.name === backup.repository) &&
     (phase !== 'Cancelled' || isOnline(state, node))
+
   const isBusy = [...state.table('dataBackupJob').values()].some(isInTheWay)
   return isBusy ? 'waiting for other jobs on the backups of this source' : undefined
 }
 
 function finishPrune(draft: Draft, backup: BackupRecord, { spec: { task } }: BackupJob): void {
   endJobs(draft, pruneOwner(backup))
+
   for (const one of waitingWith(draft.state, backup)) {
     if (task.type !== 'Delete' || !task.backups.includes(one.meta.uid)) continue
     if (one.status.phase === 'Deleting') removeBackup(draft, one)
     else putBackup(draft, { ...one, hasData: false })
   }
+
   rechargeLayers(draft, backup)
 }

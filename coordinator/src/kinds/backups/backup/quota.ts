@@ -31,6 +31,7 @@ export function quotaFailure(
   const neededBytes = uploadBytes(jobs)
   const chargedBytes = backupBytes(backup)
   if (!bound || neededBytes - chargedBytes <= Math.max(0, bound.left)) return undefined
+
   const left = formatSize(Math.max(0, bound.left + chargedBytes))
   return `it needs ${formatSize(neededBytes)}, but only ${left} of the backup quota of tenant "${bound.tenant}" are left; delete backups or raise the quota`
 }
@@ -38,21 +39,26 @@ export function quotaFailure(
 /** Charges the layers of deleted backups to the remaining ones that still need them. */
 export function rechargeLayers(draft: Draft, deleted: BackupRecord): void {
   if (!deleted.meta.tenant) return
+
   const remaining = backupsInRepository(draft.state, deleted)
     .flatMap(({ meta }) => draft.get('dataBackup', meta.name) ?? [])
     .filter(({ status }) => status.completedAt !== undefined)
     .sort((a, b) => backupOrder(a) - backupOrder(b))
+
   const charged = new Set<string>()
   for (const backup of remaining) {
     let chargedBytes = 0
     for (const [index, { layerBytes }] of backup.status.disks.entries()) {
       const layers = backup.uploads[index]?.layers
       if (!layers) chargedBytes += layerBytes
+
       for (const { id, lengthBytes } of layers ?? []) {
         if (!charged.has(id)) chargedBytes += lengthBytes
+
         charged.add(id)
       }
     }
+
     if (chargedBytes !== backupBytes(backup)) putBackup(draft, { ...backup, chargedBytes })
   }
 }

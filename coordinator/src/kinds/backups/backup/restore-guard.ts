@@ -16,16 +16,21 @@ export function protectRestores(
   writes: readonly Write[],
 ): void {
   if (state.table('dataBackupRestore').size === 0 && importingVms(state).length === 0) return
+
   const isAttachment = command.type === 'AttachVolume' || command.type === 'DetachVolume'
   const names = isAttachment ? [command.volume] : writes.flatMap((one) => affectedBy(state, one))
-  for (const name of names)
+  for (const name of names) {
     requireNoConflict(state, `volume/${name}`, 'update', 'cannot be used or changed')
+  }
 }
 
 function affectedBy(state: StateView, { id, kind, value }: Write): readonly string[] {
-  if (kind === 'volume')
+  if (kind === 'volume') {
     return !value || sameData(value.spec, state.volumes.get(id)?.spec) ? [] : [id]
+  }
+
   if (kind !== 'virtualMachine' || !value || value.meta.deletionRequestedAt !== undefined) return []
+
   const before = state.virtualMachines.get(id)?.spec
   if (sameData(value.spec, before)) return []
   return [...value.spec.disks, ...(before?.disks ?? [])].map(volumeOf)

@@ -61,6 +61,7 @@ export function matchDisks(vm: VirtualMachine, backup: BackupRecord): readonly R
         `set the disk's sectorSizeBytes to ${sectorSizeBytes}, or ${AS_NEW_VM}`,
       )
     }
+
     return { name, volume: volumeOf(disk) }
   })
 }
@@ -89,6 +90,7 @@ export function startInPlaceRestore(
     volumes,
     overwrites: vm.meta.name,
   })
+
   return operation
 }
 
@@ -100,6 +102,7 @@ function requireOverwritable(
 ): void {
   const { meta, spec, status } = volume
   requireAvailable(state, volume, 'rollback', 'cannot be overwritten')
+
   if (state.nodeIndex.vmsOf(meta.name).size > 1) {
     refuseVolume(volume, 'is also a disk of another VM', `detach it there, or ${AS_NEW_VM}`)
   }
@@ -141,5 +144,6 @@ function reserveSpace(draft: Draft, volume: Volume, backupBytes: number): void {
   const replicas = volume.status.replicas.map((one) =>
     isDiskful(one) ? { ...one, expectedBytes: one.allocatedBytes + neededBytes } : one,
   )
+
   putVolume(draft, withStatus(volume, { replicas }))
 }

@@ -57,6 +57,7 @@ export function planInstance(context: RestoreContext, saved: SavedVm): PlannedIn
       `${name}-${disk.name}`,
       `restored-${derivedUid(draft.stamp.uid, disk.name).slice(0, 8)}`,
     ]
+
     disks.push(firstFreeDisk(context, object.namespace, names, disks))
   }
 

@@ -39,17 +39,21 @@ export function restoredVolumeSpec(
   const isClassChosen = command.storageClass !== ''
   const keptClass = state.classes.has(spec.storageClass) ? spec.storageClass : ''
   if (keptClass !== spec.storageClass && !isClassChosen) checkMissingClass(context, saved)
+
   const storageClass = command.storageClass || keptClass || defaultClassOf(state, tenant)
   const followsClass = isClassChosen || storageClass !== keptClass
   const protection = saved.protection ?? { encrypted: false }
   const pools = state.nodeIndex
     .candidates()
     .filter(({ pool }) => pool.spec.encryption || !protection.encrypted)
+
   const keepsPool =
     pools.some(({ pool }) => pool.meta.name === spec.pool) && !followsClass && !command.isTenant
+
   const replicaRules = savedRules.filter(
     (rule) => !followsClass && command.replicas === 0 && hasDomains(state, rule, spec.replicas),
   )
+
   const source: VolumeSource = {
     spec: {
       ...spec,
@@ -62,15 +66,20 @@ export function restoredVolumeSpec(
     protection,
     isClassChosen,
   }
+
   const copy = copiedVolumeSpec(state, mode, source, notes)
   const subject = `volume "${localName(saved.name)}"`
-  if (copy.encrypted && pools.length === 0)
+  if (copy.encrypted && pools.length === 0) {
     refusePrecondition(
       `cannot restore ${subject}: it was encrypted, and the cluster has no encrypted pool`,
       'create an encrypted pool, or accept a storage class without encryption with --class',
     )
-  if (spec.rules || replicaRules.length < savedRules.length)
+  }
+
+  if (spec.rules || replicaRules.length < savedRules.length) {
     notes.add(`placement rules of ${subject} are not restored`)
+  }
+
   if (spec.deletionProtection) notes.add(`deletion protection of ${subject} is not restored`)
   return admitVolumeSpec(copy)
 }
@@ -81,11 +90,13 @@ function checkMissingClass(
   { protection, spec }: SavedVolume,
 ): void {
   const problem = `storage class "${spec.storageClass}" does not exist`
-  if (protection?.limits && backup.spec.virtualMachine !== '' && command.disk === '')
+  if (protection?.limits && backup.spec.virtualMachine !== '' && command.disk === '') {
     refusePrecondition(
       `cannot restore the VM with its I/O limits: ${problem}`,
       'create the class, or choose another one with --class',
     )
+  }
+
   notes.add(`${problem} and is not used`)
   if (!protection) notes.add('the backup does not record whether its class required encryption')
 }
@@ -95,6 +106,7 @@ function hasDomains(state: StateView, rule: ReplicaRule, replicas: number): bool
   const domains = state.nodeIndex
     .candidates()
     .flatMap(({ pool }) => state.nodes.get(pool.spec.node)?.meta.labels[rule.failureDomain] ?? [])
+
   return new Set(domains).size >= (rule.mode === 'Different' ? replicas / rule.maximumPerDomain : 1)
 }
 
@@ -111,9 +123,11 @@ export function restoredRules(context: RestoreContext, saved: PlacementRules): P
       const meta = state.table(AFFINITY_KINDS[rule.target]).get(name)?.meta
       return meta && (isAdmin || (rule.target === 'Tenant' ? name : meta.tenant) === tenant)
     })
+
     const labelSelector = isAdmin ? rule.labelSelector : ''
     return names.length > 0 || labelSelector !== '' ? { ...rule, names, labelSelector } : []
   })
+
   const rules: PlacementRules = {
     ...saved,
     nodeSelector: hasMatch ? saved.nodeSelector : '',
@@ -122,6 +136,7 @@ export function restoredRules(context: RestoreContext, saved: PlacementRules): P
     tolerations: isAdmin ? saved.tolerations : [],
     affinities,
   }
+
   const fields = Object.keys(rules) as (keyof PlacementRules)[]
   const changed = fields.filter((field) => !sameData(rules[field], saved[field]))
   if (changed.length > 0) notes.add(`placement rules that cannot be kept: ${changed.join(', ')}`)

@@ -79,8 +79,10 @@ function claims(restore: RestoreRecord, state: StateView): readonly Claim[] {
     .flatMap(({ name }) => state.volumes.get(name) ?? [])
     .filter(isRestoring)
     .map((volume) => volumeClaim(volume, 'restoring', 'it is being restored from a backup'))
+
   const backup = state.table('dataBackup').get(restore.backup)
   if (!backup || state.operations.get(restore.operation)?.phase !== 'Running') return volumes
+
   const description = 'it is being restored'
   return [
     ...volumes,
@@ -96,6 +98,7 @@ function waitingFor(state: StateView, { operation, volumes }: RestoreRecord): re
     const volume = state.volumes.get(name)
     if (!job) return [...(volume ? replicaWaits(state, volume) : []), REPOSITORY_WAIT]
     if (job.phase !== 'Ready') return jobWaits([job])
+
     const isClosed = volume && isOnline(state, node) && !isUsedOn(volume, node)
     return isClosed ? [] : { reason: `${node} to close volume "${name}"`, node }
   })
@@ -136,10 +139,12 @@ function failOnError(draft: Draft, restore: RestoreRecord): StepResult<RestoreRe
     const advice = '; unless it had completed, delete its volumes and restore again'
     return [restore, restore.overwrites ? INTERRUPTED : INTERRUPTED + advice]
   }
+
   const jobs = jobsOf(draft.state, restore.operation)
   const failure =
     restore.volumes.map((one) => volumeFailure(draft, one)).find(Boolean) ?? jobError(jobs)
   if (!failure) return undefined
+
   recordDamage(draft, draft.get('dataBackup', restore.backup)!, jobs)
   return [restore, failure]
 }
@@ -155,9 +160,12 @@ function volumeFailure(draft: Draft, restored: RestoredVolume): string | undefin
   const { name, node } = restored
   const volume = volumeOf(draft, restored)
   if (!volume) return `volume "${name}" was deleted`
+
   const replica = volume.status.replicas.find((one) => one.node === node)
-  if (!replica || replica.phase === 'Deleting')
+  if (!replica || replica.phase === 'Deleting') {
     return `volume "${name}" lost its replica on ${node}`
+  }
+
   return undefined
 }
 
@@ -172,13 +180,16 @@ function startWrite(
   const id = `${restore.operation}/${disk}`
   if (draft.get('dataBackupJob', id)) return undefined
   if (isPruning(state, backup)) return 'waiting for the deletion of another backup'
+
   const { overwrites } = restore
   const volume = state.volumes.get(name)!
   const unready = volume.status.replicas.find(
     ({ phase }) => phase !== 'Ready' && phase !== 'Deleting',
   )
-  if (unready)
+  if (unready) {
     return `waiting for volume "${name}" on ${unready.node}: ${unready.message || unready.phase}`
+  }
+
   const attach = { stamp, volume: name, node, sharedMs: 0, force: false }
   const refusal = refusalOf(draft, (trial) =>
     decideAttachVolume(overwrites ? withVmAtRest(trial, overwrites) : trial, {
@@ -188,6 +199,7 @@ function startWrite(
   )
   if (refusal) return refusal
   if (overwrites) markOverwritten(draft, name, overwrites)
+
   const repository = repositoryOf(state, backup)
   const job = { id, node, target: backup.spec.target }
   startJob(draft, job, {
@@ -200,6 +212,7 @@ function startWrite(
     isZeroed: !overwrites && readsAsZeros(state, volume),
     erasesFirst: overwrites ? true : undefined,
   })
+
   return undefined
 }
 
@@ -226,8 +239,10 @@ function detachAll(draft: Draft, { volumes }: RestoreRecord): boolean {
     const volume = volumeOf(draft, restored)
     if (!volume || !isOnline(draft.state, restored.node)) continue
     if (isUsedOn(volume, restored.node)) areClosed = false
+
     detachFrom(draft, restored.name, restored.node)
   }
+
   return areClosed
 }
 
@@ -235,13 +250,18 @@ function finishWhenWritten(draft: Draft, restore: RestoreRecord): StepResult<Res
   const { state } = draft
   const written = jobsOf(state, restore.operation).filter(({ phase }) => phase === 'Ready')
   const areOnline = restore.volumes.every(({ node }) => isOnline(state, node))
-  if (written.length < restore.volumes.length || !areOnline || !detachAll(draft, restore))
+  if (written.length < restore.volumes.length || !areOnline || !detachAll(draft, restore)) {
     return undefined
+  }
+
   const backup = draft.get('dataBackup', restore.backup)!
   release(draft, restore)
+
   // One good disk says nothing about the others.
-  if (restore.volumes.length === backup.status.disks.length)
+  if (restore.volumes.length === backup.status.disks.length) {
     putBackup(draft, backup, { restoredAt: draft.stamp.now, damaged: false, message: '' })
+  }
+
   const refusal = startRestoredVm(draft, restore)
   const stopped = refusal ? `, but the VM cannot start: ${refusal}` : ''
   return [restore, `restored backup "${restore.backup}"${stopped}`]
@@ -253,6 +273,7 @@ function release(draft: Draft, restore: RestoreRecord, { hasFailed = false } = {
     const released = withStatus(volume, { conditions })
     putVolume(draft, hasFailed ? released : withoutPartialRestore(released))
   }
+
   releaseStart(draft, restore)
   endJobs(draft, restore.operation)
   draft.remove('dataBackupRestore', restore.operation)
@@ -263,16 +284,19 @@ function undo(draft: Draft, restore: RestoreRecord): void {
   endJobs(draft, restore.operation)
   releaseStart(draft, restore)
   if (!detachAll(draft, restore)) return
+
   if (restore.overwrites) {
     // An offline node gives the volume up when it returns.
     for (const one of restore.volumes.filter((restored) => volumeOf(draft, restored))) {
       releaseVolume(draft, one.name, one.node, 'DiskRemoved')
     }
+
     return release(draft, restore, { hasFailed: true })
   }
 
   const { vm } = restore
   const volumes = restore.volumes.flatMap((one) => volumeOf(draft, one) ?? [])
+
   // A later restore can reuse the VM's name and UID, but not these volumes.
   const isOwn =
     vm && volumes.some(({ meta }) => draft.state.nodeIndex.vmsOf(meta.name).has(vm.name))
@@ -282,6 +306,7 @@ function undo(draft: Draft, restore: RestoreRecord): void {
       decideDeleteVirtualMachine(state, { type: 'DeleteVirtualMachine', ...deletion }),
     )
   }
+
   for (const volume of volumes) markDeleting(draft, volume)
   draft.remove('dataBackupRestore', restore.operation)
 }

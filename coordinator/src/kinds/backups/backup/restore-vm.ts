@@ -46,18 +46,22 @@ export function createRestoredVm(
     const volume = instance?.disks[index]?.record ?? freeVolumeName(context, disk, name, mode)
     return newVolume(context, disk, index, volume, mode)
   })
+
   const renewals = { runPolicy: 'Halted', nodes: [], volumes } as const
   const copy = copiedVmSpec(mode, availableSpec(context, saved), renewals, notes)
   const disks = copy.disks.map((disk, index) => ({
     ...disk,
     name: instance?.disks[index]?.object.name ?? disk.name,
   }))
+
   const spec: VirtualMachineSpec = admitVmSpec(name, {
     ...copy,
     disks,
     interfaces: copy.interfaces.map((one) => withFreeAddresses(context, one)),
   })
+
   const source = { ...saved, uid: sourceUid }
+
   // All disks count as new, so that placement finds a node that can use them together.
   includeDecision(draft, (state) =>
     decideCreateVirtualMachine(state, {
@@ -71,6 +75,7 @@ export function createRestoredVm(
       volumeUids: disks.map((disk) => derivedUid(draft.stamp.uid, `disk/${disk.name}`)),
     }),
   )
+
   const created = inSavedForm(draft.get('virtualMachine', name)!, saved.spec)
   const vm = copiedVmRecord(mode, saved, created)
   draft.put('virtualMachine', name, vm)
@@ -112,6 +117,7 @@ function freeVolumeName(
     `${localName(vm)}-${unique}`,
     `restored-${unique.slice(0, 8)}`,
   ]
+
   return candidates
     .filter((one) => one.length <= 63)
     .map((one) => idFor(draft.state, 'volume', tenant, one))
@@ -141,10 +147,14 @@ function withFreeAddresses(
     (one) =>
       !ranges || (!taken.has(one) && ranges.some((range) => overlaps(range, parseIpAddress(one)!))),
   )
+
   const macAddress = plugged.vmsWithMac(wanted.macAddress).length > 0 ? '' : wanted.macAddress
-  for (const address of [wanted.macAddress, ...wanted.ipAddresses])
-    if (address !== macAddress && !ipAddresses.includes(address))
+  for (const address of [wanted.macAddress, ...wanted.ipAddresses]) {
+    if (address !== macAddress && !ipAddresses.includes(address)) {
       notes.add(`${address} is not available, so interface ${wanted.name} gets another address`)
+    }
+  }
+
   return { ...wanted, macAddress, ipAddresses }
 }
 
@@ -153,6 +163,7 @@ function inSavedForm(vm: VirtualMachine, saved: VirtualMachineSpec): VirtualMach
   const disks = vm.spec.disks.map((disk, index) =>
     saved.disks[index]!.source.type === 'Volume' ? asExistingVolume(disk) : withoutEncrypted(disk),
   )
+
   const interfaces = vm.spec.interfaces.map((one, index) => {
     const { ipAddresses, macAddress } = saved.interfaces[index]!
     return {
@@ -161,6 +172,7 @@ function inSavedForm(vm: VirtualMachine, saved: VirtualMachineSpec): VirtualMach
       ipAddresses: ipAddresses.length > 0 ? one.ipAddresses : [],
     }
   })
+
   return { ...vm, spec: { ...vm.spec, disks, interfaces } }
 }
 

@@ -90,10 +90,12 @@ function ownerOfRestore(backup: BackupRecord, { name }: CommandOf<'RestoreBackup
 function savedVmOf({ backup, notes, tenant }: RestoreContext): SavedVm | undefined {
   const { vm } = sourceOf(backup)
   if (!vm || vm.tenant === tenant) return vm
+
   notes.add(`tenant "${vm.tenant}" was deleted, so the VM gets no tenant and no interfaces`)
   notes.add(
     `to restore it for the current tenant of that name: --name ${vm.tenant}/${localName(vm.name)}`,
   )
+
   const spec = { ...vm.spec, rules: { ...vm.spec.rules, affinities: [] } }
   return withoutNetworking({ ...vm, tenant, spec, instance: undefined })
 }
@@ -105,13 +107,15 @@ function newId(
 ): string {
   const noun = kind === 'volume' ? 'volume' : 'VM'
   const id = idFor(draft.state, kind, tenant, checkName(noun, localName(command.name || original)))
-  if (draft.get(kind, id))
+  if (draft.get(kind, id)) {
     throw new KeelsonError('ALREADY_EXISTS', `${noun} "${id}" exists`, {
       details: [
         'choose another name with --to',
         ...(kind === 'volume' ? [] : ['or overwrite its disks with --in-place']),
       ],
     })
+  }
+
   return id
 }
 
@@ -126,9 +130,11 @@ function createRestoredVolume(context: RestoreContext): RestoreDisk {
   const disks = backup.status.disks.map(({ name }) => name)
   const index = command.disk === '' ? 0 : disks.indexOf(command.disk)
   if (index < 0) refuseInvalid(`disk: backup "${backup.meta.name}" has only ${disks.join(', ')}`)
+
   const saved = sourceOf(backup).volumes[index]!
   const name = newId(context, 'volume', saved.name)
   refuseImageCacheName(name)
+
   const stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, name) }
   const mode = restoreMode(name, saved)
   const labels = copiedLabels(mode, saved.labels, command.labels)
@@ -136,6 +142,7 @@ function createRestoredVolume(context: RestoreContext): RestoreDisk {
   includeDecision(draft, (state) =>
     decideCreateVolume(state, { type: 'CreateVolume', stamp, name, labels, tenant, spec }),
   )
+
   return { name: disks[index]!, volume: name }
 }
 
@@ -163,9 +170,11 @@ export function markRestoring(
       `cannot be restored: restic is not installed on ${nodes.join(', ')}`,
       'install restic there, or upgrade the agent',
     )
+
   const message = `from backup "${backup.meta.name}"`
   const condition = { type: RESTORING, status: 'True', reason: 'BackupRestore', message } as const
   const conditions = setCondition(volume.status.conditions, condition, draft.stamp.now)
+
   // Any value of `filesystem` keeps the storage class from ever formatting the volume.
   putVolume(draft, withStatus(volume, { conditions, filesystem: '' }))
   return { disk: disk.name, name: disk.volume, uid: volume.meta.uid, node }

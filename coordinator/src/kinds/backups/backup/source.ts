@@ -15,7 +15,6 @@ export interface SavedVolume extends SavedObject<VolumeSpec> {
   readonly protection?: VolumeProtection
 }
 
-/** The source of a backup. */
 export type BackupSource = Readonly<RecordedOwner> & {
   readonly uid: string
   /** In the order of the backup's disks. */

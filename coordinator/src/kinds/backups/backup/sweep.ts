@@ -34,6 +34,7 @@ const BATCH = 16
 const expendableByVolume = createTally((one: Snapshot) =>
   isExpendable(one) ? one.spec.volume : '',
 )
+
 const withoutReplicas = createSelection(({ status }: Volume) => status.replicas.length === 0)
 
 /** A snapshot, with the copies that stay. */
@@ -47,6 +48,7 @@ export function volumesToSweep(state: StateView): readonly string[] {
   const holders = [...expendableByVolume(state.snapshots).keys()]
     .flatMap((name) => state.volumes.get(name) ?? [])
     .filter((volume) => planSweep(state, volume).length > 0 || unmarkedBase(state, volume))
+
   const deleted = withoutReplicas(state.volumes).filter((volume) => isGone(state, volume))
   return [...holders, ...deleted].map(({ meta }) => meta.name)
 }
@@ -59,9 +61,14 @@ export function decideSweepSnapshots(
   const draft = createDraft(state, stamp)
   const volume = state.volumes.get(name)
   const base = volume && unmarkedBase(state, volume)
-  if (volume && isGone(state, volume)) removeVolume(draft, name)
-  else if (base) markAsBase(draft, base)
-  else if (volume) for (const one of planSweep(state, volume).slice(0, BATCH)) trim(draft, one)
+  if (volume && isGone(state, volume)) {
+    removeVolume(draft, name)
+  } else if (base) {
+    markAsBase(draft, base)
+  } else if (volume) {
+    for (const one of planSweep(state, volume).slice(0, BATCH)) trim(draft, one)
+  }
+
   return draft.decision({ name })
 }
 
@@ -87,6 +94,7 @@ function planSweep(state: StateView, volume: Volume): readonly Trimmed[] {
   const all = [...state.nodeIndex.snapshotsOf(volume.meta.name)].map(
     (id) => state.snapshots.get(id)!,
   )
+
   return all.filter(isExpendable).flatMap((snapshot) => {
     const copies = snapshotCopies(snapshot)
     const kept = copies.filter((copy) =>
@@ -94,6 +102,7 @@ function planSweep(state: StateView, volume: Volume): readonly Trimmed[] {
         ? isNeededByBackup(state, volume, snapshot, copy, all)
         : keepsScheduledCopy(volume, copy),
     )
+
     const mustWait = kept.length > 0 && isConsistencyGroupOpen(snapshot)
     if (kept.length === copies.length || mustWait || restoreInProgress(state, snapshot)) return []
     return { snapshot, kept }
@@ -109,15 +118,18 @@ function isNeededByBackup(
 ): boolean {
   const own = withBackup(state, snapshot)
   if (!own) return false
+
   const isDeleted = volume.meta.deletionRequestedAt !== undefined
   const { phase } = own.backup.status
   // A manual backup finishes even if its volume is deleted: it may be the user's last copy.
   if (phase === 'Pending') return !isDeleted || snapshot.status.phase === 'Ready'
   if (phase === 'Running') return true
+
   const others = siblings.filter((one) => one !== snapshot && isBackupSnapshot(one))
   const backups = others.flatMap((one) => withBackup(state, one)?.backup ?? [])
   if (own.layers && backups.some(isInProgress)) return true
   if (isDeleted || baseOf(state, volume, own.backup)?.snapshot !== snapshot) return false
+
   // Placement ignores bases, so one stays only while it fits beside the next backup's snapshot.
   const pool = state.nodeIndex.candidate(poolId(copy.node, copy.pool))
   const isSpaceComing = others.some((one) => {
@@ -138,18 +150,24 @@ function baseBytesIn(state: StateView, { node, pool }: SnapshotReplica): number 
 function trim(draft: Draft, { kept, snapshot }: Trimmed): void {
   if (kept.length === 0) {
     const why = 'its volume was moved or deleted'
-    if (!isBackupSnapshot(snapshot))
+    if (!isBackupSnapshot(snapshot)) {
       draft.event('Normal', 'SnapshotDeleting', `snapshot/${snapshot.meta.name}`, why)
+    }
+
     // The operation of a group belongs to its first member.
     const first =
       isConsistencyGroupOpen(snapshot) &&
       draft.get('snapshot', snapshot.status.moment!.snapshots[0]!)
+
     return abortSnapshot(draft, first || snapshot, 'the volume or backup was deleted')
   }
+
   const replicas = snapshot.status.replicas.map((copy): SnapshotReplica => {
     if (kept.includes(copy)) return copy
+
     draft.touchNode(copy.node)
     return { ...copy, phase: 'Deleting' }
   })
+
   putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas } })
 }

@@ -81,26 +81,31 @@ function waitingFor(state: StateView, backup: BackupRecord): readonly Wait[] {
             }
           : { ...REPOSITORY_WAIT, node },
     )
+
   return [...jobWaits(jobsOf(state, backup.meta.uid)), ...unstarted, REPOSITORY_WAIT]
 }
 
 function failOnError(draft: Draft, backup: BackupRecord): StepResult<BackupRecord> {
   // The deletion of the source also fails the snapshot, but counts as a cancellation.
   if (!backup.isInterrupted && preemptionReason(draft, backup)) return undefined
+
   const jobs = jobsOf(draft.state, backup.meta.uid)
   const failure = backup.isInterrupted
     ? INTERRUPTED
     : (jobError(jobs) ?? snapshotFailure(draft, backup) ?? quotaFailure(draft.state, backup, jobs))
+
   return failure ? abandon(draft, backup, failure) : undefined
 }
 
 function abandon(draft: Draft, backup: BackupRecord, message: string): StepResult<BackupRecord> {
   endJobs(draft, backup.meta.uid)
+
   // If the base was the cause, the next attempt must not fail in the same way.
   const isDamaged = jobsOf(draft.state, backup.meta.uid).some(
     ({ status }) => status.failure === 'Damaged',
   )
   if (isDamaged) endChain(draft, backup)
+
   putBackup(draft, backup, { phase: 'Failed', message })
   return [backup, message]
 }
@@ -115,17 +120,23 @@ function advanceUpload(draft: Draft, backup: BackupRecord, operation: Operation)
     abandon(draft, backup, reason)
     return endOperation(draft, operation, 'Cancelled', reason)
   }
+
   const areTaken = backup.uploads.every(
     ({ snapshot }) => state.snapshots.get(snapshot)?.status.phase === 'Ready',
   )
   if (backup.status.phase === 'Pending' && !areTaken) return
-  if (isPruning(state, backup))
+
+  if (isPruning(state, backup)) {
     return putBackup(draft, backup, { phase: 'Running', message: 'waiting for a deletion' })
+  }
+
   const uploaded = backup.uploads.flatMap((_, index) => finishedUpload(draft, backup, index) ?? [])
   if (uploaded.length < backup.uploads.length) startUploads(draft, backup, uploaded.length > 0)
   else if (!commit) startCommit(draft, backup, uploaded)
+
   const progress = progressOf(state, 'uploading', jobs)
   recordProgress(draft, operation.meta.name, progress)
+
   const charged = { ...backup, hasData: true, chargedBytes: uploadBytes(jobs) }
   putBackup(draft, charged, { phase: 'Running', message: progress.message })
 }
@@ -142,6 +153,7 @@ function finishedUpload(draft: Draft, backup: BackupRecord, index: number): Back
 function snapshotFailure(draft: Draft, backup: BackupRecord): string | undefined {
   for (const [index, upload] of backup.uploads.entries()) {
     if (finishedUpload(draft, backup, index)) continue
+
     const { node, volume } = backup.status.disks[index]!
     const snapshot = draft.get('snapshot', upload.snapshot)
     const copy = snapshot && copyOn(snapshot, node)
@@ -150,16 +162,22 @@ function snapshotFailure(draft: Draft, backup: BackupRecord): string | undefined
       const taking = draft.get('operation', upload.snapshotOperation)
       return `${failed}: ${taking && taking.phase !== 'Succeeded' ? taking.message : 'it was lost'}`
     }
+
     const deadline = backup.meta.createdAt + SNAPSHOT_TIMEOUT_HOURS * 3_600_000
     const isAwaited = backup.status.phase === 'Pending' && snapshot.status.phase !== 'Ready'
-    if (isAwaited && draft.stamp.now >= deadline)
+    if (isAwaited && draft.stamp.now >= deadline) {
       return `${failed} on ${node} after ${SNAPSHOT_TIMEOUT_HOURS} hours: ${copy.message || 'timed out'}`
+    }
+
     // The volume cannot fail over while its snapshot is pending.
     const isPrimary = writerNodes(draft.get('volume', volume)!).includes(node)
-    if (isAwaited && isPrimary && !isOnline(draft.state, node))
+    if (isAwaited && isPrimary && !isOnline(draft.state, node)) {
       return `${failed}: node ${node} is offline`
+    }
+
     if (copy.phase === 'Failed') return `${failed} on ${node}: ${copy.message}`
   }
+
   return undefined
 }
 
@@ -168,9 +186,11 @@ function startUploads(draft: Draft, backup: BackupRecord, hasUploaded: boolean):
   for (const [index, { node, sizeBytes }] of disks.entries()) {
     const id = jobId(backup, index)
     if (draft.get('dataBackupJob', id)) continue
+
     const base = uploadBase(draft, backup, index)
     // Two nodes must not initialize the repository at the same time.
     if (!base && !hasUploaded && node !== disks[0]!.node) continue
+
     const task: BackupTask = {
       type: 'Upload',
       repository: repositoryOf(draft.state, backup),
@@ -180,6 +200,7 @@ function startUploads(draft: Draft, backup: BackupRecord, hasUploaded: boolean):
       base,
       readData: backup.spec.full || hasCorruption(draft.state, backup),
     }
+
     startJob(draft, { id, node, target: backup.spec.target }, task)
   }
 }
@@ -192,6 +213,7 @@ function uploadBase(
   const { node, volume } = backup.status.disks[index]!
   const base = baseOf(state, state.volumes.get(volume)!, backup)
   if (backup.spec.full || !base?.layers || base.node !== node) return undefined
+
   const { meta, status } = base.snapshot
   return { snapshotUid: meta.uid, sizeBytes: status.sizeBytes, layers: base.layers }
 }
@@ -206,20 +228,28 @@ function startCommit(draft: Draft, backup: BackupRecord, uploaded: readonly Back
 
 function finishWhenCommitted(draft: Draft, backup: BackupRecord): StepResult<BackupRecord> {
   if (draft.get('dataBackupJob', jobId(backup, 'commit'))?.phase !== 'Ready') return undefined
+
   const uploaded = backup.uploads.flatMap((_, index) => finishedUpload(draft, backup, index) ?? [])
   const disks = uploaded.map(({ status }, index) => ({
     ...backup.status.disks[index]!,
     ...summarize(status.layers!),
   }))
+
   const uploads = uploaded.map(({ status }, index) => ({
     ...backup.uploads[index]!,
     ...(status.canBeBase && { layers: status.layers }),
   }))
+
   endJobs(draft, backup.meta.uid)
   recordUploadChecks(draft, backup, uploaded)
-  for (const { layers, snapshot } of uploads) if (layers) markAsBase(draft, snapshot)
+
+  for (const { layers, snapshot } of uploads) {
+    if (layers) markAsBase(draft, snapshot)
+  }
+
   const completedAt = draft.stamp.now
   putBackup(draft, { ...backup, uploads }, { phase: 'Ready', message: '', disks, completedAt })
+
   const bytes = disks.reduce((sum, { layerBytes }) => sum + layerBytes, 0)
   return [backup, `backed up ${formatSize(bytes)}`]
 }

@@ -54,6 +54,7 @@ function failOnError(draft: Draft, backup: BackupRecord): StepResult<BackupRecor
   const jobs = jobsOf(draft.state, backup.meta.uid)
   const failure = jobError(jobs)
   if (!failure) return undefined
+
   endJobs(draft, backup.meta.uid)
   recordDamage(draft, backup, jobs)
   return [backup, failure]
@@ -61,6 +62,7 @@ function failOnError(draft: Draft, backup: BackupRecord): StepResult<BackupRecor
 
 function finishWhenVerified(draft: Draft, backup: BackupRecord): StepResult<BackupRecord> {
   if (jobsOf(draft.state, backup.meta.uid)[0]?.phase !== 'Ready') return undefined
+
   endJobs(draft, backup.meta.uid)
   putBackup(draft, backup, { verifiedAt: draft.stamp.now, damaged: false, message: '' })
   return [backup, 'all checksums match']
@@ -80,6 +82,7 @@ export function decideVerifyBackup(
   const draft = createDraft(state, stamp)
   const running = state.runningOperation('BackupVerify', subjectOf(backup))
   if (running) return draft.decision({ name, operation: running.meta.name })
+
   const operation = startOperation(draft, 'BackupVerify', subjectOf(backup), 'verifying')
   advanceVerify(draft, backup, draft.get('operation', operation)!)
   return draft.decision({ name, operation })
@@ -95,8 +98,10 @@ function startVerify(draft: Draft, backup: BackupRecord, operation: Operation): 
   const { state } = draft
   const { meta, spec, status } = backup
   if (isPruning(state, backup)) return
+
   const node = chooseNode(state, status.disks[0]?.node)
   if (!node) return endOperation(draft, operation, 'Failed', NO_NODE)
+
   const job = { id: `${meta.uid}/verify`, node, target: spec.target }
   startJob(draft, job, {
     type: 'Verify',

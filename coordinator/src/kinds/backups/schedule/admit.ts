@@ -16,6 +16,7 @@ export function admitScheduleSpec(spec: ScheduleSpec): ScheduleSpec {
   checkSources(spec)
   checkTarget(spec)
   checkRetention(spec)
+
   const { keepDeletedDays, ...rest } = spec
   return { ...rest, cron, timeZone, ...(keepDeletedDays && { keepDeletedDays }) }
 }
@@ -28,8 +29,10 @@ function admitCron(text: string): string {
 }
 
 function cronProblem(cron: string): string | undefined {
-  if (!CRON_SHAPE.test(cron))
+  if (!CRON_SHAPE.test(cron)) {
     return 'must have five fields (minute, hour, day, month, weekday), such as "0 2 * * *"'
+  }
+
   try {
     return dueAfter({ cron, timeZone: 'UTC' }, 0) === undefined ? 'matches no date' : undefined
   } catch (error) {
@@ -49,34 +52,49 @@ function admitTimeZone(timeZone: string): string {
 
 function checkSources({ action, selector, sources, sourceTenants }: ScheduleSpec): void {
   withFieldPath('spec.selector', () => parseSelector(selector))
-  for (const [index, tenant] of sourceTenants.entries())
+
+  for (const [index, tenant] of sourceTenants.entries()) {
     withFieldPath(`spec.source_tenants[${index}]`, () => checkName('tenant', tenant))
+  }
+
   const selects = selector !== '' || sources !== 'All' || sourceTenants.length > 0
-  if (action === 'ClusterBackup' && selects)
+  if (action === 'ClusterBackup' && selects) {
     refuseField('spec.selector', 'a cluster backup cannot select VMs, volumes or tenants')
+  }
 }
 
 function checkTarget({ action, target }: ScheduleSpec): void {
   if (target === '') {
-    if (action === 'Backup' || action === 'ClusterBackup')
+    if (action === 'Backup' || action === 'ClusterBackup') {
       refuseField('spec.target', 'a backup schedule needs a backup target')
-  } else if (action === 'Snapshot')
+    }
+  } else if (action === 'Snapshot') {
     refuseField('spec.target', 'snapshots stay in their pool and have no backup target')
-  else withFieldPath('spec.target', () => checkName('backup target', target))
+  } else {
+    withFieldPath('spec.target', () => checkName('backup target', target))
+  }
 }
 
 function checkRetention(spec: ScheduleSpec): void {
   const { keepDeletedDays: days = 0 } = spec
-  if (days > MAX_DELETED_DAYS)
+  if (days > MAX_DELETED_DAYS) {
     refuseField('spec.keep_deleted_days', `${days} exceeds the limit of ${MAX_DELETED_DAYS}`)
-  if (days > 0 && spec.action !== 'Backup')
+  }
+
+  if (days > 0 && spec.action !== 'Backup') {
     refuseField('spec.keep_deleted_days', 'only backups of VMs and volumes outlive their source')
+  }
+
   for (const rule of KEEP_RULES) {
     const path = `spec.${rule.replace('keep', 'keep_').toLowerCase()}`
     if (spec[rule] > MAX_KEPT) refuseField(path, `${spec[rule]} exceeds the limit of ${MAX_KEPT}`)
-    if (spec[rule] > 0 && spec.action === 'RestoreTest')
+
+    if (spec[rule] > 0 && spec.action === 'RestoreTest') {
       refuseField(path, 'a restore test keeps nothing, so it has no retention rules')
+    }
   }
-  if (spec.action !== 'RestoreTest' && KEEP_RULES.every((rule) => spec[rule] === 0))
+
+  if (spec.action !== 'RestoreTest' && KEEP_RULES.every((rule) => spec[rule] === 0)) {
     refuseField('spec.keep_last', 'set at least one retention rule: last, daily, weekly or monthly')
+  }
 }

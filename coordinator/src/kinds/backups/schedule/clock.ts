@@ -34,5 +34,6 @@ export function replan(schedule: ScheduleRecord, now: number): ScheduleRecord {
     ...(progress && { progress: { ...progress, tasks } }),
     ...(typeof heldBefore === 'number' && heldBefore > now && { heldBefore: 'NextRun' }),
   }
+
   return withNextRun(corrected, now)
 }

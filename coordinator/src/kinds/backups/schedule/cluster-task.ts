@@ -30,8 +30,10 @@ export function decideReportClusterBackup(
 ): Decision {
   const draft = createDraft(state, stamp)
   const schedule = state.table('schedule').get(name)
-  if (schedule?.meta.uid !== scheduleUid || !awaitsClusterBackup(schedule))
+  if (schedule?.meta.uid !== scheduleUid || !awaitsClusterBackup(schedule)) {
     return draft.decision({ name })
+  }
+
   const task = schedule.progress!.tasks[0]!
   const next =
     'error' in result ? retry({ draft, schedule }, task, result.error) : finish(task, stamp.now)
@@ -41,6 +43,7 @@ export function decideReportClusterBackup(
     const command = { type: 'RecordBackup', stamp: taken, revision: result.revision } as const
     includeDecision(draft, (trial) => decideRecordBackup(trial, command))
   }
+
   draft.put('schedule', name, { ...schedule, progress: { cursor: task.subject, tasks: [next] } })
   return draft.decision({ name })
 }

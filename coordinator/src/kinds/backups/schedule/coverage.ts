@@ -36,6 +36,7 @@ function expectationOf(state: StateView, schedule: Schedule, now: number): Expec
   const [, deadline = 0] = dueBefore(schedule.spec, now, 2)
   const isOlder = ({ createdAt }: ObjectMeta): boolean =>
     createdAt < deadline || isMisdated(createdAt, now)
+
   return {
     selects: selectorOf(state, schedule),
     isOverdue: (source) =>
@@ -52,13 +53,16 @@ export function backupCoverage(state: StateView, now: number, visible = state): 
   const expectations = [...state.table('schedule').values()]
     .filter(({ spec }) => spec.action === 'Backup')
     .map((schedule) => expectationOf(state, schedule, now))
+
   const rows: Coverage[] = []
   for (const source of allSources(visible)) {
     if (isExcluded(source.meta)) continue
+
     const good = goodBackups(state, source)
     const backups = good.filter((backup) => isAvailable(state, backup))
     const expected = expectations.filter(({ selects }) => selects(source))
     if (good.length + expected.length === 0 && vmsWithDisk(state, source).length > 0) continue
+
     rows.push({
       kind: source.kind,
       subject: source.subject,
@@ -74,6 +78,7 @@ export function backupCoverage(state: StateView, now: number, visible = state): 
       overdue: expected.some(({ isOverdue }) => isOverdue(source)),
     })
   }
+
   return rows
 }
 

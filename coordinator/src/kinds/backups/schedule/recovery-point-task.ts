@@ -27,9 +27,11 @@ export function stepRecoveryPointTask(
 ): Step {
   if (task.stage === 'Wait') return awaitPoint(context, task, source)
   if (task.stage === 'Prune') return deleteOneExpired(context, source) ? task : 'Done'
+
   // A first attempt does not wait, or a long drain would leave its volumes without backups.
   const drained = task.error !== undefined && drainOf(context, source)
   if (drained) return postpone(context, task, `postponed for the drain of ${drained}`)
+
   const result = createPoint(context, source)
   if ('refusal' in result) return retry(context, task, result.refusal)
   return { ...task, stage: 'Wait', since: context.draft.stamp.now, created: result.name }
@@ -46,7 +48,7 @@ function createPoint({ attempt, draft, schedule }: TaskContext, { kind, meta }: 
   const name = `${localName(meta.name).slice(0, MAX_PREFIX_LENGTH)}-${time}-${uid.slice(0, 6)}`
   const id = (table: NamedKind): string => idFor(draft.state, table, meta.tenant ?? '', name)
   const owned = { [SCHEDULE_LABEL]: flatName(schedule.meta.name) }
-  if (schedule.spec.action === 'Backup')
+  if (schedule.spec.action === 'Backup') {
     return attempt('CreateBackup', {
       name: id('dataBackup'),
       labels: owned,
@@ -56,6 +58,8 @@ function createPoint({ attempt, draft, schedule }: TaskContext, { kind, meta }: 
       full: false,
       ignoresQuota: schedule.meta.tenant === undefined,
     })
+  }
+
   const labels = { ...owned, [EXPENDABLE_LABEL]: 'true' }
   return kind === 'vm'
     ? attempt('CreateVmSnapshot', { name: id('vmSnapshot'), labels, virtualMachine: meta.name })
@@ -68,8 +72,10 @@ function awaitPoint(context: TaskContext, task: ScheduleTask, source: Source): S
   const point = points.find(({ meta }) => meta.name === task.created)
   if (point?.health === 'Good') return finish(task, draft.stamp.now)
   if (schedule.spec.action === 'Backup') return awaitBackup(context, task, point)
+
   const graceMs = drainOf(context, source) ? DRAIN_GRACE_MS : GRACE_MS
   if (point?.health === 'Pending' && draft.stamp.now < task.since + graceMs) return undefined
+
   // An unfinished snapshot would block its volume's moves, resizes and further snapshots.
   if (point) deletePoint(context, source, point)
   return retry(context, task, point?.message || `snapshot "${task.created}" did not complete`)

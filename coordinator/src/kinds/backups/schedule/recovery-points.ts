@@ -57,10 +57,12 @@ function messageOf({ status }: Stored): string {
 }
 
 function recordsOf(state: StateView, { spec }: Schedule, { kind, meta }: Source): Stored[] {
-  if (spec.action === 'Backup')
+  if (spec.action === 'Backup') {
     return backupsBySource(state.table('dataBackup'), meta.uid).filter(
       (backup) => backup.spec.target === spec.target,
     )
+  }
+
   if (spec.action !== 'Snapshot') return []
   if (kind === 'vm') return snapshotsByVm(state.table('vmSnapshot'), meta.uid)
   return snapshotsByVolume(state.snapshots, meta.name).filter(({ status }) => !status.vmSnapshot)
@@ -95,16 +97,20 @@ export function expiredPointsOf(
   const all = recoveryPointsOf(state, schedule, source)
   const own = all.filter(({ meta }) => meta.labels[SCHEDULE_LABEL] === label)
   const damaged = all.filter(({ health }) => health === 'Damaged')
+
   // A target that has lost data may have more damage, so older backups stay as a fallback.
   const precedesDamage = ({ createdAt, health }: SourceRecoveryPoint): boolean =>
     health === 'Good' && damaged.some((one) => createdAt < one.createdAt)
+
   // While the target cannot be checked, the backups that the rules keep may be gone.
   const isUnchecked =
     state.table('dataBackupTarget').get(schedule.spec.target)?.status.phase === 'Failed'
+
   const expired = expiredPoints(own, schedule.spec, now).filter(
     (point) => !precedesDamage(point) && !(isUnchecked && point.health === 'Good'),
   )
   if (expired.length === 0) return []
+
   const tested = lastTested(state, source, schedule.spec.target)
   return expired.filter(({ meta }) => meta.uid !== tested?.meta.uid)
 }
@@ -117,6 +123,7 @@ export function expiredOfDeletedSources(
 ): Backup[] {
   const { keepDeletedDays, target } = schedule.spec
   if (!keepDeletedDays) return []
+
   const { name, tenant } = schedule.meta
   const deadline = now - keepDeletedDays * DAY_MS
   return [...state.table('dataBackup').values()].filter(
@@ -136,6 +143,7 @@ function hasNoOtherBackup(state: StateView, volume: string): boolean {
     healthOf(backup) === 'Good' &&
     backup.status.sourceDeletedAt === undefined &&
     backup.status.disks.some((disk) => disk.volume === volume)
+
   return state.volumes.has(volume) && ![...state.table('dataBackup').values()].some(isCurrent)
 }
 
@@ -159,6 +167,7 @@ export function countExpired(
     ...sources.flatMap((source) => expiredPointsOf(state, schedule, source, runAt)),
     ...expiredOfDeletedSources(state, schedule, runAt),
   ]
+
   const heldCount = expired.filter((point) => isHeld(schedule, point)).length
   return { expiredCount: expired.length - heldCount, heldCount }
 }

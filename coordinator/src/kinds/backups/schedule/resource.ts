@@ -51,5 +51,6 @@ function withRetries(run: ScheduleRun, { progress }: ScheduleRecord): ScheduleRu
     ({ error, since, stage, subject }): ScheduleFailure[] =>
       stage === 'Start' && error ? [{ subject, message: error, retryAt: since }] : [],
   )
+
   return { ...run, failures: [...run.failures, ...retries].slice(0, MAX_LISTED_FAILURES) }
 }

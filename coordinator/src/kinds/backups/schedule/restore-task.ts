@@ -18,6 +18,7 @@ export function stepRestoreTask(context: TaskContext, task: ScheduleTask, source
   if (task.stage === 'Wait') return awaitDisk(context, task, task.test!)
   if (state.volumes.has(task.created ?? '') && stamp.now < task.since + CLEANUP_MS) return undefined
   if (task.stage === 'Prune') return 'Done'
+
   const backups = goodBackups(state, source, context.schedule.spec.target)
   const begun = backups.find(({ meta }) => meta.uid === task.test?.backupUid)
   if (begun) return restoreDisk(context, task, begun, task.test!.restoredDisks)
@@ -44,6 +45,7 @@ function restoreDisk(
     labels,
   })
   if ('refusal' in result) return retry(context, task, result.refusal)
+
   const { operation = '' } = result
   const test: RestoreTest = { backup: meta.name, backupUid: meta.uid, restoredDisks, operation }
   return { ...task, stage: 'Wait', since: stamp.now, created: result.name, test }
@@ -56,20 +58,26 @@ function awaitDisk(context: TaskContext, task: ScheduleTask, test: RestoreTest):
   const backup = draft.get('dataBackup', test.backup)
   const title = `the restore of backup "${test.backup}"`
   if (operation?.phase === 'Running') {
-    if (isCordoned(draft.state, task.created!))
+    if (isCordoned(draft.state, task.created!)) {
       return retry(context, task, `${title} was interrupted by maintenance`)
+    }
+
     if (now < task.since + TIMEOUT_HOURS * 3_600_000) return undefined
     return finish(task, now, `${title} did not finish within ${TIMEOUT_HOURS} hours`)
   }
-  if (!operation || backup?.meta.uid !== test.backupUid)
+
+  if (!operation || backup?.meta.uid !== test.backupUid) {
     return retry(context, task, `${title} was interrupted`)
+  }
+
   if (operation.phase !== 'Succeeded') {
     const error = `${title} failed: ${operation.message}`
     // A retry would choose an older backup, and its success would hide the damage.
     return backup.status.damaged ? finish(task, now, error) : retry(context, task, error)
   }
+
   const restoredDisks = test.restoredDisks + 1
-  if (restoredDisks < backup.status.disks.length)
+  if (restoredDisks < backup.status.disks.length) {
     return {
       ...task,
       stage: 'Start',
@@ -77,7 +85,10 @@ function awaitDisk(context: TaskContext, task: ScheduleTask, test: RestoreTest):
       error: undefined,
       test: { ...test, restoredDisks },
     }
+  }
+
   draft.put('dataBackup', test.backup, { ...backup, status: { ...backup.status, restoredAt: now } })
+
   const message = `restored ${plural(restoredDisks, 'disk')} with matching checksums`
   draft.event('Normal', 'RestoreTestPassed', `backup/${test.backup}`, message)
   return finish(task, now)

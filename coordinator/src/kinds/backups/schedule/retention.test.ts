@@ -45,13 +45,16 @@ it('keeps the same good points whatever failed between them and however often it
     keepWeekly: count,
     keepMonthly: count,
   })
+
   const health = fc.constantFrom('Good', 'Failed', 'Damaged', 'Pending')
   const anyPoints = fc.uniqueArray(
     fc.record({ createdAt: fc.nat(2_000).map((hours) => hours * HOUR_MS), health }),
     { selector: ({ createdAt }) => createdAt, maxLength: 30, size: 'max' },
   )
+
   const good = (points: readonly RecoveryPoint[]): RecoveryPoint[] =>
     points.filter((point) => point.health === 'Good')
+
   fc.assert(
     fc.property(anyPoints, anyRules, (unsorted, rules) => {
       const points = unsorted.toSorted((a, b) => a.createdAt - b.createdAt)

@@ -28,6 +28,7 @@ const FORMATS = new Map<string, Intl.DateTimeFormat>()
 function periodsOf(time: number, timeZone: string): Record<KeepRule, number> {
   const format = FORMATS.get(timeZone) ?? new Intl.DateTimeFormat('en-US', { timeZone })
   FORMATS.set(timeZone, format)
+
   const parts = format.formatToParts(time)
   const part = (name: string): number => Number(parts.find(({ type }) => type === name)?.value)
   const day = Date.UTC(part('year'), part('month') - 1, part('day')) / DAY_MS
@@ -46,6 +47,7 @@ function keptPoints<T extends RecoveryPoint>(newestFirst: readonly T[], rules: R
     const keeping = counters.filter(
       ({ rule, seen }) => seen.size < rules[rule] && !seen.has(periods[rule]),
     )
+
     for (const { rule, seen } of keeping) seen.add(periods[rule])
     return keeping.length > 0 || index === 0
   })
@@ -64,8 +66,10 @@ export function expiredPoints<T extends RecoveryPoint>(
   const sorted = points
     .filter(({ createdAt }) => createdAt <= now)
     .sort((a, b) => (b.orderedAt ?? b.createdAt) - (a.orderedAt ?? a.createdAt))
+
   const good = sorted.filter(({ health }) => health === 'Good')
   const kept = new Set(keptPoints(good, rules))
+
   // The newest point stays even if it failed, because it shows the cause.
   return sorted
     .slice(1)

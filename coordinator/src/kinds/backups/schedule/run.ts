@@ -43,8 +43,10 @@ export function decideRunSchedule(
   { name, releaseHeld, stamp }: CommandOf<'RunSchedule'>,
 ): Decision {
   const schedule = requireFound(state.table('schedule').get(name), 'schedule', name)
-  if (schedule.status.currentRun)
+  if (schedule.status.currentRun) {
     refuseOccupied(`schedule "${name}" is already running`, `keelson schedule show ${name}`)
+  }
+
   const draft = createDraft(state, stamp)
   const { heldBefore: _, ...released } = schedule
   draft.put('schedule', name, startRun(releaseHeld ? released : schedule, stamp.now))
@@ -61,16 +63,19 @@ export function decideAdvanceSchedule(
   const draft = createDraft(state, stamp)
   const schedule = state.table('schedule').get(name)
   if (!schedule || !isScheduleActive(schedule, stamp.now)) return draft.decision({ name })
+
   if (needsReplanning(schedule, stamp.now)) {
     draft.put('schedule', name, replan(schedule, stamp.now))
     draft.event('Warning', 'ScheduleReplanned', `schedule/${name}`, 'the clock was set back')
     return draft.decision({ name })
   }
+
   if (!schedule.progress && suspensionOf(state, schedule.meta.tenant)) {
     draft.put('schedule', name, withNextRun(schedule, stamp.now))
     draft.event('Normal', 'ScheduleSkipped', `schedule/${name}`, 'its tenant is suspended')
     return draft.decision({ name })
   }
+
   const next = schedule.progress
     ? advanceRun(contextOf(draft, schedule, decide), schedule.progress)
     : startRun(schedule, stamp.now)
@@ -88,6 +93,7 @@ function startRun(schedule: ScheduleRecord, now: number): ScheduleRecord {
     skipped: 0,
     failures: [],
   }
+
   const status = { ...schedule.status, currentRun }
   const gap = followsGap(schedule, now) && { gapEndedAt: now }
   const hold = schedule.heldBefore === 'NextRun' && { heldBefore: now }
@@ -124,13 +130,18 @@ function advanceRun(context: TaskContext, progress: RunProgress): ScheduleRecord
   for (const task of active) {
     const step = task.stage === 'Start' && isFull ? undefined : stepTask(context, task)
     if (step === undefined) continue
+
     const index = tasks.indexOf(task)
-    if (typeof step === 'object')
+    if (typeof step === 'object') {
       return { ...schedule, progress: { ...progress, tasks: tasks.with(index, step) } }
+    }
+
     const status = { ...schedule.status, currentRun: countResult(context, task, step) }
     return { ...schedule, status, progress: { ...progress, tasks: tasks.toSpliced(index, 1) } }
   }
+
   if (active.length >= limit || tasks.length >= MAX_TASKS) return undefined
+
   const added = nextTask(context, progress.cursor)
   if (added) return { ...schedule, progress: { cursor: added.subject, tasks: [...tasks, added] } }
   if (tasks.length > 0) return undefined
@@ -148,19 +159,25 @@ function stepTask(context: TaskContext, task: ScheduleTask): Step {
   const { stamp, state } = context.draft
   const { action } = context.schedule.spec
   if (action === 'ClusterBackup') return stepClusterTask(task, stamp.now)
+
   const source = sourceOfTask(state, task)
   if (!source) return 'Skipped'
+
   const step = action === 'RestoreTest' ? stepRestoreTask : stepRecoveryPointTask
   return step(context, task, source)
 }
 
 function nextTask({ draft, schedule }: TaskContext, cursor: string): ScheduleTask | undefined {
   const fresh = { stage: 'Start', since: draft.stamp.now, retries: 0 } as const
-  if (schedule.spec.action === 'ClusterBackup')
+  if (schedule.spec.action === 'ClusterBackup') {
     return cursor === '' ? { ...fresh, subject: CLUSTER_SUBJECT, sourceUid: '' } : undefined
+  }
+
   const selects = selectorOf(draft.state, schedule)
-  for (const source of allSources(draft.state, cursor))
+  for (const source of allSources(draft.state, cursor)) {
     if (selects(source)) return { ...fresh, subject: source.subject, sourceUid: source.meta.uid }
+  }
+
   return undefined
 }
 
@@ -172,7 +189,9 @@ function countResult(
   const run = schedule.status.currentRun!
   if (end === 'Skipped') return { ...run, skipped: run.skipped + 1 }
   if (error === undefined) return { ...run, succeeded: run.succeeded + 1 }
+
   draft.event('Warning', `Scheduled${schedule.spec.action}Failed`, subject, error)
+
   const failures = [...run.failures, { subject, message: error }].slice(0, MAX_LISTED_FAILURES)
   return { ...run, failed: run.failed + 1, failures }
 }

@@ -20,21 +20,25 @@ export function withNextRun(schedule: ScheduleRecord, now: number): ScheduleReco
   }
 }
 
-/** Creates a schedule. */
 export function decideCreateSchedule(
   state: StateView,
   command: CommandOf<'CreateSchedule'>,
 ): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isRepeatedCreate('schedule', state.table('schedule').get(name), spec, tenant))
+  if (isRepeatedCreate('schedule', state.table('schedule').get(name), spec, tenant)) {
     return draft.decision({ name })
-  if (spec.action === 'ClusterBackup' && tenant !== '')
+  }
+
+  if (spec.action === 'ClusterBackup' && tenant !== '') {
     throw new KeelsonError(
       'PERMISSION_DENIED',
       "a tenant's schedule cannot back up the cluster state",
     )
+  }
+
   checkReferences(state, tenant, spec)
+
   const meta = newMeta(name, labels, stamp, command)
   const status = { sourceCount: 0, expiredCount: 0 }
   draft.put(
@@ -55,11 +59,16 @@ export function decideUpdateSchedule(
   // Each step of a run changes the resource version, which must not prevent suspending it.
   const hasSeenSpec = expected > before.specRevision && expected <= before.meta.resourceVersion
   if (!hasSeenSpec) checkVersion('schedule', name, before.meta, expected)
+
   const draft = createDraft(state, stamp)
   if (sameData(spec, before.spec)) return draft.decision({ name })
-  if (spec.action !== before.spec.action)
+
+  if (spec.action !== before.spec.action) {
     refuseField('spec.action', 'the action cannot change; create another schedule')
+  }
+
   checkReferences(state, before.meta.tenant ?? '', spec, before.spec)
+
   const meta = { ...before.meta, generation: before.meta.generation + 1 }
   const updated: ScheduleRecord = { ...before, meta, spec, specRevision: state.revision }
   const isRetimed = describeTiming(spec) !== describeTiming(before.spec)
@@ -92,17 +101,23 @@ function checkReferences(
   before?: ScheduleSpec,
 ): void {
   for (const name of sourceTenants) {
-    if (owner !== '' && !isWithin(name, owner))
+    if (owner !== '' && !isWithin(name, owner)) {
       refuseField('spec.source_tenants', `"${name}" is not tenant "${owner}" or a descendant`)
-    if (!before?.sourceTenants.includes(name))
+    }
+
+    if (!before?.sourceTenants.includes(name)) {
       requireFound(state.table('tenant').get(name), 'tenant', name)
+    }
   }
+
   if (target === '' || target === before?.target) return
+
   const { spec } = requireFound(
     state.table('dataBackupTarget').get(target),
     'backup target',
     target,
   )
-  if (spec.readOnly && action !== 'RestoreTest')
+  if (spec.readOnly && action !== 'RestoreTest') {
     refusePrecondition(`backup target "${target}" is read-only`, 'choose a writable target')
+  }
 }

@@ -14,9 +14,11 @@ const scratchVolumes = createSelection<Volume>(
 export function unusedScratchVolumes(state: StateView): readonly Volume[] {
   const volumes = scratchVolumes(state.volumes)
   if (volumes.length === 0) return []
+
   const awaited = [...state.table('schedule').values()]
     .flatMap(({ progress }) => progress?.tasks ?? [])
     .filter(({ stage }) => stage === 'Wait')
+
   return volumes.filter(({ meta }) => !awaited.some(({ created }) => created === meta.name))
 }
 

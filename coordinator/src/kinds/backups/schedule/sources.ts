@@ -33,9 +33,11 @@ function sourceAt(state: StateView, subject: string): Source | undefined {
   const meta = kind === 'vm' ? vm?.meta : state.volumes.get(id)?.meta
   if (!meta || meta.deletionRequestedAt !== undefined) return undefined
   if (vm?.diskImport || state.runningOperation('BackupRestore', subject)) return undefined
+
   const hasData = vm
     ? writableDisks(vm.spec).length > 0
     : !isImageCopy(id) && !isScratchVolume(meta) && !state.volumes.get(id)?.status.temporaryFor
+
   return hasData ? { kind, subject, meta } : undefined
 }
 
@@ -48,12 +50,13 @@ export function sourceOfTask(state: StateView, task: ScheduleTask): Source | und
 /** The sources whose subject sorts after `cursor`, in order. */
 export function* allSources(state: StateView, cursor = ''): Generator<Source> {
   const tables = { vm: state.virtualMachines, volume: state.volumes }
-  for (const [kind, table] of Object.entries(tables))
+  for (const [kind, table] of Object.entries(tables)) {
     for (const id of table.sortedIds()) {
       const subject = `${kind}/${id}`
       const source = subject > cursor && sourceAt(state, subject)
       if (source) yield source
     }
+  }
 }
 
 /** The VMs that have this source as a writable disk. */
@@ -68,14 +71,17 @@ export function vmsWithDisk(state: StateView, { kind, meta }: Source): VirtualMa
 export function selectorOf(state: StateView, schedule: Schedule): (source: Source) => boolean {
   const { action, selector, sources, sourceTenants } = schedule.spec
   if (action === 'ClusterBackup') return () => false
+
   const hasLabels = parseSelector(selector)
   const owner = schedule.meta.tenant
   const isExempt = (meta: ObjectMeta): boolean => action !== 'Snapshot' && isExcluded(meta)
+
   function matches({ labels, tenant }: ObjectMeta): boolean {
     const belongsTo = (ancestor: string): boolean => !!tenant && isWithin(tenant, ancestor)
     if (owner !== undefined && !belongsTo(owner)) return false
     return (sourceTenants.length === 0 || sourceTenants.some(belongsTo)) && hasLabels(labels)
   }
+
   return (source) => {
     if (!matches(source.meta) || isExempt(source.meta)) return false
     if (sources !== 'All') return source.kind === (sources === 'Vms' ? 'vm' : 'volume')

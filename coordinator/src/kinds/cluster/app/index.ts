@@ -20,7 +20,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const app = defineKind({ decisions: { RecordAppDeed: decideRecordAppDeed } })
 
 function decideRecordAppDeed(

@@ -20,22 +20,32 @@ export function decideAutomaticMove(
   state: StateView,
   { dryRun, explanation, fromNode, name, stamp, toNode }: CommandOf<'StartAutomaticMove'>,
 ): Decision {
-  if (!dryRun && SETTINGS.rebalanceMode.read(state) !== 'apply')
+  if (!dryRun && SETTINGS.rebalanceMode.read(state) !== 'apply') {
     refusePrecondition('automatic rebalancing has been turned off')
+  }
+
   const hold = whyOnHold(state, stamp.now)
   if (hold) refusePrecondition(hold)
+
   const vm = findVm(state, name)
-  if (vm.status.node !== fromNode || !mayMoveAutomatically(state, vm, stamp.now))
+  if (vm.status.node !== fromNode || !mayMoveAutomatically(state, vm, stamp.now)) {
     refusePrecondition(`VM "${name}" has changed since the move was planned`)
+  }
+
   const draft = createDraft(state, stamp)
+
   // An event of the VM would show the nodes' load to its tenant.
   draft.event('Normal', 'RebalanceMove', `node/${fromNode}`, explanation)
   migrateVm(draft, { name, stamp, toNode })
   recordMove(draft, vm)
+
   const decision = draft.decision({ name })
-  for (const { kind, value } of decision.writes)
-    if (kind === 'event' && value?.reason === 'GuaranteeWarning')
+  for (const { kind, value } of decision.writes) {
+    if (kind === 'event' && value?.reason === 'GuaranteeWarning') {
       refusePrecondition(`with VM "${name}" on ${toNode}, ${value.message}`)
+    }
+  }
+
   return decision
 }
 

@@ -24,7 +24,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const autoRebalance = defineKind({
   decisions: {
     StartAutomaticMove: decideAutomaticMove,

@@ -56,31 +56,44 @@ export function recordMove(draft: Draft, { meta, status }: VirtualMachine): void
 export function whyOnHold(state: StateView, now: number): string | undefined {
   const window = SETTINGS.rebalanceWindow.read(state)
   if (!isInDailyWindow(window, now)) return `it is outside rebalance.window, ${window} UTC`
+
   const budget = SETTINGS.rebalanceMovesPerDay.read(state)
-  if (movesOfLastDay(state, now) >= budget)
+  if (movesOfLastDay(state, now) >= budget) {
     return `the budget of ${budget} in rebalance.moves-per-day is spent`
+  }
+
   if (isShutDown(state)) return 'the cluster is shut down'
+
   for (const { meta, status } of state.nodes.values()) {
     if (status.phase === 'Offline') return `node ${meta.name} is offline`
     if (status.maintenanceUntil !== undefined) return `node ${meta.name} is in maintenance mode`
   }
-  if (state.runningOperations().some(({ kind }) => MOVING.has(kind)))
+
+  if (state.runningOperations().some(({ kind }) => MOVING.has(kind))) {
     return 'a drain, migration or replica move is in progress'
-  for (const { meta, status } of state.volumes.values())
+  }
+
+  for (const { meta, status } of state.volumes.values()) {
     if (status.phase === 'Degraded') return `volume ${meta.name} is degraded`
+  }
+
   return undefined
 }
 
 /** Whether the VM can migrate live without copying a disk, and its cooldown is over. */
 export function mayMoveAutomatically(state: StateView, vm: VirtualMachine, now: number): boolean {
   const { meta, spec, status } = vm
-  if (status.phase !== 'Running' || spec.rules.pinned || spec.evictionPolicy === 'Block')
+  if (status.phase !== 'Running' || spec.rules.pinned || spec.evictionPolicy === 'Block') {
     return false
+  }
+
   if (whyNotLiveMigratable(state, vm) || claimsOn(state, `vm/${meta.name}`).length > 0) return false
+
   const hasIdleReplicatedDisks = status.disks.every(({ volume: name }) => {
     const volume = state.volumes.get(name)
     return volume && isReplicated(volume) && claimsOn(state, `volume/${name}`).length === 0
   })
+
   const recent = movesSince(state, now - SETTINGS.rebalanceCooldownMs.read(state))
   return hasIdleReplicatedDisks && !recent.some(({ vmUid }) => vmUid === meta.uid)
 }

@@ -50,12 +50,15 @@ export function surveyLoad(
   const threshold = SETTINGS.rebalanceThresholdPercent.read(state)
   const minimumGain = SETTINGS.rebalanceMinimumGainPercent.read(state)
   const { loads, nodes } = sumByNode(state, seriesByUid, sampleCount)
+
   const percentOf = (node: string, addedMillis: number = 0): number => {
     const { capacityMillis, meanMillis } = nodes.get(node)!
     return (100 * (meanMillis + addedMillis)) / capacityMillis
   }
+
   const gainOf = (millis: number, from: string, to: string): number =>
     percentOf(from) - Math.max(percentOf(from, -millis), percentOf(to, millis))
+
   const overloadedNodes = [...nodes.keys()]
     .filter((node) => isOverloaded(nodes.get(node)!, threshold))
     .sort((a, b) => percentOf(b) - percentOf(a))
@@ -104,11 +107,13 @@ export function surveyLoad(
         .flatMap((node) => candidatesOn(node, now))
         .slice(0, MAX_CANDIDATES)
         .map((vm) => [vm.meta.name, targetsOf(vm, now)] as const)
+
       return Object.fromEntries(entries.filter(([, targets]) => targets.length > 0))
     },
     rank(moves) {
       const gain = (move: Move): number =>
         gainOf(loads[subjectName(move)]!, move.fromNode, move.toNode)
+
       return moves.toSorted((a, b) => gain(b) - gain(a)).map(explain)
     },
   }
@@ -129,19 +134,23 @@ function sumByNode(
     const totals = new Float64Array(sampleCount)
     nodes.set(name, { capacityMillis, totals, meanMillis: 0, isMeasured: true })
   }
+
   const loads: Record<string, number> = {}
   for (const { meta, status } of state.virtualMachines.values()) {
     const node = nodes.get(status.targetNode || status.node)
     if (!node) continue
+
     const samples = seriesByUid.get(meta.uid)?.samples
     if (!samples) {
       if (status.phase === 'Running') node.isMeasured = false
       continue
     }
+
     for (const [age, millis] of samples.entries()) node.totals[age]! += millis
     const mean = samples.reduce((sum, millis) => sum + millis, 0) / samples.length
     loads[meta.name] = mean
     node.meanMillis += mean
   }
+
   return { loads, nodes }
 }

@@ -64,6 +64,7 @@ export function failureTolerance(
   plane: ControlPlane,
 ): FailureTolerance | undefined {
   if (state.nodes.size === 0 || isTooLarge(state)) return undefined
+
   const key = JSON.stringify([
     state.journal.position,
     state.revision,
@@ -86,6 +87,7 @@ function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
     const subject = `${state.nodes.has(server) ? 'node' : 'server'}/${server}`
     return outagesWithout(plane, [server]).map((outage) => ({ ...outage, subject }))
   })
+
   const voters = kubernetesVoters(state)
   const kubernetes = voters.flatMap(({ server }) =>
     kubernetesOutages(voters, server).map((outage) => ({ ...outage, subject: `node/${server}` })),
@@ -95,10 +97,12 @@ function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
     unavailableVolumes(state),
     online.flatMap((node) => exposedVolumes(state, node)),
   )
+
   const vms = withOutages(
     unavailableVms(state),
     online.flatMap((node) => exposedVms(state, plane, [node], breaks)),
   )
+
   return {
     data: hasData ? summarize(data) : EMPTY,
     vms: hasVms || vms.length > 0 ? summarize(vms) : EMPTY,
@@ -141,13 +145,16 @@ export function withFailover(
   check: GuaranteeCheck,
 ): GuaranteeCheck {
   if (isTooLarge(state) || check.domains.length !== 1) return check
+
   const label = check.guarantee.failureDomain
   const nodes = fleetView(state)
     .fleet.nodes.filter(
       ({ labels, name }) => (label === '' ? name : (labels[label] ?? '')) === check.domains[0],
     )
     .map(({ name }) => name)
+
   const lost = nodes.filter((node) => isOnline(state, node))
+
   // These have not failed over from a node that is lost already.
   const stranded = nodes
     .filter((node) => !isOnline(state, node))
@@ -159,13 +166,18 @@ export function withFailover(
   const exposed = withOutages(stranded, exposedVms(state, plane, lost, [])).filter(
     ({ subject }) => !broken.has(subject),
   )
+
   const manualFailoverCount = exposed.filter(isManual).length
   const unprotectedCount = exposed.length - manualFailoverCount
   const parts = [check.summary]
-  if (manualFailoverCount > 0)
+  if (manualFailoverCount > 0) {
     parts.push(`${plural(manualFailoverCount, 'VM needs', 'VMs need')} manual fencing first`)
-  if (exposed.some(({ reason }) => reason === 'NoControlPlane'))
+  }
+
+  if (exposed.some(({ reason }) => reason === 'NoControlPlane')) {
     parts.push('but the control plane fails too, so nothing restarts until it returns')
+  }
+
   return { ...check, summary: parts.join('; '), manualFailoverCount, unprotectedCount }
 }
 
@@ -192,11 +204,15 @@ function exposedVolumes(state: StateView, node: string): readonly Exposure[] {
 function whyUnavailable(state: StateView, name: string, node: string): Reason | undefined {
   const volume = state.volumes.get(name)
   // A cached image is downloaded again when it is needed.
-  if (!volume || isImageCopy(name) || volume.meta.deletionRequestedAt !== undefined)
+  if (!volume || isImageCopy(name) || volume.meta.deletionRequestedAt !== undefined) {
     return undefined
+  }
+
   const diskful = volume.status.replicas.filter(isDiskful)
-  if (diskful.some((replica) => replica.node === node) && !hasSurvivor(state, volume, node))
+  if (diskful.some((replica) => replica.node === node) && !hasSurvivor(state, volume, node)) {
     return diskful.length === 1 ? 'SingleReplica' : 'NoCurrentReplica'
+  }
+
   return needsQuorum(state, volume) && !keepsMajority(state, volume, [node])
     ? 'NoVolumeQuorum'
     : undefined
@@ -210,21 +226,29 @@ function exposedVms(
 ): readonly Exposure[] {
   const hasControlPlane = outagesWithout(plane, lost).length === 0
   const broken = new Set(breaks.map(({ subject }) => subject))
+
   function reasonOf(name: string, node: string): Reason | undefined {
     const vm = state.virtualMachines.get(name)!
     const { meta, spec, status } = vm
-    if (status.node !== node || meta.deletionRequestedAt !== undefined || !needsPlacement(spec))
+    if (status.node !== node || meta.deletionRequestedAt !== undefined || !needsPlacement(spec)) {
       return undefined
+    }
+
     // A VM also stops with another node, if it reads its only replica from there.
     const stopsWith = (volume: string): boolean =>
       state.volumes.get(volume)?.status.replicas.filter(isDiskful).length === 1
-    if (status.disks.some(({ volume }) => stopsWith(volume) || whyUnavailable(state, volume, node)))
+    if (
+      status.disks.some(({ volume }) => stopsWith(volume) || whyUnavailable(state, volume, node))
+    ) {
       return 'NotReplicated'
+    }
+
     const { automatic, reason } = verdictOnLoss(state, vm, lost, () => !broken.has(`vm/${name}`))
     if (!automatic && reason !== 'NoFencing') return reason as Reason
     if (!hasControlPlane) return 'NoControlPlane'
     return automatic ? undefined : 'NoFencing'
   }
+
   return lost.flatMap((node) =>
     [...state.nodeIndex.vmsOn(node)].flatMap((name) => {
       const reason = reasonOf(name, node)

@@ -18,6 +18,7 @@ export function createJoinTokenCommand(
   request: { readonly validForMs: number; readonly uses: number; readonly node: string },
 ): CommandOf<'CreateJoinToken'> {
   if (request.node !== '') checkName('node', request.node)
+
   const at = stamp(actor)
   return {
     type: 'CreateJoinToken',
@@ -43,8 +44,10 @@ export function createUserTokenCommand(
 ): CommandOf<'CreateUserToken'> {
   checkName('user', request.user)
   const owner = admitOwner(request)
-  if ((request.role === 'kubernetes' || request.role === 'fencer') && owner.tenant !== undefined)
+  if ((request.role === 'kubernetes' || request.role === 'fencer') && owner.tenant !== undefined) {
     refuseInvalid(`tenant: the role ${request.role} is cluster-wide; use admin, operator or viewer`)
+  }
+
   const at = stamp(actor)
   return {
     type: 'CreateUserToken',

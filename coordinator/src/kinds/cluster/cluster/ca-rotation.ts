@@ -27,6 +27,7 @@ export function decideRotateCa(state: StateView, { next, stamp }: CommandOf<'Rot
     })
     draft.event('Normal', 'CaRotationStarted', SUBJECT, `the new CA is sha256:${next.fingerprint}`)
   }
+
   return draft.decision({ name: 'ca' })
 }
 
@@ -58,6 +59,7 @@ export function decideReissueCertificates(
     draft.put('authority', 'ca', { ...ca, next: { ...ca.next, stage: 'Reissuing' } })
     draft.event('Normal', 'CaTrusted', SUBJECT, 'the new CA now issues node certificates')
   }
+
   return draft.decision({ name: 'ca' })
 }
 
@@ -65,10 +67,12 @@ export function decideReissueCertificates(
 export function decideRetireCa(state: StateView, command: CommandOf<'RetireCa'>): Decision {
   const { adminToken, replicationKey, stamp } = command
   const { next } = findCa(state)
-  if (!next)
+  if (!next) {
     throw new KeelsonError('FAILED_PRECONDITION', 'no CA rotation is in progress', {
       details: ['start one with: keelson cluster ca rotate'],
     })
+  }
+
   const isTrusting = next.stage === 'Trusting'
   const nodes = command.ignoreNodes && !isTrusting ? [] : pendingNodes(state)
   const details = [
@@ -87,14 +91,16 @@ export function decideRetireCa(state: StateView, command: CommandOf<'RetireCa'>)
       ? ['no backup has the new CA; run: keelson cluster backup create FILE']
       : []),
   ]
-  if (details.length > 0)
+  if (details.length > 0) {
     throw new KeelsonError('FAILED_PRECONDITION', 'the old CA cannot be retired yet', { details })
+  }
 
   const { certificatePem, fingerprint, privateKeyPem } = next
   const draft = createDraft(state, stamp)
   const rotated = { fingerprint, replicationKey }
   draft.put('authority', 'ca', { certificatePem, privateKeyPem, rotated })
   draft.event('Normal', 'CaRetired', SUBJECT, `only sha256:${fingerprint} is trusted now`)
+
   if (adminToken) {
     const { id } = adminToken
     draft.put('userToken', id, {
@@ -105,6 +111,7 @@ export function decideRetireCa(state: StateView, command: CommandOf<'RetireCa'>)
     })
     draft.event('Normal', 'UserTokenCreated', `userToken/${id}`, 'admin token for --cli-context')
   }
+
   // Tokens that do not fit in the transaction are the first to expire.
   const tokens = [...state.joinTokens.values()].sort((a, b) => b.expiresAt - a.expiresAt)
   for (const { id } of tokens.slice(0, MAXIMUM_WRITES - 20)) draft.remove('joinToken', id)
@@ -118,8 +125,11 @@ export function pendingNodes(state: StateView): readonly CaPendingNode[] {
     const online = status.phase === 'Online'
     const stuck = (reason: string) => ({ name, reason, online, progressing: false })
     if (!online) return stuck(isRotating ? 'offline' : 'missed the CA rotation; enroll it again')
-    if (!status.capabilities.includes(CA_ROTATION_CAPABILITY))
+
+    if (!status.capabilities.includes(CA_ROTATION_CAPABILITY)) {
       return stuck('its agent is too old; upgrade it')
+    }
+
     return { name, reason: 'has not renewed its certificate yet', online, progressing: true }
   })
 }
@@ -133,6 +143,7 @@ export function describeRotationWait(state: StateView): string {
     const remedy = '; bring it back, or run keelson cluster ca retire --ignore-nodes'
     return `waiting for node ${node.name} (${node.reason})${others}${node.online ? '' : remedy}`
   }
+
   return needsCaBackup(state)
     ? 'waiting for a backup of the new CA: keelson cluster backup create FILE'
     : 'waiting for you to update the clients and run keelson cluster ca retire'
@@ -148,12 +159,14 @@ function laggingNodes(state: StateView): readonly Node[] {
   const { next, rotated } = state.authority.get('ca') ?? {}
   const fingerprint = (next ?? rotated)?.fingerprint
   if (fingerprint === undefined) return []
+
   const isLagging = (name: string) => {
     const { revokedAt, trust } = state.hostKeys.get(name) ?? {}
     if (revokedAt !== undefined) return false
     if (next?.stage === 'Trusting') return !trust?.trusted.includes(fingerprint)
     return trust?.issuer !== fingerprint
   }
+
   return state.nodes
     .sortedIds()
     .filter(isLagging)
@@ -162,6 +175,7 @@ function laggingNodes(state: StateView): readonly Node[] {
 
 function withAdvice(lines: readonly string[], advice: string): readonly string[] {
   if (lines.length === 0) return []
+
   const more = lines.length > MAX_LISTED ? [`and ${lines.length - MAX_LISTED} more`] : []
   return [...lines.slice(0, MAX_LISTED), ...more, advice]
 }

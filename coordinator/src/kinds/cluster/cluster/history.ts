@@ -33,6 +33,7 @@ export function decidePruneHistory(state: StateView, command: CommandOf<'PruneHi
   const events = surplusEvents(state, state.events, command.keepEvents).filter(
     ({ sequence }) => sequence !== state.lastEventSequence,
   )
+
   for (const { sequence } of events.slice(0, MAXIMUM_WRITES / 3)) {
     draft.remove('event', eventId(sequence))
   }
@@ -40,6 +41,7 @@ export function decidePruneHistory(state: StateView, command: CommandOf<'PruneHi
   const operations = surplusOperations(state, state.operations, command.keepOperations).filter(
     (operation) => !mayBeRetried(operation, command.stamp.now),
   )
+
   // A rebalance goes with its operation, so each may be two writes.
   for (const { meta } of operations.slice(0, MAXIMUM_WRITES / 4)) {
     draft.remove('operation', meta.name)
@@ -49,12 +51,14 @@ export function decidePruneHistory(state: StateView, command: CommandOf<'PruneHi
   const dead = [...state.joinTokens.values()].filter(
     (token) => token.expiresAt + KEEP_DEAD_TOKENS_MS < command.stamp.now,
   )
+
   for (const token of dead.slice(0, 10)) draft.remove('joinToken', token.id)
   const ended = [...state.userTokens.values()].filter(
     (token) =>
       isEndedOidcSession(state, token, command.stamp.now) ||
       (token.expiresAt ?? Infinity) + KEEP_DEAD_TOKENS_MS < command.stamp.now,
   )
+
   for (const token of ended.slice(0, 10)) draft.remove('userToken', token.id)
   return draft.decision({ name: eventId(state.lastEventSequence) })
 }

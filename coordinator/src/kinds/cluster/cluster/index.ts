@@ -68,7 +68,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const cluster = defineKind({
   decisions: {
     InitializeCluster: decideInitializeCluster,

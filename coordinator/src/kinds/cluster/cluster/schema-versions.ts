@@ -11,10 +11,12 @@ export function decideSetRecordForms(
   const info = requireFound(state.cluster.get('info'), 'cluster', 'info')
   const draft = createDraft(state, stamp)
   draft.put('cluster', 'info', { ...info, forms })
+
   if (forms.written !== storedSchemaVersions(info).written) {
     const message = `the store now uses schema version ${forms.written}; older coordinators can no longer lead`
     draft.event('Normal', 'RecordFormChanged', 'cluster/info', message)
   }
+
   return draft.decision({ name: info.clusterId })
 }
 
@@ -28,5 +30,6 @@ export function decideRewriteRecords(
     const record = state.table(kind).get(id)
     if (record !== undefined) draft.put(kind, id, record)
   }
+
   return draft.decision({ name: kind })
 }

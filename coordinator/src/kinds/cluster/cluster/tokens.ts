@@ -14,6 +14,7 @@ export function decideInitializeCluster(
   const draft = createDraft(state, stamp)
   const existing = state.cluster.get('info')
   if (existing) return draft.decision({ name: existing.clusterId })
+
   draft.put('cluster', 'info', { clusterId, createdAt: stamp.now })
   draft.put('authority', 'ca', authority)
   draft.event('Normal', 'ClusterCreated', 'cluster/info', `cluster ${clusterId}`)
@@ -67,10 +68,14 @@ export function decideCreateUserToken(
 ): Decision {
   const { id, secretSha256, user, role, expiresAt, parentId, stamp, tenant } = command
   if (tenant !== undefined) requireFound(state.table('tenant').get(tenant), 'tenant', tenant)
+
   const draft = createDraft(state, stamp)
-  if (parentId !== undefined)
-    for (const oldest of sessionsOf(state, parentId).slice(MAX_SESSIONS - 1))
+  if (parentId !== undefined) {
+    for (const oldest of sessionsOf(state, parentId).slice(MAX_SESSIONS - 1)) {
       draft.remove('userToken', oldest.id)
+    }
+  }
+
   draft.put('userToken', id, {
     id,
     secretSha256,
@@ -81,6 +86,7 @@ export function decideCreateUserToken(
     ...(tenant !== undefined && { tenant }),
     ...(parentId !== undefined && { parentId }),
   })
+
   const reach = tenant === undefined ? '' : `, limited to tenant ${tenant}`
   draft.event('Normal', 'UserTokenCreated', `userToken/${id}`, `${role} token for ${user}${reach}`)
   return draft.decision({ name: id })
@@ -103,9 +109,12 @@ export function decideDeleteUserToken(
   const { now } = command.stamp
   const letsIn = (one: UserToken, until: number) =>
     isStaticAdmin(one) && (one.expiresAt ?? Infinity) > until
+
   const others = [...state.userTokens.values()].filter((one) => one !== token)
-  if (letsIn(token, now) && !others.some((one) => letsIn(one, now + LASTING_MS)))
+  if (letsIn(token, now) && !others.some((one) => letsIn(one, now + LASTING_MS))) {
     throw new KeelsonError('FAILED_PRECONDITION', `token ${command.id} is the last admin token`)
+  }
+
   const draft = createDraft(state, command.stamp)
   for (const { id } of [token, ...sessionsOf(state, token.id)]) draft.remove('userToken', id)
   draft.event('Normal', 'UserTokenDeleted', `userToken/${command.id}`, `of ${token.user} revoked`)

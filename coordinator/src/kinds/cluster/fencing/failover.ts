@@ -31,19 +31,28 @@ export function verdictOnLoss(
   const { node } = vm.status
   const immovable = whyNotMovable(state, vm)
   if (immovable) return no('NotMovable', immovable)
+
   const unreplicated = whyNotReplicated(state, vm)
   if (unreplicated) return no('NotReplicated', unreplicated)
-  if (sharesVolume(state, vm.meta.name))
+
+  if (sharesVolume(state, vm.meta.name)) {
     return no(
       'NoCapacity',
       'it shares a volume with other VMs, and restarts only if it fits on the node that the first of them gets',
     )
-  if (!hasCapacity())
+  }
+
+  if (!hasCapacity()) {
     return no('NoCapacity', 'no other node has the capacity and satisfies its placement rules')
+  }
+
   const unfenced = whyNoFencing(state, node, lost)
   if (!unfenced) return { automatic: true, reason: 'Fencing', message: `after ${node} is fenced` }
-  if (isProtectedByQuorum(state, vm, lost))
+
+  if (isProtectedByQuorum(state, vm, lost)) {
     return { automatic: true, reason: 'Quorum', message: `after ${node} has lost DRBD quorum` }
+  }
+
   return no('NoFencing', `${unfenced}, and DRBD quorum does not protect the VM`)
 }
 
@@ -62,10 +71,12 @@ function whyNotMovable(state: StateView, vm: VirtualMachine): string | undefined
 
 function whyNotReplicated(state: StateView, { status }: VirtualMachine): string | undefined {
   if (status.disks.length === 0) return 'it has no replicated disk'
+
   const exposed = status.disks.find((disk) => {
     const volume = state.volumes.get(disk.volume)
     return !volume || !hasSurvivor(state, volume, status.node)
   })
+
   return exposed && `disk "${exposed.name}" has no up-to-date replica on another online node`
 }
 
@@ -83,6 +94,7 @@ function fitsElsewhere(state: StateView, vm: VirtualMachine): boolean {
 function whyNoFencing(state: StateView, name: string, lost: readonly string[]): string | undefined {
   const node = state.nodes.get(name)
   if (currentOffConfirmation(node)) return undefined
+
   const power = node?.status.power
   if (!power) return `no fencer is configured for ${name}`
   if (!power.automatic) return `automatic fencing is disabled for ${name}`

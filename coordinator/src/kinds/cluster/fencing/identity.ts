@@ -18,6 +18,7 @@ export function systemIdentity({ inventory }: StateView, node: string): Identity
     const value = identifier(inventory.get(`${node}/system`), field)
     return COUNTS[field](inventory).get(value) === 1 && !PLACEHOLDER.test(value) ? value : ''
   }
+
   return { uuid: unique('uuid'), serial: unique('serial') }
 }
 

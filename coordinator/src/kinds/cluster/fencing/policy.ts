@@ -21,13 +21,18 @@ export function whyNotFence(state: StateView, node: Node, now: number): string |
   if (!node.status.power?.automatic) return 'automatic fencing is disabled for it'
   if (isShutDown(state)) return 'the cluster is shut down'
   if (isBooting(node, now)) return `it was powered on less than ${BOOT_MINUTES} minutes ago`
+
   const tooMany = whyTooManyOffline(state, [name])
   if (tooMany !== undefined) return tooMany
+
   const peer = connectedPeer(state, name)
   if (peer !== undefined) return `${peer} still replicates with it, so only its agent may be down`
+
   // This spares drained nodes, which may be in the middle of a firmware update.
-  if (!volumesNeededOn(state, name).some((volume) => hasSurvivor(state, volume, name)))
+  if (!volumesNeededOn(state, name).some((volume) => hasSurvivor(state, volume, name))) {
     return 'it uses no volume that is known to be up to date on another node'
+  }
+
   return undefined
 }
 
@@ -38,6 +43,7 @@ function volumesNeededOn(state: StateView, node: string): readonly Volume[] {
     .flatMap((name) => state.virtualMachines.get(name) ?? [])
     .filter(({ spec, status }) => status.node === node && needsPlacement(spec))
     .flatMap(({ status }) => status.disks.map(({ volume }) => volume))
+
   return [...volumes, ...disks].flatMap((name) => state.volumes.get(name) ?? [])
 }
 
@@ -50,15 +56,20 @@ export function exceedsOfflineLimit(state: StateView, ...lost: readonly string[]
 function whyTooManyOffline(state: StateView, lost: readonly string[]): string | undefined {
   const targets = lost.flatMap((name) => state.nodes.get(name) ?? [])
   if (targets.every(isKnownOff)) return undefined
+
   const unplanned = offlineNodes(state.nodes).filter((node) => !isDownForMaintenance(node))
   const failed = [...new Set([...targets, ...unplanned])]
   const unexplained = failed.filter((node) => !isKnownOff(node)).length
   const total = state.nodes.size - (countByPhase(state.nodes).get('Pending') ?? 0)
-  if (unexplained > 1 && unexplained * 3 > total)
+  if (unexplained > 1 && unexplained * 3 > total) {
     return 'more than a third of all nodes are offline and may be running, which suggests a network failure'
+  }
+
   // A fault that follows its workload must not power off one node after the other.
-  if (failed.length > 1 && failed.length * 2 > total)
+  if (failed.length > 1 && failed.length * 2 > total) {
     return 'more than half of all nodes have failed, including those that are off'
+  }
+
   return undefined
 }
 
@@ -77,6 +88,7 @@ function isDownForMaintenance(node: Node): boolean {
 export function isBooting({ status }: Node, now: number): boolean {
   const poweredOnAt = status.power?.poweredOnAt
   if (poweredOnAt === undefined || Math.abs(now - poweredOnAt) > BOOT_MINUTES * 60_000) return false
+
   const ready = status.conditions.find(({ type }) => type === 'Ready')
   return !(ready?.status === 'True' && ready.lastTransitionAt > poweredOnAt)
 }
@@ -90,8 +102,10 @@ export function isNodeAlive(state: StateView, node: string): boolean {
 export function hasSurvivor(state: StateView, volume: Volume, node: string): boolean {
   return volume.status.replicas.some((replica) => {
     if (replica.node === node || !isDiskful(replica) || replica.phase === 'Deleting') return false
+
     const isCurrent =
       replica.replication?.disk === 'UpToDate' && stayedOnline(state, replica.node, node)
+
     return (
       isCurrent && replicasNewerThan(state, volume, replica).every((newer) => newer.node !== node)
     )
@@ -110,5 +124,6 @@ function connectedPeer(state: StateView, node: string): string | undefined {
     const peer = connectedPeerOf(state, state.volumes.get(volume)!, node)
     if (peer !== undefined) return peer
   }
+
   return undefined
 }

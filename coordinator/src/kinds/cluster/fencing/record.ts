@@ -23,12 +23,16 @@ export function decideRecordNodePower(
   const draft = createDraft(state, stamp)
   const node = state.nodes.get(name)
   if (!node) return draft.decision({ name })
+
   const before = node.status.power ?? UNCHECKED
   const { poweredOnAt: _, ...booted } = before
   const power = change && { ...(isBooting(node, stamp.now) ? before : booted), ...change }
   if (!sameData(power, node.status.power)) putPower(draft, node, power)
-  if (power?.problem && before.problem === '')
+
+  if (power?.problem && before.problem === '') {
     draft.event('Warning', 'BmcUnusable', `node/${name}`, power.problem)
+  }
+
   return draft.decision({ name })
 }
 
@@ -43,18 +47,23 @@ export function decideBeginPowerChange(
   if (action === 'Fence') {
     const obstacle = phase === 'Offline' ? whyNotFence(state, node, stamp.now) : `it is ${phase}`
     if (obstacle !== undefined) refusePrecondition(`node "${name}" cannot be fenced: ${obstacle}`)
+
     draft.event('Warning', 'NodeFencing', `node/${name}`, `power off through ${power.bmcAddress}`)
     return draft.decision({ name })
   }
-  if (action !== 'On' && !force && isNodeAlive(state, name))
+
+  if (action !== 'On' && !force && isNodeAlive(state, name)) {
     refuseOccupied(
       `node "${name}" ${isOnline(state, name) ? 'is Online' : 'still replicates with other nodes'}: ` +
         'cutting its power stops its workloads without a shutdown',
       `to move them first: keelson node drain ${name}`,
       'to cut the power anyway, use --force',
     )
+  }
+
   const { poweredOnAt: _, ...notBooting } = power
   putPower(draft, node, action === 'Off' ? notBooting : { ...power, poweredOnAt: stamp.now })
+
   const message = `power ${action.toLowerCase()} through ${power.bmcAddress}`
   draft.event('Normal', 'NodePowerRequested', `node/${name}`, message)
   return draft.decision({ name })

@@ -19,17 +19,22 @@ export function decideConfirmNodeOff(
   state: StateView,
   { node: name, stamp, why }: CommandOf<'ConfirmNodeOff'>,
 ): Decision {
-  if (why.length > MAXIMUM_REASON_LENGTH)
+  if (why.length > MAXIMUM_REASON_LENGTH) {
     refuseInvalid(`reason: ${why.length} characters, at most ${MAXIMUM_REASON_LENGTH} are possible`)
+  }
+
   const node = findNode(state, name)
   refuseHeard(state, node)
+
   const draft = createDraft(state, stamp)
   const released = workloadsReleasedBy(state, name)
   if (currentOffConfirmation(node)) return draft.decision({ name, released })
+
   const { offlineSince = stamp.now } = node.status
   const { actor, now } = stamp
   const confirmedOff = { confirmedAt: now, actor, reason: why, offlineSince }
   draft.put('node', name, { ...node, status: { ...node.status, confirmedOff } })
+
   const { volumes, waiting } = released
   const counts = `volumes released for failover: ${volumes.length}, waiting for the node: ${waiting.length}`
   const message = why === '' ? counts : `${why}; ${counts}`
@@ -49,6 +54,7 @@ function refuseHeard(state: StateView, { meta, status }: Node): void {
       JUST_NOW,
     )
   }
+
   refuseStillReplicating(state, name)
 }
 
@@ -68,11 +74,13 @@ export function volumesAtRiskOn(state: StateView, node: string): readonly string
 /** What a confirmation that the node is off would release. */
 export function workloadsReleasedBy(state: StateView, node: string): ReleasedWorkloads {
   const { lost: waiting } = nodeLossImpact(state, node, { isFenced: true })
+
   const isHeld = (name: string) => {
     const volume = state.volumes.get(name)!
     const isElsewhere = volume.status.attachments?.every((one) => one.node !== node) ?? false
     return isUsedOn(volume, node) && !isElsewhere && !waiting.includes(name)
   }
+
   const volumes = [...state.nodeIndex.volumesOn(node)].sort().filter(isHeld)
   return { volumes, waiting, machines: [...state.nodeIndex.vmsOn(node)].sort() }
 }

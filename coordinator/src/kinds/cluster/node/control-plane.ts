@@ -34,26 +34,32 @@ export function outagesWithout(
 ): readonly Outage[] {
   const isLost = ({ server }: ControlPlaneMember): boolean => lost.includes(server)
   const remains = (member: ControlPlaneMember): boolean => !member.isDown && !isLost(member)
+
   function remedy(members: readonly ControlPlaneMember[], otherwise: string): string {
     const down = members.filter((member) => member.isDown && !isLost(member))
     return down.length > 0
       ? `bring ${down.map(({ address }) => address).join(', ')} back`
       : otherwise
   }
+
   const outages: Outage[] = []
-  if (coordinators.some(isLost) && !coordinators.some(remains))
+  if (coordinators.some(isLost) && !coordinators.some(remains)) {
     outages.push({
       reason: 'NoCoordinator',
       problem: 'no coordinator would be left',
       remedy: remedy(coordinators, 'run coordinators on three servers, with etcd'),
     })
+  }
+
   const votes = voters.filter(remains).length
-  if (voters.some(isLost) && votes * 2 <= voters.length)
+  if (voters.some(isLost) && votes * 2 <= voters.length) {
     outages.push({
       reason: 'NoEtcdQuorum',
       problem: `etcd would lose quorum, with ${votes} of ${voters.length} members left`,
       remedy: remedy(voters, 'run one etcd member on each of three servers'),
     })
+  }
+
   return outages
 }
 
@@ -96,6 +102,7 @@ export function controlPlaneBlockers(
         : member,
     )
   }
+
   const checked = { coordinators: redundant(plane.coordinators), voters: redundant(plane.voters) }
 
   // A Kubernetes that has lost its quorum already must not hold up the repair of its nodes.
@@ -106,5 +113,6 @@ export function controlPlaneBlockers(
     ...outagesWithout(checked, [node]),
     ...(hasQuorum ? kubernetesOutages(voters, node) : []),
   ]
+
   return outages.map(({ problem, remedy }) => `${problem}; ${remedy} first`)
 }

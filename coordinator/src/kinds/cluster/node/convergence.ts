@@ -13,6 +13,7 @@ const OFFLINE: Problem = {
   one: '{} is offline',
   many: '{} nodes are offline',
 }
+
 const NODE_NOT_READY = notReady('NodeNotReady', 'node')
 
 /** A node is as requested while its agent is connected. */

@@ -59,7 +59,7 @@ export function emptyingTrial(
   isEvicted: boolean,
 ): ClusterState {
   const { node } = emptied
-  if (state.nodes.get(node)?.status.phase !== 'Online')
+  if (state.nodes.get(node)?.status.phase !== 'Online') {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `node "${node}" is not online, so it cannot be drained`,
@@ -67,6 +67,8 @@ export function emptyingTrial(
         details: [`if it is permanently lost: keelson node delete ${node} --lost`],
       },
     )
+  }
+
   const trial = createTrialState(state)
   const unused = isEvicted ? [...state.nodeIndex.volumesOn(node)].map(unusedOn(state, node)) : []
   trial.apply([asCordoned(state, emptied), ...unused], state.revision)
@@ -91,24 +93,31 @@ export function whyDrainPlanStale(
     const vm = move.kind !== 'Replica' && trial.virtualMachines.get(moveSubjectName(move))
     return vm && needsDiskMoves(trial, vm) ? localVolumesOf(trial, vm).map(volumeSubject) : []
   })
+
   const others = things.filter(
     (subject) =>
       !shown.has(subject) &&
       !takenAlong.includes(subject) &&
       !leavesWithDisks(trial, subject, emptied),
   )
-  if (others.length > 0)
+  if (others.length > 0) {
     return `the plan does not include ${summarizeBlockers(others, () => undefined)}`
+  }
+
   for (const move of moves) {
     const { copiedBytes, subject, toNode } = move
     if (!things.includes(subject)) return `${subject} is no longer on the node`
+
     const bytes = dataOn(trial, subject, emptied.node)
-    if (move.kind === 'Replica' && bytes !== copiedBytes)
+    if (move.kind === 'Replica' && bytes !== copiedBytes) {
       return `${subject} has ${formatSize(bytes)} to copy, not ${formatSize(copiedBytes)}`
+    }
+
     const tried = tryMove(trial, stamp, emptied, move, true)
     if (typeof tried === 'string') return `${subject} cannot move to ${toNode}: ${tried}`
     if (tried.kind !== 'Replica') letGo(trial, tried)
   }
+
   return undefined
 }
 
@@ -121,6 +130,7 @@ function unusedOn(state: StateView, node: string): (name: string) => Write {
         ? { ...one, replication: { ...one.replication, role: 'Secondary' } }
         : one,
     )
+
     return { kind: 'volume', id: name, value: withStatus(volume, { replicas, writers: undefined }) }
   }
 }
@@ -139,10 +149,12 @@ export function simulateDrain(
   const planned = new Map(played?.moves.map((move) => [move.subject, move]))
   const moves: Move[] = []
   const blockers: { subject: string; reason: string }[] = []
+
   /** For each volume, the move of the VM that uses it, which comes first. */
   const users = new Map<string, number>()
   for (const subject of workloadsOn(trial, emptied)) {
     if (hasLeftWithVm(trial, subject, node) || leavesWithDisks(trial, subject, emptied)) continue
+
     if (moves.length === MAXIMUM_MOVES) {
       blockers.push({
         subject,
@@ -150,8 +162,10 @@ export function simulateDrain(
       })
       continue
     }
+
     const move =
       planned.get(subject) ?? moveWithoutTarget(subject, node, dataOn(trial, subject, node))
+
     const after = users.get(subject)
     const tried =
       busy[subject] ??
@@ -160,10 +174,13 @@ export function simulateDrain(
       blockers.push({ subject, reason: tried })
       continue
     }
+
     const number = moves.push({ ...tried, number: moves.length + 1 })
-    if (tried.kind !== 'Replica')
+    if (tried.kind !== 'Replica') {
       for (const name of letGo(trial, tried)) users.set(`volume/${name}`, number)
+    }
   }
+
   const copiedBytes = moves.reduce((sum, move) => sum + move.copiedBytes, 0)
   return { moves, blockers, copiedBytes }
 }
@@ -189,8 +206,10 @@ function letGo(trial: ClusterState, move: Move): readonly string[] {
     const others = [...trial.nodeIndex.vmsOf(volume)].filter(
       (name) => trial.virtualMachines.get(name)?.status.node === move.fromNode,
     )
+
     return record && isUsedOn(record, move.fromNode) && others.length === 0 ? volume : []
   })
+
   trial.apply(names.map(unusedOn(trial, move.fromNode)), trial.revision)
   return names
 }
@@ -202,6 +221,7 @@ export function asCordoned(state: StateView, { node: name, pool }: DrainTarget):
     const spec = { ...found.spec, cordoned: true }
     return { kind: 'pool', id: poolId(name, pool), value: { ...found, spec } }
   }
+
   const node = findNode(state, name)
   const spec = { ...node.spec, schedulable: false }
   return { kind: 'node', id: name, value: { ...node, spec } }
@@ -229,6 +249,7 @@ function dataOn(state: StateView, subject: string, node: string): number {
   const volume = subject.startsWith('vm/')
     ? undefined
     : state.volumes.get(moveSubjectName({ subject }))
+
   const here = volume?.status.replicas.find((replica) => replica.node === node)
   return volume && here && isDiskful(here) ? volume.spec.sizeBytes : 0
 }
@@ -245,18 +266,24 @@ function tryMove(
   isFixed = false,
 ): DrainPlan['moves'][number] | string {
   const volume = move.kind === 'Replica' ? trial.volumes.get(moveSubjectName(move)) : undefined
-  if (volume && isUsedOn(volume, move.fromNode))
+  if (volume && isUsedOn(volume, move.fromNode)) {
     return `it is in use on ${move.fromNode}; detach it first`
+  }
+
   // These only delay the move, so the plan ignores them.
-  for (const id of volume ? pendingExpendableSnapshots(trial, volume.meta.name) : [])
+  for (const id of volume ? pendingExpendableSnapshots(trial, volume.meta.name) : []) {
     trial.apply([{ kind: 'snapshot', id, value: undefined }], trial.revision)
+  }
+
   const draft = createDraft(trial, stamp)
+
   // The drain only waits for a VM that is already leaving, as after another node's maintenance.
   const vm = move.kind === 'Replica' ? undefined : trial.virtualMachines.get(moveSubjectName(move))
   if (vm?.status.targetNode && vm.status.node === move.fromNode) {
     trial.apply(endsOf(draft, move), trial.revision)
     return { ...move, toNode: vm.status.targetNode }
   }
+
   const why = beginMove(draft, move, {
     explain: move.toNode === '',
     empties: true,
@@ -270,10 +297,13 @@ function tryMove(
       (sum, { id }) => sum + dataOn(trial, `volume/${id}`, move.fromNode),
       move.copiedBytes,
     )
+
     trial.apply([...endsOf(draft, move), ...disks], trial.revision)
+
     const warning = disks.flatMap((disk) => disk.warning ?? []).join('; ')
     return { ...move, toNode, copiedBytes, ...(warning && { warning }) }
   }
+
   if (isFixed || move.toNode === '') return why
   return tryMove(trial, stamp, emptied, { ...move, toNode: '', toPool: '' })
 }
@@ -285,26 +315,32 @@ function endsOf(draft: Draft, move: Move): readonly Write[] {
     const { diskMoves: _, ...vm } = draft.get('virtualMachine', name)!
     return [{ kind: 'virtualMachine', id: name, value: asMigrated(vm) }]
   }
+
   const volume = draft.get('volume', name)
   if (!volume) return []
+
   const { move: made, ...status } = volume.status
   const following = snapshotsOn(draft.state, volume, move.fromNode).filter(({ meta }) =>
     made?.transfer?.snapshotUids.includes(meta.uid),
   )
+
   const expectedBytes = following.reduce(
     (sum, one) => sum + snapshotDataBytes(one),
     dataBytesOf(volume),
   )
+
   const replicas = status.replicas
     .filter(({ node }) => node !== made?.fromNode)
     .map((one) =>
       one.node === made?.toNode ? { ...one, phase: 'Ready' as const, expectedBytes } : one,
     )
+
   const moved: Write = {
     kind: 'volume',
     id: name,
     value: { ...volume, status: { ...status, replicas } },
   }
+
   const { transfer, transferPool: pool = '' } = made ?? {}
   const snapshots = snapshotsOn(draft.state, volume, move.fromNode).map((snapshot): Write => {
     const { meta, status } = snapshot
@@ -314,12 +350,14 @@ function endsOf(draft: Draft, move: Move): readonly Write[] {
         ? { ...copy, node: transfer.target.node, pool }
         : []
     })
+
     return {
       kind: 'snapshot',
       id: meta.name,
       value: { ...snapshot, status: { ...status, replicas: copies } },
     }
   })
+
   const heldVms = draft.decision({}).writes.filter(({ kind }) => kind === 'virtualMachine')
   return [moved, ...snapshots, ...heldVms]
 }
@@ -328,6 +366,7 @@ function endsOf(draft: Draft, move: Move): readonly Write[] {
 function placeOf(draft: Draft, move: Move): string {
   const name = moveSubjectName(move)
   if (move.kind === 'Replica') return draft.get('volume', name)?.status.move?.toNode ?? ''
+
   const { node, targetNode } = draft.get('virtualMachine', name)!.status
   return targetNode || node
 }

@@ -14,13 +14,16 @@ function begin(names: readonly string[]) {
       name,
       convergedEngineReport(world.state.virtualMachines.get(name)!),
     )
+
   for (const name of names) {
     const fields = { name, labels: {}, spec: vmSpec(), volumeUids: [] }
     world.run('CreateVirtualMachine', name, fields)
     if (name !== 'off') follow(name)
   }
+
   return { ...world, follow }
 }
+
 const numbered = (moves: readonly Move[]) => moves.map((one, at) => ({ ...one, number: at + 1 }))
 
 it('goes by the guests that moved lately, as many at once as there are turns', () => {
@@ -31,6 +34,7 @@ it('goes by the guests that moved lately, as many at once as there are turns', (
   run('MoveVirtualMachine', 'a', { name: 'a', toNode: '' })
   advance(9_000)
   follow('a')
+
   const { finishedAt, meta } = [...state.operations.values()].at(-1)!
   const tookMs = finishedAt! - meta.createdAt
   const times = [1, 2, 64].map((concurrency) => estimateDrainTime(state, moves, { concurrency }))
@@ -44,6 +48,7 @@ it('lets copies wait for what comes before them, and for their bandwidth', () =>
   const copy = moveWithoutTarget('volume/a', 'n0', 1_000 * MIB)
   const timeOf = (moves: Move[], pace = {}) =>
     estimateDrainTime(state, numbered(moves), pace).durationMs
+
   const oneMs = timeOf([copy])
   expect(timeOf([copy, copy])).toBe(oneMs)
   expect(timeOf([copy, { ...copy, after: [1] }]) / oneMs).toBeCloseTo(2)

@@ -4,7 +4,6 @@ import type { StateView } from '../../../state/index.ts'
 import { runsOnAssignedNode } from '../../vms/vm/phase.ts'
 import { moveSubjectName } from '../rebalance/next-moves.ts'
 
-/** An estimate. */
 export interface DrainEstimate {
   readonly durationMs: number
   /** Nothing of a sort that has to move did so lately, so that its speed is assumed. */
@@ -39,9 +38,11 @@ export function estimateDrainTime(
     VirtualMachineMove: rateOf(state, 'VirtualMachineMove'),
     VolumeMove: rateOf(state, 'VolumeMove'),
   }
+
   const turns: number[] = Array(
     Math.min(moves.length, pace.concurrency || DEFAULT_CONCURRENCY),
   ).fill(0)
+
   const ends = new Map<number, number>()
   let isAssumed = false
   let copiedBytes = 0
@@ -50,6 +51,7 @@ export function estimateDrainTime(
     const vm = sort === 'VolumeMove' ? undefined : state.virtualMachines.get(moveSubjectName(move))
     // Without a guest only its record goes.
     if (vm && !runsOnAssignedNode(vm)) continue
+
     const bytes = vm?.spec.compute.memoryBytes ?? move.copiedBytes
     const turn = turns.indexOf(Math.min(...turns))
     const paidMs = vm ? 0 : (1_000 * copiedBytes) / (pace.bandwidthBytesPerSecond || Infinity)
@@ -59,6 +61,7 @@ export function estimateDrainTime(
     isAssumed ||= rates[sort] === undefined
     if (!vm) copiedBytes += bytes
   }
+
   return { durationMs: Math.round(Math.max(0, ...turns)), isAssumed }
 }
 
@@ -66,14 +69,17 @@ export function estimateDrainTime(
 function rateOf(state: StateView, sort: Sort): number | undefined {
   const sampleOf = ({ finishedAt, kind, meta, phase, subject }: Operation) => {
     if (kind !== sort || phase !== 'Succeeded' || finishedAt === undefined) return []
+
     const name = moveSubjectName({ subject })
     const bytes =
       sort === 'VolumeMove'
         ? state.volumes.get(name)?.spec.sizeBytes
         : state.virtualMachines.get(name)?.spec.compute.memoryBytes
+
     const tookMs = Math.max(1, finishedAt - meta.createdAt)
     return bytes === undefined ? [] : { finishedAt, rate: (bytes + FIXED_BYTES[sort]) / tookMs }
   }
+
   const samples = [...state.operations.values()].flatMap(sampleOf)
   const newest = samples.sort((a, b) => b.finishedAt - a.finishedAt).slice(0, SAMPLES)
   return median(newest.map(({ rate }) => rate))

@@ -9,8 +9,11 @@ it.each([
   const world = createPopulatedWorld()
   const spec = { sizeBytes: 2 ** 30, storageClass: '', pool: '', replicas: 2, sourceSnapshot: '' }
   world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec: { ...spec, nodes: [] } })
-  for (const node of world.state.nodes.sortedIds())
+
+  for (const node of world.state.nodes.sortedIds()) {
     world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
+  }
+
   const { node } = world.state.volumes.get('data')!.status.replicas[0]!
   const wish = { node, concurrency: 0 }
   const shown = world.run('DrainNode', node, { ...wish, dryRun: true }).drain!
@@ -20,6 +23,7 @@ it.each([
   const closed = { node: toNode, schedulable: false, setLabels: {}, removeLabels: [] }
   world.run('UpdateNode', toNode, { ...closed, setTaints: [], removeTaints: [] })
   world.run('AdvanceRebalance', operation, { operation })
+
   const { moves, plan } = world.state.rebalances.get(operation)!
   expect(moves[0]!.phase).toBe(phase)
   expect(plan.moves[0]!.toNode === toNode).toBe(isApproved)

@@ -49,6 +49,7 @@ export function decideDrainNode(state: StateView, command: CommandOf<'DrainNode'
     draft.put('node', name, { ...node, spec })
     draft.event('Normal', 'NodeCordoned', `node/${name}`, 'marked unschedulable')
   }
+
   const subject = `node/${name}`
   const vmsOnly = maintenanceSeconds !== undefined
   if (vmsOnly) enterMaintenance(draft, name, maintenanceSeconds)
@@ -66,6 +67,7 @@ export function decideDrainPool(state: StateView, command: CommandOf<'DrainPool'
     draft.put('pool', id, closed)
     draft.event('Normal', 'PoolCordoned', `pool/${id}`, whyPoolClosed(closed) ?? '')
   }
+
   const emptied = { node: pool.spec.node, pool: name }
   const outcome = empty(draft, emptied, `pool/${id}`, command)
   const { blockers, moves } = outcome.drain
@@ -74,6 +76,7 @@ export function decideDrainPool(state: StateView, command: CommandOf<'DrainPool'
     const told = summarizeBlockers([...why.keys()], (one) => why.get(one))
     draft.event('Warning', 'PoolNotEmptied', `pool/${id}`, `nothing can be moved: ${told}`)
   }
+
   return draft.decision({ name: id, ...outcome })
 }
 
@@ -95,17 +98,25 @@ function empty(
   const running = state.runningOperation(kind, subject)
   const hasPods = emptied.pool === undefined && isEvicted(findNode(state, emptied.node))
   // A client that approved a plan and got no response is retrying.
-  if (running && approved && state.rebalances.get(running.meta.name)?.approved === approved.id)
+  if (running && approved && state.rebalances.get(running.meta.name)?.approved === approved.id) {
     return { operation: running.meta.name, drain: approved }
+  }
+
   if (approved) requireNoConflict(state, subject, 'plan', 'cannot start this plan')
-  if (running && state.rebalances.get(running.meta.name)?.plan.id !== drainPlanId(emptied))
+
+  if (running && state.rebalances.get(running.meta.name)?.plan.id !== drainPlanId(emptied)) {
     requireNoConflict(state, subject, 'plan', 'cannot switch between a drain and maintenance mode')
+  }
+
   const changed = approved && whyDrainPlanStale(state, stamp, emptied, approved, hasPods)
-  if (changed !== undefined)
+  if (changed !== undefined) {
     refusePrecondition(`${subject} has changed since this was planned: ${changed}`, 'plan again')
+  }
+
   const drain = approved ?? planDrain(state, stamp, emptied, hasPods, busy)
   if (running) return { operation: running.meta.name, drain }
   if (drain.moves.length === 0 && !hasPods) return { drain }
+
   const { copiedBytes, moves } = drain
   const name = drainTargetName(emptied)
   const summary = `draining ${name}: ${moves.length} moves, ${formatSize(copiedBytes)} to copy`
@@ -125,6 +136,7 @@ function empty(
     },
     owed: { bytes: 0, at: stamp.now },
   })
+
   return { operation, drain }
 }
 
@@ -146,13 +158,17 @@ export function decideReportEviction(
   const running = state.runningOperation('NodeDrain', `node/${name}`)
   const before = running && state.rebalances.get(running.meta.name)
   if (!before?.eviction) return draft.decision({ name })
+
   const { eviction, ...record } = before
   if (podsLeft > 0) {
     const told = { podsLeft, message }
-    if (eviction.podsLeft !== podsLeft || eviction.message !== message)
+    if (eviction.podsLeft !== podsLeft || eviction.message !== message) {
       putRebalance(draft, { ...record, eviction: told })
+    }
+
     return draft.decision({ name, operation: record.operation })
   }
+
   const emptied = drainTargetOf(record)!
   const planned = record.approved ? {} : movesOf(planDrain(state, stamp, emptied), emptied)
   putRebalance(draft, { ...record, ...planned })
@@ -162,6 +178,7 @@ export function decideReportEviction(
     `node/${name}`,
     'pods are evicted; VMs and replicas move next',
   )
+
   return draft.decision({ name })
 }
 
@@ -175,6 +192,7 @@ function movesOf(
     ...moveWithoutTarget(subject, emptied.node, 0),
     number: moves.length + index + 1,
   }))
+
   const status = { copiedBytes: 0, message: '' }
   return {
     plan: {
@@ -204,14 +222,17 @@ export function decideRestoreNode(
   const node = findNode(state, name)
   const draft = createDraft(state, stamp)
   endDrain(draft, `node/${name}`, 'Cancelled', `${name} is back in service`)
+
   if (!node.spec.schedulable) {
     draft.put('node', name, {
       ...withoutMaintenance(node, !leaveVms),
       spec: { ...node.spec, schedulable: true },
     })
     draft.event('Normal', 'NodeUncordoned', `node/${name}`, 'marked schedulable')
-  } else if (leaveVms && node.status.displacedVmUids)
+  } else if (leaveVms && node.status.displacedVmUids) {
     draft.put('node', name, withDisplacedVms(node, []))
+  }
+
   return draft.decision({ name })
 }
 
@@ -224,10 +245,12 @@ export function decideRestorePool(
   const id = poolId(pool.spec.node, name)
   const draft = createDraft(state, stamp)
   endDrain(draft, `pool/${id}`, 'Cancelled', `${id} is back in service`)
+
   if (pool.spec.cordoned) {
     const { cordoned: _, ...spec } = pool.spec
     draft.put('pool', id, { ...pool, spec })
     draft.event('Normal', 'PoolUncordoned', `pool/${id}`, 'new volumes may be placed here')
   }
+
   return draft.decision({ name: id })
 }

@@ -6,8 +6,9 @@ import { findNode } from '../../common/lookup.ts'
 
 /** Removes a node's inventory and its history. */
 export function deleteInventory(draft: Draft, node: string): void {
-  for (const kind of ['inventory', 'hardwareHistory', 'diskTask'] as const)
+  for (const kind of ['inventory', 'hardwareHistory', 'diskTask'] as const) {
     for (const id of draft.state.table(kind).idsWithPrefix(`${node}/`)) draft.remove(kind, id)
+  }
 }
 
 /** Stores hardware sections whose facts changed, and what changed in them. */
@@ -17,20 +18,25 @@ export function decideRecordInventory(
 ): Decision {
   const { node, stamp, unseenSince } = command
   findNode(state, node)
+
   const draft = createDraft(state, stamp)
   const seen = { lastSeenAt: unseenSince ?? stamp.now, firstSeenAt: stamp.now }
   for (const section of command.sections) {
     const id = `${node}/${section.meta.name}`
     const before = state.inventory.get(id)
     if (before && sameFinding(before, section)) continue
+
     draft.put('inventory', id, section)
+
     const known = state.hardwareHistory.get(id)
     const { changes, history } = nextHistory(known, [before, section], seen)
     if (!sameData(history, known)) draft.put('hardwareHistory', id, history)
     if (changes.length === 0) continue
+
     const texts = changes.map(({ after, before, part }) => `${part}: ${before} → ${after}`)
     draft.event('Normal', 'HardwareChanged', `node/${node}`, texts.join('; '))
   }
+
   return draft.decision({ name: node })
 }
 

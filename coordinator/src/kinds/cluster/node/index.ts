@@ -111,7 +111,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const node = defineKind({
   resource: nodes,
   decisions: {

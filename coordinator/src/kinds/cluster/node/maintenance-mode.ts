@@ -11,7 +11,7 @@ const MAX_SECONDS = 7 * 24 * 3_600
 
 /** Enters the mode or sets a new end. With 0 seconds, a later end that is already set stays. */
 export function enterMaintenance(draft: Draft, name: string, seconds: number): void {
-  if (seconds > MAX_SECONDS)
+  if (seconds > MAX_SECONDS) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       'maintenance mode can hold rebuilds back for at most 7 days',
@@ -19,6 +19,8 @@ export function enterMaintenance(draft: Draft, name: string, seconds: number): v
         details: [`for a longer absence, move the replicas too: keelson node drain ${name}`],
       },
     )
+  }
+
   const node = draft.get('node', name)!
   const end = draft.stamp.now + (seconds || DEFAULT_SECONDS) * 1_000
   const maintenanceUntil = seconds > 0 ? end : Math.max(end, node.status.maintenanceUntil ?? 0)
@@ -26,9 +28,11 @@ export function enterMaintenance(draft: Draft, name: string, seconds: number): v
     .map((vm) => draft.state.virtualMachines.get(vm)!)
     .filter(({ status }) => status.node === name)
     .map(({ meta }) => meta.uid)
+
   const displaced = new Set([...(node.status.displacedVmUids ?? []), ...running])
   const entered = { ...node, status: { ...node.status, maintenanceUntil } }
   draft.put('node', name, withDisplacedVms(entered, [...displaced]))
+
   const message = `its replicas are not rebuilt before ${new Date(maintenanceUntil).toISOString()}`
   draft.event('Normal', 'NodeInMaintenance', `node/${name}`, message)
 }

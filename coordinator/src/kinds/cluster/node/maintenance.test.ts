@@ -6,12 +6,15 @@ it('takes as long as the last reboot, not as long as the host has been up since'
   const world = createPopulatedWorld()
   const isBack = (bootId: string) =>
     world.run('RecordHello', 'n1', { hello: helloOf('n1', { bootId }), address: '' })
+
   const goes = () =>
     world.run('SetNodePhase', 'n1', { node: 'n1', phase: 'Offline', reason: 'silent' })
+
   const tookMs = () => {
     const wish = { nodes: ['n1'], isDrain: false, maximumAway: 1 }
     return [...planMaintenance(world.state, world.stamp('plan'), wish)].find(Boolean)?.durationMs
   }
+
   isBack('b1')
   goes()
   isBack('b1')

@@ -65,6 +65,7 @@ export function whyNotRebootInMaintenance(
 ): readonly string[] {
   const node = findNode(state, name)
   if (node.status.phase !== 'Online') return whyNotReboot(state, name)
+
   const emptied = { node: name, vmsOnly: true }
   const trial = emptyingTrial(state, emptied, isEvicted(node))
   const { blockers } = simulateDrain(trial, stamp, emptied)
@@ -88,11 +89,13 @@ function* planDrains(
   const writes = nodes.map((node) => asCordoned(trial, { node }))
   trial.apply(writes, trial.revision)
   yield* prepareView(trial)
+
   for (const node of nodes) {
     if (trial.nodes.get(node)?.status.phase !== 'Online') {
       yield { ...NOTHING, nodes: [node], reasons: [`${node} is offline, so its state is unknown`] }
       continue
     }
+
     const { blockers, copiedBytes, moves } = simulateDrain(trial, stamp, { node })
     const reasons = blockers.map(({ reason, subject }) => `${subject} cannot be moved: ${reason}`)
     const { durationMs, isAssumed } = estimateDrainTime(before, moves, {})
@@ -116,6 +119,7 @@ function* planAbsences(
     let refused: MaintenanceStep | undefined
     for (const node of waiting) {
       if (together.length === maximumAway) break
+
       const reasons = [
         ...(moveVms ? whyNotRebootInMaintenance(trial, stamp, node) : whyNotReboot(trial, node)),
         ...(controlPlane ? controlPlaneBlockers(trial, controlPlane, node) : []),
@@ -124,9 +128,11 @@ function* planAbsences(
         refused ??= { ...NOTHING, nodes: [node], reasons }
         continue
       }
+
       together.push(node)
       setPhase(trial, node, 'Offline')
     }
+
     const step = together.length === 0 && refused ? refused : absence(trial, together, history)
     for (const node of together) setPhase(trial, node, 'Online')
     for (const node of step.nodes) waiting.delete(node)
@@ -147,11 +153,13 @@ function absence(
 ): MaintenanceStep {
   const isThere = ({ node, phase }: Replica) =>
     phase === 'Ready' && trial.nodes.get(node)?.status.phase === 'Online'
+
   const volumes = new Set(nodes.flatMap((node) => [...trial.nodeIndex.volumesOn(node)]))
   const exposedVolumes = [...volumes].sort().filter((name) => {
     const copies = trial.volumes.get(name)!.status.replicas.filter(isDiskful)
     return copies.length > 1 && copies.filter(isThere).length === 1
   })
+
   const times = nodes.map(awayMs)
   const known = times.includes(undefined) ? {} : { durationMs: Math.max(...(times as number[])) }
   return { ...NOTHING, nodes, exposedVolumes, ...known }
@@ -163,11 +171,14 @@ function absences(state: StateView): History['awayMs'] {
   const took = new Map<string, number>()
   for (const { reason, subject, time } of state.events.values()) {
     if (reason === 'NodeOffline') since.set(subject, time)
+
     const left = since.get(subject)
     if (reason === 'NodeRebooted' && left !== undefined) took.set(subject, time - left)
+
     // The node came back online, so a later reboot is not part of this outage.
     if (reason === 'NodeOnline') since.delete(subject)
   }
+
   const usual = median([...took.values()])
   return (node) => took.get(`node/${node}`) ?? usual
 }

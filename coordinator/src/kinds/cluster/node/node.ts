@@ -34,14 +34,18 @@ export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNod
   const draft = createDraft(state, stamp)
   const known = state.nodes.has(name)
   const same = state.hostKeys.get(name)?.machineKeySha256 === command.machineKeySha256
+
   // A node retries if the first response was lost; that counts as one use of the token, not two.
   const again = known && same
   const token = usableToken(state, command, again)
   // A token valid for any node may have leaked together with the node key.
-  if (state.hostKeys.get(name)?.certificateGeneration && token.node !== name)
+  if (state.hostKeys.get(name)?.certificateGeneration && token.node !== name) {
     throw certificateRevoked(name)
+  }
+
   if (isRevoked(state, name)) return readmitNode(state, command, token)
-  if (known && !same)
+
+  if (known && !same) {
     throw new KeelsonError(
       'ALREADY_EXISTS',
       `another server has already joined as node "${name}"`,
@@ -53,15 +57,21 @@ export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNod
         ],
       },
     )
+  }
+
   if (again) return draft.decision({ name })
+
   draft.put('node', name, newNode(command))
   draft.event('Normal', 'NodeEnrolled', `node/${name}`, `joined with token ${token.id}`)
   draft.put('machine', name, {
     machineKeySha256: command.machineKeySha256,
     ...(token.node === name && { joinTokenId: token.id }),
   })
-  if (token.usesLeft !== undefined)
+
+  if (token.usesLeft !== undefined) {
     draft.put('joinToken', token.id, { ...token, usesLeft: token.usesLeft - 1 })
+  }
+
   return draft.decision({ name })
 }
 
@@ -72,17 +82,25 @@ function usableToken(
 ): JoinToken {
   const token = state.joinTokens.get(command.joinTokenId)
   // One message for an unknown id and a wrong secret: a guess learns nothing.
-  if (!token || token.secretSha256 !== command.joinSecretSha256)
+  if (!token || token.secretSha256 !== command.joinSecretSha256) {
     throw new KeelsonError('UNAUTHENTICATED', 'the join token is not known')
-  if (token.expiresAt <= command.stamp.now)
+  }
+
+  if (token.expiresAt <= command.stamp.now) {
     throw new KeelsonError(
       'UNAUTHENTICATED',
       `the join token expired at ${new Date(token.expiresAt).toISOString()}`,
     )
-  if (token.usesLeft === 0 && !again)
+  }
+
+  if (token.usesLeft === 0 && !again) {
     throw new KeelsonError('UNAUTHENTICATED', 'the join token has been used up')
-  if (token.node !== '' && token.node !== command.node)
+  }
+
+  if (token.node !== '' && token.node !== command.node) {
     throw new KeelsonError('PERMISSION_DENIED', `the join token is for node "${token.node}"`)
+  }
+
   return token
 }
 
@@ -110,25 +128,37 @@ export function decideRecordHello(state: StateView, command: CommandOf<'RecordHe
   const { address, stamp } = command
   const node = state.nodes.get(command.hello.node)
   const hello = withReachableAddress(command.hello, node, address)
-  if (!node || node.meta.deletionRequestedAt !== undefined)
+  if (!node || node.meta.deletionRequestedAt !== undefined) {
     throw new KeelsonError('PERMISSION_DENIED', `node "${hello.node}" is not enrolled here`, {
       details: ['it was deleted; join it again with a new token'],
     })
+  }
+
   if (isRevoked(state, hello.node)) throw certificateRevoked(hello.node)
+
   const cluster = state.cluster.get('info')
-  if (hello.clusterId !== '' && hello.clusterId !== cluster?.clusterId)
+  if (hello.clusterId !== '' && hello.clusterId !== cluster?.clusterId) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `node "${hello.node}" holds data of cluster ${hello.clusterId}, but this is cluster ${cluster?.clusterId}`,
     )
+  }
+
   const draft = createDraft(state, stamp)
   if (node.status.bootId !== '' && node.status.bootId !== hello.bootId) {
     draft.event('Normal', 'NodeRebooted', `node/${hello.node}`, `boot id ${hello.bootId}`)
     recordReboot(draft, hello.node)
   }
+
   keepAhead(draft, hello)
-  if (hasReplicationChanged(node, hello, address) && state.nodeIndex.volumesOn(hello.node).size > 0)
+
+  if (
+    hasReplicationChanged(node, hello, address) &&
+    state.nodeIndex.volumesOn(hello.node).size > 0
+  ) {
     draft.touchNode(hello.node)
+  }
+
   const connected = withHello(node, hello, address)
   checkCanEncrypt(state, connected)
   putPhase(draft, connected, 'Online', 'the agent is connected')
@@ -148,6 +178,7 @@ export function decideReportClone(
     `two agents use this node's identity: ${stays} stays connected and ${refused} is rejected; ` +
       'stop the cloned agent, remove its data directory and join it under a new name',
   )
+
   return draft.decision({ name: node })
 }
 
@@ -158,6 +189,7 @@ export function decideReportClone(
 function keepAhead(draft: Draft, { node, ledgerGeneration }: Hello): void {
   const known = draft.state.generations.get(node)?.generation ?? 0
   if (ledgerGeneration <= known) return
+
   draft.put('generation', node, { generation: ledgerGeneration + 1 })
   draft.event(
     'Warning',
@@ -175,9 +207,11 @@ function keepAhead(draft: Draft, { node, ledgerGeneration }: Hello): void {
 function withReachableAddress(hello: Hello, node: Node | undefined, source: string): Hello {
   const { replication } = hello
   if (!replication || hello.simulated || !isLocalOnlyAddress(replication.address)) return hello
+
   const address = [node?.status.replication?.address, source].find(
     (one) => one && !isLocalOnlyAddress(one),
   )
+
   return address ? { ...hello, replication: { ...replication, address } } : hello
 }
 
@@ -185,6 +219,7 @@ function withHello(node: Node, hello: Hello, address: string): Node {
   const { agentVersion, capabilities, os, simulated, bootId, cpuCount, memoryBytes } = hello
   const capacity = { cpuMillis: cpuCount * 1000, memoryBytes, storageBytes: 0 }
   const { replication: _, transferAddress: __, hypervisor: known, ...status } = node.status
+
   // A restarted agent connects before it has probed libvirt.
   const isRestart = agentVersion === status.agentVersion && bootId === status.bootId
   const hypervisor = hello.hypervisor ?? (isRestart ? known : undefined)
@@ -221,7 +256,10 @@ export function decideRefreshDocuments(
   command: CommandOf<'RefreshDocuments'>,
 ): Decision {
   const draft = createDraft(state, command.stamp)
-  for (const node of command.nodes) if (state.nodes.has(node)) draft.touchNode(node)
+  for (const node of command.nodes) {
+    if (state.nodes.has(node)) draft.touchNode(node)
+  }
+
   return draft.decision({ name: '' })
 }
 
@@ -229,8 +267,10 @@ export function decideRefreshDocuments(
 export function decideSetNodePhase(state: StateView, command: CommandOf<'SetNodePhase'>): Decision {
   const draft = createDraft(state, command.stamp)
   const node = state.nodes.get(command.node)
-  if (node && node.status.phase !== command.phase)
+  if (node && node.status.phase !== command.phase) {
     putPhase(draft, node, command.phase, command.reason)
+  }
+
   return draft.decision({ name: command.node })
 }
 
@@ -248,8 +288,10 @@ function putPhase(draft: Draft, node: Node, phase: Node['status']['phase'], why:
     },
     draft.stamp.now,
   )
-  if (draft.state.nodes.get(name)?.status.phase !== phase)
+  if (draft.state.nodes.get(name)?.status.phase !== phase) {
     draft.event(phase === 'Offline' ? 'Warning' : 'Normal', `Node${phase}`, `node/${name}`, why)
+  }
+
   const { confirmedOff: _, offlineSince = draft.stamp.now, ...status } = node.status
   const silent = phase === 'Offline' && { offlineSince }
   const next = { ...node, status: { ...status, phase, conditions, ...silent } }
@@ -264,37 +306,48 @@ export function decideUpdateNode(state: StateView, command: CommandOf<'UpdateNod
   const labels: Record<string, string> = { ...node.meta.labels, ...command.setLabels }
   for (const key of command.removeLabels) delete labels[key]
   checkLabels(labels)
+
   const schedulable = command.schedulable ?? node.spec.schedulable
   const taints = changedTaints(node.spec.taints ?? [], command)
   const tainted = !sameData(taints, node.spec.taints ?? [])
   const profile = namedProfile(draft, node, command)
   const labelled = !sameData(labels, node.meta.labels)
   if (labelled) checkNetworkLabels(state, node, labels)
+
   const profiled = profile !== node.spec.profile
-  if (schedulable === node.spec.schedulable && !labelled && !tainted && !profiled)
+  if (schedulable === node.spec.schedulable && !labelled && !tainted && !profiled) {
     return draft.decision({ name })
+  }
+
   const { taints: _, ...others } = node.spec
   draft.put('node', name, {
     ...(schedulable ? withoutMaintenance(node) : node),
     meta: { ...node.meta, labels, generation: node.meta.generation + 1 },
     spec: { ...others, profile, schedulable, ...(taints.length > 0 && { taints }) },
   })
-  if (schedulable && node.status.maintenanceUntil !== undefined)
+
+  if (schedulable && node.status.maintenanceUntil !== undefined) {
     endDrain(draft, `node/${name}`, 'Cancelled', `${name} is back in service`)
-  if (schedulable !== node.spec.schedulable)
+  }
+
+  if (schedulable !== node.spec.schedulable) {
     draft.event(
       'Normal',
       schedulable ? 'NodeUncordoned' : 'NodeCordoned',
       `node/${name}`,
       schedulable ? 'marked schedulable' : 'marked unschedulable',
     )
-  if (tainted)
+  }
+
+  if (tainted) {
     draft.event(
       'Normal',
       'NodeTainted',
       `node/${name}`,
       taints.map(formatTaint).join(', ') || 'all taints removed',
     )
+  }
+
   if (labelled) draft.event('Normal', 'NodeLabelled', `node/${name}`, JSON.stringify(labels))
   if (profiled) draft.event('Normal', 'NodeProfileSet', `node/${name}`, profile || 'none')
   return draft.decision({ name })
@@ -307,6 +360,7 @@ function namedProfile(
   { adopted = [], profile }: CommandOf<'UpdateNode'>,
 ): string {
   if (profile === undefined || profile === '') return profile ?? spec.profile
+
   adoptProfiles(draft, adopted)
   requireFound(draft.get('hardwareProfile', profile), 'hardware profile', profile)
   return profile
@@ -335,17 +389,21 @@ export function decideDeleteNode(state: StateView, command: CommandOf<'DeleteNod
   const pools = state.nodeIndex.poolsOn(name).size
   const replicas = state.nodeIndex.volumesOn(name).size
   const vms = state.nodeIndex.vmsOn(name).size
-  if (pools + replicas + vms > 0)
+  if (pools + replicas + vms > 0) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `node "${name}" still has ${pools} pools, ${replicas} replicas and ${vms} VMs`,
       { reason: 'in-use', details: ['delete or move them first'] },
     )
-  if (node.status.phase === 'Online')
+  }
+
+  if (node.status.phase === 'Online') {
     throw new KeelsonError('FAILED_PRECONDITION', `node "${name}" is Online`, {
       reason: 'in-use',
       details: ['stop its agent before deleting the node'],
     })
+  }
+
   const draft = createDraft(state, stamp)
   endDrain(draft, `node/${name}`, 'Succeeded', `${name} is empty`)
   draft.remove('node', name)

@@ -13,7 +13,9 @@ export function decideReportPodUse(
   const draft = createDraft(state, stamp)
   const isSame =
     before?.cpuMillis === podUse?.cpuMillis && before?.memoryBytes === podUse?.memoryBytes
-  if (!isSame)
+  if (!isSame) {
     draft.put('node', name, { ...node, status: { ...status, ...(podUse && { podUse }) } })
+  }
+
   return draft.decision({ name })
 }

@@ -29,12 +29,15 @@ const NAMES = 10
 /** Reasons against a reboot of the node, one sentence each; none if it does no harm. */
 export function whyNotReboot(state: StateView, name: string): readonly string[] {
   const { phase } = findNode(state, name).status
-  if (phase === 'Offline')
+  if (phase === 'Offline') {
     return [`${name} is offline, so its state is unknown; bring its agent back first`]
+  }
+
   const vms = [...state.nodeIndex.vmsOn(name)].filter((vm) => {
     const { status } = state.virtualMachines.get(vm)!
     return RUNNING.has(status.phase) && [status.node, status.targetNode].includes(name)
   })
+
   return [
     ...sentence([`${name} runs`, 'move it away or stop it'], 'virtual machine', vms),
     ...harmToVolumes(state, name),
@@ -59,18 +62,22 @@ function harmToVolumes(state: StateView, node: string): string[] {
   for (const name of [...state.nodeIndex.volumesOn(node)].sort()) {
     // A cached image is downloaded again when it is needed.
     if (isImageCopy(name)) continue
+
     const harm = harmTo(state, state.volumes.get(name)!, node)
     if (!harm) continue
+
     const key = harm.join()
     const known = harms.get(key) ?? { harm, volumes: [] }
     known.volumes.push(name)
     harms.set(key, known)
   }
+
   return [...harms.values()].flatMap(({ harm, volumes }) => sentence(harm, 'volume', volumes))
 }
 
 function sentence([problem, help]: Harm, kind: string, names: readonly string[]): string[] {
   if (names.length === 0) return []
+
   const shown = [...names].sort().slice(0, NAMES).join(', ')
   const more = names.length > NAMES ? ` and ${names.length - NAMES} more` : ''
   return [`${problem} ${kind}${names.length > 1 ? 's' : ''} ${shown}${more}; ${help}`]
@@ -90,11 +97,14 @@ function harmTo(state: StateView, volume: Volume, node: string): Harm | undefine
 
 function harmToData(state: StateView, volume: Volume, own: Replica): Harm | undefined {
   if (!isDiskful(own)) return undefined
+
   const others = volume.status.replicas.filter(
     (other) => other !== own && isDiskful(other) && other.phase !== 'Deleting',
   )
-  if (others.length === 0)
+  if (others.length === 0) {
     return ['no other node has a replica of', 'add a replica elsewhere, or move it away']
+  }
+
   const isBehind = (other: Replica) =>
     replicasNewerThan(state, volume, other).some((newer) => newer.node === own.node)
   if (others.some((other) => isUp(state, other) && !isBehind(other))) return undefined
@@ -119,6 +129,7 @@ function stateWords(state: StateView, replicas: readonly Replica[]): string {
     if (isOffline(state, replica)) return `${node} is offline`
     return phase === 'Ready' ? `${node} is outdated` : `${node} is ${phase}`
   })
+
   return words.join(', ')
 }
 
@@ -137,11 +148,14 @@ function harmToUser({ status }: Volume, { node, replication }: Replica): Harm | 
 function harmToQuorum(state: StateView, volume: Volume, own: Replica): Harm | undefined {
   const voters = votersOf(state, volume)
   if (!voters.includes(own) || !needsQuorum(state, volume)) return undefined
+
   const others = voters.filter((other) => other !== own)
+
   // A copy that is not equal yet has a vote too.
   const missing = others.filter(
     (other) => !isUp(state, other) && (isOffline(state, other) || !isConnected(own, other.node)),
   )
+
   const left = countVotes(state, volume, (one) => one !== own && !missing.includes(one))
   if (left.hasMajority) return undefined
 
@@ -153,6 +167,7 @@ function harmToQuorum(state: StateView, volume: Volume, own: Replica): Harm | un
 function harmToCopies({ node, replication }: Replica): Harm | undefined {
   const filled = replication?.peers.filter(isFilled) ?? []
   if (filled.length === 0) return undefined
+
   const told = filled.map((peer) => `${peer.node} (${formatSize(peer.outOfSyncBytes)} left)`)
   return [`${node} is the resync source of ${told.join(', ')} for`, 'wait for the resync to finish']
 }

@@ -63,6 +63,7 @@ export function nodeLossImpact(
   for (const name of [...state.nodeIndex.volumesOn(node)].sort()) {
     // They are had again from where they came.
     if (isImageCopy(name)) continue
+
     const volume = state.volumes.get(name)!
     const own = volume.status.replicas.find((replica) => replica.node === node)!
     if (!isDiskful(own) || (own.phase === 'Deleting' && !endsRestore(state, volume, node))) continue
@@ -73,6 +74,7 @@ export function nodeLossImpact(
       degraded.push(name)
     }
   }
+
   return { lost: [...lost, ...snapshotsLostWith(state, lost, node)], degraded }
 }
 
@@ -99,6 +101,7 @@ export function snapshotsLostWith(
   return [...state.nodeIndex.snapshotsOn(node)].sort().flatMap((name) => {
     const snapshot = state.snapshots.get(name)!
     if (isHidden(name) || lostVolumes.includes(snapshot.spec.volume)) return []
+
     const copies = snapshotCopies(snapshot)
     const own = copies.find((copy) => copy.node === node && (pool ?? copy.pool) === copy.pool)
     const hasOther = copies.some((copy) => copy !== own && copy.phase === 'Ready')
@@ -115,7 +118,8 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
   const draft = createDraft(state, stamp)
   const losses = nodeLossImpact(state, name)
   if (node.meta.deletionRequestedAt !== undefined) return draft.decision({ name, losses })
-  if (node.status.phase === 'Online')
+
+  if (node.status.phase === 'Online') {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `node "${name}" is Online and cannot be deleted as lost`,
@@ -124,10 +128,13 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
         details: [`to drain it: keelson node drain ${name}`],
       },
     )
+  }
+
   // Its VMs start elsewhere at once, and nothing would stop their first guests.
   refuseStillReplicating(state, name)
+
   const { degraded, lost } = losses
-  if (lost.length > 0 && !acceptDataLoss && command.dryRun !== true)
+  if (lost.length > 0 && !acceptDataLoss && command.dryRun !== true) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `only node "${name}" has the newest data of ${someOf(lost)}`,
@@ -136,15 +143,22 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
         details: ['bring the node back', 'or discard that data with --accept-data-loss'],
       },
     )
-  if (acceptDataLoss) for (const id of lost) refuseProtected('volume', state.volumes.get(id))
+  }
+
+  if (acceptDataLoss) {
+    for (const id of lost) refuseProtected('volume', state.volumes.get(id))
+  }
+
   refuseVms(state, name)
   notifyNodeDeleted(draft, `node/${name}`, name)
   draft.put('node', name, { ...node, meta: { ...node.meta, deletionRequestedAt: stamp.now } })
+
   const message = [
     'permanently lost',
     ...(degraded.length > 0 ? [`lost one replica: ${someOf(degraded)}`] : []),
     ...(lost.length > 0 ? [`data lost: ${someOf(lost)}`] : []),
   ].join('; ')
+
   draft.event(lost.length > 0 ? 'Warning' : 'Normal', 'NodeLost', `node/${name}`, message)
   return draft.decision({ name, losses })
 }
@@ -183,6 +197,7 @@ export function decideForgetNode(
   const draft = createDraft(state, stamp)
   const node = state.nodes.get(name)
   if (node?.meta.deletionRequestedAt === undefined) return draft.decision({ name })
+
   if (forgetSome(draft, name)) {
     for (const id of state.nodeIndex.poolsOn(name)) draft.remove('pool', id)
     deleteInventory(draft, name)
@@ -199,6 +214,7 @@ export function decideForgetNode(
     // state.
     draft.touchNode(name)
   }
+
   return draft.decision({ name })
 }
 
@@ -207,17 +223,21 @@ function forgetSome(draft: Draft, name: string): boolean {
   const { state } = draft
   const { vmsOn, snapshotsOn, volumesOn } = state.nodeIndex
   const some = (names: ReadonlySet<string>) => [...names].sort().slice(0, THINGS_PER_STEP)
+
   // One VM at a time: each placement must see the capacity that the previous one took.
   const [vm] = some(vmsOn(name))
   if (vm !== undefined) {
     displace(draft, state.virtualMachines.get(vm)!, name)
     return false
   }
+
   const snapshots = some(snapshotsOn(name))
   for (const id of snapshots) removeLostSnapshotCopy(draft, state.snapshots.get(id)!, name)
   if (snapshots.length > 0) return false
+
   const isFree = (volume: string) =>
     keepsCopy(state, volume, name) || state.nodeIndex.vmsOf(volume).size === 0
+
   const volumes = some(new Set([...volumesOn(name)].filter(isFree)))
   for (const id of volumes) forgetReplica(draft, state.volumes.get(id)!, name)
   return volumesOn(name).size === 0
@@ -235,19 +255,26 @@ function displace(draft: Draft, before: VirtualMachine, lost: string): void {
   const { name } = before.meta
   const { node, standbyNode } = before.status
   notifyNodeDeleted(draft, `vm/${name}`, lost)
+
   const vm = draft.get('virtualMachine', name)!
   if (node !== lost) {
     const standby = standbyNode === lost ? '' : standbyNode
     const status = { ...vm.status, standbyNode: standby }
     return draft.put('virtualMachine', name, { ...vm, status })
   }
-  if (!needsPlacement(vm.spec) || vm.meta.deletionRequestedAt !== undefined)
+
+  if (!needsPlacement(vm.spec) || vm.meta.deletionRequestedAt !== undefined) {
     return draft.put('virtualMachine', name, withoutPlacement(state, vm, stamp.now))
+  }
+
   const placement = placeExistingVm(state, vm, { excludedNodes: [lost], isFailover: true }, false)
   const place = placement.node === '' ? NO_PLACEMENT : placement
   draft.put('virtualMachine', name, withPlacement(state, vm, place, stamp.now))
-  if (placement.node === '')
+
+  if (placement.node === '') {
     return draft.event('Warning', 'VirtualMachineDisplaced', `vm/${name}`, placement.report.summary)
+  }
+
   const message = `from ${lost}, which is lost, to ${placement.node}`
   draft.event('Normal', 'VirtualMachineMoved', `vm/${name}`, message)
 }
@@ -260,21 +287,28 @@ export function removeLostSnapshotCopy(draft: Draft, before: Snapshot, node: str
     `snapshot/${isConsistencyGroupOpen(before) ? before.status.moment?.snapshots[0] : name}`,
     node,
   )
+
   const current = draft.get('snapshot', name)!
   const isRestoring = restoreInProgress(draft.state, current) !== undefined
   const { meta, spec, status } = isRestoring
     ? current
     : withAdoptedCopies(current, draft.get('volume', current.spec.volume))
+
   const replicas = status.replicas.filter((replica) => replica.node !== node)
   const next = { meta, spec, status: { ...status, replicas } }
+
   // A restore can skip its first sync only while all of its replicas have the snapshot.
-  for (const copy of current.status.replicas)
+  for (const copy of current.status.replicas) {
     if (isRestoring || copy.transferOperation) draft.touchNode(copy.node)
+  }
+
   const left = meta.deletionRequestedAt === undefined ? snapshotCopies(next) : replicas
   if (left.length > 0) return putSnapshot(draft, next)
+
   failOperations(draft, `snapshot/${name}`, `${node} is lost`)
   if (replicas.length > 0) markSnapshotDeleting(draft, next)
   else draft.remove('snapshot', name)
+
   draft.event('Warning', 'SnapshotLost', `snapshot/${name}`, `it was on ${node} only`)
 }
 
@@ -286,14 +320,17 @@ function forgetReplica(draft: Draft, before: Volume, node: string): void {
   const volume = notifyVolumeOperations(draft, before, node)
   // The partial copy of the undone move must not count, so the next transaction looks again.
   if (isMovingOffline(before)) return
+
   const next = withoutNode(volume, node)
   if (!hasCopyLeft(draft.state, volume, next)) {
     if (!dropAllSnapshots(draft, volume)) loseVolume(draft, next, node)
     return
   }
+
   for (const other of next.status.replicas) draft.touchNode(other.node)
   draft.event('Warning', 'ReplicaLost', `volume/${volume.meta.name}`, `with ${node}`)
   if (isClearingForRollback(volume)) return putVolume(draft, recreateIfEmptied(draft, next))
+
   putReportedVolume(draft, next, next.status.replicas)
 }
 
@@ -313,6 +350,7 @@ export function hasCopyLeft(state: StateView, volume: Volume, next: Volume): boo
     ? next.status.replicas.filter((one) => isDiskful(one) && !one.staleContentUid)
     : dataReplicas(next)
   if (!awaitsFirstSync(state, volume)) return left.length > 0
+
   // Replicas without the snapshot start empty, and must not become the volume.
   const snapshot = state.snapshots.get(sourceOf(volume))
   return left.some((replica) => snapshot !== undefined && hasSnapshotCopy(snapshot, replica))
@@ -322,6 +360,7 @@ export function hasCopyLeft(state: StateView, volume: Volume, next: Volume): boo
 function awaitsFirstSync(state: StateView, volume: Volume): boolean {
   const { meta, status } = volume
   if (meta.deletionRequestedAt !== undefined) return false
+
   const restore = state.runningOperation('SnapshotRestore', `volume/${meta.name}`)
   return isClearingForRollback(volume) || (!status.initialized && !!(status.rollback ?? restore))
 }
@@ -334,6 +373,7 @@ export function dropAllSnapshots(draft: Draft, volume: Volume): boolean {
     const snapshot = state.snapshots.get(name)!
     if (snapshot.meta.deletionRequestedAt === undefined) dropSnapshots(draft, snapshot)
   }
+
   return names.length > 0
 }
 
@@ -344,6 +384,7 @@ export function withoutNode(volume: Volume, node: string): Volume {
   const hasWinner = dataReplicas(volume).some(
     (one) => one.node !== node && one.node !== discardingNode,
   )
+
   return withStatus(withoutAttachment(volume, node), {
     replicas: replicas.filter((replica) => replica.node !== node),
     discardingNode: discardingNode === node || !hasWinner ? undefined : discardingNode,
@@ -354,6 +395,7 @@ function loseVolume(draft: Draft, volume: Volume, node: string): void {
   const subject = `volume/${volume.meta.name}`
   // Diskless nodes still have to release the volume.
   if (volume.status.replicas.length > 0) return markDeleting(draft, volume)
+
   failOperations(draft, subject, `${node} is lost, and the volume with it`)
   draft.remove('volume', volume.meta.name)
   draft.event('Warning', 'VolumeLost', subject, `it was on ${node} only`)

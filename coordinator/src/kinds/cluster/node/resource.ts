@@ -24,8 +24,10 @@ export const nodes = defineResource({
     const { confirmedOff: _, ...status } = node.status
     const confirmedOff = currentOffConfirmation(node)
     let storageBytes = 0
-    for (const id of state.nodeIndex.poolsOn(name))
+    for (const id of state.nodeIndex.poolsOn(name)) {
       storageBytes += state.pools.get(id)?.status.totalBytes ?? 0
+    }
+
     return {
       ...node,
       status: {

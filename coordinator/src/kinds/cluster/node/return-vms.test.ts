@@ -14,6 +14,7 @@ it('leaves a VM with the local disk that has followed it during maintenance', as
   settle()
 
   expect(state.virtualMachines.get('web')!.status.node).toBe('b')
+
   const event = [...state.table('event').values()].find(({ reason }) => reason === 'VmNotReturned')
   expect(event?.message).toContain('keelson vm migrate web --to a --with-local-disks')
 })

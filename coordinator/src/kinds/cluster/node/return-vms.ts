@@ -28,8 +28,10 @@ export function decideReturnVms(
   const node = findNode(state, name)
   const draft = createDraft(state, stamp)
   const vms = [...state.virtualMachines.values()]
-  if (!awaitsVms(node) || vms.some(({ status }) => status.targetNode === name))
+  if (!awaitsVms(node) || vms.some(({ status }) => status.targetNode === name)) {
     return draft.decision({ name })
+  }
+
   const displaced = new Set(node.status.displacedVmUids)
   const away = vms.filter(
     ({ meta, status }) =>
@@ -37,8 +39,10 @@ export function decideReturnVms(
       (status.targetNode || status.node) !== name &&
       ['Running', 'Migrating'].includes(status.phase),
   )
+
   const next = away.find((vm) => canReturnNow(state, vm, name))
   if (next) returnVm(draft, next, name)
+
   const left = away.filter((vm) => vm !== next).map(({ meta }) => meta.uid)
   if (left.length < displaced.size) draft.put('node', name, withDisplacedVms(node, left))
   return draft.decision({ name })
@@ -46,8 +50,10 @@ export function decideReturnVms(
 
 /** Waits for the resync of the VM's replicas on the node, and yields to a drain. */
 function canReturnNow(state: StateView, { status }: VirtualMachine, node: string): boolean {
-  if (status.phase !== 'Running' || state.runningOperation('NodeDrain', `node/${status.node}`))
+  if (status.phase !== 'Running' || state.runningOperation('NodeDrain', `node/${status.node}`)) {
     return false
+  }
+
   return status.disks
     .flatMap(({ volume }) => state.volumes.get(volume)?.status.replicas ?? [])
     .every((replica) => replica.node !== node || replica.phase === 'Ready')
@@ -60,6 +66,7 @@ function returnVm(draft: Draft, vm: VirtualMachine, toNode: string): void {
     migrateVm(draft, { name, toNode, stamp: draft.stamp })
   } catch (error) {
     if (!(error instanceof KeelsonError) || error.code === 'INTERNAL') throw error
+
     draft.event('Warning', 'VmNotReturned', `node/${toNode}`, `vm/${name}: ${error.message}`)
   }
 }

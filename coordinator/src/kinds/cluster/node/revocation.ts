@@ -22,12 +22,16 @@ export function decideRevokeNodeCertificate(
 ): Decision {
   const key = requireFound(state.hostKeys.get(node), 'node', node)
   const draft = createDraft(state, stamp)
+
   // A plain counter would repeat itself after a restore from a backup.
   const certificateGeneration = Math.max(Math.ceil(stamp.now), (key.certificateGeneration ?? 0) + 1)
   draft.put('machine', node, { ...key, certificateGeneration, revokedAt: stamp.now })
   revokeTunnelKey(draft, node)
-  for (const token of state.joinTokens.values())
+
+  for (const token of state.joinTokens.values()) {
     if (token.node === node && token.expiresAt > stamp.now) draft.remove('joinToken', token.id)
+  }
+
   draft.event('Warning', 'NodeCertificateRevoked', `node/${node}`, 'its agent is refused')
   return draft.decision({ name: node })
 }
@@ -40,14 +44,17 @@ export function readmitNode(
 ): Decision {
   const { revokedAt: _, ...key } = requireFound(state.hostKeys.get(node), 'node', node)
   const draft = createDraft(state, stamp)
+
   // An earlier release may have revoked the node without recording its key.
   revokeTunnelKey(draft, node)
+
   // A reinstalled agent does not remember its pools, and its disks may have other names.
   const wipedPoolUids = [...state.nodeIndex.poolsOn(node)]
     .sort()
     .map((id) => state.pools.get(id)!)
     .filter(({ spec }) => spec.wipe)
     .map(({ meta }) => meta.uid)
+
   const hasWiped = wipedPoolUids.length > 0
   draft.put('machine', node, {
     ...key,
@@ -55,8 +62,10 @@ export function readmitNode(
     joinTokenId: token.id,
     ...(hasWiped && { wipedPoolUids }),
   })
+
   if (hasWiped) draft.touchNode(node)
   if (token.usesLeft) draft.put('joinToken', token.id, { ...token, usesLeft: token.usesLeft - 1 })
+
   draft.event('Normal', 'NodeReadmitted', `node/${node}`, `joined with token ${token.id}`)
   return draft.decision({ name: node })
 }

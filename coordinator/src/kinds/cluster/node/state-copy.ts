@@ -21,6 +21,7 @@ const LEFT_OUT: ReadonlySet<RecordKind> = new Set<RecordKind>([
   'rebalance',
   'securityAudit',
 ])
+
 /** Records copied between two turns of others: some milliseconds. */
 const AT_ONCE = 2_000
 
@@ -30,8 +31,9 @@ export function* copyState(state: StateView): Generator<undefined, ClusterState>
   const tables = RECORD_KINDS.filter((kind) => !LEFT_OUT.has(kind)).map(
     (kind) => [kind, [...state.table(kind).entries()]] as const,
   )
+
   const copy = createClusterState()
-  for (const [kind, entries] of tables)
+  for (const [kind, entries] of tables) {
     for (let start = 0; start < entries.length; start += AT_ONCE) {
       const some = entries.slice(start, start + AT_ONCE)
       copy.apply(
@@ -40,5 +42,7 @@ export function* copyState(state: StateView): Generator<undefined, ClusterState>
       )
       yield
     }
+  }
+
   return copy
 }

@@ -9,18 +9,22 @@ const MAX_LISTED = 5
 export function setWitness(draft: Draft, node: Node, witness: boolean | undefined): Node {
   const { witness: wasWitness = false, ...spec } = node.spec
   if (witness === undefined || witness === wasWitness) return node
+
   const { generation, name } = node.meta
   const duties = witness ? dutiesOf(draft.state, name) : []
-  if (duties.length > 0)
+  if (duties.length > 0) {
     refusePrecondition(
       `node "${name}" cannot become a witness while it has ${duties.slice(0, MAX_LISTED).join(', ')}`,
       'maintenance mode moves VMs and gateways away; pools must be drained and deleted',
     )
+  }
+
   const changed = {
     ...node,
     meta: { ...node.meta, generation: generation + 1 },
     spec: witness ? { ...spec, witness } : spec,
   }
+
   draft.put('node', name, changed)
   draft.event('Normal', 'NodeRoleChanged', `node/${name}`, witness ? 'witness' : 'ordinary node')
   return changed
@@ -30,10 +34,12 @@ function dutiesOf(state: StateView, node: string): readonly string[] {
   const vms = [...state.virtualMachines.values()].filter(({ status }) =>
     [status.node, status.targetNode].includes(node),
   )
+
   const pools = [...state.pools.values()].filter(({ spec }) => spec.node === node)
   const routers = [...state.table('router').values()].filter(
     ({ status }) => status.exitNode === node,
   )
+
   return [
     ...vms.map(({ meta }) => `vm/${meta.name}`),
     ...pools.map(({ meta }) => `pool/${meta.name}`),

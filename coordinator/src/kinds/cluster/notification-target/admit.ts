@@ -22,18 +22,25 @@ export function admitNotificationSpec(spec: NotificationTargetSpec): Notificatio
   const url = /^(http|smtp)s?:\/\/[!-~]{1,2048}$/.test(spec.url) ? URL.parse(spec.url) : null
   if (!url?.hostname) refuseField('spec.url', 'must be an http, https, smtp or smtps URL')
   if (url.username || url.password) refuseField('spec.url', 'must not contain credentials')
-  if (isEmailTarget(spec)) checkEmail(spec, url)
-  else if (spec.sender || spec.recipients.length > 0 || spec.username || spec.plaintext)
+
+  if (isEmailTarget(spec)) {
+    checkEmail(spec, url)
+  } else if (spec.sender || spec.recipients.length > 0 || spec.username || spec.plaintext) {
     refuseField('spec', 'sender, recipients, username and plaintext apply only to e-mail')
-  if (groupSeconds > MAX_GROUP_SECONDS)
+  }
+
+  if (groupSeconds > MAX_GROUP_SECONDS) {
     refuseField('spec.group_seconds', `must be at most ${MAX_GROUP_SECONDS}`)
+  }
+
   const isInRange =
     heartbeatSeconds >= MIN_HEARTBEAT_SECONDS && heartbeatSeconds <= MAX_HEARTBEAT_SECONDS
-  if (heartbeatSeconds !== 0 && !isInRange)
+  if (heartbeatSeconds !== 0 && !isInRange) {
     refuseField(
       'spec.heartbeat_seconds',
       `must be ${MIN_HEARTBEAT_SECONDS} to ${MAX_HEARTBEAT_SECONDS}, or 0 for no heartbeat`,
     )
+  }
 
   // The default format is stored as an absent field, so that both ways to write it are one spec.
   const { format = 'Generic', ...others } = spec
@@ -41,20 +48,27 @@ export function admitNotificationSpec(spec: NotificationTargetSpec): Notificatio
   if (format === 'Generic') return admitted
 
   if (isEmailTarget(spec)) refuseField('spec.format', 'applies only to an http or https URL')
+
   if (format === 'Pagerduty' && heartbeatSeconds > 0) {
     refuseField('spec.heartbeat_seconds', 'PagerDuty takes no heartbeats; use an uptime monitor')
   }
+
   return { ...admitted, format }
 }
 
 function checkEmail(spec: NotificationTargetSpec, url: URL): void {
   const { plaintext, recipients, sender, username } = spec
-  if (url.pathname.length > 1 || url.search)
+  if (url.pathname.length > 1 || url.search) {
     refuseField('spec.url', 'a mail server has no path or query')
+  }
+
   checkAddress('spec.sender', sender)
   if (recipients.length === 0) refuseField('spec.recipients', 'is required for e-mail')
-  for (const [index, address] of recipients.entries())
+
+  for (const [index, address] of recipients.entries()) {
     checkAddress(`spec.recipients[${index}]`, address)
+  }
+
   checkUnique('spec.recipients', recipients)
   checkSingleLine('spec.username', username)
   if (plaintext && username) refuseField('spec.plaintext', 'a password is never sent without TLS')
@@ -66,10 +80,14 @@ export function checkSecrets(secrets: NotificationSecrets): void {
   const { accessToken = '', password = '', routingKey = '', secretPath, signingKey } = secrets
   const isKey = (key: string): boolean =>
     /^whsec_(?=.{32,88}$)([a-zA-Z\d+/]{4})+([a-zA-Z\d+/]{2}==|[a-zA-Z\d+/]{3}=)?$/.test(key)
-  if (signingKey && !isKey(signingKey))
+  if (signingKey && !isKey(signingKey)) {
     refuseField('signing_key', 'must be "whsec_" and 24 to 64 bytes in base64')
-  if (secretPath && !/^\/[!-~]{0,2047}$/.test(secretPath))
+  }
+
+  if (secretPath && !/^\/[!-~]{0,2047}$/.test(secretPath)) {
     refuseField('secret_path', 'must start with "/" and have at most 2048 URL characters')
+  }
+
   checkSingleLine('password', password)
   checkToken('routing_key', routingKey)
   checkToken('access_token', accessToken)

@@ -59,7 +59,6 @@ export const notificationTargets = defineResource({
   },
 })
 
-/** The kind. */
 export const notificationTarget = defineKind({
   resource: notificationTargets,
   decisions: {

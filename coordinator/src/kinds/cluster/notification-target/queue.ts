@@ -17,10 +17,13 @@ export function decideQueueNotification(
   const draft = createDraft(state, stamp)
   const target = draft.get('notificationTarget', name)
   if (target?.meta.uid !== targetUid) return draft.decision({ name })
+
   const all = [...draft.get('notificationQueue', name)!.messages]
   if (changes) all.push({ id: stamp.uid, type: 'cluster.changed', time: stamp.now, changes })
+
   const messages = withinLimits(all)
   draft.put('notificationQueue', name, { cursor, messages })
+
   const dropped = target.status.dropped + all.length - messages.length
   const status = { ...target.status, queued: messages.length, dropped }
   if (changes) draft.put('notificationTarget', name, { ...target, status })
@@ -64,10 +67,12 @@ export function decideReportDelivery(
   const draft = createDraft(state, stamp)
   const target = draft.get('notificationTarget', name)
   if (target?.meta.uid !== targetUid) return draft.decision({ name })
+
   const queue = draft.get('notificationQueue', name)!
   const messages = queue.messages.filter(({ id }) => !result.isDelivered || id !== messageId)
-  if (messages.length < queue.messages.length)
+  if (messages.length < queue.messages.length) {
     draft.put('notificationQueue', name, { ...queue, messages })
+  }
 
   const status = {
     ...withoutRetryDelay(target).status,
@@ -75,6 +80,7 @@ export function decideReportDelivery(
     queued: messages.length,
   }
   if (result.isDelivered) status.deliveredAt = stamp.now
+
   if (result.retryAfterMs) {
     status.retryAt = stamp.now + Math.min(result.retryAfterMs, MAX_RETRY_DELAY_MS)
   }

@@ -29,11 +29,14 @@ export function decideCreateTarget(
   const targets = state.table('notificationTarget')
   const draft = createDraft(state, stamp)
   if (isRepeatedCreate(NOUN, targets.get(name), spec)) return draft.decision({ name })
-  if (targets.size >= MAX_TARGETS)
+
+  if (targets.size >= MAX_TARGETS) {
     refusePrecondition(
       `cannot create notification target "${name}": the limit is ${MAX_TARGETS} targets`,
       'delete unused targets first',
     )
+  }
+
   const status = { error: '', queued: 0, dropped: 0, signed: false }
   draft.put('notificationTarget', name, { meta: newMeta(name, labels, stamp), spec, status })
   draft.put('notificationQueue', name, emptyQueue(state))
@@ -48,10 +51,13 @@ export function decideUpdateTarget(
 ): Decision {
   const { meta, spec: stored, status } = withoutRetryDelay(findNotificationTarget(state, name))
   checkVersion(NOUN, name, meta, expectedResourceVersion)
+
   const draft = createDraft(state, stamp)
   if (sameData(spec, stored)) return draft.decision({ name })
+
   const resetsQueue = spec.heartbeatSeconds > 0 || stored.heartbeatSeconds > 0
   if (resetsQueue) draft.put('notificationQueue', name, emptyQueue(state))
+
   draft.put('notificationTarget', name, {
     meta: { ...meta, generation: meta.generation + 1 },
     spec,
@@ -68,6 +74,7 @@ export function decideSetSecrets(
 ): Decision {
   const { name, stamp } = command
   checkSecrets(command)
+
   const target = withoutRetryDelay(findNotificationTarget(state, name))
   const stored = state.table('notificationSecret').get(name)
   const secrets = {
@@ -77,6 +84,7 @@ export function decideSetSecrets(
     routingKey: command.routingKey ?? stored?.routingKey ?? '',
     accessToken: command.accessToken ?? stored?.accessToken ?? '',
   }
+
   const draft = createDraft(state, stamp)
   const status = { ...target.status, signed: secrets.signingKey !== '' }
   draft.put('notificationSecret', name, secrets)
@@ -95,6 +103,7 @@ export function decideDeleteTarget(
   draft.remove('notificationTarget', name)
   draft.remove('notificationQueue', name)
   if (state.table('notificationSecret').has(name)) draft.remove('notificationSecret', name)
+
   const message = `undelivered messages: ${status.queued}`
   draft.event('Normal', 'NotificationTargetDeleted', `${NOUN}/${name}`, message)
   return draft.decision({ name })

@@ -44,22 +44,31 @@ function checkWord(field: string, value: string): string {
 function checkIssuer(issuer: string): void {
   const url = URL.parse(checkWord('the issuer', issuer))
   if (!url || !isSecureUrl(url)) refuseInvalid('the issuer must be an https:// URL')
-  if (url.username || url.password || url.search || url.hash)
+
+  if (url.username || url.password || url.search || url.hash) {
     refuseInvalid('the issuer must not contain credentials, a query or a fragment')
+  }
+
   // The client library would not compare the issuer of such a document.
-  if (url.href.includes('/.well-known/'))
+  if (url.href.includes('/.well-known/')) {
     refuseInvalid('the issuer must not include the path /.well-known/openid-configuration')
+  }
 }
 
 function checkGroups(groups: readonly OidcGroup[]): void {
   const seen = new Set<string>()
   for (const { name, role } of groups) {
-    if (!/^\P{C}{1,256}$/u.test(name))
+    if (!/^\P{C}{1,256}$/u.test(name)) {
       refuseInvalid('a group name must be 1 to 256 printable characters')
+    }
+
     if (seen.has(withoutSlash(name))) refuseInvalid(`group "${name}" is listed twice`)
+
     seen.add(withoutSlash(name))
-    if (!PERSONAL_ROLES.includes(role))
+
+    if (!PERSONAL_ROLES.includes(role)) {
       refuseInvalid(`group "${name}" cannot have the role ${role}; use admin, operator or viewer`)
+    }
   }
 }
 
@@ -69,19 +78,26 @@ export function admitOidcSettings(settings: OidcSettings): OidcSettings {
   checkIssuer(settings.issuer)
   checkWord('the client ID', settings.clientId)
   checkGroups(settings.groups)
-  if (isProfileClaim(settings.groupsClaim))
+
+  if (isProfileClaim(settings.groupsClaim)) {
     refuseInvalid(
       `the claim "${settings.groupsClaim}" cannot grant roles, because users may be able to choose it; use a groups claim, "email" or "sub"`,
     )
+  }
+
   for (const scope of scopes) checkWord('a scope', scope)
   const isCa = issuerCaPem.includes('BEGIN CERTIFICATE') && !issuerCaPem.includes('PRIVATE KEY')
-  if (issuerCaPem !== '' && (!isCa || issuerCaPem.length > MAX_CA_LENGTH))
+  if (issuerCaPem !== '' && (!isCa || issuerCaPem.length > MAX_CA_LENGTH)) {
     refuseInvalid(
       "the issuer's CA must be at most 64 KiB of PEM certificates, without a private key",
     )
+  }
+
   const sessionSeconds = settings.sessionSeconds || SESSION_SECONDS.default
-  if (sessionSeconds < SESSION_SECONDS.min || sessionSeconds > SESSION_SECONDS.max)
+  if (sessionSeconds < SESSION_SECONDS.min || sessionSeconds > SESSION_SECONDS.max) {
     refuseInvalid('the session lifetime must be between 1 minute and 24 hours')
+  }
+
   return {
     ...settings,
     sessionSeconds,

@@ -36,6 +36,7 @@ it.each([
     exists: (name) => TENANTS.includes(name),
     wasDeleted: (name) => ['blog', 'shop-dev-super'].includes(name),
   })
+
   const grant = chooseGrant(grants, tenant)
   expect(grant && `${grant.role}@${grant.tenant}`).toBe(expected)
 })

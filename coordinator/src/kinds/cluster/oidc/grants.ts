@@ -34,6 +34,7 @@ function tenantGrants(name: string, { exists, wasDeleted }: TenantNames): OidcGr
     const tenant = name.endsWith(suffix) ? tenantOfNamespace(name.slice(0, -suffix.length)) : ''
     return tenant !== '' && (exists(tenant) || wasDeleted(tenant)) ? [{ name, role, tenant }] : []
   })
+
   // The admins of a tenant "shop-super" must not become super-admins of "shop". The groups of a
   // deleted tenant may still have its users.
   return grants.slice(0, 1).filter(({ tenant }) => !wasDeleted(tenant))
@@ -66,6 +67,7 @@ export function grantsOf(
 /** The strongest grant that covers `tenant`, narrowed to it. Without a tenant, the first grant. */
 export function chooseGrant(grants: readonly OidcGroup[], tenant: string): OidcGroup | undefined {
   if (tenant === '') return grants[0]
+
   const [strongest] = grants.filter((grant) => isWithin(tenant, grant.tenant)).sort(byRole)
   return strongest && { ...strongest, tenant }
 }

@@ -19,7 +19,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const oidc = defineKind({
   decisions: {
     SetOidcSettings: decideSetOidcSettings,

@@ -17,9 +17,11 @@ const SESSIONS: TenantAllowance = { limit: 10_000, reserved: MAX_SESSIONS_PER_US
 /** At the user's limit: the oldest session but the new one's parent, and those that it started. */
 function evicted(own: readonly UserToken[], parentId: string | undefined): UserToken[] {
   if (own.length < MAX_SESSIONS_PER_USER) return []
+
   const oldest = own
     .filter(({ id }) => id !== parentId)
     .reduce((a, b) => (b.createdAt < a.createdAt ? b : a))
+
   return [oldest, ...own.filter((one) => one.parentId === oldest.id)]
 }
 
@@ -48,12 +50,15 @@ export function decideCreateOidcSession(
   { session, stamp }: CommandOf<'CreateOidcSession'>,
 ): Decision {
   const { id, oidcEpoch, oidcSubject, role, tenant, user } = session
-  if (oidcEpoch !== oidcProviderOf(state)?.epoch)
+  if (oidcEpoch !== oidcProviderOf(state)?.epoch) {
     throw new KeelsonError(
       'UNAUTHENTICATED',
       'the single sign-on settings have changed; sign in again',
     )
+  }
+
   if (tenant !== undefined) requireFound(state.table('tenant').get(tenant), 'tenant', tenant)
+
   const all = [...state.userTokens.values()].filter((one) => one.oidcEpoch === oidcEpoch)
   const own = all.filter((one) => one.oidcSubject === oidcSubject)
   const ending = evicted(own, session.parentId)
@@ -65,6 +70,7 @@ export function decideCreateOidcSession(
   const draft = createDraft(state, stamp)
   for (const old of ending) draft.remove('userToken', old.id)
   draft.put('userToken', id, { ...session, createdAt: stamp.now })
+
   const scope = tenant === undefined ? '' : ` of tenant ${tenant}`
   draft.event('Normal', 'UserSignedIn', `userToken/${id}`, `${user} as ${role}${scope}`)
   return draft.decision({ name: id })

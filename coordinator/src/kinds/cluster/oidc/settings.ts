@@ -30,20 +30,25 @@ export function decideSetOidcSettings(
   const { settings, stamp } = command
   const before = oidcProviderOf(state)
   const keepsSecret = command.clientSecret === undefined && before && before.clientSecret !== ''
-  if (keepsSecret && !isSameClient(before.settings, settings))
+  if (keepsSecret && !isSameClient(before.settings, settings)) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       'the stored client secret belongs to another issuer or client ID',
       { details: ['pass --client-secret-file, or --public-client'] },
     )
+  }
+
   const clientSecret = command.clientSecret ?? before?.clientSecret ?? ''
   const added = settings.groups.filter((group) => !before || !hasGroup(before.settings, group))
-  for (const { tenant } of added)
+  for (const { tenant } of added) {
     if (tenant !== '') requireFound(state.table('tenant').get(tenant), 'tenant', tenant)
+  }
+
   const { epoch, flowKey } =
     before && keepsAccess(before.settings, settings)
       ? before
       : { epoch: stamp.uid, flowKey: command.flowKey }
+
   const draft = createDraft(state, stamp)
   draft.put('oidcProvider', OIDC_PROVIDER, { settings, clientSecret, flowKey, epoch })
   draft.event('Normal', 'OidcConfigured', 'cluster/info', `single sign-on with ${settings.issuer}`)
@@ -60,5 +65,6 @@ export function decideDeleteOidcSettings(
     draft.remove('oidcProvider', OIDC_PROVIDER)
     draft.event('Normal', 'OidcDisabled', 'cluster/info', 'single sign-on is off')
   }
+
   return draft.decision({ name: OIDC_PROVIDER })
 }

@@ -9,8 +9,10 @@ describe('the table of every operation', () => {
     const { stages } = OPERATION_TYPES[kind]
     const known = Object.keys(stages)
     const reached = new Set(known.slice(0, 1))
-    for (const stage of reached)
+    for (const stage of reached) {
       for (const next of Object.keys(stages[stage] ?? {})) reached.add(next)
+    }
+
     expect([...known, ...ENDS]).toEqual(expect.arrayContaining([...reached]))
     expect(reached).toContain('Succeeded')
   })

@@ -27,8 +27,10 @@ export function decideCancelOperation(
   { name, stamp }: CommandOf<'CancelOperation'>,
 ): Decision {
   const operation = requireFound(state.operations.get(name), 'operation', name)
-  if (operation.phase !== 'Running')
+  if (operation.phase !== 'Running') {
     refusePrecondition(`operation "${name}" has ended: ${operation.phase}`)
+  }
+
   const draft = createDraft(state, stamp)
   cancelOperation(draft, operation)
   return draft.decision({ name })
@@ -48,14 +50,19 @@ export function operationsDueAfterReport(
   observed: ObservedState,
 ): readonly string[] {
   const names = new Set<string | undefined>()
-  for (const { uid } of [...(observed.holds ?? []), ...observed.snapshots])
+  for (const { uid } of [...(observed.holds ?? []), ...observed.snapshots]) {
     names.add(consistencyGroupOperation(state, uid))
+  }
+
   for (const { volumeUid } of observed.replicas) {
     const subject = `volume/${state.nodeIndex.volumeByUid(volumeUid)}`
     const temporaryFor = state.volumes.get(subjectName({ subject }))?.status.temporaryFor
     if (temporaryFor) names.add(state.volumes.get(temporaryFor)?.status.migration?.operation)
-    for (const kind of ['VolumeClone', 'VolumeRollback'] as const)
+
+    for (const kind of ['VolumeClone', 'VolumeRollback'] as const) {
       names.add(state.runningOperation(kind, subject)?.meta.name)
+    }
   }
+
   return [...names].flatMap((name) => name ?? [])
 }

@@ -48,6 +48,7 @@ async function start(cluster: ModelCluster, kind: OperationKind): Promise<string
   await runSteps(cluster, SCENARIOS[kind][0].start).catch((error: Error & { code?: string }) => {
     expect(`${error.code} ${error.message}`).toMatch(/FAILED_PRECONDITION|ALREADY_EXISTS/)
   })
+
   return cluster.state
     .runningOperations()
     .find((one) => one.kind === kind && !known.has(one.meta.name))?.meta.name
@@ -62,8 +63,10 @@ async function runPair(
   const names = [await start(cluster, first), await start(cluster, second)]
   if (!names[0]) return 'impossible'
   if (!names[1]) return 'excludes'
+
   const isPreempted = cluster.state.operations.get(names[0])!.phase !== 'Running'
   if (cancelled !== undefined) cluster.attempt('CancelOperation', { name: names[cancelled]! })
+
   cluster.settle()
   cluster.wait(1)
   expectRecovered(cluster.state)
@@ -77,8 +80,10 @@ async function relationOf(first: OperationKind, second: OperationKind): Promise<
     relation = await runPair(first, second, cancelled).catch((cause: Error) => {
       throw new Error(`${first}, then ${second}, cancelling ${cancelled}`, { cause })
     })
+
     if (relation === 'excludes') break
   }
+
   return relation
 }
 
@@ -93,6 +98,7 @@ it.each(OPERATION_KINDS)('an operation during %s is refused, or both end', async
     const kinds = OPERATION_KINDS.filter((kind) => kind !== first && results.get(kind) === relation)
     return kinds.length > 0 ? [`${first} ${relation} ${kinds.join(', ')}`] : []
   })
+
   expect(lines).toEqual(CONFLICTS.filter((line) => line.startsWith(`${first} `)))
 })
 

@@ -13,7 +13,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const operation = defineKind({
   resource: operations,
   decisions: {

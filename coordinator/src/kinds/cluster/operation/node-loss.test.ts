@@ -49,10 +49,12 @@ async function checkpointsOf(kind: OperationKind, scenario: Scenario): Promise<C
   const cluster = await prepareCluster(scenario)
   const { state } = cluster
   await runSteps(cluster, scenario.start)
+
   const operation = state.runningOperations().find((one) => one.kind === kind)!
   const { name } = operation.meta
   const points: Checkpoint[] = []
   const steps = cluster.steps()
+
   do {
     const waits = OPERATION_TYPES[kind].waitingFor(state, recordOfOperation(state, operation))
     const nodes = state.nodes
@@ -61,6 +63,7 @@ async function checkpointsOf(kind: OperationKind, scenario: Scenario): Promise<C
         (node) =>
           state.nodeIndex.volumesOn(node).size > 0 || waits.some((one) => one.node === node),
       )
+
     points.push({
       stored: cluster.save(),
       operation: name,
@@ -69,6 +72,7 @@ async function checkpointsOf(kind: OperationKind, scenario: Scenario): Promise<C
       nodes,
     })
   } while (!steps.next().done && state.operations.get(name)!.phase === 'Running')
+
   expect(state.operations.get(name)!.phase).toMatch(/Succeeded|Running/)
   return points.filter(
     ({ stage, step }) =>
@@ -78,19 +82,24 @@ async function checkpointsOf(kind: OperationKind, scenario: Scenario): Promise<C
 
 function* faultsAt({ nodes, step }: Checkpoint): Generator<Fault> {
   // A late return checks the state before it, too.
-  for (const [index, node] of nodes.entries())
-    for (const fate of FATES)
-      for (const cancels of [false, true])
+  for (const [index, node] of nodes.entries()) {
+    for (const fate of FATES) {
+      for (const cancels of [false, true]) {
         for (const changesLeader of IS_FULL
           ? [false, true]
-          : [(index + step + Number(cancels)) % 2 === 0])
+          : [(index + step + Number(cancels)) % 2 === 0]) {
           if (IS_FULL || fate !== 'stays offline') yield { node, fate, cancels, changesLeader }
+        }
+      }
+    }
+  }
 }
 
 /** A VM whose only replica is on the node has to be deleted first. */
 function deleteNode({ attempt, run }: ModelCluster, node: string): void {
   const refusal = attempt('LoseNode', { node, acceptDataLoss: true })
   if (!refusal) return
+
   expect(refusal.message).toContain(`VM "web" uses volume "v", which is on node "${node}" only`)
   run('DeleteVirtualMachine', 'web', { name: 'web', force: true, keepVolumes: true })
   run('LoseNode', node, { node, acceptDataLoss: true })
@@ -102,29 +111,39 @@ async function runFault(
 ): Promise<void> {
   let cluster = loadCluster(stored, check)
   cluster.run('SetNodePhase', node, { node, phase: 'Offline', reason: 'no heartbeat' })
+
   const refusal = cancels && cluster.attempt('CancelOperation', { name: operation })
   if (refusal) expect(refusal.code).toBe('FAILED_PRECONDITION')
+
   cluster.settle()
   if (changesLeader) cluster = loadCluster(cluster.save(), check)
+
   const { state } = cluster
+
   const recover = (): void => {
     cluster.wait(60)
+
     // Two votes have no quorum, so only an administrator can tell that a writer has stopped.
     const needsFencing = [...state.volumes.values()].some(
       (volume) => volume.status.attachments?.[0]?.node === node && !needsQuorum(state, volume),
     )
     if (needsFencing && !cluster.attempt('ConfirmNodeOff', { node, why: '' })) cluster.settle()
+
     // A wait that has only just begun needs time to count as stalled.
     if (state.runningOperations().length > 0) cluster.wait(60)
+
     expectRecovered(state)
   }
+
   if (fate === 'is deleted') deleteNode(cluster, node)
   if (fate !== 'returns soon') recover()
   if (fate === 'is deleted') expect(state.nodes.has(node)).toBe(false)
   if (!fate.startsWith('returns')) return
+
   await cluster.script(`drbd ${node} ${state.nodes.get(node)!.status.replication!.quorum ? 9 : 8}`)
   cluster.settle()
   recover()
+
   const replicas = [...state.volumes.values()].flatMap(({ status }) => status.replicas)
   expect(replicas.filter(({ phase }) => phase !== 'Ready')).toEqual([])
 }
@@ -136,23 +155,30 @@ describe.each(OPERATION_KINDS)('%s', (kind) => {
 
   it.each(named)('survives the loss of any node: %s', { timeout }, async (_, scenario) => {
     const failures: string[] = []
-    for (const point of await checkpointsOf(kind, scenario))
-      for (const fault of faultsAt(point))
+    for (const point of await checkpointsOf(kind, scenario)) {
+      for (const fault of faultsAt(point)) {
         await runFault(point, fault).catch((error: Error) => {
           failures.push(
             `step ${point.step} (${point.stage}), ${JSON.stringify(fault)}: ${error.message}`,
           )
         })
+      }
+    }
+
     expect(failures).toEqual([])
   })
 
   it('has a scenario for every stage', async () => {
     const { stages } = OPERATION_TYPES[kind]
     const reached: string[] = []
+
     // Drains and rebalances share one state machine.
-    for (const other of OPERATION_KINDS.filter((one) => OPERATION_TYPES[one].stages === stages))
-      for (const scenario of SCENARIOS[other])
+    for (const other of OPERATION_KINDS.filter((one) => OPERATION_TYPES[one].stages === stages)) {
+      for (const scenario of SCENARIOS[other]) {
         reached.push(...(await checkpointsOf(other, scenario)).map(({ stage }) => stage))
+      }
+    }
+
     const active = Object.keys(stages).filter((stage) => Object.keys(stages[stage]!).length > 0)
     expect(new Set(reached)).toEqual(new Set(active))
   })

@@ -52,6 +52,7 @@ it.each(CASES)(
       if (command.stamp.actor.startsWith('user/')) {
         const { snapshots = [], volumes = [] } =
           decide(state, { ...command, dryRun: true }).outcome.deletions ?? {}
+
         for (const name of [...snapshots, ...volumes]) announced.add(name)
       }
 
@@ -65,6 +66,7 @@ it.each(CASES)(
 
     await runSteps(cluster, scenario.start)
     cluster.settle()
+
     for (const name of volumesToSweep(cluster.state)) {
       cluster.decide({
         type: 'SweepSnapshots',

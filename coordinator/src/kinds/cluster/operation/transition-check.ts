@@ -20,6 +20,7 @@ export function createTransitionCheck(
   const before = running.map(
     (operation) => [operation, stageOfOperation(state, operation)] as const,
   )
+
   return () =>
     before.flatMap(([{ kind, meta, subject }, stage]) => {
       const now = state.operations.get(meta.name)!

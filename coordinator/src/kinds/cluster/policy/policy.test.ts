@@ -22,6 +22,7 @@ describe('setting a policy', () => {
   it('counts its versions and says when each was set', () => {
     const world = createWorld()
     set(world, 0, { minFreeDataPercent: 1 })
+
     const now = world.now()
     set(world, 1, { minFreeDataPercent: 2 })
     expect(kept(world)).toEqual([1, 2])
@@ -33,13 +34,15 @@ describe('setting a policy', () => {
   it('is ABORTED if another version came between', () => {
     const world = createWorld()
     set(world, 0, { minFreeDataPercent: 1 })
-    for (const expected of [0, 2])
+
+    for (const expected of [0, 2]) {
       expect(() => set(world, expected, { minFreeDataPercent: 3 })).toThrow(
         expect.objectContaining({
           code: 'ABORTED',
           message: `the policy of cluster has version 1, not ${expected}`,
         }),
       )
+    }
   })
 
   it('changes nothing when it says what holds already, in whatever order', () => {
@@ -51,8 +54,10 @@ describe('setting a policy', () => {
 
   it('keeps the last 20 versions', () => {
     const world = createWorld()
-    for (let version = 0; version < 25; version++)
+    for (let version = 0; version < 25; version++) {
       set(world, version, { minFreeDataPercent: version })
+    }
+
     expect(kept(world)).toEqual(Array.from({ length: 20 }, (_, index) => index + 6))
   })
 

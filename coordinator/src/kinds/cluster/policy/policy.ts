@@ -15,21 +15,27 @@ import { requireFound } from '../../common/lookup.ts'
 export function decideSetPolicy(state: StateView, command: CommandOf<'SetPolicy'>): Decision {
   const { expectedVersion, policy, stamp } = command
   checkPolicy(policy)
-  if (policy.scope === 'StorageClass')
+
+  if (policy.scope === 'StorageClass') {
     requireFound(state.classes.get(policy.name), 'class', policy.name)
+  }
+
   const id = policyId(policy.scope, policy.name)
   const versions = state.policies.get(id)?.versions ?? []
   const newest = versions.at(-1)
   const version = newest?.version ?? 0
-  if (expectedVersion !== version)
+  if (expectedVersion !== version) {
     throw new KeelsonError(
       'ABORTED',
       `the policy of ${id} has version ${version}, not ${expectedVersion}`,
       { details: ['read the policy again and retry with its current version'] },
     )
+  }
+
   const draft = createDraft(state, stamp)
   const next: PlacementPolicy = { ...policy, version: version + 1, updatedAt: stamp.now }
   if (newest && contentOf(newest) === contentOf(next)) return draft.decision({ name: id })
+
   draft.put('policy', id, { versions: [...versions, next].slice(-KEPT_POLICIES) })
   draft.event('Normal', 'PolicySet', `policy/${id}`, `version ${next.version}`)
   return draft.decision({ name: id })

@@ -38,10 +38,12 @@ export function decideJudgeHardware(
     const node = state.nodes.get(name)
     const next = node && judged(state, node, stamp.now)
     if (!next || next === node) continue
+
     draft.put('node', name, next)
     tell(draft, [node, next], CONFORMANT, ['HardwareDeviates', 'HardwareConforms'])
     tell(draft, [node, next], SOUND_CONDITION, ['NodeUnsound', 'NodeSound'])
   }
+
   return draft.decision({ name: '' })
 }
 
@@ -54,6 +56,7 @@ function tell(
 ): void {
   const [old, now] = [before, after].map((node) => conditionOf(node, type))
   if (!now || now.message === old?.message) return
+
   const subject = `node/${after.meta.name}`
   if (now.status === 'False') draft.event('Warning', reasons[0], subject, now.message)
   if (now.status === 'True') draft.event('Normal', reasons[1], subject, now.message)
@@ -88,11 +91,13 @@ function withSoundness(state: StateView, node: Node, now: number): Node {
   const failing = (health?.memoryModules ?? []).filter(isFailing)
   const isKnown = conditions.some(({ type }) => type === SOUND_CONDITION)
   if (!health || (failing.length === 0 && !isKnown)) return node
+
   const told = failing.map((part) => `${memoryPart(part.id)} is ${describeHealth(part)}`)
   const found =
     failing.length === 0
       ? ({ status: 'True', reason: 'MemorySound', message: 'its memory is healthy' } as const)
       : ({ status: 'False', reason: 'MemoryFailing', message: told.join('; ') } as const)
+
   const next = setCondition(conditions, { type: SOUND_CONDITION, ...found }, now)
   return next === conditions ? node : { ...node, status: { ...node.status, conditions: next } }
 }
@@ -103,15 +108,19 @@ function compared(state: StateView, node: Node, now: number): Node {
   const { profile: name } = node.spec
   if (name === '') {
     if (!conditionOf(node, CONFORMANT) && !before) return node
+
     const others = conditions.filter(({ type }) => type !== CONFORMANT)
     return { ...node, status: { ...status, conditions: others } }
   }
+
   const sections = state.inventory
     .idsWithPrefix(`${node.meta.name}/`)
     .map((id) => state.inventory.get(id)!)
+
   const profile = resolved(state, name)
   const found =
     profile instanceof KeelsonError ? unknown(errorChain(profile)) : verdict(profile, sections)
+
   const reserve = profile instanceof KeelsonError ? undefined : profile.spec.reserve
   const allocatable = reserve && leftFor(node, reserve, sections)
   const next = setCondition(conditions, { type: CONFORMANT, ...found }, now)
@@ -140,16 +149,21 @@ function unknown(message: string): Verdict {
 function verdict(profile: ResolvedProfile, sections: readonly HardwareSection[]): Verdict {
   const { name } = profile
   if (sections.length === 0) return unknown('the node has not reported its hardware yet')
+
   const deviations = findProfileDeviations(profile, sections).filter(
     ({ severity }) => severity !== 'info',
   )
-  if (deviations.length === 0)
+  if (deviations.length === 0) {
     return { status: 'True', reason: 'AsDeclared', message: `conforms to profile ${name}` }
+  }
+
   const told = deviations
     .slice(0, TOLD)
     .map(({ actual, expected, fact }) => `${fact} is ${actual}, expected ${expected}`)
+
   const more = deviations.length - told.length
   if (more > 0) told.push(`and ${more} more`)
+
   const isBlocked = deviations.some(({ severity }) => severity === 'block')
   return {
     status: 'False',
@@ -165,6 +179,7 @@ function leftFor(
   sections: readonly HardwareSection[],
 ): NodeResources | undefined {
   if (!capacity) return undefined
+
   const section = sections.find(({ name }) => name === 'memory')
   const pages = section?.name === 'memory' ? (section.facts?.hugePages ?? []) : []
   const pagedBytes = pages.reduce((sum, { pageBytes, total }) => sum + pageBytes * total, 0)

@@ -34,7 +34,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const profile = defineKind({
   resource: hardwareProfiles,
   decisions: {

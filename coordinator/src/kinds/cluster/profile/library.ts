@@ -16,6 +16,7 @@ export function adoptedProfiles(
 ): readonly AdoptedProfile[] {
   const spec = name === undefined ? undefined : library.get(name)
   if (name === undefined || spec === undefined) return []
+
   const uid = admission.uuid()
   return [{ name, spec, uid }, ...adoptedProfiles(admission, library, spec.extends)]
 }

@@ -12,6 +12,7 @@ const STRICT: HardwareProfileSpec = {
   expect: { 'memory.installedBytes': { is: '64GiB', severity: 'block' } },
   reserve: { cpus: 1, memory: '4GiB' },
 }
+
 const adopted = [{ name: 'base', spec: BASE, uid: 'of base' }]
 
 function memory(gib: number): HardwareSection {
@@ -21,12 +22,14 @@ function memory(gib: number): HardwareSection {
     emptySlots: [],
     hugePages: [{ pageBytes: GIB, total: 2 }],
   }
+
   const meta = { collectMs: 1, status: 'OK', gaps: [], collectedAt: 0, sha256: `${gib}` } as const
   return { name: 'memory', meta: { name: 'memory', ...meta }, facts }
 }
 
 const create = (world: World, name: string, spec: HardwareProfileSpec) =>
   world.run('CreateHardwareProfile', name, { name, labels: {}, spec, adopted })
+
 const name = (world: World, profile: string) =>
   world.run('UpdateNode', NODE, {
     node: NODE,
@@ -35,6 +38,7 @@ const name = (world: World, profile: string) =>
     profile,
     adopted,
   })
+
 const report = (world: World, gib: number) =>
   world.run('RecordInventory', NODE, { node: NODE, sections: [memory(gib)] })
 
@@ -61,9 +65,11 @@ describe('a host that names a profile', () => {
         'expected 64 GiB',
     )
     judge(world)
+
     const told = [...world.state.events.values()].filter(({ reason }) =>
       /^Hardware(Conforms|Deviates)/.test(reason),
     )
+
     expect(told.map(({ reason, type }) => `${type} ${reason}`)).toEqual([
       'Normal HardwareConforms',
       'Warning HardwareDeviates',
@@ -73,6 +79,7 @@ describe('a host that names a profile', () => {
   it('keeps its reserve from machines, and gives it back without a profile', () => {
     const world = createPopulatedWorld()
     create(world, 'strict', STRICT)
+
     const { capacity } = world.state.nodes.get(NODE)!.status
     name(world, 'strict')
     report(world, 64)
@@ -90,6 +97,7 @@ describe('a host that names a profile', () => {
     const { state } = createPopulatedWorld()
     const looked = (kind: 'inventory' | 'node' | 'hardwareProfile' | 'volume', id: string) =>
       nodesToRecheck(state, { kind, id })
+
     expect(looked('inventory', 'n1/cpu')).toEqual(['n1'])
     expect(looked('node', 'n1')).toEqual(['n1'])
     expect(looked('volume', 'n1')).toEqual([])
@@ -129,6 +137,7 @@ describe('a profile', () => {
   it('counts its versions, and refuses a change of what somebody else changed', () => {
     const world = createPopulatedWorld()
     create(world, 'strict', STRICT)
+
     const read = world.state.hardwareProfiles.get('strict')!.meta.resourceVersion
     const update = (spec: HardwareProfileSpec) =>
       world.run('UpdateHardwareProfile', 'strict', {
@@ -137,6 +146,7 @@ describe('a profile', () => {
         adopted,
         expectedResourceVersion: read,
       })
+
     update({ extends: 'base' })
     expect(world.state.hardwareProfiles.get('strict')!.meta.generation).toBe(2)
     expect(() => update(STRICT)).toThrow(expect.objectContaining({ code: 'ABORTED' }))
@@ -146,6 +156,7 @@ describe('a profile', () => {
     const world = createPopulatedWorld()
     create(world, 'roles', { disks: { data: { transport: 'NVME' } } })
     create(world, 'user', { extends: 'roles', expect: { 'disks.data.count': 8 } })
+
     const update = (spec: HardwareProfileSpec) =>
       world.run('UpdateHardwareProfile', 'roles', {
         name: 'roles',
@@ -153,6 +164,7 @@ describe('a profile', () => {
         adopted: [],
         expectedResourceVersion: 0,
       })
+
     expect(() => update({})).toThrow('profile "user" refers to roles that it does not define')
     expect(() => update({ extends: 'user' })).toThrow('extends itself')
   })
@@ -161,8 +173,10 @@ describe('a profile', () => {
     const world = createPopulatedWorld()
     create(world, 'strict', STRICT)
     name(world, 'strict')
+
     const remove = (profile: string) =>
       world.run('DeleteHardwareProfile', profile, { name: profile })
+
     expect(() => remove('base')).toThrow('used by 0 nodes and 1 profiles')
     expect(() => remove('strict')).toThrow('used by 1 nodes and 0 profiles')
     name(world, '')
@@ -174,6 +188,7 @@ describe('a profile', () => {
 
 it('a host whose memory is failing gets nothing new, whatever its profile', () => {
   const world = createPopulatedWorld()
+
   const health = (verdict: 'OK' | 'FAILING') => {
     const reasons = verdict === 'OK' ? [] : [{ code: 'x', message: 'it had an uncorrected error' }]
     const meta = { name: 'health', collectMs: 1, status: 'OK', gaps: [], collectedAt: 0 } as const
@@ -184,6 +199,7 @@ it('a host whose memory is failing gets nothing new, whatever its profile', () =
     judge(world)
     return world.state.nodes.get(NODE)?.status.conditions.find(({ type }) => type === 'Sound')
   }
+
   expect(health('OK')).toBeUndefined()
   expect(health('FAILING')).toMatchObject({
     status: 'False',

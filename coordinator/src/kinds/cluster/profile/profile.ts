@@ -16,10 +16,13 @@ export function decideCreateHardwareProfile(
   const draft = createDraft(state, stamp)
   const existing = state.hardwareProfiles.get(name)
   if (existing) {
-    if (canonicalJson(existing.spec) !== canonicalJson(spec))
+    if (canonicalJson(existing.spec) !== canonicalJson(spec)) {
       refuseConflictingSpec('hardware profile', name, ['the spec differs'])
+    }
+
     return draft.decision({ name })
   }
+
   adoptProfiles(draft, adopted)
   draft.put('hardwareProfile', name, { meta: newMeta(name, labels, stamp), spec })
   resolveProfile(name, (other) => draft.get('hardwareProfile', other)?.spec)
@@ -31,6 +34,7 @@ export function decideCreateHardwareProfile(
 export function adoptProfiles(draft: Draft, adopted: readonly AdoptedProfile[]): void {
   for (const { name, spec, uid } of adopted) {
     if (draft.get('hardwareProfile', name)) continue
+
     draft.put('hardwareProfile', name, { meta: newMeta(name, {}, { ...draft.stamp, uid }), spec })
     draft.event(
       'Normal',
@@ -52,19 +56,26 @@ export function decideUpdateHardwareProfile(
     'hardware profile',
     name,
   )
-  if (expectedResourceVersion !== 0 && expectedResourceVersion !== meta.resourceVersion)
+  if (expectedResourceVersion !== 0 && expectedResourceVersion !== meta.resourceVersion) {
     throw new KeelsonError(
       'ABORTED',
       `hardware profile "${name}" has version ${meta.resourceVersion}, not ${expectedResourceVersion}`,
       { details: ['read the profile again and retry the change'] },
     )
+  }
+
   const draft = createDraft(state, stamp)
   if (canonicalJson(before) === canonicalJson(spec)) return draft.decision({ name })
+
   adoptProfiles(draft, adopted)
+
   const generation = meta.generation + 1
   draft.put('hardwareProfile', name, { meta: { ...meta, generation }, spec })
-  for (const other of state.hardwareProfiles.sortedIds())
+
+  for (const other of state.hardwareProfiles.sortedIds()) {
     resolveProfile(other, (one) => draft.get('hardwareProfile', one)?.spec)
+  }
+
   draft.event('Normal', 'HardwareProfileUpdated', `profile/${name}`, `version ${generation}`)
   return draft.decision({ name })
 }
@@ -76,14 +87,17 @@ export function decideDeleteHardwareProfile(
 ): Decision {
   const { name, stamp } = command
   requireFound(state.hardwareProfiles.get(name), 'hardware profile', name)
+
   const nodes = [...state.nodes.values()].filter(({ spec }) => spec.profile === name)
   const extending = [...state.hardwareProfiles.values()].filter(({ spec }) => spec.extends === name)
-  if (nodes.length + extending.length > 0)
+  if (nodes.length + extending.length > 0) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `hardware profile "${name}" is used by ${nodes.length} nodes and ${extending.length} profiles`,
       { reason: 'in-use', details: [...nodes, ...extending].slice(0, 20).map(nameOf) },
     )
+  }
+
   const draft = createDraft(state, stamp)
   draft.remove('hardwareProfile', name)
   draft.event('Normal', 'HardwareProfileDeleted', `profile/${name}`, 'deleted')

@@ -16,6 +16,7 @@ const LIMITS: RebalanceLimits = {
     { startMinute: 12 * 60, endMinute: 13 * 60, bandwidthBytesPerSecond: 0 },
   ],
 }
+
 const FREE: RebalanceLimits = { ...LIMITS, bandwidthBytesPerSecond: 0, windows: [] }
 
 describe('the bandwidth at a time of day', () => {
@@ -28,6 +29,7 @@ describe('the bandwidth at a time of day', () => {
     [day(22), 100],
     [day(24), 100],
   ]
+
   it.each(cases)('%i: %i MiB/s', (time, mib) => {
     expect(bandwidthAt(LIMITS, time)).toBe(mib * MIB)
   })
@@ -50,6 +52,7 @@ describe('paying off', () => {
     ['not in a window that allows none', day(11, 59), day(12, 30), 1000, 400],
     ['again after it', day(12, 30), day(13, 1), 1000, 400],
   ]
+
   it.each(cases)('%s', (_name, from, to, mib, left) => {
     expect(remainingDebt({ bytes: mib * MIB, at: from }, LIMITS, to)).toEqual({
       bytes: left * MIB,

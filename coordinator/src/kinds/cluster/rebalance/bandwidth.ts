@@ -39,5 +39,6 @@ export function remainingDebt(
     bytes -= (bandwidthAt(limits, at) * (end - at)) / 1000
     at = end
   }
+
   return { bytes: Math.max(0, bytes), at: now }
 }

@@ -27,9 +27,12 @@ export function drainPlanId(emptied: DrainTarget): string {
 
 /** What a rebalance empties; undefined for one that does something else. */
 export function drainTargetOf({ plan }: Pick<RebalanceRecord, 'plan'>): DrainTarget | undefined {
-  if (plan.id.startsWith(MAINTENANCE_PREFIX))
+  if (plan.id.startsWith(MAINTENANCE_PREFIX)) {
     return { node: plan.id.slice(MAINTENANCE_PREFIX.length), vmsOnly: true }
+  }
+
   if (!plan.id.startsWith(PREFIX)) return undefined
+
   const [node = '', pool] = plan.id.slice(PREFIX.length).split('/')
   return { node, pool }
 }
@@ -56,20 +59,24 @@ export function workloadsOn(
     })
     .map((name) => `vm/${name}`)
   if (vmsOnly) return vms.sort()
+
   const withReplica = [...state.nodeIndex.volumesOn(node)].filter((name) =>
     state.volumes.get(name)?.status.replicas.some((replica) => {
       if (replica.node !== node || replica.phase === 'Deleting') return false
       return pool === undefined || (isDiskful(replica) && replica.pool === pool)
     }),
   )
+
   const withSnapshot = [...state.nodeIndex.snapshotsOn(node)].flatMap((name) => {
     const snapshot = state.snapshots.get(name)!
     const copy = isHidden(name) || isExpendable(snapshot) ? undefined : copyOn(snapshot, node)
     return copy && (pool === undefined || copy.pool === pool) ? snapshot.spec.volume : []
   })
+
   const volumes = [...new Set([...withReplica, ...withSnapshot])]
     .filter((name) => !isImageCopy(name) && !isScratchVolume(state.volumes.get(name)!.meta))
     .map((name) => `volume/${name}`)
+
   return [...vms.sort(), ...volumes.sort()]
 }
 
@@ -86,11 +93,14 @@ export function unreleasedVm(state: StateView, record: RebalanceRecord): string 
     .find((name) => {
       const status = state.virtualMachines.get(name)?.status
       if (!status || [status.node, status.targetNode].includes(node)) return false
-      if (!vmsOnly)
+
+      if (!vmsOnly) {
         return (
           isAssigned(state, name, node) &&
           status.disks.some(({ volume }) => hasClientOn(state, volume, node))
         )
+      }
+
       if (isAssigned(state, name, node)) return true
       return status.disks.some(({ volume }) => awaitsDemotion(state, volume, node))
     })
@@ -117,11 +127,13 @@ export function describeRemaining(
 ): { readonly isEmpty: boolean; readonly message: string } {
   const name = drainTargetName(emptied)
   const left = workloadsOn(state, emptied)
-  if (left.length === 0)
+  if (left.length === 0) {
     return {
       isEmpty: true,
       message: emptied.vmsOnly ? `${name} has no VMs left` : `${name} is empty`,
     }
+  }
+
   const why = new Map(plan.moves.map(({ subject }, index) => [subject, moves[index]?.message]))
   return {
     isEmpty: false,
@@ -138,6 +150,7 @@ export function summarizeBlockers(
     const reason = reasonOf(thing)
     return reason ? `${thing}: ${reason}` : thing
   })
+
   const more = things.length > told.length ? `; and ${things.length - told.length} more` : ''
   return `${told.join('; ')}${more}`
 }

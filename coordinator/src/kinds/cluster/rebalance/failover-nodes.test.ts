@@ -16,6 +16,7 @@ const POLICY: PlacementPolicy = {
   weights: {},
   guarantees: [{ failureDomain: '', losses: 1, mode: 'Enforce' }],
 }
+
 const NO_LIMITS = {
   movesPerNode: 0,
   movesPerDomain: 0,
@@ -25,18 +26,21 @@ const NO_LIMITS = {
 }
 
 function reportAll(world: World): void {
-  for (const node of world.state.nodes.sortedIds())
+  for (const node of world.state.nodes.sortedIds()) {
     world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
+  }
 }
 
 /** A machine that must run beside its data, with its standby beside the other replica. */
 function createWorld(): World {
   const world = createPopulatedWorld()
   world.run('SetPolicy', 'policy', { policy: POLICY, expectedVersion: 0 })
+
   const spec = vmSpec({
     disks: [newDisk('web', 'root', { sizeBytes: GIB, replicas: 2 })],
     volumeLocality: 'Required',
   })
+
   world.run('CreateVirtualMachine', 'web', {
     name: 'web',
     labels: {},
@@ -61,6 +65,7 @@ describe('the standby of a machine', () => {
     const world = createWorld()
     const { node, standbyNode } = world.state.virtualMachines.get('web')!.status
     expect([node, standbyNode].sort()).toEqual(nodesOf(world))
+
     const { replicas } = world.state.volumes.get('web-root')!.status
     const free = (name: string) => replicas.every((replica) => replica.node !== name)
     const toNode = world.state.nodes.sortedIds().find(free)!
@@ -88,11 +93,13 @@ describe('the standby of a machine', () => {
         },
       ],
     }
+
     const { operation = '' } = world.run('ApplyRebalance', 'plan', { plan, limits: NO_LIMITS })
     for (let round = 0; round < 3; round++) {
       world.run('AdvanceRebalance', operation, { operation })
       reportAll(world)
     }
+
     expect(nodesOf(world)).toEqual([node, toNode].sort())
     expect(world.state.rebalances.get(operation)?.phase).toBe('Done')
     expect(world.state.virtualMachines.get('web')!.status).toMatchObject({

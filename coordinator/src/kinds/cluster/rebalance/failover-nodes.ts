@@ -31,8 +31,10 @@ export function moveStandbys(draft: Draft, { fromNode, ...move }: Move): void {
   for (const name of names) {
     const vm = draft.get('virtualMachine', name)
     if (vm?.status.standbyNode !== fromNode) continue
+
     const placement = placeExistingVm(state, vm, { nodes: [vm.status.node] }, false)
     if (placement.node === '' || placement.standbyNode === fromNode) continue
+
     draft.put('virtualMachine', name, withPlacement(state, vm, placement, stamp.now))
   }
 }
@@ -54,13 +56,16 @@ export function decideAssignStandbys(
   for (const { vm: name, standbyNode } of settled.standbys) {
     const before = state.virtualMachines.get(name)
     if (!before) continue
+
     const moved = { ...before, status: { ...before.status, standbyNode } }
     const broken = standbyNode === '' && isCovered(state, before)
     if (broken && !isBroken(before)) without.push(name)
+
     const told = broken ? withoutStandby(moved, stamp.now) : moved
     const after = withDerivedStatus(state, told, stamp.now)
     if (!sameData(after, before)) draft.put('virtualMachine', name, after)
   }
+
   if (without.length > 0) {
     const named = without.slice(0, MOST_NAMED).join(', ')
     const more = without.length > MOST_NAMED ? ` and ${without.length - MOST_NAMED} more` : ''
@@ -69,6 +74,7 @@ export function decideAssignStandbys(
     const message = `${without.length} ${have} no failover node: ${named}${more}; ${why}`
     draft.event('Warning', 'GuaranteeBroken', `policy/${policyId('Cluster', '')}`, message)
   }
+
   return draft.decision({ name: '' })
 }
 
@@ -86,6 +92,7 @@ function withoutStandby(vm: VirtualMachine, now: number): VirtualMachine {
     reason: 'NoStandby',
     message: 'no node in another failure domain has failover capacity for it',
   }
+
   const conditions = setCondition(vm.status.conditions, broken, now)
   return { ...vm, status: { ...vm.status, conditions } }
 }

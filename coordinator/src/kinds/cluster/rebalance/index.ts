@@ -21,7 +21,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const rebalance = defineKind({
   decisions: {
     AssignStandbys: decideAssignStandbys,

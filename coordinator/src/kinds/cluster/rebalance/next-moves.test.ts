@@ -28,13 +28,17 @@ function world(places: Readonly<Record<string, readonly string[]>>): World {
       nodes,
       sourceSnapshot: '',
     }
+
     made.run('CreateVolume', name, { name, labels: {}, spec })
     const volume = made.state.volumes.get(name)!
     const free = { ...volume, spec: { ...spec, nodes: [] } }
     made.state.apply([{ kind: 'volume', id: name, value: free }], made.state.revision + 1)
   }
-  for (const node of made.state.nodes.sortedIds())
+
+  for (const node of made.state.nodes.sortedIds()) {
     made.run('RecordObserved', node, { node, observed: convergedReport(made.state, node) })
+  }
+
   return made
 }
 
@@ -106,6 +110,7 @@ describe('the order of moves', () => {
     ['nor what failed', ['Failed', 'Waiting', 'Done'], ['2 starts']],
     ['what runs does', ['Running', 'Waiting', 'Done'], ['2 waits: waits for move 1']],
   ]
+
   it.each(cases)('%s', (_name, phases, expected) => {
     expect(fates(world(TWO), rebalance(chain, {}, phases))).toEqual(expected)
   })
@@ -147,6 +152,7 @@ describe('limits', () => {
       ),
     ],
   ]
+
   it.each(cases)('%s', (_name, limits, expected) => {
     const record = rebalance(both, { limits: { ...FREE, ...limits } })
     expect(fates(world(TWO), record)).toEqual(expected)
@@ -192,6 +198,7 @@ describe('what has become pointless is skipped', () => {
     ],
     ['nobody makes it', move(1, 'a', { kind: 'AddReplica' }), 'a rebalance adds no replicas'],
   ]
+
   it.each(cases)('%s', (_name, one, why) => {
     expect(fates(world(TWO), rebalance([one]))).toEqual([`1 is skipped: ${why}`])
   })

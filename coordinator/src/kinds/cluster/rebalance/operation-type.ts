@@ -25,6 +25,7 @@ export function endDrain(draft: Draft, subject: string, end: OperationEnd, messa
   const drain = runningOperation(draft, kind, subject)
   const record = drain && rebalanceOperation.find(draft, drain)
   if (!record) return
+
   rebalanceOperation.put(draft, withoutWaiting(draft, record))
   endOperation(draft, drain, end, message)
 }
@@ -34,6 +35,7 @@ function withoutWaiting({ stamp }: Draft, record: RebalanceRecord): RebalanceRec
   const moves = record.moves.map((status) =>
     status.phase === 'Waiting' ? { ...status, phase: 'Skipped' as const, message } : status,
   )
+
   const { eviction: _, ...others } = record
   return { ...others, phase: 'Done', moves }
 }
@@ -70,7 +72,7 @@ export const rebalanceOperation: OperationType<
   },
   claims(record) {
     const emptied = drainTargetOf(record)
-    if (!emptied)
+    if (!emptied) {
       return [
         {
           subject: 'cluster',
@@ -78,6 +80,8 @@ export const rebalanceOperation: OperationType<
           description: `rebalance "${record.operation}" is in progress`,
         },
       ]
+    }
+
     const subject = `${emptied.pool === undefined ? 'node' : 'pool'}/${drainTargetName(emptied)}`
     return [{ subject, activity: 'running-plan', description: 'it is already being drained' }]
   },
@@ -94,15 +98,15 @@ export const rebalanceOperation: OperationType<
 /** A drain is a plan that empties a node. */
 export const nodeDrain: typeof rebalanceOperation = { ...rebalanceOperation, kind: 'NodeDrain' }
 
-/** The drain of one pool. */
 export const poolDrain: typeof rebalanceOperation = { ...rebalanceOperation, kind: 'PoolDrain' }
 
 function waitingFor(state: StateView, record: RebalanceRecord): readonly Wait[] {
   const { eviction, moves, operation, phase, plan } = record
   const node = drainTargetOf(record)?.node
   if (eviction && node) return [{ reason: `the pods to leave ${node}`, node }]
+
   const expectedMs = Number.POSITIVE_INFINITY
-  if (phase === 'Paused')
+  if (phase === 'Paused') {
     return [
       {
         reason: 'the plan to be resumed',
@@ -110,14 +114,19 @@ function waitingFor(state: StateView, record: RebalanceRecord): readonly Wait[] 
         expectedMs,
       },
     ]
+  }
+
   const subjectsIn = (wanted: MoveStatus['phase']): string[] =>
     plan.moves.filter((_, index) => moves[index]?.phase === wanted).map(({ subject }) => subject)
+
   const subjects = [...subjectsIn('Running'), ...subjectsIn('Waiting').slice(0, 1)]
   const vm = subjects.length === 0 && unreleasedVm(state, record)
   if (vm && node) return [{ reason: `${node} to release the volumes of VM "${vm}"`, node }]
+
   const children = subjects.flatMap((subject) =>
     waitsOfChild(claimsOn(state, subject)[0]?.operation),
   )
+
   const next = plan.moves.find((_, index) => moves[index]?.phase === 'Waiting')
   const ahead = next && children.length === 0 ? movesAhead(state, record, next) : []
   const report = next && awaitedReport(state, next)
@@ -137,10 +146,12 @@ function onNodeLost(
 ): Reaction<RebalanceRecord> {
   const isOver = drainTargetOf(record)?.node === node && (cause === 'deleted' || record.eviction)
   if (!isOver) return { action: 'wait' }
+
   const ended = withoutWaiting(draft, record)
   const moves = ended.moves.map(
     (move): MoveStatus => (move.phase === 'Running' ? { ...move, phase: 'Failed', message } : move),
   )
+
   return { action: 'fail', record: { ...ended, moves }, message }
 }
 
@@ -153,14 +164,17 @@ function over(isReached: boolean): Step<RebalanceRecord> {
   return ({ state }, record) => {
     const { moves } = record
     if (moves.some(({ phase }) => phase === 'Running' || phase === 'Waiting')) return undefined
+
     const emptied = drainTargetOf(record)
     if ((isReached || !emptied?.vmsOnly) && unreleasedVm(state, record)) return undefined
+
     const { isEmpty, message } = emptied
       ? describeRemaining(state, record, emptied)
       : {
           isEmpty: moves.every(({ phase }) => phase !== 'Failed'),
           message: summarizeRebalance(record),
         }
+
     return isEmpty === isReached ? [{ ...record, phase: 'Done' }, message] : undefined
   }
 }

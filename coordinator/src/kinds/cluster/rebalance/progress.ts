@@ -24,6 +24,7 @@ export function putRebalance(draft: Draft, record: RebalanceRecord): void {
 export function recordRebalanceProgress(draft: Draft, record: RebalanceRecord): void {
   const operation = draft.get('operation', record.operation)
   if (operation?.phase !== 'Running') return
+
   const { doneShare, leftBytes } = progressOf(draft, record)
   const progressPercent = Math.floor(doneShare * 100)
   const told = record.eviction
@@ -31,6 +32,7 @@ export function recordRebalanceProgress(draft: Draft, record: RebalanceRecord): 
     : `${record.phase}: ${summarizeRebalance(record)}`
   // The remaining bytes are updated once per percent, not on every report.
   if (operation.progressPercent === progressPercent && operation.message.startsWith(told)) return
+
   // A user waiting for a drain wants to know how long it will take.
   const copies = drainTargetOf(record) && !record.eviction
   const message = copies ? `${told}; ${formatSize(leftBytes)} left to copy` : told
@@ -57,6 +59,7 @@ function progressOf(
     if (phase === 'Running') done += weight * copiedShare(draft, move)
     else if (phase !== 'Waiting') done += weight
   }
+
   const leftBytes = plan.copiedBytes > 0 ? Math.round(all - done) : 0
   return { doneShare: all === 0 ? 0 : done / all, leftBytes }
 }
@@ -71,6 +74,7 @@ function copiedShare(draft: Draft, move: Move): number {
 export function summarizeRebalance({ moves }: RebalanceRecord): string {
   const count = (phase: MoveStatus['phase']) =>
     moves.filter((status) => status.phase === phase).length
+
   const copied = moves.reduce((bytes, status) => bytes + status.copiedBytes, 0)
   const parts = [
     `${count('Done')} of ${moves.length} moves done (${formatSize(copied)} copied)`,
@@ -80,5 +84,6 @@ export function summarizeRebalance({ moves }: RebalanceRecord): string {
       [count('Failed'), 'failed'] as const,
     ].flatMap(([number, word]) => (number > 0 ? `${number} ${word}` : [])),
   ]
+
   return parts.join(', ')
 }

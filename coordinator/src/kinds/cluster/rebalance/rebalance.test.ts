@@ -59,9 +59,11 @@ function createCluster() {
       const stamp = world.stamp(`request ${++requests}`)
       const command = { type, stamp, ...fields } as unknown as Command
       world.advance(1_000)
+
       try {
         const { writes } = decide(state, command)
         if (writes.length > 0) state.apply(writes, state.revision + 1)
+
         expect(checkInvariants(state), `after ${type}`).toEqual([])
         return writes.length > 0
       } catch (error) {
@@ -71,13 +73,15 @@ function createCluster() {
     },
     restart() {
       const next = createClusterState()
-      for (const kind of RECORD_KINDS)
+      for (const kind of RECORD_KINDS) {
         for (const id of state.table(kind).sortedIds()) {
           const text = RECORD_SCHEMAS.encode({ kind, value: state.table(kind).get(id) }, 1)
           const value = RECORD_SCHEMAS.decode(kind, id, text)
           const revision = 'meta' in value ? (value.meta as ObjectMeta).resourceVersion : 0
           next.apply([{ kind, id, value } as Write], revision)
         }
+      }
+
       next.apply([], state.revision)
       state = next
     },
@@ -90,10 +94,12 @@ function createCluster() {
     },
     /** As the controller does it. */
     advance() {
-      for (const operation of state.rebalances.sortedIds())
+      for (const operation of state.rebalances.sortedIds()) {
         while (cluster.submit('AdvanceRebalance', { operation })) expect(heldLimits(state)).toBe('')
+      }
     },
   }
+
   return cluster
 }
 
@@ -106,6 +112,7 @@ function heldLimits(state: ClusterState): string {
     const joining = status.replicas.find(({ node }) => node === status.move?.toNode)
     // A vote that finds another host copies nothing, and no limit is about it.
     if (joining?.role === 'TieBreaker') continue
+
     for (const node of status.move ? [status.move.fromNode, status.move.toNode] : []) {
       counts.set(node, (counts.get(node) ?? 0) + 1)
       const ours = [...state.rebalances.values()].some(({ moves, plan }) =>
@@ -117,6 +124,7 @@ function heldLimits(state: ClusterState): string {
       if (ours && counts.get(node)! > 1) return `${node} has ${counts.get(node)} moves`
     }
   }
+
   return ''
 }
 
@@ -187,6 +195,7 @@ function populated(): Cluster {
     const spec = { sizeBytes: GIB, storageClass, pool: '', replicas: 2, nodes: [] }
     cluster.submit('CreateVolume', { name, labels: {}, spec: { ...spec, sourceSnapshot: '' } })
   }
+
   for (const one of cluster.state.nodes.sortedIds()) cluster.report(one)
   return cluster
 }
@@ -194,6 +203,7 @@ function populated(): Cluster {
 function perform(cluster: Cluster, step: Action): void {
   const { state } = cluster
   const running = state.runningOperation('Rebalance', 'cluster')?.meta.name ?? 'none'
+
   switch (step.does) {
     case 'advance':
       return cluster.advance()
@@ -209,6 +219,7 @@ function perform(cluster: Cluster, step: Action): void {
         sizeBytes: 0,
         message: 'it went wrong',
       }))
+
       const observed = reportOf({ ...honest, replicas })
       return void cluster.submit('RecordObserved', { node: step.node, observed })
     }
@@ -262,6 +273,7 @@ function planOf(state: ClusterState, { moves: draws }: Actions['apply']) {
       after: after.filter((number) => number >= 1 && number <= index),
     }
   })
+
   return {
     id: 'plan',
     objective: 'Spread' as const,
@@ -279,6 +291,7 @@ function copies(state: ClusterState): Map<string, number> {
   const stay = [...state.volumes.values()].filter(
     ({ meta }) => meta.deletionRequestedAt === undefined,
   )
+
   return new Map(
     stay.map(({ meta, status }) => [
       meta.uid,
@@ -294,13 +307,18 @@ describe('whatever happens while a rebalance is carried out', () => {
         const cluster = populated()
         for (const step of actions) {
           perform(cluster, step)
-          for (const [uid, count] of copies(cluster.state))
+
+          for (const [uid, count] of copies(cluster.state)) {
             expect(count, uid).toBeGreaterThanOrEqual(2)
+          }
+
           for (const { meta, spec, status } of cluster.state.volumes.values()) {
             if (spec.storageClass !== 'different' || status.move) continue
+
             const kept = status.replicas.filter(
               (replica) => isDiskful(replica) && replica.phase !== 'Deleting',
             )
+
             const racks = kept.map(({ node: name }) => rackOf(cluster.state, name))
             expect(new Set(racks).size, `racks of ${meta.name}`).toBe(kept.length)
           }
@@ -316,19 +334,24 @@ describe('whatever happens while a rebalance is carried out', () => {
         const cluster = populated()
         for (const step of actions) perform(cluster, step)
         cluster.submit('ResumeRebalance', { operation: '' })
+
         for (let round = 0; round < 24; round++) {
           for (const one of cluster.state.nodes.sortedIds()) cluster.report(one)
           cluster.advance()
         }
+
         for (const { moves, operation, phase } of cluster.state.rebalances.values()) {
           expect(phase, operation).toBe('Done')
+
           for (const status of moves) {
             expect(['Done', 'Skipped', 'Failed']).toContain(status.phase)
             if (status.phase !== 'Done') expect(status.message).not.toBe('')
           }
         }
-        for (const { phase, subject } of cluster.state.operations.values())
+
+        for (const { phase, subject } of cluster.state.operations.values()) {
           expect(phase, subject).not.toBe('Running')
+        }
       }),
       walkRunOptions(40),
     )
@@ -344,6 +367,7 @@ describe('whatever happens while a rebalance is carried out', () => {
           fresh.restart()
           perform(fresh, step)
         }
+
         expect(fingerprint(fresh.state) === fingerprint(steady.state), 'the same').toBe(true)
       }),
       walkRunOptions(12),

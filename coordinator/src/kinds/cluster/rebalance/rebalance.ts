@@ -29,10 +29,13 @@ export function decideApplyRebalance(
 ): Decision {
   requireNoConflict(state, SUBJECT, 'plan', 'cannot start another rebalance')
   if (plan.moves.length === 0) refusePrecondition(`plan "${plan.id}" has no moves: ${plan.summary}`)
-  if (plan.moves.length > MAXIMUM_MOVES)
+
+  if (plan.moves.length > MAXIMUM_MOVES) {
     refuseInvalid(
       `the plan has ${plan.moves.length} moves, but a rebalance is limited to ${MAXIMUM_MOVES}`,
     )
+  }
+
   const draft = createDraft(state, stamp)
   const operation = startOperation(draft, 'Rebalance', SUBJECT, plan.summary)
   const record: RebalanceRecord = {
@@ -43,6 +46,7 @@ export function decideApplyRebalance(
     moves: plan.moves.map(({ number }) => waiting(number)),
     owed: { bytes: 0, at: stamp.now },
   }
+
   draft.put('rebalance', operation, dryRun ? judged(state, record, stamp) : record)
   return draft.decision({ name: operation, operation })
 }
@@ -67,21 +71,25 @@ function judged(state: StateView, record: RebalanceRecord, stamp: Stamp): Rebala
   const pointless = new Map(
     nextMoves(state, record, stamp.now).skip.map(({ number, why }) => [number, why]),
   )
+
   const moves = record.plan.moves.map((move): MoveStatus => {
     const { after, number } = move
     const why =
       pointless.get(number) ??
       (after.length > 0 ? undefined : beginMove(createDraft(state, stamp), move))
+
     return why === undefined
       ? waiting(number)
       : { ...waiting(number), phase: 'Skipped', message: why }
   })
+
   return { ...record, moves }
 }
 
 /** The rebalance of that operation; without a name the one under way. */
 export function findRebalance(state: StateView, operation: string): RebalanceRecord {
   if (operation !== '') return requireFound(state.rebalances.get(operation), 'rebalance', operation)
+
   const running = state.runningOperation('Rebalance', SUBJECT)
   const record = running && state.rebalances.get(running.meta.name)
   if (record) return record
@@ -96,15 +104,16 @@ export function decidePauseRebalance(
   const record = findRebalance(state, operation)
   const draft = createDraft(state, stamp)
   refuseDone(record)
+
   if (record.phase === 'Running') {
     const phase = countRunningMoves(record) > 0 ? 'Pausing' : 'Paused'
     putRebalance(draft, { ...record, phase })
     draft.event('Normal', 'RebalancePaused', SUBJECT, `by ${stamp.actor}`)
   }
+
   return draft.decision({ name: record.operation })
 }
 
-/** Goes on. */
 export function decideResumeRebalance(
   state: StateView,
   { operation, stamp }: CommandOf<'ResumeRebalance'>,
@@ -112,10 +121,12 @@ export function decideResumeRebalance(
   const record = findRebalance(state, operation)
   const draft = createDraft(state, stamp)
   refuseDone(record)
+
   if (record.phase !== 'Running') {
     putRebalance(draft, { ...record, phase: 'Running' })
     draft.event('Normal', 'RebalanceResumed', SUBJECT, `by ${stamp.actor}`)
   }
+
   return draft.decision({ name: record.operation })
 }
 

@@ -44,10 +44,12 @@ export function decideAdvanceRebalance(
   const before = state.rebalances.get(operation)
   const draft = createDraft(state, stamp)
   if (!before || !isActive(before)) return draft.decision({ name: operation })
+
   const followed = noteEnds(draft, before)
   const mayBegin = followed.phase === 'Running' && !followed.eviction
   const begun = mayBegin ? beginNext(draft, followed) : followed
   const own = state.operations.get(operation)
+
   // A VM without a guest has moved in this draft, which the end of a drain would not see yet.
   const hasMovedVm = draft.decision({}).writes.some(({ kind }) => kind === 'virtualMachine')
   const isOpen = hasMovedVm && begun !== followed && drainTargetOf(begun) !== undefined
@@ -63,12 +65,15 @@ function noteEnds(draft: Draft, record: RebalanceRecord): RebalanceRecord {
   const ends = new Map<number, MoveStatus>()
   for (const [index, status] of record.moves.entries()) {
     if (status.phase !== 'Running' || ends.size === ENDS_PER_STEP) continue
+
     const move = record.plan.moves[index]!
     const end = move.kind === 'Replica' ? endOf(state, move) : endOfMigration(state, move)
     if (!end) continue
+
     ends.set(status.number, { ...status, ...end })
     if (end.phase === 'Done' && move.kind === 'Replica') moveStandbys(draft, move)
   }
+
   if (ends.size === 0) return record
   return { ...record, moves: record.moves.map((status) => ends.get(status.number) ?? status) }
 }
@@ -79,14 +84,19 @@ type End = Pick<MoveStatus, 'phase' | 'copiedBytes' | 'message'>
 function endOf(state: StateView, move: Move): End | undefined {
   const { copiedBytes, fromNode, subject, toNode } = move
   const volume = state.volumes.get(moveSubjectName(move))
-  if (!volume || volume.meta.deletionRequestedAt !== undefined)
+  if (!volume || volume.meta.deletionRequestedAt !== undefined) {
     return { phase: 'Failed', copiedBytes: 0, message: `${subject} was deleted` }
+  }
+
   const { move: underWay, replicas } = volume.status
   if (underWay?.fromNode === fromNode && underWay.toNode === toNode) return undefined
+
   const hasMoved =
     toNode === '' ? snapshotsOn(state, volume, fromNode).length === 0 : hasArrived(replicas, move)
   if (hasMoved) return { phase: 'Done', copiedBytes, message: '' }
+
   const message = lastWord(state, 'VolumeMove', subject)
+
   // Only its node knows that an unreplicated volume is mounted, so a plan cannot avoid it.
   const phase = message.includes(sourceInUseMessage(fromNode)) ? 'Skipped' : 'Failed'
   return { phase, copiedBytes: 0, message }
@@ -97,6 +107,7 @@ function hasArrived(replicas: readonly Replica[], { fromNode, toNode }: Move): b
   const [source, target] = [fromNode, toNode].map((node) =>
     replicas.find((replica) => replica.node === node && replica.phase !== 'Deleting'),
   )
+
   return target !== undefined && (!source || (isDiskful(target) && !isDiskful(source)))
 }
 
@@ -107,6 +118,7 @@ function endOfMigration(state: StateView, move: Move): End | undefined {
   if (!status) return { phase: 'Failed', copiedBytes: 0, message: `${subject} was deleted` }
   if (status.targetNode !== '') return undefined
   if (status.node !== fromNode) return { phase: 'Done', copiedBytes, message: '' }
+
   const message = lastWord(state, 'VirtualMachineMove', subject)
   return { phase: 'Failed', copiedBytes: 0, message }
 }
@@ -117,6 +129,7 @@ function lastWord(state: StateView, kind: OperationKind, subject: string): strin
     .filter((one) => one.kind === kind && one.subject === subject)
     .sort((a, b) => (a.finishedAt ?? 0) - (b.finishedAt ?? 0))
     .at(-1)
+
   return last?.message ?? 'the move was rolled back'
 }
 
@@ -127,6 +140,7 @@ function beginNext(draft: Draft, record: RebalanceRecord): RebalanceRecord {
   const changes = new Map<number, Partial<MoveStatus>>(
     skip.map(({ number, why }) => [number, { phase: 'Skipped', message: why }]),
   )
+
   let { owed } = record
   let { plan } = record
   for (const move of start.slice(0, ATTEMPTS_PER_STEP)) {
@@ -135,19 +149,25 @@ function beginNext(draft: Draft, record: RebalanceRecord): RebalanceRecord {
       changes.set(move.number, { phase: 'Skipped', message: why })
       continue
     }
+
     const toNode = wayOf(draft, move)
     if (toNode !== undefined && toNode !== move.toNode) plan = withPlace(plan, move, toNode)
+
     // A VM that no engine runs has moved as soon as its record is updated.
     const phase = toNode === undefined ? 'Done' : 'Running'
     const copiedBytes = phase === 'Done' ? move.copiedBytes : 0
     changes.set(move.number, { phase, copiedBytes })
+
     if (move.kind === 'Replica') {
       owed = remainingDebt(owed, record.limits, stamp.now)
       owed = { ...owed, bytes: owed.bytes + move.copiedBytes }
     }
+
     break
   }
+
   if (changes.size === 0) return record
+
   const moves = record.moves.map((status) => ({ ...status, ...changes.get(status.number) }))
   return { ...record, plan, moves, owed }
 }
@@ -170,6 +190,7 @@ function beginPlanned(draft: Draft, record: RebalanceRecord, move: Move): string
     takesDisks: empties && !drainTargetOf(record)?.vmsOnly,
     diskBandwidthBytesPerSecond: record.limits.bandwidthBytesPerSecond,
   }
+
   const why = beginMove(draft, move, start)
   const isFixed = !empties || record.approved !== undefined || move.toNode === ''
   if (why === undefined || isFixed) return why
@@ -206,14 +227,18 @@ export function beginMove(
   const name = moveSubjectName(move)
   const asked = { stamp, toNode, dryRun: explain }
   try {
-    if (kind === 'Replica')
+    if (kind === 'Replica') {
       moveReplica(draft, { ...asked, volume: name, fromNode, toPool, requireDetached: true })
-    else if (takesDisks && needsDiskMoves(draft.state, findVm(draft.state, name)))
+    } else if (takesDisks && needsDiskMoves(draft.state, findVm(draft.state, name))) {
       migrateVm(draft, { ...asked, name, withLocalDisks: true, diskBandwidthBytesPerSecond })
-    else migrateVm(draft, { ...asked, name, allowRestart: empties && isRestarted(draft, name) })
+    } else {
+      migrateVm(draft, { ...asked, name, allowRestart: empties && isRestarted(draft, name) })
+    }
+
     return undefined
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
+
     const helps = error.details.filter((detail) => /^(closest|fix): /.test(detail))
     return [error.message, ...(explain ? helps : [])].join('; ')
   }

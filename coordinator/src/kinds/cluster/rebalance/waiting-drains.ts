@@ -14,12 +14,14 @@ export function drainAwaiting(state: StateView, volumes: readonly string[]): str
   const drain = runningDrains(state.rebalances).find((record) =>
     volumes.some((volume) => awaits(state, record, volume)),
   )
+
   return drain && drainTargetName(drainTargetOf(drain)!)
 }
 
 function awaits(state: StateView, drain: RebalanceRecord, volume: string): boolean {
   const attachments = state.volumes.get(volume)?.status.attachments ?? []
   if (drain.eviction) return attachments.some(({ node }) => node === drainTargetOf(drain)!.node)
+
   const vms = [...state.nodeIndex.vmsOf(volume)].map((name) => `vm/${name}`)
   const subjects = new Set([`volume/${volume}`, ...vms])
   return drain.moves.some(

@@ -26,17 +26,21 @@ export function moveRecord(
     usableOn(state, draft.get('volume', volume), node, found),
   )
   if (!volumes.every((volume) => volume !== undefined)) return undefined
+
   for (const volume of volumes.filter(isReplicated)) {
     // A diskless client has no data of its own, and is on record now.
     const known = found.clients.some(({ volumeUid }) => volumeUid === contentUidOf(volume))
       ? withoutUnrecordedWriter(volume, node)
       : volume
+
     putVolume(draft, withStatus(known, { attachments: [{ node, attachedAt: stamp.now }] }))
     for (const replica of volume.status.replicas) draft.touchNode(replica.node)
   }
+
   const end = before.status.targetNode === node ? 'Succeeded' : 'Failed'
   const ended = endMigration(draft, before, end, `found on ${node}`)
   const { spec, status } = ended
+
   // A reinstall or rescue has halted it for the switch of its disks, and starts it again itself.
   const wasStarted = spec.runPolicy === 'Halted' && !before.bootChange?.halted
   const phase = found.claim === 'Running' ? 'Running' : 'Starting'
@@ -45,7 +49,9 @@ export function moveRecord(
     spec: wasStarted ? { ...spec, runPolicy: 'Always' } : spec,
     status: { ...status, engine: { name: LIBVIRT, phase, node, message: '', addresses: [] } },
   }
+
   recordOnNode(draft, { kind: 'machine', name, node, uid, isLeaving: false })
+
   const was = status.node === '' ? 'stopped' : `on ${status.node}`
   draft.event(
     'Warning',
@@ -53,11 +59,13 @@ export function moveRecord(
     `vm/${name}`,
     `on ${node}; the backup had it ${was}`,
   )
+
   const place = placeRunningVm(state, vm, node) ?? {
     node,
     reserved: reservationFromSpec(state, vm),
     standbyNode: '',
   }
+
   return withPlacement(state, vm, place, stamp.now)
 }
 
@@ -69,18 +77,23 @@ function usableOn(
   { clients }: FoundVm,
 ): Volume | undefined {
   if (!volume || volume.status.rollback) return undefined
+
   const { replicas } = volume.status
   const own = replicas.find((replica) => replica.node === node)
   if (own) return own.phase === 'Deleting' ? undefined : volume
+
   const { drbdMinor, drbdNodeId, drbdPort } =
     clients.find(({ volumeUid }) => volumeUid === contentUidOf(volume)) ?? {}
-  if (drbdMinor === undefined || drbdNodeId === undefined || drbdPort === undefined)
+  if (drbdMinor === undefined || drbdNodeId === undefined || drbdPort === undefined) {
     return undefined
+  }
+
   const isTaken =
     replicas.some((replica) => replica.drbdNodeId === drbdNodeId) ||
     state.nodeIndex.minorsOn(node).has(drbdMinor) ||
     state.nodeIndex.portsOn(node).has(drbdPort)
   if (isTaken || !isReplicated(volume)) return undefined
+
   const blank = newReplica(state, { node, pool: '' }, drbdNodeId)
   const client: Replica = { ...blank, role: 'Diskless', drbdMinor, drbdPort }
   return withStatus(volume, { replicas: [...replicas, client] })
@@ -92,11 +105,14 @@ export function withFoundAddresses(state: StateView, vm: VmRecord, { ports }: Fo
   for (const { ipAddresses, name, network } of vm.status.interfaces) {
     const port = ports.find((one) => one.id === `${vm.meta.uid}-${name}` && one.network === network)
     const added = port?.addresses.filter((address) => !ipAddresses.includes(address)) ?? []
-    if (port && added.length > 0 && added.every((address) => isFree(state, network, address)))
+    if (port && added.length > 0 && added.every((address) => isFree(state, network, address))) {
       changed.set(name, port.addresses)
+    }
   }
+
   const update = <T extends { readonly name: string }>(nic: T): T =>
     changed.has(nic.name) ? { ...nic, ipAddresses: changed.get(nic.name) } : nic
+
   return {
     ...vm,
     spec: { ...vm.spec, interfaces: vm.spec.interfaces.map(update) },

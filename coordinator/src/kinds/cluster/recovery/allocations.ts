@@ -10,6 +10,7 @@ import { refusePrecondition } from '../../common/refuse.ts'
 export function refuseAllocations(state: StateView, writes: readonly Write[]): void {
   const awaited = awaitedNodes(state.nodes).length
   if (awaited === 0 || !allocates(state, writes)) return
+
   refusePrecondition(
     `cannot assign addresses yet: the cluster was restored from a backup, and awaits the report of ${plural(awaited, 'node')}`,
     '"keelson cluster status" lists the nodes: start their agents, or use "keelson node confirm-off"',
@@ -20,6 +21,7 @@ function allocates(state: StateView, writes: readonly Write[]): boolean {
   const takesSegment = ({ id, kind }: Write) =>
     (kind === 'network' || kind === 'router') && !state.table(kind).has(id)
   if (writes.some(takesSegment)) return true
+
   const trial = createTrialState(state)
   trial.apply(writes, state.revision + 1)
   return state

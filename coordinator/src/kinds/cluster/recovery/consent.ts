@@ -34,8 +34,10 @@ export function withConsent(state: StateView, command: Command, decision: Decisi
           record,
           protectedData.filter((other) => other !== id),
         )
+
     draft.put('node', node, next)
   }
+
   return draft.decision(outcome)
 }
 
@@ -46,11 +48,14 @@ function dataDeletedBy({
   if (kind === 'volume' && value?.meta.deletionRequestedAt !== undefined) {
     return value.status.replicas.map(({ node }) => ({ node, id: contentUidOf(value) }))
   }
+
   if (kind === 'snapshot' && value?.meta.deletionRequestedAt !== undefined) {
     return value.status.replicas.map(({ node }) => ({ node, id: value.meta.uid }))
   }
+
   if (kind === 'pool' && value?.status.phase === 'Deleting') {
     return [{ node: value.spec.node, id: value.meta.uid }]
   }
+
   return []
 }

@@ -52,6 +52,7 @@ export function findOnNode(state: StateView, node: string, observed: ObservedSta
   const reported = (observed.items ?? []).filter(({ phase }) => phase !== 'Absent')
   const uidsOf = (kind: string) =>
     new Set([...stored, ...reported].flatMap((item) => (item.kind === kind ? item.uid : [])))
+
   const networks = namesByUid(state.table('network'), uidsOf('network'))
   const routers = namesByUid(state.table('router'), uidsOf('router'))
   const uids = uidsOf('machine')
@@ -64,6 +65,7 @@ export function findOnNode(state: StateView, node: string, observed: ObservedSta
       'status',
       reported.find((item) => item.uid === uid)?.status,
     )
+
     const record = state.virtualMachines.get(names.get(uid) ?? '')
     return {
       uid,
@@ -76,6 +78,7 @@ export function findOnNode(state: StateView, node: string, observed: ObservedSta
         observed.stored?.replicas.filter(({ volume }) => spec.volumes?.includes(volume)) ?? [],
     }
   })
+
   return {
     vms,
     missing: [...state.nodeIndex.vmsOn(node)].filter((name) => {
@@ -108,11 +111,14 @@ function namesByUid(
   likely: Iterable<string> = [],
 ): ReadonlyMap<string, string> {
   const names = new Map<string, string>()
-  for (const candidates of [likely, table.sortedIds()])
+  for (const candidates of [likely, table.sortedIds()]) {
     for (const name of candidates) {
       if (names.size === uids.size) return names
+
       const { uid } = table.get(name)!.meta
       if (uids.has(uid)) names.set(uid, name)
     }
+  }
+
   return names
 }

@@ -46,7 +46,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The decisions. */
 export const recovery = defineKind({
   decisions: {
     BeginRecovery: decideBeginRecovery,

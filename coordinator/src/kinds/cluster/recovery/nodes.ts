@@ -41,6 +41,7 @@ function markVm(stored: VmRecord): VmRecord {
   const vm: VmRecord = diskImport
     ? { ...stored, diskImport: { ...diskImport, isInterrupted: true } }
     : stored
+
   const isKubeVirt = vm.status.engine ? vm.status.engine.name !== LIBVIRT : vm.meta.kubernetes
   return isKubeVirt || vm.recovery ? vm : { ...vm, recovery: 'Unconfirmed' }
 }
@@ -77,8 +78,10 @@ export function decideRecoverNetworkItem(
   { kind, name, node, stamp, uid }: CommandOf<'RecoverNetworkItem'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  if (!draft.get('hostItem', assignmentRecordId(node, { kind, name })))
+  if (!draft.get('hostItem', assignmentRecordId(node, { kind, name }))) {
     recordOnNode(draft, { kind, name, node, uid, isLeaving: false })
+  }
+
   return draft.decision({ name })
 }
 
@@ -90,11 +93,13 @@ export function decideEndNodeRecovery(
   const draft = createDraft(state, stamp)
   const { awaitsReport: _, deletedData = [], ...node }: NodeRecord = findNode(state, name)
   failRestoredMigrations(draft, name)
+
   const unmanagedSegments = [...new Set(segments.concat(node.unmanagedSegments ?? []))]
   const guarded = withProtectedData(
     node,
     data.filter((id) => !deletedData.includes(id)),
   )
+
   draft.put('node', name, { ...guarded, ...(segments.length > 0 && { unmanagedSegments }) })
   draft.touchNode(name)
   return draft.decision({ name })

@@ -16,6 +16,7 @@ const onNodes: TrackedOnNodes<'machine'> = {
   desired(state, name, node) {
     const desired = vms.desired(state, name, node)
     if (!desired || !state.table('virtualMachine').get(name)?.recovery) return desired
+
     // The order of a migration stays: it never starts a guest either.
     const { move = HOLD, ...rest } = desired.spec
     const spec: ItemSpec<'machine'> = { move, ...rest }
@@ -23,8 +24,10 @@ const onNodes: TrackedOnNodes<'machine'> = {
   },
   observed(draft, assignment, report) {
     const { name, node, uid } = assignment
-    if (report.status.state === 'Running' && draft.get('virtualMachine', name)?.recovery)
+    if (report.status.state === 'Running' && draft.get('virtualMachine', name)?.recovery) {
       recoverVm(draft, node, { uid, name, claim: 'Running', starts: 0, ports: [], clients: [] })
+    }
+
     trackFoundGuest(draft, name, node, report.status)
     vms.observed(draft, assignment, report)
   },

@@ -24,6 +24,7 @@ export function findData(
   const others = [...observed.snapshots, ...observed.pools].filter(
     ({ phase }) => phase !== 'Absent',
   )
+
   const reported = new Set([
     ...replicas.map(({ volumeUid }) => volumeUid),
     ...others.map(({ uid }) => uid),
@@ -53,6 +54,7 @@ export function findData(
     ...pools.map((uid) => (reported.has(uid) ? uid : poolWipeId(uid))),
     ...tasksOf(state, node).flatMap(({ id }) => (finishedTasks.has(id) ? [] : id)),
   ]
+
   return [...new Set(ids)]
 }
 

@@ -44,6 +44,7 @@ function guestsOf({ items = [] }: DesiredState): Map<string, ItemSpec<'machine'>
       ({ spec, uid }) =>
         [uid, decodeItem('machine', 'spec', { ...spec, move: undefined })] as const,
     )
+
   return new Map(vms.filter(([, spec]) => spec.isRunning))
 }
 
@@ -63,9 +64,11 @@ function watchNode(reality: StateView, node: string): (state: StateView) => void
     for (const [uid, guest] of guests) {
       const spec = guestsOf(desired).get(uid)
       // A disk copy replaces the disk itself, and has its own guard.
-      if (!spec || spec.diskCopy) guests.delete(uid)
-      else if (!spec.keepsDevices)
+      if (!spec || spec.diskCopy) {
+        guests.delete(uid)
+      } else if (!spec.keepsDevices) {
         expect(volumesOf(spec), `disks on ${node}`).toEqual(volumesOf(guest))
+      }
     }
   }
 }
@@ -79,6 +82,7 @@ function reportAfterRestore({ run, state }: ModelCluster, reality: StateView, no
     intent: 'Present' as const,
     spec: { volumes: volumesOf(spec) },
   }))
+
   const replicas = real.replicas.filter(({ role }) => role === 'Diskless')
   const observed = {
     ...nextReport(reality, node),
@@ -100,9 +104,12 @@ function settle(cluster: ModelCluster, check: () => void): void {
   for (let revision = -1; revision < state.revision; ) {
     revision = state.revision
     const steps = cluster.steps()
+
     do {
-      for (const { meta } of heldVms(state.virtualMachines))
+      for (const { meta } of heldVms(state.virtualMachines)) {
         run('ReleaseVm', '', { name: meta.name })
+      }
+
       for (const expired of expiredProtections(state)) run('UnprotectData', '', expired)
       check()
     } while (!steps.next().done)
@@ -129,13 +136,15 @@ function restore(
   settle(cluster, () => {
     for (const check of checks) check(state)
   })
+
   return cluster
 }
 
 function confirmAll(cluster: ModelCluster): void {
   settle(cluster, () => {
-    for (const { id, node } of heldDeletions(cluster.state))
+    for (const { id, node } of heldDeletions(cluster.state)) {
       cluster.run('UnprotectData', '', { node, ids: [id] })
+    }
   })
 }
 
@@ -150,6 +159,7 @@ describe.each(OPERATION_KINDS)('a restore during %s', (kind) => {
     async (_, scenario) => {
       const original = await prepareCluster(scenario)
       await runSteps(original, scenario.start)
+
       const { name } = original.state.runningOperations().find((one) => one.kind === kind)!.meta
       const isRunning = ({ state }: ModelCluster): boolean =>
         state.operations.get(name)!.phase === 'Running'
@@ -169,6 +179,7 @@ describe.each(OPERATION_KINDS)('a restore during %s', (kind) => {
           restore(backup, name, original.state, 1_000, true),
           restore(backup, name, undone.state, 1_000, false),
         ]
+
         for (const cluster of restores) {
           confirmAll(cluster)
           if (!isRunning(original)) expect(isRunning(cluster), 'still running').toBe(false)

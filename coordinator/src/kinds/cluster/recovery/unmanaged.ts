@@ -20,6 +20,7 @@ export function addUnmanaged(draft: Draft, name: string, vm: FoundVm, why: strin
   const ports = vm.ports.map(({ addresses, network }) => ({ addresses, network }))
   const unmanagedVms = [...othersOn(node, vm.uid), { uid: vm.uid, name: vm.name, ports }]
   draft.put('node', name, { ...node, unmanagedVms })
+
   const message = `VM ${vm.name || vm.uid} is left running: ${why}`
   draft.event('Warning', 'VirtualMachineUnmanaged', `node/${name}`, message)
 }
@@ -27,8 +28,9 @@ export function addUnmanaged(draft: Draft, name: string, vm: FoundVm, why: strin
 /** Frees the addresses of a guest that its node has removed. */
 export function removeUnmanaged(draft: Draft, name: string, uid: string): void {
   const node = draft.get('node', name)
-  if (node?.unmanagedVms?.some((vm) => vm.uid === uid))
+  if (node?.unmanagedVms?.some((vm) => vm.uid === uid)) {
     draft.put('node', name, { ...node, unmanagedVms: othersOn(node, uid) })
+  }
 }
 
 function othersOn({ unmanagedVms = [] }: NodeRecord, uid: string): typeof unmanagedVms {

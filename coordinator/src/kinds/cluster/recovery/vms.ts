@@ -32,16 +32,22 @@ export function recoverVm(draft: Draft, node: string, found: FoundVm): void {
   const vm = draft.get('virtualMachine', name)
   if (vm?.meta.uid !== uid) return addUnmanaged(draft, node, found, 'it is not in the backup')
   if (vm.status.node === node) return putFound(draft, vm, found)
+
   const isOpen = vm.recovery !== undefined || (vm.status.node === '' && claim === 'Running')
   if (isOpen && claim !== 'InTransit') {
     const moved = moveRecord(draft, vm, node, found)
     if (moved) return putFound(draft, moved, found)
+
     draft.put('virtualMachine', name, { ...vm, recovery: 'Missing' })
     return addUnmanaged(draft, node, found, 'the backup has its volumes on other nodes')
   }
+
   if (vm.status.targetNode === node) return
-  if (claim === 'Running')
+
+  if (claim === 'Running') {
     return addUnmanaged(draft, node, found, `it is also on ${vm.status.node}`)
+  }
+
   // As after a cancelled migration: a guest that arrives all the same is reported, and then found.
   recordOnNode(draft, { kind: 'machine', name, node, uid, isLeaving: true })
 }
@@ -55,6 +61,7 @@ function putFound(draft: Draft, before: VmRecord, found: FoundVm): void {
     ...(starts > (vm.status.starts ?? 0) && { starts }),
     ...(isRunning && vm.spec.runPolicy === 'Manual' && { poweredOn: true }),
   }
+
   const held = claim === 'InTransit' ? 'Missing' : 'Unconfirmed'
   draft.put('virtualMachine', vm.meta.name, {
     ...vm,
@@ -71,8 +78,10 @@ export function decideMarkVmMissing(
 ): Decision {
   const draft = createDraft(state, stamp)
   const vm = draft.get('virtualMachine', name)
-  if (vm?.recovery && vm.status.node === node)
+  if (vm?.recovery && vm.status.node === node) {
     draft.put('virtualMachine', name, { ...vm, recovery: 'Missing' })
+  }
+
   return draft.decision({ name })
 }
 
@@ -87,6 +96,7 @@ export function decideReleaseVm(
   const draft = createDraft(state, stamp)
   const held = draft.get('virtualMachine', name)
   if (!held?.recovery || awaitedNodes(state.nodes).length > 0) return draft.decision({ name })
+
   const { recovery, ...released } = held
   const elsewhere = nodeOfUnmanaged(state.nodes, held.meta.uid)?.meta.name
   const mayStart = recovery === 'Unconfirmed' && !elsewhere
@@ -100,13 +110,16 @@ function halt(draft: Draft, vm: VmRecord, elsewhere: string | undefined): void {
   const { engine, targetNode } = vm.status
   // Its node has yet to confirm that the guest is not there.
   if (engine?.phase === 'Running' || engine?.phase === 'Migrating' || targetNode !== '') return
+
   const spec = { ...vm.spec, runPolicy: 'Halted' as const }
   const meta = { ...vm.meta, generation: vm.meta.generation + 1 }
   const halted = { ...vm, meta, spec, status: withPower(vm, spec) }
   const settle = isOnNode(vm) ? withDerivedStatus : withoutPlacement
   draft.put('virtualMachine', meta.name, settle(state, halted, stamp.now))
+
   const message = elsewhere
     ? `not started: it runs unmanaged on ${elsewhere}`
     : `no node has it after the restore; if it runs nowhere else: keelson vm start ${meta.name}`
+
   draft.event('Warning', 'VirtualMachineMissing', `vm/${meta.name}`, message)
 }

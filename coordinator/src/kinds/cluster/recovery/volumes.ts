@@ -42,6 +42,7 @@ export function decideRecoverReplica(
     report.replication && !isKnownRetired(stored, node, report)
       ? unrecordedWriters(stored, node, report.replication)
       : []
+
   for (const writer of writers) {
     volume = withUnrecordedWriter(volume, writer, stamp.now)
   }
@@ -52,6 +53,7 @@ export function decideRecoverReplica(
 
     // Its next report tells whether it still has the old data.
     if (state.table('node').get(peer)?.awaitsReport) continue
+
     volume = withNewEpoch(state, volume, (one) => one.node === peer)
   }
 
@@ -165,6 +167,7 @@ function unrecordedWriters(
     const hasUnsent = peers.some(
       (one) => copies.includes(one.node) && !isLinked(one) && one.outOfSyncBytes > 0,
     )
+
     const isUnknownPrimary = role === 'Primary' && !findReplica(volume, node)
     const mayBeAhead = isUnknownPrimary || (disk === 'UpToDate' && hasUnsent)
     return [...(mayBeAhead ? [node] : []), ...unrecordedCopiesInUse(volume, node, replication)]

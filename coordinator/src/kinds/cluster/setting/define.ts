@@ -32,6 +32,7 @@ export function defineSetting<T extends SettingValue>(
       const { settings: stored, ...info } = draft.get('cluster', 'info')!
       const settings = { ...stored, [name]: value }
       if (value === defaultValue) delete settings[name]
+
       draft.put('cluster', 'info', Object.keys(settings).length > 0 ? { ...info, settings } : info)
       draft.event('Normal', 'SettingsChanged', 'cluster/info', `${name} ${type.format(value)}`)
     },

@@ -8,5 +8,4 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const setting = defineKind({ decisions: { UpdateSettings: decideUpdateSettings } })

@@ -18,6 +18,7 @@ export function updateReplicationSettingsCommand(
     const setting: SettingDefinition = SETTINGS[field as keyof ReplicationSettings]
     return value === undefined ? [] : [[field, parseSetting(setting, setting.type.format(value))]]
   })
+
   const settings = Object.fromEntries(entries)
   return admission.plain('UpdateReplicationSettings', actor, { dryRun, settings })
 }

@@ -124,6 +124,7 @@ export const DAILY_WINDOW: ValueType<string> = {
 export function isInDailyWindow(window: string, at: number): boolean {
   const [from, until] = window.split('-')
   if (!from || !until) return true
+
   const time = new Date(at).toISOString().slice(11, 16)
   return from < until ? from <= time && time < until : from <= time || time < until
 }

@@ -21,6 +21,7 @@ export function parseSettings(texts: Readonly<Record<string, string>>): SettingV
     const setting = findSetting(name)
     return [name, text === '' ? setting.default : parseSetting(setting, text)]
   })
+
   return Object.fromEntries(entries)
 }
 
@@ -32,6 +33,7 @@ export function parseSetting({ name, type }: SettingDefinition, text: string): S
 function findSetting(name: string): SettingDefinition {
   const setting = BY_NAME.get(name)
   if (setting) return setting
+
   const shown = name.slice(0, 80)
   return refuseInvalid(`unknown setting "${shown}"${suggestion(shown, [...BY_NAME.keys()])}`)
 }
@@ -46,6 +48,7 @@ export function decideUpdateSettings(
     const setting = findSetting(name)
     if (setting.read(state) !== value) setting.write(draft, value)
   }
+
   return draft.decision({ name: '' })
 }
 

@@ -23,7 +23,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The decisions. */
 export const shutdown = defineKind({
   decisions: { ShutDownCluster: decideShutDownCluster, StartCluster: decideStartCluster },
 })

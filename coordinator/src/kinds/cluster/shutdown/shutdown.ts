@@ -25,13 +25,16 @@ export function decideShutDownCluster(
 ): Decision {
   const draft = createDraft(state, stamp)
   if (isShutDown(state)) return draft.decision({ name: '' })
+
   const others = force ? [] : otherWorkloads(state, stopsPods)
-  if (others.length > 0)
+  if (others.length > 0) {
     refusePrecondition(
       'the cluster has workloads that Keelson cannot stop',
       ...others.slice(0, SHOWN),
       'stop them first, or pass --force to let them end with their nodes',
     )
+  }
+
   draft.put('cluster', 'info', { ...state.cluster.get('info')!, shutDownAt: stamp.now })
   draft.event(
     'Normal',
@@ -39,6 +42,7 @@ export function decideShutDownCluster(
     'cluster/info',
     'VMs stop; fencing and rebuilds are suspended',
   )
+
   return draft.decision({ name: '' })
 }
 
@@ -51,6 +55,7 @@ function otherWorkloads(state: StateView, stopsPods: boolean): string[] {
   const vms = [...state.virtualMachines.values()]
     .filter((vm) => hasGuest(vm) && !isRunByAgent(state, vm))
     .map(({ meta, status }) => `vm/${meta.name} runs in ${status.engine?.name}`)
+
   const volumes = [...state.volumes.values()]
     .filter(({ meta }) => [...state.nodeIndex.vmsOf(meta.name)].length === 0)
     .flatMap((volume) =>
@@ -58,6 +63,7 @@ function otherWorkloads(state: StateView, stopsPods: boolean): string[] {
         .filter(({ node }) => !isStopped(volume, node))
         .map(({ node }) => `volume/${volume.meta.name} is attached on ${node}`),
     )
+
   return [...vms, ...volumes]
 }
 
@@ -69,17 +75,20 @@ export function decideStartCluster(
   for (const name of withoutNodes) findNode(state, name)
   const draft = createDraft(state, stamp)
   if (!isShutDown(state)) return draft.decision({ name: '' })
+
   const accounted = new Set([...connectedNodes, ...withoutNodes])
   const missing = [...state.nodes.values()]
     .filter(({ meta, status }) => status.phase !== 'Pending' && !accounted.has(meta.name))
     .map(({ meta }) => meta.name)
     .sort()
     .slice(0, SHOWN)
-  if (missing.length > 0)
+  if (missing.length > 0) {
     refusePrecondition(
       `nodes are not online: ${missing.join(', ')}`,
       `to start without them: keelson cluster start --without ${missing.join()}`,
     )
+  }
+
   const { shutDownAt: _, ...info } = state.cluster.get('info')!
   draft.put('cluster', 'info', info)
   draft.event('Normal', 'ClusterStarted', 'cluster/info', 'VMs start; fencing and rebuilds resume')
@@ -101,9 +110,11 @@ export function vmsMeantToRun(state: StateView): VirtualMachine[] {
 export function shutdownStatus(state: StateView): ClusterShutdown | undefined {
   const requestedAt = state.cluster.get('info')?.shutDownAt
   if (requestedAt === undefined) return undefined
+
   const vms = [...state.table('hostItem').values()]
     .filter(({ kind, node }) => kind === 'machine' && isOnline(state, node))
     .map(({ name, node }) => `vm/${name} is stopping on ${node}`)
+
   const volumes = [...state.volumes.values()].flatMap((volume) =>
     volume.status.replicas
       .filter(({ node, replication }) => replication?.role === 'Primary' && isOnline(state, node))
@@ -113,5 +124,6 @@ export function shutdownStatus(state: StateView): ClusterShutdown | undefined {
       )
       .map(({ node }) => `volume/${volume.meta.name} is detaching from ${node}`),
   )
+
   return { requestedAt, pending: [...vms, ...volumes].slice(0, SHOWN) }
 }

@@ -56,12 +56,14 @@ function kubernetesOwner({ meta: { kubernetes }, subject }: Item): Blocker | und
 function foreignUser(state: StateView, tenant: string, item: Item): Blocker | undefined {
   for (const [noun, users] of Object.entries(usersOf(state, item))) {
     const user = users.find(({ meta }) => !isWithin(meta.tenant ?? '', tenant))
-    if (user)
+    if (user) {
       return {
         problem: `${item.subject} is used by another owner`,
         remedy: `remove it from ${noun}/${user.meta.name}`,
       }
+    }
   }
+
   return undefined
 }
 
@@ -73,12 +75,15 @@ function usersOf(
   const vms = (names: Iterable<string>): Owned[] =>
     [...names].flatMap((vm) => state.virtualMachines.get(vm) ?? [])
   if (kind === 'volume') return { vm: vms(state.nodeIndex.vmsOf(name)) }
-  if (kind === 'securityGroup')
+
+  if (kind === 'securityGroup') {
     return {
       'security-group': [...state.table(kind).values()].filter(({ spec }) =>
         spec.rules.some(({ groups }) => groups.includes(name)),
       ),
     }
+  }
+
   if (kind !== 'network') return {}
   return {
     vm: vms([...state.plugged.of(name).ports.values()].map(({ machine }) => machine)),
@@ -99,6 +104,7 @@ function attachment(
   { kind, meta: { name }, subject }: Item,
 ): Blocker | undefined {
   if (kind !== 'volume' || state.nodeIndex.vmsOf(name).size > 0) return undefined
+
   const { attachments = [] } = state.volumes.get(name)!.status
   if (!attachments.some(({ node }) => isOnline(state, node))) return undefined
   return { problem: `${subject} is attached`, remedy: `keelson volume detach ${name}` }

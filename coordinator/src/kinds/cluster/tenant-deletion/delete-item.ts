@@ -23,16 +23,20 @@ export function decideDeleteItem(
   { deleteBackups, force }: DeletionOptions,
 ): Decision {
   const target: Target = { name: item.meta.name, stamp }
-  if (item.kind === 'tenant')
+  if (item.kind === 'tenant') {
     return decideRemoveTenant(state, { type: 'DeleteTenant', ...target, force }, [])
+  }
+
   // Its volumes follow once their snapshots are gone, and may have another owner.
-  if (item.kind === 'virtualMachine')
+  if (item.kind === 'virtualMachine') {
     return decideDeleteVirtualMachine(state, {
       type: 'DeleteVirtualMachine',
       ...target,
       keepVolumes: true,
       force: force && item.meta.kubernetes !== undefined,
     })
+  }
+
   if (item.kind === 'securityGroup') return emptyOrDeleteGroup(state, target)
   if (isKept(state, item, deleteBackups)) return keepBackup(state, target)
   return deletableKinds()
@@ -43,8 +47,10 @@ export function decideDeleteItem(
 /** The rules go first, because groups that name each other could never be deleted. */
 function emptyOrDeleteGroup(state: StateView, target: Target): Decision {
   const { spec } = state.table('securityGroup').get(target.name)!
-  if (spec.rules.every(({ groups }) => groups.length === 0))
+  if (spec.rules.every(({ groups }) => groups.length === 0)) {
     return decideDeleteGroup(state, { type: 'DeleteSecurityGroup', ...target })
+  }
+
   return decideUpdateGroup(state, {
     type: 'UpdateSecurityGroup',
     ...target,

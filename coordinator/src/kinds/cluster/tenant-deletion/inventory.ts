@@ -14,6 +14,7 @@ const WAVES: Partial<Record<NamedKind, number>> = {
   dataBackup: 2,
   tenant: 3,
 }
+
 const DEFAULT_WAVE = 1
 
 /** A resource to delete. */
@@ -35,6 +36,7 @@ export function inventoryOf(state: StateView, tenant: string): readonly Item[] {
     .filter((name) => isWithin(name, tenant))
     .reverse()
     .map((name) => itemOf('tenant', 'tenant', table.get(name)!.meta))
+
   return [...owned, ...tenants].sort((a, b) => a.wave - b.wave)
 }
 

@@ -41,21 +41,28 @@ export function decideDeleteTenantTree(
   { deleteBackups, force, name, stamp }: CommandOf<'DeleteTenantTree'>,
 ): Decision {
   if (name === ROOT_TENANT) refusePrecondition('the root tenant cannot be deleted')
+
   const tenant = findTenant(state, name)
   const draft = createDraft(state, stamp)
   const subject = `tenant/${name}`
   const running = state.runningOperation('TenantDelete', subject)?.meta.name
   if (running !== undefined) {
-    if (tenant.deletion?.deleteBackups !== deleteBackups || tenant.deletion.force !== force)
+    if (tenant.deletion?.deleteBackups !== deleteBackups || tenant.deletion.force !== force) {
       refusePrecondition(
         `tenant "${name}" is being deleted with other options`,
         `to change them, first run: keelson operation cancel ${running}`,
       )
+    }
+
     return draft.decision({ name, operation: running })
   }
-  for (const [other, { deletion }] of state.table('tenant').entries())
-    if (deletion && (isWithin(name, other) || isWithin(other, name)))
+
+  for (const [other, { deletion }] of state.table('tenant').entries()) {
+    if (deletion && (isWithin(name, other) || isWithin(other, name))) {
       refuseStillDeleting('tenant', other)
+    }
+  }
+
   const items = inventoryOf(state, name)
   refuseBlocked(name, blockersOf(state, name, items, force))
   draft.put('tenant', name, {
@@ -63,6 +70,7 @@ export function decideDeleteTenantTree(
     meta: { ...tenant.meta, deletionRequestedAt: stamp.now },
     deletion: { deleteBackups, force, total: items.length },
   })
+
   const message = `its backups are ${deleteBackups ? 'deleted too' : 'kept'}`
   draft.event('Normal', 'TenantDeleting', subject, message)
   return draft.decision({
@@ -74,6 +82,7 @@ export function decideDeleteTenantTree(
 function refuseBlocked(name: string, blockers: readonly Blocker[]): void {
   const [first] = blockers
   if (!first) return
+
   const more = blockers.length > 1 ? ` (and ${blockers.length - 1} more)` : ''
   throw new KeelsonError(
     'FAILED_PRECONDITION',
@@ -98,8 +107,10 @@ export const tenantDelete: OperationType<TenantRecord, 'Deleting'> = {
   advance(draft, tenant, operation) {
     const { force, total } = tenant.deletion!
     const items = inventoryOf(draft.state, tenant.meta.name)
-    if (blockersOf(draft.state, tenant.meta.name, items, force).length === 0)
+    if (blockersOf(draft.state, tenant.meta.name, items, force).length === 0) {
       deleteItems(draft, tenant, currentWave(items).filter(isUntouched))
+    }
+
     recordProgress(draft, operation.meta.name, {
       message: `${plural(items.length, 'resource')} left`,
       progressPercent: Math.floor(100 * (1 - items.length / total)),
@@ -132,10 +143,13 @@ function deleteItems(draft: Draft, tenant: TenantRecord, items: readonly Item[])
   let written = 0
   for (const item of items) {
     if (!draft.get(item.kind, item.meta.name)) continue
+
     const alone = tryDelete(draft.state, draft.stamp, tenant, item)
     if (alone instanceof KeelsonError) continue
     if (written > 0 && written + alone.writes.length > MAX_WRITES) return
+
     written += alone.writes.length
+
     // Decided again, because the deletions before it may have changed the same records.
     includeDecision(draft, (state) => {
       const result = tryDelete(state, draft.stamp, tenant, item)
@@ -162,14 +176,19 @@ function waitingFor(state: StateView, tenant: TenantRecord): readonly Wait[] {
   const { name } = tenant.meta
   const items = inventoryOf(state, name)
   const [blocker] = blockersOf(state, name, items, tenant.deletion!.force)
-  if (blocker)
+  if (blocker) {
     return [{ reason: `an administrator, because ${blocker.problem}`, remedy: blocker.remedy }]
+  }
+
   const wave = currentWave(items)
   const deleting = wave.filter((item) => item.kind !== 'tenant' && !isUntouched(item))
-  if (deleting.length > 0)
+  if (deleting.length > 0) {
     return deleting.slice(0, MAX_AWAITED).flatMap((item) => waitsForNodes(state, item))
+  }
+
   const refusal = tryDelete(state, PROBE, tenant, wave[0]!)
   if (!(refusal instanceof KeelsonError)) return []
+
   const remedy = [refusal.message, ...refusal.details].join('; ')
   return [{ reason: `the deletion of ${wave[0]!.subject}`, remedy }]
 }
@@ -182,17 +201,21 @@ function waitsForNodes(state: StateView, item: Item): readonly Wait[] {
 
 /** The nodes that have to confirm the deletion of an item. */
 function nodesOf(state: StateView, { kind, meta: { name, uid } }: Item): readonly string[] {
-  if (kind === 'volume' || kind === 'snapshot')
+  if (kind === 'volume' || kind === 'snapshot') {
     return state
       .table(kind)
       .get(name)!
       .status.replicas.map(({ node }) => node)
-  if (kind === 'image')
+  }
+
+  if (kind === 'image') {
     return state
       .table(kind)
       .get(name)!
       .status.copies.flatMap(({ volume }) => state.volumes.get(volume)?.status.replicas ?? [])
       .map(({ node }) => node)
+  }
+
   return [...state.table('hostItem').values()]
     .filter((one) => one.uid === uid)
     .map(({ node }) => node)

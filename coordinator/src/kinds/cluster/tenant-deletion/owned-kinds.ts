@@ -29,9 +29,11 @@ export function registerOwnedKinds(kinds: readonly Kind<never>[]): void {
     .toReversed()
     .flatMap(({ decisions, resource, tenancy }): DeletableKind | [] => {
       if (!resource || !tenancy) return []
+
       const type = `Delete${resource.message}`
       const decide = (decisions as Readonly<Record<string, Decide>>)[type]
       assert(decide, `a kind that tenants own decides ${type}`)
+
       const { kind, noun } = resource
       return {
         kind,

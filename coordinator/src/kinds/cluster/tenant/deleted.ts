@@ -47,6 +47,7 @@ export function isOfDeletedTenant(
 ): boolean {
   const { deletedAt = 0, uid } = state.table('deletedTenant').get(tenant) ?? {}
   if (tenantUid === state.table('tenant').get(tenant)?.meta.uid) return false
+
   const latest = Math.max(deletedAt, deletedElsewhereAt)
   return tenantUid === uid || (createdAt <= latest && namesakeDeletedAt < latest)
 }

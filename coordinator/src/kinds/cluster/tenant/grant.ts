@@ -50,11 +50,13 @@ export function decideGrantQuota(state: StateView, command: CommandOf<'GrantQuot
   const { granted, limits } = grant(state, tenant, amountsOf(enforced), amountsOf(used), stamp.now)
   const kubernetesGrant: KubernetesGrant = { granted: amountsToResources(granted), used }
   const before = tenant.status.kubernetesGrant
-  if (!before || describeDifferences(before, kubernetesGrant).length > 0)
+  if (!before || describeDifferences(before, kubernetesGrant).length > 0) {
     draft.put('tenant', command.tenant, {
       ...tenant,
       status: { ...tenant.status, kubernetesGrant },
     })
+  }
+
   return draft.decision({ name: command.tenant, limits: amountsToResources(limits) })
 }
 
@@ -70,6 +72,7 @@ function grant(
   const standing = state.tenancy.standing(name)
   for (const key of limitedQuotaKeys(state, name)) {
     if (OWN_KEYS.has(key)) continue
+
     const bound = nearestQuota(state, name, key)!
     const drawn = standing.drawn.get(key) ?? 0
     const needed = Math.max(used.get(key) ?? 0, drawn)
@@ -79,9 +82,11 @@ function grant(
     const ceiling = CLAIMED_KEYS.has(splitKey(key)[0]) ? had + Math.max(0, bound.left) : Infinity
     const limit = Math.min(ceiling, needed + Math.max(0, Math.min(left, share)))
     limits.set(key, limit)
+
     // Without a bound in force the namespace uses what it likes, and that is known.
     granted.set(key, Math.min(ceiling, Math.max(limit, enforced.get(key) ?? 0)))
   }
+
   return { granted, limits }
 }
 
@@ -103,10 +108,12 @@ interface Sharing {
 function shareOf(state: StateView, { key, left, now, owner, tenant }: Sharing): number {
   const others =
     unusedGrantsUnder(state, owner, key) - unusedNamespaceGrant(state.tenancy.standing(tenant), key)
+
   const idle = left + others - heldBack(state, owner, key, now)
   const sharers = tenantsSharingQuota(state, owner, key).filter(
     (name) => name === tenant || state.table('tenant').get(name)?.status.kubernetesGrant,
   )
+
   return Math.floor(idle / sharers.length)
 }
 

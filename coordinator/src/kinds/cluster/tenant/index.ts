@@ -79,7 +79,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const tenant = defineKind({
   resource: tenants,
   decisions: {

@@ -30,6 +30,7 @@ export function enforceIsolation(state: StateView, writes: readonly Write[]): vo
   for (const write of writes) {
     const violations = isolationViolations(state, write)
     if (violations.length === 0) continue
+
     const value = state.table(write.kind).get(write.id)
     const known = isolationViolations(state, { ...write, value } as Write)
     const added = violations.find(({ message }) => !known.some((one) => one.message === message))
@@ -66,12 +67,15 @@ function foreignMembers(state: StateView, { meta, spec }: Router): readonly Viol
   const { name, tenant = '' } = meta
   const isForeign = (record: { readonly meta: ObjectMeta } | undefined): boolean =>
     record !== undefined && !isWithin(record.meta.tenant ?? '', tenant)
+
   const networks = spec.networks
     .filter((network) => isForeign(state.table('network').get(network)))
     .map((network) => `network "${network}"`)
+
   const vms = (spec.exit?.floatingAddresses ?? [])
     .filter(({ virtualMachine }) => isForeign(state.virtualMachines.get(virtualMachine)))
     .map(({ virtualMachine }) => `VM "${virtualMachine}"`)
+
   return [...networks, ...vms].map((member) => ({
     code: 'FAILED_PRECONDITION',
     message: `${member} does not belong to tenant "${tenant}", which owns router "${name}"`,
@@ -95,12 +99,16 @@ function forbiddenClass(state: StateView, { meta, spec, status }: Volume): reado
   const { sizeBytes, storageClass } = status.migration?.spec ?? spec
   const allowed = allowedClasses(state, tenant)
   if (!allowed || allowed.has(storageClass)) return []
-  if (storageClass === '' && name.endsWith('-firmware') && sizeBytes <= MAX_FIRMWARE_BYTES)
+
+  if (storageClass === '' && name.endsWith('-firmware') && sizeBytes <= MAX_FIRMWARE_BYTES) {
     return []
+  }
+
   const message =
     storageClass === ''
       ? `volume "${name}" needs a storage class, because tenant "${tenant}" is limited to some`
       : `tenant "${tenant}" may not use class "${storageClass}"`
+
   const help = `it may use ${[...allowed].join(', ') || 'none: its ancestors allow other classes'}`
   return [{ code: 'FAILED_PRECONDITION', message, help }]
 }

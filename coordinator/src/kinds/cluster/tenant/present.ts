@@ -52,10 +52,12 @@ export function withUsageTotals(tenant: Tenant, state: StateView): Tenant {
   const used = totalOwnUsage(state.tenancy.standing(name))
   const tree = new Map(used)
   addBelow(state, name, tree)
+
   const suspension = effectiveSuspension(tenant, state)
   const isDeleting =
     tenant.meta.deletionRequestedAt !== undefined ||
     deletingTenantOf(state, tenant.spec.parent) !== undefined
+
   const status: TenantStatus = {
     ...tenant.status,
     ...(suspension && { suspension }),
@@ -69,6 +71,7 @@ export function withUsageTotals(tenant: Tenant, state: StateView): Tenant {
     isolationLevel: effectiveIsolation(state, name),
     childCount: children.size,
   }
+
   return { ...tenant, status }
 }
 
@@ -97,6 +100,7 @@ function availableTo(state: StateView, name: string): Amounts {
     // What its own namespace was granted and does not use is still its own.
     available.set(key, Math.max(0, left + unusedNamespaceGrant(state.tenancy.standing(name), key)))
   }
+
   return available
 }
 
@@ -106,6 +110,7 @@ export function effectiveIsolation(state: StateView, name: string): IsolationLev
     const own = state.table('tenant').get(at)?.spec.isolationLevel
     if (own !== undefined) return own
   }
+
   return 'Network'
 }
 
@@ -114,6 +119,7 @@ function conditionsOf({ meta, spec }: Tenant, state: StateView): readonly Condit
     const surplus = state.tenancy.load(meta.name, key) - quota
     return surplus > 0 ? `${formatQuotaAmount(key, surplus)} of ${quotaKeyLabel(key)}` : []
   })
+
   const lastTransitionAt = meta.createdAt
   const isWithin = over.length === 0
   return [

@@ -31,8 +31,10 @@ export function checkQuotaNames(
   for (const name of tree) {
     tree.push(...state.tenancy.childrenOf(name))
     if (name === tenant) continue
+
     for (const key of state.tenancy.standing(name).quota.keys()) others.add(key)
   }
+
   if ([...after.keys()].every((key) => before.has(key) || others.has(key))) return
 
   const keys = new Set([...others, ...after.keys()])
@@ -48,15 +50,18 @@ export function checkQuotaNames(
 /** The amounts that fit in a response. The longest names are left out first. */
 export function shownAmounts(amounts: Amounts): Amounts {
   const lengthOf = (key: string): number => (nameIn(key) === undefined ? 0 : key.length)
-  if ([...amounts.keys()].reduce((sum, key) => sum + key.length, 0) <= MAX_SHOWN_LENGTH)
+  if ([...amounts.keys()].reduce((sum, key) => sum + key.length, 0) <= MAX_SHOWN_LENGTH) {
     return amounts
+  }
 
   const shown = new Map<string, number>()
   let length = 0
   for (const [key, amount] of [...amounts].sort(([a], [b]) => lengthOf(a) - lengthOf(b))) {
     length += lengthOf(key)
     if (length > MAX_SHOWN_LENGTH) break
+
     shown.set(key, amount)
   }
+
   return shown
 }

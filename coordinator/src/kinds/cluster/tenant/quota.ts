@@ -43,18 +43,22 @@ export function enforceQuotas(
 ): void {
   const freed = quotaUsedByRecord({ kind: 'volume', value: temporary })
   const grown = new Map<string, { direct: Map<string, number>; drawn: Map<string, number> }>()
+
   const count = (use: RecordUsage | undefined, sign: 1 | -1) => {
     if (!use) return
+
     const sums = grown.get(use.tenant) ?? { direct: new Map(), drawn: new Map() }
     grown.set(use.tenant, sums)
     addAmounts(sums.direct, use.direct, sign)
     addAmounts(sums.drawn, use.drawn, sign)
   }
+
   for (const write of writes) {
     const { id, kind } = write
     count(quotaUsedByRecord(write), 1)
     count(quotaUsedByRecord({ kind, value: state.table(kind).get(id) } as Write), -1)
   }
+
   // One request can make several tenants grow under the same quota.
   const needed = new Map<string, number>()
   for (const [tenant, { direct, drawn }] of grown) {
@@ -65,11 +69,14 @@ export function enforceQuotas(
         direct: plus(standing.direct, direct, key),
         drawn: plus(standing.drawn, drawn, key),
       }
+
       const hasCredit = freed?.tenant === tenant && !isOverQuota(state, tenant, key)
       const credit = hasCredit ? (freed.direct.get(key) ?? 0) : 0
       const more = ownResourceUsage(after, key) - ownResourceUsage(standing, key) - credit
       if (more <= 0) continue
+
       refuseDeviceAlias(state, tenant, key)
+
       const quota = `${nearestQuota(state, tenant, key)?.tenant} ${key}`
       needed.set(quota, (needed.get(quota) ?? 0) + more)
       refuseOverQuota(state, tenant, key, needed.get(quota)!)
@@ -94,12 +101,14 @@ export function exceedsQuota(state: StateView, volume: Volume): boolean {
 /** Placement takes "vendor.com.gpu" for "vendor.com/gpu", which would escape its quota. */
 function refuseDeviceAlias(state: StateView, tenant: string, key: string): void {
   if (splitKey(key)[0] !== 'devices' || nearestQuota(state, tenant, key)) return
+
   const dotted = (text: string): string => text.replaceAll('/', '.')
   const bound = [...limitedQuotaKeys(state, tenant)].find((one) => dotted(one) === dotted(key))
-  if (bound)
+  if (bound) {
     refuseInvalid(
       `device "${quotaKeyLabel(key)}" has a quota as "${quotaKeyLabel(bound)}": use that name`,
     )
+  }
 }
 
 function plus(sum: Amounts, grown: Amounts, key: string): Amounts {
@@ -110,6 +119,7 @@ function plus(sum: Amounts, grown: Amounts, key: string): Amounts {
 export function refuseOverQuota(state: StateView, tenant: string, key: string, more: number): void {
   const owner = nearestQuota(state, tenant, key)
   if (!owner || more <= owner.left) return
+
   const { left, quota } = owner
   const name = quotaKeyLabel(key)
   const rest = left > 0 ? `${formatQuotaAmount(key, left)} are left` : 'nothing is left'
@@ -119,6 +129,7 @@ export function refuseOverQuota(state: StateView, tenant: string, key: string, m
     `tenant "${owner.tenant}" has a quota of ${formatQuotaAmount(key, quota)} for ${name}${whose}: ${rest}, ${formatQuotaAmount(key, more)} more are needed`,
     { reason: 'over-quota', details: usersOf(state, owner.tenant, key) },
   )
+
   const idle = unusedGrantsUnder(state, owner.tenant, key)
   if (left + idle >= more) SHORTAGES.set(error, { tenant: owner.tenant, key, amount: more - left })
   throw error
@@ -128,9 +139,11 @@ export function refuseOverQuota(state: StateView, tenant: string, key: string, m
 export function nearestQuota(state: StateView, tenant: string, key: string) {
   for (const name of tenantAncestry(tenant)) {
     const quota = state.tenancy.standing(name).quota.get(key)
-    if (quota !== undefined)
+    if (quota !== undefined) {
       return { tenant: name, quota, left: quota - state.tenancy.load(name, key) }
+    }
   }
+
   return undefined
 }
 
@@ -149,6 +162,7 @@ export function tenantsSharingQuota(
   const below = [...state.tenancy.childrenOf(tenant)].filter(
     (child) => !state.tenancy.standing(child).quota.has(key),
   )
+
   return [tenant, ...below.flatMap((child) => tenantsSharingQuota(state, child, key))]
 }
 
@@ -170,17 +184,24 @@ function usersOf(state: StateView, tenant: string, key: string): readonly string
     const idle = unusedNamespaceGrant(standing, key)
     const used = ownResourceUsage(standing, key) - idle
     if (used > 0) parts.push([used, `${name} uses ${formatQuotaAmount(key, used)}`])
-    if (idle > 0)
+
+    if (idle > 0) {
       parts.push([idle, `${formatQuotaAmount(key, idle)} are granted to Kubernetes for ${name}`])
+    }
+
     for (const child of state.tenancy.childrenOf(name)) {
       const quota = state.tenancy.standing(child).quota.get(key)
       if (quota === undefined) continue
+
       const charge = Math.max(quota, state.tenancy.load(child, key))
-      if (charge > 0)
+      if (charge > 0) {
         parts.push([charge, `${formatQuotaAmount(key, charge)} are reserved for ${child}`])
+      }
     }
   }
+
   parts.sort(([a], [b]) => b - a)
+
   const others = parts.slice(MOST_USERS)
   const rest = others.reduce((sum, [amount]) => sum + amount, 0)
   return [

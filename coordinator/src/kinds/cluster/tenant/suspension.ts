@@ -21,15 +21,20 @@ export function decideSuspendTenant(
   state: StateView,
   { name, reason, stamp, stopVms }: CommandOf<'SuspendTenant'>,
 ): Decision {
-  if (reason.length > MAX_REASON_LENGTH || /\p{Cc}/u.test(reason))
+  if (reason.length > MAX_REASON_LENGTH || /\p{Cc}/u.test(reason)) {
     refuseField('reason', `must be one line of at most ${MAX_REASON_LENGTH} characters`)
+  }
+
   if (name === ROOT_TENANT) refusePrecondition('the root tenant cannot be suspended')
+
   const tenant = findTenant(state, name)
   const before = tenant.status.suspension
   const suspension = { tenant: name, since: before?.since ?? stamp.now, reason, stopVms }
   const draft = createDraft(state, stamp)
   if (sameData(suspension, before)) return draft.decision({ name })
+
   draft.put('tenant', name, { ...tenant, status: { ...tenant.status, suspension } })
+
   const message = `${stopVms ? 'VMs stop' : 'VMs keep running'}${reason && `: ${reason}`}`
   draft.event('Normal', 'TenantSuspended', `tenant/${name}`, message)
   return draft.decision({ name })
@@ -44,11 +49,14 @@ export function decideResumeTenant(
   const draft = createDraft(state, stamp)
   const suspended = suspensionOf(state, name)?.tenant
   if (suspended === undefined) return draft.decision({ name })
-  if (suspended !== name)
+
+  if (suspended !== name) {
     refusePrecondition(
       `tenant "${name}" is suspended with its ancestor "${suspended}"`,
       `keelson tenant resume ${suspended}`,
     )
+  }
+
   const { suspension: _, ...status } = tenant.status
   draft.put('tenant', name, { ...tenant, status })
   draft.event('Normal', 'TenantResumed', `tenant/${name}`, 'its suspension has ended')
@@ -61,6 +69,7 @@ export function enforceTenantState(state: StateView, writes: readonly Write[]): 
     if (value === undefined) continue
     if (kind === 'virtualMachine') refuseHeldStart(state, value)
     if (kind === 'operation' || state.table(kind).has(id)) continue
+
     const { meta } = value as { readonly meta?: ObjectMeta }
     const deleting = deletingTenantOf(state, kind === 'tenant' ? id : meta?.tenant)
     if (deleting !== undefined) refuseStillDeleting('tenant', deleting)
@@ -70,11 +79,13 @@ export function enforceTenantState(state: StateView, writes: readonly Write[]): 
 function refuseHeldStart(state: StateView, { meta, status }: VirtualMachine): void {
   const suspension = suspensionOf(state, meta.tenant)
   if (!suspension?.stopVms || meta.kubernetes) return
+
   const { node = '', starts = 0 } = state.virtualMachines.get(meta.name)?.status ?? {}
-  if ((node === '' && status.node !== '') || (status.starts ?? 0) > starts)
+  if ((node === '' && status.node !== '') || (status.starts ?? 0) > starts) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `VM "${meta.name}" cannot start: tenant "${suspension.tenant}" is suspended`,
       { reason: 'suspended', details: [`keelson tenant resume ${suspension.tenant}`] },
     )
+  }
 }

@@ -46,6 +46,7 @@ export function decideCreateTenant(state: StateView, command: CommandOf<'CreateT
   if (existing) {
     const deleting = deletingTenantOf(state, name)
     if (deleting !== undefined) refuseStillDeleting('tenant', deleting)
+
     const changed = describeDifferences<object>(existing.spec, {
       isolationLevel: undefined,
       maxPriority: undefined,
@@ -53,13 +54,18 @@ export function decideCreateTenant(state: StateView, command: CommandOf<'CreateT
       ...spec,
     })
     if (changed.length > 0) refuseConflictingSpec('tenant', name, changed)
-    if (kubernetes && kubernetes.uid !== existing.meta.kubernetes?.uid)
+
+    if (kubernetes && kubernetes.uid !== existing.meta.kubernetes?.uid) {
       refuseConflictingSpec('tenant', name, ['it does not belong to this Kubernetes object'])
+    }
+
     return draft.decision({ name })
   }
+
   findTenant(state, spec.parent)
   checkQuota(state, name, new Map(), amountsOf(spec.quota))
   checkClasses(state, spec)
+
   const meta = { ...newMeta(name, labels, stamp), ...(kubernetes && { kubernetes }) }
   put(draft, { meta, spec, status: withoutUsageTotals() })
   draft.event('Normal', 'TenantCreated', `tenant/${name}`, `below ${spec.parent}`)
@@ -74,7 +80,9 @@ function put(draft: Draft, tenant: Tenant): void {
 function checkQuota(state: StateView, name: string, before: Amounts, after: Amounts): void {
   const parent = parentTenant(name)
   if (parent === '') return
+
   checkQuotaNames(state, name, before, after)
+
   for (const [key, quota] of after) {
     const load = state.tenancy.load(name, key)
     const more = Math.max(quota, load) - Math.max(before.get(key) ?? 0, load)
@@ -86,10 +94,12 @@ function checkQuota(state: StateView, name: string, before: Amounts, after: Amou
 function checkClasses(state: StateView, { allowedStorageClasses, parent }: TenantSpec): void {
   for (const name of allowedStorageClasses) requireFound(state.classes.get(name), 'class', name)
   if (parent === '') return
+
   const allowed = allowedClasses(state, parent)
   const odd = allowed && allowedStorageClasses.find((name) => !allowed.has(name))
-  if (odd !== undefined)
+  if (odd !== undefined) {
     refusePrecondition(`tenant "${parent}" and its descendants may not use class "${odd}"`)
+  }
 }
 
 /** Changes labels and spec. A quota may go below the use: that stops only what is new. */
@@ -98,29 +108,38 @@ export function decideUpdateTenant(state: StateView, command: CommandOf<'UpdateT
   const before = findTenant(state, name)
   // A caller that names the Kubernetes object takes over the tenant, as the Kubernetes layer does.
   if (command.spec && !kubernetes) refuseKubernetesOwned('tenant', before.meta, stamp, 'edit')
+
   checkVersion('tenant', name, before.meta, command.expectedResourceVersion)
+
   const labels: Record<string, string> = { ...before.meta.labels, ...setLabels }
   for (const key of removeLabels) delete labels[key]
   checkLabels(labels)
+
   const spec = command.spec ?? before.spec
   const [had, has] = [before.spec, spec].map(({ quota }) => amountsOf(quota))
   checkQuota(state, name, had!, has!)
   checkClasses(state, spec)
+
   const draft = createDraft(state, stamp)
   const isChanged = !sameData(before.spec, spec)
   const generation = before.meta.generation + (isChanged ? 1 : 0)
   const meta = { ...before.meta, labels, generation, ...(kubernetes && { kubernetes }) }
-  if (!isChanged && describeDifferences(before.meta, meta).length === 0)
+  if (!isChanged && describeDifferences(before.meta, meta).length === 0) {
     return draft.decision({ name })
+  }
+
   put(draft, { ...before, meta, spec })
+
   const below = [...has!].flatMap(([key, quota]) => {
     const over = state.tenancy.load(name, key) - quota
     return over > 0
       ? `usage of ${quotaKeyLabel(key)} exceeds the quota by ${formatQuotaAmount(key, over)}`
       : []
   })
+
   const message =
     below.length > 0 ? `${below.join(', ')}: existing resources are kept, new ones are blocked` : ''
+
   const type = below.length > 0 ? 'Warning' : 'Normal'
   draft.event(type, 'TenantUpdated', `tenant/${name}`, message || `generation ${generation}`)
   return draft.decision({ name })
@@ -136,14 +155,19 @@ export function decideDeleteTenant(
 ): Decision {
   const { force, name, stamp } = command
   if (name === ROOT_TENANT) refusePrecondition('the root tenant cannot be deleted')
+
   const { meta } = findTenant(state, name)
   const help = `if the Kubernetes cluster no longer exists: keelson tenant delete ${name} --force`
   if (!force) refuseKubernetesOwned('tenant', meta, stamp, 'delete', help)
+
   const children = [...state.tenancy.childrenOf(name)]
   const remedy = `delete those first, or all at once: keelson tenant delete ${name} --cascade`
-  if (children.length > 0)
+  if (children.length > 0) {
     refuseOccupied(`tenant "${name}" has children: ${listed(children)}`, remedy)
+  }
+
   if (owned.length > 0) refuseOccupied(`tenant "${name}" owns ${listed(owned)}`, remedy)
+
   const draft = createDraft(state, stamp)
   draft.remove('tenant', name)
   draft.event('Normal', 'TenantDeleted', `tenant/${name}`, 'deleted')
@@ -159,8 +183,12 @@ function listed(names: readonly string[]): string {
 export function missingTenants(state: StateView): readonly string[] {
   const missing = new Set<string>()
   const table = state.table('tenant')
-  for (const name of [ROOT_TENANT, ...state.tenancy.names()])
-    for (const one of tenantAncestry(name)) if (!table.has(one)) missing.add(one)
+  for (const name of [ROOT_TENANT, ...state.tenancy.names()]) {
+    for (const one of tenantAncestry(name)) {
+      if (!table.has(one)) missing.add(one)
+    }
+  }
+
   const depth = (name: string) => tenantAncestry(name).length
   return [...missing].sort((a, b) => depth(a) - depth(b) || (a < b ? -1 : 1))
 }
@@ -170,19 +198,23 @@ export function decideMakeTenants(state: StateView, command: CommandOf<'MakeTena
   const draft = createDraft(state, command.stamp)
   for (const { name, uid } of command.tenants) {
     if (state.table('tenant').has(name)) continue
+
     const spec: TenantSpec = {
       parent: parentTenant(name),
       quota: NO_AMOUNTS,
       nodeSelector: '',
       allowedStorageClasses: [],
     }
+
     put(draft, {
       meta: newMeta(name, {}, { ...command.stamp, uid }),
       spec,
       status: withoutUsageTotals(),
     })
+
     const why = name === ROOT_TENANT ? 'the first' : 'for existing resources that name it'
     draft.event('Normal', 'TenantCreated', `tenant/${name}`, why)
   }
+
   return draft.decision({ name: '' })
 }

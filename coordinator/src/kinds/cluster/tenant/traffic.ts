@@ -41,6 +41,7 @@ const EXTERNAL: UsageKeys = {
   sentBytes: 'externalSentBytes',
   receivedBytes: 'externalReceivedBytes',
 }
+
 const ZERO: Bytes = { sentBytes: 0, receivedBytes: 0 }
 
 /** Little traffic waits this long, so that idle VMs cause few writes. */
@@ -52,14 +53,18 @@ const NEW_SOURCE_MS = 3_600_000
 function* sourcesOf(state: StateView): Generator<Source> {
   for (const { meta, status } of state.virtualMachines.values()) {
     if (meta.tenant === undefined) continue
+
     const ports = status.interfaces.map(({ name, outside }) => [
       `${meta.uid}-${name}`,
       outside ? [TOTAL, EXTERNAL] : [TOTAL],
     ])
+
     yield { meta, ports: Object.fromEntries(ports) }
   }
-  for (const { meta } of state.table('router').values())
+
+  for (const { meta } of state.table('router').values()) {
     if (meta.tenant !== undefined) yield { meta, ports: { [`${meta.uid}/gateway`]: [EXTERNAL] } }
+  }
 }
 
 /** The samples that are worth a write now. */
@@ -74,6 +79,7 @@ export function dueTrafficSamples(
       .filter(({ receivedBytes, sentBytes }) => receivedBytes + sentBytes > 0)
       .map(({ id, receivedBytes, sentBytes }): Counter => ({ id, node, receivedBytes, sentBytes })),
   )
+
   const byPort = Map.groupBy(reported, ({ id }) => id)
   const table = state.table('trafficCounters')
   const deleted = new Set(table.sortedIds())
@@ -84,6 +90,7 @@ export function dueTrafficSamples(
     const counters = Object.keys(source.ports).flatMap((id) => byPort.get(id) ?? [])
     if (isDue(table.get(uid), counters, now)) samples.push({ uid, source, counters })
   }
+
   return [...samples, ...[...deleted].map((uid) => ({ uid, counters: [] }))]
 }
 
@@ -95,6 +102,7 @@ function isDue(
   const bytes = counters
     .map((counter) => growthOf(stored, counter))
     .reduce((sum, { receivedBytes, sentBytes }) => sum + receivedBytes + sentBytes, 0)
+
   const hasWaited = !stored || Math.abs(now - stored.countedAt) >= IDLE_PERIOD_MS
   return bytes >= (hasWaited ? 1 : BUSY_BYTES)
 }
@@ -122,20 +130,27 @@ export function decideRecordTraffic(
       if (stored) draft.remove('trafficCounters', uid)
       continue
     }
+
     const { createdAt, tenant = '' } = source.meta
     const unreported = (stored?.counters ?? []).filter(
       (one) => one.id in source.ports && !counters.some((other) => isSameCounter(one, other)),
     )
+
     draft.put('trafficCounters', uid, {
       countedAt: stamp.now,
       counters: [...unreported, ...counters],
     })
+
     if (!stored && stamp.now - createdAt > NEW_SOURCE_MS) continue
+
     const sums = byTenant.get(tenant) ?? new Map<string, number>()
     byTenant.set(tenant, sums)
-    for (const counter of counters)
+
+    for (const counter of counters) {
       addGrowth(sums, source.ports[counter.id]!, growthOf(stored, counter))
+    }
   }
+
   for (const [tenant, sums] of byTenant) addToUsage(draft, tenant, sums)
   return draft.decision({ name: '' })
 }
@@ -145,5 +160,6 @@ function addGrowth(sums: Map<string, number>, keys: readonly UsageKeys[], growth
     [sentBytes, growth.sentBytes],
     [receivedBytes, growth.receivedBytes],
   ])
+
   addAmounts(sums, new Map(amounts), 1)
 }

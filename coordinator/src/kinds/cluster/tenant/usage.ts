@@ -63,16 +63,21 @@ export function decideRecordUsage(
 export function withUsageCounted(state: StateView, stamp: Stamp, decision: Decision): Decision {
   // Without the root tenant, a coordinator that cannot read usage records may still lead.
   if (!state.table('tenant').has(ROOT_TENANT)) return decision
+
   const tenants = new Set(decision.writes.flatMap((write) => billedTenant(state, write) ?? []))
   if (tenants.size === 0) return decision
+
   const draft = createDraft(state, stamp)
+
   // A count that spans the end of a month takes two writes. The periodic count takes the rest.
   const spare = Math.max(0, Math.floor((MAXIMUM_WRITES - decision.writes.length) / 2))
   for (const tenant of [...tenants].slice(0, spare)) {
     const newest = newestMonth(state, tenant)
-    if (!newest?.isUsing || stamp.now - newest.countedUntil >= RESOLUTION_MS)
+    if (!newest?.isUsing || stamp.now - newest.countedUntil >= RESOLUTION_MS) {
       countUntilNow(draft, tenant, true)
+    }
   }
+
   return { ...decision, writes: [...decision.writes, ...draft.decision(decision.outcome).writes] }
 }
 
@@ -83,13 +88,16 @@ function billedTenant(state: StateView, write: Write): string | undefined {
     const used = state.table(kind).get(id)?.status.kubernetesGrant?.used
     return sameData(used, value?.status.kubernetesGrant?.used) ? undefined : id
   }
+
   if (kind === 'virtualMachine' && value && state.table(kind).get(id)?.pendingStart) {
     return value.meta.tenant
   }
+
   const before = quotaUsedByRecord({ kind, value: state.table(kind).get(id) } as Write)
   const after = quotaUsedByRecord(write)
   const billed = (use: RecordUsage | undefined) =>
     use ? [...use.direct, ...use.drawn].filter(([key]) => isBilled(key)) : []
+
   return sameData(billed(before), billed(after)) ? undefined : (after ?? before)?.tenant
 }
 
@@ -102,12 +110,16 @@ function billedUsage(state: StateView, tenant: string): Map<string, number> {
 
   for (const volume of changingClass(state.volumes)) {
     if (volume.meta.tenant !== tenant) continue
+
     addAmounts(used, new Map([[classKey(incomingClassOf(volume)!), volume.spec.sizeBytes]]), -1)
   }
+
   for (const value of awaitingStart(state.table('virtualMachine'))) {
     if (value.meta.tenant !== tenant) continue
+
     addAmounts(used, quotaUsedByRecord({ kind: 'virtualMachine', value })!.drawn, -1)
   }
+
   return new Map([...used].filter(([key]) => isBilled(key)))
 }
 
@@ -117,6 +129,7 @@ function countUntilNow(draft: Draft, tenant: string, isChanging: boolean): void 
   const used = billedUsage(state, tenant)
   const isUsing = used.size > 0
   let from = isUsing && newest?.isUsing ? Math.min(newest.countedUntil, stamp.now) : stamp.now
+
   do {
     const until = Math.min(stamp.now, (Math.floor(from / DAY_MS) + 1) * DAY_MS)
     const day = formatIsoDay(from)
@@ -136,6 +149,7 @@ export function addToUsage(draft: Draft, tenant: string, amounts: Amounts): void
   const { now } = draft.stamp
   // The record of a new month marks everything before it as counted.
   countUntilNow(draft, tenant, false)
+
   const day = formatIsoDay(now)
   const id = usageId(tenant, day)
   const month: MonthlyUsage = draft.get('tenantUsage', id) ?? {
@@ -143,6 +157,7 @@ export function addToUsage(draft: Draft, tenant: string, amounts: Amounts): void
     isUsing: true,
     days: {},
   }
+
   const days = { ...month.days, [day]: grown(month.days[day], amounts, 1) }
   draft.put('tenantUsage', id, { ...month, days })
 }
@@ -199,11 +214,14 @@ export function* usageRows(
   for (const id of months.sortedIds()) {
     const tenant = id.slice(0, id.lastIndexOf('/'))
     if (!isMeant(tenant)) continue
+
     const deleted = state.table('deletedTenant').get(tenant)
     for (const [day, all] of Object.entries(months.get(id)!.days).sort()) {
       if (day < fromDay || day > toDay || day < formatIsoDay(since)) continue
+
       const isShared =
         deleted && deleted.deletedAt <= since && formatIsoDay(deleted.deletedAt) === day
+
       const sums = isShared ? usageAfter(deleted, all) : all
       if (sums) yield rowOf(tenant, day, sums)
     }
@@ -218,6 +236,7 @@ function usageAfter(
   const rest = Object.entries(sums)
     .map(([key, sum]) => [key, sum - (lastDayUsage[key] ?? 0)] as const)
     .filter(([, sum]) => sum > 0)
+
   return rest.length > 0 ? Object.fromEntries(rest) : undefined
 }
 
@@ -238,9 +257,11 @@ function rowOf(tenant: string, day: string, sums: Readonly<Record<string, number
     const [group, name = ''] = splitKey(key)
     if (group === 'devices') deviceHours[name] = sum / HOUR_MS
     if (group !== 'classStorageBytes') continue
+
     storageGibHours[name] = sum / GIB / HOUR_MS
     classed += sum
   }
+
   const rest = (sums.storageBytes ?? 0) - classed
   if (rest > 0) storageGibHours[''] = rest / GIB / HOUR_MS
   return {

@@ -35,6 +35,7 @@ export const onNodes: TrackedOnNodes<'bgp'> = {
       password: state.table('networkSecret').get(name)?.bgpPassword,
       routes: announcedRoutes(state, name),
     }
+
     // A node can have the network's own item too, and two items cannot share a UID.
     return { uid: derivedUid(network.meta.uid, 'bgp'), spec }
   },

@@ -11,13 +11,16 @@ export function decideSetNetworkSecrets(
   state: StateView,
   { bgpPassword, name, stamp }: CommandOf<'SetNetworkSecrets'>,
 ): Decision {
-  if (bgpPassword && !BGP_PASSWORD.test(bgpPassword))
+  if (bgpPassword && !BGP_PASSWORD.test(bgpPassword)) {
     refuseField('bgp_password', 'must be printable ASCII without double quotes and backslashes')
+  }
 
   const network = requireFound(state.table('network').get(name), 'network', name)
   if (network.meta.deletionRequestedAt !== undefined) refuseStillDeleting('network', name)
-  if (bgpPassword && network.spec.kind === 'Geneve')
+
+  if (bgpPassword && network.spec.kind === 'Geneve') {
     refusePrecondition(`network "${name}" is an overlay network; only external networks use BGP`)
+  }
 
   const draft = createDraft(state, stamp)
   const stored = draft.get('networkSecret', name)?.bgpPassword ?? ''

@@ -14,25 +14,36 @@ export function admitBridgeSpec(spec: BridgeSpec): BridgeSpec {
   const names = [...ports, ...admitted.map(({ name }) => name)]
   checkUnique('spec.bonds', names)
   checkUnique('spec.bonds', [...ports, ...admitted.flatMap(({ links }) => links)])
+
   for (const [name, id] of Object.entries(accessVlans ?? {})) {
-    if (!names.includes(name))
+    if (!names.includes(name)) {
       refuseField('spec.access_vlans', `${name} is neither a port nor a bond of the bridge`)
-    if (id < 1 || id > 4_094)
+    }
+
+    if (id < 1 || id > 4_094) {
       refuseField('spec.access_vlans', `VLAN ID ${id} of ${name} is not between 1 and 4094`)
+    }
   }
+
   const { least, most } = PACKET_BYTES
-  if (mtuBytes !== undefined && (mtuBytes < least || mtuBytes > most))
+  if (mtuBytes !== undefined && (mtuBytes < least || mtuBytes > most)) {
     refuseField('spec.mtu_bytes', `${mtuBytes} is not between ${least} and ${most}`)
+  }
+
   return { ...spec, ports, ...(spec.bonds && { bonds: admitted }) }
 }
 
 function admitBond(bond: BridgeBond, path: string): BridgeBond {
   const { lacp, mode, name } = bond
   devices([name], `${path}.name`)
+
   const links = devices(bond.links, `${path}.links`)
   if (links.length < 2) refuseField(`${path}.links`, 'a bond needs at least two interfaces')
-  if (mode === 'BalanceTcp' && lacp === 'Off')
+
+  if (mode === 'BalanceTcp' && lacp === 'Off') {
     refuseField(`${path}.lacp`, 'balance-tcp requires active or passive LACP')
+  }
+
   return { ...bond, links }
 }
 

@@ -28,10 +28,13 @@ export function decideCreateBridge(
   const existing = draft.get('ovsBridge', id)
   if (existing) {
     if (existing.status.phase === 'Deleting') refuseStillDeleting('bridge', id)
+
     isRepeatedCreate('bridge', { ...existing, meta: { ...existing.meta, name: id } }, spec)
     return draft.decision({ name: id })
   }
+
   checkBridge(state, name, spec)
+
   const status = { phase: 'Pending', message: '' } as const
   draft.put('ovsBridge', id, { meta: newMeta(name, labels, stamp), spec, status })
   draft.touchNode(spec.node)
@@ -48,9 +51,12 @@ export function decideUpdateBridge(
   const id = `${spec.node}/${name}`
   const before = requireFound(draft.get('ovsBridge', id), 'bridge', id)
   if (before.status.phase === 'Deleting') refuseStillDeleting('bridge', id)
+
   checkVersion('bridge', id, before.meta, expectedResourceVersion)
   if (sameData(before.spec, spec)) return draft.decision({ name: id })
+
   checkBridge(state, name, spec)
+
   const meta = { ...before.meta, generation: before.meta.generation + 1 }
   draft.put('ovsBridge', id, { ...before, meta, spec })
   draft.touchNode(spec.node)
@@ -67,7 +73,9 @@ export function decideDeleteBridge(
   const id = findBridge(state, name, node)
   const bridge = requireFound(draft.get('ovsBridge', id), 'bridge', id)
   if (bridge.status.phase === 'Deleting') return draft.decision({ name: id })
+
   checkBridgeUnused(state, bridge.spec.node, bridge.meta.name)
+
   const meta = { ...bridge.meta, deletionRequestedAt: stamp.now }
   draft.put('ovsBridge', id, { ...bridge, meta, status: { phase: 'Deleting', message: '' } })
   draft.touchNode(bridge.spec.node)
@@ -79,11 +87,13 @@ export function decideDeleteBridge(
 export function findBridge(state: StateView, name: string, node: string): string {
   if (name.includes('/')) return name
   if (node !== '') return `${findNode(state, node).meta.name}/${name}`
+
   const ids = state
     .table('ovsBridge')
     .sortedIds()
     .filter((id) => id.endsWith(`/${name}`))
   if (ids.length <= 1) return requireFound(ids[0], 'bridge', name)
+
   const nodes = ids.slice(0, 20).map((id) => id.slice(0, id.indexOf('/')))
   throw new KeelsonError(
     'INVALID_ARGUMENT',
@@ -99,24 +109,32 @@ function checkBridge(state: StateView, name: string, spec: BridgeSpec): void {
     const why = isTalos(os)
       ? "Talos has no Open vSwitch; define bridges in the node's machine configuration"
       : 'Open vSwitch is not responding on the node (Debian: apt-get install openvswitch-switch)'
+
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `node "${spec.node}" cannot have a bridge: ${why}`,
     )
   }
+
   const table = state.table('ovsBridge')
   const others = table
     .idsWithPrefix(`${spec.node}/`)
     .map((id) => table.get(id)!)
     .filter(({ meta }) => meta.name !== name)
+
   checkName('bridge', name, LONGEST_NAME)
+
   const wanted = new Set(holdings(spec).map(({ device }) => device))
   if (wanted.has(name)) refuseInvalid(`bridge "${name}" cannot have a port or bond of its own name`)
-  if (name === INTEGRATION_BRIDGE || wanted.has(INTEGRATION_BRIDGE))
+
+  if (name === INTEGRATION_BRIDGE || wanted.has(INTEGRATION_BRIDGE)) {
     refuseInvalid(`${INTEGRATION_BRIDGE} is reserved for overlay networks; use another name`)
+  }
+
   for (const other of others) {
     const taken = holdings(other.spec).find(({ device }) => wanted.has(device))
     if (taken === undefined) continue
+
     const { bond, device } = taken
     const owner = `${bond ? `bond "${bond}" of ` : ''}bridge "${other.meta.name}"`
     throw new KeelsonError(

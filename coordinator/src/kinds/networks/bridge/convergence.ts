@@ -16,6 +16,7 @@ const BRIDGE_DOWN: Problem = {
   many: '{} bridges or their uplinks have failed',
   command: 'keelson bridge list',
 }
+
 const BRIDGE_NOT_READY = notReady('BridgeNotReady', 'bridge')
 
 /** A bridge is as requested when it exists and its uplink works. */

@@ -22,7 +22,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const bridge = defineKind({
   resource: bridges,
   onNodes,

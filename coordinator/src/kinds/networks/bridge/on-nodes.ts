@@ -28,6 +28,7 @@ export const onNodes: DirectOnNodes<'bridge'> = {
       ...(uplink.noDefaultRoute && { noDefaultRoute: true }),
     }
     if (!bridge || sameData(status, bridge.status)) return
+
     draft.put('ovsBridge', name, { ...bridge, status })
     if (status.phase === bridge.status.phase) return
     if (phase === 'Ready') draft.event('Normal', 'BridgeReady', `bridge/${name}`, 'made')
@@ -38,8 +39,9 @@ export const onNodes: DirectOnNodes<'bridge'> = {
     draft.event('Normal', 'BridgeDeleted', `bridge/${name}`, `removed from node ${node}`)
   },
   forgetNode(draft, node) {
-    for (const id of draft.state.table('ovsBridge').idsWithPrefix(`${node}/`))
+    for (const id of draft.state.table('ovsBridge').idsWithPrefix(`${node}/`)) {
       draft.remove('ovsBridge', id)
+    }
   },
 }
 
@@ -54,6 +56,7 @@ function specOf({ meta, spec }: Bridge): ItemSpec<'bridge'> {
     const vlanId = ownValue(accessVlans, name)
     return vlanId === undefined && mtuBytes === undefined ? name : { name, vlanId, mtuBytes }
   })
+
   const bonded = bonds.map(
     ({ lacp, links, mode, name }): BridgePortSpec => ({
       name,
@@ -64,5 +67,6 @@ function specOf({ meta, spec }: Bridge): ItemSpec<'bridge'> {
       mtuBytes,
     }),
   )
+
   return { name: meta.name, ports: [...ports, ...bonded], datapath, trial: trial || undefined }
 }

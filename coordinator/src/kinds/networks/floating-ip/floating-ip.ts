@@ -23,14 +23,17 @@ export function decideCreateFloatingIp(
 ): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isRepeatedCreate('floating-ip', state.table('floatingIp').get(name), spec, tenant))
+  if (isRepeatedCreate('floating-ip', state.table('floatingIp').get(name), spec, tenant)) {
     return draft.decision({ name })
+  }
+
   const address = takeFromRouter(draft, tenant, spec) ?? allocate(draft, tenant, spec)
   const ip: FloatingIp = {
     meta: newMeta(name, labels, stamp, command),
     spec,
     status: { address, phase: 'Reserved', message: '', internalAddress: '' },
   }
+
   checkTarget(draft, ip)
   draft.put('floatingIp', name, ip)
   draft.event('Normal', 'FloatingIpCreated', `floating-ip/${name}`, describe(ip))
@@ -45,16 +48,21 @@ export function decideUpdateFloatingIp(
   const { expectedResourceVersion, name, spec, stamp } = command
   const before = requireFound(state.table('floatingIp').get(name), 'floating-ip', name)
   checkVersion('floating-ip', name, before.meta, expectedResourceVersion)
+
   const { address } = before.status
-  if (spec.network !== before.spec.network || (spec.address || address) !== address)
+  if (spec.network !== before.spec.network || (spec.address || address) !== address) {
     refusePrecondition(
       `floating IP "${name}": its network and address (${address}) are immutable`,
       'create another floating IP instead',
     )
+  }
+
   const draft = createDraft(state, stamp)
   if (sameData(spec, before.spec)) return draft.decision({ name })
+
   const ip = { ...before, meta: { ...before.meta, generation: before.meta.generation + 1 }, spec }
   if (spec.virtualMachine !== before.spec.virtualMachine) checkTarget(draft, ip)
+
   draft.put('floatingIp', name, ip)
   draft.event('Normal', 'FloatingIpUpdated', `floating-ip/${name}`, describe(ip))
   return draft.decision({ name })
@@ -86,11 +94,14 @@ function takeFromRouter(
   for (const router of vm ? routersOfVm(draft, vm) : []) {
     const { meta, spec, status } = router
     if ((meta.tenant ?? '') !== tenant || spec.exit?.network !== network) continue
+
     const entries = status.floatingAddresses.filter((one) => one.virtualMachine === virtualMachine)
     if (entries.length !== 1 || entries[0]!.address !== address) continue
+
     removeRouterEntries(draft, router, virtualMachine)
     return address
   }
+
   return undefined
 }
 
@@ -106,32 +117,43 @@ function allocate(
     name,
   )
   if (network.meta.deletionRequestedAt !== undefined) refuseStillDeleting('network', name)
-  if (network.spec.kind === 'Geneve')
+
+  if (network.spec.kind === 'Geneve') {
     refusePrecondition(
       `network "${name}" is an overlay network; a floating IP needs a VLAN or flat network`,
     )
-  if (!externalSubnet(network))
+  }
+
+  if (!externalSubnet(network)) {
     refusePrecondition(`network "${name}" has no IPv4 subnet with a gateway`)
+  }
+
   return takePublicAddress(draft, name, draft.state.plugged.of(name).addresses, wish)
 }
 
 /** With two floating IPs in one network, the source of the VM's traffic would be undefined. */
 function checkTarget(draft: Draft, { meta, spec: { network, virtualMachine } }: FloatingIp): void {
   if (virtualMachine === '') return
+
   const vm = findVm(draft.state, virtualMachine)
   if (vm.meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', virtualMachine)
-  if (vm.meta.tenant !== meta.tenant)
+
+  if (vm.meta.tenant !== meta.tenant) {
     refusePrecondition(
       `VM "${virtualMachine}" and floating IP "${meta.name}" have different owners`,
       "use a floating IP of the VM's tenant",
     )
+  }
+
   const entry = routersOfVm(draft, vm)
     .flatMap(({ spec, status }) => (spec.exit?.network === network ? status.floatingAddresses : []))
     .find((one) => one.virtualMachine === virtualMachine)
+
   const other = entry?.address ?? draft.state.plugged.of(network).floatingIps.get(virtualMachine)
-  if (other !== undefined)
+  if (other !== undefined) {
     refuseOccupied(
       `VM "${virtualMachine}" already has the floating IP ${other}`,
       entry ? 'remove it from the router, or reserve that address for the VM' : 'unassign it first',
     )
+  }
 }

@@ -32,9 +32,14 @@ export function admitFloatingIpSpec({
   virtualMachine,
 }: FloatingIpSpec): FloatingIpSpec {
   withFieldPath('spec.network', () => checkScopedName('network', network))
-  if (virtualMachine !== '')
+
+  if (virtualMachine !== '') {
     withFieldPath('spec.virtual_machine', () => checkScopedName('VM', virtualMachine))
-  if (address !== '' && parseIpAddress(address)?.family !== 4)
+  }
+
+  if (address !== '' && parseIpAddress(address)?.family !== 4) {
     refuseField('spec.address', `"${address.slice(0, 80)}" is not an IPv4 address`)
+  }
+
   return { network, address: address && canonicalIpAddress(address), virtualMachine }
 }

@@ -7,11 +7,13 @@ import { gatewayFailure } from '../network/uplink.ts'
 /** The status follows the VM's current interfaces and routers. */
 export function floatingIpStatus(state: StateView, { spec, status }: FloatingIp): FloatingIpStatus {
   if (spec.virtualMachine === '') return status
+
   const route = routeToExternal(state, spec.virtualMachine, spec.network)
   if (!route) {
     const message = 'no router connects an IPv4 subnet of the VM to the external network'
     return { ...status, phase: 'Unreachable', message }
   }
+
   const routed = { ...status, internalAddress: route.inside }
   const failure = gatewayFailure(state, route.router)
   if (failure === undefined) return { ...routed, phase: 'Assigned' }

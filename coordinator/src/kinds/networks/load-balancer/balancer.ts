@@ -19,14 +19,18 @@ export function decideCreateBalancer(
 ): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isRepeatedCreate('load-balancer', state.table('loadBalancer').get(name), spec, tenant))
+  if (isRepeatedCreate('load-balancer', state.table('loadBalancer').get(name), spec, tenant)) {
     return draft.decision({ name })
+  }
+
   const router = routerFor(state, tenant, spec)
   const place = placeOf(state, router, spec)
   const meta = newMeta(name, labels, stamp, command)
   const address = takeAddress(draft, place, spec)
   if (!spec.unchecked) allocateHealthCheckAddresses(draft, spec.router, address)
+
   draft.put('loadBalancer', name, { meta, spec, place, status: { address, machines: [] } })
+
   const subject = `load-balancer/${name}`
   draft.event('Normal', 'LoadBalancerCreated', subject, describe(address, spec))
   return draft.decision({ name })
@@ -40,18 +44,25 @@ export function decideUpdateBalancer(
   const { expectedResourceVersion, name, spec, stamp } = command
   const before = requireFound(state.table('loadBalancer').get(name), 'load-balancer', name)
   checkVersion('load-balancer', name, before.meta, expectedResourceVersion)
-  for (const field of IMMUTABLE_FIELDS.LoadBalancerSpec)
-    if (spec[field] !== before.spec[field])
+
+  for (const field of IMMUTABLE_FIELDS.LoadBalancerSpec) {
+    if (spec[field] !== before.spec[field]) {
       refusePrecondition(
         `load balancer "${name}": ${field} is immutable (currently ${before.spec[field] || 'unset'})`,
       )
+    }
+  }
+
   const draft = createDraft(state, stamp)
   if (sameData(spec, before.spec)) return draft.decision({ name })
+
   const isSame = spec.address === '' || spec.address === before.status.address
   const address = isSame ? before.status.address : takeAddress(draft, before.place, spec)
   if (!spec.unchecked) allocateHealthCheckAddresses(draft, spec.router, address)
+
   const meta = { ...before.meta, generation: before.meta.generation + 1 }
   draft.put('loadBalancer', name, { ...before, meta, spec, status: { address, machines: [] } })
+
   const subject = `load-balancer/${name}`
   draft.event('Normal', 'LoadBalancerUpdated', subject, describe(address, spec))
   return draft.decision({ name })
@@ -65,6 +76,7 @@ export function decideDeleteBalancer(
   const { status } = requireFound(state.table('loadBalancer').get(name), 'load-balancer', name)
   const draft = createDraft(state, stamp)
   draft.remove('loadBalancer', name)
+
   const subject = `load-balancer/${name}`
   draft.event('Normal', 'LoadBalancerDeleted', subject, `${status.address} is free`)
   return draft.decision({ name })
@@ -85,12 +97,16 @@ function routerFor(state: StateView, tenant: string, { router }: LoadBalancerSpe
 function placeOf(state: StateView, router: RouterRecord, balancer: LoadBalancerSpec): string {
   const { meta, spec } = router
   const { address, ipv6, network } = balancer
-  if (network !== '' && !spec.networks.includes(network))
+  if (network !== '' && !spec.networks.includes(network)) {
     return refusePrecondition(`network "${network}" is not attached to router "${meta.name}"`)
-  if (network === '' && !spec.exit)
+  }
+
+  if (network === '' && !spec.exit) {
     return refusePrecondition(
       `router "${meta.name}" has no external network; specify one of its networks for the virtual IP`,
     )
+  }
+
   if (network !== '') return network
 
   return ipv6 || address.includes(':') ? routedPlace(state, router, address) : spec.exit!.network
@@ -117,8 +133,10 @@ function takeAddress(draft: Draft, place: string, spec: LoadBalancerSpec): strin
   const taken = draft.state.plugged.of(place).addresses
   const wish = spec.address
   if (network.spec.kind !== 'Geneve') {
-    if (!externalSubnet(network))
+    if (!externalSubnet(network)) {
       refusePrecondition(`network "${place}" has no subnet for the virtual IP`)
+    }
+
     return takePublicAddress(draft, place, taken, wish)
   }
 

@@ -35,24 +35,38 @@ export function admitLoadBalancerSpec({ ipv6, ...spec }: LoadBalancerSpec): Load
   const { address, machineSelector, network, ports, router } = spec
   withFieldPath('spec.router', () => checkScopedName('router', router))
   if (network !== '') withFieldPath('spec.network', () => checkScopedName('network', network))
-  if (address !== '' && !parseIpAddress(address))
+
+  if (address !== '' && !parseIpAddress(address)) {
     refuseField('spec.address', `"${address.slice(0, 80)}" is not an IP address`)
-  if (ipv6 && parseIpAddress(address)?.family === 4)
+  }
+
+  if (ipv6 && parseIpAddress(address)?.family === 4) {
     refuseField('spec.address', `${address} is not an IPv6 address`)
+  }
+
   withFieldPath('spec.machine_selector', () => parseSelector(machineSelector))
   if (ports.length === 0) refuseField('spec.ports', 'needs at least one port')
+
   const seen = new Set<string>()
   for (const [index, { port, protocol, targetPort }] of ports.entries()) {
     const path = `spec.ports[${index}]`
-    if (protocol !== 'Tcp' && protocol !== 'Udp')
+    if (protocol !== 'Tcp' && protocol !== 'Udp') {
       refuseField(`${path}.protocol`, 'must be TCP or UDP')
-    if (port < 1 || port > LAST_PORT)
+    }
+
+    if (port < 1 || port > LAST_PORT) {
       refuseField(`${path}.port`, `${port} is not between 1 and ${LAST_PORT}`)
-    if (targetPort > LAST_PORT)
+    }
+
+    if (targetPort > LAST_PORT) {
       refuseField(`${path}.target_port`, `${targetPort} is not between 1 and ${LAST_PORT}`)
+    }
+
     if (seen.has(`${protocol} ${port}`)) refuseField(`${path}.port`, `${port} is listed twice`)
+
     seen.add(`${protocol} ${port}`)
   }
+
   return {
     ...spec,
     ...(ipv6 && { ipv6 }),

@@ -16,9 +16,11 @@ export function vmsLackingIpv6(state: StateView): readonly string[] {
   for (const { meta, spec } of state.table('network').values()) {
     if (spec.ipv6From === undefined) continue
 
-    for (const { ipAddresses, machine } of state.plugged.of(meta.name).ports.values())
+    for (const { ipAddresses, machine } of state.plugged.of(meta.name).ports.values()) {
       if (!hasIpv6(ipAddresses) && state.virtualMachines.has(machine)) vms.add(machine)
+    }
   }
+
   return [...vms]
 }
 

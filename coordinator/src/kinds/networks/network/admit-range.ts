@@ -31,18 +31,20 @@ export interface AdmittedRange {
 /** INVALID_ARGUMENT for a text that is no CIDR, or that includes reserved addresses. */
 export function admitRange(text: string, path: string): AdmittedRange {
   const range = parseCidrRange(text)
-  if (!range)
+  if (!range) {
     return refuseField(
       path,
       `"${text.slice(0, 80)}" is not a CIDR such as "10.20.0.0/24"${nearest(text)}`,
     )
+  }
 
   const reserved = RESERVED.find((one) => overlaps(one.range, range))
-  if (reserved)
+  if (reserved) {
     refuseField(
       path,
       `${text} overlaps ${reserved.cidr}, which is reserved for ${reserved.purpose}`,
     )
+  }
 
   const length = Number(text.slice(text.indexOf('/') + 1))
   return { cidr: `${formatIpAddress(range.family, range.first)}/${length}`, range }
@@ -62,6 +64,7 @@ function nearest(cidr: string): string {
   const known = parseIpAddress(address)
   const bits = known?.family === 4 ? 32 : 128
   if (!known || !/^\d{1,3}$/.test(length) || Number(length) > bits) return ''
+
   const size = 1n << BigInt(bits - Number(length))
   return `; did you mean "${formatIpAddress(known.family, known.first - (known.first % size))}/${length}"?`
 }

@@ -25,15 +25,20 @@ export function admitRouting(spec: NetworkSpec): NetworkSpec {
   const { bgp, ipv6From, routedRanges = [], slaac, ...others } = spec
 
   if (spec.kind === 'Geneve') {
-    if (routedRanges.length > 0 || bgp)
+    if (routedRanges.length > 0 || bgp) {
       refuseField(bgp ? 'spec.bgp' : 'spec.routed_ranges', 'applies only to external networks')
+    }
+
     checkIpv6Subnet(spec)
+
     // An empty source stays until `withStoredPrefix` has released the prefix.
     return { ...others, ...(ipv6From !== undefined && { ipv6From }), ...(slaac && { slaac }) }
   }
 
-  if (ipv6From || slaac)
+  if (ipv6From || slaac) {
     refuseField(slaac ? 'spec.slaac' : 'spec.ipv6_from', 'applies only to overlay networks')
+  }
+
   if (routedRanges.length === 0) {
     if (bgp) refuseField('spec.bgp', 'the network has no routed range to announce')
     return others
@@ -62,15 +67,19 @@ function admitRoutedRanges({ routedRanges = [], subnets }: NetworkSpec): readonl
   const admitted = routedRanges.map((text, index) => {
     const path = `spec.routed_ranges[${index}]`
     const { cidr, range } = admitRange(text, path)
-    if (range.family === 6 && countAddresses([range]) < PREFIX_ADDRESSES)
+    if (range.family === 6 && countAddresses([range]) < PREFIX_ADDRESSES) {
       refuseField(path, `${cidr} is smaller than the /64 that one network gets`)
+    }
 
     // Routers need an address and a next hop of the same family on the link.
     const link = subnets.find((one) => parseCidrRange(one.cidr)!.family === range.family)
-    if (!link?.gateway)
+    if (!link?.gateway) {
       return refuseField(path, `${cidr} needs an IPv${range.family} subnet with a gateway`)
-    if (overlaps(parseCidrRange(link.cidr)!, range))
+    }
+
+    if (overlaps(parseCidrRange(link.cidr)!, range)) {
       refuseField(path, `${cidr} overlaps the network's own subnet ${link.cidr}`)
+    }
 
     return { cidr, range }
   })
@@ -95,6 +104,7 @@ function admitBgp(bgp: BgpSettings): BgpSettings {
     'spec.bgp.peers',
     peers.map(({ address }) => address),
   )
+
   return { ...bgp, peers }
 }
 
@@ -108,6 +118,7 @@ function admitPeerAddress(text: string, path: string): string {
 }
 
 function checkAsn(asn: number, path: string): void {
-  if (RESERVED_ASNS.includes(asn))
+  if (RESERVED_ASNS.includes(asn)) {
     refuseField(path, `${asn} is not a usable AS number; private ones are 64512 to 65534`)
+  }
 }

@@ -17,12 +17,14 @@ const NOT_ANNOUNCED: Problem = {
   many: 'No node announces the routed ranges of {} networks',
   isOutage: true,
 }
+
 const SESSION_DOWN: Problem = {
   reason: 'BgpSessionDown',
   urgency: 'Soon',
   one: 'A BGP session of network {} is down',
   many: 'BGP sessions of {} networks are down',
 }
+
 const ONE_SPEAKER: Problem = {
   reason: 'BgpNotRedundant',
   urgency: 'Soon',
@@ -47,8 +49,9 @@ export function bgpDivergences(state: StateView, network: NetworkRecord): readon
   }
 
   // An offline node has its own finding.
-  if (troubled.some(({ node }) => isOnline(state, node)))
+  if (troubled.some(({ node }) => isOnline(state, node))) {
     return [{ problem: SESSION_DOWN, message, delayMs: OUTAGE_DELAY_MS }]
+  }
 
   const hasOtherNodes = [...state.nodes.values()].filter(({ spec }) => !spec.witness).length > 1
   if (speakers.length > 1 || !hasOtherNodes) return []

@@ -18,6 +18,7 @@ const SETUP_FAILED: Problem = {
   one: 'A node cannot set up {}',
   many: 'Nodes cannot set up {} networks or routers',
 }
+
 const NETWORK_NOT_READY = notReady('NetworkNotReady', 'network')
 
 const unreadyAssignments = createGrouping((assignment: AssignmentRecord) =>
@@ -34,6 +35,7 @@ export function setupDivergences(
   const unready = unreadyAssignments(state.table('hostItem'), subject).filter(({ node }) =>
     isOnline(state, node),
   )
+
   const worst = unready.find(({ phase }) => phase === 'Failed') ?? unready[0]
   if (!worst) return []
 

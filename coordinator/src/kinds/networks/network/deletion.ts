@@ -14,9 +14,14 @@ export function finishNetworkDeletion(draft: Draft, one: NetworkOrRouter): void 
   const { kind, name } = one
   const record = draft.get(kind, name)
   if (record?.meta.deletionRequestedAt === undefined) return
+
   const { state } = draft
-  if (state.nodes.sortedIds().some((node) => draft.get('hostItem', assignmentRecordId(node, one))))
+  if (
+    state.nodes.sortedIds().some((node) => draft.get('hostItem', assignmentRecordId(node, one)))
+  ) {
     return
+  }
+
   draft.remove(kind, name)
   draft.event('Normal', REASONS[kind], `${kind}/${name}`, `segment ${record.key} is free`)
 }

@@ -31,20 +31,27 @@ export function checkRouterNetworks(
   { meta, spec }: RouterRecord,
 ): void {
   if (meta.deletionRequestedAt !== undefined) return
+
   const external = spec.exit && get('network', spec.exit.network)
-  if (external && !externalSubnet(external))
+  if (external && !externalSubnet(external)) {
     refuseOccupied(
       `router "${meta.name}" needs an IPv4 gateway in its external network "${external.meta.name}"`,
       'give the network a gateway, or disconnect the router from it first',
     )
+  }
+
   const subnets = spec.networks.concat(spec.exit?.network ?? []).flatMap((name) => {
     const own = get('network', name)?.spec.subnets ?? []
     return own.map(({ cidr }) => ({ cidr, name, range: parseCidrRange(cidr)! }))
   })
-  for (const [index, one] of subnets.entries())
-    for (const other of subnets.slice(index + 1))
-      if (overlaps(one.range, other.range))
+
+  for (const [index, one] of subnets.entries()) {
+    for (const other of subnets.slice(index + 1)) {
+      if (overlaps(one.range, other.range)) {
         refusePrecondition(`${one.cidr} of "${one.name}" overlaps ${other.cidr} of "${other.name}"`)
+      }
+    }
+  }
 
   const routedRanges = (external?.spec.routedRanges ?? []).map((cidr) => ({
     cidr,
@@ -56,21 +63,24 @@ export function checkRouterNetworks(
   for (const { cidr, name, range } of subnets) {
     const isAllocated =
       range.family === 6 && get('network', name)!.spec.ipv6From === spec.exit?.network
+
     const routed = routedRanges.find((one) => overlaps(one.range, range))
-    if (routed && !isAllocated)
+    if (routed && !isAllocated) {
       refusePrecondition(
         `${cidr} of "${name}" overlaps the routed range ${routed.cidr} of "${routed.name}"`,
       )
+    }
   }
 
   // The VM may send from the destination, and so could pose as any address in it.
   for (const { destination } of spec.routes ?? []) {
     const range = parseCidrRange(destination)!
     const other = [...subnets, ...routedRanges].find((one) => overlaps(one.range, range))
-    if (other)
+    if (other) {
       refusePrecondition(
         `the route to ${destination} of router "${meta.name}" overlaps ${other.cidr} of network "${other.name}"`,
       )
+    }
   }
 }
 
@@ -82,15 +92,17 @@ export function checkFloatingIps(
 ): void {
   for (const { address, virtualMachine } of router.status.floatingAddresses) {
     if (only !== undefined && virtualMachine !== only) continue
+
     const nic = get('virtualMachine', virtualMachine)?.status.interfaces.find(
       ({ ipAddresses, network }) =>
         router.spec.networks.includes(network) && ipAddresses.some((one) => !one.includes(':')),
     )
-    if (!nic || gatewayFor(get('network', nic.network)?.spec, address) === '')
+    if (!nic || gatewayFor(get('network', nic.network)?.spec, address) === '') {
       refuseOccupied(
         `floating IP ${address} of router "${router.meta.name}" needs VM "${virtualMachine}" in one of the router's IPv4 subnets with a gateway`,
         'remove the floating IP from the router first',
       )
+    }
   }
 }
 
@@ -105,24 +117,32 @@ export function checkDependents(draft: Draft, before: NetworkRecord): void {
     const isInternal = spec.networks.includes(name)
     const isUser = isInternal || spec.exit?.network === name
     if (!isUser || meta.deletionRequestedAt !== undefined) continue
+
     tenants.add(meta.tenant ?? '')
     checkRouterNetworks(draft, router)
     if (isInternal) checkFloatingIps(draft, router)
     if (isInternal) checkStaticRoutes(draft, router)
   }
+
   for (const { meta } of networksWithPrefixFrom(state, name)) tenants.add(meta.tenant ?? '')
+
   for (const { meta, spec } of state.table('floatingIp').values()) {
     if (spec.network !== name) continue
+
     tenants.add(meta.tenant ?? '')
-    if (!externalSubnet(network))
+
+    if (!externalSubnet(network)) {
       refuseOccupied(`floating IP "${meta.name}" needs an IPv4 gateway in network "${name}"`)
+    }
   }
+
   const excluded = [...tenants].find(
     (one) => mayUseNetwork(one, before) && !mayUseNetwork(one, network),
   )
-  if (excluded !== undefined)
+  if (excluded !== undefined) {
     refuseOccupied(
       `network "${name}" must stay shared while tenant "${excluded}" uses it`,
       "disconnect the tenant's VMs and routers, and delete its floating IPs and routed networks first",
     )
+  }
 }

@@ -36,6 +36,7 @@ export function desiredNetwork(
 ): DesiredResource<'network'> | undefined {
   const network = state.table('network').get(name)
   if (!network) return undefined
+
   const item = networkItem(state, network, node)
   const groups = securityGroupItems(state, network, node)
   const ports = portItems(state, network)
@@ -57,12 +58,15 @@ function portItems(state: StateView, network: NetworkRecord): PortItems {
     known?.addresses === addresses &&
     known.networkSpec === networkSpec &&
     hasSameTenants(state, known)
-  )
+  ) {
     return known
+  }
+
   const tenants = new Set([...plugged.ports.values()].map(({ tenant }) => tenant))
   const limits = new Map(
     [...tenants].map((tenant) => [tenant, effectiveInterfaceLimit(state, tenant)]),
   )
+
   const at = new Map(plugged.nodes.map((node, index) => [node, places[index]!]))
   const namesOf = portNamer([...plugged.ports.values()], network)
   const items = [...plugged.ports.values()]
@@ -84,8 +88,10 @@ function portItems(state: StateView, network: NetworkRecord): PortItems {
         next: targetNode === '' ? undefined : placeOf(targetNode),
         limitKbps: Math.round(limit / 1_000) || undefined,
       }
+
       return { kind: 'port', uid: id, intent: 'Present', spec }
     })
+
   const tenantUids = uidsOf(state, tenants)
   const next = { addresses, networkSpec, tenantUids, limits, items, checksum: checksumOf(items) }
   ofPorts.set(plugged, next)
@@ -129,5 +135,6 @@ export function networkItem(
     isPublic: spec.ipv6From !== undefined || undefined,
     slaac: spec.slaac,
   }
+
   return { kind: 'network', uid: meta.uid, intent: 'Present', spec: wanted }
 }

@@ -35,14 +35,18 @@ export function takePublicAddress(
   wish: string,
 ): string {
   const network = draft.get('network', name)!
-  if (wish === '' && routedRangesOf(network.spec, 4).length > 0)
+  if (wish === '' && routedRangesOf(network.spec, 4).length > 0) {
     return takeFromRoutedRanges(draft, name, 4, (address) => taken.has(address))
+  }
 
-  if (wish === '' || wish.includes(':') || !isInRoutedRange(network.spec, wish))
+  if (wish === '' || wish.includes(':') || !isInRoutedRange(network.spec, wish)) {
     return takeSubnetAddress(draft, name, externalSubnet(network)!, taken, wish)
+  }
 
-  if (taken.has(wish))
+  if (taken.has(wish)) {
     throw new KeelsonError('ALREADY_EXISTS', `${wish} is taken in network "${name}"`)
+  }
+
   return wish
 }
 
@@ -69,6 +73,7 @@ export function updateGatewayIpv6(draft: Draft, name: string): void {
   const taken = draft.state.plugged.of(exit.network).addresses
   const exitIpv6Address = kept || takeSubnetAddress(draft, exit.network, subnet, taken)
 
-  if (exitIpv6Address !== before)
+  if (exitIpv6Address !== before) {
     draft.put('router', name, { ...router, status: { ...status, exitIpv6Address } })
+  }
 }

@@ -26,6 +26,7 @@ export function requireFloatingIpInterfaces(draft: Draft, before: VirtualMachine
 export function removeRouterEntries(draft: Draft, router: RouterRecord, vm: string): void {
   const { meta, spec, status } = router
   if (!spec.exit) return
+
   const isKept = ({ virtualMachine }: FloatingAddress): boolean => virtualMachine !== vm
   const exit = { ...spec.exit, floatingAddresses: spec.exit.floatingAddresses.filter(isKept) }
   draft.put('router', meta.name, {
@@ -45,17 +46,21 @@ export function releaseFloatingIps(draft: Draft, vm: VirtualMachine): void {
   for (const router of routersOfVm(draft, vm)) {
     const released = router.status.floatingAddresses.filter((one) => one.virtualMachine === name)
     if (released.length === 0) continue
+
     removeRouterEntries(draft, router, name)
     const message = `${released.map(({ address }) => address).join(', ')}: VM ${name} was deleted`
     draft.event('Normal', 'FloatingIpReleased', `router/${router.meta.name}`, message)
   }
+
   for (const { meta } of routersOfVm(draft, vm)) removeRoutesThrough(draft, meta.name, vm)
+
   for (const { meta, spec, status } of reservedIpsOf(draft.state, name)) {
     draft.put('floatingIp', meta.name, {
       meta: { ...meta, generation: meta.generation + 1 },
       spec: { ...spec, virtualMachine: '' },
       status,
     })
+
     const message = `${status.address} is unassigned: VM ${name} was deleted`
     draft.event('Normal', 'FloatingIpUpdated', `floating-ip/${meta.name}`, message)
   }

@@ -22,6 +22,7 @@ export function allocateHealthCheckAddresses(draft: Draft, name: string, reserve
       takeAddresses(draft, network, ownValue(router.probes, network) ?? [], reserved),
     ]),
   )
+
   draft.put('router', name, { ...router, probes })
 }
 
@@ -34,6 +35,7 @@ function takeAddresses(
   return draft.get('network', name)!.spec.subnets.map((subnet) => {
     const kept = held.find((one) => one.includes(':') === subnet.cidr.includes(':'))
     if (kept !== undefined) return kept
+
     const network = draft.get('network', name)!
     const taken = new Set(draft.state.plugged.of(name).addresses).add(reserved)
     const address = chooseAddress(network, subnet, taken)
@@ -51,12 +53,16 @@ export function recordFailedBackends(
 ): void {
   const router = draft.get('router', name)
   if (!router) return
+
   const before = ownValue(router.silent, node) ?? []
   if (sameData(before, silent)) return
+
   const { [node]: _, ...others } = router.silent ?? {}
   const next = silent.length > 0 ? { ...others, [node]: silent } : others
   draft.put('router', name, { ...router, silent: next })
+
   const subject = `router/${name}`
+
   // One event for all: a load balancer can lose more backends at once than a transaction holds.
   const [was, is] = [new Set(before), new Set(silent)]
   const failed = silent.filter((end) => !was.has(end)).join(', ')

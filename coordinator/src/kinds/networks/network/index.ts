@@ -32,7 +32,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const network = defineKind({
   resource: networks,
   tenancy,

@@ -33,6 +33,7 @@ export function backendVms(state: StateView, balancer: LoadBalancerRecord): read
   const before = known.get(balancer)
   const isSame = before?.silent === router?.silent && before?.basis.length === basis.length
   if (isSame && basis.every((one, at) => one === before.basis[at])) return before.machines
+
   const silent = router && !balancer.spec.unchecked ? failedBackends(router) : new Set<string>()
   const machines = findVms(balancer, basis, silent)
   known.set(balancer, { basis, machines, silent: router?.silent })
@@ -47,16 +48,19 @@ function findVms(
   const isMember = selectsPort({ meta, spec })
   const family = parseIpAddress(status.address)?.family
   const found = new Map<string, Backend>()
-  for (const { ports } of networks)
+  for (const { ports } of networks) {
     for (const port of ports.values()) {
       const address = port.ipAddresses.find((one) => parseIpAddress(one)?.family === family)
       if (address === undefined || found.has(port.machine) || !isMember(port)) continue
       if (!takesTraffic(port.labels)) continue
+
       const deaf = spec.ports.filter(({ targetPort }) => silent.has(endOf(address, targetPort)))
       const at = deaf.map(({ targetPort }) => targetPort).join(', ')
       const message = port.isUp ? at && `health check fails on ${at}` : DOWN
       found.set(port.machine, { name: port.machine, address, message, isRunning: port.isUp })
     }
+  }
+
   return [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
@@ -85,10 +89,12 @@ export function desiredLoadBalancers(
         const isAsked = (end: string) => spec.unchecked || !silent.has(end)
         return { protocol, port, targets: targets.filter(isAsked) }
       })
+
       // An external IPv6 address is in the routed prefix of an internal network.
       const isPublic = (spec.network === '' && status.address.includes(':')) || undefined
       const network =
         state.table('network').get(isPublic ? balancer.place : spec.network)?.meta.uid ?? ''
+
       const isChecked = !spec.unchecked
       return {
         uid: balancer.meta.uid,

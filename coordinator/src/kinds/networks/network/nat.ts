@@ -26,15 +26,18 @@ export function routeToExternal(
   for (const { network } of state.virtualMachines.get(vm)?.status.interfaces ?? []) {
     const router = state.table('router').get(state.plugged.of(network).router)
     if (router?.spec.exit?.network !== external) continue
+
     const hasGateway = state
       .table('network')
       .get(network)
       ?.spec.subnets.some(
         ({ cidr, gateway }) => gateway !== '' && parseCidrRange(cidr)?.family === 4,
       )
+
     const inside = vmAddressIn(state, [network], vm)
     if (hasGateway && inside !== undefined) return { router, inside }
   }
+
   return undefined
 }
 
@@ -44,6 +47,7 @@ export function natMappings(state: StateView, router: RouterRecord): readonly Na
     const inside = vmAddressIn(state, router.spec.networks, virtualMachine)
     return inside === undefined ? [] : { virtualMachine, outside: address, inside }
   })
+
   return [...entries, ...reservedMappings(state, router)]
 }
 
@@ -51,10 +55,12 @@ function reservedMappings(state: StateView, { meta, spec }: RouterRecord): reado
   const external = spec.exit?.network ?? ''
   const { floatingIps } = state.plugged.of(external)
   if (floatingIps.size === 0) return []
+
   const ports = spec.networks.flatMap((network) => [...state.plugged.of(network).ports.values()])
   return [...new Set(ports.map(({ machine }) => machine))].flatMap((virtualMachine) => {
     const outside = floatingIps.get(virtualMachine)
     if (outside === undefined) return []
+
     const route = routeToExternal(state, virtualMachine, external)
     return route?.router.meta.name === meta.name
       ? { virtualMachine, outside, inside: route.inside }

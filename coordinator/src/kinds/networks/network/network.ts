@@ -46,13 +46,18 @@ export function decideCreateNetwork(
   const { labels, name, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
   const existing = state.table('network').get(name)
-  if (isRepeatedCreate('network', existing, withStoredPrefix(command.spec, existing?.spec), tenant))
+  if (
+    isRepeatedCreate('network', existing, withStoredPrefix(command.spec, existing?.spec), tenant)
+  ) {
     return draft.decision({ name })
+  }
 
   refuseUsedName(state, name)
   checkAgents(state, command.spec)
+
   const spec = claimPrefix(draft, { name, tenant }, command.spec)
   refuseOverlaps(state, name, spec, tenant)
+
   const [key = 0] = allocateTunnelKeys(state, 1, spec.vni)
   const vlanId = spec.kind === 'Vlan' ? vlanFor(state, spec) : 0
   const meta = newMeta(name, labels, stamp, command)
@@ -77,6 +82,7 @@ export function decideCreateNetwork(
   })
   checkSegment(state, draft.get('network', name)!)
   checkExternalRouting(state, draft.get('network', name)!)
+
   const where = isTunnel ? `segment ${key}` : `${spec.physicalNetwork}, VLAN ${vlanId || 'none'}`
   draft.event('Normal', 'NetworkCreated', `network/${name}`, where)
   return draft.decision({ name })
@@ -103,9 +109,12 @@ export function decideUpdateNetwork(
   const { expectedResourceVersion, name, removeLabels, setLabels, stamp } = command
   const before = requireFound(state.table('network').get(name), 'network', name)
   const draft = createDraft(state, stamp)
-  if (before.meta.deletionRequestedAt !== undefined)
+  if (before.meta.deletionRequestedAt !== undefined) {
     throw new KeelsonError('FAILED_PRECONDITION', `network "${name}" is being deleted`)
+  }
+
   checkVersion('network', name, before.meta, expectedResourceVersion)
+
   const labels: Record<string, string> = { ...before.meta.labels, ...setLabels }
   for (const key of removeLabels) delete labels[key]
   checkLabels(labels)
@@ -113,17 +122,23 @@ export function decideUpdateNetwork(
   const asked = withStoredPrefix(command.spec ?? before.spec, before.spec)
   const changed = !sameData(asked, before.spec)
   checkAgents(state, asked, before.spec)
+
   const owner = { name, tenant: before.meta.tenant ?? '' }
   const spec = changed ? claimPrefix(draft, owner, asked) : asked
   if (changed) checkChange(state, before, spec)
+
   const generation = before.meta.generation + (changed ? 1 : 0)
   const mtuBytes =
     spec.mtuBytes === before.spec.mtuBytes ? before.status.mtuBytes : mtuOf(state, spec)
+
   const meta = { ...before.meta, labels, generation }
   draft.put('network', name, { ...before, meta, spec, status: { ...before.status, mtuBytes } })
   if (changed) followChange(draft, before)
-  if (changed)
+
+  if (changed) {
     draft.event('Normal', 'NetworkUpdated', `network/${name}`, `generation ${generation}`)
+  }
+
   return draft.decision({ name })
 }
 
@@ -136,6 +151,7 @@ function followChange(draft: Draft, before: NetworkRecord): void {
   checkMappings(state, before, network.spec)
   checkMtu(state, network)
   checkDependents(draft, before)
+
   const { router } = state.plugged.of(before.meta.name)
   if (router !== '') refuseOverlappingSubnets(draft, router)
   if (router !== '') updateGatewayIpv6(draft, router)
@@ -150,24 +166,27 @@ export function decideDeleteNetwork(
   const network = requireFound(state.table('network').get(name), 'network', name)
   const draft = createDraft(state, stamp)
   if (network.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
+
   const reserved = [...state.table('floatingIp').values()].flatMap(({ meta, spec }) =>
     spec.network === name ? meta.name : [],
   )
-  if (reserved.length > 0)
+  if (reserved.length > 0) {
     refuseOccupied(
       `network "${name}" has ${plural(reserved.length, 'floating IP')}`,
       `delete them first: ${reserved.sort().slice(0, 20).join(', ')}`,
     )
+  }
 
   const routed = networksWithPrefixFrom(state, name).map(({ meta }) => meta.name)
-  if (routed.length > 0)
+  if (routed.length > 0) {
     refuseOccupied(
       `network "${name}" provides the IPv6 prefix of ${plural(routed.length, 'network')}`,
       `delete them first: ${routed.sort().slice(0, 20).join(', ')}`,
     )
+  }
 
   const { addresses, ports, router } = state.plugged.of(name)
-  if (router !== '' || (ports.size === 0 && addresses.size > 0))
+  if (router !== '' || (ports.size === 0 && addresses.size > 0)) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `network "${name}" is attached to a router; detach it first`,
@@ -176,16 +195,21 @@ export function decideDeleteNetwork(
         details: [`routers: ${routersWith(state, name).join(', ')}`],
       },
     )
+  }
+
   const vms = [...new Set([...ports.values()].map((one) => one.machine))]
-  if (vms.length > 0)
+  if (vms.length > 0) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `network "${name}" has ${plural(vms.length, 'VM')} attached`,
       { reason: 'in-use', details: [`VMs: ${vms.sort().slice(0, 20).join(', ')}`] },
     )
+  }
+
   const meta = { ...network.meta, deletionRequestedAt: stamp.now }
   draft.put('network', name, { ...network, meta, status: { ...network.status, phase: 'Deleting' } })
   if (draft.get('networkSecret', name)) draft.remove('networkSecret', name)
+
   draft.event('Normal', 'NetworkDeleting', `network/${name}`, 'deletion requested')
   finishNetworkDeletion(draft, { kind: 'network', name })
   return draft.decision({ name })
@@ -203,6 +227,7 @@ function refuseUsedName(state: StateView, name: string): void {
     spec.interfaces.some(({ network }) => network === name),
   )
   if (users.length === 0) return
+
   const names = users.map(({ meta }) => meta.name).sort()
   throw new KeelsonError(
     'FAILED_PRECONDITION',
@@ -223,13 +248,17 @@ function refuseOverlaps(state: StateView, name: string, spec: NetworkSpec, tenan
       (there.sharedWithChildren && isInSharingScope(tenant, owner)) ||
       (spec.sharedWithChildren && isInSharingScope(owner, tenant))
     if (!isBeside || meta.name === name) continue
-    for (const { cidr } of spec.subnets)
-      for (const other of there.subnets)
-        if (overlaps(parseCidrRange(cidr)!, parseCidrRange(other.cidr)!))
+
+    for (const { cidr } of spec.subnets) {
+      for (const other of there.subnets) {
+        if (overlaps(parseCidrRange(cidr)!, parseCidrRange(other.cidr)!)) {
           throw new KeelsonError(
             'FAILED_PRECONDITION',
             `${cidr} overlaps ${other.cidr} of network "${meta.name}", which the same VMs can use`,
           )
+        }
+      }
+    }
   }
 }
 
@@ -237,10 +266,12 @@ function vlanFor(state: StateView, { physicalNetwork, vlanId }: NetworkSpec): nu
   const beside = [...state.table('network').values()].filter(
     ({ spec }) => spec.physicalNetwork === physicalNetwork,
   )
+
   const taken = new Map(beside.map(({ meta, status }) => [status.vlanId, meta.name]))
   const what = `VLAN of ${physicalNetwork}`
   if (vlanId === 0) return lowestFreeKeys(taken, { last: LAST_VLAN, count: 1, what })[0]!
   if (!taken.has(vlanId)) return vlanId
+
   const owner = taken.get(vlanId)
   throw new KeelsonError(
     'ALREADY_EXISTS',
@@ -251,42 +282,54 @@ function vlanFor(state: StateView, { physicalNetwork, vlanId }: NetworkSpec): nu
 /** FAILED_PRECONDITION for what would strand a port or an address. */
 function checkChange(state: StateView, before: NetworkRecord, spec: NetworkSpec): void {
   const { name, tenant = '' } = before.meta
+
   const refuse = (problem: string): never => {
     throw new KeelsonError('FAILED_PRECONDITION', `network "${name}": ${problem}`)
   }
+
   const lasting = IMMUTABLE_FIELDS.NetworkSpec.find((field) => spec[field] !== before.spec[field])
   if (lasting) refuse(`${lasting} is immutable (currently ${before.spec[lasting] || 'unset'})`)
+
   const { addresses, ports: plugged, router } = state.plugged.of(name)
-  if (router !== '' && spec.subnets.every(({ gateway }) => gateway === ''))
+  if (router !== '' && spec.subnets.every(({ gateway }) => gateway === '')) {
     refuse(`a gateway is required while router "${router}" is attached`)
+  }
+
   const ports = [...plugged.values()]
   const families = (one: NetworkSpec) =>
     one.subnets.map(({ cidr }) => parseCidrRange(cidr)!.family).sort()
+
   // Only a routed prefix may be added: its filter keeps the VMs as closed as they were.
   const gainsPrefix = spec.ipv6From !== undefined && !ipv6SubnetOf(before.spec)
   const expected = gainsPrefix ? [...families(before.spec), 6] : families(before.spec)
-  if (ports.length > 0 && !sameData(families(spec), expected))
+  if (ports.length > 0 && !sameData(families(spec), expected)) {
     refuse(
       `the IP families of its subnets cannot change while ${ports.length} ports have addresses`,
     )
+  }
+
   const free = spec.subnets.flatMap(assignableRanges)
   const isLost = (one: string) => !free.some((range) => overlaps(range, parseIpAddress(one)!))
   const stranded = ports.find(({ ipAddresses }) => ipAddresses.some(isLost))
-  if (stranded)
+  if (stranded) {
     refuse(
       `VM ${stranded.machine} uses ${stranded.ipAddresses.join(', ')}, which would be outside the allocation range`,
     )
+  }
+
   const lost = [...addresses].find((one) => isLost(one) && !isInRoutedRange(spec, one))
-  if (lost !== undefined)
+  if (lost !== undefined) {
     refuse(
       `a floating IP, router or load balancer uses ${lost}, which would be outside the allocation range`,
     )
+  }
 
   const slaacPrefix = spec.slaac && ipv6SubnetOf(spec)?.cidr
   for (const { ipAddresses, macAddress, machine } of ports) {
     const own = ipAddresses.find((one) => one.includes(':'))
-    if (slaacPrefix && own && own !== slaacAddress(slaacPrefix, macAddress))
+    if (slaacPrefix && own && own !== slaacAddress(slaacPrefix, macAddress)) {
       refuse(`VM ${machine} uses ${own}, which SLAAC would not give it`)
+    }
   }
 
   refuseOverlaps(state, name, spec, tenant)

@@ -14,13 +14,14 @@ export const onNodes: TrackedOnNodes<'network'> = {
   nodesOf: (state, name) => nodesNeeding(state, { kind: 'network', name }),
   desired: desiredNetwork,
   observed(draft, before, { message, phase }) {
-    if (phase === 'Failed' && before.phase !== phase)
+    if (phase === 'Failed' && before.phase !== phase) {
       draft.event(
         'Warning',
         'NetworkFailed',
         `network/${before.name}`,
         `${before.node}: ${message}`,
       )
+    }
   },
   removed: (draft, { name }) => finishNetworkDeletion(draft, { kind: 'network', name }),
 }

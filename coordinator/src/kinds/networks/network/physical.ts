@@ -15,17 +15,20 @@ import { assignableRanges, overlaps, parseIpAddress } from './subnets.ts'
 /** FAILED_PRECONDITION if another network on the same layer 2 segment uses the same addresses. */
 export function checkSegment(state: StateView, { meta, spec, status }: NetworkRecord): void {
   if (spec.kind === 'Geneve') return
+
   for (const other of state.table('network').values()) {
     const isCandidate = other.spec.kind !== 'Geneve' && other.status.vlanId === status.vlanId
     if (!isCandidate || other.meta.name === meta.name) continue
+
     const clash = spec.subnets.find((own) =>
       other.spec.subnets.some((theirs) => assignsFrom(own, theirs) || assignsFrom(theirs, own)),
     )
-    if (clash && shareBridge(state, spec, other.spec))
+    if (clash && shareBridge(state, spec, other.spec)) {
       refusePrecondition(
         `network "${meta.name}": ${clash.cidr} overlaps network "${other.meta.name}" on the same physical segment`,
         'use another subnet or VLAN, divide the subnet with excluded ranges, or share one network',
       )
+    }
   }
 }
 
@@ -46,8 +49,10 @@ function shareBridge(state: StateView, a: NetworkSpec, b: NetworkSpec): boolean 
 /** Nodes that have a VM or a NAT gateway in the network. */
 function nodesUsing(state: StateView, name: string): readonly Node[] {
   const names = new Set(nodesNeeding(state, { kind: 'network', name }))
-  for (const { spec, status } of state.table('router').values())
+  for (const { spec, status } of state.table('router').values()) {
     if (spec.exit?.network === name) names.add(status.exitNode)
+  }
+
   return [...names].flatMap((node) => state.nodes.get(node) ?? [])
 }
 
@@ -56,21 +61,24 @@ export function checkMtu(state: StateView, { meta, spec }: NetworkRecord): void 
   for (const name of state.plugged.of(meta.name).nodes) {
     const node = state.nodes.get(name)
     const why = node && whyMtuTooLarge(state, node, spec)
-    if (why)
+    if (why) {
       refusePrecondition(
         `network "${meta.name}" is in use on node ${name}: ${why}`,
         'use a smaller MTU',
       )
+    }
   }
 }
 
 /** FAILED_PRECONDITION if new bridge mappings disconnect a node that uses the network. */
 export function checkMappings(state: StateView, before: NetworkRecord, spec: NetworkSpec): void {
   if (spec.kind === 'Geneve') return
+
   for (const { meta } of nodesUsing(state, before.meta.name)) {
     const bridge = bridgeTo(spec, meta.labels)
-    if (bridge !== bridgeTo(before.spec, meta.labels) && !hasLink(state, meta.name, bridge))
+    if (bridge !== bridgeTo(before.spec, meta.labels) && !hasLink(state, meta.name, bridge)) {
       refuseDisconnect(meta.name, before.meta.name)
+    }
   }
 }
 
@@ -79,20 +87,26 @@ export function checkNetworkLabels(state: StateView, node: Node, labels: Labels)
   const { labels: before, name } = node.meta
   for (const [key, value] of Object.entries(labels)) {
     const isNewBridge = key.startsWith(NETWORK_LABEL_PREFIX) && value && value !== before[key]
-    if (isNewBridge && !BRIDGE_NAME.test(value))
+    if (isNewBridge && !BRIDGE_NAME.test(value)) {
       refuseInvalid(`label ${key}: "${value}" is not a bridge name of at most 15 characters`)
+    }
   }
+
   for (const { meta, spec } of externalNetworksOn(state, name)) {
     const bridge = bridgeTo(spec, labels)
-    if (bridge !== bridgeTo(spec, before) && !hasLink(state, name, bridge))
+    if (bridge !== bridgeTo(spec, before) && !hasLink(state, name, bridge)) {
       refuseDisconnect(name, meta.name)
+    }
+
     const why = whyMtuTooLarge(state, { ...node, meta: { ...node.meta, labels } }, spec)
-    if (why && !whyMtuTooLarge(state, node, spec))
+    if (why && !whyMtuTooLarge(state, node, spec)) {
       refusePrecondition(
         `network "${meta.name}" is in use on node ${name}: ${why}`,
         'lower its MTU first',
       )
+    }
   }
+
   for (const network of unmanagedNetworksOn(state, name)) {
     const key = `${NETWORK_LABEL_PREFIX}${network}`
     const isLost =
@@ -104,11 +118,15 @@ export function checkNetworkLabels(state: StateView, node: Node, labels: Labels)
 /** FAILED_PRECONDITION if a VM or a NAT gateway on the node is connected through the bridge. */
 export function checkBridgeUnused(state: StateView, node: string, bridge: string): void {
   const labels = state.nodes.get(node)?.meta.labels ?? {}
-  for (const { meta, spec } of externalNetworksOn(state, node))
+  for (const { meta, spec } of externalNetworksOn(state, node)) {
     if (bridgeTo(spec, labels) === bridge) refuseDisconnect(node, meta.name)
-  for (const network of unmanagedNetworksOn(state, node))
-    if ((labels[`${NETWORK_LABEL_PREFIX}${network}`] || network) === bridge)
+  }
+
+  for (const network of unmanagedNetworksOn(state, node)) {
+    if ((labels[`${NETWORK_LABEL_PREFIX}${network}`] || network) === bridge) {
       refuseDisconnect(node, network)
+    }
+  }
 }
 
 function networksOfVmsOn(state: StateView, node: string): readonly string[] {
@@ -125,8 +143,10 @@ function unmanagedNetworksOn(state: StateView, node: string): readonly string[] 
 
 function externalNetworksOn(state: StateView, node: string): readonly NetworkRecord[] {
   const names = new Set(networksOfVmsOn(state, node))
-  for (const { spec, status } of state.table('router').values())
+  for (const { spec, status } of state.table('router').values()) {
     if (spec.exit && status.exitNode === node) names.add(spec.exit.network)
+  }
+
   return [...names]
     .flatMap((name) => state.table('network').get(name) ?? [])
     .filter(({ spec }) => spec.kind !== 'Geneve')

@@ -51,10 +51,14 @@ export function allocatePorts(
       const macAddress = one.macAddress || bridgedMac(draft, owner, { ...one, previous })
       return { ...one, macAddress, observedIpAddresses, message: '' }
     }
+
     if (had?.portKey !== undefined && keeps(one, had)) return had
+
     const port = choosePort(draft, owner, network, { ...one, previous }, taken)
-    for (const address of [port.macAddress, ...port.ipAddresses])
+    for (const address of [port.macAddress, ...port.ipAddresses]) {
       taken.add(`${one.network} ${address}`)
+    }
+
     return { ...one, ...port, observedIpAddresses, message: '' }
   })
 }
@@ -90,12 +94,15 @@ function choosePort(
 ): Pick<VirtualMachineInterfaceStatus, 'macAddress' | 'ipAddresses' | 'portKey' | 'outside'> {
   const { last, meta, spec } = network
   const { name } = meta
-  if (!mayUseNetwork(owner.tenant, network) || meta.deletionRequestedAt !== undefined)
+  if (!mayUseNetwork(owner.tenant, network) || meta.deletionRequestedAt !== undefined) {
     throw new KeelsonError('NOT_FOUND', `network "${name}" does not exist`)
+  }
+
   const { addresses: known, keys } = draft.state.plugged.of(name)
   const here = [...takenHere].flatMap((one) =>
     one.startsWith(`${name} `) ? one.slice(name.length + 1) : [],
   )
+
   const taken = new Set([...known, ...here])
   const addresses = { ...last.addresses }
   const kept = asked.previous?.network === name ? asked.previous : undefined
@@ -105,18 +112,23 @@ function choosePort(
     const requested = asked.ipAddresses.find((one) => parseIpAddress(one)?.family === family)
     const wish =
       spec.slaac && family === 6 ? slaacWish(name, subnet.cidr, macAddress, requested) : requested
+
     const own = kept?.ipAddresses.find((one) => parseIpAddress(one)?.family === family)
     if (own !== undefined && canonicalIpAddress(wish ?? own) === own) return own
+
     const address = chooseAddress(network, subnet, taken, wish)
     if (wish === undefined) addresses[subnet.cidr] = address
     return address
   })
+
   const unmet = asked.ipAddresses.filter((one) => !ipAddresses.includes(canonicalIpAddress(one)))
-  if (unmet.length > 0)
+  if (unmet.length > 0) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `network "${name}" has no subnet for ${unmet.join(' and ')}`,
     )
+  }
+
   const portKey = kept?.portKey ?? nextPortKey(name, keys, last.portKey)
   const lastKey = kept ? last.portKey : portKey
   draft.put('network', name, { ...network, last: { portKey: lastKey, addresses } })
@@ -150,6 +162,7 @@ export function chooseAddress(
   wish = '',
 ): string {
   if (wish !== '') return wanted(name, subnet, canonicalIpAddress(wish), taken)
+
   const next = nextAddress(subnet, taken, last.addresses[subnet.cidr])
   if (next !== undefined) return next
   throw exhausted(name, subnet.cidr, countAddresses(assignableRanges(subnet)))
@@ -162,12 +175,14 @@ function wanted(
   taken: ReadonlySet<string>,
 ): string {
   const range = parseIpAddress(address)!
-  if (!assignableRanges(subnet).some((free) => overlaps(free, range)))
+  if (!assignableRanges(subnet).some((free) => overlaps(free, range))) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${address} is outside the allocation range of network "${network}"`,
       { details: [`subnet ${subnet.cidr}, gateway ${subnet.gateway || 'none'}`] },
     )
+  }
+
   if (!taken.has(address)) return address
   throw new KeelsonError('ALREADY_EXISTS', `${address} is taken in network "${network}"`)
 }
@@ -192,6 +207,7 @@ function chooseMac(
 ): string {
   if (previous && ['', previous.macAddress].includes(macAddress)) return previous.macAddress
   if (macAddress === '') return newMac(draft, `${owner.uid}-${name}`, taken)
+
   const isTaken = draft.state.plugged.hasMac(macAddress) || taken.has(macAddress)
   if (!isTaken && !isRouterMac(draft, macAddress)) return macAddress
   throw new KeelsonError('ALREADY_EXISTS', `${macAddress} belongs to another interface`)
@@ -201,10 +217,12 @@ function chooseMac(
 function newMac(draft: Draft, id: string, taken: ReadonlySet<string>): string {
   let number = 0
   for (let i = 0; i < id.length; i++) number = (number * 31 + id.charCodeAt(i)) % 2 ** 40
+
   for (;;) {
     const digits = number.toString(16).padStart(10, '0')
     const address = `02:${digits.match(/../g)!.join(':')}`
     if (!draft.state.plugged.hasMac(address) && !taken.has(address)) return address
+
     number = (number + 1) % 2 ** 40
   }
 }
@@ -212,6 +230,7 @@ function newMac(draft: Draft, id: string, taken: ReadonlySet<string>): string {
 /** The MAC addresses of a router are 06, its key, and the number of a port. */
 function isRouterMac({ state }: Draft, macAddress: string): boolean {
   if (!macAddress.startsWith('06:')) return false
+
   const key = Number.parseInt(macAddress.slice(3, 11).replaceAll(':', ''), 16)
   return [...state.table('router').values()].some((router) => router.key === key)
 }

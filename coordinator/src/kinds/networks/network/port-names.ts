@@ -32,6 +32,7 @@ export function privateDomainOf(
   port: Port,
 ): string | undefined {
   if (!isPrivate(network, port)) return undefined
+
   const secret = state.table('tenant').get(port.tenant)?.meta.uid ?? port.id
   return `n${network.key}-${secret.replaceAll('-', '').slice(0, 16)}.internal`
 }
@@ -47,10 +48,13 @@ export function portNamer(
 ): (port: Port) => PortNames {
   const published = ports.filter((port) => !isPrivate(network, port))
   const holders = new Map([...holdersAmong(ports), ...holdersAmong(published)])
+
   return ({ interface: nic, machine }) => {
     const [tenant, local] = [scopeOf(machine), localName(machine)]
     if (tenant === '') return { name: `${machine}/${nic}` }
+
     const hostnames = [...(holders.get(local) === machine ? [local] : []), `${local}.${tenant}`]
+
     // Agents of 0.2.0 take the DNS name from `name`. The metadata service finds the VM's user data
     // by it, and there it must be unique on the node.
     return { name: `${network.spec.metadata ? flatName(machine) : hostnames[0]}/${nic}`, hostnames }
@@ -60,8 +64,11 @@ export function portNamer(
 /** The VM that gets each short name. */
 function holdersAmong(ports: readonly Port[]): ReadonlyMap<string, string> {
   const holders = new Map<string, string>()
-  for (const { machine } of ports.toSorted((a, b) => a.key - b.key))
-    if (scopeOf(machine) === '' || !holders.has(localName(machine)))
+  for (const { machine } of ports.toSorted((a, b) => a.key - b.key)) {
+    if (scopeOf(machine) === '' || !holders.has(localName(machine))) {
       holders.set(localName(machine), machine)
+    }
+  }
+
   return holders
 }

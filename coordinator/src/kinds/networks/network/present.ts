@@ -35,6 +35,7 @@ export function presentNetwork(
       message: isOnline ? (said?.message ?? '') : 'the node is offline',
     }
   })
+
   const ill = nodes.filter(({ ready }) => !ready)
   const isNew = ill.length === nodes.length && ill.every(({ message }) => message === '')
   const phase = ill.length === 0 ? 'Ready' : isNew ? 'Pending' : 'Degraded'
@@ -45,6 +46,7 @@ export function presentNetwork(
     message: ill.map(({ message, node }) => `${node}: ${message || 'not yet'}`).join('; '),
     lastTransitionAt: meta.createdAt,
   }
+
   return {
     ...network,
     status: {
@@ -70,6 +72,7 @@ export function subnetUsage(
   const plugged = state.plugged.of(meta.name)
   const [of, known] = counted.get(plugged) ?? []
   if (known && of === spec) return known
+
   const usage = spec.subnets.map((subnet) => usageOf(subnet, plugged.addresses))
   counted.set(plugged, [spec, usage])
   return usage

@@ -9,6 +9,7 @@ export function routedNetworks(state: StateView, network: string): readonly stri
   const routers = state.table('router')
   const router = routers.get(state.plugged.of(network).router)
   if (!router) return [network]
+
   const peers = router.status.connectedPeers ?? []
   return router.spec.networks.concat(
     peers.flatMap((peer) => routers.get(peer)?.spec.networks ?? []),

@@ -26,10 +26,13 @@ export function withStoredPrefix(spec: NetworkSpec, stored: NetworkSpec | undefi
 
   const prefix = ipv6SubnetOf(stored)!
   const asked = ipv6SubnetOf(spec)
-  if (spec.ipv6From === undefined && asked?.cidr === prefix.cidr)
+  if (spec.ipv6From === undefined && asked?.cidr === prefix.cidr) {
     return admitNetworkSpec({ ...spec, ipv6From: stored.ipv6From })
-  if (spec.ipv6From === stored.ipv6From && !asked)
+  }
+
+  if (spec.ipv6From === stored.ipv6From && !asked) {
     return { ...spec, subnets: [...spec.subnets, prefix] }
+  }
 
   return spec
 }
@@ -57,6 +60,7 @@ export function claimPrefix(
   const others = networksWithPrefixFrom(draft.state, source).filter(
     ({ meta }) => meta.name !== owner.name,
   )
+
   const holders = new Map(others.map((one) => [routedPrefixOf(one.spec), one.meta.name]))
 
   const asked = routedPrefixOf(spec)
@@ -65,16 +69,20 @@ export function claimPrefix(
     return withSubnet(spec, first)
   }
 
-  if (!isInRoutedRange(external, asked))
+  if (!isInRoutedRange(external, asked)) {
     refusePrecondition(
       `${asked} of network "${owner.name}" is not in a routed range of network "${source}"`,
       'omit the IPv6 subnet to get a free prefix',
     )
-  if (holders.has(asked))
+  }
+
+  if (holders.has(asked)) {
     refusePrecondition(
       `${asked} of network "${owner.name}" overlaps the prefix of network "${holders.get(asked)}"`,
       'omit the IPv6 subnet to get a free prefix',
     )
+  }
+
   return spec
 }
 
@@ -84,10 +92,12 @@ function usableSource(draft: Draft, tenant: string, name: string): NetworkSpec {
   const { meta, spec } = requireFound(usable, 'network', name)
   if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('network', name)
 
-  if (routedRangesOf(spec, 6).length === 0)
+  if (routedRangesOf(spec, 6).length === 0) {
     throw new KeelsonError('FAILED_PRECONDITION', `network "${name}" has no routed IPv6 range`, {
       details: ['an administrator can add one to an external network with --routed-range'],
     })
+  }
+
   return spec
 }
 

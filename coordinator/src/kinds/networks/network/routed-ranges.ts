@@ -75,7 +75,7 @@ export function takeFromRoutedRanges(
     first: range.first > after ? range.first : after,
   }))
 
-  for (const { first, last } of [...later, ...ranges])
+  for (const { first, last } of [...later, ...ranges]) {
     for (let value = first; value <= last; value += STEPS[family]) {
       const address = formatIpAddress(family, value)
       if (isTaken(address)) continue
@@ -84,6 +84,7 @@ export function takeFromRoutedRanges(
       draft.put('network', external, { ...network, last: { ...network.last, addresses } })
       return address
     }
+  }
 
   throw new KeelsonError(
     'RESOURCE_EXHAUSTED',

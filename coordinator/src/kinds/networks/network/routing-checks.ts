@@ -15,27 +15,30 @@ export function checkExternalRouting(state: StateView, { meta, spec }: NetworkRe
     if (other.spec.kind === 'Geneve' || other.meta.name === meta.name) continue
 
     const clash = findClash(spec, other.spec) ?? findClash(other.spec, spec)?.toReversed()
-    if (clash)
+    if (clash) {
       refusePrecondition(
         `${clash[0]} of network "${meta.name}" overlaps ${clash[1]} of network "${other.meta.name}"`,
       )
+    }
 
     // A node has one BIRD, which can have only one session with an address.
     const theirs = other.spec.bgp?.peers.map(({ address }) => address) ?? []
     const shared = spec.bgp?.peers.find(({ address }) => theirs.includes(address))
-    if (shared)
+    if (shared) {
       refusePrecondition(
         `BGP peer ${shared.address} of network "${meta.name}" is also a peer of network "${other.meta.name}"`,
         'use another address of the upstream router',
       )
+    }
   }
 
   for (const user of networksWithPrefixFrom(state, meta.name)) {
     const prefix = routedPrefixOf(user.spec)!
-    if (!isInRoutedRange(spec, prefix))
+    if (!isInRoutedRange(spec, prefix)) {
       refuseOccupied(
         `network "${meta.name}" must keep routing ${prefix}, which network "${user.meta.name}" uses`,
       )
+    }
   }
 }
 
@@ -46,6 +49,7 @@ function findClash(one: NetworkSpec, other: NetworkSpec): readonly string[] | un
     const found = theirs.find((cidr) => overlaps(parseCidrRange(own)!, parseCidrRange(cidr)!))
     if (found) return [own, found]
   }
+
   return undefined
 }
 
@@ -64,9 +68,10 @@ export function requireRoutingAgents(state: StateView, feature: string): void {
   const outdated = state.nodes
     .sortedIds()
     .filter((node) => lacksRouting(state, node) && carriesNetworks(node))
-  if (outdated.length > 0)
+  if (outdated.length > 0) {
     refusePrecondition(
       `cannot use ${feature} until the agents of all nodes are upgraded`,
       `run keelson node upgrade for ${outdated.slice(0, 20).join(', ')}`,
     )
+  }
 }

@@ -32,12 +32,16 @@ export function nodesNeeding(
 ): readonly string[] {
   const routerName = kind === 'router' ? name : state.plugged.of(name).router
   if (routerName === '') return state.plugged.of(name).nodes
+
   const router = state.table('router').get(routerName)
-  if (!router || router.meta.deletionRequestedAt !== undefined)
+  if (!router || router.meta.deletionRequestedAt !== undefined) {
     return kind === 'router' ? [] : state.plugged.of(name).nodes
+  }
+
   const peers = (router.status.connectedPeers ?? []).flatMap(
     (peer) => state.table('router').get(peer)?.spec.networks ?? [],
   )
+
   const networks = [...router.spec.networks, ...peers]
   const nodes = new Set(networks.flatMap((one) => state.plugged.of(one).nodes))
   if (nodes.size > 0 && router.status.exitNode !== '') nodes.add(router.status.exitNode)
@@ -55,6 +59,7 @@ export function routerItem(
     const network = state.table('network').get(name)
     const port = ownValue(ports, name)
     if (!network || port === undefined) return []
+
     const addresses = network.spec.subnets.flatMap(withLength)
     const probeAddresses = ownValue(probes, name)
     return {
@@ -65,16 +70,19 @@ export function routerItem(
       probeAddresses,
     }
   })
+
   const exit = exitOf(state, router)
   const balancers = desiredLoadBalancers(state, router, node)
   const peers = (router.status.connectedPeers ?? []).flatMap(
     (peer) => state.table('router').get(peer)?.meta.uid ?? [],
   )
+
   // An older gateway would let the sources of a route out untranslated.
   const isGatewayOutdated = exit !== undefined && lacksRouting(state, exit.node)
   const routes = isGatewayOutdated
     ? []
     : resolvedRoutes({ get: (kind, id) => state.table(kind).get(id) }, router)
+
   const wanted: RouterSpec = {
     name: meta.name,
     key,
@@ -85,6 +93,7 @@ export function routerItem(
     peers: peers.length > 0 ? peers : undefined,
     routes: routes.length > 0 ? routes : undefined,
   }
+
   return { kind: 'router', uid: meta.uid, intent: 'Present', spec: wanted }
 }
 
@@ -95,6 +104,7 @@ function exitOf(state: StateView, router: RouterRecord): NatGatewaySpec | undefi
   const node = state.nodes.get(exitNode)
   const bridge = network && node && bridgeTo(network.spec, node.meta.labels)
   if (!spec.exit || !network || bridge === undefined) return undefined
+
   const subnet = externalSubnet(network)
   // Earlier releases let the external network lose its gateway; internal routing still works.
   if (!subnet) return undefined

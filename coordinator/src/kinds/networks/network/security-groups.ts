@@ -38,15 +38,18 @@ export function securityGroupItems(
   const table = state.table('securityGroup')
   const groups = table.sortedIds().map((name) => table.get(name)!)
   if (groups.length === 0) return []
+
   const plugged = state.plugged.of(network.meta.name)
   const within = routedNetworks(state, network.meta.name).map((name) => state.plugged.of(name))
   const basis = [...groups, ...within]
   const known = firewalls.get(plugged)
   const isSame =
     known?.basis.length === basis.length && basis.every((one, at) => one === known.basis[at])
+
   const firewall = isSame
     ? known
     : { basis, itemsByNode: makeItems(groups, network, plugged, within) }
+
   firewalls.set(plugged, firewall)
   return firewall.itemsByNode.get(node) ?? []
 }
@@ -61,20 +64,26 @@ function makeItems(
   const near = within.flatMap((one) => [...one.ports.values()])
   const byName = new Map(groups.map((group) => [group.meta.name, group]))
   const resolved = new Map<string, readonly string[]>()
+
   function addressesOf(name: string, tenant: string | undefined): readonly string[] {
     const group = byName.get(name)
     if (!group || group.meta.tenant !== tenant) return []
-    if (!resolved.has(name))
+
+    if (!resolved.has(name)) {
       resolved.set(
         name,
         near.filter(selectsPort(group)).flatMap(({ ipAddresses }) => ipAddresses),
       )
+    }
+
     return resolved.get(name)!
   }
+
   const byNode = new Map<string, PresentItem<'securityGroup'>[]>()
   for (const group of groups) {
     const members = ports.filter(selectsPort(group))
     if (members.length === 0) continue
+
     const rules = group.spec.rules.map((rule): GroupRuleSpec => {
       const addresses = rule.groups.flatMap((name) => addressesOf(name, group.meta.tenant))
       const { direction, fromPort, protocol, toPort } = rule
@@ -83,6 +92,7 @@ function makeItems(
       const what = { direction, protocol, fromPort, toPort: toPort || fromPort }
       return isForAll ? what : { ...what, peers }
     })
+
     // A migration target gets a port and its groups together, so the port is never open there.
     const places = members.flatMap(({ id, node, targetNode }) =>
       targetNode === ''
@@ -92,6 +102,7 @@ function makeItems(
             { id, node: targetNode },
           ],
     )
+
     for (const [node, there] of Map.groupBy(places, (place) => place.node)) {
       const own = { name: group.meta.name, ports: there.map(({ id }) => id).sort(), rules }
       const uid = `${group.meta.uid}-${network.meta.uid}`
@@ -100,5 +111,6 @@ function makeItems(
       items.push({ kind: 'securityGroup', uid, intent: 'Present', spec: own })
     }
   }
+
   return byNode
 }

@@ -25,11 +25,13 @@ export function sshTargetOf(state: StateView, vm: VirtualMachine): SshTarget {
       }),
     )
     .sort((a, b) => a.rank - b.rank)
+
   for (const { address, port } of candidates) {
     const network = state.table('network').get(port.network)!
     const subnet = network.spec.subnets.find(({ cidr }) =>
       overlaps(parseCidrRange(cidr)!, parseIpAddress(address)!),
     )
+
     const taken = new Set(state.plugged.of(port.network).addresses)
     const sourceAddress = subnet && lastFreeAddress(subnet, taken)
     if (!sourceAddress) continue
@@ -42,11 +44,13 @@ export function sshTargetOf(state: StateView, vm: VirtualMachine): SshTarget {
       mtuBytes: network.status.mtuBytes,
     }
   }
-  if (candidates.length > 0)
+
+  if (candidates.length > 0) {
     refusePrecondition(
       `the subnet of VM "${meta.name}" has no free address to connect from`,
       'widen the subnet, or release an address',
     )
+  }
 
   const isKubeVirt = engineOf(state, vm) === 'KubeVirt'
   const inPod = isKubeVirt && podTarget(vm)
@@ -77,10 +81,12 @@ function podTarget({ spec, status }: VirtualMachine): SshTarget | undefined {
 }
 
 function lastFreeAddress(subnet: Subnet, taken: ReadonlySet<string>): string | undefined {
-  for (const { family, first, last } of assignableRanges(subnet).toReversed())
+  for (const { family, first, last } of assignableRanges(subnet).toReversed()) {
     for (let value = last; value >= first; value--) {
       const address = formatIpAddress(family, value)
       if (!taken.has(address)) return address
     }
+  }
+
   return undefined
 }

@@ -64,6 +64,7 @@ export function removeRoutesThrough(draft: Draft, name: string, vm: VirtualMachi
     meta: { ...router.meta, generation: router.meta.generation + 1 },
     spec: routes.length > 0 ? { ...spec, routes } : spec,
   })
+
   const message = `removed the routes through VM ${vm.meta.name}, which was deleted`
   draft.event('Normal', 'RouterUpdated', `router/${name}`, message)
 }

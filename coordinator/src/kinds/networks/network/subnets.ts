@@ -16,10 +16,12 @@ const BITS = { 4: 32n, 6: 128n } as const
 export function parseIpAddress(text: string): IpRange | undefined {
   const family = isIP(text)
   if (family !== 4 && family !== 6) return undefined
+
   const value = ipaddr
     .parse(text.replace(/%.*/, ''))
     .toByteArray()
     .reduce((sum, byte) => sum * 256n + BigInt(byte), 0n)
+
   return { family, first: value, last: value }
 }
 
@@ -42,6 +44,7 @@ export function parseCidrRange(cidr: string): IpRange | undefined {
   const [, text = '', length = ''] = /^([^/]+)\/(\d{1,3})$/.exec(cidr) ?? []
   const base = parseIpAddress(text)
   if (!base || BigInt(length) > BITS[base.family]) return undefined
+
   const size = 1n << (BITS[base.family] - BigInt(length))
   return base.first % size === 0n ? { ...base, last: base.first + size - 1n } : undefined
 }
@@ -50,8 +53,10 @@ export function parseCidrRange(cidr: string): IpRange | undefined {
 export function parseIpRange(text: string): IpRange | undefined {
   const [from = '', to = from] = text.split('-').map((part) => part.trim())
   const [first, last] = [parseIpAddress(from), parseIpAddress(to)]
-  if (first?.family !== last?.family || !first || !last || last.first < first.first)
+  if (first?.family !== last?.family || !first || !last || last.first < first.first) {
     return undefined
+  }
+
   return { ...first, last: last.last }
 }
 
@@ -85,6 +90,7 @@ export function assignableRanges({ cidr, excludedRanges, gateway }: Subnet): rea
   const taken = [...excludedRanges, ...(gateway === '' ? [] : [gateway])].map(
     (one) => parseIpRange(one)!,
   )
+
   const ends = family === 4 ? last - 1n : last
   const free: IpRange[] = []
   let next = first + 1n
@@ -92,6 +98,7 @@ export function assignableRanges({ cidr, excludedRanges, gateway }: Subnet): rea
     if (one.first > next) free.push({ family, first: next, last: min(one.first - 1n, ends) })
     if (one.last >= next) next = one.last + 1n
   }
+
   if (next <= ends) free.push({ family, first: next, last: ends })
   return free.filter((range) => range.first <= range.last)
 }
@@ -115,11 +122,14 @@ export function nextAddress(
   const later = ranges.flatMap((range) =>
     range.last < after ? [] : [{ ...range, first: max(range.first, after) }],
   )
-  for (const { family, first, last } of [...later, ...ranges])
+
+  for (const { family, first, last } of [...later, ...ranges]) {
     for (let value = first; value <= last; value++) {
       const text = formatIpAddress(family, value)
       if (!taken.has(text)) return text
     }
+  }
+
   return undefined
 }
 

@@ -31,6 +31,7 @@ export function traceLoadBalancer(
     ({ spec, status }) => status.address === to && routers.includes(spec.router),
   )
   if (!balancer) return undefined
+
   const subject = `load-balancer/${balancer.meta.name}`
   const stopped = (message: string) => ({ step: { subject, passes: false, message } })
   const { ports } = balancer.spec
@@ -39,9 +40,11 @@ export function traceLoadBalancer(
     const known = ports.map((one) => `${one.protocol.toLowerCase()}:${one.port}`)
     return stopped(`it balances only ${known.join(', ')}`)
   }
+
   const vms = backendVms(state, balancer)
   const [first, ...others] = vms.filter(({ message }) => message === '')
   if (!first) return stopped(`none of its ${vms.length} backend VMs is running`)
+
   const more = others.length > 0 ? ` or ${others.length} more` : ''
   return {
     step: { subject, passes: true, message: `forwards to ${first.name}${more}` },

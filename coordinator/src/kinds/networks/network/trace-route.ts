@@ -29,6 +29,7 @@ export function findExternalNetwork(state: StateView, network: string): string |
 export function afterSnat(state: StateView, from: TraceEndpoint): TraceEndpoint {
   const router = routerOf(state, from.network)
   if (!router?.spec.exit) return from
+
   const { exit } = router.spec
   if (from.address.includes(':')) return { network: exit.network, address: from.address }
 
@@ -45,14 +46,17 @@ export function afterDnat(
   for (const router of state.table('router').values()) {
     const { meta, spec } = router
     if (spec.exit?.network !== to.network) continue
+
     const floating = natMappings(state, router).find(({ outside }) => outside === to.address)
     if (!floating) continue
+
     const end = findPort(state, spec.networks, floating.inside)
     const failure = gatewayFailure(state, router)
     const passes = end !== undefined && failure === undefined
     const message = `${passes ? 'forwards' : 'cannot forward'} floating IP ${to.address} to ${floating.virtualMachine}${failure ? `: ${failure}` : ''}`
     return { step: { subject: `router/${meta.name}`, passes, message }, end: end ?? to }
   }
+
   return undefined
 }
 
@@ -80,9 +84,12 @@ export function findPort(
   networks: Iterable<string>,
   address: string,
 ): TraceEndpoint | undefined {
-  for (const network of networks)
-    for (const port of state.plugged.of(network).ports.values())
+  for (const network of networks) {
+    for (const port of state.plugged.of(network).ports.values()) {
       if (port.ipAddresses.includes(address)) return { network, address, port }
+    }
+  }
+
   return undefined
 }
 
@@ -94,20 +101,26 @@ export function routeStep(state: StateView, from: TraceEndpoint, to: TraceEndpoi
   if (brokenUplink) return brokenUplink
 
   if (from.network === to.network) {
-    if (spec.isolatePorts && to.port)
+    if (spec.isolatePorts && to.port) {
       return { subject, passes: false, message: 'its VMs are isolated from each other' }
+    }
+
     return { subject, passes: true, message: `${from.address} to ${to.address}` }
   }
+
   const router = routerOf(state, from.network)
   const gateway = gatewayFor(spec, from.address)
   const leavesCluster =
     spec.kind !== 'Geneve' && state.table('network').get(to.network)?.spec.kind !== 'Geneve'
-  if (leavesCluster && gateway !== '')
+  if (leavesCluster && gateway !== '') {
     return { subject, passes: true, message: `through its external gateway ${gateway}` }
+  }
+
   if (!router) {
     const target = to.network === '' ? to.address : `"${to.network}"`
     return { subject, passes: false, message: `no router connects it to ${target}` }
   }
+
   return missingGateway(state, from) ?? routerStep(state, router, from, to)
 }
 
@@ -135,15 +148,25 @@ function routerStep(
   if (next === meta.name || status.connectedPeers?.includes(next)) {
     const message =
       next === meta.name ? `from "${from.network}" to "${to.network}"` : `over router "${next}"`
+
     return missingGateway(state, to) ?? { subject, passes: true, message }
   }
+
   const isPublicTarget = prefixSource(state, to) !== undefined
-  if (state.table('network').get(to.network)?.spec.kind === 'Geneve' && !isPublicTarget)
+  if (state.table('network').get(to.network)?.spec.kind === 'Geneve' && !isPublicTarget) {
     return { subject, passes: false, message: `it is not attached to "${to.network}"` }
-  if (!spec.exit || (from.address.includes(':') && prefixSource(state, from) !== spec.exit.network))
+  }
+
+  if (
+    !spec.exit ||
+    (from.address.includes(':') && prefixSource(state, from) !== spec.exit.network)
+  ) {
     return { subject, passes: false, message: `it has no external route to ${to.address}` }
+  }
+
   const failure = gatewayFailure(state, router)
   if (failure) return { subject, passes: false, message: failure }
+
   const message = `leaves through gateway node ${status.exitNode} as ${afterSnat(state, from).address}`
   return (isPublicTarget && closedEntry(state, to)) || { subject, passes: true, message }
 }
@@ -164,6 +187,7 @@ function closedEntry(state: StateView, to: TraceEndpoint): TraceStep | undefined
     router && router.spec.exit?.network === external
       ? gatewayFailure(state, router)
       : `no router connects it to "${external}"`
+
   return message ? { subject: `network/${to.network}`, passes: false, message } : undefined
 }
 
@@ -172,6 +196,7 @@ function missingGateway(
   { address, network }: TraceEndpoint,
 ): TraceStep | undefined {
   if (gatewayFor(state.table('network').get(network)?.spec, address) !== '') return undefined
+
   const message = `the subnet of ${address} has no gateway`
   return { subject: `network/${network}`, passes: false, message }
 }
@@ -181,6 +206,7 @@ export function unassignedStep(state: StateView, to: TraceEndpoint): TraceStep |
   const spec = state.table('network').get(to.network)?.spec
   if (to.port || spec?.kind !== 'Geneve' || spec.allowSpoofing) return undefined
   if (routerOf(state, to.network) && gatewayFor(spec, to.address) === to.address) return undefined
+
   const message = `no VM or router has the address ${to.address}`
   return { subject: `network/${to.network}`, passes: false, message }
 }

@@ -41,22 +41,29 @@ export function tracePackets(state: StateView, { from, port, protocol, to }: Tra
     const { arrives, steps } = dealt.next ? tracePackets(state, dealt.next) : stoppedAt([])
     return { arrives, steps: [dealt.step, ...steps] }
   }
+
   const targets = parseIpAddress(to)
     ? endsAt(state, sources, canonicalIpAddress(to))
     : endsOf(state, to)
-  if (sources.length === 0)
+  if (sources.length === 0) {
     return stopped(`vm/${from}`, 'the VM is not attached to a Keelson network')
-  if (targets.length === 0)
+  }
+
+  if (targets.length === 0) {
     return stopped(`vm/${to}`, 'the VM is not attached to a Keelson network')
+  }
+
   const ways = sources.flatMap((source) =>
     targets
       .filter((target) => source.address.includes(':') === target.address.includes(':'))
       .map((target) => follow(state, source, target, packet)),
   )
+
   // Users trace because traffic does not arrive, so the path that gets farthest is the most useful.
   const [best] = ways.sort(
     (a, b) => Number(b.arrives) - Number(a.arrives) || b.steps.length - a.steps.length,
   )
+
   return best ?? stopped(`vm/${from}`, `the VM has no address in the same IP family as ${to}`)
 }
 
@@ -89,6 +96,7 @@ function endsAt(
   for (const { network } of sources) near.add(findExternalNetwork(state, network) ?? network)
   const owner = findPort(state, near, address)
   if (owner) return [owner]
+
   const range = parseIpAddress(address)!
   const inside = [...near].find((name) =>
     (state.table('network').get(name)?.spec.subnets ?? []).some(({ cidr }) =>
@@ -122,11 +130,13 @@ function follow(state: StateView, from: TraceEndpoint, to: TraceEndpoint, packet
     () => nodeStep(state, target),
     () => groupStep(state, target, source, packet, 'Ingress') ?? publicStep(state, target, source),
   ]
+
   for (const check of checks) {
     const step = check()
     if (step) steps.push(step)
     if (step?.passes === false) return { arrives: false, steps }
   }
+
   return { arrives: true, steps }
 }
 
@@ -146,19 +156,25 @@ function publicStep(
 /** Whether an endpoint's node has its network. */
 function nodeStep(state: StateView, { network, port }: TraceEndpoint): TraceStep | undefined {
   if (!port) return undefined
+
   const { machine, node } = port
-  if (node === '')
+  if (node === '') {
     return { subject: `vm/${machine}`, passes: false, message: 'the VM is not placed on a node' }
+  }
+
   const subject = `node/${node}`
   if (!isOnline(state, node)) return { subject, passes: false, message: 'the node is offline' }
+
   const said = state
     .table('hostItem')
     .get(assignmentRecordId(node, { kind: 'network', name: network }))
+
   const passes = said?.phase === 'Ready'
   const why = said?.message || 'not yet'
   const message = passes
     ? `${machine} is attached to "${network}"`
     : `has not set up network "${network}": ${why}`
+
   return { subject, passes, message }
 }
 
@@ -171,24 +187,29 @@ function groupStep(
   direction: SecurityRule['direction'],
 ): TraceStep | undefined {
   if (!port) return undefined
+
   const groups = [...state.table('securityGroup').values()].filter((one) => selectsPort(one)(port))
   const rules = groups.flatMap(({ meta, spec }) =>
     spec.rules
       .filter((rule) => rule.direction === direction)
       .map((rule) => ({ group: meta.name, rule })),
   )
+
   const isOpen = groups.length === 0 || (direction === 'Egress' && rules.length === 0)
   if (isOpen) return undefined
+
   const isRouted = routedNetworks(state, network).includes(other.network)
   const peer = isRouted ? other : { network: other.network, address: other.address }
   const found = rules.find(({ rule }) => lets(state, rule, peer, packet, groups))
   const way = direction === 'Ingress' ? `into ${port.machine}` : `out of ${port.machine}`
-  if (found)
+  if (found) {
     return {
       subject: `security-group/${found.group}`,
       passes: true,
       message: `allows traffic ${way}`,
     }
+  }
+
   const names = groups.map(({ meta }) => meta.name)
   const message = `no rule of ${names.join(', ')} allows traffic ${way}`
   return { subject: `security-group/${names[0]}`, passes: false, message }
@@ -204,6 +225,7 @@ function lets(
   if (protocol !== 'Any' && protocol !== packet.protocol) return false
   if (fromPort > 0 && (packet.port < fromPort || packet.port > (toPort || fromPort))) return false
   if (cidrs.length + groups.length === 0) return true
+
   const range = parseIpAddress(address)!
   if (cidrs.some((cidr) => overlaps(parseCidrRange(cidr)!, range))) return true
   return groups.some((name) => {

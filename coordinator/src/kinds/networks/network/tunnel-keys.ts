@@ -13,13 +13,20 @@ const LAST_PORT_KEY = 32_766
 /** The lowest free keys, or the requested one; ALREADY_EXISTS if that is taken. */
 export function allocateTunnelKeys(state: StateView, count: number, wish = 0): readonly number[] {
   const taken = new Map<number, string>()
-  for (const { key, meta } of state.table('network').values())
+  for (const { key, meta } of state.table('network').values()) {
     taken.set(key, `network "${meta.name}"`)
-  for (const { joinKey, key, meta } of state.table('router').values())
+  }
+
+  for (const { joinKey, key, meta } of state.table('router').values()) {
     for (const one of [key, joinKey]) taken.set(one, `router "${meta.name}"`)
-  for (const { unmanagedSegments = [] } of nodesWithUnmanaged(state.nodes))
+  }
+
+  for (const { unmanagedSegments = [] } of nodesWithUnmanaged(state.nodes)) {
     for (const key of unmanagedSegments) taken.set(key, 'a network that is not in the backup')
+  }
+
   if (wish === 0) return lowestFreeKeys(taken, { last: LAST_KEY, count, what: 'segment' })
+
   const owner = taken.get(wish)
   if (owner === undefined) return [wish]
   throw new KeelsonError('ALREADY_EXISTS', `segment ${wish} belongs to ${owner}`)
@@ -31,7 +38,10 @@ export function lowestFreeKeys(
   { count, last, what }: { readonly last: number; readonly count: number; readonly what: string },
 ): readonly number[] {
   const free: number[] = []
-  for (let key = 1; key <= last && free.length < count; key++) if (!taken.has(key)) free.push(key)
+  for (let key = 1; key <= last && free.length < count; key++) {
+    if (!taken.has(key)) free.push(key)
+  }
+
   if (free.length === count) return free
   throw new KeelsonError('RESOURCE_EXHAUSTED', `no ${what} is left: all ${last} are taken`)
 }
@@ -45,6 +55,7 @@ export function nextPortKey(network: string, taken: ReadonlySet<number>, previou
     const key = ((previous + step) % LAST_PORT_KEY) + 1
     if (!taken.has(key)) return key
   }
+
   throw new KeelsonError(
     'RESOURCE_EXHAUSTED',
     `network "${network}" has reached the limit of ${LAST_PORT_KEY} ports`,

@@ -22,6 +22,7 @@ export function bridgeFailure(state: StateView, { meta, status }: Bridge): strin
       peer.status.phase === 'Ready' &&
       !peer.status.noDefaultRoute,
   )
+
   return hasRoutedPeer ? status.message : undefined
 }
 

@@ -27,6 +27,7 @@ export function upstreamRoutes(state: StateView, router: RouterRecord): readonly
   const balanced = balancersByRouter(state.table('loadBalancer'), meta.name)
     .filter(({ place }) => place === external.meta.name)
     .map((balancer) => balancer.status.address)
+
   const hostRoutes = [...natMappings(state, router).map(({ outside }) => outside), ...balanced]
     .filter((address) => isInRoutedRange(external.spec, address))
     .sort()

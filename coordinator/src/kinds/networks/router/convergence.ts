@@ -18,6 +18,7 @@ const GATEWAY_DOWN: Problem = {
   many: 'The VMs behind {} routers have no outside access',
   isOutage: true,
 }
+
 const ROUTER_NOT_READY = notReady('RouterNotReady', 'router')
 
 /** A router also needs a gateway node that forwards. */

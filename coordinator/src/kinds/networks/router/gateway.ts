@@ -14,19 +14,23 @@ export function chooseGatewayNode(state: StateView, network: string, before = ''
   const online = reachingNodes(state, network).filter(
     (node) => isOnline(state, node) && !state.nodes.get(node)?.spec.witness,
   )
+
   // A move ends open connections, so the current node stays while its bridge is only being changed.
   const forwarding = online.filter((node) =>
     node === before
       ? uplinkFailure(state, network, node) === undefined
       : isUplinkReady(state, network, node),
   )
+
   const inService = forwarding.filter((node) => isInService(state, node))
   const able = inService.length > 0 ? inService : forwarding
   if (able.includes(before)) return before
 
   const load = new Map<string, number>()
-  for (const { status } of state.table('router').values())
+  for (const { status } of state.table('router').values()) {
     load.set(status.exitNode, (load.get(status.exitNode) ?? 0) + 1)
+  }
+
   const loadOf = (node: string) => load.get(node) ?? 0
   return able.sort((a, b) => loadOf(a) - loadOf(b) || (a < b ? -1 : 1))[0] ?? ''
 }
@@ -48,7 +52,9 @@ export function decideMoveExits(
     const router = draft.get('router', name)
     const exitNode = router && nextExitNode(state, router)
     if (!router || exitNode === undefined) continue
+
     draft.put('router', name, { ...router, status: { ...router.status, exitNode } })
+
     const from = router.status.exitNode || 'no node'
     const cause = uplinkFailure(state, router.spec.exit!.network, router.status.exitNode)
     draft.event(
@@ -58,6 +64,7 @@ export function decideMoveExits(
       `from ${from} to ${exitNode}${cause ? `: ${cause}` : ''}`,
     )
   }
+
   return draft.decision({ name: '' })
 }
 

@@ -19,7 +19,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const router = defineKind({
   resource: routers,
   tenancy,

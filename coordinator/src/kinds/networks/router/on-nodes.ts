@@ -18,8 +18,10 @@ export const onNodes: TrackedOnNodes<'router'> = {
     return router && routerItem(state, router, node)
   },
   observed(draft, before, { message, phase, status }) {
-    if (phase === 'Failed' && before.phase !== phase)
+    if (phase === 'Failed' && before.phase !== phase) {
       draft.event('Warning', 'RouterFailed', `router/${before.name}`, `${before.node}: ${message}`)
+    }
+
     recordFailedBackends(draft, before, status.silent)
   },
   removed(draft, assignment) {

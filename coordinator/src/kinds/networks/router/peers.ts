@@ -18,13 +18,19 @@ export function connectPeers(draft: Draft, name: string, before: readonly string
     const isThere = other && other.meta.deletionRequestedAt === undefined
     return peer !== name && isThere && accepts(draft, other, router) && !isImpostor(router, other)
   })
+
   for (const peer of new Set([...before, ...connected])) {
     const other = draft.get('router', peer)
     const rest = (other?.status.connectedPeers ?? []).filter((one) => one !== name)
     if (other) put(draft, other, connected.includes(peer) ? [...rest, name] : rest)
   }
+
   put(draft, router, connected)
-  if (isGone) for (const peer of before) rememberDeleted(draft, peer, router)
+
+  if (isGone) {
+    for (const peer of before) rememberDeleted(draft, peer, router)
+  }
+
   refuseOverlappingSubnets(draft, name)
 }
 
@@ -39,12 +45,16 @@ function peerIds(
 ): readonly string[] {
   const ids = (spec.peers ?? []).map((peer) => {
     if (connected.includes(peer)) return peer
+
     const [qualified, local] = [qualifiedName(meta.tenant, peer), localName(peer)]
     if (draft.get('router', qualified)) return qualified
+
     const isClusterWide =
       scopeOf(peer) === '' || draft.get('router', local)?.meta.tenant === scopeOf(peer)
+
     return isClusterWide ? local : peer
   })
+
   return [...new Set(ids)]
 }
 
@@ -62,6 +72,7 @@ function isImpostor({ deletedPeers = [] }: RouterRecord, { meta }: RouterRecord)
 function rememberDeleted(draft: Draft, peer: string, { meta }: RouterRecord): void {
   const record = draft.get('router', peer)
   if (!record) return
+
   const others = record.deletedPeers?.filter(({ name }) => name !== meta.name) ?? []
   const deletedPeers = [...others, { name: meta.name, tenant: meta.tenant ?? '' }]
   draft.put('router', peer, { ...record, deletedPeers })
@@ -78,6 +89,7 @@ function put(draft: Draft, router: RouterRecord, peers: readonly string[]): void
   const { connectedPeers: before = [], ...status } = router.status
   const connectedPeers = [...peers].sort()
   if (sameData(before, connectedPeers)) return
+
   const next = connectedPeers.length > 0 ? { ...status, connectedPeers } : status
   draft.put('router', router.meta.name, { ...router, status: next })
 }

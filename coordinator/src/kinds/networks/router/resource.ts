@@ -50,26 +50,39 @@ export function admitRouterSpec({
   routes = [],
 }: RouterSpec): RouterSpec {
   checkLength('spec.networks', networks, MOST_NETWORKS)
-  for (const [index, name] of networks.entries())
+
+  for (const [index, name] of networks.entries()) {
     withFieldPath(`spec.networks[${index}]`, () => checkScopedName('network', name))
+  }
+
   const all = [...new Set(networks)].sort()
   checkLength('spec.peers', peers, MOST_PEERS)
-  for (const [index, name] of peers.entries())
+
+  for (const [index, name] of peers.entries()) {
     withFieldPath(`spec.peers[${index}]`, () => checkScopedName('router', name))
+  }
+
   const others = {
     ...(peers.length > 0 && { peers: [...new Set(peers)].sort() }),
     ...(routes.length > 0 && { routes: admitRoutes(routes) }),
   }
   if (!exit) return { networks: all, ...others }
+
   withFieldPath('spec.exit.network', () => checkScopedName('network', exit.network))
+
   const path = 'spec.exit.floating_addresses'
   checkLength(path, exit.floatingAddresses, MOST_ADDRESSES)
+
   const floatingAddresses = exit.floatingAddresses.map(({ address, virtualMachine }, index) => {
     withFieldPath(`${path}[${index}].virtual_machine`, () => checkScopedName('VM', virtualMachine))
-    if (address !== '' && parseIpAddress(address)?.family !== 4)
+
+    if (address !== '' && parseIpAddress(address)?.family !== 4) {
       refuseField(`${path}[${index}].address`, `"${address.slice(0, 80)}" is not an IPv4 address`)
+    }
+
     return { virtualMachine, address: address && canonicalIpAddress(address) }
   })
+
   return { networks: all, exit: { ...exit, floatingAddresses }, ...others }
 }
 
@@ -89,17 +102,21 @@ function admitRoutes(routes: readonly StaticRoute[]): readonly StaticRoute[] {
 function presentRouter(state: StateView, router: RouterRecord): RouterRecord {
   const { meta, spec, status } = router
   if (meta.deletionRequestedAt !== undefined) return router
+
   const own = { kind: 'router', name: meta.name } as const
   const ill = nodesNeeding(state, own).flatMap((node) => {
     const said = state.table('hostItem').get(assignmentRecordId(node, own))
     return said?.phase === 'Ready' ? [] : { node, message: said?.message }
   })
+
   const failure =
     spec.exit && status.exitNode === ''
       ? `no online node is connected to external network "${spec.exit.network}"`
       : gatewayFailure(state, router)
+
   const problems = ill.map(({ message, node }) => `${node}: ${message || NOT_YET}`)
   if (failure) problems.unshift(failure)
+
   const isNew = !failure && ill.every(({ message }) => !message)
   const phase = problems.length === 0 ? 'Ready' : isNew ? 'Pending' : 'Degraded'
 

@@ -34,12 +34,13 @@ import { allocateTunnelKeys, nextPortKey } from '../network/tunnel-keys.ts'
 import { chooseGatewayNode } from './gateway.ts'
 import { connectPeers } from './peers.ts'
 
-/** Creates a router. */
 export function decideCreateRouter(state: StateView, command: CommandOf<'CreateRouter'>): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isRepeatedCreate('router', state.table('router').get(name), spec, tenant))
+  if (isRepeatedCreate('router', state.table('router').get(name), spec, tenant)) {
     return draft.decision({ name })
+  }
+
   const [key = 0, joinKey = 0] = allocateTunnelKeys(state, 2)
   const meta = newMeta(name, labels, stamp, command)
   const parts = layOut(draft, { name, tenant }, spec)
@@ -54,14 +55,19 @@ export function decideUpdateRouter(state: StateView, command: CommandOf<'UpdateR
   const { expectedResourceVersion, name, spec, stamp } = command
   const before = requireFound(state.table('router').get(name), 'router', name)
   if (before.meta.deletionRequestedAt !== undefined) refuseStillDeleting('router', name)
+
   checkVersion('router', name, before.meta, expectedResourceVersion)
+
   const draft = createDraft(state, stamp)
   if (sameData(spec, before.spec)) return draft.decision({ name })
+
   refuseStranded(state, name, spec)
+
   const parts = layOut(draft, { name, tenant: before.meta.tenant ?? '' }, spec, before)
   const meta = { ...before.meta, generation: before.meta.generation + 1 }
   putRouter(draft, { ...before, meta, spec, ...parts })
   if (before.probes) allocateHealthCheckAddresses(draft, name)
+
   connectPeers(draft, name, before.status.connectedPeers)
   draft.event('Normal', 'RouterUpdated', `router/${name}`, describe(spec, parts))
   return draft.decision({ name })
@@ -75,8 +81,11 @@ export function decideDeleteRouter(
   const before = requireFound(state.table('router').get(name), 'router', name)
   const draft = createDraft(state, stamp)
   if (before.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
+
   refuseStranded(state, name)
+
   const meta = { ...before.meta, deletionRequestedAt: stamp.now }
+
   // Its networks are free for another router at once; the numeric IDs that nodes know are not.
   const gone = { exitNode: '', exitAddress: '', floatingAddresses: [], message: '' }
   const status = { ...gone, phase: 'Deleting' } as const
@@ -95,17 +104,19 @@ function refuseStranded(state: StateView, name: string, spec?: RouterSpec): void
     spec.network === ''
       ? [place, state.table('network').get(place)?.spec.ipv6From ?? place]
       : [place]
+
   const stranded = [...state.table('loadBalancer').values()]
     .filter(
       (one) => one.spec.router === name && needs(one).some((network) => !left.includes(network)),
     )
     .map(({ meta }) => meta.name)
-  if (stranded.length > 0)
+  if (stranded.length > 0) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `router "${name}": ${plural(stranded.length, 'load balancer')} would lose the network`,
       { reason: 'in-use', details: [`load balancers: ${stranded.sort().slice(0, 20).join(', ')}`] },
     )
+  }
 }
 
 function describe({ networks }: RouterSpec, { status }: Parts): string {
@@ -129,16 +140,20 @@ function layOut(draft: Draft, owner: Owner, spec: RouterSpec, before?: RouterRec
   const ports = Object.fromEntries(
     spec.networks.map((name) => [name, ownValue(before?.ports, name) ?? takePort(draft, name)]),
   )
+
   const outside = spec.exit
     ? openExit(draft, owner, { ...spec, exit: spec.exit }, before)
     : { exitNode: '', exitAddress: '', floatingAddresses: [] }
+
   return { ports, status: { phase: 'Pending', message: '', ...outside } }
 }
 
 function usable(draft: Draft, { tenant }: Owner, name: string): NetworkRecord {
   const network = draft.get('network', name)
-  if (network && mayUseNetwork(tenant, network) && network.meta.deletionRequestedAt === undefined)
+  if (network && mayUseNetwork(tenant, network) && network.meta.deletionRequestedAt === undefined) {
     return network
+  }
+
   throw new KeelsonError('NOT_FOUND', `network "${name}" does not exist`)
 }
 
@@ -148,15 +163,20 @@ function forbid(problem: string, ...details: readonly string[]): never {
 
 function checkInside(state: StateView, owner: Owner, { meta, spec }: NetworkRecord): void {
   const { router } = state.plugged.of(meta.name)
-  if (spec.kind !== 'Geneve')
+  if (spec.kind !== 'Geneve') {
     forbid(`network "${meta.name}" is external: use it as the router's external network`)
-  if (router !== '' && router !== owner.name)
+  }
+
+  if (router !== '' && router !== owner.name) {
     forbid(`network "${meta.name}" is already attached to router "${router}"`)
-  if (spec.subnets.every(({ gateway }) => gateway === ''))
+  }
+
+  if (spec.subnets.every(({ gateway }) => gateway === '')) {
     forbid(
       `network "${meta.name}" has no gateway`,
       'give a subnet a gateway address for the router to use',
     )
+  }
 }
 
 function putRouter(draft: Draft, router: RouterRecord): void {
@@ -165,8 +185,9 @@ function putRouter(draft: Draft, router: RouterRecord): void {
   checkStaticRoutes(draft, router)
 
   const { name } = router.meta
-  if (router.spec.routes && !draft.get('router', name)?.spec.routes)
+  if (router.spec.routes && !draft.get('router', name)?.spec.routes) {
     requireRoutingAgents(draft.state, 'static routes')
+  }
 
   draft.put('router', name, router)
   updateGatewayIpv6(draft, name)
@@ -188,36 +209,47 @@ function openExit(
 ): Pick<RouterRecord['status'], 'exitNode' | 'exitAddress' | 'floatingAddresses'> {
   const { state } = draft
   const { meta, spec } = usable(draft, owner, exit.network)
-  if (spec.kind === 'Geneve')
+  if (spec.kind === 'Geneve') {
     forbid(
       `network "${meta.name}" is an overlay network; the external network must be VLAN or flat`,
     )
+  }
+
   const subnet = externalSubnet({ spec })
   if (!subnet) return forbid(`network "${meta.name}" has no IPv4 subnet with a gateway`)
+
   const had = before?.spec.exit?.network === exit.network ? before.status : undefined
   const own = [had?.exitAddress, ...(had?.floatingAddresses ?? []).map(({ address }) => address)]
   const taken = new Set(state.plugged.of(exit.network).addresses)
   for (const address of own) taken.delete(address ?? '')
+
   function choose(wish: string): string {
     const address = takePublicAddress(draft, exit.network, taken, wish)
     taken.add(address)
     return address
   }
+
   // Requested and kept addresses come first, so that no automatic choice takes one of them.
   const keptExit = had?.exitAddress && choose(had.exitAddress)
   const fixed = exit.floatingAddresses.map(({ address, virtualMachine }) => {
-    if (vmAddressIn(state, networks, virtualMachine) === undefined)
+    if (vmAddressIn(state, networks, virtualMachine) === undefined) {
       forbid(`VM "${virtualMachine}" has no IPv4 address in a network of the router`)
+    }
+
     const reserved = state.plugged.of(exit.network).floatingIps.get(virtualMachine)
     if (reserved) forbid(`VM "${virtualMachine}" already has the reserved floating IP ${reserved}`)
+
     const earlier = had?.floatingAddresses.find((one) => one.virtualMachine === virtualMachine)
     const wish = address || earlier?.address
     return { virtualMachine, address: wish && choose(wish) }
   })
+
   // The router's own address is the next hop of routed ranges, so it is always in the subnet.
   const exitAddress = keptExit || takeSubnetAddress(draft, exit.network, subnet, taken)
   taken.add(exitAddress)
+
   const floatingAddresses = fixed.map((one) => ({ ...one, address: one.address || choose('') }))
+
   // A temporarily offline node is better than none.
   const exitNode = chooseGatewayNode(state, exit.network, had?.exitNode) || (had?.exitNode ?? '')
   return { exitNode, exitAddress, floatingAddresses }

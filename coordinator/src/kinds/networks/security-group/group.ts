@@ -12,9 +12,12 @@ export function decideCreateGroup(
 ): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isRepeatedCreate('security-group', state.table('securityGroup').get(name), spec, tenant))
+  if (isRepeatedCreate('security-group', state.table('securityGroup').get(name), spec, tenant)) {
     return draft.decision({ name })
+  }
+
   checkGroups(state, tenant, name, spec)
+
   const meta = newMeta(name, labels, stamp, command)
   draft.put('securityGroup', name, { meta, spec, status: { machineCount: 0 } })
   draft.event('Normal', 'SecurityGroupCreated', `security-group/${name}`, describe(spec))
@@ -30,8 +33,10 @@ export function decideUpdateGroup(
   const before = requireFound(state.table('securityGroup').get(name), 'security-group', name)
   checkVersion('security-group', name, before.meta, expectedResourceVersion)
   checkGroups(state, before.meta.tenant ?? '', name, spec)
+
   const draft = createDraft(state, stamp)
   if (sameData(spec, before.spec)) return draft.decision({ name })
+
   const meta = { ...before.meta, generation: before.meta.generation + 1 }
   draft.put('securityGroup', name, { ...before, meta, spec })
   draft.event('Normal', 'SecurityGroupUpdated', `security-group/${name}`, describe(spec))
@@ -49,14 +54,17 @@ export function decideDeleteGroup(
       ? other.meta.name
       : [],
   )
-  if (users.length > 0)
+  if (users.length > 0) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `security group "${name}" is referenced by the rules of ${users.sort().join(', ')}`,
       { reason: 'in-use' },
     )
+  }
+
   const draft = createDraft(state, stamp)
   draft.remove('securityGroup', name)
+
   const subject = `security-group/${name}`
   draft.event('Normal', 'SecurityGroupDeleted', subject, 'deleted')
   return draft.decision({ name })
@@ -73,7 +81,8 @@ function checkGroups(
 ): void {
   for (const name of rules.flatMap(({ groups }) => groups)) {
     const other = state.table('securityGroup').get(name)
-    if (name !== own && (!other || (other.meta.tenant ?? '') !== tenant))
+    if (name !== own && (!other || (other.meta.tenant ?? '') !== tenant)) {
       throw new KeelsonError('NOT_FOUND', `security group "${name}" does not exist`)
+    }
   }
 }

@@ -44,33 +44,49 @@ export function admitSecurityGroupSpec({ machineSelector, rules }: SecurityGroup
 function admitRule(rule: SecurityRule, path: string): SecurityRule {
   const { cidrs, fromPort, groups, protocol, toPort } = rule
   const hasPorts = protocol === 'Tcp' || protocol === 'Udp'
-  if (!hasPorts && fromPort + toPort > 0)
+  if (!hasPorts && fromPort + toPort > 0) {
     refuseField(`${path}.from_port`, 'only TCP and UDP have ports')
-  if (fromPort > LAST_PORT || toPort > LAST_PORT || (toPort > 0 && toPort < fromPort))
+  }
+
+  if (fromPort > LAST_PORT || toPort > LAST_PORT || (toPort > 0 && toPort < fromPort)) {
     refuseField(
       `${path}.to_port`,
       `${fromPort} to ${toPort} is not a port range within 1 to ${LAST_PORT}`,
     )
-  if (toPort > 0 && fromPort === 0)
+  }
+
+  if (toPort > 0 && fromPort === 0) {
     refuseField(`${path}.from_port`, 'a port range also needs its first port')
+  }
+
   checkLength(`${path}.cidrs`, cidrs, MAX_ITEMS.SecurityRule.cidrs)
-  for (const [index, cidr] of cidrs.entries())
-    if (!parseCidrRange(cidr) || cidr.includes('%'))
+
+  for (const [index, cidr] of cidrs.entries()) {
+    if (!parseCidrRange(cidr) || cidr.includes('%')) {
       refuseField(
         `${path}.cidrs[${index}]`,
         `"${cidr.slice(0, 80)}" is not a CIDR such as "10.0.0.0/8"`,
       )
+    }
+  }
+
   checkLength(`${path}.groups`, groups, MAX_ITEMS.SecurityRule.groups)
-  for (const [index, name] of groups.entries())
+
+  for (const [index, name] of groups.entries()) {
     withFieldPath(`${path}.groups[${index}]`, () => checkScopedName('security-group', name))
+  }
+
   return rule
 }
 
 function countOf(state: StateView, group: Parameters<typeof selectsPort>[0]): number {
   const isMember = selectsPort(group)
   const vms = new Set<string>()
-  for (const network of state.table('network').sortedIds())
-    for (const port of state.plugged.of(network).ports.values())
+  for (const network of state.table('network').sortedIds()) {
+    for (const port of state.plugged.of(network).ports.values()) {
       if (isMember(port)) vms.add(port.machine)
+    }
+  }
+
   return vms.size
 }

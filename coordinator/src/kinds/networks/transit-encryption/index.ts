@@ -9,7 +9,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const transitEncryption = defineKind({
   onNodes,
   decisions: {

@@ -70,6 +70,7 @@ export function revokeTunnelKey(draft: Draft, node: string): void {
   const tunnel = tunnelOf(draft.state, uid)
   const { reported, revokedKeys = [] } = tunnel
   if (!reported.publicKey || revokedKeys.includes(reported.publicKey)) return
+
   draft.put('wireguard', uid, { ...tunnel, revokedKeys: [...revokedKeys, reported.publicKey] })
 }
 
@@ -77,9 +78,11 @@ export function revokeTunnelKey(draft: Draft, node: string): void {
 export function meshOf(members: readonly Member[]): Pick<ItemSpec<'wireguard'>, 'mesh' | 'peers'> {
   const peers = members.flatMap(({ isKeyRevoked, node, tunnel }) => {
     if (isKeyRevoked) return []
+
     const { publicKey } = tunnel.reported
     return publicKey ? { node: node.meta.name, address: tunnelAddressOf(node), publicKey } : []
   })
+
   const mesh = checksumOf([{ kind: 'wireguard', uid: '', intent: 'Present', spec: { peers } }])
   return { peers, mesh }
 }

@@ -35,14 +35,20 @@ export const onNodes: DirectOnNodes<'wireguard'> = {
   observed(draft, { node, uid }, { message, phase, status }) {
     const before = tunnelOf(draft.state, uid)
     const failure = phase === 'Failed' ? message : ''
+
     // A failed node reports no key, but its tunnel may still work.
     const next: TunnelRecord = { ...before, failure, reported: { ...before.reported, ...status } }
     if (sameData(before, next)) return
+
     draft.put('wireguard', uid, next)
-    if (failure !== '' && before.failure === '')
+
+    if (failure !== '' && before.failure === '') {
       draft.event('Warning', 'WireguardFailed', `node/${node}`, failure)
-    if (next.reported.publicKey !== before.reported.publicKey)
+    }
+
+    if (next.reported.publicKey !== before.reported.publicKey) {
       draft.event('Normal', 'WireguardKeySet', `node/${node}`, `public key ${status.publicKey}`)
+    }
   },
   removed: (draft, { uid }) => draft.remove('wireguard', uid),
   // The rollout removes the records of deleted nodes.

@@ -20,12 +20,15 @@ export function isTransitEncryptionOn(state: StateView): boolean {
 
 /** Starts or reverses a rollout. */
 export function setTransitEncryption(draft: Draft, enabled: boolean): void {
-  if (enabled && phaseOf(draft.state) === 'Removing')
+  if (enabled && phaseOf(draft.state) === 'Removing') {
     refusePrecondition(
       'the nodes are still removing their WireGuard interfaces',
       'try again when keelson cluster transit-encryption show reports Disabled',
     )
+  }
+
   if (enabled) checkCanEnable(draft.state)
+
   setPhase(draft, enabled ? 'Enabling' : 'Disabling')
 }
 
@@ -41,6 +44,7 @@ export function decideAdvanceTransitEncryption(
   const records = state.table('wireguard')
   const orphan = records.sortedIds().find((uid) => !uids.has(uid))
   if (orphan) draft.remove('wireguard', orphan)
+
   if (phase === 'Removing') {
     const remaining = members.filter(({ node }) => records.has(node.meta.uid))
     sendMesh(draft, remaining, 'none')
@@ -51,6 +55,7 @@ export function decideAdvanceTransitEncryption(
     if (isSent && phase === 'Enabling') enableNext(draft, members, mesh)
     if (isSent && phase === 'Disabling') disableNext(draft, members)
   }
+
   return draft.decision({ name: '' })
 }
 
@@ -76,6 +81,7 @@ export function isTunnelReady({ isKeyRevoked, node, tunnel }: Member, mesh: stri
 
 function enableNext(draft: Draft, members: readonly Member[], mesh: string): void {
   if (!members.every((member) => isTunnelReady(member, mesh))) return
+
   const next = members.find(({ tunnel }) => !tunnel.encrypts)
   if (next) update(draft, next, { encrypts: true })
   else setPhase(draft, 'Enabled')
@@ -85,6 +91,7 @@ function enableNext(draft: Draft, members: readonly Member[], mesh: string): voi
 function disableNext(draft: Draft, members: readonly Member[]): void {
   const switching = members.filter(({ tunnel }) => !tunnel.encrypts && tunnel.reported.encrypts)
   if (switching.some(({ node }) => node.status.phase === 'Online')) return
+
   const next = members.find(({ tunnel }) => tunnel.encrypts)
   if (next) update(draft, next, { encrypts: false })
   else if (switching.length === 0) setPhase(draft, 'Removing')

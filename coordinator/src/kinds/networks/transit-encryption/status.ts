@@ -27,30 +27,37 @@ export function rolloutWaits(
 ): readonly { readonly node: string; readonly message: string }[] {
   const phase = phaseOf(state)
   if (phase === 'Enabled' || phase === 'Disabled') return []
+
   const members = membersOf(state)
   const { mesh } = meshOf(members)
+
   function isAwaited(member: Member): boolean {
     if (phase === 'Enabling') return !isTunnelReady(member, mesh)
     if (phase === 'Removing') return state.table('wireguard').has(member.node.meta.uid)
     return !member.tunnel.encrypts && member.tunnel.reported.encrypts === true
   }
+
   return members.filter(isAwaited).map((member) => {
     const node = member.node.meta.name
     const message =
       member.node.status.phase === 'Online'
         ? problemOf(state, member) || `${node} has not confirmed its WireGuard configuration`
         : `${node} is offline; bring it back, or if it is gone for good: keelson node delete ${node} --lost`
+
     return { node, message }
   })
 }
 
 function problemOf(state: StateView, { isKeyRevoked, node, tunnel }: Member): string {
-  if (isKeyRevoked)
+  if (isKeyRevoked) {
     return node.status.phase === 'Online'
       ? "its key is revoked; delete wireguard/private.pem in the agent's data directory"
       : 'its key is revoked'
+  }
+
   if (node.status.phase !== 'Online') return 'the node is offline'
   if (tunnel.failure !== '') return tunnel.failure
+
   const { unreached = [] } = tunnel.reported
   const online = unreached.filter((name) => state.nodes.get(name)?.status.phase === 'Online')
   if (online.length === 0) return ''

@@ -49,6 +49,7 @@ export function admitReplication(policy: ReplicationPolicy): ReplicationPolicy |
     }),
     ...(tieBreakerMode === 'Never' && { tieBreakerMode }),
   }
+
   return Object.keys(admitted).length > 0 ? admitted : undefined
 }
 
@@ -56,12 +57,16 @@ function checkOption(name: string, value: string): void {
   const refuse = (problem: string): never => {
     throw new KeelsonError('INVALID_ARGUMENT', `replication option ${name} ${problem}`)
   }
+
   if (!OPTION.test(name)) refuse('must have the form options.NAME, net.NAME or disk.NAME')
+
   const field = OWN_OPTIONS[name]
-  if (field !== undefined)
+  if (field !== undefined) {
     refuse(
       field === '' ? 'is set by Keelson and cannot be overridden' : `must be set through ${field}`,
     )
+  }
+
   if (!VALUE.test(value)) refuse(`cannot have the value ${JSON.stringify(value)}`)
 }
 
@@ -91,9 +96,13 @@ const MAX_BYTES_PER_SECOND = 2 ** 40
 
 function admitDiskLimits(limits: DiskLimits): Pick<StorageClassSpec, 'vmDiskLimits'> {
   const { bytesPerSecond: bytes, iops } = limits
-  if (iops > 0 && iops < MIN_LIMITS.iops)
+  if (iops > 0 && iops < MIN_LIMITS.iops) {
     refuseField('spec.vm_disk_limits.iops', `${iops} is below the minimum of ${MIN_LIMITS.iops}`)
-  if (bytes > 0 && (bytes < MIN_LIMITS.bytesPerSecond || bytes > MAX_BYTES_PER_SECOND))
+  }
+
+  if (bytes > 0 && (bytes < MIN_LIMITS.bytesPerSecond || bytes > MAX_BYTES_PER_SECOND)) {
     refuseField('spec.vm_disk_limits.bytes_per_second', `${bytes} is not between 1 MiB and 1 TiB`)
+  }
+
   return iops > 0 || bytes > 0 ? { vmDiskLimits: limits } : {}
 }

@@ -21,10 +21,12 @@ export function decideCreateClass(state: StateView, command: CommandOf<'CreateCl
       replication: undefined,
       vmDiskLimits: undefined,
     }
+
     const changed = describeDifferences<object>(existing.spec, { ...optional, ...spec })
     if (changed.length > 0) refuseConflictingSpec('class', name, changed)
     return draft.decision({ name })
   }
+
   draft.put('class', name, { meta: newMeta(name, labels, stamp), spec })
   draft.event('Normal', 'ClassCreated', `class/${name}`, `${spec.replicas} replicas`)
   return draft.decision({ name })
@@ -34,12 +36,18 @@ export function decideCreateClass(state: StateView, command: CommandOf<'CreateCl
 export function decideDeleteClass(state: StateView, command: CommandOf<'DeleteClass'>): Decision {
   const { name, stamp } = command
   requireFound(state.classes.get(name), 'class', name)
+
   let users = 0
-  for (const volume of state.volumes.values()) if (volume.spec.storageClass === name) users++
-  if (users > 0)
+  for (const volume of state.volumes.values()) {
+    if (volume.spec.storageClass === name) users++
+  }
+
+  if (users > 0) {
     throw new KeelsonError('FAILED_PRECONDITION', `class "${name}" is used by ${users} volumes`, {
       reason: 'in-use',
     })
+  }
+
   const draft = createDraft(state, stamp)
   draft.remove('class', name)
   draft.event('Normal', 'ClassDeleted', `class/${name}`, 'deleted')

@@ -14,7 +14,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const storageClass = defineKind({
   resource: storageClasses,
   decisions: {

@@ -18,22 +18,31 @@ export function decideUpdateClass(state: StateView, command: CommandOf<'UpdateCl
   const { expectedResourceVersion, name, spec, stamp } = command
   const { meta, spec: before } = requireFound(state.classes.get(name), 'class', name)
   checkVersion('class', name, meta, expectedResourceVersion)
+
   const draft = createDraft(state, stamp)
   if (canonicalJson(before) === canonicalJson(spec)) return draft.decision({ name })
+
   const bound = OF_ITS_VOLUMES.filter(
     (part) => canonicalJson(before[part]) !== canonicalJson(spec[part]),
   )
+
   const users = [...state.volumes.values()].filter((volume) => volume.spec.storageClass === name)
-  if (bound.length > 0 && users.length > 0)
+  if (bound.length > 0 && users.length > 0) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `spec.${bound[0]}: it cannot change while ${users.length} volumes use class "${name}"`,
       { reason: 'in-use', details: ['create another class and clone the volumes into it'] },
     )
-  if (before.encrypted && !spec.encrypted && users.length > 0)
+  }
+
+  if (before.encrypted && !spec.encrypted && users.length > 0) {
     refusePrecondition(`spec.encrypted: it cannot be turned off while volumes use class "${name}"`)
-  if (spec.vmDiskLimits && !before.vmDiskLimits)
+  }
+
+  if (spec.vmDiskLimits && !before.vmDiskLimits) {
     for (const volume of users) checkLimitable(state, name, volume.meta.name)
+  }
+
   const generation = meta.generation + 1
   draft.put('class', name, { meta: { ...meta, generation }, spec })
   draft.event('Normal', 'ClassUpdated', `class/${name}`, `version ${generation}`)
@@ -46,16 +55,19 @@ function checkLimitable(state: StateView, storageClass: string, volume: string):
     const vm = state.virtualMachines.get(name)!
     const { node } = vm.status
     const refusal = `class "${storageClass}" cannot have disk limits: VM "${name}" uses it`
-    if (engineOf(state, vm) === 'KubeVirt')
+    if (engineOf(state, vm) === 'KubeVirt') {
       refusePrecondition(
         `${refusal}, and KubeVirt cannot limit disk I/O`,
         'use a separate class for libvirt VMs',
       )
+    }
+
     const { capabilities = [] } = state.nodes.get(node)?.status ?? {}
-    if (capabilities.includes('machine') && !capabilities.includes(VM_TUNING))
+    if (capabilities.includes('machine') && !capabilities.includes(VM_TUNING)) {
       refusePrecondition(
         `${refusal}, and the agent of ${node} is too old`,
         `keelson node upgrade ${node}`,
       )
+    }
   }
 }

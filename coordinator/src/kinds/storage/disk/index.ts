@@ -23,7 +23,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const disk = defineKind({
   decisions: {
     AdoptDisk: decideAdoptDisk,

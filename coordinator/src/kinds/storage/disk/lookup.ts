@@ -38,8 +38,10 @@ export function diskMatchesName(disk: PhysicalDisk, text: string): boolean {
 export function findDisk(state: StateView, node: string, text: string): PhysicalDisk {
   findNode(state, node)
   const known = disksOf(state, node)
-  if (!known)
+  if (!known) {
     throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has not reported its disks yet`)
+  }
+
   const disk = known.find((one) => one.kernelName === text || diskMatchesName(one, text))
   if (disk) return disk
   throw new KeelsonError('NOT_FOUND', `node "${node}" has no disk "${text}"`, {
@@ -74,8 +76,11 @@ export function diskBacksPool(
 ): boolean {
   const { disks, kind, path } = spec
   if (disks) return disks.some((one) => diskMatchesName(disk, one))
-  if (isFile(kind))
+
+  if (isFile(kind)) {
     return mountAround(disk, path) !== '' && mountAround(disk, path) === nearest(all, path)
+  }
+
   const [group] = path.split('/')
   return (
     kind.startsWith('LVM') &&
@@ -90,6 +95,7 @@ function mountAround({ mountPoint, partitions }: PhysicalDisk, path: string): st
   const around = [mountPoint, ...partitions.map((partition) => partition.mountPoint)].filter(
     (mount): mount is string => mount !== undefined && isInside(path, mount),
   )
+
   return around.sort((a, b) => b.length - a.length)[0] ?? ''
 }
 

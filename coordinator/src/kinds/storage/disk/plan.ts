@@ -25,6 +25,7 @@ export function planDisks(state: StateView, name: string, spec: StoragePoolSpec)
       const problem = known ? `${node} has no such disk` : `${node} has not reported its disks yet`
       return { disk: asked, path: asked, description: '', sizeBytes: 0, action: '', problem }
     }
+
     const twice = found.indexOf(disk) < index
     const owner = otherPoolOf(state, disk, name, spec)
     const problem = twice
@@ -32,11 +33,13 @@ export function planDisks(state: StateView, name: string, spec: StoragePoolSpec)
       : owner !== undefined
         ? `is part of pool ${owner}`
         : whyDiskUnusable(disk, spec.wipe === true)
+
     const verdict = health.get(disk.uid)
     const warning =
       verdict && isFailing(verdict)
         ? `; nothing will be placed there, because it is ${describeHealth(verdict)}`
         : ''
+
     return {
       disk: asked,
       path: stablePath(disk),
@@ -59,6 +62,7 @@ export function stablePath({
   const byId = links.find(
     (link) => link.includes('/by-id/') && !link.includes(PHYSICAL_VOLUME_LINK),
   )
+
   return byId ?? `/dev/${kernelName}`
 }
 
@@ -81,8 +85,10 @@ function otherPoolOf(
 /** A disk's current use, as the end of a sentence about it; empty if unused. */
 export function describeDiskUse({ holders, mountPoint, partitions, usage }: PhysicalDisk): string {
   if (mountPoint !== undefined) return `is mounted at ${mountPoint}`
+
   const mounted = partitions.find((partition) => partition.mountPoint !== undefined)
   if (mounted) return `has a partition that is mounted at ${mounted.mountPoint}`
+
   const [holder] = [...holders, ...partitions.flatMap((partition) => partition.holders)]
   if (holder) return `is in use by ${holder.kind} ${holder.name}`
   return usage === 'OS' ? 'has the operating system on it' : ''
@@ -93,8 +99,11 @@ export function whyDiskUnusable(disk: PhysicalDisk, wipe: boolean): string {
   const { partitions, readOnly, signature, usage, zoning } = disk
   const use = describeDiskUse(disk)
   if (use !== '') return use
-  if (partitions.length > 0)
+
+  if (partitions.length > 0) {
     return `has ${partitions.length} partition${partitions.length > 1 ? 's' : ''}; delete them first`
+  }
+
   if (readOnly) return 'is read-only'
   if (zoning === 'HOST_MANAGED') return 'is a zoned disk that does not support random writes'
   if (usage === 'FREE' || wipe) return ''

@@ -13,16 +13,21 @@ export function whyNotPull(state: StateView, node: string, disk: PhysicalDisk): 
     const use = describeDiskUse(disk)
     return use === '' ? [] : [`it ${use}`]
   }
+
   return pools.map((id) => {
     const name = id.slice(node.length + 1)
     const volumes = workloadsOn(state, { node, pool: name }).length
     const snapshots = [...state.nodeIndex.snapshotsOn(node)].filter((snapshot) =>
       state.snapshots.get(snapshot)?.status.replicas.some((one) => one.pool === name),
     ).length
-    if (volumes > 0)
+    if (volumes > 0) {
       return `pool ${id} holds ${plural(volumes, 'volume')}; drain it: keelson disk drain ${place}`
-    if (snapshots > 0)
+    }
+
+    if (snapshots > 0) {
       return `pool ${id} holds ${plural(snapshots, 'snapshot')}, to be deleted first`
+    }
+
     return `pool ${id} uses the disk; delete the pool: keelson pool delete ${name} --node ${node}`
   })
 }

@@ -34,16 +34,21 @@ export function decideStartDiskTask(
   const disk = findDisk(state, node, asked)
   const draft = createDraft(state, stamp)
   if (type === 'Wipe') refuseInUse(state, node, disk)
+
   const before = tasksOf(state, node).find(
     (task) => task.diskUid === disk.uid && task.type === type && task.until > stamp.now,
   )
   // A new period replaces the previous one; repeated requests wipe a disk only once.
-  if (before && type === 'Wipe' && before.phase === 'Pending')
+  if (before && type === 'Wipe' && before.phase === 'Pending') {
     return draft.decision({ name: node, diskTask: before.id })
+  }
+
   if (!before && periodMs === 0) return draft.decision({ name: node })
   if (before) draft.put('diskTask', diskTaskId(before), { ...before, until: stamp.now })
+
   draft.touchNode(node)
   if (periodMs === 0) return draft.decision({ name: node })
+
   const { now, uid: id } = stamp
   const task: DiskTask = {
     id,
@@ -54,15 +59,20 @@ export function decideStartDiskTask(
     phase: 'Pending',
     message: '',
   }
+
   draft.put('diskTask', diskTaskId(task), task)
+
   if (type === 'Wipe') {
     const what = `${disk.kernelName} (${describeDisk(disk)})`
     const content = disk.signature || disk.usage || 'unknown contents'
     draft.event('Warning', 'DiskWipeAsked', `node/${node}`, `${what} loses ${content}`)
     followWipe(draft, task)
-    if (canStoreTaskOperations(state))
+
+    if (canStoreTaskOperations(state)) {
       startOperation(draft, 'DiskWipe', diskSubject(task), `wiping ${what}`)
+    }
   }
+
   return draft.decision({ name: node, diskTask: id })
 }
 
@@ -86,16 +96,21 @@ export function recordDiskTask(draft: Draft, node: string, item: ObservedDiskTas
   const key = diskTaskId({ node, id: item.id })
   const task = draft.get('diskTask', key)
   if (task?.phase !== 'Pending') return
+
   const { message, phase } = item
   if (phase !== 'Ready' && phase !== 'Failed') return
+
   draft.put('diskTask', key, { ...task, phase: phase === 'Ready' ? 'Done' : 'Failed', message })
   if (task.type !== 'Wipe') return
+
   draft.touchNode(node)
+
   const subject = `node/${node}`
   const disk = disksOf(draft.state, node)?.find(({ uid }) => uid === task.diskUid)
   const name = disk ? `${disk.kernelName} (${describeDisk(disk)})` : task.diskUid
   if (phase === 'Ready') draft.event('Normal', 'DiskWiped', subject, `${name} is empty`)
   else draft.event('Warning', 'DiskNotWiped', subject, `${name}: ${message}`)
+
   followWipe(draft, task)
 }
 
@@ -115,10 +130,12 @@ export function decideForgetDiskTasks(
   for (const id of tasks) {
     const task = state.diskTasks.get(id)
     if (!task) continue
+
     followWipe(draft, task)
     draft.remove('diskTask', id)
     if (state.nodes.has(task.node)) draft.touchNode(task.node)
   }
+
   return draft.decision({ name: '' })
 }
 
@@ -130,9 +147,11 @@ export function decideAdoptDisk(
   const disk = findDisk(state, node, asked)
   const pool = findPool(state, name, node)
   const id = poolId(node, name)
+
   const refuse = (problem: string, ...details: string[]): never => {
     throw new KeelsonError('FAILED_PRECONDITION', problem, { details })
   }
+
   const { disks, path } = pool.spec
   const draft = createDraft(state, stamp)
   const plan = {
@@ -143,24 +162,32 @@ export function decideAdoptDisk(
     action: plannedDiskAction(disk, pool.spec),
     problem: '',
   }
+
   const owners = poolsOnDisk(state, node, disk)
   if (owners.includes(id)) return draft.decision({ name: id, diskPlans: [plan] })
-  if (!disks)
+
+  if (!disks) {
     refuse(
       `pool "${id}" uses storage that Keelson did not create`,
       `add the disk to ${path} by hand; the pool grows with it`,
     )
+  }
+
   if (pool.status.phase === 'Deleting') refuse(`pool "${id}" is being deleted`)
   if (owners[0]) refuse(`disk ${disk.kernelName} of ${node} is part of pool ${owners[0]}`)
+
   requireNoConflict(state, diskSubject({ node, diskUid: disk.uid }), 'update', 'cannot join a pool')
+
   const problem = whyDiskUnusable(disk, false)
-  if (problem !== '')
+  if (problem !== '') {
     refuse(
       `disk ${disk.kernelName} of ${node} ${problem}`,
       ...(describeDiskUse(disk) === ''
         ? [`to erase it: keelson disk wipe ${node}/${disk.kernelName}`]
         : []),
     )
+  }
+
   const spec = { ...pool.spec, disks: [...(disks ?? []), plan.path] }
   draft.put('pool', id, { ...pool, spec })
   draft.touchNode(node)

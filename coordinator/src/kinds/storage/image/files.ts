@@ -49,12 +49,15 @@ export function checksumsInUse(state: StateView, owner: string): Set<string> {
   for (const image of state.table('image').values()) {
     const file = imageFileOf(state, image)
     if (file?.owner === owner) ids.add(file.sha256)
+
     if (
       (image.spec.volume || image.spec.catalog) &&
       image.status.phase === 'Pending' &&
       fileOwnerOf(state, image.meta.tenant) === owner
-    )
+    ) {
       ids.add(uploadIdOf(image))
+    }
   }
+
   return ids
 }

@@ -28,11 +28,13 @@ function report(world: World, fails = ''): void {
   for (const node of world.state.nodes.sortedIds()) {
     const items = itemsOf(world, node).map(({ kind, spec, uid }): ObservedItem => {
       if (fails !== '') return { kind, uid, phase: 'Failed', message: fails, status: {} }
+
       const { volumes } = decodeItem('image', 'spec', spec)
       const written = volumes.map((volume) => volume.uid)
       const status = { sizeBytes: 2 * GIB, format: 'qcow2', written }
       return { kind, uid, phase: 'Ready', message: '', status }
     })
+
     const observed = { ...convergedReport(world.state, node), items }
     world.run('RecordObserved', node, { node, observed })
   }
@@ -41,8 +43,10 @@ function report(world: World, fails = ''): void {
 /** Operations go on, and hosts say what they have done. */
 function settle(world: World, rounds = 8): void {
   for (let round = 0; round < rounds; round++) {
-    for (const { meta, phase } of [...world.state.operations.values()])
+    for (const { meta, phase } of [...world.state.operations.values()]) {
       if (phase === 'Running') world.run('AdvanceOperation', meta.name, { name: meta.name })
+    }
+
     report(world)
   }
 }
@@ -53,10 +57,13 @@ function createWorldWithImage(): World {
     const hello = { ...helloOf(node), itemKinds: ['image'] }
     world.run('RecordHello', node, { hello, address: '' })
   }
+
   world.run('CreateImage', 'debian', { name: 'debian', labels: {}, spec: SPEC })
   return world
 }
+
 const imageOf = (world: World) => world.state.table('image').get('debian')
+
 const create = (world: World, name: string, sizeBytes = 2 * GIB) => {
   const spec = {
     sizeBytes,
@@ -67,6 +74,7 @@ const create = (world: World, name: string, sizeBytes = 2 * GIB) => {
     sourceSnapshot: '',
     image: 'debian',
   }
+
   return world.run('CreateVolume', name, { name, labels: {}, spec })
 }
 
@@ -82,6 +90,7 @@ it('is checked by one host, and can be used when that has said what it is', () =
   expect(() => create(world, 'data')).toThrow('image "debian" is Failed: it has a backing file')
   expect(itemsOf(world, node)).toMatchObject([{ spec: { ...SPEC, volumes: [] } }])
   report(world)
+
   const status = { phase: 'Ready', sizeBytes: 2 * GIB, format: 'qcow2', node: '', message: '' }
   expect(imageOf(world)?.status).toMatchObject(status)
   expect(itemsOf(world, node)).toEqual([])
@@ -92,10 +101,13 @@ it('is copied once for each pool, and volumes begin as clones of that', () => {
   const world = createWorldWithImage()
   report(world)
   create(world, 'one')
+
   const told = () => deriveDesiredState(world.state, 'n0').replicas.map(({ volume }) => volume)
+
   // A host that heard of it before would make an empty one.
   expect(told()).toEqual([])
   settle(world)
+
   const [copy] = imageOf(world)!.status.copies
   expect(copy).toMatchObject({ written: true, message: '' })
   expect(world.state.volumes.get('one')?.status.phase).toBe('Ready')
@@ -104,6 +116,7 @@ it('is copied once for each pool, and volumes begin as clones of that', () => {
   settle(world)
   expect(told().toSorted()).toEqual([copy!.volume, 'one', 'two'])
   expect(world.state.snapshots.size).toBe(0)
+
   const ended = [...world.state.operations.values()].filter(({ kind }) => kind === 'VolumeClone')
   expect(ended.map(({ phase }) => phase)).toEqual(['Succeeded', 'Succeeded'])
 
@@ -126,12 +139,15 @@ it('leaves a host that is to be emptied, but not while a volume is made of it', 
   const world = createWorldWithImage()
   report(world)
   create(world, 'one')
+
   const refresh = () => {
     world.run('RefreshVolumes', '', { volumes: world.state.volumes.sortedIds() })
     settle(world, 2)
     return imageOf(world)!.status.copies.length
   }
+
   settle(world, 2)
+
   const change = { setLabels: {}, removeLabels: [], schedulable: false }
   world.run('UpdateNode', 'n0', { node: 'n0', ...change })
   expect(refresh()).toBe(1)
@@ -157,18 +173,21 @@ it('goes although a host is lost that had a copy', () => {
 it('is what the disks of a machine begin with, and all their replicas', () => {
   const world = createWorldWithImage()
   report(world)
+
   const disks = ['root', 'data'].map((name): VirtualMachineDisk => {
     const disk = newDisk('web', name, { sizeBytes: 4 * GIB, replicas: 2 })
     const { newVolume } = disk.source as Extract<typeof disk.source, { type: 'NewVolume' }>
     const wanted = { ...newVolume, spec: { ...newVolume.spec, image: 'debian' } }
     return { ...disk, source: { type: 'NewVolume', newVolume: wanted } }
   })
+
   const spec = vmSpec({ disks })
   const volumeUids = ['a', 'b'].map((name) => world.stamp(name).uid)
   const command = { name: 'web', labels: {}, spec, volumeUids }
   world.run('CreateVirtualMachine', 'web', command)
   world.run('CreateVirtualMachine', 'web', command)
   settle(world, 12)
+
   const phases = ['web-root', 'web-data'].map((name) => world.state.volumes.get(name)?.status.phase)
   expect(phases).toEqual(['Ready', 'Ready'])
 })
@@ -178,7 +197,9 @@ it('is shown to tenants without its ways', () => {
   const image = imageOf(world)!
   const shown = (state: StateView) =>
     images.present!(image, { state, presence: () => undefined, isTenant: state !== world.state })
+
   expect(shown(world.state)).toEqual(image)
+
   const { spec, status } = shown(createTenantView(world.state, 'shop'))
   expect([spec, status.node]).toEqual([{ ...SPEC, url: '' }, ''])
 })

@@ -35,13 +35,17 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
     if (!before) createFromVolume(draft, command, spec.volume)
     return draft.decision({ name })
   }
-  if (before && (before.status.phase === 'Ready' || isOnline(state, before.status.node)))
+
+  if (before && (before.status.phase === 'Ready' || isOnline(state, before.status.node))) {
     return draft.decision({ name })
+  }
+
   const node = checkerOf(state, tenant !== '' || spec.maxSizeBytes !== undefined)
   if (spec.catalog !== undefined && command.downloadedSha256 === undefined) {
     queueDownload(draft, before ?? { meta: newMeta(name, labels, stamp, { tenant }), spec })
     return draft.decision({ name })
   }
+
   const quota = nearestQuota(state, tenant, 'storageBytes')
   const status: Image['status'] = {
     phase: 'Pending',
@@ -54,6 +58,7 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
     ...(command.downloadedSha256 && { sha256: command.downloadedSha256 }),
     ...(quota && { quotaBytes: Math.max(0, quota.left + (before?.status.fileBytes ?? 0)) }),
   }
+
   draft.put('image', name, {
     ...(before ?? { meta: newMeta(name, labels, stamp, { tenant }), spec }),
     status,
@@ -65,6 +70,7 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
     `image/${name}`,
     `${node} is downloading it from ${spec.url || 'the coordinator'}`,
   )
+
   return draft.decision({ name })
 }
 
@@ -72,6 +78,7 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
 function queueDownload(draft: Draft, image: Pick<Image, 'meta' | 'spec'>): void {
   const { name } = image.meta
   if (awaitsDownload(draft.get('image', name))) return
+
   const message = 'waiting for the download'
   draft.put('image', name, {
     ...image,
@@ -88,8 +95,9 @@ export function decideReportImageDownload(
   const draft = createDraft(state, stamp)
   const image = draft.get('image', name)
   if (image?.meta.uid !== uid || !awaitsDownload(image)) return draft.decision({ name })
+
   const { meta, spec, status } = image
-  if (report.phase === 'Downloaded')
+  if (report.phase === 'Downloaded') {
     return decideCreateImage(state, {
       type: 'CreateImage',
       name,
@@ -100,9 +108,14 @@ export function decideReportImageDownload(
       fileBytes: report.fileBytes,
       downloadedSha256: report.sha256,
     })
+  }
+
   draft.put('image', name, { ...image, status: { ...status, ...report } })
-  if (report.phase === 'Failed')
+
+  if (report.phase === 'Failed') {
     draft.event('Warning', 'ImageFailed', `image/${name}`, report.message)
+  }
+
   return draft.decision({ name })
 }
 
@@ -110,17 +123,21 @@ function createFromVolume(draft: Draft, command: CommandOf<'CreateImage'>, sourc
   const { labels, name, spec, stamp, tenant = '' } = command
   const volume = findVolume(draft.state, source)
   const owner = volume.meta.tenant
-  if (owner !== undefined && tenant === '' && !spec.private)
+  if (owner !== undefined && tenant === '' && !spec.private) {
     refusePrecondition(
       `volume "${source}" belongs to tenant "${owner}", and image "${name}" would be shared with all tenants`,
       `add --tenant ${owner} or --private`,
     )
+  }
+
   const { sizeBytes } = volume.spec
   const limitBytes = Math.min(spec.maxSizeBytes ?? MAX_IMAGE_BYTES, MAX_IMAGE_BYTES)
-  if (sizeBytes > limitBytes)
+  if (sizeBytes > limitBytes) {
     refuseInvalid(
       `volume "${source}" has ${formatSize(sizeBytes)}, but the image is limited to ${formatSize(limitBytes)}`,
     )
+  }
+
   const { message } = startExport(draft, volume, name)
   draft.put('image', name, {
     meta: newMeta(name, labels, stamp, { tenant }),
@@ -142,17 +159,21 @@ function checkerOf(state: StateView, needsSandbox: boolean): string {
       status.capabilities.includes('image')
     )
   })
+
   const load = (node: string) => busy.filter((one) => one === node).length
   const sandboxed = able.filter((id) =>
     state.nodes.get(id)!.status.capabilities.includes(IMAGE_SANDBOX_CAPABILITY),
   )
-  if (needsSandbox && able.length > 0 && sandboxed.length === 0)
+  if (needsSandbox && able.length > 0 && sandboxed.length === 0) {
     refusePrecondition(
       'cannot import the image: the agents are too old to limit its conversion',
       'upgrade the agents',
     )
+  }
+
   const [node] = (sandboxed.length > 0 ? sandboxed : able).toSorted((a, b) => load(a) - load(b))
   if (node !== undefined) return node
+
   refusePrecondition(
     'cannot import the image: no online node has qemu-img',
     'on each node with pools for VMs: apt-get install qemu-utils',
@@ -165,19 +186,31 @@ export function decideDeleteImage(state: StateView, command: CommandOf<'DeleteIm
   const image = requireFound(state.table('image').get(name), 'image', name)
   const draft = createDraft(state, stamp)
   if (image.status.phase === 'Deleting') return draft.decision({ name })
+
   requireNoConflict(state, `image/${name}`, 'delete', 'cannot be deleted')
+
   const copies = image.status.copies.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
-  for (const { meta } of copies)
-    if (![...state.nodeIndex.snapshotsOf(meta.name)].every(isHidden))
+  for (const { meta } of copies) {
+    if (![...state.nodeIndex.snapshotsOf(meta.name)].every(isHidden)) {
       refuseWithSnapshots(state, meta.name)
+    }
+  }
+
   if (image.status.node !== '') draft.touchNode(image.status.node)
+
   endExport(draft, image.meta.uid)
-  if (copies.length === 0) draft.remove('image', name)
-  else {
+
+  if (copies.length === 0) {
+    draft.remove('image', name)
+  } else {
     const meta = { ...image.meta, deletionRequestedAt: stamp.now }
     draft.put('image', name, { ...image, meta, status: { ...image.status, phase: 'Deleting' } })
   }
-  for (const copy of copies) if (!copy.meta.deletionRequestedAt) markDeleting(draft, copy)
+
+  for (const copy of copies) {
+    if (!copy.meta.deletionRequestedAt) markDeleting(draft, copy)
+  }
+
   draft.event('Normal', 'ImageDeleting', `image/${name}`, 'its cached copies are deleted too')
   return draft.decision({ name })
 }

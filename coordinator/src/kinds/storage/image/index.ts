@@ -33,7 +33,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const image = defineKind({
   resource: images,
   tenancy,

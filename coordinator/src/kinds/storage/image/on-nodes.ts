@@ -32,11 +32,13 @@ export const onNodes: DirectOnNodes<'image'> = {
   desired(state, name, node) {
     const image = state.table('image').get(name)
     if (!image) return undefined
+
     const { maxSizeBytes, sha512, url } = image.spec
     const volumes = pendingImageWrites(state, image, node).map((volume) => ({
       uid: contentUidOf(volume),
       name: volume.meta.name,
     }))
+
     const { quotaBytes, sha256 = image.spec.sha256 } = image.status
     const spec: ItemSpec<'image'> = { url, sha256, sha512, volumes, maxSizeBytes, quotaBytes }
     return { uid: image.meta.uid, spec }
@@ -47,12 +49,16 @@ export const onNodes: DirectOnNodes<'image'> = {
   },
   forgetNode(draft, node) {
     // Its volumes went before it.
-    for (const { status } of draft.state.table('image').values())
-      for (const { volume } of status.copies)
+    for (const { status } of draft.state.table('image').values()) {
+      for (const { volume } of status.copies) {
         if (!draft.state.volumes.has(volume)) removeImageCacheEntry(draft, volume)
+      }
+    }
+
     for (const id of draft.state.table('image').sortedIds()) {
       const image = draft.get('image', id)
       if (image?.status.node !== node) continue
+
       const message = `node ${node} was removed while verifying the image; create the image again`
       draft.put('image', id, { ...image, status: { ...image.status, node: '', message } })
     }
@@ -70,16 +76,20 @@ function recordImage(
   const here = new Map(
     pendingImageWrites(draft.state, image, node).map((one) => [one.meta.name, contentUidOf(one)]),
   )
+
   const copies = image.status.copies.map((copy) => {
     const uid = here.get(copy.volume)
     if (uid === undefined) return copy
+
     const isWritten = written.includes(uid)
     return { ...copy, written: isWritten, message: isWritten ? '' : message }
   })
+
   const isChecker = image.status.node === node
   const isReady = isChecker && sizeBytes > 0
   const excess = isReady ? quotaExcess(draft, image, sizeBytes) : undefined
   if (excess) return failImage(draft, image, excess)
+
   const status: Image['status'] = {
     ...image.status,
     copies,
@@ -88,12 +98,22 @@ function recordImage(
     ...(isReady && compression && { compression }),
   }
   if (sameData(status, image.status)) return
+
   draft.put('image', name, { ...image, status })
-  if (isReady || copies.some((copy, index) => copy.written !== image.status.copies[index]!.written))
+
+  if (
+    isReady ||
+    copies.some((copy, index) => copy.written !== image.status.copies[index]!.written)
+  ) {
     draft.touchNode(node)
+  }
+
   if (status.phase === image.status.phase) return
-  if (isReady)
+
+  if (isReady) {
     draft.event('Normal', 'ImageReady', `image/${name}`, `${format}, ${formatSize(sizeBytes)}`)
+  }
+
   if (status.phase === 'Failed') draft.event('Warning', 'ImageFailed', `image/${name}`, message)
 }
 
@@ -104,7 +124,9 @@ function failImage(draft: Draft, image: Image, message: string): void {
     ...image,
     status: { ...status, phase: 'Failed', message, node: '' },
   })
+
   if (status.node !== '') draft.touchNode(status.node)
+
   draft.event('Warning', 'ImageFailed', `image/${meta.name}`, message)
 }
 
@@ -114,13 +136,17 @@ function quotaExcess(draft: Draft, { meta, status }: Image, sizeBytes: number): 
   const quotaOf = (tenant = '') => nearestQuota(state, tenant, 'storageBytes')
   const quota = quotaOf(meta.tenant)
   if (!quota) return undefined
+
   let leftBytes = quota.left + (status.fileBytes ?? 0)
+
   // One report can complete several images.
   for (const [id, stored] of state.table('image').entries()) {
     const drafted = draft.get('image', id) ?? stored
-    if (drafted !== stored && quotaOf(stored.meta.tenant)?.tenant === quota.tenant)
+    if (drafted !== stored && quotaOf(stored.meta.tenant)?.tenant === quota.tenant) {
       leftBytes -= imageBytes(drafted) - imageBytes(stored)
+    }
   }
+
   if (sizeBytes <= leftBytes) return undefined
   return `its disk has ${formatSize(sizeBytes)}, but only ${formatSize(Math.max(0, leftBytes))} are left in the storage quota`
 }

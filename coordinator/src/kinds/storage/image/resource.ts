@@ -19,6 +19,7 @@ export const images = defineResource({
   present(image, { isTenant }) {
     // Tenants see no nodes, and neither an image's source nor the locations of its copies.
     if (!isTenant) return image
+
     const isOwnFile = image.meta.tenant !== undefined && image.spec.url === ''
     const { volume: _, ...shared } = image.spec
     const spec = isOwnFile ? image.spec : { ...shared, url: '' }
@@ -46,37 +47,52 @@ export function admitImageSpec(spec: ImageSpec): ImageSpec {
 function admitOrigin(spec: ImageSpec): ImageSpec {
   const { catalog, sha256, sha512, url, volume } = spec
   if (!catalog) return volume ? admitVolume(spec, volume) : admitSource(spec)
-  if (url || sha256 || sha512 || volume)
+
+  if (url || sha256 || sha512 || volume) {
     refuseField('spec.catalog', 'cannot be combined with a URL, checksum or volume')
-  if (!findCatalogImage(catalog))
+  }
+
+  if (!findCatalogImage(catalog)) {
     refuseField(
       'spec.catalog',
       `must be one of ${IMAGE_CATALOG.map(({ name }) => name).join(', ')}`,
     )
+  }
+
   return { url, sha256, sha512, catalog }
 }
 
 function admitVolume({ sha256, sha512, url }: ImageSpec, volume: string): ImageSpec {
-  if (url || sha256 || sha512)
+  if (url || sha256 || sha512) {
     refuseField('spec.volume', 'cannot be combined with a URL or checksum')
+  }
+
   withFieldPath('spec.volume', () => checkScopedName('volume', volume))
   return { url, sha256, sha512, volume }
 }
 
 function admitSource({ sha256, sha512, url }: ImageSpec): ImageSpec {
-  if (url === '' && sha256 !== '' && sha512 === '')
+  if (url === '' && sha256 !== '' && sha512 === '') {
     return { url, sha256: admitSum('spec.sha256', sha256, 64), sha512 }
+  }
+
   const parsed = URL.canParse(url) ? new URL(url) : undefined
-  if (!parsed || !/^https?:$/.test(parsed.protocol) || url.length > MOST_CHARACTERS)
+  if (!parsed || !/^https?:$/.test(parsed.protocol) || url.length > MOST_CHARACTERS) {
     refuseField('spec.url', 'is not a URL such as "https://example.com/debian-13.qcow2"')
+  }
+
   // The credentials would be visible to every user who can read the image.
-  if (parsed.username !== '' || parsed.password !== '')
+  if (parsed.username !== '' || parsed.password !== '') {
     refuseField(
       'spec.url',
       'must not contain a user or password; use a URL that needs no credentials',
     )
-  if ((sha256 === '') === (sha512 === ''))
+  }
+
+  if ((sha256 === '') === (sha512 === '')) {
     refuseField('spec', 'a checksum is required: set one of sha256 and sha512')
+  }
+
   return {
     url: parsed.href,
     sha256: admitSum('spec.sha256', sha256, 64),

@@ -29,12 +29,14 @@ export function activeVmsOf(state: StateView, { meta }: Volume): readonly string
 /** Raises FAILED_PRECONDITION if the volume has a user whose writes cannot be mirrored. */
 export function findCopier(state: StateView, volume: Volume): Copier {
   const [vm, second] = activeVmsOf(state, volume)
-  if (second !== undefined)
+  if (second !== undefined) {
     refuseVolumeInUse(
       volume,
       `is shared by VMs "${vm}" and "${second}"`,
       'stop all but one of them',
     )
+  }
+
   const node = vm === undefined ? dataReplicas(volume)[0]!.node : nodeOfGuest(state, volume, vm)
   const user = volume.status.replicas.find(
     (one) =>
@@ -42,15 +44,19 @@ export function findCopier(state: StateView, volume: Volume): Copier {
       isOnline(state, one.node) &&
       isUsedOn(volume, one.node),
   )
-  if (user)
+  if (user) {
     refuseVolumeInUse(
       volume,
       `is attached on ${user.node}, and only the disk of a libvirt VM can be migrated while in use`,
       `stop its user, then run: keelson volume detach ${volume.meta.name} --node ${user.node}`,
     )
+  }
+
   const capability = vm === undefined ? 'volumeCopy' : DISK_COPY_CAPABILITY
-  if (!state.nodes.get(node)?.status.capabilities.includes(capability))
+  if (!state.nodes.get(node)?.status.capabilities.includes(capability)) {
     refuseVolume(volume, `cannot be migrated by the agent on ${node}`, 'upgrade that agent')
+  }
+
   return vm === undefined ? { node } : { node, vm }
 }
 
@@ -60,6 +66,7 @@ function nodeOfGuest(state: StateView, volume: Volume, vm: string): string {
   const isRunning =
     engine?.phase === 'Running' && isOnline(state, node) && spec.runPolicy !== 'Halted'
   if (isRunning && engine.name === 'libvirt') return node
+
   const halt = spec.runPolicy === 'Manual' ? `update ${vm} --run-policy halted` : `stop ${vm}`
   return refuseVolumeInUse(
     volume,
@@ -89,9 +96,12 @@ export function requireEqualSizes(
   const { meta, spec } = volume
   const isRounded = ({ drbdNodeId, node, pool }: Replica): boolean =>
     drbdNodeId === undefined && !state.pools.get(poolId(node, pool))?.spec.kind.startsWith('FILE')
+
   const alignedBytes = alignUp(spec.sizeBytes, EXTENT_BYTES)
-  if (alignedBytes === spec.sizeBytes || ![...dataReplicas(volume), ...target].some(isRounded))
+  if (alignedBytes === spec.sizeBytes || ![...dataReplicas(volume), ...target].some(isRounded)) {
     return
+  }
+
   refuseVolume(
     volume,
     `cannot be migrated from or to LVM or ZFS: its size is not a multiple of ${formatSize(EXTENT_BYTES)}`,

@@ -24,8 +24,9 @@ function placesOf({ state }: ModelCluster, name = 'v'): string {
 }
 
 function runUntil(cluster: ModelCluster, stage: string): void {
-  for (const _ of cluster.steps())
+  for (const _ of cluster.steps()) {
     if (cluster.state.volumes.get('v')!.status.migration?.stage === stage) return
+  }
 }
 
 function resultOf({ settle, state }: ModelCluster, operation = ''): string {
@@ -42,9 +43,11 @@ describe('a storage migration', () => {
       const before = state.volumes.get('v')!
       const { operation } = run('MigrateVolume', pool, { volume: 'v', pool })
       expect(resultOf(cluster, operation)).toBe(`Succeeded: migrated to a/${pool}`)
+
       const after = state.volumes.get('v')!
       expect(after).toMatchObject({ meta: { uid: before.meta.uid }, spec: { pool } })
       expect(contentUidOf(after)).not.toBe(contentUidOf(before))
+
       const volume = storageNameOf(after)
       expect(deriveDesiredState(state, 'a')).toMatchObject({
         replicas: [{ alias: 'v', volume }],
@@ -60,6 +63,7 @@ describe('a storage migration', () => {
     settle()
     run('CreateVmSnapshot', 'old', { name: 'old', labels: {}, virtualMachine: 'web' })
     settle()
+
     const request = { name: 'web', snapshot: 'old', restart: true, requestId: '' }
     expect(resultOf(cluster, run('RollbackVirtualMachine', 'web', request).operation)).toMatch(
       /^Succeeded/,
@@ -70,10 +74,13 @@ describe('a storage migration', () => {
   it("never creates the new class's file system", async () => {
     const cluster = await unreplicated('class create ext4 --replicas 1 --filesystem ext4')
     cluster.run('MigrateVolume', 'v', { volume: 'v', storageClass: 'ext4' })
-    for (const _ of cluster.steps())
+
+    for (const _ of cluster.steps()) {
       expect(
         deriveDesiredState(cluster.state, 'a').replicas.filter((one) => one.filesystem),
       ).toEqual([])
+    }
+
     expect(cluster.state.volumes.get('v')!.spec.storageClass).toBe('ext4')
   })
 
@@ -83,6 +90,7 @@ describe('a storage migration', () => {
     expect(
       run('MigrateVolume', 'v', { volume: 'v', storageClass: 'gold' }).operation,
     ).toBeUndefined()
+
     const { operation = '' } = run('MigrateVolume', 'v', { volume: 'v', replicas: 4 })
     expect(state.operations.get(operation)?.kind).toBe('ReplicaAdd')
     cluster.wait(60)
@@ -139,14 +147,17 @@ describe('a storage migration', () => {
     cluster.run('MigrateVolume', 'v', { volume: 'v', replicas: 2 })
     runUntil(cluster, 'Copying')
     expect(cluster.state.volumes.size).toBe(2)
-    for (const name of cluster.state.volumes.sortedIds())
+
+    for (const name of cluster.state.volumes.sortedIds()) {
       for (const line of [
         `vm create web --volumes ${name}`,
         `volume attach ${name} --node a`,
         `volume resize ${name} --size 2GiB`,
         `volume delete ${name}`,
-      ])
+      ]) {
         await expect(cluster.script(line), line).rejects.toThrow(/being migrated|new copy of/)
+      }
+    }
   })
 
   it.each(['vm update web --policy Halted', 'vm delete web'])('is undone by "%s"', async (line) => {
@@ -182,18 +193,24 @@ describe('a VM with unreplicated disks', () => {
         ...prepare,
         'vm create web --volumes v,w',
       )
+
       const { run, state } = cluster
       const { drain, operation } = run('DrainNode', 'a', { node: 'a', concurrency: 0 })
       expect(drain?.blockers).toEqual([])
-      for (const _ of cluster.steps())
+
+      for (const _ of cluster.steps()) {
         expect(state.virtualMachines.get('web')!.status.engine?.phase).toBe('Running')
+      }
+
       expect(resultOf(cluster, operation)).toMatch(/^Succeeded: .*a is empty/)
       expect([placesOf(cluster), placesOf(cluster, 'w')]).toEqual([
         expect.stringMatching(/^c\/.$/),
         'c/q',
       ])
-      for (const { status } of state.snapshots.values())
+
+      for (const { status } of state.snapshots.values()) {
         expect(status.replicas).toMatchObject([{ node: 'c' }])
+      }
     },
   )
 
@@ -203,13 +220,16 @@ describe('a VM with unreplicated disks', () => {
     const labels = { [EXPENDABLE_LABEL]: 'true' }
     run('CreateSnapshot', 'hourly', { name: 'hourly', labels, volume: 'v' })
     settle()
+
     const warning = 'these scheduled snapshots are deleted: hourly'
     const move = { name: 'web', toNode: 'b', withLocalDisks: true }
     expect(attempt('MoveVirtualMachine', move)?.message).toContain(warning)
+
     const { drain } = run('DrainNode', 'a', { node: 'a', concurrency: 0 })
     expect(JSON.stringify(drain?.blockers)).toMatch(/hourly.*--with-local-disks --leave-snapshots/)
     settle()
     expect(placesOf(cluster)).toBe('a/p')
+
     const { notes, operation } = run('MoveVirtualMachine', 'web', { ...move, leaveSnapshots: true })
     expect(notes).toEqual([warning])
     expect(resultOf(cluster, operation)).toMatch(/^Succeeded/)
@@ -226,10 +246,12 @@ describe('a VM with unreplicated disks', () => {
     const cluster = await unreplicated(VM)
     const move = { name: 'web', toNode: 'b' }
     expect(cluster.attempt('MoveVirtualMachine', move)?.details[0]).toContain('--with-local-disks')
+
     const { operation = '' } = cluster.run('MoveVirtualMachine', 'web', {
       ...move,
       withLocalDisks: true,
     })
+
     runUntil(cluster, 'Copying')
     cluster.run('CancelOperation', '', { name: operation })
     cluster.settle()

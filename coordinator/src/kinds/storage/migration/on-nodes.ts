@@ -46,8 +46,10 @@ export function diskCopyOrderOf(
   for (const disk of state.virtualMachines.get(vm)?.status.disks ?? []) {
     const volume = state.volumes.get(disk.volume)
     if (volume?.status.migration?.vm !== vm || !isCopiedOn(volume, node)) continue
+
     const { bandwidthBytesPerSecond, isSparse, limitBytes, operation, stage, targetStorageName } =
       volume.status.migration
+
     return {
       id: operation,
       source: storageNameOf(volume),
@@ -58,6 +60,7 @@ export function diskCopyOrderOf(
       limitBytes,
     }
   }
+
   return undefined
 }
 
@@ -67,11 +70,14 @@ export function recordCopyStatus(draft: Draft, node: string, status: DiskCopySta
   const operation = draft.get('operation', id)
   const volume = operation && draft.get('volume', subjectName(operation))
   if (volume?.status.migration?.operation !== id || !isCopiedOn(volume, node)) return
+
   const changes =
     state === 'Failed' ? { error: `${node}: ${error}` } : { copyState: state, percent }
+
   const reported = withMigration(volume, changes)
-  if (!sameData(reported.status.migration, volume.status.migration))
+  if (!sameData(reported.status.migration, volume.status.migration)) {
     putVolume(draft, advanceVolumeOperation(draft, volumeMigration, reported))
+  }
 }
 
 /** An offline copy keeps nothing on its node, so it is dropped instead of being sent as Absent. */
@@ -92,6 +98,7 @@ export const onNodes: DirectOnNodes<'volumeCopy'> = {
       operation,
       temporaryVolume,
     } = volume.status.migration!
+
     const target = state.volumes.get(temporaryVolume)
     if (!target) return undefined
     return {

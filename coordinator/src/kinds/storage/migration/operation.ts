@@ -84,10 +84,12 @@ function claims(volume: Volume): readonly Claim[] {
   const { stage, temporaryVolume, vm } = volume.status.migration!
   const description = 'it is being migrated to other storage'
   if (stage === 'Cleaning') return [volumeClaim(volume, 'moving', description)]
+
   const temporary = {
     subject: `volume/${temporaryVolume}`,
     description: `it is the new copy of volume "${name}"`,
   }
+
   const user: Claim =
     vm === undefined
       ? volumeClaim(volume, 'moving-offline', description)
@@ -96,6 +98,7 @@ function claims(volume: Volume): readonly Claim[] {
           activity: stage === 'Switching' ? 'switching-disk' : 'copying-disk',
           description: `its volume "${name}" is being migrated`,
         }
+
   return [
     volumeClaim(volume, 'migrating-storage', description),
     user,
@@ -107,12 +110,15 @@ function claims(volume: Volume): readonly Claim[] {
 function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
   const { node, stage, temporaryVolume } = volume.status.migration!
   const temporary = state.volumes.get(temporaryVolume)
-  if (stage === 'Cleaning')
+  if (stage === 'Cleaning') {
     return [...(temporary?.status.replicas ?? []).map(deletionWait), ...replicaWaits(state, volume)]
+  }
+
   const copy: Wait =
     stage === 'Switching'
       ? { reason: `${node} to switch the VM to the new copy`, node }
       : { reason: `the copy on ${node}`, node, expectedMs: copyTimeMs(volume.spec.sizeBytes) }
+
   return [
     ...(temporary ? replicaWaits(state, temporary) : []),
     copy,
@@ -125,12 +131,14 @@ function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
     volume.status.migration!.error ??
     whyTargetFailed(draft, volume) ??
     whyUserChanged(draft, volume)
+
   return why === undefined ? undefined : [discardTarget(draft, volume), failureMessage(volume, why)]
 }
 
 function whyTargetFailed(draft: Draft, volume: Volume): string | undefined {
   const target = findTarget(draft, volume)
   if (!target || dataReplicas(target).length < target.spec.replicas) return 'a new replica was lost'
+
   const failed = dataReplicas(target).find(({ phase }) => phase === 'Failed')
   if (failed) return `the new replica on ${failed.node} failed: ${failed.message}`
   return whyPoolTooFull(draft.state, volume, target)
@@ -141,15 +149,22 @@ function whyUserChanged(draft: Draft, volume: Volume): string | undefined {
   const other = activeVmsOf(draft.state, volume).find((one) => one !== name)
   if (other !== undefined) return `VM "${other}" was started`
   if (name === undefined) return undefined
+
   const vm = draft.get('virtualMachine', name)
   if (!vm || vm.meta.deletionRequestedAt !== undefined) return `VM "${name}" was deleted`
+
   const { disks, engine, targetNode } = vm.status
   if (vm.status.node !== node || !engine) return `VM "${name}" has left ${node}`
+
   // A failure now could cost the guest a restart, so the node's report decides.
   if (stage === 'Switching') return undefined
-  if (vm.spec.runPolicy === 'Halted' || engine.phase !== 'Running')
+
+  if (vm.spec.runPolicy === 'Halted' || engine.phase !== 'Running') {
     return `VM "${name}" has stopped`
+  }
+
   if (targetNode !== vmTargetNode) return `the migration of VM "${name}" has ended`
+
   const isAttached = disks.some((disk) => disk.volume === volume.meta.name)
   return isAttached ? undefined : `it was detached from VM "${name}"`
 }
@@ -166,6 +181,7 @@ function startCopy(draft: Draft, volume: Volume): StepResult<Volume> {
   const { node } = volume.status.migration!
   const target = healthyTarget(draft, volume)
   if (!target || !isOnline(draft.state, node)) return undefined
+
   try {
     const source = attachedOn(draft, volume, node)
     putVolume(draft, attachedOn(draft, target, node))
@@ -180,14 +196,17 @@ function startCopy(draft: Draft, volume: Volume): StepResult<Volume> {
 function attachedOn(draft: Draft, volume: Volume, node: string): Volume {
   touchNodes(draft, volume)
   if (!isReplicated(volume) || volume.status.attachments) return volume
+
   const usable = withUsableReplica(draft, volume, { force: false, node }, [])
   return withStatus(usable, { attachments: [{ node, attachedAt: draft.stamp.now }] })
 }
 
 function orderSwitch(draft: Draft, volume: Volume): StepResult<Volume> {
   const { copyState, node } = volume.status.migration!
-  if (copyState !== 'Mirrored' || !isOnline(draft.state, node) || !healthyTarget(draft, volume))
+  if (copyState !== 'Mirrored' || !isOnline(draft.state, node) || !healthyTarget(draft, volume)) {
     return undefined
+  }
+
   draft.touchNode(node)
   return [withMigration(volume, { stage: 'Switching' })]
 }
@@ -201,6 +220,7 @@ function commit(draft: Draft, volume: Volume): StepResult<Volume> {
 
 function finishWhenDeleted(draft: Draft, volume: Volume): StepResult<Volume> {
   if (draft.get('volume', volume.status.migration!.temporaryVolume)) return undefined
+
   const migrated = withStatus(volume, { migration: undefined })
   return [withSnapshotsFollowing(draft, migrated), successMessage(volume)]
 }

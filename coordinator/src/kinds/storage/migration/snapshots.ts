@@ -32,6 +32,7 @@ function followingSnapshots(
     (one) =>
       !isExpendable(one) && !dataReplicas(migrated).some(({ node }) => nodesOf(one).includes(node)),
   )
+
   const [fromNode] = movable.flatMap(nodesOf)
   return { fromNode, snapshots: movable.filter((one) => nodesOf(one).includes(fromNode!)) }
 }
@@ -45,6 +46,7 @@ export function describeLeftSnapshots(state: StateView, migrated: Volume): reado
       ? 'these scheduled snapshots are deleted'
       : 'these snapshots stay in their pool, for restores to new volumes but not for rollbacks',
   )
+
   return [...byFate].map(([fate, all]) => `${fate}: ${all.map(({ meta }) => meta.name).join(', ')}`)
 }
 
@@ -53,11 +55,13 @@ export function withSnapshotsFollowing(draft: Draft, migrated: Volume): Volume {
   const { name } = migrated.meta
   const { fromNode } = followingSnapshots(draft.state, migrated)
   if (fromNode === undefined) return migrated
+
   try {
     moveSnapshots(draft, migrated, { fromNode, toNode: '' })
     return draft.get('volume', name)!
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
+
     const message = `${error.message}; to try again: keelson volume replica migrate ${name} --node ${fromNode}`
     draft.event('Warning', 'SnapshotsLeftBehind', volumeSubject(migrated), message)
     return migrated

@@ -34,6 +34,7 @@ async function prepare(target: string, freeGib: number, vms = VMS): Promise<Mode
       ...vms,
     ],
   })
+
   const { state } = cluster
 
   for (const id of ['x', 'y']) {
@@ -42,9 +43,11 @@ async function prepare(target: string, freeGib: number, vms = VMS): Promise<Mode
     const value = { ...volume, status: { ...volume.status, replicas } }
     state.apply([{ kind: 'volume', id, value }], state.revision + 1)
   }
+
   for (const id of state.pools.sortedIds()) {
     setPool(cluster, id, { freeBytes: (id === target ? freeGib : 5) * GIB })
   }
+
   return cluster
 }
 
@@ -144,6 +147,7 @@ describe('an agent without sparse copies', () => {
     expect(notes?.[1]).toMatch(NOT_THIN)
 
     cluster.run('MigrateVolume', 'x', X_TO_Q)
+
     const refusal = cluster.attempt('MigrateVolume', Y_TO_Q)
     expect(refusal?.message).toMatch(/the copy needs 30 GiB.* other copies need 30 GiB/)
     expect(refusal?.details[0]).toMatch(NOT_THIN)
@@ -177,8 +181,10 @@ describe('a migration with two local disks', () => {
     cluster.run('MoveVirtualMachine', 'both', MOVE)
     expect(nodeIndex.candidate('b/p')?.incomingBytes).toBe(20 * GIB)
 
-    for (const _ of cluster.steps())
+    for (const _ of cluster.steps()) {
       expect(nodeIndex.candidate('b/p')?.promisedBytes).toBe(60 * GIB)
+    }
+
     expect(virtualMachines.get('both')?.status.node).toBe('b')
   })
 })

@@ -40,6 +40,7 @@ export function planCopySpace(
 
   const needsSparseCopy =
     copier.vm !== undefined && !isThinWithQemu(state, volume, migrated, copier.vm)
+
   const obstacle = needsSparseCopy ? whyNotSparse(state, migrated, copier.node) : undefined
   const neededBytes = obstacle ? spec.sizeBytes : dataBytesOf(volume)
   const warning =
@@ -90,6 +91,7 @@ export function whyReserveIsUsed(state: StateView, target: Volume): string | und
   const full = thinPoolsOf(state, target).find(
     (one) => one.pool.status.phase === 'Ready' && one.freeBytes < copyReserveBytes(one, policy),
   )
+
   return (
     full &&
     `pool ${nameOf(full)} has only ${formatSize(full.freeBytes)} of free space left, which its other volumes need`
@@ -117,9 +119,11 @@ function whyNotSparse(state: StateView, migrated: Volume, node: string): string 
   if (!state.nodes.get(node)?.status.capabilities.includes(SPARSE_COPY_CAPABILITY)) {
     return `the agent on ${node} is too old; upgrade it, or stop the VM first`
   }
+
   if (!readsAsZeros(state, migrated)) {
     return 'a new replica is on thick LVM, or in a thin pool that does not zero new blocks'
   }
+
   return undefined
 }
 

@@ -52,31 +52,45 @@ export function decideMigrateVolume(
   const { dryRun, leaveSnapshots, nodes = [], stamp, volume: name } = command
   const volume = findVolume(state, name)
   if (isImageCopy(name)) refuseVolume(volume, 'is a cached image; delete it instead')
+
   requireAvailable(state, volume, 'move-replica', 'cannot be migrated')
+
   const spec = targetSpec(state, volume, command)
-  if (canKeepReplicas(state, volume, spec, nodes))
+  if (canKeepReplicas(state, volume, spec, nodes)) {
     return changeInPlace(state, volume, spec, command)
-  if (command.busy)
+  }
+
+  if (command.busy) {
     throw new KeelsonError('FAILED_PRECONDITION', command.busy, { reason: 'in-use' })
+  }
+
   const plan = planMigration(state, volume, spec, command)
   const { migrated, vm } = plan
-  if (vm !== undefined)
+  if (vm !== undefined) {
     requireNoConflict(state, `vm/${vm}`, 'migrate', 'cannot have a disk migrated')
+  }
+
   requireReachable(state, migrated)
+
   const left = describeLeftSnapshots(state, migrated)
-  if (left.length > 0 && !leaveSnapshots && !dryRun)
+  if (left.length > 0 && !leaveSnapshots && !dryRun) {
     refuseVolume(
       volume,
       'has snapshots that cannot move with it',
       ...left,
       'to accept this, add --leave-snapshots',
     )
+  }
+
   const draft = createDraft(state, stamp)
   const operation = beginMigration(draft, volume, plan, command)
   const notes = [draft.get('operation', operation)!.message, ...left]
   if (plan.space.warning) notes.push(plan.space.warning)
-  if (isEncryptedAtRest(state, volume) && !isEncryptedAtRest(state, migrated))
+
+  if (isEncryptedAtRest(state, volume) && !isEncryptedAtRest(state, migrated)) {
     notes.push('the volume will no longer be encrypted')
+  }
+
   return draft.decision({ name, operation, notes })
 }
 
@@ -89,8 +103,10 @@ function canKeepReplicas(
   const needsDrbd = spec.replicas > 1 || alwaysReplicates(state, spec)
   const hasReplicaOn = (node: string): boolean =>
     dataReplicas(volume).some((one) => one.node === node)
+
   const filesystemOf = ({ storageClass }: VolumeSpec) =>
     state.classes.get(storageClass)?.spec.filesystem
+
   // Agents would create the new class's file system on a volume that has none.
   const wouldFormat = filesystemOf(spec) !== undefined && filesystemOf(volume.spec) === undefined
   return (
@@ -111,13 +127,16 @@ function changeInPlace(
   const { name, generation } = volume.meta
   const draft = createDraft(state, stamp)
   if (sameData(spec, volume.spec)) return draft.decision({ name, notes: ['nothing to change'] })
+
   const count = dataReplicas(volume).length
-  if (spec.replicas < count)
+  if (spec.replicas < count) {
     refuseVolume(
       volume,
       `has ${count} replicas; choose which to remove`,
       `fix: keelson volume replica remove ${name} --node NODE`,
     )
+  }
+
   if (spec.replicas > count) {
     const replicas = spec.replicas === count + 1 ? count : spec.replicas
     const trial = createTrialState(state)
@@ -125,14 +144,17 @@ function changeInPlace(
       [{ kind: 'volume', id: name, value: { ...volume, spec: { ...spec, replicas } } }],
       state.revision,
     )
+
     const adding = createDraft(trial, stamp)
     const { operation } = addReplica(adding, { volume: name, node: '', pool: '', stamp })
     const notes = [adding.get('operation', operation)!.message]
     if (replicas > count) notes.push('healing adds the remaining replicas afterwards')
     return adding.decision({ name, operation, notes })
   }
+
   putVolume(draft, { ...volume, meta: { ...volume.meta, generation: generation + 1 }, spec })
   touchNodes(draft, volume)
+
   const message = 'its replicas satisfy the new settings, so no data is copied'
   draft.event('Normal', 'VolumeUpdated', volumeSubject(volume), message)
   return draft.decision({ name, notes: [message] })
@@ -147,17 +169,22 @@ export function planMigration(
 ): MigrationPlan {
   requireAvailable(state, volume, 'move-replica', 'cannot be migrated')
   requireInitialized(volume, 'cannot be migrated')
+
   const unready = volume.status.replicas.filter(
     ({ phase }) => phase !== 'Ready' && phase !== 'Deleting',
   )
-  if (unready.length > 0)
+  if (unready.length > 0) {
     refuseVolume(volume, `cannot be migrated: ${describeReplicaPhases(unready)}`)
+  }
+
   const copier = findCopier(state, volume)
   const replicas = placeTarget(state, volume, spec, request, copier.node)
   requireEqualSizes(state, volume, replicas)
+
   const migrated = withStatus({ ...volume, spec }, { replicas, attachments: undefined })
-  if (!replicas.some((one) => isDiskful(one) && one.node === copier.node))
+  if (!replicas.some((one) => isDiskful(one) && one.node === copier.node)) {
     requireDisklessSupport(state, migrated, copier.node)
+  }
 
   const space = planCopySpace(state, volume, migrated, copier)
   const reserved = withExpectedBytes(replicas, space.neededBytes)
@@ -192,6 +219,7 @@ export function beginMigration(
     },
   })
   touchNodes(draft, migrated)
+
   const vmTargetNode = state.virtualMachines.get(copier.vm ?? '')?.status.targetNode ?? ''
   putVolume(
     draft,

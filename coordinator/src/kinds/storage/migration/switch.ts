@@ -43,10 +43,13 @@ export function switchToTarget(draft: Draft, volume: Volume, target: Volume): Vo
       migration: undefined,
     },
   )
+
   markDeleting(draft, old)
   touchNodes(draft, target)
+
   const where = describeReplicaLocations(dataReplicas(target))
   draft.event('Normal', 'VolumeSwitched', volumeSubject(volume), `its data is now on ${where}`)
+
   const partialRestore = findPartialRestore(volume)
   const switched = withStatus(
     {
@@ -64,6 +67,7 @@ export function switchToTarget(draft: Draft, volume: Volume, target: Volume): Vo
       migration: { ...status.migration!, stage: 'Cleaning' },
     },
   )
+
   return withoutCopyAttachment(switched)
 }
 
@@ -73,6 +77,7 @@ export function discardTarget(draft: Draft, volume: Volume): Volume {
   const isRestored = draft.state.table('node').get(volume.status.migration!.node)?.awaitsReport
   if (target && isRestored) keepAfterRestore(draft, volume, target)
   else if (target) markDeleting(draft, target)
+
   touchNodes(draft, volume)
   return withStatus(withoutCopyAttachment(volume), { migration: undefined })
 }

@@ -33,8 +33,10 @@ export function targetSpec(
   request: MigrationRequest,
 ): VolumeSpec {
   const { encrypted, nodes = [], pool, replicas = 0, storageClass } = request
-  if (replicas > MAXIMUM_REPLICAS)
+  if (replicas > MAXIMUM_REPLICAS) {
     refuseInvalid(`a volume can have at most ${MAXIMUM_REPLICAS} replicas, not ${replicas}`)
+  }
+
   const isNewClass = !!storageClass && storageClass !== spec.storageClass
   const next = completeVolumeSpec(state, {
     ...spec,
@@ -44,8 +46,10 @@ export function targetSpec(
     nodes: spec.nodes.length > 0 && nodes.length > 0 ? nodes.toSorted() : spec.nodes,
     ...(encrypted && { encrypted }),
   })
-  if (nodes.length > 0 && (nodes.length !== next.replicas || new Set(nodes).size < nodes.length))
+  if (nodes.length > 0 && (nodes.length !== next.replicas || new Set(nodes).size < nodes.length)) {
     refuseInvalid(`name one node for each replica: the volume would have ${next.replicas}`)
+  }
+
   checkVolumeNames(state, { ...next, nodes })
   return next
 }
@@ -66,16 +70,20 @@ export function placeTarget(
   const nodes = (named.length > 0 ? named : dataReplicas(volume).map(({ node }) => node)).toSorted(
     (a, b) => Number(b === copyNode) - Number(a === copyNode),
   )
+
   // Only the choice of a pool or class can take data out of encrypted pools.
   const staysEncrypted = !pool && !storageClass && isEncryptedAtRest(state, volume)
   const wanted = staysEncrypted ? { ...spec, encrypted: true } : spec
   const demand = demandOfVolume({ meta, spec: wanted })
   const first = nodes[0]!
-  if (demand.rules.nodes.length > 0 && !demand.rules.nodes.includes(first))
+  if (demand.rules.nodes.length > 0 && !demand.rules.nodes.includes(first)) {
     refuseVolume(volume, `is restricted to ${demand.rules.nodes.join(', ')}`)
+  }
+
   // A DRBD volume stays one, because its snapshots contain DRBD's metadata.
   const replicated =
     spec.replicas > 1 || first !== copyNode || isReplicated(volume) || alwaysReplicates(state, spec)
+
   const copyBytes = dataBytesOf(volume)
   const { places, report } = placeVolume(
     state,
@@ -84,6 +92,7 @@ export function placeTarget(
     { explain: dryRun, replicated, copyBytes },
   )
   if (places.length === 0) throw notPlaceable(report)
+
   let replicas: readonly Replica[] = withExpectedBytes(
     newReplicas(state, places, '', replicated),
     copyBytes,
@@ -100,8 +109,10 @@ export function placeTarget(
     }
   }
 
-  while (replicas.length < spec.replicas)
+  while (replicas.length < spec.replicas) {
     replicas = withNewDataReplica(state, replicas, placeNext(nodes[replicas.length])).replicas
+  }
+
   const tiebreaker = placeTiebreaker(
     state,
     meta,

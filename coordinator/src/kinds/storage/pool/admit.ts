@@ -31,11 +31,15 @@ export function admitPoolSpec(name: string, spec: StoragePoolSpec): StoragePoolS
 }
 
 function checkDisks({ disks = [], kind, wipe }: StoragePoolSpec): readonly string[] {
-  if (isFile(kind) && disks.length > 0)
+  if (isFile(kind) && disks.length > 0) {
     throw invalid(`a ${kind} pool is a directory; specify a path instead of disks`)
+  }
+
   if (wipe && disks.length === 0) throw invalid('wipe applies only to pools created on disks')
+
   const twice = disks.find((disk, index) => disks.indexOf(disk) !== index)
   if (twice !== undefined) throw invalid(`disk "${twice}" is named twice`)
+
   const odd = disks.find((disk) => !/^[!-~]+$/.test(disk) || disk.startsWith('-'))
   if (odd !== undefined) throw invalid(`${JSON.stringify(odd)} is not a disk path or serial number`)
   return disks
@@ -47,10 +51,14 @@ function defaultPlace(kind: StoragePoolKind, name: string): string {
 
 function directory(path: string): string {
   if (!isAbsolute(path)) throw invalid(`pool path "${path}" is not absolute`)
+
   const clean = normalize(path).replace(/\/+$/, '')
   if (clean === '') throw invalid('the root directory cannot be a pool')
-  if (/^\/(proc|sys|dev)(\/|$)/.test(clean))
+
+  if (/^\/(proc|sys|dev)(\/|$)/.test(clean)) {
     throw invalid(`"${clean}" is on a kernel pseudo file system and cannot hold a pool`)
+  }
+
   return clean
 }
 
@@ -71,13 +79,20 @@ function place(kind: StoragePoolKind, path: string): string {
   const { parts, words } = kind === 'LVM' || kind === 'LVM_THIN' ? PLACES[kind] : PLACES.ZFS
   const names = path.split('/')
   if (path === '') throw invalid(`path is missing: specify ${words}, or disks for a new pool`)
-  if (names.length < parts[0] || names.length > parts[1] || !names.every((one) => PART.test(one)))
+
+  if (names.length < parts[0] || names.length > parts[1] || !names.every((one) => PART.test(one))) {
     throw invalid(`path "${path}" is not ${words}`)
+  }
+
   const [first = '', second = ''] = names
-  if (kind === 'LVM_THIN' && RESERVED_VOLUME.test(second))
+  if (kind === 'LVM_THIN' && RESERVED_VOLUME.test(second)) {
     throw invalid(`the name "${second}" is reserved by LVM`)
-  if (kind.startsWith('ZFS') && RESERVED_GROUP.test(first))
+  }
+
+  if (kind.startsWith('ZFS') && RESERVED_GROUP.test(first)) {
     throw invalid(`the name "${first}" starts with a prefix reserved by ZFS`)
+  }
+
   return path
 }
 
@@ -86,6 +101,7 @@ function overcommit({ kind, overcommitPercent }: StoragePoolSpec): number {
     if (overcommitPercent === 0 || overcommitPercent === 100) return 100
     throw invalid(`a ${kind} pool cannot be overcommitted`)
   }
+
   const percent = overcommitPercent || DEFAULT_OVERCOMMIT_PERCENT
   if (percent >= 100 && percent <= MAXIMUM_OVERCOMMIT_PERCENT) return percent
   throw invalid(`overcommit ${percent} % is outside 100 to ${MAXIMUM_OVERCOMMIT_PERCENT} %`)

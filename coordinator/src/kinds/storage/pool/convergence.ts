@@ -13,6 +13,7 @@ const POOL_LOCKED: Problem = {
   one: 'Pool {} is locked',
   many: '{} pools are locked',
 }
+
 const POOL_NOT_READY = notReady('PoolNotReady', 'pool')
 
 /** A pool is as requested when its node has opened it. */

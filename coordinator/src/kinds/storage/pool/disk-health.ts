@@ -27,11 +27,14 @@ export function decideJudgePools(
     const pool = state.pools.get(id)
     const next = pool && judged(state, pool, stamp.now)
     if (!next || next === pool) continue
+
     draft.put('pool', id, next)
+
     const { message = '', status } = poolDiskHealth(next) ?? {}
     if (status === 'False') draft.event('Warning', 'PoolUnsound', `pool/${id}`, message)
     else draft.event('Normal', 'PoolSound', `pool/${id}`, whyPoolClosed(next) ?? message)
   }
+
   return draft.decision({ name: '' })
 }
 
@@ -50,6 +53,7 @@ function judged(state: StateView, pool: StoragePool, now: number): StoragePool {
   const before = poolDiskHealth(pool)
   const verdict = verdictOn(state, pool)
   if (!verdict || (before === undefined && verdict.status === 'True')) return pool
+
   const conditions = setCondition(
     pool.status.conditions,
     { type: SOUND_CONDITION, ...verdict },
@@ -67,16 +71,21 @@ function verdictOn(
   const { disks: named = [], node } = pool.spec
   const known = disksOf(state, node)
   if (!known) return undefined
+
   const missing = named.filter((name) => !known.some((disk) => diskMatchesName(disk, name)))
-  if (missing.length > 0)
+  if (missing.length > 0) {
     return { status: 'False', reason: DISK_MISSING, message: `${missing.join(', ')} is gone` }
+  }
+
   const health = diskHealthOf(state, node)
   const failing = known.flatMap((disk) => {
     const verdict = health.get(disk.uid)
     if (!verdict || !isFailing(verdict) || !diskBacksPool(disk, pool, known)) return []
     return `disk ${disk.kernelName} is ${describeHealth(verdict)}`
   })
-  if (failing.length > 0)
+  if (failing.length > 0) {
     return { status: 'False', reason: DISK_FAILING, message: failing.join('; ') }
+  }
+
   return { status: 'True', reason: 'DisksSound', message: 'its disks are healthy' }
 }

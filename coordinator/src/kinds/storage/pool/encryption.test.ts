@@ -15,6 +15,7 @@ const SPEC: StoragePoolSpec = {
   overcommitPercent: 0,
   disks: ['/dev/sdb'],
 }
+
 const withTang = (...tang: PoolEncryption['tang']) => ({ encryption: { tpm: false, tang } })
 
 it.each<[string, Partial<StoragePoolSpec>]>([
@@ -37,10 +38,13 @@ it('gives older agents and coordinators nothing to make a plain pool from', asyn
     'disks n1 sdb=FREE',
     'pool n1 vault LVM 1GiB --path vault --disks /dev/sdb --unlock tpm',
   ]
+
   await replayScript(`${lines.join('\n')}\n----\n`, createDecideScript(world))
+
   const { disks, encrypted, path } = deriveDesiredState(world.state, 'n1').pools[0]!
   expect([path, disks]).toEqual(['', undefined])
   expect(encrypted).toEqual({ path: 'vault', disks: ['/dev/disk/by-id/ata-sdb'], encryption: TPM })
+
   const value = world.state.pools.get('n1/vault')
   expect(() => RECORD_SCHEMAS.encode({ kind: 'pool', value }, 17)).toThrow('no encrypted pool')
 })
@@ -57,7 +61,9 @@ it.each([{ allowUnencrypted: true }, { spec: { ...SPEC, encryption: TPM } }])(
       'pool delete vault --node n1',
       'report n1',
     ]
+
     await replayScript(`${lines.join('\n')}\n----\n`, createDecideScript(world))
+
     const plain = { name: 'vault', labels: {}, spec: SPEC }
     expect(() => world.run('CreatePool', 'plain', plain)).toThrow('replaces an encrypted pool')
     world.run('CreatePool', 'again', { ...plain, ...consent })
@@ -77,6 +83,7 @@ it.each([
     `drbd ${node} 9`,
     `disks ${node} sdb=FREE`,
   ])
+
   const encrypted = '--path vault --disks /dev/sdb --unlock tpm'
   const lines = [
     ...nodes,
@@ -89,9 +96,12 @@ it.each([
     'pool n2 plain LVM 100GiB',
     command,
   ]
+
   const output = await replayScript(`${lines.join('\n')}\n----\n`, createDecideScript(world))
-  for (const operation of world.state.rebalances.sortedIds())
+  for (const operation of world.state.rebalances.sortedIds()) {
     world.run('AdvanceRebalance', operation, { operation })
+  }
+
   const { node, pool } = world.state.volumes.get('data')!.status.replicas.at(-1)!
   expect([`${node}/${pool}`, output.includes('ReplicaNotEncrypted')], output).toEqual([
     target,

@@ -25,23 +25,33 @@ const SHA256_THUMBPRINT = /^[\w-]{43}$/
 /** The canonical encryption settings of a new pool. Raises INVALID_ARGUMENT. */
 export function admitEncryption(spec: StoragePoolSpec): PoolEncryption | undefined {
   if (!spec.encryption) return undefined
+
   const { tang, tpm } = spec.encryption
-  if (!spec.disks?.length)
+  if (!spec.disks?.length) {
     refuseInvalid('only an LVM or ZFS pool created on disks can be encrypted')
+  }
+
   const usesTang = tang.length > 0
   if (tpm === usesTang) refuseInvalid('encryption needs either the TPM or Tang servers')
-  if (tang.length > MAX_TANG_SERVERS)
+
+  if (tang.length > MAX_TANG_SERVERS) {
     refuseInvalid(`${tang.length} Tang servers, at most ${MAX_TANG_SERVERS} are possible`)
+  }
+
   return { tpm, tang: tang.map(admitTangServer) }
 }
 
 function admitTangServer({ thumbprint, url }: TangServer): TangServer {
-  if (url.length > MAX_URL_LENGTH || !TANG_URL.test(url) || !URL.canParse(url))
+  if (url.length > MAX_URL_LENGTH || !TANG_URL.test(url) || !URL.canParse(url)) {
     refuseInvalid(
       `a Tang URL has the form http[s]://HOST[:PORT][/PATH], in ${MAX_URL_LENGTH} characters`,
     )
-  if (!SHA256_THUMBPRINT.test(thumbprint))
+  }
+
+  if (!SHA256_THUMBPRINT.test(thumbprint)) {
     refuseInvalid(`Tang server ${url} needs the SHA-256 thumbprint that tang-show-keys prints`)
+  }
+
   return { url: url.replace(/\/+$/, ''), thumbprint }
 }
 
@@ -53,6 +63,7 @@ export function supportsEncryption(state: StateView, node: string): boolean {
 /** FAILED_PRECONDITION unless it does. */
 export function requireEncryptionSupport(state: StateView, node: string): void {
   if (supportsEncryption(state, node)) return
+
   refusePrecondition(
     `the agent of ${node} does not support encrypted pools`,
     `keelson node upgrade ${node}`,
@@ -69,17 +80,20 @@ export function requireUnlockable(state: StateView, pool: StoragePool): void {
 export function requireRevealable(state: StateView, pool: StoragePool): void {
   const id = requireEncrypted(state, pool)
   const { phase, recoveryKeyShownAt } = pool.status
-  if (recoveryKeyShownAt !== undefined)
+  if (recoveryKeyShownAt !== undefined) {
     refusePrecondition(
       `the recovery key of pool "${id}" has already been shown`,
       `root on ${pool.spec.node} can read it: clevis luks pass -s 0 -d ${pool.spec.disks?.[0]}`,
     )
+  }
+
   if (phase !== 'Ready') refusePrecondition(`pool "${id}" is ${phase}; ask again when it is Ready`)
 }
 
 function requireEncrypted(state: StateView, { meta, spec }: StoragePool): string {
   const id = poolId(spec.node, meta.name)
   if (!spec.encryption) refusePrecondition(`pool "${id}" is not encrypted`)
+
   requireEncryptionSupport(state, spec.node)
   return id
 }
@@ -92,7 +106,9 @@ export function decideRevealPoolKey(
   const pool = findPool(state, name, node)
   const id = poolId(node, name)
   if (pool.meta.uid !== uid) refusePrecondition(`pool "${id}" was recreated; ask again`)
+
   requireRevealable(state, pool)
+
   const draft = createDraft(state, stamp)
   draft.put('pool', id, { ...pool, status: { ...pool.status, recoveryKeyShownAt: stamp.now } })
   draft.event('Normal', 'RecoveryKeyShown', `pool/${id}`, 'it cannot be requested again')

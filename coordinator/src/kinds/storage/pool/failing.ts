@@ -17,12 +17,15 @@ const AT_ONCE = 2
  */
 export function poolsToDrain(state: StateView): readonly StoragePool[] {
   if (!replicationSettings(state).evacuateFailingDisks) return []
+
   const failing = [...state.pools.values()].filter(
     (pool) =>
       poolDiskHealth(pool)?.status === 'False' && poolDiskHealth(pool)?.reason === DISK_FAILING,
   )
+
   const isBeingEmptied = ({ meta, spec }: StoragePool) =>
     state.runningOperation('PoolDrain', `pool/${spec.node}/${meta.name}`) !== undefined
+
   const free = AT_ONCE - failing.filter(isBeingEmptied).length
   return failing
     .filter((pool) => !isLocked(pool))

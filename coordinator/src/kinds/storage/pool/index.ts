@@ -30,7 +30,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const pool = defineKind({
   resource: pools,
   decisions: {

@@ -42,42 +42,55 @@ export function requirePoolLost(
 ): void {
   const { node } = pool.spec
   const id = poolId(node, pool.meta.name)
+
   const refuse = (problem: string, reason: 'in-use' | 'breaks-redundancy', detail: string) => {
     const details = [detail]
     throw new KeelsonError('FAILED_PRECONDITION', `pool "${id}" ${problem}`, { reason, details })
   }
-  if (state.nodes.get(node)?.status.phase !== 'Online')
+
+  if (state.nodes.get(node)?.status.phase !== 'Online') {
     refuse(
       'is on a node that is offline',
       'in-use',
       `if it is gone: keelson node delete ${node} --lost`,
     )
-  if (isLocked(pool) && !acceptDataLoss)
+  }
+
+  if (isLocked(pool) && !acceptDataLoss) {
     refuse(
       'is locked, not lost',
       'in-use',
       `use keelson pool unlock ${id}; if its key is gone for good: --accept-data-loss`,
     )
-  if (pool.status.phase !== 'Failed' && !isLocked(pool))
+  }
+
+  if (pool.status.phase !== 'Failed' && !isLocked(pool)) {
     refuse(
       `is ${pool.status.phase}, not lost: node ${node} still reports it`,
       'in-use',
       'delete it without --lost',
     )
+  }
+
   const volumes = volumesIn(state, pool)
   for (const [volume, replica] of volumes) {
     const vm = vmRequiringLocalReplica(state, volume, replica.node)
     const alone = volume.status.replicas.filter(isDiskful).length === 1
     if (vm !== undefined && alone) refuseVolumeInUse(volume, `is used by VM "${vm}"`)
   }
+
   const lost = volumes
     .filter(
       ([volume, replica]) => !isImageCopy(volume.meta.name) && isLastCopy(state, volume, replica),
     )
     .map(([volume]) => volume.meta.name)
-  if (acceptDataLoss) for (const name of lost) refuseProtected('volume', state.volumes.get(name))
+  if (acceptDataLoss) {
+    for (const name of lost) refuseProtected('volume', state.volumes.get(name))
+  }
+
   lost.push(...snapshotsLostWith(state, lost, node, pool.meta.name))
   if (lost.length === 0 || acceptDataLoss || dryRun) return
+
   const some = `${lost.slice(0, 10).join(', ')}${lost.length > 10 ? ` and ${lost.length - 10} more` : ''}`
   refuse(
     `has the only up-to-date replica of ${some}`,
@@ -120,13 +133,20 @@ export function decideForgetPool(
   const draft = createDraft(state, stamp)
   const pool = state.pools.get(id)
   if (pool?.status.phase !== 'Deleting') return draft.decision({ name: id })
+
   const snapshots = snapshotsIn(state, pool).slice(0, THINGS_PER_STEP)
-  for (const name of snapshots)
+  for (const name of snapshots) {
     removeLostSnapshotCopy(draft, state.snapshots.get(name)!, pool.spec.node)
-  if (snapshots.length > 0) draft.touchNode(pool.spec.node)
-  else
-    for (const [volume, replica] of volumesIn(state, pool).slice(0, THINGS_PER_STEP))
+  }
+
+  if (snapshots.length > 0) {
+    draft.touchNode(pool.spec.node)
+  } else {
+    for (const [volume, replica] of volumesIn(state, pool).slice(0, THINGS_PER_STEP)) {
       emptyReplica(draft, volume, replica)
+    }
+  }
+
   return draft.decision({ name: id })
 }
 
@@ -138,6 +158,7 @@ function emptyReplica(draft: Draft, before: Volume, replica: Replica): void {
   const { node, pool } = replica
   const volume = notifyVolumeOperations(draft, before, node)
   if (isMovingOffline(before)) return
+
   const left: Replica = {
     ...replica,
     role: 'Diskless',
@@ -146,12 +167,17 @@ function emptyReplica(draft: Draft, before: Volume, replica: Replica): void {
     sizeBytes: 0,
     allocatedBytes: 0,
   }
+
   const others = withoutNode(volume, node)
   const next = withStatus(others, { replicas: [...others.status.replicas, left] })
   if (!hasCopyLeft(draft.state, volume, next)) {
     if (dropAllSnapshots(draft, volume)) return
+
     markDeleting(draft, next)
-  } else putVolume(draft, next)
+  } else {
+    putVolume(draft, next)
+  }
+
   for (const one of next.status.replicas) draft.touchNode(one.node)
   draft.event('Warning', 'ReplicaLost', `volume/${volume.meta.name}`, `with pool ${node}/${pool}`)
 }

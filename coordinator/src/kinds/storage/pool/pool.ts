@@ -26,11 +26,13 @@ import { finishPoolReplacement, recordReplacedPool } from './replacement.ts'
 /** Creates a pool on a node; the node prepares it when it next looks. */
 export function decideCreatePool(state: StateView, command: CommandOf<'CreatePool'>): Decision {
   const { name, labels, stamp } = command
-  if (findNode(state, command.spec.node).spec.witness)
+  if (findNode(state, command.spec.node).spec.witness) {
     refusePrecondition(
       `node "${command.spec.node}" is a witness, which stores no data`,
       `keelson node witness ${command.spec.node} --off`,
     )
+  }
+
   const id = poolId(command.spec.node, name)
   const draft = createDraft(state, stamp)
   const diskPlans = planDisks(state, name, command.spec)
@@ -38,15 +40,19 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
   const existing = state.pools.get(id)
   if (existing) {
     if (existing.status.phase === 'Deleting') refuseStillDeleting('pool', id)
+
     const wanted = { disks: undefined, encryption: undefined, wipe: undefined }
     const changed = describeDifferences<object>(existing.spec, { ...wanted, ...spec })
     if (changed.length > 0) refuseConflictingSpec('pool', id, changed)
     return draft.decision({ name: id })
   }
+
   refuseSharedPlace(state, spec)
   if (spec.encryption) requireEncryptionSupport(state, spec.node)
   if (!command.dryRun) requireFit(id, diskPlans)
+
   finishPoolReplacement(draft, command)
+
   const pool: StoragePool = {
     meta: newMeta(name, labels, stamp),
     spec,
@@ -61,8 +67,10 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
       foreignFiles: [],
     },
   }
+
   draft.put('pool', id, pool)
   draft.touchNode(spec.node)
+
   const of = spec.disks ? ` of ${spec.disks.join(', ')}` : ''
   draft.event('Normal', 'PoolCreated', `pool/${id}`, `${spec.kind} at ${spec.path}${of}`)
   return draft.decision({ name: id, diskPlans })
@@ -89,14 +97,16 @@ function refuseSharedPlace(state: StateView, { kind, node, path }: StoragePoolSp
   for (const id of state.nodeIndex.poolsOn(node)) {
     const other = state.pools.get(id)
     if (!other || familyOf(other.spec.kind) !== familyOf(kind)) continue
+
     const nested = `${path}/`.startsWith(`${other.spec.path}/`)
     const around = `${other.spec.path}/`.startsWith(`${path}/`)
     const word = isFile(kind) ? 'directory ' : ''
-    if (nested || around)
+    if (nested || around) {
       throw new KeelsonError(
         'INVALID_ARGUMENT',
         `${word}${path} overlaps pool "${id}" at ${other.spec.path}`,
       )
+    }
   }
 }
 
@@ -113,6 +123,7 @@ export function decideDeletePool(state: StateView, command: CommandOf<'DeletePoo
   if (pool.status.phase === 'Deleting') return draft.decision({ name: id })
   if (command.lost) requirePoolLost(state, pool, command)
   else requireEmpty(state, pool)
+
   recordReplacedPool(draft, pool, command.lost ?? false)
   draft.put('pool', id, {
     ...pool,
@@ -120,6 +131,7 @@ export function decideDeletePool(state: StateView, command: CommandOf<'DeletePoo
     status: { ...pool.status, phase: 'Deleting' },
   })
   draft.touchNode(pool.spec.node)
+
   const why = command.lost ? 'it is lost' : 'deletion requested'
   draft.event(command.lost ? 'Warning' : 'Normal', 'PoolDeleting', `pool/${id}`, why)
   return draft.decision({ name: id })
@@ -134,10 +146,11 @@ function requireEmpty(state: StateView, pool: StoragePool): void {
       .get(name)
       ?.status.replicas.some((r) => r.node === pool.spec.node && r.pool === pool.meta.name),
   )
-  if (replicas + snapshots.length > 0)
+  if (replicas + snapshots.length > 0) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `pool "${id}" holds ${replicas} replicas and ${snapshots.length} snapshots`,
       { reason: 'in-use', details: ['delete or move them first'] },
     )
+  }
 }

@@ -14,6 +14,7 @@ export function recordReplacedPool(draft: Draft, pool: StoragePool, isLost: bool
   const isReplaced = isLost || cordoned || poolDiskHealth(pool)?.status === 'False'
   const record = draft.get('machine', node)
   if (!encryption || !isReplaced || !record) return
+
   const { name } = pool.meta
   const others = record.replacedPools?.filter((one) => one.name !== name) ?? []
   draft.put('machine', node, { ...record, replacedPools: [...others, { name, encryption }] })
@@ -27,16 +28,19 @@ export function finishPoolReplacement(
   const record = draft.get('machine', spec.node)
   const replaced = record?.replacedPools?.find((one) => one.name === name)
   if (!record?.replacedPools || !replaced) return
+
   if (!spec.encryption && !allowUnencrypted) {
     const servers = replaced.encryption.tang.map(
       ({ thumbprint, url }) => ` --tang ${url}=${thumbprint}`,
     )
+
     refusePrecondition(
       `pool "${spec.node}/${name}" replaces an encrypted pool, but would not be encrypted`,
       `to keep the encryption, run pool create of a current CLI with --encrypted${servers.join('')}`,
       'to give it up, use --allow-unencrypted or another pool name',
     )
   }
+
   const replacedPools = record.replacedPools.filter((one) => one !== replaced)
   draft.put('machine', spec.node, { ...record, replacedPools })
 }

@@ -25,25 +25,33 @@ export function recordPool(draft: Draft, node: string, item: ObservedPool): void
   const id = [...draft.state.nodeIndex.poolsOn(node)].find(
     (candidate) => draft.state.pools.get(candidate)?.meta.uid === item.uid,
   )
+
   const pool = id === undefined ? undefined : draft.get('pool', id)
   if (id === undefined || !pool) return
+
   if (pool.status.phase === 'Deleting' && item.phase === 'Absent') {
     draft.remove('pool', id)
     draft.touchNode(node)
     draft.event('Normal', 'PoolDeleted', `pool/${id}`, `removed from node ${node}`)
     return
   }
+
   const isUnsupported = pool.spec.encryption && !supportsEncryption(draft.state, node)
   const report = isUnsupported ? { ...item, ...AGENT_TOO_OLD } : item
   const next = withSpaceCondition(draft, withReport(pool, report, draft.stamp.now))
   if (sameData(next.status, pool.status)) return
+
   draft.put('pool', id, next)
   if (wasPoolProvisioned(next.status) !== wasPoolProvisioned(pool.status)) draft.touchNode(node)
   if (next.status.phase === pool.status.phase) return
-  if (next.status.phase === 'Ready')
+
+  if (next.status.phase === 'Ready') {
     draft.event('Normal', 'PoolReady', `pool/${id}`, `${formatSize(item.totalBytes)} in total`)
-  if (next.status.phase === 'Failed')
+  }
+
+  if (next.status.phase === 'Failed') {
     draft.event('Warning', 'PoolFailed', `pool/${id}`, item.message)
+  }
 }
 
 function withReport(pool: StoragePool, item: ObservedPool, now: number): StoragePool {
@@ -60,6 +68,7 @@ function withReport(pool: StoragePool, item: ObservedPool, now: number): Storage
     },
     now,
   )
+
   const { unzeroed: before, ...status } = pool.status
   const unzeroed = seen ? item.unzeroed : before
   return {

@@ -36,13 +36,17 @@ export function withSpaceCondition(draft: Draft, reported: StoragePool): Storage
   const before = pool.status.conditions.find(({ type }) => type === HAS_SPACE)
   const verdict = verdictOn(draft, pool, before?.status === 'False')
   if (!verdict || (!before && verdict.status === 'True')) return pool
+
   const { conditions } = pool.status
   const next = setCondition(conditions, { type: HAS_SPACE, ...verdict }, draft.stamp.now)
   if (next === conditions) return pool
+
   const subject = `pool/${pool.spec.node}/${pool.meta.name}`
   const type = verdict.status === 'True' ? 'Normal' : 'Warning'
-  if (before?.reason !== verdict.reason)
+  if (before?.reason !== verdict.reason) {
     draft.event(type, `Pool${verdict.reason}`, subject, verdict.message)
+  }
+
   return { ...pool, status: { ...pool.status, conditions: next } }
 }
 
@@ -53,6 +57,7 @@ function withSample(pool: StoragePool, now: number): StoragePool {
   const last = earlierSpace.at(-1)
   if (!isThin(pool.spec.kind) || phase !== 'Ready') return pool
   if (last && now - last.time < SAMPLE_MS) return pool
+
   const samples = [...(last ? [last] : []), { time: now, freeBytes }]
   return { ...pool, status: { ...pool.status, earlierSpace: samples } }
 }
@@ -79,13 +84,16 @@ function verdictOn(
 ): Verdict | undefined {
   const { freeBytes, phase, totalBytes } = pool.status
   if (!isThin(pool.spec.kind) || phase !== 'Ready' || totalBytes === 0) return undefined
+
   const percent = Math.floor((freeBytes * 100) / totalBytes)
   const lastsMs = remainingMs(pool.status, stamp.now) ?? Number.POSITIVE_INFINITY
   const isSoon = percent < HALF_PERCENT && lastsMs < (isLow ? LASTS_MS : SOON_MS)
   const rate = isSoon ? `, enough for ${about(lastsMs)} at the current rate` : ''
   const left = `${percent} % of ${formatSize(totalBytes)} are left${rate}`
-  if (percent >= (isLow ? ENOUGH_PERCENT : LOW_PERCENT) && !isSoon)
+  if (percent >= (isLow ? ENOUGH_PERCENT : LOW_PERCENT) && !isSoon) {
     return { status: 'True', reason: 'HasSpace', message: left }
+  }
+
   const names = largestVolumes(state, pool)
   const most = names.length > 0 ? `; largest consumers: ${names.join(', ')}` : ''
   const isFull = percent < FULL_PERCENT
@@ -100,6 +108,7 @@ function largestVolumes(state: StateView, { meta, spec }: StoragePool): string[]
     const here = replicas.find(({ node, pool }) => node === spec.node && pool === meta.name)
     return here && isDiskful(here) ? [{ name, bytes: here.allocatedBytes }] : []
   })
+
   return sizes
     .filter(({ bytes }) => bytes > 0)
     .sort((a, b) => b.bytes - a.bytes || (a.name < b.name ? -1 : 1))

@@ -21,6 +21,7 @@ export function wearPercentOf(
   const values = disks
     .filter((disk) => diskBacksPool(disk, pool, disks))
     .flatMap((disk) => metrics.disks.find(({ uid }) => uid === disk.uid)?.wearUsedPercent ?? [])
+
   return values.length === 0 ? undefined : Math.max(...values)
 }
 
@@ -32,8 +33,10 @@ export function decideRecordPoolWear(
   const draft = createDraft(state, stamp)
   for (const { id, uid, wearPercent } of pools) {
     const pool = state.pools.get(id)
-    if (pool?.meta.uid === uid)
+    if (pool?.meta.uid === uid) {
       draft.put('pool', id, { ...pool, status: { ...pool.status, wearPercent } })
+    }
   }
+
   return draft.decision({ name: '' })
 }

@@ -86,14 +86,19 @@ export function addReplica(
   const copies = dataReplicas(volume)
   requireAvailable(state, volume, intent, 'cannot get another replica')
   requireInitialized(volume, 'cannot get another replica')
-  if (copies.some(({ drbdNodeId }) => drbdNodeId === undefined))
+
+  if (copies.some(({ drbdNodeId }) => drbdNodeId === undefined)) {
     refuseVolume(
       volume,
       'is not replicated, so a replica cannot be added',
       `fix: keelson volume migrate ${name} --replicas 2`,
     )
-  if (copies.length >= MAXIMUM_COPIES)
+  }
+
+  if (copies.length >= MAXIMUM_COPIES) {
     refuseVolume(volume, `already has the maximum of ${copies.length} replicas`)
+  }
+
   if (intent !== 'heal' && volume.spec.replicas > 2 && isLimitedToTwoNodes(state, volume)) {
     refuseVolume(
       volume,
@@ -101,9 +106,13 @@ export function addReplica(
       'ask for 2 replicas, or upgrade its nodes to DRBD 9',
     )
   }
-  if (!copies.some(({ phase }) => phase === 'Ready'))
+
+  if (!copies.some(({ phase }) => phase === 'Ready')) {
     refuseVolume(volume, `has no replica that is Ready: ${describeReplicaPhases(copies)}`)
+  }
+
   requireCurrentReplica(state, volume)
+
   const { place, report } = placeAddedReplica(state, volume, command)
   const { replicas } = volume.status
   const { copy: added, replicas: all } = withNewDataReplica(state, replicas, place)
@@ -114,11 +123,14 @@ export function addReplica(
     const meta = { ...started.meta, labels: { [REPLACEMENT_LABEL]: 'true' } }
     draft.put('operation', operation, { ...started, meta })
   }
+
   const more = withStatus(volume, { replicas: all })
+
   // A vote that becomes superfluous stays until the new copy is there.
   const next = copies.length % 2 === 1 ? reconcileTiebreaker(draft, more) : more
   putWanted(draft, next, Math.max(volume.spec.replicas, copies.length + 1))
   preemptOperations(draft, volumeSubject(volume), intent, `a new replica on ${added.node}`)
+
   const nodes = dataReplicas(next).map(({ node }) => node)
   const checked = warnOfLostEncryption(draft, volume, place, report)
   const warnings = volumeWarnings(state, name, demandOfVolume(volume), nodes)
@@ -170,6 +182,7 @@ function cancelAdd(draft: Draft, volume: Volume, operation: Operation): StepResu
   const added = addedReplica(volume)
   if (!added) return [volume]
   if (isUsedOn(volume, added.node)) refuseVolumeInUse(volume, `is used on ${added.node} already`)
+
   requireSpareVote(draft.state, volume, added.node)
   return [undoAdd(draft, volume, added, operation)]
 }
@@ -182,14 +195,18 @@ function onNodeLost(
   const { state } = draft
   const added = addedReplica(volume)
   if (!added) return { action: 'fail', record: volume, message }
+
   const sources = dataReplicas(volume).filter((one) => one.node !== node && hasSynced(one))
-  if (cause === 'deleted')
+  if (cause === 'deleted') {
     return added.node === node || sources.length === 0
       ? { action: 'fail', record: volume, message }
       : { action: 'continue', record: volume }
+  }
+
   if (added.node === node) {
     const wait = waitToRetire(state, volume, added, { isNew: true })
     if (wait) return { action: 'wait', wait }
+
     // `spec.replicas` stays, so healing chooses another node.
     const record = adjustTiebreaker(draft, retireReplica(draft, volume, added, { isNew: true }))
     return {
@@ -198,8 +215,11 @@ function onNodeLost(
       message: `${message}; the replica is added on another node when one is free`,
     }
   }
-  if (!isOnline(state, added.node) || !sources.some((one) => isOnline(state, one.node)))
+
+  if (!isOnline(state, added.node) || !sources.some((one) => isOnline(state, one.node))) {
     return { action: 'wait' }
+  }
+
   if (!isComplete(volume, added)) return { action: 'wait', wait: syncWait(volume, added) }
   return {
     action: 'succeed',
@@ -231,17 +251,24 @@ export function decideRemoveReplica(
   const { replicas } = volume.status
   const leaving = replicas.find((replica) => replica.node === node)
   if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', name)
-  if (!leaving)
+
+  if (!leaving) {
     throw new KeelsonError('NOT_FOUND', `volume "${name}" has no replica on "${node}"`, {
       details: [`its replicas are on ${replicas.map((one) => one.node).join(', ')}`],
     })
+  }
+
   if (leaving.phase === 'Deleting') return draft.decision({ name })
+
   refuseRemoval(state, volume, leaving)
+
   const fewer = retireReplica(draft, volume, leaving)
+
   // Removing the tiebreaker means that the user wants none.
   const next = isDiskful(leaving)
     ? reconcileTiebreaker(draft, fewer)
     : { ...fewer, spec: { ...fewer.spec, tieBreakerMode: 'Never' as const } }
+
   putWanted(draft, next, Math.min(volume.spec.replicas, dataReplicas(next).length))
   draft.event(
     'Normal',
@@ -255,19 +282,26 @@ export function decideRemoveReplica(
     'remove-replica',
     `the removal of the replica on ${node}`,
   )
-  if (isDiskful(leaving) && isOnline(state, node) && snapshotsOn(state, volume, node).length > 0)
+
+  if (isDiskful(leaving) && isOnline(state, node) && snapshotsOn(state, volume, node).length > 0) {
     moveSnapshots(draft, draft.get('volume', name)!, { fromNode: node, toNode: '' })
+  }
+
   return draft.decision({ name })
 }
 
 function refuseRemoval(state: StateView, volume: Volume, leaving: Replica): void {
   const { node } = leaving
-  if (leaving.role === 'Diskless')
+  if (leaving.role === 'Diskless') {
     refuseVolume(volume, `has no data on ${node}`, `detach it from ${node}`)
+  }
+
   requireAvailable(state, volume, 'remove-replica', `cannot lose its replica on ${node}`)
   if (isUsedOn(volume, node)) refuseVolumeInUse(volume, `is used on ${node}`, 'detach it first')
   if (!isDiskful(leaving)) return
+
   const vm = vmRequiringLocalReplica(state, volume, node)
-  if (vm !== undefined)
+  if (vm !== undefined) {
     refuseVolume(volume, `is used by VM "${vm}" on ${node}, which requires a local replica`)
+  }
 }

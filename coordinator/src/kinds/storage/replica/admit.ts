@@ -12,8 +12,10 @@ const MAXIMUM_REPLICAS = 8
 
 /** The aligned, canonical spec, so that equivalent requests are equal. Raises INVALID_ARGUMENT. */
 export function admitVolumeSpec(spec: VolumeSpec, path = 'spec'): VolumeSpec {
-  if (spec.sourceSnapshot !== '')
+  if (spec.sourceSnapshot !== '') {
     refuseInvalid('source_snapshot is set by RestoreSnapshot, not by CreateVolume')
+  }
+
   const { deletionProtection, encrypted, replicaRules, rules, tieBreakerMode, ...others } = spec
   const admittedRules = rules && admitPlacementRules(rules, `${path}.rules`)
   return {
@@ -34,19 +36,25 @@ export function admitVolumeSpec(spec: VolumeSpec, path = 'spec'): VolumeSpec {
 /** A size within the limits, rounded up to whole blocks; raises INVALID_ARGUMENT. */
 export function checkSize(sizeBytes: number): number {
   if (sizeBytes <= 0) refuseInvalid(`size ${sizeBytes} is not positive`)
-  if (sizeBytes < MINIMUM_VOLUME_BYTES)
+
+  if (sizeBytes < MINIMUM_VOLUME_BYTES) {
     refuseInvalid(
       `size ${sizeBytes} bytes is below the smallest volume, ${formatSize(MINIMUM_VOLUME_BYTES)}`,
     )
-  if (sizeBytes > MAXIMUM_VOLUME_BYTES)
+  }
+
+  if (sizeBytes > MAXIMUM_VOLUME_BYTES) {
     refuseInvalid(
       `size ${formatSize(sizeBytes)} is above the largest volume, ${formatSize(MAXIMUM_VOLUME_BYTES)}`,
     )
+  }
+
   return alignUp(sizeBytes, VOLUME_ALIGNMENT_BYTES)
 }
 
 /** A number of replicas within the limits; raises INVALID_ARGUMENT. */
 export function checkReplicas(replicas: number): number {
   if (replicas <= MAXIMUM_REPLICAS) return replicas
+
   refuseInvalid(`${replicas} replicas requested, at most ${MAXIMUM_REPLICAS} are possible`)
 }

@@ -31,6 +31,7 @@ export function usedNumbersIncluding(
 ): UsedDrbdNumbers {
   const on = (node: string, number: 'drbdMinor' | 'drbdPort') =>
     made.flatMap((one) => (one.node === node ? (one[number] ?? []) : []))
+
   return {
     nodeIndex: {
       minorsOn: (node) => new Set([...nodeIndex.minorsOn(node), ...on(node, 'drbdMinor')]),
@@ -121,6 +122,7 @@ export function withNewDataReplica(
     ...(vote?.drbdMinor !== undefined && { drbdMinor: vote.drbdMinor }),
     ...(vote?.drbdPort !== undefined && { drbdPort: vote.drbdPort }),
   }
+
   return { copy, replicas: [...replicas.filter((one) => one !== vote), copy] }
 }
 
@@ -133,9 +135,11 @@ export function withSnapshotHoldersFirst(
   snapshot: Snapshot | undefined,
 ): readonly Replica[] {
   if (!snapshot) return replicas
+
   const byId = replicas
     .filter((one) => isDiskful(one) && one.drbdNodeId !== undefined)
     .sort((a, b) => a.drbdNodeId! - b.drbdNodeId!)
+
   const lacksCopy = (one: Replica) => Number(!hasSnapshotCopy(snapshot, one))
   const wanted = byId.toSorted((a, b) => lacksCopy(a) - lacksCopy(b))
   return replicas.map((one) => {
@@ -191,6 +195,7 @@ function requirePromise(
   const candidate = state.nodeIndex.candidate(poolId(node, pool))
   const available = candidate ? provisionableBytes(candidate) : 0
   if (bytes <= available) return
+
   const left = formatSize(Math.max(0, available))
   throw new KeelsonError(
     'RESOURCE_EXHAUSTED',

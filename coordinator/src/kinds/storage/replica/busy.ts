@@ -23,6 +23,7 @@ export function blockingSnapshots(state: StateView, name: string): ReadonlySet<s
     if (!isExpendable(snapshot)) return true
     return (restoreInProgress(state, snapshot) ?? name) !== name
   })
+
   return new Set(ids)
 }
 
@@ -31,8 +32,9 @@ export function refuseWithSnapshots(state: StateView, name: string): void {
   const blocking = blockingSnapshots(state, name)
   const ofVms = [...blocking].flatMap((id) => state.snapshots.get(id)!.status.vmSnapshot ?? [])
   const told = toldOf(new Set(ofVms), 'VM snapshot') || toldOf(blocking, 'snapshot')
-  if (told !== '')
+  if (told !== '') {
     refuseVolumeInUse({ meta: { name } }, `has ${told}`, 'delete the snapshots first')
+  }
 }
 
 /**
@@ -43,17 +45,20 @@ export function refuseWithSnapshots(state: StateView, name: string): void {
 export function refuseAttached(state: StateView, volume: Volume): void {
   const { attachments = [], replicas } = volume.status
   const nodes = attachments.map(({ node }) => node).filter((node) => isOnline(state, node))
-  if (nodes.length > 0)
+  if (nodes.length > 0) {
     refuseVolumeInUse(volume, `is attached on ${nodes.join(' and ')}`, 'detach it first')
+  }
+
   const late = replicas.find(
     ({ node, replication }) => replication?.role === 'Primary' && isOnline(state, node),
   )
-  if (late)
+  if (late) {
     refuseVolumeInUse(
       volume,
       `is still primary on ${late.node}, being detached`,
       'try again once it is detached',
     )
+  }
 }
 
 /** FAILED_PRECONDITION while VMs use a volume. */
@@ -89,16 +94,21 @@ export function attachedUser(
   node: string,
 ): { readonly problem: string; readonly remedy: string } | undefined {
   if (!status.attachments?.some((one) => one.node === node)) return undefined
+
   const vms = [...state.nodeIndex.vmsOf(meta.name)]
     .sort()
     .map((name) => state.virtualMachines.get(name)!)
+
   const vm = vms.find((one) => one.status.node === node)
   if (vm?.status.targetNode || (!vm && status.attachments.length > 1)) return undefined
-  if (vm)
+
+  if (vm) {
     return {
       problem: `is in use by VM "${vm.meta.name}" on ${node}`,
       remedy: `${commandToVacate(vm)}, then move the volume again`,
     }
+  }
+
   return {
     problem: `is attached on ${node}`,
     remedy: `keelson volume detach ${meta.name} --node ${node}, then move it again`,

@@ -38,9 +38,13 @@ export function disconnectedReplicaPair({ status }: Volume): readonly [string, s
   const copies = status.replicas.filter(
     (one) => isDiskful(one) && one.phase !== 'Deleting' && one.replication !== undefined,
   )
-  for (const one of copies)
-    for (const other of copies)
+
+  for (const one of copies) {
+    for (const other of copies) {
       if (one !== other && !isConnected(one, other.node)) return [one.node, other.node]
+    }
+  }
+
   return undefined
 }
 
@@ -51,9 +55,11 @@ export function disconnectedFromWriter(
 ): readonly [string, string] | undefined {
   const hasLost = (from: string, to: string): boolean =>
     status.replicas.some((one) => one.node === from && one.replication && !isConnected(one, to))
+
   const writer = status.attachments?.find(
     (one) => one.node !== node && (hasLost(one.node, node) || hasLost(node, one.node)),
   )
+
   return writer && [writer.node, node]
 }
 

@@ -24,6 +24,7 @@ export function absencesCoveredBy(state: StateView, volume: Volume, newNode: str
       return missing.map(({ node }) => node)
     }
   }
+
   return []
 }
 

@@ -8,6 +8,7 @@ export function isEncryptedAtRest(state: StateView, { status }: Volume): boolean
   const pools = status.replicas
     .filter(isDiskful)
     .flatMap(({ node, pool }) => state.pools.get(poolId(node, pool)) ?? [])
+
   return pools.length > 0 && pools.every(({ spec }) => spec.encryption !== undefined)
 }
 
@@ -21,6 +22,7 @@ export function warnOfLostEncryption(
   const id = poolId(place.node, place.pool)
   const pool = draft.state.pools.get(id)
   if (!pool || pool.spec.encryption || !isEncryptedAtRest(draft.state, volume)) return report
+
   const message = `its new replica in pool ${id} is not encrypted; a storage class can require encryption`
   draft.event('Warning', 'ReplicaNotEncrypted', `volume/${volume.meta.name}`, message)
   return { ...report, summary: `${report.summary}; ${message}` }

@@ -43,6 +43,7 @@ export function readmitEmptyReplica(draft: Draft, volume: Volume, reported: Repl
   for (const { node } of volume.status.replicas) {
     if (isFormerPeer(volume, node, reported.node)) draft.touchNode(node)
   }
+
   return keepPairs(volume, (_, peer) => peer !== reported.node)
 }
 

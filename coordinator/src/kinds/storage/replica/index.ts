@@ -41,7 +41,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const replica = defineKind({
   decisions: {
     MoveReplica: decideMoveReplica,

@@ -65,6 +65,7 @@ export function requireCurrentReplica(state: StateView, volume: Volume, leaving?
   // The new replica could sync from a stale one that is cut off, and form a quorum with it.
   const isCutOff = (own: Replica): boolean =>
     replicasNewerThan(state, volume, own).every(({ node }) => !isConnected(own, node))
+
   const obstacle =
     whyMembershipFrozen(state, volume) ??
     usableReplicas(state, volume)
@@ -97,6 +98,7 @@ export function whyVoteNeeded(state: StateView, volume: Volume): MembershipObsta
 function whyUnreported(state: StateView, volume: Volume): MembershipObstacle | undefined {
   const isAwaited = ({ node }: Replica): boolean =>
     state.table('node').get(node)?.awaitsReport === true
+
   const node = volume.status.replicas
     .filter(mayHaveDisk)
     .find((one) => isAwaited(one) && !isConfirmedOff(state, volume, one.node))?.node
@@ -135,6 +137,7 @@ function whyStale(state: StateView, volume: Volume, own: Replica): MembershipObs
     if (newer.evidence === 'Missing' && isConnected(own, newer.node)) {
       return { problem, remedy: 'try again shortly' }
     }
+
     return { problem, remedy: `restore the replication link between ${newer.node} and ${own.node}` }
   }
 

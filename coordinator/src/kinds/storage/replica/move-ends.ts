@@ -75,6 +75,7 @@ function withTargetListed(volume: Volume): Volume {
   const { target } = findSourceAndTarget(volume)
   const vacated = spec.nodes.find((node) => dataReplicas(volume).every((one) => one.node !== node))
   if (vacated === undefined || !isDiskful(target) || spec.nodes.includes(target.node)) return volume
+
   const nodes = spec.nodes.map((node) => (node === vacated ? target.node : node)).sort()
   return { ...volume, meta: { ...meta, generation: meta.generation + 1 }, spec: { ...spec, nodes } }
 }

@@ -27,28 +27,41 @@ import { syncWait } from './waits.ts'
 export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss): Reaction<Volume> {
   const { cause, message, node } = loss
   const { fromNode, toNode, transfer } = volume.status.move!
-  if (toNode === '' && node !== fromNode && node !== transfer?.target.node)
+  if (toNode === '' && node !== fromNode && node !== transfer?.target.node) {
     return { action: 'continue', record: volume }
-  if (!movesByReplication(volume))
+  }
+
+  if (!movesByReplication(volume)) {
     return { action: 'fail', record: undoMove(draft, volume), message }
+  }
+
   if (cause === 'deleted') {
-    if (node === fromNode || node === toNode)
+    if (node === fromNode || node === toNode) {
       return { action: 'fail', record: withoutMove(draft, volume), message }
+    }
+
     // On DRBD 8.4 the source rejoins now, and lacks the writes that a synced target has.
     const isBehind = hasSynced(findSourceAndTarget(volume).target)
     const record = isBehind ? withSourceOutdated(draft.state, volume, volume) : volume
     return { action: 'continue', record }
   }
+
   // `replaceOfflineSource` finishes the move as soon as that is safe.
   if (node === fromNode) return { action: 'wait' }
+
   const { source, target } = findSourceAndTarget(volume)
   const lost = findReplica(volume, node)
   const wait = lost && waitToRetire(draft.state, volume, lost, { isNew: lost === target })
   if (wait) return { action: 'wait', wait }
-  if (lost && lost !== target && isDiskful(target))
+
+  if (lost && lost !== target && isDiskful(target)) {
     return replaceLostPeer(draft, volume, lost, loss)
-  if (isOnline(draft.state, toNode) && !whyNotRemovable(draft.state, volume, source))
+  }
+
+  if (isOnline(draft.state, toNode) && !whyNotRemovable(draft.state, volume, source)) {
     return finishTiebreakerMove(draft, volume)
+  }
+
   // The target is lost, or the move of a tiebreaker that is in use makes way for healing.
   if (whyNotRemovable(draft.state, volume, target, { isNew: true })) return { action: 'wait' }
   return { action: 'fail', record: undoMove(draft, volume), message }
@@ -58,6 +71,7 @@ export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss)
 function finishTiebreakerMove(draft: Draft, volume: Volume): Reaction<Volume> {
   const { target } = findSourceAndTarget(volume)
   if (!isComplete(volume, target)) return { action: 'wait', wait: syncWait(volume, target) }
+
   const record = withoutMove(draft, retireSource(draft, volume))
   return { action: 'succeed', record, message: successMessage(volume.status.move!) }
 }
@@ -70,10 +84,12 @@ function replaceLostPeer(
   loss: NodeLoss,
 ): Reaction<Volume> {
   const { source, target } = findSourceAndTarget(volume)
-  if (!isComplete(volume, target))
+  if (!isComplete(volume, target)) {
     return isOnline(draft.state, target.node)
       ? { action: 'wait', wait: syncWait(volume, target) }
       : { action: 'wait' }
+  }
+
   const next = retireReplica(draft, volume, lost)
   // Healing adds another tiebreaker after the move.
   if (!isDiskful(lost)) return { action: 'continue', record: next }
@@ -91,10 +107,13 @@ export function onLossWhileDropping(
   { cause, message, node }: NodeLoss,
 ): Reaction<Volume> {
   const move = volume.status.move!
-  if (cause === 'deleted' && node === move.toNode)
+  if (cause === 'deleted' && node === move.toNode) {
     return { action: 'fail', record: withoutMove(draft, volume), message }
+  }
+
   if (cause === 'deleted') return { action: 'continue', record: volume }
   if (!areCopiesSettled(draft, volume, move)) return { action: 'wait' }
+
   const cleanup = node === move.fromNode ? `; ${node} removes its replica when it returns` : ''
   return {
     action: 'succeed',

@@ -23,29 +23,44 @@ export function findMovableReplica(state: StateView, volume: Volume, fromNode: s
       (!isInFailedPool(state, one) || findWriter(volume, one.node)),
   )
   if (left) refuseVolume(volume, `is still being removed from ${left.node}`)
+
   const leaving = replicas.find(({ node }) => node === fromNode)
-  if (leaving?.phase === 'Deleting')
+  if (leaving?.phase === 'Deleting') {
     refuseVolume(volume, `is already removing its replica on ${fromNode}`)
-  if (!leaving)
+  }
+
+  if (!leaving) {
     throw new KeelsonError('NOT_FOUND', `volume "${name}" has no replica on "${fromNode}"`, {
       details: [`its replicas are on ${replicas.map(({ node }) => node).join(', ')}`],
     })
-  if (leaving.role === 'Diskless')
+  }
+
+  if (leaving.role === 'Diskless') {
     refuseVolume(volume, `is a diskless client on ${fromNode}: there is no replica to move`)
+  }
+
   if (!isDiskful(leaving)) return leaving
-  if (actualSizeBytes === 0)
+
+  if (actualSizeBytes === 0) {
     refuseVolume(volume, 'is still being created; try again when it is Ready')
-  if (actualSizeBytes !== volume.spec.sizeBytes)
+  }
+
+  if (actualSizeBytes !== volume.spec.sizeBytes) {
     refuseVolume(volume, 'is growing; wait for the resize to finish')
+  }
+
   if (isBeforeFirstSync(volume)) refuseVolume(volume, 'has not finished its initial sync')
   if (leaving.drbdNodeId !== undefined) requireSource(state, volume, leaving)
   if (leaving.drbdNodeId === undefined) return leaving
+
   const needing = vmRequiringLocalReplica(state, volume, fromNode)
-  if (needing !== undefined)
+  if (needing !== undefined) {
     refuseVolume(
       volume,
       `is used by VM "${needing}" on ${fromNode}, which requires a local replica`,
     )
+  }
+
   return leaving
 }
 
@@ -57,16 +72,21 @@ function requireSource(state: StateView, volume: Volume, leaving: Replica): void
   const { node } = leaving
   const others = dataReplicas(volume).filter((one) => one !== leaving)
   if (others.length === 0 && leaving.phase === 'Ready') return
+
   if (others.length > 0 && isLimitedToTwoNodes(state, volume)) {
-    if (isUsedOn(volume, node))
+    if (isUsedOn(volume, node)) {
       refuseVolumeInUse(
         volume,
         `is in use on ${node}, whose DRBD version cannot connect the third node that a move needs`,
         `detach it from ${node} first, or move the replica on ${others[0]!.node}`,
       )
+    }
+
     requireRemovable(state, volume, leaving)
   }
+
   if (others.some(({ phase }) => phase === 'Ready')) return
+
   const phases = others.map((one) => `${one.node} is ${one.phase}`).join(', ')
   refuseVolume(volume, `has no other replica that is Ready: ${phases}`)
 }

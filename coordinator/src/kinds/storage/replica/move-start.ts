@@ -78,6 +78,7 @@ export function moveReplica(draft: Draft, request: MoveRequest): StartedMove {
   const { fromNode } = request
   const volume = findVolume(draft.state, request.volume)
   requireAvailable(draft.state, volume, 'move-replica', `cannot move the replica on ${fromNode}`)
+
   const started = startMove(draft, volume, request)
   preemptOperations(
     draft,
@@ -85,6 +86,7 @@ export function moveReplica(draft: Draft, request: MoveRequest): StartedMove {
     'move-replica',
     `a move of the replica on ${fromNode}`,
   )
+
   return started
 }
 
@@ -92,13 +94,18 @@ function startMove(draft: Draft, volume: Volume, request: MoveRequest): StartedM
   const { state } = draft
   const { fromNode, isTargetNamed = false } = request
   if (hasOnlySnapshotsOn(state, volume, fromNode)) return moveSnapshots(draft, volume, request)
+
   const leaving = findMovableReplica(state, volume, fromNode)
   if (leaving.drbdNodeId === undefined) requireOfflineMove(state, volume, leaving, isTargetNamed)
+
   // The replica of an offline node is replaced from its peers. Its snapshots wait for its return.
   if (!isOnline(state, fromNode)) return beginMove(draft, volume, leaving, request)
+
   const user = attachedUser(state, volume, fromNode)
-  if (user && request.requireDetached)
+  if (user && request.requireDetached) {
     refuseVolumeInUse(volume, user.problem, `fix: ${user.remedy}`)
+  }
+
   const snapshots = snapshotsToTransfer(state, volume, fromNode)
   return beginMove(draft, volume, leaving, request, snapshots)
 }
@@ -108,6 +115,7 @@ export function hasOnlySnapshotsOn(state: StateView, volume: Volume, node: strin
   const hasReplica = volume.status.replicas.some(
     (one) => one.node === node && one.role !== 'Diskless' && one.phase !== 'Deleting',
   )
+
   return !hasReplica && snapshotsOn(state, volume, node).length > 0
 }
 
@@ -125,6 +133,7 @@ export function beginMove(
   const hasData = isDiskful(leaving)
   const offline = leaving.drbdNodeId === undefined
   if (!offline) requireCurrentReplica(state, volume, leaving)
+
   const needs = targetNeeds(state, volume, leaving, snapshots)
   const allowed = hasData ? withTargetAllowed(volume, request) : volume
   const { place, report } = placeMovedReplica(state, allowed, leaving, { ...request, needs })
@@ -133,6 +142,7 @@ export function beginMove(
   const message = hasData
     ? `moving the replica on ${describeReplicaLocations([leaving])} to ${describeReplicaLocations(replicas.slice(-1))}`
     : `moving the tie-breaker on ${fromNode} to ${place.node}`
+
   const operation = startOperation(draft, 'VolumeMove', subject, message)
   const awaitsDetach = isOnline(state, fromNode) && !!attachedUser(state, volume, fromNode)
   const move: ReplicaMove = {
@@ -142,6 +152,7 @@ export function beginMove(
     ...(offline && { offline }),
     ...(awaitsDetach && { awaitsDetach }),
   }
+
   const moving = withStatus(volume, { replicas })
   putMove(draft, moving, withTransfer(state, volume, move, snapshots, target))
   if (offline) moveHeldVms(draft, volume, place.node)
@@ -166,6 +177,7 @@ export function moveSnapshots(
   const message = target
     ? `moving the snapshots on ${fromNode} to ${target.node}/${target.pool}`
     : `removing the snapshot copies on ${fromNode}, which other replicas have too`
+
   const operation = startOperation(draft, 'VolumeMove', subject, message)
   const move = { fromNode, toNode: '', operation }
   putMove(draft, volume, target ? withTransfer(state, volume, move, snapshots, target) : move)
@@ -196,7 +208,8 @@ function withTargetAllowed(volume: Volume, request: MoveRequest): Volume {
   const { meta, spec } = volume
   const holders = dataReplicas(volume).map(({ node }) => node)
   if (spec.nodes.length === 0 || !spec.nodes.every((node) => holders.includes(node))) return volume
-  if (!request.isTargetNamed)
+
+  if (!request.isTargetNamed) {
     throw new KeelsonError(
       'RESOURCE_EXHAUSTED',
       `volume "${meta.name}" is restricted to ${spec.nodes.join(', ')}`,
@@ -207,6 +220,8 @@ function withTargetAllowed(volume: Volume, request: MoveRequest): Volume {
         ],
       },
     )
+  }
+
   return { ...volume, spec: { ...spec, nodes: [...spec.nodes, request.toNode] } }
 }
 
@@ -237,6 +252,7 @@ function snapshotTarget(
   const replicas = dataReplicas(volume)
     .filter(({ node }) => toNode === '' || node === toNode)
     .sort((a, b) => Number(isCordoned(a)) - Number(isCordoned(b)))
+
   const problems = replicas.map(({ node, pool }) => {
     const candidate = state.nodeIndex.candidate(poolId(node, pool))
     if (!candidate || provisionableBytes(candidate) < bytes) {
@@ -247,6 +263,7 @@ function snapshotTarget(
     const shortage = whyCopyDoesNotFit(candidate, policy, totalDataBytes(snapshots))
     return shortage ? `in pool ${node}/${pool}, ${shortage}` : targetProblem(state, snapshots, node)
   })
+
   const why = problems.join('; ') || `it has no replica on ${toNode}`
   return (
     replicas[problems.indexOf(undefined)] ??

@@ -87,6 +87,7 @@ function placeVote(
   const { replicas } = volume.status
   if (toPool !== '') refuseInvalid('a tie-breaker is diskless, so it cannot have a pool')
   if (toNode !== '') findNode(state, toNode)
+
   const demand = demandOfVolume(volume)
   const { excludedNodes, nodes } = demand.rules
   const rules = {
@@ -95,11 +96,13 @@ function placeVote(
     // Diskless nodes are already members of the volume.
     excludedNodes: [...excludedNodes, ...replicas.filter((one) => !isDiskful(one)).map(nodeOf)],
   }
+
   const copies = replicas.filter(isDiskful).map(nodeOf)
   const allowed = toNode === '' || nodes.length === 0 || nodes.includes(toNode)
   const node = allowed ? placeTiebreaker(state, stamp, { ...demand, rules }, copies) : ''
   const who = toNode === '' ? 'no other node can' : `node "${toNode}" cannot`
   if (node === '') throw nowhere(`${who} hold the tie-breaker of volume "${name}"`)
+
   const report = summaryReport(state, `volume/${name}`, `tie-breaker on ${node}`)
   return { place: { node, pool: '' }, report }
 }
@@ -137,12 +140,15 @@ function placeCopy(
     const spec = { ...volume.spec, encrypted: true }
     const { places, report } = findPlace(state, { ...volume, spec }, leaving, target)
     if (places[0]) return { place: places[0], report }
+
     // Drains and rebalances plan without this preference. A drain then asks for any target.
     const isPlanned = leaving !== undefined && target.toNode !== '' && !target.isTargetNamed
     const anywhere = { ...target, toNode: '', toPool: '' }
-    if (isPlanned && findPlace(state, { ...volume, spec }, leaving, anywhere).places[0])
+    if (isPlanned && findPlace(state, { ...volume, spec }, leaving, anywhere).places[0]) {
       throw nowhere(`volume "${volume.meta.name}" would lose its encryption on ${target.toNode}`)
+    }
   }
+
   const { places, report } = findPlace(state, volume, leaving, target)
   const place = places[0]
   if (place === undefined) throw notPlaceable(report)
@@ -159,6 +165,7 @@ function findPlace(
   const stays = volume.status.replicas.filter(
     (replica) => replica !== leaving && replica.phase !== 'Deleting',
   )
+
   const copies = stays.filter(isDiskful)
   const isOffline = leaving !== undefined && leaving.drbdNodeId === undefined
   const whyUnfit = (node: string) => whyOccupied(state, volume, node) ?? needs?.problemOn(node)
@@ -170,14 +177,17 @@ function findPlace(
     if (placed) return placed
     throw nowhere(whyNowhere(state, volume, stays, toNode, problemOn))
   }
+
   const rules = domainRules(state, volume)
   const binding = rules.filter(({ mode }) => mode !== 'PreferDifferent')
+
   // With two replicas, the tiebreaker is the third vote; with more, losing it and one replica keeps
   // quorum.
   const voting = copies.length === 1 ? stays : copies
   const guaranteed = new Set(nodesBeside(state, voting, guaranteesOf(state, volume)))
   const beside = (others: readonly Replica[], kept: readonly ReplicaRule[]) =>
     nodesBeside(state, others, kept).filter((node) => guaranteed.has(node) && !whyUnfit(node))
+
   const preferred = toNode === '' ? [beside(stays, rules), beside(copies, rules)] : []
   const allowed = beside(copies, binding)
   let placed: VolumePlacement | undefined
@@ -185,6 +195,7 @@ function findPlace(
     placed = placeAmong(state, volume, command, nodes)
     if (placed?.places[0]) return placed
   }
+
   // If no other node is left, a tiebreaker or diskless client gets a disk.
   const diskless = stays.filter((one) => !isDiskful(one)).map(nodeOf)
   const members = allowed.filter((node) => diskless.includes(node))
@@ -203,10 +214,12 @@ function whyOccupied(state: StateView, volume: Volume, node: string): string | u
   if (state.table('node').get(node)?.awaitsReport) {
     return `${node} has not reported since the restore`
   }
+
   if (isUnrecordedWriter(volume, node)) return `${node} may have a copy with newer writes`
 
   const isCopy = (entry: string): boolean =>
     entry.startsWith('volume ') && entry.endsWith(`(${contentUidOf(volume)})`)
+
   const pool = [...state.nodeIndex.poolsOn(node)].find((id) =>
     state.pools.get(id)?.status.foreignFiles?.some(isCopy),
   )
@@ -231,12 +244,15 @@ function whyNowhere(
       !whyOccupied(state, volume, node) &&
       status.replicas.some((replica) => replica.node === node && replica.phase !== 'Deleting'),
   )
+
   const problems = asked.flatMap((node) => {
     if (!possible.includes(node)) return `only ${nodes.join(', ')} may be used`
     if (holders.includes(node)) return []
+
     const isLeaving = status.replicas.some((one) => one.node === node && one.phase === 'Deleting')
     return isLeaving ? `${node} is still removing a replica` : problemOn(node)
   })
+
   const beside = stays.filter(isDiskful).map(({ node }) => node)
   const rule = `it would violate a placement rule together with ${beside.join(', ')}`
   const only = toNode === '' && nodes.length > 0 ? `only ${nodes.join(', ')} may be used: ` : ''
@@ -246,6 +262,7 @@ function whyNowhere(
     // Many nodes have the same reason.
     ...[...new Set(problems)].slice(0, 2),
   ]
+
   const why = problems.includes(undefined) ? rule : `${only}${reasons.join('; ')}`
   const who = toNode === '' ? 'no node can' : `node "${toNode}" cannot`
   return `${who} have a replica of volume "${meta.name}": ${why}`
@@ -261,9 +278,11 @@ function placeAmong(
   hosts: readonly string[],
 ): VolumePlacement | undefined {
   if (toNode !== '') findNode(state, toNode)
+
   const demand = demandOfVolume(volume)
   const { pool, rules } = demand
   if (pool !== '' && toPool !== '' && pool !== toPool) return undefined
+
   const nodes = hosts.filter(
     (node) =>
       (toNode === '' || node === toNode) &&
@@ -296,6 +315,7 @@ export function crowdsDomain(
   return domainRules(state, volume).some(({ failureDomain, maximumPerDomain, mode }) => {
     const domainOf = (name: string): string | undefined =>
       state.nodes.get(name)?.meta.labels[failureDomain]
+
     const domain = domainOf(node)
     const sharing = others.filter((one) => one.node !== node && domainOf(one.node) === domain)
     return mode !== 'Same' && domain !== undefined && sharing.length >= maximumPerDomain
@@ -308,6 +328,7 @@ function domainRules(state: StateView, { spec }: Volume): readonly ReplicaRule[]
     failureDomain: RACK_LABEL,
     failureDomainMode: 'PreferDifferent' as const,
   }
+
   const ofClass = { failureDomain, mode: failureDomainMode, maximumPerDomain: 1 }
   return [ofClass, ...(spec.replicaRules ?? [])]
 }
@@ -332,14 +353,17 @@ function nodesBeside(
 ): readonly string[] {
   const domainOf = (node: string, label: string) =>
     label === '' ? node : state.nodes.get(node)?.meta.labels[label]
+
   const keeps = (node: string) =>
     rules.every(({ failureDomain: label, maximumPerDomain, mode }) => {
       const domain = domainOf(node, label)
       if (domain === undefined) return false
+
       const same = (replica: Replica) => domainOf(replica.node, label) === domain
       if (mode === 'Same') return stays.filter(isDiskful).every(same)
       return stays.filter(same).length < maximumPerDomain
     })
+
   return state.nodes
     .sortedIds()
     .filter((name) => whyReplicationIncompatible(state, stays, name) === undefined && keeps(name))
@@ -355,6 +379,7 @@ export function whyReplicationIncompatible(
   const other = profiles.find(
     ({ quorum }) => quorum !== replicationProfileOf(state.nodes.get(name))?.quorum,
   )
+
   const hosts = stays.filter(isDiskful).length + 1
   const needs = { hosts, quorum: stays.length >= hosts }
   const problem = replicationProblem(state.nodes.get(name), needs)

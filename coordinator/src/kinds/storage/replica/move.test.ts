@@ -21,10 +21,12 @@ function createWorld(node: string): World {
     labels: {},
     spec: { ...spec, sourceSnapshot: '' },
   })
+
   const volume = world.state.volumes.get('data')!
   const free = { ...volume, spec: { ...volume.spec, nodes: [] } }
   world.state.apply([{ kind: 'volume', id: 'data', value: free }], world.state.revision + 1)
   report(world, 'n0', 'n1')
+
   const disks = [volumeDisk('data')]
   const vm = vmSpec({ disks, volumeLocality: 'Required' })
   world.run('CreateVirtualMachine', 'web', {
@@ -34,18 +36,21 @@ function createWorld(node: string): World {
     volumeUids: [],
     spec: { ...vm, rules: { ...vm.rules, nodes: [node] } },
   })
+
   const web = world.state.virtualMachines.get('web')!
   const roaming = { ...web, spec: vm }
   world.state.apply(
     [{ kind: 'virtualMachine', id: 'web', value: roaming }],
     world.state.revision + 1,
   )
+
   return world
 }
 
 function report(world: World, ...nodes: readonly string[]): void {
-  for (const node of nodes)
+  for (const node of nodes) {
     world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
+  }
 }
 
 function move(world: World, fromNode: string): string {
@@ -88,12 +93,14 @@ describe('a replica that a machine must run beside', () => {
     world.run('RefreshVolumes', 'all', { volumes: ['data'] })
     report(world, 'n2')
     expect(places(world)).toEqual(['n0 Unknown', 'n1 Ready', 'n2 Ready'])
+
     const web = world.state.virtualMachines.get('web')!
     const there = { ...web, status: { ...web.status, node: 'n2' } }
     world.state.apply(
       [{ kind: 'virtualMachine', id: 'web', value: there }],
       world.state.revision + 1,
     )
+
     const cancel = () => world.run('CancelOperation', operation, { name: operation })
     expect(cancel).toThrow(KeelsonError)
     expect(cancel).toThrow('VM "web" runs on n2 and requires the new local replica')
@@ -105,6 +112,7 @@ describe('a new replica that cannot be made', () => {
     const volume = world.state.volumes.get('data')!
     const value = { ...volume, status: { ...volume.status, attachments } }
     world.state.apply([{ kind: 'volume', id: 'data', value }], world.state.revision + 1)
+
     const { replicas, ...rest } = convergedReport(world.state, 'n2')
     const failed = replicas.map((one) => ({ ...one, phase: 'Failed' as const, sizeBytes: 0 }))
     world.run('RecordObserved', 'n2', { node: 'n2', observed: { ...rest, replicas: failed } })

@@ -69,9 +69,11 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
   kind: 'VolumeMove',
   stageOf({ status: { move, replicas } }) {
     if (move?.toNode === '') return move.transfer ? 'Copying' : 'Dropping'
+
     const isKept = replicas.some(
       ({ node, phase }) => node === move?.fromNode && phase !== 'Deleting',
     )
+
     return isKept ? 'Copying' : 'Dropping'
   },
   stages: {
@@ -96,6 +98,7 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
     const joined = replicas.find(({ node }) => node === move?.toNode)
     const transferred = transferProgress(state, volume)?.percent
     if (transferred === undefined) return copiedPercent(joined)
+
     const isSyncing = joined?.replication !== undefined && joined.phase !== 'Ready'
     return isSyncing ? Math.min(transferred, copiedPercent(joined)) : transferred
   },
@@ -109,6 +112,7 @@ function claims(volume: Volume, state: StateView): readonly Claim[] {
     toNode === ''
       ? `its snapshots are moving off ${fromNode}`
       : `a replica is moving from ${fromNode} to ${toNode}`
+
   const snapshots = (transfer?.snapshotUids ?? []).map(
     (uid): Claim => ({
       subject: `snapshot/${state.nodeIndex.snapshotByUid(uid)}`,
@@ -116,6 +120,7 @@ function claims(volume: Volume, state: StateView): readonly Claim[] {
       description: `it is being transferred to ${transfer?.target.node}`,
     }),
   )
+
   return [
     volumeClaim(volume, 'moving', description),
     ...(offline ? [volumeClaim(volume, 'moving-offline', description)] : []),
@@ -131,6 +136,7 @@ function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
     if (source?.phase === 'Deleting') return [deletionWait(source), ...replicas]
     return [...replicas, { reason: `${fromNode} to delete its snapshots`, node: fromNode }]
   }
+
   const ends = transfer && !isTransferred(state, volume) ? [transfer.target, transfer.source] : []
   const transfers = ends.map(
     ({ node }): Wait => ({
@@ -140,6 +146,7 @@ function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
     }),
   )
   if (!movesByReplication(volume)) return transfers
+
   const others = replicas.filter(({ node }) => node !== fromNode)
   return [...transfers, ...others, ...sourceWaits(state, volume)]
 }
@@ -153,6 +160,7 @@ function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
     if (wait) return [wait]
     return isComplete(volume, target) ? [{ reason: `node ${node}`, node }] : []
   }
+
   const vm = [...state.nodeIndex.vmsOf(volume.meta.name)]
     .sort()
     .find((name) => state.virtualMachines.get(name)?.status.node === node)
@@ -160,9 +168,11 @@ function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
     const remedy = whyNotRemovable(state, volume, source)?.remedy
     return [{ reason: `the replicas to catch up with ${node}`, node, ...(remedy && { remedy }) }]
   }
+
   const remedy = vm
     ? commandToVacate(state.virtualMachines.get(vm)!)
     : `keelson volume detach ${volume.meta.name} --node ${node}`
+
   return [{ reason: `the volume to be detached from ${node}`, node, remedy }]
 }
 
@@ -171,13 +181,17 @@ function advance(draft: Draft, volume: Volume, operation: Operation): void {
   const { state } = draft
   const { move } = volume.status
   if (!move) return
+
   if (volumeMove.stageOf(volume) === 'Dropping') {
     adoptCopies(draft, volume, move)
     return dropRedundantCopies(draft, volume, move.fromNode)
   }
+
   if (transferFailure(draft, volume) === undefined) reserveCopies(draft, volume)
+
   // The source may never return, so what has arrived must survive the failure of the move.
   if (offlineMs(draft, move.fromNode) >= TRANSFER_TIMEOUT_MS / 2) adoptCopies(draft, volume, move)
+
   const user = move.awaitsDetach ? blockingUser(state, volume) : undefined
   const message =
     transferProgress(state, volume)?.message ??
@@ -203,18 +217,24 @@ function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
   const { fromNode, toNode } = volume.status.move!
   const target = findReplica(volume, toNode)
   // Before 0.4.0, cancelling a concurrent replica add removed the target.
-  if (toNode !== '' && (!target || target.phase === 'Deleting'))
+  if (toNode !== '' && (!target || target.phase === 'Deleting')) {
     return [withoutMove(draft, volume), `the new replica on ${toNode} was removed`]
-  if (movesByReplication(volume) && isSourceNeeded(state, volume))
+  }
+
+  if (movesByReplication(volume) && isSourceNeeded(state, volume)) {
     return [
       keepBothEnds(draft, volume),
       `${toNode} replaces a lost replica, so the one on ${fromNode} stays; move it again`,
     ]
+  }
+
   const why =
     transferFailure(draft, volume) ??
     (movesByReplication(volume) ? whyPointless(state, volume) : undefined)
-  if (why === undefined || (target && whyNotRemovable(state, volume, target, { isNew: true })))
+  if (why === undefined || (target && whyNotRemovable(state, volume, target, { isNew: true }))) {
     return undefined
+  }
+
   return [undoMove(draft, volume), why]
 }
 
@@ -230,14 +250,20 @@ function isSourceNeeded(state: StateView, volume: Volume): boolean {
 /** The target cannot be created, or the source is needed or has been put to use meanwhile. */
 function whyPointless(state: StateView, volume: Volume): string | undefined {
   const { source, target } = findSourceAndTarget(volume)
-  if (target.phase === 'Failed' && !wasProvisioned(target))
+  if (target.phase === 'Failed' && !wasProvisioned(target)) {
     return `${target.node}: ${target.message}`
-  if (shouldReconnectSource(state, volume))
+  }
+
+  if (shouldReconnectSource(state, volume)) {
     return `${source.node} may have writes that the other replicas lack, so it stays; move it again`
+  }
+
   if (vmRequiringLocalReplica(state, volume, target.node) !== undefined) return undefined
   if (absencesCoveredBy(state, volume, target.node).length > 0) return undefined
+
   const user = !volume.status.move?.awaitsDetach && blockingUser(state, volume)
   if (user) return `the volume ${user.problem} now; ${user.remedy}`
+
   const vm = isSourceRedundant(state, volume) && vmRequiringSource(state, volume)
   return vm ? `VM "${vm}" now runs on ${source.node} and requires the local replica` : undefined
 }
@@ -245,12 +271,16 @@ function whyPointless(state: StateView, volume: Volume): string | undefined {
 function dropSource(draft: Draft, volume: Volume): StepResult<Volume> {
   const { state } = draft
   if (!isTransferOver(draft, volume)) return undefined
+
   if (
     movesByReplication(volume) &&
     (!isSourceRedundant(state, volume) || vmRequiringSource(state, volume))
-  )
+  ) {
     return undefined
+  }
+
   touchNodes(draft, volume)
+
   const { transfer: _, ...move } = volume.status.move!
   return [withStatus(move.toNode === '' ? volume : retireSource(draft, volume), { move })]
 }
@@ -268,6 +298,7 @@ function isTransferOver(draft: Draft, volume: Volume): boolean {
 function isSourceRedundant(state: StateView, volume: Volume): boolean {
   const { source, target } = findSourceAndTarget(volume)
   if (isNodeLost(state, volume, source.node) || isUsedOn(volume, source.node)) return false
+
   const others = volume.status.replicas.filter((replica) => replica !== source)
   return (
     isComplete(volume, target) &&
@@ -280,21 +311,27 @@ function isSourceRedundant(state: StateView, volume: Volume): boolean {
 function replaceOfflineSource(draft: Draft, volume: Volume): StepResult<Volume> {
   const { stamp, state } = draft
   if (!movesByReplication(volume) || !isTransferOver(draft, volume)) return undefined
+
   const { source, target } = findSourceAndTarget(volume)
   const { discardingNode, replicas } = volume.status
   if (!isNodeLost(state, volume, source.node) || !isComplete(volume, target)) return undefined
+
   // A writer without quorum is suspended, and resumes if its node returns soon. A replica that has
   // been lost for longer than the source is the one to replace, which `onLossWhileCopying` does.
   const isLostLonger = ({ node }: Replica): boolean =>
     isNodeLost(state, volume, node) && offlineMs(draft, node) > offlineMs(draft, source.node)
+
   const awaitsReturn =
     (isUsedOn(volume, source.node) || dataReplicas(volume).some(isLostLonger)) &&
     discardingNode !== source.node &&
     !isLongOffline(state, source.node, stamp.now)
+
   const isSettled = ({ node, phase }: Replica): boolean =>
     phase === 'Ready' || phase === 'Deleting' || isNodeLost(state, volume, node)
-  if (awaitsReturn || !replicas.every(isSettled) || whyNotRemovable(state, volume, source))
+  if (awaitsReturn || !replicas.every(isSettled) || whyNotRemovable(state, volume, source)) {
     return undefined
+  }
+
   return [
     withoutMove(draft, retireSource(draft, volume)),
     `rebuilt on ${target.node}; ${source.node} removes its replica when it returns`,
@@ -314,8 +351,10 @@ function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
       `rebuilt on ${target.node}; ${source.node} removes its replica when its pool returns`,
     ]
   }
+
   if (move.offline && target.phase === 'Pending') return undefined
   if (!areCopiesSettled(draft, volume, move)) return undefined
+
   // Copies that a failed transfer left unfinished are deleted when the move ends.
   if (move.transferPool !== undefined) touchNodes(draft, volume)
   return [withStatus(volume, { move: undefined }), successMessage(move)]
@@ -324,11 +363,14 @@ function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
 function cancelMove(draft: Draft, volume: Volume): StepResult<Volume> {
   const { toNode } = volume.status.move!
   if (isUsedOn(volume, toNode)) refuseVolumeInUse(volume, `is used on ${toNode} already`)
+
   const vm = movesByReplication(volume) && vmRequiringLocalReplica(draft.state, volume, toNode)
-  if (vm)
+  if (vm) {
     refusePrecondition(
       `VM "${vm}" runs on ${toNode} and requires the new local replica of volume "${volume.meta.name}"`,
     )
+  }
+
   requireSpareVote(draft.state, volume, toNode)
   return [undoMove(draft, volume)]
 }

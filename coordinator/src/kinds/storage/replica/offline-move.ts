@@ -23,8 +23,11 @@ export function requireOfflineMove(
   const { name } = volume.meta
   const problem = transferProblem(state, node)
   if (problem !== undefined) refuseVolume(volume, `is not replicated and cannot move: ${problem}`)
-  if (phase !== 'Ready')
+
+  if (phase !== 'Ready') {
     refuseVolume(volume, `cannot move: its only replica is ${phase}${message && `, ${message}`}`)
+  }
+
   for (const vm of vmsOf(state, volume)) {
     const { meta, spec, status } = vm
     if (status.node === '' || followsItsDisks(state, vm)) continue
@@ -33,19 +36,22 @@ export function requireOfflineMove(
       spec.runPolicy === 'Manual'
         ? `keelson vm update ${meta.name} --run-policy halted`
         : `keelson vm stop ${meta.name}`
+
     refuseVolumeInUse(
       volume,
       `is not replicated, so it moves offline, but VM "${meta.name}" uses it`,
       `fix: ${halt}, then try again`,
     )
   }
+
   // Kubernetes does not let the node affinity of a PersistentVolume change.
-  if (isPersistentVolume(volume) && !isTargetNamed)
+  if (isPersistentVolume(volume) && !isTargetNamed) {
     refuseVolume(
       volume,
       `is not replicated, and its PersistentVolume is bound to node ${node}`,
       `fix: keelson volume replica migrate ${name} --node ${node} --to NODE, then recreate the PersistentVolume with that node affinity`,
     )
+  }
 }
 
 /** What the stopped VMs of a volume need from its new node in order to start there. */
@@ -64,12 +70,14 @@ export function vmNeeds(state: StateView, volume: Volume, from: Replica): VmNeed
   for (const vm of vmsOf(state, volume)) {
     // The operation of a clone has chosen one node for all its disks.
     if (vm.relocation) continue
+
     const { name } = vm.meta
     const demand = { ...demandOfVm(vm), volumes: [] }
     const { open } = compileVm(view, vm.meta, demand, []).mask
     checks.push((node) =>
       open[view.fleet.nodeRow(node)] ? undefined : `the rules of VM "${name}" exclude ${node}`,
     )
+
     if (followsItsDisks(state, vm)) {
       const problem = `VM "${name}" does not fit on`
       checks.push((node) => (placeHeldVm(state, vm, node) ? undefined : `${problem} ${node}`))
@@ -80,13 +88,16 @@ export function vmNeeds(state: StateView, volume: Volume, from: Replica): VmNeed
       const replica = other?.status.replicas.findLast(({ phase }) => phase !== 'Deleting')
       if (disk.volume === volume.meta.name || !other || !replica) continue
       if (replica.drbdNodeId !== undefined) continue
+
       if (replica.node !== from.node) {
         const problem = `VM "${name}" has its disk "${disk.volume}" on ${replica.node}`
         checks.push((node) => (node === replica.node ? undefined : problem))
-      } else if (replica.pool === from.pool)
+      } else if (replica.pool === from.pool) {
         followingBytes += other.spec.sizeBytes * (1 + snapshotsOn(state, other, from.node).length)
+      }
     }
   }
+
   return { followingBytes, problemOn: (node) => checks.map((check) => check(node)).find(Boolean) }
 }
 

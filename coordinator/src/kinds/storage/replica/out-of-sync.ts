@@ -22,10 +22,13 @@ export function describeUnsentWrites(
 ): string | undefined {
   const peer = source.replication?.peers.find(({ node }) => node === target.node)
   if (!peer?.outOfSyncBytes || peer.replication !== 'Established') return undefined
+
   const disks = [peer.disk, source.replication?.disk, target.replication?.disk]
   // DRBD 9 also marks blocks that both replicas got from a third node.
-  if (disks.some((disk) => disk !== 'UpToDate') || !isLimitedToTwoNodes(state, volume))
+  if (disks.some((disk) => disk !== 'UpToDate') || !isLimitedToTwoNodes(state, volume)) {
     return undefined
+  }
+
   // A verify and a resize mark blocks on both nodes, which report one after the other.
   const { actualSizeBytes, verification } = volume.status
   if (verification && verification.finishedAt === undefined) return undefined
@@ -46,7 +49,9 @@ export function followOutOfSync(draft: Draft, volume: Volume): Volume {
       conditions.filter(({ type }) => type !== OUT_OF_SYNC),
     )
   }
+
   if (!isKnown) draft.event('Warning', OUT_OF_SYNC, `volume/${volume.meta.name}`, message)
+
   const condition = { type: OUT_OF_SYNC, status: 'True', reason: 'UnsentWrites', message } as const
   return withConditions(volume, setCondition(conditions, condition, draft.stamp.now))
 }
@@ -63,11 +68,13 @@ export function refuseWhileOutOfSync(state: StateView, volume: Volume): void {
 
 function findProblem(state: StateView, volume: Volume): string | undefined {
   const replicas = volume.status.replicas.filter(({ phase }) => phase !== 'Deleting')
-  for (const source of replicas)
+  for (const source of replicas) {
     for (const target of replicas) {
       const writes = describeUnsentWrites(state, volume, source, target)
       if (writes === undefined) continue
       return `${writes}; to keep them, detach the volume from ${target.node} and run on that node: drbdadm invalidate ${volume.meta.name}`
     }
+  }
+
   return undefined
 }

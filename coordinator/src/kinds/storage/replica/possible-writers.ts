@@ -61,6 +61,7 @@ export function holdsMajority(
 
   const isPresent = (node: string): boolean =>
     isCounted(node) && (node === replica.node || isConnected(replica, node))
+
   return memberships.every((membership) => isMajorityOf(membership, isPresent))
 }
 
@@ -76,6 +77,7 @@ export function isOutvoted(state: StateView, volume: Volume, writer: PossibleWri
     !voter.replication?.peers.some(
       ({ connection, node }) => node === writer.node && connection === 'Connected',
     )
+
   const against = volume.status.replicas.filter(votesAgainst).map(({ node }) => node)
 
   return dataReplicas(volume)

@@ -8,9 +8,11 @@ it('compares with the peers during a resize if the lost replica never reported a
     phase: 'Ready',
     sizeBytes,
   }))
+
   const volume = {
     spec: { sizeBytes: 2048 },
     status: { actualSizeBytes: 0, replicas },
   } as unknown as Volume
+
   expect(volume.status.replicas.map((one) => isComplete(volume, one))).toEqual([false, true, false])
 })

@@ -5,15 +5,20 @@ import { refuseVolume } from '../../common/refuse.ts'
 /** Raises FAILED_PRECONDITION until the replicas have their size and agree on their data. */
 export function requireInitialized(volume: Volume, problem: string): void {
   const { spec, status } = volume
-  if (status.actualSizeBytes !== spec.sizeBytes)
+  if (status.actualSizeBytes !== spec.sizeBytes) {
     refuseVolume(volume, `${problem}: it is still being created or resized`)
-  if (isBeforeFirstSync(volume))
+  }
+
+  if (isBeforeFirstSync(volume)) {
     refuseVolume(volume, `${problem}: its initial sync has not finished`)
-  if (status.discardingNode !== undefined)
+  }
+
+  if (status.discardingNode !== undefined) {
     refuseVolume(
       volume,
       `${problem}: the changes made on ${status.discardingNode} are being discarded`,
     )
+  }
 }
 
 /** Whether nodes have begun the volume, and none has said that its data counts. */

@@ -22,6 +22,7 @@ it('refuses to cancel a move whose target is the last reachable replica', async 
   const { script } = await prepareCluster({
     prepare: [...COPIED, 'node offline a', 'node offline b'],
   })
+
   await expect(script('operation cancel volume/v')).rejects.toThrow(
     'needs its replica on d: a may have writes that d lacks',
   )
@@ -31,6 +32,7 @@ it('keeps the source of a move when the other replica is deleted as lost', async
   const cluster = await prepareCluster({
     prepare: [...COPIED, 'node offline b', 'volume detach v', 'node lose b'],
   })
+
   expect(dataNodes(cluster)).toEqual(['a', 'd'])
   expect([...cluster.state.operations.values()]).toMatchObject([
     { phase: 'Failed', message: expect.stringContaining('the one on a stays') },
@@ -51,6 +53,7 @@ it('restores the full replica count after two of three are deleted as lost', asy
     layout: 'three replicas',
     prepare: ['node offline b', 'node offline c'],
   })
+
   await cluster.script('node lose b', 'node lose c')
   cluster.settle()
   expect(dataNodes(cluster)).toHaveLength(3)
@@ -101,6 +104,7 @@ it('finishes the move of a lost tiebreaker while a data replica is lost too', as
   const { script, settle, state } = await prepareCluster({
     prepare: ['node offline b', 'node offline c'],
   })
+
   await script('clock 61', 'volume move v --from c', 'advance')
   settle()
   expect([...state.operations.values()].map(({ phase }) => phase)).toEqual([
@@ -123,6 +127,7 @@ it('rolls a volume back after its dead primary was replaced', async () => {
   const { script, settle, state, wait } = await prepareCluster({
     prepare: ['snapshot create s --volume v', 'volume attach v --node a', 'node offline a'],
   })
+
   wait(61)
   await script('snapshot rollback s')
   settle()
@@ -136,6 +141,7 @@ it('separates both ends of an interrupted move if they share a rack', async () =
   const racks = Object.entries({ a: 'x', d: 'x', e: 'x', b: 'y', f: 'y', c: 'z' }).map(
     ([node, rack]) => `node label ${node} ${RACK_LABEL}=${rack}`,
   )
+
   const cluster = await prepareCluster({ prepare: [...racks, ...COPIED, 'node offline b'] })
   cluster.wait(60)
   expect(dataNodes(cluster)).toEqual(['a', 'f'])
@@ -147,6 +153,7 @@ it('announces the loss of a restore whose snapshot is only on the lost node', as
     layout: 'unreplicated',
     prepare: ['snapshot create s --volume v'],
   })
+
   await script('snapshot restore s --volume copy --replicas 2', 'node offline a')
   await expect(script('node lose a')).rejects.toThrow('newest data of copy, v')
 })
@@ -170,8 +177,12 @@ it.each([
 it('adds no diskless client on the source of a move that still removes snapshots', async () => {
   const cluster = await prepareCluster({ prepare: ['snapshot create s --volume v'] })
   await cluster.script('volume move v --from a --to d')
+
   const status = () => cluster.state.volumes.get('v')!.status
-  for (const _ of cluster.steps()) if (status().replicas.every(({ node }) => node !== 'a')) break
+  for (const _ of cluster.steps()) {
+    if (status().replicas.every(({ node }) => node !== 'a')) break
+  }
+
   expect(status().move).toBeDefined()
   await expect(cluster.script('volume attach v --node a')).rejects.toThrow('still being removed')
   cluster.settle()

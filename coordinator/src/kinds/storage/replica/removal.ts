@@ -50,26 +50,37 @@ export function whyNotRemovable(
 ): RemovalObstacle | undefined {
   const { node } = replica
   // The present content is being discarded, so only the snapshot counts.
-  if (isClearingForRollback(volume))
+  if (isClearingForRollback(volume)) {
     return holdsLastSnapshot(state, volume, replica)
       ? { problem: `no online replica has snapshot "${sourceOf(volume)}"` }
       : undefined
-  if (isOnline(state, node) && isUsedOn(volume, node))
+  }
+
+  if (isOnline(state, node) && isUsedOn(volume, node)) {
     return { problem: 'it is in use there', remedy: 'detach it first' }
+  }
+
   // Fewer than three voters turn quorum off.
-  if (!isDiskful(replica))
+  if (!isDiskful(replica)) {
     return isNew || replica.role === 'Diskless' ? undefined : whyMembershipFrozen(state, volume)
-  if (mayStillWrite(state, volume, node))
+  }
+
+  if (mayStillWrite(state, volume, node)) {
     return {
       problem: 'it was in use there and may still be written',
       remedy: `if ${node} is powered off: keelson node confirm-off ${node}`,
     }
+  }
+
   const others = dataReplicas(volume).filter((one) => one.node !== node)
   if (others.length === 0) return { problem: 'it is the only one' }
-  if (isMovingOffline(volume))
+
+  if (isMovingOffline(volume)) {
     return isNew || isTransferred(state, volume)
       ? undefined
       : { problem: 'its transfer is incomplete' }
+  }
+
   if (isNew && !hasSynced(replica)) return whyVoteNeeded(state, volume)
   if (isNew && shouldReconnectSource(state, volume)) return undefined
   if (canStartFromSnapshot(state, volume, others)) return undefined
@@ -91,6 +102,7 @@ export function requireRemovable(
 ): void {
   const obstacle = whyNotRemovable(state, volume, replica, options)
   if (!obstacle) return
+
   const { problem, remedy } = obstacle
   throw new KeelsonError(
     'FAILED_PRECONDITION',
@@ -135,6 +147,7 @@ export function waitToRetire(
 export function waitForAgent(state: StateView, volume: Volume, node: string): Wait | undefined {
   const witness = connectedPeerOf(state, volume, node)
   if (witness === undefined) return undefined
+
   const reason = `the agent on ${node}, which is unreachable although ${witness} still replicates with the node`
   return { reason, node, remedy: `start the agent on ${node}, or power the node off` }
 }
@@ -167,6 +180,7 @@ function canStartFromSnapshot(
 ): boolean {
   const snapshot = state.snapshots.get(sourceOf(volume))
   if (volume.status.initialized || dataReplicas(volume).some(hasSynced)) return false
+
   // Any node can download an image.
   const awaitsImage = !snapshot && volume.spec.image !== undefined && !volume.status.rollback
   return others.some(
@@ -206,9 +220,11 @@ function whyLastCurrent(
   const { node } = leaving
   const healthy = others.filter((one) => isHealthy(state, volume, one))
   if (!healthy[0]) return { problem: `no other is healthy: ${describeReplicaPhases(others)}` }
+
   if (healthy.every((one) => hasVanished(state, volume, one))) {
     return { problem: `${healthy[0].node} may have just failed`, remedy: 'try again shortly' }
   }
+
   if (volume.status.discardingNode === node) return undefined
 
   const problem = `${node} has changes that ${healthy[0].node} lacks`
@@ -224,6 +240,7 @@ function whyLastCurrent(
   ) {
     return { problem, remedy: `restore the replication link of ${node}, or power the node off` }
   }
+
   return undefined
 }
 

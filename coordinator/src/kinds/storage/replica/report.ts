@@ -27,8 +27,10 @@ export function replicaWithReport(replica: Replica, item: ObservedReplica, now: 
     ...(lastWords && { lastWords }),
   }
   // A tiebreaker has a usable device only while the volume is attached there.
-  if (replica.role === 'TieBreaker' && item.replication?.role !== 'Primary')
+  if (replica.role === 'TieBreaker' && item.replication?.role !== 'Primary') {
     return { ...before, ...seen, devicePath: '', kernelDevice: '' }
+  }
+
   const reached = {
     devicePath: item.devicePath || replica.devicePath,
     kernelDevice: item.kernelDevice,
@@ -64,6 +66,7 @@ function phaseOf(replica: Replica, item: ObservedReplica): Pick<Replica, 'phase'
   const { message, replication } = item
   const phase = replicaPhase(item.phase)
   if (!replication) return { phase, message }
+
   // A tiebreaker that is becoming diskful may report once more before it receives that change.
   const awaitsDisk =
     isDiskful(replica) && !wasProvisioned(replica) && replication.disk === 'Diskless'
@@ -75,6 +78,7 @@ function phaseOf(replica: Replica, item: ObservedReplica): Pick<Replica, 'phase'
   const judged = isDiskful(replica)
     ? judgeData(replication, Math.max(item.sizeBytes, 1))
     : judgeReach(replication)
+
   const usable = phase === 'Ready' ? judged.phase : phase
   return { phase: usable, message: message || judged.message }
 }
@@ -88,12 +92,18 @@ type Judgement = Pick<Replica, 'phase' | 'message'>
 function judgeData({ disk, peers }: ReplicationState, sizeBytes: number): Judgement {
   const apart = peers.filter(({ connection }) => connection !== 'Connected')
   if (disk === 'UpToDate') return { phase: 'Ready', message: apart.map(apartWords).join(', ') }
-  if (disk === 'Unconfigured')
+
+  if (disk === 'Unconfigured') {
     return { phase: 'Pending', message: 'not participating in replication' }
-  if (disk === 'Diskless' || disk === 'Failed')
+  }
+
+  if (disk === 'Diskless' || disk === 'Failed') {
     return { phase: 'Failed', message: 'its backing disk failed and was detached' }
+  }
+
   const source = peers.find(({ replication }) => /^(Paused)?Sync(Target|T)$/.test(replication))
   if (!source) return { phase: 'Pending', message: `its data is ${disk}` }
+
   const percent = `${equalPercent(source.outOfSyncBytes, sizeBytes)} % in sync with ${source.node}`
   const waits = source.replication === 'SyncTarget' ? 'is resyncing' : 'is queued for resync'
   return { phase: 'Pending', message: `${waits}, ${percent}` }
@@ -127,10 +137,14 @@ export function applyReportToVolume(
   const gaveUp = discardingNode === seen.node && isInTouch(volume, seen)
   if (!began && !made && !gaveUp) return volume
   if (began || made) draft.touchNode(firstReplica(volume)?.node ?? seen.node)
+
   // Replicas not yet provisioned now get the current data, not the volume's original source.
-  if (began && sourceOf(volume) !== '')
-    for (const one of volume.status.replicas)
+  if (began && sourceOf(volume) !== '') {
+    for (const one of volume.status.replicas) {
       if (isDiskful(one) && !wasProvisioned(one)) draft.touchNode(one.node)
+    }
+  }
+
   // The peers lose their permission to promote outdated data.
   if (gaveUp) touchNodes(draft, volume)
   return withStatus(volume, {

@@ -15,6 +15,7 @@ export function restoreSpread(draft: Draft, volume: Volume): void {
   const crowded = (volume.status.crowdedNodes ?? []).filter(
     (node) => copies.some((one) => one.node === node) && crowdsDomain(state, volume, node, copies),
   )
+
   function startMove(fromNode: string): boolean {
     const request = { stamp, volume: name, fromNode, toNode: '', toPool: '', requireDetached: true }
     const leaving = findReplica(volume, fromNode)!
@@ -22,6 +23,7 @@ export function restoreSpread(draft: Draft, volume: Volume): void {
     try {
       const { place } = placeMovedReplica(state, volume, leaving, request)
       if (crowdsDomain(state, volume, place.node, staying)) return false
+
       moveReplica(draft, { ...request, toNode: place.node })
       return true
     } catch (error) {
@@ -29,7 +31,9 @@ export function restoreSpread(draft: Draft, volume: Volume): void {
       throw error
     }
   }
+
   // Only one move is started, so that cancelling it is final.
-  if (crowded.length === 0 || crowded.some(startMove))
+  if (crowded.length === 0 || crowded.some(startMove)) {
     putVolume(draft, withStatus(draft.get('volume', name)!, { crowdedNodes: undefined }))
+  }
 }

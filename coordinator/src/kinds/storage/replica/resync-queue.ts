@@ -42,7 +42,10 @@ export function resyncQueue(state: StateView): readonly QueuedResync[] {
     const ends = [copy.fromNode, copy.toNode]
     const isPaused = resyncPaused || volume.status.resyncPaused === true
     const hasTurn = !isPaused && ends.every((node) => (busy.get(node) ?? 0) < resyncsPerNode)
-    if (hasTurn) for (const node of ends) busy.set(node, (busy.get(node) ?? 0) + 1)
+    if (hasTurn) {
+      for (const node of ends) busy.set(node, (busy.get(node) ?? 0) + 1)
+    }
+
     const goesOn = hasTurn && isRunning && !isWaiting
     return {
       ...told,
@@ -56,6 +59,7 @@ export function resyncQueue(state: StateView): readonly QueuedResync[] {
 const behind = createSelection(({ status }: Volume) =>
   status.replicas.some((one) => one.phase !== 'Ready' && one.replication !== undefined),
 )
+
 const withWaiting = createSelection(({ status }: Volume) => !!status.resyncWaitingNodes?.length)
 
 /** The incoming resyncs that nodes report; an offline node cannot be told to pause. */
@@ -65,8 +69,10 @@ function copiesInto(state: StateView, volume: Volume): readonly Copy[] {
     const { node: toNode, phase, reportedAt = 0 } = replica
     if (phase === 'Ready' || phase === 'Deleting' || !isDiskful(replica)) return []
     if (state.nodes.get(toNode)?.status.phase !== 'Online') return []
+
     const source = sourceFor(replica)
     if (!source) return []
+
     const { node: fromNode, outOfSyncBytes: remainingBytes, replication } = source
     return [
       {
@@ -83,6 +89,7 @@ function copiesInto(state: StateView, volume: Volume): readonly Copy[] {
     ]
   })
   if (copies.length === 0) return copies
+
   const wholeReplicas = dataReplicas(volume).filter(({ phase }) => phase === 'Ready').length
   return copies.map((copy) => ({ ...copy, wholeReplicas }))
 }
@@ -113,12 +120,16 @@ export function staleResyncWaits(state: StateView): ReadonlyMap<string, readonly
     const nodes = waiting.get(volume) ?? []
     waiting.set(volume, hasTurn ? nodes : [...nodes, toNode].sort())
   }
-  for (const { meta } of withWaiting(state.volumes))
+
+  for (const { meta } of withWaiting(state.volumes)) {
     waiting.set(meta.name, waiting.get(meta.name) ?? [])
+  }
+
   for (const [name, wanted] of waiting) {
     const { resyncWaitingNodes = [] } = state.volumes.get(name)!.status
     if (sameData(wanted, resyncWaitingNodes)) waiting.delete(name)
   }
+
   return waiting
 }
 
@@ -133,9 +144,12 @@ export function decideQueueResyncs(
     const { replicas, resyncWaitingNodes = [] } = volume.status
     const waiting = nodes.length > 0 ? nodes : undefined
     putVolume(draft, withStatus(volume, { resyncWaitingNodes: waiting }))
-    for (const { node } of replicas)
+
+    for (const { node } of replicas) {
       if (nodes.includes(node) !== resyncWaitingNodes.includes(node)) draft.touchNode(node)
+    }
   }
+
   return draft.decision({ name: '' })
 }
 
@@ -146,19 +160,25 @@ export function decideUpdateResync(
 ): Decision {
   const volume = findVolume(state, name)
   if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', name)
-  if (!volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined))
+
+  if (!volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined)) {
     refuseVolume(volume, 'is not replicated, so it has no resync')
+  }
+
   const draft = createDraft(state, stamp)
   const { resyncPaused = false, resyncPriority = 0 } = volume.status
   const isPaused = paused ?? resyncPaused
   const place = priority ?? resyncPriority
   if (isPaused === resyncPaused && place === resyncPriority) return draft.decision({ name })
+
   const wishes = { resyncPaused: isPaused || undefined, resyncPriority: place || undefined }
   putVolume(draft, withStatus(volume, wishes))
+
   if (isPaused !== resyncPaused) {
     touchNodes(draft, volume)
     const reason = isPaused ? 'ResyncPaused' : 'ResyncResumed'
     draft.event('Normal', reason, `volume/${name}`, isPaused ? 'resync paused' : 'resync resumed')
   }
+
   return draft.decision({ name })
 }

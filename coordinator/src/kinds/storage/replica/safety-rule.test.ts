@@ -33,9 +33,11 @@ function report({ run, state }: ModelCluster, nodes: string, given: Report = {})
       apart,
       ...faults,
     })!
+
     const peers = seen.peers.map((one) =>
       one.node === primary ? { ...one, role: 'Primary' } : one,
     )
+
     const replication = { ...seen, peers }
     const observed = nextReport(state, node)
     const replicas = [{ ...observed.replicas[0]!, replication }]
@@ -73,10 +75,12 @@ describe.each(['two replicas', 'three nodes'] as const)('%s', (layout) => {
   it('does not heal from a replica that lost quorum, until it is forced', async () => {
     const cluster = await withStaleSurvivor()
     expect(heal(cluster)).toBeUndefined()
+
     const { conditions } = cluster.state.volumes.get('v')!.status
     expect(conditions.find(({ type }) => type === 'Healed')?.message).toMatch(
       /a may have writes that b lacks; bring a back, or .* attach v --node b --force/,
     )
+
     const finding = storageFindings(cluster.state).find(({ reason }) => reason === 'VolumeStale')
     expect(finding?.cases).toMatchObject([{ subject: 'volume/v' }])
     await cluster.script('volume attach v --node b --force')
@@ -104,6 +108,7 @@ describe.each(['two replicas', 'three nodes'] as const)('%s', (layout) => {
     const cluster = await attachedOnA(layout)
     report(cluster, 'bc', { without: 'a', isFirst: true })
     await loseA(cluster)
+
     const target = heal(cluster)!
     report(cluster, 'b', { without: 'a', isFirst: true })
     report(cluster, target, { without: 'a' })
@@ -133,6 +138,7 @@ it.each<[string, Report, boolean]>([
   await loseA(cluster)
   await cluster.script('node confirm-off a')
   report(cluster, 'db', { without: 'a' })
+
   for (const node of 'bd') {
     const attach = { volume: 'v', node, sharedMs: 0, force: false, dryRun: true }
     expect(cluster.attempt('AttachVolume', attach)?.reason).toBe(
@@ -153,6 +159,7 @@ it.each<[string, Report, Report, string | undefined]>([
   report(cluster, 'b', { without: 'a' })
   report(cluster, 'c', target)
   await loseA(cluster)
+
   const attach = { volume: 'v', node: 'b', sharedMs: 0, force: false }
   expect(cluster.attempt('AttachVolume', attach)?.reason).toBe(refusal)
 })
@@ -231,6 +238,7 @@ it('resyncs the disconnected source of a move on DRBD 8.4 when the writer is del
     layout: 'DRBD 8.4',
     prepare: ['volume attach v --node a'],
   })
+
   await cluster.script('volume move v --from b --to d')
   await loseA(cluster)
   report(cluster, 'd', { without: 'a' })
@@ -273,6 +281,7 @@ it('keeps the source of a move while it is online and reports unsent blocks', as
 
   const { meta } = cluster.state.runningOperations()[0]!
   cluster.run('AdvanceOperation', '', { name: meta.name })
+
   const source = cluster.state.volumes.get('v')!.status.replicas.find(({ node }) => node === 'a')
   expect(source?.phase).toBe('Ready')
 
@@ -287,6 +296,7 @@ it('fails over although a replica that is stuck in deletion last saw the writer'
   await cluster.script('volume move v --from c --to d')
   report(cluster, 'abcd')
   report(cluster, 'abd')
+
   const { replicas } = cluster.state.volumes.get('v')!.status
   expect(replicas.find(({ node }) => node === 'c')?.phase).toBe('Deleting')
 
@@ -310,6 +320,7 @@ describe('the end of dual-primary mode without a VM', () => {
       layout: 'DRBD 8.4',
       prepare: ['volume attach v --node a'],
     })
+
     cluster.run('AttachVolume', 'v', { volume: 'v', node: 'b', sharedMs: 600_000, force: false })
     cluster.settle()
     report(cluster, 'a', { ...source, hasQuorum: false })
@@ -328,6 +339,7 @@ it('drops the verdict on a writer that came and went under a coordinator of 0.4.
   report(cluster, 'bc', { without: 'a' })
   await loseA(cluster)
   heal(cluster)
+
   const volume = state.volumes.get('v')!
   expect(mayStillWrite(state, volume, 'a')).toBe(false)
 

@@ -39,6 +39,7 @@ export function applySafetyRule(state: StateView, given: Volume, reconnected?: s
     volume = judgeReplicas(state, volume, reconnected)
     volume = withQuorumTrust(volume, isQuorumTrusted(volume) || areAllInSync(state, volume))
   }
+
   volume = forgetReleasedWriters(confirmWriters(state, volume))
 
   return sameData(volume.status, given.status) ? given : volume
@@ -98,6 +99,7 @@ function recordReconfiguration(state: StateView, volume: Volume): Volume {
     ({ attachedAt, node }) =>
       !stored.status.attachments?.some((one) => one.node === node && one.attachedAt === attachedAt),
   )
+
   const changesQuorum =
     !sameData(quorumSettings(state, stored), quorumSettings(state, volume)) ||
     attached.some(({ overridesQuorum }) => overridesQuorum)

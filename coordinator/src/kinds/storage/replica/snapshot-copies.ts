@@ -79,6 +79,7 @@ export function withAdoptedCopies(snapshot: Snapshot, volume: Volume | undefined
     const { transferOperation: _, ...adopted } = copy
     return copy.phase === 'Ready' && !isUnwantedCopy(volume, copy) ? adopted : copy
   }
+
   return withCopies(snapshot, snapshot.status.replicas.map(adopt))
 }
 
@@ -98,11 +99,13 @@ export function offlineMs({ stamp, state }: Draft, node: string): number {
 export function reserveCopies(draft: Draft, volume: Volume): void {
   const { transfer, transferPool: pool = '' } = volume.status.move ?? {}
   if (!transfer) return
+
   const { node } = transfer.target
   const uids = new Set(transfer.snapshotUids)
   const missing = snapshotsOn(draft.state, volume, transfer.source.node).filter(
     ({ meta, status }) => uids.has(meta.uid) && status.replicas.every((one) => one.node !== node),
   )
+
   const copy: SnapshotReplica = {
     node,
     pool,
@@ -112,6 +115,7 @@ export function reserveCopies(draft: Draft, volume: Volume): void {
     message: '',
     transferOperation: transfer.id,
   }
+
   for (const snapshot of missing.slice(0, BATCH)) {
     const { meta, status } = snapshot
     draft.put('snapshot', meta.name, withCopies(snapshot, [...status.replicas, copy]))
@@ -125,6 +129,7 @@ export function adoptCopies(draft: Draft, volume: Volume, move: ReplicaMove): vo
   const verified = movableSnapshots(state, volume).filter(
     (one) => incomingCopy(one, move)?.phase === 'Ready' && !restoreInProgress(state, one),
   )
+
   for (const snapshot of verified.slice(0, BATCH)) {
     draft.put('snapshot', snapshot.meta.name, withAdoptedCopies(snapshot, volume))
     draft.touchNode(incomingCopy(snapshot, move)!.node)
@@ -138,14 +143,17 @@ export function dropRedundantCopies(draft: Draft, volume: Volume, node: string):
     .map(({ meta }) => draft.get('snapshot', meta.name)!)
     .filter((one) => otherHolders(volume, one, node).some((other) => isOnline(state, other)))
     .filter((one) => !restoreInProgress(state, one))
+
   for (const snapshot of redundant.slice(0, BATCH)) {
     const { name } = snapshot.meta
     const replicas = snapshot.status.replicas.map((copy) =>
       copy.node === node ? { ...copy, phase: 'Deleting' as const } : copy,
     )
+
     const next = withCopies(snapshot, replicas)
     draft.put('snapshot', name, next)
     draft.touchNode(node)
+
     const left = snapshotCopies(next).map((copy) => copy.node)
     const message = `removed from ${node}, kept on ${left.join(', ')}`
     draft.event('Normal', 'SnapshotCopyRemoved', `snapshot/${name}`, message)
@@ -158,6 +166,7 @@ export function areCopiesSettled(draft: Draft, volume: Volume, move: ReplicaMove
   const isAwaited = (node: string) => offlineMs(draft, node) < TRANSFER_TIMEOUT_MS
   return movableSnapshots(draft.state, volume).every((snapshot) => {
     if (incomingCopy(snapshot, move)?.phase === 'Ready') return false
+
     const old = snapshot.status.replicas.find(({ node }) => node === fromNode)
     if (!old || !isAwaited(fromNode)) return true
     return old.phase !== 'Deleting' && !otherHolders(volume, snapshot, fromNode).some(isAwaited)

@@ -37,44 +37,57 @@ export function decideResolveSplitBrain(
   const volume = findVolume(state, name)
   const draft = createDraft(state, stamp)
   if (volume.status.discardingNode === discardNode) return draft.decision({ name })
+
   requireAvailable(state, volume, 'remove-replica', 'cannot discard changes')
+
   const copies = dataReplicas(volume)
   const loser = copies.find(({ node }) => node === discardNode)
-  if (!loser)
+  if (!loser) {
     return refuseVolume(
       volume,
       `has no data on ${discardNode}`,
       `its replicas are on ${copies.map(({ node }) => node).join(', ')}`,
     )
+  }
+
   // Nodes retry periodically, and are briefly not StandAlone while they do.
   const isKnown = hasSplitBrain(volume)
   const refusesLoser = (one: Replica): boolean =>
     areApart(one, loser) ||
     isFormerPeer(volume, one.node, loser.node) ||
     (isKnown && !isConnected(one, loser.node))
+
   const winners = copies.filter((one) => one !== loser && refusesLoser(one))
-  if (winners.length === 0)
+  if (winners.length === 0) {
     refuseVolume(volume, `has no split brain: ${discardNode} has no known changes to discard`)
-  if (!winners.some(({ phase }) => phase === 'Ready'))
+  }
+
+  if (!winners.some(({ phase }) => phase === 'Ready')) {
     refuseVolume(
       volume,
       `has no other replica that is up to date: ${discardNode} has the best data`,
     )
-  if (isUsedOn(volume, discardNode))
+  }
+
+  if (isUsedOn(volume, discardNode)) {
     refuseVolumeInUse(
       volume,
       `is in use on ${discardNode}, so its changes there cannot be discarded`,
       'detach it first',
     )
+  }
+
   const primary = volume.status.attachments?.find(({ node }) => isConnected(loser, node))
   const hasOnlyQuorum = isQuorate(state, loser) && winners.every(lacksQuorum)
-  if (primary || hasOnlyQuorum)
+  if (primary || hasOnlyQuorum) {
     refuseVolume(
       volume,
       `is up to date on node ${discardNode}: its data cannot be discarded`,
       primary ? `it is in sync with the primary on ${primary.node}` : 'only its side has quorum',
       `the diverged data is on ${winners.map(({ node }) => node).join(', ')}`,
     )
+  }
+
   const message = `${discardNode} discards its changes; ${sidesOf([loser, ...winners])}`
   const told = withCondition(volume, 'ChangesGivenUp', message, stamp.now)
   putVolume(draft, withStatus(told, { discardingNode: discardNode }))
@@ -105,9 +118,11 @@ function areApart(one: Replica, other: Replica): boolean {
  */
 function haveDiverged(one: Replica, other: Replica): boolean {
   if (!areApart(one, other)) return false
+
   const sides = [one, other]
   if (sides.some(({ replication }) => replication?.disk === 'Inconsistent')) return false
   if (sides.every(({ replication }) => replication?.quorum === undefined)) return true
+
   // DRBD itself resyncs a side without quorum from the side that has it.
   if (lacksQuorum(one) !== lacksQuorum(other)) return false
   return outOfSyncBytes(one, other.node) > 0 && outOfSyncBytes(other, one.node) > 0
@@ -141,13 +156,18 @@ export function updateSplitBrainCondition(draft: Draft, volume: Volume, seen: Re
   // Replicas cannot diverge before the volume is initialized, and the nodes of a move are
   // disconnected on purpose.
   if (!initialized || move) return volume
+
   const isKnown = hasSplitBrain(volume)
   const others = dataReplicas(volume).filter(({ node }) => node !== seen.node)
   if (!isDiskful(seen) || others.length === 0) return volume
+
   const apart = others.filter((other) => haveDiverged(seen, other))
-  if (isKnown && others.every(({ node }) => isConnected(seen, node)))
+  if (isKnown && others.every(({ node }) => isConnected(seen, node))) {
     return withCondition(volume, 'Connected', '', draft.stamp.now)
+  }
+
   if (isKnown || apart.length === 0 || discardingNode !== undefined) return volume
+
   const { name } = volume.meta
   const way = `keelson volume resolve ${name} --discard NODE`
   const message = `${sidesOf([seen, ...apart])}; choose whose changes to discard: ${way}`

@@ -18,9 +18,12 @@ export function reconcileTiebreaker(draft: Draft, volume: Volume): Volume {
   const witness = replicas.find(({ phase, role }) => role === 'TieBreaker' && phase !== 'Deleting')
   const isWanted = copies > 0 && copies % 2 === 0
   // Healing makes up for a change that has to wait.
-  if (isWanted === (witness !== undefined) || whyMembershipFrozen(draft.state, volume))
+  if (isWanted === (witness !== undefined) || whyMembershipFrozen(draft.state, volume)) {
     return volume
+  }
+
   if (witness && !isUsedOn(volume, witness.node)) return retireReplica(draft, volume, witness)
+
   if (witness) {
     // Where the volume is used, the device stays until it is detached; it only votes no more.
     const leaving: Replica = { ...witness, role: 'Diskless' }
@@ -28,6 +31,7 @@ export function reconcileTiebreaker(draft: Draft, volume: Volume): Volume {
       replicas: replicas.map((one) => (one === witness ? leaving : one)),
     })
   }
+
   return withTiebreaker(draft, volume, beside)
 }
 
@@ -55,6 +59,7 @@ function withTiebreaker(
   const vote: Replica = client
     ? { ...client, role: 'TieBreaker' }
     : newTiebreaker(state, node, freeDrbdNodeId(replicas))
+
   return withStatus(volume, { replicas: [...replicas.filter((one) => one !== client), vote] })
 }
 
@@ -71,6 +76,7 @@ export function misplacedTiebreaker(
     ({ phase, role }) => role === 'TieBreaker' && phase !== 'Deleting',
   )
   if (!volume || !vote || volume.status.phase !== 'Ready') return undefined
+
   const toNode = betterTiebreaker(state, volume)
   // This move is optional, so it preempts no operation.
   if (toNode === '' || claimsOn(state, volumeSubject(volume)).length > 0) return undefined

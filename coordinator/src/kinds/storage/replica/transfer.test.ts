@@ -38,17 +38,20 @@ async function complete(...lines: string[]): Promise<void> {
 const volume = (name = 'data') => world.state.volumes.get(name)!
 const placesOf = (copies: readonly { node: string; phase: string }[]) =>
   copies.map(({ node, phase }) => `${node} ${phase}`).sort()
+
 const replicas = (name = 'data') => placesOf(volume(name).status.replicas)
 const copies = (name = 's1') => placesOf(world.state.snapshots.get(name)!.status.replicas)
 const pool = (node: string) => `pool ${node} p FILE_THIN 500GiB`
 
 beforeEach(async () => {
   world = createWorld()
-  for (const node of ['n1', 'n2', 'n3', 'n4'])
+
+  for (const node of ['n1', 'n2', 'n3', 'n4']) {
     await run(
       `node ${node} rack=${node} --transfers --capabilities file,drbd,kvm`,
       `drbd ${node} 9`,
     )
+  }
 })
 
 describe('an offline move', () => {
@@ -126,8 +129,10 @@ describe('an offline move', () => {
   })
 
   it('moves more snapshots than one transaction updates', async () => {
-    for (let index = 2; index <= 40; index++)
+    for (let index = 2; index <= 40; index++) {
       await run(`snapshot create s${index} --volume data`, 'report n1')
+    }
+
     await complete('pool drain n1 p')
     const { snapshotsOn } = world.state.nodeIndex
     expect([snapshotsOn('n1').size, snapshotsOn('n2').size]).toEqual([0, 40])
@@ -144,6 +149,7 @@ describe('an offline move', () => {
     await complete(
       ...['bound', claim].map((name) => `volume create ${name} --size 1GiB --nodes n1`),
     )
+
     const plan = await run('node drain n1 --dry-run')
     expect(plan).toContain('keelson volume replica migrate bound --node n1 --to NODE')
     expect(plan).toContain('recreate the PersistentVolume')
@@ -153,11 +159,14 @@ describe('an offline move', () => {
 
   it('is planned by a rebalance, also with snapshots', async () => {
     await run('node cordon n2')
-    for (const name of ['a', 'b'])
+
+    for (const name of ['a', 'b']) {
       await complete(
         `volume create ${name} --size 100GiB`,
         `snapshot create ${name} --volume ${name}`,
       )
+    }
+
     await run('node uncordon n2')
     const { moves } = planMoves(world.state, {
       objective: 'Spread' as const,
@@ -166,6 +175,7 @@ describe('an offline move', () => {
       labelSelector: '',
       seed: 1,
     })
+
     expect(moves[0]).toMatchObject({ kind: 'Replica', fromNode: 'n1', toNode: 'n2' })
   })
 
@@ -211,8 +221,10 @@ describe('a replicated volume with a snapshot', () => {
     await complete('volume move data --from n2 --to n4', 'volume move data --from n3 --to n1')
     await complete('replica add data --node n3', 'replica remove data --node n4')
     await complete('replica add data --node n2')
+
     const [holder = ''] = copies()[0]!.split(' ')
     await run('snapshot rollback s1', 'report n1', 'report n2', 'report n3')
+
     for (const node of ['n1', 'n2', 'n3']) {
       const { replication, sourceSnapshotUid } = deriveDesiredState(world.state, node).replicas[0]!
       expect([replication?.firstSync, sourceSnapshotUid !== '']).toEqual(

@@ -55,13 +55,15 @@ export function snapshotsToTransfer(
     const { name } = snapshot.meta
     const { message, phase } = copyOn(snapshot, node)!
     const problem = phase === 'Ready' ? transferProblem(state, node) : message || `it is ${phase}`
-    if (problem !== undefined)
+    if (problem !== undefined) {
       refuseVolume(
         volume,
         `has the last copy of snapshot "${name}" on ${node}, which cannot be transferred: ${problem}`,
         `fix that, or give up the snapshot: keelson snapshot delete ${name}`,
       )
+    }
   }
+
   return snapshots
 }
 
@@ -75,10 +77,12 @@ export function withTransfer(
 ): ReplicaMove {
   const snapshots = lastCopies.filter((snapshot) => !copyOn(snapshot, target.node))
   if (snapshots.length === 0 && !move.offline) return move
+
   const peer = (node: string): TransferPeer => {
     const { meta, status } = findNode(state, node)
     return { node, uid: meta.uid, address: status.transferAddress ?? '' }
   }
+
   const transfer: DesiredTransfer = {
     id: move.operation,
     source: peer(move.fromNode),
@@ -89,12 +93,14 @@ export function withTransfer(
     ...(move.offline && { volumeUid: contentUidOf(volume) }),
   }
   // Two agents with loopback addresses can share a host.
-  if (isLocalOnlyAddress(transfer.source.address) && !isLocalOnlyAddress(transfer.target.address))
+  if (isLocalOnlyAddress(transfer.source.address) && !isLocalOnlyAddress(transfer.target.address)) {
     refuseVolume(
       volume,
       `cannot be copied: ${target.node} cannot reach ${move.fromNode} at ${transfer.source.address}`,
       `fix: start the agent on ${move.fromNode} with --replication-address`,
     )
+  }
+
   return { ...move, transfer, transferPool: target.pool }
 }
 
@@ -123,6 +129,7 @@ export function withTransferReport(
 ): readonly [Volume, ObservedReplica] {
   const { move } = volume.status
   if (!isMovingOffline(volume) || move?.toNode !== node) return [volume, item]
+
   const { copiedBytes = move.copiedBytes, receivedTransfer } = item
   const checked: ObservedReplica = {
     ...item,
@@ -146,6 +153,7 @@ interface TransferItem {
 function itemsOf(state: StateView, { meta, spec, status }: Volume): readonly TransferItem[] {
   const { copiedBytes = 0, offline, transfer } = status.move ?? {}
   if (!transfer) return []
+
   const isOnTarget = ({ node }: PoolLocation) => node === transfer.target.node
   const items = transfer.snapshotUids.map((uid, index): TransferItem => {
     const snapshot = state.snapshots.get(state.nodeIndex.snapshotByUid(uid) ?? '')
@@ -160,8 +168,9 @@ function itemsOf(state: StateView, { meta, spec, status }: Volume): readonly Tra
       message: isLost ? 'the snapshot was lost' : (copy?.message ?? ''),
     }
   })
+
   const replica = status.replicas.find(isOnTarget)
-  if (offline && replica)
+  if (offline && replica) {
     items.push({
       subject: `volume ${meta.name}`,
       sizeBytes: spec.sizeBytes,
@@ -170,6 +179,8 @@ function itemsOf(state: StateView, { meta, spec, status }: Volume): readonly Tra
       hasFailed: replica.phase === 'Failed',
       message: replica.message,
     })
+  }
+
   return items
 }
 
@@ -185,12 +196,15 @@ export function isTransferred(state: StateView, volume: Volume): boolean {
 export function transferFailure(draft: Draft, volume: Volume): string | undefined {
   const { transfer, transferPool = '' } = volume.status.move ?? {}
   if (!transfer) return undefined
+
   const { source, target } = transfer
   const away = [source, target].find(({ node }) => offlineMs(draft, node) >= TRANSFER_TIMEOUT_MS)
   if (away) return `node ${away.node} is offline; move the volume again when it is back`
+
   const pool = poolId(target.node, transferPool)
   const { phase = 'Deleting' } = draft.state.pools.get(pool)?.status ?? {}
   if (phase === 'Deleting' || phase === 'Failed') return `pool ${pool} is ${phase}`
+
   const failed = itemsOf(draft.state, volume).find(({ hasFailed }) => hasFailed)
   return failed && `cannot transfer ${failed.subject} to ${target.node}: ${failed.message}`
 }
@@ -203,6 +217,7 @@ export function transferProgress(
   const items = itemsOf(state, volume)
   const current = items.find(({ isVerified }) => !isVerified)
   if (!current) return undefined
+
   const bytes = (some: readonly TransferItem[]) => some.reduce((sum, one) => sum + one.sizeBytes, 0)
   const done = items.filter(({ isVerified }) => isVerified)
   const percent = Math.floor((100 * (bytes(done) + current.copiedBytes)) / bytes(items))

@@ -35,6 +35,7 @@ export function connectedPeerOf(
     other.phase !== 'Deleting' &&
     isOnline(state, other.node) &&
     isConnected(other, node)
+
   return status.replicas.find(sees)?.node
 }
 

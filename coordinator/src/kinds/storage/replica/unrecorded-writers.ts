@@ -40,6 +40,7 @@ export function withoutUnrecordedWriter(volume: Volume, node?: string): Volume {
   const conditions = volume.status.conditions.filter(({ type }) =>
     node ? type !== UNRECORDED_WRITER + node : !type.startsWith(UNRECORDED_WRITER),
   )
+
   return withStatus(volume, { conditions })
 }
 
@@ -59,8 +60,9 @@ export function requireKnownWriters(state: StateView, volume: Volume, node: stri
   if (needsQuorum(state, volume) && !hasVoterWithoutDisk(volume)) return
 
   for (const { node: other } of volume.status.replicas.filter(mayHaveDisk)) {
-    if (!state.table('node').get(other)?.awaitsReport || isConfirmedOff(state, volume, other))
+    if (!state.table('node').get(other)?.awaitsReport || isConfirmedOff(state, volume, other)) {
       continue
+    }
 
     refuseVolumeInUse(
       volume,

@@ -36,17 +36,26 @@ export function decideVerifyVolume(
   const draft = createDraft(state, stamp)
   const running = state.runningOperation('VolumeVerify', `volume/${name}`)
   if (running) return draft.decision({ name, operation: running.meta.name })
+
   requireAvailable(state, volume, 'verify', 'cannot be verified')
   requireInitialized(volume, 'cannot be verified')
+
   const copies = dataReplicas(volume)
   if (copies.length < 2) refuseVolume(volume, 'has one replica: there is nothing to compare')
-  for (const { message, node, phase } of copies)
-    if (phase !== 'Ready')
+
+  for (const { message, node, phase } of copies) {
+    if (phase !== 'Ready') {
       refuseVolume(volume, `cannot be verified: ${node} is ${phase}${message && `, ${message}`}`)
+    }
+  }
+
   refuseWhileOutOfSync(state, volume)
+
   const parted = disconnectedReplicaPair(volume)
-  if (parted)
+  if (parted) {
     refuseVolume(volume, `cannot be verified: ${parted[0]} is not connected to ${parted[1]}`)
+  }
+
   const words = `comparing ${copies.length} × ${formatSize(volume.spec.sizeBytes)}`
   const operation = startOperation(draft, 'VolumeVerify', `volume/${name}`, words)
   const verification = { operation, startedAt: stamp.now, outOfSyncBytes: 0, comparedNodes: [] }
@@ -81,8 +90,10 @@ export const volumeVerify: OperationType<Volume, 'Comparing'> = {
       })),
   onNodeLost: {
     Comparing(draft, volume, { message, node }) {
-      if (dataReplicas(volume).every((one) => one.node !== node))
+      if (dataReplicas(volume).every((one) => one.node !== node)) {
         return { action: 'continue', record: volume }
+      }
+
       return {
         action: 'fail',
         record: stopVerify(draft, volume),
@@ -102,6 +113,7 @@ function stopVerify(draft: Draft, volume: Volume): Volume {
 function failIfReplicasChanged(draft: Draft, volume: Volume): StepResult<Volume> {
   const hasChanged =
     dataReplicas(volume).length < 2 || findConflict(draft.state, volumeSubject(volume), 'heal')
+
   return hasChanged
     ? [stopVerify(draft, volume), 'the replicas changed before all were compared']
     : undefined
@@ -111,8 +123,10 @@ function failIfReplicasChanged(draft: Draft, volume: Volume): StepResult<Volume>
 export function withVerifyResult(volume: Volume, node: string, item: ObservedReplica): Volume {
   const { verification } = volume.status
   if (!verification || verification.finishedAt !== undefined) return volume
+
   const { comparedNodes, operation } = verification
   if (item.verifiedToken !== operation || comparedNodes.includes(node)) return volume
+
   const copies = dataReplicas(volume).map((one) => one.node)
   const peers = item.replication?.peers.filter((peer) => copies.includes(peer.node)) ?? []
   const found = peers.map((peer) => peer.outOfSyncBytes)
@@ -124,12 +138,15 @@ export function withVerifyResult(volume: Volume, node: string, item: ObservedRep
 function allCompared(draft: Draft, volume: Volume): StepResult<Volume> {
   const { verification } = volume.status
   const copies = dataReplicas(volume)
-  if (!verification || !copies.every(({ node }) => verification.comparedNodes.includes(node)))
+  if (!verification || !copies.every(({ node }) => verification.comparedNodes.includes(node))) {
     return undefined
+  }
+
   for (const { node } of copies) draft.touchNode(node)
   const { outOfSyncBytes } = verification
   const words =
     outOfSyncBytes === 0 ? 'all replicas are identical' : `${formatSize(outOfSyncBytes)} differ`
+
   const finished = { ...verification, finishedAt: draft.stamp.now }
   return [withStatus(volume, { verification: finished }), words]
 }

@@ -62,6 +62,7 @@ export function requireAvailable(
   problem: string,
 ): void {
   if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', volume.meta.name)
+
   requireNoConflict(state, volumeSubject(volume), intent, problem)
 }
 
@@ -89,7 +90,10 @@ export function withStatus(
 ): Volume {
   const all: Record<string, unknown> = { ...volume.status, ...changes }
   const status: Record<string, unknown> = {}
-  for (const field in all) if (all[field] !== undefined) status[field] = all[field]
+  for (const field in all) {
+    if (all[field] !== undefined) status[field] = all[field]
+  }
+
   return { ...volume, status: status as unknown as VolumeStatus }
 }
 
@@ -107,6 +111,7 @@ export function withReplicasDeleting(
   const replicas = volume.status.replicas.map((one) =>
     isMeant(one) ? { ...one, phase: 'Deleting' as const } : one,
   )
+
   return withStatus(volume, { replicas })
 }
 
@@ -115,6 +120,7 @@ export function withActualSize(volume: Volume): Volume {
   const sizes = countedReplicas(volume)
     .filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
     .map((replica) => replica.sizeBytes)
+
   const actualSizeBytes = Math.min(...sizes)
   const isNews = sizes.length > 0 && actualSizeBytes !== volume.status.actualSizeBytes
   return isNews ? withStatus(volume, { actualSizeBytes }) : volume
@@ -123,6 +129,7 @@ export function withActualSize(volume: Volume): Volume {
 /** Increments the desired state generation of all nodes of the volume. */
 export function touchNodes(draft: Draft, { status }: Volume): void {
   for (const { node } of status.replicas) draft.touchNode(node)
+
   // The source of a transfer may have snapshots only.
   const source = status.move?.transfer?.source.node
   if (source !== undefined && draft.state.nodes.has(source)) draft.touchNode(source)
@@ -136,7 +143,9 @@ export function putVolume(draft: Draft, given: Volume): void {
   const wanted = pruneFormerPeers(settleHandover(draft, given))
   const { name } = wanted.meta
   if (!draft.state.volumes.has(name)) checkNewVolumeName(name)
+
   const { attachments = [], conditions, discardingNode, replicas } = wanted.status
+
   // Who has no replica any more, or drops it, has no changes to give up.
   const loser = replicas.find((one) => one.node === discardingNode && one.phase !== 'Deleting')
   const volume = applySafetyRule(draft.state, withStatus(wanted, { discardingNode: loser?.node }))
@@ -144,11 +153,14 @@ export function putVolume(draft: Draft, given: Volume): void {
 
   const phase = phaseOfVolume(volume)
   const left = conditions.filter(({ type }) => {
-    if (type.startsWith(DETACHING_FROM))
+    if (type.startsWith(DETACHING_FROM)) {
       return attachments.some(({ node }) => type === DETACHING_FROM + node)
+    }
+
     // What stood in the way of healing is past once all is well.
     return type !== HEALED || phase !== 'Ready'
   })
+
   draft.put('volume', name, withStatus(volume, { phase, conditions: left }))
 }
 
@@ -176,6 +188,7 @@ export function completeVolumeSpec(state: StateView, spec: VolumeSpec): VolumeSp
   const { storageClass: name } = spec
   const ofClass =
     name === '' ? undefined : requireFound(state.classes.get(name), 'class', name).spec
+
   return {
     ...spec,
     replicas: spec.replicas || ofClass?.replicas || 1,
@@ -185,9 +198,12 @@ export function completeVolumeSpec(state: StateView, spec: VolumeSpec): VolumeSp
 
 /** A name that exists nowhere is a mistake, not a shortage: NOT_FOUND before placing. */
 export function checkVolumeNames(state: StateView, spec: VolumeSpec): void {
-  for (const node of [...spec.nodes, ...(spec.rules?.nodes ?? [])])
+  for (const node of [...spec.nodes, ...(spec.rules?.nodes ?? [])]) {
     requireFound(state.nodes.get(node), 'node', node)
+  }
+
   if (spec.pool === '') return
+
   const known = state.nodeIndex.candidates().some(({ pool }) => pool.meta.name === spec.pool)
   if (!known) throw new KeelsonError('NOT_FOUND', `pool "${spec.pool}" does not exist on any node`)
 }

@@ -14,16 +14,20 @@ export function replicaWaits(state: StateView, volume: Volume): readonly Wait[] 
   const members = volume.status.replicas.filter(
     ({ phase, role }) => phase !== 'Deleting' && role !== 'Diskless',
   )
+
   const parked = parkedNode(state, volume)
+
   // New replicas are last in the list, and the likeliest cause of a wait.
   const waits = members.toReversed().flatMap((replica): Wait | [] => {
     const { node, phase, sizeBytes } = replica
     if (!isOnline(state, node)) return { reason: `node ${node}`, node }
     if (node === parked) return []
     if (phase !== 'Ready') return syncWait(volume, replica)
+
     const isSmall = isDiskful(replica) && sizeBytes < volume.spec.sizeBytes
     return isSmall ? { reason: `the replica on ${node} to grow`, node } : []
   })
+
   const parted = parked === undefined && disconnectedReplicaPair(volume)
   return parted
     ? [...waits, { reason: `${parted[0]} to connect to ${parted[1]}`, node: parted[0] }]
@@ -35,14 +39,19 @@ export function syncWait({ meta, spec, status }: Volume, replica: Replica): Wait
   const { message, node, phase } = replica
   if (phase === 'Failed') return { reason: `the failed replica on ${node}: ${message}`, node }
   if (!isDiskful(replica)) return { reason: `the tie-breaker on ${node} to connect`, node }
-  if (status.resyncPaused)
+
+  if (status.resyncPaused) {
     return {
       reason: `the paused resync to ${node}`,
       node,
       remedy: `keelson volume resync ${meta.name} --resume`,
     }
-  if (status.resyncWaitingNodes?.includes(node))
+  }
+
+  if (status.resyncWaitingNodes?.includes(node)) {
     return { reason: `a free resync slot for ${node}`, node, expectedMs: Number.POSITIVE_INFINITY }
+  }
+
   // Moves report each percent. Other copies may report nothing until they end.
   const silentBytes = status.move && !status.move.transfer ? spec.sizeBytes / 100 : spec.sizeBytes
   return { reason: `the replica on ${node} to sync`, node, expectedMs: copyTimeMs(silentBytes) }

@@ -12,7 +12,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const replication = defineKind({
   decisions: {
     UpdateReplicationSettings: decideUpdateReplicationSettings,

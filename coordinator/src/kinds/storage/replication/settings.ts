@@ -46,6 +46,7 @@ export function replicationField<K extends keyof ReplicationSettings>(
 function writeFields(draft: Draft, fields: Partial<ReplicationSettings>): void {
   const before = draft.get('settings', REPLICATION_SETTINGS) ?? DEFAULT_REPLICATION_SETTINGS
   if (describeDifferences<Partial<ReplicationSettings>>(before, fields).length === 0) return
+
   draft.put('settings', REPLICATION_SETTINGS, { ...before, ...fields })
   const changes = Object.entries(fields).map(([name, value]) => `${name} ${value}`)
   draft.event('Normal', 'SettingsChanged', `settings/${REPLICATION_SETTINGS}`, changes.join(', '))

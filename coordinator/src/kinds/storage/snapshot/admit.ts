@@ -65,13 +65,17 @@ function checkSnapshotName(name: string): void {
 /** The volumes; INVALID_ARGUMENT unless each can have a snapshot named after group and volume. */
 function checkGroup(name: string, volumes: readonly string[]): readonly string[] {
   checkName('group', name)
-  if (volumes.length < 2 || volumes.length > MAXIMUM_GROUP)
+
+  if (volumes.length < 2 || volumes.length > MAXIMUM_GROUP) {
     refuseInvalid(
       `volumes: a snapshot group needs 2 to ${MAXIMUM_GROUP} volumes, got ${volumes.length}`,
     )
+  }
+
   for (const [index, volume] of volumes.entries()) {
     checkSnapshotName(`${name}-${localName(volume)}`)
     if (volumes.indexOf(volume) !== index) refuseInvalid(`volumes: "${volume}" is named twice`)
   }
+
   return volumes
 }

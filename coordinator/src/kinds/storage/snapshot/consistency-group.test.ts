@@ -19,7 +19,9 @@ describe('writes are held back', () => {
   beforeEach(() => {
     world = createPopulatedWorld()
     world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec: { ...SPEC, nodes: [] } })
+
     const { replicas } = world.state.volumes.get('data')!.status
+
     ;[user, other] = replicas.map(({ node }) => node) as [string, string]
     for (const node of [user, other]) report(node)
     const volume = world.state.volumes.get('data')!
@@ -31,8 +33,10 @@ describe('writes are held back', () => {
 
   function report(node: string, observed = convergedReport(world.state, node)): void {
     world.run('RecordObserved', node, { node, observed })
-    for (const name of operationsDueAfterReport(world.state, observed))
+
+    for (const name of operationsDueAfterReport(world.state, observed)) {
       world.run('AdvanceOperation', name, { name })
+    }
   }
 
   function reportHold(node: string, phase: ItemPhase, heldMs = 0): void {
@@ -46,10 +50,12 @@ describe('writes are held back', () => {
 
   const stage = () => world.state.snapshots.get('s1')?.status.moment?.stage
   const phase = () => world.state.snapshots.get('s1')?.status.phase
+
   const wanted = (node: string) => {
     const { holds = [], snapshots } = deriveDesiredState(world.state, node)
     return [...holds.map(({ intent }) => `hold ${intent}`), ...snapshots.map(({ name }) => name)]
   }
+
   const said = () => [...world.state.operations.values()].at(-1)!
 
   it('before any host takes its snapshot, and until the last one has', () => {
@@ -131,6 +137,7 @@ describe('writes are held back', () => {
     const value = { ...volume, status: { ...volume.status, replicas } }
     world.state.apply([{ kind: 'volume', id: 'data', value }], world.state.revision + 1)
     advance()
+
     const moment = () => world.state.snapshots.get('s1')!.status.moment!
     const hold = { uid: moment().uid, phase: 'Absent', message: '', heldMs: 43, confirmed } as const
     report(user, reportOf({ holds: [hold] }))

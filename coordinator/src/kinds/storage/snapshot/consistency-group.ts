@@ -80,15 +80,18 @@ interface Taking {
 function openMoment(draft: Draft, snapshot: Snapshot | undefined): Taking | undefined {
   const moment = snapshot?.status.moment
   if (!snapshot || !moment || !isConsistencyGroupOpen(snapshot)) return undefined
+
   const snapshots = moment.snapshots.map((name) => {
     const member = draft.get('snapshot', name)
     assert(member, `snapshot ${name} of an open moment`)
     return member
   })
+
   const holders = snapshots.flatMap(({ spec }) => {
     const volume = draft.get('volume', spec.volume)
     return volume ? suspendingNodes(volume, moment) : []
   })
+
   return { moment, snapshots, holders: [...new Set(holders)] }
 }
 
@@ -97,14 +100,21 @@ export function recordIoSuspension(draft: Draft, node: string, item: ObservedHol
   const first = draft.state.nodeIndex.snapshotByUid(item.uid)
   const taking = openMoment(draft, first === undefined ? undefined : draft.get('snapshot', first))
   if (!taking?.holders.includes(node)) return
+
   const { confirmedNodes = [], heldMs, stage } = taking.moment
   const held = heldMs[node] !== undefined
   if (item.phase === 'Failed') return giveUpMoment(draft, taking, `${node}: ${item.message}`)
-  if (item.phase === 'Ready' && stage === 'Holding' && !held)
+
+  if (item.phase === 'Ready' && stage === 'Holding' && !held) {
     return putMoment(draft, taking, { heldMs: { ...heldMs, [node]: 0 } })
+  }
+
   if (item.phase !== 'Absent' || heldMs[node] !== 0) return
-  if (stage !== 'Releasing')
+
+  if (stage !== 'Releasing') {
     return giveUpMoment(draft, taking, `${node} resumed writes before the snapshot was complete`)
+  }
+
   const confirmed = item.confirmed && { confirmedNodes: [...confirmedNodes, node] }
   putMoment(draft, taking, {
     heldMs: { ...heldMs, [node]: Math.max(1, item.heldMs) },
@@ -152,21 +162,24 @@ function membersOf(state: StateView, snapshot: Snapshot): readonly Snapshot[] {
 function claimsOf(state: StateView, snapshot: Snapshot): readonly Claim[] {
   const volume = state.volumes.get(snapshot.spec.volume)
   if (!volume || snapshot.status.phase === 'Deleting') return []
+
   const claim = volumeClaim(
     volume,
     'snapshotting',
     `snapshot "${snapshot.meta.name}" of the volume is being taken`,
   )
+
   // A guest needs no attachment for an unreplicated disk, and could write between two snapshots.
   const isExposed =
     isConsistencyGroupOpen(snapshot) && volume.status.replicas[0]?.drbdNodeId === undefined
+
   return isExposed ? [claim, { ...claim, activity: 'excluding-guests' }] : [claim]
 }
 
 function waitingFor(state: StateView, snapshot: Snapshot): readonly Wait[] {
   const { moment, sizeBytes } = snapshot.status
   const members = membersOf(state, snapshot)
-  if (!moment || moment.stage === 'Taking')
+  if (!moment || moment.stage === 'Taking') {
     return replicasOf(members)
       .filter(({ phase }) => phase !== 'Ready')
       .map(({ node }) => ({
@@ -174,6 +187,8 @@ function waitingFor(state: StateView, snapshot: Snapshot): readonly Wait[] {
         node,
         expectedMs: copyTimeMs(sizeBytes / 100),
       }))
+  }
+
   const verb = moment.stage === 'Holding' ? 'suspend' : 'resume'
   return members
     .flatMap(({ spec }) => suspendingNodes(state.volumes.get(spec.volume)!, moment))
@@ -196,6 +211,7 @@ function isSpoilt(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const judge = taking?.holders.length ? whyNotOneMoment : whyNotWaiting
   const why = taking && judge(draft, taking)
   if (!taking || why === undefined) return undefined
+
   dropMoment(draft, taking)
   return [snapshot, why]
 }
@@ -203,6 +219,7 @@ function isSpoilt(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
 function allHold(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const taking = openMoment(draft, snapshot)
   if (!taking?.holders.every((node) => taking.moment.heldMs[node] !== undefined)) return undefined
+
   putMoment(draft, taking, { stage: 'Taking' })
   for (const { node } of replicasOf(taking.snapshots)) draft.touchNode(node)
   return [snapshot]
@@ -211,6 +228,7 @@ function allHold(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
 function allTaken(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const taking = openMoment(draft, snapshot)
   if (!taking?.holders.length || !areReady(taking.snapshots)) return undefined
+
   putMoment(draft, taking, { stage: 'Releasing' })
   for (const node of taking.holders) draft.touchNode(node)
   return [snapshot]
@@ -223,11 +241,13 @@ function isOver(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const waitedMs = (node: string) => moment?.heldMs[node] ?? 0
   if (!areReady(snapshots) || !holders.every((node) => waitedMs(node) > 0)) return undefined
   if (taking) putMoment(draft, taking, { stage: 'Taken', replicasEqual: areEqual(draft, taking) })
+
   for (const node of holders) draft.touchNode(node)
   const methods = new Set(replicasOf(snapshots).map(({ method }) => method ?? 'unknown'))
   const waited = holders.map(
     (node) => `; writes were suspended for ${waitedMs(node)} ms on ${node}`,
   )
+
   return [snapshot, `taken (${[...methods].join(', ')})${waited.join('')}`]
 }
 
@@ -267,6 +287,7 @@ function whyNotOneMoment(draft: Draft, taking: Taking): string | undefined {
   const { holders, moment, snapshots } = taking
   const lostHolder = holders.find((node) => !moment.heldMs[node] && !isOnline(draft.state, node))
   if (lostHolder !== undefined) return `cannot suspend writes on ${lostHolder}: the node is offline`
+
   for (const { spec, status } of snapshots) {
     const volume = draft.get('volume', spec.volume)
     // Replicas without a copy of the snapshot do not matter, unless they are written.
@@ -275,16 +296,21 @@ function whyNotOneMoment(draft: Draft, taking: Taking): string | undefined {
       volume &&
       disconnectedReplicaPair(volume) &&
       (second ? disconnectedReplicaPair(volume) : disconnectedFromWriter(volume, first!.node))
-    if (parted && !mayDisconnect(taking))
+    if (parted && !mayDisconnect(taking)) {
       return `${parted[0]} lost its connection to ${parted[1]}: the replicas of ${spec.volume} may differ`
+    }
   }
+
   const open = replicasOf(snapshots).filter(({ phase }) => phase !== 'Ready')
   const failed = open.find(({ phase }) => phase === 'Failed')
   if (failed) return `${failed.node}: ${failed.message}`
+
   const lost = open.find(({ node }) => !isOnline(draft.state, node))
   if (lost) return `cannot take the snapshot on ${lost.node}: the node is offline`
+
   const begunAt = snapshots[0]!.meta.createdAt
   if (draft.stamp.now - begunAt <= MOMENT_TIMEOUT_MS) return undefined
+
   const slow = holders.find((node) => moment.heldMs[node] === undefined) ?? open[0]?.node
   return `${slow ?? holders.join(', ')} has not answered within ${MOMENT_TIMEOUT_MS / 1000} s`
 }
@@ -292,6 +318,7 @@ function whyNotOneMoment(draft: Draft, taking: Taking): string | undefined {
 /** Without writers a node may retry a failed snapshot, but the volumes are blocked meanwhile. */
 function whyNotWaiting({ stamp }: Draft, { snapshots }: Taking): string | undefined {
   if (stamp.now - snapshots[0]!.meta.createdAt <= QUIET_TIMEOUT_MS) return undefined
+
   const failed = replicasOf(snapshots).find(({ phase }) => phase === 'Failed')
   return failed && `${failed.node}: ${failed.message}`
 }
@@ -302,14 +329,16 @@ function putMoment(
   change: Partial<SnapshotMoment>,
 ): void {
   const next = { ...moment, ...change }
-  for (const snapshot of snapshots)
+  for (const snapshot of snapshots) {
     putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, moment: next } })
+  }
 }
 
 function giveUpMoment(draft: Draft, taking: Taking, why: string): void {
   const subject = `snapshot/${taking.moment.snapshots[0]}`
   const operation = draft.state.runningOperation('SnapshotCreate', subject)
   if (operation) endOperation(draft, operation, 'Failed', why)
+
   dropMoment(draft, taking)
 }
 
@@ -325,6 +354,7 @@ export function abortSnapshot(draft: Draft, snapshot: Snapshot, why: string): vo
   dropSnapshots(draft, snapshot)
   const taking = runningOperation(draft, 'SnapshotCreate', `snapshot/${snapshot.meta.name}`)
   if (!taking) return
+
   const ended = finishOperation(taking, 'Cancelled', why, draft.stamp.now)
   draft.put('operation', taking.meta.name, ended)
 }
@@ -332,14 +362,17 @@ export function abortSnapshot(draft: Draft, snapshot: Snapshot, why: string): vo
 /** Everything goes, and writes go on. */
 function dropMoment(draft: Draft, { holders, moment, snapshots }: Taking): void {
   const status = { moment: { ...moment, stage: 'Releasing' as const } }
-  for (const snapshot of snapshots)
+  for (const snapshot of snapshots) {
     markSnapshotDeleting(draft, { ...snapshot, status: { ...snapshot.status, ...status } })
+  }
+
   for (const node of holders) draft.touchNode(node)
 }
 
 /** Updates the desired state of the nodes that suspended I/O for an aborted snapshot. */
 export function touchSuspendingNodes(draft: Draft, { spec, status }: Snapshot): void {
   if (!status.moment || status.moment.stage === 'Taken') return
+
   const volume = draft.get('volume', spec.volume)
   for (const node of volume ? suspendingNodes(volume, status.moment) : []) draft.touchNode(node)
 }

@@ -18,9 +18,11 @@ export function provesReplicasIdentical(
 ): boolean {
   const { attachments = [] } = volume.status
   if (!attachments.every(({ node }) => moment.confirmedNodes?.includes(node))) return false
+
   // With protocols A and B a write completes before it is on the peers' disks.
   const { protocol = 'C' } = state.classes.get(volume.spec.storageClass)?.spec.replication ?? {}
   if (protocol !== 'C') return false
+
   const copies = dataReplicas(volume)
   return copies.every((one) =>
     copies.every(

@@ -31,7 +31,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const snapshot = defineKind({
   resource: snapshots,
   tenancy,

@@ -10,6 +10,7 @@ export function putSnapshot(draft: Draft, snapshot: Snapshot): void {
   const after = { ...snapshot, status: { ...snapshot.status, phase } }
   const hasChanged = before?.status.phase !== phase || wasCompleted(before) !== wasCompleted(after)
   if (isHidden(name) && hasChanged) touchCopy(draft, name)
+
   draft.put('snapshot', name, after)
 }
 
@@ -17,9 +18,11 @@ export function putSnapshot(draft: Draft, snapshot: Snapshot): void {
 function touchCopy(draft: Draft, source: string): void {
   for (const { kind, phase, subject } of draft.state.operations.values()) {
     if (kind !== 'VolumeClone' || phase !== 'Running') continue
+
     const volume = draft.get('volume', subject.slice(subject.indexOf('/') + 1))
-    if (volume?.spec.sourceSnapshot === source)
+    if (volume?.spec.sourceSnapshot === source) {
       for (const { node } of volume.status.replicas) draft.touchNode(node)
+    }
   }
 }
 
@@ -29,6 +32,7 @@ export function markSnapshotDeleting(draft: Draft, snapshot: Snapshot): void {
     ...replica,
     phase: 'Deleting' as const,
   }))
+
   putSnapshot(draft, {
     ...snapshot,
     meta: { ...snapshot.meta, deletionRequestedAt: draft.stamp.now },

@@ -24,32 +24,44 @@ export function recordSnapshot(draft: Draft, node: string, item: ObservedSnapsho
   const snapshot = name === undefined ? undefined : draft.get('snapshot', name)
   const replica = snapshot?.status.replicas.find((candidate) => candidate.node === node)
   if (name === undefined || !snapshot || !replica) return
+
   const others = snapshot.status.replicas.filter((other) => other !== replica)
   const volume = draft.get('volume', snapshot.spec.volume)
   if (isUnwantedCopy(volume, replica)) {
     if (item.phase !== 'Absent') return
+
     draft.touchNode(node)
-    if (others.length > 0)
+
+    if (others.length > 0) {
       return putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas: others } })
+    }
+
     // After a restore, a clone can be found complete while its snapshot is still being taken.
     const taking = runningOperation(draft, 'SnapshotCreate', `snapshot/${name}`)
     if (taking) endOperation(draft, taking, 'Failed', 'the snapshot was deleted')
+
     draft.remove('snapshot', name)
     touchSuspendingNodes(draft, snapshot)
     draft.event('Normal', 'SnapshotDeleted', `snapshot/${name}`, 'removed from all nodes')
     return
   }
+
   const next = snapshotWithReport(replica, item)
   if (sameData(next, replica)) return
+
   const replicas = snapshot.status.replicas.map((other) => (other === replica ? next : other))
+
   // LVM and ZFS round devices up, and a transfer to another kind of pool keeps that tail.
   const receivedBytes = replica.transferOperation === undefined ? 0 : item.sizeBytes
   const sizeBytes = Math.max(snapshot.status.sizeBytes, receivedBytes)
   putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas, sizeBytes } })
   if (wasTaken(next) && !wasTaken(replica)) draft.touchNode(node)
+
   followSnapshot(draft, draft.get('snapshot', name)!)
-  if (next.phase === 'Failed' && replica.phase !== 'Failed' && !replica.transferOperation)
+
+  if (next.phase === 'Failed' && replica.phase !== 'Failed' && !replica.transferOperation) {
     draft.event('Warning', 'SnapshotFailed', `snapshot/${name}`, `on ${node}: ${item.message}`)
+  }
 }
 
 function snapshotWithReport(replica: SnapshotReplica, item: ObservedSnapshot): SnapshotReplica {
@@ -68,11 +80,13 @@ function followSnapshot(draft: Draft, snapshot: Snapshot): void {
   const { moment, replicas, sizeBytes } = snapshot.status
   const operation = runningOperation(draft, 'SnapshotCreate', `snapshot/${snapshot.meta.name}`)
   if (!operation) return
+
   if (replicas.every(({ phase }) => phase === 'Ready')) {
     // A single report cannot establish point-in-time consistency.
     if (!moment) takeStep(draft, snapshotCreate, operation, snapshot)
     return
   }
+
   const copied = Math.min(...replicas.map((r) => (r.phase === 'Ready' ? sizeBytes : r.copiedBytes)))
   const progressPercent = sizeBytes === 0 ? 0 : Math.floor((copied * 100) / sizeBytes)
   const failed = replicas.find((replica) => replica.phase === 'Failed')

@@ -74,13 +74,18 @@ export function decideRollbackSnapshot(
   const subject = `volume/${volume.meta.name}`
   const retried = retriedRollback(state, subject, requestId, snapshot)
   if (retried) return draft.decision({ name: volume.meta.name, operation: retried })
+
   const { rollback } = volume.status
-  if (requestId === '' && rollback?.snapshot === name)
+  if (requestId === '' && rollback?.snapshot === name) {
     return draft.decision({ name: volume.meta.name, operation: rollback.operation })
+  }
+
   refuseRollback(state, volume, snapshot)
+
   const message = `rolling back to ${name}, taken ${new Date(snapshot.meta.createdAt).toISOString()}`
   const operation = startOperation(draft, 'VolumeRollback', subject, message)
   recordRequest(draft, operation, requestId, snapshot)
+
   const started = withStatus(volume, { rollback: { snapshot: name, operation } })
   putVolume(draft, startEmptying(draft, started))
   preemptOperations(draft, subject, 'rollback', `a rollback to snapshot "${name}"`)
@@ -127,14 +132,18 @@ function onLossWhileEmptying(
   { cause, node }: NodeLoss,
 ): Reaction<Volume> {
   if (cause === 'deleted') return { action: 'continue', record: volume }
-  if (whyNotRemovable(draft.state, volume, findReplica(volume, node)!))
+
+  if (whyNotRemovable(draft.state, volume, findReplica(volume, node)!)) {
     return { action: 'wait', wait: snapshotWait(draft.state, volume, node) }
+  }
+
   draft.event(
     'Warning',
     'ReplicaRemoved',
     volumeSubject(volume),
     `from ${node}, which is offline during a rollback`,
   )
+
   const next = leaveBehind(volume, (replica) => replica.node === node)
   return { action: 'continue', record: recreateIfEmptied(draft, next) }
 }
@@ -150,17 +159,23 @@ function onLossWhileMaking(
   const isDispensable = !isDiskful(lost) || lost.phase === 'Deleting' || others.some(hasSynced)
   if (cause === 'deleted') {
     if (isDispensable || !volume.status.initialized) return { action: 'continue', record: volume }
+
     if (otherSnapshotHolders(state, volume, node).length === 0) {
       touchNodes(draft, volume)
       return { action: 'fail', record: withStatus(volume, { rollback: undefined }), message }
     }
+
     return { action: 'continue', record: startEmptying(draft, volume) }
   }
-  if (isDispensable && !waitToRetire(state, volume, lost))
+
+  if (isDispensable && !waitToRetire(state, volume, lost)) {
     return { action: 'continue', record: retireReplica(draft, volume, lost) }
+  }
+
   const wait =
     waitForAgent(state, volume, node) ??
     (holdsLastSnapshot(state, volume, lost) && snapshotWait(state, volume, node))
+
   // The others may have been syncing from the lost node, so they start over from the snapshot.
   return wait
     ? { action: 'wait', wait }
@@ -186,6 +201,7 @@ function startEmptying(draft: Draft, volume: Volume): Volume {
     ({ node, phase, role }) =>
       phase === 'Deleting' && (role !== 'Diskless' || !isOnline(draft.state, node)),
   )
+
   return withReplicasDeleting(next, () => true)
 }
 
@@ -195,6 +211,7 @@ function leaveBehind(volume: Volume, isMeant: (replica: Replica) => boolean): Vo
   const replicas = volume.status.replicas.map((one) =>
     isMeant(one) ? { staleContentUid: leavingUid, ...one } : one,
   )
+
   return withStatus(volume, { replicas, rollback: { ...volume.status.rollback!, leavingUid } })
 }
 
@@ -215,27 +232,34 @@ export function refuseRollback(
       `cannot roll back volume "${meta.name}" to snapshot "${snapshot.meta.name}": ${problem}`,
       ...details,
     )
+
   requireAvailable(state, volume, 'rollback', 'cannot be rolled back')
   if (snapshot.status.phase !== 'Ready') refuse(`the snapshot is ${snapshot.status.phase}`)
+
   const user = nodeUsingVolume(state, volume)
   const released = stopping?.status.node || stopping?.status.lastNode
-  if (user !== undefined && user !== released)
+  if (user !== undefined && user !== released) {
     refuse(`it is in use on ${user}`, `detach it from ${user} first`)
+  }
+
   const vm = [...state.nodeIndex.vmsOf(meta.name)]
     .filter((name) => name !== stopping?.meta.name)
     .sort()
     .map((name) => state.virtualMachines.get(name)!)
     .find((one) => one.spec.runPolicy !== 'Halted' && !isAtRest(state, one))
   if (vm) refuse(`VM "${vm.meta.name}" uses it`, 'stop the VM first')
+
   const offline = status.replicas.find(
     ({ node, phase }) => phase !== 'Deleting' && !isOnline(state, node),
   )
   if (offline) refuse(`its replica on node ${offline.node} is offline`)
+
   const leaving = status.replicas.find(
     (one) => isDiskful(one) && one.phase === 'Deleting' && isOnline(state, one.node),
   )
   if (leaving) refuse(`its replica on ${leaving.node} is still being deleted`, 'try again then')
   if (dataReplicas(volume).some((replica) => hasSnapshotCopy(snapshot, replica))) return
+
   const holder = snapshotCopies(snapshot)[0]?.node
   refuse(
     `the snapshot is on ${holder}, but not in the pool of any replica`,
@@ -250,6 +274,7 @@ export function nodeUsingVolume(state: StateView, { status }: Volume): string | 
     ({ node, phase, replication }) =>
       replication?.role === 'Primary' && (phase !== 'Deleting' || isOnline(state, node)),
   )
+
   return status.attachments?.[0]?.node ?? primary?.node
 }
 
@@ -262,6 +287,7 @@ export function recordReplicaCleared(draft: Draft, volume: Volume, node: string)
     if (one.node !== node) return one
     return one.role === 'Diskless' ? [] : blankReplica(one)
   })
+
   const next = withStatus(volume, { replicas })
   draft.touchNode(node)
   putVolume(draft, recreateIfEmptied(draft, next))
@@ -271,20 +297,25 @@ export function recordReplicaCleared(draft: Draft, volume: Volume, node: string)
 export function recreateIfEmptied(draft: Draft, volume: Volume): Volume {
   const { replicas: all, rollback } = volume.status
   if (all.some(isEmptying)) return volume
+
   const { operation: name = '', snapshot = '' } = rollback ?? {}
+
   // A rollback that starts over needs another UID each time.
   const contentUid = derivedUid(
     startUidOf(requireFound(draft.get('operation', name), 'operation', name)),
     contentUidOf(volume),
   )
+
   const emptied = all.filter(({ phase }) => phase !== 'Deleting')
   const leftBehind = all.filter(({ phase }) => phase === 'Deleting')
   const replicas = [
     ...withSnapshotHoldersFirst(emptied, draft.get('snapshot', snapshot)),
     ...leftBehind,
   ]
+
   const reset = { initialized: undefined, verification: undefined, discardingNode: undefined }
   touchNodes(draft, volume)
+
   const recreated = withStatus(volume, { ...reset, contentUid, replicas })
   return withMarkAfterRollback(recreated, draft.get('snapshot', snapshot))
 }
@@ -310,7 +341,9 @@ function blankReplica({ drbdMinor, drbdNodeId, drbdPort, node, pool, role }: Rep
 function finishWhenRecreated(draft: Draft, volume: Volume): StepResult<Volume> {
   const copies = dataReplicas(volume)
   if (copies.length === 0 || !copies.every(({ phase }) => phase === 'Ready')) return undefined
+
   touchNodes(draft, volume)
+
   const { snapshot } = volume.status.rollback ?? {}
   const next = withStatus(withActualSize(volume), { rollback: undefined })
   return [next, `rolled back to ${snapshot}`]

@@ -43,8 +43,10 @@ export function decideCreateSnapshot(
   const volume = findVolume(state, command.volume)
   const draft = createDraft(state, stamp)
   const existing = state.snapshots.get(name)
-  if (isRepeatedCreate('snapshot', existing, { volume: command.volume }))
+  if (isRepeatedCreate('snapshot', existing, { volume: command.volume })) {
     return draft.decision({ name })
+  }
+
   const sources = snapshotSourceReplicas(state, volume)
   const wanted = { name, uid: stamp.uid, volume, sources }
   const operation = takeSnapshots(draft, [wanted], labels, sources.length > 1)
@@ -63,19 +65,26 @@ export function decideCreateSnapshotGroup(
   const there = wanted.filter(({ name, volume }) =>
     isRepeatedCreate('snapshot', state.snapshots.get(name), { volume: volume.meta.name }),
   )
+
   const snapshots = wanted.map((one) => one.name)
   if (there.length === wanted.length) return draft.decision({ name, snapshots })
-  if (there[0])
+
+  if (there[0]) {
     refuseConflictingSpec('snapshot', there[0].name, ['it is not part of this snapshot group'])
+  }
+
   const items = wanted.map(({ volume, ...one }, index) => {
-    if (volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId === undefined))
+    if (volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId === undefined)) {
       refuseVolume(
         volume,
         'is not replicated, so its writes cannot be suspended for a group snapshot',
         'snapshot it separately, or use a storage class that always replicates',
       )
+    }
+
     return { ...one, uid: uids[index]!, volume, sources: snapshotSourceReplicas(state, volume) }
   })
+
   return draft.decision({ name, snapshots, operation: takeSnapshots(draft, items, labels, true) })
 }
 
@@ -92,30 +101,38 @@ export function snapshotSourceReplicas(
 ): readonly Replica[] {
   requireAvailable(state, volume, 'snapshot', 'cannot have a snapshot taken')
   const sources = only ? [only] : dataReplicas(volume)
-  if (sources.some(({ phase }) => phase !== 'Ready'))
+  if (sources.some(({ phase }) => phase !== 'Ready')) {
     refuseVolume(volume, `is ${volume.status.phase}, a snapshot needs every replica Ready`)
+  }
+
   refuseWhileOutOfSync(state, volume)
+
   const parted = only ? disconnectedFromWriter(volume, only.node) : disconnectedReplicaPair(volume)
-  if (parted)
+  if (parted) {
     refuseVolume(
       volume,
       `may have diverging replicas: ${parted[0]} is not connected to ${parted[1]}`,
     )
+  }
+
   const leaving = volume.status.replicas.find(
     ({ node, replication }) =>
       replication?.role === 'Primary' && !writerNodes(volume).includes(node),
   )
-  if (leaving)
+  if (leaving) {
     refuseVolume(volume, `is still primary on ${leaving.node}, being detached`, 'try again')
+  }
+
   const { sizeBytes } = volume.spec
   const growth = `${formatSize(volume.status.actualSizeBytes)} to ${formatSize(sizeBytes)}`
-  if (volume.status.actualSizeBytes !== sizeBytes)
+  if (volume.status.actualSizeBytes !== sizeBytes) {
     refuseVolume(volume, `is growing from ${growth}; its replicas differ in size until then`)
+  }
+
   for (const replica of sources) requirePoolCapacity(state, replica, sizeBytes)
   return sources
 }
 
-/** A snapshot to take. */
 export interface SnapshotToTake {
   readonly name: string
   readonly uid: string
@@ -154,12 +171,16 @@ export function takeSnapshots(
   const { state, stamp } = draft
   const writers = shared ? items.flatMap(({ volume }) => writerNodes(volume)) : []
   if (pausedNode !== undefined) writers.push(pausedNode)
+
   const nodes = new Set([...writers, ...items.flatMap(({ sources }) => sources.map((s) => s.node))])
-  if (nodes.size > MAXIMUM_NODES)
+  if (nodes.size > MAXIMUM_NODES) {
     refuseInvalid(
       `the volumes are on ${nodes.size} nodes, but a snapshot group can span at most ${MAXIMUM_NODES}`,
     )
+  }
+
   if (writers.length > 0) requireHold(state, items)
+
   const first = items[0]!
   const moment: SnapshotMoment = {
     uid: first.uid,
@@ -168,6 +189,7 @@ export function takeSnapshots(
     heldMs: {},
     ...(pausedNode !== undefined && { pausedNode }),
   }
+
   for (const { name, sources, uid, volume } of items) {
     const { contentUid } = volume.status
     draft.put('snapshot', name, {
@@ -183,6 +205,7 @@ export function takeSnapshots(
       },
     })
   }
+
   for (const node of nodes) draft.touchNode(node)
   const what = items.map(({ volume }) => volume.meta.name).join(', ')
   const sizeBytes = items.reduce((sum, { volume }) => sum + volume.spec.sizeBytes, 0)
@@ -198,20 +221,25 @@ function requireHold(state: StateView, items: readonly SnapshotToTake[]): void {
   for (const { sources, volume } of items) {
     const { name } = volume.meta
     const writers = writerNodes(volume)
-    if (writers.length > 0)
+    if (writers.length > 0) {
       requireAvailable(state, volume, 'freeze', 'cannot have a snapshot taken')
+    }
+
     const lost = writers.find((node) => state.nodes.get(node)?.status.phase !== 'Online')
-    if (lost !== undefined)
+    if (lost !== undefined) {
       refuseVolume(volume, `is attached on ${lost}, which is offline: writes cannot be suspended`)
+    }
+
     const copying = sources.find(
       ({ node, pool }) => !state.pools.get(poolId(node, pool))?.status.reflink,
     )
-    if (copying)
+    if (copying) {
       refuseOccupied(
         `pool ${copying.node}/${copying.pool} takes snapshots as full copies, and writes to ` +
           `volume "${name}" cannot be suspended that long`,
         'detach the volume first',
       )
+    }
   }
 }
 
@@ -228,12 +256,15 @@ export function decideDeleteSnapshot(
   const snapshot = findSnapshot(state, name)
   const draft = createDraft(state, stamp)
   if (snapshot.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
+
   const { vmSnapshot } = snapshot.status
-  if (vmSnapshot !== undefined)
+  if (vmSnapshot !== undefined) {
     refuseOccupied(
       `snapshot "${name}" is part of VM snapshot "${vmSnapshot}"`,
       `keelson vm snapshot delete ${vmSnapshot}`,
     )
+  }
+
   refuseShared(snapshot)
   refuseWhileRead(state, snapshot)
   abortSnapshot(draft, snapshot, 'the snapshot was deleted')
@@ -251,6 +282,7 @@ export function refuseWhileRead(state: StateView, snapshot: Snapshot): void {
 function refuseShared(snapshot: Snapshot): void {
   const { snapshots = [] } = snapshot.status.moment ?? {}
   if (snapshots.length < 2 || !isConsistencyGroupOpen(snapshot)) return
+
   refuseOccupied(
     `snapshot "${snapshot.meta.name}" is being taken together with ${snapshots.length - 1} more`,
     'wait for the snapshots, or cancel their operation',

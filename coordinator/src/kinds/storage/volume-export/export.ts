@@ -78,28 +78,36 @@ export function startExport(draft: Draft, volume: Volume, image?: string): Volum
   const { state } = draft
   const { uid } = draft.stamp
   const { name } = volume.meta
+
   // Their snapshots have no quota.
   requireAvailable(state, volume, 'export', 'cannot be exported')
+
   // An export without a stored operation has no claim.
-  for (const other of state.table('volumeExport').values())
-    if (other.volume === name && other.phase !== 'Failed')
+  for (const other of state.table('volumeExport').values()) {
+    if (other.volume === name && other.phase !== 'Failed') {
       refuseVolumeInUse(
         volume,
         'is already being exported or copied to an image',
         'wait for that to finish',
       )
+    }
+  }
+
   const sources = snapshotSourceReplicas(state, volume)
   const sender = sources.find(
     ({ node }) =>
       isOnline(state, node) && state.nodes.get(node)!.status.capabilities.includes('volumeExport'),
   )
-  if (!sender)
+  if (!sender) {
     refuseVolume(
       volume,
       'cannot be read: its nodes are offline, simulated, or run agents before 0.3.0',
     )
+  }
+
   const snapshot = cloneSnapshotName(volume.meta.uid, uid)
   takeSnapshots(draft, [{ name: snapshot, uid, volume, sources }], {}, sources.length > 1)
+
   const record: VolumeExport = {
     uid,
     volume: name,
@@ -110,8 +118,10 @@ export function startExport(draft: Draft, volume: Volume, image?: string): Volum
     message: 'taking a snapshot',
     ...(image !== undefined && { image }),
   }
+
   draft.put('volumeExport', uid, record)
-  if (canStoreTaskOperations(state))
+
+  if (canStoreTaskOperations(state)) {
     startOperation(
       draft,
       'VolumeExport',
@@ -119,6 +129,8 @@ export function startExport(draft: Draft, volume: Volume, image?: string): Volum
       record.message,
       OPERATION_PREFIX + uid,
     )
+  }
+
   return record
 }
 
@@ -143,24 +155,31 @@ export function decideAdvanceExport(
   if (!record) return draft.decision({ name: uid })
   if (record.phase === 'Failed') endExport(draft, uid)
   else advanceOperation(draft, operationOf(draft, record), NODE_LOSS_POLICY)
-  if (idleMs >= MAX_IDLE_HOURS * 3_600_000 && draft.get('volumeExport', uid) === record)
+
+  if (idleMs >= MAX_IDLE_HOURS * 3_600_000 && draft.get('volumeExport', uid) === record) {
     failExport(draft, record, `no progress for ${MAX_IDLE_HOURS} hours (${record.message})`)
+  }
+
   return draft.decision({ name: uid })
 }
 
 function failWithSnapshot(draft: Draft, record: VolumeExport): StepResult<VolumeExport> {
   const copies = draft.get('snapshot', record.snapshot)?.status.replicas ?? []
   const failed = copies.find(({ phase }) => phase === 'Failed')
-  if (!failed && copies.some(({ node, phase }) => node === record.node && phase !== 'Deleting'))
+  if (!failed && copies.some(({ node, phase }) => node === record.node && phase !== 'Deleting')) {
     return undefined
+  }
+
   const cause = failed
     ? `its snapshot failed: ${failed.message}`
     : 'its snapshot failed or was cancelled; keelson operation list shows why'
+
   return [markFailed(draft, record, cause), cause]
 }
 
 function startSending(draft: Draft, record: VolumeExport): StepResult<VolumeExport> {
   if (draft.get('snapshot', record.snapshot)?.status.phase !== 'Ready') return undefined
+
   reportProgress(draft, { ...record, phase: 'Sending' }, 'waiting for the node')
   draft.touchNode(record.node)
   return [record]
@@ -247,6 +266,7 @@ export function completeExport(draft: Draft, record: VolumeExport): void {
 export function endExport(draft: Draft, uid: string): void {
   const record = draft.get('volumeExport', uid)
   if (!record) return
+
   endOperation(
     draft,
     operationOf(draft, record),
@@ -255,13 +275,16 @@ export function endExport(draft: Draft, uid: string): void {
   )
   draft.remove('volumeExport', uid)
   if (draft.state.nodes.has(record.node)) draft.touchNode(record.node)
+
   const snapshot = draft.get('snapshot', record.snapshot)
-  if (snapshot && snapshot.meta.deletionRequestedAt === undefined)
+  if (snapshot && snapshot.meta.deletionRequestedAt === undefined) {
     abortSnapshot(draft, snapshot, 'the export has ended')
+  }
 }
 
 function updateImage(draft: Draft, record: VolumeExport, change: Partial<Image['status']>): void {
   const image = record.image && draft.get('image', record.image)
-  if (image)
+  if (image) {
     draft.put('image', image.meta.name, { ...image, status: { ...image.status, ...change } })
+  }
 }

@@ -35,17 +35,21 @@ const onNodes: DirectOnNodes<'volumeExport'> = {
   observed(draft, { uid }, { message, phase }) {
     const record = draft.get('volumeExport', uid)
     if (record?.phase !== 'Sending') return
-    if (phase === 'Failed') failExport(draft, record, message)
-    else if (phase === 'Pending') {
+
+    if (phase === 'Failed') {
+      failExport(draft, record, message)
+    } else if (phase === 'Pending') {
       if (message !== '' && message !== record.message) reportProgress(draft, record, message)
-    } else if (record.image) failExport(draft, record, 'the coordinator has lost the copy')
-    else completeExport(draft, record)
+    } else if (record.image) {
+      failExport(draft, record, 'the coordinator has lost the copy')
+    } else {
+      completeExport(draft, record)
+    }
   },
   // AdvanceExport fails the exports of a node that is gone.
   forgetNode: () => undefined,
 }
 
-/** The kind. */
 export const volumeExport = defineKind({
   onNodes,
   decisions: {

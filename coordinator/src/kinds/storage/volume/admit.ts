@@ -46,6 +46,7 @@ export function cloneVolumeCommand(
 ): CommandOf<'CloneVolume'> {
   refuseImageCacheName(checkScopedName('volume', request.name))
   checkLabels(request.labels)
+
   const owner = { kubernetes: undefined, ...admitOwner(request) }
   const sizeBytes = request.sizeBytes === 0 ? 0 : checkSize(request.sizeBytes)
   const snapshotUid = admission.uuid()
@@ -55,5 +56,6 @@ export function cloneVolumeCommand(
 /** How long two nodes may use a volume; raises INVALID_ARGUMENT. */
 export function checkDualPrimaryMs(sharedMs: number): number {
   if (sharedMs <= MAXIMUM_SHARED_MS) return sharedMs
+
   refuseInvalid(`shared_ms ${sharedMs} exceeds the dual-primary time limit of ${MAXIMUM_SHARED_MS}`)
 }

@@ -36,29 +36,41 @@ export function withUsableReplica(
   const { discardingNode, move, replicas } = volume.status
   const own = replicas.find((replica) => replica.node === node)
   if (!own || !isDiskful(own)) refuseOldSource(draft.state, volume, node)
+
   // A move that still removes snapshots would take a new client on its source for the old replica.
   const isLeaving = own ? own.phase === 'Deleting' : move?.fromNode === node && move.toNode !== ''
   if (isLeaving) refuseVolume(volume, `is still being removed from ${node}`)
-  if (!own || (!isDiskful(own) && needsLocalReplica(draft.state.nodes.get(node))))
+
+  if (!own || (!isDiskful(own) && needsLocalReplica(draft.state.nodes.get(node)))) {
     requireDisklessSupport(draft.state, volume, node)
+  }
+
   if (!own) return addClient(draft.state, volume, node)
-  if (parkedNode(draft.state, volume) === node)
+
+  if (parkedNode(draft.state, volume) === node) {
     refuseVolume(
       volume,
       `cannot be used on ${node}: another replica is taking its place`,
       `wait for operation ${move?.operation}, or cancel it`,
     )
-  if (discardingNode === node && !force)
+  }
+
+  if (discardingNode === node && !force) {
     refuseVolume(
       volume,
       `is outdated on ${node}; wait for that replica to resync`,
       ...forceHint(draft.state, volume, node, dataReplicas(volume)),
     )
+  }
+
   if (!isDiskful(own)) return volume
-  if (own.phase !== 'Ready' && !isOutdatedAndDisconnected(own) && !isInUse(own))
+
+  if (own.phase !== 'Ready' && !isOutdatedAndDisconnected(own) && !isInUse(own)) {
     refuseUnready(volume, own)
+  }
+
   const newer = obstaclesToUse(draft.state, volume, own)
-  if ((newer.length > 0 || isOutdatedAndDisconnected(own)) && !force)
+  if ((newer.length > 0 || isOutdatedAndDisconnected(own)) && !force) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `the data of volume "${volume.meta.name}" on ${node} may be outdated`,
@@ -71,13 +83,18 @@ export function withUsableReplica(
         ],
       },
     )
+  }
+
   const lost = new Set([
     ...silenced,
     ...newer.flatMap((one) => (one.evidence === 'Reported' ? one.node : [])),
   ])
+
   const losers = replicas.filter((one) => isDiskful(one) && lost.has(one.node))
-  if (losers.length > 1)
+  if (losers.length > 1) {
     refuseVolume(volume, `has newer data on ${losers.length} nodes; attach it on one of them`)
+  }
+
   const loser = losers[0] ?? newer.find((one) => !isConnected(own, one.node))
   const accepted = newer.length > 0 ? acceptAsCurrent(volume, own) : volume
   if (!loser && discardingNode !== node) return accepted
@@ -99,6 +116,7 @@ export function refuseOldSource(state: StateView, volume: Volume, node: string):
   for (const copy of isGuarded ? ready : copies.filter(hasSynced)) {
     const [newer] = obstaclesToUse(state, volume, copy).filter(counts)
     if (!newer) continue
+
     const { name } = volume.meta
     throw new KeelsonError(
       'FAILED_PRECONDITION',
@@ -149,9 +167,11 @@ export function requireDisklessSupport(state: StateView, volume: Volume, node: s
   for (const name of [node, ...places]) {
     const profile = replicationProfileOf(state.nodes.get(name))
     if (profile?.quorum && (name !== node || !needsLocalReplica(state.nodes.get(node)))) continue
+
     const why = profile
       ? `DRBD ${profile.moduleVersion} on ${name} does not support diskless clients`
       : `${name} cannot replicate (no DRBD)`
+
     refuseVolume(
       volume,
       `has no replica on ${node}, and ${why}`,
@@ -165,11 +185,14 @@ function addClient(state: StateView, volume: Volume, node: string): Volume {
   const { replicas } = volume.status
   const unreachable = replicationAddressProblem(state.nodes.get(node))
   if (unreachable) refuseVolume(volume, `cannot be used on ${node}: ${unreachable}`)
-  if (replicas.length >= MAXIMUM_NODES)
+
+  if (replicas.length >= MAXIMUM_NODES) {
     refuseVolume(
       volume,
       `is already configured on ${replicas.length} nodes; remove a replica or diskless client first`,
     )
+  }
+
   const client = newReplica(state, { node, pool: '' }, freeDrbdNodeId(replicas))
   return withStatus(volume, { replicas: [...replicas, { ...client, role: 'Diskless' }] })
 }
@@ -184,14 +207,20 @@ export function requireDualPrimarySafe(
   const [first, second] = others
   if (!first) return
   if (second) refuseVolumeInUse(volume, `is attached on ${first.node} and ${second.node} already`)
+
   const { protocol = 'C' } = state.classes.get(volume.spec.storageClass)?.spec.replication ?? {}
-  if (protocol !== 'C')
+  if (protocol !== 'C') {
     refuseVolume(volume, `uses DRBD protocol ${protocol}, but dual-primary requires protocol C`)
+  }
+
   // Its last report is stale, and this may be a restart beside a running guest, not a migration.
-  if (!isOnline(state, first.node))
+  if (!isOnline(state, first.node)) {
     refuseVolumeInUse(volume, `cannot be shared with ${first.node}, which is offline`)
+  }
+
   const here = volume.status.replicas.find((one) => one.node === node)
   const there = volume.status.replicas.find((one) => one.node === first.node)
   if (!here || !there?.replication || isConnected(there, node)) return
+
   refuseVolume(volume, `cannot be shared: ${first.node} is not connected to ${node}`)
 }

@@ -14,6 +14,7 @@ import { isConfirmedOff } from '../replica/unreachable-node.ts'
 /** Whether the node has no quorum. A diskless node takes its quorum from the diskful ones. */
 export function lacksQuorumOn(state: StateView, volume: Volume, node: string): boolean {
   if (!volume.status.initialized || !needsQuorum(state, volume)) return false
+
   const hasNone = ({ replication }: Replica): boolean => replication?.quorum === false
   const own = volume.status.replicas.find((one) => one.node === node)
   if (own && isDiskful(own)) return hasNone(own)
@@ -44,6 +45,7 @@ export function requireQuorumOverride(
   const copies = dataReplicas(volume)
   const own = copies.find((one) => one.node === node)
   if (!own) refuseVolume(volume, problem, `no replica has quorum; see keelson volume show ${name}`)
+
   const missing = copies.filter((one) => one !== own && !isConnected(own, one.node))
   const nodes = missing.map((one) => one.node).join(', ')
   const quorate = missing.find((one) => isQuorate(state, one))

@@ -6,8 +6,12 @@ it('finishes a clone whose snapshot failed on a node just before the node was lo
   const cluster = await prepareCluster({})
   const { run, script, state } = cluster
   await script('volume clone v --to clone')
+
   const phase = (): string | undefined => [...state.snapshots.values()][0]?.status.phase
-  for (const _ of cluster.steps()) if (phase() === 'Ready') break
+  for (const _ of cluster.steps()) {
+    if (phase() === 'Ready') break
+  }
+
   const report = nextReport(state, 'b')
   const snapshots = report.snapshots.map((one) => ({ ...one, phase: 'Failed' as const }))
   run('RecordObserved', 'b', { node: 'b', observed: { ...report, replicas: [], snapshots } })

@@ -86,6 +86,7 @@ export function decideRestoreSnapshot(
   const sizeBytes = atLeast(least, command.sizeBytes, `snapshot "${command.snapshot}"`, 'a volume')
   const losesClass =
     !command.storageClass && !isPlacedLater && isLeftOutsideClass(state, snapshot, source)
+
   const deriveSpec = losesClass ? specWithoutClass : copiedSpec
   const { notes, spec: base } = deriveSpec(state, source, command, command.snapshot)
   const protection = command.deletionProtection && { deletionProtection: true }
@@ -93,17 +94,22 @@ export function decideRestoreSnapshot(
   const draft = createDraft(state, stamp)
   const { tenant = '' } = originOf(command, source)
   if (isRepeatedCopy(state.volumes.get(name), spec, tenant)) return draft.decision({ name })
-  if (snapshot.status.phase !== 'Ready')
+
+  if (snapshot.status.phase !== 'Ready') {
     refusePrecondition(
       `snapshot "${command.snapshot}" is ${snapshot.status.phase}, only a Ready one can be restored`,
     )
+  }
+
   const meta = newMeta(name, command.labels, stamp, originOf(command, source))
   const { preferred, spare } = restoreSources(state, snapshot)
   const isCountImplied = !command.replicas && !command.storageClass
   makeOf(draft, preferred, { meta, spec }, sizeBytes, { spare, isCountImplied })
   requireTenantRules(draft, name, source)
   if (!isPlacedLater) notes.push(...leaveCrowdedGroups(draft, name))
+
   recordProtection(draft, name, source, notes)
+
   const message = `restoring ${command.snapshot} (${formatSize(sizeBytes)})`
   const operation = startOperation(draft, 'SnapshotRestore', `volume/${name}`, message)
   return draft.decision({ name, operation, notes })
@@ -113,11 +119,13 @@ export function decideRestoreSnapshot(
 function restoreSources(state: StateView, snapshot: Snapshot) {
   const copies = snapshotCopies(snapshot)
   const online = copies.filter(({ node }) => isOnline(state, node))
-  if (online.length === 0)
+  if (online.length === 0) {
     refusePrecondition(
       `snapshot "${snapshot.meta.name}" is only on offline nodes: ${copies.map(({ node }) => node).join(', ')}`,
       'bring one of them back, then restore it again',
     )
+  }
+
   const open = online.filter(({ node }) => state.nodes.get(node)?.spec.schedulable)
   const preferred = open.length > 0 ? open : online.slice(0, 1)
   return { preferred, spare: copies.filter((copy) => !preferred.includes(copy)) }
@@ -140,16 +148,22 @@ export function decideCloneVolume(
   const spec = { ...base, sizeBytes }
   const { tenant = '' } = originOf(command, volume)
   if (isRepeatedCopy(existing, spec, tenant)) return draft.decision({ name })
-  if (state.snapshots.has(snapshot))
+
+  if (state.snapshots.has(snapshot)) {
     throw new KeelsonError('ABORTED', `snapshot "${snapshot}" exists; try again`)
+  }
+
   const sources = snapshotSourceReplicas(state, volume)
   const wanted = { name: snapshot, uid: snapshotUid, volume, sources }
   takeSnapshots(draft, [wanted], {}, sources.length > 1)
+
   const meta = newMeta(name, labels, stamp, originOf(command, volume))
   makeOf(draft, sources, { meta, spec }, least + sizeBytes)
   requireTenantRules(draft, name, volume)
   if (!isPlacedLater) notes.push(...leaveCrowdedGroups(draft, name))
+
   recordProtection(draft, name, volume, notes)
+
   const message = `copying ${command.volume} (${formatSize(sizeBytes)})`
   const operation = startOperation(draft, 'VolumeClone', `volume/${name}`, message)
   return draft.decision({ name, operation, notes })
@@ -168,6 +182,7 @@ export function decideCloneFromHidden(
   const draft = createDraft(state, stamp)
   makeOf(draft, snapshot.status.replicas, { meta, spec }, spec.sizeBytes)
   recordProtection(draft, name, source, notes)
+
   const message = `copying ${source.meta.name} (${formatSize(spec.sizeBytes)})`
   const operation = startOperation(draft, 'VolumeClone', `volume/${name}`, message)
   return draft.decision({ name, operation, notes })
@@ -197,6 +212,7 @@ export const volumeClone: OperationType<Volume, 'Copying'> = {
     const { image, sizeBytes, sourceSnapshot } = volume.spec
     const waits = replicaWaits(state, volume)
     if (wasCompleted(state.snapshots.get(sourceSnapshot))) return waits
+
     const reason = image === undefined ? 'a snapshot of the source' : `image "${image}"`
     const taking = state.runningOperation('SnapshotCreate', `snapshot/${sourceSnapshot}`)
     return [{ reason, expectedMs: copyTimeMs(sizeBytes) }, ...waits, ...waitsOfChild(taking)]
@@ -206,6 +222,7 @@ export const volumeClone: OperationType<Volume, 'Copying'> = {
 
 function isCopied(draft: Draft, volume: Volume): StepResult<Volume> {
   if (!isCloneComplete(volume)) return undefined
+
   const snapshot = draft.state.snapshots.get(volume.spec.sourceSnapshot)
   if (snapshot) dropSnapshots(draft, snapshot)
   return [volume, `copied ${formatSize(volume.spec.sizeBytes)}`]
@@ -215,15 +232,20 @@ function hasNoSource(draft: Draft, volume: Volume, operation: Operation): StepRe
   const { image, sourceSnapshot } = volume.spec
   const snapshot = draft.state.snapshots.get(sourceSnapshot)
   if (snapshot && snapshot.status.phase !== 'Deleting') return undefined
+
   if (image !== undefined) {
-    if (!snapshot)
+    if (!snapshot) {
       recordProgress(draft, operation.meta.name, {
         message: prepareImageSource(draft, volume, image),
       })
+    }
+
     return undefined
   }
+
   // A VM cannot lose a disk. If the VM is a clone, its own operation deletes both.
   if (draft.state.nodeIndex.vmsOf(volume.meta.name).size > 0) return undefined
+
   markDeleting(draft, volume)
   return [volume, 'the snapshot for the clone could not be taken']
 }
@@ -256,13 +278,16 @@ function continueWithoutNode(
     const hasSource =
       !volume.status.initialized ||
       dataReplicas(volume).some((one) => one.node !== node && hasSynced(one))
+
     return hasSource
       ? { action: 'continue', record: volume }
       : { action: 'fail', record: volume, message }
   }
+
   const lost = findReplica(volume, node)
   // Only the source's snapshot needs the node, and that operation has its own timeout.
   if (!lost || lost.phase === 'Deleting') return { action: 'wait' }
+
   const wait = waitToRetire(draft.state, volume, lost)
   return wait
     ? { action: 'wait', wait }
@@ -311,15 +336,21 @@ function makeOf(
   const needsEncryption = requiresEncryption(state, spec)
   const isAllowed = ({ node, pool }: PoolLocation): boolean =>
     !needsEncryption || state.pools.get(poolId(node, pool))?.spec.encryption !== undefined
+
   const used = sources.filter(isAllowed).slice(0, spec.replicas)
-  if (needsEncryption && used.length === 0)
+  if (needsEncryption && used.length === 0) {
     refusePrecondition(
       `${spec.encrypted ? 'the copy' : `class "${spec.storageClass}"`} requires encryption, but the source is in an unencrypted pool`,
       'a copy starts in the pool of its source; move the source to an encrypted pool first',
     )
+  }
+
   for (const source of used) requirePoolCapacity(state, source, neededBytes)
   const isReplicated = spec.replicas > 1 || alwaysReplicates(state, spec)
-  if (isReplicated) for (const { node } of used) requireReplication(state, node, meta.name)
+  if (isReplicated) {
+    for (const { node } of used) requireReplication(state, node, meta.name)
+  }
+
   const status = { phase: 'Pending' as const, conditions: [], actualSizeBytes: 0 }
   let replicas: readonly Replica[] = newReplicas(state, used, '', isReplicated)
   while (replicas.length < spec.replicas) {
@@ -333,20 +364,26 @@ function makeOf(
       ).replicas
     } catch (error) {
       if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+
       const place = spare
         .filter(isAllowed)
         .find(({ node }) => replicas.every((one) => one.node !== node))
       if (!place && isCountImplied) break
       if (!place) throw error
+
       requirePoolCapacity(state, place, neededBytes)
       replicas = withNewDataReplica(state, replicas, place).replicas
     }
   }
+
   replicas = withSnapshotHoldersFirst(replicas, state.snapshots.get(spec.sourceSnapshot))
+
   const nodes = replicas.map(({ node }) => node)
   const tiebreaker = placeTiebreaker(state, meta, demandOfVolume({ meta, spec }), nodes)
-  if (tiebreaker !== '')
+  if (tiebreaker !== '') {
     replicas = [...replicas, newTiebreaker(state, tiebreaker, freeDrbdNodeId(replicas))]
+  }
+
   putVolume(draft, { meta, spec, status: { ...status, replicas } })
   for (const { node } of replicas) draft.touchNode(node)
 }
@@ -355,6 +392,7 @@ function makeOf(
 function requireReplication(state: StateView, node: string, name: string): void {
   const problem = whyReplicationIncompatible(state, [], node)
   if (problem === undefined) return
+
   refusePrecondition(
     `volume "${name}" cannot be replicated: its source data is on ${node}, and ${problem}`,
   )

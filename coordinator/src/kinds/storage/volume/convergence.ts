@@ -25,18 +25,21 @@ const UNAVAILABLE: Problem = {
   many: '{} volumes are unavailable',
   isOutage: true,
 }
+
 const SPLIT_BRAIN: Problem = {
   reason: 'VolumeSplitBrain',
   urgency: 'Now',
   one: 'Volume {} has a split brain',
   many: '{} volumes have a split brain',
 }
+
 const DEGRADED: Problem = {
   reason: 'VolumeDegraded',
   urgency: 'Soon',
   one: 'Volume {} is degraded',
   many: '{} volumes are degraded',
 }
+
 const NOT_READY = notReady('VolumeNotReady', 'volume')
 
 /** A volume is as requested when it accepts writes, and all its replicas receive them. */
@@ -55,6 +58,7 @@ export const volumeCheck: ConvergenceCheck<Volume> = {
     if (status.phase === 'Degraded') {
       found.push({ problem: DEGRADED, message: describeReplicas(volume) })
     }
+
     // A restore or an import is an operation on another resource.
     if (status.phase === 'Pending' && !isRestoring(volume)) found.push(pending(volume))
 

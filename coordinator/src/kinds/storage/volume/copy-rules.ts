@@ -44,6 +44,7 @@ export function leaveCrowdedGroups(draft: Draft, name: string): readonly string[
     ...volume,
     spec: isUnconstrained(kept) ? spec : { ...spec, rules: kept },
   })
+
   return crowded.map(
     (group) =>
       `volume "${localName(name)}" does not join the anti-affinity group "${group.name}", because it is stored with its source`,
@@ -69,6 +70,7 @@ export function isLeftOutsideClass(state: StateView, snapshot: Snapshot, source:
     node: copy.node,
     pool: copy.pool,
   }))
+
   return breaks(
     state,
     { ...source, status: { ...source.status, replicas } },

@@ -30,6 +30,7 @@ export function copiedSpec(
     // The CSI driver always names a class.
     isClassChosen: storageClass !== '' && storageClass !== source.spec.storageClass,
   }
+
   const notes = new Set<string>()
   const { rules, ...spec } = copiedVolumeSpec(state, 'clone', wanted, notes, snapshot)
   return { spec: rules && !isUnconstrained(rules) ? { ...spec, rules } : spec, notes: [...notes] }
@@ -51,6 +52,7 @@ export function specWithoutClass(
   const note =
     `the volume gets no storage class, because its snapshot is in a pool outside class "${storageClass}"; ` +
     `to move it there, use keelson volume migrate --class ${storageClass}`
+
   return { spec, notes: [...notes, note] }
 }
 
@@ -62,8 +64,10 @@ export function recordProtection(
   notes: readonly string[],
 ): void {
   endEncryptionRequirement(draft, name, source.spec)
-  if (notes.length > 0)
+
+  if (notes.length > 0) {
     draft.event('Warning', 'CopyLessProtected', `volume/${name}`, notes.join('; '))
+  }
 }
 
 /** Compares only what a request decides, because the source can change before a retry. */
@@ -87,6 +91,7 @@ export function originOf(
 /** The size asked for, or what there is; INVALID_ARGUMENT if that is more. */
 export function atLeast(least: number, asked: number, source: string, copy: string): number {
   if (asked === 0 || asked >= least) return asked || least
+
   const problem = `${source} has ${formatSize(least)}, ${copy} of ${formatSize(asked)} is too small`
   throw new KeelsonError('INVALID_ARGUMENT', problem)
 }

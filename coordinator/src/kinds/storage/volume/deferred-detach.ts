@@ -18,8 +18,10 @@ type Release = 'VmLeft' | 'DiskRemoved'
 export function releaseVolume(draft: Draft, name: string, node: string, reason: Release): void {
   const volume = draft.get('volume', name)
   if (!volume?.status.attachments?.some((one) => one.node === node)) return
+
   const message = obstacleOf(draft.state, name, node, reason)
   if (message === undefined) return detachFrom(draft, name, node)
+
   const condition = { type: DETACHING_FROM + node, status: 'True', reason, message } as const
   const conditions = setCondition(volume.status.conditions, condition, draft.stamp.now)
   if (conditions !== volume.status.conditions) putVolume(draft, withStatus(volume, { conditions }))
@@ -35,11 +37,14 @@ function obstacleOf(
   if (findConflict(state, `volume/${name}`, 'detach')) return 'waiting for a snapshot'
   if (reason === 'VmLeft') return undefined
   if (!isOnline(state, node)) return 'waiting for the node, which is offline'
+
   const isShared = state.volumes.get(name)?.status.attachments?.length === 2
+
   // No record says which VM had the disk.
   const isMigrating = [...state.nodeIndex.vmsOn(node)].some(
     (vm) => state.virtualMachines.get(vm)?.status.targetNode,
   )
+
   return isShared && isMigrating ? 'waiting for a live migration' : undefined
 }
 
@@ -49,14 +54,17 @@ export function decideFinishDetaches(
   { stamp, volumes }: CommandOf<'FinishDetaches'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  for (const name of volumes)
+  for (const name of volumes) {
     for (const { reason, type } of state.volumes.get(name)?.status.conditions ?? []) {
       if (!type.startsWith(DETACHING_FROM)) continue
+
       const node = type.slice(DETACHING_FROM.length)
       const isUsed = [...state.nodeIndex.vmsOf(name)].some((vm) => isAssigned(state, vm, node))
       if (isUsed) cancelDetach(draft, name, node)
       else releaseVolume(draft, name, node, reason as Release)
     }
+  }
+
   return draft.decision({ name: '' })
 }
 

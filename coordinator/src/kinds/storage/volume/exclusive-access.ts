@@ -26,29 +26,38 @@ export function requireUnused(
   // The last report of a retired replica stays in the record until its node returns.
   const isRetired = (one: Replica): boolean =>
     one.phase === 'Deleting' && !isOnline(state, one.node) && !findWriter(volume, one.node)
+
   const using = replicas.filter((one) => isUsedOn(volume, one.node) && !isRetired(one))
   const users = new Set([...attached, ...using.map((one) => one.node)])
   users.delete(node)
 
   const silenced: string[] = []
   for (const user of users) {
-    if (state.nodes.get(user)?.status.phase === 'Online')
+    if (state.nodes.get(user)?.status.phase === 'Online') {
       refuseUsed(volume, user, attached.includes(user))
+    }
+
     if (user === discardingNode || (!force && areWritesReplicated(state, volume, user))) continue
-    if (!force && !isConfirmedOff(state, volume, user))
+
+    if (!force && !isConfirmedOff(state, volume, user)) {
       refuseUnreachableWriter(state, volume, user, 'was last used')
+    }
+
     silenced.push(user)
   }
+
   return silenced
 }
 
 function refuseUsed(volume: Volume, user: string, isAttached: boolean): never {
-  if (isAttached)
+  if (isAttached) {
     refuseVolumeInUse(
       volume,
       `is attached on ${user}`,
       `keelson volume detach ${volume.meta.name} --node ${user}`,
     )
+  }
+
   const why = volume.status.replicas.find((one) => one.node === user)?.message
   return refuseVolumeInUse(
     volume,
@@ -81,12 +90,14 @@ export function refuseUnreachableWriter(
   const { offlineSince } = state.nodes.get(node)?.status ?? {}
   const since = offlineSince ? ` since ${new Date(offlineSince).toISOString()}` : ''
   const witness = connectedPeerOf(state, volume, node)
-  if (witness !== undefined)
+  if (witness !== undefined) {
     refuseVolumeInUse(
       volume,
       `${problem} on ${node}, whose agent is unreachable${since}; but ${witness} still sees the node`,
       `start its agent again, or switch ${node} off`,
     )
+  }
+
   return refuseVolumeInUse(
     volume,
     `${problem} on ${node}, which is offline${since} and may still write`,

@@ -50,6 +50,7 @@ export function lostNodes(state: StateView, now: number): readonly Node[] {
 /** Why nothing is replaced at present; undefined if it is. */
 export function whyNotHealing(state: StateView): string | undefined {
   if (isShutDown(state)) return 'the cluster is shut down'
+
   const { healMaximumOfflinePercent: most } = replicationSettings(state)
   const counts = countByPhase(state.nodes)
   const [all, away] = [state.nodes.size - (counts.get('Pending') ?? 0), counts.get('Offline') ?? 0]
@@ -61,6 +62,7 @@ export function whyNotHealing(state: StateView): string | undefined {
 export function healingDelayMs(state: StateView, node: string): number {
   const { maintenanceUntil = 0, offlineSince = maintenanceUntil } =
     state.nodes.get(node)?.status ?? {}
+
   const { heal, healAfterMs } = replicationSettings(state)
   return heal && whyNotHealing(state) === undefined
     ? Math.max(healAfterMs, maintenanceUntil - offlineSince)
@@ -87,19 +89,23 @@ export function decideJudgeLostNode(
   const draft = createDraft(state, stamp)
   const node = lostNodes(state, stamp.now).find(({ meta }) => meta.name === name)
   if (!node || !isHealingConditionStale(state, node)) return draft.decision({ name })
+
   const why = whyNotHealing(state)
   const minutes = Math.floor((stamp.now - (node.status.offlineSince ?? stamp.now)) / 60_000)
   const message = why
     ? `not replaced: ${why}`
     : `offline for ${minutes} min: ${countsOf(state, name)}`
+
   const condition = {
     type: REPLACED,
     status: why ? ('False' as const) : ('True' as const),
     message,
     reason: why ? 'ManyOffline' : 'HostGone',
   }
+
   const conditions = setCondition(node.status.conditions, condition, stamp.now)
   draft.put('node', name, { ...node, status: { ...node.status, conditions } })
+
   const type = why ? 'Warning' : 'Normal'
   draft.event(type, why ? 'HealingHeld' : 'HealingStarted', `node/${name}`, message)
   return draft.decision({ name })
@@ -112,6 +118,7 @@ function countsOf(state: StateView, node: string): string {
     const copies = dataReplicas(state.volumes.get(name)!)
     return copies.length === 1 && copies[0]!.node === node && !isImageCopy(name)
   })
+
   const some = `${alone.slice(0, 10).join(', ')}${alone.length > 10 ? ', …' : ''}`
   return [
     `to be rebuilt elsewhere: ${plural(replaced, 'replica')}`,
@@ -135,8 +142,10 @@ export function replicasOfFailedPools(
     const volumes = lostReplicas(state, spec.node).filter(
       (name) => findReplica(state.volumes.get(name)!, spec.node)?.pool === meta.name,
     )
+
     volumesByNode.set(spec.node, volumes.concat(volumesByNode.get(spec.node) ?? []))
   }
+
   return volumesByNode
 }
 
@@ -200,16 +209,19 @@ export function decideHealVolume(
   const draft = createDraft(state, stamp)
   const volume = state.volumes.get(name)
   if (!volume || !isMeant(state, name, node, stamp.now)) return draft.decision({ name })
+
   if (node === '' && !lacksCopy(volume)) {
     const hasChanged = hasWrongParity(volume) && restoreParity(draft, volume)
     if (!hasChanged && isCrowded(volume)) restoreSpread(draft, volume)
     return draft.decision({ name })
   }
+
   try {
     const operation =
       node === ''
         ? addReplica(draft, { stamp, volume: name, node: '', pool: '' }, 'heal').operation
         : replace(draft, volume, node)
+
     const healing = requireFound(draft.get('volume', name), 'volume', name)
     const conditions = healing.status.conditions.filter(({ type }) => type !== HEALED)
     putVolume(draft, withStatus(healing, { conditions }))
@@ -227,6 +239,7 @@ function restoreParity(draft: Draft, volume: Volume): boolean {
     ? volume
     : reconcileTiebreaker(draft, volume)
   if (next === volume) return false
+
   putVolume(draft, next)
   touchNodes(draft, next)
   draft.event(
@@ -235,6 +248,7 @@ function restoreParity(draft: Draft, volume: Volume): boolean {
     `volume/${name}`,
     describeReplicaLocations(next.status.replicas),
   )
+
   return true
 }
 
@@ -244,12 +258,14 @@ function isMeant(state: StateView, volume: string, node: string, now: number): b
   if (node === '') return isShort(state.volumes.get(volume)!)
   if (whyNotHealing(state) !== undefined) return false
   if (replicasOfFailedPools(state, now).get(node)?.includes(volume)) return true
+
   const isLost = lostNodes(state, now).some(({ meta }) => meta.name === node)
   return isLost && replaceableVolumes(state, node).includes(volume)
 }
 
 function requireLost(state: StateView, volume: Volume, node: string): void {
   if (isNodeLost(state, volume, node)) return
+
   refuseVolume(
     volume,
     `keeps its replica on ${node}: the agent is unreachable, but DRBD peers are still connected`,
@@ -268,6 +284,7 @@ function findReplaceable(state: StateView, volume: Volume, node: string): Replic
       state.nodeIndex.vmsOf(volume.meta.name).size > 0
         ? 'stop and start its VM'
         : 'detach the volume'
+
     const remedy = `restore the pool, ${release}, or run: keelson pool delete ${node}/${own.pool} --lost`
     refuseVolume(volume, `is attached on ${node}, whose pool has failed; ${remedy}`)
   } else {
@@ -282,11 +299,13 @@ function replace(draft: Draft, volume: Volume, node: string): string {
   const { state, stamp } = draft
   const own = findReplaceable(state, volume, node)
   const request = { stamp, volume: volume.meta.name, fromNode: node, toNode: '', toPool: '' }
+
   // A replica that is parked while it is replaced cannot be attached; a node that is off needs no
   // attachment.
   const freed = isConfirmedOff(state, volume, node)
     ? withoutFencedWriter(state, volume, node)
     : volume
+
   const { operation } = beginMove(draft, freed, own, request)
   preemptOperations(
     draft,
@@ -294,6 +313,7 @@ function replace(draft: Draft, volume: Volume, node: string): string {
     'heal',
     `the replacement of the replica on ${node}`,
   )
+
   return operation
 }
 
@@ -318,6 +338,7 @@ function noteWhyNot(
   const why = { type: HEALED, status: 'False', reason: 'Blocked', message } as const
   const conditions = setCondition(before, why, stamp.now)
   if (conditions === before) return draft.decision({ name })
+
   putVolume(draft, withStatus(volume, { conditions }))
   draft.event('Warning', 'HealingBlocked', `volume/${name}`, message)
   return draft.decision({ name })

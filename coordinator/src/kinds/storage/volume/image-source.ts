@@ -17,13 +17,16 @@ export function prepareImageSource(draft: Draft, volume: Volume, imageName: stri
   const image = draft.get('image', imageName)
   const first = firstReplica(volume)
   if (!image || !first) return `image "${imageName}" is gone`
+
   const name = imageCacheVolumeIn(state, image, first)
   const copy = draft.get('volume', name)
   try {
     if (!copy) return makeCopy(draft, image, name, first)
+
     const { message = '', written = false } =
       image.status.copies.find((one) => one.volume === name) ?? {}
     if (!written) return `${first.node}: ${message || `waits for volume ${name}`}`
+
     const { sourceSnapshot } = volume.spec
     const sources = snapshotSourceReplicas(state, copy)
     const wanted = { name: sourceSnapshot, uid: draft.stamp.uid, volume: copy, sources }
@@ -57,10 +60,12 @@ function makeCopy(draft: Draft, image: Image, name: string, place: PoolLocation)
       replicas: newReplicas(state, [place], '', false),
     },
   })
+
   const others = image.status.copies.filter(({ volume }) => volume !== name)
   const copies = [...others, { volume: name, written: false, message: '' }]
   draft.put('image', image.meta.name, { ...image, status: { ...image.status, copies } })
   draft.touchNode(node)
+
   const message = `image ${image.meta.name} in pool ${node}/${pool}`
   draft.event('Normal', 'VolumeCreated', `volume/${name}`, message)
   return `${node} is downloading image ${image.meta.name}`

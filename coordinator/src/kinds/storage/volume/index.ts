@@ -72,7 +72,6 @@ declare module '../../common/command.ts' {
 /** Whose a copy is: without a tenant that of what it is made of. */
 type Copied = { readonly [K in keyof ResourceOrigin]: ResourceOrigin[K] | undefined }
 
-/** The kind. */
 export const volume = defineKind({
   resource: volumes,
   tenancy,

@@ -27,23 +27,28 @@ export function decideRefreshVolumes(
   for (const name of command.volumes) {
     const volume = state.volumes.get(name)
     if (!volume) continue
+
     if (isEvictableImageCache(state, volume)) {
       markDeleting(draft, volume)
       continue
     }
+
     const next = withVerdict(draft, applySafetyRule(state, withLostReplicas(state, volume)))
     if (next !== volume) putVolume(draft, next)
   }
+
   return draft.decision({ name: '' })
 }
 
 function withLostReplicas(state: StateView, volume: Volume): Volume {
   if (!needsRefresh(state, volume.meta.name)) return volume
+
   const replicas = volume.status.replicas.map((replica) =>
     isLost(state, replica)
       ? { ...replica, phase: 'Unknown' as const, message: `node ${replica.node} is offline` }
       : replica,
   )
+
   return withStatus(volume, { replicas })
 }
 
@@ -64,30 +69,36 @@ function withVerdict(draft: Draft, volume: Volume): Volume {
   const replicas = status.replicas.filter(
     ({ node, phase }) => phase !== 'Deleting' || isOnline(draft.state, node),
   )
+
   const copies = replicas.filter(isDiskful)
   const isChanging =
     (status.move ?? status.rollback ?? status.temporaryFor) !== undefined ||
     copies.some(({ phase }) => phase === 'Deleting')
   if (meta.deletionRequestedAt !== undefined || isChanging) return volume
+
   const before = status.conditions.find(({ type }) => type === COMPLIANT)
   const broken = brokenVolumeRules(draft.state, { ...volume, status: { ...status, replicas } }).map(
     ({ why }) => why,
   )
+
   const message = broken.join('; ')
   const verdict =
     message === ''
       ? ({ status: 'True', reason: 'RulesKept', message } as const)
       : ({ status: 'False', reason: 'RulesBroken', message } as const)
   if (before?.status === verdict.status && before.message === message) return volume
-  if (verdict.status === 'False')
+
+  if (verdict.status === 'False') {
     draft.event('Warning', 'VolumeRulesBroken', `volume/${meta.name}`, message)
-  else if (before)
+  } else if (before) {
     draft.event(
       'Normal',
       'VolumeRulesKept',
       `volume/${meta.name}`,
       'all placement rules are satisfied',
     )
+  }
+
   const condition = { type: COMPLIANT, ...verdict }
   return withStatus(volume, {
     conditions: setCondition(status.conditions, condition, draft.stamp.now),

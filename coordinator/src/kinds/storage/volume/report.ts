@@ -45,22 +45,30 @@ export function recordReplica(
   const replica = volume?.status.replicas.find((candidate) => candidate.node === node)
   if (!volume || !replica) return
   if (report.volumeUid !== (replica.staleContentUid ?? contentUidOf(volume))) return
+
   const [progressed, item] = withTransferReport(volume, node, report)
   if (replica.phase === 'Deleting') {
     if (item.phase !== 'Absent') return tellDelay(draft, volume, replica, item)
+
     const letGo =
       isClearingForRollback(volume) && !replica.staleContentUid ? recordReplicaCleared : dropReplica
+
     return letGo(draft, volume, node)
   }
+
   if (isClearingForRollback(volume)) return
-  if (item.takenPort !== undefined && item.takenPort === replica.drbdPort)
+
+  if (item.takenPort !== undefined && item.takenPort === replica.drbdPort) {
     return changePort(draft, volume, replica)
+  }
+
   const next = replicaWithReport(replica, item, draft.stamp.now)
   const told = updateSplitBrainCondition(
     draft,
     readmitEmptyReplica(draft, applyReportToVolume(draft, progressed, next, item), next),
     next,
   )
+
   const known = advanceVolumeOperation(draft, volumeVerify, withVerifyResult(told, node, item))
 
   // Even an unchanged report can be news, because it ends a gap.
@@ -72,10 +80,14 @@ export function recordReplica(
 
   putReportedVolume(draft, judged, judged.status.replicas)
   if (wasProvisioned(next) && !wasProvisioned(replica)) draft.touchNode(node)
+
   const subject = `volume/${volume.meta.name}`
   if (next.phase === replica.phase) return
-  if (next.phase === 'Failed')
+
+  if (next.phase === 'Failed') {
     draft.event('Warning', 'ReplicaFailed', subject, `on ${node}: ${item.message}`)
+  }
+
   if (next.phase === 'Ready') draft.event('Normal', 'ReplicaReady', subject, readyWords(next))
 }
 
@@ -83,11 +95,14 @@ export function recordReplica(
 function tellDelay(draft: Draft, volume: Volume, replica: Replica, item: ObservedReplica): void {
   const message = item.phase === 'Failed' ? item.message : ''
   if (message === replica.message) return
+
   const replicas = volume.status.replicas.map((one) =>
     one === replica ? { ...replica, message } : one,
   )
+
   putVolume(draft, withStatus(volume, { replicas }))
   if (message === '') return
+
   const subject = `volume/${volume.meta.name}`
   draft.event('Warning', 'ReplicaInUse', subject, `on ${replica.node}: ${message}`)
 }
@@ -116,6 +131,7 @@ export function putReportedVolume(
   const reported = withStatus({ ...volume, spec: { ...volume.spec, sizeBytes } }, { replicas })
   const goOn = (one: Volume, type: OperationType<Volume>) =>
     advanceVolumeOperation(draft, type, withActualSize(one))
+
   putVolume(draft, FOLLOWING.reduce(goOn, followOutOfSync(draft, reported)))
   if (sizeBytes > volume.spec.sizeBytes) touchNodes(draft, reported)
 }
@@ -127,14 +143,21 @@ function dropReplica(draft: Draft, volume: Volume, node: string): void {
   const isClient = volume.status.replicas.some(
     (one) => one.node === node && one.role === 'Diskless',
   )
+
   draft.touchNode(node)
+
   // The others were connected with a client until it had finished.
-  if (isClient) for (const other of replicas) draft.touchNode(other.node)
-  if (replicas.length > 0)
+  if (isClient) {
+    for (const other of replicas) draft.touchNode(other.node)
+  }
+
+  if (replicas.length > 0) {
     return putVolume(
       draft,
       advanceVolumeOperation(draft, volumeMove, withStatus(volume, { replicas })),
     )
+  }
+
   // Nodes learn of a snapshot's deletion only while its volume has a record.
   const hasSnapshots = [...draft.state.nodeIndex.snapshotsOf(name)].some((id) =>
     draft.get('snapshot', id),
@@ -161,8 +184,10 @@ function changePort(draft: Draft, volume: Volume, replica: Replica): void {
   const replicas = volume.status.replicas.map((other) =>
     other === replica ? { ...replica, drbdPort: port } : other,
   )
+
   putVolume(draft, withStatus(volume, { replicas }))
   touchNodes(draft, volume)
+
   const message = `port ${drbdPort} on ${node} is used by another program; the volume now uses port ${port}`
   draft.event('Normal', 'PortChanged', `volume/${volume.meta.name}`, message)
 }

@@ -32,21 +32,29 @@ export function decideResizeVolume(state: StateView, command: CommandOf<'ResizeV
   const { name, sizeBytes, stamp } = command
   const volume = findVolume(state, name)
   if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', name)
+
   const draft = createDraft(state, stamp)
   if (sizeBytes === volume.spec.sizeBytes) return draft.decision({ name })
-  if (sizeBytes < volume.spec.sizeBytes)
+
+  if (sizeBytes < volume.spec.sizeBytes) {
     refuseInvalid(
       `volume "${name}" has ${formatSize(volume.spec.sizeBytes)}, it cannot shrink to ${formatSize(sizeBytes)}`,
     )
+  }
+
   requireAvailable(state, volume, 'resize', 'cannot grow')
   refuseWhileOutOfSync(state, volume)
+
   const growthBytes = sizeBytes - volume.spec.sizeBytes
-  for (const replica of volume.status.replicas)
+  for (const replica of volume.status.replicas) {
     if (isDiskful(replica)) requireCapacityToGrow(state, replica, growthBytes)
+  }
+
   const meta = { ...volume.meta, generation: volume.meta.generation + 1 }
   putVolume(draft, { ...volume, meta, spec: { ...volume.spec, sizeBytes } })
   touchNodes(draft, volume)
   preemptOperations(draft, volumeSubject(volume), 'resize', `a resize to ${formatSize(sizeBytes)}`)
+
   const message = `growing from ${formatSize(volume.spec.sizeBytes)} to ${formatSize(sizeBytes)}`
   const operation = startOperation(draft, 'VolumeResize', `volume/${name}`, message)
   return draft.decision({ name, operation })
@@ -86,16 +94,20 @@ function hasGrown(_: Draft, before: Volume): StepResult<Volume> {
 function shrinkBack(draft: Draft, volume: Volume): StepResult<Volume> {
   const { actualSizeBytes: sizeBytes, replicas } = volume.status
   const reached = Math.max(...replicas.map((replica) => replica.sizeBytes))
-  if (sizeBytes === 0)
+  if (sizeBytes === 0) {
     refuseVolume(
       volume,
       'is not created on every node yet, so there is no earlier size to return to',
     )
-  if (reached > sizeBytes)
+  }
+
+  if (reached > sizeBytes) {
     refuseVolume(
       volume,
       `has a replica of ${formatSize(reached)} already, growing cannot be undone`,
     )
+  }
+
   touchNodes(draft, volume)
   return [{ ...volume, spec: { ...volume.spec, sizeBytes } }]
 }

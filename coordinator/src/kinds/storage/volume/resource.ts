@@ -14,6 +14,7 @@ export const volumes = defineResource({
   convergence: volumeCheck,
   selects({ node = '' }, state) {
     if (node === '') return undefined
+
     const names = state.nodeIndex.volumesOn(findNode(state, node).meta.name)
     return ({ meta }) => names.has(meta.name)
   },

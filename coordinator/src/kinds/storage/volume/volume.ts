@@ -28,14 +28,20 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
   const spec = completeVolumeSpec(state, { ...command.spec, storageClass: classOf(state, command) })
   const meta = newMeta(name, labels, stamp, command)
   const existing = state.volumes.get(name)
-  if (isRepeatedCreate('volume', existing && comparable(existing), comparable({ meta, spec }).spec))
+  if (
+    isRepeatedCreate('volume', existing && comparable(existing), comparable({ meta, spec }).spec)
+  ) {
     return createDraft(state, stamp).decision({ name })
+  }
+
   checkVolumeNames(state, spec)
   if (spec.image !== undefined) requireImage(state, spec.image, spec.sizeBytes)
+
   const demand = demandOfVolume({ meta, spec })
   const explain = command.dryRun === true
   const { places, tell, tieBreaker } = findVolumePlaces(state, meta, demand, { explain })
   if (places.length === 0) throw notPlaceable(tell())
+
   const draft = createDraft(state, stamp)
   const volume: Volume = {
     meta,
@@ -47,10 +53,13 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
       actualSizeBytes: 0,
     },
   }
+
   putVolume(draft, volume)
   touchNodes(draft, volume)
+
   const where = `${formatSize(spec.sizeBytes)} placed on ${describeReplicaLocations(volume.status.replicas)}`
   draft.event('Normal', 'VolumeCreated', `volume/${name}`, where)
+
   const nodes = places.map(({ node }) => node)
   const warnings = volumeWarnings(state, name, demand, nodes)
   if (command.isUnreported && warnings.length === 0) return draft.decision({ name })
@@ -68,6 +77,7 @@ function comparable({ meta, spec }: Pick<Volume, 'meta' | 'spec'>) {
     tieBreakerMode: undefined,
     image: undefined,
   }
+
   // The snapshot through which an image was copied is not part of the request.
   const own = spec.image === undefined ? {} : { sourceSnapshot: '' }
   return { meta, spec: { tenant: meta.tenant ?? '', ...absent, ...spec, ...own } }
@@ -79,6 +89,7 @@ export function decideDeleteVolume(state: StateView, command: CommandOf<'DeleteV
   const volume = findVolume(state, name)
   const draft = createDraft(state, stamp)
   if (volume.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
+
   refuseProtected('volume', volume)
   refuseInUse(state, name)
   requireNoConflict(state, `volume/${name}`, 'delete', 'cannot be deleted')
@@ -95,23 +106,29 @@ export function markDeleting(draft: Draft, volume: Volume): void {
     const operation = runningOperation(draft, kind, `volume/${volume.meta.name}`)
     if (operation) endOperation(draft, operation, 'Failed', 'the volume is being deleted')
   }
+
   const temporary = draft.get('volume', volume.status.migration?.temporaryVolume ?? '')
   if (temporary) markDeleting(draft, temporary)
+
   // A clone is the only user of its source snapshot.
   const { sourceSnapshot } = volume.spec
   const source = isHidden(sourceSnapshot) && draft.get('snapshot', sourceSnapshot)
-  if (source && source.meta.deletionRequestedAt === undefined)
+  if (source && source.meta.deletionRequestedAt === undefined) {
     abortSnapshot(draft, source, 'the clone was cancelled')
+  }
+
   const idle = {
     attachments: undefined,
     migration: undefined,
     move: undefined,
     rollback: undefined,
   }
+
   const next = withStatus(
     withReplicasDeleting(volume, () => true),
     idle,
   )
+
   putVolume(draft, { ...next, meta: { ...volume.meta, deletionRequestedAt: draft.stamp.now } })
   touchNodes(draft, volume)
 }

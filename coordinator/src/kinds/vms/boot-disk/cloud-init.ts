@@ -31,8 +31,10 @@ export function reinstallCloudInit(
 ): CloudInit | undefined {
   const { spec, status } = vm
   const { loginUser, sshKeys, userData } = request
-  if (sshKeys.length === 0 && userData === undefined && !loginUser && !image.spec.catalog)
+  if (sshKeys.length === 0 && userData === undefined && !loginUser && !image.spec.catalog) {
     return undefined
+  }
+
   const base = spec.cloudInit ?? { sshKeys: savedKeys(state, vm), userData: '' }
   const defaults = installsGuestAgentByDefault(state, image) ? { installGuestAgent: true } : {}
   const cloudInit = overridden({ ...defaults, ...base }, image, request)
@@ -51,10 +53,12 @@ export function rescueCloudInit(
   const sshKeys = own.length > 0 ? own : savedKeys(state, vm)
   const cloudInit = overridden({ sshKeys, userData: '' }, image, request)
   const limitBytes = Math.max(RESCUE_SEED_BYTES, seedBytes(vm.spec))
-  if (seedBytes({ ...vm.spec, cloudInit }) > limitBytes)
+  if (seedBytes({ ...vm.spec, cloudInit }) > limitBytes) {
     refuseInvalid(
       `the SSH keys and user data of the rescue system exceed ${formatSize(limitBytes)}; name fewer keys, or shorten the user data`,
     )
+  }
+
   return cloudInit
 }
 
@@ -65,12 +69,14 @@ function savedKeys(state: StateView, { meta }: VirtualMachine): readonly string[
 function overridden(base: CloudInit, image: Image, request: CloudInitRequest): CloudInit {
   const loginUser =
     request.loginUser || findCatalogImage(image.spec.catalog)?.loginUser || base.loginUser
+
   const cloudInit: CloudInit = {
     ...base,
     sshKeys: request.sshKeys.length > 0 ? request.sshKeys.map((key) => key.trim()) : base.sshKeys,
     userData: request.userData ?? base.userData,
     ...(loginUser && { loginUser }),
   }
+
   checkCloudInit(cloudInit, 'cloud_init')
   checkCloudInitContent(cloudInit, base)
   return cloudInit

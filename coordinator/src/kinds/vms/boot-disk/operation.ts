@@ -50,7 +50,6 @@ const DESCRIPTIONS: Readonly<Record<BootChange['goal']['type'], string>> = {
   Unrescue: 'it is leaving rescue mode',
 }
 
-/** Reinstalls a VM. */
 export const vmReinstall: BootOperation = {
   kind: 'VirtualMachineReinstall',
   find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
@@ -62,6 +61,7 @@ export const vmReinstall: BootOperation = {
   },
   claims({ bootChange, meta }) {
     if (!bootChange) return []
+
     const activity = bootChange.halted ? 'switching-boot-disk' : 'preparing-boot-disk'
     const description = DESCRIPTIONS[bootChange.goal.type]
     const own: Claim = { subject: `vm/${meta.name}`, activity, description }
@@ -72,6 +72,7 @@ export const vmReinstall: BootOperation = {
       activity: 'awaiting-switch',
       description: `it is the new boot disk of VM "${meta.name}"`,
     }
+
     return [own, volume]
   },
   waitingFor,
@@ -86,10 +87,12 @@ export const vmRescue: BootOperation = { ...vmReinstall, kind: 'VirtualMachineRe
 function waitingFor(state: StateView, { bootChange, meta, status }: VmRecord): readonly Wait[] {
   const { lastNode = '', node } = status
   if (!bootChange) return []
+
   if (bootChange.halted) {
     const reason = 'the VM to stop and release its disks'
     return [{ reason, node: node || lastNode, expectedMs: graceMs(bootChange) }]
   }
+
   return [
     ...waitsOfChild(imageCopyOf(state, bootChange)),
     ...waitsOfChild(state.runningOperation('VirtualMachineMove', `vm/${meta.name}`)),
@@ -115,16 +118,21 @@ function findObstacle(state: StateView, vm: VmRecord): string | undefined {
   const { goal } = bootChange!
   if (meta.kubernetes) return 'Kubernetes has taken the VM over'
   if (goal.type === 'Unrescue') return undefined
+
   const { name } = goal.volume
   const volume = findByIdentity(state, goal.volume)
   if (!volume) return `volume ${name} was deleted`
-  if (state.nodeIndex.vmsOf(name).size > 0 || volume.status.attachments?.length)
+
+  if (state.nodeIndex.vmsOf(name).size > 0 || volume.status.attachments?.length) {
     return `volume ${name} has been attached elsewhere`
+  }
+
   const isUsable = dataReplicas(volume).some(
     ({ node, phase }) => phase === 'Ready' && isOnline(state, node),
   )
   if (!isUsable && !imageCopyOf(state, bootChange!)) return `volume ${name} has no usable replica`
   if (goal.type === 'Rescue') return undefined
+
   const { oldVolume } = goal
   const isAttached =
     findByIdentity(state, oldVolume) && state.nodeIndex.vmsOf(oldVolume.name).has(meta.name)
@@ -144,20 +152,24 @@ function failWhilePreparing(
   const { stamp, state } = draft
   const problem =
     findObstacle(state, vm) ?? refusalOf(() => halt(createDraft(state, stamp), vm, operation))
+
   return problem === undefined ? undefined : undo(draft, vm, problem)
 }
 
 function halt(draft: Draft, vm: VmRecord, operation: Operation): StepResult<VmRecord> {
   if (waitingFor(draft.state, vm).length > 0) return undefined
+
   rehearseSwitch(draft.state, draft.stamp, vm)
 
   const { name } = vm.meta
   const change = vm.bootChange!
   draft.put('virtualMachine', name, withoutBootChange(vm))
+
   const stopping = updateKeepingNode(draft, name, {
     runPolicy: 'Halted',
     graceSeconds: change.graceSeconds,
   })
+
   const halted = { at: draft.stamp.now, before: powerStateOf(vm) }
   recordProgress(draft, operation.meta.name, { message: 'stopping the VM', progressPercent: 70 })
   return [{ ...stopping, bootChange: { ...change, halted } }]
@@ -183,9 +195,11 @@ function failWhileStopping(
   const { stamp, state } = draft
   const obstacle = findObstacle(state, vm)
   if (obstacle) return undo(draft, vm, obstacle)
+
   if (!isReleased(state, vm)) {
     // The time since the backup says nothing about the guest.
     if (operation.isRestored) return undefined
+
     const change = vm.bootChange!
     const isLate = stamp.now > change.halted!.at + graceMs(change) + NODE_TIMEOUT_MS
     return isLate ? undo(draft, vm, "the VM's disks are still in use") : undefined
@@ -198,6 +212,7 @@ function failWhileStopping(
 
 function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   if (!isReleased(draft.state, vm)) return undefined
+
   const { message, power } = switchDisks(draft, vm)
   return endInterruption(draft, vm.meta.name, power, message)
 }
@@ -209,6 +224,7 @@ function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
 function giveUp(draft: Draft, vm: VmRecord, loss: NodeLoss): Reaction<VmRecord> {
   // Deleting the node releases the VM and its disks.
   if (loss.cause === 'deleted') return { action: 'wait' }
+
   const [record, message] = undo(draft, vm, loss.message)
   return { action: 'fail', record, message }
 }

@@ -37,7 +37,6 @@ import { createBootVolume, createRescueVolume, requireDeletable } from './volume
 
 const IMAGE_LABEL = 'keelson.io/image-uid'
 
-/** Starts a reinstall. */
 export function decideReinstall(
   state: StateView,
   command: CommandOf<'ReinstallVirtualMachine'>,
@@ -47,13 +46,16 @@ export function decideReinstall(
   const draft = createDraft(state, stamp)
   const retried = retriedReinstall(state, command)
   if (retried) return draft.decision({ name, operation: retried })
+
   requireChangeable(draft, vm, 'cannot be reinstalled', graceSeconds)
   refuseInRescue(vm)
+
   const image = findImage(state, command.image)
   const disk = bootDiskOf(vm)
   const old = findVolume(state, volumeOf(disk))
   const keepsOldVolume = keepVolume || disk.source.type === 'Volume' || disk.source.newVolume.keep
   if (!keepsOldVolume) requireDeletable(state, vm, old)
+
   const cloudInit = reinstallCloudInit(state, vm, image, command)
   const volume = createBootVolume(draft, vm, disk.name, old, image)
   const goal: Reinstall = {
@@ -64,11 +66,13 @@ export function decideReinstall(
     keepsOldVolume,
     ...(cloudInit && { cloudInit }),
   }
+
   const operation = start(draft, vm, goal, graceSeconds)
   labelRequest(draft, operation, requestId, {
     [IMAGE_LABEL]: image.meta.uid,
     [SUBJECT_LABEL]: vm.meta.uid,
   })
+
   return draft.decision({ name, operation, temporaryVolume: keepsOldVolume ? undefined : old })
 }
 
@@ -83,18 +87,23 @@ export function decideRescue(
   const image = findImage(state, command.image)
   const cloudInit = rescueCloudInit(state, vm, image, command)
   const current = intendedRescue(vm)
-  if (current?.image === command.image && sameData(current.cloudInit, cloudInit))
+  if (current?.image === command.image && sameData(current.cloudInit, cloudInit)) {
     return draft.decision({ name, operation: runningRescue(state, name) })
+  }
+
   requireChangeable(draft, vm, 'cannot be rescued', graceSeconds)
   refuseInRescue(vm)
+
   const boot = findVolume(state, volumeOf(bootDiskOf(vm)))
-  if (boot.spec.image === command.image)
+  if (boot.spec.image === command.image) {
     refuseVm(
       name,
       `was installed from image "${command.image}", so that cannot be its rescue image`,
       'both disks would have the same file system UUIDs, and the kernel could mount the wrong one',
       'use the image of another distribution',
     )
+  }
+
   requireStartable(state, vm, 'cannot be rescued')
 
   const volume = createRescueVolume(draft, vm, boot, image)
@@ -104,6 +113,7 @@ export function decideRescue(
     volume: identityOf(volume),
     cloudInit,
   }
+
   return draft.decision({
     name,
     operation: start(draft, vm, goal, graceSeconds),
@@ -119,6 +129,7 @@ export function decideUnrescue(
   const vm = findVm(state, name)
   const draft = createDraft(state, stamp)
   if (!intendedRescue(vm)) return draft.decision({ name, operation: runningRescue(state, name) })
+
   requireChangeable(draft, vm, 'cannot leave rescue mode', graceSeconds)
   return draft.decision({ name, operation: start(draft, vm, { type: 'Unrescue' }, graceSeconds) })
 }
@@ -140,6 +151,7 @@ function start(
     goal.type === 'Unrescue'
       ? 'leaving rescue mode'
       : `writing image ${goal.image} to volume ${goal.volume.name}`
+
   draft.event('Normal', kind, `vm/${name}`, message)
   return startOperation(draft, kind, `vm/${name}`, message)
 }
@@ -150,11 +162,15 @@ function retriedReinstall(
 ): string | undefined {
   const meta = operationOfRequest(state, `vm/${name}`, requestId)?.meta
   if (!meta) return undefined
+
   const usedUid = meta.labels[IMAGE_LABEL]
+
   // The image may have been deleted since.
   const askedUid = state.table('image').get(image)?.meta.uid ?? usedUid
-  if (usedUid === undefined || usedUid !== askedUid)
+  if (usedUid === undefined || usedUid !== askedUid) {
     refuseInvalid(`request_id: "${requestId}" was used for another request; choose a new one`)
+  }
+
   return meta.name
 }
 
@@ -180,20 +196,27 @@ function requireChangeable(
   const { meta, status } = vm
   const { name } = meta
   if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', name)
+
   refuseKubernetesOwned('VM', meta, stamp, 'edit')
   if (engineOf(state, vm) !== LIBVIRT) refuseVm(name, `${problem}: libvirt does not run it`)
   if (status.phase === 'Unknown') refuseVm(name, `${problem}: its node is offline`)
+
   requireNoConflict(state, `vm/${name}`, 'rollback', problem)
-  for (const { volume } of status.disks)
-    for (const intent of ['start-vm', 'open', 'update'] as const)
+
+  for (const { volume } of status.disks) {
+    for (const intent of ['start-vm', 'open', 'update'] as const) {
       requireNoConflict(state, `volume/${volume}`, intent, `cannot be used by VM "${name}"`)
+    }
+  }
+
   // Raises now what the shutdown would raise later.
   updateKeepingNode(createDraft(state, stamp), name, { runPolicy: 'Halted', graceSeconds })
 }
 
 function refuseInRescue({ meta: { name }, status }: VirtualMachine): void {
-  if (status.rescue)
+  if (status.rescue) {
     refuseVm(name, 'is in rescue mode', `leave it first: keelson vm rescue disable ${name}`)
+  }
 }
 
 function findImage(state: StateView, name: string): Image {

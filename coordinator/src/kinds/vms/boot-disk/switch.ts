@@ -49,6 +49,7 @@ export function rehearseSwitch(state: StateView, stamp: Stamp, vm: VmRecord): vo
     status,
     bootChange: { ...change, halted },
   })
+
   resumeVm(trial, vm.meta.name, power)
 }
 
@@ -74,6 +75,7 @@ function replaceBootDisk(draft: Draft, vm: VmRecord, goal: Reinstall): string {
   const fate = whyOldVolumeIsKept(draft.state, vm, goal)
     ? `kept volume ${oldVolume.name}`
     : discardVolume(draft, oldVolume.name)
+
   return `reinstalled from image ${image}; ${fate}`
 }
 
@@ -83,6 +85,7 @@ function withNewVolume(old: VirtualMachineDisk, goal: Reinstall): VirtualMachine
   const { source } = disk
   const { name } = goal.volume
   if (source.type === 'Volume') return { ...disk, source: { type: 'Volume', volume: name } }
+
   const spec = { ...source.newVolume.spec, image: goal.image }
   return { ...disk, source: { ...source, newVolume: { ...source.newVolume, name, spec } } }
 }
@@ -131,6 +134,7 @@ function addRescueDisk(
     cloudInit,
     wasStopped: isOff(before),
   }
+
   putVm(draft, { ...vm, status: { ...vm.status, rescue } })
   return { message: `entered rescue mode with image ${image}`, power: started(before) }
 }

@@ -35,10 +35,12 @@ function volumesPinnedBy(state: StateView, { id, kind, value }: Write): readonly
     const isNew = !before || (isExpendable(before) && !isExpendable(value))
     return isNew ? [value.spec.volume] : []
   }
+
   if (kind === 'virtualMachine') {
     const volumes = value.status.disks.map(({ volume }) => volume)
     return volumes.filter((volume) => !state.nodeIndex.vmsOf(volume).has(id))
   }
+
   if (kind !== 'volume') return []
 
   const before = state.volumes.get(id)

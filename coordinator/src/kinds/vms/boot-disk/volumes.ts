@@ -59,9 +59,11 @@ export function createBootVolume(
   } catch (error) {
     const canBeRemote = isReplicated(old) && vm.spec.volumeLocality !== 'Required'
     if (!canBeRemote || !isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+
     const { nodes, rules } = old.spec
     createVolume(draft, vm, name, { ...spec, nodes, ...(rules && { rules }) })
   }
+
   return withoutPlacementLimits(draft, name, old)
 }
 
@@ -79,10 +81,12 @@ export function createRescueVolume(
     .filter(({ node }) => isOnline(state, node) && state.nodes.get(node)?.spec.schedulable)
     .filter(({ node, pool }) => !state.pools.get(poolId(node, pool))?.spec.cordoned)
     .map(({ node }) => node)
-  if (nodes.length === 0)
+  if (nodes.length === 0) {
     refusePrecondition(
       `cannot rescue VM "${vm.meta.name}": every node or pool of volume "${boot.meta.name}" is offline or cordoned`,
     )
+  }
+
   const sizeBytes = sizeOf(image) + RESCUE_SPARE_BYTES
   const replicas = Math.min(like.replicas, nodes.length)
   createVolume(draft, vm, name, { ...like, nodes, replicas, sizeBytes })
@@ -132,12 +136,14 @@ function createVolume(
 function withoutPlacementLimits(draft: Draft, name: string, source: Volume): Volume {
   endEncryptionRequirement(draft, name, source.spec)
   const placed = draft.get('volume', name)!
+
   // Until the switch, the source holds this volume's place in its groups.
   const rules = placed.spec.rules && { ...placed.spec.rules, affinities: [], groups: [] }
   const volume = {
     ...placed,
     spec: { ...placed.spec, nodes: source.spec.nodes, ...(rules && { rules }) },
   }
+
   draft.put('volume', name, volume)
   return volume
 }
@@ -147,11 +153,15 @@ export function requireDeletable(state: StateView, vm: VirtualMachine, volume: V
   const { name } = volume.meta
   refuseProtected('VM', vm, KEEP_HINT)
   refuseProtected('volume', volume, KEEP_HINT)
+
   const problem = `cannot reinstall VM "${vm.meta.name}": its boot volume "${name}"`
-  if (blockingSnapshots(state, name).size > 0)
+  if (blockingSnapshots(state, name).size > 0) {
     refuseOccupied(`${problem} has snapshots`, `delete them, ${KEEP_HINT}`)
-  if (state.nodeIndex.vmsOf(name).size > 1)
+  }
+
+  if (state.nodeIndex.vmsOf(name).size > 1) {
     refuseOccupied(`${problem} is also used by another VM`, `detach it there, ${KEEP_HINT}`)
+  }
 }
 
 /** Why a running reinstall keeps the old volume; undefined if it deletes it. */
@@ -175,5 +185,6 @@ export function discardVolume(draft: Draft, name: string): string {
       decideDeleteVolume(state, { type: 'DeleteVolume', stamp: draft.stamp, name }),
     ),
   )
+
   return refusal === undefined ? `deleted volume ${name}` : `kept volume ${name} (${refusal})`
 }

@@ -18,22 +18,32 @@ const MOST_KEY_CHARACTERS = 8_192
 /** Raises INVALID_ARGUMENT with the path of an invalid field. */
 export function checkCloudInit({ loginUser, sshKeys, userData }: CloudInit, path: string): void {
   // Other users pass it to their ssh.
-  if (loginUser && !/^\w[\w.-]{0,31}$/.test(loginUser))
+  if (loginUser && !/^\w[\w.-]{0,31}$/.test(loginUser)) {
     refuseField(`${path}.login_user`, 'is not a user name of at most 32 characters')
+  }
+
   checkLength(`${path}.ssh_keys`, sshKeys, MOST_KEYS)
+
   const keysBytes = Buffer.byteLength(sshKeys.join(''))
-  if (keysBytes > MAX_KEYS_BYTES)
+  if (keysBytes > MAX_KEYS_BYTES) {
     refuseField(`${path}.ssh_keys`, `${keysBytes} bytes in total; the limit is ${MAX_KEYS_BYTES}`)
+  }
+
   // What was given instead may be a secret: it is not repeated.
-  for (const [index, key] of sshKeys.entries())
-    if (key.length > MOST_KEY_CHARACTERS || !isKeyLine(key))
+  for (const [index, key] of sshKeys.entries()) {
+    if (key.length > MOST_KEY_CHARACTERS || !isKeyLine(key)) {
       refuseField(
         `${path}.ssh_keys[${index}]`,
         'is not a one-line SSH public key such as "ssh-ed25519 AAAA… name"',
       )
+    }
+  }
+
   const bytes = new TextEncoder().encode(userData).length
-  if (bytes > MAX_USER_DATA_BYTES)
+  if (bytes > MAX_USER_DATA_BYTES) {
     refuseField(`${path}.user_data`, `${bytes} bytes, at most ${MAX_USER_DATA_BYTES} are possible`)
+  }
+
   const problem = findFormatProblem(userData)
   if (problem) refuseField(`${path}.user_data`, problem)
 }
@@ -44,10 +54,12 @@ export function checkCloudInit({ loginUser, sshKeys, userData }: CloudInit, path
  */
 export function checkCloudInitContent(wanted: CloudInit | undefined, before?: CloudInit): void {
   if (!wanted) return
+
   for (const [index, key] of wanted.sshKeys.entries()) {
     const problem = !before?.sshKeys.includes(key) && findKeyProblem(key)
     if (problem) refuseField(`spec.cloud_init.ssh_keys[${index}]`, problem)
   }
+
   const problem = wanted.userData !== before?.userData && findYamlProblem(wanted.userData)
   if (problem) refuseField('spec.cloud_init.user_data', problem)
 }

@@ -9,11 +9,13 @@ const subnet = (cidr: string, gateway: string, dhcp?: Subnet['dhcp']): Subnet =>
   excludedRanges: [],
   ...(dhcp && { dhcp }),
 })
+
 const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA "me"'
 const ASKS = { leaseSeconds: 0, dnsServers: [], searchDomains: [], ntpServers: [], routes: [] }
 
 it('tells a guest who it is, and how each of its cards gets its addresses', () => {
   const world = createPopulatedWorld()
+
   const network = (name: string, ...subnets: Subnet[]) => {
     const spec = {
       kind: 'Geneve' as const,
@@ -27,22 +29,28 @@ it('tells a guest who it is, and how each of its cards gets its addresses', () =
       isolatePorts: false,
       sharedWithChildren: false,
     }
+
     world.run('CreateNetwork', name, { name, labels: {}, spec })
   }
+
   network('asks', subnet('10.1.0.0/24', '10.1.0.1', ASKS))
   network('fixed', subnet('10.2.0.0/24', '10.2.0.1'), subnet('fd02::/64', ''))
+
   const plug = (name: string, to: string) => ({
     name,
     network: to,
     macAddress: '',
     ipAddresses: [],
   })
+
   const spec = vmSpec({
     runPolicy: 'Halted',
     interfaces: [plug('eth0', 'asks'), plug('storage-of-the-lab', 'fixed'), plug('eth2', 'wire')],
     cloudInit: { sshKeys: [KEY], userData: '' },
   })
+
   world.run('CreateVirtualMachine', 'web', { name: 'web', labels: {}, spec, volumeUids: [] })
+
   const vm = world.state.virtualMachines.get('web')!
   const seed = buildCloudInitSeed(world.state, vm)!
   expect(JSON.parse(seed['meta-data']!)).toEqual({
@@ -51,9 +59,11 @@ it('tells a guest who it is, and how each of its cards gets its addresses', () =
     'public-keys': [KEY],
   })
   expect(seed['user-data']).toBe('#cloud-config\n{}\n')
+
   const [asks, fixed, wire] = vm.status.interfaces.map(({ macAddress }) => ({
     match: { macaddress: macAddress },
   }))
+
   expect(JSON.parse(seed['network-config']!)).toEqual({
     version: 2,
     ethernets: {
@@ -76,12 +86,14 @@ it('tells a guest who it is, and how each of its cards gets its addresses', () =
 
 it('is refused where a host could not be told of it any more', () => {
   const world = createPopulatedWorld()
+
   const create = (name: string, userData: string) => {
     const compute = { ...vmSpec().compute, memoryBytes: 2 ** 20 }
     const rules = { ...vmSpec().rules, nodes: ['n0'] }
     const spec = vmSpec({ compute, rules, cloudInit: { sshKeys: [], userData } })
     world.run('CreateVirtualMachine', name, { name, labels: {}, spec, volumeUids: [] })
   }
+
   for (const name of 'abcdefgh') create(name, 'x'.repeat(2 ** 18))
   expect(() => create('one', 'x')).toThrow(
     '1 B of user data and SSH keys, which takes its node above',
@@ -95,6 +107,7 @@ it.each([{}, { installGuestAgent: false }, { installGuestAgent: true }])(
     const { run, state } = createPopulatedWorld()
     const specWith = (more: object) =>
       vmSpec({ runPolicy: 'Halted', cloudInit: { sshKeys: [], userData: '', ...more } })
+
     run('CreateVirtualMachine', 'web', {
       name: 'web',
       labels: {},

@@ -14,6 +14,7 @@ export function buildCloudInitSeed(
 ): Readonly<Record<string, string>> | undefined {
   const { cloudInit } = status.rescue ?? spec
   if (!cloudInit) return undefined
+
   const metaData = {
     // cloud-init runs again when this changes.
     'instance-id': status.rescue?.instanceId ?? meta.uid,

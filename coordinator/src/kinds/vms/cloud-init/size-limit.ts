@@ -14,14 +14,17 @@ const sizes = new WeakMap<object, number>()
 /** Bytes of user data, vendor data and SSH keys, as they are sent to a node. */
 export function seedBytes({ cloudInit }: VirtualMachineSpec): number {
   if (!cloudInit) return 0
+
   const { installGuestAgent, sshKeys, userData } = cloudInit
-  if (!sizes.has(cloudInit))
+  if (!sizes.has(cloudInit)) {
     sizes.set(
       cloudInit,
       Buffer.byteLength(userData) +
         (installGuestAgent ? GUEST_AGENT_VENDOR_DATA.length : 0) +
         Buffer.byteLength(sshKeys.map((key) => JSON.stringify(key)).join()),
     )
+  }
+
   return sizes.get(cloudInit)!
 }
 
@@ -40,6 +43,7 @@ export function seedFitsOnNode(
   spec: VirtualMachineSpec,
 ): boolean {
   if (seedBytes(spec) === 0) return true
+
   const others = vmsSentTo(state, node).filter(({ meta }) => meta.name !== name)
   return others.reduce((sum, vm) => sum + seedBytes(vm.spec), seedBytes(spec)) <= MAX_NODE_BYTES
 }
@@ -51,6 +55,7 @@ export function requireSeedFits(
   { meta, spec }: VirtualMachine,
 ): void {
   if (seedFitsOnNode(state, node, meta.name, spec)) return
+
   refusePrecondition(
     `VM "${meta.name}" has ${formatSize(seedBytes(spec))} of user data and SSH keys, which takes its node above the limit of ${formatSize(MAX_NODE_BYTES)}`,
     'have the guest download most of it, or allow the VM on another node',

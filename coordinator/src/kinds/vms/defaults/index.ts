@@ -62,10 +62,12 @@ export function vmDefaultsOf(state: StateView, tenant: string): VmDefaults {
 function defaultNetworkOf(state: StateView, tenant: string): string {
   const name = SETTINGS.vmNetwork.read(state)
   if (name === '' || tenant === '') return name
+
   const usable = [qualifiedName(tenant, name), name].find((id) => {
     const network = state.table('network').get(id)
     return network && mayUseNetwork(tenant, network)
   })
+
   return usable ?? ''
 }
 
@@ -79,11 +81,13 @@ export function withVmDefaults(
   const stored = existing?.spec
   const defaults = vmDefaultsOf(state, request.tenant)
   const defaulted: string[] = []
+
   const fill: Fill = (field, value, before) => {
     if (existing) return existing.defaulted?.includes(field) ? before : undefined
     if (value) defaulted.push(field)
     return value
   }
+
   const imageName = newVolumesOf(asked).find(({ spec }) => spec.image)?.spec.image
   const compute = { ...asked.compute }
   if (imageName) {
@@ -93,13 +97,16 @@ export function withVmDefaults(
       fill('memory', defaults.memoryBytes, stored?.compute.memoryBytes) ??
       SETTINGS.vmMemoryBytes.default
   }
+
   const network =
     asked.interfaces.length === 0 &&
     !request.noDefaultNetwork &&
     fill('network', defaults.network, stored?.interfaces[0]?.network)
+
   const interfaces = network
     ? [{ name: 'eth0', network, macAddress: '', ipAddresses: [] }]
     : asked.interfaces
+
   const context = { state, defaults, fill, stored }
   const disks = asked.disks.map((disk) => completeDisk(context, disk))
   const cloudInit = completeCloudInit(context, request, asked.cloudInit, imageName)
@@ -122,6 +129,7 @@ function completeDisk(
 ): VirtualMachineDisk {
   const { name, source } = disk
   if (source.type === 'Volume') return disk
+
   const storedSource = stored?.disks.find((one) => one.name === name)?.source
   const before = storedSource?.type === 'NewVolume' ? storedSource.newVolume.spec : undefined
   const spec = { ...source.newVolume.spec }
@@ -130,8 +138,11 @@ function completeDisk(
     const sizeBytes = Math.max(imageBytes, defaults.diskBytes)
     spec.sizeBytes ||= fill(`${name}/size`, sizeBytes, before?.sizeBytes) ?? imageBytes
   }
-  if (!choosesStorage(spec))
+
+  if (!choosesStorage(spec)) {
     spec.storageClass = fill(`${name}/class`, defaults.storageClass, before?.storageClass) ?? ''
+  }
+
   return { ...disk, source: { ...source, newVolume: { ...source.newVolume, spec } } }
 }
 
@@ -148,9 +159,11 @@ function completeCloudInit(
   const before = stored?.cloudInit
   const image = findImage(state, imageName)
   const entry = findCatalogImage(image?.spec.catalog)
+
   // Catalog images have no password, so they are unusable without cloud-init.
   const isDefault = imageName !== undefined && (defaults.cloudInit || entry !== undefined)
   if (!asked && (noDefaultCloudInit || !fill('cloudInit', isDefault, true))) return undefined
+
   const { sshKeys = [], userData = '' } = asked ?? {}
   const saved = defaults.sshKeys.length > 0 ? defaults.sshKeys : undefined
   const keys = sshKeys.length > 0 || noSavedKeys ? sshKeys : fill('sshKeys', saved, before?.sshKeys)

@@ -40,7 +40,6 @@ const sshKeys = defineResource({
   },
 })
 
-/** The kind. */
 export const sshKey = defineKind({
   resource: sshKeys,
   tenancy: { fields: { SshKeySpec: { publicKey: 'plain' } } },

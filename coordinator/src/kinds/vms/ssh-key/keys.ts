@@ -14,10 +14,14 @@ const MAX_KEY_BYTES = 2_048
 /** The spec in canonical form. Errors never quote the input, which may be a private key. */
 export function admitSshKeySpec(spec: SshKeySpec): SshKeySpec {
   const publicKey = spec.publicKey.trim()
-  if (publicKey.includes('PRIVATE KEY'))
+  if (publicKey.includes('PRIVATE KEY')) {
     refuseField('spec.public_key', 'is a private key; use the .pub file')
-  if (Buffer.byteLength(publicKey) > MAX_KEY_BYTES)
+  }
+
+  if (Buffer.byteLength(publicKey) > MAX_KEY_BYTES) {
     refuseField('spec.public_key', `is longer than ${MAX_KEY_BYTES} bytes`)
+  }
+
   const problem = findKeyProblem(publicKey)
   if (problem) refuseField('spec.public_key', problem)
   return { publicKey }
@@ -36,13 +40,17 @@ export function savedKeysOf(state: StateView, tenant: string): readonly SshKey[]
 export function decideCreateSshKey(state: StateView, command: CommandOf<'CreateSshKey'>): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isRepeatedCreate('ssh-key', state.table('sshKey').get(name), spec, tenant))
+  if (isRepeatedCreate('ssh-key', state.table('sshKey').get(name), spec, tenant)) {
     return draft.decision({ name })
-  if (savedKeysOf(state, tenant).length >= MAX_KEYS)
+  }
+
+  if (savedKeysOf(state, tenant).length >= MAX_KEYS) {
     refusePrecondition(
       `cannot save SSH key "${name}": its owner has reached the limit of ${MAX_KEYS} keys`,
       'delete unused keys first',
     )
+  }
+
   putKey(draft, newMeta(name, labels, stamp, command), spec, 'SshKeyCreated')
   return draft.decision({ name })
 }
@@ -52,13 +60,15 @@ export function decideUpdateSshKey(state: StateView, command: CommandOf<'UpdateS
   const { expectedResourceVersion, name, spec, stamp } = command
   const { meta, spec: stored } = requireFound(state.table('sshKey').get(name), 'ssh-key', name)
   checkVersion('ssh-key', name, meta, expectedResourceVersion)
+
   const draft = createDraft(state, stamp)
-  if (!sameData(spec, stored))
+  if (!sameData(spec, stored)) {
     putKey(draft, { ...meta, generation: meta.generation + 1 }, spec, 'SshKeyUpdated')
+  }
+
   return draft.decision({ name })
 }
 
-/** Deletes a key. */
 export function decideDeleteSshKey(
   state: StateView,
   { name, stamp }: CommandOf<'DeleteSshKey'>,

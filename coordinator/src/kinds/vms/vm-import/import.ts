@@ -34,15 +34,19 @@ export function decideImportVm(
 ): Decision {
   const { name, spec, stamp } = command
   checkImportable(spec)
+
   const existing: VmRecord | undefined = state.virtualMachines.get(name)
-  if (existing && (!existing.diskImport || existing.diskImport.isInterrupted))
+  if (existing && (!existing.diskImport || existing.diskImport.isInterrupted)) {
     throw new KeelsonError('ALREADY_EXISTS', `VM "${name}" exists`, {
       details: ['an import never overwrites data: choose another name'],
     })
+  }
+
   const draft = createDraft(state, stamp)
   const outcome = includeDecision(draft, (trial) =>
     decideCreateVirtualMachine(trial, { ...command, type: 'CreateVirtualMachine' }),
   )
+
   const subject = `vm/${name}`
   const session = stamp.uid
   if (isImporting(existing)) {
@@ -50,25 +54,33 @@ export function decideImportVm(
     const operation = state.runningOperation('VirtualMachineImport', subject)!.meta.name
     return draft.decision({ name, operation })
   }
+
   const vm = draft.get('virtualMachine', name)!
   const disks = vm.status.disks.map((disk) => reserveVolume(draft, disk))
   draft.put('virtualMachine', name, { ...vm, diskImport: { stage: 'Preparing', session, disks } })
+
   const operation = startOperation(draft, 'VirtualMachineImport', subject, 'creating the volumes')
   return draft.decision({ ...outcome, operation })
 }
 
 /** An import that fails deletes the VM and all its disks. */
 function checkImportable({ deletionProtection, disks, runPolicy }: VirtualMachineSpec): void {
-  if (runPolicy !== 'Halted')
+  if (runPolicy !== 'Halted') {
     refuseField('spec.run_policy', 'must be HALTED; start the VM after the import')
+  }
+
   if (deletionProtection) refuseField('spec.deletion_protection', 'set it after the import')
+
   for (const [index, { source }] of disks.entries()) {
     const path = `spec.disks[${index}]`
     if (source.type === 'Volume') refuseField(path, 'attach existing volumes after the import')
+
     const { keep, spec } = source.newVolume
     if (spec.image || spec.sourceSnapshot) refuseField(path, 'must be a blank volume')
-    if (keep || spec.deletionProtection)
+
+    if (keep || spec.deletionProtection) {
       refuseField(path, 'cannot be kept or protected until the import has ended')
+    }
   }
 }
 
@@ -79,11 +91,13 @@ function reserveVolume(draft: Draft, disk: VirtualMachineDiskStatus): ImportedDi
       draft.state.nodes.get(one.node)?.status.capabilities.includes('volumeImport'),
     )?.node ??
     refuseVolume(volume, 'cannot be imported: its nodes are simulated, or need an agent upgrade')
+
   const conditions = setCondition(
     volume.status.conditions,
     { type: RESTORING, status: 'True', reason: 'VirtualMachineImport', message: 'being imported' },
     draft.stamp.now,
   )
+
   // Any value of `filesystem` keeps the storage class from ever formatting the volume.
   putVolume(draft, withStatus(volume, { conditions, filesystem: '' }))
   return {
@@ -107,14 +121,21 @@ export function decideRecordImportProgress(
   const { stage } = vm.diskImport
   const draft = createDraft(state, stamp)
   if (stage === 'Closing' && complete) return draft.decision({ name })
-  if (stage !== 'Copying' && vm.diskImport.disks.length > 0)
+
+  if (stage !== 'Copying' && vm.diskImport.disks.length > 0) {
     refusePrecondition(`the import of VM "${name}" is ${stage.toLowerCase()} its volumes`)
-  for (const [index, { checksum, copiedBytes, disk }] of command.disks.entries()) {
-    if (copiedBytes > findImportedDisk(vm, disk).sizeBytes)
-      refuseField(`disks[${index}].copied_bytes`, 'exceeds the size of the disk')
-    if (checksum.length > MAX_CHECKSUM_LENGTH)
-      refuseField(`disks[${index}].checksum`, `has more than ${MAX_CHECKSUM_LENGTH} characters`)
   }
+
+  for (const [index, { checksum, copiedBytes, disk }] of command.disks.entries()) {
+    if (copiedBytes > findImportedDisk(vm, disk).sizeBytes) {
+      refuseField(`disks[${index}].copied_bytes`, 'exceeds the size of the disk')
+    }
+
+    if (checksum.length > MAX_CHECKSUM_LENGTH) {
+      refuseField(`disks[${index}].checksum`, `has more than ${MAX_CHECKSUM_LENGTH} characters`)
+    }
+  }
+
   if (!complete) requireFreeSpace(state, vm.diskImport.disks)
 
   const disks = vm.diskImport.disks.map((one) => ({
@@ -124,8 +145,12 @@ export function decideRecordImportProgress(
   if (complete) {
     const partial = disks.find(({ copiedBytes, sizeBytes }) => copiedBytes < sizeBytes)
     if (partial) refusePrecondition(`disk "${partial.disk}" of VM "${name}" is not fully copied`)
-    for (const { node } of disks) if (state.nodes.has(node)) draft.touchNode(node)
+
+    for (const { node } of disks) {
+      if (state.nodes.has(node)) draft.touchNode(node)
+    }
   }
+
   draft.put('virtualMachine', name, withImport(vm, { disks, stage: complete ? 'Closing' : stage }))
   return draft.decision({ name })
 }

@@ -25,13 +25,17 @@ export function importingVms(state: StateView): readonly ImportingVm[] {
 /** The import that a client's session belongs to. ABORTED if another client has taken it over. */
 export function findImport(state: StateView, name: string, session: string): ImportingVm {
   const vm = findVm(state, name)
-  if (!isImporting(vm) || vm.diskImport.isInterrupted)
+  if (!isImporting(vm) || vm.diskImport.isInterrupted) {
     refusePrecondition(
       `VM "${name}" is not being imported`,
       'keelson operation list shows how its import has ended',
     )
-  if (vm.diskImport.session !== session)
+  }
+
+  if (vm.diskImport.session !== session) {
     throw new KeelsonError('ABORTED', `another command has taken over the import of VM "${name}"`)
+  }
+
   return vm
 }
 

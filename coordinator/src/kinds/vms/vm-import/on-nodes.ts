@@ -8,6 +8,7 @@ export const onNodes: DirectOnNodes<'volumeImport'> = {
   assignedTo: (state, node) =>
     importingVms(state).flatMap(({ diskImport: { disks, isInterrupted, stage } }) => {
       if (stage === 'Preparing' || isInterrupted) return []
+
       const isLeaving = stage === 'Closing'
       return disks
         .filter((disk) => disk.node === node && !disk.isClosed)
@@ -23,9 +24,11 @@ export const onNodes: DirectOnNodes<'volumeImport'> = {
     for (const owner of draft.state.nodeIndex.vmsOf(name)) {
       const vm = draft.get('virtualMachine', owner)
       if (!isImporting(vm)) continue
+
       const disks = vm.diskImport.disks.map((disk) =>
         disk.uid === uid ? { ...disk, isClosed: true } : disk,
       )
+
       draft.put('virtualMachine', owner, withImport(vm, { disks }))
     }
   },

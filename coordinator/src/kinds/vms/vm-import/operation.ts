@@ -34,7 +34,6 @@ import { decideAttachVolume, detachFrom, isReplicated } from '../../storage/volu
 import { discardImportedVm } from '../vm/delete.ts'
 import { type ImportingVm, isImporting, withImport } from './lookup.ts'
 
-/** The operation type. */
 export const vmImportOperation: OperationType<ImportingVm, DiskImport['stage']> = {
   kind: 'VirtualMachineImport',
   find(draft, operation) {
@@ -71,22 +70,26 @@ function waitingFor(state: StateView, vm: ImportingVm): readonly Wait[] {
     .filter((disk) => stage !== 'Closing' || !isReleased(state, disk))
     .map(({ node, volume }): Wait => ({ reason: `${node} to ${action} volume "${volume}"`, node }))
   if (stage === 'Closing') return writers
+
   if (stage === 'Preparing') {
     const volumes = disks.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
     return [...volumes.flatMap((volume) => replicaWaits(state, volume)), ...writers]
   }
+
   const client: Wait = {
     reason: 'the client to send the disks',
     remedy: 'if it was interrupted, repeat its "keelson vm import"',
     // The client's final check reads the whole source without progress, but only locally.
     expectedMs: copyTimeMs(total(vm, 'sizeBytes')) / 10,
   }
+
   return [client, ...writers]
 }
 
 function onNodeLost(draft: Draft, vm: ImportingVm, loss: NodeLoss): Reaction<ImportingVm> {
   const isPeer = vm.diskImport.disks.every(({ node }) => node !== loss.node)
   if (isPeer && loss.cause === 'deleted') return { action: 'continue', record: vm }
+
   abandon(draft, vm)
   return { action: 'fail', record: vm, message: loss.message }
 }
@@ -96,6 +99,7 @@ function failOnLoss(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
     ? 'the cluster state was restored while it was running; unless it had completed, delete the VM and import it again'
     : vm.diskImport.disks.map((disk) => lossOf(draft, disk)).find(Boolean)
   if (!failure) return undefined
+
   abandon(draft, vm)
   return [vm, failure]
 }
@@ -103,6 +107,7 @@ function failOnLoss(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
 function lossOf(draft: Draft, { node, uid, volume: name }: ImportedDisk): string | undefined {
   const volume = draft.get('volume', name)
   if (volume?.meta.uid !== uid) return `volume "${name}" was deleted`
+
   const replica = volume.status.replicas.find((one) => one.node === node)
   if (replica && replica.phase !== 'Deleting') return undefined
   return `volume "${name}" lost its replica on ${node}`
@@ -129,6 +134,7 @@ function startCopying(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
     const volume = draft.get('volume', disk.volume)!
     if (!isReady(volume) || !isAttached(volume, disk.node)) return undefined
   }
+
   for (const { node } of disks) draft.touchNode(node)
   return [withImport(vm, { stage: 'Copying' })]
 }
@@ -136,12 +142,17 @@ function startCopying(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
 function advance(draft: Draft, vm: ImportingVm, { meta }: Operation): void {
   const { disks, stage } = vm.diskImport
   if (stage === 'Closing') {
-    for (const { isClosed, node, volume } of disks) if (isClosed) detachFrom(draft, volume, node)
+    for (const { isClosed, node, volume } of disks) {
+      if (isClosed) detachFrom(draft, volume, node)
+    }
+
     return recordProgress(draft, meta.name, { message: 'closing the volumes' })
   }
+
   const message =
     disks.map((disk) => attach(draft, disk)).find(Boolean) ??
     `copied ${formatSize(total(vm, 'copiedBytes'))} of ${formatSize(total(vm, 'sizeBytes'))}`
+
   recordProgress(draft, meta.name, { message })
 }
 
@@ -150,11 +161,13 @@ function attach(draft: Draft, { node, volume: name }: ImportedDisk): string | un
   const volume = draft.get('volume', name)!
   if (isAttached(volume, node)) return undefined
   if (!isReady(volume)) return `waiting for the replicas of volume "${name}"`
+
   const request = { stamp: draft.stamp, volume: name, node, sharedMs: 0, force: false }
   try {
     includeDecision(draft, (trial) =>
       decideAttachVolume(trial, { type: 'AttachVolume', ...request }),
     )
+
     return undefined
   } catch (error) {
     if (error instanceof KeelsonError) return error.message
@@ -169,6 +182,7 @@ function isReleased(state: StateView, { isClosed, node, volume: name }: Imported
 
 function finish(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
   if (!vm.diskImport.disks.every((disk) => isReleased(draft.state, disk))) return undefined
+
   release(draft, vm)
   return [vm, `imported ${formatSize(total(vm, 'sizeBytes'))}`]
 }
@@ -178,5 +192,6 @@ function release(draft: Draft, { diskImport, ...vm }: ImportingVm): void {
     const conditions = volume.status.conditions.filter(({ type }) => type !== RESTORING)
     putVolume(draft, withStatus(volume, { conditions }))
   }
+
   draft.put('virtualMachine', vm.meta.name, vm)
 }

@@ -74,6 +74,7 @@ export const vmRollback: OperationType<VirtualMachine, Stage> = {
     Stopping(draft, vm, loss) {
       // Deleting the node releases the disks.
       if (loss.cause === 'deleted') return { action: 'wait' }
+
       const [record, message = ''] = endRollback(draft, vm, `${loss.message}; no disk was changed`)!
       return { action: 'fail', record, message }
     },
@@ -90,6 +91,7 @@ export const vmRollback: OperationType<VirtualMachine, Stage> = {
       stageOf(vm) === 'Overwriting'
         ? `to return them to their snapshot, cancel the backup restore ${vm.status.rollback!.restoreOperation}`
         : 'this can no longer be cancelled'
+
     return `the disks of VM "${vm.meta.name}" are being replaced; ${advice}`
   },
 }

@@ -52,17 +52,22 @@ export function decideRollbackVm(
   const draft = createDraft(state, stamp)
   const retried = retriedRollback(state, `vm/${name}`, requestId, snapshot)
   if (retried) return draft.decision({ name, operation: retried })
+
   const running = vm.status.rollback
-  if (requestId === '' && running?.snapshot === command.snapshot && !running.backup)
+  if (requestId === '' && running?.snapshot === command.snapshot && !running.backup) {
     return draft.decision({ name, operation: running.operation })
+  }
+
   requireNoConflict(state, `vm/${name}`, 'rollback', 'cannot be rolled back')
   refuseKubernetesOwned('VM', vm.meta, stamp, 'edit')
   requireUsable(state, snapshot, vm)
   requireStopped(vm, restart)
+
   for (const disk of snapshot.status.disks) {
     const user = state.nodeIndex.vmsOf(disk.volume).has(name) ? vm : undefined
     refuseRollback(state, findVolume(state, disk.volume), findSnapshot(state, disk.snapshot), user)
   }
+
   // Refuses now what would fail after the shutdown, such as more memory than the quota allows.
   const restored = updateVm(createDraft(state, stamp), vm, restoredSpec(vm, snapshot))
   const kept = new Set(restored.spec.disks.map(volumeOf))
@@ -71,15 +76,18 @@ export function decideRollbackVm(
     updateKeepingNode(draft, name, { runPolicy: 'Halted' }),
     restored,
   )
+
   const message = `waiting for the VM to stop before rolling back to ${command.snapshot}`
   const operation = startOperation(draft, 'VirtualMachineRollback', `vm/${name}`, message)
   recordRequest(draft, operation, requestId, snapshot)
+
   const rollback: VirtualMachineRollback = {
     snapshot: command.snapshot,
     operation,
     restoring: false,
     ...powerAfterRollback(state, vm, restart),
   }
+
   draft.put('virtualMachine', name, { ...halted, status: { ...halted.status, rollback } })
   draft.event('Normal', 'VirtualMachineRollback', `vm/${name}`, `to ${command.snapshot}`)
   return draft.decision({ name, operation, volumes: detached })
@@ -112,9 +120,11 @@ function restoredSpec({ spec }: VirtualMachine, { status }: VmSnapshot): Virtual
   const disks = status.vmSpec.disks.flatMap((saved) => {
     const current = spec.disks.find((disk) => volumeOf(disk) === volumeOf(saved))
     if (current) return { ...saved, source: current.source }
+
     // No snapshot keeps a read-only volume, so its name may be another's by now.
     return saved.readOnly ? [] : asExistingVolume(saved)
   })
+
   return { ...spec, compute: status.vmSpec.compute, disks }
 }
 
@@ -159,6 +169,7 @@ export function isReleased(state: StateView, vm: VirtualMachine): boolean {
 /** Starts to roll all volumes back, once they are released. Raises if one cannot be. */
 export function rollDisksBack(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   if (!isReleased(draft.state, vm)) return undefined
+
   const rollback = { ...vm.status.rollback!, restoring: true }
   const saved = findVmSnapshot(draft.state, rollback.snapshot)
   requireUsable(draft.state, saved)
@@ -173,6 +184,7 @@ export function rollDisksBack(draft: Draft, vm: VirtualMachine): StepResult<Virt
       decideRollbackSnapshot(state, { type: 'RollbackSnapshot', snapshot, stamp }),
     )
   }
+
   const restored = draft.get('virtualMachine', vm.meta.name)!
   const message = `rolling the disks back to ${rollback.snapshot}`
   recordProgress(draft, rollback.operation, { message, progressPercent: 50 })
@@ -187,12 +199,15 @@ export function failOnLostDisk(
   const lost = vm.status.disks.find((disk) => {
     const volume = state.volumes.get(disk.volume)
     if (!volume || volume.meta.deletionRequestedAt !== undefined) return true
+
     const { rollback } = volume.status
     if (!rollback) return false
+
     const phase = state.snapshots.get(rollback.snapshot)?.status.phase
     return phase !== 'Ready' && phase !== 'Pending'
   })
   if (!lost) return undefined
+
   const problem = `disk "${lost.name}" or its snapshot was lost`
   const halted = withoutPlacement(state, withoutRollback(vm), stamp.now)
   return [halted, `${problem}; the VM stays halted, so check its disks`]

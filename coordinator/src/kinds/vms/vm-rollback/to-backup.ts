@@ -56,15 +56,18 @@ export function decideRollbackToBackup(
   const draft = createDraft(state, stamp)
   const retried = retriedRollback(state, subject, requestId, backup)
   if (retried) return draft.decision({ name, operation: retried })
+
   if (requestId === '' && vm.status.rollback?.backup === backup.meta.name) {
     return draft.decision({ name, operation: vm.status.rollback.operation })
   }
 
   requireNoConflict(state, subject, 'rollback', 'cannot be restored')
   refuseKubernetesOwned('VM', vm.meta, stamp, 'edit')
+
   if (vm.status.rescue) {
     refuseVm(name, 'is in rescue mode', `leave it first: keelson vm rescue disable ${name}`)
   }
+
   requireStopped(vm, restart)
 
   // Refuses now what would fail after the shutdown.
@@ -76,6 +79,7 @@ export function decideRollbackToBackup(
   const message = `waiting for the VM to stop before restoring backup ${backup.meta.name}`
   const operation = startOperation(draft, 'VirtualMachineRollback', subject, message)
   recordRequest(draft, operation, requestId, backup)
+
   const rollback: VirtualMachineRollback = {
     ...powerAfterRollback(state, vm, restart),
     backup: backup.meta.name,
@@ -83,6 +87,7 @@ export function decideRollbackToBackup(
     operation,
     restoring: false,
   }
+
   draft.put('virtualMachine', name, withRollback(halted, rollback))
   draft.event('Normal', 'VirtualMachineRollback', subject, `to backup ${backup.meta.name}`)
 
@@ -103,6 +108,7 @@ function startSnapshot(draft: Draft, virtualMachine: string, name: string): stri
     const decision = decideWithCopySpace(withVmAtRest(state, virtualMachine), (trial) =>
       decideCreateVmSnapshot(trial, command),
     )
+
     enforceQuotas(state, decision.writes)
     checkDesiredStateSize(state, decision.writes)
     return decision
@@ -134,6 +140,7 @@ export function overwriteDisks(draft: Draft, vm: VirtualMachine): Result {
   if (child?.phase === 'Running') return undefined
 
   if (child && child.phase !== 'Succeeded') refuseVm(name, `got no snapshot: ${child.message}`)
+
   requireUsable(state, findVmSnapshot(state, snapshot), vm)
   if (!isReleased(state, vm)) refuseVm(name, 'has a disk that was attached after the snapshot')
 
@@ -169,6 +176,7 @@ export function cancelSaving(
   if (snapshot && snapshot.meta.deletionRequestedAt === undefined) {
     markVmSnapshotDeleting(draft, snapshot)
   }
+
   return endRollback(draft, vm, message)
 }
 

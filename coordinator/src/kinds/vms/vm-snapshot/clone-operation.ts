@@ -60,6 +60,7 @@ export const vmClone: OperationType<VmRecord, 'Copying'> = {
       if (volume.status.move) return childOf(state, volume)?.progressPercent ?? 0
       return isCloneComplete(volume) && possibleMoves(vm, volume).length === 0 ? 100 : 0
     })
+
     return Math.floor(percents.reduce((sum, one) => sum + one / percents.length, 0))
   },
   whyNotCancellable: ({ meta }) => `VM "${meta.name}" may already be running; delete it instead`,
@@ -122,13 +123,16 @@ function startNextMove(draft: Draft, vm: VmRecord, { meta }: Operation): void {
   const { relocation } = vm
   const volume = unfinished(state, vm).find((one) => !childOf(state, one))
   if (!relocation || !volume) return
+
   const update = (change: Partial<Relocation>): void =>
     vmClone.put(draft, { ...vm, relocation: { ...relocation, ...change } })
+
   const refusals: KeelsonError[] = []
   for (const move of possibleMoves(vm, volume)) {
     const reservedSpace = reservedSpaceOf(vm).filter(
       (one) => one.volume !== move.volume || one.node !== move.toNode,
     )
+
     const released: VmRecord = { ...vm, relocation: { ...relocation, reservedSpace } }
 
     try {
@@ -139,9 +143,11 @@ function startNextMove(draft: Draft, vm: VmRecord, { meta }: Operation): void {
       return update({ reservedSpace, moves: [...relocation.moves, operation] })
     } catch (error) {
       if (!(error instanceof KeelsonError)) throw error
+
       refusals.push(error)
     }
   }
+
   const temporary = refusals.find(({ code }) => code === 'FAILED_PRECONDITION')
   if (temporary) recordProgress(draft, meta.name, { message: temporary.message })
   else update({ failure: refusals[0]!.message })
@@ -154,12 +160,16 @@ function withoutRelocation({ stamp, state }: Draft, { relocation: _, ...vm }: Vm
 function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   const { stamp, state } = draft
   if (unfinished(state, vm).length > 0) return undefined
+
   const message = `copied ${plural(volumesOf(state, vm).length, 'disk')}`
   if (!vm.relocation) return [vm, message]
+
   const arrived = withoutRelocation(draft, vm)
   if (!needsPlacement(vm.spec)) return [arrived, message]
+
   const placement = placeRunningVm(state, arrived, vm.relocation.node)
   if (!placement) return undefined
+
   draft.event('Normal', 'VirtualMachinePlaced', `vm/${vm.meta.name}`, `placed on ${placement.node}`)
   return [withPlacement(state, arrived, placement, stamp.now), message]
 }
@@ -168,17 +178,20 @@ function fallBack(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   const fallback = vm.relocation?.fallback
   const failure = moveFailure(draft.state, vm)
   if (!fallback || !failure) return undefined
+
   const message = `${failure}, so it stays on ${fallback.node}`
   draft.event('Warning', 'CloneNotMoved', `vm/${vm.meta.name}`, message)
   return [{ ...vm, relocation: fallback }]
 }
 
 function fail(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
-  if (unfinished(draft.state, vm).length === 0)
+  if (unfinished(draft.state, vm).length === 0) {
     return [
       withoutRelocation(draft, vm),
       `the clone is complete, but no longer fits on ${vm.relocation?.node}; it is Pending until it can be placed`,
     ]
+  }
+
   const failure = failureOf(draft.state, vm)
   return failure !== undefined && cannotHaveRun(draft.state, vm)
     ? abandon(draft, vm, failure)
@@ -190,6 +203,7 @@ function failureOf(state: StateView, vm: VmRecord): string | undefined {
     const source = state.snapshots.get(volume.spec.sourceSnapshot)
     return isEmpty(volume) && (!source || source.status.phase === 'Deleting')
   }
+
   if (unfinished(state, vm).some(isLost)) return 'the snapshot for the clone failed or was lost'
   return moveFailure(state, vm)
 }
@@ -198,6 +212,7 @@ function moveFailure(state: StateView, vm: VmRecord): string | undefined {
   const ended = vm.relocation?.moves
     .flatMap((name) => state.operations.get(name) ?? [])
     .find(({ phase }) => phase === 'Failed' || phase === 'Cancelled')
+
   const cause = vm.relocation?.failure ?? ended?.message
   return cause && `its disks could not move to ${vm.relocation?.node} (${cause})`
 }
@@ -225,8 +240,10 @@ function isUsableUnreported(state: StateView, volume: Volume): boolean {
 }
 
 function abandon(draft: Draft, vm: VmRecord, cause: string): readonly [VmRecord, string] {
-  if (vm.spec.deletionProtection)
+  if (vm.spec.deletionProtection) {
     return [withoutRelocation(draft, vm), `${cause}; the clone has deletion protection and is kept`]
+  }
+
   finishVmDeletion(draft, vm)
   return [vm, `${cause}, so the clone was deleted`]
 }
@@ -237,12 +254,14 @@ function onNodeLost(draft: Draft, vm: VmRecord, loss: NodeLoss): Reaction<VmReco
     ({ status }) => status.move?.toNode === loss.node,
   )
   if (!vm.relocation || isTarget || !cannotHaveRun(draft.state, vm)) return { action: 'wait' }
+
   const [record, message] = abandon(draft, vm, loss.message)
   return { action: 'fail', record, message }
 }
 
 function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   if (!cannotHaveRun(draft.state, vm)) return undefined
+
   finishVmDeletion(draft, vm)
   return [vm]
 }

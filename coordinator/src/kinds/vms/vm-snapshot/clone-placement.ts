@@ -40,40 +40,49 @@ export function planRelocation(
   const { stamp, state } = draft
   // An older coordinator would start the VM before its disks have arrived.
   if (storedSchemaVersions(state.cluster.get('info')).written < 20) return undefined
+
   const { nodes } = spec.rules
   const request = { name, labels, tenant, stamp }
   const volumes = ownedVolumes.map((id) => draft.get('volume', id)!)
   const isCompliant = (volume: Volume): boolean => brokenVolumeRules(state, volume).length === 0
   const inPlace = placeNewVm(stateAfter(draft), request, spec)
   const fitsInPlace = inPlace.node !== ''
+
   // A replicated volume ties its VM to no single node, so a second copy would gain little.
   const canStay = (volume: Volume): boolean =>
     isReplicated(volume) &&
     isCompliant(volume) &&
     (nodes.length === 0 || nodes.some((node) => isOn(volume, node)))
   if (fitsInPlace && volumes.every(canStay)) return undefined
+
   const placement = placeNewVm(state, request, withNewVolumes(state, spec, volumes))
   const { node, reserved, standbyNode } = placement
   if (!reserved) {
     const needsNode = !fitsInPlace && (needsPlacement(spec) || nodes.length > 0)
-    if (needsNode || (isClassChosen && !volumes.every(isCompliant)))
+    if (needsNode || (isClassChosen && !volumes.every(isCompliant))) {
       throw notPlaceable(placement.report)
+    }
+
     return undefined
   }
+
   const replicas = volumes.flatMap((volume, index) =>
     isOn(volume, node) && isCompliant(volume) && standbyNode === ''
       ? []
       : placement.volumes[index]!.map((place) => ({ volume: volume.meta.name, ...place })),
   )
+
   const reservedSpace = replicas.flatMap((place) => spaceFor(draft, place))
   const relocation: Relocation = { node, reserved, replicas, reservedSpace, moves: [] }
   if (!inPlace.reserved || !volumes.every(isCompliant)) return relocation
+
   const fallback: Relocation = {
     node: inPlace.node,
     reserved: inPlace.reserved,
     replicas: volumes.flatMap(currentPlaces),
     moves: [],
   }
+
   return replicas.length === 0 ? undefined : { ...relocation, fallback }
 }
 
@@ -105,6 +114,7 @@ function withNewVolumes(
   const disks = spec.disks.map((disk): VirtualMachineDisk => {
     const volume = volumes.find(({ meta }) => meta.name === volumeOf(disk))
     if (!volume) return disk
+
     const { rules: own = NO_RULES } = volume.spec
     const rules = { ...own, excludedNodes: [...own.excludedNodes, ...unusableNodes(state, volume)] }
     const { encrypted } = protectionOf(state, volume)
@@ -113,8 +123,10 @@ function withNewVolumes(
       keep: false,
       spec: { ...volume.spec, encrypted, rules },
     }
+
     return { ...disk, source: { type: 'NewVolume', newVolume } }
   })
+
   return { ...spec, disks }
 }
 
@@ -122,8 +134,10 @@ function withNewVolumes(
 function unusableNodes(state: StateView, volume: Volume): string[] {
   const misplaced = brokenVolumeRules(state, volume).flatMap(({ nodes }) => nodes)
   if (isReplicated(volume)) return misplaced
+
   const source = dataReplicas(volume)[0]!.node
   const isUnreachable = (node: string): boolean =>
     node !== source && [source, node].some((end) => transferProblem(state, end) !== undefined)
+
   return [...misplaced, ...state.nodes.sortedIds().filter(isUnreachable)]
 }

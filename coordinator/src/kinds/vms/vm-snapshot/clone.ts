@@ -70,21 +70,27 @@ export function decideCloneVm(state: StateView, command: Clone): Decision {
   const existing = state.virtualMachines.get(name)
   if (existing) {
     if (existing.meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', name)
-    if (existing.status.sourceUid !== source.meta.uid)
+
+    if (existing.status.sourceUid !== source.meta.uid) {
       refuseConflictingSpec('VM', name, [`it is not a clone of "${source.meta.name}"`])
+    }
+
     const operation = state.runningOperation('VirtualMachineClone', `vm/${name}`)?.meta.name ?? ''
     return createDraft(state, stamp).decision({ name, operation })
   }
+
   const { tenant = '' } = source.meta
   const attempt = (isCopied: (disk: VirtualMachineDisk) => boolean): Decision =>
     createClone(
       { draft: createDraft(state, stamp), command, source, tenant, notes: new Set() },
       isCopied,
     )
+
   try {
     return attempt(isPrivate)
   } catch (error) {
     if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+
     // A shared read-only volume may be what ties the clone to a full node.
     try {
       return attempt(
@@ -105,6 +111,7 @@ function isPrivate({ readOnly, source }: VirtualMachineDisk): boolean {
 function findSource(state: StateView, command: Clone): Source {
   const vm = command.virtualMachine === '' ? undefined : findVm(state, command.virtualMachine)
   if (command.snapshot === '') return vm ?? refuseInvalid('name a VM or a VM snapshot to clone')
+
   const snapshot = findVmSnapshot(state, command.snapshot)
   requireUsable(state, snapshot, vm)
   return snapshot
@@ -126,12 +133,16 @@ function createClone(
     type: 'Volume',
     volume: copies.get(disk.name) ?? volumeOf(disk),
   }))
-  for (const disk of saved.disks.filter((one) => !isCopied(one)))
+
+  for (const disk of saved.disks.filter((one) => !isCopied(one))) {
     notes.add(`it shares the read-only disk "${disk.name}", whose VMs must run on one node`)
+  }
+
   const runPolicy = start ? 'Always' : 'Halted'
   const spec = copiedVmSpec('clone', saved, { runPolicy, nodes, volumes }, notes)
   const labels = labelsOf(context)
   createVm(context, { name, labels, tenant, spec, ownedVolumes: [...copies.values()] })
+
   const message = `copying ${plural(copies.size, 'disk')} of ${source.meta.name}`
   const operation = startOperation(draft, 'VirtualMachineClone', `vm/${name}`, message)
   return draft.decision({ name, operation, notes: [...notes] })
@@ -147,17 +158,20 @@ function createVm({ command, draft, notes, source }: CloneContext, wanted: VmFro
 
   const halted: VmFromVolumes = { ...wanted, spec: { ...spec, runPolicy: 'Halted' } }
   createVmFromVolumes(draft, relocation ? halted : wanted)
+
   const created = draft.get('virtualMachine', name)!
   const hardware = {
     hardwareVersion: source.hardwareVersion,
     machineType: source.status.machineType,
   }
+
   const vm = copiedVmRecord('clone', hardware, {
     ...created,
     ...(relocation && { relocation }),
     spec: { ...created.spec, runPolicy: spec.runPolicy },
     status: { ...created.status, sourceUid: source.meta.uid },
   })
+
   draft.put(
     'virtualMachine',
     name,
@@ -166,8 +180,10 @@ function createVm({ command, draft, notes, source }: CloneContext, wanted: VmFro
 }
 
 function labelsOf({ command, draft: { state }, notes, source, tenant }: CloneContext): Labels {
-  if (!isSnapshot(source))
+  if (!isSnapshot(source)) {
     return copiedVmLabels(state, 'clone', { ...source.meta, tenant }, command.labels, notes)
+  }
+
   const { spec, status, vmLabels } = source
   const vm: LabelSource = {
     name: spec.virtualMachine,
@@ -175,8 +191,10 @@ function labelsOf({ command, draft: { state }, notes, source, tenant }: CloneCon
     tenant,
     labels: vmLabels ?? {},
   }
-  if (!vmLabels && state.virtualMachines.get(vm.name)?.meta.uid !== vm.uid)
+  if (!vmLabels && state.virtualMachines.get(vm.name)?.meta.uid !== vm.uid) {
     notes.add("the snapshot does not record its VM's labels, so check the clone's security groups")
+  }
+
   return copiedVmLabels(state, 'clone', vm, command.labels, notes)
 }
 
@@ -186,14 +204,17 @@ function copyDisks(
   disks: readonly VirtualMachineDisk[],
 ): ReadonlyMap<string, string> {
   const { draft, source } = context
-  if (disks.length > MAX_NEW_VOLUMES)
+  if (disks.length > MAX_NEW_VOLUMES) {
     refusePrecondition(
       `cannot clone "${source.meta.name}": it has ${disks.length} disks to copy, and the limit is ${MAX_NEW_VOLUMES}`,
       'stop the VM, and clone its volumes one by one',
     )
+  }
+
   const taken = isSnapshot(source)
     ? source.status.disks
     : snapshotVmDisks(draft, source, (_, uid) => cloneSnapshotName(source.meta.uid, uid), {}).disks
+
   const snapshots = new Map(taken.map(({ name, snapshot }) => [name, snapshot]))
   return new Map(
     disks.map((disk) => [disk.name, copyDisk(context, disk, snapshots.get(disk.name))]),
@@ -209,18 +230,23 @@ function copyDisk(
   const { replicas = 0, storageClass = '' } = command
   const name = idFor(draft.state, 'volume', tenant, `${localName(command.name)}-${disk.name}`)
   refuseImageCacheName(checkScopedName('volume', name))
-  if (draft.get('volume', name))
+
+  if (draft.get('volume', name)) {
     refuseConflictingSpec('volume', name, [
       'it is not a disk of the clone, which needs another name',
     ])
+  }
+
   const volume = volumeOf(disk)
   requireSpaceForDisk(draft, replicas || findVolume(draft.state, volume).spec.replicas)
+
   const stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, `volume/${name}`) }
   const request = { stamp, tenant, storageClass, replicas, labels: {}, sizeBytes: 0 }
   const options = { isPlacedLater: true }
   const restore: typeof decideRestoreSnapshot = isSnapshot(source)
     ? decideRestoreSnapshot
     : decideCloneFromHidden
+
   const snapshotUid = derivedUid(stamp.uid, 'snapshot')
   const outcome = includeDecision(draft, (state) =>
     snapshot === undefined
@@ -231,6 +257,7 @@ function copyDisk(
         )
       : restore(state, { ...request, type: 'RestoreSnapshot', snapshot, volume: name }, options),
   )
+
   for (const note of outcome.notes ?? []) notes.add(note)
   return name
 }

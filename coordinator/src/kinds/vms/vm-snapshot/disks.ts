@@ -61,6 +61,7 @@ export function savedSpec(
     const volume = state.volumes.get(volumeOf(disk))
     return !disk.readOnly || (volume !== undefined && volume.meta.createdAt <= meta.createdAt)
   })
+
   return { ...vmSpec, disks }
 }
 
@@ -77,12 +78,15 @@ export function snapshotVmDisks(
 ): DiskSnapshots {
   const { stamp, state } = draft
   checkVm(state, vm)
+
   const items = writableDisks(vm.spec).map((disk) => {
     const volume = findVolume(state, volumeOf(disk))
     const uid = derivedUid(stamp.uid, `snapshot/${volume.meta.uid}`)
     const name = nameOf(disk, uid)
-    if (draft.get('snapshot', name))
+    if (draft.get('snapshot', name)) {
       refuseConflictingSpec('snapshot', name, ['it was taken earlier'])
+    }
+
     requireAvailable(state, volume, 'freeze', 'cannot have a snapshot taken')
     return {
       disk,
@@ -92,8 +96,10 @@ export function snapshotVmDisks(
       sources: snapshotSourceReplicas(state, volume, onlyReplica?.(volume)),
     }
   })
+
   const isCoordinated = needsCoordination(items)
   checkPools(state, vm, items, isCoordinated && mayUseDisks(state, vm))
+
   const needsPause = items.length > 1 && !items.every(({ volume }) => isReplicated(volume))
   const pausedNode = needsPause ? nodeToPause(state, vm) : undefined
   return {
@@ -113,7 +119,9 @@ function refuse({ meta }: VirtualMachine, problem: string, ...details: string[])
 function checkVm(state: StateView, vm: VirtualMachine): void {
   const { meta, spec } = vm
   if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', meta.name)
+
   requireNoConflict(state, `vm/${meta.name}`, 'snapshot', 'cannot have a snapshot taken')
+
   const count = writableDisks(spec).length
   if (count === 0) refuse(vm, 'it has no writable disk')
   if (count > MAX_DISKS) refuse(vm, `it has ${count} writable disks, and the limit is ${MAX_DISKS}`)
@@ -126,18 +134,21 @@ function checkPools(
   suspendsWrites: boolean,
 ): void {
   const neededBytes = new Map<string, number>()
-  for (const { sources, volume } of items)
+  for (const { sources, volume } of items) {
     for (const source of sources) {
       const id = poolId(source.node, source.pool)
       neededBytes.set(id, (neededBytes.get(id) ?? 0) + volume.spec.sizeBytes)
       requirePoolCapacity(state, source, neededBytes.get(id)!)
-      if (suspendsWrites && !state.pools.get(id)?.status.reflink)
+
+      if (suspendsWrites && !state.pools.get(id)?.status.reflink) {
         refuse(
           vm,
           `pool ${id} takes snapshots as full copies, and writes cannot be suspended that long`,
           'stop the VM first, or use a pool with copy-on-write snapshots',
         )
+      }
     }
+  }
 }
 
 /** Without DRBD, only pausing the guest suspends its writes. Undefined if no guest can run. */
@@ -145,17 +156,22 @@ function nodeToPause(state: StateView, vm: VirtualMachine): string | undefined {
   const { engine, node, phase } = vm.status
   if (isAtRest(state, vm)) return undefined
   if (node === '' || !engine) refuse(vm, `it is ${phase}`, 'wait until it runs, or stop it')
-  if (engine.name !== LIBVIRT)
+
+  if (engine.name !== LIBVIRT) {
     refuse(
       vm,
       `it has unreplicated disks, and ${engine.name} guests cannot be paused for a snapshot`,
       'stop the VM first, or use replicated volumes',
     )
-  if (!findNode(state, node).status.capabilities.includes(PAUSE_CAPABILITY))
+  }
+
+  if (!findNode(state, node).status.capabilities.includes(PAUSE_CAPABILITY)) {
     refuse(
       vm,
       `it has unreplicated disks, and the agent on ${node} cannot pause guests`,
       'stop the VM first, or upgrade the agent',
     )
+  }
+
   return node
 }

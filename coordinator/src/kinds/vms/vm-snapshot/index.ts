@@ -38,7 +38,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const vmSnapshot = defineKind({
   resource: vmSnapshots,
   tenancy,

@@ -13,6 +13,7 @@ export const vmSnapshots = defineResource({
   convergence: vmSnapshotCheck,
   selects({ virtualMachine = '' }, state) {
     if (virtualMachine === '') return undefined
+
     const { uid } = findVm(state, virtualMachine).meta
     return ({ status }) => status.vmUid === uid
   },

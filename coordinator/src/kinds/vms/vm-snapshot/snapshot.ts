@@ -32,18 +32,24 @@ export function decideCreateVmSnapshot(
   const draft = createDraft(state, stamp)
   const existing = state.table('vmSnapshot').get(name)
   if (existing && isRepeatedCreate('VM snapshot', existing, { virtualMachine })) {
-    if (existing.status.vmUid !== vm.meta.uid)
+    if (existing.status.vmUid !== vm.meta.uid) {
       refuseConflictingSpec('VM snapshot', name, ['it was taken of an earlier VM with this name'])
+    }
+
     return draft.decision({ name, operation: takingOperation(state, existing) })
   }
+
   function nameOf(disk: VirtualMachineDisk, uid: string): string {
     const { tenant = '' } = findVolume(state, volumeOf(disk)).meta
     return idFor(state, 'snapshot', tenant, vmDiskSnapshotName(name, disk.name, uid))
   }
+
   const { disks, operation } = snapshotVmDisks(draft, vm, nameOf, labels)
   const members = disks.map(({ snapshot }) => draft.get('snapshot', snapshot)!)
-  for (const one of members)
+  for (const one of members) {
     draft.put('snapshot', one.meta.name, { ...one, status: { ...one.status, vmSnapshot: name } })
+  }
+
   const { hardwareVersion }: VmRecord = vm
   draft.put('vmSnapshot', name, {
     ...(hardwareVersion && { hardwareVersion }),
@@ -60,6 +66,7 @@ export function decideCreateVmSnapshot(
       ...(vm.status.machineType && { machineType: vm.status.machineType }),
     },
   })
+
   const message = `${plural(disks.length, 'disk')} of vm/${virtualMachine}`
   draft.event('Normal', 'VmSnapshotCreated', `vm-snapshot/${name}`, message)
   return draft.decision({ name, operation })
@@ -78,6 +85,7 @@ export function decideDeleteVmSnapshot(
   const snapshot = findVmSnapshot(state, name)
   const draft = createDraft(state, stamp)
   if (snapshot.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
+
   requireNoConflict(state, `vm-snapshot/${name}`, 'delete', 'cannot be deleted')
   for (const member of volumeSnapshotsOf(state, snapshot)) refuseWhileRead(state, member)
   markVmSnapshotDeleting(draft, snapshot)

@@ -21,17 +21,20 @@ export function findVmSnapshot(state: StateView, name: string): VmSnapshot {
 /** FAILED_PRECONDITION unless the snapshot is Ready and, if `vm` is given, was taken of it. */
 export function requireUsable(state: StateView, snapshot: VmSnapshot, vm?: VirtualMachine): void {
   const { name } = snapshot.meta
-  if (vm && vm.meta.uid !== snapshot.status.vmUid)
+  if (vm && vm.meta.uid !== snapshot.status.vmUid) {
     refusePrecondition(
       `VM snapshot "${name}" was not taken of VM "${vm.meta.name}"`,
       `keelson vm snapshot list --vm ${vm.meta.name}`,
     )
+  }
+
   const { message, phase } = currentPhase(state, snapshot)
-  if (phase !== 'Ready')
+  if (phase !== 'Ready') {
     refusePrecondition(
       `VM snapshot "${name}" is ${phase}`,
       message || 'only a Ready snapshot can be used',
     )
+  }
 }
 
 /** The volume snapshots that still exist. */
@@ -53,9 +56,11 @@ function currentPhase(
   for (const disk of snapshot.status.disks) {
     const status = kept.find(({ meta }) => meta.name === disk.snapshot)?.status
     if (status && status.phase !== 'Failed') continue
+
     const cause = status ? 'has failed' : 'no longer exists'
     return { phase: 'Failed', message: `the snapshot of disk "${disk.name}" ${cause}` }
   }
+
   const isReady = kept.every(({ status }) => status.phase === 'Ready')
   return { phase: isReady ? 'Ready' : 'Pending', message: '' }
 }
@@ -70,6 +75,7 @@ export function isPartial(state: StateView, snapshot: VmSnapshot): boolean {
 export function withCurrentPhase(state: StateView, snapshot: VmSnapshot): VmSnapshot {
   const { meta, status } = snapshot
   if (meta.deletionRequestedAt !== undefined) return snapshot
+
   const { message, phase } = currentPhase(state, snapshot)
   if (phase === status.phase && message === status.message) return snapshot
   return { ...snapshot, status: { ...status, phase, message } }
@@ -91,19 +97,25 @@ export function decideRefreshVmSnapshot(
   const draft = createDraft(state, stamp)
   const snapshot = state.table('vmSnapshot').get(name)
   if (!snapshot || !isVmSnapshotStale(state, snapshot)) return draft.decision({ name })
+
   const subject = `vm-snapshot/${name}`
   const next = withCurrentPhase(state, snapshot)
   const { message, phase } = next.status
   if (volumeSnapshotsOf(state, snapshot).length === 0) {
     draft.remove('vmSnapshot', name)
     draft.event('Normal', 'VmSnapshotDeleted', subject, 'removed from all nodes')
-  } else if (phase === 'Deleting') markVmSnapshotDeleting(draft, snapshot)
-  else draft.put('vmSnapshot', name, next)
+  } else if (phase === 'Deleting') {
+    markVmSnapshotDeleting(draft, snapshot)
+  } else {
+    draft.put('vmSnapshot', name, next)
+  }
 
   // The request that moved or deleted the disk has announced this loss.
   const isExpected = isExpendable(snapshot) && isPartial(state, next)
-  if (phase === 'Failed' && !isExpected)
+  if (phase === 'Failed' && !isExpected) {
     draft.event('Warning', 'VmSnapshotFailed', subject, message)
+  }
+
   return draft.decision({ name })
 }
 
@@ -112,9 +124,11 @@ export function markVmSnapshotDeleting(draft: Draft, snapshot: VmSnapshot): void
   for (const { meta } of volumeSnapshotsOf(draft.state, snapshot)) {
     // Giving up one snapshot of an unfinished group gives up the others too.
     const member = draft.get('snapshot', meta.name)!
-    if (member.meta.deletionRequestedAt === undefined)
+    if (member.meta.deletionRequestedAt === undefined) {
       abortSnapshot(draft, member, 'the VM snapshot was deleted')
+    }
   }
+
   draft.put('vmSnapshot', snapshot.meta.name, {
     ...snapshot,
     meta: { ...snapshot.meta, deletionRequestedAt: draft.stamp.now },

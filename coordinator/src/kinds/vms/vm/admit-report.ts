@@ -19,6 +19,7 @@ const PHASES: ReadonlySet<VirtualMachinePhase> = new Set([
   'Stopped',
   'Failed',
 ])
+
 const LONGEST_NAME = 63
 const MOST_INTERFACES = MAX_ITEMS.EngineReport.addresses
 /** Addresses of one interface that are kept. */
@@ -37,10 +38,14 @@ export function reportVirtualMachineCommand(
 
 function admitReport(report: EngineReport): EngineReport {
   const { addresses, message, name, phase } = report
-  if (name === '' || name.length > LONGEST_NAME)
+  if (name === '' || name.length > LONGEST_NAME) {
     refuseField('report.name', `an engine name must have 1 to ${LONGEST_NAME} characters`)
-  if (!PHASES.has(phase))
+  }
+
+  if (!PHASES.has(phase)) {
     refuseField('report.phase', `${phase} is not one of ${[...PHASES].join(', ')}`)
+  }
+
   checkLength('report.addresses', addresses, MOST_INTERFACES)
   return { ...report, message: eventMessage(message), addresses: addresses.map(withoutNonsense) }
 }

@@ -18,19 +18,24 @@ const GIB = 2 ** 30
 
 const admit = (spec: Partial<VirtualMachineSpec>) =>
   createVirtualMachineCommand(admission, 'user/ada', named, vmSpec(spec))
+
 const compute = (changes: Partial<VirtualMachineSpec['compute']>) => ({
   compute: { ...vmSpec().compute, ...changes },
 })
+
 const rules = (changes: Partial<PlacementRules>) => ({ rules: { ...NO_RULES, ...changes } })
 const nic = (changes: Partial<VirtualMachineSpec['interfaces'][number]>) => ({
   interfaces: [{ name: 'eth0', network: 'lan', macAddress: '', ipAddresses: [], ...changes }],
 })
+
 const KEY = `ssh-ed25519 ${'A'.repeat(68)}`
 const cloudInit = (sshKeys: readonly string[], userData = '') => ({
   cloudInit: { sshKeys, userData },
 })
+
 const device = (resource: string, pciId: string, count = 1) =>
   compute({ devices: [{ resource, pciId, count }] })
+
 const apart = {
   target: 'VirtualMachine',
   names: ['a'],
@@ -40,9 +45,11 @@ const apart = {
   strength: 'Required',
   weight: 1,
 } as const
+
 const disk = (name: string, volume = '') => {
   const made = newDisk('web', name, { sizeBytes: GIB })
   if (made.source.type !== 'NewVolume') throw new Error('a new disk has a new volume')
+
   const newVolume = { ...made.source.newVolume, name: volume }
   return { ...made, source: { type: 'NewVolume' as const, newVolume } }
 }
@@ -140,9 +147,11 @@ describe('the spec of a machine', () => {
     const { spec, volumeUids } = admit({
       disks: [disk('root'), volumeDisk('data'), disk('b', 'c')],
     })
+
     const names = spec.disks.map(({ source }) =>
       source.type === 'NewVolume' ? source.newVolume.name : source.volume,
     )
+
     expect(names).toEqual(['web-root', 'data', 'c'])
     expect(new Set(volumeUids).size).toBe(2)
   })
@@ -166,6 +175,7 @@ describe('a change of a machine', () => {
   it('of the whole spec says what it is based on, and has one run policy', () => {
     const spec = vmSpec()
     expect(() => change({ spec })).toThrow('expected_resource_version')
+
     const both = { spec, expectedResourceVersion: 3, runPolicy: 'Halted' }
     expect(() => change(both)).toThrow('run_policy')
     expect(change({ spec, expectedResourceVersion: 3 })).toMatchObject({ spec })

@@ -64,7 +64,9 @@ export function admitVmSpec(name: string, spec: VirtualMachineSpec): VirtualMach
   checkCompute(spec.compute, 'spec.compute')
   checkDescription(spec)
   checkImportedHardware(spec)
+
   const { disks } = spec
+
   // Defaults are stored as absent fields, so that both ways to write them are the same spec.
   const { guestOs, ...compute } = spec.compute
   const interfaces = spec.interfaces.map(({ limitBitsPerSecond = 0, model, ...one }) => ({
@@ -73,20 +75,26 @@ export function admitVmSpec(name: string, spec: VirtualMachineSpec): VirtualMach
     ...(model === 'E1000e' && { model }),
     ...(limitBitsPerSecond > 0 && { limitBitsPerSecond }),
   }))
+
   // A key that a client has read from a file ends with a newline.
   const cloudInit = spec.cloudInit && {
     ...spec.cloudInit,
     sshKeys: spec.cloudInit.sshKeys.map((key) => key.trim()),
   }
   if (cloudInit) checkCloudInit(cloudInit, 'spec.cloud_init')
+
   checkLength('spec.disks', disks, MAX_VM_DISKS)
   checkLength('spec.interfaces', interfaces, MOST_INTERFACES)
-  for (const [index, item] of interfaces.entries())
+
+  for (const [index, item] of interfaces.entries()) {
     checkInterface(item, `spec.interfaces[${index}]`)
+  }
+
   checkUnique(
     'spec.interfaces',
     interfaces.map((item) => item.name),
   )
+
   return {
     ...spec,
     compute: guestOs === 'Windows' ? spec.compute : compute,
@@ -100,34 +108,49 @@ export function admitVmSpec(name: string, spec: VirtualMachineSpec): VirtualMach
 /** INVALID_ARGUMENT with the path of the field if no VM can be like this. */
 export function checkCompute(compute: ComputeDemand, path: string): void {
   const { cpuFeatures, cpuPolicy, devices, hugepageSizeBytes, memoryBytes, vcpus } = compute
-  if (vcpus < 1 || vcpus > MOST_VCPUS)
+  if (vcpus < 1 || vcpus > MOST_VCPUS) {
     refuseField(`${path}.vcpus`, `${vcpus} is not between 1 and ${MOST_VCPUS}`)
-  if (compute.isolateEmulatorThread && cpuPolicy !== 'Dedicated')
+  }
+
+  if (compute.isolateEmulatorThread && cpuPolicy !== 'Dedicated') {
     refuseField(`${path}.isolate_emulator_thread`, 'needs dedicated CPUs')
-  if (!HUGEPAGE_SIZES.includes(hugepageSizeBytes))
+  }
+
+  if (!HUGEPAGE_SIZES.includes(hugepageSizeBytes)) {
     refuseField(`${path}.hugepage_size_bytes`, `${hugepageSizeBytes} is neither 2 MiB nor 1 GiB`)
+  }
+
   const unitBytes = Math.max(MIB, hugepageSizeBytes)
-  if (memoryBytes <= 0 || memoryBytes > MOST_MEMORY_BYTES)
+  if (memoryBytes <= 0 || memoryBytes > MOST_MEMORY_BYTES) {
     refuseField(
       `${path}.memory_bytes`,
       `${memoryBytes} is not between 1 MiB and ${formatSize(MOST_MEMORY_BYTES)}`,
     )
+  }
+
   // A manifest's "memoryBytes: 4096" gets the same hint as the flag.
   withFieldPath(`${path}.memory_bytes`, () => parseMemory(String(memoryBytes)))
-  if (memoryBytes % unitBytes !== 0)
+
+  if (memoryBytes % unitBytes !== 0) {
     refuseField(
       `${path}.memory_bytes`,
       `${memoryBytes} is not a multiple of ${formatSize(unitBytes)}`,
     )
+  }
+
   checkLength(`${path}.devices`, devices, MOST_DEVICES)
   for (const [index, device] of devices.entries()) checkDevice(device, `${path}.devices[${index}]`)
   checkLength(`${path}.cpu_features`, cpuFeatures, MOST_FEATURES)
   checkWord(`${path}.cpu_model`, compute.cpuModel)
   checkWord(`${path}.architecture`, compute.architecture)
-  for (const [index, feature] of cpuFeatures.entries())
+
+  for (const [index, feature] of cpuFeatures.entries()) {
     checkWord(`${path}.cpu_features[${index}]`, feature)
-  if (compute.confidentialMode && compute.architecture !== 'amd64')
+  }
+
+  if (compute.confidentialMode && compute.architecture !== 'amd64') {
     refuseField(`${path}.confidential_mode`, `${compute.confidentialMode} exists on amd64 only`)
+  }
 }
 
 function checkWord(path: string, word: string): void {
@@ -135,17 +158,24 @@ function checkWord(path: string, word: string): void {
 }
 
 function checkDevice({ count, pciId, resource }: DeviceDemand, path: string): void {
-  if ((resource === '') === (pciId === ''))
+  if ((resource === '') === (pciId === '')) {
     refuseField(path, 'set exactly one of resource and pci_id')
-  if (resource !== '' && !RESOURCE.test(resource))
+  }
+
+  if (resource !== '' && !RESOURCE.test(resource)) {
     refuseField(
       `${path}.resource`,
       `"${resource.slice(0, 80)}" is not a valid device resource name`,
     )
-  if (pciId !== '' && !PCI_ID.test(pciId))
+  }
+
+  if (pciId !== '' && !PCI_ID.test(pciId)) {
     refuseField(`${path}.pci_id`, `"${pciId.slice(0, 80)}" is not a PCI ID such as "10de:1eb8"`)
-  if (count > MOST_DEVICES)
+  }
+
+  if (count > MOST_DEVICES) {
     refuseField(`${path}.count`, `${count} devices, at most ${MOST_DEVICES} are possible`)
+  }
 }
 
 function admitDisks(
@@ -158,12 +188,17 @@ function admitDisks(
     disks.map(({ name }) => name),
   )
   checkUnique('spec.disks', admitted.map(volumeOf))
+
   const firmware = disks.filter(({ bus }) => bus === 'Firmware')
-  if (firmware.length > 1 || firmware[0]?.readOnly)
+  if (firmware.length > 1 || firmware[0]?.readOnly) {
     refuseField('spec.disks', 'at most one disk can use the bus FIRMWARE, and it must be writable')
+  }
+
   const made = disks.filter(({ bus, source }) => source.type === 'NewVolume' && bus !== 'Firmware')
-  if (made.length > MAX_NEW_VOLUMES)
+  if (made.length > MAX_NEW_VOLUMES) {
     refuseField('spec.disks', `${made.length} new volumes, at most ${MAX_NEW_VOLUMES} are possible`)
+  }
+
   return admitted
 }
 
@@ -174,15 +209,18 @@ function volumeOf({ source }: VirtualMachineDisk): string {
 function admitDisk(vm: string, disk: VirtualMachineDisk, path: string): VirtualMachineDisk {
   const { name, source } = disk
   withFieldPath(`${path}.name`, () => checkName('disk', name))
+
   if (source.type === 'Volume') {
     withFieldPath(`${path}.volume`, () => checkScopedName('volume', source.volume))
     return disk
   }
+
   const { newVolume } = source
   const volume = newVolume.name || `${vm}-${name}`
   withFieldPath(`${path}.new_volume.name`, () =>
     refuseImageCacheName(checkScopedName('volume', volume)),
   )
+
   const specPath = `${path}.new_volume.spec`
   const spec = withFieldPath(specPath, () => admitVolumeSpec(newVolume.spec, 'spec'))
   return { ...disk, source: { type: 'NewVolume', newVolume: { ...newVolume, name: volume, spec } } }
@@ -193,26 +231,36 @@ function checkInterface(item: VirtualMachineInterface, path: string): void {
   withFieldPath(`${path}.name`, () => checkName('interface', name))
   withFieldPath(`${path}.network`, () => checkScopedName('network', network))
   checkBandwidthLimit(`${path}.limit_bits_per_second`, item.limitBitsPerSecond)
-  if (macAddress !== '' && !MAC.test(macAddress))
+
+  if (macAddress !== '' && !MAC.test(macAddress)) {
     refuseField(
       `${path}.mac_address`,
       `"${macAddress.slice(0, 80)}" is not a MAC address such as "52:54:00:12:34:56"`,
     )
-  if (macAddress !== '' && Number.parseInt(macAddress.slice(0, 2), 16) % 2 === 1)
+  }
+
+  if (macAddress !== '' && Number.parseInt(macAddress.slice(0, 2), 16) % 2 === 1) {
     refuseField(`${path}.mac_address`, `${macAddress} is a multicast address`)
-  if (macAddress === '00:00:00:00:00:00')
+  }
+
+  if (macAddress === '00:00:00:00:00:00') {
     refuseField(`${path}.mac_address`, 'must not be all zeros; omit it to have one assigned')
+  }
+
   const families = ipAddresses.map((address, index) => {
     const family = isIP(address)
-    if (family === 0)
+    if (family === 0) {
       refuseField(
         `${path}.ip_addresses[${index}]`,
         `"${address.slice(0, 80)}" is not an IP address`,
       )
+    }
+
     return family
   })
-  if (new Set(families).size !== families.length)
+  if (new Set(families).size !== families.length) {
     refuseField(`${path}.ip_addresses`, 'at most one address of each family is possible')
+  }
 }
 
 /** A VM to make, with its volumes. */
@@ -240,16 +288,20 @@ export function updateVirtualMachineCommand(
   request: CommandFields<'UpdateVirtualMachine'>,
 ): CommandOf<'UpdateVirtualMachine'> {
   const { expectedResourceVersion, name, runPolicy, spec } = request
-  if (spec && runPolicy)
+  if (spec && runPolicy) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       'run_policy: cannot be combined with spec, which has its own run policy',
     )
-  if (spec && expectedResourceVersion === 0)
+  }
+
+  if (spec && expectedResourceVersion === 0) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       'expected_resource_version: is required when replacing the whole spec',
     )
+  }
+
   const wanted = spec && { spec: admitVmSpec(name, spec) }
   if (request.kubernetes) admitKubernetesObject(request.kubernetes)
   return admission.plain('UpdateVirtualMachine', actor, { ...request, ...wanted })

@@ -78,6 +78,7 @@ function whyRefused(
       sharedMs: 0,
       force: false,
     })
+
     return undefined
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error

@@ -20,6 +20,7 @@ const FAILED: Problem = {
   many: '{} VMs have failed',
   isOutage: true,
 }
+
 const NOT_READY: Problem = {
   reason: 'MachineNotReady',
   urgency: 'Now',
@@ -27,6 +28,7 @@ const NOT_READY: Problem = {
   many: '{} VMs should be running, but are not ready',
   isOutage: true,
 }
+
 const NOT_STOPPED: Problem = {
   reason: 'MachineNotStopped',
   urgency: 'Soon',
@@ -59,6 +61,7 @@ export const vmCheck: ConvergenceCheck<VmRecord> = {
       // Also while it is Failed, so that each new attempt does not restart the delay.
       found.push({ ...details, problem: NOT_READY, delayMs: OUTAGE_DELAY_MS })
     }
+
     return found
   },
 }

@@ -36,10 +36,12 @@ export function defaultCpuModel(state: StateView): string {
 export function setDefaultCpuModel(draft: Draft, cpuModel: string): void {
   const keywords = [BASELINE, HOST_MODEL, 'host-passthrough']
   const supports = (cpu: NodeCpuInfo): boolean => modelObstacle(cpuModel, cpu) === null
-  if (!keywords.includes(cpuModel) && !cpusOf(draft.state, NO_RULES).some(supports))
+  if (!keywords.includes(cpuModel) && !cpusOf(draft.state, NO_RULES).some(supports)) {
     refuseInvalid(
       `no node supports the CPU model "${cpuModel}"; use ${keywords.join(', ')} or a name such as EPYC-Milan`,
     )
+  }
+
   const { defaultCpuModel: _, ...info } = draft.get('cluster', 'info')!
   const next = cpuModel === HOST_MODEL ? info : { ...info, defaultCpuModel: cpuModel }
   draft.put('cluster', 'info', next)
@@ -67,6 +69,7 @@ function baselineOf(state: StateView, rules: PlacementRules): string {
   const cpus = cpusOf(state, rules)
   const model = commonModel(cpus)
   if (model !== undefined) return model
+
   const vendors = [...new Set(cpus.flatMap(({ vendor }) => vendor ?? []))].sort().join(' and ')
   return refusePrecondition(
     `no CPU model is common to the VM's ${cpus.length} eligible nodes`,
@@ -86,8 +89,10 @@ function cpusOf(
   return [...state.nodes.values()].flatMap(({ meta: { labels, name }, status }) => {
     const isNamed = nodes.length === 0 || nodes.includes(name)
     if (!isNamed || excludedNodes.includes(name) || !selects(labels)) return []
+
     const accelerator = isLibvirt ? status.hypervisor?.accelerator : undefined
     if (accelerator === 'qemu' && labels[EMULATION_LABEL] !== 'true') return []
+
     const cpu = nodeCpuInfo(view, view.fleet.nodeRow(name), isLibvirt)
     return cpu.usableModels || (cpu.flags && accelerator !== '') ? cpu : []
   })

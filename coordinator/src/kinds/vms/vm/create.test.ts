@@ -34,10 +34,12 @@ describe('machines that are planned together', () => {
     for (const [index, command] of commands.entries()) {
       const plan = plans[index]!
       world.decide({ ...command, plan })
+
       const { node, standbyNode } = world.state.virtualMachines.get(command.name)!.status
       expect([plan.node, plan.standbyNode]).toContain(node)
       expect(standbyNode).not.toBe('')
       expect(standbyNode).not.toBe(node)
+
       const { replicas } = world.state.volumes.get(`${command.name}-root`)!.status
       const copies = replicas.filter(isDiskful)
       const places = copies.map((replica) => `${replica.node}/${replica.pool}`).sort()
@@ -66,14 +68,18 @@ describe('the largest machine', () => {
     const disks = Array.from({ length: 8 }, (_, index) =>
       newDisk('web', `d${index}`, { sizeBytes: GIB / 8, replicas: 4 }),
     )
+
     const made = world.decide(creation(world, 'web', vmSpec({ disks })))
+
     // One record and one event for each volume and the machine, and the document of each host; no
     // host is left for a tie-breaker.
     expect(made.writes.length).toBe(9 + 9 + 4)
+
     const stamp = world.stamp('web')
     const fields = { name: 'web', keepVolumes: false }
     const gone = world.decide({ type: 'DeleteVirtualMachine', stamp, ...fields })
     expect(gone.writes.length).toBe(9 + 9 + 4)
+
     // With eight replicas of each volume on hosts of their own, a tie-breaker and a replica that
     // is on its way, whose operation ends with an event: still one transaction.
     expect(9 + 9 + 8 * (8 + 1 + 1) + 2 * 8).toBeLessThanOrEqual(MAXIMUM_WRITES)

@@ -54,27 +54,35 @@ export function decideCreateVirtualMachine(
   const existing = state.virtualMachines.get(name)
   if (existing) {
     if (existing.meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', name)
+
     refuseOther(existing, spec, command)
     return draft.decision({ name })
   }
+
   checkNames(state, name, spec)
   checkEngine(state, spec)
   checkCloudInitContent(spec.cloudInit)
+
   const halted = !needsPlacement(spec)
   const vm = newVm(draft, command, spec)
   refuseUnsupported(state, vm)
+
   if (halted && volumeUids.length === 0) {
     checkRules(state, vm.meta, newVmDemand(spec, tenant))
     draft.put('virtualMachine', name, withPlacement(state, vm, NO_PLACEMENT, stamp.now))
     draft.event('Normal', 'VirtualMachineCreated', `vm/${name}`, 'the VM is not running')
     return draft.decision({ name })
   }
+
   const placement = placeNewVm(state, command, spec)
   if (placement.node === '') throw placementRefusal(state, spec, placement)
+
   const { tiebreakers, volumes: places } = placement
   createVmVolumes(draft, { spec, origin: command, uids: volumeUids, places, tiebreakers })
+
   const place = halted ? NO_PLACEMENT : placement
   if (!halted) refuseAttachedElsewhere(state, placement.node, spec)
+
   const names = newVolumesOf(spec).map((volume) => volume.name)
   const demand = newVmDemand(spec, tenant)
   const placed = { ...placement, ...place }
@@ -83,8 +91,10 @@ export function decideCreateVirtualMachine(
   const created = withPlacement(state, vm, place, stamp.now)
   refuseUnsupported(state, created)
   draft.put('virtualMachine', name, created)
+
   const message = halted ? 'the VM is not running' : `placed on ${placement.node}`
   draft.event('Normal', 'VirtualMachineCreated', `vm/${name}`, message)
+
   const onNode = { ...created, status: { ...created.status, node: placement.node } }
   const warning = migrationWarning(draft, onNode)
   return draft.decision({ name, report, ...(warning && { migrationWarning: warning }) })
@@ -189,6 +199,7 @@ export function planVirtualMachines(
     state,
     wanted.flatMap((one) => one ?? []),
   )
+
   let next = 0
   return wanted.map((one) => one && placements[next++])
 }
@@ -198,11 +209,14 @@ function plannable(
   { kubernetes, labels, name, spec, stamp, tenant = '' }: CommandOf<'CreateVirtualMachine'>,
 ): VmToPlace | undefined {
   if (state.virtualMachines.has(name)) return undefined
+
   try {
     const completed = completeDisks(state, spec)
     checkNames(state, name, completed)
+
     const newVolumes = newVolumesOf(completed).map((volume) => volume.name)
     if (!needsPlacement(completed) && newVolumes.length === 0) return undefined
+
     const subject = { name, uid: stamp.uid, labels, kubernetes }
     return { subject, demand: newVmDemand(completed, tenant), newVolumes }
   } catch (error) {

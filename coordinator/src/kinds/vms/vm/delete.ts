@@ -40,23 +40,30 @@ export function decideDeleteVirtualMachine(
   const { force = false, keepVolumes, name, stamp } = command
   const vm: VmRecord = findVm(state, name)
   refuseProtected('VM', vm)
+
   const help = `if its cluster is gone: keelson vm delete ${name} --force`
   if (!force) refuseKubernetesOwned('VM', vm.meta, stamp, 'delete', help)
   if (!force) requireNoConflict(state, `vm/${name}`, 'delete', 'cannot be deleted')
+
   const draft = createDraft(state, stamp)
   const unused = unusedBootVolumes(state, vm)
+
   // A snapshot on a dead node goes only with that node, whose deletion waits for this VM's.
   const volumes = keepVolumes
     ? [...rescueVolumes(vm), ...unused].filter((volume) => !isRetained(state, volume))
     : [...volumesOfItsOwn(vm), ...unused]
+
   for (const volume of volumes) {
     refuseProtected('volume', state.volumes.get(volume), 'or delete the VM with --keep-volumes')
     refuseShared(state, volume, name)
     refuseWithSnapshots(state, volume)
   }
+
   if (vm.diskImport) {
-    if (keepVolumes)
+    if (keepVolumes) {
       refusePrecondition(`the volumes of VM "${name}" cannot be kept: their import is incomplete`)
+    }
+
     failOperations(draft, `vm/${name}`, 'the VM was deleted')
     discardImportedVm(draft, vm)
     return draft.decision({ name, volumes })
@@ -75,13 +82,16 @@ export function decideDeleteVirtualMachine(
   if (engine && !force) {
     const going = asGoing(vm, keepVolumes, stamp.now)
     draft.put('virtualMachine', name, withDerivedStatus(state, going, stamp.now))
-    if (vm.meta.deletionRequestedAt === undefined)
+
+    if (vm.meta.deletionRequestedAt === undefined) {
       draft.event(
         'Normal',
         'VirtualMachineDeleting',
         `vm/${name}`,
         `waiting for ${engine.name} to stop it`,
       )
+    }
+
     return draft.decision({ name, volumes })
   }
 
@@ -101,6 +111,7 @@ export function discardImportedVm(draft: Draft, vm: VmRecord): void {
     detachFrom(draft, volume, node)
     if (state.nodes.has(node)) draft.touchNode(node)
   }
+
   const going = asGoing(vm, false, stamp.now)
   draft.put('virtualMachine', vm.meta.name, withDerivedStatus(state, going, stamp.now))
 }
@@ -109,10 +120,12 @@ function removeVm(draft: Draft, vm: VirtualMachine, volumes: readonly string[]):
   const { meta } = vm
   const subject = `vm/${meta.name}`
   failOperations(draft, subject, 'the VM was deleted')
+
   for (const volume of volumes) {
     markDeleting(draft, findVolume(draft.state, volume))
     draft.event('Normal', 'VolumeDeleting', `volume/${volume}`, `deleted with ${subject}`)
   }
+
   releaseFloatingIps(draft, vm)
   draft.remove('virtualMachine', meta.name)
   detachRemovedDisks(draft, vm)
@@ -128,6 +141,7 @@ function asGoing(vm: VirtualMachine, keepVolumes: boolean, now: number): Virtual
     if (source.type === 'Volume' || !keepVolumes) return disk
     return { ...disk, source: { ...source, newVolume: { ...source.newVolume, keep: true } } }
   })
+
   return { ...vm, meta: { ...meta, deletionRequestedAt }, spec: { ...spec, disks } }
 }
 
@@ -150,6 +164,7 @@ export function finishVmDeletion(draft: Draft, vm: VirtualMachine): void {
     state.volumes.has(volume) &&
     state.nodeIndex.vmsOf(volume).size === 1 &&
     !isRetained(state, volume)
+
   removeVm(draft, vm, volumesOfItsOwn(vm).filter(isFree))
 }
 
@@ -169,6 +184,7 @@ function unusedBootVolumes(state: StateView, { bootChange, meta }: VmRecord): st
     `vm/${meta.name}`,
     'delete',
   )?.operation
+
   const { name, uid } = bootChange.goal.volume
   return state.volumes.get(name)?.meta.uid === uid && !operation?.isRestored ? [name] : []
 }

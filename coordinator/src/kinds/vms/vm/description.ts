@@ -7,6 +7,7 @@ export function checkDescription({ description = '', displayName = '' }: Virtual
   if (/[\p{Cc}\p{Zl}\p{Zp}]/u.test(displayName)) {
     refuseField('spec.display_name', 'must be one line without control characters')
   }
+
   if (/(?![\t\r\n])\p{Cc}/u.test(description)) {
     refuseField('spec.description', 'must not contain control characters')
   }

@@ -28,6 +28,7 @@ const RESTARTS: Readonly<Record<RunPolicy, ItemSpec<'machine'>['restarts']>> = {
 export function shouldGuestRun({ diskMoves, meta, spec, status }: VmRecord): boolean {
   const isWanted =
     needsPlacement(spec) && (spec.runPolicy !== 'Manual' || status.poweredOn === true)
+
   // One that is on its way stops here before it starts there.
   const stays = status.targetNode === '' || diskMoves !== undefined
   return isWanted && stays && meta.deletionRequestedAt === undefined
@@ -96,6 +97,7 @@ export function vmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'
 function pinnedCpus({ spec: { compute }, status }: VirtualMachine): readonly number[] {
   const cells = status.reserved?.numaNodes.map(({ cpuIds }) => cpuIds) ?? []
   if (compute.numaPolicy !== 'Spread') return cells.flat()
+
   const each = compute.vcpus / cells.length
   return cells.flatMap((ids) => ids.slice(0, each)).concat(cells.flatMap((ids) => ids.slice(each)))
 }

@@ -32,6 +32,7 @@ export function engineConditions(
 ): readonly Found[] {
   const { engine, node } = vm.status
   if (!engine) return []
+
   const why = node === '' ? undefined : whyNotLiveMigratable(state, vm)
   const migratable: Found = {
     type: 'LiveMigratable',
@@ -39,12 +40,14 @@ export function engineConditions(
     reason: why?.reason ?? 'Migratable',
     message: why?.message ?? '',
   }
+
   const ready =
     phase === 'Unknown'
       ? unknown(state, vm)
       : (noQuorum(state, vm) ??
         unusableDisk(state, vm, phase) ??
         readyCondition(engine, node, phase))
+
   return [ready, ...(node === '' ? [] : [migratable])]
 }
 
@@ -60,6 +63,7 @@ function unknown(state: StateView, vm: VirtualMachine): Found {
   const waits = why
     ? ` and may still run it: ${why}; if it is off: keelson node confirm-off ${node}`
     : ` and has lost quorum: the VM can fail over after ${failoverDelayMs(state, vm) / 1_000} s`
+
   const message = `${node} is offline${isOpen ? waits : ''}`
   return { type: 'Ready', status: 'Unknown', reason: 'NodeOffline', message }
 }
@@ -73,6 +77,7 @@ function noQuorum(state: StateView, vm: VirtualMachine): Found | undefined {
   const outlook = obstacle
     ? `it waits, because ${obstacle}`
     : `it restarts on another node after ${failoverDelayMs(state, vm) / 1_000} s, if its placement rules and capacity allow`
+
   const message = `the VM cannot write: volume ${volume.meta.name} has no quorum or no reachable data on ${vm.status.node}; ${outlook}`
   return { type: 'Ready', status: 'False', reason: NO_QUORUM, message }
 }
@@ -101,6 +106,7 @@ function unusableDisk(
     const message = `its guest may use disks that the restored cluster state lacks, and could not start again: ${problem}`
     return { type: 'Ready', status: 'Unknown', reason: DISK_UNAVAILABLE, message }
   }
+
   return undefined
 }
 
@@ -117,8 +123,10 @@ export function hasStaleDiskCondition(state: StateView, name: string): boolean {
 
 function readyCondition(engine: EngineReport, node: string, phase: VirtualMachinePhase): Found {
   const type = 'Ready'
-  if (READY.has(phase) && PAUSED.test(engine.message))
+  if (READY.has(phase) && PAUSED.test(engine.message)) {
     return { type, status: 'False', reason: 'Paused', message: engine.message }
+  }
+
   const isElsewhere = engine.node !== '' && engine.node !== node && engine.phase === 'Running'
   const elsewhere = isElsewhere ? `${engine.name} reports the VM on ${engine.node}` : ''
   const status = READY.has(phase) ? 'True' : 'False'

@@ -44,6 +44,7 @@ function hasLibvirtNode({ nodes }: StateView): boolean {
 
 function change(draft: Draft, next: ClusterInfo, cause: string): void {
   if (sameData(next, draft.get('cluster', 'info'))) return
+
   draft.put('cluster', 'info', next)
   const message = `${cause}: new VMs run on ${vmEngineStatus(draft.state, next).engine}`
   draft.event('Normal', 'VmEngineSelected', 'cluster/info', message)
@@ -51,6 +52,7 @@ function change(draft: Draft, next: ClusterInfo, cause: string): void {
 
 /** An engine reports a VM before it starts it, so refusing the report prevents a second guest. */
 export function refuseSecondEngine(state: StateView, vm: VirtualMachine, engine: string): void {
-  if (engine !== LIBVIRT && (boundEngine(vm) ?? vmEngineStatus(state).setting) === LIBVIRT)
+  if (engine !== LIBVIRT && (boundEngine(vm) ?? vmEngineStatus(state).setting) === LIBVIRT) {
     refusePrecondition(`VM "${vm.meta.name}" belongs to libvirt, so ${engine} must not run it`)
+  }
 }

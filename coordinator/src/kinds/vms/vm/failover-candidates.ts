@@ -17,6 +17,7 @@ export function vmsNeedingFailover(state: StateView): readonly string[] {
       .map((name) => state.virtualMachines.get(name)!)
       .filter(({ status }) => status.node === node),
   )
+
   return movable([...hostless(state.virtualMachines), ...onOffNodes])
 }
 
@@ -29,6 +30,7 @@ export function vmsWithoutQuorum(state: StateView): readonly string[] {
     ...frozen(virtualMachines).filter((vm) => canRestartBesideQuorum(state, vm)),
     ...starting(virtualMachines).filter((vm) => nodesForStrandedVm(state, vm).length > 0),
   ])
+
   return [...moving, ...held.map(({ meta }) => meta.name)]
 }
 

@@ -37,6 +37,7 @@ export function setFailoverAfter(draft: Draft, afterMs: number): void {
     revision: Math.max(revision + 1, draft.stamp.now),
     longestMs: Math.max(longestMs, afterMs),
   }
+
   draft.put('cluster', 'info', { ...info, failover })
   draft.event('Normal', 'SettingsChanged', 'cluster/info', `vm.failover-after ${afterMs / 1_000}s`)
 }
@@ -88,9 +89,11 @@ function detectionMs(state: StateView, { status }: VirtualMachine): number {
     const options = storageClass?.spec.replication?.options ?? {}
     const interval = Number(options['net.ping-int']) || QUORUM_PING_SECONDS
     const timeout = Number(options['net.ping-timeout']) || DEFAULT_PING_TIMEOUT
+
     // DRBD skips a ping if data has arrived during the interval.
     return 2 * interval * 1_000 + timeout * 100
   })
+
   return Math.max(SESSION_DETECTION_MS, ...pingsMs)
 }
 

@@ -23,6 +23,7 @@ export interface VmFromVolumes {
 export function createVmFromVolumes(draft: Draft, wanted: VmFromVolumes): DecisionOutcome {
   const { labels, name, ownedVolumes, spec, tenant = '' } = wanted
   if (draft.get('virtualMachine', name)) refuseConflictingSpec('VM', name, ['it has other disks'])
+
   const outcome = includeDecision(draft, (state) =>
     decideCreateVirtualMachine(state, {
       type: 'CreateVirtualMachine',
@@ -34,11 +35,13 @@ export function createVmFromVolumes(draft: Draft, wanted: VmFromVolumes): Decisi
       volumeUids: [],
     }),
   )
+
   const vm = draft.get('virtualMachine', name)!
   const owned = new Set(ownedVolumes.slice(0, MAX_NEW_VOLUMES))
   const disks = vm.spec.disks.map((disk) =>
     owned.has(volumeOf(disk)) ? withoutEncrypted(asOwnedVolume(draft, disk)) : disk,
   )
+
   draft.put('virtualMachine', name, { ...vm, spec: { ...vm.spec, disks } })
   return outcome
 }
@@ -51,6 +54,7 @@ export function asExistingVolume(disk: VirtualMachineDisk): VirtualMachineDisk {
 /** The volume alone records `encrypted`, which an older client would drop from the VM's spec. */
 export function withoutEncrypted(disk: VirtualMachineDisk): VirtualMachineDisk {
   if (disk.source.type === 'Volume') return disk
+
   const { newVolume } = disk.source
   const { encrypted: _, ...spec } = newVolume.spec
   return { ...disk, source: { type: 'NewVolume', newVolume: { ...newVolume, spec } } }

@@ -32,6 +32,7 @@ function createCluster(): World {
     expiresAt: Number.MAX_SAFE_INTEGER,
     node: '',
   })
+
   for (const [index, node] of NODES.entries()) {
     world.run('EnrollNode', node, {
       node,
@@ -41,13 +42,16 @@ function createCluster(): World {
       machineKeySha256: `machine of ${node}`,
     })
     world.run('RecordHello', node, { hello: helloOf(node, { capabilities }), address: '' })
+
     const spec = { node, kind: 'FILE_THIN' as const, path: '/srv', overcommitPercent: 100 }
     world.run('CreatePool', node, { name: 'p', labels: {}, spec })
+
     const { uid } = world.state.pools.get(`${node}/p`)!.meta
     const sizes = { totalBytes: 100 * GIB, freeBytes: 100 * GIB }
     const observed = reportOf({ pools: [observedPool(uid, sizes)] })
     world.run('RecordObserved', node, { node, observed })
   }
+
   return world
 }
 
@@ -66,6 +70,7 @@ const step = (weight: number, arbitrary: fc.Arbitrary<unknown>) => ({
   weight,
   arbitrary: arbitrary as fc.Arbitrary<Step>,
 })
+
 const anySteps = fc.array(
   fc.oneof(
     step(
@@ -93,6 +98,7 @@ const anySteps = fc.array(
 function play(world: World, step: Step, number: number): void {
   const { state } = world
   const vms = state.virtualMachines.sortedIds()
+
   switch (step.does) {
     case 'create': {
       const { copies, gib, required } = step
@@ -104,6 +110,7 @@ function play(world: World, step: Step, number: number): void {
         disks: copies === 0 ? [] : [newDisk(name, 'd', size)],
         volumeLocality: required ? 'Required' : 'Preferred',
       })
+
       const volumeUids = copies === 0 ? [] : [`uid-${name}`]
       const owned = { tenant: step.tenant, labels: {} }
       world.run('CreateVirtualMachine', name, { name, spec, volumeUids, ...owned })
@@ -145,6 +152,7 @@ function setPolicy(world: World, step: Extract<Step, { does: 'policy' }>): void 
     { failureDomain: '', losses: 1, mode: step.hosts },
     { failureDomain: RACK_LABEL, losses: 1, mode: step.rack },
   ]
+
   world.run('SetPolicy', id, {
     policy: { scope, name: step.tenant, version: 0, weights: {}, guarantees },
     expectedVersion: world.state.policies.get(id)?.versions.at(-1)?.version ?? 0,
@@ -154,9 +162,11 @@ function setPolicy(world: World, step: Extract<Step, { does: 'policy' }>): void 
 /** Every host that is there has done what it was told. */
 function report(world: World): void {
   const { state } = world
-  for (const node of state.nodes.sortedIds())
-    if (state.nodes.get(node)!.status.phase === 'Online')
+  for (const node of state.nodes.sortedIds()) {
+    if (state.nodes.get(node)!.status.phase === 'Online') {
       world.run('RecordObserved', node, { node, observed: convergedReport(state, node) })
+    }
+  }
 }
 
 /** What the controller does, until nothing is left to be done. */
@@ -164,8 +174,10 @@ function settle(world: World): void {
   for (let turn = 0; turn < 5; turn++) {
     const standbys = pendingStandbys(world.state)
     if (standbys.length === 0) return
+
     world.run('AssignStandbys', 'standbys', { standbys })
   }
+
   expect(pendingStandbys(world.state), 'standbys settle').toEqual([])
 }
 
@@ -175,11 +187,13 @@ function settle(world: World): void {
  */
 function breaksOf({ state }: World): Set<string> {
   const view = fleetView(state)
+
   const enforced = (label: string, subject: string) => {
     const { meta } = state.volumes.get(subject.replace('volume/', ''))!
     const { guarantees } = effectivePolicy(state, { tenant: meta.tenant ?? '' })
     return guarantees.some((one) => one.failureDomain === label && one.mode === 'Enforce')
   }
+
   const complete = [...state.nodes.values()].every(({ status }) => status.phase === 'Online')
   const found = LABELS.flatMap((label) =>
     verifyLoss(view.fleet, enforcedRules(view, label), label)
@@ -190,6 +204,7 @@ function breaksOf({ state }: World): Set<string> {
           : complete && (kind === 'Stops' || enforced(label, subject)),
       ),
   )
+
   return new Set(found.map(({ reason, subject }) => `${subject}: ${reason}`))
 }
 
@@ -211,6 +226,7 @@ function walk(steps: readonly Step[], look: (world: World, step: Step, before: B
       if (!(error instanceof KeelsonError)) throw error
       continue
     }
+
     report(world)
     look(world, step, before)
     settle(world)
@@ -234,10 +250,12 @@ describe('guarantees, whatever happens', () => {
         walk(steps, (world, _step, before) => {
           settle(world)
           const told = toldOf(world)
+
           // Of two that have no room for both either may be the one that was told.
           const lost = [...breaksOf(world)].filter((text) => text.includes('no remaining node'))
           const silent = told.length === 0 ? lost : []
           expect(silent).toEqual([])
+
           const fresh = told.filter((name) => !before.told.includes(name))
           expect(eventsOf(world) - before.events).toBe(fresh.length > 0 ? 1 : 0)
         })
@@ -253,6 +271,7 @@ describe('guarantees, whatever happens', () => {
         walk(steps, (world, { does }, before) => {
           if (does !== 'create' && does !== 'move') return
           if (before.told.length > 0 || before.breaks.size > 0) return
+
           admitted++
           expect([...breaksOf(world)]).toEqual([])
         })

@@ -16,8 +16,10 @@ export function recordGuestCpu(draft: Draft, name: string, { status }: Report<'m
   const { cpuFeatures, startedAt } = status
   // A verdict that changed during a live migration would turn it into a restart.
   if (vm?.status.targetNode !== '' || !cpuFeatures || startedAt === undefined) return
+
   const offered = featuresOf(draft.state, vm.status.node)
   if (!offered || vm.guestCpu?.startedAt === startedAt) return
+
   // QEMU adds features that no host model lists. A host-passthrough guest lists none, and has all.
   const features = offered.filter((one) => cpuFeatures.length === 0 || cpuFeatures.includes(one))
   const next: VmRecord = { ...vm, guestCpu: { startedAt, features, refusals: [] } }
@@ -31,6 +33,7 @@ export function recordCpuRefusal(draft: Draft, name: string, node: string, error
   const message = CPU_ERROR.exec(error)?.[0]
   const bootId = draft.state.nodes.get(node)?.status.bootId
   if (!vm || !cpu || !message || bootId === undefined || vm.status.targetNode !== '') return
+
   const refusals = [...cpu.refusals.filter((one) => one.node !== node), { node, bootId, message }]
   const next: VmRecord = { ...vm, guestCpu: { ...cpu, refusals } }
   draft.put('virtualMachine', name, next)
@@ -42,6 +45,7 @@ export function whyCpuIncompatible(state: StateView, vm: VmRecord, to: string): 
     ({ bootId, node }) => node === to && bootId === state.nodes.get(to)?.status.bootId,
   )
   if (refusal) return `its libvirt has refused the guest's CPU: ${refusal.message}`
+
   const missing = missingFeatures(state, vm, to)
   if (missing.length === 0) return undefined
   return `its CPU lacks ${missing.join(', ')}, which the guest may use`

@@ -20,6 +20,7 @@ export function checkHotplug(
   const networks = interfaces.filter(
     ({ network }) => !had.interfaces.some((one) => one.network === network),
   )
+
   const volumes = disks.filter(({ volume }) => !had.disks.some((one) => one.volume === volume))
   for (const host of [node, targetNode].filter((name) => name !== '')) {
     const problem = [
@@ -27,11 +28,12 @@ export function checkHotplug(
       ...volumes.map(({ volume }) => whyNotAttachable(state, volume, host)),
       ...volumes.map(({ volume }) => sharedVolumeCheck(state, after.meta.name, volume)?.(host)),
     ].find((why) => why !== undefined)
-    if (problem)
+    if (problem) {
       refusePrecondition(
         `cannot update VM "${after.meta.name}" on node ${host}: ${problem}`,
         'migrate the VM first, or stop it so that its next start chooses another node',
       )
+    }
   }
 }
 
@@ -42,18 +44,22 @@ export function detachRemovedDisks(draft: Draft, { meta, status }: VirtualMachin
     const users = [...state.nodeIndex.vmsOf(volume)].filter((name) =>
       draft.get('virtualMachine', name)?.status.disks.some((disk) => disk.volume === volume),
     )
-    for (const { node } of state.volumes.get(volume)?.status.attachments ?? [])
+
+    for (const { node } of state.volumes.get(volume)?.status.attachments ?? []) {
       if (
         isAssigned(state, meta.name, node) &&
         !users.some((name) => isAssigned(state, name, node))
-      )
+      ) {
         releaseVolume(draft, volume, node, 'DiskRemoved')
+      }
+    }
   }
 }
 
 function whyNotAttachable(state: StateView, name: string, node: string): string | undefined {
   const volume = state.volumes.get(name)
   if (!volume || isReplicated(volume)) return undefined
+
   const isLocal = volume.status.replicas.some((replica) => replica.node === node)
   return isLocal ? undefined : `volume "${name}" is on another node and is not replicated`
 }

@@ -16,6 +16,7 @@ export function checkImportedHardware({ disks, smbiosUuid }: VirtualMachineSpec)
 
     const path = `spec.disks[${index}].sector_size_bytes`
     if (sectorSizeBytes !== 4096) refuseField(path, `${sectorSizeBytes} is neither 512 nor 4096`)
+
     if (bus !== 'Virtio' && bus !== 'Scsi') {
       refuseField(path, '4096-byte sectors need the virtio or SCSI bus')
     }

@@ -92,7 +92,6 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. */
 export const virtualMachine = defineKind({
   resource: virtualMachines,
   tenancy,

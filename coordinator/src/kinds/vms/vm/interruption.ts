@@ -41,6 +41,7 @@ export function updateKeepingNode(draft: Draft, name: string, change: VmChange):
       expectedResourceVersion: 0,
     }),
   )
+
   return draft.get('virtualMachine', name)!
 }
 
@@ -111,6 +112,7 @@ function setPower(draft: Draft, vm: VmRecord, { poweredOn, runPolicy }: PowerSta
   includeDecision(draft, (state) => {
     const attempt = createDraft(state, draft.stamp)
     attempt.put('virtualMachine', name, vm)
+
     const updated = updateKeepingNode(attempt, name, { runPolicy })
     const value = poweredOn ? { ...updated, status: { ...updated.status, poweredOn } } : updated
 

@@ -35,6 +35,7 @@ function commonMachineType(state: StateView): string | undefined {
 export function desiredLayout(state: StateView, vm: VmRecord): VmLayout | undefined {
   const machineType = vm.status.machineType ?? commonMachineType(state)
   if (machineType === undefined) return undefined
+
   const layout = { machineType, pciBuses: {}, diskTargets: {}, ...vm.deviceAddresses }
   return withKeysRenamed(layout, new Map(diskKeys(state, vm)))
 }
@@ -61,6 +62,7 @@ function withKeysRenamed(layout: VmLayout, names: ReadonlyMap<string, string>): 
     Object.fromEntries(
       Object.entries(addresses).map(([key, value]) => [names.get(key) ?? key, value]),
     )
+
   return { ...layout, pciBuses: renamed(layout.pciBuses), diskTargets: renamed(layout.diskTargets) }
 }
 
@@ -84,15 +86,19 @@ export function recordLayout(
 ): void {
   const before: VmRecord | undefined = draft.get('virtualMachine', name)
   if (!before || !layout) return
+
   const storedKeys = new Map(
     diskKeys(draft.state, before).map(([stored, onNode]) => [onNode, stored]),
   )
+
   const { machineType, ...deviceAddresses } = withKeysRenamed(layout, storedKeys)
   // The report is from before a storage migration's switch.
   if (
     Object.keys(deviceAddresses.diskTargets).some((key) => isStorageName(key.slice('disk/'.length)))
-  )
+  ) {
     return
+  }
+
   const { binding: _, ...vm } = before
   const { machineType: previous = machineType, node } = vm.status
   const after: VmRecord = {
@@ -102,12 +108,15 @@ export function recordLayout(
     ...(binding && { binding: { ...binding, node } }),
   }
   if (sameData(after, before)) return
+
   draft.put('virtualMachine', name, after)
-  if (previous !== machineType)
+
+  if (previous !== machineType) {
     draft.event(
       'Warning',
       'MachineTypeChanged',
       `vm/${name}`,
       `from ${previous} to ${machineType} on ${node}`,
     )
+  }
 }

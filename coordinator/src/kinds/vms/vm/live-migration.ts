@@ -28,14 +28,17 @@ export function migrationOverrides(
   const { name } = vm.meta
   const { node: from, startedAt } = vm.status
   const to = liveMigrationTarget(state, vm)
+
   const placeOf = (host: string) => {
     const record = state.nodes.get(host)
     return { node: host, uid: record?.meta.uid ?? '', address: tunnelAddressOf(record) }
   }
+
   if (to === undefined) {
     const holder = holderOf(state, { name, node })
     return holder === undefined ? undefined : { move: { role: 'Waits', peer: { node: holder } } }
   }
+
   if (node === to) {
     const { address } = placeOf(to)
     const until = sharedUntil(state, vm, to)
@@ -44,9 +47,12 @@ export function migrationOverrides(
       move: { role: 'Arrives', peer: placeOf(from), address, startedAt, until },
     }
   }
+
   // That its guest may be there is on record before it can be.
-  if (holderOf(state, { name, node }) !== to)
+  if (holderOf(state, { name, node }) !== to) {
     return { isRunning: true, move: { role: 'Waits', peer: { node: to } } }
+  }
+
   const id = state.runningOperation('VirtualMachineMove', `vm/${name}`)?.meta.name ?? ''
   return { isRunning: true, move: { role: 'Leaves', peer: placeOf(to), id } }
 }
@@ -61,6 +67,7 @@ function sharedUntil(
     const all = volumes.get(volume)?.status.attachments ?? []
     return all.find((one) => one.node === node)?.expiresAt ?? []
   })
+
   return ends.length === 0 ? undefined : Math.min(...ends)
 }
 
@@ -97,6 +104,7 @@ export function takeoverOf(
   const rivals = outvotedByVm(state.table('hostItem'), name).filter(
     (one) => one.node !== node && !currentOffConfirmation(state.nodes.get(one.node)),
   )
+
   return rivals.map(({ takeover }) => takeover!).sort((a, b) => b.at - a.at)[0]
 }
 
@@ -111,11 +119,13 @@ export function recordPreviousHolder(draft: Draft, { kind, name, node }: Assignm
   const id = assignmentRecordId(node, { kind, name })
   const item = draft.get('hostItem', id)
   if (!vm || !item) return
+
   const { heldBy: before, isOutvoted, takeover: _, ...rest } = item
   const target = liveMigrationTarget(state, vm)
   const heldBy = target === undefined || target === node ? findHolder(state, item) : target
-  if (heldBy !== before || isOutvoted)
+  if (heldBy !== before || isOutvoted) {
     draft.put('hostItem', id, { ...rest, ...(heldBy && { heldBy }) })
+  }
 }
 
 /**
@@ -130,11 +140,13 @@ export function migrationArrivalNode(
   const vm = draft.get('virtualMachine', name)
   const { movedTo, state } = item.status
   if (!vm) return undefined
+
   const { node: own, targetNode } = vm.status
   if (own === node) {
     const isThere = movedTo !== undefined && movedTo !== node && holds(draft.state, name, movedTo)
     return isThere ? movedTo : undefined
   }
+
   // The VM's own node reports its location, if it can.
   const isSent = holderOf(draft.state, { name, node: own }) === node && !isOnline(draft.state, own)
   return state === 'Running' && (targetNode === node || isSent) ? node : undefined
@@ -153,6 +165,7 @@ export function recordMigrationFailure(
   const operation = draft.state.runningOperation('VirtualMachineMove', `vm/${name}`)
   const { gaveUp } = status
   if (vm?.status.node !== node || !operation || operation.meta.name !== gaveUp) return
+
   draft.put('virtualMachine', name, endMigration(draft, vm, 'Failed', message))
 }
 
@@ -179,6 +192,7 @@ export function volumesNeedingDualPrimary(
   return vm.status.disks.flatMap(({ volume }) => {
     const record = state.volumes.get(volume)
     if (!record || !isReplicated(record)) return []
+
     const own = record.status.attachments?.find((one) => one.node === node)
     const isFresh = own && (own.expiresAt ?? Number.POSITIVE_INFINITY) > now + DUAL_PRIMARY_MS / 2
     return isFresh ? [] : volume

@@ -47,10 +47,15 @@ export function whyDisksCannotFollow(
 ): string | undefined {
   const node = state.nodes.get(status.node)
   if (status.engine?.name !== LIBVIRT) return 'only libvirt VMs can take their disks along'
-  if (!node?.status.capabilities.includes(DISK_COPY_CAPABILITY))
+
+  if (!node?.status.capabilities.includes(DISK_COPY_CAPABILITY)) {
     return `the agent on ${status.node} is too old to copy disks`
-  if (!replicationProfileOf(node) || needsLocalReplica(node))
+  }
+
+  if (!replicationProfileOf(node) || needsLocalReplica(node)) {
     return `taking disks along needs DRBD 9 with diskless clients on ${status.node}`
+  }
+
   return undefined
 }
 
@@ -98,6 +103,7 @@ export function planDiskMoves(
       sizeBytes: volume.spec.sizeBytes,
       copyBytes: space.neededBytes,
     }
+
     const reservedSpace = dataReplicas(migrated).map(({ node, pool }) => ({ ...needs, node, pool }))
 
     // The next disk must fit beside this one.
@@ -134,10 +140,12 @@ export function advanceDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation
   const { stamp, state } = draft
   const [volume] = localVolumesOf(state, vm)
   const { message, phase, progressPercent, subject } = currentDiskMove(state, vm) ?? {}
-  if (phase === 'Running')
+  if (phase === 'Running') {
     return recordProgress(draft, meta.name, {
       message: `${subject}: ${message}, ${progressPercent} %`,
     })
+  }
+
   if (!volume) return
 
   // The storage migration takes over this disk's reservation.
@@ -150,7 +158,9 @@ export function advanceDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation
     diskMoves = { ...diskMoves, operation: beginMigration(draft, volume, plan, diskMoves) }
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
+
     diskMoves = { ...diskMoves, error: error.message }
   }
+
   draft.put('virtualMachine', vm.meta.name, { ...vm, diskMoves })
 }

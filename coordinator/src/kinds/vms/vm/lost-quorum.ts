@@ -49,6 +49,7 @@ export function canRestartBesideQuorum(state: StateView, vm: VirtualMachine): bo
 /** Why a VM without quorum has to stay on its node; undefined if its volumes let it leave. */
 export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string | undefined {
   if (vm.status.engine?.name !== LIBVIRT) return 'only libvirt VMs are restarted'
+
   // The detach would take the volume from the other VMs too.
   if (sharesVolume(state, vm.meta.name)) return 'it shares a volume with other VMs'
 
@@ -76,6 +77,7 @@ export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string 
       return `an operation is using volume ${meta.name}`
     }
   }
+
   return undefined
 }
 

@@ -27,24 +27,35 @@ export function whyNotLiveMigratable(
 ): MigrationObstacle | undefined {
   const { confidentialMode, devices } = spec.compute
   const isOnAgent = status.engine?.name === LIBVIRT
-  if (isOnAgent && !canMove(state, status.node))
+  if (isOnAgent && !canMove(state, status.node)) {
     return { reason: 'Restarted', message: 'libvirt restarts it on the target node' }
-  if (spec.evictionPolicy === 'Restart')
+  }
+
+  if (spec.evictionPolicy === 'Restart') {
     return { reason: 'Restarted', message: 'its eviction policy is Restart' }
+  }
+
   if (devices.length > 0) {
     const count = devices.reduce((sum, device) => sum + device.count, 0)
     const noun = count === 1 ? 'device' : 'devices'
     return { reason: 'Devices', message: `it has ${count} passthrough ${noun}` }
   }
-  if (confidentialMode)
+
+  if (confidentialMode) {
     return { reason: 'Confidential', message: `its memory is encrypted with ${confidentialMode}` }
-  if (isOnAgent && status.reserved?.numaNodes.some(({ cpuIds }) => cpuIds.length > 0))
+  }
+
+  if (isOnAgent && status.reserved?.numaNodes.some(({ cpuIds }) => cpuIds.length > 0)) {
     return { reason: 'Processors', message: 'it has pinned CPUs' }
-  if (binding?.node === status.node)
+  }
+
+  if (binding?.node === status.node) {
     return {
       reason: 'Processors',
       message: 'it is bound to NUMA nodes, CPUs or devices of its node',
     }
+  }
+
   const alone = status.disks.find(({ volume }) => {
     const record = state.volumes.get(volume)
     return record !== undefined && !isReplicated(record)
@@ -67,14 +78,17 @@ export function whyNotMigratableTo(
   to: string,
 ): string | undefined {
   if (!canMove(state, to)) return 'its agent does not support live migration'
+
   const { status } = vm
   const incompatible = whyQemuTooOld(state, vm, to) ?? whyCpuIncompatible(state, vm, to)
   if (incompatible) return incompatible
+
   const differs = status.interfaces.find(
     ({ network, portKey }) =>
       portKey === undefined &&
       bridgeNamed(state, status.node, network) !== bridgeNamed(state, to, network),
   )
+
   return differs && `network ${differs.network} uses a different bridge there`
 }
 
@@ -84,6 +98,7 @@ export function incompatibleMigrationTargets(
   vm: VirtualMachine,
 ): ReadonlyMap<string, string> {
   if (vm.status.engine?.name !== LIBVIRT) return new Map()
+
   const unfit = new Map<string, string>()
   const { meta, spec } = vm
   for (const [name, { status }] of state.nodes.entries()) {
@@ -96,6 +111,7 @@ export function incompatibleMigrationTargets(
           whyAgentTooOld(state, spec, meta.tenant ?? '', name))
     if (why !== undefined) unfit.set(name, why)
   }
+
   return unfit
 }
 
@@ -104,9 +120,12 @@ export function liveMigrationTarget(state: StateView, vm: VmRecord): string | un
   const { meta, spec, status } = vm
   const { engine, targetNode } = status
   if (vm.diskMoves) return undefined
+
   const isOnAgent = targetNode !== '' && engine?.name === LIBVIRT
-  if (!isOnAgent || !needsPlacement(spec) || meta.deletionRequestedAt !== undefined)
+  if (!isOnAgent || !needsPlacement(spec) || meta.deletionRequestedAt !== undefined) {
     return undefined
+  }
+
   const isLive = !whyNotLiveMigratable(state, vm) && !whyNotMigratableTo(state, vm, targetNode)
   return isLive ? targetNode : undefined
 }

@@ -77,8 +77,10 @@ function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
 
 /** This starts no second guest: a failover has its own proof that the source has stopped. */
 function onNodeLost(draft: Draft, vm: VmRecord, { message, node }: NodeLoss): Reaction<VmRecord> {
-  if (node !== vm.status.node && node !== vm.status.targetNode)
+  if (node !== vm.status.node && node !== vm.status.targetNode) {
     return { action: 'continue', record: vm }
+  }
+
   return { action: 'fail', record: asStaying(draft, vm), message }
 }
 
@@ -90,13 +92,18 @@ function failIfDiskStays(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
 function endDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation): StepResult<VmRecord> {
   const { state } = draft
   if (localVolumesOf(state, vm).length > 0) return undefined
+
   const { diskMoves, ...ready } = vm
   // Without a live target, the guest would be restarted.
-  if (liveMigrationTarget(state, ready) === undefined)
+  if (liveMigrationTarget(state, ready) === undefined) {
     return [{ ...vm, diskMoves: { ...diskMoves!, error: 'it can no longer be migrated live' } }]
+  }
+
   if (currentDiskMove(state, vm)?.phase === 'Running') return undefined
+
   recordProgress(draft, meta.name, {
     message: `migrating from ${vm.status.node} to ${vm.status.targetNode}`,
   })
+
   return [ready]
 }

@@ -9,6 +9,7 @@ const PREFIX = ' (relayed by the agents: '
 export function recordRelay(draft: Draft, name: string, reason: string): void {
   const operation = runningOperation(draft, 'VirtualMachineMove', `vm/${name}`)
   if (!operation || operation.message.includes(PREFIX)) return
+
   const message = `${operation.message}${PREFIX}${reason})`
   draft.put('operation', operation.meta.name, { ...operation, message })
   draft.event('Warning', 'VirtualMachineMigrationRelayed', `vm/${name}`, message)

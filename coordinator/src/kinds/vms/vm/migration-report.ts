@@ -23,8 +23,11 @@ export function applyMigrationReport(
 ): VirtualMachine {
   const { engine, targetNode } = vm.status
   if (targetNode === '') return vm
-  if (vm.diskMoves)
+
+  if (vm.diskMoves) {
     return engine?.phase === 'Running' ? vm : endMigration(draft, vm, 'Failed', 'it has stopped')
+  }
+
   const isThere = engine?.phase === 'Running' && engine.node === targetNode
   const isOff = !hasGuest(vm) && engine?.phase !== 'Failed'
   if (isOff && wasLive(draft.state, vm)) {
@@ -32,7 +35,9 @@ export function applyMigrationReport(
     endMigration(draft, vm, 'Failed', message)
     return placedOnTarget(draft, vm)
   }
+
   if (isThere || isOff) return arrived(draft, vm)
+
   const why = engine && whyFailed(draft.state, vm, engine, before)
   return why === undefined ? vm : endMigration(draft, vm, 'Failed', why)
 }

@@ -20,12 +20,14 @@ export function migrationWarning(draft: Draft, vm: VirtualMachine): string | und
   const isLibvirt = isRunByAgent(state, vm)
   const hasEngine = isLibvirt || engineOf(state, vm) === 'KubeVirt'
   if (!hasEngine || vm.spec.evictionPolicy === 'Restart') return undefined
+
   const volumes = vm.status.disks.flatMap(({ volume }) => draft.get('volume', volume) ?? [])
   const why =
     (state.nodes.size === 1 ? 'the cluster has one node' : undefined) ??
     whyNotLiveMigratable(state, vm)?.message ??
     whyTiedToNode(vm, volumes, isLibvirt) ??
     whyNoTarget(draft, vm, volumes, isLibvirt)
+
   return why && `VM "${vm.meta.name}" cannot live-migrate to any other node: ${why}`
 }
 
@@ -36,6 +38,7 @@ function whyTiedToNode(
 ): string | undefined {
   if (isLibvirt && compute.cpuPolicy === 'Dedicated') return 'it has pinned CPUs'
   if (isLibvirt && compute.numaPolicy !== 'Any') return 'it is bound to NUMA nodes'
+
   const local = volumes.find((volume) => !isReplicated(volume))
   return local && `volume "${local.meta.name}" is not replicated`
 }
@@ -52,21 +55,27 @@ function whyNoTarget(
   const rules = staticVmRules(view, demandOfVm(vm), isLibvirt).filter(
     ({ name }) => !TEMPORARY.has(name),
   )
+
   const needsReplica =
     spec.volumeLocality === 'Required' ||
     replicationProfileOf(state.nodes.get(status.node))?.quorum === false
+
   const hasData = (name: string): boolean =>
     volumes.every((volume) =>
       volume.status.replicas.some(({ node, role }) => node === name && role === 'Diskful'),
     )
+
   let obstacle: string | undefined
   for (const name of spec.rules.nodes.length > 0 ? spec.rules.nodes : state.nodes.sortedIds()) {
     if (name === status.node) continue
     if ((needsReplica || needsLocalReplica(state.nodes.get(name))) && !hasData(name)) continue
     if (rules.some(({ check }) => check(view.fleet.nodeRow(name)) !== null)) continue
+
     const why = isLibvirt ? whyNotMigratableTo(state, vm, name) : undefined
     if (why === undefined) return undefined
+
     obstacle ??= `on ${name}, ${why}`
   }
+
   return obstacle ?? 'no other node meets its placement rules and reaches its volumes and networks'
 }

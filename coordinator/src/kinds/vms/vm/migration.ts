@@ -53,6 +53,7 @@ export function decideMoveVirtualMachine(
   const vm = findVm(state, name)
   const { node, targetNode } = vm.status
   if (toNode !== '') findNode(state, toNode)
+
   const draft = createDraft(state, stamp)
 
   const held = command.isOutvoted && asOnOutvotedHolder(state, vm)
@@ -70,9 +71,12 @@ export function decideMoveVirtualMachine(
     return draft.decision({ name })
   }
 
-  if (running && (toNode === '' || toNode === targetNode))
+  if (running && (toNode === '' || toNode === targetNode)) {
     return draft.decision({ name, operation: running.meta.name })
+  }
+
   if (!running && node !== '' && node === toNode) return draft.decision({ name })
+
   // A dry run names the snapshots instead of asking for consent.
   const leaveSnapshots = command.leaveSnapshots || command.dryRun
   return draft.decision({ name, ...migrateVm(draft, { ...command, leaveSnapshots }) })
@@ -96,47 +100,65 @@ export function migrateVm(draft: Draft, asked: Asked): StartedMigration {
       ({ meta }) =>
         `fix: keelson volume replica migrate ${meta.name} --node ${node}${toNode && ` --to ${toNode}`}`,
     )
+
     refuseVm(name, 'is held, and moves only with its unreplicated disks', ...fixes)
   }
+
   if (canRestartBesideQuorum(state, vm)) {
     if (!allowRestart && !asked.isOutvoted) refuseLive(name, `: it has no quorum on ${node}`)
     return restartElsewhere(draft, vm, asked, nodesWithoutQuorum(state, vm), 'quorum')
   }
+
   const usable = nodesForStrandedVm(state, vm)
   if (asked.isOutvoted && usable.length > 0) {
     const others = state.nodes.sortedIds().filter((one) => !usable.includes(one))
     return restartElsewhere(draft, vm, asked, others, 'usable replica')
   }
+
   // A failover that is no longer needed must not turn into a live migration.
   if (asked.isOutvoted && !isEnded) refuseVm(name, `does not need to fail over from ${node}`)
 
   const isRun = runsOnAssignedNode(vm) && !isEnded
   if (isRun) refuseFailedPool(state, vm)
-  if (isRun && asked.withLocalDisks && localVolumesOf(state, vm).length > 0)
+
+  if (isRun && asked.withLocalDisks && localVolumesOf(state, vm).length > 0) {
     return migrateWithDisks(draft, vm, asked)
+  }
+
   const obstacle = isRun ? whyNotLiveMigratable(state, vm) : undefined
-  if (obstacle?.reason === 'Volumes' && !allowRestart && !whyDisksCannotFollow(state, vm))
+  if (obstacle?.reason === 'Volumes' && !allowRestart && !whyDisksCannotFollow(state, vm)) {
     refuseVm(
       name,
       `is running and cannot be migrated live: ${obstacle.message}`,
       `to take its disks along: keelson vm migrate ${name} --with-local-disks`,
     )
+  }
+
   if (obstacle && !allowRestart) refuseLive(name, `: ${obstacle.message}`)
+
   const unfit = isRun && !obstacle ? incompatibleMigrationTargets(state, vm) : NONE
   const placement = placeElsewhere(state, vm, { dryRun, isFailover: isEnded, toNode, unfit })
   if (placement.node === '') throw notPlaceable(placement.report)
+
   const problem = unfit.get(placement.node)
   if (problem !== undefined && !allowRestart) refuseLive(name, ` to ${placement.node}: ${problem}`)
+
   const way = `from ${node} to ${placement.node}`
   if (!isRun) {
     if (isOutvoted) noteOutvoted(draft, vm)
     if (runsOnAssignedNode(vm)) draft.event('Warning', 'VirtualMachineFailover', `vm/${name}`, way)
+
     draft.put('virtualMachine', name, withPlacement(state, vm, placement, stamp.now))
-    if (node === '')
+
+    if (node === '') {
       draft.event('Normal', 'VirtualMachinePlaced', `vm/${name}`, `placed on ${placement.node}`)
-    else draft.event('Normal', 'VirtualMachineMoved', `vm/${name}`, way)
+    } else {
+      draft.event('Normal', 'VirtualMachineMoved', `vm/${name}`, way)
+    }
+
     return { report: recordVmPlacementWarnings(draft, vm, placement) }
   }
+
   return startMigration(draft, vm, placement)
 }
 
@@ -188,29 +210,38 @@ function migrateWithDisks(draft: Draft, vm: VirtualMachine, asked: Asked): Start
   const unbound = withoutLocalDisks(state, vm)
   const why = whyNotLiveMigratable(state, unbound)?.message ?? whyDisksCannotFollow(state, vm)
   if (why !== undefined) refuseVm(vm.meta.name, `cannot be migrated live: ${why}`)
+
   const unfit = new Map(incompatibleMigrationTargets(state, vm))
   for (let attempt = 1; ; attempt++) {
     const placement = placeElsewhere(state, unbound, { dryRun, toNode, unfit })
     if (placement.node === '') throw notPlaceable(placement.report)
+
     const problem = unfit.get(placement.node)
-    if (problem !== undefined)
+    if (problem !== undefined) {
       refuseVm(asked.name, `cannot be migrated live to ${placement.node}: ${problem}`)
+    }
+
     let moves: readonly DiskMove[]
     try {
       moves = planDiskMoves(state, stamp, vm, placement.node)
     } catch (error) {
-      if (!(error instanceof KeelsonError) || toNode !== '' || attempt === TARGET_ATTEMPTS)
+      if (!(error instanceof KeelsonError) || toNode !== '' || attempt === TARGET_ATTEMPTS) {
         throw error
+      }
+
       unfit.set(placement.node, error.message)
       continue
     }
+
     const notes = describeSnapshotsLeftBy(state, moves)
-    if (notes.length > 0 && !asked.leaveSnapshots)
+    if (notes.length > 0 && !asked.leaveSnapshots) {
       refuseVm(
         asked.name,
         `has snapshots that cannot move with its disks (${notes.join('; ')})`,
         `fix: keelson vm migrate ${asked.name} --with-local-disks --leave-snapshots`,
       )
+    }
+
     const reservedSpace = moves.flatMap((move) => move.reservedSpace)
     const withDisks = { ...vm, diskMoves: { bandwidthBytesPerSecond, reservedSpace } }
     const warnings = moves.flatMap(({ warning }) => warning ?? [])
@@ -224,6 +255,7 @@ function startMigration(draft: Draft, vm: VmRecord, placement: VmPlacement): Sta
   const way = `from ${vm.status.node} to ${placement.node}`
   draft.put('virtualMachine', name, withTarget(state, vm, placement, stamp.now))
   draft.event('Normal', 'VirtualMachineMigrating', `vm/${name}`, way)
+
   const operation = startOperation(draft, 'VirtualMachineMove', `vm/${name}`, `migrating ${way}`)
   return { operation, report: recordVmPlacementWarnings(draft, vm, placement) }
 }
@@ -236,6 +268,7 @@ function noteOutvoted(draft: Draft, vm: VirtualMachine): void {
   const item = draft.get('hostItem', id)
   const takeover = { at: draft.stamp.now, delayMs: failoverDelayMs(draft.state, vm) }
   if (item) draft.put('hostItem', id, { ...item, isOutvoted: true, takeover })
+
   const message = `${node} is unreachable and has had no quorum for the VM's volumes for ${takeover.delayMs / 1_000} s`
   draft.event('Warning', 'VirtualMachineOutvoted', `vm/${name}`, message)
 }
@@ -281,13 +314,16 @@ function placeElsewhere(
   },
 ): VmPlacement {
   const { node } = vm.status
+
   const place = (excluded: Iterable<string>) => {
     const excludedNodes = [...(node === '' ? [] : [node]), ...excluded]
     const limits = { excludedNodes, isFailover, ...(toNode !== '' && { nodes: [toNode] }) }
     return placeExistingVm(state, vm, limits, dryRun)
   }
+
   const live = place(unfit.keys())
   if (unfit.size === 0 || (live.node !== '' && !unfit.has(live.node))) return live
+
   // One of the others may have been needed as its standby only.
   return place([])
 }
@@ -311,22 +347,29 @@ function refuseToMove(
   const refuse = (problem: string, ...details: string[]) => refuseVm(meta.name, problem, ...details)
   const { node } = status
   if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', meta.name)
-  if (!needsPlacement(spec))
+
+  if (!needsPlacement(spec)) {
     refuse(
       node === ''
         ? 'is not running, so it has no node to migrate from'
         : `is being stopped on ${node}`,
     )
-  if (status.phase === 'Unknown' && !isEnded)
+  }
+
+  if (status.phase === 'Unknown' && !isEnded) {
     refuse(
       `is on ${node}, which is offline: it may still run there`,
       `if ${node} is powered off: keelson node confirm-off ${node}`,
     )
+  }
+
   if (spec.rules.pinned) refuse('is pinned to its node and cannot be moved')
   if (spec.evictionPolicy === 'Block') refuse('cannot be moved: its eviction policy is Block')
+
   const { nodes } = spec.rules
-  if (toNode !== '' && nodes.length > 0 && !nodes.includes(toNode))
+  if (toNode !== '' && nodes.length > 0 && !nodes.includes(toNode)) {
     refuse(`is restricted to ${nodes.join(', ')} and cannot run on ${toNode}`)
+  }
 }
 
 /**
@@ -368,6 +411,7 @@ export function withoutTarget({ diskMoves: _moves, ...vm }: VmRecord): VirtualMa
 export function asMigrated(vm: VirtualMachine): VirtualMachine {
   const { targetNode, targetReserved, ...status } = vm.status
   if (targetNode === '' || !targetReserved) return vm
+
   const standbyNode = status.standbyNode === targetNode ? '' : status.standbyNode
   const there = { node: targetNode, targetNode: '', reserved: targetReserved, standbyNode }
   return { ...vm, status: { ...status, ...there } }

@@ -44,6 +44,7 @@ export const onNodes: TrackedOnNodes<'machine'> = {
   desired(state, name, node) {
     // The assignment can be outdated, if the VM has only just moved.
     if (!nodesOf(state, name).includes(node)) return undefined
+
     const vm = state.virtualMachines.get(name)!
     return {
       uid: vm.meta.uid,
@@ -75,6 +76,7 @@ export const onNodes: TrackedOnNodes<'machine'> = {
       const phase = shouldGuestRun(vm) ? 'Starting' : 'Stopped'
       recordEngineReport(draft, name, { name: LIBVIRT, phase, node, message: '', addresses: [] })
     }
+
     recordPreviousHolder(draft, assignment)
   },
   observed,
@@ -89,7 +91,9 @@ export const onNodes: TrackedOnNodes<'machine'> = {
       )
       if (!isStillUsed) releaseVolume(draft, volume, node, 'VmLeft')
     }
+
     if (!vm || (vm.status.node !== node && vm.status.node !== '')) return
+
     recordEngineReport(draft, name, undefined)
   },
 }
@@ -97,8 +101,10 @@ export const onNodes: TrackedOnNodes<'machine'> = {
 function nodesOf(state: StateView, name: string): readonly string[] {
   const vm = state.virtualMachines.get(name)
   if (!vm || vm.meta.deletionRequestedAt !== undefined) return []
+
   const { node } = vm.status
   if (node === '' || !isRunByAgent(state, vm)) return []
+
   const target = liveMigrationTarget(state, vm)
   if (target) return [node, target]
   return isWithheld(state, vm) || hasStoppedForOperation(state, vm) ? [] : [node]
@@ -117,11 +123,13 @@ function observed(draft: Draft, assignment: AssignmentRecord, report: Report<'ma
   const { addresses = [], gaveUp, generation, relayReason, startedAt, state } = report.status
   recordFailoverRevision(draft, assignment, report.status.failoverRevision)
   if (report.status.diskCopy) recordCopyStatus(draft, node, report.status.diskCopy)
+
   // The report of a failed migration can be repeated after the next one has begun.
   if (relayReason !== undefined && gaveUp === undefined) recordRelay(draft, name, relayReason)
+
   const since = startedAt === undefined ? {} : { startedAt }
   const arrived = migrationArrivalNode(draft, assignment, report)
-  if (arrived !== undefined)
+  if (arrived !== undefined) {
     return recordEngineReport(draft, name, {
       name: LIBVIRT,
       phase: 'Running',
@@ -130,15 +138,21 @@ function observed(draft: Draft, assignment: AssignmentRecord, report: Report<'ma
       addresses: [],
       ...since,
     })
+  }
+
   const target = draft.get('virtualMachine', name)?.status.targetNode
   recordMigrationFailure(draft, assignment, report)
   if (target) recordCpuRefusal(draft, name, target, report.message)
+
   // A node that comes back can report a VM that runs elsewhere by now.
   if (draft.get('virtualMachine', name)?.status.node !== node) return
+
   // The source's report of the finished migration has overtaken this one.
   if (state === 'Arriving') return
+
   recordLayout(draft, name, report.status)
   recordGuestCpu(draft, name, report)
+
   const phase = state ?? (report.phase === 'Failed' ? 'Failed' : 'Starting')
   recordEngineReport(draft, name, {
     name: LIBVIRT,

@@ -14,23 +14,30 @@ const PASSWORD = /^\P{Cc}{1,256}$/u
 /** Raises INVALID_ARGUMENT, without quoting either value. */
 export function checkCredentials(user: string, password: string): void {
   if (!USER.test(user)) refuseField('user', 'is not an account name of at most 64 characters')
-  if (!PASSWORD.test(password))
+
+  if (!PASSWORD.test(password)) {
     refuseField('password', 'must have 1 to 256 characters, and no line break or control character')
+  }
 }
 
 /** Raises FAILED_PRECONDITION unless the VM's own system is running under libvirt. */
 export function requireRunningGuest({ meta: { name }, status }: VirtualMachine): void {
   const { engine, phase, rescue } = status
-  if (engine && engine.name !== LIBVIRT)
+  if (engine && engine.name !== LIBVIRT) {
     refuseVm(name, `is run by ${engine.name}`, 'use "virtctl credentials set-password"')
-  if (phase !== 'Running')
+  }
+
+  if (phase !== 'Running') {
     refuseVm(name, `is ${phase}: a password can be reset only while it is Running`)
-  if (rescue)
+  }
+
+  if (rescue) {
     refuseVm(
       name,
       'is in rescue mode',
       'mount its disk in the rescue system, and run passwd --root',
     )
+  }
 }
 
 /** Emits the event of a reset that the guest has confirmed. */

@@ -74,6 +74,7 @@ export function vmPhase(state: StateView, vm: VirtualMachine): VirtualMachinePha
   // An operation has halted it, and keeps its reservation.
   if (!needsPlacement(spec) && !isOnNode(vm)) return 'Stopped'
   if (!isOnline(state, node)) return 'Unknown'
+
   // Its place is given up when it has stopped, not before.
   if (!needsPlacement(spec)) return 'Stopping'
   if (!engine) return spec.runPolicy === 'Manual' ? 'Stopped' : 'Starting'

@@ -68,6 +68,7 @@ export function placeNewVm(
     const planned = placeVm(state, subject, narrowed, volumes, again)
     if (planned.node !== '' && suits(planned.node)) return planned
   }
+
   return avoidFullNodes(demand, suits, (narrowed) =>
     placeVm(state, subject, narrowed, volumes, options),
   )
@@ -81,15 +82,18 @@ function avoidFullNodes(
 ): VmPlacement {
   const first = place(demand)
   if (first.node === '' || hasRoom(first.node)) return first
+
   const { rules } = demand
   const nodes = rules.nodes.filter((node) => node !== first.node)
   if (nodes.length === 0 && rules.nodes.length > 0) return first
+
   const excludedNodes = [...rules.excludedNodes, first.node]
   const next = avoidFullNodes(
     { ...demand, rules: { ...rules, nodes, excludedNodes } },
     hasRoom,
     place,
   )
+
   return next.node !== '' && hasRoom(next.node) ? next : first
 }
 
@@ -142,6 +146,7 @@ export function placeExistingVm(
   }
   // The failover node may be elsewhere, so the single node is not made a placement rule of the VM.
   if (only !== undefined) return rescheduleVmOn(state, meta, demand, only, { explain })
+
   const reschedule = limits.isFailover ? rescheduleFailedVm : rescheduleVm
   return avoidFullNodes(
     demand,
@@ -203,6 +208,7 @@ export function withDerivedStatus(
   const engine = engineConditions(state, vm, phase).map((one) =>
     withStartObstacle(state, vm, one, now),
   )
+
   const held = heldCondition(state, vm)
   const found = [placedCondition(vm), compliantCondition(state, vm), ...engine.concat(held ?? [])]
   const told = new Set(found.map(({ type }) => type))
@@ -211,6 +217,7 @@ export function withDerivedStatus(
     .filter(
       ({ type }) => told.has(type) || (type !== HELD && !ENGINE_CONDITION_TYPES.includes(type)),
     )
+
   return { ...vm, status: { ...vm.status, phase, conditions } }
 }
 
@@ -224,7 +231,9 @@ function withGuarantee(state: StateView, vm: VirtualMachine, now: number): reado
     const others = conditions.filter(({ type }) => type !== GUARANTEED_CONDITION)
     return others.length < conditions.length ? others : conditions
   }
+
   if (standbyNode === '') return conditions
+
   const message = `failover capacity is reserved on ${standbyNode}`
   const kept = {
     type: GUARANTEED_CONDITION,
@@ -232,6 +241,7 @@ function withGuarantee(state: StateView, vm: VirtualMachine, now: number): reado
     reason: 'StandbyKept',
     message,
   }
+
   return setCondition(conditions, kept, now)
 }
 
@@ -244,8 +254,11 @@ function placedCondition({ relocation, spec, status }: VmRecord) {
   })
   if (status.node !== '') return condition('True', 'Placed', `on ${status.node}`)
   if (relocation) return condition('False', 'Cloning', `its disks are moving to ${relocation.node}`)
-  if (!needsPlacement(spec))
+
+  if (!needsPlacement(spec)) {
     return condition('False', 'Halted', 'the VM is not running and has no reservation')
+  }
+
   return condition('False', 'NoRoom', 'the VM is not placed')
 }
 
@@ -257,6 +270,7 @@ function compliantCondition(state: StateView, vm: VirtualMachine) {
     message,
   })
   if (vm.status.node === '') return condition('Unknown', 'NoPlace', 'the VM is not placed')
+
   const broken = brokenRules(state, vm).concat(unsupportedSettings(state, vm))
   if (broken.length === 0) return condition('True', 'RulesKept', '')
   return condition('False', 'RulesBroken', broken.join('; '))

@@ -19,9 +19,11 @@ export function decidePowerVirtualMachine(state: StateView, command: Asked): Dec
   const { action, name, seenStarts, stamp } = command
   const vm = findVm(state, name)
   if (action !== 'Stop') requireStartable(state, vm, `cannot ${action.toLowerCase()}`)
+
   // A held VM has no engine, but can be told to stay off after the hold.
   refusePower(vm, command, action === 'Stop' && isWithheld(state, vm))
   requireNoConflict(state, `vm/${name}`, 'power', `cannot ${action.toLowerCase()}`)
+
   const draft = createDraft(state, stamp)
   const { poweredOn = false, starts = 0 } = vm.status
   const isDone = {
@@ -31,13 +33,16 @@ export function decidePowerVirtualMachine(state: StateView, command: Asked): Dec
   }
   // A retried restart must not shorten the next shutdown of the new guest.
   if (action === 'Restart' && isDone.Restart) return draft.decision({ name })
+
   const graced = setStopGrace(draft, vm, command.graceSeconds, action !== 'Start')
   if (isDone[action]) return draft.decision({ name })
+
   const status = {
     ...vm.status,
     ...(vm.spec.runPolicy === 'Manual' && { poweredOn: action !== 'Stop' }),
     ...(action !== 'Stop' && { starts: starts + 1 }),
   }
+
   draft.put('virtualMachine', name, withDerivedStatus(state, { ...graced, status }, stamp.now))
   draft.event('Normal', `VirtualMachine${action}Asked`, `vm/${name}`, `on ${status.node}`)
   return draft.decision({ name })
@@ -52,15 +57,21 @@ function refusePower(
   const { engine, node } = status
   const verb = action.toLowerCase()
   if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', name)
+
   refuseKubernetesOwned('VM', meta, stamp, 'edit')
   if (!needsPlacement(spec)) refuseVm(name, 'is halted', `keelson vm start ${name}`)
-  if (action !== 'Restart' && spec.runPolicy !== 'Manual')
+
+  if (action !== 'Restart' && spec.runPolicy !== 'Manual') {
     refuseVm(name, `has the run policy ${spec.runPolicy}`, `keelson vm ${verb} ${name}`)
+  }
+
   if (needsNoEngine) return
   if (!engine || node === '') refuseVm(name, 'is not running on any node')
+
   // The others are not started again by KubeVirt when their guest is taken away.
-  if (engine.name !== LIBVIRT && spec.runPolicy !== 'Always')
+  if (engine.name !== LIBVIRT && spec.runPolicy !== 'Always') {
     refuseVm(name, `is ${spec.runPolicy} in ${engine.name}`, `use "virtctl ${verb}"`)
+  }
 }
 
 /**
@@ -72,9 +83,13 @@ export function withPower(
   { runPolicy }: VirtualMachineSpec,
 ): VirtualMachine['status'] {
   if (runPolicy === before.spec.runPolicy) return before.status
+
   const { poweredOn: _, ...status } = before.status
   if (status.engine?.name !== LIBVIRT) return status
-  if (needsPlacement(before.spec))
+
+  if (needsPlacement(before.spec)) {
     return runPolicy === 'Manual' && hasGuest(before) ? { ...status, poweredOn: true } : status
+  }
+
   return { ...status, starts: (status.starts ?? 0) + 1 }
 }

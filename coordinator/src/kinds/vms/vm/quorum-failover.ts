@@ -30,12 +30,15 @@ export function hasSelfFencing(state: StateView, { status }: VirtualMachine): bo
 export function whyNoQuorumFailover(state: StateView, vm: VirtualMachine): string | undefined {
   const { node } = vm.status
   if (!hasSelfFencing(state, vm)) return `${node} does not support self-fencing`
+
   const written = vm.spec.disks.filter(({ readOnly }) => !readOnly).map(volumeOf)
   if (written.length === 0) return 'it writes to no volume that is protected by quorum'
+
   const open = written.find((name) => {
     const volume = state.volumes.get(name)
     return !volume || !areWritesReplicated(state, volume, node)
   })
+
   return open && describeUnprotected(state, open, node)
 }
 
@@ -74,6 +77,7 @@ function describeUnprotected(state: StateView, name: string, node: string): stri
   const hasQuorum = volume?.status.replicas.some(
     (one) => one.node !== node && isOnline(state, one.node) && one.replication?.quorum,
   )
+
   const obstacle = volume && hasQuorum && whyMembershipFrozen(state, volume)
 
   return obstacle

@@ -33,5 +33,6 @@ export function rejoinDisks(draft: Draft, vm: VmRecord): boolean {
     draft.event('Normal', 'VirtualMachineMoved', `vm/${name}`, `from ${vm.status.node} to ${id}`)
     return true
   }
+
   return false
 }

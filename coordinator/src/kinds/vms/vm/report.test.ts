@@ -12,16 +12,21 @@ it('a guest is where it is, whatever its rules say', () => {
     strength: 'Required',
     maximumPerDomain: 1,
   }
+
   const spec = vmSpec({ rules: { ...NO_RULES, groups: [group] } })
-  for (const name of ['a', 'b'])
+  for (const name of ['a', 'b']) {
     world.run('CreateVirtualMachine', name, { name, labels: {}, spec, volumeUids: [] })
+  }
+
   const { node } = world.state.virtualMachines.get('b')!.status
   const other = world.state.nodes.sortedIds().find((one) => one !== node)!
+
   // As an older version may have left it: the two state the same group differently.
   const rules = { ...NO_RULES, groups: [{ ...group, maximumPerDomain: 2 }] }
   const a = world.state.virtualMachines.get('a')!
   const value: VirtualMachine = { ...a, spec: { ...a.spec, rules } }
   world.state.apply([{ kind: 'virtualMachine', id: 'a', value }], world.state.revision + 1)
+
   const report = { name: 'KubeVirt', phase: 'Running' as const, message: '', addresses: [] }
   const { writes } = decide(world.state, {
     type: 'ReportVirtualMachine',
@@ -29,8 +34,10 @@ it('a guest is where it is, whatever its rules say', () => {
     name: 'b',
     report: { ...report, node: other },
   })
+
   const told = writes.find(({ kind }) => kind === 'virtualMachine')?.value as VirtualMachine
   expect(told.status).toMatchObject({ phase: 'Running', node: other, reserved: { cpuMillis: 250 } })
+
   const compliant = told.status.conditions.find(({ type }) => type === 'Compliant')
   expect(compliant?.status).toBe('False')
 })

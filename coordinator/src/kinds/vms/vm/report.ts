@@ -23,8 +23,10 @@ export function decideReportVirtualMachine(
   const draft = createDraft(state, stamp)
   // Said again because the first answer was lost.
   if (!report && !state.virtualMachines.has(name)) return draft.decision({ name })
+
   const vm = findVm(state, name)
   if (report) refuseSecondEngine(state, vm, report.name)
+
   recordEngineReport(draft, name, report)
   return draft.decision({ name })
 }
@@ -38,9 +40,11 @@ export function recordEngineReport(
   const { state } = draft
   const before = draft.get('virtualMachine', name)
   if (!before) return
+
   const after = settled(draft, withoutSpentGrace(withReport(before, report)), before.status.engine)
-  if (canFinishVmDeletion(state, after)) finishVmDeletion(draft, after)
-  else if (!sameData(after, before)) {
+  if (canFinishVmDeletion(state, after)) {
+    finishVmDeletion(draft, after)
+  } else if (!sameData(after, before)) {
     draft.put('virtualMachine', name, after)
     tell(draft, before, after)
   }
@@ -79,6 +83,7 @@ function settled(
   const { node } = vm.status
   const runsOn = engine?.phase === 'Running' ? engine.node : ''
   if (runsOn !== node && isOnline(state, runsOn)) return foundOn(state, vm, runsOn, stamp.now)
+
   const isAnew = !isOnNode(vm) || engine?.startedAt !== before?.startedAt
   return isAnew
     ? withSpecReservation(state, vm, stamp.now)
@@ -92,6 +97,7 @@ function settled(
 function foundOn(state: StateView, vm: VirtualMachine, node: string, now: number): VirtualMachine {
   const placement = placeRunningVm(state, vm, node)
   if (placement) return withPlacement(state, vm, placement, now)
+
   const reserved = reservationFromSpec(state, vm)
   return withPlacement(state, vm, { node, reserved, standbyNode: '' }, now)
 }
@@ -101,15 +107,24 @@ function tell(draft: Draft, before: VirtualMachine, after: VirtualMachine): void
   const { engine, node, phase } = after.status
   const from = before.status.node
   if (from !== '' && node === '') emitHaltedEvent(draft, subject, from)
-  if (from !== '' && node !== '' && node !== from)
+
+  if (from !== '' && node !== '' && node !== from) {
     draft.event('Normal', 'VirtualMachineMoved', subject, `from ${from} to ${node}`)
-  if (phase !== 'Failed' && hasCrashed(after) && !hasCrashed(before))
+  }
+
+  if (phase !== 'Failed' && hasCrashed(after) && !hasCrashed(before)) {
     draft.event('Warning', 'VirtualMachineCrashed', subject, engine!.message)
+  }
+
   if (phase === before.status.phase || !engine) return
-  if (phase === 'Running' && before.status.phase !== 'Migrating')
+
+  if (phase === 'Running' && before.status.phase !== 'Migrating') {
     draft.event('Normal', 'VirtualMachineRunning', subject, `on ${node}`)
-  if (phase === 'Failed')
+  }
+
+  if (phase === 'Failed') {
     draft.event('Warning', 'VirtualMachineFailed', subject, engine.message || 'the guest shut down')
+  }
 }
 
 function hasCrashed({ status }: VirtualMachine): boolean {

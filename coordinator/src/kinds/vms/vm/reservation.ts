@@ -20,6 +20,7 @@ export function reservationWithGuest(
 ): HostReservation | undefined {
   const has = before.status.reserved
   if (!has || !gets || !isOnNode(before)) return gets
+
   const hasMorePages = has.hugepageBytes > gets.hugepageBytes
   return {
     ...gets,
@@ -43,6 +44,7 @@ export function withReservationFor(vm: VirtualMachine, later: VirtualMachine): V
     cpuMillis: Math.max(has.cpuMillis, needs.cpuMillis),
     memoryBytes: Math.max(has.memoryBytes, needs.memoryBytes),
   }
+
   return { ...vm, status: { ...vm.status, reserved } }
 }
 
@@ -67,6 +69,7 @@ export function withSpecReservation(
   const isRight = (['cpuMillis', 'memoryBytes', 'hugepageBytes'] as const).every(
     (key) => reserved?.[key] === needed[key],
   )
+
   const placement = isRight || node === '' ? undefined : placeRunningVm(state, vm, node)
   if (!placement) return withDerivedStatus(state, vm, now)
   return withPlacement(state, vm, { ...placement, standbyNode }, now)
@@ -74,6 +77,7 @@ export function withSpecReservation(
 
 function withoutHeldCompute(vm: VirtualMachine): VirtualMachine {
   if (!vm.status.reserved?.heldCompute) return vm
+
   const { heldCompute: _, ...reserved } = vm.status.reserved
   return { ...vm, status: { ...vm.status, reserved } }
 }

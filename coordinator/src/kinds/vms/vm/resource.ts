@@ -24,9 +24,11 @@ export const virtualMachines = defineResource({
       const local = volume?.replicas.some(
         (one) => one.node === node && one.role === 'Diskful' && one.phase === 'Ready',
       )
+
       const message = volume?.phase === 'Ready' ? '' : `the volume is ${volume?.phase ?? 'gone'}`
       return { ...disk, local: local === true, message }
     })
+
     return { ...vm, status: { ...vm.status, disks: shown } }
   },
 })

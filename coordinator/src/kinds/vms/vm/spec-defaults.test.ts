@@ -16,10 +16,13 @@ function begin(capabilities: readonly string[]) {
       capabilities: ['drbd', ...capabilities],
       replication: drbdOf(node, 9),
     })
+
     world.run('RecordHello', node, { hello, address: '' })
   }
+
   const complete = (spec: VirtualMachineSpec) =>
     admitVmSpec('win', completeVmSpec(world.state, 'win', spec))
+
   const create = (spec: VirtualMachineSpec) =>
     world.run('CreateVirtualMachine', 'win', {
       name: 'win',
@@ -27,6 +30,7 @@ function begin(capabilities: readonly string[]) {
       spec: complete(spec),
       volumeUids: ['uid-1', 'uid-2'],
     })
+
   return { complete, create, state: world.state }
 }
 
@@ -34,9 +38,11 @@ it('gives a TPM a volume that is kept as the first disk is, once', () => {
   const { complete, create, state } = begin(['file', 'kvm', 'machine', 'tpm'])
   create(sealed)
   expect(state.volumes.get('win-firmware')?.spec).toMatchObject({ sizeBytes: 2 ** 22, replicas: 2 })
+
   const { revision } = state
   create(sealed)
   expect(state.revision).toBe(revision)
+
   // A spec from a file, which does not name it, does not take it away.
   expect(complete(sealed).disks.map(({ bus }) => bus)).toEqual(['Virtio', 'Firmware'])
 })

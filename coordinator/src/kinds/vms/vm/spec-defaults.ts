@@ -30,21 +30,32 @@ export function completeVmSpec(
     defaultClassOf(state, (existing?.meta ?? origin).tenant ?? ''),
     existing?.spec,
   )
+
   const { compute, disks } = spec
   const cpuModel = resolveCpuModel(state, spec, existing, origin)
   const completed = { ...spec, compute: { ...compute, cpuModel } }
   const hasState = compute.tpm || (compute.firmware !== undefined && disks.length > 0)
   if (!hasState || disks.some(isFirmware)) return completed
-  if (!existing)
+
+  if (!existing) {
     return !origin.kubernetes && isAgentEngine(state)
       ? withDisk(completed, firmwareDisk(state, name, spec))
       : completed
+  }
+
   const own = existing.spec.disks.find(isFirmware)
-  if (!own && compute.tpm && !existing.spec.compute.tpm && existing.status.engine?.name === LIBVIRT)
+  if (
+    !own &&
+    compute.tpm &&
+    !existing.spec.compute.tpm &&
+    existing.status.engine?.name === LIBVIRT
+  ) {
     refusePrecondition(
       `VM "${name}" has no disk for its TPM state`,
       'create a volume of 4MiB, and add it to the spec as a disk with the bus FIRMWARE',
     )
+  }
+
   return own ? withDisk(completed, own) : completed
 }
 
@@ -66,11 +77,14 @@ function withDefaultClass(
   const disks = spec.disks.map((disk): VirtualMachineDisk => {
     const { source } = disk
     if (source.type === 'Volume' || source.newVolume.spec.storageClass !== '') return disk
+
     const had = stored?.disks.find(({ name }) => name === disk.name)?.source
     if (had?.type === 'NewVolume' && had.newVolume.spec.storageClass === '') return disk
+
     const newVolume = { ...source.newVolume, spec: { ...source.newVolume.spec, storageClass } }
     return { ...disk, source: { ...source, newVolume } }
   })
+
   return { ...spec, disks }
 }
 
@@ -91,6 +105,7 @@ function firmwareDisk(
     source?.type === 'Volume'
       ? findVolume(state, source.volume).spec
       : (source?.newVolume.spec ?? {})
+
   const { nodes = [], pool = '', replicas = 0, storageClass = '' } = like
   const spec = {
     sizeBytes: FIRMWARE_BYTES,
@@ -100,6 +115,7 @@ function firmwareDisk(
     storageClass,
     sourceSnapshot: '',
   }
+
   // What the TPM has sealed on a volume that stays is of no use without it.
   const keep = tpm && source !== undefined && (source.type === 'Volume' || source.newVolume.keep)
   const newVolume = { name: tpm ? '' : freeVolumeName(state, vm, 'firmware'), keep, spec }

@@ -36,18 +36,24 @@ export function setStopGrace(
   isStop: boolean,
 ): VmRecord {
   if (seconds === undefined) return vm
+
   const { name } = vm.meta
   const { engine, startedAt = 0, starts = 0 } = vm.status
   if (!isStop) refuseField('grace_seconds', 'applies only to a stop or restart')
   if (seconds > MAX_SECONDS) refuseField('grace_seconds', `must be at most ${MAX_SECONDS}`)
-  if (engine && engine.name !== LIBVIRT)
+
+  if (engine && engine.name !== LIBVIRT) {
     refusePrecondition(
       `VM "${name}" is run by ${engine.name}, which has its own grace period`,
       'use "virtctl stop --force --grace-period"',
     )
+  }
+
   if (!isOnNode(vm) || stopSecondsOf(vm) === seconds) return vm
+
   const changed = { ...vm, stopGrace: { seconds, starts, startedAt } }
   draft.put('virtualMachine', name, changed)
+
   // No controller updates the item of a VM that is being removed.
   if (vm.status.node !== '' && isWithheld(draft.state, vm)) draft.touchNode(vm.status.node)
 

@@ -18,6 +18,7 @@ export function nodesForStrandedVm(state: StateView, vm: VirtualMachine): readon
   const [first = [], ...others] = [...refused, ...volumesInFailedPools(state, vm)].map((name) =>
     dataReplicas(state.volumes.get(name)!).flatMap((one) => (isUsable(state, one) ? one.node : [])),
   )
+
   const nodes = first.filter((node) => others.every((usable) => usable.includes(node)))
 
   // A refusal despite usable replicas would follow the VM to any node.

@@ -37,12 +37,17 @@ export function unsupportedSettings(state: StateView, vm: VirtualMachine): reado
       ({ name }) =>
         `interface ${name} is on a node bridge; a bandwidth limit needs a Keelson network`,
     )
+
   const outdated = whyAgentTooOld(state, spec, meta.tenant ?? '', status.node)
   if (outdated) problems.push(`node ${status.node}: ${outdated}`)
+
   const engine = engineOf(state, vm)
   if (engine === 'KubeVirt') return problems.concat(kubeVirtProblems(state, vm))
-  if (isRunByAgent(state, vm))
+
+  if (isRunByAgent(state, vm)) {
     return problems.concat(libvirtProblems(spec.compute), reservationProblems(vm))
+  }
+
   const willRun = engine === LIBVIRT && status.node === '' && isAgentEngine(state)
   return willRun ? problems.concat(libvirtProblems(spec.compute)) : problems
 }
@@ -59,14 +64,20 @@ function libvirtProblems({
       ({ resource }) =>
         `libvirt cannot attach the device resource ${resource}; request it by PCI ID`,
     )
-  if (confidentialMode)
+  if (confidentialMode) {
     problems.push(
       `the libvirt engine does not encrypt memory with ${confidentialMode}; remove confidentialMode`,
     )
-  if (vcpus > MAX_LIBVIRT_VCPUS)
+  }
+
+  if (vcpus > MAX_LIBVIRT_VCPUS) {
     problems.push(`the libvirt engine supports at most ${MAX_LIBVIRT_VCPUS} vCPUs`)
-  if (architecture !== 'amd64')
+  }
+
+  if (architecture !== 'amd64') {
     problems.push(`the libvirt engine runs only amd64 guests, not ${architecture}`)
+  }
+
   return problems
 }
 
@@ -75,11 +86,16 @@ function reservationProblems({
   status: { node, reserved },
 }: VirtualMachine): readonly string[] {
   if (!reserved) return []
+
   const missing: string[] = []
-  if (compute.cpuPolicy === 'Dedicated' && reserved.numaNodes.length === 0)
+  if (compute.cpuPolicy === 'Dedicated' && reserved.numaNodes.length === 0) {
     missing.push('CPUs to pin')
-  if (reserved.devices.some((one) => !one.pciAddress && compute.devices[one.demandIndex]?.pciId))
+  }
+
+  if (reserved.devices.some((one) => !one.pciAddress && compute.devices[one.demandIndex]?.pciId)) {
     missing.push('PCI device')
+  }
+
   return missing.map(
     (what) => `node ${node} has assigned it no ${what}; stop and start the VM, or use another node`,
   )
@@ -98,12 +114,19 @@ function kubeVirtProblems(state: StateView, { meta, spec }: VirtualMachine): rea
 
   const libvirtOnly = whyNotOnKubeVirt(spec)
   if (libvirtOnly) problems.push(libvirtOnly)
-  if (confidentialMode === 'SEV_SNP' || confidentialMode === 'TDX')
+
+  if (confidentialMode === 'SEV_SNP' || confidentialMode === 'TDX') {
     problems.push(`the KubeVirt engine does not encrypt memory with ${confidentialMode}`)
-  if (numaPolicy !== 'Any' && (cpuPolicy !== 'Dedicated' || hugepageSizeBytes === 0))
+  }
+
+  if (numaPolicy !== 'Any' && (cpuPolicy !== 'Dedicated' || hugepageSizeBytes === 0)) {
     problems.push('KubeVirt binds a VM to NUMA nodes only with --dedicated and --hugepages')
-  if (devices.some(({ pciId }) => pciId !== ''))
+  }
+
+  if (devices.some(({ pciId }) => pciId !== '')) {
     problems.push('KubeVirt cannot attach a device by PCI ID; request it by resource name')
+  }
+
   return problems
 }
 
@@ -125,13 +148,16 @@ export function whyAgentTooOld(
   }
 
   if (capabilities.includes(VM_TUNING)) return undefined
+
   const isLimited = spec.interfaces.some((one) =>
     effectiveInterfaceLimit(state, tenant, one.limitBitsPerSecond),
   )
+
   const feature =
     isLimited && capabilities.includes('network')
       ? 'bandwidth limits'
       : capabilities.includes('machine') && tuningOf(state, spec)
+
   return feature ? `its agent does not support ${feature}; run keelson node upgrade` : undefined
 }
 
@@ -150,9 +176,11 @@ export function diskLimitsOf(
   { bus, source }: VirtualMachineDisk,
 ): DiskLimits | undefined {
   if (bus === 'Firmware') return undefined
+
   const volume =
     source.type === 'Volume'
       ? state.volumes.get(source.volume)
       : (state.volumes.get(source.newVolume.name) ?? source.newVolume)
+
   return state.classes.get(volume?.spec.storageClass ?? '')?.spec.vmDiskLimits
 }

@@ -43,8 +43,10 @@ function cloudInitWarnings(before: VmRecord, after: VmRecord): string[] {
       `the guest keeps its old SSH keys, because cloud-init installs them only on first boot; edit ~/.ssh/authorized_keys in the guest, or if you cannot log in: keelson vm rescue enable ${name} --image IMAGE`,
     )
   }
+
   if (old.userData !== next.userData) {
     warnings.push('cloud-init runs most user data only on first boot, or after a reinstall')
   }
+
   return warnings
 }

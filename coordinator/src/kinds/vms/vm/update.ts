@@ -52,28 +52,36 @@ export function decideUpdateVirtualMachine(
   const { name, stamp } = command
   const before = findVm(state, name)
   refuseOutdated(before, command.expectedResourceVersion)
-  if (command.spec || command.runPolicy)
+
+  if (command.spec || command.runPolicy) {
     requireNoConflict(state, `vm/${name}`, 'update', 'cannot be changed')
+  }
+
   const kubernetes = changedOrigin(before, command)
   const labels: Record<string, string> = { ...before.meta.labels, ...command.setLabels }
   for (const key of command.removeLabels) delete labels[key]
   checkLabels(labels)
+
   const spec = changedSpec(state, before, command)
   if (before.status.node === '' && needsPlacement(spec)) {
-    for (const disk of spec.disks)
+    for (const disk of spec.disks) {
       requireNoConflict(
         state,
         `volume/${volumeOf(disk)}`,
         'start-vm',
         `cannot be used to start VM "${name}"`,
       )
+    }
   }
+
   const draft = createDraft(state, stamp)
   const graced = setStopGrace(draft, before, command.graceSeconds, command.runPolicy === 'Halted')
   const changed = !sameData(spec, before.spec)
   const isElsewhere = !sameData(kubernetes, before.meta.kubernetes)
-  if (!changed && !isElsewhere && sameData(labels, before.meta.labels))
+  if (!changed && !isElsewhere && sameData(labels, before.meta.labels)) {
     return draft.decision({ name })
+  }
+
   const generation = before.meta.generation + (changed ? 1 : 0)
   const { kubernetes: _, ...meta } = before.meta
   const vm: VirtualMachine = {
@@ -90,22 +98,28 @@ export function decideUpdateVirtualMachine(
       ),
     },
   }
+
   checkRules(state, vm.meta, demandOfVm(vm))
+
   const placement = placementFor(state, before, vm, command.dryRun === true)
   if (placement?.node === '') throw notPlaceable(placement.report)
+
   const reserved = reservationWithGuest(before, placement?.reserved)
   const next = placement
     ? withPlacement(state, vm, { ...placement, reserved }, stamp.now)
     : needsPlacement(spec) || isOnNode(vm) || command.keepsNode || interruptedPower(vm)
       ? withDerivedStatus(state, vm, stamp.now)
       : withoutPlacement(state, vm, stamp.now)
+
   draft.put('virtualMachine', name, next)
+
   if (command.spec) {
     requireFloatingIpInterfaces(draft, before)
     checkHotplug(state, before, next)
     refuseUnsupported(state, next, before)
     detachRemovedDisks(draft, before)
   }
+
   sayChange(draft, before, next)
   return draft.decision({
     name,
@@ -124,6 +138,7 @@ function changedOrigin(
   { kubernetes, runPolicy, spec, stamp }: CommandOf<'UpdateVirtualMachine'>,
 ): KubernetesObject | undefined {
   if (!spec && !runPolicy && !kubernetes) return meta.kubernetes
+
   refuseKubernetesOwned('VM', meta, stamp, 'edit')
   if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', meta.name)
   if (!kubernetes) return meta.kubernetes
@@ -145,17 +160,23 @@ function changedSpec(
   { name, runPolicy, spec }: CommandOf<'UpdateVirtualMachine'>,
 ): VirtualMachineSpec {
   if (!spec) return { ...before.spec, ...(runPolicy && { runPolicy }) }
-  for (const node of spec.rules.nodes)
+
+  for (const node of spec.rules.nodes) {
     if (!before.spec.rules.nodes.includes(node)) requireFound(state.nodes.get(node), 'node', node)
+  }
+
   checkCloudInitContent(spec.cloudInit, before.spec.cloudInit)
+
   // A storage class may have changed since a disk was created with it.
   const disks = spec.disks.flatMap((disk) =>
     needsNoVolume(before, disk) ? disk : completeDisks(state, { ...spec, disks: [disk] }).disks,
   )
+
   // Clients that do not know this setting omit it, which must not undo an opt-out.
   const installGuestAgent = before.spec.cloudInit?.installGuestAgent
   const cloudInit = spec.cloudInit &&
     installGuestAgent !== undefined && { installGuestAgent, ...spec.cloudInit }
+
   const completed = { ...spec, disks, ...(cloudInit && { cloudInit }) }
   const known = new Set(before.spec.disks.map(volumeOf))
   for (const disk of completed.disks) refuseMaking(state, before, disk)
@@ -164,12 +185,14 @@ function changedSpec(
     name,
     completed.disks.filter((disk) => !disk.readOnly || !known.has(volumeOf(disk))),
   )
+
   return completed
 }
 
 /** Whether a disk names an existing volume, or one that was created with the VM. */
 function needsNoVolume({ spec }: VirtualMachine, disk: VirtualMachineDisk): boolean {
   if (disk.source.type === 'Volume') return true
+
   const wanted = disk.source.newVolume
   return spec.disks.some(
     ({ source }) =>
@@ -226,20 +249,26 @@ function placementFor(
     if (needsPlacement(vm.spec) && !needsPlacement(before.spec)) {
       requireRoomOn(state, vm, vm.relocation.node)
     }
+
     return undefined
   }
+
   const { lastNode = '', node } = before.status
   if (!needsPlacement(vm.spec) || vm.meta.deletionRequestedAt !== undefined) return undefined
+
   if (node !== '') {
     if (sameData(vm.spec.compute, before.spec.compute)) return undefined
+
     requireNoConflict(state, `vm/${before.meta.name}`, 'resize', 'cannot be resized')
     return placeExistingVm(state, vm, { nodes: [node] }, explain)
   }
+
   const { nodes } = vm.spec.rules
   if (state.nodes.has(lastNode) && (nodes.length === 0 || nodes.includes(lastNode))) {
     const back = placeExistingVm(state, vm, { nodes: [lastNode] }, explain)
     if (back.node !== '') return back
   }
+
   return placeExistingVm(state, vm, {}, explain)
 }
 
@@ -253,17 +282,23 @@ function requireRoomOn(state: StateView, vm: VmRecord, node: string): void {
 function sayChange(draft: Draft, before: VirtualMachine, after: VirtualMachine): void {
   const subject = `vm/${after.meta.name}`
   const { node } = after.status
-  if (before.status.node === '' && node !== '')
+  if (before.status.node === '' && node !== '') {
     return draft.event('Normal', 'VirtualMachinePlaced', subject, `placed on ${node}`)
-  if (before.status.node !== '' && node === '')
+  }
+
+  if (before.status.node !== '' && node === '') {
     return emitHaltedEvent(draft, subject, before.status.node)
-  if (after.status.phase === 'Stopping' && before.status.phase !== 'Stopping')
+  }
+
+  if (after.status.phase === 'Stopping' && before.status.phase !== 'Stopping') {
     return draft.event(
       'Normal',
       'VirtualMachineStopping',
       subject,
       `its reservation on ${node} is kept`,
     )
+  }
+
   draft.event('Normal', 'VirtualMachineUpdated', subject, `generation ${after.meta.generation}`)
 }
 
@@ -287,10 +322,12 @@ export function decideRefreshVirtualMachines(
   for (const name of command.machines) {
     const vm = state.virtualMachines.get(name)
     if (!vm) continue
+
     if (name === going) {
       finishVmDeletion(draft, vm)
       continue
     }
+
     // A second placement would not see the capacity that the first has taken.
     if (!hasPlaced && rejoinDisks(draft, vm)) {
       hasPlaced = true
@@ -300,6 +337,7 @@ export function decideRefreshVirtualMachines(
     const next = withDerivedStatus(state, vm, command.stamp.now)
     if (!sameData(next, vm)) draft.put('virtualMachine', name, next)
   }
+
   return draft.decision({ name: '' })
 }
 

@@ -28,12 +28,15 @@ export function withReinstalledNames(
   existing: VirtualMachine | undefined,
 ): VirtualMachineSpec {
   if (!existing?.status.reinstalls) return spec
+
   const disks = spec.disks.map((disk) => {
     const { source } = disk
     const stored = existing.spec.disks.find(({ name }) => name === disk.name)?.source
     if (source.type !== 'NewVolume' || stored?.type !== 'NewVolume') return disk
+
     const name = source.newVolume.name || stored.newVolume.name
     return { ...disk, source: { ...source, newVolume: { ...source.newVolume, name } } }
   })
+
   return { ...spec, disks }
 }

@@ -45,10 +45,12 @@ export function completeDisks(state: StateView, spec: VirtualMachineSpec): Virtu
   const disks = spec.disks.map((disk): VirtualMachineDisk => {
     const { source } = disk
     if (source.type === 'Volume') return disk
+
     const { newVolume } = source
     const wanted = completeVolumeSpec(state, newVolume.spec)
     return { ...disk, source: { type: 'NewVolume', newVolume: { ...newVolume, spec: wanted } } }
   })
+
   return { ...spec, disks }
 }
 
@@ -65,27 +67,38 @@ export function checkAttachable(
     const name = volumeOf(disk)
     const volume = findVolume(state, name)
     if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', name)
-    if (isImageCopy(name))
+
+    if (isImageCopy(name)) {
       refusePrecondition(
         `volume "${name}" is a cached image; create a volume from the image instead`,
       )
-    for (const user of state.nodeIndex.vmsOf(name))
-      if (state.virtualMachines.get(user)?.status.rescue?.volume === name)
+    }
+
+    for (const user of state.nodeIndex.vmsOf(name)) {
+      if (state.virtualMachines.get(user)?.status.rescue?.volume === name) {
         refuseVolumeInUse(volume, `is the rescue disk of VM "${user}"`)
-    if (!state.nodeIndex.vmsOf(name).has(vm))
+      }
+    }
+
+    if (!state.nodeIndex.vmsOf(name).has(vm)) {
       requireNoConflict(state, `volume/${name}`, 'add-disk', `cannot be attached to VM "${vm}"`)
+    }
+
     if (disk.readOnly) continue
+
     const writer = [...state.nodeIndex.vmsOf(name)].sort().find((other) => {
       if (other === vm) return false
+
       const used = state.virtualMachines.get(other)!.spec.disks
       return used.some((one) => volumeOf(one) === name && !one.readOnly)
     })
-    if (writer !== undefined)
+    if (writer !== undefined) {
       throw new KeelsonError(
         'FAILED_PRECONDITION',
         `volume "${name}" is attached read-write to VM "${writer}"`,
         { reason: 'in-use', details: ['only one VM can write to a volume'] },
       )
+    }
   }
 }
 
@@ -99,6 +112,7 @@ export function refuseAttachedElsewhere(
     const volume = state.volumes.get(volumeOf(disk))
     const other = volume?.status.attachments?.find((one) => one.node !== node)
     if (!volume || !other) continue
+
     const { name } = volume.meta
     refuseVolumeInUse(
       volume,
@@ -112,10 +126,12 @@ export function refuseAttachedElsewhere(
 export function checkNewNames(state: StateView, spec: VirtualMachineSpec): void {
   for (const { name, spec: wanted } of newVolumesOf(spec)) {
     if (wanted.image !== undefined) requireImage(state, wanted.image, wanted.sizeBytes)
-    if (state.volumes.has(name))
+
+    if (state.volumes.has(name)) {
       throw new KeelsonError('ALREADY_EXISTS', `volume "${name}" exists`, {
         details: ['use it as an existing volume, or give the new one another name'],
       })
+    }
   }
 }
 
@@ -143,6 +159,7 @@ export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
     const always = alwaysReplicates(draft.state, wanted)
     const replicas = newReplicas(taken, places[index]!, tiebreakers[index]!, always)
     made.push(...replicas)
+
     const meta = newMeta(name, {}, stamp, origin)
     putVolume(draft, {
       meta,
@@ -160,11 +177,12 @@ const RESERVED_WRITES = 12
 
 /** FAILED_PRECONDITION if the transaction cannot take another new volume. */
 export function requireSpaceForDisk(draft: Draft, replicas: number): void {
-  if (draft.decision({}).writes.length + replicas + RESERVED_WRITES > MAXIMUM_WRITES)
+  if (draft.decision({}).writes.length + replicas + RESERVED_WRITES > MAXIMUM_WRITES) {
     refusePrecondition(
       'the VM has too many disks and replicas for one request',
       'use fewer replicas, or create some of the volumes first',
     )
+  }
 }
 
 /** Disks as their volumes are known; whether they are local follows from the volumes. */

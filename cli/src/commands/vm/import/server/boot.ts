@@ -44,6 +44,7 @@ function checkBootDevice(
 
   const firstOrder = Math.min(...hardDisks.map(({ bootOrder }) => bootOrder))
   const earlier = vm.otherBootDevices.filter(({ bootOrder }) => bootOrder < firstOrder)
+
   // A network boot that gets no answer continues with the next device.
   const hasFallback = copied.some(({ bootOrder }) => Number.isFinite(bootOrder))
   const system = hardDisks.find(({ bootOrder }) => bootOrder === firstOrder)
@@ -56,8 +57,10 @@ function checkBootDevice(
       copied.length > 0
         ? 'if another disk is bootable, name it with --boot-disk'
         : 'put its system on a virtual disk, and import that'
+
     return { cannotBoot: [`it boots from ${missing}, which is not imported; ${remedy}`] }
   }
+
   if (copied.length === 0) {
     return { cannotBoot: ['it has no disk or CD to boot from; put its system on a virtual disk'] }
   }
@@ -65,6 +68,7 @@ function checkBootDevice(
   if (earlier.length > 0) {
     bootRisks.push(`it tries a network boot first; the new VM boots from ${copied[0]!.name}`)
   }
+
   return { bootRisks }
 }
 
@@ -85,6 +89,7 @@ function checkDriver(
         cannotBoot: [`${system.name} cannot be a SATA disk, which Windows needs; ${remedy}`],
       }
     }
+
     if (vm.lacksAhci) return { cannotBoot: [NO_AHCI] }
   }
 
@@ -101,8 +106,10 @@ function checkFirmware(
 ): Partial<BootCheck> {
   const bootRisks = firmwareChangeRisks(vm.firmware, flags.firmware ?? vm.firmware)
   if (losesBootEntries) bootRisks.push(NO_BOOT_ENTRIES)
-  if (vm.hasTpm)
+
+  if (vm.hasTpm) {
     bootRisks.push('a disk that the TPM unlocks, as with BitLocker, may ask for its recovery key')
+  }
 
   if (kind !== 'bios' || !system || system.sectorSizeBytes === 512) return { bootRisks }
 

@@ -16,10 +16,14 @@ export async function detectServer(host: RemoteHost): Promise<SourceServer> {
   const script = 'for tool; do ! command -v "$tool" >/dev/null || echo "$tool"; done'
   const output = await runRemote(host, { action: 'run commands as root', script, args: TOOLS })
   const found = output.split('\n').slice(0, -1)
-  if (found.some((line) => !TOOLS.includes(line)))
+  if (found.some((line) => !TOOLS.includes(line))) {
     refuse('prints text at login', 'make its shell startup files silent when there is no terminal')
-  if (!found.includes('qm') && !found.includes('virsh'))
+  }
+
+  if (!found.includes('qm') && !found.includes('virsh')) {
     refuse('has neither qm nor virsh', '--from must name the Proxmox or libvirt host, not a guest')
+  }
+
   if (!found.includes('qemu-img')) refuse('has no qemu-img', 'install qemu-utils there')
   return found.includes('qm') ? proxmoxServer(host) : libvirtServer(host)
 }
@@ -44,19 +48,24 @@ function dnsLabel(text: string): string {
 export function findListedVm(all: readonly ListedVm[], wanted: string): ListedVm {
   const describe = (vms: readonly ListedVm[]): string =>
     vms.map(({ id, name }) => `${name} (${id})`).join(', ')
+
   const matches = [
     all.filter(({ id }) => id === wanted),
     all.filter(({ name }) => name === wanted),
     all.filter((vm) => importedName(vm, all) === wanted),
   ].find(({ length }) => length > 0)
-  if (!matches)
+  if (!matches) {
     throw new KeelsonError('NOT_FOUND', `the source has no VM "${wanted}"`, {
       details: [`choose one with --source: ${describe(all)}`],
     })
-  if (matches.length > 1)
+  }
+
+  if (matches.length > 1) {
     throw usageError(
       `the source has several VMs named "${wanted}"`,
       `give an ID with --source: ${describe(matches)}`,
     )
+  }
+
   return matches[0]!
 }

@@ -40,17 +40,23 @@ export async function copyDisk(copy: DiskCopy, stored: ImportProgress): Promise<
     for await (const [segment, clusters] of inOrder(segments, PARALLEL_SEGMENTS, reader.read)) {
       const position = `${formatSize(segment.offsetBytes)} of ${formatSize(reader.sizeBytes)}`
       session.progress.show(`${label}: copied ${position}, with ${formatSize(sentBytes)} of data`)
+
       const writes = inOrder(chunksOf(segment, clusters), PARALLEL_CHUNKS, (chunk) =>
         upload.write(disk, chunk),
       )
-      for await (const [{ extents }] of writes)
+
+      for await (const [{ extents }] of writes) {
         for (const { data } of extents) sentBytes += data.length
+      }
+
       progress = {
         disk,
         copiedBytes: BigInt(segment.offsetBytes + segment.lengthBytes),
         checksum: extendChecksum(progress.checksum, hashClusters(clusters)),
       }
+
       if (clock.now() - savedAt < CHECKPOINT_MS) continue
+
       await upload.record(progress)
       saved = progress
       savedAt = clock.now()
@@ -59,6 +65,7 @@ export async function copyDisk(copy: DiskCopy, stored: ImportProgress): Promise<
     // Without this checkpoint, the next run only repeats some work.
     if (progress !== saved) await upload.tryRecord(progress)
   }
+
   return { progress, sentBytes }
 }
 
@@ -66,10 +73,12 @@ async function resumePoint(copy: DiskCopy, stored: ImportProgress): Promise<Impo
   const { label, session, upload } = copy
   const start: ImportProgress = { disk: stored.disk, copiedBytes: 0n, checksum: '' }
   if (stored.copiedBytes === 0n) return start
+
   if (await matchesSource(copy, stored)) {
     session.progress.note(`${label}: resuming after ${formatSize(Number(stored.copiedBytes))}`)
     return stored
   }
+
   session.progress.note(`${label}: the source has changed, so the copy starts over`)
   await upload.record(start)
   return start
@@ -89,6 +98,7 @@ export async function matchesSource(
     )
     checksum = extendChecksum(checksum, hash)
   }
+
   return checksum === progress.checksum
 }
 
@@ -106,6 +116,7 @@ async function* inOrder<T, R>(
       done.catch(() => undefined)
       if (running.push(done) === limit) yield running.shift()!
     }
+
     while (running.length > 0) yield running.shift()!
   } finally {
     await Promise.allSettled(running)

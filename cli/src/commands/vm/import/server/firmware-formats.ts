@@ -10,6 +10,7 @@ const HEADER = {
   storeLength: 0x58,
   variables: 0x64,
 } as const
+
 /** The GUID of a store of authenticated variables. */
 const STORE_GUID = '782cf3aa7b949a43a1802e144ec37792'
 const BLOCK_BYTES = 4096
@@ -25,6 +26,7 @@ export function readUefiVariables(disk: Buffer): Buffer | undefined {
   const isStore =
     disk.toString('latin1', HEADER.signature, HEADER.signature + 4) === '_FVH' &&
     disk.toString('hex', HEADER.store, HEADER.storeLength) === STORE_GUID
+
   const fileBytes = isStore ? disk.readUInt32LE(HEADER.volumeLength) : 0
   if (fileBytes > disk.length) return undefined
   if (fileBytes === LARGE.fileBytes) return disk.subarray(0, fileBytes)
@@ -39,6 +41,7 @@ function enlarge(small: Buffer): Buffer {
   file.writeUInt32LE(LARGE.fileBytes / BLOCK_BYTES, HEADER.blockCount)
   file.writeUInt32LE(LARGE.storeEnd - HEADER.store, HEADER.storeLength)
   file.writeUInt16LE(0, HEADER.checksum)
+
   let sum = 0
   for (let offset = 0; offset < HEADER.store; offset += 2) sum += file.readUInt16LE(offset)
   file.writeUInt16LE(-sum & 0xffff, HEADER.checksum)
@@ -53,10 +56,13 @@ export function enforcesSecureBoot(store: Buffer): boolean {
     const name = offset + VARIABLE.name
     const data = name + store.readUInt32LE(offset + VARIABLE.nameSize)
     const end = data + store.readUInt32LE(offset + VARIABLE.dataSize)
-    if (store[offset + 2] === VARIABLE.valid)
+    if (store[offset + 2] === VARIABLE.valid) {
       values.set(store.toString('utf16le', name, data - 2), store.subarray(data, end))
+    }
+
     offset = Math.ceil(end / 4) * 4
   }
+
   return values.has('PK') && values.get('SecureBootEnable')?.[0] !== 0
 }
 
@@ -73,5 +79,6 @@ export function readTpmState(disk: Buffer): Buffer | undefined {
     blob.readUInt16BE(BLOB.headerSize) === BLOB.headerBytes &&
     blob.readUInt16BE(BLOB.flags) === 0 &&
     blob.readUInt32BE(BLOB.length) <= blob.length
+
   return isPlain ? blob.subarray(0, blob.readUInt32BE(BLOB.length)) : undefined
 }

@@ -29,25 +29,32 @@ export async function importFirmware(
     const omissions = hasState ? ['possibly UEFI or TPM state, which is checked once it stops'] : []
     return { kind: flags.firmware ?? vm.firmware, content: Buffer.alloc(0), omissions }
   }
+
   const variables = vm.uefiVariables && readUefiVariables(await read(vm.uefiVariables))
   const tpm = vm.tpmState && !flags.resetTpm && readTpmState(await read(vm.tpmState))
   let found = vm.firmware
   if (variables) found = enforcesSecureBoot(variables) ? 'uefi-secure-boot' : 'uefi'
+
   const kind = flags.firmware ?? found
   const files: Record<string, string> = {}
   const omissions: string[] = []
-  if (variables && kind === found) files.uefi = variables.toString('base64')
-  else if (found !== 'bios') {
+  if (variables && kind === found) {
+    files.uefi = variables.toString('base64')
+  } else if (found !== 'bios') {
     const cause = variables ? `are for ${found}` : "are missing or not in OVMF's format"
     omissions.push(`the UEFI variables and boot entries, which ${cause}`)
   }
+
   if (tpm) files.tpm = tpm.toString('base64')
+
   if (vm.hasTpm) {
     const lost = tpm
       ? "the TPM's boot measurements"
       : "the TPM's state, as the VM gets an empty TPM 2.0"
+
     omissions.push(`${lost}; have the recovery keys of encrypted disks ready`)
   }
+
   const slot = encodeFirmwareSlot({ sequence: 0, node: '', mode: MODES[kind], files })
   const losesBootEntries = found !== 'bios' && kind !== 'bios' && !files.uefi
   return {

@@ -13,6 +13,7 @@ import type { SourceVm } from './source.ts'
 const NO_FLAGS = Object.fromEntries(
   Object.entries(importFlags).map(([name, { absent }]) => [name, absent]),
 ) as ImportFlags
+
 const VLAN = { kind: 'NETWORK_KIND_VLAN', vlanId: 20, subnets: [{ cidr: '10.20.0.0/24' }] }
 const DMZ = Network.fromJSON({ meta: { name: 'dmz' }, spec: VLAN })
 const NETWORKS = [DMZ, Network.fromJSON({ meta: { name: 'lan' }, spec: {} })]
@@ -34,6 +35,7 @@ function convert(
     interfaces,
     cloudInit: undefined,
   })
+
   return {
     spec: VirtualMachineSpec.toJSON(spec),
     notKept: [...vm.omissions, ...omissions, ...hardwareOmissions(vm, flags)],
@@ -50,6 +52,7 @@ it('converts a Proxmox VM with snapshots, pending changes, EFI, TPM and cloud-in
     uefiVariables: { name: 'local-lvm:vm-101-disk-0' },
     tpmState: { name: 'local-lvm:vm-101-disk-2' },
   })
+
   const { notKept, spec } = convert(vm, { mapNetwork: [['vmbr1', 'lan']] })
   expect(spec).toMatchObject({
     smbiosUuid: '5f1c3a52-7d0e-4b8a-9c47-2e6b1d9a0f33',
@@ -129,6 +132,7 @@ it('converts a libvirt domain', () => {
     { image: { name: '/srv/top.qcow2', backingFiles: ['/dev/vg/base'] } },
     { problem: expect.stringContaining('network disk') },
   ])
+
   const network = [{ network: 'dmz', macAddress: '', ipAddresses: ['10.20.0.9'] }]
   const { notKept, spec } = convert(vm, { skipDisk: ['vdb'], network })
   expect(spec).toMatchObject({
@@ -172,6 +176,7 @@ function diskXml(bus: string, more = ''): string {
 const SECTORS_4K = "<blockio logical_block_size='4096'/>"
 const CONTROLLERS = `<controller type='scsi' index='0' model='virtio-scsi'/>
   <controller type='scsi' index='1' model='vmpvscsi'/>`
+
 const WINDOWS_4K = proxmox(
   'ostype: win10',
   'bios: ovmf',

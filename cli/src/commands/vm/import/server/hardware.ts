@@ -23,8 +23,10 @@ export function chooseDisks({ disks }: SourceVm, flags: ImportFlags): SourceDisk
   const names = disks.map(({ name }) => name)
   const unknown = [flags.bootDisk ?? [], flags.skipDisk].flat().find((one) => !names.includes(one))
   if (unknown) throw usageError(`the VM has no disk "${unknown}"`, `it has ${names.join(', ')}`)
+
   const rank = ({ bootOrder, isCd, name }: SourceDisk): number =>
     name === flags.bootDisk ? -1 : Math.min(bootOrder, 2 ** 32 + Number(isCd))
+
   return disks
     .filter(({ isCd, name }) => !flags.skipDisk.includes(name) && !(isCd && flags.skipCds))
     .sort((a, b) => rank(a) - rank(b))
@@ -70,8 +72,10 @@ export function serverVmSpec(
 ): VirtualMachineSpec {
   const vcpus = flags.cpu ?? vm.vcpus
   const memoryBytes = Number(flags.memory ?? vm.memoryBytes)
-  if (![vcpus, memoryBytes].every((value) => Number.isSafeInteger(value) && value > 0))
+  if (![vcpus, memoryBytes].every((value) => Number.isSafeInteger(value) && value > 0)) {
     throw usageError('the VM has no usable CPU count or memory size', 'specify --cpu and --memory')
+  }
+
   return VirtualMachineSpec.fromPartial({
     runPolicy: RunPolicy.RUN_POLICY_HALTED,
     compute: {
@@ -103,18 +107,25 @@ export function hardwareOmissions(vm: SourceVm, flags: ImportFlags): string[] {
   const chosen = chooseDisks(vm, flags)
   const lines = vm.disks.flatMap((disk) => {
     if (!chosen.includes(disk)) return `${disk.name}: skipped`
+
     const change = controllerChange(vm, disk, flags)
     return change ? `${disk.name}: ${change}` : []
   })
+
   const hardDisks = chosen.filter(({ isCd }) => !isCd)
   for (const [bus, disks] of Map.groupBy(hardDisks, (disk) => busOf(vm, disk, flags))) {
     const before = vm.disks.filter((disk) => disks.includes(disk))
-    if (disks.some((disk, index) => disk !== before[index]))
+    if (disks.some((disk, index) => disk !== before[index])) {
       lines.push(`the order of the ${bus} disks; ${disks[0]!.name} boots, so it comes first`)
+    }
   }
-  if (vm.hasLocalClock !== isWindows(vm, flags))
+
+  if (vm.hasLocalClock !== isWindows(vm, flags)) {
     lines.push(`the hardware clock's time zone; it becomes ${vm.hasLocalClock ? 'UTC' : 'local'}`)
+  }
+
   if (!vm.isQ35) lines.push('the i440FX chipset; the VM gets Q35')
+
   if (vm.interfaces.length > 0) {
     lines.push(
       isWindows(vm, flags)

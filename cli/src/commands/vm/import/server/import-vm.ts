@@ -38,6 +38,7 @@ export async function importVm(context: ImportContext, report: ImportReport): Pr
   const { name, source } = report
   const client = await session.client()
   session.progress.show(`${name}: inspecting the source`)
+
   const vm = await server.describe(source.id)
   const origin = originOf(context, source.id, vm)
   const existing = await findVm(context, name)
@@ -52,9 +53,11 @@ export async function importVm(context: ImportContext, report: ImportReport): Pr
   const plan = await planImport(context, source.id, vm, cleanup)
   // An import that has begun keeps its UUID, also if an earlier release gave it none.
   if (existing) plan.spec.smbiosUuid = existing.spec?.smbiosUuid
+
   report.spec = plan.spec
   report.boot = { cannotBoot: plan.cannotBoot, bootRisks: plan.bootRisks }
   report.notKept.push(...plan.omissions)
+
   const labels = { ...flags.label, [SOURCE_LABEL]: origin }
   const request = { name, tenant, labels, spec: plan.spec, dryRun: flags.dryRun }
 
@@ -62,10 +65,12 @@ export async function importVm(context: ImportContext, report: ImportReport): Pr
   if (plan.cannotBoot.length > 0 && !flags.allowUnbootable) {
     problems.push(...plan.cannotBoot, UNBOOTABLE_HINT)
   }
+
   // This also shows a lack of capacity, so that it is known before the source is shut down.
   if (problems.length > 0 || hasSectorSize(plan.spec)) {
     problems.push(...(await clusterProblems(context, request)))
   }
+
   if (problems.length > 0) {
     throw new KeelsonError('FAILED_PRECONDITION', `cannot import "${source.name}"`, {
       details: problems,
@@ -75,14 +80,20 @@ export async function importVm(context: ImportContext, report: ImportReport): Pr
   const started = await client.call(importVirtualMachine, request).catch((error) => {
     throw existing ? withAdvice(error, 'repeat its first command', context, name) : error
   })
+
   const disks = started.virtualMachine?.spec?.disks ?? []
-  if (plan.firmware.length > 0 && !disks.some(({ bus }) => bus === DiskBus.DISK_BUS_FIRMWARE))
+  if (plan.firmware.length > 0 && !disks.some(({ bus }) => bus === DiskBus.DISK_BUS_FIRMWARE)) {
     report.notKept.push('the UEFI variables and TPM state, which need the libvirt engine')
+  }
+
   if (plan.spec.smbiosUuid && !started.virtualMachine?.spec?.smbiosUuid) {
     report.notKept.push('the SMBIOS UUID, which needs an upgrade of the cluster')
   }
-  if (vm.startsAtBoot)
+
+  if (vm.startsAtBoot) {
     session.progress.warn(`"${source.name}" starts when the source boots; turn that off there`)
+  }
+
   if (flags.dryRun) {
     report.virtualMachine = started.virtualMachine
     report.result = existing ? 'would be resumed' : 'would be imported'
@@ -94,10 +105,12 @@ export async function importVm(context: ImportContext, report: ImportReport): Pr
   })
   await waitForOperation(session, started.operation)
   report.result = 'imported'
+
   if (flags.start) {
     const start = { name: qualifiedName(tenant, name), runPolicy: RunPolicy.RUN_POLICY_ALWAYS }
     await client.call(updateVirtualMachine, UpdateVirtualMachineRequest.fromPartial(start))
   }
+
   report.virtualMachine = await findVm(context, name)
 }
 
@@ -147,12 +160,16 @@ async function isResumable(
   origin: string,
 ): Promise<boolean> {
   const { createdAt, deletionRequestedAt, labels, name } = meta!
-  if (deletionRequestedAt)
+  if (deletionRequestedAt) {
     throw new KeelsonError('FAILED_PRECONDITION', `VM "${name}" is still being deleted`)
-  if (labels[SOURCE_LABEL] !== origin)
+  }
+
+  if (labels[SOURCE_LABEL] !== origin) {
     throw new KeelsonError('ALREADY_EXISTS', `VM "${name}" exists, and is not from this source`, {
       details: ['choose another name, and select the source VM with --source'],
     })
+  }
+
   const client = await session.client()
   const request = ListOperationsRequest.fromPartial({ subject: `vm/${tenant}/${localName(name)}` })
   const { operations } = await client.call(OperationServiceService.listOperations, request)
@@ -179,24 +196,31 @@ async function transfer(
     // The coordinator adds only the firmware's disk.
     const reader =
       plan.readers.get(stored.disk) ?? bufferReader(plan.firmware, 2 * FIRMWARE_SLOT_BYTES)
+
     const copy: DiskCopy = { session, upload, reader, label: `${report.name} ${stored.disk}` }
     const copied = await copyDisk(copy, stored)
     copies.set(copy, copied)
     report.sentBytes += copied.sentBytes
   }
+
   // After all copies, so that the disks are known to be from one point in time.
-  for (const [copy, { progress }] of copies)
-    if (!(await matchesSource(copy, progress)))
+  for (const [copy, { progress }] of copies) {
+    if (!(await matchesSource(copy, progress))) {
       throw new KeelsonError('ABORTED', `disk ${progress.disk} has changed on the source`, {
         details: ['keep the source VM shut down during the import'],
       })
+    }
+  }
+
   const notStopped = await server.whyNotStopped(report.source.id)
   if (notStopped) throw new KeelsonError('ABORTED', `the source VM was started: ${notStopped}`)
+
   await upload.complete([...copies.values()].map(({ progress }) => progress))
 }
 
 function withAdvice(error: unknown, action: string, context: ImportContext, name: string): unknown {
   if (context.session.terminal.signal.aborted) return error
+
   const { cause, code, details, message } = KeelsonError.from(error)
   const vm = qualifiedName(context.tenant, name)
   const advice = `to resume the import, ${action}; to give up: keelson vm delete ${vm}`

@@ -29,6 +29,7 @@ export async function importFromServer(
   const context: ImportContext = { session, flags, host, server, tenant, networks, cloudInit }
   const all = await server.list()
   if (all.length === 0) throw new KeelsonError('NOT_FOUND', `${address.host} has no VMs`)
+
   const sources = name === undefined ? all : [findListedVm(all, flags.source ?? localName(name))]
   const reports = sources.map(
     (source): ImportReport => ({
@@ -39,19 +40,25 @@ export async function importFromServer(
       sentBytes: 0,
     }),
   )
+
   for (const report of reports) {
     try {
       await importVm(context, report)
     } catch (error) {
       const isReported = flags.all || flags.dryRun || report.result === 'imported'
       if (!isReported || session.terminal.signal.aborted) throw error
+
       report.error = KeelsonError.from(error)
+
       // Without the source or the cluster, the other VMs would fail too.
       if (report.error.code === 'UNAVAILABLE') throw error
     }
+
     if (flags.all && !flags.dryRun) session.progress.note(`${report.name}: ${report.result}`)
   }
+
   await session.print(reportView(reports, flags.all))
+
   const failure = reports.find(({ error }) => error)?.error
   if (failure) session.endWith(exitCodeForError(failure))
 }

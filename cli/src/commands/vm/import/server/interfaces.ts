@@ -39,13 +39,13 @@ export function mapInterfaces(
     const given = flags.network[index]
     const mapped = source.isConnected ? mappings.get(segment) : 'none'
     const network = given?.network ?? mapped ?? matchingNetwork(source, networks)
-    if (network === undefined)
+    if (network === undefined) {
       problems.push(`${name}: no network for ${segment}; add --map-network ${segment}=NETWORK`)
-    else if (network === 'none')
+    } else if (network === 'none') {
       omissions.push(
         `${name}: the ${source.isConnected ? '' : 'disconnected '}interface on ${segment}`,
       )
-    else {
+    } else {
       const target = findNetwork(networks, network)
       const request = keptInterface(source, network, target, flags.nicModel)
       const merged = given ? withOverrides(request, given) : request
@@ -53,6 +53,7 @@ export function mapInterfaces(
       omissions.push(...changesOf(source, merged, target).map((line) => `${name}: ${line}`))
     }
   }
+
   const interfaces = interfacesOf([...wanted, ...flags.network.slice(sources.length)])
   return { interfaces, omissions, problems }
 }
@@ -62,9 +63,11 @@ function matchingNetwork(
   networks: readonly Network[],
 ): string | undefined {
   if (!vlan) return findNetwork(networks, bridge)?.meta?.name
+
   const matches = networks.filter(
     ({ spec }) => spec?.kind === NetworkKind.NETWORK_KIND_VLAN && spec.vlanId === vlan,
   )
+
   return matches.length === 1 ? matches[0]!.meta?.name : undefined
 }
 
@@ -110,6 +113,7 @@ function isInSubnet(address: string, network: Network | undefined): boolean {
     const [base = '', length] = cidr.split('/')
     subnets.addSubnet(base, Number(length), familyOf(base))
   }
+
   return subnets.check(address, familyOf(address))
 }
 
@@ -122,9 +126,12 @@ function changesOf(
   const adapter = model === InterfaceModel.INTERFACE_MODEL_E1000E ? 'e1000e' : 'virtio'
   if (adapter !== source.model) changes.push(`the ${source.model} adapter; it becomes ${adapter}`)
   if (source.limitBitsPerSecond && !limitBitsPerSecond) changes.push('the rate limit')
-  if (target?.spec?.subnets.length && ipAddresses.length === 0)
+
+  if (target?.spec?.subnets.length && ipAddresses.length === 0) {
     changes.push(
       `the IP address, as ${network} assigns one; keep a static one with --network ${network}=ADDRESS`,
     )
+  }
+
   return changes
 }

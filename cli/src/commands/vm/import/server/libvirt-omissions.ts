@@ -30,28 +30,38 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
 /** One line for each. */
 export function libvirtOmissions(domain: XmlElement): string[] {
   const lines = unhandled(domain, 'domain')
-  for (const name of ['os', 'features', 'devices'] as const)
+  for (const name of ['os', 'features', 'devices'] as const) {
     lines.push(...select(domain, name).flatMap((parent) => unhandled(parent, name)))
+  }
+
   for (const disk of select(domain, 'devices/disk')) {
     const own = unhandled(disk, 'disk')
     const logical = textAt(disk, 'blockio@logical_block_size') ?? '512'
     if ((textAt(disk, 'blockio@physical_block_size') ?? logical) !== logical) {
       own.push(`the physical sector size; it becomes ${logical} bytes`)
     }
+
     if (disk.attributes.device === 'floppy') own.push('the floppy drive')
     if (disk.attributes.device === 'lun') own.push('SCSI passthrough; the VM gets a copy')
+
     lines.push(...own.map((line) => `${textAt(disk, 'target@dev')}: ${line}`))
   }
+
   for (const [index, nic] of select(domain, 'devices/interface').entries()) {
     const own = unhandled(nic, 'interface')
     if (textAt(nic, 'vlan@trunk') === 'yes') own.push('the VLAN trunk')
+
     lines.push(...own.map((line) => `net${index}: ${line}`))
   }
+
   lines.push(...select(domain, 'devices/*').flatMap((device) => changeOf(device) ?? []))
   if (textAt(domain, 'os/boot@dev') === 'network') lines.push('<boot>: network boot')
+
   const isBallooned = textAt(domain, 'currentMemory') !== textAt(domain, 'memory')
-  if (has(domain, 'currentMemory') && isBallooned)
+  if (has(domain, 'currentMemory') && isBallooned) {
     lines.push('<currentMemory>: ballooning; the VM gets its maximum memory')
+  }
+
   return [...new Set(lines)]
 }
 
@@ -65,6 +75,7 @@ function unhandled(parent: XmlElement, kind: keyof typeof HANDLED): string[] {
 /** For the devices of which a Keelson VM has one fixed kind. */
 function changeOf(device: XmlElement): string | undefined {
   const { type } = device.attributes
+
   switch (device.name) {
     case 'graphics':
       return type === 'vnc' ? undefined : `<graphics>: ${type}; the VM gets VNC`

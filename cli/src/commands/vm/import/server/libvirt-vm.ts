@@ -25,6 +25,7 @@ export function readLibvirtVm(xml: string): Omit<SourceVm, 'startsAtBoot'> {
   const drives = select(domain, 'devices/disk').filter(
     (disk) => has(disk, 'source') && disk.attributes.device !== 'floppy',
   )
+
   return {
     uuid,
     vcpus: Number(textAt(domain, 'vcpu@current') ?? textAt(domain, 'vcpu')),
@@ -57,11 +58,13 @@ function firmwareOf(domain: XmlElement): FirmwareKind {
     textAt(domain, 'os/loader@type') === 'pflash' ||
     /ovmf/i.test(textAt(domain, 'os/loader') ?? '')
   if (!isUefi) return 'bios'
+
   const hasKeys =
     /\.(ms|secboot)\./.test(textAt(domain, 'os/nvram@template') ?? '') ||
     select(domain, 'os/firmware/feature').some(
       ({ attributes }) => attributes.name === 'enrolled-keys' && attributes.enabled === 'yes',
     )
+
   return hasKeys ? 'uefi-secure-boot' : 'uefi'
 }
 
@@ -71,13 +74,16 @@ function variablesOf(domain: XmlElement): ImageRef {
     textAt(domain, 'os/nvram') ??
     pathAt(domain, 'os/nvram/source') ??
     `${STATE_DIRECTORY}/qemu/nvram/${textAt(domain, 'name')}_VARS.fd`
+
   return { name, format: textAt(domain, 'os/nvram@format') ?? 'raw' }
 }
 
 function tpmStateOf(domain: XmlElement, uuid: string): ImageRef | undefined {
   const [backend] = select(domain, 'devices/tpm/backend')
-  if (backend?.attributes.type !== 'emulator' || backend.attributes.version === '1.2')
+  if (backend?.attributes.type !== 'emulator' || backend.attributes.version === '1.2') {
     return undefined
+  }
+
   const path = textAt(backend, 'source@path') ?? `${STATE_DIRECTORY}/swtpm/${uuid}/tpm2`
   const isFile = textAt(backend, 'source@type') === 'file'
   return { name: isFile ? path : `${path}/tpm2-00.permall`, format: 'raw' }
@@ -108,6 +114,7 @@ function otherBootDevices(domain: XmlElement): OtherBootDevice[] {
   const byType = select(domain, 'os/boot').flatMap(({ attributes }, bootOrder) =>
     attributes.dev === 'network' ? { ...network, bootOrder } : [],
   )
+
   const byDevice = select(domain, 'devices/*')
     .filter((device) => device.name !== 'disk' && has(device, 'boot'))
     .map((device) => {
@@ -127,6 +134,7 @@ function bootRisks(domain: XmlElement): string[] {
   if (has(domain, 'qemu:commandline') || has(domain, 'qemu:override')) {
     risks.push('the guest may depend on its extra QEMU arguments')
   }
+
   return risks
 }
 
@@ -137,6 +145,7 @@ function emulatedControllerOf(domain: XmlElement, disk: XmlElement): string | un
   const controller = select(domain, 'devices/controller').find(
     ({ attributes: { index = '0', type } }) => type === 'scsi' && index === wanted,
   )
+
   const model = controller?.attributes.model ?? 'lsilogic'
   return model.startsWith('virtio') ? undefined : model
 }
@@ -170,14 +179,18 @@ function diskProblem(disk: XmlElement): string | undefined {
   const { type = 'file' } = disk.attributes
   const advice = 'copy it to a plain file with qemu-img convert'
   if (!['file', 'block', 'volume'].includes(type)) return `it is a ${type} disk; ${advice}`
-  if (has(disk, 'encryption') || has(disk, 'source/encryption'))
+
+  if (has(disk, 'encryption') || has(disk, 'source/encryption')) {
     return `libvirt encrypts it; ${advice}`
+  }
+
   return has(disk, 'source/slices') ? `it is a slice of a file; ${advice}` : undefined
 }
 
 function readInterface(nic: XmlElement, index: number): SourceInterface {
   const source =
     textAt(nic, 'source@network') ?? textAt(nic, 'source@bridge') ?? textAt(nic, 'source@dev')
+
   const portGroup = textAt(nic, 'source@portgroup')
   const isTrunk = textAt(nic, 'vlan@trunk') === 'yes'
   return {

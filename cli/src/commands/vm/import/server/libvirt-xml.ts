@@ -4,10 +4,12 @@ import { XmlElement } from '@rgrove/parse-xml'
 /** The elements at a path such as "devices/disk". "*" matches every name. */
 export function select(parent: XmlElement, path: string): XmlElement[] {
   let found = [parent]
-  for (const name of path.split('/'))
+  for (const name of path.split('/')) {
     found = found
       .flatMap(({ children }) => children.filter((child) => child instanceof XmlElement))
       .filter((child) => name === '*' || child.name === name)
+  }
+
   return found
 }
 

@@ -61,8 +61,10 @@ export async function planImport(
     const location = await server.locate(image, cleanup)
     // libvirt creates these files at the first start.
     const script = 'case $1 in /*) [ -s "$1" ] || [ -b "$1" ] || echo missing; esac'
-    if (await runRemote(host, { action: 'find the firmware', script, args: [location.path] }))
+    if (await runRemote(host, { action: 'find the firmware', script, args: [location.path] })) {
       return Buffer.alloc(0)
+    }
+
     return joinClusters(await (await openRemoteDisk(host, location)).read(FIRMWARE_FILE))
   }
 
@@ -75,11 +77,13 @@ export async function planImport(
       disks.push({ ...disk, sizeBytes: reader.sizeBytes })
     } catch (error) {
       if (!isCode(error, 'FAILED_PRECONDITION')) throw error
+
       const { details, message } = KeelsonError.from(error)
       const skip = disk.isCd ? '--skip-cds' : `--skip-disk ${disk.name}`
       problems.push([`${disk.name}: ${message}`, ...details, `${skip} leaves it out`].join('; '))
     }
   }
+
   // A running QEMU has locked the firmware's files.
   const firmware = await importFirmware(vm, flags, notStopped ? undefined : readFirmware)
   const mapped = mapInterfaces(vm.interfaces, flags, networks)

@@ -24,10 +24,15 @@ export function parseProxmoxConfig(text: string): ProxmoxConfig {
     if (title !== undefined) {
       section = title.toLowerCase() === 'pending' ? pending : undefined
       if (!section && !title.includes(':')) snapshots.push(title)
-    } else if (line.startsWith('#')) section?.set('description', line)
-    else if (key === 'cdrom') section?.set('ide2', `${value},media=cdrom`)
-    else if (key && value) section?.set(key, value)
+    } else if (line.startsWith('#')) {
+      section?.set('description', line)
+    } else if (key === 'cdrom') {
+      section?.set('ide2', `${value},media=cdrom`)
+    } else if (key && value) {
+      section?.set(key, value)
+    }
   }
+
   return { current, pending, snapshots }
 }
 

@@ -11,10 +11,12 @@ const HANDLED = wordsOf(`
   agent arch bios boot bootdisk cores efidisk0 hotplug localtime lock machine memory meta name
   onboot ostype parent rng0 runningcpu runningmachine scsihw smbios1 smp snaptime sockets tablet
   tpmstate0 vcpus vmgenid vmstate`)
+
 const CLOUD_INIT = /^(ci[a-z]+|ipconfig\d+|nameserver|searchdomain|sshkeys)$/
 const DEFAULTS = wordsOf(`
   acpi=1 balloon=0 cpulimit=0 kvm=1 numa=0 protection=0 serial0=socket template=0 vga=serial0
   vga=std`)
+
 /** The same for the properties of drives and interfaces, with those that only tune the host. */
 const HANDLED_PROPERTIES = wordsOf(`
   aio backup bridge cache detect_zeroes discard file format iothread link_down macaddr media model
@@ -41,8 +43,10 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
 /** One line for each. */
 export function proxmoxOmissions({ current, pending, snapshots }: ProxmoxConfig): string[] {
   const lines = [...current].flatMap(([key, value]) => omissionOf(key, value) ?? [])
-  if (snapshots.length > 0)
+  if (snapshots.length > 0) {
     lines.push(`snapshots: ${snapshots.join(', ')}; only the current state is copied`)
+  }
+
   const changes = [...pending].map(([key, value]) => (key === 'delete' ? `delete ${value}` : key))
   if (changes.length > 0) lines.push(`pending changes: ${changes.join(', ')}`)
   if (/^(order=|legacy=)?n/.test(current.get('boot') ?? '')) lines.push('boot: network boot')
@@ -53,10 +57,14 @@ export function proxmoxOmissions({ current, pending, snapshots }: ProxmoxConfig)
 
 function omissionOf(key: string, value: string): string | undefined {
   if (HANDLED.has(key) || CLOUD_INIT.test(key) || DEFAULTS.has(`${key}=${value}`)) return undefined
-  if (!/^(ide|net|sata|scsi|virtio)\d+$/.test(key))
+
+  if (!/^(ide|net|sata|scsi|virtio)\d+$/.test(key)) {
     return `${key}: ${MEANINGS.get(key.replace(/\d+$/, '')) ?? 'this option'}`
+  }
+
   const dropped = [...parseProperties(value, 'file')]
     .filter(([name, text]) => !HANDLED_PROPERTIES.has(name) && !/^(0|(\w\w:){5}\w\w)$/.test(text))
     .map(([name, text]) => (name === 'firewall' ? 'firewall rules' : `${name}=${text}`))
+
   return dropped.length > 0 ? `${key}: ${dropped.join(', ')}` : undefined
 }

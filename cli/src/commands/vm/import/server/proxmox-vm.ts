@@ -22,6 +22,7 @@ export function readProxmoxVm(text: string): SourceVm {
   const { current } = config
   const property = (key: string, name: string): string | undefined =>
     parseProperties(current.get(key), name).get(name)
+
   const sockets = Number(current.get('sockets') ?? current.get('smp') ?? 1)
   const isWindows = current.get('ostype')?.startsWith('w') ?? false
   const isUefi = current.get('bios') === 'ovmf'
@@ -33,14 +34,19 @@ export function readProxmoxVm(text: string): SourceVm {
   const drives = BUSES.flatMap((bus) =>
     numberedKeys(current, bus).map((name) => readDrive(current, name, bus)),
   )
+
   const disks: SourceDisk[] = []
   for (const drive of drives) {
     const { image, name } = drive
-    if (image.name === 'cdrom') omissions.push(`${name}: the server's physical CD drive`)
-    else if (CLOUD_INIT_DRIVE.test(image.name))
+    if (image.name === 'cdrom') {
+      omissions.push(`${name}: the server's physical CD drive`)
+    } else if (CLOUD_INIT_DRIVE.test(image.name)) {
       omissions.push(`${name}: the cloud-init drive; the guest keeps what it has already applied`)
-    else if (image.name !== 'none') disks.push(drive)
+    } else if (image.name !== 'none') {
+      disks.push(drive)
+    }
   }
+
   return {
     uuid: property('smbios1', 'uuid') ?? '',
     vcpus: Number(current.get('vcpus') ?? 0) || sockets * Number(current.get('cores') ?? 1),
@@ -70,9 +76,13 @@ function problemsOf(current: Options): string[] {
   const problems: string[] = []
   const arch = current.get('arch') ?? 'x86_64'
   if (arch !== 'x86_64') problems.push(`it is an ${arch} VM, and only x86 VMs can be imported`)
-  if (current.has('vmstate')) problems.push('it is hibernated; resume it, then shut it down')
-  else if (current.has('lock'))
+
+  if (current.has('vmstate')) {
+    problems.push('it is hibernated; resume it, then shut it down')
+  } else if (current.has('lock')) {
     problems.push(`Proxmox has locked it (${current.get('lock')}); wait for that task to end`)
+  }
+
   return problems
 }
 
@@ -105,6 +115,7 @@ function readDrive(current: Options, name: string, bus: string): SourceDisk {
 function sectorSizeOf(current: Options, name: string, bus: string): number {
   const find = (device: string): RegExpExecArray | null =>
     new RegExp(`\\b${device}\\.logical_block_size=(\\d+)(k?)`, 'i').exec(current.get('args') ?? '')
+
   const driver = bus === 'virtio' ? 'virtio-blk-(?:pci|device)' : `${bus}-hd`
   const [, size = 512, unit] = find(`device\\.${name}`) ?? find(driver) ?? []
 
@@ -137,6 +148,7 @@ function bootPosition(current: Options, name: string, isCd: boolean): number {
   const boot = parseProperties(current.get('boot'), 'legacy')
   const order = boot.get('order')
   if (order && !boot.has('legacy')) return order.split(/[; ]+/).indexOf(name)
+
   const letters = boot.get('legacy') ?? 'cdn'
   if (isCd) return letters.indexOf('d')
   return current.get('bootdisk') === name ? letters.indexOf('c') : -1

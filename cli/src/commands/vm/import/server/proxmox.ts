@@ -23,6 +23,7 @@ const DEACTIVATE = `perl -MPVE::Storage -e '
 export function proxmoxServer(host: RemoteHost): SourceServer {
   const run = (action: string, script: string, ...args: string[]): Promise<string> =>
     runRemote(host, { action, script, args })
+
   return {
     async list() {
       const table = await run('list the VMs', 'qm list')
@@ -41,13 +42,16 @@ export function proxmoxServer(host: RemoteHost): SourceServer {
     },
     async locate({ format, name }, cleanup) {
       if (name.startsWith('/')) return { path: name, format }
+
       const output = await run(`find volume ${name}`, LOCATE, name)
       const [, activated, stored = '', path = ''] = /\n([01]) (\S+) (.*)$/.exec(output) ?? []
-      if (activated === '1')
+      if (activated === '1') {
         cleanup.defer(async () => {
           // A volume that stays active does no harm, and this must not hide another error.
           await run(`deactivate ${name}`, DEACTIVATE, name).catch(() => undefined)
         })
+      }
+
       return { path, format: stored }
     },
   }

@@ -55,18 +55,23 @@ export async function openRemoteDisk(
   const chain: ImageInfo[] = JSON.parse(
     await runRemote(host, { action, script, args: [path, format] }),
   )
-  if (chain.some(({ encrypted }) => encrypted))
+  if (chain.some(({ encrypted }) => encrypted)) {
     throw new KeelsonError('FAILED_PRECONDITION', `${path} is encrypted`, {
       details: ['copy it to a plain file with qemu-img convert'],
     })
-  for (const [index, file] of backingFiles.entries())
+  }
+
+  for (const [index, file] of backingFiles.entries()) {
     await requireSameFile(host, file, chain[index + 1]?.filename ?? '')
+  }
 
   let allocated: Promise<ReadonlySet<number>> | undefined
+
   async function isAllocated({ offsetBytes }: Segment): Promise<boolean> {
     allocated ??= allocatedSegments(host, location)
     return (await allocated).has(offsetBytes / SEGMENT_BYTES)
   }
+
   function convert(script: string, segment: Segment, run?: RemoteRun): Promise<string> {
     const args = [path, format, segment.offsetBytes, segment.lengthBytes]
     return runRemote(host, { ...run, action, script, args })
@@ -76,6 +81,7 @@ export async function openRemoteDisk(
     sizeBytes: wholeMib(chain[0]!['virtual-size']),
     async read(segment) {
       if (!(await isAllocated(segment))) return clustersOf(segment, () => undefined)
+
       const parts: Buffer[] = []
       await convert(READ, segment, { onData: (data) => parts.push(data) })
       return decodeQcow2(Buffer.concat(parts), segment)
@@ -115,11 +121,13 @@ async function allocatedSegments(
       )
       if (!range) isUnderstood = false
       if (range?.[3] !== 'false') return
+
       const start = Number(range[1])
       const end = (start + Number(range[2])) / SEGMENT_BYTES
       for (let index = Math.floor(start / SEGMENT_BYTES); index < end; index++) segments.add(index)
     },
   })
+
   if (isUnderstood) return segments
   throw new KeelsonError('FAILED_PRECONDITION', `qemu-img map has an unknown format for ${path}`)
 }

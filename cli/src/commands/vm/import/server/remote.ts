@@ -18,6 +18,7 @@ export async function runRemote(host: RemoteHost, command: RemoteCommand): Promi
     return await host.run(`set -e -- ${words}\nexport LC_ALL=C\n${script}`, command)
   } catch (error) {
     if (!isCode(error, 'UNKNOWN')) throw error
+
     const { details } = KeelsonError.from(error)
     throw new KeelsonError('FAILED_PRECONDITION', `cannot ${action} on the source`, { details })
   }

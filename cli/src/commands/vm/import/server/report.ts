@@ -43,6 +43,7 @@ export function reportView(reports: readonly ImportReport[], isList: boolean): V
     problems: problemsOf(report),
     virtualMachine: report.virtualMachine && VirtualMachine.toJSON(report.virtualMachine),
   }))
+
   return {
     json: isList ? { imports } : imports[0],
     names: reports.filter(({ error }) => !error).map(({ name }) => `vm/${name}`),
@@ -63,16 +64,20 @@ function describeReport(text: Description, report: ImportReport): string {
     ['Result', sentBytes > 0 ? `${result}, ${formatSize(sentBytes)} of data sent` : result],
     ...(spec ? hardwareFields(spec) : []),
   ])
+
   for (const [title, lines] of Object.entries({
     'Not kept': notKept,
     'May not boot': boot?.bootRisks ?? [],
     'Cannot boot': boot?.cannotBoot ?? [],
     Problems: problemsOf(report).filter((line) => !boot?.cannotBoot.includes(line)),
-  }))
-    if (lines.length > 0)
+  })) {
+    if (lines.length > 0) {
       text.section(title, (section) => {
         for (const line of lines) section.line(line)
       })
+    }
+  }
+
   return text.text()
 }
 

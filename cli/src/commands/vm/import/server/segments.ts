@@ -31,8 +31,9 @@ const QCOW2 = { magic: 'QFI\xfb', l1Pointer: 40, offsetMask: 0xff_ffff_ffff_fe00
 
 /** The segments between two offsets. */
 export function* segmentsOf(startBytes: number, endBytes: number): Generator<Segment> {
-  for (let offsetBytes = startBytes; offsetBytes < endBytes; offsetBytes += SEGMENT_BYTES)
+  for (let offsetBytes = startBytes; offsetBytes < endBytes; offsetBytes += SEGMENT_BYTES) {
     yield { offsetBytes, lengthBytes: Math.min(SEGMENT_BYTES, endBytes - offsetBytes) }
+  }
 }
 
 /** Collects a segment's clusters by their index. */
@@ -51,11 +52,13 @@ export function decodeQcow2(file: Buffer, segment: Segment): Clusters {
   function damaged(): never {
     throw new KeelsonError('DATA_LOSS', 'the source has sent a damaged part of a disk')
   }
+
   const pointerAt = (position: number): number =>
     position + 8 > file.length
       ? damaged()
       : Number(file.readBigUInt64BE(position) & QCOW2.offsetMask)
   if (file.toString('latin1', 0, 4) !== QCOW2.magic) damaged()
+
   const l2Table = pointerAt(pointerAt(QCOW2.l1Pointer))
   return clustersOf(segment, (index) => {
     const start = l2Table && pointerAt(l2Table + 8 * index)
@@ -72,6 +75,7 @@ export function joinClusters(clusters: Clusters): Buffer {
 /** The SHA-256 of the content; empty if it is all zeros. */
 export function hashClusters(clusters: Clusters): string {
   if (!clusters.some(Boolean)) return ''
+
   const hash = createHash('sha256')
   for (const cluster of clusters) hash.update(cluster ?? ZEROS)
   return hash.digest('hex')
@@ -93,8 +97,10 @@ export function* chunksOf(segment: Segment, clusters: Clusters): Generator<Impor
       if (!cluster) continue
       if (runs.length > 0 && clusters[index - 1]) runs.at(-1)!.parts.push(cluster)
       else runs.push({ offsetBytes: offsetOf(index), parts: [cluster] })
+
       room -= CLUSTER_BYTES
     }
+
     yield {
       offsetBytes: start,
       lengthBytes: offsetOf(index) - start,
@@ -111,5 +117,6 @@ export function bufferReader(content: Buffer, sizeBytes: number): DiskReader {
       const start = segment.offsetBytes + index * CLUSTER_BYTES
       return disk.subarray(start, start + CLUSTER_BYTES)
     })
+
   return { sizeBytes, read, hash: (segment) => read(segment).then(hashClusters) }
 }

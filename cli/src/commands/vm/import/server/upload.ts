@@ -8,7 +8,6 @@ import { isCode } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import type { Session } from '../../../../verb/index.ts'
 
-/** An open import. */
 export interface ImportUpload {
   /** Resolves once the chunk is durable. Waits for a node as long as the operation does. */
   write(disk: string, chunk: ImportChunk): Promise<void>
@@ -44,6 +43,7 @@ export async function openUpload(
       } catch (error) {
         const isTransient = isCode(error, 'UNAVAILABLE') || isCode(error, 'DEADLINE_EXCEEDED')
         if (!isTransient || clock.now() > endAt) throw error
+
         await pause('waiting for the coordinator')
       }
     }
@@ -60,6 +60,7 @@ export async function openUpload(
           client.call(writeImportChunk, { ...ids, disk, chunk }, WRITE_TIMEOUT_MS),
         )
         if (written) return
+
         await pause(message)
       }
     },

@@ -58,23 +58,30 @@ export function restoreNetworks(context: RestoreContext, vm: SavedVm): boolean {
   let isRecovery = backup.uploads.length === 0
   for (const { network: name } of vm.spec.interfaces) {
     if (draft.get('network', name)) continue
+
     const saved = vm.networks.find((one) => one.name === name)
     if (!saved && !command.isTenant && reachingNodes(draft.state, name).length > 0) continue
-    if (!saved || !canCreateNetwork(context, saved))
+
+    if (!saved || !canCreateNetwork(context, saved)) {
       refusePrecondition(
         `cannot restore VM "${vm.name}": network "${name}" does not exist`,
         'an administrator must create it first, because it is external or has another owner',
         'or restore single disks with --disk',
       )
+    }
+
     includeDecision(draft, (state) => createNetwork(state, context, saved))
     notes.add(`creates network "${name}"`)
     isRecovery = true
   }
+
   for (const group of vm.securityGroups) {
     if (draft.get('securityGroup', group.name)) continue
+
     const subject = `security group "${group.name}"`
     notes.add(isRecovery ? `creates ${subject}` : `${subject} was deleted and is not restored`)
     if (!isRecovery) continue
+
     // Written directly, because the rules of two groups can name each other.
     const { labels, name, stamp } = creationOf(context, 'security-group', group)
     draft.put('securityGroup', name, {
@@ -83,6 +90,7 @@ export function restoreNetworks(context: RestoreContext, vm: SavedVm): boolean {
       status: { machineCount: 0 },
     })
   }
+
   return isRecovery
 }
 
@@ -99,20 +107,28 @@ export function restoreRouting(
   const { draft } = context
   for (const router of vm.routers.filter((one) => mayChange(context, one))) {
     if (isRecovery && !draft.get('router', router.name)) restoreRouter(context, vm, router)
+
     const { floatingAddresses = [] } = router.spec.exit ?? {}
     const floating = floatingAddresses.find(({ virtualMachine }) => virtualMachine === vm.name)
-    if (floating && replacement)
+    if (floating && replacement) {
       restoreFloatingIp(context, router.name, replacement, floating.address)
+    }
 
     const routes = router.spec.routes?.filter(({ virtualMachine }) => virtualMachine === vm.name)
-    if (replacement)
-      for (const { destination } of routes ?? [])
+    if (replacement) {
+      for (const { destination } of routes ?? []) {
         restoreRoute(context, router.name, replacement, destination)
+      }
+    }
   }
-  if (replacement)
+
+  if (replacement) {
     for (const ip of vm.floatingIps ?? []) restoreReservedIp(context, ip, replacement, isRecovery)
+  }
+
   for (const balancer of isRecovery ? vm.loadBalancers : []) {
     if (draft.get('loadBalancer', balancer.name)) continue
+
     attempt(context, `load balancer "${balancer.name}"`, (state) =>
       decideCreateBalancer(state, {
         type: 'CreateLoadBalancer',
@@ -191,12 +207,15 @@ function attempt(
   verb = 'creates',
 ): void {
   try {
-    if (draft.decision({ name: '' }).writes.length > MAX_WRITES)
+    if (draft.decision({ name: '' }).writes.length > MAX_WRITES) {
       refusePrecondition('the restore creates too many objects')
+    }
+
     includeDecision(draft, decide)
     notes.add(`${verb} ${subject}`)
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
+
     // The cause can name the objects of other tenants.
     notes.add(`${subject} is not restored${command.isTenant ? '' : `: ${error.message}`}`)
   }
@@ -210,14 +229,20 @@ function restoreRouter(
   const { command, draft, notes } = context
   const { exit, networks, peers = [] } = router.spec
   const exists = (network: string): boolean => draft.get('network', network) !== undefined
-  for (const saved of vm.networks)
-    if (networks.includes(saved.name) && !exists(saved.name) && canCreateNetwork(context, saved))
+  for (const saved of vm.networks) {
+    if (networks.includes(saved.name) && !exists(saved.name) && canCreateNetwork(context, saved)) {
       attempt(context, `network "${saved.name}"`, (state) => createNetwork(state, context, saved))
+    }
+  }
+
   const subject = `router "${router.name}"`
   const hasExit = exit !== undefined && exists(exit.network)
-  if (exit && !hasExit)
+  if (exit && !hasExit) {
     notes.add(`${subject} gets no NAT gateway, because network "${exit.network}" does not exist`)
+  }
+
   if (peers.length > 0) notes.add(`the peerings of ${subject} are not restored`)
+
   const keepSources = !command.isTenant && exit?.keepSources === true
   attempt(context, subject, (state) =>
     decideCreateRouter(state, {
@@ -239,8 +264,10 @@ function restoreFloatingIp(
 ): void {
   attempt(context, `floating IP ${address}`, (state) => {
     const { meta, spec } = state.table('router').get(name) ?? {}
-    if (!spec?.exit || (context.command.isTenant && meta?.tenant !== context.tenant))
+    if (!spec?.exit || (context.command.isTenant && meta?.tenant !== context.tenant)) {
       refusePrecondition(`router "${name}" has no NAT gateway`)
+    }
+
     const floatingAddresses = [...spec.exit.floatingAddresses, { virtualMachine, address }]
     return decideUpdateRouter(state, {
       type: 'UpdateRouter',
@@ -260,8 +287,9 @@ function restoreRoute(
 ): void {
   attempt(context, `the route to ${destination}`, (state) => {
     const { meta, spec } = state.table('router').get(name) ?? {}
-    if (!spec || (context.command.isTenant && meta?.tenant !== context.tenant))
+    if (!spec || (context.command.isTenant && meta?.tenant !== context.tenant)) {
       refusePrecondition(`router "${name}" does not exist`)
+    }
 
     const routes = [...(spec.routes ?? []), { destination, virtualMachine }]
     return decideUpdateRouter(state, {
@@ -283,12 +311,14 @@ function restoreReservedIp(
 ): void {
   const assign = (state: StateView): Decision => {
     const existing = state.table('floatingIp').get(saved.name)
-    if (!existing && isRecovery)
+    if (!existing && isRecovery) {
       return decideCreateFloatingIp(state, {
         type: 'CreateFloatingIp',
         ...creationOf(context, 'floating-ip', saved),
         spec: admitFloatingIpSpec({ ...saved.spec, virtualMachine }),
       })
+    }
+
     if (existing?.status.address !== saved.spec.address) refusePrecondition('it was released')
     if (existing.spec.virtualMachine !== '') refusePrecondition('it is assigned to another VM')
     return decideUpdateFloatingIp(state, {
@@ -299,5 +329,6 @@ function restoreReservedIp(
       expectedResourceVersion: 0,
     })
   }
+
   attempt(context, `floating IP ${saved.spec.address}`, assign, 'assigns')
 }

@@ -61,13 +61,16 @@ export function saveVm(state: StateView, vm: VmRecord): SavedVm {
     ({ meta, spec }) =>
       meta.deletionRequestedAt === undefined && spec.networks.some((one) => attached.includes(one)),
   )
+
   const networks = new Set([...attached, ...routers.flatMap(({ spec }) => spec.networks)])
   const selectsVm = ({ meta, spec }: { meta: ObjectMeta; spec: { machineSelector: string } }) =>
     meta.tenant === vm.meta.tenant && parseSelector(spec.machineSelector)(vm.meta.labels)
+
   const groups = [...state.table('securityGroup').values()].filter(selectsVm)
   const floatingIps = reservedIpsOf(state, vm.meta.name).map(({ meta, spec, status }) =>
     toSavedObject({ meta, spec: { ...spec, address: status.address } }),
   )
+
   return {
     ...toSavedObject(vm),
     ...(floatingIps.length > 0 && { floatingIps }),
@@ -95,11 +98,13 @@ export function saveVm(state: StateView, vm: VmRecord): SavedVm {
 
 function withReferencedGroups(state: StateView, groups: readonly SecurityGroup[]): SecurityGroup[] {
   const all = new Set(groups)
-  for (const { spec } of all)
+  for (const { spec } of all) {
     for (const name of spec.rules.flatMap((rule) => rule.groups)) {
       const group = state.table('securityGroup').get(name)
       if (group) all.add(group)
     }
+  }
+
   return [...all]
 }
 
