@@ -68,7 +68,7 @@ export function createBenchFleet(nodeCount: number, seed: number): Fleet {
     capacityBytes: diskGib * 2 ** 30,
   }))
 
-  return createFleet({ nodes, pools, standbyColumns: ['memory'], lossLabel: '' })
+  return createFleet({ nodes, pools, failoverColumns: ['memory'], lossLabel: '' })
 }
 
 function pick<T extends { readonly share: number }>(from: readonly T[], chance: () => number): T {
@@ -110,7 +110,7 @@ const DISKS: readonly DiskWish[] = [
 export interface StreamOptions {
   readonly kind: StreamKind
   readonly seed: number
-  readonly standby: VmRequest['standby']
+  readonly failoverMode: VmRequest['failoverMode']
   /** New volumes of each machine. */
   readonly volumes: number
   /** Replicas of each volume; two or three by chance if absent. */
@@ -156,7 +156,7 @@ export function createStream(fleet: Fleet, options: StreamOptions): () => VmRequ
       })),
       attached: [],
       locality: 'Required',
-      standby: options.standby,
+      failoverMode: options.failoverMode,
       numa: undefined,
       preference: undefined,
       seed: Math.floor(chance() * 2 ** 31),

@@ -50,31 +50,31 @@ interface Workload {
 const WORKLOADS: readonly Workload[] = [
   {
     name: 'a volume of 3 replicas, 8 shapes',
-    stream: { kind: 'easy', standby: 'None', volumes: 1, replicas: 3 },
+    stream: { kind: 'easy', failoverMode: 'None', volumes: 1, replicas: 3 },
     shapes: 8,
     before: 0,
   },
   {
     name: 'the same, 48 shapes, half full',
-    stream: { kind: 'easy', standby: 'None', volumes: 1, replicas: 3 },
+    stream: { kind: 'easy', failoverMode: 'None', volumes: 1, replicas: 3 },
     shapes: 48,
     before: 3,
   },
   {
     name: 'the same, hundreds of shapes, half full',
-    stream: { kind: 'easy', standby: 'None', volumes: 1 },
+    stream: { kind: 'easy', failoverMode: 'None', volumes: 1 },
     shapes: 0,
     before: 3,
   },
   {
     name: 'two volumes, 8 shapes, half full',
-    stream: { kind: 'easy', standby: 'None', volumes: 2 },
+    stream: { kind: 'easy', failoverMode: 'None', volumes: 2 },
     shapes: 8,
     before: 3,
   },
   {
     name: 'with a standby, 20 shapes, half full',
-    stream: { kind: 'easy', standby: 'Replica', volumes: 1 },
+    stream: { kind: 'easy', failoverMode: 'Replica', volumes: 1 },
     shapes: 20,
     before: 3,
   },
@@ -196,7 +196,7 @@ function measureMemory(nodeCount: number): string {
   const before = held()
   const fleet = createBenchFleet(nodeCount, 1)
   const chooser = createChooser(fleet)
-  const next = createStream(fleet, { kind: 'easy', standby: 'Replica', volumes: 1, seed: 2 })
+  const next = createStream(fleet, { kind: 'easy', failoverMode: 'Replica', volumes: 1, seed: 2 })
   const empty = held()
   let placed = 0
   for (let i = 0; i < nodeCount * 10; i++) {
@@ -229,7 +229,7 @@ function memoryShare({ columns }: Fleet): number {
 function fill(kind: StreamKind, seed: number): string {
   const fleet = createBenchFleet(1_000, seed)
   const chooser = createChooser(fleet)
-  const next = createStream(fleet, { kind, seed: seed + 1, standby: 'None', volumes: 1 })
+  const next = createStream(fleet, { kind, seed: seed + 1, failoverMode: 'None', volumes: 1 })
   let asked = 0
   let refused = 0
   let first = 0
@@ -252,7 +252,7 @@ function churn(nodeCount: number): void {
   const fleet = createBenchFleet(nodeCount, 1)
   const chooser = createChooser(fleet)
   const chance = createChance(5)
-  const next = createStream(fleet, { kind: 'hard', seed: 6, standby: 'None', volumes: 1 })
+  const next = createStream(fleet, { kind: 'hard', seed: 6, failoverMode: 'None', volumes: 1 })
   const requests = new Map<string, VmRequest>()
   const counts = { asked: 0, refused: 0, lost: 0, moved: 0 }
 

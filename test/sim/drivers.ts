@@ -46,7 +46,7 @@ function copyVolumes(host: DeviceHost, journal: Journal): CreateDriver {
     function startCopy({ spec, uid }: DesiredItem): void {
       const { sourceUid, targetUid } = decodeItem('volumeCopy', 'spec', spec)
       const [source, target] = [deviceOf(sourceUid), deviceOf(targetUid)]
-      if (!source || !target || !cluster?.isHeard()) return
+      if (!source || !target || !cluster?.isCoordinatorConnected()) return
 
       journal.recordCopy(source, target)
       reports.set(uid, reportOf('Pending'))

@@ -141,7 +141,7 @@ export function createHost(options: HostOptions): SimulatedHost {
       bootId: () => `${name}-${boots}`,
       findDevice: (volume) => findDevice(host, volume),
     }),
-    isConnected: () => running?.agent?.cluster.isHeard() ?? false,
+    isConnected: () => running?.agent?.cluster.isCoordinatorConnected() ?? false,
     eraseSystem() {
       ledger = createMemoryLedger(name)
       disk.prepared.clear()

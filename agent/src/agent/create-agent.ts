@@ -76,7 +76,7 @@ export interface AgentStatus {
 }
 
 export interface Agent {
-  readonly cluster: Pick<ClusterView, 'isHeard' | 'standings'>
+  readonly cluster: Pick<ClusterView, 'isCoordinatorConnected' | 'standings'>
   status(): AgentStatus
   /** The last observed state of a local volume, by name; undefined if there is none. */
   volume(name: string): ObservedReplica | undefined
@@ -234,7 +234,7 @@ export function createAgent(deps: AgentDeps): Agent {
       return wanted && reconciler.observed()?.replicas.get(wanted.volumeUid)
     },
     cluster: {
-      isHeard: isCurrent,
+      isCoordinatorConnected: isCurrent,
       standings: () =>
         volumeAccessByName(ledger.current(), reconciler.observed()?.replicas ?? new Map()),
     },

@@ -182,7 +182,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
 
   const facts = readNodeFacts(sysroot, replication?.facts)
   const fencesPods = Boolean(options.csiSocket && replication) && (await seesPodProcesses())
-  const isConnected = (): boolean => running?.cluster.isHeard() ?? false
+  const isConnected = (): boolean => running?.cluster.isCoordinatorConnected() ?? false
   const watchdogService = replication?.facts.quorum
     ? await startWatchdogService(join(vmsDirectory, LEASE_FILE), isConnected, {
         clock,

@@ -71,7 +71,7 @@ export function createCollector(options: CollectorOptions): Collector {
   const { askGpus, probe, reader, runner } = options.sources ?? openSources(options)
   const ovs = createOvsReader()
   const modules = createModuleIndex()
-  const book = createCounterHistory(clock, options.growthFile)
+  const history = createCounterHistory(clock, options.growthFile)
   const known: { -readonly [N in SectionName]?: FactsBySection[N] } = {}
   const tools =
     runner &&
@@ -79,7 +79,7 @@ export function createCollector(options: CollectorOptions): Collector {
       reader,
       clock,
       runner,
-      book,
+      history,
       disks: () => known.disks,
       links: () => linkNames(reader),
     })
@@ -107,9 +107,9 @@ export function createCollector(options: CollectorOptions): Collector {
         addresses: reader.live ? linkAddresses() : new Map(),
         adapters: tools?.adapters() ?? notAsked('ethtool'),
         neighbours: tools?.neighbours() ?? notAsked('lldpd'),
-        isUnsteady: (name) => isLinkFlapping(book, name),
+        isUnsteady: (name) => isLinkFlapping(history, name),
       }),
-    pci: (context) => collectPci(context, book, gpus.detailsOf),
+    pci: (context) => collectPci(context, history, gpus.detailsOf),
     os: (context) => collectOs(context, modules),
     async bmc(context) {
       if (tools === undefined) context.gap('', notAsked('ipmitool'))
@@ -117,7 +117,7 @@ export function createCollector(options: CollectorOptions): Collector {
     },
     health: async (context) =>
       assessNodeHealth(context, known, {
-        book,
+        history,
         disks: tools?.disks,
         bmc: tools?.bmc(),
         awaitsBmc: tools?.hasAskedBmc() === false,

@@ -35,7 +35,7 @@ interface Entry {
 
 /** Without a path, the history is kept only in memory. */
 export function createCounterHistory(clock: Clock, path?: string): CounterHistory {
-  const entries = new Map(path === undefined ? [] : readBook(path))
+  const entries = new Map(path === undefined ? [] : readHistory(path))
   let isChanged = false
 
   const put = (name: string, growth: CounterGrowth) => {
@@ -81,10 +81,14 @@ export function createCounterHistory(clock: Clock, path?: string): CounterHistor
 }
 
 /** A file that is missing or damaged costs a day of memory, no more. */
-function readBook(path: string): readonly (readonly [string, Entry])[] {
+function readHistory(path: string): readonly (readonly [string, Entry])[] {
   try {
-    const book = JSON.parse(readFileSync(path, 'utf8')) as { version?: number; counters?: object }
-    return book.version === 1 ? Object.entries(book.counters ?? {}) : []
+    const history = JSON.parse(readFileSync(path, 'utf8')) as {
+      version?: number
+      counters?: object
+    }
+
+    return history.version === 1 ? Object.entries(history.counters ?? {}) : []
   } catch {
     return []
   }

@@ -23,7 +23,7 @@ export type GpuDetails = ReadonlyMap<string, Omit<Gpu, 'pciAddress'>>
 /** Reads the section; `detailsOf` is asked only if there is a GPU it may know. */
 export async function collectPci(
   context: CollectContext,
-  book: CounterHistory,
+  history: CounterHistory,
   detailsOf: (addresses: readonly string[]) => GpuDetails | string,
 ): Promise<PciFacts | undefined> {
   const { reader, gap, breathe } = context
@@ -36,7 +36,7 @@ export async function collectPci(
   const devices: PciDevice[] = []
   for (const address of reader.names(DEVICES)) {
     const device = readDevice(reader, address, slots)
-    devices.push(compact({ ...device, linkGts: workingSpeed(reader, device, book) }))
+    devices.push(compact({ ...device, linkGts: workingSpeed(reader, device, history) }))
     await breathe()
   }
 
@@ -75,16 +75,16 @@ function driverDetails(reader: SysReader, address: string): Pick<Gpu, 'memoryByt
 function workingSpeed(
   reader: SysReader,
   { address, linkGts, maxLinkGts }: PciDevice,
-  book: CounterHistory,
+  history: CounterHistory,
 ): number | undefined {
   if (linkGts === undefined || maxLinkGts === undefined) return linkGts
 
   const most = Math.min(maxLinkGts, portLimits(reader, address).maxLinkGts ?? maxLinkGts)
   const watched = `PCI link ${address}`
-  book.note(watched, 0)
-  if (linkGts >= most) book.mark(`${watched} at full speed`)
-  if (book.seenWithin(`${watched} at full speed`, DAY_MS)) return most
-  return book.knownForMs(watched) < DAY_MS ? undefined : linkGts
+  history.note(watched, 0)
+  if (linkGts >= most) history.mark(`${watched} at full speed`)
+  if (history.seenWithin(`${watched} at full speed`, DAY_MS)) return most
+  return history.knownForMs(watched) < DAY_MS ? undefined : linkGts
 }
 
 /** What the port that a device is plugged into can; empty for one on the root bus. */

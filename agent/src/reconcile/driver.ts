@@ -13,7 +13,7 @@ import type { LocalVolumeAccess } from './volume-access.ts'
 /** What the node currently knows about the cluster. */
 export interface ClusterView {
   /** Whether a coordinator is connected and the desired items are its latest. */
-  isHeard(): boolean
+  isCoordinatorConnected(): boolean
   /** The node's volumes, by name. */
   standings(): ReadonlyMap<string, LocalVolumeAccess>
   /** One of the volumes whose writes do not reach a primary on `node` right now, if any. */
@@ -138,7 +138,7 @@ export type CreateDriver = (context: DriverContext) => ItemDriver | BatchDriver
 export interface FoundItem<K extends ItemKind> {
   readonly status: ItemStatus<K>
   /** A problem that no step can fix; "Ready" if the item works anyway. */
-  readonly trouble?: {
+  readonly finding?: {
     readonly phase: 'Pending' | 'Ready' | 'Failed'
     readonly message: string
   }
@@ -147,10 +147,10 @@ export interface FoundItem<K extends ItemKind> {
 /** The plan of a driver that reports an item only when no step is left. */
 export function stepOrReport<K extends ItemKind, Step extends ItemStep>(
   { intent }: DesiredItem,
-  { status, trouble }: FoundItem<K>,
+  { status, finding }: FoundItem<K>,
   step: Step | undefined,
 ): ItemPlan<K, Step> {
   if (step) return { step }
   if (intent === 'Absent') return { report: { phase: 'Absent', message: '', status } }
-  return { report: { phase: 'Ready', message: '', ...trouble, status } }
+  return { report: { phase: 'Ready', message: '', ...finding, status } }
 }

@@ -4,11 +4,11 @@
  * Whether a volume's peer nodes allow its use here. "Given" also if it has no peers; "Refused" if
  * quorum is required and this node lacks it.
  */
-export type PeerConsent = 'Given' | 'Unknown' | 'Refused'
+export type PeerVerdict = 'Given' | 'Unknown' | 'Refused'
 
 /** Whether and how a volume can be used on this node. */
 export interface LocalVolumeAccess {
-  readonly consent: PeerConsent
+  readonly peerVerdict: PeerVerdict
   /** Whether it may be written here now. */
   readonly isUsable: boolean
   /** Its DRBD resource is up on this node, but is not promoted or is about to be demoted. */

@@ -29,7 +29,7 @@ export interface DiskPlan {
 /** Plans the next step of the disks. `volumes` has the sizes of those that can be used. */
 export function planDisks(
   wanted: readonly DiskSpec[],
-  seen: readonly ObservedVmDisk[],
+  observed: readonly ObservedVmDisk[],
   volumes: ReadonlyMap<string, number>,
   layout: VmLayout,
   node: DomainNodeSettings,
@@ -39,7 +39,7 @@ export function planDisks(
   for (const disk of wanted) {
     const device = deviceOf(disk)
     const sizeBytes = volumes.get(disk.volume)
-    const own = seen.find((one) => one.device === device)
+    const own = observed.find((one) => one.device === device)
     if (own) {
       const step = planAttached(disk, own, sizeBytes)
       if (step) return { ...plan, step }
@@ -58,7 +58,7 @@ export function planDisks(
 
   // Without a device are CDs: a seed, and one that was taken out.
   const devices = new Set(['', ...wanted.map(deviceOf)])
-  for (const { bus, device, target } of seen) {
+  for (const { bus, device, target } of observed) {
     if (devices.has(device)) continue
 
     // A restored coordinator may not know that the missing volume was migrated to this one.
@@ -76,15 +76,15 @@ export function planDisks(
 
 function planAttached(
   { isReadOnly, limits }: DiskSpec,
-  seen: ObservedVmDisk,
+  observed: ObservedVmDisk,
   sizeBytes = 0,
 ): DiskStep | undefined {
-  const { target } = seen
-  if (!isReadOnly && (seen.sizeBytes ?? Number.NaN) < sizeBytes) {
+  const { target } = observed
+  if (!isReadOnly && (observed.sizeBytes ?? Number.NaN) < sizeBytes) {
     return { type: 'Resize', target, sizeBytes }
   }
 
-  return sameData(limits, seen.limits) ? undefined : { type: 'Throttle', target, limits }
+  return sameData(limits, observed.limits) ? undefined : { type: 'Throttle', target, limits }
 }
 
 /** What a VM that is paused by a disk write error waits for. */

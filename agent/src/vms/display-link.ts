@@ -8,11 +8,11 @@ import { findQemuProcess } from './process.ts'
 
 /** Points "<uid>.vnc" in the console directory at the socket, or removes it if there is none. */
 export async function linkDisplay(
-  { host, seen, uid }: VmPlanInput,
+  { host, observed, uid }: VmPlanInput,
   sysroot: string,
 ): Promise<void> {
   const link = join(host.consoleDirectory, `${uid}.vnc`)
-  const socket = seen?.mark && seen.displaySocket
+  const socket = observed?.metadata && observed.displaySocket
   if (socket && (await exists(link))) return
 
   await rm(link, { force: true })

@@ -94,12 +94,12 @@ describe('machines', () => {
       node.libvirt.run('sh', '-c', `kill -${signal} ${node.libvirt.pidOf(web)}`)
 
     send('STOP')
-    const seen = await libvirt.look(web, new AbortController().signal).finally(() => {
+    const observed = await libvirt.look(web, new AbortController().signal).finally(() => {
       send('CONT')
       libvirt.close()
     })
 
-    expect(seen?.power).toEqual({ is: 'Running' })
+    expect(observed?.power).toEqual({ is: 'Running' })
   })
 
   it('outlive the agent and libvirtd', async () => {
@@ -296,15 +296,19 @@ describe('machines', () => {
 
     node.makeVolume('db', { sizeBytes: MIB })
     await node.killAgent()
-    node.tell({ items: wanted, isHeard: false, standings: { db: { consent: 'Unknown' } } })
+    node.tell({
+      items: wanted,
+      isCoordinatorConnected: false,
+      standings: { db: { peerVerdict: 'Unknown' } },
+    })
     await expect.poll(() => node.told(first)?.message).toMatch('may have failed over')
     await expect.poll(() => node.told(last)?.message).toMatch('starts after db')
-    node.tell({ standings: { db: { consent: 'Given' } } })
+    node.tell({ standings: { db: { peerVerdict: 'Given' } } })
     await expect.poll(() => state(last)).toMatchObject({ state: 'Running' })
 
     const scores = () => [first, last].map((uid) => node.libvirt.scoreOf(uid))
     await expect.poll(scores).toEqual([100, 1_000])
-    node.tell({ items: [absent(first), absent(last)], isHeard: true })
+    node.tell({ items: [absent(first), absent(last)], isCoordinatorConnected: true })
 
     for (const uid of [first, last]) {
       await expect.poll(() => node.told(uid)).toMatchObject({ phase: 'Absent' })

@@ -30,12 +30,13 @@ export function createVmDriver(
 ): ItemDriver<'machine', VmStep> {
   const vms = new Map<string, TrackedVm>()
   const services = createVmServices(node, vms, context, backends)
-  const { arrivals, departures, freezer, libvirt, rights, selfFencing, tending } = services
+  const { arrivals, departures, freezer, libvirt, permissions, selfFencing, tending } = services
+
   const monitor = createLibvirtMonitor(vms, services, context)
   const { hypervisor } = monitor
 
   function volumesChanged(): void {
-    for (const uid of rights.refresh()) context.wake(uid)
+    for (const uid of permissions.refresh()) context.wake(uid)
   }
 
   function accept(items: ReadonlyMap<string, TrackedItem<'machine'>>): void {

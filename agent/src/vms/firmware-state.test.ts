@@ -99,9 +99,9 @@ const MIGRATED = { leaving: { node: 'n2' }, firmware: { volume: 'state' } }
 
 it.each<[string, DomainAction, object, string, string]>([
   ['the VM returns', DEFINE, { wanted: WANTED }, 'older', 'older'],
-  ['the VM is only edited', DEFINE, { wanted: WANTED, seen: {} }, 'older', 'newer'],
+  ['the VM is only edited', DEFINE, { wanted: WANTED, observed: {} }, 'older', 'newer'],
   ['the VM gets its first firmware volume', DEFINE, { wanted: WANTED }, '', 'newer'],
-  ['the VM has migrated away', { type: 'Forget' }, { notes: MIGRATED }, '', 'nothing'],
+  ['the VM has migrated away', { type: 'Forget' }, { record: MIGRATED }, '', 'nothing'],
 ])(
   'chooses between local and saved UEFI variables when %s',
   async (_, step, facts, saved, used) => {
@@ -120,7 +120,7 @@ it.each<[string, DomainAction, object, string, string]>([
 
     const situation = {
       uid,
-      notes: {},
+      record: {},
       host: { deviceDirectory: directory },
       ...facts,
     } as VmPlanInput
@@ -129,7 +129,7 @@ it.each<[string, DomainAction, object, string, string]>([
       clock: createFakeClock(),
       firmware,
       libvirt: { give: async () => undefined },
-      notebook: openVmRecordStore(directory),
+      records: openVmRecordStore(directory),
       system: openVmSystem({
         sysroot: directory,
         deviceDirectory: directory,

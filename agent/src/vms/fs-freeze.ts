@@ -11,7 +11,7 @@ import type { VmRecordStore } from './records.ts'
 
 export interface FreezerOptions extends Pick<Environment, 'log'> {
   readonly libvirt: Libvirt
-  readonly notebook: VmRecordStore
+  readonly records: VmRecordStore
   readonly firmware: FirmwareStateStore
   readonly clock: Clock
   readonly signal: AbortSignal
@@ -35,17 +35,17 @@ const STILL_MS = 15_000
 
 /** Starts with no guest frozen. */
 export function createFreezer(options: FreezerOptions): Freezer {
-  const { clock, libvirt, log, notebook, onNews, run, signal } = options
+  const { clock, libvirt, log, records, onNews, run, signal } = options
   const holders = new Set<ReadonlySet<string>>()
   const holds = (uid: string) => [...holders].some((uids) => uids.has(uid))
 
   async function freeze(uid: string): Promise<void> {
-    const [seen, notes] = await Promise.all([libvirt.look(uid, signal), notebook.read(uid)])
+    const [observed, record] = await Promise.all([libvirt.look(uid, signal), records.read(uid)])
     // The migration target would not know that the guest is frozen.
-    if (seen?.power.is !== 'Running' || notes.leaving || !holds(uid)) return
+    if (observed?.power.is !== 'Running' || record.leaving || !holds(uid)) return
 
-    if (seen.hasAgent && !notes.isFrozen) {
-      await notebook.write(uid, { ...notes, isFrozen: true })
+    if (observed.hasAgent && !record.isFrozen) {
+      await records.write(uid, { ...record, isFrozen: true })
       await libvirt.call(signal, 'domfsfreeze', uid)
     }
 
@@ -84,14 +84,14 @@ export function createFreezer(options: FreezerOptions): Freezer {
 /** Writes a running guest's newest TPM and UEFI state to its volume. Needs the VM's lock. */
 export async function flushFirmware(
   uid: string,
-  { firmware, notebook }: Pick<FreezerOptions, 'firmware' | 'notebook'>,
+  { firmware, records }: Pick<FreezerOptions, 'firmware' | 'records'>,
 ): Promise<void> {
-  const notes = await notebook.read(uid)
-  if (!notes.firmware) return
+  const record = await records.read(uid)
+  if (!record.firmware) return
 
   const stamp = await firmware.stampOf(uid)
-  if (stamp === notes.firmware.stamp) return
+  if (stamp === record.firmware.stamp) return
 
-  await firmware.save(uid, notes.firmware.volume)
-  await notebook.write(uid, { ...notes, firmware: { ...notes.firmware, stamp } })
+  await firmware.save(uid, record.firmware.volume)
+  await records.write(uid, { ...record, firmware: { ...record.firmware, stamp } })
 }

@@ -50,7 +50,7 @@ export function planHotplug(
     }
   }
 
-  const card = interfaces.find((one) => !cards.some((seen) => isSame(one, seen)))
+  const card = interfaces.find((one) => !cards.some((observed) => isSame(one, observed)))
   return (
     card && { type: 'PlugCard', card, xml: renderInterface(card, wanted, layout, kernelBridges) }
   )

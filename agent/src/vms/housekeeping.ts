@@ -10,7 +10,7 @@ import { specOf } from './spec.ts'
 import type { VmSystem } from './system.ts'
 
 export interface HousekeepingOptions {
-  readonly notebook: VmRecordStore
+  readonly records: VmRecordStore
   readonly firmware: FirmwareStateStore
   readonly clock: Clock
   readonly runner: CommandRunner
@@ -32,7 +32,7 @@ const FIRMWARE_MS = 1_000
 /** Takes the driver's VMs by UID. */
 export function createHousekeeping(
   vms: ReadonlyMap<string, TrackedVm>,
-  { clock, firmware, notebook, onNews, runner, sysroot, system }: HousekeepingOptions,
+  { clock, firmware, records, onNews, runner, sysroot, system }: HousekeepingOptions,
 ): VmHousekeeping {
   /** The scores last written to the kernel, by PID. */
   let scores = new Map<number, number>()
@@ -51,7 +51,7 @@ export function createHousekeeping(
     const byPriority = oomScoresByPriority(guests.map(({ priority = 0 }) => priority))
     const next = new Map<number, number>()
     for (const { priority = 0, uid } of guests) {
-      const { pid } = await notebook.read(uid)
+      const { pid } = await records.read(uid)
       if (pid !== undefined) next.set(pid, byPriority.get(priority)!)
     }
 
@@ -67,7 +67,7 @@ export function createHousekeeping(
     TrackedVm,
   ]): Promise<AffinityGuest> {
     const { cpuIds = [], vcpus = 1 } = specOf(desired) ?? {}
-    const { pid } = await notebook.read(uid)
+    const { pid } = await records.read(uid)
     return { uid, pid, vcpus, cpuIds, binding }
   }
 
@@ -78,7 +78,7 @@ export function createHousekeeping(
     timer = clock.after(FIRMWARE_MS, async () => {
       for (const { uid } of keepers) {
         const stamp = await firmware.stampOf(uid).catch(() => undefined)
-        if (stamp !== (await notebook.read(uid)).firmware?.stamp) onNews(uid)
+        if (stamp !== (await records.read(uid)).firmware?.stamp) onNews(uid)
       }
 
       timer = undefined

@@ -42,7 +42,7 @@ export type SharedDomainSettings = Omit<DomainNodeSettings, 'kernelBridges'>
 export interface InspectOptions extends PerformOptions {
   readonly arrivals: IncomingMigrations
   readonly freezer: Freezer
-  readonly rights: RunPermissions
+  readonly permissions: RunPermissions
   readonly selfFencing: SelfFencing
   readonly log: Pick<Logger, 'warn'>
 }
@@ -103,10 +103,10 @@ export async function inspectVm(
   }
 
   const situation = await lookAt(item.desired.uid, desired, places, options, signal)
-  const { notes, now, seen, uid } = situation
-  vm.isForeign = seen !== undefined && seen.mark === undefined
-  vm.arrivedAt = notes.arrival?.takenAt ?? vm.arrivedAt
-  vm.binding = seen?.binding
+  const { record, now, observed, uid } = situation
+  vm.isForeign = observed !== undefined && observed.metadata === undefined
+  vm.arrivedAt = record.arrival?.takenAt ?? vm.arrivedAt
+  vm.binding = observed?.binding
   await options.system
     .linkDisplay(situation)
     .catch((err) => options.log.warn({ err, uid }, 'cannot link the VNC socket'))
@@ -121,7 +121,7 @@ export async function inspectVm(
   if (plan.step) {
     const step: VmStep = { type: plan.step.type, action: plan.step, situation }
     if (QUIET.has(step.type)) return { step }
-    return { step, report: buildVmReport(plan, desired.spec, notes.startedAt, new Map()) }
+    return { step, report: buildVmReport(plan, desired.spec, record.startedAt, new Map()) }
   }
 
   if (plan.phase === 'Absent') {
@@ -132,7 +132,7 @@ export async function inspectVm(
   if (copy) {
     // The guest may be paused, and its layout may name the other copy, so neither is read.
     const percent = copy.percent ?? (await readCopyPercent(situation, options.libvirt, signal))
-    const { status, ...report } = buildVmReport(plan, desired.spec, notes.startedAt, new Map())
+    const { status, ...report } = buildVmReport(plan, desired.spec, record.startedAt, new Map())
     const addresses = item.report?.status.addresses
     return {
       report: { ...report, status: { ...status, addresses, diskCopy: { ...copy, percent } } },
@@ -140,12 +140,12 @@ export async function inspectVm(
     }
   }
 
-  const hasAgent = plan.state === 'Running' && seen?.hasAgent === true
+  const hasAgent = plan.state === 'Running' && observed?.hasAgent === true
   // A frozen guest does not answer, so it keeps its last report.
-  if (hasAgent && notes.isFrozen && situation.isHeld) return { nextAt: now + ASK_MS }
+  if (hasAgent && record.isFrozen && situation.isHeld) return { nextAt: now + ASK_MS }
 
   // An arrival is reported before the guest agent is queried.
-  const isUnreported = notes.arrival !== undefined && item.report?.phase !== 'Ready'
+  const isUnreported = record.arrival !== undefined && item.report?.phase !== 'Ready'
   const isNew = isUnreported || Math.abs(now - (vm.arrivedAt ?? 0)) < SETTLE_MS
   const addresses = hasAgent && !isNew ? await options.libvirt.addresses(uid, signal) : new Map()
   const usualMs = hasAgent || plan.phase === 'Pending' ? ASK_MS : LOOK_MS
@@ -153,16 +153,16 @@ export async function inspectVm(
 
   // If QEMU was too busy to say why it is paused, the guest may have crashed.
   const isUnexplained =
-    plan.state === 'Running' && seen?.power.is === 'Paused' && seen.power.by === 'Libvirt'
+    plan.state === 'Running' && observed?.power.is === 'Paused' && observed.power.by === 'Libvirt'
 
   const isIncomplete = isUnexplained || lacksDiskSizes(situation)
   const waitMs = (hasAgent && addresses.size === 0) || isIncomplete ? soonMs : usualMs
   const report = withHardware(
-    buildVmReport(plan, desired.spec, notes.startedAt, addresses),
+    buildVmReport(plan, desired.spec, record.startedAt, addresses),
     situation,
   )
 
-  const relayReason = situation.journey?.relayReason ?? options.arrivals.relayReason(uid)
+  const relayReason = situation.outgoing?.relayReason ?? options.arrivals.relayReason(uid)
   const cpuFeatures = await readCpuFeatures(vm, situation, options, signal)
   return {
     report: { ...report, status: { ...report.status, cpuFeatures, relayReason } },
@@ -173,11 +173,11 @@ export async function inspectVm(
 /** Asks libvirt once per start, and never during a migration. */
 async function readCpuFeatures(
   vm: TrackedVm,
-  { notes: { startedAt }, order, seen, uid }: VmPlanInput,
+  { record: { startedAt }, order, observed, uid }: VmPlanInput,
   { libvirt, log }: InspectOptions,
   signal: AbortSignal,
 ): Promise<readonly string[] | undefined> {
-  if (order || startedAt === undefined || seen?.power.is !== 'Running') return undefined
+  if (order || startedAt === undefined || observed?.power.is !== 'Running') return undefined
   if (vm.cpu?.startedAt === startedAt) return vm.cpu.features
 
   try {
@@ -193,17 +193,17 @@ function withHardware(
   report: ItemReport<'machine'>,
   situation: VmPlanInput,
 ): ItemReport<'machine'> {
-  const { seen, wanted } = situation
-  if (!wanted || !seen?.mark) return report
+  const { observed, wanted } = situation
+  if (!wanted || !observed?.metadata) return report
 
   const layout = resolveDeviceLayout(wanted, situation)
-  return { ...report, status: { ...report.status, layout, binding: seen.binding } }
+  return { ...report, status: { ...report.status, layout, binding: observed.binding } }
 }
 
 /** QEMU was too busy to report them, so a volume may have grown unnoticed. */
-function lacksDiskSizes({ seen }: VmPlanInput): boolean {
-  if (seen?.power.is !== 'Running') return false
-  return seen.disks.some(({ device, sizeBytes }) => device !== '' && sizeBytes === undefined)
+function lacksDiskSizes({ observed }: VmPlanInput): boolean {
+  if (observed?.power.is !== 'Running') return false
+  return observed.disks.some(({ device, sizeBytes }) => device !== '' && sizeBytes === undefined)
 }
 
 async function lookAt(
@@ -213,21 +213,21 @@ async function lookAt(
   options: InspectOptions,
   signal: AbortSignal,
 ): Promise<VmPlanInput> {
-  const { arrivals, clock, departures, firmware, libvirt, notebook, system } = options
-  const [seen, notes, bootId, volumes, kernelBridges, firmwareStamp] = await Promise.all([
+  const { arrivals, clock, departures, firmware, libvirt, records, system } = options
+  const [observed, record, bootId, volumes, kernelBridges, firmwareStamp] = await Promise.all([
     libvirt.look(uid, signal),
-    notebook.read(uid),
+    records.read(uid),
     system.bootId(),
     system.volumeSizes(wanted ? volumesOf(wanted) : []),
     system.kernelBridges(wanted?.interfaces ?? []),
     wanted?.firmwareVolume && firmware.stampOf(uid),
   ])
 
-  const journey = departures.journeyOf(uid, order?.role === 'Leaves' ? order.id : '')
-  const move = { order, journey, isComing: arrivals.isComing(uid) }
+  const outgoing = departures.journeyOf(uid, order?.role === 'Leaves' ? order.id : '')
+  const move = { order, outgoing, isIncoming: arrivals.isIncoming(uid) }
   const host = { ...places, kernelBridges }
   const now = clock.now()
-  const others = { right: options.rights.of(uid), isHeld: options.freezer.holds(uid) }
+  const others = { permission: options.permissions.of(uid), isHeld: options.freezer.holds(uid) }
   return {
     uid,
     wanted,
@@ -238,8 +238,8 @@ async function lookAt(
     isFenced: options.selfFencing.isFenced(uid),
     copyServer: system.copyServers?.stateOf(uid),
     firmwareStamp,
-    seen,
-    notes,
+    observed,
+    record,
     bootId,
     volumes,
     now,

@@ -4,7 +4,7 @@ import { createLogger } from '@keelson/shared/logging'
 import { systemRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import type { PeerConsent } from '../reconcile/index.ts'
+import type { PeerVerdict } from '../reconcile/index.ts'
 import { createKubeVirtFencer, WATCHDOG_MS } from './kubevirt-watchdog.ts'
 
 /** A process with QEMU's name argument that has a device open. */
@@ -29,20 +29,25 @@ it('kills only the KubeVirt VM whose volume has long had neither quorum nor a co
   const clock = createFakeClock({ now: 0 })
   const log = createLogger({ process: 'agent', level: 'silent' })
   const kills = vi.spyOn(log, 'warn')
-  let node = { consent: 'Given' as PeerConsent, isHeard: false }
+  let node = { peerVerdict: 'Given' as PeerVerdict, isCoordinatorConnected: false }
   const pass = createKubeVirtFencer({
     clock,
     log,
     rng: systemRng,
     deviceOf: () => '/dev/full',
     cluster: {
-      isHeard: () => node.isHeard,
-      standings: () => new Map([['root', { consent: node.consent, isUsable: true, sizeBytes: 1 }]]),
+      isCoordinatorConnected: () => node.isCoordinatorConnected,
+      standings: () =>
+        new Map([['root', { peerVerdict: node.peerVerdict, isUsable: true, sizeBytes: 1 }]]),
     },
   })
 
-  async function killsAfter(ms: number, consent: PeerConsent, isHeard = false): Promise<number> {
-    node = { consent, isHeard }
+  async function killsAfter(
+    ms: number,
+    peerVerdict: PeerVerdict,
+    isCoordinatorConnected = false,
+  ): Promise<number> {
+    node = { peerVerdict, isCoordinatorConnected }
     await clock.advance(ms)
     await pass()
     return kills.mock.calls.length

@@ -21,7 +21,7 @@ const KUBEVIRT_DOMAIN = /\0-name\0guest=[a-z0-9-]+_[a-z0-9.-]+,/
 const QEMU_IN_POD = /^Name:\tqemu.*\nNSpid:\t\d+\t\d+/s
 
 export interface KubeVirtWatchdogOptions extends Pick<Environment, 'clock' | 'log' | 'rng'> {
-  readonly cluster: Pick<ClusterView, 'isHeard' | 'standings'>
+  readonly cluster: Pick<ClusterView, 'isCoordinatorConnected' | 'standings'>
   /** The path of a volume's device, if it has one. */
   readonly deviceOf: (volume: string) => string | undefined
 }
@@ -52,11 +52,11 @@ export function createKubeVirtFencer(options: KubeVirtWatchdogOptions): () => Pr
 
   return async () => {
     const now = clock.now()
-    const lost = [...cluster.standings()].filter(([, { consent }]) => consent === 'Refused')
+    const lost = [...cluster.standings()].filter(([, { peerVerdict }]) => peerVerdict === 'Refused')
     lostAt = new Map(lost.map(([volume]) => [volume, lostAt.get(volume) ?? now]))
 
     const overdue = [...lostAt].filter(([, at]) => now - at >= WATCHDOG_MS)
-    if (overdue.length === 0 || cluster.isHeard()) return
+    if (overdue.length === 0 || cluster.isCoordinatorConnected()) return
 
     const devices = await deviceIds(overdue.flatMap(([volume]) => deviceOf(volume) || []))
     for (const pid of (await readdir('/proc')).map(Number).filter(Number.isInteger)) {

@@ -28,19 +28,19 @@ export async function pauseGuests(
 
 /** Holds the VM's lock throughout, so that no step starts or resumes the guest meanwhile. */
 function pauseGuest(uid: string, leaseMs: number, options: FreezerOptions): Promise<PauseLease> {
-  const { clock, libvirt, notebook, onNews, run, signal } = options
+  const { clock, libvirt, records, onNews, run, signal } = options
   const paused = Promise.withResolvers<PauseLease>()
   const released = Promise.withResolvers<boolean>()
   const isRunning = async (): Promise<boolean> =>
     (await libvirt.look(uid, signal))?.power.is === 'Running'
 
   async function hold(): Promise<boolean> {
-    const notes = await notebook.read(uid)
-    if (notes.leaving) throw new KeelsonError('FAILED_PRECONDITION', 'the VM is migrating')
+    const record = await records.read(uid)
+    if (record.leaving) throw new KeelsonError('FAILED_PRECONDITION', 'the VM is migrating')
 
     const wasRunning = await isRunning()
     if (wasRunning) {
-      await notebook.write(uid, { ...notes, isPaused: true })
+      await records.write(uid, { ...record, isPaused: true })
       await libvirt.call(signal, 'suspend', uid)
       await flushFirmware(uid, options)
     }
@@ -55,7 +55,7 @@ function pauseGuest(uid: string, leaseMs: number, options: FreezerOptions): Prom
     if (wasRunning) {
       if (stayedPaused) await libvirt.call(signal, 'resume', uid)
 
-      await notebook.write(uid, { ...(await notebook.read(uid)), isPaused: false })
+      await records.write(uid, { ...(await records.read(uid)), isPaused: false })
     }
 
     return isInTime && stayedPaused

@@ -14,20 +14,20 @@ async function notesAfter(step: DomainAction, error = ''): Promise<VmRunRecord> 
   const directory = mkdtempSync(join(tmpdir(), 'keelson-perform-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
 
-  const notebook = openVmRecordStore(directory)
+  const records = openVmRecordStore(directory)
   mkdirSync(join(directory, 'proc'))
 
   const libvirt = { call: () => Promise.reject(new KeelsonError('FAILED_PRECONDITION', error)) }
   const situation = {
     uid: 'web',
-    notes: { isFrozen: true },
-    seen: { hasAgent: true },
+    record: { isFrozen: true },
+    observed: { hasAgent: true },
   } as VmPlanInput
 
   const options = {
     clock: createFakeClock(),
     libvirt,
-    notebook,
+    records,
     system: openVmSystem({
       sysroot: directory,
       deviceDirectory: directory,
@@ -36,7 +36,7 @@ async function notesAfter(step: DomainAction, error = ''): Promise<VmRunRecord> 
   } as unknown as PerformOptions
 
   await performStep(step, situation, options, new AbortController().signal)
-  return notebook.read('web')
+  return records.read('web')
 }
 
 it('remembers that a guest is frozen when its start is recorded', async () => {

@@ -19,7 +19,7 @@ import type { VmSystem } from './system.ts'
 /** What steps are carried out with. */
 export interface PerformOptions {
   readonly libvirt: Libvirt
-  readonly notebook: VmRecordStore
+  readonly records: VmRecordStore
   readonly clock: Clock
   readonly plugs: VmSwitchPorts
   readonly departures: OutgoingMigrations
@@ -38,30 +38,41 @@ const NO_THAW = /guest-fsfreeze-thaw has (been disabled|not been found)/
 /** Carries out a step of the plan for `situation`. Raises what is against it. */
 export async function performStep(
   step: DomainAction,
-  { bootId, firmwareStamp = '', host, isDeleted, notes, right, seen, uid, wanted }: VmPlanInput,
-  { clock, departures, firmware, libvirt, notebook, plugs, runner, system }: PerformOptions,
+  {
+    bootId,
+    firmwareStamp = '',
+    host,
+    isDeleted,
+    record,
+    permission,
+    observed,
+    uid,
+    wanted,
+  }: VmPlanInput,
+  { clock, departures, firmware, libvirt, records, plugs, runner, system }: PerformOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const note = (next: VmRunRecord) => notebook.write(uid, next)
+  const note = (next: VmRunRecord) => records.write(uid, next)
 
   const noteStart = async (startedAt: number, starts = wanted?.starts ?? 0) => {
     const pid = await system.findProcess(uid)
-    const frozen = step.type === 'NoteStart' && notes.isFrozen && { isFrozen: true }
+    const frozen = step.type === 'NoteStart' && record.isFrozen && { isFrozen: true }
     return note({
       bootId,
       startedAt,
       starts,
-      ends: notes.ends ?? 0,
+      ends: record.ends ?? 0,
       ...(pid && { pid }),
-      ...(notes.diskCopy && { diskCopy: notes.diskCopy }),
+      ...(record.diskCopy && { diskCopy: record.diskCopy }),
       ...frozen,
     })
   }
 
   /** What a guest has written to its TPM last, unless it may have gone on elsewhere since. */
   const saveFirmware = async () => {
-    const { stamp, volume } = notes.firmware ?? {}
-    const isOwn = notes.bootId === bootId && !notes.leaving && right?.consent !== 'Refused'
+    const { stamp, volume } = record.firmware ?? {}
+    const isOwn =
+      record.bootId === bootId && !record.leaving && permission?.peerVerdict !== 'Refused'
     if (!volume || !isOwn || stamp === (await firmware.stampOf(uid))) return
 
     const disk = { volume, isReadOnly: false }
@@ -84,16 +95,16 @@ export async function performStep(
   switch (step.type) {
     case 'Define':
       // Files without a domain are from an earlier run, and the VM may have been rolled back since.
-      if (!seen && wanted?.firmwareVolume) await firmware.markStale(uid)
+      if (!observed && wanted?.firmwareVolume) await firmware.markStale(uid)
       return libvirt.give(signal, step.xml, ['define'])
     case 'Undefine': {
-      const nvram = seen?.mark?.keepsNvram && !isDeleted ? '--keep-nvram' : '--nvram'
+      const nvram = observed?.metadata?.keepsNvram && !isDeleted ? '--keep-nvram' : '--nvram'
       const extras = ['--managed-save', '--snapshots-metadata', '--checkpoints-metadata', nvram]
       await saveFirmware()
-      await plugs.unplug(seen?.links ?? [], signal)
+      await plugs.unplug(observed?.links ?? [], signal)
       await libvirt.call(signal, 'undefine', uid, ...extras)
       await removeSeed()
-      return notebook.remove(uid)
+      return records.remove(uid)
     }
     case 'Start': {
       for (const disk of wanted?.disks ?? []) {
@@ -116,48 +127,48 @@ export async function performStep(
     }
     case 'AskToStop':
       // Written first: a guest that cannot even be asked is switched off in time all the same.
-      await note({ ...notes, asked: { firstAt: notes.asked?.firstAt ?? now, lastAt: now } })
+      await note({ ...record, asked: { firstAt: record.asked?.firstAt ?? now, lastAt: now } })
       return wanted?.stopSeconds === 0 ? power('destroy', 'Off') : libvirt.askToStop(uid, signal)
     case 'SwitchOff':
       return power('destroy', 'Off')
     case 'Abandon':
-      await note({ ...notes, ended: { at: now, why: step.why, isFailure: true } })
+      await note({ ...record, ended: { at: now, why: step.why, isFailure: true } })
       return power('destroy', 'Off')
     case 'Unpause':
-      if (seen?.power.is === 'Paused') await libvirt.call(signal, 'resume', uid)
-      return note({ ...notes, isPaused: false })
+      if (observed?.power.is === 'Paused') await libvirt.call(signal, 'resume', uid)
+      return note({ ...record, isPaused: false })
     case 'Thaw':
       await libvirt.call(signal, 'domfsthaw', uid).catch((error) => {
         // A restarted guest has no guest agent at first, and nothing frozen.
-        if (seen?.hasAgent && !NO_THAW.test(error.message)) throw error
+        if (observed?.hasAgent && !NO_THAW.test(error.message)) throw error
       })
 
-      return note({ ...notes, isFrozen: false })
+      return note({ ...record, isFrozen: false })
     case 'SaveFirmware': {
       const volume = wanted!.firmwareVolume!
       await firmware.save(uid, volume)
-      return note({ ...notes, firmware: { volume, stamp: firmwareStamp } })
+      return note({ ...record, firmware: { volume, stamp: firmwareStamp } })
     }
     case 'Forget':
       await saveFirmware()
       // libvirt leaves the UEFI variables on the source of a migration.
-      if (!seen && !wanted && notes.leaving && notes.firmware) await firmware.remove(uid)
+      if (!observed && !wanted && record.leaving && record.firmware) await firmware.remove(uid)
 
-      await plugs.unplug(seen?.links ?? notes.links ?? [], signal)
+      await plugs.unplug(observed?.links ?? record.links ?? [], signal)
       await removeSeed()
-      return notebook.remove(uid)
+      return records.remove(uid)
     case 'NoteStart': {
-      const isSame = notes.bootId === bootId && notes.ended === undefined
-      const isKnown = isSame && notes.startedAt !== undefined
-      return isKnown ? noteStart(notes.startedAt, notes.starts ?? 0) : noteStart(now)
+      const isSame = record.bootId === bootId && record.ended === undefined
+      const isKnown = isSame && record.startedAt !== undefined
+      return isKnown ? noteStart(record.startedAt, record.starts ?? 0) : noteStart(now)
     }
     case 'NoteEnd': {
       const { isFailure } = step
-      const ranLong = now - (notes.startedAt ?? now) > LONG_RUN_MS
-      const ends = ranLong ? 1 : (notes.ends ?? 0) + 1
-      const isKilled = isFailure && notes.pid && (await wasOomKilled(notes.pid, runner))
+      const ranLong = now - (record.startedAt ?? now) > LONG_RUN_MS
+      const ends = ranLong ? 1 : (record.ends ?? 0) + 1
+      const isKilled = isFailure && record.pid && (await wasOomKilled(record.pid, runner))
       const why = isKilled ? 'out of memory: killed by the kernel' : step.why
-      return note({ ...notes, ends, ended: { at: now, why, isFailure } })
+      return note({ ...record, ends, ended: { at: now, why, isFailure } })
     }
     case 'Depart':
       return departures.begin(uid, step.peer, step.id)

@@ -3,7 +3,7 @@
 import type { ItemPhase } from '@keelson/shared/model'
 import type { MigrationOrder, VmState } from '@keelson/shared/node-items'
 import type { PeerEndpoint } from '../connection/peers/index.ts'
-import type { PeerConsent } from '../reconcile/index.ts'
+import type { PeerVerdict } from '../reconcile/index.ts'
 import type { CopyServerState } from './copy-servers.ts'
 import type { DiskStep } from './disks.ts'
 import type { HotplugStep } from './hotplug.ts'
@@ -15,9 +15,9 @@ import type { VmSpec } from './spec.ts'
 /** The facts that decide whether a VM may run on this node. */
 export interface RunPermission {
   /** A coordinator is there, and what is wanted is what it says. */
-  readonly isHeard: boolean
+  readonly isCoordinatorConnected: boolean
   /** The worst verdict from the nodes of the VM's volumes, and the volume that it concerns. */
-  readonly consent: PeerConsent
+  readonly peerVerdict: PeerVerdict
   readonly volume: string
   /** One of its volumes that is Secondary on this node. */
   readonly secondary?: string | undefined
@@ -42,12 +42,12 @@ export interface VmPlanInput {
   /** Undefined if it stays where it is. */
   readonly order?: MigrationOrder | undefined
   /** Undefined unless an outgoing migration is running, or has run since it was requested. */
-  readonly journey?: OutgoingMigrationState | undefined
+  readonly outgoing?: OutgoingMigrationState | undefined
   /** Another node is migrating the VM here, or has just done so. */
-  readonly isComing?: boolean
+  readonly isIncoming?: boolean
   /** Undefined if libvirt has no such VM. */
-  readonly seen: ObservedDomain | undefined
-  readonly notes: VmRunRecord
+  readonly observed: ObservedDomain | undefined
+  readonly record: VmRunRecord
   /** The node's current boot ID. */
   readonly bootId: string
   /** Epoch milliseconds. */
@@ -56,7 +56,7 @@ export interface VmPlanInput {
   readonly volumes: ReadonlyMap<string, number>
   readonly host: DomainNodeSettings
   /** Undefined where nothing is against it. */
-  readonly right?: RunPermission | undefined
+  readonly permission?: RunPermission | undefined
   /** The watchdog's timeout for the VM has run out. */
   readonly isFenced?: boolean
   /** A snapshot wants its file systems still. */

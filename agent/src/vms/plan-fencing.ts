@@ -18,13 +18,20 @@ const PROMPT_TAKEOVER_MS = DEFAULT_FAILOVER_AFTER_MS - SESSION_DETECTION_MS
 export const FENCED = 'self-fenced: its node had neither quorum nor a coordinator'
 
 /** Reports a VM that will be fenced, and has libvirt destroy one that the watchdog has missed. */
-export function planWatchdog({ isFenced, now, right, seen }: VmPlanInput): VmPlan | undefined {
-  if (right?.consent !== 'Refused' || !seen?.mark || seen.power.is === 'Off') return undefined
+export function planWatchdog({
+  isFenced,
+  now,
+  permission,
+  observed,
+}: VmPlanInput): VmPlan | undefined {
+  if (permission?.peerVerdict !== 'Refused' || !observed?.metadata || observed.power.is === 'Off') {
+    return undefined
+  }
 
   // A coordinator sees the loss of quorum itself, and removes the VM if it can run elsewhere.
-  if (right.isHeard) return undefined
+  if (permission.isCoordinatorConnected) return undefined
 
-  const message = `volume ${right.volume} has no quorum on the VM's node`
+  const message = `volume ${permission.volume} has no quorum on the VM's node`
   const plan = { phase: 'Pending', state: 'Running', message } as const
   if (!isFenced) return { ...plan, nextAt: now + LOOK_AGAIN_MS }
   return { ...plan, step: { type: 'Abandon', why: FENCED } }
@@ -32,8 +39,10 @@ export function planWatchdog({ isFenced, now, right, seen }: VmPlanInput): VmPla
 
 /** The plan for a stopped VM that may not start yet; undefined if it may. */
 export function planWait(input: VmPlanInput): VmPlan | undefined {
-  const { bootId, notes, now, right } = input
-  const message = right && (whyNotYet(right, notes.bootId !== bootId) ?? whyContested(right, input))
+  const { bootId, record, now, permission } = input
+  const message =
+    permission &&
+    (whyNotYet(permission, record.bootId !== bootId) ?? whyContested(permission, input))
   if (message === undefined) return undefined
   return { phase: 'Pending', state: 'Starting', message, nextAt: now + LOOK_AGAIN_MS }
 }
@@ -44,7 +53,11 @@ export function planWait(input: VmPlanInput): VmPlan | undefined {
  * rival therefore holds the volumes for the failover delay before it starts the VM.
  */
 function whyContested(
-  { heldSince = Number.POSITIVE_INFINITY, isHeard, quorumVolumes = [] }: RunPermission,
+  {
+    heldSince = Number.POSITIVE_INFINITY,
+    isCoordinatorConnected,
+    quorumVolumes = [],
+  }: RunPermission,
   { now, wanted }: VmPlanInput,
 ): string | undefined {
   if (quorumVolumes.length === 0 || !wanted) return undefined
@@ -52,7 +65,7 @@ function whyContested(
   const { failover, takeover } = wanted
 
   const isLateTakeover = takeover !== undefined && heldSince > takeover.at + PROMPT_TAKEOVER_MS
-  if (isHeard && !isLateTakeover) return undefined
+  if (isCoordinatorConnected && !isLateTakeover) return undefined
 
   const delayMs = Math.max(
     DEFAULT_FAILOVER_AFTER_MS,
@@ -64,13 +77,15 @@ function whyContested(
 }
 
 function whyNotYet(
-  { after, consent, isHeard, secondary, volume }: RunPermission,
+  { after, peerVerdict, isCoordinatorConnected, secondary, volume }: RunPermission,
   isFirst: boolean,
 ) {
-  if (consent === 'Refused') return `waiting for volume ${volume} to have quorum on the VM's node`
+  if (peerVerdict === 'Refused') {
+    return `waiting for volume ${volume} to have quorum on the VM's node`
+  }
 
   // While this node was off, it may have been fenced and the VM started elsewhere.
-  if (isFirst && consent === 'Unknown' && !isHeard) {
+  if (isFirst && peerVerdict === 'Unknown' && !isCoordinatorConnected) {
     return `may have failed over: waiting for a coordinator or the peers of volume ${volume}`
   }
 

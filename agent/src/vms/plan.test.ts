@@ -38,15 +38,15 @@ const NOW = 1_000_000
 /** The plan for a machine that libvirt has as it should be. */
 function plan(
   power: DomainPowerState,
-  notes: VmRunRecord,
+  record: VmRunRecord,
   change: Partial<VmSpec> = {},
   more: Partial<VmPlanInput> = {},
   disks: readonly ObservedVmDisk[] = [],
 ) {
   const wanted = { ...spec, ...change }
   const layout = assignLayout(wanted, [], node.machineTypes)
-  const { mark } = renderDomain(uid, wanted, layout, node)
-  const { compute } = mark
+  const { metadata } = renderDomain(uid, wanted, layout, node)
+  const { compute } = metadata
   const size = { vcpus: 1, mostVcpus: 4, memoryBytes: 2 ** 27, mostMemoryBytes: 2 ** 29 }
   const devices = {
     disks,
@@ -57,12 +57,12 @@ function plan(
     isEmulated: false,
   }
 
-  const seen = { power, mark, compute, size, layout, ...devices }
+  const observed = { power, metadata, compute, size, layout, ...devices }
   const situation: VmPlanInput = {
     uid,
     wanted,
-    seen,
-    notes,
+    observed,
+    record,
     bootId: 'boot-2',
     now: NOW,
     volumes: new Map(),
@@ -102,17 +102,17 @@ describe('a machine that has ended', () => {
   })
 
   it('has its end written down first', () => {
-    const notes = { bootId: 'boot-2', startedAt: 1 }
+    const record = { bootId: 'boot-2', startedAt: 1 }
     const step = { type: 'NoteEnd', why: 'shut down by the guest', isFailure: false }
-    expect(plan(off('ShutDown'), notes).step).toEqual(step)
+    expect(plan(off('ShutDown'), record).step).toEqual(step)
   })
 
   it('starts at once if it ended with its host, or was asked to', () => {
     const never = { restarts: 'Never' } as const
     const before = { ...ended('shut down by the guest', false), bootId: 'boot-1' }
     const asked = { bootId: 'boot-2', startedAt: 1, asked: { firstAt: 2, lastAt: 2 } }
-    for (const notes of [{}, before, asked]) {
-      expect(plan(off('ShutDown'), notes, never).step).toEqual({ type: 'Start' })
+    for (const record of [{}, before, asked]) {
+      expect(plan(off('ShutDown'), record, never).step).toEqual({ type: 'Start' })
     }
   })
 })
@@ -155,34 +155,38 @@ it.each([
 })
 
 describe('the right to a machine', () => {
-  const alone = { isHeard: false, consent: 'Unknown', volume: 'root' } as const
-  const refused = { ...alone, consent: 'Refused' } as const
+  const alone = { isCoordinatorConnected: false, peerVerdict: 'Unknown', volume: 'root' } as const
+  const refused = { ...alone, peerVerdict: 'Refused' } as const
 
   it.each([
     [alone, 'boot-1', 'may have failed over'],
     [alone, 'boot-2', ''],
-    [{ ...alone, isHeard: true }, 'boot-1', ''],
-    [{ ...alone, consent: 'Given' }, 'boot-1', ''],
-    [{ ...alone, consent: 'Given', secondary: 'root' }, 'boot-1', 'waiting for volume root to'],
-    [{ ...alone, consent: 'Given', after: 'db' }, 'boot-1', 'starts after db'],
-    [{ ...refused, isHeard: true }, 'boot-2', 'waiting for volume root to have quorum'],
-  ] as const)('%j, last run in %s: waits with "%s"', (right, bootId, why) => {
-    const { message, step } = plan(off('Unknown'), { bootId }, {}, { right })
+    [{ ...alone, isCoordinatorConnected: true }, 'boot-1', ''],
+    [{ ...alone, peerVerdict: 'Given' }, 'boot-1', ''],
+    [{ ...alone, peerVerdict: 'Given', secondary: 'root' }, 'boot-1', 'waiting for volume root to'],
+    [{ ...alone, peerVerdict: 'Given', after: 'db' }, 'boot-1', 'starts after db'],
+    [
+      { ...refused, isCoordinatorConnected: true },
+      'boot-2',
+      'waiting for volume root to have quorum',
+    ],
+  ] as const)('%j, last run in %s: waits with "%s"', (permission, bootId, why) => {
+    const { message, step } = plan(off('Unknown'), { bootId }, {}, { permission })
     expect([message.slice(0, why.length), step?.type]).toEqual([why, why ? undefined : 'Start'])
   })
 
   it.each([
     [refused, true, 'Abandon'],
     [refused, false, undefined],
-    [{ ...refused, isHeard: true }, true, undefined],
+    [{ ...refused, isCoordinatorConnected: true }, true, undefined],
     [alone, true, undefined],
-  ] as const)('%j, fenced: %s, does this to its guest: %s', (right, isFenced, type) => {
-    expect(plan(ON, STARTED, {}, { isFenced, right }).step?.type).toBe(type)
+  ] as const)('%j, fenced: %s, does this to its guest: %s', (permission, isFenced, type) => {
+    expect(plan(ON, STARTED, {}, { isFenced, permission }).step?.type).toBe(type)
   })
 
   it('does not wait for a guest to shut down that cannot write', () => {
-    const right = { ...refused, isHeard: true }
-    expect(plan(ON, STARTED, { isRunning: false }, { right }).step?.type).toBe('SwitchOff')
+    const permission = { ...refused, isCoordinatorConnected: true }
+    expect(plan(ON, STARTED, { isRunning: false }, { permission }).step?.type).toBe('SwitchOff')
   })
 })
 
@@ -196,8 +200,8 @@ it('stops a guest in time although it cannot be thawed', () => {
   const askedAt = (at: number): VmRunRecord => ({ asked: { firstAt: at, lastAt: at } })
   for (const more of [{}, { wanted: undefined }]) {
     const steps = [{}, askedAt(NOW - 15_000), askedAt(NOW - 30_000)].map(
-      (notes) =>
-        plan(ON, { ...STARTED, ...notes, isFrozen: true }, { isRunning: false }, more).step?.type,
+      (record) =>
+        plan(ON, { ...STARTED, ...record, isFrozen: true }, { isRunning: false }, more).step?.type,
     )
 
     expect(steps).toEqual(['AskToStop', 'Thaw', 'SwitchOff'])
@@ -205,10 +209,10 @@ it('stops a guest in time although it cannot be thawed', () => {
 })
 
 it('shortens the grace period of a VM that is removed with a limit', () => {
-  const notes = { ...STARTED, asked: { firstAt: NOW - 15_000, lastAt: NOW } }
+  const record = { ...STARTED, asked: { firstAt: NOW - 15_000, lastAt: NOW } }
 
-  expect(plan(ON, notes, {}, { wanted: undefined }).step).toBeUndefined()
-  expect(plan(ON, notes, {}, { wanted: undefined, maxStopSeconds: 15 }).step?.type).toBe(
+  expect(plan(ON, record, {}, { wanted: undefined }).step).toBeUndefined()
+  expect(plan(ON, record, {}, { wanted: undefined, maxStopSeconds: 15 }).step?.type).toBe(
     'SwitchOff',
   )
 })

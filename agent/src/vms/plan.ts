@@ -17,13 +17,13 @@ const GONE: VmPlan = { phase: 'Absent', state: 'Stopped', message: '' }
 
 /** Plans the next step for a VM. */
 export function planVm(situation: VmPlanInput): VmPlan {
-  const { host, maxStopSeconds = Infinity, seen, uid, wanted } = situation
-  const isForeign = seen !== undefined && seen.mark === undefined
+  const { host, maxStopSeconds = Infinity, observed, uid, wanted } = situation
+  const isForeign = observed !== undefined && observed.metadata === undefined
   if (wanted === undefined) {
-    if (seen === undefined || isForeign) return GONE
+    if (observed === undefined || isForeign) return GONE
 
-    const stopSeconds = Math.min(seen.mark?.stopSeconds ?? 0, maxStopSeconds)
-    if (seen.power.is !== 'Off') return planStop(situation, stopSeconds)
+    const stopSeconds = Math.min(observed.metadata?.stopSeconds ?? 0, maxStopSeconds)
+    if (observed.power.is !== 'Off') return planStop(situation, stopSeconds)
     return { ...pending('Stopping', ''), step: { type: 'Undefine' } }
   }
 
@@ -34,21 +34,24 @@ export function planVm(situation: VmPlanInput): VmPlan {
     return { phase: 'Failed', state: 'Failed', message }
   }
 
-  const { mark, xml } = renderDomain(uid, wanted, resolveDeviceLayout(wanted, situation), host)
-  if (seen?.mark?.definition !== mark.definition || wouldStartOnOtherCopy(seen, wanted)) {
-    const state = seen && seen.power.is !== 'Off' ? 'Running' : 'Starting'
+  const { metadata, xml } = renderDomain(uid, wanted, resolveDeviceLayout(wanted, situation), host)
+  if (
+    observed?.metadata?.definition !== metadata.definition ||
+    wouldStartOnOtherCopy(observed, wanted)
+  ) {
+    const state = observed && observed.power.is !== 'Off' ? 'Running' : 'Starting'
     return { ...pending(wanted.isRunning ? state : 'Stopped', ''), step: { type: 'Define', xml } }
   }
 
-  if (seen.power.is === 'Off') {
-    return wanted.isRunning ? planStart(situation, wanted, seen) : planRest(situation)
+  if (observed.power.is === 'Off') {
+    return wanted.isRunning ? planStart(situation, wanted, observed) : planRest(situation)
   }
 
   if (!wanted.isRunning || isOfEarlierStart(situation)) {
     return planStop(situation, wanted.stopSeconds)
   }
 
-  return planRun(situation, wanted, seen, mark.compute)
+  return planRun(situation, wanted, observed, metadata.compute)
 }
 
 /** A block copy rewrites the disk in the definition, even if its migration fails afterwards. */
@@ -60,20 +63,26 @@ function wouldStartOnOtherCopy({ disks, power }: ObservedDomain, wanted: VmSpec)
 }
 
 /** Powers off a guest that KVM has stopped, after which its run policy applies. */
-export function planCrash({ notes, seen }: VmPlanInput): VmPlan | undefined {
-  if (!seen?.mark || seen.power.is !== 'Paused' || seen.power.by !== 'Kvm') return undefined
+export function planCrash({ record, observed }: VmPlanInput): VmPlan | undefined {
+  if (!observed?.metadata || observed.power.is !== 'Paused' || observed.power.by !== 'Kvm') {
+    return undefined
+  }
 
   const why = 'crashed with a KVM internal error'
   return {
     ...pending('Stopping', why),
-    step: notes.ended ? { type: 'SwitchOff' } : { type: 'NoteEnd', why, isFailure: true },
+    step: record.ended ? { type: 'SwitchOff' } : { type: 'NoteEnd', why, isFailure: true },
   }
 }
 
 /** A running guest has the last word. A stopped one may have run on another node since. */
-export function resolveDeviceLayout(wanted: VmSpec, { host, seen }: VmPlanInput): VmLayout {
-  const known = [wanted.layout, seen?.layout].filter((one) => one !== undefined)
-  return assignLayout(wanted, seen?.power.is === 'Off' ? known : known.reverse(), host.machineTypes)
+export function resolveDeviceLayout(wanted: VmSpec, { host, observed }: VmPlanInput): VmLayout {
+  const known = [wanted.layout, observed?.layout].filter((one) => one !== undefined)
+  return assignLayout(
+    wanted,
+    observed?.power.is === 'Off' ? known : known.reverse(),
+    host.machineTypes,
+  )
 }
 
 /**
@@ -81,39 +90,40 @@ export function resolveDeviceLayout(wanted: VmSpec, { host, seen }: VmPlanInput)
  * else.
  */
 export function planThaw(situation: VmPlanInput): VmPlan | undefined {
-  const { isHeld, notes, seen } = situation
-  const isFrozen = notes.isFrozen && !isHeld && seen?.power.is === 'Running'
+  const { isHeld, record, observed } = situation
+  const isFrozen = record.isFrozen && !isHeld && observed?.power.is === 'Running'
   // No plan is made during a snapshot's pause, so this one was left behind.
-  if (!notes.isPaused && (!isFrozen || isStopDue(situation))) return undefined
+  if (!record.isPaused && (!isFrozen || isStopDue(situation))) return undefined
   return {
     phase: 'Ready',
     state: 'Running',
     message: '',
-    step: { type: notes.isPaused ? 'Unpause' : 'Thaw' },
+    step: { type: record.isPaused ? 'Unpause' : 'Thaw' },
   }
 }
 
 /** A hung guest agent fails every thaw. A shutdown must still begin, and end at its deadline. */
 function isStopDue(situation: VmPlanInput): boolean {
-  const { notes, order, wanted } = situation
+  const { record, order, wanted } = situation
   if (order || (wanted?.isRunning && !isOfEarlierStart(situation))) return false
-  return !notes.asked || planVm(situation).step?.type === 'SwitchOff'
+  return !record.asked || planVm(situation).step?.type === 'SwitchOff'
 }
 
 /** Whether a start has been requested since the recorded one. */
-function isOfEarlierStart({ bootId, notes, wanted }: VmPlanInput): boolean {
-  const isNoted = notes.startedAt !== undefined && notes.bootId === bootId
-  return isNoted && (wanted?.starts ?? 0) > (notes.starts ?? 0)
+function isOfEarlierStart({ bootId, record, wanted }: VmPlanInput): boolean {
+  const isNoted = record.startedAt !== undefined && record.bootId === bootId
+  return isNoted && (wanted?.starts ?? 0) > (record.starts ?? 0)
 }
 
 /** It is on and should not be. */
-function planStop({ notes, now, right, seen }: VmPlanInput, stopSeconds: number): VmPlan {
-  const { asked } = notes
+function planStop({ record, now, permission, observed }: VmPlanInput, stopSeconds: number): VmPlan {
+  const { asked } = record
   const plan = pending('Stopping', 'asked to shut down')
 
   // It could not write what it has.
-  const isDemoted = seen?.power.is === 'Paused' && seen.power.by === 'Disk' && right?.secondary
-  if (right?.consent === 'Refused' || isDemoted) {
+  const isDemoted =
+    observed?.power.is === 'Paused' && observed.power.by === 'Disk' && permission?.secondary
+  if (permission?.peerVerdict === 'Refused' || isDemoted) {
     return { ...plan, message: '', step: { type: 'SwitchOff' } }
   }
 
@@ -131,28 +141,28 @@ function planStop({ notes, now, right, seen }: VmPlanInput, stopSeconds: number)
 }
 
 /** It is off, as it should be. */
-function planRest({ notes }: VmPlanInput): VmPlan {
+function planRest({ record }: VmPlanInput): VmPlan {
   const plan: VmPlan = { phase: 'Ready', state: 'Stopped', message: '' }
-  return Object.keys(notes).length > 0 ? { ...plan, step: { type: 'Forget' } } : plan
+  return Object.keys(record).length > 0 ? { ...plan, step: { type: 'Forget' } } : plan
 }
 
 /** It is off and should run. */
-function planStart(situation: VmPlanInput, wanted: VmSpec, seen: ObservedDomain): VmPlan {
-  const { bootId, notes, now, volumes } = situation
+function planStart(situation: VmPlanInput, wanted: VmSpec, observed: ObservedDomain): VmPlan {
+  const { bootId, record, now, volumes } = situation
   const starting = pending('Starting', '')
 
   // A VM that stopped with its node or on request did not stop on its own.
-  const isOwnEnd = notes.bootId === bootId && !notes.asked && !isOfEarlierStart(situation)
-  if (isOwnEnd && notes.startedAt !== undefined && seen.power.is === 'Off') {
-    const { ended } = notes
-    if (ended === undefined) return { ...starting, step: createExitRecord(seen.power.why) }
+  const isOwnEnd = record.bootId === bootId && !record.asked && !isOfEarlierStart(situation)
+  if (isOwnEnd && record.startedAt !== undefined && observed.power.is === 'Off') {
+    const { ended } = record
+    if (ended === undefined) return { ...starting, step: createExitRecord(observed.power.why) }
 
     const stay = statusWithoutRestart(wanted.restarts, ended)
     if (stay) return stay
 
-    const againAt = ended.at + restartBackoffMs(notes.ends ?? 1)
-    const times = (notes.ends ?? 1) > 1 ? `, ${notes.ends} times in a row` : ''
-    const seconds = restartBackoffMs(notes.ends ?? 1) / 1_000
+    const againAt = ended.at + restartBackoffMs(record.ends ?? 1)
+    const times = (record.ends ?? 1) > 1 ? `, ${record.ends} times in a row` : ''
+    const seconds = restartBackoffMs(record.ends ?? 1) / 1_000
     const message = `${ended.why}${times}: starts again after a pause of ${seconds} s`
     if (now < againAt) return { ...starting, message, nextAt: againAt }
   }
@@ -166,29 +176,31 @@ function planStart(situation: VmPlanInput, wanted: VmSpec, seen: ObservedDomain)
 function planRun(
   situation: VmPlanInput,
   wanted: VmSpec,
-  seen: ObservedDomain,
+  observed: ObservedDomain,
   compute: string,
 ): VmPlan {
-  const { bootId, firmwareStamp, host, notes, now, volumes } = situation
+  const { bootId, firmwareStamp, host, record, now, volumes } = situation
   const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
-  const isNoted = notes.startedAt !== undefined && notes.bootId === bootId && !notes.ended
-  const wasAsked = notes.asked && now >= notes.asked.firstAt + wanted.stopSeconds * 1_000
+  const isNoted = record.startedAt !== undefined && record.bootId === bootId && !record.ended
+  const wasAsked = record.asked && now >= record.asked.firstAt + wanted.stopSeconds * 1_000
   if (!isNoted || wasAsked) return { ...running, step: { type: 'NoteStart' } }
 
   // The node was outvoted, and returned before it self-fenced. Quorum no longer protects the guest.
-  if (seen.disks.some(({ device }) => basename(device) === situation.right?.replaced)) {
+  if (observed.disks.some(({ device }) => basename(device) === situation.permission?.replaced)) {
     const why = 'powered off, because a replica was replaced while its node was unreachable'
     return { ...pending('Stopping', why), step: { type: 'Abandon', why } }
   }
 
-  const { power } = seen
+  const { power } = observed
   if (power.is === 'Paused' && power.by === 'Person') {
     return pending('Running', 'paused outside Keelson')
   }
 
-  if (power.is === 'Paused' && power.by === 'Disk') return planDiskFault(situation, wanted, seen)
+  if (power.is === 'Paused' && power.by === 'Disk') {
+    return planDiskFault(situation, wanted, observed)
+  }
 
-  if (firmwareStamp !== undefined && firmwareStamp !== notes.firmware?.stamp) {
+  if (firmwareStamp !== undefined && firmwareStamp !== record.firmware?.stamp) {
     return { ...running, step: { type: 'SaveFirmware' } }
   }
 
@@ -200,18 +212,18 @@ function planRun(
   const layout = resolveDeviceLayout(wanted, situation)
   const { isForStart, waitsFor, ...disks } = planDisks(
     wanted.disks,
-    seen.disks,
+    observed.disks,
     volumes,
     layout,
     host,
   )
 
-  const step = disks.step ?? planHotplug(wanted, seen, layout, host)
+  const step = disks.step ?? planHotplug(wanted, observed, layout, host)
   if (step) return { ...running, step }
   if (waitsFor !== '') return pending('Running', waitsFor)
 
   const remarks = [
-    seen.compute === compute && hasDesiredSize(wanted, seen) && !isForStart
+    observed.compute === compute && hasDesiredSize(wanted, observed) && !isForStart
       ? ''
       : 'pending changes take effect at the next start',
     power.is === 'Asleep' ? 'the guest has suspended itself' : '',
@@ -222,15 +234,19 @@ function planRun(
 }
 
 /** A guest that is paused by an I/O error resumes as soon as its disk works again. */
-function planDiskFault({ host, right }: VmPlanInput, wanted: VmSpec, seen: ObservedDomain): VmPlan {
+function planDiskFault(
+  { host, permission }: VmPlanInput,
+  wanted: VmSpec,
+  observed: ObservedDomain,
+): VmPlan {
   // After a forced demotion, DRBD fails all I/O and refuses a promotion until the device is closed.
-  const demoted = right?.secondary
-  if (seen.disks.some(({ device }) => basename(device) === demoted)) {
+  const demoted = permission?.secondary
+  if (observed.disks.some(({ device }) => basename(device) === demoted)) {
     const why = `powered off, because DRBD demoted volume ${demoted} on the VM's node`
     return { ...pending('Stopping', why), step: { type: 'Abandon', why } }
   }
 
-  const message = describeDiskFault(seen, wanted.disks, host)
+  const message = describeDiskFault(observed, wanted.disks, host)
   return { ...pending('Running', message), step: { type: 'Resume' } }
 }
 

@@ -65,7 +65,7 @@ export interface VmRunRecord {
 export interface VmRecordStore {
   /** The record is empty for a new VM or a corrupt file. */
   read(uid: string): Promise<VmRunRecord>
-  write(uid: string, notes: VmRunRecord): Promise<void>
+  write(uid: string, record: VmRunRecord): Promise<void>
   remove(uid: string): Promise<void>
 }
 
@@ -75,14 +75,14 @@ export function openVmRecordStore(directory: string): VmRecordStore {
   const fileOf = (uid: string) => join(directory, `${uid}.json`)
   return {
     async read(uid) {
-      const notes = known.get(uid) ?? (await readNotes(fileOf(uid)))
-      known.set(uid, notes)
-      return notes
+      const record = known.get(uid) ?? (await readNotes(fileOf(uid)))
+      known.set(uid, record)
+      return record
     },
-    async write(uid, notes) {
+    async write(uid, record) {
       await mkdir(directory, { recursive: true, mode: 0o700 })
-      await writeFileDurably(fileOf(uid), JSON.stringify(notes))
-      known.set(uid, notes)
+      await writeFileDurably(fileOf(uid), JSON.stringify(record))
+      known.set(uid, record)
     },
     async remove(uid) {
       await unlink(fileOf(uid)).catch((error) => {

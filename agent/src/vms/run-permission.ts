@@ -6,7 +6,7 @@ import type { Clock } from '@keelson/shared/runtime'
 import type {
   ClusterView,
   LocalVolumeAccess,
-  PeerConsent,
+  PeerVerdict,
   TrackedItem,
 } from '../reconcile/index.ts'
 import type { RunPermission } from './plan-context.ts'
@@ -28,7 +28,7 @@ export interface RunPermissions {
 }
 
 interface Known
-  extends Pick<RunPermission, 'consent' | 'heldSince' | 'replaced' | 'secondary' | 'volume'> {
+  extends Pick<RunPermission, 'peerVerdict' | 'heldSince' | 'replaced' | 'secondary' | 'volume'> {
   readonly volumes: readonly string[]
   readonly quorumVolumes: readonly string[]
   /** Differs when one of them stands otherwise. */
@@ -37,7 +37,7 @@ interface Known
 
 /** For this long after the agent starts, VMs wait for those with a higher priority. */
 const ORDER_MS = 120_000
-const WORST_FIRST: readonly PeerConsent[] = ['Refused', 'Unknown']
+const WORST_FIRST: readonly PeerVerdict[] = ['Refused', 'Unknown']
 
 /** Takes the driver's VMs by UID. */
 export function createRunPermissions(
@@ -58,20 +58,22 @@ export function createRunPermissions(
 
     // One that is to go still has them.
     const volumes = spec ? volumesOf(spec) : (before?.volumes ?? [])
-    const saying = (consent: PeerConsent) =>
-      volumes.find((name) => all.get(name)?.consent === consent)
+    const saying = (peerVerdict: PeerVerdict) =>
+      volumes.find((name) => all.get(name)?.peerVerdict === peerVerdict)
 
-    const consent = WORST_FIRST.find(saying) ?? 'Given'
+    const peerVerdict = WORST_FIRST.find(saying) ?? 'Given'
 
     const quorumVolumes = volumes.filter((name) => all.get(name)?.needsQuorum)
     const isHeld =
       quorumVolumes.length > 0 &&
-      quorumVolumes.every((name) => all.get(name)!.isUsable && all.get(name)!.consent === 'Given')
+      quorumVolumes.every(
+        (name) => all.get(name)!.isUsable && all.get(name)!.peerVerdict === 'Given',
+      )
 
     return {
-      consent,
+      peerVerdict,
       heldSince: isHeld ? (before?.heldSince ?? clock.now()) : undefined,
-      volume: saying(consent) ?? '',
+      volume: saying(peerVerdict) ?? '',
       replaced: volumes.find((name) => all.get(name)?.isReplaced),
       secondary: volumes.find((name) => all.get(name)?.isSecondary),
       volumes,
@@ -113,7 +115,11 @@ export function createRunPermissions(
       const own = known.get(uid)
       const spec = specOf(vms.get(uid)?.desired)
       return (
-        own && { ...own, isHeard: cluster?.isHeard() ?? true, after: spec && firstBefore(spec) }
+        own && {
+          ...own,
+          isCoordinatorConnected: cluster?.isCoordinatorConnected() ?? true,
+          after: spec && firstBefore(spec),
+        }
       )
     },
   }

@@ -23,7 +23,10 @@ async function hungGuest({ afterMs = 30_000, isForeign = false, volumes = ['lost
   return { uid, process, desired, isForeign, volumes }
 }
 
-function startNode(guests: readonly Awaited<ReturnType<typeof hungGuest>>[], isHeard: boolean) {
+function startNode(
+  guests: readonly Awaited<ReturnType<typeof hungGuest>>[],
+  isCoordinatorConnected: boolean,
+) {
   const clock = createFakeClock({ now: 0 })
   const node = { clock, stalledMs: 0, leases: [] as Lease[] }
   const vms = new Map(guests.map((guest) => [guest.uid, guest]))
@@ -37,12 +40,13 @@ function startNode(guests: readonly Awaited<ReturnType<typeof hungGuest>>[], isH
       publish: (lease) => node.leases.push(lease),
     },
     cluster: {
-      isHeard: () => isHeard,
-      standings: () => new Map([['lost', { consent: 'Refused', isUsable: true, sizeBytes: 1 }]]),
+      isCoordinatorConnected: () => isCoordinatorConnected,
+      standings: () =>
+        new Map([['lost', { peerVerdict: 'Refused', isUsable: true, sizeBytes: 1 }]]),
       findApart: async () => undefined,
     },
-    rights: { quorumVolumesOf: (uid) => vms.get(uid)!.volumes },
-    notebook: openVmRecordStore('/nonexistent'),
+    permissions: { quorumVolumesOf: (uid) => vms.get(uid)!.volumes },
+    records: openVmRecordStore('/nonexistent'),
     run: () => new Promise(() => undefined),
     onNews: () => undefined,
   })

@@ -18,8 +18,8 @@ import { type FencingHost, type Lease, type LeasedVm, startWatchdog } from './wa
 export interface SelfFencingOptions extends Pick<Environment, 'clock' | 'log'> {
   readonly host: FencingHost
   readonly cluster: Environment['cluster']
-  readonly rights: Pick<RunPermissions, 'quorumVolumesOf'>
-  readonly notebook: VmRecordStore
+  readonly permissions: Pick<RunPermissions, 'quorumVolumesOf'>
+  readonly records: VmRecordStore
   /** Queues a task behind the other work on a VM. */
   readonly run: (uid: string, task: () => Promise<void>) => Promise<void>
   readonly onNews: (uid: string) => void
@@ -40,7 +40,7 @@ const STALL_MS = 3 * WATCHDOG_TICK_MS
 /** Protects `vms`, the driver's live map by UID. */
 export function createSelfFencing(
   vms: ReadonlyMap<string, { readonly desired: DesiredVm; readonly isForeign?: boolean }>,
-  { clock, cluster, host, log, notebook, onNews, rights, run }: SelfFencingOptions,
+  { clock, cluster, host, log, records, onNews, permissions, run }: SelfFencingOptions,
 ): SelfFencing {
   let lease: Lease | undefined
   let stalledAt = Number.NEGATIVE_INFINITY
@@ -55,7 +55,9 @@ export function createSelfFencing(
     readLease: () => lease,
     async volumesWithoutQuorum() {
       const volumes = [...(cluster?.standings() ?? [])]
-      return new Set(volumes.flatMap(([name, { consent }]) => (consent === 'Refused' ? name : [])))
+      return new Set(
+        volumes.flatMap(([name, { peerVerdict }]) => (peerVerdict === 'Refused' ? name : [])),
+      )
     },
     async kill(uids) {
       const killed = await host.kill(uids)
@@ -74,16 +76,16 @@ export function createSelfFencing(
     const ended = { at: clock.now(), why: FENCED, isFailure: true }
 
     await run(uid, async () => {
-      const notes = await notebook.read(uid)
-      const wasRunning = notes.startedAt !== undefined && notes.ended?.isFailure !== false
-      if (wasRunning) await notebook.write(uid, { ...notes, ended })
+      const record = await records.read(uid)
+      const wasRunning = record.startedAt !== undefined && record.ended?.isFailure !== false
+      if (wasRunning) await records.write(uid, { ...record, ended })
     })
     onNews(uid)
   }
 
   function leasedVms(): readonly LeasedVm[] {
     return [...vms].flatMap(([uid, { desired, isForeign }]) => {
-      const volumes = rights.quorumVolumesOf(uid)
+      const volumes = permissions.quorumVolumesOf(uid)
       const timeoutMs = selfFenceAfterMs(specOf(desired)?.failover?.afterMs)
       return isForeign || volumes.length === 0 ? [] : { uid, volumes, timeoutMs }
     })
@@ -92,7 +94,7 @@ export function createSelfFencing(
   /** After a stall, a session that died meanwhile looks open until its keepalive fails. */
   function isConnected(now: number): boolean {
     if (lease && now - lease.writtenAt > STALL_MS) stalledAt = now
-    return (cluster?.isHeard() ?? true) && now - stalledAt > SESSION_DETECTION_MS
+    return (cluster?.isCoordinatorConnected() ?? true) && now - stalledAt > SESSION_DETECTION_MS
   }
 
   function renew(): void {

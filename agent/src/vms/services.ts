@@ -55,7 +55,7 @@ export interface VmDriverDeps {
 export interface VmBackends {
   readonly system: VmSystem
   readonly libvirt: Libvirt
-  readonly notebook: VmRecordStore
+  readonly records: VmRecordStore
   readonly sockets: MigrationSockets
   readonly probe: () => Promise<NodeHypervisor>
   /** The credentials that identify the node to its peers. */
@@ -71,7 +71,7 @@ export function openVmBackends(node: VmDriverDeps, context: DriverContext): VmBa
   return {
     system: openVmSystem(node),
     libvirt,
-    notebook: openVmRecordStore(node.notesDirectory),
+    records: openVmRecordStore(node.notesDirectory),
     sockets: MIGRATION_SOCKETS,
     probe: createHypervisorProbe(libvirt, node, context),
     async proof() {
@@ -105,7 +105,7 @@ export function createVmServices(
     plugs: openVmSwitchPorts(runner, node.switchSocket),
     firmware: openFirmwareStateStore(node),
     tlsDirectory: openTlsDirectory(node.libvirtRoot ?? sysroot),
-    rights: createRunPermissions(vms, cluster, clock),
+    permissions: createRunPermissions(vms, cluster, clock),
     onNews: wake,
     run: exclusive,
   }

@@ -11,7 +11,11 @@ it('starts a VM only when its volume is Primary and has quorum', () => {
     clock: createFakeClock(),
     rng: seededRng(1),
     log: createLogger({ process: 'agent', level: 'silent' }),
-    cluster: { isHeard: () => true, standings: () => standings, findApart: async () => undefined },
+    cluster: {
+      isCoordinatorConnected: () => true,
+      standings: () => standings,
+      findApart: async () => undefined,
+    },
     onChange: () => undefined,
   })
 
@@ -19,13 +23,13 @@ it('starts a VM only when its volume is Primary and has quorum', () => {
   const uid = '00000000-0000-4000-8000-000000000001'
   runner.offer([{ kind: 'machine', uid, intent: 'Present', spec: { ...MINIMAL_VM, disks } }])
 
-  for (const [isUsable, consent] of [
+  for (const [isUsable, peerVerdict] of [
     [false, 'Given'],
     [true, 'Refused'],
     [true, 'Given'],
   ] as const) {
     expect(runner.observed()[0]?.message).toContain('waiting for volume iso')
-    standings.set('iso', { consent, isUsable, sizeBytes: 1 })
+    standings.set('iso', { peerVerdict, isUsable, sizeBytes: 1 })
     runner.volumesChanged()
   }
 

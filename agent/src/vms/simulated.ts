@@ -76,7 +76,7 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
     const standings = cluster.standings()
     return volumesOf(spec).find((name) => {
       const standing = standings.get(name)
-      return !standing?.isUsable || standing.consent === 'Refused'
+      return !standing?.isUsable || standing.peerVerdict === 'Refused'
     })
   }
 

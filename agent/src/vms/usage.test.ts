@@ -37,7 +37,7 @@ it('tells of machines of ours that run', async () => {
   await use.probe.ask()
   expect(use.current()?.machines).toEqual([])
   for (const name of [UID, 'of-somebody-else']) node.virsh('start', name)
-  const [seen] = await expect
+  const [observed] = await expect
     .poll(async () => {
       await use.probe.ask()
       return use.current()?.machines.filter(({ diskReads }) => diskReads > 0)
@@ -45,12 +45,12 @@ it('tells of machines of ours that run', async () => {
     .toHaveLength(1)
     .then(() => use.current()!.machines)
 
-  expect(seen).toMatchObject({ uid: UID, diskWrites: 0, receivedBytes: 0 })
-  expect(seen!.cpuSeconds).toBeGreaterThan(0)
-  expect(seen!.memoryBytes).toBeGreaterThan(2 ** 20)
+  expect(observed).toMatchObject({ uid: UID, diskWrites: 0, receivedBytes: 0 })
+  expect(observed!.cpuSeconds).toBeGreaterThan(0)
+  expect(observed!.memoryBytes).toBeGreaterThan(2 ** 20)
 
   // No driver in the guest tells what it does with its memory.
-  expect(seen!.guestMemoryBytes).toBeUndefined()
+  expect(observed!.guestMemoryBytes).toBeUndefined()
 
   const collector = createCollector({
     sysroot: directory,

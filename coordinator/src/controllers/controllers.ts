@@ -181,7 +181,7 @@ export function startControllers(options: ControllerOptions): Controllers {
   const volumePhase = start('volume-phase', 5_000, createVolumeController, REST)
   const vmState = start('machine-state', 10_000, createVmController, REST)
   const hardware = start('hardware', 10_000, createHardwareController, REST)
-  const standbys = start('standbys', 10_000, createFailoverNodeController, REST)
+  const failoverNodes = start('standbys', 10_000, createFailoverNodeController, REST)
   const rebalance = start(
     'rebalance',
     5_000,
@@ -209,7 +209,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     vmState,
     start('failover', FAILOVER_PERIOD_MS, createFailoverController),
     hardware,
-    standbys,
+    failoverNodes,
     rebalance,
     start('auto-rebalance', METRICS_PERIOD_MS, createAutoRebalanceController),
     healing,
@@ -244,7 +244,9 @@ export function startControllers(options: ControllerOptions): Controllers {
   ]
 
   const onNodes = createThrottle(clock, NODES_MS, () => {
-    for (const loop of [carriers, standbys, hardware, volumePhase, healing, vmState]) loop.trigger()
+    for (const loop of [carriers, failoverNodes, hardware, volumePhase, healing, vmState]) {
+      loop.trigger()
+    }
   })
 
   const unsubscribe = pipeline.feed.subscribe(({ changes }) => {
@@ -259,7 +261,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     if (changes.some(({ kind }) => kind === 'snapshot')) vmSnapshots.trigger()
     if (changes.some(({ kind }) => kind === 'wireguard' || kind === 'cluster')) wireguard.trigger()
     if (changes.some(concernsBackups)) backups.trigger()
-    if (changes.some(({ kind }) => kind === 'policy')) standbys.trigger()
+    if (changes.some(({ kind }) => kind === 'policy')) failoverNodes.trigger()
     if (changes.some(({ kind }) => JUDGED_KINDS.has(kind))) hardware.trigger()
     if (changes.some(({ kind }) => kind === 'node')) onNodes.ask()
   })

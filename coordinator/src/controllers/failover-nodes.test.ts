@@ -1,6 +1,6 @@
 import { seededRng, systemClock } from '@keelson/shared/runtime'
 import { expect, it, onTestFinished } from 'vitest'
-import { pendingStandbys } from '../kinds/index.ts'
+import { pendingFailoverNodes } from '../kinds/index.ts'
 import { createPlacementFixture } from '../placement/fixture.ts'
 import { createPlacementWorker, type RunPlacementQuery } from '../placement-worker/index.ts'
 import { createClusterState, RECORD_KINDS, type RecordKind, type Write } from '../state/index.ts'
@@ -54,5 +54,5 @@ it('standbys of a large cluster are planned aside, and hold although it changes 
 
   const covered = [...state.virtualMachines.values()].filter(({ status }) => status.standbyNode)
   expect(covered).toHaveLength(MAX_VMS_PLANNED_INLINE)
-  expect(pendingStandbys(state)).toEqual([])
+  expect(pendingFailoverNodes(state)).toEqual([])
 })

@@ -1,6 +1,6 @@
 /** Controller that assigns failover nodes (standbys) to VMs under an N+1 guarantee. */
 
-import { type Admission, hasStandbys, pendingStandbys } from '../kinds/index.ts'
+import { type Admission, hasFailoverNodes, pendingFailoverNodes } from '../kinds/index.ts'
 import { type RunPlacementQuery, runQueryInline } from '../placement-worker/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, submitInBatches } from './isolation.ts'
@@ -14,7 +14,7 @@ export interface FailoverNodeDeps extends IsolationDeps {
 }
 
 /** Standbys put right per transaction; each writes one record. */
-const STANDBYS_PER_COMMAND = 100
+const CHANGES_PER_COMMAND = 100
 /** A plan for so many VMs takes up to 50 ms; for more, a thread is worth its memory. */
 export const MAX_VMS_PLANNED_INLINE = 2_000
 
@@ -30,21 +30,21 @@ export function createFailoverNodeController(
   let settledAt = -1
 
   return async (signal) => {
-    if (state.revision === settledAt || !hasStandbys(state)) return
+    if (state.revision === settledAt || !hasFailoverNodes(state)) return
 
     const planner = state.virtualMachines.size > MAX_VMS_PLANNED_INLINE ? ask : runQueryInline
 
     // What changes meanwhile does no harm: each standby is judged again when it is assigned.
-    const { answer, revision } = await planner(state, 'standbys', null, signal)
-    const standbys = pendingStandbys(state, answer)
-    await submitInBatches(deps, standbys, {
-      size: STANDBYS_PER_COMMAND,
+    const { answer, revision } = await planner(state, 'failoverNodes', null, signal)
+    const failoverNodes = pendingFailoverNodes(state, answer)
+    await submitInBatches(deps, failoverNodes, {
+      size: CHANGES_PER_COMMAND,
       signal,
       subjectOf: ({ vm }) => `vm/${vm}`,
-      commandOf: (standbys) =>
-        admission.plain('AssignStandbys', 'controller/standbys', { standbys }),
+      commandOf: (failoverNodes) =>
+        admission.plain('AssignFailoverNodes', 'controller/standbys', { failoverNodes }),
     })
 
-    if (standbys.length === 0) settledAt = revision
+    if (failoverNodes.length === 0) settledAt = revision
   }
 }

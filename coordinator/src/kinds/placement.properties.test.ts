@@ -6,7 +6,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Guarantee, Move } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { brokenPlacement, brokenStandbys } from '../placement/checker-fixture.ts'
+import { brokenFailoverNodes, brokenPlacement } from '../placement/checker-fixture.ts'
 import { planMoves } from '../placement/index.ts'
 import { type Command, decide, planVirtualMachines } from './index.ts'
 import { type RandomCluster, randomCluster } from './random-fixture.ts'
@@ -53,7 +53,7 @@ function broken(cluster: RandomCluster, name: string): string[] {
 
   return [
     ...brokenPlacement(state, fresh),
-    ...(guarantee === '' ? [] : brokenStandbys(state, kept)),
+    ...(guarantee === '' ? [] : brokenFailoverNodes(state, kept)),
   ]
 }
 

@@ -77,7 +77,7 @@ function verifyOwned(
     ...rules,
     vm(name) {
       const rule = rules.vm(name)
-      return ownerOf(state, `vm/${name}`) === owner ? rule : { ...rule, standby: 'None' }
+      return ownerOf(state, `vm/${name}`) === owner ? rule : { ...rule, failoverMode: 'None' }
     },
   }
 

@@ -15,8 +15,8 @@ import {
   createFlavorCounter,
   fleetView,
   type PlanRequest,
+  planFailoverNodes,
   planMoves,
-  planStandbys,
   simulateSteps,
 } from '../placement/index.ts'
 import type { RecordKind, StateView } from '../state/index.ts'
@@ -40,7 +40,7 @@ export const PLACEMENT_QUERIES = {
   rebalance: (state: StateView, request: PlanRequest): Omit<RebalancePlan, 'id'> =>
     planMoves(state, request),
   /** What brings the standbys in order. */
-  standbys: (state: StateView, _: null) => planStandbys(state),
+  failoverNodes: (state: StateView, _: null) => planFailoverNodes(state),
 }
 
 /** The record kinds that queries read, in dependency order. */

@@ -37,7 +37,7 @@ export function brokenPlacement(state: StateView, fresh: ReadonlySet<string>): s
 }
 
 /** Nodes that could not take what starts again on them when one domain of a guarantee is lost. */
-export function brokenStandbys(state: StateView, { failureDomain }: Guarantee): string[] {
+export function brokenFailoverNodes(state: StateView, { failureDomain }: Guarantee): string[] {
   const kept = new Map<string, number>()
   const broken: string[] = []
   for (const { meta, spec, status } of state.virtualMachines.values()) {

@@ -1,6 +1,6 @@
 import type { GuaranteeMode } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { planStandbys } from './failover-nodes.ts'
+import { planFailoverNodes } from './failover-nodes.ts'
 import { createPlacementFixture, type PlacementFixture, vmDemand, volumeDemand } from './fixture.ts'
 import { placeVm, placeVolume } from './place.ts'
 import { rescheduleVmOn } from './reschedule.ts'
@@ -53,7 +53,7 @@ describe('guarantees about labels that cut across each other', () => {
     }
 
     scene.vm('old', 'n1')
-    expect(planStandbys(scene.state)).toEqual([{ vm: 'old', standbyNode: 'n4' }])
+    expect(planFailoverNodes(scene.state)).toEqual([{ vm: 'old', standbyNode: 'n4' }])
   })
 
   it('refuse, with the reason, where no host is outside all of them', () => {

@@ -3,7 +3,7 @@
  * failure domains for which failover capacity is counted, and those nested in them; domains that
  * cut across those are checked here.
  */
-import { type Chooser, canStandBy } from './choose/index.ts'
+import { type Chooser, canReserveFailover } from './choose/index.ts'
 import type { Fleet, PlacementChoice } from './fleet/index.ts'
 import { breachesOfChoice, failoverReserveBreach } from './guarantee/index.ts'
 import { guaranteedLabels, vmGuarantees } from './policy/index.ts'
@@ -29,7 +29,7 @@ export function chooseWithinGuarantees(
 ): GuaranteedChoice {
   if (vm.contradictions.length > 0) return { choice: null }
 
-  const kept = fleet.columns.some(({ standby }) => standby)
+  const kept = fleet.columns.some(({ reserve }) => reserve)
   if (!kept) return { choice: chooser.choose(vm.request) }
 
   const breaches = createBreachCheck(view, fleet, vm)
@@ -64,7 +64,7 @@ export function createBreachCheck(
   { policy, request }: CompiledVm,
 ): BreachCheck {
   const crossing = crossingLabels(view, fleet)
-  const asked = request.standby === 'None' ? [] : guaranteedLabels(policy, 'Enforce')
+  const asked = request.failoverMode === 'None' ? [] : guaranteedLabels(policy, 'Enforce')
   const own = crossing.filter((label) => asked.includes(label))
   const others = crossing.filter((label) => !own.includes(label))
   return (choice) => [
@@ -102,7 +102,7 @@ function otherStandby(
   choice: PlacementChoice,
   breaches: BreachCheck,
 ): PlacementChoice | undefined {
-  const { amounts, attached, standby: mode } = request
+  const { amounts, attached, failoverMode: mode } = request
   if (mode === 'None') return undefined
 
   const domain = fleet.lossDomains[choice.node]!
@@ -112,10 +112,10 @@ function otherStandby(
   ]
 
   for (let row = 0; row < fleet.nodeCount; row++) {
-    if (mask.open[row] === 0 || !canStandBy(fleet, amounts, row, domain)) continue
+    if (mask.open[row] === 0 || !canReserveFailover(fleet, amounts, row, domain)) continue
     if (mode === 'Replica' && !beside.every((rows) => rows.includes(row))) continue
 
-    const other = { ...choice, standby: row }
+    const other = { ...choice, failoverNode: row }
     if (breaches(other).length === 0) return other
   }
 

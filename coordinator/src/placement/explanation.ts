@@ -70,12 +70,12 @@ export function explainVolume(
     const placed = rows.length > 0 ? rows : (best ?? [])
     const better = (best ?? []).filter((row) => !placed.includes(row))
     const names = better.map((row) => poolName(fleet, row))
-    const witness = existing
+    const tiebreaker = existing
       ? standingTiebreaker(existing)
       : createTiebreakerChooser(view).choose(demand, volume.seed, nodesOf(fleet, placed)).remark
 
     const anew = existing && remarkOf(best !== null, names, rows.length > 0)
-    const remark = [placed.length > 0 ? witness : '', anew ?? ''].filter(Boolean).join('; ')
+    const remark = [placed.length > 0 ? tiebreaker : '', anew ?? ''].filter(Boolean).join('; ')
     const options = { explain: true, full }
     const report = volumeReport(view, fleet, volume, placed, options, { also, remark })
     if (whyNotNode === '') return { report }
@@ -102,7 +102,7 @@ export function explainVm(
     const { choice: best } = chooseWithinGuarantees(view, fleet, chooser, vm)
     const node = fleet.nodeRow(existing?.status.node ?? '')
     const placed: PlacementChoice | null =
-      node < 0 ? best : { node, standby: -1, pools: [], cost: 0 }
+      node < 0 ? best : { node, failoverNode: -1, pools: [], cost: 0 }
 
     const better = best && best.node !== node ? [fleet.nodes[best.node]!.name] : []
     const remark =
@@ -137,8 +137,8 @@ function rowsOf(
 
 /** Describes a volume's current tiebreaker for an explanation. */
 function standingTiebreaker({ status }: Volume): string {
-  const witness = status.replicas.find(({ role }) => role === 'TieBreaker')
-  return witness ? `tie-breaker on ${witness.node}` : ''
+  const tiebreaker = status.replicas.find(({ role }) => role === 'TieBreaker')
+  return tiebreaker ? `tie-breaker on ${tiebreaker.node}` : ''
 }
 
 function nodesOf({ poolNode }: Fleet, rows: readonly number[]): number[] {

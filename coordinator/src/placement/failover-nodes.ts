@@ -4,27 +4,27 @@
  */
 import type { VirtualMachine } from '@keelson/shared/model'
 import { createSelection, type StateView } from '../state/index.ts'
-import { canStandBy } from './choose/index.ts'
+import { canReserveFailover } from './choose/index.ts'
 import { crossingLabels } from './enforce-guarantees.ts'
 import type { Fleet, PlacedVm } from './fleet/index.ts'
 import {
-  assignStandbys,
-  bestStandby,
+  assignFailoverNodes,
+  bestFailoverNode,
   combinedDomainLoss,
   createDomains,
   describeVmNeeds,
   domainName,
   evaluateLoss,
-  mayStandBy,
+  isAllowedFailoverNode,
   type PlacedRules,
 } from './guarantee/index.ts'
 import { enforcedForVms, guaranteedLabels } from './policy/index.ts'
-import { standbyMode } from './rules/index.ts'
+import { failoverModeOf } from './rules/index.ts'
 import { demandOfVm, type FleetView, fleetView } from './view/index.ts'
 import { placedRules } from './whatif/index.ts'
 
 /** A VM and the node that is to reserve capacity for it; empty for none. */
-export interface StandbyChange {
+export interface FailoverNodeChange {
   readonly vm: string
   readonly standbyNode: string
 }
@@ -34,11 +34,11 @@ const withStandby = createSelection(({ status }: VirtualMachine) => status.stand
 /** Whether an enforced guarantee covers a VM where it is. */
 export function isCovered(state: StateView, vm: VirtualMachine): boolean {
   if (vm.status.node === '') return false
-  return standbyMode(fleetView(state), demandOfVm(vm), []) !== 'None'
+  return failoverModeOf(fleetView(state), demandOfVm(vm), []) !== 'None'
 }
 
 /** Whether there are standbys to look after: some guarantee asks for them, or some are left. */
-export function hasStandbys(state: StateView): boolean {
+export function hasFailoverNodes(state: StateView): boolean {
   return enforcedForVms(state).length > 0 || withStandby(state.virtualMachines).length > 0
 }
 
@@ -47,24 +47,24 @@ export function hasStandbys(state: StateView): boolean {
  * useless ones are exchanged or, if there is no better, taken away. Empty if nothing is left to be
  * done; then a VM that is covered and has none is one for which there is no capacity.
  */
-export function planStandbys(state: StateView): readonly StandbyChange[] {
-  if (!hasStandbys(state)) return []
+export function planFailoverNodes(state: StateView): readonly FailoverNodeChange[] {
+  if (!hasFailoverNodes(state)) return []
 
   const view = fleetView(state)
   const rules = enforcedRules(view)
   const fleet = view.fleet.clone()
-  const changes: StandbyChange[] = []
-  const isNeedless = ({ name, standby }: PlacedVm) =>
-    standby >= 0 && rules.vm(name).standby === 'None'
+  const changes: FailoverNodeChange[] = []
+  const isNeedless = ({ name, failoverNode }: PlacedVm) =>
+    failoverNode >= 0 && rules.vm(name).failoverMode === 'None'
 
   for (const vm of fleet.vms.byName(isNeedless)) {
     changes.push({ vm: vm.name, standbyNode: '' })
-    fleet.putVm({ ...vm, standby: -1 })
+    fleet.putVm({ ...vm, failoverNode: -1 })
   }
 
-  const { assigned, impossible } = assignStandbys(fleet, rules)
-  for (const { vm, standby } of assigned) {
-    changes.push({ vm, standbyNode: fleet.nodes[standby]!.name })
+  const { assigned, impossible } = assignFailoverNodes(fleet, rules)
+  for (const { vm, failoverNode } of assigned) {
+    changes.push({ vm, standbyNode: fleet.nodes[failoverNode]!.name })
   }
 
   for (const vm of impossible) changes.push({ vm, standbyNode: '' })
@@ -72,8 +72,8 @@ export function planStandbys(state: StateView): readonly StandbyChange[] {
 }
 
 /** Standbys as they can be now. */
-export interface RevalidatedStandbys {
-  readonly standbys: readonly StandbyChange[]
+export interface RevalidatedFailoverNodes {
+  readonly failoverNodes: readonly FailoverNodeChange[]
   /** The shortages of covered VMs without a failover node, one sentence per failure domain. */
   readonly shortages: readonly string[]
 }
@@ -82,27 +82,27 @@ export interface RevalidatedStandbys {
  * Changes as they still keep every rule, all at once: a node that has become useless is replaced by
  * the best there is. VMs that are not placed any more are left out.
  */
-export function revalidateStandbys(
+export function revalidateFailoverNodes(
   state: StateView,
-  changes: readonly StandbyChange[],
-): RevalidatedStandbys {
+  changes: readonly FailoverNodeChange[],
+): RevalidatedFailoverNodes {
   const view = fleetView(state)
   const rules = enforcedRules(view)
   const fleet = view.fleet.clone()
   const placed = changes.filter(({ vm }) => fleet.vms.has(vm))
-  for (const { vm } of placed) fleet.putVm({ ...fleet.vms.get(vm)!, standby: -1 })
+  for (const { vm } of placed) fleet.putVm({ ...fleet.vms.get(vm)!, failoverNode: -1 })
   const without: PlacedVm[] = []
-  const standbys = placed.map(({ vm: name, standbyNode }): StandbyChange => {
+  const failoverNodes = placed.map(({ vm: name, standbyNode }): FailoverNodeChange => {
     const vm = fleet.vms.get(name)!
-    if (rules.vm(name).standby === 'None') return { vm: name, standbyNode: '' }
+    if (rules.vm(name).failoverMode === 'None') return { vm: name, standbyNode: '' }
 
-    const standby = settled(fleet, rules, vm, fleet.nodeRow(standbyNode))
-    if (standby < 0) without.push(vm)
-    else fleet.putVm({ ...vm, standby })
-    return { vm: name, standbyNode: standby < 0 ? '' : fleet.nodes[standby]!.name }
+    const failoverNode = settled(fleet, rules, vm, fleet.nodeRow(standbyNode))
+    if (failoverNode < 0) without.push(vm)
+    else fleet.putVm({ ...vm, failoverNode })
+    return { vm: name, standbyNode: failoverNode < 0 ? '' : fleet.nodes[failoverNode]!.name }
   })
 
-  return { standbys, shortages: shortagesOf(fleet, rules, without) }
+  return { failoverNodes, shortages: shortagesOf(fleet, rules, without) }
 }
 
 /**
@@ -119,11 +119,11 @@ export function enforcedRules(view: FleetView, only?: string): PlacedRules {
     vm(name) {
       const own = rules.vm(name)
       const record = state.virtualMachines.get(name)
-      if (!record || !isCovered(state, record)) return { ...own, standby: 'None' }
+      if (!record || !isCovered(state, record)) return { ...own, failoverMode: 'None' }
 
       const { tenant = '' } = record.meta
       const labels = guaranteedLabels(view.policy({ tenant }), 'Enforce')
-      if (only !== undefined && !labels.includes(only)) return { ...own, standby: 'None' }
+      if (only !== undefined && !labels.includes(only)) return { ...own, failoverMode: 'None' }
 
       const apart = crossing.filter((label) => labels.includes(label))
       if (apart.length === 0) return own
@@ -155,10 +155,10 @@ function settled(fleet: Fleet, rules: PlacedRules, vm: PlacedVm, wanted: number)
   const domain = fleet.lossDomains[node]!
   const fits =
     wanted >= 0 &&
-    mayStandBy(fleet, rules, vm, wanted) &&
-    canStandBy(fleet, amounts, wanted, domain)
+    isAllowedFailoverNode(fleet, rules, vm, wanted) &&
+    canReserveFailover(fleet, amounts, wanted, domain)
 
-  return fits ? wanted : bestStandby(fleet, rules, vm, rules.gone!)
+  return fits ? wanted : bestFailoverNode(fleet, rules, vm, rules.gone!)
 }
 
 /** Maximum domains reported. */

@@ -7,7 +7,7 @@ export * from './explain/index.ts'
 export * from './explanation.ts'
 export * from './failover-nodes.ts'
 export {
-  assignStandbys,
+  assignFailoverNodes,
   breachesOfChoice,
   type GuaranteeBreach,
   verifyLoss,

@@ -2,7 +2,7 @@
 import { formatBitRate, inOneUnit } from '@keelson/shared/bit-rate'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type NetworkReservation, sameData } from '@keelson/shared/model'
-import { remainingAsStandby, remainingCapacity } from './choose/index.ts'
+import { remainingCapacity, remainingForFailover } from './choose/index.ts'
 import type { Amount, PlacedVm } from './fleet/index.ts'
 import { linkRule } from './rules/index.ts'
 import { type FleetView, linkAmounts, migrationName, networkReservations } from './view/index.ts'
@@ -54,12 +54,12 @@ export function checkBandwidthInPlace(
     checkLinks(view, one, one.node, wanted, (column) => remainingCapacity(fleet, one.node, column))
   }
 
-  if (!placed || placed.standby < 0) return
+  if (!placed || placed.failoverNode < 0) return
 
   const domain = fleet.lossDomains[placed.node]!
-  checkLinks(view, placed, placed.standby, wanted, (column) =>
-    fleet.columns[column]!.standby
-      ? remainingAsStandby(fleet, placed.standby, domain, column)
+  checkLinks(view, placed, placed.failoverNode, wanted, (column) =>
+    fleet.columns[column]!.reserve
+      ? remainingForFailover(fleet, placed.failoverNode, domain, column)
       : Infinity,
   )
 }

@@ -114,8 +114,8 @@ const VERBS: Readonly<Record<string, (world: World, words: readonly string[]) =>
     world.run('RefreshVirtualMachines', 'machines', { machines: [name] })
     const { conditions, node, standbyNode } = world.state.virtualMachines.get(name)!.status
     const { message, status } = conditions.find(({ type }) => type === 'Compliant')!
-    const standby = standbyNode === '' ? '' : `, standby ${standbyNode}`
-    return `${name} on ${node}${standby}, Compliant ${status} ${message}`.trimEnd()
+    const failoverNode = standbyNode === '' ? '' : `, standby ${standbyNode}`
+    return `${name} on ${node}${failoverNode}, Compliant ${status} ${message}`.trimEnd()
   },
 }
 

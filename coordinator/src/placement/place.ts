@@ -238,18 +238,18 @@ export function decisionToPlacement(
 
   const tiebreakers = createTiebreakerChooser(view)
   const { newVolumes } = options.asked ?? demand
-  const witnesses = choice.pools.map((rows, index) => {
+  const tiebreakerChoices = choice.pools.map((rows, index) => {
     const nodes = rows.map((row) => fleet.poolNode[row]!)
     return tiebreakers.choose(newVolumes[index]!, vm.request.seed, nodes)
   })
 
-  const ofVolumes = witnesses.map(({ remark }) => remark)
+  const ofVolumes = tiebreakerChoices.map(({ remark }) => remark)
   return {
     node: fleet.nodes[choice.node]!.name,
-    standbyNode: choice.standby < 0 ? '' : fleet.nodes[choice.standby]!.name,
+    standbyNode: choice.failoverNode < 0 ? '' : fleet.nodes[choice.failoverNode]!.name,
     reserved: reservationOf(decided, choice.node),
     volumes: choice.pools.map((rows) => rows.map((row) => placeOf(fleet, row))),
-    tiebreakers: witnesses.map(({ node }) => node),
+    tiebreakers: tiebreakerChoices.map(({ node }) => node),
     report: vmReport(view, fleet, vm, compute, choice, options, { ofVolumes }),
   }
 }

@@ -29,7 +29,10 @@ export function podMemoryLimitBytes(
     const bytes = placed.amounts.find(({ column }) => column === MEMORY)?.amount ?? 0
     const domain = fleet.lossDomains[placed.node]!
     if (placed.node === row) usedBytes += bytes
-    if (placed.standby === row) failoverBytes.set(domain, (failoverBytes.get(domain) ?? 0) + bytes)
+
+    if (placed.failoverNode === row) {
+      failoverBytes.set(domain, (failoverBytes.get(domain) ?? 0) + bytes)
+    }
   }
 
   // One failure domain is lost at a time.

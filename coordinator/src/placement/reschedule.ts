@@ -2,7 +2,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { VirtualMachine, VirtualMachineDemand } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'
-import { canStandBy, createChooser } from './choose/index.ts'
+import { canReserveFailover, createChooser } from './choose/index.ts'
 import { chooseWithinGuarantees, createBreachCheck } from './enforce-guarantees.ts'
 import { type Fleet, MEMORY } from './fleet/index.ts'
 import { checkBandwidthInPlace, oversubscribedLinks } from './link-bandwidth.ts'
@@ -46,21 +46,23 @@ export function rescheduleFailedVm(
   const view = fleetView(state)
   const own = view.fleet.vms.get(subject.name)
   const compiled = compileVm(view, subject, demand, [])
-  if (!own || compiled.contradictions.length > 0 || compiled.request.standby === 'None') {
+  if (!own || compiled.contradictions.length > 0 || compiled.request.failoverMode === 'None') {
     return guaranteed
   }
 
   const fleet = view.fleet.clone()
   const { lossDomains } = fleet
   const sharing = fleet.vms.byName(
-    ({ node, standby }) =>
-      standby >= 0 && standby === own.standby && lossDomains[node] !== lossDomains[own.node],
+    ({ node, failoverNode }) =>
+      failoverNode >= 0 &&
+      failoverNode === own.failoverNode &&
+      lossDomains[node] !== lossDomains[own.node],
   )
 
-  for (const other of sharing) fleet.putVm({ ...other, standby: -1 })
+  for (const other of sharing) fleet.putVm({ ...other, failoverNode: -1 })
   withoutVm(fleet, subject.name)
 
-  const vm: CompiledVm = { ...compiled, request: { ...compiled.request, standby: 'None' } }
+  const vm: CompiledVm = { ...compiled, request: { ...compiled.request, failoverMode: 'None' } }
   const choice = createChooser(fleet, vm.policy.weights).choose(vm.request)
   return decisionToPlacement({ view, fleet, vm, demand, choice, others: [] }, options)
 }
@@ -84,7 +86,7 @@ export function rescheduleVmOn(
 
   const on = fleet.nodeRow(node)
   const nodes = vm.mask.open.map((open, row) => (row === on ? open : 0))
-  const alone = { ...vm, request: { ...vm.request, nodes, standby: 'None' as const } }
+  const alone = { ...vm, request: { ...vm.request, nodes, failoverMode: 'None' as const } }
   const seat = chooseWithinGuarantees(
     view,
     fleet,
@@ -93,10 +95,14 @@ export function rescheduleVmOn(
   ).choice
 
   const breaches = createBreachCheck(view, fleet, vm)
-  const keeps = (standby: number) => seat !== null && breaches({ ...seat, standby }).length === 0
-  const standby = seat ? standbyFor(fleet, vm, seat.node, before?.standby ?? -1, keeps) : undefined
-  if (seat && standby !== undefined) {
-    const choice = { ...seat, standby }
+  const keeps = (failoverNode: number) =>
+    seat !== null && breaches({ ...seat, failoverNode }).length === 0
+
+  const failoverNode = seat
+    ? standbyFor(fleet, vm, seat.node, before?.failoverNode ?? -1, keeps)
+    : undefined
+  if (seat && failoverNode !== undefined) {
+    const choice = { ...seat, failoverNode }
     return decisionToPlacement({ view, fleet, vm, demand, choice, others: [] }, options)
   }
 
@@ -111,19 +117,19 @@ function standbyFor(
   { mask, request }: CompiledVm,
   node: number,
   before: number,
-  keeps: (standby: number) => boolean,
+  keeps: (failoverNode: number) => boolean,
 ): number | undefined {
-  const { amounts, attached, standby } = request
-  if (standby === 'None') return -1
+  const { amounts, attached, failoverMode } = request
+  if (failoverMode === 'None') return -1
 
   const domain = fleet.lossDomains[node]!
-  const { capacity, standby: book, used } = fleet.columns[MEMORY]!
-  const free = (row: number) => capacity[row]! - used[row]! - (book?.reserve[row] ?? 0)
+  const { capacity, reserve, used } = fleet.columns[MEMORY]!
+  const free = (row: number) => capacity[row]! - used[row]! - (reserve?.byNode[row] ?? 0)
   let best: number | undefined
   for (let row = 0; row < fleet.nodeCount; row++) {
     if (mask.open[row] === 0 || fleet.lossDomains[row] === domain) continue
-    if (standby === 'Replica' && !attached.every((rows) => rows.includes(row))) continue
-    if (!canStandBy(fleet, amounts, row, domain) || !keeps(row)) continue
+    if (failoverMode === 'Replica' && !attached.every((rows) => rows.includes(row))) continue
+    if (!canReserveFailover(fleet, amounts, row, domain) || !keeps(row)) continue
     if (row === before) return row
     if (best === undefined || free(row) > free(best)) best = row
   }

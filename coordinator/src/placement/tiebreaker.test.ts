@@ -215,8 +215,8 @@ function make(scene: PlacementFixture, { places, tieBreaker }: VolumePlacement):
 
   const volume = scene.state.volumes.get('data')!
   const [copy] = volume.status.replicas
-  const witness: Replica = { ...copy!, node: tieBreaker, pool: '', role: 'TieBreaker' }
-  const replicas = [...volume.status.replicas, ...(tieBreaker === '' ? [] : [witness])]
+  const tiebreaker: Replica = { ...copy!, node: tieBreaker, pool: '', role: 'TieBreaker' }
+  const replicas = [...volume.status.replicas, ...(tieBreaker === '' ? [] : [tiebreaker])]
   const value = { ...volume, status: { ...volume.status, replicas } }
   scene.write({ kind: 'volume', id: 'data', value })
 }

@@ -12,7 +12,7 @@ import {
   volumeBreach,
 } from './guarantee/index.ts'
 import { guaranteedLabels } from './policy/index.ts'
-import { compileVm, standbyMode } from './rules/index.ts'
+import { compileVm, failoverModeOf } from './rules/index.ts'
 import type { PlacementSubject, VmPlacement } from './types.ts'
 import { type FleetView, fleetView, withoutVm } from './view/index.ts'
 import { placedRules } from './whatif/index.ts'
@@ -72,7 +72,7 @@ function withVm(
 
   const choice: PlacementChoice = {
     node: fleet.nodeRow(node),
-    standby: fleet.nodeRow(standbyNode),
+    failoverNode: fleet.nodeRow(standbyNode),
     pools: volumes.map((places) =>
       places.map((place) => view.poolRow(poolId(place.node, place.pool))),
     ),
@@ -88,7 +88,7 @@ function withVm(
   const own: VmRules = {
     nodes: vm.request.nodes,
     locality: demand.volumeLocality,
-    standby: standbyMode(view, demand, vm.volumes, 'Warn'),
+    failoverMode: failoverModeOf(view, demand, vm.volumes, 'Warn'),
     priority: 0,
   }
 

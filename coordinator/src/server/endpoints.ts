@@ -95,8 +95,8 @@ export async function openEndpoints(
     coordinators: () => coordinators,
     pages: await loadStaticFiles(fileURLToPath(CONSOLE)),
     certificateFor: await loadBrowserCertificate(options, deps),
-    divert: (head, lane, here) =>
-      among?.forwarding ? among.forwarding.divert(head, lane, here) : here(),
+    divert: (head, stream, here) =>
+      among?.forwarding ? among.forwarding.divert(head, stream, here) : here(),
     elsewhere() {
       const address = leader()
       return address === undefined

@@ -24,7 +24,7 @@ import type {
 } from '@keelson/shared/model'
 import { NO_RULES, parseSize } from '@keelson/shared/model'
 import type { ScriptCommand } from '@keelson/shared/testing'
-import { pendingStandbys, planVirtualMachines } from '../kinds/index.ts'
+import { pendingFailoverNodes, planVirtualMachines } from '../kinds/index.ts'
 import { policyId } from '../state/index.ts'
 import { list, longKey, pairs, submit, type Verb } from './script-tools.ts'
 import { showDecision } from './show.ts'
@@ -79,7 +79,9 @@ export const VM_VERBS: Readonly<Record<string, Verb>> = {
     }),
   'policy guarantee': setGuarantee,
   'standbys assign': (world) =>
-    submit(world, 'AssignStandbys', 'standbys', { standbys: pendingStandbys(world.state) }),
+    submit(world, 'AssignFailoverNodes', 'standbys', {
+      failoverNodes: pendingFailoverNodes(world.state),
+    }),
   'vm refresh': (world, _command, machines) =>
     submit(world, 'RefreshVirtualMachines', 'machines', { machines }),
 }

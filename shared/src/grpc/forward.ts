@@ -69,18 +69,20 @@ export function createCallForwarder(options: ForwardOptions): CallForwarder {
 
   return {
     forward(method, call) {
-      const [head, lane] = call
+      const [head, stream] = call
       const target = options.elsewhere?.()
       if (!target || !isServerAddress(target.address) || !mayForward(head)) return false
 
       const { calls, channel, idle } = upstreamFor(target, head.peer)
       const abort = new AbortController()
       calls.add(abort)
-      lane.on('gone', () => abort.abort())
+      stream.on('gone', () => abort.abort())
 
       const headers = { ...head.headers, ...options.forwardingHeaders?.(head.peer) }
-      void relay(channel, method, [{ ...head, headers }, lane, call[2]], abort.signal)
-        .catch((cause) => lane.end(toPortFailure(leaderUnreachable(target.address, false, cause))))
+      void relay(channel, method, [{ ...head, headers }, stream, call[2]], abort.signal)
+        .catch((cause) =>
+          stream.end(toPortFailure(leaderUnreachable(target.address, false, cause))),
+        )
         .finally(() => {
           calls.delete(abort)
           idle.refresh()
@@ -119,7 +121,7 @@ const asIs = (bytes: Buffer): Buffer => bytes
 async function relay(
   channel: Channel,
   { requestStream, responseStream }: Method<unknown, unknown>,
-  [{ deadlineMs, headers, path }, lane, request]: CallArrival,
+  [{ deadlineMs, headers, path }, stream, request]: CallArrival,
   signal: AbortSignal,
 ): Promise<void> {
   const metadata = new Metadata()
@@ -137,16 +139,16 @@ async function relay(
   const deadline = sentDeadline(deadlineMs)
   const call = connection.client.makeBidiStreamRequest(path, asIs, asIs, metadata, deadline)
   signal.addEventListener('abort', () => call.cancel(), { once: true })
-  call.on('metadata', (received) => lane.head(200, ownHeaders(received)))
+  call.on('metadata', (received) => stream.head(200, ownHeaders(received)))
   call.on('data', (bytes: Buffer) => {
-    if (!responseStream) lane.answer(bytes)
-    else if (!lane.write(bytes)) call.pause()
+    if (!responseStream) stream.answer(bytes)
+    else if (!stream.write(bytes)) call.pause()
   })
-  lane.on('drain', () => call.resume())
-  send(requestStream ? lane.incoming() : [request], call, signal).catch(() => call.cancel())
+  stream.on('drain', () => call.resume())
+  send(requestStream ? stream.incoming() : [request], call, signal).catch(() => call.cancel())
   await new Promise<void>((resolve) => {
     call.on('error', (error: ServiceError) => {
-      lane.end(failureOf(error, connection.address))
+      stream.end(failureOf(error, connection.address))
       resolve()
     })
     call.on('end', resolve)
@@ -154,7 +156,7 @@ async function relay(
     // A paused stream that has all its messages emits nothing when it is cancelled.
     signal.addEventListener('abort', () => call.resume(), { once: true })
   })
-  lane.end()
+  stream.end()
 }
 
 async function send(

@@ -65,7 +65,7 @@ export async function dispatchCall(
     lane.end(failure && { ...failure, trailers: { ...failure.trailers, ...hint } })
   }
 
-  if (session) return hold(taking, session, { call, end, lane, method })
+  if (session) return hold(taking, session, { call, end, stream: lane, method })
 
   let request: unknown
   let reduced: ReducedRequest<Buffer> | undefined
@@ -109,7 +109,7 @@ function addressHeader(
 
 interface Held {
   readonly call: IncomingCall
-  readonly lane: PortCallStream
+  readonly stream: PortCallStream
   readonly method: Method<unknown, unknown>
   end(error?: KeelsonError): void
 }
@@ -117,7 +117,7 @@ interface Held {
 function hold(
   { calls, log }: CallDispatchDeps,
   handler: SessionHandler<unknown, unknown>,
-  { call, end, lane, method }: Held,
+  { call, end, stream, method }: Held,
 ): Promise<void> {
   const fail = (problem: string): void => owned.session.close(new KeelsonError('INTERNAL', problem))
 
@@ -130,12 +130,12 @@ function hold(
     }
   }
 
-  const owned = createDuplexSession<unknown, unknown>(lane, {
+  const owned = createDuplexSession<unknown, unknown>(stream, {
     halfCloses: false,
     finish: end,
     write(message) {
       try {
-        lane.write(method.responseSerialize(message))
+        stream.write(method.responseSerialize(message))
       } catch (err) {
         // The sender might not report the error.
         log.error({ err, method: method.path }, 'response cannot be encoded')
@@ -143,18 +143,18 @@ function hold(
       }
     },
     async *read() {
-      for await (const bytes of lane.incoming()) yield decode(bytes)
+      for await (const bytes of stream.incoming()) yield decode(bytes)
     },
-    each: (take) => lane.each((bytes) => take(decode(bytes))),
+    each: (take) => stream.each((bytes) => take(decode(bytes))),
   })
 
   // Headers go out now, so that the client knows it has been let in.
-  return calls.hold(handler, owned, call, () => lane.head(200, {}))
+  return calls.hold(handler, owned, call, () => stream.head(200, {}))
 }
 
 function incoming(
   { certificate, deadlineMs, headers, path, peer }: CallHead,
-  lane: PortCallStream,
+  stream: PortCallStream,
   way: ForwardingLink | undefined,
 ) {
   return {
@@ -164,7 +164,7 @@ function incoming(
     certificate,
     way,
     header: (name) => headers[name.toLowerCase()]?.toString(),
-    tell: (name, value) => lane.head(200, { [name]: value }),
-    onGone: (listener) => void lane.on('gone', listener),
+    tell: (name, value) => stream.head(200, { [name]: value }),
+    onGone: (listener) => void stream.on('gone', listener),
   } satisfies IncomingCall
 }

@@ -53,7 +53,7 @@ export interface ServerOptions
   /** The addresses of all coordinators, for clients that ask for them. */
   readonly coordinators?: (() => readonly string[]) | undefined
   /** Sees each call of gRPC first: passes it on to another server, or has it taken `here`. */
-  readonly divert?: ((head: CallHead, lane: PortCallStream, here: () => void) => void) | undefined
+  readonly divert?: ((head: CallHead, stream: PortCallStream, here: () => void) => void) | undefined
   /** Makes who answers requests that are not gRPC; without it they are refused. */
   readonly web?: (served: Served) => WebListener
 }
@@ -97,7 +97,7 @@ export interface Server {
   /** All that clients said at its port longer ago than this has been heard. */
   behindMs(): number
   /** Takes a session that has come by `way` from the port of another server. */
-  adopt(head: CallHead, lane: PortCallStream, way: ForwardingLink): void
+  adopt(head: CallHead, stream: PortCallStream, way: ForwardingLink): void
 }
 
 /** Makes a server; nothing listens yet. */
@@ -126,7 +126,7 @@ export function createServer(options: ServerOptions): Server {
 
   const takers: PortHandlers = {
     call: divert ? (...call) => divert(call[0], call[1], () => take(...call)) : take,
-    request: web && ((head, lane) => dispatchWebRequest(web, head, lane)),
+    request: web && ((head, stream) => dispatchWebRequest(web, head, stream)),
     certificateFor,
   }
 
@@ -135,7 +135,7 @@ export function createServer(options: ServerOptions): Server {
   return {
     turn: calls.turns.next,
     behindMs: () => options.port?.pulse?.behindMs() ?? 0,
-    adopt: (head, lane, way) => take(head, lane, Buffer.alloc(0), way),
+    adopt: (head, stream, way) => take(head, stream, Buffer.alloc(0), way),
 
     serve(service, functions) {
       for (const [name, method] of Object.entries(service)) {

@@ -24,20 +24,20 @@ export type WebListener = (request: WebRequest, response: WebResponse) => void
 export function dispatchWebRequest(
   listener: WebListener,
   head: RequestHead,
-  lane: PortCallStream,
+  stream: PortCallStream,
 ): void {
   const told: OutgoingHttpHeaders = {}
   const body = new Writable({
     write(bytes, _, done) {
-      if (lane.write(bytes)) done()
-      else lane.once('drain', done)
+      if (stream.write(bytes)) done()
+      else stream.once('drain', done)
     },
     final(done) {
-      lane.end()
+      stream.end()
       done()
     },
     destroy(_, done) {
-      lane.cut()
+      stream.cut()
       done(null)
     },
   })
@@ -49,10 +49,10 @@ export function dispatchWebRequest(
     },
     writeHead(status: number, headers: OutgoingHttpHeaders) {
       response.headersSent = true
-      lane.head(status, { ...told, ...headers })
+      stream.head(status, { ...told, ...headers })
     },
   })
 
-  lane.on('gone', () => body.destroy())
-  listener({ ...head, body: lane.incoming() }, response)
+  stream.on('gone', () => body.destroy())
+  listener({ ...head, body: stream.incoming() }, response)
 }

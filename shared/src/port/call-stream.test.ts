@@ -5,23 +5,23 @@ import { FLOW_WINDOW, FLOW_WINDOW_STEP } from './frame-batching.ts'
 import type { ClientFrame, ServerFrame } from './frames.ts'
 
 function open() {
-  const [lanes, sent]: [PortCallStreams, ServerFrame[]] = [new Map(), []]
-  const lane = openPortCallStream(7, lanes, (note) => sent.push(note))
+  const [streams, sent]: [PortCallStreams, ServerFrame[]] = [new Map(), []]
+  const stream = openPortCallStream(7, streams, (note) => sent.push(note))
 
   const hear = (...notes: ClientFrame[]) => {
-    for (const note of notes) lanes.get(7)?.(note)
+    for (const note of notes) streams.get(7)?.(note)
   }
 
-  return { hear, lane, lanes, sent }
+  return { hear, lane: stream, lanes: streams, sent }
 }
 
 it('asks for nothing before somebody reads, and for more only as it is taken', async () => {
-  const { hear, lane, sent } = open()
+  const { hear, lane: stream, sent } = open()
   expect(sent).toEqual([])
 
   const gate = Promise.withResolvers<void>()
   const taken: string[] = []
-  const reading = lane.each(async (bytes) => {
+  const reading = stream.each(async (bytes) => {
     taken.push(String(bytes))
     await gate.promise
   })
@@ -38,9 +38,9 @@ it('asks for nothing before somebody reads, and for more only as it is taken', a
 })
 
 it('takes nothing more after what was refused', async () => {
-  const { hear, lane } = open()
+  const { hear, lane: stream } = open()
   let count = 0
-  const reading = lane.each(() => Promise.reject(new Error(`number ${++count}`)))
+  const reading = stream.each(() => Promise.reject(new Error(`number ${++count}`)))
   hear(['data', 7, 'a'], ['data', 7, 'b'])
   await expect(reading).rejects.toThrow('number 1')
   hear(['data', 7, 'c'])
@@ -48,28 +48,28 @@ it('takes nothing more after what was refused', async () => {
 })
 
 it.each(['the client', 'the server'])('never passes half for all when %s ends', async (who) => {
-  const { hear, lane, lanes } = open()
-  const reading = text(lane.incoming())
+  const { hear, lane: stream, lanes: streams } = open()
+  const reading = text(stream.incoming())
   hear(['data', 7, '{"name":'])
   if (who === 'the client') hear(['gone', 7])
-  else lane.end()
+  else stream.end()
 
   await expect(reading).rejects.toThrow('over before its end')
-  expect(lanes.size).toBe(0)
+  expect(streams.size).toBe(0)
 })
 
 it('is full until the port has sent some, and says nothing after its end', () => {
-  const { hear, lane, sent } = open()
-  const hadRoom = Array.from({ length: FLOW_WINDOW.out }, () => lane.write(Buffer.from([0, 255])))
+  const { hear, lane: stream, sent } = open()
+  const hadRoom = Array.from({ length: FLOW_WINDOW.out }, () => stream.write(Buffer.from([0, 255])))
   expect(hadRoom.indexOf(false)).toBe(FLOW_WINDOW.out - 1)
 
   let drains = 0
-  lane.on('drain', () => drains++)
+  stream.on('drain', () => drains++)
   hear(['room', 7, FLOW_WINDOW_STEP], ['room', 7, FLOW_WINDOW_STEP])
-  expect([drains, lane.writableNeedDrain]).toEqual([1, false])
-  lane.end()
-  lane.write(Buffer.alloc(1))
-  lane.cut()
+  expect([drains, stream.writableNeedDrain]).toEqual([1, false])
+  stream.end()
+  stream.write(Buffer.alloc(1))
+  stream.cut()
   expect(sent.slice(FLOW_WINDOW.out - 1)).toEqual([
     ['data', 7, '\0\xff'],
     ['end', 7, undefined],

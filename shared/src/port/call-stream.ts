@@ -48,7 +48,7 @@ export type PortCallStreams = Map<number, (note: ClientFrame) => void>
 /** Opens a stream, which stays registered until it ends. */
 export function openPortCallStream(
   id: number,
-  lanes: PortCallStreams,
+  streams: PortCallStreams,
   send: (note: ServerFrame) => void,
 ): PortCallStream {
   const waiting: PackedBytes[] = []
@@ -65,7 +65,7 @@ export function openPortCallStream(
     if (last) say(last)
 
     isOver = true
-    lanes.delete(id)
+    streams.delete(id)
     wake?.()
   }
 
@@ -79,13 +79,13 @@ export function openPortCallStream(
         return wake?.()
       case 'room':
         room += note[2]
-        if (!lane.writableNeedDrain || room <= 0) return
+        if (!stream.writableNeedDrain || room <= 0) return
 
-        lane.writableNeedDrain = false
-        return void lane.emit('drain')
+        stream.writableNeedDrain = false
+        return void stream.emit('drain')
       case 'gone':
         finish()
-        return void lane.emit('gone')
+        return void stream.emit('gone')
     }
   }
 
@@ -129,13 +129,13 @@ export function openPortCallStream(
     return promise
   }
 
-  const lane = Object.assign(new EventEmitter(), {
+  const stream = Object.assign(new EventEmitter(), {
     id,
     writableNeedDrain: false,
     head: (status: number, headers: OutgoingHttpHeaders) => say(['head', id, status, headers]),
     write(bytes: Buffer): boolean {
       say(['data', id, packBytes(bytes)])
-      lane.writableNeedDrain = --room <= 0
+      stream.writableNeedDrain = --room <= 0
       return room > 0
     },
     answer: (bytes: Buffer) => finish(['answer', id, packBytes(bytes)]),
@@ -143,31 +143,31 @@ export function openPortCallStream(
     cut: () => finish(['cut', id]),
     incoming,
     each,
-    pass: (listener: (note: ClientFrame) => void) => passOn(id, lanes, send, listener),
+    pass: (listener: (note: ClientFrame) => void) => passOn(id, streams, send, listener),
   })
 
-  lanes.set(id, hear)
-  return lane
+  streams.set(id, hear)
+  return stream
 }
 
 const LAST_NOTES: ReadonlySet<ServerFrame[0]> = new Set(['answer', 'end', 'cut'])
 
 function passOn(
   id: number,
-  lanes: PortCallStreams,
+  streams: PortCallStreams,
   send: (note: ServerFrame) => void,
   listener: (note: ClientFrame) => void,
 ): ReturnType<PortCallStream['pass']> {
-  if (!lanes.has(id)) return undefined
+  if (!streams.has(id)) return undefined
 
-  lanes.set(id, (note) => {
-    if (note[0] === 'gone') lanes.delete(id)
+  streams.set(id, (note) => {
+    if (note[0] === 'gone') streams.delete(id)
 
     listener(note)
   })
 
   return (note) => {
-    if (LAST_NOTES.has(note[0])) lanes.delete(id)
+    if (LAST_NOTES.has(note[0])) streams.delete(id)
 
     send(note)
   }

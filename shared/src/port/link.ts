@@ -15,9 +15,9 @@ import type { StartedPort } from './start.ts'
 /** The handlers of incoming calls and requests. */
 export interface PortHandlers {
   /** A call of gRPC; the request of a session is empty. */
-  call(head: CallHead, lane: PortCallStream, request: Buffer): void
+  call(head: CallHead, stream: PortCallStream, request: Buffer): void
   /** Other requests of HTTP; without it they are refused. */
-  readonly request?: ((head: RequestHead, lane: PortCallStream) => void) | undefined
+  readonly request?: ((head: RequestHead, stream: PortCallStream) => void) | undefined
   /** Another certificate for who asks for this name; undefined for the usual one. */
   readonly certificateFor?: ((serverName: string) => KeyPairPem | undefined) | undefined
 }
@@ -38,16 +38,20 @@ export async function openPort(
   takers: PortHandlers,
 ): Promise<OpenPort> {
   const send = createFrameSender<FrameToPort>(line)
-  const lanes: PortCallStreams = new Map()
+  const streams: PortCallStreams = new Map()
   const listening = Promise.withResolvers<number>()
   const turns = createAdmissionQueue()
 
   function hear(note: FrameFromPort): void {
     switch (note[0]) {
       case 'call':
-        return takers.call(note[2], openPortCallStream(note[1], lanes, send), unpackBytes(note[3]))
+        return takers.call(
+          note[2],
+          openPortCallStream(note[1], streams, send),
+          unpackBytes(note[3]),
+        )
       case 'request':
-        return takers.request?.(note[2], openPortCallStream(note[1], lanes, send))
+        return takers.request?.(note[2], openPortCallStream(note[1], streams, send))
       case 'name':
         return send(['shown', note[1], takers.certificateFor?.(note[2])])
       case 'listening':
@@ -60,7 +64,7 @@ export async function openPort(
       case 'pulse':
         return pulse?.hear(note[1])
       default:
-        return lanes.get(note[1])?.(note)
+        return streams.get(note[1])?.(note)
     }
   }
 
@@ -72,7 +76,7 @@ export async function openPort(
 
   const closed = once(line, 'close').then(async () => {
     await turns.next()
-    for (const [id, tell] of lanes) tell(['gone', id])
+    for (const [id, tell] of streams) tell(['gone', id])
   })
 
   const offers = { asksNames: Boolean(takers.certificateFor), hasWeb: Boolean(takers.request) }

@@ -82,7 +82,7 @@ function createPlacer(cluster: GanetiCluster): OnlinePlacer {
       count++
       applyChoice(fleet, found.request, found.choice)
 
-      for (const host of [found.choice.node, found.choice.standby]) {
+      for (const host of [found.choice.node, found.choice.failoverNode]) {
         spindleUse[host]!++
         masks.filled(host)
       }

@@ -40,7 +40,7 @@ export function evacuate(cluster: GanetiCluster, dead: string): GanetiInstance[]
     const mask = masks.groupOf(survivor)
     const request = { ...requestOf(instance, mask, instance.name, seed), preference }
     const choice = chooser.choose(request)
-    if (choice?.node === survivor || choice?.standby === survivor) {
+    if (choice?.node === survivor || choice?.failoverNode === survivor) {
       applyChoice(fleet, request, choice)
       pairs.set(instance.name, pairOf(nodes, choice))
     } else {

@@ -71,7 +71,7 @@ export function loadCluster(cluster: GanetiCluster, alike?: Request): Loaded {
       node,
       capacityBytes: diskMib[node]! * MIB,
     })),
-    standbyColumns: ['memory'],
+    failoverColumns: ['memory'],
     lossLabel: '',
   })
 
@@ -97,7 +97,7 @@ export function putInstance(fleet: Fleet, instance: GanetiInstance, pinned = fal
   fleet.putVm({
     name,
     node,
-    standby: reservesMemory(instance) ? second : -1,
+    failoverNode: reservesMemory(instance) ? second : -1,
     amounts: [
       { column: MEMORY, amount: takesMemory ? memMib * MIB : 0 },
       { column: CPU, amount: usesVcpus(instance) ? vcpus * 1000 : 0 },

@@ -90,7 +90,7 @@ function rulesOf(cluster: GanetiCluster, { fleet, nodes }: Loaded): MoveRules {
     volumePools: maskOf,
     volumeSpread: () => [],
     locality: () => 'Required',
-    standby: (name) => (reservesMemory(instances.get(name)!) ? 'Replica' : 'None'),
+    failoverMode: (name) => (reservesMemory(instances.get(name)!) ? 'Replica' : 'None'),
     dynamic: () => false,
   }
 }
@@ -105,7 +105,7 @@ function ganetiObjective({ fleet, nodes }: Loaded): Objective {
   ]
 
   const machines = countBy(fleet, ({ node }) => [node])
-  const places = countBy(fleet, ({ node, standby }) => [node, standby])
+  const places = countBy(fleet, ({ node, failoverNode }) => [node, failoverNode])
   const count = (at: number) => nodes[at]!.primaries + nodes[at]!.secondaries
   const terms: ObjectiveTerm[] = [
     {
@@ -163,7 +163,7 @@ function ganetiObjective({ fleet, nodes }: Loaded): Objective {
 
 function countBy(
   fleet: Fleet,
-  rows: (machine: { node: number; standby: number }) => readonly number[],
+  rows: (machine: { node: number; failoverNode: number }) => readonly number[],
 ): Float64Array {
   const counts = new Float64Array(fleet.nodeCount)
   for (const machine of fleet.vms.values()) {

@@ -12,8 +12,11 @@ import { type Loaded, MIB } from './keelson-fleet.ts'
 import type { NodeLedger } from './ledger.ts'
 
 /** Names of the nodes of a choice. */
-export function pairOf(nodes: readonly NodeLedger[], { node, standby }: PlacementChoice): Pair {
-  return { primary: nodes[node]!.node.name, secondary: nodes[standby]!.node.name }
+export function pairOf(
+  nodes: readonly NodeLedger[],
+  { node, failoverNode }: PlacementChoice,
+): Pair {
+  return { primary: nodes[node]!.node.name, secondary: nodes[failoverNode]!.node.name }
 }
 
 /** A mirrored instance as a machine with a new volume, on the hosts of a mask. */
@@ -43,7 +46,7 @@ export function requestOf(
     ],
     attached: [],
     locality: 'Required',
-    standby: 'Replica',
+    failoverMode: 'Replica',
     numa: undefined,
     preference: undefined,
     seed,

@@ -456,13 +456,16 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
   it('kills that guest when its volume has no quorum', async () => {
     const device = await deviceOf('root')
     const clock = createFakeClock({ now: 0 })
-    const standing = { consent: 'Refused', isUsable: true, sizeBytes: DISK_BYTES } as const
+    const standing = { peerVerdict: 'Refused', isUsable: true, sizeBytes: DISK_BYTES } as const
     const fence = createKubeVirtFencer({
       clock,
       rng: systemRng,
       log: createLogger({ process: 'agent', level: 'silent' }),
       deviceOf: () => device,
-      cluster: { isHeard: () => false, standings: () => new Map([['root', standing]]) },
+      cluster: {
+        isCoordinatorConnected: () => false,
+        standings: () => new Map([['root', standing]]),
+      },
     })
 
     await fence()

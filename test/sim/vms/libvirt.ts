@@ -224,7 +224,7 @@ export function observe(hypervisor: Hypervisor, uid: string): ObservedDomain | u
   return {
     ...guest.definition,
     power,
-    mark: (defined ?? guest.definition).mark,
+    metadata: (defined ?? guest.definition).metadata,
     disks: guest.disks.map(({ config, mirror }) => ({
       ...config,
       mirror: mirror && (mirror.isReady ? 'Ready' : 'Copying'),

@@ -54,7 +54,7 @@ export function createVmNode(options: VmNodeOptions): VmNode {
     }
 
     const { migrate, sockets } = options.peers({ node, hypervisor, isAlive })
-    const notebook: VmRecordStore = {
+    const recordStore: VmRecordStore = {
       read: async (uid) => records.get(uid) ?? {},
       write: (uid, record) => delay().then(() => void records.set(uid, record)),
       remove: (uid) => delay().then(() => void records.delete(uid)),
@@ -64,7 +64,7 @@ export function createVmNode(options: VmNodeOptions): VmNode {
       createVmDriver(driverDeps(node), context, {
         system: createSystem(options, hypervisor, watchdog.hostFor(isAlive)),
         libvirt: createLibvirt({ ...options, hypervisor, delay, migrate }),
-        notebook,
+        records: recordStore,
         sockets,
         probe: async () => ({ accelerator: 'kvm', problem: '', cpuModels: [], cpuFeatures: [] }),
         proof: async () => ({}) as PeerCredentials,

@@ -17,33 +17,33 @@ const COUNTS = [5, 10, 20, 50, 100, 200, 500, 1_000] as const
 const counterOf = (name: string) => `link ${name}`
 const carrierOf = (name: string) => `carrier of ${name}`
 /** The carrier goes and comes again: two changes are one loss. */
-const lossesWithin = (book: CounterHistory, name: string, windowMs: number) =>
-  Math.floor(book.grownWithin(counterOf(name), windowMs) / 2)
+const lossesWithin = (history: CounterHistory, name: string, windowMs: number) =>
+  Math.floor(history.grownWithin(counterOf(name), windowMs) / 2)
 
 /** Records a link's current state. */
 export function recordLinkState(
   reader: SysReader,
-  book: CounterHistory,
+  history: CounterHistory,
   { carrier, name }: NetworkLink,
 ): void {
-  book.note(counterOf(name), uint(reader.text(`/sys/class/net/${name}/carrier_changes`)))
-  if (carrier) book.mark(carrierOf(name))
+  history.note(counterOf(name), uint(reader.text(`/sys/class/net/${name}/carrier_changes`)))
+  if (carrier) history.mark(carrierOf(name))
 }
 
 /** How often a link went away within an hour. */
-export const lossesWithinHour = (book: CounterHistory, name: string) =>
-  lossesWithin(book, name, HOUR_MS)
+export const lossesWithinHour = (history: CounterHistory, name: string) =>
+  lossesWithin(history, name, HOUR_MS)
 
 /** Whether a link repeatedly loses its carrier. */
-export const isLinkFlapping = (book: CounterHistory, name: string) =>
-  lossesWithinHour(book, name) >= HEALTH_LIMITS.linkLossesPerHour
+export const isLinkFlapping = (history: CounterHistory, name: string) =>
+  lossesWithinHour(history, name) >= HEALTH_LIMITS.linkLossesPerHour
 
 /** How often it did so within a day, "20 times or more". */
-export function describeLosses(book: CounterHistory, name: string): string {
-  const losses = lossesWithin(book, name, DAY_MS)
+export function describeLosses(history: CounterHistory, name: string): string {
+  const losses = lossesWithin(history, name, DAY_MS)
   return `${COUNTS.findLast((count) => count <= losses) ?? COUNTS[0]} times or more`
 }
 
 /** Whether a link without a carrier had one within a week. */
-export const hadCarrierRecently = (book: CounterHistory, { carrier, name }: NetworkLink) =>
-  carrier === false && book.seenWithin(carrierOf(name), MISSED_MS)
+export const hadCarrierRecently = (history: CounterHistory, { carrier, name }: NetworkLink) =>
+  carrier === false && history.seenWithin(carrierOf(name), MISSED_MS)

@@ -15,12 +15,12 @@ import {
 export function assessLinkHealth(
   reader: SysReader,
   links: readonly NetworkLink[],
-  book: CounterHistory,
+  history: CounterHistory,
 ): PartHealth[] {
   const ports = links.filter(({ adminUp, kind }) => kind === 'PHYSICAL' && adminUp !== false)
   return ports.map((link) => {
     const { master, name } = link
-    recordLinkState(reader, book, link)
+    recordLinkState(reader, history, link)
 
     const isBond = links.some((other) => other.name === master && other.kind === 'BOND')
     const siblings = isBond
@@ -30,10 +30,10 @@ export function assessLinkHealth(
     const health = assessLink(name, {
       link,
       siblings,
-      lossesWithinHour: lossesWithinHour(book, name),
+      lossesWithinHour: lossesWithinHour(history, name),
     })
-    if (isLinkFlapping(book, name)) return withCount(health, describeLosses(book, name))
-    return health.verdict === 'OK' && hadCarrierRecently(book, link) ? lost(name) : health
+    if (isLinkFlapping(history, name)) return withCount(health, describeLosses(history, name))
+    return health.verdict === 'OK' && hadCarrierRecently(history, link) ? lost(name) : health
   })
 }
 

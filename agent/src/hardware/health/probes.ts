@@ -50,7 +50,7 @@ export function createToolResultCache(options: {
   readonly reader: SysReader
   readonly clock: Clock
   readonly runner: CommandRunner
-  readonly book: CounterHistory
+  readonly history: CounterHistory
   readonly disks: () => DiskFacts | undefined
   readonly links: () => readonly string[]
 }): ToolResultCache {

@@ -138,7 +138,7 @@ describe('one disk', () => {
     const watch = createSmartPoller({
       clock,
       reader: createSysReader(tree.root),
-      book: createCounterHistory(clock),
+      history: createCounterHistory(clock),
       runner: smartctl({ '--scan': scan, 'megaraid,0': answer, '-j': answer }),
     })
 

@@ -69,10 +69,10 @@ const SILENT: Readonly<Record<string, string>> = {
 export function createSmartPoller(options: {
   readonly reader: SysReader
   readonly clock: Clock
-  readonly book: CounterHistory
+  readonly history: CounterHistory
   readonly runner: CommandRunner
 }): SmartPoller {
-  const { reader, clock, book, runner } = options
+  const { reader, clock, history, runner } = options
   const steady = createSteadyClock(clock)
   const asked = new Map<string, Asked>()
   let behind: ControllerScan = { devices: [], problems: [] }
@@ -142,7 +142,7 @@ export function createSmartPoller(options: {
       const controllerDisk = controller && describe(controller, answer)
       const own = controllerDisk?.uid ?? uid
       asked.set(key, compact({ uid: own, dueAt, answeredAt: clock.now(), answer, controllerDisk }))
-      remember(book, own, answer)
+      remember(history, own, answer)
     }
   }
 
@@ -166,7 +166,7 @@ export function createSmartPoller(options: {
       const due = targets.toSorted((a, b) => dueOf(a) - dueOf(b))[0]
       if (due !== undefined && dueOf(due) <= steady.now()) await askOne(due, signal)
 
-      await book.save()
+      await history.save()
     },
     isComplete: () => isComplete,
     controllerDisks: () =>
@@ -192,8 +192,8 @@ export function createSmartPoller(options: {
         predictsFailure,
         spareLimitPercent,
         warnings,
-        grown: grownWithinDay(book, noted),
-        wasHot: book.seenWithin(`disk ${noted} hot`, HOUR_MS),
+        grown: grownWithinDay(history, noted),
+        wasHot: history.seenWithin(`disk ${noted} hot`, HOUR_MS),
       })
     },
   }
@@ -225,12 +225,12 @@ function targetBehind(controller: ControllerDevice): Target {
   return { key: `${controller.path} ${controller.type}`, path: controller.path, controller }
 }
 
-function remember(book: CounterHistory, uid: string, answer: SmartReport): void {
-  for (const count of answer.errorCounts) book.note(nameOf(uid, count), count.count)
+function remember(history: CounterHistory, uid: string, answer: SmartReport): void {
+  for (const count of answer.errorCounts) history.note(nameOf(uid, count), count.count)
   const { isBeyondTemperature, reading, warmestCelsius = Number.POSITIVE_INFINITY } = answer
   const limit = Math.min(warmestCelsius, HEALTH_LIMITS.diskWarnCelsius)
   if (isBeyondTemperature || (reading.temperatureCelsius ?? 0) >= limit) {
-    book.mark(`disk ${uid} hot`)
+    history.mark(`disk ${uid} hot`)
   }
 }
 
@@ -239,12 +239,12 @@ function nameOf(uid: string, { counter, source }: Pick<ErrorCount, 'counter' | '
 }
 
 /** What a counter grew by where it grew most. */
-function grownWithinDay(book: CounterHistory, uid: string): DiskEvidence['grown'] {
+function grownWithinDay(history: CounterHistory, uid: string): DiskEvidence['grown'] {
   const grown = (counter: ErrorCount['counter']) => {
     // The first name is that of agents that knew one place for each counter.
     const names = ERROR_SOURCES.map((source) => nameOf(uid, { counter, source }))
     const all = [`disk ${uid} ${counter}`, ...names]
-    return Math.max(...all.map((name) => book.grownWithin(name, DAY_MS)))
+    return Math.max(...all.map((name) => history.grownWithin(name, DAY_MS)))
   }
 
   return {

@@ -107,7 +107,7 @@ async function verdictOn(...answers: readonly object[]) {
   const watch = createSmartPoller({
     clock,
     reader: createSysReader('/nowhere'),
-    book: createCounterHistory(clock),
+    history: createCounterHistory(clock),
     runner: { run: async () => ({ exitCode: 0, stdout: answer, stderr: '', durationMs: 1 }) },
   })
 

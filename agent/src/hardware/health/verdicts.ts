@@ -35,7 +35,7 @@ export interface KnownComponents {
 
 /** What the verdicts follow from, besides the parts. */
 export interface HealthSources {
-  readonly book: CounterHistory
+  readonly history: CounterHistory
   /** Absent where no tool may be asked. */
   readonly disks?: SmartPoller | undefined
   readonly bmc?: BmcQueryResult | undefined
@@ -58,7 +58,7 @@ export function assessNodeHealth(
 
   const memory = readMemoryErrors(reader)
   for (const { correctableErrors, id } of memory) {
-    sources.book.note(`memory ${id}`, correctableErrors)
+    sources.history.note(`memory ${id}`, correctableErrors)
   }
 
   if (memory.length === 0 && known.memory?.errorCorrection?.includes('ECC')) {
@@ -70,9 +70,9 @@ export function assessNodeHealth(
   return compact({
     disks: judgeDisks(known.disks, sources),
     memoryModules: omitErrorFreeControllers(memory).map((module) =>
-      judgeModule(module, sources.book),
+      judgeModule(module, sources.history),
     ),
-    links: assessLinkHealth(reader, known.nics?.links ?? [], sources.book),
+    links: assessLinkHealth(reader, known.nics?.links ?? [], sources.history),
     pciDevices: judgePci(reader, known.pci),
     bmc: sources.bmc && assessBmc('bmc', sources.bmc),
   })
@@ -98,8 +98,8 @@ function judgeDisks(facts: DiskFacts | undefined, { disks }: HealthSources): Par
   return [...shown, ...behind]
 }
 
-function judgeModule(module: MemoryModuleReading, book: CounterHistory): PartHealth {
-  const correctedWithinDay = book.grownWithin(`memory ${module.id}`, DAY_MS)
+function judgeModule(module: MemoryModuleReading, history: CounterHistory): PartHealth {
+  const correctedWithinDay = history.grownWithin(`memory ${module.id}`, DAY_MS)
   return assessMemoryModule(module.id, { ...module, correctedWithinDay })
 }
 

@@ -57,8 +57,8 @@ describe('the watch over disks', () => {
     const clock = createFakeClock()
     const script = scripted()
     const reader = createSysReader('/nowhere')
-    const book = createCounterHistory(clock)
-    return { clock, ...script, watch: createSmartPoller({ ...script, clock, reader, book }) }
+    const history = createCounterHistory(clock)
+    return { clock, ...script, watch: createSmartPoller({ ...script, clock, reader, history }) }
   }
 
   it('asks all at first, then one at a time when its turn has come', async () => {
@@ -118,12 +118,12 @@ describe('the memory of growth', () => {
     using tree = tempTree()
     const path = `${tree.root}/growth.json`
     const clock = createFakeClock()
-    const book = createCounterHistory(clock, path)
-    book.note('errors', 5)
+    const history = createCounterHistory(clock, path)
+    history.note('errors', 5)
     await clock.advance(HOUR_MS)
-    book.note('errors', 7)
-    book.mark('hot')
-    await book.save()
+    history.note('errors', 7)
+    history.mark('hot')
+    await history.save()
     await clock.advance(HOUR_MS)
 
     const next = createCounterHistory(clock, path)
@@ -140,7 +140,7 @@ it('a PCI link at rest is no slow one, until it was not seen faster for a day', 
     tree.write(`/sys/bus/pci/devices/${address}/${file}`, text)
 
   const clock = createFakeClock()
-  const book = createCounterHistory(clock)
+  const history = createCounterHistory(clock)
   const context = {
     reader: createSysReader(tree.root),
     gap: () => undefined,
@@ -149,7 +149,7 @@ it('a PCI link at rest is no slow one, until it was not seen faster for a day', 
 
   const speed = async (now: string) => {
     device('0000:16:00.0', 'current_link_speed', now)
-    const pci = await collectPci(context, book, () => new Map())
+    const pci = await collectPci(context, history, () => new Map())
     return pci?.devices[0]?.linkGts
   }
 

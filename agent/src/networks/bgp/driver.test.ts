@@ -16,7 +16,7 @@ const SPEC: BgpSpec = {
 
 /** A driver whose BIRD has a session with the first peer only. */
 function setUp() {
-  const node = { isHeard: false, config: 'from the previous agent' }
+  const node = { isCoordinatorConnected: false, config: 'from the previous agent' }
   const sessions = new Map([
     ['peer_192_0_2_1', { isEstablished: true, error: '' }],
     ['peer_192_0_2_2', { isEstablished: false, error: 'Socket: Connection refused' }],
@@ -32,7 +32,7 @@ function setUp() {
         node.config = ''
       },
     },
-    { cluster: { isHeard: () => node.isHeard } as ClusterView },
+    { cluster: { isCoordinatorConnected: () => node.isCoordinatorConnected } as ClusterView },
   )
 
   async function apply(spec?: BgpSpec): Promise<unknown> {
@@ -50,7 +50,7 @@ it('stops a BIRD that it finds only once a coordinator has confirmed that none i
   await apply()
   expect(node.config).toBe('from the previous agent')
 
-  node.isHeard = true
+  node.isCoordinatorConnected = true
   await apply()
   expect(node.config).toBe('')
 })
@@ -60,7 +60,7 @@ it('makes its routes less preferred while it has no coordinator', async () => {
   await apply(SPEC)
   expect(node.config).toContain('bgp_med = 100;')
 
-  node.isHeard = true
+  node.isCoordinatorConnected = true
   await apply(SPEC)
   expect(node.config).toContain('bgp_med = 0;')
 })

@@ -20,10 +20,10 @@ export function createBgpDriver(
 
   async function apply(signal: AbortSignal): Promise<void> {
     const desired = items
-    const isCurrent = cluster?.isHeard() ?? true
+    const isCurrent = cluster?.isCoordinatorConnected() ?? true
 
     // An agent that has just started has no items yet, and must not withdraw the routes.
-    if (desired.length === 0 && !cluster?.isHeard()) return
+    if (desired.length === 0 && !cluster?.isCoordinatorConnected()) return
 
     const specs = new Map(
       desired

@@ -16,7 +16,7 @@ function seen(hasCarrier: boolean) {
 it('a bond that carries nothing has failed after a minute, each time anew', async () => {
   const clock = createFakeClock({ now: 0 })
   const settle = createGracePeriod(clock)
-  const phase = (hasCarrier: boolean) => settle(seen(hasCarrier)).get('u1')?.trouble?.phase
+  const phase = (hasCarrier: boolean) => settle(seen(hasCarrier)).get('u1')?.finding?.phase
   for (let round = 0; round < 2; round++) {
     expect(phase(false)).toBe('Pending')
     await clock.advance(59_999)

@@ -21,12 +21,12 @@ export function createGracePeriod(
 
     return new Map(
       [...seen].map(([uid, bridge]) => {
-        if (!bridge.mayPass || !bridge.trouble) return [uid, bridge]
+        if (!bridge.mayPass || !bridge.finding) return [uid, bridge]
 
         const began = since.get(uid) ?? clock.now()
         since.set(uid, began)
         if (clock.now() - began >= SETTLING_MS) return [uid, bridge]
-        return [uid, { ...bridge, trouble: { ...bridge.trouble, phase: 'Pending' } }]
+        return [uid, { ...bridge, finding: { ...bridge.finding, phase: 'Pending' } }]
       }),
     )
   }

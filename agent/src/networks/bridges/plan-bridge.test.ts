@@ -185,7 +185,7 @@ describe('how a bridge fares', () => {
     expect(fate(port('eth1'), port('eth2', { number: -1, error: 'no such device' }))).toMatchObject(
       {
         status: { ports: [{ name: 'eth1' }, { name: 'eth2', error: 'no such device' }] },
-        trouble: { phase: 'Failed', message: 'port eth2: no such device' },
+        finding: { phase: 'Failed', message: 'port eth2: no such device' },
       },
     )
   })
@@ -193,8 +193,8 @@ describe('how a bridge fares', () => {
   it('waits for a daemon that has not looked yet', () => {
     const message = 'ovs-vswitchd has not applied the configuration yet'
     const waiting = { ...port('eth1'), links: [{ ...port('eth1').links[0]!, number: undefined }] }
-    expect(fate(waiting)?.trouble).toEqual({ phase: 'Pending', message })
-    expect(fate(port('eth1'))).not.toHaveProperty('trouble')
+    expect(fate(waiting)?.finding).toEqual({ phase: 'Pending', message })
+    expect(fate(port('eth1'))).not.toHaveProperty('finding')
   })
 
   it('tells nothing of bridges that are not ours', () => {

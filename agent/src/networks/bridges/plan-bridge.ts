@@ -94,7 +94,7 @@ export function observeBridges(
     status: { ports: [] },
     ...seen.get(trial.uid),
     trial,
-    ...(trial.state === 'Trying' && { trouble: { phase: 'Pending', message } }),
+    ...(trial.state === 'Trying' && { finding: { phase: 'Pending', message } }),
   })
 }
 
@@ -112,13 +112,13 @@ function seenBridge(bridge: SwitchBridge, cabling: Cabling): ObservedBridge {
   const seen = { bridge, status: { ports, noCarrier: noCarrier || undefined } }
   const errors = ports.flatMap(({ error, name }) => (error ? `port ${name}: ${error}` : []))
   if (errors.length > 0) {
-    return { ...seen, trouble: { phase: 'Failed', message: errors.join('; ') } }
+    return { ...seen, finding: { phase: 'Failed', message: errors.join('; ') } }
   }
 
   if (linksOf(bridge.ports).some(({ error, number }) => number === undefined && !error)) {
     return {
       ...seen,
-      trouble: { phase: 'Pending', message: 'ovs-vswitchd has not applied the configuration yet' },
+      finding: { phase: 'Pending', message: 'ovs-vswitchd has not applied the configuration yet' },
     }
   }
 
@@ -131,7 +131,7 @@ function seenBridge(bridge: SwitchBridge, cabling: Cabling): ObservedBridge {
   const isDead = remarks.some((remark) => remark.isDead)
   return {
     ...seen,
-    trouble: { phase: isDead ? 'Failed' : 'Ready', message },
+    finding: { phase: isDead ? 'Failed' : 'Ready', message },
     ...(isDead && { mayPass: true }),
   }
 }

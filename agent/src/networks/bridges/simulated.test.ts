@@ -22,7 +22,7 @@ it('has the same bridges, errors and refusals as a real host', async () => {
   await bring({ ...item, spec: { ...spec, ports: ['eno2', 'eno9'], datapath: 'Userspace' } })
 
   const error = 'could not open network device eno9 (No such device)'
-  expect(seen()).toMatchObject({ trouble: { message: `port eno9: ${error}` } })
+  expect(seen()).toMatchObject({ finding: { message: `port eno9: ${error}` } })
 
   const way = { ...item, spec: { ...spec, ports: ['eno1'] } }
   await expect(bring(way)).rejects.toThrow('port eno1 carries management traffic')

@@ -46,7 +46,7 @@ export function createBackupDriver(
 
   function waitingFor({ target, task }: JobSpec): string | undefined {
     // The stored desired state may name a job that has since been cancelled.
-    if (cluster?.isHeard() === false) return 'the coordinator'
+    if (cluster?.isCoordinatorConnected() === false) return 'the coordinator'
     if (task.type === 'Upload' && !storage?.snapshot(task.snapshotUid)) return 'the snapshot'
     if (task.type === 'Restore' && !storage?.writableDevice(task.volumeUid)) return 'the volume'
 

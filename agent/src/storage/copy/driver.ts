@@ -82,7 +82,7 @@ export function createCopyDriver({
 
       const [source, target] = [sourceUid, targetUid].map((one) => storage?.writableDevice(one))
       // After a restart, the stored order may be for a target that is the volume by now.
-      if (!runs.has(uid) && source && target && cluster?.isHeard()) {
+      if (!runs.has(uid) && source && target && cluster?.isCoordinatorConnected()) {
         return { step: { type: 'Copy', uid, source, target, bytesPerSecond, limitBytes } }
       }
 

@@ -107,7 +107,7 @@ async function findCached(
     notes,
     hasFile: await shelf.hasFile(uid),
     status: { format: '', sizeBytes: 0, ...facts, written },
-    ...(isRefused && { trouble: { phase: 'Failed', message: refusal.message } }),
+    ...(isRefused && { finding: { phase: 'Failed', message: refusal.message } }),
   }
 }
 
@@ -133,6 +133,6 @@ function nextStep(
 
   const volume = volumes.find((one) => !cached.notes.written.includes(one.uid))
   // The same file would be refused again.
-  if (!cached.notes.facts || (volume && !cached.hasFile)) return cached.trouble ? undefined : fetch
+  if (!cached.notes.facts || (volume && !cached.hasFile)) return cached.finding ? undefined : fetch
   return volume && { type: 'Write', uid, volume }
 }

@@ -43,19 +43,19 @@ describe('the book of items', () => {
   ]
 
   it.each(news)('tells whether %s is news of a pool', (_, more, expected) => {
-    const book = createObservedItemStore()
-    expect(book.update(state([pool()]))).toBe(true)
-    const before = book.pools.get('p1')
-    expect(book.update(state([pool(more)]))).toBe(expected)
-    expect(book.pools.get('p1') === before).toBe(!expected)
+    const itemStore = createObservedItemStore()
+    expect(itemStore.update(state([pool()]))).toBe(true)
+    const before = itemStore.pools.get('p1')
+    expect(itemStore.update(state([pool(more)]))).toBe(expected)
+    expect(itemStore.pools.get('p1') === before).toBe(!expected)
   })
 
   it('notices free space that creeps', () => {
-    const book = createObservedItemStore()
-    book.update(state([pool()]))
+    const itemStore = createObservedItemStore()
+    itemStore.update(state([pool()]))
     let reports = 0
     for (let used = 0; used < 10 * GIB; used += GIB / 10) {
-      if (book.update(state([pool({ freeBytes: 50 * GIB - used })]))) reports++
+      if (itemStore.update(state([pool({ freeBytes: 50 * GIB - used })]))) reports++
     }
 
     expect(reports).toBe(9)
@@ -68,27 +68,27 @@ describe('the book of items', () => {
     ['a volume that grew', { sizeBytes: 11 * GIB }, true],
     ['another device', { kernelDevice: '/dev/loop2' }, true],
   ])('tells whether %s is news of a replica', (_, more, expected) => {
-    const book = createObservedItemStore()
-    book.update(state([], [replica()]))
-    expect(book.update(state([], [replica(more)]))).toBe(expected)
+    const itemStore = createObservedItemStore()
+    itemStore.update(state([], [replica()]))
+    expect(itemStore.update(state([], [replica(more)]))).toBe(expected)
   })
 
   it('forgets what is not named any more, and notes a generation that was carried out', () => {
-    const book = createObservedItemStore()
-    book.update(state([pool()], [replica()]))
-    expect(book.update(state([pool()], []))).toBe(true)
-    expect(book.replicas.size).toBe(0)
-    expect(book.update(state([pool()], [], 2))).toBe(true)
-    expect(book.appliedGeneration).toBe(2)
+    const itemStore = createObservedItemStore()
+    itemStore.update(state([pool()], [replica()]))
+    expect(itemStore.update(state([pool()], []))).toBe(true)
+    expect(itemStore.replicas.size).toBe(0)
+    expect(itemStore.update(state([pool()], [], 2))).toBe(true)
+    expect(itemStore.appliedGeneration).toBe(2)
   })
 
   it('bounds what is sent', () => {
-    const book = createObservedItemStore()
+    const itemStore = createObservedItemStore()
     const orphans = Array.from({ length: 1_000 }, (_, index) => `file${index}`)
-    book.update(state([pool({ orphans, message: 'x'.repeat(5_000) })]))
-    expect(book.pools.get('p1')?.orphans).toHaveLength(51)
-    expect(book.pools.get('p1')?.orphans.at(-1)).toBe('and 950 more')
-    expect(book.pools.get('p1')?.message).toHaveLength(1_000)
-    expect(book.update(state([pool({ orphans, message: 'x'.repeat(5_000) })]))).toBe(false)
+    itemStore.update(state([pool({ orphans, message: 'x'.repeat(5_000) })]))
+    expect(itemStore.pools.get('p1')?.orphans).toHaveLength(51)
+    expect(itemStore.pools.get('p1')?.orphans.at(-1)).toBe('and 950 more')
+    expect(itemStore.pools.get('p1')?.message).toHaveLength(1_000)
+    expect(itemStore.update(state([pool({ orphans, message: 'x'.repeat(5_000) })]))).toBe(false)
   })
 })

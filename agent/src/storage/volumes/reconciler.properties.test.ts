@@ -185,11 +185,11 @@ async function live(seed: number): Promise<void> {
 
   function check(): void {
     expect(violations).toEqual([])
-    const book = reconciler.observed()
+    const itemStore = reconciler.observed()
     const pool = disk.pools.get(PATH)
-    if (!book || !pool) return
+    if (!itemStore || !pool) return
 
-    for (const { volumeUid: uid, phase } of book.replicas.values()) {
+    for (const { volumeUid: uid, phase } of itemStore.replicas.values()) {
       if (phase === 'Absent') {
         expect(pool.volumes.has(uid), `volume ${uid} is there`).toBe(false)
         expect(inFlight.has(uid), `volume ${uid} is in the making`).toBe(false)
@@ -205,7 +205,7 @@ async function live(seed: number): Promise<void> {
 
     for (const uid of lost) expect(pool.snapshots.has(uid), `${uid} was taken anew`).toBe(false)
 
-    for (const { uid, phase } of book.snapshots.values()) {
+    for (const { uid, phase } of itemStore.snapshots.values()) {
       if (phase === 'Ready') told.add(uid)
       if (phase !== 'Absent') continue
 

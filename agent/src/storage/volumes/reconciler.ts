@@ -94,7 +94,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   const { abilities, driver, isCurrent = () => true, log, replication, rng } = options
   // Setting the clock back must not delay retries of earlier failures.
   const clock = createSteadyClock(options.clock)
-  const book = createObservedItemStore()
+  const itemStore = createObservedItemStore()
   const filesystems = new Map<string, string>()
   const received = new Set<string>()
   const atRest: ReplicaPlanCache = new WeakMap()
@@ -108,13 +108,13 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   let again: Timer | undefined
 
   const cluster = {
-    isHeard: () => isOfferCurrent && isCurrent(),
-    standings: () => volumeAccessByName(options.desired(), book.replicas),
+    isCoordinatorConnected: () => isOfferCurrent && isCurrent(),
+    standings: () => volumeAccessByName(options.desired(), itemStore.replicas),
     findApart: (volumes: readonly string[], node: string) =>
       findDisconnectedVolume(options.desired(), replication, volumes, node),
   }
 
-  const storage = createNodeStorage(driver, options.desired, book)
+  const storage = createNodeStorage(driver, options.desired, itemStore)
   const runnerOptions = { clock, cluster, storage, rng, log, onChange: replanSoon }
   const itemRunner = startRunner(options.itemDrivers ?? [], runnerOptions)
   const quiet = { quiesce: itemRunner.quiesce, desired: options.desired }
@@ -239,7 +239,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     recorder.offer(newlyProvisionedItems(planned))
     scheduleRetry()
 
-    const applied = executor.untried() === 0 ? planned.generation : book.appliedGeneration
+    const applied = executor.untried() === 0 ? planned.generation : itemStore.appliedGeneration
     report(planned, applied)
   }
 
@@ -247,20 +247,20 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     const seen = { executor, unrecorded: recorder.failure() }
     const shown = {
       appliedGeneration,
-      pools: (planned?.pools ?? []).map((item) => show(item, seen, book.pools)),
+      pools: (planned?.pools ?? []).map((item) => show(item, seen, itemStore.pools)),
       replicas: (planned?.replicas ?? []).map((item) => {
-        const replica = whileConnecting(show(item, seen, book.replicas), item, executor)
+        const replica = whileConnecting(show(item, seen, itemStore.replicas), item, executor)
         const running = executor.running(item.item)?.step
         return withholdEpoch(withProgress(replica, item, executor), running)
       }),
       snapshots: (planned?.snapshots ?? []).map((item) =>
-        withProgress(show(item, seen, book.snapshots), item, executor),
+        withProgress(show(item, seen, itemStore.snapshots), item, executor),
       ),
       holds: planned ? holder.observed() : [],
       diskTasks: planned ? diskTasks.observed() : [],
       items: itemRunner.observed(),
     }
-    if (!book.update(shown)) return
+    if (!itemStore.update(shown)) return
 
     itemRunner.volumesChanged()
     options.onChange()
@@ -314,7 +314,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   return {
     trigger: loop.trigger,
     replan,
-    observed: () => (lookedOnce ? book : undefined),
+    observed: () => (lookedOnce ? itemStore : undefined),
     itemKinds: itemRunner.capabilities,
     hypervisor: itemRunner.hypervisor,
     isIdle: () => lookedOnce && !soon && !isSurveying && executor.status().running.length === 0,

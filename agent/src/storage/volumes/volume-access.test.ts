@@ -12,11 +12,11 @@ it.each([
   ['has none', { peers, quorum: true }, { quorum: false, peers: [] }, 'Refused'],
   ['needs none and misses a host', { peers }, { quorum: true, peers: [linked('n2')] }, 'Unknown'],
   ['needs none and hears all', { peers }, { peers: [linked('n2'), linked('n3')] }, 'Given'],
-])('a volume that %s', (_, wanted, seen, consent) => {
+])('a volume that %s', (_, wanted, seen, peerVerdict) => {
   const replica = { volume: 'root', volumeUid: 'a', intent: 'Present', replication: wanted }
   const observed = new Map([['a', { replication: seen } as unknown as ObservedReplica]])
   const standings = volumeAccessByName({ replicas: [replica] } as unknown as DesiredState, observed)
-  expect(standings.get('root')?.consent).toBe(consent)
+  expect(standings.get('root')?.peerVerdict).toBe(peerVerdict)
 })
 
 it('asks the kernel anew whether writes reach a host', async () => {

@@ -6,7 +6,7 @@ import {
   isLinked,
   type ObservedReplica,
 } from '@keelson/shared/model'
-import type { LocalVolumeAccess, PeerConsent } from '../../reconcile/index.ts'
+import type { LocalVolumeAccess, PeerVerdict } from '../../reconcile/index.ts'
 import type { ReplicationDriver } from '../drbd/index.ts'
 
 /** The access state of each desired volume; `observed` is by UID. */
@@ -22,14 +22,14 @@ export function volumeAccessByName(
         ? seen?.replication?.role === 'Primary'
         : seen?.phase === 'Ready'
 
-      const consent = consentOf(wanted, seen)
+      const peerVerdict = consentOf(wanted, seen)
 
       // A detached replica may be stale, so no VM may start on it before its demotion.
       const awaitsDemotion = isUsable && wanted.replication?.primary === false
       const isSecondary = seen?.replication?.role === 'Secondary' || awaitsDemotion
       const needsQuorum = wanted.replication?.quorum === true
       const sizeBytes = seen?.sizeBytes ?? 0
-      return [wanted.volume, { consent, isUsable, isSecondary, needsQuorum, sizeBytes }]
+      return [wanted.volume, { peerVerdict, isUsable, isSecondary, needsQuorum, sizeBytes }]
     }),
   )
 
@@ -44,7 +44,7 @@ export function volumeAccessByName(
 }
 
 const BEING_REMOVED: LocalVolumeAccess = {
-  consent: 'Given',
+  peerVerdict: 'Given',
   isUsable: false,
   isSecondary: true,
   sizeBytes: 0,
@@ -53,7 +53,7 @@ const BEING_REMOVED: LocalVolumeAccess = {
 function consentOf(
   { replication }: DesiredReplica,
   seen: ObservedReplica | undefined,
-): PeerConsent {
+): PeerVerdict {
   if (!replication) return 'Given'
 
   const { peers = [], quorum } = seen?.replication ?? {}

@@ -20,20 +20,20 @@ export function isDiskCopyStep(step: VmAction): step is DiskCopyStep {
 /** Each step records its intent first, so that a restarted agent can undo it. */
 export async function performDiskCopy(
   step: DiskCopyStep,
-  { host, notes, seen, uid, volumes, wanted }: VmPlanInput,
-  { clock, firmware, libvirt, notebook, system }: PerformOptions,
+  { host, record, observed, uid, volumes, wanted }: VmPlanInput,
+  { clock, firmware, libvirt, records, system }: PerformOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const { id, source, target } = notes.diskCopy ?? wanted!.diskCopy!
-  const disk = findOpenDisk(seen, source)
+  const { id, source, target } = record.diskCopy ?? wanted!.diskCopy!
+  const disk = findOpenDisk(observed, source)
   const jobs = disk && blockJobsOf(libvirt, uid, disk.target, signal)
   const servers = system.copyServers
   const isFirmware = source === wanted?.firmwareVolume
   const targetPath = join(host.deviceDirectory, target)
 
-  async function record(changes: Partial<DiskCopyRecord>): Promise<void> {
-    const current = await notebook.read(uid)
-    await notebook.write(uid, {
+  async function updateCopy(changes: Partial<DiskCopyRecord>): Promise<void> {
+    const current = await records.read(uid)
+    await records.write(uid, {
       ...current,
       diskCopy: { ...current.diskCopy, id, source, target, ...changes },
     })
@@ -46,7 +46,7 @@ export async function performDiskCopy(
 
   async function recordFailure(error: unknown): Promise<void> {
     rethrowIfTransient(error)
-    await record({ error: errorChain(error) })
+    await updateCopy({ error: errorChain(error) })
   }
 
   async function start(): Promise<void> {
@@ -54,11 +54,11 @@ export async function performDiskCopy(
     requireEqualSize(volumes.get(source) ?? 0, sizeBytes)
 
     // A repeated start keeps its method, because QEMU may still have the earlier job.
-    const isSparse = !isFirmware && (notes.diskCopy ?? wanted!.diskCopy!).isSparse === true
-    await record({ isSparse, isStarted: false })
+    const isSparse = !isFirmware && (record.diskCopy ?? wanted!.diskCopy!).isSparse === true
+    await updateCopy({ isSparse, isStarted: false })
     if (!isFirmware) await startJob(isSparse)
 
-    await record({ isStarted: true })
+    await updateCopy({ isStarted: true })
   }
 
   async function startJob(isSparse: boolean): Promise<void> {
@@ -66,7 +66,7 @@ export async function performDiskCopy(
       throw new KeelsonError('FAILED_PRECONDITION', 'the VM gets this disk only at its next start')
     }
 
-    const hasEarlierJob = notes.diskCopy !== undefined && disk?.mirror !== undefined
+    const hasEarlierJob = record.diskCopy !== undefined && disk?.mirror !== undefined
     if (isSparse) return startSparseJob(jobs, hasEarlierJob)
     if (hasEarlierJob) return
 
@@ -80,7 +80,7 @@ export async function performDiskCopy(
     if (hasEarlierJob) await jobs.end().catch(rethrowIfTransient)
 
     const { bytesPerSecond, limitBytes } = wanted!.diskCopy!
-    const isNew = notes.diskCopy === undefined
+    const isNew = record.diskCopy === undefined
     const socket = await servers!.start(uid, { path: targetPath, isNew, limitBytes })
     await system.removeStaleNode(uid, targetPath)
     await jobs.mirrorToSocket(socket, bytesPerSecond)
@@ -89,8 +89,8 @@ export async function performDiskCopy(
   async function complete(): Promise<void> {
     if (!disk?.hasOverlay) await jobs?.unthrottle()
 
-    if (seen?.power.is !== 'Paused') {
-      await record({ isPaused: true })
+    if (observed?.power.is !== 'Paused') {
+      await updateCopy({ isPaused: true })
       await libvirt.call(signal, 'suspend', uid)
     }
 
@@ -101,13 +101,13 @@ export async function performDiskCopy(
       await pivot()
     }
 
-    await record({ isComplete: true })
+    await updateCopy({ isComplete: true })
   }
 
   async function pivot(): Promise<void> {
-    if (disk && notes.diskCopy?.isSparse) {
+    if (disk && record.diskCopy?.isSparse) {
       await prepareSparsePivot(
-        { uid, disk, disks: seen!.disks, targetPath, servers: servers!, libvirt, clock },
+        { uid, disk, disks: observed!.disks, targetPath, servers: servers!, libvirt, clock },
         signal,
       )
     }
@@ -127,12 +127,12 @@ export async function performDiskCopy(
 
     // virsh can end without an error although the job has failed.
     const reverted = findOpenDisk(await libvirt.look(uid, signal), source)
-    if (reverted?.hasOverlay) await record({ isStuckOnOverlay: true })
+    if (reverted?.hasOverlay) await updateCopy({ isStuckOnOverlay: true })
   }
 
   /** libvirt may still be adding the overlay for a call that timed out, or for a killed agent. */
   async function hasLateOverlay(): Promise<boolean> {
-    if (!notes.diskCopy?.isSparse || !disk || seen?.power.is !== 'Paused') return false
+    if (!record.diskCopy?.isSparse || !disk || observed?.power.is !== 'Paused') return false
 
     // This changes nothing, but waits for libvirt's other work on the VM.
     await libvirt.call(signal, 'suspend', uid)
@@ -142,8 +142,10 @@ export async function performDiskCopy(
   async function end(): Promise<void> {
     if (await hasLateOverlay()) return
 
-    const { diskCopy, ...rest } = notes
-    if (diskCopy?.isPaused && seen?.power.is === 'Paused') await libvirt.call(signal, 'resume', uid)
+    const { diskCopy, ...rest } = record
+    if (diskCopy?.isPaused && observed?.power.is === 'Paused') {
+      await libvirt.call(signal, 'resume', uid)
+    }
 
     if (diskCopy?.isSparse) {
       await servers!.stop(uid)
@@ -151,10 +153,7 @@ export async function performDiskCopy(
     }
 
     const hasMoved = wanted?.firmwareVolume === target
-    await notebook.write(
-      uid,
-      hasMoved ? { ...rest, firmware: { volume: target, stamp: '' } } : rest,
-    )
+    await records.write(uid, hasMoved ? { ...rest, firmware: { volume: target, stamp: '' } } : rest)
   }
 
   switch (step.type) {
@@ -183,11 +182,11 @@ async function writableBytes(system: VmSystem, path: string): Promise<number> {
 
 /** The progress of the VM's block copy job; 0 if it is not known. */
 export async function readCopyPercent(
-  { seen, uid }: VmPlanInput,
+  { observed, uid }: VmPlanInput,
   libvirt: Libvirt,
   signal: AbortSignal,
 ): Promise<number> {
-  const disk = seen?.disks.find(({ mirror }) => mirror)
+  const disk = observed?.disks.find(({ mirror }) => mirror)
   if (!disk) return 0
 
   const jobs = blockJobsOf(libvirt, uid, disk.target, signal)

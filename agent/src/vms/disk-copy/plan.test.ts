@@ -30,13 +30,13 @@ function outcomeOf(
   desired: keyof typeof DESIRED,
   qemu: keyof typeof QEMU,
   record: Partial<DiskCopyRecord>,
-  isHeard = true,
+  isCoordinatorConnected = true,
 ): string {
   const situation = {
     wanted: DESIRED[desired],
-    seen: QEMU[qemu],
-    notes: { diskCopy: { ...COPY, ...record } },
-    right: { isHeard },
+    observed: QEMU[qemu],
+    record: { diskCopy: { ...COPY, ...record } },
+    permission: { isCoordinatorConnected },
   } as unknown as VmPlanInput
 
   const plan = planDiskCopy(situation)

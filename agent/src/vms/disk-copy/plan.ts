@@ -14,31 +14,31 @@ const RUNNING: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
 
 /** The disk through which QEMU has the volume open. */
 export function findOpenDisk(
-  seen: ObservedDomain | undefined,
+  observed: ObservedDomain | undefined,
   volume: string,
 ): ObservedVmDisk | undefined {
-  if (seen?.power.is === 'Off') return undefined
-  return seen?.disks.find(({ device }) => basename(device) === volume)
+  if (observed?.power.is === 'Off') return undefined
+  return observed?.disks.find(({ device }) => basename(device) === volume)
 }
 
 /** Undefined if the VM's other planners may act. */
 export function planDiskCopy(situation: VmPlanInput): VmPlan | undefined {
-  const { notes, right, seen, wanted } = situation
-  const [order, record] = [wanted?.diskCopy, notes.diskCopy]
-  if (record && record.id !== order?.id) return planEnd(situation, record)
+  const { record, permission, observed, wanted } = situation
+  const [order, copyRecord] = [wanted?.diskCopy, record.diskCopy]
+  if (copyRecord && copyRecord.id !== order?.id) return planEnd(situation, copyRecord)
   if (!order) return undefined
 
-  const isOn = seen !== undefined && seen.power.is !== 'Off'
+  const isOn = observed !== undefined && observed.power.is !== 'Off'
   const state = diskCopyStatusOf(situation)?.state
   if (!order.isSwitching) {
     if (!isOn) return undefined
 
-    if (state === 'Copying' && (!record?.isStarted || hasLostServer(situation, record))) {
+    if (state === 'Copying' && (!copyRecord?.isStarted || hasLostServer(situation, copyRecord))) {
       return { ...RUNNING, step: { type: 'StartDiskCopy' } }
     }
 
     // The attempts to resume a guest whose old pool is full would keep this from being reported.
-    return state !== 'Copying' && seen.power.is === 'Paused' ? RUNNING : undefined
+    return state !== 'Copying' && observed.power.is === 'Paused' ? RUNNING : undefined
   }
 
   if (!isOn) {
@@ -50,20 +50,22 @@ export function planDiskCopy(situation: VmPlanInput): VmPlan | undefined {
   }
 
   // Without a coordinator, the pause would last until one returns.
-  const isDue = state !== 'Complete' && state !== 'Failed' && right?.isHeard !== false
+  const isDue =
+    state !== 'Complete' && state !== 'Failed' && permission?.isCoordinatorConnected !== false
+
   return isDue ? { ...RUNNING, step: { type: 'CompleteDiskCopy' } } : RUNNING
 }
 
 /** The order is gone, and the VM's spec names the copy that counts. */
-function planEnd({ seen, wanted }: VmPlanInput, record: DiskCopyRecord): VmPlan {
-  const { isStuckOnOverlay, source, target } = record
-  const disk = findOpenDisk(seen, source)
+function planEnd({ observed, wanted }: VmPlanInput, copyRecord: DiskCopyRecord): VmPlan {
+  const { isStuckOnOverlay, source, target } = copyRecord
+  const disk = findOpenDisk(observed, source)
   if (disk?.mirror) return { ...RUNNING, step: { type: 'AbortDiskCopy' } }
   if (disk?.hasOverlay && !isStuckOnOverlay) return { ...RUNNING, step: { type: 'RevertDiskCopy' } }
 
   const isCommitted = wanted !== undefined && volumesOf(wanted).includes(target)
   // The guest must never resume on an overlay, which is deleted with all that it writes there.
-  if (!disk?.hasOverlay && !findOpenDisk(seen, isCommitted ? source : target)) {
+  if (!disk?.hasOverlay && !findOpenDisk(observed, isCommitted ? source : target)) {
     return { ...RUNNING, step: { type: 'EndDiskCopy' } }
   }
 
@@ -78,30 +80,30 @@ function hasLostServer({ copyServer }: VmPlanInput, { isSparse }: DiskCopyRecord
 
 /** The status of the ordered copy. A failure is final. */
 export function diskCopyStatusOf(situation: VmPlanInput): DiskCopyStatus | undefined {
-  const { copyServer, notes, seen, wanted } = situation
+  const { copyServer, record, observed, wanted } = situation
   if (!wanted?.diskCopy) return undefined
 
   const { id, isSwitching, source, target } = wanted.diskCopy
-  const record = notes.diskCopy?.id === id ? notes.diskCopy : undefined
+  const copyRecord = record.diskCopy?.id === id ? record.diskCopy : undefined
   const failed = (error: string): DiskCopyStatus => ({ id, state: 'Failed', error })
-  if (!record) {
+  if (!copyRecord) {
     return isSwitching ? failed('the agent has no record of the copy') : { id, state: 'Copying' }
   }
 
-  if (record.isComplete) return { id, state: 'Complete', percent: 100 }
-  if (record.error !== undefined) return failed(record.error)
-  if (!seen || seen.power.is === 'Off') return failed('the VM has stopped')
+  if (copyRecord.isComplete) return { id, state: 'Complete', percent: 100 }
+  if (copyRecord.error !== undefined) return failed(copyRecord.error)
+  if (!observed || observed.power.is === 'Off') return failed('the VM has stopped')
 
-  const { hasOverlay, mirror } = findOpenDisk(seen, source) ?? {}
-  if (hasOverlay || findOpenDisk(seen, target)) return { id, state: 'Mirrored', percent: 100 }
+  const { hasOverlay, mirror } = findOpenDisk(observed, source) ?? {}
+  if (hasOverlay || findOpenDisk(observed, target)) return { id, state: 'Mirrored', percent: 100 }
 
-  if (record.isStarted && copyServer?.error !== undefined) {
+  if (copyRecord.isStarted && copyServer?.error !== undefined) {
     return failed(`${copyServer.error}; check the free space and the disks of the new pool`)
   }
 
-  if (mirror === 'Copying' || !record.isStarted || hasLostServer(situation, record)) {
+  if (mirror === 'Copying' || !copyRecord.isStarted || hasLostServer(situation, copyRecord)) {
     // The guest would stay paused for a whole new copy.
-    return record.isSparse && isSwitching
+    return copyRecord.isSparse && isSwitching
       ? failed('the agent restarted just before the switch; repeat the migration')
       : { id, state: 'Copying' }
   }

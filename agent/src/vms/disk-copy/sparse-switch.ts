@@ -51,13 +51,13 @@ export async function prepareSparsePivot(
   }
 
   async function isReadyToPivot(): Promise<boolean> {
-    const seen = await libvirt.look(uid, signal)
+    const observed = await libvirt.look(uid, signal)
     // No job would have copied what the guest wrote before it had the overlay.
-    if (seen?.power.is !== 'Paused') {
+    if (observed?.power.is !== 'Paused') {
       throw new KeelsonError('ABORTED', 'the VM was resumed or stopped during the switch')
     }
 
-    const mirror = seen.disks.find(({ target }) => target === disk.target)?.mirror
+    const mirror = observed.disks.find(({ target }) => target === disk.target)?.mirror
     if (!mirror) throw jobEnded()
     return mirror === 'Ready'
   }

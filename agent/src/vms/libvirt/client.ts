@@ -132,9 +132,14 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
         : await askQemu(signal, ['domstats', '--raw', '--nowait', '--block', name])
 
     const errors = pausedBy === 'Disk' ? await askQemu(signal, ['domblkerror', name]) : ''
-    const seen = parseDomain(new Map([...statsOf(state), ...statsOf(disks)]), live, defined, errors)
+    const observed = parseDomain(
+      new Map([...statsOf(state), ...statsOf(disks)]),
+      live,
+      defined,
+      errors,
+    )
     // libvirt has no pause reason for a KVM internal error. Reason 0 is "unknown".
-    if (pausedBy !== 'Libvirt' || statsOf(state).get('state.reason') !== '0') return seen
+    if (pausedBy !== 'Libvirt' || statsOf(state).get('state.reason') !== '0') return observed
 
     const status = await askQemu(signal, [
       'qemu-monitor-command',
@@ -143,8 +148,8 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     ])
 
     return status.includes('"internal-error"')
-      ? { ...seen, power: { is: 'Paused', by: 'Kvm' } }
-      : seen
+      ? { ...observed, power: { is: 'Paused', by: 'Kvm' } }
+      : observed
   }
 
   return {

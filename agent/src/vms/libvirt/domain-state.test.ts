@@ -17,7 +17,7 @@ const MIB = 2 ** 20
 it('reads the disks, interfaces, size and metadata of a VM', () => {
   expect(read()).toMatchObject({
     power: { is: 'Paused', by: 'Person' },
-    mark: { definition: '2f32d5fb7e144e0c', compute: 'd77c41033dfe6ebd', stopSeconds: 120 },
+    metadata: { definition: '2f32d5fb7e144e0c', compute: 'd77c41033dfe6ebd', stopSeconds: 120 },
     compute: 'd77c41033dfe6ebd',
     disks: [
       { device: '/run/r&d/root', target: 'vda', bus: 'virtio', sizeBytes: MIB },
@@ -56,7 +56,7 @@ it.each([
   ['full memory slots', "slots='16'", "slots='1'", { size: { mostMemoryBytes: 1_280 * MIB } }],
   ['that all vCPUs are online', " current='2'", '', { size: { vcpus: 8 } }],
   ['a generated alias', 'ua-be19513423056279', 'net0', { cards: [{ alias: '' }, {}] }],
-  ['an unmanaged VM', /<metadata>.*<\/metadata>/s, '', { mark: undefined }],
+  ['an unmanaged VM', /<metadata>.*<\/metadata>/s, '', { metadata: undefined }],
 ])('detects %s', (_, from, to, expected) => {
   expect(read((xml) => xml.replace(from, to))).toMatchObject(expected)
 })

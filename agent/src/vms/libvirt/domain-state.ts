@@ -54,7 +54,7 @@ export interface ObservedVmSize {
 export interface ObservedDomain {
   readonly power: DomainPowerState
   /** From the definition used at the next start; undefined for unmanaged VMs. */
-  readonly mark: DomainMetadata | undefined
+  readonly metadata: DomainMetadata | undefined
   /** `compute` of what runs, or of the definition while it is off. */
   readonly compute: string | undefined
   /** Of what runs, or of the definition while it is off. */
@@ -159,7 +159,7 @@ export function parseDomain(
   const plugged = [...cards, ...cardsOf(defined)].filter(({ type }) => type === 'ethernet')
   return {
     power: parsePowerState(stats),
-    mark: markOf(defined),
+    metadata: markOf(defined),
     compute: markOf(live)?.compute,
     disks,
     faults: new Map(errors.split('\n').map((line) => line.split(': ', 2) as [string, string])),
@@ -213,11 +213,11 @@ function sizeOf(domain: XmlElement): ObservedVmSize {
 }
 
 function markOf(domain: XmlElement): DomainMetadata | undefined {
-  const [mark] = findAll(domain, 'metadata/keelson:machine')
-  if (mark === undefined) return undefined
+  const [metadata] = findAll(domain, 'metadata/keelson:machine')
+  if (metadata === undefined) return undefined
 
-  const { definition = '', compute = '', 'stop-seconds': stopSeconds = '0' } = mark.attributes
-  const keepsNvram = mark.attributes.nvram === 'keep'
+  const { definition = '', compute = '', 'stop-seconds': stopSeconds = '0' } = metadata.attributes
+  const keepsNvram = metadata.attributes.nvram === 'keep'
   return {
     definition,
     compute,

@@ -29,8 +29,8 @@ const node = {
 
 const render = (change: object) => {
   const spec = readVmSpec({ ...vm, ...change })
-  const { mark, xml } = renderDomain(uid, spec, assignLayout(spec, [], node.machineTypes), node)
-  return { mark, os: /<os.*<\/os>/.exec(xml)?.[0], xml }
+  const { metadata, xml } = renderDomain(uid, spec, assignLayout(spec, [], node.machineTypes), node)
+  return { metadata, os: /<os.*<\/os>/.exec(xml)?.[0], xml }
 }
 
 it('starts from BIOS, from UEFI, or from UEFI that knows who signed the system', () => {
@@ -50,10 +50,10 @@ it('has its seed as a CD, which is no reason to define it anew', () => {
   const withSeed = (text: string) =>
     render({ disks: [...vm.disks, { ...seed, files: { 'user-data': text } }] })
 
-  const { mark, xml } = withSeed('one')
+  const { metadata, xml } = withSeed('one')
   expect(xml).toContain(`file='/run/volumes/.seeds/cloud-init.${uid}' startupPolicy='requisite'`)
   expect(xml).not.toContain("boot order='2'")
-  expect(withSeed('two').mark).toEqual(mark)
+  expect(withSeed('two').metadata).toEqual(metadata)
   expect(() => withSeed(5 as never)).toThrow('disks[1].files')
 })
 

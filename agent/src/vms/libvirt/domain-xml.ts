@@ -69,7 +69,7 @@ export function renderDomain(
   spec: VmSpec,
   layout: VmLayout,
   node: DomainNodeSettings,
-): { readonly xml: string; readonly mark: DomainMetadata } {
+): { readonly xml: string; readonly metadata: DomainMetadata } {
   const { stopSeconds } = spec
   const body = renderBody(uid, spec, layout, node)
   const plugs = spec.disks.flatMap((disk, index) => [
@@ -82,7 +82,7 @@ export function renderDomain(
   const compute = digest(node.virtualization, ...fixed)
   const nvram = spec.firmware && !spec.firmwareVolume ? " nvram='keep'" : ''
   const definition = digest(compute, title, String(stopSeconds), nvram, ...body, ...plugs)
-  const mark: DomainMetadata = {
+  const metadata: DomainMetadata = {
     definition,
     compute,
     stopSeconds,
@@ -92,8 +92,8 @@ export function renderDomain(
   const xml = [
     `<domain type='${node.virtualization}'>`,
     `<name>${escapeXml(uid)}</name><uuid>${escapeXml(uid)}</uuid>${title}`,
-    `<metadata><keelson:machine xmlns:keelson='urn:keelson:machine' definition='${mark.definition}'`,
-    ` compute='${mark.compute}' stop-seconds='${stopSeconds}'${nvram}/></metadata>`,
+    `<metadata><keelson:machine xmlns:keelson='urn:keelson:machine' definition='${metadata.definition}'`,
+    ` compute='${metadata.compute}' stop-seconds='${stopSeconds}'${nvram}/></metadata>`,
     body[0],
     '<on_poweroff>destroy</on_poweroff><on_reboot>restart</on_reboot><on_crash>destroy</on_crash>',
     '<devices>',
@@ -102,7 +102,7 @@ export function renderDomain(
     '</devices></domain>',
   ]
 
-  return { xml: `${xml.join('\n')}\n`, mark }
+  return { xml: `${xml.join('\n')}\n`, metadata }
 }
 
 function renderBootOrder({ bootsFirstDiskOnly }: VmSpec, index: number): string {

@@ -98,7 +98,7 @@ export function openVirsh(uri: string, clock: Clock): Virsh {
 
 /** A line that virsh cannot read runs no part of itself, so the last marks have their own. */
 function questionOf(commands: readonly VirshCommand[]): string {
-  const echo = (mark: string, how = '') => `echo ${how} ${mark.replace('<<', "<''<")}`
+  const echo = (metadata: string, how = '') => `echo ${how} ${metadata.replace('<<', "<''<")}`
   const lines = [
     [echo(BEGIN), ...commands.map((command) => command.map(quote).join(' ')), echo(END)],
     [echo(OVER, '--err'), echo(OVER)],

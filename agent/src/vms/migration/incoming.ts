@@ -26,7 +26,7 @@ import type { TlsDirectory } from './tls-directory.ts'
 export interface IncomingMigrationOptions {
   readonly libvirt: Libvirt
   readonly libvirtUri: string
-  readonly notebook: VmRecordStore
+  readonly records: VmRecordStore
   readonly plugs: VmSwitchPorts
   readonly tlsDirectory: TlsDirectory
   readonly clock: Clock
@@ -53,7 +53,7 @@ export interface IncomingMigrations {
   /** All that are to come now. */
   expect(vms: readonly ExpectedVm[]): void
   /** Whether another node is migrating the VM here, or may still hand it over. */
-  isComing(uid: string): boolean
+  isIncoming(uid: string): boolean
   /** Whether it is copied at this moment; the end of that is news. */
   isCopied(uid: string): boolean
   /** Set if the source's agent is too old to migrate directly, or to report that. */
@@ -76,13 +76,13 @@ const WORD_MS = 15_000
 
 /** Creates the target side of a node. */
 export function createIncomingMigrations(options: IncomingMigrationOptions): IncomingMigrations {
-  const { clock, libvirt, notebook, onNews, plugs, proof, run, sockets, system, warn } = options
+  const { clock, libvirt, records, onNews, plugs, proof, run, sockets, system, warn } = options
   const guests = new Map<string, Guest>()
   const signal = new AbortController()
   let door: Promise<PeerListener | undefined> = Promise.resolve(undefined)
   let address = ''
 
-  const isComing = (uid: string) => {
+  const isIncoming = (uid: string) => {
     const guest = guests.get(uid)
     return guest !== undefined && (guest.ways > 0 || clock.now() < guest.quietSince + WORD_MS)
   }
@@ -102,8 +102,11 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
 
   /** Has everything ready that the guest finds here. */
   async function makeReady({ order, spec, uid }: Guest): Promise<TargetReadiness> {
-    const [seen, notes] = await Promise.all([libvirt.look(uid, signal.signal), notebook.read(uid)])
-    if (notes.arrival?.takenAt !== undefined) {
+    const [observed, record] = await Promise.all([
+      libvirt.look(uid, signal.signal),
+      records.read(uid),
+    ])
+    if (record.arrival?.takenAt !== undefined) {
       throw new KeelsonError('ALREADY_EXISTS', 'the VM is already running on the target node')
     }
 
@@ -121,20 +124,20 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     }
 
     // What is left of an earlier try is older than the guest by now.
-    if (seen && seen.power.is !== 'Off') await libvirt.call(signal.signal, 'destroy', uid)
+    if (observed && observed.power.is !== 'Off') await libvirt.call(signal.signal, 'destroy', uid)
 
     for (const disk of spec.disks) await system.prepareIncomingDisk(disk)
     await system.createConsoleDirectory()
 
     const own = await switchedInterfaces(spec)
     await plugs.plug(own, signal.signal)
-    await notebook.write(uid, { arrival: { from: order.peer.node }, links: own.map(tapDeviceName) })
+    await records.write(uid, { arrival: { from: order.peer.node }, links: own.map(tapDeviceName) })
     return { sizesBytes: Object.fromEntries(await system.volumeSizes(volumesOf(spec))) }
   }
 
   /** This node now owns the VM. It is paused until then, so no query is repeated. */
   async function take({ order, spec, uid }: Guest): Promise<undefined> {
-    const before = await notebook.read(uid)
+    const before = await records.read(uid)
     if (!before.arrival) throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
     if (before.arrival.takenAt !== undefined) return
 
@@ -142,13 +145,13 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     const { starts = 0 } = spec
     const arrival = { ...before.arrival, takenAt: clock.now() }
     const bootId = await system.bootId()
-    await notebook.write(uid, { ...before, bootId, startedAt, starts, ends: 0, arrival })
+    await records.write(uid, { ...before, bootId, startedAt, starts, ends: 0, arrival })
     await libvirt.call(signal.signal, 'resume', uid).catch(async (error) => {
-      const seen = await libvirt.look(uid, signal.signal)
+      const observed = await libvirt.look(uid, signal.signal)
       // If the VM exists, it is resumed like any other migrated VM.
-      if (seen && seen.power.is !== 'Off') return warn(error)
+      if (observed && observed.power.is !== 'Off') return warn(error)
 
-      await notebook.write(uid, before)
+      await records.write(uid, before)
       throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
     })
 
@@ -160,13 +163,13 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
 
   /** Called by a source node that may already have handed the VM over, but would not do so now. */
   async function taken({ uid }: Guest): Promise<undefined> {
-    if ((await notebook.read(uid)).arrival?.takenAt === undefined) {
+    if ((await records.read(uid)).arrival?.takenAt === undefined) {
       throw new KeelsonError('NOT_FOUND', 'the VM is not running on the target node')
     }
   }
 
   async function checkExpected(guest: Guest): Promise<void> {
-    const { arrival } = await notebook.read(guest.uid)
+    const { arrival } = await records.read(guest.uid)
     if (guest.isOver || arrival?.takenAt !== undefined) {
       throw new KeelsonError('FAILED_PRECONDITION', 'the incoming migration was cancelled')
     }
@@ -249,7 +252,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
   }
 
   return {
-    isComing,
+    isIncoming,
     isCopied: (uid) => (guests.get(uid)?.ways ?? 0) > 0,
     relayReason: (uid) => guests.get(uid)?.relayReason,
     expect(vms) {
@@ -260,7 +263,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
 
         guest.relayReason = undefined
         if (guest.ways === 0) void guest.reservation?.release()
-        if (!isComing(uid)) guests.delete(uid)
+        if (!isIncoming(uid)) guests.delete(uid)
       }
 
       for (const one of vms) {

@@ -46,7 +46,7 @@ interface Departure {
   /** Aborted when no other node can have the VM. */
   readonly free: AbortController
   readonly peer: PeerEndpoint
-  journey: OutgoingMigrationState
+  outgoing: OutgoingMigrationState
   relayReason?: string
   done: Promise<void>
 }
@@ -61,14 +61,14 @@ const RETRY = { initialMs: 50, maximumMs: 2_000 }
 
 /** Creates the source side of a node. */
 export function createOutgoingMigrations(options: OutgoingMigrationOptions): OutgoingMigrations {
-  const { clock, libvirt, notebook, onNews, proof, rng } = options
+  const { clock, libvirt, records, onNews, proof, rng } = options
   const departures = new Map<string, Departure>()
   const queue = createKeyedQueue(AT_ONCE)
   const copied = new Set<string>()
   const end = new AbortController()
 
-  function tell(uid: string, departure: Departure, journey: OutgoingMigrationState): void {
-    departure.journey = { ...journey, relayReason: departure.relayReason }
+  function tell(uid: string, departure: Departure, outgoing: OutgoingMigrationState): void {
+    departure.outgoing = { ...outgoing, relayReason: departure.relayReason }
     if (departures.get(uid) === departure) onNews(uid)
   }
 
@@ -131,24 +131,24 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
     await transferGuest(transfer, options).finally(() => copied.delete(uid))
   }
 
-  const hasLeft = async (uid: string) => hasMigratedAway(await look(uid), await notebook.read(uid))
+  const hasLeft = async (uid: string) => hasMigratedAway(await look(uid), await records.read(uid))
 
   async function travel(uid: string, departure: Departure): Promise<void> {
     const { peer, recall } = departure
-    const seen = await look(uid)
-    if (!hasMigratedAway(seen, await notebook.read(uid))) {
-      if (seen?.power.is !== 'Running') return forget(uid)
+    const observed = await look(uid)
+    if (!hasMigratedAway(observed, await records.read(uid))) {
+      if (observed?.power.is !== 'Running') return forget(uid)
 
       const isOver = (_: KeelsonError, sinceMs: number) => sinceMs > READY_MS
       const readiness = await persuade(uid, departure, 'expect', recall.signal, isOver)
-      checkSizes(seen, readiness as TargetReadiness)
+      checkSizes(observed, readiness as TargetReadiness)
 
-      const notes = await notebook.read(uid)
-      await notebook.write(uid, { ...notes, leaving: peer, links: seen.links })
+      const record = await records.read(uid)
+      await records.write(uid, { ...record, leaving: peer, links: observed.links })
       tell(uid, departure, { is: 'UnderWay', message: `queued for migration to ${peer.node}` })
 
       // Without KVM, QEMU before 9.0 misses some writes: the guest would arrive with broken memory.
-      const isLive = !seen.isEmulated || options.isEmulatorSound
+      const isLive = !observed.isEmulated || options.isEmulatorSound
       const failure = await queue
         .run(uid, () => copy(uid, departure, isLive))
         .then(
@@ -190,7 +190,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
 
   return {
     begin(uid, peer, id) {
-      if (departures.get(uid)?.journey.is === 'UnderWay') return
+      if (departures.get(uid)?.outgoing.is === 'UnderWay') return
 
       const message = `migrating to ${peer.node}`
       const departure: Departure = {
@@ -198,7 +198,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
         peer,
         recall: new AbortController(),
         free: new AbortController(),
-        journey: { is: 'UnderWay', message },
+        outgoing: { is: 'UnderWay', message },
         done: Promise.resolve(),
       }
 
@@ -212,8 +212,8 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
     },
     journeyOf(uid, id) {
       const departure = departures.get(uid)
-      return departure?.id === id || departure?.journey.is === 'UnderWay'
-        ? departure.journey
+      return departure?.id === id || departure?.outgoing.is === 'UnderWay'
+        ? departure.outgoing
         : undefined
     },
     isCopied: (uid) => copied.has(uid),

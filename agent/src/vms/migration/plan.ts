@@ -14,16 +14,16 @@ const LOOK_AGAIN_MS = 2_000
 
 /** Plans for a migrating or migrated VM; undefined if the migration needs nothing. */
 export function planMigration(situation: VmPlanInput): VmPlan | undefined {
-  const { notes, order, seen, wanted } = situation
-  if (seen && !seen.mark) return undefined
+  const { record, order, observed, wanted } = situation
+  if (observed && !observed.metadata) return undefined
 
-  if (notes.arrival) {
-    const plan = notes.arrival.takenAt === undefined ? planCopy(situation) : planTaken(situation)
+  if (record.arrival) {
+    const plan = record.arrival.takenAt === undefined ? planCopy(situation) : planTaken(situation)
     if (plan) return plan
   }
 
   if (!wanted) {
-    const isOver = !seen && Object.keys(notes).length > 0
+    const isOver = !observed && Object.keys(record).length > 0
     return isOver ? { ...say('Stopping', ''), step: { type: 'Forget' } } : undefined
   }
 
@@ -32,26 +32,26 @@ export function planMigration(situation: VmPlanInput): VmPlan | undefined {
 }
 
 /** This node may have a copy of a VM that another node still owns. */
-function planCopy({ isComing, notes, now, order, seen }: VmPlanInput): VmPlan | undefined {
+function planCopy({ isIncoming, record, now, order, observed }: VmPlanInput): VmPlan | undefined {
   const until = order?.role === 'Arrives' ? (order.until ?? Number.POSITIVE_INFINITY) : undefined
-  if (until === undefined ? isComing : now < until) {
+  if (until === undefined ? isIncoming : now < until) {
     return {
-      ...say('Arriving', `migrating from ${notes.arrival?.from}`),
+      ...say('Arriving', `migrating from ${record.arrival?.from}`),
       nextAt: until ?? now + LOOK_AGAIN_MS,
     }
   }
 
   // One that runs was started here since, and its agent has not noted that yet.
-  if (seen?.power.is !== 'Paused') return undefined
+  if (observed?.power.is !== 'Paused') return undefined
   return { ...say('Stopping', 'removing an unused migration copy'), step: { type: 'SwitchOff' } }
 }
 
 /** This node owns the VM, but the desired state may not reflect that yet. */
 function planTaken(situation: VmPlanInput): VmPlan | undefined {
-  const { isDeleted, notes, now, order, seen, wanted } = situation
-  const power = seen?.power.is
+  const { isDeleted, record, now, order, observed, wanted } = situation
+  const power = observed?.power.is
   // A guest that an I/O error has paused has run here, and resuming it would only pause it again.
-  if (seen?.power.is === 'Paused' && seen.power.by !== 'Disk') {
+  if (observed?.power.is === 'Paused' && observed.power.by !== 'Disk') {
     return { ...say('Arriving', ''), step: { type: 'TakeOver' } }
   }
 
@@ -61,17 +61,23 @@ function planTaken(situation: VmPlanInput): VmPlan | undefined {
   const isOn = power !== undefined && power !== 'Off'
   if (wanted) return isOn ? { ...running, step: { type: 'NoteStart' } } : undefined
 
-  const nextAt = (notes.arrival?.takenAt ?? 0) + TAKEN_MS
+  const nextAt = (record.arrival?.takenAt ?? 0) + TAKEN_MS
   if (!isOn || isDeleted || now >= nextAt) return undefined
-  return { ...running, message: `migrated from ${notes.arrival?.from}`, nextAt }
+  return { ...running, message: `migrated from ${record.arrival?.from}`, nextAt }
 }
 
-function planLeaving({ isHeld, journey, notes, order, seen }: VmPlanInput): VmPlan | undefined {
-  const { leaving } = notes
-  if (journey?.is === 'UnderWay') return moving(journey.message)
+function planLeaving({
+  isHeld,
+  outgoing,
+  record,
+  order,
+  observed,
+}: VmPlanInput): VmPlan | undefined {
+  const { leaving } = record
+  if (outgoing?.is === 'UnderWay') return moving(outgoing.message)
 
-  if (seen && seen.power.is !== 'Off') {
-    const { power } = seen
+  if (observed && observed.power.is !== 'Off') {
+    const { power } = observed
     if (power.is === 'Paused' && power.by === 'Libvirt' && leaving) {
       return { ...moving('resuming on the source node'), step: { type: 'Resume' } }
     }
@@ -80,24 +86,24 @@ function planLeaving({ isHeld, journey, notes, order, seen }: VmPlanInput): VmPl
     if (order.role !== 'Leaves' || power.is !== 'Running') return undefined
 
     const { id, peer } = order
-    if (journey?.is === 'GivenUp') {
-      return { phase: 'Ready', state: 'Running', message: journey.message, gaveUp: id }
+    if (outgoing?.is === 'GivenUp') {
+      return { phase: 'Ready', state: 'Running', message: outgoing.message, gaveUp: id }
     }
 
     if (isHeld) return moving('waits for a snapshot')
     return { ...moving(`migrating to ${peer.node}`), step: { type: 'Depart', peer, id } }
   }
 
-  const hasLeft = leaving !== undefined && hasMigratedAway(seen, notes)
+  const hasLeft = leaving !== undefined && hasMigratedAway(observed, record)
   if (!order) return hasLeft ? { ...say('Starting', ''), step: { type: 'Forget' } } : undefined
 
   // The VM is fully transferred to the target node, and awaits the handover.
-  if (hasLeft && journey?.is === 'Arrived') {
-    return { ...moving(journey.message), movedTo: leaving.node }
+  if (hasLeft && outgoing?.is === 'Arrived') {
+    return { ...moving(outgoing.message), movedTo: leaving.node }
   }
 
   const id = order.role === 'Leaves' ? order.id : ''
-  if (hasLeft && journey?.is !== 'Lost') {
+  if (hasLeft && outgoing?.is !== 'Lost') {
     return {
       ...moving(`left for ${leaving.node}`),
       step: { type: 'Depart', peer: leaving, id },
@@ -113,10 +119,13 @@ function planLeaving({ isHeld, journey, notes, order, seen }: VmPlanInput): VmPl
 
 /** Whether the VM has left this node. libvirt eventually forgets such domains. */
 export function hasMigratedAway(
-  seen: ObservedDomain | undefined,
+  observed: ObservedDomain | undefined,
   { hasLeft = false }: VmRunRecord,
 ): boolean {
-  return seen === undefined || (seen.power.is === 'Off' && (seen.power.why === 'Moved' || hasLeft))
+  return (
+    observed === undefined ||
+    (observed.power.is === 'Off' && (observed.power.why === 'Moved' || hasLeft))
+  )
 }
 
 function moving(message: string): VmPlan {

@@ -13,7 +13,7 @@ import type { MigrationSockets } from './sockets.ts'
 /** What all transfers of a node share. */
 export interface TransferOptions extends DirectOptions {
   readonly libvirt: Libvirt
-  readonly notebook: VmRecordStore
+  readonly records: VmRecordStore
   readonly log: Pick<Logger, 'warn'>
   /** Where sockets are created. */
   readonly directory: string
@@ -44,7 +44,7 @@ const EXIT = { intervalMs: 4, timeoutMs: 1_000 }
 /** If this throws, the guest may be on either node. */
 export async function transferGuest(transfer: Transfer, options: TransferOptions): Promise<void> {
   const { cancel, peer, signal, uid } = transfer
-  const { clock, libvirt, log, notebook, sockets, system } = options
+  const { clock, libvirt, log, records, sockets, system } = options
   const call = async (): Promise<CallOptions> => ({ proof: await options.proof(), clock, signal })
   let hasProgress = false
 
@@ -64,7 +64,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
 
   async function migrate(route?: DirectRoute): Promise<void> {
     const path = join(options.directory, `${uid}.way`)
-    const { pid } = await notebook.read(uid)
+    const { pid } = await records.read(uid)
     const isKnown = pid !== undefined && (await system.isProcess(uid, pid))
     let handover: Promise<void> | undefined
     const proxy = await sockets.openMigrationProxy(
@@ -133,15 +133,15 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
         await sleep(clock, EXIT.intervalMs, signal)
       }
 
-      const noted = notebook.write(uid, { ...(await notebook.read(uid)), hasLeft: true })
+      const noted = records.write(uid, { ...(await records.read(uid)), hasLeft: true })
       await Promise.all([checkVolumes(), noted])
     })
   }
 
   /** Has the target discard a failed attempt, but only if the guest still runs here. */
   async function prepareRetry(): Promise<boolean> {
-    const [seen, notes] = await Promise.all([libvirt.look(uid, signal), notebook.read(uid)])
-    if (seen?.power.is !== 'Running' || notes.hasLeft) return false
+    const [observed, record] = await Promise.all([libvirt.look(uid, signal), records.read(uid)])
+    if (observed?.power.is !== 'Running' || record.hasLeft) return false
 
     await sockets.callPeer(peer, `/machines/${uid}/expect`, await call())
     return true

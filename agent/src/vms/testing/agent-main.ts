@@ -28,7 +28,7 @@ let pause: PauseLease | undefined
 let release: (() => void) | undefined
 
 const cluster: ClusterView = {
-  isHeard: () => document?.isHeard ?? false,
+  isCoordinatorConnected: () => document?.isCoordinatorConnected ?? false,
   async findApart(volumes) {
     const { apart = [], apartOnceGone = [], items = [] } = document ?? {}
     const uid = items[0]?.uid ?? ''
@@ -37,7 +37,7 @@ const cluster: ClusterView = {
     return volumes.find((name) => apart.includes(name) || (isGone && apartOnceGone.includes(name)))
   },
   standings() {
-    const usual = { consent: 'Given', isUsable: true, sizeBytes: 0 } as const
+    const usual = { peerVerdict: 'Given', isUsable: true, sizeBytes: 0 } as const
     const all = Object.entries(document?.standings ?? {})
     return new Map(all.map(([name, standing]) => [name, { ...usual, ...standing }]))
   },

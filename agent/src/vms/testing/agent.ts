@@ -11,7 +11,7 @@ import type { VmDriverDeps } from '../services.ts'
 export interface TestAgentInput {
   readonly number: number
   readonly items: readonly DesiredItem[]
-  readonly isHeard: boolean
+  readonly isCoordinatorConnected: boolean
   /** By volume; those that are not in it have nothing against anything. */
   readonly standings: Readonly<Record<string, Partial<LocalVolumeAccess>>>
   /** Volumes whose writes reach no other node. */
@@ -53,7 +53,13 @@ export function createTestAgent(
 ): TestAgent {
   let node = first
   let agent: ChildProcess | undefined
-  let document: TestAgentInput = { number: 0, items: [], isHeard: true, standings: {}, still: [] }
+  let document: TestAgentInput = {
+    number: 0,
+    items: [],
+    isCoordinatorConnected: true,
+    standings: {},
+    still: [],
+  }
   let said: TestAgentReport | undefined
 
   const tell: TestAgent['tell'] = (change) => {

@@ -161,8 +161,8 @@ export async function createTwoNodes(directory: string, uid: string): Promise<Tw
   }
 
   const hosts = [await createNode('n1', 1), await createNode('n2', 2)] as const
-  const [left, right] = hosts.map(({ vswitch }) => `name cluster netns ${vswitch.pid}`)
-  execFileSync('ip', `link add ${left} type veth peer ${right}`.split(' '), { env })
+  const [left, permission] = hosts.map(({ vswitch }) => `name cluster netns ${vswitch.pid}`)
+  execFileSync('ip', `link add ${left} type veth peer ${permission}`.split(' '), { env })
 
   for (const node of hosts) {
     node.libvirt.run('ip', 'address', 'add', `${node.place.address}/24`, 'dev', 'cluster')

@@ -113,20 +113,20 @@ export async function createVmTestNode(directory: string): Promise<TestNode> {
 
       // A guest also answers what was asked before and given up, so each question has its marks.
       // The console shows the command as well, where they are in two pieces.
-      const mark = `${questions++}.`
-      socket.write(`echo BE''GIN${mark}; ${command}; echo EN''D${mark}\n`)
+      const metadata = `${questions++}.`
+      socket.write(`echo BE''GIN${metadata}; ${command}; echo EN''D${metadata}\n`)
 
       try {
         for await (const part of socket) {
           text += part
-          if (text.includes(`\nEND${mark}`)) break
+          if (text.includes(`\nEND${metadata}`)) break
         }
       } catch {
         // The socket is not listening yet.
       }
 
-      const [, answer = ''] = text.split(`\nBEGIN${mark}`)
-      return answer.slice(0, Math.max(0, answer.indexOf(`\nEND${mark}`))).trim()
+      const [, answer = ''] = text.split(`\nBEGIN${metadata}`)
+      return answer.slice(0, Math.max(0, answer.indexOf(`\nEND${metadata}`))).trim()
     },
     async stop() {
       await agent.killAgent()

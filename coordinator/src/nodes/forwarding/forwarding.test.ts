@@ -61,7 +61,7 @@ async function startCoordinator({ forwards = true } = {}) {
     rng,
     log: { error: () => undefined },
     certificates: createCertificateSource(authorityPem, serverPair),
-    divert: (head, lane, here) => (forwarding ? forwarding.divert(head, lane, here) : here()),
+    divert: (head, stream, here) => (forwarding ? forwarding.divert(head, stream, here) : here()),
     authenticator: {
       user: () => expect.unreachable(),
       node(der) {

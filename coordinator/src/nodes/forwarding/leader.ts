@@ -26,7 +26,7 @@ export async function acceptForwardedSessions(
 ): Promise<void> {
   const steady = createSteadyClock(clock)
   const send = createForwardingSender(line)
-  const lanes: PortCallStreams = new Map()
+  const streams: PortCallStreams = new Map()
   const turns = createAdmissionQueue()
   let heardUntilMs = steady.now()
   let isLost = false
@@ -43,7 +43,7 @@ export async function acceptForwardedSessions(
         const [, id, peer, certificate] = note
         return server.adopt(
           { ...SESSION, peer, certificate },
-          openPortCallStream(id, lanes, send),
+          openPortCallStream(id, streams, send),
           way,
         )
       }
@@ -51,11 +51,11 @@ export async function acceptForwardedSessions(
         heardUntilMs = note[2]
         return
       case 'end':
-        return lanes.get(note[1])?.(['end', note[1]])
+        return streams.get(note[1])?.(['end', note[1]])
       case 'data':
       case 'room':
       case 'gone':
-        return lanes.get(note[1])?.(note)
+        return streams.get(note[1])?.(note)
     }
   }
 
@@ -65,6 +65,6 @@ export async function acceptForwardedSessions(
   } finally {
     timer.cancel()
     isLost = true
-    for (const [id, tell] of lanes) void turns.next().then(() => tell(['gone', id]))
+    for (const [id, tell] of streams) void turns.next().then(() => tell(['gone', id]))
   }
 }

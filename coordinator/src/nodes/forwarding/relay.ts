@@ -20,7 +20,7 @@ import {
 /** Relays agent sessions over one stream. */
 export interface SessionRelay {
   /** Passes on a session whose client has shown this certificate. */
-  carry(head: Pick<CallHead, 'peer'>, certificate: Uint8Array, lane: PortCallStream): void
+  carry(head: Pick<CallHead, 'peer'>, certificate: Uint8Array, stream: PortCallStream): void
   sessionCount(): number
   /** Settles as the line does, and its sessions end. */
   readonly ended: Promise<void>
@@ -72,16 +72,16 @@ export function startSessionRelay(
   }
 
   return {
-    carry({ peer }, certificate, lane) {
-      const tell = lane.pass((note) => {
+    carry({ peer }, certificate, stream) {
+      const tell = stream.pass((note) => {
         if (note[0] === 'gone') nodes.delete(note[1])
 
         send(note)
       })
       if (!tell) return
 
-      nodes.set(lane.id, tell)
-      send(['begin', lane.id, peer, certificate])
+      nodes.set(stream.id, tell)
+      send(['begin', stream.id, peer, certificate])
     },
     sessionCount: () => nodes.size,
     ended: receiveForwardedFrames(line, turns.next, hear).finally(() => {

@@ -105,13 +105,13 @@ export function startForwarding(deps: ForwardingDeps): Forwarding {
 
   let timer = clock.after(0, look)
   return {
-    divert(head, lane, here) {
+    divert(head, stream, here) {
       const { certificate, path } = head
       if (path !== AgentServiceService.session.path || !certificate) return here()
 
       const route = (): void => {
         if (isHolding()) held.push(route)
-        else if (carrier) carrier.carry(head, certificate, lane)
+        else if (carrier) carrier.carry(head, certificate, stream)
         else here()
       }
 

@@ -115,7 +115,7 @@ test('equal seeds give equal answers, and the fleet stays as it is', () => {
 /** Hosts with so much memory each, and a machine that wants some of it. */
 function memoryFleet(...sizes: readonly number[]): Fleet {
   const nodes = sizes.map((memory, row) => ({ name: `h${row}`, labels: {}, capacity: { memory } }))
-  return createFleet({ nodes, pools: [], standbyColumns: [], lossLabel: '' })
+  return createFleet({ nodes, pools: [], failoverColumns: [], lossLabel: '' })
 }
 
 function vm(amount: number, nodes?: readonly number[]): VmRequest {
@@ -126,7 +126,7 @@ function vm(amount: number, nodes?: readonly number[]): VmRequest {
     volumes: [],
     attached: [],
     locality: 'Ignored',
-    standby: 'None',
+    failoverMode: 'None',
     numa: undefined,
     preference: undefined,
     seed: 1,

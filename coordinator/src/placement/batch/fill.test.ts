@@ -95,9 +95,9 @@ test('machines run within the hosts that are asked for, and standbys may be else
       : randomRequest(chance, fleet, 'new')
 
     const within = Uint8Array.from(fleet.nodes, (_, row) => row % 2)
-    for (const { node, standby } of fillIdentical(fleet, request, { seed, within })) {
+    for (const { node, failoverNode } of fillIdentical(fleet, request, { seed, within })) {
       expect(within[node], `seed ${seed}`).toBe(1)
-      if (within[standby] === 0) elsewhere++
+      if (within[failoverNode] === 0) elsewhere++
     }
   }
 
@@ -119,7 +119,7 @@ test('equal seeds give equal answers, and the fleet stays as it is', () => {
 test('copies that take nothing need a limit', () => {
   const fleet = randomFleet(createTestRandom(1), 6, 10)
   const request = { ...randomRequest(createTestRandom(1), fleet, 'new'), amounts: [], volumes: [] }
-  const free: VmRequest = { ...request, nodes: undefined, standby: 'None' }
+  const free: VmRequest = { ...request, nodes: undefined, failoverMode: 'None' }
   expect(() => fillIdentical(fleet, free, { seed: 1 })).toThrow('need a limit')
   expect(fillIdentical(fleet, free, { seed: 1, limit: 3 })).toHaveLength(3)
 })
@@ -131,9 +131,9 @@ test('what is a pair problem, and what is not', () => {
   const plain = { ...pair, volumes: [volume!] }
   const cases: [string, VmRequest, boolean][] = [
     ['a volume on two hosts', plain, true],
-    ['without standby', { ...plain, standby: 'None' }, true],
-    ['no volume, standby anywhere', { ...plain, volumes: [], standby: 'Any' }, true],
-    ['no volume, no standby', { ...plain, volumes: [], standby: 'None' }, false],
+    ['without standby', { ...plain, failoverMode: 'None' }, true],
+    ['no volume, standby anywhere', { ...plain, volumes: [], failoverMode: 'Any' }, true],
+    ['no volume, no standby', { ...plain, volumes: [], failoverMode: 'None' }, false],
     ['three replicas', { ...plain, volumes: [{ ...volume!, replicas: 3 }] }, false],
     ['two volumes', { ...plain, volumes: [volume!, volume!] }, false],
     ['machine away from its data', { ...plain, locality: 'Preferred' }, false],

@@ -58,7 +58,7 @@ export function randomFleet(chance: TestRandom, mostNodes: number, mostUnits: nu
     nodes,
     pools,
     columns: ['slots'],
-    standbyColumns: chance.percent(80) ? ['memory'] : [],
+    failoverColumns: chance.percent(80) ? ['memory'] : [],
     lossLabel: racks,
   })
 
@@ -76,7 +76,7 @@ export function randomFleet(chance: TestRandom, mostNodes: number, mostUnits: nu
 export function randomPair(chance: TestRandom, fleet: Fleet, name: string): VmRequest {
   const request = randomRequest(chance, fleet, name)
   const volume = { ...randomVolume(chance, fleet, `${name}-data`), replicas: 2 }
-  return { ...request, volumes: [volume], locality: 'Required', standby: 'Replica' }
+  return { ...request, volumes: [volume], locality: 'Required', failoverMode: 'Replica' }
 }
 
 export function randomRequest(chance: TestRandom, fleet: Fleet, name: string): VmRequest {
@@ -96,7 +96,7 @@ export function randomRequest(chance: TestRandom, fleet: Fleet, name: string): V
     volumes,
     attached: [],
     locality: chance.of(['Required', 'Required', 'Preferred', 'Ignored']),
-    standby: chance.of(['None', 'Replica', 'Replica', 'Any']),
+    failoverMode: chance.of(['None', 'Replica', 'Replica', 'Any']),
     numa: undefined,
     preference: undefined,
     seed: chance.below(1000),
@@ -147,7 +147,7 @@ export function brokenRules(fleet: Fleet, placed: readonly PlacedRequest[]): str
 }
 
 function brokenByOne(fleet: Fleet, request: VmRequest, choice: PlacementChoice): string[] {
-  const { node, pools, standby } = choice
+  const { node, pools, failoverNode } = choice
   const { attached, nodes, locality, name, volumes } = request
   const broken: string[] = []
 
@@ -156,16 +156,19 @@ function brokenByOne(fleet: Fleet, request: VmRequest, choice: PlacementChoice):
   }
 
   must(nodes?.[node] !== 0, 'host is masked')
-  must(standby >= 0 === (request.standby !== 'None'), 'standby as asked')
+  must(failoverNode >= 0 === (request.failoverMode !== 'None'), 'standby as asked')
 
   const replicas = pools.map((rows) => rows.map((pool) => fleet.poolNode[pool]!))
-  if (standby >= 0) {
-    must(nodes?.[standby] !== 0, 'standby is masked')
-    must(fleet.lossDomains[node] !== fleet.lossDomains[standby], 'standby is lost with the host')
+  if (failoverNode >= 0) {
+    must(nodes?.[failoverNode] !== 0, 'standby is masked')
+    must(
+      fleet.lossDomains[node] !== fleet.lossDomains[failoverNode],
+      'standby is lost with the host',
+    )
 
-    if (request.standby === 'Replica') {
+    if (request.failoverMode === 'Replica') {
       must(
-        [...replicas, ...attached].every((rows) => rows.includes(standby)),
+        [...replicas, ...attached].every((rows) => rows.includes(failoverNode)),
         'data on standby',
       )
     }
@@ -208,14 +211,14 @@ function overfullNodes(fleet: Fleet, placed: readonly PlacedRequest[]): string[]
     ...placed.map(({ choice, request }) => ({ ...choice, amounts: request.amounts })),
   ]
 
-  return fleet.columns.flatMap(({ capacity, name, standby }, column) =>
+  return fleet.columns.flatMap(({ capacity, name, reserve }, column) =>
     fleet.nodes.flatMap((_, node) => {
       let used = 0
       const brought = new Map<number, number>()
       for (const vm of vms) {
         const wanted = vm.amounts.find((amount) => amount.column === column)?.amount ?? 0
         if (vm.node === node) used += wanted
-        if (vm.standby !== node || !standby) continue
+        if (vm.failoverNode !== node || !reserve) continue
 
         const domain = fleet.lossDomains[vm.node]!
         brought.set(domain, (brought.get(domain) ?? 0) + wanted)
@@ -247,7 +250,7 @@ function overfullPools(fleet: Fleet, placed: readonly PlacedRequest[]): string[]
 /** Every place a request could have, by its own rules. */
 export function allowedPlacements(fleet: Fleet, request: VmRequest): PlacementChoice[] {
   const rows = [...fleet.nodes.keys()]
-  const standbys = request.standby === 'None' ? [-1] : rows
+  const failoverNodes = request.failoverMode === 'None' ? [-1] : rows
   let sets: number[][][] = [[]]
   for (const { replicas } of request.volumes) {
     const found = subsets([...fleet.pools.keys()], replicas)
@@ -256,7 +259,9 @@ export function allowedPlacements(fleet: Fleet, request: VmRequest): PlacementCh
 
   return rows
     .flatMap((node) =>
-      standbys.flatMap((standby) => sets.map((pools) => ({ node, standby, pools, cost: 0 }))),
+      failoverNodes.flatMap((failoverNode) =>
+        sets.map((pools) => ({ node, failoverNode, pools, cost: 0 })),
+      ),
     )
     .filter((choice) => brokenByOne(fleet, request, choice).length === 0)
 }

@@ -15,11 +15,11 @@ function dominantShare(fleet: Fleet, { amounts, nodes, volumes }: VmRequest): nu
   const { columns, nodeCount } = fleet
   let largest = 0
   for (const { amount, column } of amounts) {
-    const { capacity, standby, used } = columns[column]!
+    const { capacity, reserve, used } = columns[column]!
     let free = 0
     for (let node = 0; node < nodeCount; node++) {
       if (nodes?.[node] !== 0) {
-        free += Math.max(0, capacity[node]! - used[node]! - (standby?.reserve[node] ?? 0))
+        free += Math.max(0, capacity[node]! - used[node]! - (reserve?.byNode[node] ?? 0))
       }
     }
 

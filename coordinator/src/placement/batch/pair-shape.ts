@@ -55,7 +55,9 @@ export function toPairProblem(
       const member = members[group]!
       if (!may.pair(member, node)) continue
 
-      const most = request.standby === 'None' ? UNLIMITED : roomFor(fleet, request, node, member)
+      const most =
+        request.failoverMode === 'None' ? UNLIMITED : roomFor(fleet, request, node, member)
+
       room[node * groupCount + group] = most
     }
   }
@@ -69,16 +71,16 @@ export function isPairRequest({
   attached,
   locality,
   numa,
-  standby,
+  failoverMode,
   volumes,
 }: VmRequest): boolean {
   if (attached.length > 0 || numa) return false
-  if (volumes.length === 0) return standby === 'Any' && amounts.length > 0
+  if (volumes.length === 0) return failoverMode === 'Any' && amounts.length > 0
   return (
     volumes.length === 1 &&
     volumes[0]!.replicas === 2 &&
     locality === 'Required' &&
-    standby !== 'Any'
+    failoverMode !== 'Any'
   )
 }
 
@@ -96,7 +98,7 @@ function groupsOf(
   request: VmRequest,
   volume: VolumeRequest | undefined,
 ): Int32Array | undefined {
-  if (request.standby === 'None') return fleet.domainsOf('')
+  if (request.failoverMode === 'None') return fleet.domainsOf('')
 
   const groupOf = fleet.lossDomains
   for (const { domains, mode, maximumPerDomain } of strictRules(volume)) {
@@ -125,26 +127,26 @@ function membersOf(groupOf: Int32Array, groupCount: number): Int32Array {
 /** Evaluates the rules for single nodes and pairs of nodes. */
 function createMay(
   { columns, nodeCount, lossDomains }: Fleet,
-  { amounts, nodes, standby }: VmRequest,
+  { amounts, nodes, failoverMode }: VmRequest,
   volume: VolumeRequest | undefined,
 ): { keep(node: number): boolean; pair(node: number, other: number): boolean } {
   const rules = strictRules(volume)
   const kept = new Uint8Array(nodeCount)
   for (let node = 0; node < nodeCount; node++) {
-    if (standby !== 'None' && nodes?.[node] === 0) continue
+    if (failoverMode !== 'None' && nodes?.[node] === 0) continue
 
     const overfull = amounts.some(({ column }) => {
-      const { capacity, standby: book, used } = columns[column]!
-      return book && used[node]! + book.reserve[node]! > capacity[node]!
+      const { capacity, reserve, used } = columns[column]!
+      return reserve && used[node]! + reserve.byNode[node]! > capacity[node]!
     })
-    if (standby === 'None' || !overfull) kept[node] = 1
+    if (failoverMode === 'None' || !overfull) kept[node] = 1
   }
 
   return {
     keep: (node) => kept[node] === 1,
     pair(node, other) {
       if (node === other) return false
-      if (standby !== 'None' && lossDomains[node] === lossDomains[other]) return false
+      if (failoverMode !== 'None' && lossDomains[node] === lossDomains[other]) return false
       return rules.every(({ domains, maximumPerDomain, mode }) => {
         const [one, two] = [domains[node]!, domains[other]!]
         if (one < 0 || two < 0) return false
@@ -179,8 +181,8 @@ function mostOn(
 ): number {
   let most = space
   for (const { amount, column } of amounts) {
-    const { capacity, standby, used } = columns[column]!
-    const free = capacity[node]! - used[node]! - (standby?.reserve[node] ?? 0)
+    const { capacity, reserve, used } = columns[column]!
+    const free = capacity[node]! - used[node]! - (reserve?.byNode[node] ?? 0)
     most = Math.min(most, Math.floor(free / amount))
   }
 
@@ -196,10 +198,10 @@ function roomFor(
 ): number {
   let most = UNLIMITED
   for (const { amount, column } of amounts) {
-    const { capacity, standby, used } = columns[column]!
-    if (!standby) continue
+    const { capacity, reserve, used } = columns[column]!
+    if (!reserve) continue
 
-    const free = capacity[node]! - used[node]! - standby.inbound(node, lossDomains[member]!)
+    const free = capacity[node]! - used[node]! - reserve.inbound(node, lossDomains[member]!)
     most = Math.min(most, Math.floor(free / amount))
   }
 
@@ -231,14 +233,14 @@ export function pairPlanToChoices(
 
   const choices: PlacementChoice[] = []
   for (const [cell, count] of plan.backups.entries()) {
-    const standby = Math.floor(cell / groupCount)
+    const failoverNode = Math.floor(cell / groupCount)
     for (let copy = 0; copy < count; copy++) {
       const node = members[cell % groupCount]!.find((member) => running[member]! > 0)!
       running[node]!--
       choices.push({
         node,
-        standby: request.standby === 'None' ? -1 : standby,
-        pools: volume ? [[takePool(node), takePool(standby)]] : [],
+        failoverNode: request.failoverMode === 'None' ? -1 : failoverNode,
+        pools: volume ? [[takePool(node), takePool(failoverNode)]] : [],
         cost: 0,
       })
     }

@@ -60,8 +60,11 @@ function neighbours(
   return [...taken].sort((one, other) => one - other)
 }
 
-function nodesOf({ fleet }: BatchWorkspace, { node, pools, standby }: PlacementChoice): number[] {
-  return [node, standby, ...pools.flat().map((pool) => fleet.poolNode[pool]!)]
+function nodesOf(
+  { fleet }: BatchWorkspace,
+  { node, pools, failoverNode }: PlacementChoice,
+): number[] {
+  return [node, failoverNode, ...pools.flat().map((pool) => fleet.poolNode[pool]!)]
 }
 
 /** Places `indexes` again with a random bias; reverts if the result is worse. */

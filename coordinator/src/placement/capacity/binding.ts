@@ -53,7 +53,7 @@ interface Variant {
 }
 
 function variantsOf(fleet: Fleet, request: VmRequest): Variant[] {
-  const { amounts, nodes, standby, volumes } = request
+  const { amounts, nodes, failoverMode, volumes } = request
   const variants: Variant[] = amounts.map((amount) => ({
     name: fleet.columns[amount.column]!.name,
     only: {
@@ -61,7 +61,7 @@ function variantsOf(fleet: Fleet, request: VmRequest): Variant[] {
       amounts: [amount],
       volumes: [],
       locality: 'Ignored',
-      standby: standby === 'None' ? 'None' : 'Any',
+      failoverMode: failoverMode === 'None' ? 'None' : 'Any',
     },
     relieved: {
       ...request,
@@ -78,7 +78,7 @@ function variantsOf(fleet: Fleet, request: VmRequest): Variant[] {
   if (volumes.length > 0) {
     variants.push({
       name: 'storage',
-      only: { ...request, amounts: [], locality: 'Ignored', standby: 'None' },
+      only: { ...request, amounts: [], locality: 'Ignored', failoverMode: 'None' },
       relieved: {
         ...request,
         volumes: volumes.map((volume) => ({ ...volume, sizeBytes: volume.sizeBytes / 2 })),
@@ -86,8 +86,12 @@ function variantsOf(fleet: Fleet, request: VmRequest): Variant[] {
     })
   }
 
-  if (standby !== 'None') {
-    variants.push({ name: 'standby', only: undefined, relieved: { ...request, standby: 'None' } })
+  if (failoverMode !== 'None') {
+    variants.push({
+      name: 'standby',
+      only: undefined,
+      relieved: { ...request, failoverMode: 'None' },
+    })
   }
 
   if (volumes.some(({ spread }) => spread.length > 0)) {

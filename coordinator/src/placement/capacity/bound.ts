@@ -60,8 +60,8 @@ function nodeBound(
 
     let most = Infinity
     for (const { amount, column } of amounts) {
-      const { capacity, standby, used } = fleet.columns[column]!
-      const free = capacity[node]! - used[node]! - (standby?.reserve[node] ?? 0)
+      const { capacity, reserve, used } = fleet.columns[column]!
+      const free = capacity[node]! - used[node]! - (reserve?.byNode[node] ?? 0)
       if (amount > 0) most = Math.min(most, Math.max(0, Math.floor(free / amount)))
       else if (free < amount) most = 0
     }
@@ -147,12 +147,15 @@ function byteBound(fleet: Fleet, volumes: readonly VolumeRequest[]): number {
 
 /** Requests that are pairs and fit at least as often. */
 function* relaxedToPairs(fleet: Fleet, request: VmRequest): Iterable<VmRequest> {
-  const { locality, standby, volumes } = request
+  const { locality, failoverMode, volumes } = request
   if (isPairRequest(request)) return yield request
 
   const rest: VmRequest = { ...request, attached: [], numa: undefined }
-  if (standby !== 'None') yield { ...rest, volumes: [], standby: 'Any', locality: 'Ignored' }
-  if (locality !== 'Required' || standby === 'Any') return
+  if (failoverMode !== 'None') {
+    yield { ...rest, volumes: [], failoverMode: 'Any', locality: 'Ignored' }
+  }
+
+  if (locality !== 'Required' || failoverMode === 'Any') return
 
   const paired = volumes.filter(({ replicas }) => replicas >= 2)
   for (const volume of paired) yield { ...rest, volumes: [{ ...volume, replicas: 2 }] }

@@ -119,7 +119,7 @@ function plainFleet(memory: number, cpu: number, bytes: number): Fleet {
       capacity: { memory, cpu },
     })),
     pools: rows.map((node) => ({ name: `p${node}`, node, capacityBytes: bytes })),
-    standbyColumns: ['memory'],
+    failoverColumns: ['memory'],
     lossLabel: '',
   })
 }
@@ -138,7 +138,7 @@ function vm(fleet: Fleet, change: Partial<VmRequest> = {}): VmRequest {
   ]
 
   const volumes = [{ ...request.volumes[0]!, sizeBytes: 1, spread: [spread] }]
-  return { ...request, amounts, volumes, standby: 'None', ...change }
+  return { ...request, amounts, volumes, failoverMode: 'None', ...change }
 }
 
 const binding: readonly (readonly [string, Fleet, Partial<VmRequest>, string, number])[] = [
@@ -147,7 +147,7 @@ const binding: readonly (readonly [string, Fleet, Partial<VmRequest>, string, nu
   ['pools', plainFleet(100, 100, 3), {}, 'storage', 6],
   ['half of all hosts', plainFleet(4, 100, 100), { nodes: Uint8Array.of(1, 1, 0, 0) }, 'memory', 8],
   ['one host', plainFleet(3, 100, 100), { nodes: Uint8Array.of(1, 0, 0, 0) }, 'rules', 3],
-  ['room for standbys', plainFleet(3, 100, 9), { standby: 'Replica' }, 'memory', 8],
+  ['room for standbys', plainFleet(3, 100, 9), { failoverMode: 'Replica' }, 'memory', 8],
 ]
 
 for (const [name, fleet, change, bindingResource, count] of binding) {
@@ -190,8 +190,8 @@ test('a machine that takes nothing fits without end, where it fits at all', () =
 })
 
 test('a fleet without hosts has room for nothing', () => {
-  const fleet = createFleet({ nodes: [], pools: [], standbyColumns: ['memory'], lossLabel: '' })
-  const capacity = countCapacity(fleet, vm(fleet, { standby: 'Replica' }), { seed: 1 })
+  const fleet = createFleet({ nodes: [], pools: [], failoverColumns: ['memory'], lossLabel: '' })
+  const capacity = countCapacity(fleet, vm(fleet, { failoverMode: 'Replica' }), { seed: 1 })
   expect(capacity).toMatchObject({ count: 0, upperBound: 0 })
   expect(countByDomain(fleet, vm(fleet), 'row', { seed: 1 })).toEqual([])
 })

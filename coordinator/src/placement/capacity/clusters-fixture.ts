@@ -93,7 +93,7 @@ export function createCluster(options: ClusterOptions): Fleet {
       node,
       capacityBytes: (shapeOf(node)[2] - 1) * MIB,
     })),
-    standbyColumns: ['memory'],
+    failoverColumns: ['memory'],
     lossLabel: racks === undefined ? '' : 'rack',
   })
 
@@ -105,27 +105,28 @@ export function createCluster(options: ClusterOptions): Fleet {
 /** Places VMs of mixed sizes on random node pairs until they use this many bytes. */
 function scatter(fleet: Fleet, random: () => number, bytes: number): void {
   const [memory, cpu] = fleet.columns
-  const { reserve } = memory!.standby!
+  const { byNode: reserve } = memory!.reserve!
   let taken = 0
   while (taken < bytes) {
     const request = replicatedVmRequest(draw(random), `old-${fleet.vms.size}`)
     const node = Math.floor(random() * fleet.nodeCount)
-    const standby = Math.floor(random() * fleet.nodeCount)
+    const failoverNode = Math.floor(random() * fleet.nodeCount)
     const needs = request.amounts[0]!.amount
     const { name, sizeBytes } = request.volumes[0]!
-    const after = memory!.standby!.inbound(standby, fleet.lossDomains[node]!) + needs
+    const after = memory!.reserve!.inbound(failoverNode, fleet.lossDomains[node]!) + needs
     const fits =
-      fleet.lossDomains[node] !== fleet.lossDomains[standby] &&
+      fleet.lossDomains[node] !== fleet.lossDomains[failoverNode] &&
       memory!.used[node]! + reserve[node]! + needs <= memory!.capacity[node]! &&
-      memory!.used[standby]! + Math.max(reserve[standby]!, after) <= memory!.capacity[standby]! &&
+      memory!.used[failoverNode]! + Math.max(reserve[failoverNode]!, after) <=
+        memory!.capacity[failoverNode]! &&
       cpu!.used[node]! + request.amounts[1]!.amount <= cpu!.capacity[node]! &&
-      [node, standby].every(
+      [node, failoverNode].every(
         (pool) => fleet.poolPromised[pool]! + sizeBytes <= fleet.poolCapacity[pool]!,
       )
     if (!fits) continue
 
-    fleet.putVolume({ name, sizeBytes, pools: [node, standby], pinned: false })
-    fleet.putVm({ ...request, node, standby, volumes: [name], pinned: false })
+    fleet.putVolume({ name, sizeBytes, pools: [node, failoverNode], pinned: false })
+    fleet.putVm({ ...request, node, failoverNode, volumes: [name], pinned: false })
     taken += needs
   }
 }
@@ -162,7 +163,7 @@ export function replicatedVmRequest([memory, disk, cores]: VmSize, name = 'new')
     ],
     attached: [],
     locality: 'Required',
-    standby: 'Replica',
+    failoverMode: 'Replica',
     numa: undefined,
     preference: undefined,
     seed: 1,

@@ -31,8 +31,8 @@ export function createShapeKeys(): ShapeKeys {
     return number
   }
 
-  function vm({ amounts, nodes, preference, standby }: VmRequest): string {
-    let key = `${standby},${numberOf(nodes)},${numberOf(preference)}`
+  function vm({ amounts, nodes, preference, failoverMode }: VmRequest): string {
+    let key = `${failoverMode},${numberOf(nodes)},${numberOf(preference)}`
     for (const { amount, column } of amounts) key += `,${column}:${amount}`
     return key
   }

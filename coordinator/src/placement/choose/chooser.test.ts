@@ -118,14 +118,19 @@ describe('pools of a volume alone', () => {
         volumes: [volume],
         attached: [],
         locality: 'Ignored',
-        standby: 'None',
+        failoverMode: 'None',
         preference: undefined,
       } as const
 
       const costs = createCosts(fleet, standaloneVolumeWeights({ rare: 0 }))
       const pools = createChooser(fleet).chooseVolume(volume, seed)
       const cost = pools
-        ? totalChoiceCost(fleet, costs, request, { node: 0, standby: -1, pools: [pools], cost: 0 })
+        ? totalChoiceCost(fleet, costs, request, {
+            node: 0,
+            failoverNode: -1,
+            pools: [pools],
+            cost: 0,
+          })
         : Infinity
 
       expect(cost, `seed ${seed}`).toBeCloseTo(leastCost(fleet, costs, request), 9)
@@ -141,7 +146,7 @@ describe('pools of a volume alone', () => {
         capacity: { memory: gib * 2 ** 30, cpu: 32_000 },
       })),
       pools: memory.map((_, node) => ({ name: 'local', node, capacityBytes: 100 * 2 ** 40 })),
-      standbyColumns: [],
+      failoverColumns: [],
       lossLabel: '',
     })
 

@@ -67,7 +67,7 @@ function alone(volume: VolumeRequest, seed: number): VmRequest {
     volumes: [volume],
     attached: [],
     locality: 'Ignored',
-    standby: 'None',
+    failoverMode: 'None',
     numa: undefined,
     preference: undefined,
     seed,
@@ -92,7 +92,7 @@ export function applyChoice(fleet: Fleet, request: VmRequest, choice: PlacementC
   fleet.putVm({
     name,
     node: choice.node,
-    standby: choice.standby,
+    failoverNode: choice.failoverNode,
     amounts,
     volumes: volumes.map((volume) => volume.name),
     pinned: false,

@@ -19,13 +19,13 @@ const VM: VmRequest = {
   volumes: [],
   attached: [],
   locality: 'Ignored',
-  standby: 'None',
+  failoverMode: 'None',
   numa: undefined,
   preference: undefined,
   seed: 0,
 }
 
-const OLD = { name: 'old', standby: -1, volumes: [], pinned: false }
+const OLD = { name: 'old', failoverNode: -1, volumes: [], pinned: false }
 
 /** Hosts with this much memory, of which some has a GPU. */
 function fleetOf(memory: readonly number[], gpus: readonly number[] = []): Fleet {
@@ -36,7 +36,7 @@ function fleetOf(memory: readonly number[], gpus: readonly number[] = []): Fleet
   }))
 
   const columns = ['gpu']
-  return createFleet({ nodes, pools: [], columns, standbyColumns: ['memory'], lossLabel: '' })
+  return createFleet({ nodes, pools: [], columns, failoverColumns: ['memory'], lossLabel: '' })
 }
 
 describe('the parts of a score', () => {
@@ -134,7 +134,7 @@ function fleetWithPools(pools: readonly (readonly [name: string, capacityBytes: 
     pools: pools.flatMap(([name, capacityBytes], node) =>
       name === '' ? [] : [{ name, node, capacityBytes }],
     ),
-    standbyColumns: ['memory'],
+    failoverColumns: ['memory'],
     lossLabel: '',
   })
 }

@@ -11,7 +11,7 @@ import {
   type VmRequest,
   type VolumeRequest,
 } from '../fleet/index.ts'
-import { canStandBy, firstShortage } from './obstacle.ts'
+import { canReserveFailover, firstShortage } from './obstacle.ts'
 import {
   fragmentationCost,
   freeCapacity,
@@ -43,7 +43,7 @@ export interface Costs {
    * Cost of reserving failover capacity on `standby` for a VM in `domain`; -1 is a domain with no
    * failover load.
    */
-  standby(amounts: readonly Amount[], standby: number, domain: number): number
+  failoverCost(amounts: readonly Amount[], failoverNode: number, domain: number): number
   /** Cost of one volume without a replica on the VM's node. */
   readonly locality: number
   /** Of one replica too many in a domain. */
@@ -81,21 +81,21 @@ export function createCosts(fleet: Fleet, chosen?: ChooseWeights): Costs {
 
       return toSteps(cost + disfavour(preference, poolNode[pool]!))
     },
-    standby(amounts, standby, domain) {
-      if (!canStandBy(fleet, amounts, standby, domain)) return Infinity
+    failoverCost(amounts, failoverNode, domain) {
+      if (!canReserveFailover(fleet, amounts, failoverNode, domain)) return Infinity
 
       let cost = 0
       for (const { amount, column } of amounts) {
-        const added = addedReserve(fleet, column, standby, domain, amount)
+        const added = addedReserve(fleet, column, failoverNode, domain, amount)
         if (added === 0) continue
 
         const kept = stock[column]!
-        const full = utilizationAfterAdding(kept, standby, added)
+        const full = utilizationAfterAdding(kept, failoverNode, added)
         const share = added / kept.usual
         cost +=
           weights.reserve * share +
           weights.standby * weights.scarcity * share * full +
-          weights.standby * weights.holes * fragmentationCost(kept, standby, added)
+          weights.standby * weights.holes * fragmentationCost(kept, failoverNode, added)
       }
 
       return toSteps(cost)
@@ -252,13 +252,13 @@ function bind(
 function addedReserve(
   { columns }: Fleet,
   column: number,
-  standby: number,
+  failoverNode: number,
   domain: number,
   amount: number,
 ): number {
-  const book = columns[column]!.standby
-  if (!book) return 0
-  return Math.max(0, book.inbound(standby, domain) + amount - book.reserve[standby]!)
+  const reserve = columns[column]!.reserve
+  if (!reserve) return 0
+  return Math.max(0, reserve.inbound(failoverNode, domain) + amount - reserve.byNode[failoverNode]!)
 }
 
 /**

@@ -55,7 +55,7 @@ export function randomFleet(chance: TestRandom, mostNodes: number): Fleet {
     nodes,
     pools,
     columns: ['gpu'],
-    standbyColumns: pick(chance, [['memory'], ['memory', 'cpu'], []]),
+    failoverColumns: pick(chance, [['memory'], ['memory', 'cpu'], []]),
     lossLabel: pick(chance, ['', 'rack']),
   })
 }
@@ -101,7 +101,7 @@ export function randomVm(chance: TestRandom, fleet: Fleet, name: string): VmRequ
     volumes: Array.from({ length: count }, (_, i) => randomVolume(chance, fleet, `${name}-${i}`)),
     attached: chance() < 0.2 ? [rows.filter(() => chance() < 0.6)] : [],
     locality: pick(chance, ['Required', 'Required', 'Preferred', 'Ignored'] as const),
-    standby: pick(chance, ['None', 'Replica', 'Any'] as const),
+    failoverMode: pick(chance, ['None', 'Replica', 'Any'] as const),
     numa: undefined,
     preference:
       chance() < 0.2 ? Float64Array.from(fleet.nodes, () => below(chance, 3) / 4) : undefined,
@@ -128,12 +128,12 @@ export function whyChoiceInvalid(
   request: VmRequest,
   choice: PlacementChoice,
 ): string | undefined {
-  const { node, pools, standby } = choice
+  const { node, pools, failoverNode } = choice
   if (request.nodes?.[node] === 0) return 'the host is masked'
 
   for (const { amount, column } of request.amounts) {
-    const { capacity, standby: book, used } = fleet.columns[column]!
-    if (used[node]! + amount + (book?.reserve[node] ?? 0) > capacity[node]!) {
+    const { capacity, reserve, used } = fleet.columns[column]!
+    if (used[node]! + amount + (reserve?.byNode[node] ?? 0) > capacity[node]!) {
       return `the host has too little ${column}`
     }
   }
@@ -144,7 +144,9 @@ export function whyChoiceInvalid(
     return 'a volume is far'
   }
 
-  return brokenPools(fleet, request, pools) ?? brokenStandby(fleet, request, node, standby, near)
+  return (
+    brokenPools(fleet, request, pools) ?? brokenStandby(fleet, request, node, failoverNode, near)
+  )
 }
 
 function brokenPools(
@@ -188,24 +190,34 @@ function brokenStandby(
   fleet: Fleet,
   request: VmRequest,
   node: number,
-  standby: number,
+  failoverNode: number,
   near: readonly (readonly number[])[],
 ): string | undefined {
-  if (request.standby === 'None') return standby === -1 ? undefined : 'a standby nobody wants'
-  if (standby < 0) return 'no standby'
-  if (fleet.lossDomains[node] === fleet.lossDomains[standby]) return 'host and standby die together'
-  if (request.nodes?.[standby] === 0) return 'the standby is masked'
+  if (request.failoverMode === 'None') {
+    return failoverNode === -1 ? undefined : 'a standby nobody wants'
+  }
 
-  if (request.standby === 'Replica' && near.some((rows) => !rows.includes(standby))) {
+  if (failoverNode < 0) return 'no standby'
+
+  if (fleet.lossDomains[node] === fleet.lossDomains[failoverNode]) {
+    return 'host and standby die together'
+  }
+
+  if (request.nodes?.[failoverNode] === 0) return 'the standby is masked'
+
+  if (request.failoverMode === 'Replica' && near.some((rows) => !rows.includes(failoverNode))) {
     return 'the standby lacks data'
   }
 
   for (const { amount, column } of request.amounts) {
-    const { capacity, standby: book, used } = fleet.columns[column]!
-    if (!book) continue
+    const { capacity, reserve, used } = fleet.columns[column]!
+    if (!reserve) continue
 
-    const brought = book.inbound(standby, fleet.lossDomains[node]!) + amount
-    if (used[standby]! + Math.max(book.reserve[standby]!, brought) > capacity[standby]!) {
+    const brought = reserve.inbound(failoverNode, fleet.lossDomains[node]!) + amount
+    if (
+      used[failoverNode]! + Math.max(reserve.byNode[failoverNode]!, brought) >
+      capacity[failoverNode]!
+    ) {
       return 'the standby has too little room'
     }
   }
@@ -220,9 +232,11 @@ export function totalChoiceCost(
   request: VmRequest,
   choice: PlacementChoice,
 ) {
-  const { node, pools, standby } = choice
+  const { node, pools, failoverNode } = choice
   let sum = costs.vm(request, node)
-  if (standby >= 0) sum += costs.standby(request.amounts, standby, fleet.lossDomains[node]!)
+  if (failoverNode >= 0) {
+    sum += costs.failoverCost(request.amounts, failoverNode, fleet.lossDomains[node]!)
+  }
 
   const replicaNodes = pools.map((rows) => rows.map((pool) => fleet.poolNode[pool]!))
   for (const [index, volume] of request.volumes.entries()) {
@@ -259,12 +273,12 @@ export function leastCost(fleet: Fleet, costs: Costs, request: VmRequest): numbe
     ),
   )
 
-  const standbys = request.standby === 'None' ? [-1] : [...fleet.nodes.keys()]
+  const failoverNodes = request.failoverMode === 'None' ? [-1] : [...fleet.nodes.keys()]
   let least = Infinity
   for (const pools of product(sets)) {
     for (let node = 0; node < fleet.nodeCount; node++) {
-      for (const standby of standbys) {
-        const choice = { node, standby, pools, cost: 0 }
+      for (const failoverNode of failoverNodes) {
+        const choice = { node, failoverNode, pools, cost: 0 }
         if (whyChoiceInvalid(fleet, request, choice) !== undefined) continue
 
         least = Math.min(least, totalChoiceCost(fleet, costs, request, choice))

@@ -17,7 +17,7 @@ function threeNodes(): Fleet {
       { name: 'data', node: 1, capacityBytes: 100 },
     ],
     columns: ['gpu'],
-    standbyColumns: ['memory'],
+    failoverColumns: ['memory'],
     lossLabel: '',
   })
 }
@@ -32,7 +32,7 @@ const VM: VmRequest = {
   volumes: [],
   attached: [],
   locality: 'Required',
-  standby: 'None',
+  failoverMode: 'None',
   numa: undefined,
   preference: undefined,
   seed: 1,
@@ -48,10 +48,10 @@ const VOLUME = {
 } as const
 
 /** Something of a size on a host, with a standby if there is one. */
-function put(fleet: Fleet, node: number, amount: number, standby = -1): void {
+function put(fleet: Fleet, node: number, amount: number, failoverNode = -1): void {
   const name = `old-${fleet.vms.size}`
   const amounts = [{ column: 0, amount }]
-  fleet.putVm({ name, node, standby, amounts, volumes: [], pinned: false })
+  fleet.putVm({ name, node, failoverNode, amounts, volumes: [], pinned: false })
 }
 
 describe('what keeps a machine from a host', () => {
@@ -90,23 +90,23 @@ describe('what keeps a machine from a host', () => {
       { volumes: [VOLUME] },
       { rule: 'space', needs: 60, has: 50, volume: 'disk' },
     ],
-    ['a standby with room', () => {}, { standby: 'Any' }, null],
+    ['a standby with room', () => {}, { failoverMode: 'Any' }, null],
     [
       'no standby with room',
       (fleet) => put(fleet, 1, 7),
-      { standby: 'Any' },
+      { failoverMode: 'Any' },
       { rule: 'standby', needs: 4, has: 3 },
     ],
     [
       'a standby that keeps room for this host already',
       (fleet) => put(fleet, 0, 5, 1),
-      { standby: 'Any', amounts: [{ column: 0, amount: 5 }] },
+      { failoverMode: 'Any', amounts: [{ column: 0, amount: 5 }] },
       null,
     ],
     [
       'a standby that keeps too much room for this host',
       (fleet) => put(fleet, 0, 5, 1),
-      { standby: 'Any', amounts: [{ column: 0, amount: 5.5 }] },
+      { failoverMode: 'Any', amounts: [{ column: 0, amount: 5.5 }] },
       { rule: 'memory', needs: 5.5, has: 5 },
     ],
   ]
@@ -149,8 +149,8 @@ describe('a choice among few', () => {
     put(fleet, 0, 4, 2)
     put(fleet, 1, 3)
 
-    const request: VmRequest = { ...VM, nodes, standby: 'Any' }
-    expect(createChooser(fleet).choose(request)).toMatchObject({ node: 1, standby: 2 })
+    const request: VmRequest = { ...VM, nodes, failoverMode: 'Any' }
+    expect(createChooser(fleet).choose(request)).toMatchObject({ node: 1, failoverNode: 2 })
   })
 
   it('does not give all equals to the first host', () => {
@@ -160,7 +160,7 @@ describe('a choice among few', () => {
       capacity: { memory: 10, cpu: 10 },
     }))
 
-    const fleet = createFleet({ nodes, pools: [], standbyColumns: [], lossLabel: '' })
+    const fleet = createFleet({ nodes, pools: [], failoverColumns: [], lossLabel: '' })
     const chooser = createChooser(fleet)
     const seeds = Array.from({ length: 200 }, (_, index) => index * 7919)
     const chosen = new Set(seeds.map((seed) => chooser.choose({ ...VM, seed })?.node))

@@ -23,8 +23,8 @@ export interface CapacityObstacle {
 
 /** A node's capacity in a column, minus its VMs and its failover reservation. */
 export function remainingCapacity({ columns }: Fleet, node: number, column: number): number {
-  const { capacity, standby, used } = columns[column]!
-  return capacity[node]! - used[node]! - (standby ? standby.reserve[node]! : 0)
+  const { capacity, reserve, used } = columns[column]!
+  return capacity[node]! - used[node]! - (reserve ? reserve.byNode[node]! : 0)
 }
 
 /** Index of the first amount that a node does not have; -1 if it has all. */
@@ -40,30 +40,34 @@ export function firstShortage(fleet: Fleet, amounts: readonly Amount[], node: nu
  * What `standby` has left of a column if it also has to be ready for the VMs that the loss of
  * `domain` brings, not counting the one in question.
  */
-export function remainingAsStandby(
+export function remainingForFailover(
   { columns }: Fleet,
-  standby: number,
+  failoverNode: number,
   domain: number,
   column: number,
 ): number {
-  const { capacity, standby: book, used } = columns[column]!
-  return capacity[standby]! - used[standby]! - (book ? book.inbound(standby, domain) : 0)
+  const { capacity, reserve, used } = columns[column]!
+  return (
+    capacity[failoverNode]! -
+    used[failoverNode]! -
+    (reserve ? reserve.inbound(failoverNode, domain) : 0)
+  )
 }
 
 /** Whether a node can reserve capacity for a VM that stands in `domain`. */
-export function canStandBy(
+export function canReserveFailover(
   fleet: Fleet,
   amounts: readonly Amount[],
-  standby: number,
+  failoverNode: number,
   domain: number,
 ): boolean {
-  if (fleet.lossDomains[standby] === domain) return false
+  if (fleet.lossDomains[failoverNode] === domain) return false
 
   for (const { amount, column } of amounts) {
-    const { capacity, standby: book, used } = fleet.columns[column]!
-    if (!book) continue
-    if (remainingAsStandby(fleet, standby, domain, column) < amount) return false
-    if (used[standby]! + book.reserve[standby]! > capacity[standby]!) return false
+    const { capacity, reserve, used } = fleet.columns[column]!
+    if (!reserve) continue
+    if (remainingForFailover(fleet, failoverNode, domain, column) < amount) return false
+    if (used[failoverNode]! + reserve.byNode[failoverNode]! > capacity[failoverNode]!) return false
   }
 
   return true
@@ -82,7 +86,7 @@ export function vmObstacle(
     return { rule: name, needs: amount, has: remainingCapacity(fleet, node, column) }
   }
 
-  return localityObstacle(fleet, request, node) ?? standbyObstacle(fleet, request, node)
+  return localityObstacle(fleet, request, node) ?? failoverObstacle(fleet, request, node)
 }
 
 function localityObstacle(fleet: Fleet, request: VmRequest, node: number): CapacityObstacle | null {
@@ -103,25 +107,28 @@ function localityObstacle(fleet: Fleet, request: VmRequest, node: number): Capac
   return null
 }
 
-function standbyObstacle(fleet: Fleet, request: VmRequest, node: number): CapacityObstacle | null {
-  if (request.standby === 'None') return null
+function failoverObstacle(fleet: Fleet, request: VmRequest, node: number): CapacityObstacle | null {
+  if (request.failoverMode === 'None') return null
 
   const domain = fleet.lossDomains[node]!
   const { amounts } = request
-  const most = amounts.map(() => 0)
+  const largestRemaining = amounts.map(() => 0)
   for (let row = 0; row < fleet.nodeCount; row++) {
     if (request.nodes?.[row] === 0 || fleet.lossDomains[row] === domain) continue
-    if (canStandBy(fleet, amounts, row, domain)) return null
+    if (canReserveFailover(fleet, amounts, row, domain)) return null
 
     for (let i = 0; i < amounts.length; i++) {
-      most[i] = Math.max(most[i]!, remainingAsStandby(fleet, row, domain, amounts[i]!.column))
+      largestRemaining[i] = Math.max(
+        largestRemaining[i]!,
+        remainingForFailover(fleet, row, domain, amounts[i]!.column),
+      )
     }
   }
 
-  // Where each is there, but nowhere all of it, memory stands for the rest.
-  const short = amounts.findIndex(({ amount }, index) => most[index]! < amount)
-  const { amount: needs = 0, column = MEMORY } = amounts[Math.max(0, short)] ?? {}
-  const has = most[Math.max(0, short)] ?? 0
+  // If each resource is available on some node, but no node has them all, report memory.
+  const shortIndex = amounts.findIndex(({ amount }, index) => largestRemaining[index]! < amount)
+  const { amount: needs = 0, column = MEMORY } = amounts[Math.max(0, shortIndex)] ?? {}
+  const has = largestRemaining[Math.max(0, shortIndex)] ?? 0
   const other = column === MEMORY ? {} : { column: fleet.columns[column]!.name }
   return { rule: 'standby', needs, has, ...other }
 }

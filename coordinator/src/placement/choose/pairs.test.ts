@@ -64,7 +64,7 @@ it('with capacities lowered by one, mirrored pairs are placed exactly when stric
         capacity: { memory: memory - 1, cpu },
       })),
       pools: nodes.map(({ disk }, node) => ({ name: 'data', node, capacityBytes: disk - 1 })),
-      standbyColumns: ['memory'],
+      failoverColumns: ['memory'],
       lossLabel: '',
     })
 
@@ -85,13 +85,15 @@ it('with capacities lowered by one, mirrored pairs are placed exactly when stric
 
       placed++
 
-      const { node, pools, standby } = choice
-      expect(allowed(nodes, [node, standby], wanted), `seed ${seed}, ${request.name}`).toBe(true)
-      expect(pools[0]!.toSorted(), `seed ${seed}`).toEqual([node, standby].toSorted())
+      const { node, pools, failoverNode } = choice
+      expect(allowed(nodes, [node, failoverNode], wanted), `seed ${seed}, ${request.name}`).toBe(
+        true,
+      )
+      expect(pools[0]!.toSorted(), `seed ${seed}`).toEqual([node, failoverNode].toSorted())
       applyChoice(fleet, request, choice)
 
       const p = nodes[node]!
-      const s = nodes[standby]!
+      const s = nodes[failoverNode]!
       p.usedMemory += wanted.memory
       p.usedCpu += wanted.cpu
       p.usedDisk += wanted.disk
@@ -128,7 +130,7 @@ function pairRequest(
     ],
     attached: [],
     locality: 'Required',
-    standby: 'Replica',
+    failoverMode: 'Replica',
     numa: undefined,
     preference: undefined,
     seed,

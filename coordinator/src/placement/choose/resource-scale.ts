@@ -33,8 +33,8 @@ export function getResourceScales(fleet: Fleet): readonly ResourceScale[] {
 
 function createStock(fleet: Fleet): readonly ResourceScale[] {
   const scales = scalesOf(fleet)
-  return fleet.columns.map(({ capacity, standby, used }, column) => {
-    const reserve = standby?.reserve ?? new Float64Array(fleet.nodeCount)
+  return fleet.columns.map(({ capacity, reserve: failover, used }, column) => {
+    const reserve = failover?.byNode ?? new Float64Array(fleet.nodeCount)
     const { largest, rarity, usual } = scales[column]!
     return { capacity, used, reserve, usual, largest, rarity }
   })

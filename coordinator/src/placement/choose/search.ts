@@ -13,14 +13,14 @@ export interface SearchContext {
   readonly fleet: Fleet
   readonly costs: Costs
   /** Rankings for orders that hold for one request only. */
-  readonly scratch: { readonly nodes: Ranking; readonly standbys: Ranking }
+  readonly scratch: { readonly nodes: Ranking; readonly failoverNodes: Ranking }
 }
 
 /** The means of searching a fleet. */
 export function createSearchContext(fleet: Fleet, costs: Costs): SearchContext {
   const scratch = {
     nodes: createRanking(fleet.nodeCount),
-    standbys: createRanking(fleet.nodeCount),
+    failoverNodes: createRanking(fleet.nodeCount),
   }
 
   return { fleet, costs, scratch }
@@ -39,7 +39,7 @@ interface Search {
   readonly shape: PricedShape
   /** Nodes ranked by the lower bound on the cost of choosing them, excluding `floor`. */
   readonly nodes: Ranking
-  readonly standbys: Ranking
+  readonly failoverNodes: Ranking
   /** Lower bound on the cost of replicas other than those on the VM's node and failover node. */
   readonly floor: number
   readonly budget: { splits: number }
@@ -55,7 +55,7 @@ export function searchCheapestChoice(
 ): PlacementChoice | null {
   for (const view of shape.volumes) view.begin(request.seed)
   const near = Number(request.locality === 'Required')
-  const kept = Number(request.standby === 'Replica')
+  const kept = Number(request.failoverMode === 'Replica')
   if (shape.volumes.some((view) => view.request.replicas < near + kept)) return null
 
   let floor = 0
@@ -63,23 +63,32 @@ export function searchCheapestChoice(
   if (floor === Infinity) return null
 
   const nodes = nodeOrder(context, request, shape)
-  const standbys = standbyOrder(context, request, shape)
+  const failoverNodes = standbyOrder(context, request, shape)
   nodes.begin(request.seed)
-  standbys.begin(request.seed)
+  failoverNodes.begin(request.seed)
 
   const budget = { splits: MOST_SPLITS }
-  return bestNode({ context, request, shape, nodes, standbys, floor, budget, hopeless: new Set() })
+  return bestNode({
+    context,
+    request,
+    shape,
+    nodes,
+    failoverNodes,
+    floor,
+    budget,
+    hopeless: new Set(),
+  })
 }
 
 /** Nodes ordered by their lower bounds. */
 function nodeOrder(
   { costs, scratch }: SearchContext,
-  { attached, locality, standby }: VmRequest,
+  { attached, locality, failoverMode }: VmRequest,
   { vm, together, volumes }: PricedShape,
 ): Ranking {
   if (locality === 'Required' && attached.length === 0) return together
 
-  const kept = Number(standby === 'Replica')
+  const kept = Number(failoverMode === 'Replica')
   const margins = volumes.map(({ floor, request: { replicas } }) => ({
     all: floor(Math.max(0, replicas - kept)),
     // The failover node's replica may be the only one, leaving none for the VM's node.
@@ -111,24 +120,24 @@ function nodeOrder(
 /** Standbys in the order of their floors. */
 function standbyOrder(
   { scratch }: SearchContext,
-  { attached, standby }: VmRequest,
-  { standbys }: PricedShape,
+  { attached, failoverMode }: VmRequest,
+  { failoverNodes }: PricedShape,
 ): Ranking {
-  if (standby !== 'Replica' || attached.length === 0) return standbys
+  if (failoverMode !== 'Replica' || attached.length === 0) return failoverNodes
 
-  scratch.standbys.fill((node) =>
-    attached.every((rows) => rows.includes(node)) ? standbys.costs[node]! : Infinity,
+  scratch.failoverNodes.fill((node) =>
+    attached.every((rows) => rows.includes(node)) ? failoverNodes.costs[node]! : Infinity,
   )
 
-  return scratch.standbys
+  return scratch.failoverNodes
 }
 
 function bestNode(search: Search): PlacementChoice | null {
-  const { floor, nodes, request, standbys } = search
-  const first = request.standby === 'None' ? -1 : standbys.at(0)
-  if (request.standby !== 'None' && first < 0) return null
+  const { floor, nodes, request, failoverNodes } = search
+  const first = request.failoverMode === 'None' ? -1 : failoverNodes.at(0)
+  if (request.failoverMode !== 'None' && first < 0) return null
 
-  const least = floor + (first < 0 ? 0 : standbys.costs[first]!)
+  const least = floor + (first < 0 ? 0 : failoverNodes.costs[first]!)
   let best: PlacementChoice | null = null
   for (let place = 0; ; place++) {
     const node = nodes.at(place)
@@ -147,15 +156,17 @@ function hasNoPlace(view: VolumeView): boolean {
 
 /** The cheapest choice on a node, if it costs less than `limit`. */
 function withNode(search: Search, node: number, limit: number): PlacementChoice | null {
-  const { context, floor, nodes, request, shape, standbys } = search
+  const { context, floor, nodes, request, shape, failoverNodes } = search
   const { costs, fleet } = context
   const far = request.attached.filter((rows) => !rows.includes(node)).length
   const own = shape.vm[node]! + (request.locality === 'Preferred' ? far * costs.locality : 0)
-  if (request.standby === 'None') return withPlaces(search, node, -1, own, limit)
+  if (request.failoverMode === 'None') return withPlaces(search, node, -1, own, limit)
 
-  if (request.standby === 'Any') {
-    const standby = standbyAnywhere(search, node)
-    return standby && withPlaces(search, node, standby.row, own + standby.cost, limit)
+  if (request.failoverMode === 'Any') {
+    const failoverNode = standbyAnywhere(search, node)
+    return (
+      failoverNode && withPlaces(search, node, failoverNode.row, own + failoverNode.cost, limit)
+    )
   }
 
   const near = nearCost(search, node, own)
@@ -168,20 +179,20 @@ function withNode(search: Search, node: number, limit: number): PlacementChoice 
   const { splits } = search.budget
   let best: PlacementChoice | null = null
   for (let place = 0; ; place++) {
-    const standby = standbys.at(place)
+    const failoverNode = failoverNodes.at(place)
     const bound: number = best?.cost ?? limit
-    if (standby < 0) {
+    if (failoverNode < 0) {
       if (bound === Infinity && search.budget.splits === splits) search.hopeless.add(likes)
       return best
     }
 
-    if (nodes.costs[node]! + floor + standbys.costs[standby]! >= bound) return best
-    if (fleet.lossDomains[standby] === domain) continue
+    if (nodes.costs[node]! + floor + failoverNodes.costs[failoverNode]! >= bound) return best
+    if (fleet.lossDomains[failoverNode] === domain) continue
 
-    const kept = costs.standby(request.amounts, standby, domain)
+    const kept = costs.failoverCost(request.amounts, failoverNode, domain)
     if (near + kept >= bound) continue
 
-    best = withPlaces(search, node, standby, own + kept, bound) ?? best
+    best = withPlaces(search, node, failoverNode, own + kept, bound) ?? best
   }
 }
 
@@ -195,18 +206,18 @@ function nearCost({ request, shape }: Search, node: number, own: number): number
 
 /** The cheapest standby that needs no data. */
 function standbyAnywhere(
-  { context, request, standbys }: Search,
+  { context, request, failoverNodes }: Search,
   node: number,
 ): { readonly row: number; readonly cost: number } | null {
   const { costs, fleet } = context
   const domain = fleet.lossDomains[node]!
   let best: { readonly row: number; readonly cost: number } | null = null
   for (let place = 0; ; place++) {
-    const row = standbys.at(place)
+    const row = failoverNodes.at(place)
     const bound: number = best?.cost ?? Infinity
-    if (row < 0 || standbys.costs[row]! >= bound) return best
+    if (row < 0 || failoverNodes.costs[row]! >= bound) return best
 
-    const cost = costs.standby(request.amounts, row, domain)
+    const cost = costs.failoverCost(request.amounts, row, domain)
     if (cost < bound) best = { row, cost }
   }
 }
@@ -215,15 +226,15 @@ function standbyAnywhere(
 function withPlaces(
   search: Search,
   node: number,
-  standby: number,
+  failoverNode: number,
   own: number,
   limit: number,
 ): PlacementChoice | null {
   const { volumes } = search.shape
-  if (volumes.length === 0) return own < limit ? { node, standby, pools: [], cost: own } : null
+  if (volumes.length === 0) return own < limit ? { node, failoverNode, pools: [], cost: own } : null
 
-  const found = placeVolumes(search, volumes, node, standby, limit - own)
-  return found && { node, standby, pools: found.pools, cost: own + found.cost }
+  const found = placeVolumes(search, volumes, node, failoverNode, limit - own)
+  return found && { node, failoverNode, pools: found.pools, cost: own + found.cost }
 }
 
 interface Replicas {
@@ -236,13 +247,13 @@ function placeVolumes(
   search: Search,
   views: readonly VolumeView[],
   node: number,
-  standby: number,
+  failoverNode: number,
   limit: number,
 ): Replicas | null {
   const pools: number[][] = []
   let cost = 0
   for (const view of views) {
-    cost += placeVolume(search, view, node, standby, limit - cost)
+    cost += placeVolume(search, view, node, failoverNode, limit - cost)
     if (cost >= limit) return null
 
     pools.push(poolsFound(view))
@@ -250,7 +261,7 @@ function placeVolumes(
 
   const overfull = views.length > 1 ? overfullPool(search.context.fleet, views, pools) : -1
   if (overfull < 0) return { pools, cost }
-  return splitVolumes(search, views, node, standby, limit, { overfull, pools })
+  return splitVolumes(search, views, node, failoverNode, limit, { overfull, pools })
 }
 
 /** Cost of one volume under the requested locality. Its nodes are in `view.found`. */
@@ -258,10 +269,10 @@ function placeVolume(
   { context, request }: Search,
   view: VolumeView,
   node: number,
-  standby: number,
+  failoverNode: number,
   limit: number,
 ): number {
-  const forced = request.standby === 'Replica' ? [standby] : []
+  const forced = request.failoverMode === 'Replica' ? [failoverNode] : []
   if (request.locality === 'Ignored') return view.complete(forced, limit)
 
   const near = view.complete([node, ...forced], limit)
@@ -299,7 +310,7 @@ function splitVolumes(
   search: Search,
   views: readonly VolumeView[],
   node: number,
-  standby: number,
+  failoverNode: number,
   limit: number,
   { overfull, pools }: { overfull: number; pools: readonly (readonly number[])[] },
 ): Replicas | null {
@@ -316,7 +327,7 @@ function splitVolumes(
     )
 
     const bound: number = best?.cost ?? limit
-    best = placeVolumes(search, others, node, standby, bound) ?? best
+    best = placeVolumes(search, others, node, failoverNode, bound) ?? best
   }
 
   return best

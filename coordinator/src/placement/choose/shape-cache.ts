@@ -21,7 +21,7 @@ export interface PricedShape {
    * Nodes ranked by the minimum cost of failover capacity, plus a replica of every volume if
    * required.
    */
-  readonly standbys: Ranking
+  readonly failoverNodes: Ranking
   /** Brings it up to date. */
   refresh(): void
 }
@@ -43,14 +43,17 @@ interface VolumePart {
 
 function createVmPart(fleet: Fleet, costs: Costs, request: VmRequest): VmPart {
   const running = new Float64Array(fleet.nodeCount)
-  const { amounts, nodes, standby } = request
-  const kept = standby !== 'None'
+  const { amounts, nodes, failoverMode } = request
+  const kept = failoverMode !== 'None'
   const keeping = new Float64Array(kept ? fleet.nodeCount : 0)
   const refresh = createIncrementalUpdater(fleet, (changed) => {
     for (let i = 0; i < changed.length; i++) {
       const node = changed[i]!
       running[node] = costs.vm(request, node)
-      if (kept) keeping[node] = nodes?.[node] === 0 ? Infinity : costs.standby(amounts, node, -1)
+
+      if (kept) {
+        keeping[node] = nodes?.[node] === 0 ? Infinity : costs.failoverCost(amounts, node, -1)
+      }
     }
   })
 
@@ -116,9 +119,9 @@ function createShape(
 ): PricedShape {
   const { nodeCount } = fleet
   const together = createRanking(nodeCount)
-  const kept = request.standby !== 'None'
-  const standbys = createRanking(kept ? nodeCount : 0)
-  const near = request.standby === 'Replica'
+  const kept = request.failoverMode !== 'None'
+  const failoverNodes = createRanking(kept ? nodeCount : 0)
+  const near = request.failoverMode === 'Replica'
   const replicas = volumes.map(({ nodes }) => nodes.costs)
 
   function update(ranking: Ranking, terms: readonly Float64Array[], changed: Int32Array): void {
@@ -136,10 +139,10 @@ function createShape(
   const keeping = near ? [vm.keeping, ...replicas] : [vm.keeping]
   const refresh = createIncrementalUpdater(fleet, (changed) => {
     update(together, running, changed)
-    if (kept) update(standbys, keeping, changed)
+    if (kept) update(failoverNodes, keeping, changed)
   })
 
-  return { vm: vm.running, volumes, together, standbys, refresh }
+  return { vm: vm.running, volumes, together, failoverNodes, refresh }
 }
 
 /** Whether a node's pools have enough total space for one replica of every volume. */

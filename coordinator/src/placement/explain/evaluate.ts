@@ -7,7 +7,7 @@ import {
   type CapacityObstacle,
   type ChooseWeights,
   type Costs,
-  canStandBy,
+  canReserveFailover,
   createCosts,
   standaloneVolumeWeights,
   vmObstacle,
@@ -112,7 +112,7 @@ export function createNodeEvaluator(fleet: Fleet, vm: CompiledVm): CandidateEval
     pool: () => '',
     stages() {
       const stages = new Int32Array(fleet.nodeCount)
-      const alone: VmRequest = { ...request, standby: 'None' }
+      const alone: VmRequest = { ...request, failoverMode: 'None' }
       const covered = coverage(fleet, request)
       for (let row = 0; row < stages.length; row++) {
         stages[row] = mask.failed[row]! - 1
@@ -157,12 +157,12 @@ function stepOf(number: string): string {
 
 /** Names of the quantities that can exclude a node for a VM, in the order they are checked. */
 function numbersOf({ columns }: Fleet, request: VmRequest): string[] {
-  const { amounts, locality, standby, volumes } = request
+  const { amounts, locality, failoverMode, volumes } = request
   return [
     ...amounts.map(({ column }) => columns[column]!.name),
     ...(locality === 'Required' ? ['locality'] : []),
     ...(locality === 'Required' && volumes.length > 0 ? ['space'] : []),
-    ...(standby === 'None' ? [] : ['standby']),
+    ...(failoverMode === 'None' ? [] : ['standby']),
   ]
 }
 
@@ -171,18 +171,18 @@ function numbersOf({ columns }: Fleet, request: VmRequest): string[] {
  * nodes that could never be its failover node are filtered out first.
  */
 function coverage(fleet: Fleet, request: VmRequest): (node: number) => boolean {
-  const { amounts, nodes, standby } = request
-  if (standby === 'None') return () => true
+  const { amounts, nodes, failoverMode } = request
+  if (failoverMode === 'None') return () => true
 
   const { lossDomains } = fleet
   const able: number[] = []
   for (let row = 0; row < fleet.nodeCount; row++) {
-    if (nodes?.[row] !== 0 && canStandBy(fleet, amounts, row, NO_DOMAIN)) able.push(row)
+    if (nodes?.[row] !== 0 && canReserveFailover(fleet, amounts, row, NO_DOMAIN)) able.push(row)
   }
 
   return (node) => {
     const domain = lossDomains[node]!
-    return able.some((row) => canStandBy(fleet, amounts, row, domain))
+    return able.some((row) => canReserveFailover(fleet, amounts, row, domain))
   }
 }
 
@@ -201,7 +201,7 @@ function numberObstacle(
     ...request,
     amounts: request.amounts.filter((amount) => name === 'standby' || amount.column === column),
     locality: name === 'locality' || name === 'space' ? request.locality : 'Ignored',
-    standby: name === 'standby' ? request.standby : 'None',
+    failoverMode: name === 'standby' ? request.failoverMode : 'None',
     volumes: name === 'space' ? request.volumes : [],
     attached: name === 'locality' ? request.attached : [],
   }

@@ -165,7 +165,7 @@ function otherNode(view: FleetView, trial: Fleet, vm: CompiledVm, placed: Placed
     }
 
     const own = { name, amounts, volumes: [], pinned: false }
-    trial.putVm({ ...own, node: choice.node, standby: choice.standby })
+    trial.putVm({ ...own, node: choice.node, failoverNode: choice.failoverNode })
 
     const again = compileVm(view, record.meta, demandOfVm(record), [])
     const nodes = again.mask.open.slice()

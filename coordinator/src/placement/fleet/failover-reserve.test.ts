@@ -12,12 +12,12 @@ const entry = fc.record({
 it('a host keeps the largest sum that one domain would bring, after any additions and removals', () => {
   fc.assert(
     fc.property(fc.array(entry), fc.array(fc.nat()), (entries, removals) => {
-      const book = createFailoverReserve(NODES)
-      for (const { amount, domain, node } of entries) book.add(node, domain, amount)
+      const reserve = createFailoverReserve(NODES)
+      for (const { amount, domain, node } of entries) reserve.add(node, domain, amount)
       const left = [...entries]
       for (const index of removals) {
         const [gone] = left.length > 0 ? left.splice(index % left.length, 1) : []
-        if (gone) book.add(gone.node, gone.domain, -gone.amount)
+        if (gone) reserve.add(gone.node, gone.domain, -gone.amount)
       }
 
       for (let node = 0; node < NODES; node++) {
@@ -27,13 +27,13 @@ it('a host keeps the largest sum that one domain would bring, after any addition
             .reduce((sum, { amount }) => sum + amount, 0),
         )
 
-        expect(book.reserve[node]).toBe(Math.max(...sums))
-        expect(sums.map((_, domain) => book.inbound(node, domain))).toEqual(sums)
-        expect([...book.toNode(node).values()].every((sum) => sum > 0)).toBe(true)
-        expect(sums.map((_, domain) => book.fromDomain(domain).get(node) ?? 0)).toEqual(sums)
+        expect(reserve.byNode[node]).toBe(Math.max(...sums))
+        expect(sums.map((_, domain) => reserve.inbound(node, domain))).toEqual(sums)
+        expect([...reserve.toNode(node).values()].every((sum) => sum > 0)).toBe(true)
+        expect(sums.map((_, domain) => reserve.fromDomain(domain).get(node) ?? 0)).toEqual(sums)
       }
 
-      expect([...book.clone().reserve]).toEqual([...book.reserve])
+      expect([...reserve.clone().byNode]).toEqual([...reserve.byNode])
     }),
   )
 })

@@ -8,7 +8,7 @@
 /** The failover capacity reserved in one column. */
 export interface FailoverReserve {
   /** The largest failover load from any one domain, by node row. */
-  readonly reserve: Float64Array
+  readonly byNode: Float64Array
   /** The failover load on `host` if `domain` is lost. */
   inbound(node: number, domain: number): number
   /** The failover load if `domain` is lost, by node row. */
@@ -24,12 +24,12 @@ const NOTHING: ReadonlyMap<number, number> = new Map()
 
 /** Starts with nothing reserved on any node. */
 export function createFailoverReserve(nodeCount: number): FailoverReserve {
-  return bookOf(new Float64Array(nodeCount), new Map(), new Map())
+  return reserveOf(new Float64Array(nodeCount), new Map(), new Map())
 }
 
 type Sums = Map<number, Map<number, number>>
 
-function bookOf(reserve: Float64Array, byDomain: Sums, byNode: Sums): FailoverReserve {
+function reserveOf(reserve: Float64Array, byDomain: Sums, byNode: Sums): FailoverReserve {
   function set(sums: Sums, outer: number, inner: number, amount: number): void {
     const row = sums.get(outer) ?? new Map<number, number>()
     if (amount === 0) row.delete(inner)
@@ -39,7 +39,7 @@ function bookOf(reserve: Float64Array, byDomain: Sums, byNode: Sums): FailoverRe
   }
 
   return {
-    reserve,
+    byNode: reserve,
     inbound: (node, domain) => byDomain.get(domain)?.get(node) ?? 0,
     fromDomain: (domain) => byDomain.get(domain) ?? NOTHING,
     toNode: (node) => byNode.get(node) ?? NOTHING,
@@ -60,7 +60,7 @@ function bookOf(reserve: Float64Array, byDomain: Sums, byNode: Sums): FailoverRe
         reserve[node] = largest
       }
     },
-    clone: () => bookOf(reserve.slice(), copyOf(byDomain), copyOf(byNode)),
+    clone: () => reserveOf(reserve.slice(), copyOf(byDomain), copyOf(byNode)),
   }
 }
 

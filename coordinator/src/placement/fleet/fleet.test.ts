@@ -13,7 +13,7 @@ const OPTIONS = {
     { name: 'slow', node: 2, capacityBytes: 500 },
   ],
   columns: ['gpu'],
-  standbyColumns: ['memory'],
+  failoverColumns: ['memory'],
   lossLabel: 'rack',
 }
 
@@ -21,15 +21,15 @@ const OPTIONS = {
 function countsOf({ columns, nodeCount, poolPromised }: Fleet) {
   return {
     used: columns.map(({ used }) => [...used]),
-    reserve: columns.map(({ standby }) => (standby ? [...standby.reserve] : [])),
-    inbound: Array.from({ length: nodeCount }, (_, row) => [...columns[0]!.standby!.toNode(row)]),
+    reserve: columns.map(({ reserve }) => (reserve ? [...reserve.byNode] : [])),
+    inbound: Array.from({ length: nodeCount }, (_, row) => [...columns[0]!.reserve!.toNode(row)]),
     poolPromised: [...poolPromised],
   }
 }
 
-function put(fleet: Fleet, name: string, node: number, standby: number, amount: number): void {
+function put(fleet: Fleet, name: string, node: number, failoverNode: number, amount: number): void {
   const amounts = [{ column: 0, amount }]
-  fleet.putVm({ name, node, standby, amounts, volumes: [], pinned: false })
+  fleet.putVm({ name, node, failoverNode, amounts, volumes: [], pinned: false })
 }
 
 describe('a fleet', () => {
@@ -55,7 +55,7 @@ describe('a fleet', () => {
     fleet.putVolume({ name: 'v', sizeBytes: 7, pools: [0, 2], pinned: false })
     fleet.putVolume({ name: 'v', sizeBytes: 9, pools: [1, 2], pinned: false })
     expect(countsOf(fleet)).toMatchObject({ poolPromised: [0, 9, 9] })
-    expect(fleet.columns[0]!.standby!.reserve[3]).toBe(25)
+    expect(fleet.columns[0]!.reserve!.byNode[3]).toBe(25)
     for (const name of ['m1', 'm2', 'nobody']) fleet.removeVm(name)
     fleet.removeVolume('v')
     expect(countsOf(fleet)).toEqual(empty)

@@ -18,7 +18,7 @@ export interface Column {
   /** Amount used by VMs, by node row. */
   readonly used: Float64Array
   /** Failover capacity reserved for the loss of a failure domain; undefined if none is reserved. */
-  readonly standby: FailoverReserve | undefined
+  readonly reserve: FailoverReserve | undefined
 }
 
 /** A node, described. */
@@ -45,7 +45,7 @@ export interface PlacedVm {
   readonly name: string
   readonly node: number
   /** -1 if it has no failover node. */
-  readonly standby: number
+  readonly failoverNode: number
   readonly amounts: readonly Amount[]
   /** Names of the volumes it uses. */
   readonly volumes: readonly string[]
@@ -70,7 +70,7 @@ export interface FleetOptions {
   /** Names of the columns; "memory" and "cpu" always come first. */
   readonly columns?: readonly string[]
   /** Columns in which failover capacity is reserved. */
-  readonly standbyColumns: readonly string[]
+  readonly failoverColumns: readonly string[]
   /** Node label of the failure domain that may be lost; empty means single nodes. */
   readonly lossLabel: string
 }
@@ -164,7 +164,9 @@ export function createFleet(options: FleetOptions): Fleet {
       name,
       capacity: new Float64Array(options.nodes.map(({ capacity }) => capacity[name] ?? 0)),
       used: new Float64Array(nodeCount),
-      standby: options.standbyColumns.includes(name) ? createFailoverReserve(nodeCount) : undefined,
+      reserve: options.failoverColumns.includes(name)
+        ? createFailoverReserve(nodeCount)
+        : undefined,
     }),
   )
 
@@ -203,16 +205,16 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
   }
 
   function countVm(vm: PlacedVm, sign: 1 | -1): void {
-    const { amounts, node, standby } = vm
+    const { amounts, node, failoverNode } = vm
     for (const { amount, column } of amounts) {
       const counted = columns[column]
       assert(counted !== undefined, `machine ${vm.name} takes from column ${column}`)
       counted.used[node]! += sign * amount
-      if (standby >= 0) counted.standby?.add(standby, lossDomains[node]!, sign * amount)
+      if (failoverNode >= 0) counted.reserve?.add(failoverNode, lossDomains[node]!, sign * amount)
     }
 
     touch(node)
-    if (standby >= 0) touch(standby)
+    if (failoverNode >= 0) touch(failoverNode)
   }
 
   function countVolume({ pools: rows, sizeBytes }: PlacedVolume, sign: 1 | -1): void {
@@ -282,11 +284,11 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
         moveNumbers(from.columns[column]!.used, used, rows.nodes)
       }
 
-      if (options.standbyColumns.length === 0) return
+      if (options.failoverColumns.length === 0) return
 
-      for (const { amounts, node, standby } of vms.values()) {
-        for (const { amount, column } of standby < 0 ? [] : amounts) {
-          columns[column]!.standby?.add(standby, lossDomains[node]!, amount)
+      for (const { amounts, node, failoverNode } of vms.values()) {
+        for (const { amount, column } of failoverNode < 0 ? [] : amounts) {
+          columns[column]!.reserve?.add(failoverNode, lossDomains[node]!, amount)
         }
       }
     },
@@ -300,7 +302,7 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
             ...column,
             capacity: column.capacity.slice(),
             used: column.used.slice(),
-            standby: column.standby?.clone(),
+            failoverNode: column.reserve?.clone(),
           })),
           poolCapacity: poolCapacity.slice(),
           poolPromised: poolPromised.slice(),
@@ -318,9 +320,9 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
 function movedVm(vm: PlacedVm, { nodes }: RowMapping): PlacedVm | undefined {
   const { amounts, name, pinned, volumes } = vm
   const node = nodes[vm.node]!
-  const standby = vm.standby < 0 ? -1 : nodes[vm.standby]!
-  if (node === vm.node && standby === vm.standby) return vm
-  return node < 0 ? undefined : { name, node, standby, amounts, volumes, pinned }
+  const failoverNode = vm.failoverNode < 0 ? -1 : nodes[vm.failoverNode]!
+  if (node === vm.node && failoverNode === vm.failoverNode) return vm
+  return node < 0 ? undefined : { name, node, failoverNode, amounts, volumes, pinned }
 }
 
 function movedVolume(volume: PlacedVolume, rows: RowMapping): PlacedVolume {

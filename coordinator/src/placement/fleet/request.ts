@@ -34,7 +34,7 @@ export interface VolumeRequest {
 }
 
 /** Where a VM's failover capacity is reserved. */
-export type StandbyMode =
+export type FailoverMode =
   /** Nowhere: no guarantee asks for it. */
   | 'None'
   /** On a node with a diskful replica of each of the VM's volumes. */
@@ -68,7 +68,7 @@ export interface VmRequest {
   /** For each existing volume it uses: rows of the nodes with an up-to-date diskful replica. */
   readonly attached: readonly (readonly number[])[]
   readonly locality: Locality
-  readonly standby: StandbyMode
+  readonly failoverMode: FailoverMode
   readonly numa: NumaRequest | undefined
   /** As in `VolumeRequest`. */
   readonly preference: Float64Array | undefined
@@ -81,7 +81,7 @@ export interface PlacementChoice {
   /** Node row. */
   readonly node: number
   /** Row of its failover node; -1 for none. */
-  readonly standby: number
+  readonly failoverNode: number
   /** For each new volume the pool rows of its replicas, in order. */
   readonly pools: readonly (readonly number[])[]
   /** The lower, the better; comparable within one request only. */

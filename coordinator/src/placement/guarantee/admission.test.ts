@@ -4,7 +4,7 @@ import { walkRunOptions } from '../../testing/index.ts'
 import { applyChoice, createChooser } from '../choose/index.ts'
 import type { Fleet, VmRequest } from '../fleet/index.ts'
 import { breachesOfChoice } from './admit.ts'
-import { assignStandbys } from './assign.ts'
+import { assignFailoverNodes } from './assign.ts'
 import {
   createTestFleet,
   createTestRules,
@@ -33,24 +33,30 @@ function vm(name: string, gib: number): VmRequest {
     volumes: [],
     attached: [],
     locality: 'Ignored',
-    standby: 'Any',
+    failoverMode: 'Any',
     numa: undefined,
     preference: undefined,
     seed: 1,
   }
 }
 
-function at(fleet: Fleet, node: string, standby: string) {
-  return { node: fleet.nodeRow(node), standby: fleet.nodeRow(standby), pools: [] }
+function at(fleet: Fleet, node: string, failoverNode: string) {
+  return { node: fleet.nodeRow(node), failoverNode: fleet.nodeRow(failoverNode), pools: [] }
 }
 
 describe('a choice', () => {
   const fleet = createTestFleet(SIX)
-  putVm(fleet, 'web', 8, 'n1', { standby: 'n3' })
-  putVm(fleet, 'db', 6, 'n2', { standby: 'n3' })
-  putVm(fleet, 'mail', 10, 'n5', { standby: 'n4' })
+  putVm(fleet, 'web', 8, 'n1', { failoverNode: 'n3' })
+  putVm(fleet, 'db', 6, 'n2', { failoverNode: 'n3' })
+  putVm(fleet, 'mail', 10, 'n5', { failoverNode: 'n4' })
 
-  const cases: [name: string, gib: number, node: string, standby: string, breaches: string[]][] = [
+  const cases: [
+    name: string,
+    gib: number,
+    node: string,
+    failoverNode: string,
+    breaches: string[],
+  ][] = [
     ['in another rack with a standby in a third', 2, 'n5', 'n3', []],
     ['whose standby is lost with it', 2, 'n3', 'n4', ['its failover node n4 would be lost']],
     [
@@ -76,8 +82,8 @@ describe('a choice', () => {
     ],
   ]
 
-  it.each(cases)('%s', (_name, gib, node, standby, breaches) => {
-    const found = breachesOfChoice(fleet, vm('new', gib), at(fleet, node, standby), ['rack'])
+  it.each(cases)('%s', (_name, gib, node, failoverNode, breaches) => {
+    const found = breachesOfChoice(fleet, vm('new', gib), at(fleet, node, failoverNode), ['rack'])
     expect(found).toEqual(breaches.map(() => ({ label: 'rack', reason: expect.any(String) })))
     for (const [index, reason] of breaches.entries()) expect(found[index]!.reason).toContain(reason)
   })
@@ -131,14 +137,14 @@ describe('assigning standbys', () => {
     const fleet = createTestFleet(SIX)
     putVm(fleet, 'big', 14, 'n1')
     putVm(fleet, 'small', 2, 'n1')
-    putVm(fleet, 'near', 2, 'n2', { standby: 'n1' })
+    putVm(fleet, 'near', 2, 'n2', { failoverNode: 'n1' })
     putVm(fleet, 'full1', 16, 'n3')
     putVm(fleet, 'full2', 16, 'n4')
     putVm(fleet, 'free', 2, 'n5')
     putVm(fleet, 'other', 2, 'n6')
 
-    const rules = createTestRules({ vms: { full2: { standby: 'None' } } })
-    const { assigned, impossible } = assignStandbys(fleet, rules)
+    const rules = createTestRules({ vms: { full2: { failoverMode: 'None' } } })
+    const { assigned, impossible } = assignFailoverNodes(fleet, rules)
     expect(impossible).toEqual(['full1'])
     expect(assigned.map(({ vm: name }) => name).sort()).toEqual([
       'big',
@@ -147,7 +153,7 @@ describe('assigning standbys', () => {
       'other',
       'small',
     ])
-    expect(fleet.vms.get('big')!.standby, 'the fleet is as it was').toBe(-1)
+    expect(fleet.vms.get('big')!.failoverNode, 'the fleet is as it was').toBe(-1)
   })
 
   it('keeps to the hosts with the data where a guarantee asks for that', () => {
@@ -155,20 +161,20 @@ describe('assigning standbys', () => {
     putVolume(fleet, 'data', 10, ['n1', 'n5', 'n2'])
     putVm(fleet, 'db', 4, 'n1', { volumes: ['data'] })
 
-    const rules = createTestRules({ vms: { db: { standby: 'Replica' } } })
-    const standby = fleet.nodeRow('n5')
-    expect(assignStandbys(fleet, rules).assigned).toEqual([{ vm: 'db', standby }])
+    const rules = createTestRules({ vms: { db: { failoverMode: 'Replica' } } })
+    const failoverNode = fleet.nodeRow('n5')
+    expect(assignFailoverNodes(fleet, rules).assigned).toEqual([{ vm: 'db', failoverNode }])
   })
 
   it('exchanges standbys that are of no use', () => {
     const fleet = createTestFleet(SIX)
-    putVm(fleet, 'fine', 4, 'n1', { standby: 'n3' })
-    putVm(fleet, 'away', 4, 'n1', { standby: 'n4' })
-    putVm(fleet, 'short', 14, 'n2', { standby: 'n5' })
-    putVm(fleet, 'there', 4, 'n5', { standby: 'n2' })
+    putVm(fleet, 'fine', 4, 'n1', { failoverNode: 'n3' })
+    putVm(fleet, 'away', 4, 'n1', { failoverNode: 'n4' })
+    putVm(fleet, 'short', 14, 'n2', { failoverNode: 'n5' })
+    putVm(fleet, 'there', 4, 'n5', { failoverNode: 'n2' })
 
     const gone = Uint8Array.from(SIX, ([name]) => Number(name === 'n4'))
-    const { assigned, impossible } = assignStandbys(fleet, { ...createTestRules(), gone })
+    const { assigned, impossible } = assignFailoverNodes(fleet, { ...createTestRules(), gone })
     expect([assigned.map(({ vm: name }) => name).sort(), impossible]).toEqual([
       ['away', 'short', 'there'],
       [],
@@ -182,16 +188,16 @@ describe('assigning standbys', () => {
       ['n3', 8, 'b'],
     ])
 
-    putVm(fleet, 'small', 6, 'n1', { standby: 'n2' })
+    putVm(fleet, 'small', 6, 'n1', { failoverNode: 'n2' })
     putVm(fleet, 'large', 10, 'n1')
-    putVm(fleet, 'there', 2, 'n2', { standby: 'n1' })
+    putVm(fleet, 'there', 2, 'n2', { failoverNode: 'n1' })
 
-    const { assigned, impossible } = assignStandbys(fleet, createTestRules())
+    const { assigned, impossible } = assignFailoverNodes(fleet, createTestRules())
     const [n2, n3] = [fleet.nodeRow('n2'), fleet.nodeRow('n3')]
     expect(impossible).toEqual(['there'])
     expect(assigned).toEqual([
-      { vm: 'large', standby: n2 },
-      { vm: 'small', standby: n3 },
+      { vm: 'large', failoverNode: n2 },
+      { vm: 'small', failoverNode: n3 },
     ])
   })
 })
@@ -208,13 +214,13 @@ describe('properties', () => {
         const fleet = createTestFleet(SIX)
         for (const [i, { gib, node }] of vms.entries()) putVm(fleet, `m${i}`, gib, `n${node + 1}`)
         for (const name of overfull(fleet)) fleet.removeVm(name)
-        const { assigned, impossible } = assignStandbys(fleet, createTestRules())
-        for (const { vm: name, standby } of assigned) {
-          fleet.putVm({ ...fleet.vms.get(name)!, standby })
+        const { assigned, impossible } = assignFailoverNodes(fleet, createTestRules())
+        for (const { vm: name, failoverNode } of assigned) {
+          fleet.putVm({ ...fleet.vms.get(name)!, failoverNode })
         }
 
         const unlucky = Object.fromEntries(
-          impossible.map((name) => [name, { standby: 'None' as const }]),
+          impossible.map((name) => [name, { failoverMode: 'None' as const }]),
         )
 
         const rules = createTestRules({ vms: unlucky })

@@ -21,7 +21,7 @@ export interface GuaranteeBreach {
 export function breachesOfChoice(
   fleet: Fleet,
   request: Pick<VmRequest, 'name' | 'amounts' | 'volumes'>,
-  choice: Pick<PlacementChoice, 'node' | 'standby' | 'pools'>,
+  choice: Pick<PlacementChoice, 'node' | 'failoverNode' | 'pools'>,
   labels: readonly string[],
 ): GuaranteeBreach[] {
   return labels.flatMap((label) => {
@@ -38,19 +38,19 @@ export function breachesOfChoice(
 function vmBreach(
   fleet: Fleet,
   request: Pick<VmRequest, 'amounts'>,
-  { node, standby }: Pick<PlacementChoice, 'node' | 'standby'>,
+  { node, failoverNode }: Pick<PlacementChoice, 'node' | 'failoverNode'>,
   label: string,
 ): string | null {
   const lost = nameOf(fleet, label, node)
-  if (standby < 0) return `no node reserves failover capacity for the loss of ${lost}`
+  if (failoverNode < 0) return `no node reserves failover capacity for the loss of ${lost}`
 
   const domains = fleet.domainsOf(label)
-  if (domains[node] === domains[standby]) {
-    return `its failover node ${fleet.nodes[standby]!.name} would be lost together with ${lost}`
+  if (domains[node] === domains[failoverNode]) {
+    return `its failover node ${fleet.nodes[failoverNode]!.name} would be lost together with ${lost}`
   }
 
-  const added = { amounts: request.amounts, node, standby }
-  return overfull(fleet, added, node, label) ?? overfull(fleet, added, standby, label)
+  const added = { amounts: request.amounts, node, failoverNode }
+  return overfull(fleet, added, node, label) ?? overfull(fleet, added, failoverNode, label)
 }
 
 function nodesOf({ poolNode }: Fleet, pools: readonly number[] = []): number[] {
@@ -69,25 +69,25 @@ export function failoverReserveBreach(
   { node }: Pick<PlacementChoice, 'node'>,
   label: string,
 ): string | null {
-  return overfull(fleet, { amounts, node, standby: -1 }, node, label)
+  return overfull(fleet, { amounts, node, failoverNode: -1 }, node, label)
 }
 
 /** Describes any domain's failover load that would exceed a node's capacity once a VM is added. */
 function overfull(
   fleet: Fleet,
-  added: Pick<VmRequest, 'amounts'> & Pick<PlacementChoice, 'node' | 'standby'>,
+  added: Pick<VmRequest, 'amounts'> & Pick<PlacementChoice, 'node' | 'failoverNode'>,
   row: number,
   label: string,
 ): string | null {
   const domains = fleet.domainsOf(label)
-  for (const [column, { capacity, name, standby: book, used }] of fleet.columns.entries()) {
-    if (!book) continue
+  for (const [column, { capacity, name, reserve, used }] of fleet.columns.entries()) {
+    if (!reserve) continue
 
     const inbound = new Map<number, number>()
     let free = capacity[row]! - used[row]!
 
     const count = (vm: typeof added) => {
-      if (vm.standby !== row) return
+      if (vm.failoverNode !== row) return
 
       const domain = domains[vm.node]!
       inbound.set(domain, (inbound.get(domain) ?? 0) + amountIn(vm, column))

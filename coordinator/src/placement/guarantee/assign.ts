@@ -1,21 +1,21 @@
 /** Assigns failover nodes (standbys) to VMs that lack one, as after enabling a guarantee. */
-import { canStandBy } from '../choose/index.ts'
+import { canReserveFailover } from '../choose/index.ts'
 import type { Fleet, PlacedVm } from '../fleet/index.ts'
 import { evaluateLoss, survivingDataNodes } from './loss.ts'
 import { maskAllows, type PlacedRules } from './rules.ts'
 import { nodesWithData } from './survival.ts'
 
 /** A VM and the node that is to reserve capacity for it. */
-export interface StandbyAssignment {
+export interface FailoverAssignment {
   readonly vm: string
   /** Node row. */
-  readonly standby: number
+  readonly failoverNode: number
 }
 
 /** What could be assigned and what not. */
-export interface StandbyAssignments {
+export interface FailoverAssignments {
   /** VMs whose failover node changes. */
-  readonly assigned: readonly StandbyAssignment[]
+  readonly assigned: readonly FailoverAssignment[]
   /** VMs that a guarantee covers but that have no possible failover node. */
   readonly impossible: readonly string[]
 }
@@ -30,24 +30,29 @@ const MOST_REARRANGED = 16
  * single nodes above all. Only one domain is lost at a time, so the standbys of one leave those of
  * others their capacity: where some find none, those of their domain are found again, all together.
  */
-export function assignStandbys(fleet: Fleet, rules: PlacedRules): StandbyAssignments {
+export function assignFailoverNodes(fleet: Fleet, rules: PlacedRules): FailoverAssignments {
   const trial = fleet.clone()
   const lost = rules.gone ?? new Uint8Array(fleet.nodeCount)
-  const useless = vmsLackingValidStandby(trial, rules)
-  for (const vm of useless) trial.putVm({ ...vm, standby: -1 })
+  const useless = vmsLackingFailoverNode(trial, rules)
+  for (const vm of useless) trial.putVm({ ...vm, failoverNode: -1 })
 
   for (const { name } of bySize(fleet, useless)) {
     const vm = trial.vms.get(name)!
-    const standby = bestStandby(trial, rules, vm, lost)
-    if (standby >= 0) trial.putVm({ ...vm, standby })
+    const failoverNode = bestFailoverNode(trial, rules, vm, lost)
+    if (failoverNode >= 0) trial.putVm({ ...vm, failoverNode })
   }
 
-  const left = (all: Fleet) => all.vms.byName((vm) => vm.standby < 0 && guaranteeCovers(rules, vm))
+  const left = (all: Fleet) =>
+    all.vms.byName((vm) => vm.failoverNode < 0 && guaranteeCovers(rules, vm))
+
   const domains = new Set(left(trial).map(({ node }) => fleet.lossDomains[node]!))
   for (const domain of [...domains].slice(0, MOST_REARRANGED)) rearrange(trial, rules, domain)
   const assigned = trial.vms
-    .byName(({ name, standby }) => standby >= 0 && standby !== fleet.vms.get(name)!.standby)
-    .map(({ name, standby }) => ({ vm: name, standby }))
+    .byName(
+      ({ name, failoverNode }) =>
+        failoverNode >= 0 && failoverNode !== fleet.vms.get(name)!.failoverNode,
+    )
+    .map(({ name, failoverNode }) => ({ vm: name, failoverNode }))
 
   return { assigned, impossible: left(trial).map(({ name }) => name) }
 }
@@ -57,24 +62,24 @@ export function guaranteeCovers(
   rules: PlacedRules,
   { name, pinned }: Pick<PlacedVm, 'name' | 'pinned'>,
 ) {
-  return !pinned && rules.vm(name).standby !== 'None'
+  return !pinned && rules.vm(name).failoverMode !== 'None'
 }
 
 /**
  * The covered VMs whose standby would not do: there is none, it is lost with the VM, it is away,
  * may not be used, lacks the data, or has less capacity than it keeps.
  */
-export function vmsLackingValidStandby(fleet: Fleet, rules: PlacedRules): PlacedVm[] {
+export function vmsLackingFailoverNode(fleet: Fleet, rules: PlacedRules): PlacedVm[] {
   const short = new Map<string, boolean>()
   return fleet.vms.byName((vm) => {
     if (!guaranteeCovers(rules, vm)) return false
 
-    const { node, standby } = vm
-    if (standby < 0 || !mayStandBy(fleet, rules, vm, standby)) return true
+    const { node, failoverNode } = vm
+    if (failoverNode < 0 || !isAllowedFailoverNode(fleet, rules, vm, failoverNode)) return true
 
     const domain = fleet.lossDomains[node]!
-    const key = `${standby}/${domain}`
-    const lacks = short.get(key) ?? isShort(fleet, standby, domain)
+    const key = `${failoverNode}/${domain}`
+    const lacks = short.get(key) ?? isShort(fleet, failoverNode, domain)
     short.set(key, lacks)
     return lacks
   })
@@ -83,27 +88,27 @@ export function vmsLackingValidStandby(fleet: Fleet, rules: PlacedRules): Placed
 /** Whether a node lacks capacity for a domain's failover load. */
 function isShort({ columns }: Fleet, node: number, domain: number): boolean {
   return columns.some(
-    ({ capacity, standby: book, used }) =>
-      book !== undefined &&
-      book.inbound(node, domain) > 0 &&
-      used[node]! + book.inbound(node, domain) > capacity[node]!,
+    ({ capacity, reserve, used }) =>
+      reserve !== undefined &&
+      reserve.inbound(node, domain) > 0 &&
+      used[node]! + reserve.inbound(node, domain) > capacity[node]!,
   )
 }
 
 /** Whether a node may stand by for a VM, its capacity aside. Data that is on its way counts. */
-export function mayStandBy(
+export function isAllowedFailoverNode(
   { lossDomains, poolNode, volumes }: Fleet,
   rules: PlacedRules,
   vm: PlacedVm,
-  standby: number,
+  failoverNode: number,
 ): boolean {
-  const { nodes, standby: mode } = rules.vm(vm.name)
-  if (lossDomains[standby] === lossDomains[vm.node]) return false
-  if (rules.gone?.[standby] === 1 || !maskAllows(nodes, standby)) return false
+  const { nodes, failoverMode: mode } = rules.vm(vm.name)
+  if (lossDomains[failoverNode] === lossDomains[vm.node]) return false
+  if (rules.gone?.[failoverNode] === 1 || !maskAllows(nodes, failoverNode)) return false
   if (mode !== 'Replica') return true
   return vm.volumes.every((name) => {
     const pools = volumes.get(name)?.pools
-    return pools === undefined || pools.some((pool) => poolNode[pool] === standby)
+    return pools === undefined || pools.some((pool) => poolNode[pool] === failoverNode)
   })
 }
 
@@ -116,15 +121,19 @@ function rearrange(trial: Fleet, rules: PlacedRules, domain: number): void {
   )
 
   const { restarts } = evaluateLoss(trial, rules, { name: '', nodes, vms, volumes: [] })
-  const before = vms.filter(({ name, standby }) => standby >= 0 && restarts.has(name)).length
+  const before = vms.filter(
+    ({ name, failoverNode }) => failoverNode >= 0 && restarts.has(name),
+  ).length
   if (restarts.size <= before) return
 
   const moved = vms.filter(({ name }) => restarts.has(name))
-  for (const vm of moved) trial.putVm({ ...vm, standby: -1 })
+  for (const vm of moved) trial.putVm({ ...vm, failoverNode: -1 })
 
   for (const { amounts, ...vm } of moved) {
-    const standby = restarts.get(vm.name)!
-    if (canStandBy(trial, amounts, standby, domain)) trial.putVm({ ...vm, amounts, standby })
+    const failoverNode = restarts.get(vm.name)!
+    if (canReserveFailover(trial, amounts, failoverNode, domain)) {
+      trial.putVm({ ...vm, amounts, failoverNode })
+    }
   }
 }
 
@@ -145,16 +154,16 @@ const ENOUGH = 64
  * VM may have no failover node in the fleet yet, and `lost` identifies the nodes whose data is
  * lost.
  */
-export function bestStandby(
+export function bestFailoverNode(
   fleet: Fleet,
   rules: PlacedRules,
   vm: PlacedVm,
   lost: Uint8Array,
 ): number {
   const { nodeCount, lossDomains } = fleet
-  const { nodes: mask, standby } = rules.vm(vm.name)
+  const { nodes: mask, failoverMode } = rules.vm(vm.name)
   const domain = lossDomains[vm.node]!
-  const find = standby === 'Replica' ? withAllData : survivingDataNodes
+  const find = failoverMode === 'Replica' ? withAllData : survivingDataNodes
   const near = find(fleet, rules, vm, lost)
   const count = near ? near.length : nodeCount
   let best = -1
@@ -164,7 +173,7 @@ export function bestStandby(
     // Starting after the VM's own node spreads the failover nodes.
     const node = near ? near[turn]! : (vm.node + 1 + turn) % nodeCount
     if (lossDomains[node] === domain || lost[node] === 1 || !maskAllows(mask, node)) continue
-    if (!canStandBy(fleet, vm.amounts, node, domain)) continue
+    if (!canReserveFailover(fleet, vm.amounts, node, domain)) continue
 
     found++
 
@@ -195,10 +204,10 @@ function withAllData(
 function growthOf({ columns }: Fleet, { amounts }: PlacedVm, node: number, domain: number): number {
   let growth = 0
   for (const { amount, column } of amounts) {
-    const { capacity, standby } = columns[column]!
-    if (!standby) continue
+    const { capacity, reserve } = columns[column]!
+    if (!reserve) continue
 
-    const more = standby.inbound(node, domain) + amount - standby.reserve[node]!
+    const more = reserve.inbound(node, domain) + amount - reserve.byNode[node]!
     if (more > 0) growth += more / Math.max(1, capacity[node]!)
   }
 

@@ -63,7 +63,7 @@ export function tiebreakerVolumesOn(
   const found: PlacedVolume[] = []
   for (const name of rules.votesOn(node)) {
     const volume = fleet.volumes.get(name)
-    if (volume && rules.votes(name).witnesses.includes(node)) found.push(volume)
+    if (volume && rules.votes(name).tiebreakers.includes(node)) found.push(volume)
   }
 
   return found

@@ -64,13 +64,13 @@ function allByStandbys(
   const nodes = new Map<string, number>()
   const inbound = new Map<number, number[]>()
   for (const one of homeless) {
-    const { name, standby } = one.vm
-    if (!mayStart(one, standby) || lost[standby] === 1) return null
+    const { name, failoverNode } = one.vm
+    if (!mayStart(one, failoverNode) || lost[failoverNode] === 1) return null
 
-    const sums = inbound.get(standby) ?? columns.map(() => 0)
+    const sums = inbound.get(failoverNode) ?? columns.map(() => 0)
     for (let index = 0; index < sums.length; index++) sums[index]! += one.needs[index]!
-    inbound.set(standby, sums)
-    nodes.set(name, standby)
+    inbound.set(failoverNode, sums)
+    nodes.set(name, failoverNode)
   }
 
   const free = (node: number, index: number) => {
@@ -101,10 +101,10 @@ function byStandbys(
   const others: DisplacedVm[] = []
   const order = [...homeless].sort((a, b) => b.priority - a.priority)
   for (const one of order) {
-    const { standby } = one.vm
-    if (mayStart(one, standby) && hasCapacity(room, standby, one.needs)) {
-      takeCapacity(room, standby, one.needs, 1)
-      nodes.set(one.vm.name, standby)
+    const { failoverNode } = one.vm
+    if (mayStart(one, failoverNode) && hasCapacity(room, failoverNode, one.needs)) {
+      takeCapacity(room, failoverNode, one.needs, 1)
+      nodes.set(one.vm.name, failoverNode)
     } else {
       others.push(one)
     }

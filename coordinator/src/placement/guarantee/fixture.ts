@@ -26,7 +26,7 @@ export function createTestFleet(
       capacity: { memory: memoryGib * GIB, cpu: 64_000 },
     })),
     pools: nodes.map((_, node) => ({ name: 'p', node, capacityBytes: poolBytes })),
-    standbyColumns: ['memory'],
+    failoverColumns: ['memory'],
     lossLabel,
   })
 }
@@ -42,12 +42,12 @@ export function putVm(
   name: string,
   gib: number,
   node: string,
-  { standby, volumes = [] }: { standby?: string; volumes?: readonly string[] } = {},
+  { failoverNode, volumes = [] }: { failoverNode?: string; volumes?: readonly string[] } = {},
 ): void {
   fleet.putVm({
     name,
     node: fleet.nodeRow(node),
-    standby: standby === undefined ? -1 : fleet.nodeRow(standby),
+    failoverNode: failoverNode === undefined ? -1 : fleet.nodeRow(failoverNode),
     amounts: memory(gib),
     volumes,
     pinned: false,
@@ -73,11 +73,11 @@ export function createTestRules({
     vm: (name) => ({
       nodes: undefined,
       locality: 'Ignored',
-      standby: 'Any',
+      failoverMode: 'Any',
       priority: 0,
       ...vms[name],
     }),
-    votes: (name) => ({ witnesses: [], stale: [], ...volumes[name] }),
+    votes: (name) => ({ tiebreakers: [], stale: [], ...volumes[name] }),
     room: (name) => ({ pools: undefined, spread: [], ...volumes[name] }),
     votesOn: () => Object.keys(volumes),
   }

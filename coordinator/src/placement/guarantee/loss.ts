@@ -151,7 +151,7 @@ function sortVms(fleet: Fleet, rules: PlacedRules, { vms }: NodeSetLoss, lost: U
       (volume) => !evaluateVolumeSurvival(fleet, volume, rules.votes(volume.name), lost).usable,
     )
 
-    const free = rule.standby === 'None' || vm.pinned
+    const free = rule.failoverMode === 'None' || vm.pinned
     if (free || gone.some(({ pools }) => pools.length < 2)) {
       uncovered++
     } else if (gone.length > 0) {

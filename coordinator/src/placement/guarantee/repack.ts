@@ -38,7 +38,7 @@ export interface RepackResult {
 /** Columns that decide about the capacity after a loss: those with standbys, or all without any. */
 export function countedColumns({ columns }: Fleet): number[] {
   const all = columns.map((_, index) => index)
-  const kept = all.filter((index) => columns[index]!.standby !== undefined)
+  const kept = all.filter((index) => columns[index]!.reserve !== undefined)
   return kept.length > 0 ? kept : all
 }
 

@@ -4,7 +4,7 @@
  * needs its own rules.
  */
 import type { QuorumMode } from '@keelson/shared/model'
-import type { DomainRule, Locality, StandbyMode } from '../fleet/index.ts'
+import type { DomainRule, FailoverMode, Locality } from '../fleet/index.ts'
 
 /** Where a VM may go when it has to leave its node. */
 export interface VmRules {
@@ -12,7 +12,7 @@ export interface VmRules {
   readonly nodes: Uint8Array | undefined
   readonly locality: Locality
   /** Where to reserve its failover capacity; 'None' if no guarantee covers it. */
-  readonly standby: StandbyMode
+  readonly failoverMode: FailoverMode
   /** When capacity is short, VMs with a higher priority get it first. */
   readonly priority: number
   /** Describes the first rule that excludes a node; null if none does. Expensive to call. */
@@ -22,7 +22,7 @@ export interface VmRules {
 /** The quorum voters of a volume. */
 export interface VolumeVotes {
   /** Node rows of its tiebreakers. */
-  readonly witnesses: readonly number[]
+  readonly tiebreakers: readonly number[]
   /** Pool rows of replicas that lack the newest data. */
   readonly stale: readonly number[]
   /** Default: `Auto`. */

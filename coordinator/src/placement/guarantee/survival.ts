@@ -19,7 +19,7 @@ export interface VolumeSurvival {
 export function evaluateVolumeSurvival(
   { poolNode }: Fleet,
   volume: PlacedVolume,
-  { quorumMode = 'Auto', stale, witnesses }: VolumeVotes,
+  { quorumMode = 'Auto', stale, tiebreakers }: VolumeVotes,
   lost: Uint8Array,
 ): VolumeSurvival {
   let replicas = 0
@@ -32,11 +32,11 @@ export function evaluateVolumeSurvival(
   }
 
   let votes = replicas
-  for (const node of witnesses) {
+  for (const node of tiebreakers) {
     if (lost[node] !== 1) votes++
   }
 
-  const allVotes = volume.pools.length + witnesses.length
+  const allVotes = volume.pools.length + tiebreakers.length
   const majority = !enablesQuorum(quorumMode, allVotes) || isMajority(votes, allVotes)
   return { replicas, upToDate, votes, allVotes, usable: upToDate > 0 && majority }
 }

@@ -33,9 +33,9 @@ function told(fleet: Fleet, label = 'rack', losses = 1, rules = createTestRules(
 describe('the loss of each rack', () => {
   it('is survived by recorded standbys', () => {
     const fleet = createTestFleet(FOUR)
-    putVm(fleet, 'web', 8, 'n1', { standby: 'n3' })
-    putVm(fleet, 'db', 6, 'n2', { standby: 'n3' })
-    putVm(fleet, 'mail', 4, 'n4', { standby: 'n1' })
+    putVm(fleet, 'web', 8, 'n1', { failoverNode: 'n3' })
+    putVm(fleet, 'db', 6, 'n2', { failoverNode: 'n3' })
+    putVm(fleet, 'mail', 4, 'n4', { failoverNode: 'n1' })
     expect(told(fleet)).toEqual([
       'holds: rack=a: all 2 VMs start again, the fullest node n3 with 2 GiB of memory to spare',
       'holds: rack=b: no VM or volume is affected',
@@ -108,8 +108,8 @@ describe('the loss of each rack', () => {
     putVolume(fleet, 'near', 10, ['n1', 'n2', 'n3'])
     putVolume(fleet, 'single', 10, ['n1'])
 
-    const witness = createTestRules({ volumes: { two: { witnesses: [fleet.nodeRow('n2')] } } })
-    const [a, b] = verifyLoss(fleet, witness, 'rack').checks
+    const tiebreaker = createTestRules({ volumes: { two: { tiebreakers: [fleet.nodeRow('n2')] } } })
+    const [a, b] = verifyLoss(fleet, tiebreaker, 'rack').checks
     expect(a!.breaks).toEqual([
       {
         subject: 'volume/two',
@@ -140,7 +140,7 @@ describe('the loss of each rack', () => {
     putVm(fleet, 'ci', 8, 'n1', { volumes: ['local'] })
     putVm(fleet, 'test', 8, 'n2')
 
-    const rules = createTestRules({ vms: { test: { standby: 'None' } } })
+    const rules = createTestRules({ vms: { test: { failoverMode: 'None' } } })
     expect(told(fleet, 'rack', 1, rules)[0]).toBe('holds: rack=a: 2 VMs without a guarantee stop')
   })
 
@@ -171,9 +171,9 @@ describe('the loss of each rack', () => {
 describe('several losses', () => {
   it('of single hosts follow from those of racks: a standby in another rack covers both', () => {
     const fleet = createTestFleet(FOUR)
-    putVm(fleet, 'web', 8, 'n1', { standby: 'n3' })
-    putVm(fleet, 'db', 8, 'n2', { standby: 'n3' })
-    putVm(fleet, 'mail', 8, 'n3', { standby: 'n4' })
+    putVm(fleet, 'web', 8, 'n1', { failoverNode: 'n3' })
+    putVm(fleet, 'db', 8, 'n2', { failoverNode: 'n3' })
+    putVm(fleet, 'mail', 8, 'n3', { failoverNode: 'n4' })
     fleet.removeVm('db')
 
     for (const label of ['rack', '']) {
@@ -185,7 +185,7 @@ describe('several losses', () => {
 
   it('at once are every set of domains', () => {
     const fleet = createTestFleet(FOUR)
-    putVm(fleet, 'web', 8, 'n1', { standby: 'n2' })
+    putVm(fleet, 'web', 8, 'n1', { failoverNode: 'n2' })
     putVm(fleet, 'mail', 8, 'n3')
 
     const { checks, sets } = verifyLoss(fleet, createTestRules(), '', 2)
@@ -226,12 +226,16 @@ describe('what is left of a volume', () => {
       ['half of four, the witness there', 'n1 n2 n3 n4', 'n5', 'n1 n2', true],
     ]
 
-  it.each(cases)('%s', (_name, replicas, witness, lost, usable) => {
+  it.each(cases)('%s', (_name, replicas, tiebreaker, lost, usable) => {
     const rows = ['n1', 'n2', 'n3', 'n4', 'n5']
     const fleet = createTestFleet(rows.map((name): NodeLine => [name, 16, name]))
     putVolume(fleet, 'v', 1, replicas.split(' '))
 
-    const votes = { stale: [], witnesses: rows.flatMap((row, i) => (row === witness ? [i] : [])) }
+    const votes = {
+      stale: [],
+      tiebreakers: rows.flatMap((row, i) => (row === tiebreaker ? [i] : [])),
+    }
+
     const mask = Uint8Array.from(rows, (row) => Number(lost.split(' ').includes(row)))
     expect(evaluateVolumeSurvival(fleet, fleet.volumes.get('v')!, votes, mask).usable).toBe(usable)
   })
@@ -245,18 +249,18 @@ const anyFleet = fc
       maxLength: 5,
     }),
     vms: fc.array(
-      fc.record({ gib: fc.integer({ min: 1, max: 9 }), node: fc.nat(4), standby: fc.nat(9) }),
+      fc.record({ gib: fc.integer({ min: 1, max: 9 }), node: fc.nat(4), failoverNode: fc.nat(9) }),
       { maxLength: 7 },
     ),
     barred: fc.array(fc.tuple(fc.nat(6), fc.nat(4)), { maxLength: 4 }),
   })
   .map(({ barred, nodes, vms }) => {
     const fleet = createTestFleet(nodes.map(({ gib, rack }, i) => [`n${i}`, gib, `r${rack}`]))
-    for (const [i, { gib, node, standby }] of vms.entries()) {
+    for (const [i, { gib, node, failoverNode }] of vms.entries()) {
       fleet.putVm({
         name: `m${i}`,
         node: node % nodes.length,
-        standby: standby < nodes.length ? standby : -1,
+        failoverNode: failoverNode < nodes.length ? failoverNode : -1,
         amounts: memory(gib),
         volumes: [],
         pinned: false,

@@ -50,7 +50,7 @@ export function moveRules(view: FleetView): MoveRules {
       const locality = vm(name)?.request.locality ?? 'Ignored'
       return locality === 'Preferred' && usesLocalReplicas(state, name) ? 'Required' : locality
     },
-    standby: (name) => vm(name)?.request.standby ?? 'None',
+    failoverMode: (name) => vm(name)?.request.failoverMode ?? 'None',
     dynamic: (name) =>
       hasPeers({ kind: 'VirtualMachine', name }) || hasPeers({ kind: 'Volume', name }),
   }

@@ -67,8 +67,8 @@ function createRepairer(view: FleetView, fleet: Fleet, nodes: Uint8Array) {
       if (fromPool === undefined || nodes[poolNode[fromPool]!] !== 1) continue
 
       const beside = volume.pools.filter((pool) => pool !== fromPool).map((pool) => poolNode[pool]!)
-      const { witnesses } = rules.votes(meta.name)
-      const toPool = finder.find(volume, rules.room(meta.name), beside, witnesses)
+      const { tiebreakers } = rules.votes(meta.name)
+      const toPool = finder.find(volume, rules.room(meta.name), beside, tiebreakers)
       if (toPool < 0 || nodes[poolNode[toPool]!] !== 1) continue
 
       const pools = volume.pools.map((pool) => (pool === fromPool ? toPool : pool))

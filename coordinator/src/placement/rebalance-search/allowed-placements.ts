@@ -8,7 +8,7 @@ import type { MoveRules, MoveUnit, UnitPlacement } from './units.ts'
 /** Where the VM of a unit runs and has its standby. */
 export interface VmNodePair {
   readonly node: number
-  readonly standby: number
+  readonly failoverNode: number
 }
 
 /**
@@ -67,7 +67,7 @@ export interface AllowedPlacementOptions {
   readonly fullness: (pool: number) => number
 }
 
-const NO_SEAT: readonly VmNodePair[] = [{ node: -1, standby: -1 }]
+const NO_SEAT: readonly VmNodePair[] = [{ node: -1, failoverNode: -1 }]
 
 /** Computes them for the units of a fleet. */
 export function createAllowedPlacements(options: AllowedPlacementOptions): AllowedPlacements {
@@ -121,16 +121,19 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     for (const node of nodesFor(unit, place, complete, still)) {
       if (node !== place.node && !allowed(node)) continue
 
-      for (const standby of standbysFor(
+      for (const failoverNode of standbysFor(
         unit,
         place,
         complete,
         still && node === place.node,
         node,
       )) {
-        const apart = standby < 0 || lossDomains[standby] !== lossDomains[node]
-        if (apart && (standby < 0 || standby === place.standby || allowed(standby))) {
-          found.push({ node, standby })
+        const apart = failoverNode < 0 || lossDomains[failoverNode] !== lossDomains[node]
+        if (
+          apart &&
+          (failoverNode < 0 || failoverNode === place.failoverNode || allowed(failoverNode))
+        ) {
+          found.push({ node, failoverNode })
         }
       }
     }
@@ -154,27 +157,29 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
   }
 
   function standbysFor(
-    { standbyMode }: MoveUnit,
+    { failoverMode }: MoveUnit,
     place: UnitPlacement,
     complete: readonly number[],
     still: boolean,
     node: number,
   ): readonly number[] {
-    if (standbyMode === 'None') return [-1]
-    if (place.standby < 0) return [-1, ...(standbyMode === 'Replica' ? complete : everyNode)]
-    if (standbyMode === 'Replica') return complete
+    if (failoverMode === 'None') return [-1]
+    if (place.failoverNode < 0) return [-1, ...(failoverMode === 'Replica' ? complete : everyNode)]
+    if (failoverMode === 'Replica') return complete
     if (still) return everyNode
-    return lossDomains[place.standby] === lossDomains[node] ? [place.node] : [place.standby]
+    return lossDomains[place.failoverNode] === lossDomains[node]
+      ? [place.node]
+      : [place.failoverNode]
   }
 
   /** VMs that share a volume need it on their nodes. */
   function usersStay({ users }: MoveUnit, pools: UnitPlacement['pools']): boolean {
     const has = (node: number) => pools[0]!.some((pool) => poolNode[pool] === node)
     return users.every((row) => {
-      const { locality, standbyMode } = units[row]!
-      const { node, standby } = places[row]!
+      const { locality, failoverMode } = units[row]!
+      const { node, failoverNode } = places[row]!
       if (locality === 'Required' && !has(node)) return false
-      return standbyMode !== 'Replica' || standby < 0 || has(standby)
+      return failoverMode !== 'Replica' || failoverNode < 0 || has(failoverNode)
     })
   }
 

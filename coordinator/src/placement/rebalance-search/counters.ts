@@ -35,7 +35,7 @@ interface Row {
   /** The contribution of each unit's VM, by unit row. */
   readonly byVm: Float64Array | undefined
   /** What a standby adds. */
-  readonly byStandby: number
+  readonly byFailoverNode: number
   /** What a byte adds. */
   readonly byByte: number
   readonly room: ((slot: number, node: number, after: LoadsAfterChange) => number) | undefined
@@ -61,7 +61,7 @@ export function createCounters(
     },
     addStandby({ counts }, slot, sign) {
       for (let t = 0; t < rows.length; t++) {
-        counts[t * MAX_TOUCHED_NODES + slot]! += sign * rows[t]!.byStandby
+        counts[t * MAX_TOUCHED_NODES + slot]! += sign * rows[t]!.byFailoverNode
       }
     },
     addBytes({ counts }, slot, bytes) {
@@ -83,7 +83,7 @@ export function createCounters(
 }
 
 function rowOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measure): Row {
-  const nothing = { column: -1, byVm: undefined, byStandby: 0, byByte: 0 }
+  const nothing = { column: -1, byVm: undefined, byFailoverNode: 0, byByte: 0 }
   const row: Row = { of: measure.of, ...nothing, room: undefined }
   const perVm = (count: (unit: MoveUnit) => number) =>
     Float64Array.from(units, (unit) => (unit.vm ? count(unit) : 0))
@@ -100,7 +100,7 @@ function rowOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measure): Row 
     case 'vms':
       return { ...row, byVm: perVm(() => 1) }
     case 'places':
-      return { ...row, byVm: perVm(() => 1), byStandby: 1 }
+      return { ...row, byVm: perVm(() => 1), byFailoverNode: 1 }
     case 'load': {
       const { byVm } = measure
       return { ...row, byVm: perVm(({ vm }) => byVm.get(vm!.name) ?? 0) }
@@ -170,7 +170,7 @@ function countsOf(fleet: Fleet, units: readonly MoveUnit[], row: Row): Float64Ar
     if (!vm) continue
 
     counts[vm.node]! += row.byVm?.[unit] ?? 0
-    if (vm.standby >= 0) counts[vm.standby]! += row.byStandby
+    if (vm.failoverNode >= 0) counts[vm.failoverNode]! += row.byFailoverNode
   }
 
   for (const { pools, sizeBytes } of fleet.volumes.values()) {
@@ -182,7 +182,7 @@ function countsOf(fleet: Fleet, units: readonly MoveUnit[], row: Row): Float64Ar
   for (const [pool, node] of poolNode.entries()) bytes[node]! += poolPromised[pool]!
   const after: LoadsAfterChange = {
     used: (column, node) => columns[column]!.used[node]!,
-    kept: (column, node) => columns[column]!.standby?.reserve[node] ?? 0,
+    kept: (column, node) => columns[column]!.reserve?.byNode[node] ?? 0,
     bytes: (node) => bytes[node]!,
   }
 

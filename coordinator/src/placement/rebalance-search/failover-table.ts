@@ -6,7 +6,7 @@ import type { FailoverReserve } from '../fleet/index.ts'
 /** What the loss of each domain would bring to each node, of one column. */
 export interface FailoverTable {
   /** The largest failover load from any one domain, by node row. */
-  readonly reserve: Float64Array
+  readonly byNode: Float64Array
   /** A node's reserve if the failover load from `domain` grew by `amount`. */
   reserveWith(node: number, domain: number, amount: number): number
   add(node: number, domain: number, amount: number): void
@@ -19,28 +19,28 @@ const LARGEST_TABLE = 4 * 2 ** 20
 export function createFailoverTable(lossDomains: Int32Array, from: FailoverReserve): FailoverTable {
   const width = lossDomains.reduce((most, domain) => Math.max(most, domain), -1) + 1
   return lossDomains.length * width > LARGEST_TABLE
-    ? sparseBook(from.clone())
-    : flatBook(lossDomains, width, from)
+    ? sparseTable(from.clone())
+    : flatTable(lossDomains, width, from)
 }
 
-function sparseBook(book: FailoverReserve): FailoverTable {
+function sparseTable(reserve: FailoverReserve): FailoverTable {
   return {
-    reserve: book.reserve,
+    byNode: reserve.byNode,
     reserveWith: (node, domain, amount) =>
-      Math.max(book.reserve[node]!, book.inbound(node, domain) + amount),
-    add: book.add,
+      Math.max(reserve.byNode[node]!, reserve.inbound(node, domain) + amount),
+    add: reserve.add,
   }
 }
 
-function flatBook(lossDomains: Int32Array, width: number, from: FailoverReserve): FailoverTable {
-  const reserve = from.reserve.slice()
+function flatTable(lossDomains: Int32Array, width: number, from: FailoverReserve): FailoverTable {
+  const reserve = from.byNode.slice()
   const sums = new Float64Array(lossDomains.length * width)
   for (let node = 0; node < lossDomains.length; node++) {
     for (const [domain, sum] of from.toNode(node)) sums[node * width + domain] = sum
   }
 
   return {
-    reserve,
+    byNode: reserve,
     reserveWith: (node, domain, amount) =>
       Math.max(reserve[node]!, sums[node * width + domain]! + amount),
     add(node, domain, amount) {

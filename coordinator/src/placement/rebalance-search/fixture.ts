@@ -14,7 +14,7 @@ export const STRICT_RULES: MoveRules = {
   volumePools: () => undefined,
   volumeSpread: () => [],
   locality: () => 'Required',
-  standby: () => 'Replica',
+  failoverMode: () => 'Replica',
   dynamic: () => false,
 }
 
@@ -48,15 +48,17 @@ export function randomFleet(shape: RandomFleetOptions): Fleet {
       node,
       capacityBytes: 1000,
     })),
-    standbyColumns: ['memory'],
+    failoverColumns: ['memory'],
     lossLabel: rack > 0 ? 'rack' : '',
   })
 
   const usable = Math.max(replicas + 1, Math.ceil(nodes * 0.8))
   for (let index = 0, tries = 0; index < vms && tries < 50 * vms; tries++) {
     const pools = [...new Set(Array.from({ length: replicas }, () => chance.below(usable)))]
-    const standby = pools.find((pool) => fleet.lossDomains[pool] !== fleet.lossDomains[pools[0]!])
-    if (pools.length < replicas || standby === undefined) continue
+    const failoverNode = pools.find(
+      (pool) => fleet.lossDomains[pool] !== fleet.lossDomains[pools[0]!],
+    )
+    if (pools.length < replicas || failoverNode === undefined) continue
 
     const size = 2 ** chance.below(4)
     const name = `m-${index}`
@@ -71,7 +73,7 @@ export function randomFleet(shape: RandomFleetOptions): Fleet {
       { column: 1, amount: 1000 * Math.ceil(size / 4) },
     ]
 
-    fleet.putVm({ name, node: pools[0]!, standby, amounts, volumes: own, pinned })
+    fleet.putVm({ name, node: pools[0]!, failoverNode, amounts, volumes: own, pinned })
 
     if (brokenRules(fleet).length === 0) {
       index++
@@ -93,12 +95,12 @@ export function brokenRules(fleet: Fleet): string[] {
     if (new Set(nodesOf(name)).size < pools.length) broken.push(`${name} twice on one host`)
   }
 
-  for (const { node, name, standby, volumes } of fleet.vms.values()) {
+  for (const { node, name, failoverNode, volumes } of fleet.vms.values()) {
     if (!volumes.every((volume) => nodesOf(volume).includes(node))) broken.push(`${name} is remote`)
 
-    if (standby < 0 || !volumes.every((volume) => nodesOf(volume).includes(standby))) {
-      broken.push(`${name} has its standby on ${standby}, without its data`)
-    } else if (lossDomains[standby] === lossDomains[node]) {
+    if (failoverNode < 0 || !volumes.every((volume) => nodesOf(volume).includes(failoverNode))) {
+      broken.push(`${name} has its standby on ${failoverNode}, without its data`)
+    } else if (lossDomains[failoverNode] === lossDomains[node]) {
       broken.push(`${name} lost with standby`)
     }
   }
@@ -112,7 +114,7 @@ export function brokenRules(fleet: Fleet): string[] {
     if (promised > fleet.poolCapacity[pool]!) broken.push(`pool ${pool} promises ${promised}`)
   }
 
-  for (const [column, { capacity, standby: kept }] of fleet.columns.entries()) {
+  for (const [column, { capacity, reserve: kept }] of fleet.columns.entries()) {
     const amountOf = (amounts: readonly { column: number; amount: number }[]) =>
       amounts.reduce((sum, taken) => sum + (taken.column === column ? taken.amount : 0), 0)
 
@@ -121,7 +123,7 @@ export function brokenRules(fleet: Fleet): string[] {
       const inbound = new Map<number, number>()
       for (const vm of fleet.vms.values()) {
         if (vm.node === node) used += amountOf(vm.amounts)
-        if (vm.standby !== node || !kept) continue
+        if (vm.failoverNode !== node || !kept) continue
 
         const domain = lossDomains[vm.node]!
         inbound.set(domain, (inbound.get(domain) ?? 0) + amountOf(vm.amounts))

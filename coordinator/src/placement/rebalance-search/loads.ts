@@ -8,7 +8,7 @@ export interface Loads {
   /** Amount used by VMs, by column, then node. */
   readonly used: readonly Float64Array[]
   /** What is kept for standbys, by column. */
-  readonly books: readonly (FailoverTable | undefined)[]
+  readonly reserves: readonly (FailoverTable | undefined)[]
   /** Provisioned bytes in each node's pools. */
   readonly bytes: Float64Array
   /** Promised part of the capacity of a pool. */
@@ -24,36 +24,39 @@ export interface Loads {
 export function createLoads(fleet: Fleet): Loads {
   const { columns, lossDomains, poolCapacity, poolNode } = fleet
   const used = columns.map((column) => column.used.slice())
-  const books = columns.map(({ standby }) => standby && createFailoverTable(lossDomains, standby))
+  const reserves = columns.map(
+    ({ reserve }) => reserve && createFailoverTable(lossDomains, reserve),
+  )
+
   const promised = fleet.poolPromised.slice()
   const bytes = new Float64Array(fleet.nodeCount)
   for (const [pool, node] of poolNode.entries()) bytes[node]! += promised[pool]!
-  let old: UnitPlacement = { node: -1, standby: -1, pools: [] }
+  let old: UnitPlacement = { node: -1, failoverNode: -1, pools: [] }
   const loadOnNode = new Float64Array(columns.length)
   const loadOnStandby = new Float64Array(columns.length)
 
   const loadOf = (column: number, node: number) =>
-    node < 0 ? 0 : used[column]![node]! + (books[column]?.reserve[node] ?? 0)
+    node < 0 ? 0 : used[column]![node]! + (reserves[column]?.byNode[node] ?? 0)
 
   function ceiling(column: number, node: number): number {
     const capacity = columns[column]!.capacity[node]!
     if (node === old.node) return Math.max(capacity, loadOnNode[column]!)
-    if (node === old.standby) return Math.max(capacity, loadOnStandby[column]!)
+    if (node === old.failoverNode) return Math.max(capacity, loadOnStandby[column]!)
     return capacity
   }
 
-  function fitsNodes({ vm }: MoveUnit, { node, standby }: UnitPlacement): boolean {
+  function fitsNodes({ vm }: MoveUnit, { node, failoverNode }: UnitPlacement): boolean {
     if (!vm) return true
 
     for (const { amount, column } of vm.amounts) {
       if (amount === 0) continue
       if (loadOf(column, node) + amount > ceiling(column, node)) return false
 
-      const book = books[column]
-      if (!book || standby < 0) continue
+      const reserve = reserves[column]
+      if (!reserve || failoverNode < 0) continue
 
-      const kept = book.reserveWith(standby, lossDomains[node]!, amount)
-      if (used[column]![standby]! + kept > ceiling(column, standby)) return false
+      const kept = reserve.reserveWith(failoverNode, lossDomains[node]!, amount)
+      if (used[column]![failoverNode]! + kept > ceiling(column, failoverNode)) return false
     }
 
     return true
@@ -86,7 +89,7 @@ export function createLoads(fleet: Fleet): Loads {
 
   return {
     used,
-    books,
+    reserves,
     bytes,
     fullness: (pool) =>
       poolCapacity[pool]! > 0 ? promised[pool]! / poolCapacity[pool]! : Number.POSITIVE_INFINITY,
@@ -95,15 +98,18 @@ export function createLoads(fleet: Fleet): Loads {
 
       for (let column = 0; column < columns.length; column++) {
         loadOnNode[column] = loadOf(column, place.node)
-        loadOnStandby[column] = loadOf(column, place.standby)
+        loadOnStandby[column] = loadOf(column, place.failoverNode)
       }
     },
     fits: (unit, place) => fitsNodes(unit, place) && fitsPools(unit, place),
     settle(unit, place, sign) {
-      const { node, pools, standby } = place
+      const { node, pools, failoverNode } = place
       for (const { amount, column } of unit.vm?.amounts ?? []) {
         used[column]![node]! += sign * amount
-        if (standby >= 0) books[column]?.add(standby, lossDomains[node]!, sign * amount)
+
+        if (failoverNode >= 0) {
+          reserves[column]?.add(failoverNode, lossDomains[node]!, sign * amount)
+        }
       }
 
       promise(unit, pools, sign)

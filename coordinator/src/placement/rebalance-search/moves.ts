@@ -23,7 +23,7 @@ export interface PlannedMove {
   readonly fromPool?: number
   readonly toPool?: number
   /** A VM whose failover node changes when the move ends, and the new node row (-1 for none). */
-  readonly standby?: { readonly vm: string; readonly node: number }
+  readonly failoverNode?: { readonly vm: string; readonly node: number }
   /** Bytes of volumes to copy. */
   readonly copiedBytes: number
   /** Memory to copy, in bytes. */
@@ -58,8 +58,10 @@ export function stepToMoves(
   to: UnitPlacement,
 ): readonly Move[] {
   const { vm } = unit
-  const standby =
-    vm && from.standby !== to.standby ? { standby: { vm: vm.name, node: to.standby } } : {}
+  const failoverNode =
+    vm && from.failoverNode !== to.failoverNode
+      ? { failoverNode: { vm: vm.name, node: to.failoverNode } }
+      : {}
   if (vm && from.node !== to.node) {
     return [
       {
@@ -67,7 +69,7 @@ export function stepToMoves(
         subject: vm.name,
         fromNode: from.node,
         toNode: to.node,
-        ...standby,
+        ...failoverNode,
         copiedBytes: 0,
         memoryBytes: unitResourceAmount(unit, MEMORY),
       },
@@ -76,16 +78,16 @@ export function stepToMoves(
 
   const replicas = replicaMoves(fleet, unit, from, to)
   const last = replicas.at(-1)
-  if (last) return [...replicas.slice(0, -1), { ...last, ...standby }]
+  if (last) return [...replicas.slice(0, -1), { ...last, ...failoverNode }]
 
   assert(vm !== undefined, 'a step without moves')
   return [
     {
       kind: 'Standby',
       subject: vm.name,
-      fromNode: from.standby,
-      toNode: to.standby,
-      ...standby,
+      fromNode: from.failoverNode,
+      toNode: to.failoverNode,
+      ...failoverNode,
       copiedBytes: 0,
       memoryBytes: 0,
     },
@@ -145,7 +147,7 @@ export function numberMoves(
  * @throws {AssertionError} its subject is not where the move begins
  */
 export function applyMove(fleet: Fleet, move: PlannedMove): void {
-  const { fromPool, kind, standby, subject, toPool } = move
+  const { fromPool, kind, failoverNode, subject, toPool } = move
   if (kind === 'Replica') {
     const volume = fleet.volumes.get(subject)
     const there = volume?.pools.includes(fromPool!)
@@ -158,10 +160,10 @@ export function applyMove(fleet: Fleet, move: PlannedMove): void {
     const vm = fleet.vms.get(subject)
     const there = vm?.node === move.fromNode
     assert(vm && there, `machine ${subject} is not on host ${move.fromNode}`)
-    fleet.putVm({ ...vm, node: move.toNode, standby: standby?.node ?? vm.standby })
-  } else if (standby) {
-    const vm = fleet.vms.get(standby.vm)
-    assert(vm !== undefined, `machine ${standby.vm} is not in the fleet`)
-    fleet.putVm({ ...vm, standby: standby.node })
+    fleet.putVm({ ...vm, node: move.toNode, failoverNode: failoverNode?.node ?? vm.failoverNode })
+  } else if (failoverNode) {
+    const vm = fleet.vms.get(failoverNode.vm)
+    assert(vm !== undefined, `machine ${failoverNode.vm} is not in the fleet`)
+    fleet.putVm({ ...vm, failoverNode: failoverNode.node })
   }
 }

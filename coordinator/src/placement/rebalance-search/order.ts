@@ -175,7 +175,7 @@ function bestStop(
   return best
 }
 
-function nodesOf(poolNode: Int32Array, { node, pools, standby }: UnitPlacement): number[] {
+function nodesOf(poolNode: Int32Array, { node, pools, failoverNode }: UnitPlacement): number[] {
   const data = pools.flatMap((rows) => rows.map((pool) => poolNode[pool]!))
-  return [node, standby, ...data].filter((node) => node >= 0)
+  return [node, failoverNode, ...data].filter((node) => node >= 0)
 }

@@ -23,7 +23,7 @@ function ganetiScore(fleet: Fleet): number {
     amounts.reduce((sum, each) => sum + (each.column === column ? each.amount : 0), 0)
 
   const on = (node: number) => vms.filter((vm) => vm.node === node)
-  const behind = (node: number) => vms.filter((vm) => vm.standby === node)
+  const behind = (node: number) => vms.filter((vm) => vm.failoverNode === node)
   const memory = nodes.map((node) => fleet.columns[0]!.capacity[node]!)
   const used = (column: number) =>
     nodes.map((node) => on(node).reduce((sum, vm) => sum + taken(vm, column), 0))

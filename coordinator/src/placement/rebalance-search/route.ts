@@ -69,14 +69,14 @@ export function findShortestRoute(
 ): readonly UnitPlacement[] | undefined {
   const { from, to, unit } = leg
   /** The VM passes only through its initial and final nodes and failover nodes. */
-  const nodes = [from.node, from.standby, to.node, to.standby]
+  const nodes = [from.node, from.failoverNode, to.node, to.failoverNode]
   const seen = new Set<string>()
   const stops: Stop[] = [{ place: from, gone: 0, before: undefined }]
   for (const stop of stops) {
     if (isSamePlacement(stop.place, to)) return pathTo(stop)
 
     for (const next of onward(reach, groups, unit, stop)) {
-      const key = `${next.place.node} ${next.place.standby} ${next.gone}`
+      const key = `${next.place.node} ${next.place.failoverNode} ${next.gone}`
       if (seen.has(key)) continue
 
       seen.add(key)

@@ -74,11 +74,11 @@ export function createRebalanceState(
       loads.used[column]![touched.nodes[slot]!]! +
       (roles[slot]! & VM ? unitResourceAmount(lifted, column) : 0),
     kept(column, slot) {
-      const book = loads.books[column]
+      const reserve = loads.reserves[column]
       const node = touched.nodes[slot]!
-      if (!book) return 0
-      if (!(roles[slot]! & STANDBY)) return book.reserve[node]!
-      return book.reserveWith(node, domain, unitResourceAmount(lifted, column))
+      if (!reserve) return 0
+      if (!(roles[slot]! & STANDBY)) return reserve.byNode[node]!
+      return reserve.reserveWith(node, domain, unitResourceAmount(lifted, column))
     },
     bytes: (slot) => loads.bytes[touched.nodes[slot]!]! + bytes[slot]!,
   }
@@ -101,7 +101,7 @@ export function createRebalanceState(
   }
 
   /** Accounts for a placement on the nodes it affects. */
-  function touch({ node, pools, standby }: UnitPlacement, sign: 1 | -1): void {
+  function touch({ node, pools, failoverNode }: UnitPlacement, sign: 1 | -1): void {
     touched.count = 0
 
     if (node >= 0) {
@@ -110,8 +110,8 @@ export function createRebalanceState(
       counters.addVm(touched, slot, lifted.row, sign)
     }
 
-    if (standby >= 0) {
-      const slot = slotOf(standby)
+    if (failoverNode >= 0) {
+      const slot = slotOf(failoverNode)
       roles[slot]! |= STANDBY
       counters.addStandby(touched, slot, sign)
     }

@@ -25,7 +25,7 @@ function smallFleet(nodes: number, places: readonly (readonly [number, number])[
       node,
       capacityBytes: 100,
     })),
-    standbyColumns: ['memory'],
+    failoverColumns: ['memory'],
     lossLabel: '',
   })
 
@@ -35,7 +35,7 @@ function smallFleet(nodes: number, places: readonly (readonly [number, number])[
     fleet.putVm({
       name,
       node: pools[0],
-      standby: pools[1],
+      failoverNode: pools[1],
       amounts: [{ column: 0, amount: 1 }],
       volumes: [`${name}-data`],
       pinned: false,
@@ -46,8 +46,8 @@ function smallFleet(nodes: number, places: readonly (readonly [number, number])[
 }
 
 function told({ moves }: RebalancePlan): string[] {
-  return moves.map(({ fromNode, kind, standby, subject, toNode }) => {
-    const end = standby ? `, standby of ${standby.vm} ${standby.node}` : ''
+  return moves.map(({ fromNode, kind, failoverNode, subject, toNode }) => {
+    const end = failoverNode ? `, standby of ${failoverNode.vm} ${failoverNode.node}` : ''
     return `${kind} ${subject} ${fromNode} > ${toNode}${end}`
   })
 }
@@ -135,7 +135,7 @@ const CASES: readonly Case[] = [
       [0, 1],
     ]),
     objective: EVEN_VMS,
-    rules: { dynamic: () => true, vmNodes: withoutTwin, standby: () => 'None' },
+    rules: { dynamic: () => true, vmNodes: withoutTwin, failoverMode: () => 'None' },
     plan: ['Migrate a 0 > 1, standby of a -1', 'Migrate c 0 > 1, standby of c -1'],
   },
   {
@@ -187,7 +187,7 @@ test('the usual objective evens out memory, storage and what is kept', () => {
   const end = after(smallFleet(4, Array(8).fill([0, 1])), SPREAD_OBJECTIVE)
   expect([...end.columns[0]!.used]).toEqual([2, 2, 2, 2])
   expect([...end.poolPromised]).toEqual([40, 40, 40, 40])
-  expect([...end.columns[0]!.standby!.reserve].every((kept) => kept <= 2)).toBe(true)
+  expect([...end.columns[0]!.reserve!.byNode].every((kept) => kept <= 2)).toBe(true)
   expect(brokenRules(end)).toEqual([])
 })
 
@@ -202,8 +202,8 @@ test('the objective of capacity frees a large hole', () => {
   const needs = { amounts: { memory: 3 }, storageBytes: 0 }
   const holes = (at: Fleet) =>
     at.nodes.filter((_, node) => {
-      const { capacity, standby, used } = at.columns[0]!
-      return capacity[node]! - used[node]! - standby!.reserve[node]! >= 3
+      const { capacity, reserve, used } = at.columns[0]!
+      return capacity[node]! - used[node]! - reserve!.byNode[node]! >= 3
     }).length
 
   expect(holes(fleet)).toBe(0)
@@ -270,10 +270,12 @@ test('a machine that needs no data at hand goes anywhere, with its standby elsew
     [0, 1],
   ])
 
-  const end = after(fleet, EVEN_VMS, { locality: () => 'Ignored', standby: () => 'Any' })
+  const end = after(fleet, EVEN_VMS, { locality: () => 'Ignored', failoverMode: () => 'Any' })
   const vms = [...end.vms.values()]
   expect(vms.map(({ node }) => node).sort()).toEqual([0, 1, 2])
-  expect(vms.every(({ node, standby }) => standby >= 0 && standby !== node)).toBe(true)
+  expect(vms.every(({ node, failoverNode }) => failoverNode >= 0 && failoverNode !== node)).toBe(
+    true,
+  )
   expect([...end.poolPromised]).toEqual([30, 30, 0])
 })
 

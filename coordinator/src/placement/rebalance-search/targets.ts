@@ -42,8 +42,8 @@ export function moveCostBytes(game: RebalanceSearch, unit: MoveUnit, place: Unit
 }
 
 /** Volumes whose replicas on one node move together or not at all; -1 means all. */
-function movingVolumes({ locality, standbyMode, volumes }: MoveUnit): readonly number[] {
-  const together = volumes.length <= 1 || locality === 'Required' || standbyMode === 'Replica'
+function movingVolumes({ locality, failoverMode, volumes }: MoveUnit): readonly number[] {
+  const together = volumes.length <= 1 || locality === 'Required' || failoverMode === 'Replica'
   return together ? [-1] : volumes.map((_, volume) => volume)
 }
 
@@ -56,10 +56,12 @@ export function oneStepTargets(
   const found: UnitPlacement[] = []
 
   const add = (pools: UnitPlacement['pools']) => {
-    for (const { node, standby } of reach.seats(unit, place, pools)) {
-      if (pools === place.pools && node === place.node && standby === place.standby) continue
+    for (const { node, failoverNode } of reach.seats(unit, place, pools)) {
+      if (pools === place.pools && node === place.node && failoverNode === place.failoverNode) {
+        continue
+      }
 
-      found.push({ node, standby, pools })
+      found.push({ node, failoverNode, pools })
     }
   }
 
@@ -156,5 +158,7 @@ function seated(
   place: UnitPlacement,
   pools: UnitPlacement['pools'],
 ): UnitPlacement[] {
-  return reach.seats(unit, place, pools).map(({ node, standby }) => ({ node, standby, pools }))
+  return reach
+    .seats(unit, place, pools)
+    .map(({ node, failoverNode }) => ({ node, failoverNode, pools }))
 }

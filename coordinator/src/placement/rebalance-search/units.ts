@@ -5,11 +5,11 @@
 import { assert } from '@keelson/shared/errors'
 import type {
   DomainRule,
+  FailoverMode,
   Fleet,
   Locality,
   PlacedVm,
   PlacedVolume,
-  StandbyMode,
 } from '../fleet/index.ts'
 
 /** What the placement of workloads has to keep, asked by name. */
@@ -20,7 +20,7 @@ export interface MoveRules {
   volumePools(volume: string, fleet: Fleet): Uint8Array | undefined
   volumeSpread(volume: string): readonly DomainRule[]
   locality(vm: string): Locality
-  standby(vm: string): StandbyMode
+  failoverMode(vm: string): FailoverMode
   /** Whether this VM's or volume's masks depend on other placements, and so cannot be cached. */
   dynamic(name: string): boolean
 }
@@ -38,7 +38,7 @@ export interface MoveUnit {
   readonly row: number
   readonly vm: PlacedVm | undefined
   readonly locality: Locality
-  readonly standbyMode: StandbyMode
+  readonly failoverMode: FailoverMode
   readonly dynamic: boolean
   readonly volumes: readonly UnitVolume[]
   /** Unit rows of the volumes that its VM shares with other VMs. */
@@ -52,7 +52,7 @@ export interface UnitPlacement {
   /** The VM's node row; -1 without a VM. */
   readonly node: number
   /** Row of its failover node; -1 without one. */
-  readonly standby: number
+  readonly failoverNode: number
   /** For each volume the pool rows of its replicas. */
   readonly pools: readonly (readonly number[])[]
 }
@@ -86,7 +86,7 @@ export function buildMoveUnits(
         row,
         vm: fleet.vms.get(name)!,
         locality: rules.locality(name),
-        standbyMode: rules.standby(name),
+        failoverMode: rules.failoverMode(name),
         dynamic: rules.dynamic(name),
         volumes: volumesOf(name, true).map((volume) => unitVolume(fleet, volume, rules)),
         shared: volumesOf(name, false).map((volume) => volumeRows.get(volume)!),
@@ -98,7 +98,7 @@ export function buildMoveUnits(
         row: volumeRows.get(name)!,
         vm: undefined,
         locality: 'Ignored',
-        standbyMode: 'None',
+        failoverMode: 'None',
         dynamic: false,
         volumes: [unitVolume(fleet, name, rules)],
         shared: [],
@@ -125,7 +125,7 @@ function volumeOf(fleet: Fleet, name: string): PlacedVolume {
 function placeOf(fleet: Fleet, { vm, volumes }: MoveUnit): UnitPlacement {
   return {
     node: vm?.node ?? -1,
-    standby: vm?.standby ?? -1,
+    failoverNode: vm?.failoverNode ?? -1,
     pools: volumes.map(({ name }) => volumeOf(fleet, name).pools),
   }
 }
@@ -145,8 +145,10 @@ export function writePlacement(
   if (!vm) return
 
   const now = fleet.vms.get(vm.name)!
-  const { node, standby } = place
-  if (now.node !== node || now.standby !== standby) fleet.putVm({ ...now, node, standby })
+  const { node, failoverNode } = place
+  if (now.node !== node || now.failoverNode !== failoverNode) {
+    fleet.putVm({ ...now, node, failoverNode })
+  }
 }
 
 /** Bytes copied to bring a unit from one place to another. */
@@ -167,7 +169,7 @@ export function copiedBytes({ volumes }: MoveUnit, from: UnitPlacement, to: Unit
 
 /** Whether two places are the same. */
 export function isSamePlacement(a: UnitPlacement, b: UnitPlacement): boolean {
-  if (a.node !== b.node || a.standby !== b.standby) return false
+  if (a.node !== b.node || a.failoverNode !== b.failoverNode) return false
   return a.pools.every((rows, volume) => {
     const others = b.pools[volume]!
     return rows === others || rows.every((row, index) => row === others[index])

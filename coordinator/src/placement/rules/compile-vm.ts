@@ -131,7 +131,7 @@ export function compileVm(
     volumes: volumes.map((volume) => volume.request),
     attached: data.attached,
     locality: data.locality,
-    standby: sharesVolume(view.state, name) ? 'None' : standbyMode(view, demand, volumes),
+    failoverMode: sharesVolume(view.state, name) ? 'None' : failoverModeOf(view, demand, volumes),
     numa: numaRequest(compute, cpuOvercommitPercent),
     preference: preferences?.byNode,
     seed,
@@ -225,12 +225,12 @@ function upToDateNodes({ fleet, state }: FleetView, volume: string): number[] {
  * if the VM has to be there. None helps a VM that stays whatever happens, or whose data is in one
  * place. `newVolumes` are those of the demand.
  */
-export function standbyMode(
+export function failoverModeOf(
   view: FleetView,
   demand: VirtualMachineDemand,
   newVolumes: readonly Pick<CompiledVolume, 'replicas'>[],
   mode: GuaranteeMode = 'Enforce',
-): VmRequest['standby'] {
+): VmRequest['failoverMode'] {
   const asked = guaranteedLabels(view.policy(demand), mode).length > 0
   if (demand.rules.pinned || !asked) return 'None'
 

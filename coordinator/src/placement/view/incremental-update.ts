@@ -227,7 +227,7 @@ function placedVm(kept: ViewData, vm: VirtualMachine): PlacedVm | undefined {
   return {
     name: meta.name,
     node,
-    standby: fleet.nodeRow(status.standbyNode),
+    failoverNode: fleet.nodeRow(status.standbyNode),
     amounts: amountsTaken(kept, vm, status.reserved),
     volumes: status.disks.map(({ volume }) => volume),
     pinned: spec.rules.pinned || status.targetNode !== '' || status.phase === 'Deleting',
@@ -243,7 +243,7 @@ function placedMigration(kept: ViewData, vm: VirtualMachine): PlacedVm | undefin
 
   const amounts = amountsTaken(kept, vm, incoming?.reserved ?? status.reserved)
   const name = migrationName(meta.name)
-  return { name, node, standby: -1, amounts, volumes: [], pinned: true }
+  return { name, node, failoverNode: -1, amounts, volumes: [], pinned: true }
 }
 
 function amountsTaken(

@@ -97,7 +97,7 @@ export function readStructure(state: StateView, known?: Known): ViewStructure {
       capacityBytes: nominalBytes(candidate),
     })),
     columns: more,
-    standbyColumns: cover.enforced ? ['memory', 'cpu', ...more] : [],
+    failoverColumns: cover.enforced ? ['memory', 'cpu', ...more] : [],
     lossLabel: cover.label,
   })
 

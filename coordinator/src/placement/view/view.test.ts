@@ -23,11 +23,11 @@ function contentOf(view: FleetView) {
     pools: fleet.pools,
     poolRecords: view.pools.map(({ pool }) => pool),
     nodeRecords: view.nodes,
-    columns: fleet.columns.map(({ capacity, name, standby, used }) => ({
+    columns: fleet.columns.map(({ capacity, name, reserve, used }) => ({
       name,
       capacity: [...capacity],
       used: [...used],
-      reserve: standby && [...standby.reserve],
+      reserve: reserve && [...reserve.byNode],
     })),
     poolCapacity: [...fleet.poolCapacity],
     poolPromised: [...fleet.poolPromised],
@@ -250,7 +250,7 @@ describe('a view', () => {
   it('keeps room for standbys only where a guarantee is enforced, by the coarsest', () => {
     const scene = createPlacementFixture()
     for (const name of ['n1', 'n2', 'n3']) scene.node(name, name === 'n3' ? 'b' : 'a')
-    expect(fleetView(scene.state).fleet.columns[0]!.standby).toBeUndefined()
+    expect(fleetView(scene.state).fleet.columns[0]!.reserve).toBeUndefined()
     scene.policy({
       guarantees: [
         { failureDomain: '', losses: 1, mode: 'Enforce' },
@@ -259,7 +259,7 @@ describe('a view', () => {
     })
 
     const { columns, lossDomains } = fleetView(scene.state).fleet
-    expect(columns.every(({ standby }) => standby !== undefined)).toBe(true)
+    expect(columns.every(({ reserve }) => reserve !== undefined)).toBe(true)
     expect([...lossDomains]).toEqual([0, 0, 1])
   })
 })

@@ -2,7 +2,7 @@
 import { type Chooser, createChooser } from '../choose/index.ts'
 import type { PlacedVm, PlacedVolume, VmRequest, VolumeRequest } from '../fleet/index.ts'
 import { describeVmNeeds, nodesWithData } from '../guarantee/index.ts'
-import { reassignStandbys, vmPlacementRequest } from './heal.ts'
+import { reassignFailoverNodes, vmPlacementRequest } from './heal.ts'
 import { vmMemoryBytes } from './node-return.ts'
 import { createPoolFinder } from './pool-finder.ts'
 import {
@@ -34,7 +34,7 @@ export function simulateNodeDrain(
     .filter((vm) => vm.pinned || !migrate(play, chooser, vm, notes))
 
   const volumes = moveReplicas(play, node, notes)
-  reassignStandbys(play)
+  reassignFailoverNodes(play)
   return { vms, volumes }
 }
 
@@ -49,7 +49,7 @@ function migrate(
   notes: StepEffects,
 ): boolean {
   const { fleet, rules } = play
-  const bare = { ...vm, standby: -1 }
+  const bare = { ...vm, failoverNode: -1 }
   fleet.putVm(bare)
 
   const rule = rules.vm(vm.name)
@@ -61,8 +61,10 @@ function migrate(
   }
 
   const choice =
-    chooser.choose({ ...request, standby: rule.standby === 'Replica' ? 'Any' : rule.standby }) ??
-    chooser.choose(request)
+    chooser.choose({
+      ...request,
+      failoverMode: rule.failoverMode === 'Replica' ? 'Any' : rule.failoverMode,
+    }) ?? chooser.choose(request)
   if (!choice) {
     fleet.putVm(vm)
     return false
@@ -81,7 +83,7 @@ function migrate(
     )
   })
 
-  fleet.putVm({ ...bare, node: choice.node, standby: choice.standby })
+  fleet.putVm({ ...bare, node: choice.node, failoverNode: choice.failoverNode })
 
   const { name: toNode } = fleet.nodes[choice.node]!
   addMove(notes, {
@@ -133,7 +135,7 @@ function moveReplicas(play: WhatIfSimulation, node: number, notes: StepEffects):
     const found =
       volume.pinned || !readable
         ? -1
-        : finder.find(volume, rules.room(volume.name), others, rule.witnesses)
+        : finder.find(volume, rules.room(volume.name), others, rule.tiebreakers)
     if (found < 0) {
       remaining.push(volume)
       if (!volume.pinned) missingBytes += volume.sizeBytes

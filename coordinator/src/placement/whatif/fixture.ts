@@ -78,13 +78,13 @@ function withNodes(
     ...fleet.pools.map((one) => ({ ...one, node: one.node + nodes.length - length })),
   ]
 
-  const bigger = createFleet({ nodes, pools, standbyColumns: ['memory'], lossLabel: 'rack' })
+  const bigger = createFleet({ nodes, pools, failoverColumns: ['memory'], lossLabel: 'rack' })
   const shift = names.length
   for (const vm of fleet.vms.values()) {
     bigger.putVm({
       ...vm,
       node: vm.node + shift,
-      standby: vm.standby < 0 ? -1 : vm.standby + shift,
+      failoverNode: vm.failoverNode < 0 ? -1 : vm.failoverNode + shift,
     })
   }
 
@@ -137,7 +137,7 @@ function wantedOf(fleet: Fleet, { demand }: Flavor, name: string): CompiledFlavo
       volumes: [],
       attached: [],
       locality: 'Ignored',
-      standby: 'Any',
+      failoverMode: 'Any',
       numa: undefined,
       preference: undefined,
       seed: 0,
@@ -167,7 +167,7 @@ export interface TestWorkloads {
   readonly vms?: Readonly<
     Record<
       string,
-      readonly [node: string, gib: number, volumes?: readonly string[], standby?: string]
+      readonly [node: string, gib: number, volumes?: readonly string[], failoverNode?: string]
     >
   >
   readonly guarantees?: readonly Guarantee[]
@@ -188,10 +188,10 @@ export function createTestState(
         ([id, hosts]): Write => ({ kind: 'volume', id, value: volumeOf(id, hosts) }),
       ),
       ...Object.entries(vms).map(
-        ([id, [node, gib, uses = [], standby = '']]): Write => ({
+        ([id, [node, gib, uses = [], failoverNode = '']]): Write => ({
           kind: 'virtualMachine',
           id,
-          value: vmOf(id, node, gib, uses, standby),
+          value: vmOf(id, node, gib, uses, failoverNode),
         }),
       ),
     ],
@@ -253,12 +253,12 @@ function poolOf(node: string): StoragePool {
 function volumeOf(name: string, nodes: readonly string[]): Volume {
   const sizeBytes = 10 * 2 ** 30
   const replicas = nodes.map((node) => {
-    const witness = node.startsWith('(')
+    const tiebreaker = node.startsWith('(')
     return {
       node: node.replace(/[()]/g, ''),
-      pool: witness ? '' : 'p',
+      pool: tiebreaker ? '' : 'p',
       phase: 'Ready' as const,
-      role: witness ? ('TieBreaker' as const) : ('Diskful' as const),
+      role: tiebreaker ? ('TieBreaker' as const) : ('Diskful' as const),
       message: '',
       devicePath: '',
       kernelDevice: '',

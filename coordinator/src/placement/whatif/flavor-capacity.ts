@@ -18,12 +18,12 @@ import {
 } from '../capacity/index.ts'
 import {
   createFleet,
+  type FailoverMode,
   type Fleet,
   LINK_COLUMN,
-  type StandbyMode,
   type VmRequest,
 } from '../fleet/index.ts'
-import { assignStandbys, compareNatural, domainName } from '../guarantee/index.ts'
+import { assignFailoverNodes, compareNatural, domainName } from '../guarantee/index.ts'
 import type { FleetView } from '../view/index.ts'
 import { compileFlavor, placedRules } from './model-from-state.ts'
 
@@ -86,7 +86,7 @@ function requestOf(view: FleetView, flavor: Flavor): VmRequest {
           volumes: [wanted.request],
           attached: [],
           locality: 'Required',
-          standby: 'None',
+          failoverMode: 'None',
           numa: undefined,
           preference: undefined,
           seed: wanted.seed,
@@ -135,14 +135,14 @@ function lossFleet(view: FleetView, lossLabel: string): LossFleet {
     })),
     pools: pools.map((pool, row) => ({ ...pool, capacityBytes: poolCapacity[row]! })),
     columns: names.slice(2),
-    standbyColumns: names,
+    failoverColumns: names,
     lossLabel,
   })
 
   for (const volume of volumes.values()) fleet.putVolume(volume)
   for (const vm of vms.values()) fleet.putVm(vm)
-  const { assigned, impossible } = assignStandbys(fleet, placedRules(view))
-  for (const { vm, standby } of assigned) fleet.putVm({ ...fleet.vms.get(vm)!, standby })
+  const { assigned, impossible } = assignFailoverNodes(fleet, placedRules(view))
+  for (const { vm, failoverNode } of assigned) fleet.putVm({ ...fleet.vms.get(vm)!, failoverNode })
   return { fleet, unprotected: impossible.length }
 }
 
@@ -158,7 +158,7 @@ function withLoss(
   }
 
   const alone = request.amounts.length === 0
-  const standby: StandbyMode = request.locality === 'Required' ? 'Replica' : 'Any'
+  const failoverMode: FailoverMode = request.locality === 'Required' ? 'Replica' : 'Any'
   const domains = fleet.domainsOf(label)
   const apart = { domains, mode: 'Different' as const }
   const volumes = request.volumes.map((volume) => {
@@ -167,7 +167,7 @@ function withLoss(
     return { ...volume, spread: [...volume.spread, { ...apart, maximumPerDomain }] }
   })
 
-  const kept = { ...request, volumes, standby: alone ? ('None' as const) : standby }
+  const kept = { ...request, volumes, failoverMode: alone ? ('None' as const) : failoverMode }
   const already =
     unprotected > 0 ? `; ${plural(unprotected, 'VM')} there could not fail over today` : ''
 

@@ -3,7 +3,7 @@ import type { Impact, Shortage } from '@keelson/shared/model'
 import { type Chooser, createChooser } from '../choose/index.ts'
 import type { PlacedVm, PlacedVolume, VmRequest } from '../fleet/index.ts'
 import {
-  bestStandby,
+  bestFailoverNode,
   capacityAfterLoss,
   computeShortages,
   countedColumns,
@@ -73,7 +73,7 @@ export function simulateHealing(
   for (const { impact } of lost.values()) notes.impacts.push(impact)
   restartAll(play, affected.vms, lost, notes)
   stopUsersOf(play, lost, notes)
-  reassignStandbys(play)
+  reassignFailoverNodes(play)
   rebuildReplicas(play, affected.volumes, lost, notes)
 }
 
@@ -88,7 +88,7 @@ function unusableOf(
     const rule = rules.votes(volume.name)
     const survival = evaluateVolumeSurvival(fleet, volume, rule, down)
     if (survival.usable) {
-      if (rule.witnesses.some((node) => down[node] === 1)) revoted.add(volume.name)
+      if (rule.tiebreakers.some((node) => down[node] === 1)) revoted.add(volume.name)
       continue
     }
 
@@ -159,12 +159,12 @@ function planRestarts(play: WhatIfSimulation, able: readonly DisplacedVm[]): Res
 
   const go = ({ vm }: DisplacedVm, node: number, why: string) => {
     places.push({ vm, node, why })
-    fleet.putVm({ ...vm, node, standby: -1 })
+    fleet.putVm({ ...vm, node, failoverNode: -1 })
   }
 
   const waiting = able.filter((one) => {
     const fits = standbyFits(play, one, columns)
-    if (fits) go(one, one.vm.standby, 'its reserved failover node')
+    if (fits) go(one, one.vm.failoverNode, 'its reserved failover node')
     return !fits
   })
 
@@ -217,14 +217,14 @@ function inOrder(
 
 function standbyFits(
   { down, fleet }: WhatIfSimulation,
-  { vm: { standby }, mask, near, needs }: DisplacedVm,
+  { vm: { failoverNode }, mask, near, needs }: DisplacedVm,
   columns: readonly number[],
 ): boolean {
-  if (standby < 0 || down[standby] === 1 || !maskAllows(mask, standby)) return false
-  if (near && !near.includes(standby)) return false
+  if (failoverNode < 0 || down[failoverNode] === 1 || !maskAllows(mask, failoverNode)) return false
+  if (near && !near.includes(failoverNode)) return false
   return needs.every((need, index) => {
     const { capacity, used } = fleet.columns[columns[index]!]!
-    return used[standby]! + need <= capacity[standby]!
+    return used[failoverNode]! + need <= capacity[failoverNode]!
   })
 }
 
@@ -260,7 +260,7 @@ export function vmPlacementRequest(
     volumes: [],
     attached,
     locality,
-    standby: 'None',
+    failoverMode: 'None',
     seed: 0,
     numa: undefined,
     preference: undefined,
@@ -292,7 +292,7 @@ function restart(
   const { name: to } = fleet.nodes[node]!
   rememberOriginalPlacement(vmsBefore, vm)
   stopped.delete(vm.name)
-  fleet.putVm({ ...vm, node, standby: -1 })
+  fleet.putVm({ ...vm, node, failoverNode: -1 })
 
   const subject = `vm/${vm.name}`
   notes.impacts.push({ subject, kind: 'Restarts', reason: `it restarts on ${to}, ${why}` })
@@ -325,23 +325,23 @@ function stopUsersOf(play: WhatIfSimulation, lost: Unusable, notes: StepEffects)
 }
 
 /** Finds standbys for VMs that lost theirs, or used them up. */
-export function reassignStandbys(play: WhatIfSimulation): void {
+export function reassignFailoverNodes(play: WhatIfSimulation): void {
   const { closed, down, fleet, vmsBefore, rules } = play
-  if (!fleet.columns.some(({ standby }) => standby)) return
+  if (!fleet.columns.some(({ reserve }) => reserve)) return
 
-  const hasLost = ({ name, standby }: PlacedVm) =>
-    standby >= 0 ? closed[standby] === 1 : vmsBefore.has(name)
+  const hasLost = ({ name, failoverNode }: PlacedVm) =>
+    failoverNode >= 0 ? closed[failoverNode] === 1 : vmsBefore.has(name)
 
   for (const vm of fleet.vms.byName(hasLost)) {
     const { node, name, pinned } = vm
-    if (pinned || down[node] === 1 || rules.vm(name).standby === 'None') continue
+    if (pinned || down[node] === 1 || rules.vm(name).failoverMode === 'None') continue
 
     rememberOriginalPlacement(vmsBefore, vm)
 
-    const bare = { ...vm, standby: -1 }
+    const bare = { ...vm, failoverNode: -1 }
     fleet.putVm(bare)
 
-    const found = bestStandby(fleet, rules, bare, closed)
-    if (found >= 0) fleet.putVm({ ...bare, standby: found })
+    const found = bestFailoverNode(fleet, rules, bare, closed)
+    if (found >= 0) fleet.putVm({ ...bare, failoverNode: found })
   }
 }

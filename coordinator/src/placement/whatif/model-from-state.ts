@@ -77,7 +77,7 @@ export function placedRules(view: FleetView): PlacedRules {
 }
 
 /** For capacity held on a node by an arriving or departing workload, which has no guarantee. */
-const NONE: VmRules = { nodes: undefined, locality: 'Ignored', standby: 'None', priority: 0 }
+const NONE: VmRules = { nodes: undefined, locality: 'Ignored', failoverMode: 'None', priority: 0 }
 
 /** Compiles once for all that ask for the same. */
 type MaskShare = <T>(key: string, compile: () => T) => T
@@ -128,7 +128,7 @@ function vmRules(
   const compiled = () =>
     compileVm(view, { name, uid, labels }, { ...demandOfVm(record), volumes: reached }, [])
 
-  const kept = fleet.columns.some(({ standby }) => standby !== undefined)
+  const kept = fleet.columns.some(({ reserve }) => reserve !== undefined)
   return {
     get nodes() {
       return share(own ? name : JSON.stringify(alike), () => compiled().request.nodes)
@@ -139,7 +139,7 @@ function vmRules(
     },
     locality: lone ? 'Required' : spec.volumeLocality,
     // A VM on a single-replica volume stops with it, regardless of failover capacity.
-    standby: lone ? 'None' : kept && spec.volumeLocality === 'Required' ? 'Replica' : 'Any',
+    failoverMode: lone ? 'None' : kept && spec.volumeLocality === 'Required' ? 'Replica' : 'Any',
     priority: spec.priority,
   }
 }
@@ -147,11 +147,11 @@ function vmRules(
 const NO_VOTES: readonly number[] = []
 
 function votesOf(state: StateView, view: FleetView, record: Volume | undefined): VolumeVotes {
-  let witnesses = NO_VOTES
+  let tiebreakers = NO_VOTES
   let stale = NO_VOTES
   for (const { node, phase, pool, role } of record?.status.replicas ?? []) {
     const host = view.fleet.nodeRow(node)
-    if (role === 'TieBreaker' && host >= 0) witnesses = [...witnesses, host]
+    if (role === 'TieBreaker' && host >= 0) tiebreakers = [...tiebreakers, host]
 
     // The replica state on an offline node is unknown; offline nodes are checked elsewhere.
     if (role !== 'Diskful' || phase === 'Ready' || phase === 'Unknown') continue
@@ -160,7 +160,7 @@ function votesOf(state: StateView, view: FleetView, record: Volume | undefined):
     if (row >= 0) stale = [...stale, row]
   }
 
-  return { witnesses, stale, quorumMode: record ? quorumModeOf(state, record) : 'Auto' }
+  return { tiebreakers, stale, quorumMode: record ? quorumModeOf(state, record) : 'Auto' }
 }
 
 function roomOf(view: FleetView, record: Volume | undefined, share: MaskShare): ReplicaConstraints {

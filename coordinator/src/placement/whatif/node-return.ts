@@ -33,7 +33,7 @@ export function simulateNodeReturn(play: WhatIfSimulation, node: string, notes: 
 function bringBack(play: WhatIfSimulation, notes: StepEffects): void {
   const { closed, down, fleet, vmsBefore, revoted, volumesBefore, world } = play
   for (const name of revoted) {
-    if (world.rules.votes(name).witnesses.every((node) => down[node] !== 1)) revoted.delete(name)
+    if (world.rules.votes(name).tiebreakers.every((node) => down[node] !== 1)) revoted.delete(name)
   }
 
   for (const [name, before] of volumesBefore) {
@@ -61,7 +61,8 @@ function bringBack(play: WhatIfSimulation, notes: StepEffects): void {
 
   for (const [name, before] of vmsBefore) {
     const now = fleet.vms.get(name)
-    const away = closed[before.node] === 1 || (before.standby >= 0 && closed[before.standby] === 1)
+    const away =
+      closed[before.node] === 1 || (before.failoverNode >= 0 && closed[before.failoverNode] === 1)
     if (!now || away) continue
 
     fleet.putVm(before)

@@ -15,7 +15,7 @@ export interface PoolFinder {
     volume: PlacedVolume,
     room: ReplicaConstraints,
     nodes: readonly number[],
-    witnesses: readonly number[],
+    tiebreakers: readonly number[],
   ): number
   /** Signals that a pool's provisioned size changed. */
   changed(pool: number): void
@@ -31,7 +31,7 @@ interface Order {
 export function createPoolFinder(fleet: Fleet): PoolFinder {
   const { poolCapacity, poolCount, poolNode, poolPromised } = fleet
   // If failover capacity is reserved for the loss of a domain, data should survive that loss too.
-  const kept = fleet.columns.some(({ standby }) => standby)
+  const kept = fleet.columns.some(({ reserve }) => reserve)
   const apart: DomainRule = {
     domains: fleet.lossDomains,
     mode: 'PreferDifferent',
@@ -57,8 +57,8 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
   }
 
   return {
-    find({ sizeBytes }, { pools: mask, spread }, nodes, witnesses) {
-      const voters = kept || witnesses.length > 0 ? [...nodes, ...witnesses] : []
+    find({ sizeBytes }, { pools: mask, spread }, nodes, tiebreakers) {
+      const voters = kept || tiebreakers.length > 0 ? [...nodes, ...tiebreakers] : []
       const order = orderOf(mask)
       if (sizeBytes >= order.tooLargeBytes) return -1
 

@@ -28,7 +28,7 @@ export function rebuildReplicas(
     if (lost.has(volume.name)) continue
 
     const room = rules.room(volume.name)
-    const { witnesses } = rules.votes(volume.name)
+    const { tiebreakers } = rules.votes(volume.name)
     const pools = [...volume.pools]
     const nodes = pools.map((pool) => fleet.poolNode[pool]!).filter((node) => down[node] !== 1)
     const made: string[] = []
@@ -37,7 +37,7 @@ export function rebuildReplicas(
       const from = fleet.poolNode[pool]!
       if (down[from] !== 1) continue
 
-      const found = finder.find(volume, room, nodes, witnesses)
+      const found = finder.find(volume, room, nodes, tiebreakers)
       if (found < 0) {
         unmade++
         missingBytes += volume.sizeBytes

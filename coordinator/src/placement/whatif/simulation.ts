@@ -81,7 +81,7 @@ function rulesOf({ down, revoted, world }: WhatIfSimulation): PlacedRules {
     votes(name) {
       const votes = world.rules.votes(name)
       if (!revoted.has(name)) return votes
-      return { ...votes, witnesses: votes.witnesses.filter((node) => down[node] !== 1) }
+      return { ...votes, tiebreakers: votes.tiebreakers.filter((node) => down[node] !== 1) }
     },
   }
 }
@@ -147,7 +147,7 @@ export function switchClusterModel(play: WhatIfSimulation, world: ClusterModel):
   const vm = (placed: PlacedVm): PlacedVm => ({
     ...placed,
     node: nodeRows[placed.node]!,
-    standby: placed.standby < 0 ? -1 : nodeRows[placed.standby]!,
+    failoverNode: placed.failoverNode < 0 ? -1 : nodeRows[placed.failoverNode]!,
     amounts: placed.amounts.flatMap(({ amount, column }) => {
       // With different nodes, links may be shared by different networks.
       const row = columns[column]!

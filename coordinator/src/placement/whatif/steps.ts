@@ -10,7 +10,7 @@ import {
 import { applyChoice, type Chooser, createChooser } from '../choose/index.ts'
 import type { PlacedVm, PlacedVolume, PlacementChoice } from '../fleet/index.ts'
 import {
-  assignStandbys,
+  assignFailoverNodes,
   domainName,
   evaluateVolumeSurvival,
   survivingDataNodes,
@@ -252,19 +252,19 @@ function choose(chooser: Chooser, wanted: CompiledFlavor): PlacementChoice | nul
   if (wanted.type === 'Machine') return chooser.choose(wanted.request)
 
   const pools = chooser.chooseVolume(wanted.request, wanted.seed)
-  return pools && { node: -1, standby: -1, pools: [pools], cost: 0 }
+  return pools && { node: -1, failoverNode: -1, pools: [pools], cost: 0 }
 }
 
 function setPolicy(play: WhatIfSimulation, policy: PlacementPolicy): StepOutcome {
   switchClusterModel(play, play.world.change({ type: 'SetPolicy', policy }))
   const { fleet, rules } = play
   const scope = policy.scope === 'Cluster' ? 'the cluster' : policy.name
-  const kept = fleet.columns.some(({ standby }) => standby)
+  const kept = fleet.columns.some(({ reserve }) => reserve)
   const { assigned, impossible } = kept
-    ? assignStandbys(fleet, rules)
+    ? assignFailoverNodes(fleet, rules)
     : { assigned: [], impossible: [] }
 
-  for (const { vm, standby } of assigned) fleet.putVm({ ...fleet.vms.get(vm)!, standby })
+  for (const { vm, failoverNode } of assigned) fleet.putVm({ ...fleet.vms.get(vm)!, failoverNode })
   const parts = [`policy of ${scope} replaced`]
   if (assigned.length > 0) parts.push(`${plural(assigned.length, 'VM gets', 'VMs get')} a standby`)
   if (impossible.length > 0) parts.push(`${plural(impossible.length, 'VM finds', 'VMs find')} none`)

@@ -31,10 +31,10 @@ function smallCluster(): Fleet {
   putVolume(fleet, 'data', 100, ['n1', 'n3'])
   putVolume(fleet, 'logs', 50, ['n2', 'n5', 'n4'])
   putVolume(fleet, 'scratch', 10, ['n1'])
-  putVm(fleet, 'db', 8, 'n1', { standby: 'n3', volumes: ['data'] })
-  putVm(fleet, 'web', 6, 'n2', { standby: 'n5', volumes: ['logs'] })
+  putVm(fleet, 'db', 8, 'n1', { failoverNode: 'n3', volumes: ['data'] })
+  putVm(fleet, 'web', 6, 'n2', { failoverNode: 'n5', volumes: ['logs'] })
   putVm(fleet, 'ci', 4, 'n1', { volumes: ['scratch'] })
-  putVm(fleet, 'mail', 12, 'n6', { standby: 'n4' })
+  putVm(fleet, 'mail', 12, 'n6', { failoverNode: 'n4' })
   return fleet
 }
 
@@ -77,10 +77,10 @@ const failRack = (value: string): WhatIfStep => ({
 })
 
 describe('a step', () => {
-  const witness = { data: { witnesses: [4] } }
+  const tiebreaker = { data: { tiebreakers: [4] } }
 
   it('fails a rack: machines start on their standbys, replicas are made again', () => {
-    const options = { volumes: witness, guarantees: [lossOfOne('rack')] }
+    const options = { volumes: tiebreaker, guarantees: [lossOfOne('rack')] }
     expect(play(smallCluster(), [failRack('a')], options)).toMatchInlineSnapshot(`
       "rack=a (2 nodes) fails: 1 volume cannot be used; 1 VM stops; 2 volumes are temporarily degraded; 2 VMs restart; 4 moves, 150 GiB to copy; 2 further losses would break a guarantee
         Unavailable volume/scratch: its only replica is lost
@@ -112,7 +112,7 @@ describe('a step', () => {
 
   it('fails more than there is room for', () => {
     const steps: WhatIfStep[] = [failRack('a'), failRack('b'), failRack('c')]
-    expect(play(smallCluster(), steps, { volumes: witness })).toMatchInlineSnapshot(`
+    expect(play(smallCluster(), steps, { volumes: tiebreaker })).toMatchInlineSnapshot(`
       "rack=a (2 nodes) fails: 1 volume cannot be used; 1 VM stops; 2 volumes are temporarily degraded; 2 VMs restart; 4 moves, 150 GiB to copy
         Unavailable volume/scratch: its only replica is lost
         Stops vm/ci: it needs volume/scratch, which is not usable
@@ -317,7 +317,7 @@ const anyCluster = fc
       fc.record({
         gib: fc.integer({ min: 1, max: 10 }),
         node: fc.nat(6),
-        standby: fc.nat(20),
+        failoverNode: fc.nat(20),
         volume: fc.nat(12),
       }),
       { maxLength: 10 },
@@ -332,12 +332,12 @@ const anyCluster = fc
       putVolume(fleet, `v${i}`, volume.gib, [...new Set(volume.nodes.map(at))])
     }
 
-    for (const [i, { gib, node, standby, volume }] of vms.entries()) {
+    for (const [i, { gib, node, failoverNode, volume }] of vms.entries()) {
       const racks = fleet.lossDomains
-      const row = standby < nodes.length ? standby : -1
+      const row = failoverNode < nodes.length ? failoverNode : -1
       const apart = row >= 0 && racks[row] !== racks[node % nodes.length]
       putVm(fleet, `m${i}`, gib, at(node), {
-        ...(apart && { standby: `n${row}` }),
+        ...(apart && { failoverNode: `n${row}` }),
         volumes: volume < volumes.length ? [`v${volume}`] : [],
       })
     }
@@ -363,10 +363,10 @@ const anyStep: fc.Arbitrary<WhatIfStep> = fc.oneof(
 /** Everything there is to know of a fleet, whatever the order it was put in. */
 function contentsOf(fleet: Fleet) {
   return {
-    columns: fleet.columns.map(({ capacity, standby, used }) => ({
+    columns: fleet.columns.map(({ capacity, reserve, used }) => ({
       capacity: [...capacity],
       used: [...used],
-      reserve: [...(standby?.reserve ?? [])],
+      reserve: [...(reserve?.byNode ?? [])],
     })),
     pools: [[...fleet.poolCapacity], [...fleet.poolPromised]],
     vms: fleet.vms.byName(),
@@ -487,7 +487,7 @@ describe('properties', () => {
         const copy = createFleet({
           nodes: fleet.nodes,
           pools: fleet.pools,
-          standbyColumns: [],
+          failoverColumns: [],
           lossLabel: '',
         })
 

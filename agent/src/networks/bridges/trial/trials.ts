@@ -73,7 +73,7 @@ const INTERRUPTED = 'the agent was stopped during the trial'
 export function createTrialRunner(deps: TrialDeps): TrialRunner {
   const { bridges, clusterId, path, patienceMs, rng, runner, servers, transact } = deps
   const clock = createSteadyClock(deps.clock)
-  const book = openTrialRecordStore(path)
+  const records = openTrialRecordStore(path)
   let isBusy = false
 
   /** Gives the link its own again, and lets go of it: one also if the other fails. */
@@ -92,7 +92,7 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
 
   async function undo(note: TrialRecord, why: string): Promise<void> {
     await putBack(note)
-    await book.write({ ...note, state: 'Undone', why, failures: note.failures + 1 })
+    await records.write({ ...note, state: 'Undone', why, failures: note.failures + 1 })
   }
 
   const loop = startReconcileLoop({
@@ -102,7 +102,7 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
     periodMs: 60_000,
     backoff: { initialMs: 200, maximumMs: 5_000 },
     async pass() {
-      const note = await book.read()
+      const note = await records.read()
       if (note?.state !== 'Trying' || isBusy) return
 
       await undo(note, INTERRUPTED)
@@ -129,7 +129,7 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
     const { bridge, link, port } = trial
     const addresses = note.carried.addresses.map(({ address }) => address).join(', ')
     call.onProgress(`moving ${link} into ${bridge.name} with ${addresses}`)
-    await book.write(note)
+    await records.write(note)
 
     const owner = { uid: note.uid, clusterId: clusterId() }
     await transact(attachManagementPort(bridge, port, owner, note.carried.mac))
@@ -138,7 +138,7 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
     call.onProgress(`${link} is in ${bridge.name} on trial: waiting for a coordinator to respond`)
 
     if (await canReachCoordinator(() => findOthers(links), patienceMs, clock, call.signal)) {
-      return book.write({ ...note, state: 'Confirmed', hasWorked: true, failures: 0 })
+      return records.write({ ...note, state: 'Confirmed', hasWorked: true, failures: 0 })
     }
 
     const problem = `no coordinator answered within ${patienceMs / 1_000} s`
@@ -192,14 +192,14 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
   }
 
   return {
-    note: book.read,
+    note: records.read,
     async enter(trial, links, call) {
       const { bridge, link, port } = trial
       if (!links.names.includes(bridge.name)) {
         throw new KeelsonError('UNAVAILABLE', 'ovs-vswitchd has not applied the configuration yet')
       }
 
-      const last = await book.read()
+      const last = await records.read()
       const before = last?.uid === bridge.uid ? last : undefined
 
       // On a booting node the link is already in the bridge, so the node is unreachable until this
@@ -237,7 +237,7 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
       }
     },
     async leave() {
-      const note = await book.read()
+      const note = await records.read()
       isBusy = true
 
       try {
@@ -247,11 +247,11 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
           const carried = there?.addresses.length ? { ...there, mac } : note.carried
 
           // From here on, a restarted agent continues the rollback.
-          await book.write({ ...note, carried, state: 'Trying' })
+          await records.write({ ...note, carried, state: 'Trying' })
           await putBack({ ...note, carried })
         }
 
-        await book.forget()
+        await records.forget()
       } finally {
         isBusy = false
         loop.trigger()

@@ -122,7 +122,7 @@ async function perform(run: Run, step: string): Promise<void> {
 
 async function create({ configs, harness }: Run, replicas: number, quorum: boolean): Promise<void> {
   const volume = {
-    witnesses: harness.hosts.length - replicas,
+    tiebreakers: harness.hosts.length - replicas,
     sizeBytes: 16 * MIB,
     replication: { quorum, options: QUICK_TIMEOUTS },
   }

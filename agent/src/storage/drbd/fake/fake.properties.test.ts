@@ -20,9 +20,9 @@ interface Volume {
 
 describe('acknowledged writes survive', () => {
   it.each([
-    { name: 'two replicas and a tie-breaker', count: 3, witnesses: 1 },
-    { name: 'three replicas', count: 3, witnesses: 0 },
-  ])('$name', async ({ count, witnesses }) => {
+    { name: 'two replicas and a tie-breaker', count: 3, tiebreakers: 1 },
+    { name: 'three replicas', count: 3, tiebreakers: 0 },
+  ])('$name', async ({ count, tiebreakers }) => {
     let writes = 0
     for (let seed = FROM; seed < FROM + SEEDS; seed++) {
       const net = await createTestNetwork(count, {
@@ -30,7 +30,7 @@ describe('acknowledged writes survive', () => {
         rng: seededRng(seed),
       })
 
-      const configs = await configureVolume(net.hosts, { witnesses })
+      const configs = await configureVolume(net.hosts, { tiebreakers })
       const volume: Volume = { seed, net, configs, acknowledged: new Set(), off: new Set() }
       await calm(volume)
       await chaos(volume, seededRng(seed))

@@ -99,7 +99,7 @@ async function createVmTestNode(
 /** What a test can say of a volume. */
 export interface TestVolume {
   /** Number of diskless nodes, which follow the diskful ones. */
-  readonly witnesses?: number
+  readonly tiebreakers?: number
   readonly sizeBytes?: number
   readonly replication?: Partial<ResourceConfig['replication']>
 }
@@ -107,7 +107,7 @@ export interface TestVolume {
 /** Configurations of a new volume on all nodes of a network; the first starts the initial sync. */
 export function configureVolume(
   nodes: readonly ReplicationNode[],
-  { witnesses = 0, sizeBytes = 2 ** 30, replication }: TestVolume = {},
+  { tiebreakers = 0, sizeBytes = 2 ** 30, replication }: TestVolume = {},
 ): Promise<ResourceConfig[]> {
   const members = nodes.map(({ name, address }, index) => ({
     node: name,
@@ -115,7 +115,7 @@ export function configureVolume(
     nodeId: index,
     minor: 1000,
     port: 7000,
-    role: index < nodes.length - witnesses ? ('Diskful' as const) : ('TieBreaker' as const),
+    role: index < nodes.length - tiebreakers ? ('Diskful' as const) : ('TieBreaker' as const),
   }))
 
   return Promise.all(

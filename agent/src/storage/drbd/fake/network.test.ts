@@ -9,9 +9,9 @@ interface Cluster extends TestNetwork {
 }
 
 /** A volume that is used on n1, its replicas equal. */
-async function useVolume(count: number, witnesses: number): Promise<Cluster> {
+async function useVolume(count: number, tiebreakers: number): Promise<Cluster> {
   const net = await createTestNetwork(count, { syncBytesPerSecond: GIB })
-  const configs = await configureVolume(net.hosts, { witnesses })
+  const configs = await configureVolume(net.hosts, { tiebreakers })
   const cluster = { ...net, configs }
   setPrimary(cluster, 0)
   await pass(cluster, 3)

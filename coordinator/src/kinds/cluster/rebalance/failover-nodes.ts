@@ -1,10 +1,10 @@
 /** Assigns the failover nodes (standbys) of VMs, and reassigns them after a replica moves. */
 import { type Move, sameData, setCondition, type VirtualMachine } from '@keelson/shared/model'
 import {
+  type FailoverNodeChange,
   isCovered,
-  planStandbys,
-  revalidateStandbys,
-  type StandbyChange,
+  planFailoverNodes,
+  revalidateFailoverNodes,
 } from '../../../placement/index.ts'
 import { createDraft, type Draft, policyId, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
@@ -16,7 +16,7 @@ import {
 } from '../../vms/vm/place.ts'
 import { moveSubjectName } from './next-moves.ts'
 
-export { hasStandbys } from '../../../placement/index.ts'
+export { hasFailoverNodes } from '../../../placement/index.ts'
 
 /** Maximum VMs whose failover node follows one replica: all change in one transaction. */
 const VMS_OF_A_VOLUME = 4
@@ -25,7 +25,7 @@ const VMS_OF_A_VOLUME = 4
  * After a replica has moved: VMs whose standby was beside it get one beside the data again, on the
  * node they are on. One that finds none keeps its record as it is.
  */
-export function moveStandbys(draft: Draft, { fromNode, ...move }: Move): void {
+export function moveFailoverNodes(draft: Draft, { fromNode, ...move }: Move): void {
   const { stamp, state } = draft
   const names = [...state.nodeIndex.vmsOf(moveSubjectName(move))].sort().slice(0, VMS_OF_A_VOLUME)
   for (const name of names) {
@@ -46,14 +46,14 @@ const MOST_NAMED = 10
  * Assigns the planned failover nodes that still satisfy every rule, and removes useless ones. Each
  * VM without failover capacity is reported once.
  */
-export function decideAssignStandbys(
+export function decideAssignFailoverNodes(
   state: StateView,
-  { standbys, stamp }: CommandOf<'AssignStandbys'>,
+  { failoverNodes, stamp }: CommandOf<'AssignFailoverNodes'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  const settled = revalidateStandbys(state, standbys)
+  const settled = revalidateFailoverNodes(state, failoverNodes)
   const without: string[] = []
-  for (const { vm: name, standbyNode } of settled.standbys) {
+  for (const { vm: name, standbyNode } of settled.failoverNodes) {
     const before = state.virtualMachines.get(name)
     if (!before) continue
 
@@ -101,10 +101,10 @@ function withoutStandby(vm: VirtualMachine, now: number): VirtualMachine {
  * The pending failover node changes, without shortages that were already reported and cannot be
  * fixed. The plan may be based on an earlier state.
  */
-export function pendingStandbys(
+export function pendingFailoverNodes(
   state: StateView,
-  plan = planStandbys(state),
-): readonly StandbyChange[] {
+  plan = planFailoverNodes(state),
+): readonly FailoverNodeChange[] {
   return plan.filter(({ vm: name, standbyNode }) => {
     const vm = state.virtualMachines.get(name)
     if (!vm) return false

@@ -1,14 +1,14 @@
 /** Executes rebalance and drain plans in order and within their limits. */
 import type { RebalanceLimits, RebalancePlan } from '@keelson/shared/model'
-import type { StandbyChange } from '../../../placement/index.ts'
+import type { FailoverNodeChange } from '../../../placement/index.ts'
 import { defineKind } from '../../kind.ts'
-import { decideAssignStandbys } from './failover-nodes.ts'
+import { decideAssignFailoverNodes } from './failover-nodes.ts'
 import { decideApplyRebalance, decidePauseRebalance, decideResumeRebalance } from './rebalance.ts'
 import { decideAdvanceRebalance } from './step.ts'
 
 declare module '../../common/command.ts' {
   interface Commands {
-    readonly AssignStandbys: { readonly standbys: readonly StandbyChange[] }
+    readonly AssignFailoverNodes: { readonly failoverNodes: readonly FailoverNodeChange[] }
     readonly ApplyRebalance: {
       readonly plan: RebalancePlan
       /** 0 and no windows leave a limit to the policy. */
@@ -23,7 +23,7 @@ declare module '../../common/command.ts' {
 
 export const rebalance = defineKind({
   decisions: {
-    AssignStandbys: decideAssignStandbys,
+    AssignFailoverNodes: decideAssignFailoverNodes,
     ApplyRebalance: decideApplyRebalance,
     PauseRebalance: decidePauseRebalance,
     ResumeRebalance: decideResumeRebalance,

@@ -172,7 +172,7 @@ function whyNoGain(state: StateView, { fromNode, kind, toNode }: Move): string |
   const { fleet } = fleetView(state)
   const from = fleet.nodeRow(fromNode)
   const to = fleet.nodeRow(toNode)
-  if (from < 0 || to < 0 || fleet.columns.some(({ standby }) => standby)) return undefined
+  if (from < 0 || to < 0 || fleet.columns.some(({ reserve }) => reserve)) return undefined
 
   const column =
     ({ capacity, used }: (typeof fleet.columns)[number]) =>

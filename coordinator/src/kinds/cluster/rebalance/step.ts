@@ -25,7 +25,7 @@ import { needsDiskMoves } from '../../vms/vm/local-disks.ts'
 import { migrateVm } from '../../vms/vm/migration.ts'
 import { remainingDebt } from './bandwidth.ts'
 import { drainTargetOf } from './drain-target.ts'
-import { moveStandbys } from './failover-nodes.ts'
+import { moveFailoverNodes } from './failover-nodes.ts'
 import { moveSubjectName, nextMoves } from './next-moves.ts'
 import { rebalanceOperation } from './operation-type.ts'
 import { isActive, putRebalance, recordRebalanceProgress } from './progress.ts'
@@ -71,7 +71,7 @@ function noteEnds(draft: Draft, record: RebalanceRecord): RebalanceRecord {
     if (!end) continue
 
     ends.set(status.number, { ...status, ...end })
-    if (end.phase === 'Done' && move.kind === 'Replica') moveStandbys(draft, move)
+    if (end.phase === 'Done' && move.kind === 'Replica') moveFailoverNodes(draft, move)
   }
 
   if (ends.size === 0) return record

@@ -15,20 +15,25 @@ export function reconcileTiebreaker(draft: Draft, volume: Volume): Volume {
   const { replicas } = volume.status
   const beside = dataReplicas(volume).map(({ node }) => node)
   const copies = beside.length
-  const witness = replicas.find(({ phase, role }) => role === 'TieBreaker' && phase !== 'Deleting')
+  const tiebreaker = replicas.find(
+    ({ phase, role }) => role === 'TieBreaker' && phase !== 'Deleting',
+  )
+
   const isWanted = copies > 0 && copies % 2 === 0
   // Healing makes up for a change that has to wait.
-  if (isWanted === (witness !== undefined) || whyMembershipFrozen(draft.state, volume)) {
+  if (isWanted === (tiebreaker !== undefined) || whyMembershipFrozen(draft.state, volume)) {
     return volume
   }
 
-  if (witness && !isUsedOn(volume, witness.node)) return retireReplica(draft, volume, witness)
+  if (tiebreaker && !isUsedOn(volume, tiebreaker.node)) {
+    return retireReplica(draft, volume, tiebreaker)
+  }
 
-  if (witness) {
+  if (tiebreaker) {
     // Where the volume is used, the device stays until it is detached; it only votes no more.
-    const leaving: Replica = { ...witness, role: 'Diskless' }
+    const leaving: Replica = { ...tiebreaker, role: 'Diskless' }
     return withStatus(volume, {
-      replicas: replicas.map((one) => (one === witness ? leaving : one)),
+      replicas: replicas.map((one) => (one === tiebreaker ? leaving : one)),
     })
   }
 

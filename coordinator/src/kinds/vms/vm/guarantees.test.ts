@@ -15,7 +15,7 @@ import {
   type World,
   walkRunOptions,
 } from '../../../testing/index.ts'
-import { pendingStandbys } from '../../index.ts'
+import { pendingFailoverNodes } from '../../index.ts'
 
 const GIB = 2 ** 30
 const NODES = ['n0', 'n1', 'n2', 'n3', 'n4'] as const
@@ -172,13 +172,13 @@ function report(world: World): void {
 /** What the controller does, until nothing is left to be done. */
 function settle(world: World): void {
   for (let turn = 0; turn < 5; turn++) {
-    const standbys = pendingStandbys(world.state)
-    if (standbys.length === 0) return
+    const failoverNodes = pendingFailoverNodes(world.state)
+    if (failoverNodes.length === 0) return
 
-    world.run('AssignStandbys', 'standbys', { standbys })
+    world.run('AssignFailoverNodes', 'standbys', { failoverNodes })
   }
 
-  expect(pendingStandbys(world.state), 'standbys settle').toEqual([])
+  expect(pendingFailoverNodes(world.state), 'standbys settle').toEqual([])
 }
 
 /**
