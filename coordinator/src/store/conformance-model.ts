@@ -79,9 +79,17 @@ function mayBeAbsent(effects: readonly Effect[], index: number): boolean {
   return others.some((other) => other.key === key && other.round === round)
 }
 
+export interface ModelFixture {
+  readonly store: Store
+  /** Closes the store and reopens it from its durable data. */
+  reopen(): Promise<Store>
+  /** The changes that a standby would receive. Only a shared store has standbys. */
+  watch?(fromRevision: number, signal: AbortSignal): AsyncIterable<readonly Change[]>
+}
+
 /** Runs the steps on a new store and on the model. Raises AssertionError where they differ. */
 export async function checkAgainstModel(
-  fixture: { readonly store: Store; reopen(): Promise<Store> },
+  fixture: ModelFixture,
   run: readonly ModelTransaction[],
 ): Promise<void> {
   let { store } = fixture
@@ -107,6 +115,8 @@ export async function checkAgainstModel(
   }
 
   async function checkWatch(): Promise<void> {
+    if (!fixture.watch) return
+
     const expected: Change[] = []
     for (const { step, key, value } of effects) {
       expected.push({ revision: await revisionOf(step), key, value })
@@ -116,7 +126,7 @@ export async function checkAgainstModel(
     await store.commit({ guards: [], operations: [{ type: 'put', key: END, value: '' }] })
 
     const seen: Change[] = []
-    for await (const batch of store.watch('', watchFrom, signal)) {
+    for await (const batch of fixture.watch(watchFrom, signal)) {
       seen.push(...batch)
       if (seen.at(-1)?.key === END) break
     }

@@ -11,9 +11,8 @@ import { systemClock } from '@keelson/shared/runtime'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { restoreBackup, writeBackup } from './backup.ts'
-import { arbitraryTransactions, checkAgainstModel } from './conformance-model.ts'
+import { arbitraryTransactions, checkAgainstModel, type ModelFixture } from './conformance-model.ts'
 import {
-  type Change,
   type Guard,
   ITEM_OVERHEAD_BYTES,
   MAX_KEY_BYTES,
@@ -26,10 +25,7 @@ import {
 } from './store.ts'
 
 /** A store under test and the place its data is in. */
-export interface StoreFixture {
-  readonly store: Store
-  /** Closes the store and reopens it from its durable data. */
-  reopen(): Promise<Store>
+export interface StoreFixture extends ModelFixture {
   /** Closes the store and removes its data. */
   dispose(): Promise<void>
 }
@@ -72,7 +68,6 @@ export function storeConformance(name: string, open: () => Promise<StoreFixture>
 
     describe('transactions', () => describeTransactions(use))
     describe('snapshots', () => describeSnapshots(use))
-    describe('watches', () => describeWatches(use))
     describe('limits', () => describeLimits(use))
     describe('backups', () => describeBackups(use, open))
     describe('safety properties', () => describeProperties(open))
@@ -171,13 +166,10 @@ function describeTransactions({ store, reopen }: Use): void {
     expect(await outcomeOf(pending)).toBe('ok')
 
     const closed = store()
-    const { signal } = new AbortController()
     const calls: [string, () => Promise<unknown>][] = [
       ['commit', () => closed.commit(writes(put('b', '1')))],
       ['get', () => closed.get('a')],
       ['range', () => readAll(closed, '')],
-      ['watch', () => take(closed.watch('', closed.revision + 1, signal), 1)],
-      ['compact', () => closed.compact(0)],
       ['status', () => closed.status()],
     ]
 
@@ -259,141 +251,6 @@ function describeSnapshots({ store }: Use): void {
   })
 }
 
-/** The next batches of a watch, flattened, until `count` changes came. */
-async function take(watch: AsyncIterable<readonly Change[]>, count: number): Promise<Change[]> {
-  const changes: Change[] = []
-  for await (const batch of watch) {
-    changes.push(...batch)
-    if (changes.length >= count) break
-  }
-
-  return changes
-}
-
-function describeWatches({ store, reopen }: Use): void {
-  let abort: AbortController
-  beforeEach(() => {
-    abort = new AbortController()
-  })
-  afterEach(() => abort.abort())
-
-  const watch = (prefix: string, from: number) => store().watch(prefix, from, abort.signal)
-
-  it('shows every change from a revision on, old and new, under its prefix', async () => {
-    const base = await store().commit(writes(put('v/a', '0')))
-    const commit = (...operations: Operation[]) => store().commit(writes(...operations))
-    const first = await commit(put('v/a', '1'), put('n/x', '1'), put('v/b', '1'))
-    const changes = take(watch('v/', base + 1), 5)
-    await commit(put('n/y', '2'))
-
-    const third = await commit(remove('v/a'), remove('v/none'))
-    const fourth = await commit(put('v/b', '4'), put('v/c', '4'))
-    expect(await changes).toEqual([
-      { revision: first, key: 'v/a', value: '1' },
-      { revision: first, key: 'v/b', value: '1' },
-      { revision: third, key: 'v/a', value: undefined },
-      { revision: fourth, key: 'v/b', value: '4' },
-      { revision: fourth, key: 'v/c', value: '4' },
-    ])
-  })
-
-  it('waits for a revision still to come', async () => {
-    const future = store().revision + 2
-    const changes = take(watch('', future), 1)
-    await store().commit(writes(put('a', '1')))
-    await store().commit(writes(put('a', '2')))
-    expect(await changes).toEqual([{ revision: future, key: 'a', value: '2' }])
-  })
-
-  it('continues a snapshot without a gap or a repeat', async () => {
-    const commits: Promise<number>[] = []
-    for (let index = 0; index < 40; index++) {
-      commits.push(store().commit(writes(put(`k${index % 7}`, String(index)))))
-    }
-
-    await commits[5]
-
-    const { revision, records } = await readAll(store(), '')
-    const revisions = await Promise.all(commits)
-    const state = new Map(records.map(({ key, value }) => [key, value]))
-    const rest = revisions.filter((committed) => committed > revision)
-    rest.push(await store().commit(writes(put('end', 'x'))))
-
-    const seen: number[] = []
-    for await (const batch of watch('', revision + 1)) {
-      for (const { key, value } of batch) state.set(key, value as string)
-      seen.push(...batch.map((change) => change.revision))
-      if (state.has('end')) break
-    }
-
-    expect(seen).toEqual(rest.filter((committed) => seen.includes(committed)))
-
-    const now = await readAll(store(), '')
-    expect([...state].sort()).toEqual(now.records.map(({ key, value }) => [key, value]))
-  })
-
-  it('never divides a revision', async () => {
-    const from = store().revision + 1
-    for (let index = 0; index < 60; index++) {
-      await store().commit(
-        writes(...Array.from({ length: 100 }, (_, i) => put(`k${i}`, String(index)))),
-      )
-    }
-
-    let revisions = 0
-    for await (const batch of watch('', from)) {
-      expect(batch.length % 100).toBe(0)
-      revisions += batch.length / 100
-      if (revisions === 60) break
-    }
-  })
-
-  it('tells of a removal when it happened, though others ask for it again', async () => {
-    const from = (await store().commit(writes(put('a', '1')))) + 1
-    const [first = 0] = await Promise.all([
-      store().commit(writes(remove('a'), put('b', '1'))),
-      store().commit(writes(remove('a'), put('c', '1'))),
-    ])
-
-    const changes = await take(watch('', from), 3)
-    expect(changes.filter(({ key }) => key === 'a')).toEqual([
-      { revision: first, key: 'a', value: undefined },
-    ])
-  })
-
-  it('ends when its signal aborts', async () => {
-    const changes = take(watch('', store().revision + 1), 1)
-    abort.abort()
-    expect(await changes).toEqual([])
-  })
-
-  it('refuses compacted revisions and goes on after them', async () => {
-    const revisions: number[] = []
-    for (const value of ['1', '2', '3', '4']) {
-      revisions.push(await store().commit(writes(put('a', value))))
-    }
-
-    const [first = 0, , third = 0, fourth = 0] = revisions
-    await store().compact(third)
-    await store().compact(first)
-    expect((await store().status()).compactedRevision).toBe(third)
-
-    const refused = take(watch('', first), 1)
-    await expect(refused).rejects.toMatchObject({ code: 'OUT_OF_RANGE', reason: 'compacted' })
-    expect(await take(watch('', fourth), 1)).toHaveLength(1)
-    expect(await outcomeOf(store().compact(fourth + 1))).toBe('OUT_OF_RANGE')
-    expect((await store().get('a'))?.value).toBe('4')
-  })
-
-  it('goes on after the store was reopened', async () => {
-    const revision = await store().commit(writes(put('a', '1')))
-    const reopened = await reopen()
-    const changes = take(reopened.watch('', revision + 1, abort.signal), 1)
-    const next = await reopened.commit(writes(put('a', '2')))
-    expect(await changes).toEqual([{ revision: next, key: 'a', value: '2' }])
-  })
-}
-
 function describeLimits({ store }: Use): void {
   const many = (count: number) => Array.from({ length: count }, (_, index) => put(`k${index}`, 'x'))
   const room = MAX_TRANSACTION_BYTES - ITEM_OVERHEAD_BYTES - 1
@@ -440,13 +297,6 @@ function describeBackups({ reopen, store }: Use, open: () => Promise<StoreFixtur
     )
 
     expect(revisions.slice(1)).toEqual([far, far + 1])
-
-    const watch = store()
-      .watch('', far + 1, new AbortController().signal)
-      [Symbol.asyncIterator]()
-
-    expect((await watch.next()).value).toMatchObject([{ key: 'k5', revision: far + 1 }])
-    await watch.return?.()
     expect(await (await reopen()).commit(writes(put('next', '')))).toBe(far + 2)
   })
 

@@ -1,7 +1,6 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { describe, expect, it } from 'vitest'
 import { createGroupCommit, type TransactionOutcome } from './group-commit.ts'
-import { createHistory } from './history.ts'
 import type { Transaction } from './store.ts'
 
 const put = (key: string, value = 'x'): Transaction => ({
@@ -18,17 +17,14 @@ function start() {
   }[] = []
 
   let revision = 0
-  const history = createHistory(0)
   const queue = createGroupCommit({
-    history,
     revision,
     gather: () => Promise.resolve(),
     write(group) {
       const { promise, resolve, reject } = Promise.withResolvers<readonly TransactionOutcome[]>()
       groups.push({
         keys: group.map(({ operations }) => operations[0]?.key ?? ''),
-        succeed: () =>
-          resolve(group.map(() => ({ type: 'committed', revision: ++revision, idle: [] }))),
+        succeed: () => resolve(group.map(() => ({ type: 'committed', revision: ++revision }))),
         fail: reject,
       })
 
@@ -36,7 +32,7 @@ function start() {
     },
   })
 
-  return { queue, groups, history }
+  return { queue, groups }
 }
 
 const turn = () => new Promise((resolve) => setImmediate(resolve))
@@ -81,7 +77,7 @@ describe('group commit', () => {
   })
 
   it('refuses everything behind a failed group until it is reopened', async () => {
-    const { queue, groups, history } = start()
+    const { queue, groups } = start()
     const failure = new KeelsonError('RESOURCE_EXHAUSTED', 'disk full')
     const first = queue.commit(put('a'))
     await turn()
@@ -97,9 +93,6 @@ describe('group commit', () => {
     })
     expect(queue.failure).toBe(failure)
     expect(groups).toHaveLength(1)
-
-    const watch = history.watch('', 1, new AbortController().signal)[Symbol.asyncIterator]()
-    await expect(watch.next()).rejects.toBe(failure)
   })
 
   it('acknowledges nothing that becomes durable after it was stopped', async () => {

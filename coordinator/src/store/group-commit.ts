@@ -5,8 +5,7 @@
  * was never stored.
  */
 import { assert, KeelsonError } from '@keelson/shared/errors'
-import type { History } from './history.ts'
-import { type Change, checkTransaction, type Transaction } from './store.ts'
+import { checkTransaction, type Transaction } from './store.ts'
 
 /** What became of one transaction of a group. */
 export type TransactionOutcome =
@@ -14,8 +13,6 @@ export type TransactionOutcome =
       readonly type: 'committed'
       /** Its own revision, or the one it saw if it changed nothing. */
       readonly revision: number
-      /** Indexes of its deletes that found no record. */
-      readonly idle: readonly number[]
     }
   | {
       readonly type: 'conflict'
@@ -27,8 +24,6 @@ export type TransactionOutcome =
 
 /** What an engine gives. */
 export interface GroupCommitOptions {
-  /** Where changes go as they become durable. */
-  readonly history: Pick<History, 'append' | 'end'>
   /** Newest durable revision. */
   readonly revision: number
   /**
@@ -49,7 +44,7 @@ export interface GroupCommit {
   readonly failure: KeelsonError | undefined
   /** See `Store.commit`. */
   commit(transaction: Transaction): Promise<number>
-  /** Refuses everything from now on with `error`, also what is waiting, and ends the watches. */
+  /** Refuses everything from now on with `error`, also what is waiting. */
   stop(error: KeelsonError): void
   /** Takes nothing new, finishes what is waiting, then stops. */
   close(): Promise<void>
@@ -68,7 +63,7 @@ const GROUP_BYTES = 4 * 1024 * 1024
 
 /** Makes a queue; nothing runs until the first commit. */
 export function createGroupCommit(options: GroupCommitOptions): GroupCommit {
-  const { history, write, gather } = options
+  const { write, gather } = options
   let { revision } = options
   let failure: KeelsonError | undefined
 
@@ -97,14 +92,7 @@ export function createGroupCommit(options: GroupCommitOptions): GroupCommit {
       return
     }
 
-    if (outcome.revision > revision) {
-      revision = outcome.revision
-      history.append(
-        changesOf(transaction, outcome.revision, outcome.idle),
-        transaction.minRevision,
-      )
-    }
-
+    revision = Math.max(revision, outcome.revision)
     resolve(outcome.revision)
   }
 
@@ -117,7 +105,6 @@ export function createGroupCommit(options: GroupCommitOptions): GroupCommit {
     const refused = queue
     queue = []
     for (const waiting of refused) waiting.reject(error)
-    history.end(error)
   }
 
   async function run(): Promise<void> {
@@ -170,22 +157,6 @@ export function createGroupCommit(options: GroupCommitOptions): GroupCommit {
       stop(closed)
     },
   }
-}
-
-function changesOf(
-  transaction: Transaction,
-  revision: number,
-  idle: readonly number[],
-): readonly Change[] {
-  const changes: Change[] = []
-  for (const [index, operation] of transaction.operations.entries()) {
-    if (idle.includes(index)) continue
-
-    const value = operation.type === 'put' ? operation.value : undefined
-    changes.push({ revision, key: operation.key, value })
-  }
-
-  return changes
 }
 
 function conflictError(

@@ -12,7 +12,6 @@ export {
   register,
   type SharedStore,
 } from './etcd/index.ts'
-export * from './history.ts'
 export * from './lmdb/index.ts'
 export * from './memory.ts'
 export * from './store.ts'

@@ -98,28 +98,6 @@ describe('a fault in the memory engine', () => {
     await expect(store.commit(put('a', '1'))).rejects.toMatchObject({ code: 'UNAVAILABLE' })
     expect((await openMemoryStore(disk).get('a'))?.value).toBe('1')
   })
-
-  it('ends the watches after they have shown everything', async () => {
-    const error = new KeelsonError('UNAVAILABLE', 'I/O error')
-    let failing = false
-    const store = createMemoryStore({
-      faults: { beforeCommit: () => (failing ? error : undefined) },
-    })
-
-    const seen: string[] = []
-    const watching = (async () => {
-      for await (const batch of store.watch('', 1, new AbortController().signal)) {
-        seen.push(...batch.map(({ value }) => value ?? ''))
-      }
-    })()
-
-    await store.commit(put('a', '1'))
-    await store.commit(put('a', '2'))
-    failing = true
-    await expect(store.commit(put('a', '3'))).rejects.toBe(error)
-    await expect(watching).rejects.toBe(error)
-    expect(seen).toEqual(['1', '2'])
-  })
 })
 
 describe('a delayed memory store', () => {

@@ -6,7 +6,6 @@
 import { assert, errorChain, KeelsonError } from '@keelson/shared/errors'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import { createGroupCommit, type TransactionOutcome } from './group-commit.ts'
-import { createHistory, type HistoryLimits } from './history.ts'
 import {
   checkKey,
   checkPrefix,
@@ -45,7 +44,6 @@ export interface MemoryStoreOptions {
   readonly faults?: MemoryFaults
   /** How long a group of transactions takes to become durable. Default: a microtask. */
   readonly delay?: { readonly clock: Clock; readonly delayMs: () => number }
-  readonly history?: HistoryLimits
   /** Most records on a page of `range`. Default 1000. */
   readonly pageRecords?: number
 }
@@ -86,7 +84,6 @@ export function createMemoryStore(options: MemoryStoreOptions = {}): Store {
 /** Opens what is durable on `disk`. Raises FAILED_PRECONDITION if a store has it open. */
 export function openMemoryStore(disk: MemoryDisk, options: MemoryStoreOptions = {}): Store {
   const { faults, delay, pageRecords = 1000 } = options
-  const history = createHistory(disk.revision, options.history)
   let state: 'open' | 'closed' | 'crashed' = 'open'
   disk.attach(() => {
     state = 'crashed'
@@ -94,7 +91,6 @@ export function openMemoryStore(disk: MemoryDisk, options: MemoryStoreOptions = 
   })
 
   const queue = createGroupCommit({
-    history,
     revision: disk.revision,
     gather: () => Promise.resolve(),
     async write(group) {
@@ -140,14 +136,6 @@ export function openMemoryStore(disk: MemoryDisk, options: MemoryStoreOptions = 
         yield { revision, records: records.slice(start, start + pageRecords) }
       }
     },
-    watch(prefix, fromRevision, signal) {
-      checkPrefix(prefix)
-      return history.watch(prefix, fromRevision, signal)
-    },
-    async compact(revision) {
-      assertOpen()
-      history.compact(revision)
-    },
     async status() {
       assertOpen()
       let sizeBytes = 0
@@ -156,7 +144,6 @@ export function openMemoryStore(disk: MemoryDisk, options: MemoryStoreOptions = 
         engine: 'memory',
         location: 'memory',
         revision: queue.revision,
-        compactedRevision: history.compactedRevision,
         keys: disk.records.size,
         sizeBytes,
         ...(queue.failure && { failure: errorChain(queue.failure) }),
@@ -188,19 +175,19 @@ function apply(disk: MemoryDisk, transaction: Transaction): TransactionOutcome {
     if (modRevision !== guard.modRevision) return { type: 'conflict', guard: index, modRevision }
   }
 
-  const idle: number[] = []
+  let missedDeletes = 0
   const revision = nextRevision(disk.revision, transaction)
-  for (const [index, operation] of operations.entries()) {
+  for (const operation of operations) {
     const { key } = operation
     if (operation.type === 'put') {
       disk.records.set(key, { key, value: operation.value, modRevision: revision })
     } else if (!disk.records.delete(key)) {
-      idle.push(index)
+      missedDeletes++
     }
   }
 
-  if (idle.length < operations.length) disk.revision = revision
+  if (missedDeletes < operations.length) disk.revision = revision
 
   assert(disk.revision <= Number.MAX_SAFE_INTEGER, 'revisions stay exact')
-  return { type: 'committed', revision: disk.revision, idle }
+  return { type: 'committed', revision: disk.revision }
 }

@@ -46,7 +46,7 @@ export type Operation =
 export interface Transaction {
   readonly guards: readonly Guard[]
   readonly operations: readonly Operation[]
-  /** Skips ahead to this revision, as a restore does. Earlier changes may become unwatchable. */
+  /** Skips ahead to this revision, as a restore does. */
   readonly minRevision?: number
 }
 
@@ -78,8 +78,6 @@ export interface StoreStatus {
   readonly location: string
   /** Newest durable revision. */
   readonly revision: number
-  /** Changes up to this revision can no longer be watched. */
-  readonly compactedRevision: number
   readonly keys: number
   /** Space the data takes, with what the engine keeps for reuse. */
   readonly sizeBytes: number
@@ -153,25 +151,6 @@ export interface Store {
    * could not keep the snapshot until the end.
    */
   range(prefix: string): AsyncIterable<Page>
-
-  /**
-   * All changes under `prefix` from `fromRevision` on, in order, without gaps or repeats; waits for
-   * more until `signal` aborts, then ends. A batch never divides a revision. What was overwritten
-   * by a transaction made durable together with its own may be left out; whoever applies all of a
-   * batch has the records as they once stood. To follow a snapshot, watch from its revision + 1.
-   *
-   * Raises OUT_OF_RANGE (reason `compacted`) as soon as a change it would have to show is no longer
-   * kept, at the start or because the caller reads too slowly: read a snapshot and begin anew.
-   * Raises the store's failure or UNAVAILABLE when the store stops.
-   */
-  watch(prefix: string, fromRevision: number, signal: AbortSignal): AsyncIterable<readonly Change[]>
-
-  /**
-   * Lets go of the history up to `revision`; records are not touched. Going back is not an error
-   * and does nothing. Raises OUT_OF_RANGE past the newest revision. Engines with a history in
-   * memory drop old changes by themselves and begin with none when they are opened.
-   */
-  compact(revision: number): Promise<void>
 
   status(): Promise<StoreStatus>
 

@@ -16,7 +16,6 @@ const STORE = {
   engine: 'memory',
   location: '',
   revision: 0,
-  compactedRevision: 0,
   keys: 0,
   sizeBytes: 0,
 } as const

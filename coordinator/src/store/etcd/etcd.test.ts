@@ -3,11 +3,11 @@ import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { storeConformance } from '../conformance.ts'
-import type { Store, Transaction } from '../store.ts'
+import type { Transaction } from '../store.ts'
 import { createEtcdClient, type EtcdClient } from './client.ts'
 import { campaign, findLeader } from './election.ts'
 import { openEtcdStore } from './etcd.ts'
-import { openEtcdFixture, startEtcd, type TestEtcd } from './fixture.ts'
+import { openEtcdFixture, startEtcd, type TestEtcd, watchChanges } from './fixture.ts'
 import { createSharedStore } from './leader-store.ts'
 import { startLeaseThread } from './lease.ts'
 import { createLeaseLength } from './lease-length.ts'
@@ -224,9 +224,10 @@ describe('an etcd that does not answer for a while', () => {
   })
 
   it('delays commits, and each happens once', async () => {
-    const store = await openEtcdStore(await connect(), parts)
+    const client = await connect()
+    const store = await openEtcdStore(client, parts)
     const before = await store.commit(put('a', '0'))
-    const changes = collect(store, before + 1, '40')
+    const changes = collect(client, before + 1, '40')
     const commits: Promise<number>[] = []
     for (let index = 1; index <= 40; index++) commits.push(store.commit(put('a', String(index))))
     etcd.signal('SIGSTOP')
@@ -241,9 +242,13 @@ describe('an etcd that does not answer for a while', () => {
   })
 })
 
-async function collect(store: Store, from: number, last: string): Promise<(string | undefined)[]> {
+async function collect(
+  client: EtcdClient,
+  from: number,
+  last: string,
+): Promise<(string | undefined)[]> {
   const values: (string | undefined)[] = []
-  for await (const batch of store.watch('', from, new AbortController().signal)) {
+  for await (const batch of watchChanges(client, from)) {
     values.push(...batch.map(({ value }) => value))
     if (values.at(-1) === last) break
   }

@@ -38,7 +38,6 @@ import {
   recordRead,
   type WriterRecord,
 } from './transactions.ts'
-import { watchEtcd } from './watch.ts'
 
 /** What a store over etcd needs besides its client, which it does not close. */
 export interface EtcdStoreOptions {
@@ -52,14 +51,21 @@ export interface EtcdStoreOptions {
   readonly takeOver?: boolean
 }
 
+export interface EtcdStore extends Store {
+  /** Discards etcd's history up to `revision`. Raises OUT_OF_RANGE past the newest revision. */
+  compact(revision: number): Promise<void>
+}
+
 const LARGE_PAGE = { timeoutMs: 10_000 }
 const RETRY = { initialMs: 20, maximumMs: 500 }
 
 /** Opens the store that is there, or an empty one. Raises what etcd says if it cannot be read. */
-export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOptions): Promise<Store> {
+export async function openEtcdStore(
+  client: EtcdClient,
+  options: EtcdStoreOptions,
+): Promise<EtcdStore> {
   const { clock, rng, patienceMs = 15_000, pageRecords = MAX_PAGE_RECORDS } = options
   const layout = etcdKeyLayout(client.prefix)
-  const ended = new AbortController()
   const own = rng.hex(16)
   let requests = 0
   let isClosed = false
@@ -72,8 +78,6 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
   }
 
   const queue = createGroupCommit({
-    // Etcd keeps the history itself.
-    history: { append: () => undefined, end: (error) => ended.abort(error) },
     revision: writer.revision,
     gather: () => new Promise((resolve) => setImmediate(resolve)),
     fitting: countBatchable,
@@ -93,7 +97,7 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
     writer = next
     return group.map((transaction) => {
       revision = nextRevision(revision, transaction)
-      return { type: 'committed', revision, idle: [] }
+      return { type: 'committed', revision }
     })
   }
 
@@ -118,7 +122,7 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
       ({ type }, index) => type === 'put' || records[guards.length + index] !== undefined,
     )
 
-    return changes ? undefined : { type: 'committed', revision: writer.revision, idle: [] }
+    return changes ? undefined : { type: 'committed', revision: writer.revision }
   }
 
   /** Sends until etcd has answered; resolves to the writer it found if that is another one. */
@@ -144,7 +148,7 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
     insist(() => client.call(KVService.range, rangeRequest(key, change), limits))
 
   function assertOpen(): void {
-    if (ended.signal.aborted) throw ended.signal.reason
+    if (queue.failure) throw queue.failure
   }
 
   return {
@@ -199,11 +203,6 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
         }
       }
     },
-    watch(prefix, fromRevision, signal) {
-      checkPrefix(prefix)
-      const options = { fromRevision, signal, layout, clock, rng }
-      return watchEtcd(client, prefix, ended.signal, options)
-    },
     async compact(revision) {
       assertOpen()
       if (revision <= compactedRevision) return
@@ -235,7 +234,6 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
         engine: 'etcd',
         location: client.location,
         revision: queue.revision,
-        compactedRevision,
         keys: Number(count),
         sizeBytes: Math.max(...membership.members.map(({ sizeBytes }) => sizeBytes)),
         ...membership,

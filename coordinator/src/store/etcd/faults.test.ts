@@ -70,7 +70,7 @@ describe('an etcd with users', () => {
     const { store } = await shared.lead(new AbortController().signal)
     const revision = await store.commit(put('a'))
     await store.commit(put('a'))
-    await store.compact(revision)
+    await (await openEtcdStore(client, parts)).compact(revision)
     expect(await store.status()).toMatchObject({ keys: 1 })
     await store.close()
   })

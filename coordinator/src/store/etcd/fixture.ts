@@ -9,9 +9,12 @@ import { MaintenanceService } from '@keelson/shared/etcd-api'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { freePort } from '@keelson/shared/testing'
 import type { StoreFixture } from '../conformance.ts'
+import type { Change } from '../store.ts'
 import { createEtcdClient, type EtcdClient, type EtcdOptions } from './client.ts'
 import type { TlsFiles } from './credentials.ts'
 import { openEtcdStore } from './etcd.ts'
+import { etcdKeyLayout } from './transactions.ts'
+import { followEtcd } from './watch.ts'
 
 /** A running member. */
 export interface TestEtcd extends AsyncDisposable {
@@ -123,6 +126,19 @@ export async function openEtcdFixture(client: EtcdClient): Promise<StoreFixture>
       store = await openEtcdStore(client, parts)
       return store
     },
+    watch: (fromRevision, signal) => watchChanges(client, fromRevision, signal),
     dispose: () => store.close(),
   }
+}
+
+/** The batches of changes that a standby receives from a revision on. */
+export async function* watchChanges(
+  client: EtcdClient,
+  fromRevision: number,
+  signal = new AbortController().signal,
+): AsyncGenerator<readonly Change[]> {
+  const layout = etcdKeyLayout(client.prefix)
+  const options = { fromRevision, signal, layout, clock: systemClock, rng: systemRng }
+
+  for await (const { changes } of followEtcd(client, options)) yield changes
 }

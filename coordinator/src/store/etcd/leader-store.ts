@@ -8,7 +8,7 @@ import type { Store, StoreStatus } from '../store.ts'
 import { type EtcdClient, withLocalReads } from './client.ts'
 import { listCoordinators, registerCoordinator } from './coordinators.ts'
 import { campaign, type ElectionOptions, type Leadership } from './election.ts'
-import { openEtcdStore } from './etcd.ts'
+import { type EtcdStore, openEtcdStore } from './etcd.ts'
 import { createLeaseLength } from './lease-length.ts'
 import { listRegistered, unregister } from './registry.ts'
 import { type RecordCopier, type StandbyCopy, startStandbyCopy } from './standby-copy.ts'
@@ -175,7 +175,7 @@ async function checkStore(client: EtcdClient, options: LeadingOptions): Promise<
 }
 
 /** Lets go of old changes, and looks at the members, now and then. What fails has to wait. */
-function keepShort(store: Store, { clock, onCompacted, onUnwell }: LeadingOptions): Timer {
+function keepShort(store: EtcdStore, { clock, onCompacted, onUnwell }: LeadingOptions): Timer {
   let timer: Timer
 
   const tell = async () => {

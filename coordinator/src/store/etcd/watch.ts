@@ -31,22 +31,6 @@ export interface Commit {
 
 const RETRY = { initialMs: 50, maximumMs: 1_000 }
 
-/** See `Store.watch`; `stop` ends it with the signal's reason. */
-export async function* watchEtcd(
-  client: EtcdClient,
-  prefix: string,
-  stop: AbortSignal,
-  { signal, ...options }: FollowOptions,
-): AsyncGenerator<readonly Change[]> {
-  const either = AbortSignal.any([signal, stop])
-  for await (const { changes } of followEtcd(client, { ...options, signal: either })) {
-    const wanted = changes.filter(({ key }) => key.startsWith(prefix))
-    if (wanted.length > 0) yield wanted
-  }
-
-  if (!signal.aborted) throw stop.reason
-}
-
 /**
  * Everything that happens from a revision on, also requests without any change that is left. Raises
  * OUT_OF_RANGE (reason `etcdCompactedError`) when that is not kept any more.

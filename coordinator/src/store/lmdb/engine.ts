@@ -127,9 +127,9 @@ function commitGroup(
           continue
         }
 
-        const { header: after, idle } = applyTransaction(database, next, transaction)
+        const after = applyTransaction(database, next, transaction)
         next = after
-        outcomes.push({ type: 'committed', revision: after.revision, idle })
+        outcomes.push({ type: 'committed', revision: after.revision })
       }
 
       if (next !== header) putHeader(database, next)
@@ -169,12 +169,12 @@ function applyTransaction(
   database: LmdbDatabase,
   header: StoreHeader,
   transaction: Transaction,
-): { header: StoreHeader; idle: number[] } {
+): StoreHeader {
   const { operations } = transaction
   const revision = nextRevision(header.revision, transaction)
-  const idle: number[] = []
+  let missedDeletes = 0
   let digest = { count: header.count, sum: header.sum }
-  for (const [index, operation] of operations.entries()) {
+  for (const operation of operations) {
     const key = Buffer.from(operation.key)
     const before = database.getBinaryFast(key)
     if (before) digest = countRecord(digest, storedChecksum(before), -1)
@@ -186,12 +186,12 @@ function applyTransaction(
     } else if (before) {
       database.removeSync(key)
     } else {
-      idle.push(index)
+      missedDeletes++
     }
   }
 
-  if (idle.length === operations.length) return { header, idle }
-  return { header: { version: STORE_VERSION, revision, ...digest }, idle }
+  if (missedDeletes === operations.length) return header
+  return { version: STORE_VERSION, revision, ...digest }
 }
 
 // --- reading

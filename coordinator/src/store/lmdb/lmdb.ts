@@ -1,7 +1,7 @@
 /**
  * Implements the `Store` interface on one LMDB file, for clusters with a single coordinator.
  *
- * This side runs in the coordinator's event loop and keeps order, history and watches; the file is
+ * This side runs in the coordinator's event loop and orders the commits; the file is
  * touched by a thread of its own. The directory must be open in one process only: whoever opens it
  * holds the directory's lock. Opening reads the whole file first and refuses a damaged one.
  */
@@ -10,7 +10,6 @@ import { Worker } from 'node:worker_threads'
 import { assert, errorChain, KeelsonError } from '@keelson/shared/errors'
 import { checkRestored } from '../backup.ts'
 import { createGroupCommit, type TransactionOutcome } from '../group-commit.ts'
-import { createHistory, type HistoryLimits } from '../history.ts'
 import { checkKey, checkPrefix, type Page, type Store } from '../store.ts'
 import type { LmdbEngine, LmdbEngineOptions, LmdbFacts } from './engine.ts'
 import type { LmdbAnswer, LmdbCall, LmdbMethod, PlainError } from './thread.ts'
@@ -24,7 +23,6 @@ export interface LmdbStoreOptions {
    * exists passes false, so that a lost directory is not taken for a new cluster.
    */
   readonly create?: boolean
-  readonly history?: HistoryLimits
   /** Address space reserved at first; it grows by itself. Default 1 GiB. */
   readonly mapSizeBytes?: number
   /** Most records on a page of `range`. Default 1000. */
@@ -47,7 +45,7 @@ export async function openLmdbStore(options: LmdbStoreOptions): Promise<Store> {
     pageCharacters: 1024 ** 2,
   })
 
-  const store = createLmdbStore(thread, directory, options.history)
+  const store = createLmdbStore(thread, directory)
   try {
     await checkRestored(store)
     return store
@@ -57,11 +55,9 @@ export async function openLmdbStore(options: LmdbStoreOptions): Promise<Store> {
   }
 }
 
-function createLmdbStore(thread: Thread, directory: string, limits?: HistoryLimits): Store {
+function createLmdbStore(thread: Thread, directory: string): Store {
   const { revision } = thread.facts
-  const history = createHistory(revision, limits)
   const queue = createGroupCommit({
-    history,
     revision,
     write: (group) => thread.call('commit', group) as Promise<readonly TransactionOutcome[]>,
     // One turn of the event loop lets every request that is ready join the first flush.
@@ -97,22 +93,12 @@ function createLmdbStore(thread: Thread, directory: string, limits?: HistoryLimi
         if (cursor !== undefined) await thread.call('closeCursor', cursor).catch(() => undefined)
       }
     },
-    watch(prefix, fromRevision, signal) {
-      checkPrefix(prefix)
-      return history.watch(prefix, fromRevision, signal)
-    },
-    async compact(upTo) {
-      if (closed) throw new KeelsonError('UNAVAILABLE', 'the store is closed')
-
-      history.compact(upTo)
-    },
     async status() {
       const { keys, sizeBytes, freeBytes } = await thread.call('facts')
       return {
         engine: 'lmdb',
         location: directory,
         revision: queue.revision,
-        compactedRevision: history.compactedRevision,
         keys,
         sizeBytes,
         freeBytes,
