@@ -7,7 +7,7 @@ export * from './app.ts'
 export { type CrdValidator, createCrdValidator, type Definition } from './crd-validation.ts'
 export { isMap, type Scope } from './expressions.ts'
 export { deepMergeMaps } from './functions.ts'
-export { parseQuantity } from './quantity.ts'
+export * from './quantity.ts'
 export { type AppSchema, findIgnoredFields, unknownFields } from './schema.ts'
 export { createTemplates, type RenderTemplate } from './template.ts'
 export {

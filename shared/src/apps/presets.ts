@@ -1,5 +1,5 @@
 /** Converts Cozystack's resource presets, such as "small", to a container's limits and requests. */
-import { formatBytes, parseQuantity } from './quantity.ts'
+import { formatByteQuantity, parseQuantity } from './quantity.ts'
 
 const MIB = 2 ** 20
 const SIZES = ['nano', 'micro', 'small', 'medium', 'large', 'xlarge', '2xlarge', '4xlarge']
@@ -30,7 +30,7 @@ export const PRESETS: Readonly<Record<string, Preset>> = {
   ...Object.fromEntries(
     Object.entries(SERIES).flatMap(([series, first]) =>
       SIZES.map((size, step) => {
-        const memory = formatBytes(first * MIB * 2 ** step)
+        const memory = formatByteQuantity(BigInt(first * MIB * 2 ** step))
         return [`${series}.${size}`, { cpu: CPUS[step]!, memory }] as const
       }),
     ),
@@ -43,8 +43,8 @@ function formatCpus(cpus: number): string {
 
 /** CPUs are overcommitted: a node's limits add up to more than it can provide at once. */
 const CPUS_PER_REQUEST = 10
-const SCRATCH_BYTES = 2 ** 31
-const SCRATCH_PER_REQUEST = 40
+const SCRATCH_BYTES = 2n ** 31n
+const SCRATCH_PER_REQUEST = 40n
 
 /** Limits and requests of a container: those that are named, over those of a preset. */
 export function containerResources(own: Partial<Preset>, preset: string) {
@@ -53,11 +53,11 @@ export function containerResources(own: Partial<Preset>, preset: string) {
 
   const limits = { cpu: own.cpu || known.cpu, memory: own.memory || known.memory }
   return {
-    limits: { ...limits, 'ephemeral-storage': formatBytes(SCRATCH_BYTES) },
+    limits: { ...limits, 'ephemeral-storage': formatByteQuantity(SCRATCH_BYTES) },
     requests: {
       cpu: formatCpus(parseQuantity(limits.cpu) / CPUS_PER_REQUEST),
       memory: limits.memory,
-      'ephemeral-storage': formatBytes(Math.floor(SCRATCH_BYTES / SCRATCH_PER_REQUEST)),
+      'ephemeral-storage': formatByteQuantity(SCRATCH_BYTES / SCRATCH_PER_REQUEST),
     },
   }
 }

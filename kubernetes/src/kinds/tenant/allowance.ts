@@ -5,11 +5,11 @@
  */
 
 import { ConditionStatus, CpuPolicy, type VirtualMachine } from '@keelson/shared/api'
+import { formatByteQuantity, quantityToInteger } from '@keelson/shared/apps'
 import { sameData } from '@keelson/shared/model'
 import { ancestorNamespaces, type Cluster, tenantNameOf } from '../../cluster/index.ts'
 import { ENGINE, kubeVirtVmKey } from '../kubevirt/index.ts'
 import type { Amounts } from './amounts.ts'
-import { formatByteQuantity, quantityToInteger } from './quantity.ts'
 
 /** For the small containers beside the hypervisor, such as the serial console log. */
 const SIDECAR_MILLIS = 50

@@ -3,8 +3,8 @@
  * and `used` of a ResourceQuota.
  */
 import { type DeepPartial, TenantResources } from '@keelson/shared/api'
+import { formatByteQuantity, quantityToInteger } from '@keelson/shared/apps'
 import { KeelsonError } from '@keelson/shared/errors'
-import { formatByteQuantity, quantityToInteger } from './quantity.ts'
 
 /** Amounts by the names that Kubernetes has for them. */
 export type Amounts = Readonly<Record<string, number | string>>

@@ -2,9 +2,10 @@
  * Sums the storage that a namespace's claims request. When a ResourceQuota changes, Kubernetes
  * recounts it and may miss a claim admitted at that moment, until the next recount minutes later.
  */
+
+import { quantityToInteger } from '@keelson/shared/apps'
 import type { KubeObject } from '../../api-server/index.ts'
 import { type Amounts, CLASS_STORAGE } from './amounts.ts'
-import { quantityToInteger } from './quantity.ts'
 
 /** A claim, as far as its size is asked for. */
 export interface StorageClaim extends KubeObject {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { formatByteQuantity, quantityToInteger } from './quantity.ts'
+import { formatByteQuantity, parseQuantity, quantityToInteger } from './quantity.ts'
 
 it.each([
   ['60', 1n, 60n],
@@ -32,4 +32,17 @@ it.each([
 ])('writes %s bytes as %s', (bytes, text) => {
   expect(formatByteQuantity(bytes)).toBe(text)
   expect(quantityToInteger(text)).toBe(bytes)
+})
+
+it.each([
+  ['250m', 0.25],
+  ['-1.5Ki', -1536],
+  ['+2e3', 2000],
+  ['3k', 3000],
+])('parses %s as the number %d', (text, value) => {
+  expect(parseQuantity(text)).toBe(value)
+})
+
+it.each(['2GB', '2K', '.', '-'])('refuses %s where only Kubernetes syntax is allowed', (text) => {
+  expect(() => parseQuantity(text)).toThrow(RangeError)
 })
