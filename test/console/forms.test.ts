@@ -102,7 +102,7 @@ it.each(['pools', 'classes', 'backup-status', 'schedules', 'backup-targets'])(
 it('turns encryption in transit on, and follows the CLI turning it off', async () => {
   await admin.visit('transit-encryption')
   await admin.open('Enable encryption')
-  expect(await admin.command()).toBe('keelson cluster transit-encryption enable')
+  expect(await admin.command()).toBe('keelson cluster settings set network.transit-encryption=on')
   await admin.submit()
   await admin.section('Enabled').waitFor()
   await admin.audit('transit-encryption')

@@ -231,7 +231,7 @@ export const nouns: readonly Noun[] = [
   },
   {
     name: 'cluster',
-    summary: 'manage cluster health, backups, tokens and replication',
+    summary: 'manage cluster health, backups, tokens and settings',
     heading: 'Cluster administration:',
     load: async () => (await import('./cluster/index.ts')).cluster,
   },

@@ -76,7 +76,7 @@ export function defineGroup(name: string, summary: string, verbs: readonly Verb[
 
 /** Whether help and completion offer it. */
 export function isListed(command: Verb | VerbGroup): boolean {
-  return isGroup(command) || !command.hidden
+  return isGroup(command) ? command.verbs.some(isListed) : !command.hidden
 }
 
 /** The listed commands at or below `path`, each with its own path. */

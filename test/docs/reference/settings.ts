@@ -39,7 +39,7 @@ export function settingsPage(): Page {
       fenced('sh', COMMANDS),
       'If one value is refused, no setting changes. The [audit log](../how-to/security/audit-log.md) records the new values.',
       table(['Setting', 'Default', 'Values', 'Effect'], Object.values(SETTINGS).map(rowOf)),
-      'The commands `cluster replication`, `cluster transit-encryption`, `cluster vm-defaults` and `cluster vm-engine` change the same values. Placement policies and [single sign-on](../how-to/security/single-sign-on.md) are configured separately.',
+      'Placement policies and [single sign-on](../how-to/security/single-sign-on.md) are configured separately.',
       '## Settings in manifests',
       fenced('yaml', MANIFEST),
       "`keelson apply` checks the settings together with the manifest's resources, and changes the settings first. Omitted settings are unchanged.",

@@ -22,7 +22,7 @@ import { vmEngine } from './vm-engine.ts'
 
 export const cluster: VerbGroup = {
   name: 'cluster',
-  summary: 'manage cluster health, backups, tokens and replication',
+  summary: 'manage cluster health, backups, tokens and settings',
   verbs: [
     init,
     status,

@@ -91,7 +91,12 @@ async function update(
   const client = await session.client()
   const { settings } = await client.call(SettingServiceService.updateSettings, { values, dryRun })
   await session.print(settingsView(settings))
-  if (dryRun) session.progress.note('Dry run: nothing was changed.')
+
+  if (dryRun) {
+    session.progress.note('Dry run: nothing was changed.')
+  } else if ('network.transit-encryption' in values) {
+    session.progress.note('Nodes switch one at a time: keelson cluster transit-encryption show')
+  }
 }
 
 function settingsView(settings: Setting[]): View {

@@ -38,6 +38,7 @@ const show = defineVerb({
 
 const enable = defineVerb({
   name: 'enable',
+  hidden: true,
   summary: 'send DRBD and overlay traffic through WireGuard',
   description:
     'Nodes need wireguard-tools and UDP port 6094. Once all tunnels work, the nodes switch one ' +
@@ -52,6 +53,7 @@ const enable = defineVerb({
 
 const disable = defineVerb({
   name: 'disable',
+  hidden: true,
   summary: 'send DRBD and overlay traffic in plain text again',
   description: 'The nodes switch one at a time, and then delete their tunnels and keys.',
   flags: { ...mutationFlags, ...waitFlags },
@@ -126,6 +128,6 @@ function statusView(status: TransitEncryption, dryRun: boolean): View {
 
 export const transitEncryption: VerbGroup = {
   name: 'transit-encryption',
-  summary: 'encrypt DRBD and overlay traffic: show, enable, disable',
+  summary: 'show the encryption of DRBD and overlay traffic',
   verbs: [show, enable, disable],
 }

@@ -17,6 +17,7 @@ const show = defineVerb({
 
 const set = defineVerb({
   name: 'set',
+  hidden: true,
   summary: 'change the defaults for new VMs',
   description:
     'With "baseline", a new VM gets the newest CPU model that all its eligible nodes support, ' +
@@ -70,6 +71,6 @@ function defaultsView(response: GetVmDefaultsResponse, dryRun: boolean): View {
 
 export const vmDefaults: VerbGroup = {
   name: 'vm-defaults',
-  summary: 'defaults for new VMs: show, set',
+  summary: 'show the defaults for new VMs',
   verbs: [show, set],
 }

@@ -20,6 +20,7 @@ const show = defineVerb({
 
 const set = defineVerb({
   name: 'set',
+  hidden: true,
   summary: 'choose the engine for new VMs',
   description:
     'With "auto", the default, KubeVirt runs new VMs if the Kubernetes layer reports it ' +
@@ -63,6 +64,6 @@ function engineView(response: GetVmEngineResponse, dryRun: boolean): View {
 
 export const vmEngine: VerbGroup = {
   name: 'vm-engine',
-  summary: 'choose libvirt or KubeVirt for new VMs: show, set',
+  summary: 'show whether libvirt or KubeVirt runs new VMs',
   verbs: [show, set],
 }

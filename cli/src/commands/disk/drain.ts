@@ -12,7 +12,7 @@ export const drain = defineVerb({
   description:
     "Each replica is recreated and synchronized elsewhere before it is removed. The node's " +
     'other pools are not affected. Failing disks are drained automatically, unless disabled ' +
-    'with cluster replication set --evacuate-failing-disks off. Use disk resume to end the ' +
+    'with cluster settings set replication.evacuate-failing-disks=off. Use disk resume to end the ' +
     'drain.',
   args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
   flags: {

@@ -60,7 +60,7 @@ function pauseVerb(name: 'suspend' | 'resume'): Verb {
   return defineVerb({
     name,
     summary: `${name} a volume's resyncs`,
-    description: 'Use cluster replication set to pause all resyncs or limit their concurrency.',
+    description: 'Use cluster settings set to pause all resyncs or limit their concurrency.',
     args: NAME,
     flags: mutationFlags,
     examples: [`volume sync ${name} data`],

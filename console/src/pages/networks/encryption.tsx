@@ -22,7 +22,8 @@ function switchAction(enabled: boolean): Action<Named> {
     title: enabled ? 'Enable encryption' : 'Disable encryption',
     done: 'started',
     method: 'SetTransitEncryption',
-    commandOf: () => `keelson cluster transit-encryption ${enabled ? 'enable' : 'disable'}`,
+    commandOf: () =>
+      `keelson cluster settings set network.transit-encryption=${enabled ? 'on' : 'off'}`,
     async run(_row, _values, dryRun) {
       await callApi(setTransitEncryption, { enabled, dryRun })
       return `nodes switch to ${enabled ? 'WireGuard' : 'plain text'} one at a time`

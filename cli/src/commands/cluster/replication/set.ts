@@ -8,6 +8,7 @@ import { settingsView } from './view.ts'
 /** `cluster replication set`. */
 export const set = defineVerb({
   name: 'set',
+  hidden: true,
   summary: 'change the replica replacement and resync settings',
   description: 'Omitted settings are unchanged.',
   flags: {

@@ -7,6 +7,7 @@ import { settingsView } from './view.ts'
 /** `cluster replication show`. */
 export const show = defineVerb({
   name: 'show',
+  hidden: true,
   summary: 'show the replica replacement and resync settings',
   examples: ['cluster replication show', 'cluster replication show -o json'],
   async run({ session }) {
