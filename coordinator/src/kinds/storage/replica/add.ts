@@ -62,8 +62,7 @@ import {
 } from './volume-record.ts'
 import { replicaWaits, syncWait } from './waits.ts'
 
-/** Most copies of one volume. */
-const MAXIMUM_COPIES = 8
+const MAXIMUM_REPLICAS = 8
 
 /** Marks an add that replaces a missing replica, and so has not raised `spec.replicas`. */
 const REPLACEMENT_LABEL = 'keelson.io/replacement'
@@ -74,7 +73,7 @@ export function decideAddReplica(state: StateView, command: CommandOf<'AddReplic
   return draft.decision({ name: command.volume, ...addReplica(draft, command) })
 }
 
-/** The same within a larger decision; a refusal comes before the first write. */
+/** Starts to add a replica as part of a larger decision. Any error precedes the first write. */
 export function addReplica(
   draft: Draft,
   command: Omit<CommandOf<'AddReplica'>, 'type'>,
@@ -83,11 +82,12 @@ export function addReplica(
   const { state } = draft
   const volume = findVolume(state, command.volume)
   const { name } = volume.meta
-  const copies = dataReplicas(volume)
+  const diskful = dataReplicas(volume)
+
   requireAvailable(state, volume, intent, 'cannot get another replica')
   requireInitialized(volume, 'cannot get another replica')
 
-  if (copies.some(({ drbdNodeId }) => drbdNodeId === undefined)) {
+  if (diskful.some(({ drbdNodeId }) => drbdNodeId === undefined)) {
     refuseVolume(
       volume,
       'is not replicated, so a replica cannot be added',
@@ -95,8 +95,8 @@ export function addReplica(
     )
   }
 
-  if (copies.length >= MAXIMUM_COPIES) {
-    refuseVolume(volume, `already has the maximum of ${copies.length} replicas`)
+  if (diskful.length >= MAXIMUM_REPLICAS) {
+    refuseVolume(volume, `already has the maximum of ${diskful.length} replicas`)
   }
 
   if (intent !== 'heal' && volume.spec.replicas > 2 && isLimitedToTwoNodes(state, volume)) {
@@ -107,38 +107,44 @@ export function addReplica(
     )
   }
 
-  if (!copies.some(({ phase }) => phase === 'Ready')) {
-    refuseVolume(volume, `has no replica that is Ready: ${describeReplicaPhases(copies)}`)
+  if (!diskful.some(({ phase }) => phase === 'Ready')) {
+    refuseVolume(volume, `has no replica that is Ready: ${describeReplicaPhases(diskful)}`)
   }
 
   requireCurrentReplica(state, volume)
 
   const { place, report } = placeAddedReplica(state, volume, command)
   const { replicas } = volume.status
-  const { copy: added, replicas: all } = withNewDataReplica(state, replicas, place)
+  const { copy: added, replicas: nextReplicas } = withNewDataReplica(state, replicas, place)
+
   const message = `adding a replica on ${describeReplicaLocations([added])}`
   const operation = startOperation(draft, 'ReplicaAdd', `volume/${name}`, message)
-  if (copies.length < volume.spec.replicas) {
+  if (diskful.length < volume.spec.replicas) {
     const started = draft.get('operation', operation)!
     const meta = { ...started.meta, labels: { [REPLACEMENT_LABEL]: 'true' } }
     draft.put('operation', operation, { ...started, meta })
   }
 
-  const more = withStatus(volume, { replicas: all })
+  const withReplica = withStatus(volume, { replicas: nextReplicas })
 
-  // A vote that becomes superfluous stays until the new copy is there.
-  const next = copies.length % 2 === 1 ? reconcileTiebreaker(draft, more) : more
-  putWanted(draft, next, Math.max(volume.spec.replicas, copies.length + 1))
+  // An even replica count gets its tiebreaker now. A tiebreaker that becomes unnecessary stays
+  // until the new replica has synced.
+  const becomesEven = diskful.length % 2 === 1
+  const next = becomesEven ? reconcileTiebreaker(draft, withReplica) : withReplica
+  putWithReplicaCount(draft, next, Math.max(volume.spec.replicas, diskful.length + 1))
   preemptOperations(draft, volumeSubject(volume), intent, `a new replica on ${added.node}`)
 
   const nodes = dataReplicas(next).map(({ node }) => node)
-  const checked = warnOfLostEncryption(draft, volume, place, report)
+  const annotatedReport = warnOfLostEncryption(draft, volume, place, report)
   const warnings = volumeWarnings(state, name, demandOfVolume(volume), nodes)
-  return { operation, report: recordPlacementWarnings(draft, `volume/${name}`, checked, warnings) }
+  return {
+    operation,
+    report: recordPlacementWarnings(draft, `volume/${name}`, annotatedReport, warnings),
+  }
 }
 
 /** Stores a volume with this desired replica count, and notifies all its nodes. */
-function putWanted(draft: Draft, volume: Volume, replicas: number): void {
+function putWithReplicaCount(draft: Draft, volume: Volume, replicas: number): void {
   const meta = { ...volume.meta, generation: volume.meta.generation + 1 }
   putVolume(draft, { ...volume, meta, spec: { ...volume.spec, replicas } })
   touchNodes(draft, volume)
@@ -196,9 +202,11 @@ function onNodeLost(
   const added = addedReplica(volume)
   if (!added) return { action: 'fail', record: volume, message }
 
-  const sources = dataReplicas(volume).filter((one) => one.node !== node && hasSynced(one))
+  const syncSources = dataReplicas(volume).filter(
+    (replica) => replica.node !== node && hasSynced(replica),
+  )
   if (cause === 'deleted') {
-    return added.node === node || sources.length === 0
+    return added.node === node || syncSources.length === 0
       ? { action: 'fail', record: volume, message }
       : { action: 'continue', record: volume }
   }
@@ -216,7 +224,10 @@ function onNodeLost(
     }
   }
 
-  if (!isOnline(state, added.node) || !sources.some((one) => isOnline(state, one.node))) {
+  if (
+    !isOnline(state, added.node) ||
+    !syncSources.some((replica) => isOnline(state, replica.node))
+  ) {
     return { action: 'wait' }
   }
 
@@ -241,7 +252,7 @@ function adjustTiebreaker(draft: Draft, volume: Volume): Volume {
   return next
 }
 
-/** Takes a replica away. */
+/** Removes the volume's replica or tiebreaker from a node, and lowers `spec.replicas` to match. */
 export function decideRemoveReplica(
   state: StateView,
   { node, stamp, volume: name }: CommandOf<'RemoveReplica'>,
@@ -254,22 +265,22 @@ export function decideRemoveReplica(
 
   if (!leaving) {
     throw new KeelsonError('NOT_FOUND', `volume "${name}" has no replica on "${node}"`, {
-      details: [`its replicas are on ${replicas.map((one) => one.node).join(', ')}`],
+      details: [`its replicas are on ${replicas.map((replica) => replica.node).join(', ')}`],
     })
   }
 
   if (leaving.phase === 'Deleting') return draft.decision({ name })
 
-  refuseRemoval(state, volume, leaving)
+  requireRemovalAllowed(state, volume, leaving)
 
-  const fewer = retireReplica(draft, volume, leaving)
+  const withoutReplica = retireReplica(draft, volume, leaving)
 
   // Removing the tiebreaker means that the user wants none.
   const next = isDiskful(leaving)
-    ? reconcileTiebreaker(draft, fewer)
-    : { ...fewer, spec: { ...fewer.spec, tieBreakerMode: 'Never' as const } }
+    ? reconcileTiebreaker(draft, withoutReplica)
+    : { ...withoutReplica, spec: { ...withoutReplica.spec, tieBreakerMode: 'Never' as const } }
 
-  putWanted(draft, next, Math.min(volume.spec.replicas, dataReplicas(next).length))
+  putWithReplicaCount(draft, next, Math.min(volume.spec.replicas, dataReplicas(next).length))
   draft.event(
     'Normal',
     'ReplicaRemoved',
@@ -290,7 +301,7 @@ export function decideRemoveReplica(
   return draft.decision({ name })
 }
 
-function refuseRemoval(state: StateView, volume: Volume, leaving: Replica): void {
+function requireRemovalAllowed(state: StateView, volume: Volume, leaving: Replica): void {
   const { node } = leaving
   if (leaving.role === 'Diskless') {
     refuseVolume(volume, `has no data on ${node}`, `detach it from ${node}`)

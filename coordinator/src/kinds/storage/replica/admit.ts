@@ -6,7 +6,7 @@ import { admitPlacementRules, admitReplicaRules, isUnconstrained } from '../../c
 
 /** Smallest volume: one aligned block would be legal, but no file system fits below this. */
 const MINIMUM_VOLUME_BYTES = 1024 * 1024
-/** Largest volume: 1 PiB, what DRBD can carry. */
+/** 1 PiB, the largest device that DRBD supports. */
 const MAXIMUM_VOLUME_BYTES = 2 ** 50
 const MAXIMUM_REPLICAS = 8
 
@@ -33,7 +33,7 @@ export function admitVolumeSpec(spec: VolumeSpec, path = 'spec'): VolumeSpec {
   }
 }
 
-/** A size within the limits, rounded up to whole blocks; raises INVALID_ARGUMENT. */
+/** Rounds a size up to whole blocks. Raises INVALID_ARGUMENT if it is outside the limits. */
 export function checkSize(sizeBytes: number): number {
   if (sizeBytes <= 0) refuseInvalid(`size ${sizeBytes} is not positive`)
 
@@ -52,7 +52,7 @@ export function checkSize(sizeBytes: number): number {
   return alignUp(sizeBytes, VOLUME_ALIGNMENT_BYTES)
 }
 
-/** A number of replicas within the limits; raises INVALID_ARGUMENT. */
+/** Returns the replica count, or raises INVALID_ARGUMENT if it is above the maximum. */
 export function checkReplicas(replicas: number): number {
   if (replicas <= MAXIMUM_REPLICAS) return replicas
 

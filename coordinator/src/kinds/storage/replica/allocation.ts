@@ -14,9 +14,9 @@ export interface PoolLocation {
   readonly pool: string
 }
 
-/** Lowest DRBD minor handed out; lower ones are left to resources made by hand. */
+/** The lowest DRBD minor to allocate. Lower minors are left for manually created resources. */
 const FIRST_MINOR = 1000
-/** Lowest DRBD port handed out. */
+/** The lowest DRBD port to allocate. */
 const FIRST_PORT = 7000
 
 /** Looks up the DRBD numbers in use. */
@@ -24,23 +24,25 @@ export interface UsedDrbdNumbers {
   readonly nodeIndex: Pick<NodeIndex, 'minorsOn' | 'portsOn'>
 }
 
-/** The numbers taken in a state and by replicas that are to be made with it. */
+/** The DRBD minors and ports in use, including those of replicas that are not stored yet. */
 export function usedNumbersIncluding(
   { nodeIndex }: StateView,
-  made: readonly Replica[],
+  planned: readonly Replica[],
 ): UsedDrbdNumbers {
-  const on = (node: string, number: 'drbdMinor' | 'drbdPort') =>
-    made.flatMap((one) => (one.node === node ? (one[number] ?? []) : []))
+  const plannedNumbersOn = (node: string, field: 'drbdMinor' | 'drbdPort') =>
+    planned.flatMap((replica) => (replica.node === node ? (replica[field] ?? []) : []))
 
   return {
     nodeIndex: {
-      minorsOn: (node) => new Set([...nodeIndex.minorsOn(node), ...on(node, 'drbdMinor')]),
-      portsOn: (node) => new Set([...nodeIndex.portsOn(node), ...on(node, 'drbdPort')]),
+      minorsOn: (node) =>
+        new Set([...nodeIndex.minorsOn(node), ...plannedNumbersOn(node, 'drbdMinor')]),
+      portsOn: (node) =>
+        new Set([...nodeIndex.portsOn(node), ...plannedNumbersOn(node, 'drbdPort')]),
     },
   }
 }
 
-/** Whether the volume's class wants replicated devices also where there is one replica. */
+/** Whether the volume's storage class requires DRBD even for a single replica. */
 export function alwaysReplicates(
   { classes }: Pick<StateView, 'classes'>,
   { storageClass }: Pick<VolumeSpec, 'storageClass'>,
@@ -49,17 +51,17 @@ export function alwaysReplicates(
 }
 
 /**
- * Diskful replicas in these places, not made yet, and a tiebreaker if a node is named for it; with
- * DRBD's numbers if there are several, or if one alone is to have them too.
+ * Builds a Pending diskful replica for each pool, and a tiebreaker if `tiebreaker` names a node.
+ * A single replica gets no DRBD node ID, minor or port unless `alwaysUseDrbd` is set.
  */
 export function newReplicas(
   state: UsedDrbdNumbers,
   places: readonly PoolLocation[],
   tiebreaker: string,
-  always: boolean,
+  alwaysUseDrbd: boolean,
 ): Replica[] {
-  const replicated = always || places.length > 1
-  const replicas = places.map((place, id) => newReplica(state, place, replicated ? id : undefined))
+  const usesDrbd = alwaysUseDrbd || places.length > 1
+  const replicas = places.map((place, id) => newReplica(state, place, usesDrbd ? id : undefined))
   return tiebreaker === ''
     ? replicas
     : [...replicas, newTiebreaker(state, tiebreaker, places.length)]
@@ -70,18 +72,17 @@ export function newTiebreaker(state: UsedDrbdNumbers, node: string, drbdNodeId: 
   return { ...newReplica(state, { node, pool: '' }, drbdNodeId), role: 'TieBreaker' }
 }
 
-/** "n1/p, n2/p, tiebreaker on n3". */
+/** Lists replicas for a message, such as "n1/p, n2/p, tie-breaker on n3". */
 export function describeReplicaLocations(replicas: readonly Replica[]): string {
   return replicas
-    .map((replica) =>
-      isDiskful(replica)
-        ? `${replica.node}/${replica.pool}`
-        : `${replica.role === 'TieBreaker' ? 'tie-breaker' : 'no data'} on ${replica.node}`,
-    )
+    .map((replica) => {
+      if (isDiskful(replica)) return `${replica.node}/${replica.pool}`
+      return `${replica.role === 'TieBreaker' ? 'tie-breaker' : 'no data'} on ${replica.node}`
+    })
     .join(', ')
 }
 
-/** A replica in this place, not made yet; with DRBD's numbers if it gets a node id. */
+/** Builds a Pending diskful replica. With a DRBD node ID, it also gets a free minor and port. */
 export function newReplica(
   state: UsedDrbdNumbers,
   place: PoolLocation,
@@ -107,23 +108,23 @@ export function newReplica(
 }
 
 /**
- * The replicas with a new one with data at the end. It takes the place and the numbers of a
- * tiebreaker or diskless client on its node: the node knows the volume already.
+ * Appends a new diskful replica. If its node has a tiebreaker or diskless client, the new replica
+ * replaces that and keeps the DRBD node ID, minor and port, which the node has already configured.
  */
 export function withNewDataReplica(
   state: UsedDrbdNumbers,
   replicas: readonly Replica[],
   place: PoolLocation,
 ): { readonly copy: Replica; readonly replicas: readonly Replica[] } {
-  const vote = replicas.find(({ node }) => node === place.node)
-  const fresh = newReplica(state, place, vote?.drbdNodeId ?? freeDrbdNodeId(replicas))
+  const diskless = replicas.find(({ node }) => node === place.node)
+  const allocated = newReplica(state, place, diskless?.drbdNodeId ?? freeDrbdNodeId(replicas))
   const copy: Replica = {
-    ...fresh,
-    ...(vote?.drbdMinor !== undefined && { drbdMinor: vote.drbdMinor }),
-    ...(vote?.drbdPort !== undefined && { drbdPort: vote.drbdPort }),
+    ...allocated,
+    ...(diskless?.drbdMinor !== undefined && { drbdMinor: diskless.drbdMinor }),
+    ...(diskless?.drbdPort !== undefined && { drbdPort: diskless.drbdPort }),
   }
 
-  return { copy, replicas: [...replicas.filter((one) => one !== vote), copy] }
+  return { copy, replicas: [...replicas.filter((replica) => replica !== diskless), copy] }
 }
 
 /**
@@ -137,14 +138,14 @@ export function withSnapshotHoldersFirst(
   if (!snapshot) return replicas
 
   const byId = replicas
-    .filter((one) => isDiskful(one) && one.drbdNodeId !== undefined)
+    .filter((replica) => isDiskful(replica) && replica.drbdNodeId !== undefined)
     .sort((a, b) => a.drbdNodeId! - b.drbdNodeId!)
 
-  const lacksCopy = (one: Replica) => Number(!hasSnapshotCopy(snapshot, one))
-  const wanted = byId.toSorted((a, b) => lacksCopy(a) - lacksCopy(b))
-  return replicas.map((one) => {
-    const drbdNodeId = byId[wanted.indexOf(one)]?.drbdNodeId
-    return drbdNodeId === undefined ? one : { ...one, drbdNodeId }
+  const lacksCopy = (replica: Replica) => Number(!hasSnapshotCopy(snapshot, replica))
+  const holdersFirst = byId.toSorted((a, b) => lacksCopy(a) - lacksCopy(b))
+  return replicas.map((replica) => {
+    const drbdNodeId = byId[holdersFirst.indexOf(replica)]?.drbdNodeId
+    return drbdNodeId === undefined ? replica : { ...replica, drbdNodeId }
   })
 }
 
@@ -160,13 +161,13 @@ export function firstFree(taken: ReadonlySet<number>, from: number): number {
   return number
 }
 
-/** RESOURCE_EXHAUSTED, with figures, unless `sizeBytes` fit in the pool. */
+/** Raises RESOURCE_EXHAUSTED unless the pool can provision `sizeBytes`. */
 export function requirePoolCapacity(
   state: StateView,
   place: PoolLocation,
   sizeBytes: number,
 ): void {
-  requirePromise(
+  requireProvisionable(
     state,
     place,
     sizeBytes,
@@ -175,17 +176,17 @@ export function requirePoolCapacity(
   )
 }
 
-/** RESOURCE_EXHAUSTED, with figures, unless the replica can grow in its pool. */
+/** Raises RESOURCE_EXHAUSTED unless the pool can provision a replica's growth. */
 export function requireCapacityToGrow(
   state: StateView,
   place: PoolLocation,
   growthBytes: number,
 ): void {
   const needs = `${formatSize(growthBytes)} more`
-  requirePromise(state, place, growthBytes, 'cannot grow the replica', needs)
+  requireProvisionable(state, place, growthBytes, 'cannot grow the replica', needs)
 }
 
-function requirePromise(
+function requireProvisionable(
   state: StateView,
   { node, pool }: PoolLocation,
   bytes: number,
@@ -196,10 +197,10 @@ function requirePromise(
   const available = candidate ? provisionableBytes(candidate) : 0
   if (bytes <= available) return
 
-  const left = formatSize(Math.max(0, available))
+  const availableSize = formatSize(Math.max(0, available))
   throw new KeelsonError(
     'RESOURCE_EXHAUSTED',
-    `pool ${node}/${pool} ${problem}: needs ${needs}, ${left} can be provisioned`,
+    `pool ${node}/${pool} ${problem}: needs ${needs}, ${availableSize} can be provisioned`,
     { reason: 'not-placeable' },
   )
 }

@@ -16,7 +16,10 @@ export function pendingExpendableSnapshots(state: StateView, name: string): read
   })
 }
 
-/** The snapshots that keep a volume from being deleted. Expendable ones do only while in use. */
+/**
+ * The snapshots that block a volume's deletion. An expendable snapshot, taken by a schedule or
+ * backup, blocks it only while another volume is being restored from that snapshot.
+ */
 export function blockingSnapshots(state: StateView, name: string): ReadonlySet<string> {
   const ids = [...state.nodeIndex.snapshotsOf(name)].filter((id) => {
     const snapshot = state.snapshots.get(id)!
@@ -27,20 +30,24 @@ export function blockingSnapshots(state: StateView, name: string): ReadonlySet<s
   return new Set(ids)
 }
 
-/** FAILED_PRECONDITION while a volume has snapshots: their data would go with it. */
+/** Raises FAILED_PRECONDITION if the volume has snapshots, which its deletion would destroy. */
 export function refuseWithSnapshots(state: StateView, name: string): void {
   const blocking = blockingSnapshots(state, name)
-  const ofVms = [...blocking].flatMap((id) => state.snapshots.get(id)!.status.vmSnapshot ?? [])
-  const told = toldOf(new Set(ofVms), 'VM snapshot') || toldOf(blocking, 'snapshot')
-  if (told !== '') {
-    refuseVolumeInUse({ meta: { name } }, `has ${told}`, 'delete the snapshots first')
+  const vmSnapshots = [...blocking].flatMap(
+    (id) => state.snapshots.get(id)!.status.vmSnapshot ?? [],
+  )
+
+  const summary =
+    summarizeNames(new Set(vmSnapshots), 'VM snapshot') || summarizeNames(blocking, 'snapshot')
+  if (summary !== '') {
+    refuseVolumeInUse({ meta: { name } }, `has ${summary}`, 'delete the snapshots first')
   }
 }
 
 /**
- * FAILED_PRECONDITION while the volume is used on a node, or is just being detached there: without
- * the data of the others its last writes would never end. A node that is offline cannot hinder it:
- * it lets go when it is back.
+ * Raises FAILED_PRECONDITION if the volume is attached or still primary on an online node, whose
+ * pending writes would hang once the other replicas are deleted. An offline node does not count:
+ * it releases the volume when it returns.
  */
 export function refuseAttached(state: StateView, volume: Volume): void {
   const { attachments = [], replicas } = volume.status
@@ -49,29 +56,31 @@ export function refuseAttached(state: StateView, volume: Volume): void {
     refuseVolumeInUse(volume, `is attached on ${nodes.join(' and ')}`, 'detach it first')
   }
 
-  const late = replicas.find(
+  const stillPrimary = replicas.find(
     ({ node, replication }) => replication?.role === 'Primary' && isOnline(state, node),
   )
-  if (late) {
+  if (stillPrimary) {
     refuseVolumeInUse(
       volume,
-      `is still primary on ${late.node}, being detached`,
+      `is still primary on ${stillPrimary.node}, being detached`,
       'try again once it is detached',
     )
   }
 }
 
-/** FAILED_PRECONDITION while VMs use a volume. */
+/** Raises FAILED_PRECONDITION if any VM uses the volume. */
 export function refuseInUse(state: StateView, name: string): void {
-  const told = toldOf(state.nodeIndex.vmsOf(name), 'VM')
+  const summary = summarizeNames(state.nodeIndex.vmsOf(name), 'VM')
   const remedy = 'delete the VMs or detach the disk from them first'
-  if (told !== '') refuseVolumeInUse({ meta: { name } }, `is used by ${told}`, remedy)
+  if (summary !== '') refuseVolumeInUse({ meta: { name } }, `is used by ${summary}`, remedy)
 }
 
-/** "2 snapshots: a, b"; empty for none. */
-function toldOf(names: ReadonlySet<string>, noun: string): string {
+/** Formats a count and up to five names, such as "2 snapshots: a, b". Empty if there are none. */
+function summarizeNames(names: ReadonlySet<string>, noun: string): string {
   if (names.size === 0) return ''
-  return `${names.size} ${noun}${names.size > 1 ? 's' : ''}: ${[...names].sort().slice(0, 5).join(', ')}`
+
+  const firstNames = [...names].sort().slice(0, 5).join(', ')
+  return `${names.size} ${noun}${names.size > 1 ? 's' : ''}: ${firstNames}`
 }
 
 /** A VM that runs on or migrates to the node and needs a local replica. */
@@ -82,25 +91,29 @@ export function vmRequiringLocalReplica(
 ): string | undefined {
   return [...state.nodeIndex.vmsOf(meta.name)].sort().find((name) => {
     const { spec, status } = requireFound(state.virtualMachines.get(name), 'vm', name)
-    const there = status.node === node || status.targetNode === node
-    return spec.volumeLocality === 'Required' && there
+    const isOnNode = status.node === node || status.targetNode === node
+    return spec.volumeLocality === 'Required' && isOnNode
   })
 }
 
-/** What has the volume attached on a node, and how to end that. A migrating VM does not count. */
+/**
+ * Describes the VM or attachment that uses the volume on a node, and the command that releases it.
+ * Undefined if the volume is not attached there, or during a live migration.
+ */
 export function attachedUser(
   state: StateView,
   { meta, status }: Volume,
   node: string,
 ): { readonly problem: string; readonly remedy: string } | undefined {
-  if (!status.attachments?.some((one) => one.node === node)) return undefined
+  if (!status.attachments?.some((attachment) => attachment.node === node)) return undefined
 
   const vms = [...state.nodeIndex.vmsOf(meta.name)]
     .sort()
     .map((name) => state.virtualMachines.get(name)!)
 
-  const vm = vms.find((one) => one.status.node === node)
-  if (vm?.status.targetNode || (!vm && status.attachments.length > 1)) return undefined
+  const vm = vms.find((candidate) => candidate.status.node === node)
+  const isMigrating = vm?.status.targetNode || (!vm && status.attachments.length > 1)
+  if (isMigrating) return undefined
 
   if (vm) {
     return {
@@ -120,9 +133,9 @@ export function commandToVacate({ meta: { name }, spec, status }: VirtualMachine
   if (status.rescue) return `keelson vm rescue disable ${name}`
   if (spec.rules.pinned || spec.evictionPolicy === 'Block') return `keelson vm stop ${name}`
 
-  const live = status.conditions.find(({ type }) => type === 'LiveMigratable')
-  if (live?.status !== 'False') return `keelson vm migrate ${name}`
+  const liveMigratable = status.conditions.find(({ type }) => type === 'LiveMigratable')
+  if (liveMigratable?.status !== 'False') return `keelson vm migrate ${name}`
 
-  const flag = live.reason === 'Volumes' ? '--with-local-disks' : '--allow-restart'
+  const flag = liveMigratable.reason === 'Volumes' ? '--with-local-disks' : '--allow-restart'
   return `keelson vm migrate ${name} ${flag}`
 }

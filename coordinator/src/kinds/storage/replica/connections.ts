@@ -11,19 +11,19 @@ import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { dataReplicas } from './preconditions.ts'
 
-/** Whether the node of the replica exchanges data with another, as it says. */
+/** Whether the replica last reported a working replication link to `node`. */
 export function isConnected({ replication }: Replica, node: string): boolean {
   return replication?.peers.some((peer) => peer.node === node && isLinked(peer)) ?? false
 }
 
-/** Bytes that differ from another replica, as the node of this one knows. */
+/** The bytes that the replica last reported as out of sync with its peer on `node`. */
 export function outOfSyncBytes({ replication }: Replica, node: string): number {
   return replication?.peers.find((peer) => peer.node === node)?.outOfSyncBytes ?? 0
 }
 
 /**
- * Whether the replica is whole, but lacks what another one has, which it does not reach. One that
- * reaches it is equal again in a moment.
+ * Whether the replica is Outdated and not connected to any UpToDate peer. With such a connection,
+ * DRBD would resync it shortly.
  */
 export function isOutdatedAndDisconnected({ replication }: Replica): boolean {
   if (replication?.disk !== 'Outdated') return false
@@ -31,33 +31,38 @@ export function isOutdatedAndDisconnected({ replication }: Replica): boolean {
 }
 
 /**
- * Two copies that are not connected as far as either node says, so that they may differ; undefined
- * if there are none. Nodes that say nothing of replication are taken at their word.
+ * The nodes of two data replicas that may differ, because at least one of them reports no
+ * connection to the other. Replicas that report no DRBD state are ignored.
  */
 export function disconnectedReplicaPair({ status }: Volume): readonly [string, string] | undefined {
-  const copies = status.replicas.filter(
-    (one) => isDiskful(one) && one.phase !== 'Deleting' && one.replication !== undefined,
+  const replicas = status.replicas.filter(
+    (replica) =>
+      isDiskful(replica) && replica.phase !== 'Deleting' && replica.replication !== undefined,
   )
 
-  for (const one of copies) {
-    for (const other of copies) {
-      if (one !== other && !isConnected(one, other.node)) return [one.node, other.node]
+  for (const replica of replicas) {
+    for (const other of replicas) {
+      if (replica !== other && !isConnected(replica, other.node)) return [replica.node, other.node]
     }
   }
 
   return undefined
 }
 
-/** A writing node and `node`, if either reports that they are disconnected. */
+/** Returns `[attached node, node]` if either of the two reports no connection to the other. */
 export function disconnectedFromWriter(
   { status }: Volume,
   node: string,
 ): readonly [string, string] | undefined {
-  const hasLost = (from: string, to: string): boolean =>
-    status.replicas.some((one) => one.node === from && one.replication && !isConnected(one, to))
+  const reportsDisconnected = (from: string, to: string): boolean =>
+    status.replicas.some(
+      (replica) => replica.node === from && replica.replication && !isConnected(replica, to),
+    )
 
   const writer = status.attachments?.find(
-    (one) => one.node !== node && (hasLost(one.node, node) || hasLost(node, one.node)),
+    (attachment) =>
+      attachment.node !== node &&
+      (reportsDisconnected(attachment.node, node) || reportsDisconnected(node, attachment.node)),
   )
 
   return writer && [writer.node, node]
@@ -85,22 +90,22 @@ export function hasComparedWith(replica: Replica, node: string): boolean {
   return isSource || seesUpToDate(replica, node)
 }
 
-/** The bytes that an up-to-date replica has marked for a disconnected peer. */
+/** The bytes that an UpToDate replica has marked in its DRBD bitmap for a disconnected peer. */
 export function unsentBytes(replica: Replica, node: string): number {
-  const last = { ...replica, ...replica.lastWords }
-  if (last.replication?.disk !== 'UpToDate' || isConnected(last, node)) return 0
+  const lastKnown = { ...replica, ...replica.lastWords }
+  if (lastKnown.replication?.disk !== 'UpToDate' || isConnected(lastKnown, node)) return 0
 
-  return outOfSyncBytes(last, node)
+  return outOfSyncBytes(lastKnown, node)
 }
 
 /** Whether a data replica has lost its disk. DRBD counts its vote, but can compare nothing. */
 export function hasVoterWithoutDisk(volume: Volume): boolean {
-  const copies = dataReplicas(volume)
+  const replicas = dataReplicas(volume)
 
-  return copies.some(
+  return replicas.some(
     ({ node, phase, replication }) =>
       (phase === 'Failed' && replication?.disk !== 'UpToDate') ||
-      copies.some((peer) => linkTo(peer, node)?.disk === 'Diskless'),
+      replicas.some((peer) => linkTo(peer, node)?.disk === 'Diskless'),
   )
 }
 

@@ -1,6 +1,7 @@
 /**
- * Who is current, which means having every acknowledged write. A replica stays current while its
- * reports show that no writer can have written without it, and becomes current again only by proof.
+ * Decides which replicas are current: known to have every acknowledged write. A replica stays
+ * current while its reports show that no writer can have written without it, and becomes current
+ * again only by proof.
  */
 import {
   type PossibleWriter,
@@ -24,30 +25,31 @@ import { isConfirmedOff } from './unreachable-node.ts'
 
 /**
  * Updates which replicas are current. `reconnected` names a node whose agent has just begun a
- * session, before which anything may have happened to it.
+ * session, so that its reports have a gap.
  */
 export function judgeReplicas(state: StateView, volume: Volume, reconnected?: string): Volume {
   let judged = withCurrent(
     volume,
-    (one) => isCurrent(one) && staysCurrent(state, volume, one, one.node === reconnected),
+    (replica) =>
+      isCurrent(replica) && staysCurrent(state, volume, replica, replica.node === reconnected),
   )
 
   // Each proof can lead to another, for the peers of the proven replica.
   for (;;) {
     const proven = dataReplicas(judged).find(
-      (one) => !isCurrent(one) && isProvenCurrent(state, judged, one),
+      (replica) => !isCurrent(replica) && isProvenCurrent(state, judged, replica),
     )
     if (!proven) return judged
 
-    judged = withCurrent(judged, (one) => one === proven || isCurrent(one))
+    judged = withCurrent(judged, (replica) => replica === proven || isCurrent(replica))
   }
 }
 
-/** The volume in which exactly the selected data replicas are current. */
+/** Marks the selected data replicas as current, and all other data replicas as not current. */
 export function withCurrent(volume: Volume, isSelected: (replica: Replica) => boolean): Volume {
-  const copies = dataReplicas(volume)
+  const diskful = dataReplicas(volume)
   const replicas = volume.status.replicas.map((replica): Replica => {
-    if (!copies.includes(replica)) return replica
+    if (!diskful.includes(replica)) return replica
 
     const { quorumHistory, ...current } = replica
     if (isSelected(replica)) return quorumHistory ? current : replica
@@ -63,60 +65,72 @@ export function isJudgedAfter(volume: Volume, replica: Replica, writer: Possible
   return isVouchedFor(volume, replica, writer) || hasAcknowledged(replica)
 }
 
-/** Whether a released writer that has every write reports that the replica is equal to its own. */
+/** Whether a released writer's current replica is this replica, or reports it as UpToDate. */
 export function isVouchedFor(volume: Volume, replica: Replica, writer: PossibleWriter): boolean {
-  const own = dataReplicas(volume).find(({ node }) => node === writer.node)
-  if (writer.stage !== 'Released' || !own || !isCurrent(own)) return false
+  const writerReplica = dataReplicas(volume).find(({ node }) => node === writer.node)
+  if (writer.stage !== 'Released' || !writerReplica || !isCurrent(writerReplica)) return false
 
-  return own.node === replica.node || seesUpToDate(own, replica.node)
+  return writerReplica.node === replica.node || seesUpToDate(writerReplica, replica.node)
 }
 
-/** The other data replicas whose writes have not been given up. */
-export function rivalsOf(volume: Volume, own: Replica): readonly Replica[] {
+/** The data replicas on other nodes, except for a node whose writes are being discarded. */
+export function rivalsOf(volume: Volume, replica: Replica): readonly Replica[] {
   const { discardingNode } = volume.status
-  return dataReplicas(volume).filter(({ node }) => node !== own.node && node !== discardingNode)
+  return dataReplicas(volume).filter(({ node }) => node !== replica.node && node !== discardingNode)
 }
 
-/** Whether DRBD's bitmap on another replica shows writes that this one lacks. */
-export function reportsWritesFor(state: StateView, other: Replica, own: Replica): boolean {
-  if (unsentBytes(other, own.node) === 0) return false
+/** Whether the DRBD bitmap of `other` shows writes that `replica` lacks. */
+export function reportsWritesFor(state: StateView, other: Replica, replica: Replica): boolean {
+  if (unsentBytes(other, replica.node) === 0) return false
 
-  // One of the two reports is out of date. That is the other's only if its agent is gone.
-  if (isConnected(own, other.node)) return isReporting(state, other) || !isReporting(state, own)
+  // The two reports contradict each other. Ignore the bitmap only if `other` has stopped reporting
+  // while `replica` still reports.
+  if (isConnected(replica, other.node)) {
+    return isReporting(state, other) || !isReporting(state, replica)
+  }
 
   // A primary that loses quorum marks its pending writes, which it has never acknowledged.
-  return !isQuorate(state, own)
+  return !isQuorate(state, replica)
 }
 
-function staysCurrent(state: StateView, volume: Volume, own: Replica, hasGap: boolean): boolean {
-  if (!hasUsableData(volume, own)) return false
+function staysCurrent(
+  state: StateView,
+  volume: Volume,
+  replica: Replica,
+  hasReportGap: boolean,
+): boolean {
+  if (!hasUsableData(volume, replica)) return false
 
   // The cluster state may not know of every past writer, for example after a restore.
   const wroteUnrecorded = (other: Replica): boolean =>
     isCurrent(other) &&
     !volume.status.writers?.some(({ node }) => node === other.node) &&
-    reportsWritesFor(state, other, own)
-  if (rivalsOf(volume, own).some(wroteUnrecorded)) return false
+    reportsWritesFor(state, other, replica)
+  if (rivalsOf(volume, replica).some(wroteUnrecorded)) return false
 
-  return writersBesides(state, volume, own).every((writer) =>
-    keepsUpWith(state, volume, own, writer, hasGap),
+  return otherWriters(state, volume, replica).every((writer) =>
+    keepsUpWith(state, volume, replica, writer, hasReportGap),
   )
 }
 
-function hasUsableData(volume: Volume, own: Replica): boolean {
-  if (own.node === volume.status.discardingNode || !hasSynced(own)) return false
+function hasUsableData(volume: Volume, replica: Replica): boolean {
+  if (replica.node === volume.status.discardingNode || !hasSynced(replica)) return false
 
   // A primary that has lost its disk goes on writing to its peers.
-  const { disk, role } = own.replication ?? {}
+  const { disk, role } = replica.replication ?? {}
   return role === 'Primary' ? disk === 'UpToDate' : disk !== 'Outdated'
 }
 
 /** The other nodes whose writes the replica could miss. */
-function writersBesides(state: StateView, volume: Volume, own: Replica): readonly PossibleWriter[] {
+function otherWriters(
+  state: StateView,
+  volume: Volume,
+  replica: Replica,
+): readonly PossibleWriter[] {
   const { discardingNode, writers = [] } = volume.status
 
   return writers.filter(({ node, stage, wasOutvoted }) => {
-    if (node === own.node || node === discardingNode) return false
+    if (node === replica.node || node === discardingNode) return false
     return stage === 'Released' || !(wasOutvoted || isConfirmedOff(state, volume, node))
   })
 }
@@ -125,88 +139,100 @@ function writersBesides(state: StateView, volume: Volume, own: Replica): readonl
 function keepsUpWith(
   state: StateView,
   volume: Volume,
-  own: Replica,
+  replica: Replica,
   writer: PossibleWriter,
-  hasGap: boolean,
+  hasReportGap: boolean,
 ): boolean {
-  if (isVouchedFor(volume, own, writer)) return true
-  if (!writesNeedQuorum(state, volume, writer)) return wasLastSeenBy(volume, own, writer)
+  if (isVouchedFor(volume, replica, writer)) return true
+  if (!writesNeedQuorum(state, volume, writer)) return wasLastSeenBy(volume, replica, writer)
 
   // Without an unbroken series of reports, the replica may have been away and come back.
-  if (hasGap || !isReporting(state, own) || own.replication?.disk !== 'UpToDate') return false
+  if (hasReportGap || !isReporting(state, replica) || replica.replication?.disk !== 'UpToDate') {
+    return false
+  }
 
-  // Either it receives the writes, or the writer has no quorum without it.
-  if (isConnected(own, writer.node)) return true
-  return holdsMajority(own, writer.memberships) && !keptQuorumAlone(volume, writer)
+  // Either the replica receives the writes, or its majority leaves the writer without quorum.
+  if (isConnected(replica, writer.node)) return true
+  return holdsMajority(replica, writer.memberships) && !keptQuorumAlone(volume, writer)
 }
 
 /**
  * Without quorum only the writer knows who has its writes, so its last report decides. A takeover
  * then needs fencing, which gives up whatever the node wrote alone after that report.
  */
-function wasLastSeenBy(volume: Volume, own: Replica, writer: PossibleWriter): boolean {
-  const replica = volume.status.replicas.find(({ node }) => node === writer.node)
-  const last = replica && lastKnownState(replica)
-  if (!replica || !last) return true
+function wasLastSeenBy(volume: Volume, replica: Replica, writer: PossibleWriter): boolean {
+  const writerReplica = volume.status.replicas.find(({ node }) => node === writer.node)
+  const lastState = writerReplica && lastKnownState(writerReplica)
+  if (!writerReplica || !lastState) return true
 
-  // A node that has released the volume has to tell more. Its disk may be missing only briefly.
-  const canReport = writer.stage === 'Released'
-  return isConnected(canReport ? replica : { ...replica, replication: last }, own.node)
+  // A writer that has released the volume is judged by its latest report, not by the state saved
+  // before it lost its disk. The disk may be missing only briefly, and the node will report again.
+  const isReleased = writer.stage === 'Released'
+  return isConnected(
+    isReleased ? writerReplica : { ...writerReplica, replication: lastState },
+    replica.node,
+  )
 }
 
-function isProvenCurrent(state: StateView, volume: Volume, own: Replica): boolean {
-  if (!isFresh(state, own) || own.replication?.disk !== 'UpToDate') return false
-  if (!hasUsableData(volume, own)) return false
+function isProvenCurrent(state: StateView, volume: Volume, replica: Replica): boolean {
+  if (!isFresh(state, replica) || replica.replication?.disk !== 'UpToDate') return false
+  if (!hasUsableData(volume, replica)) return false
 
   // After a restore, the report on record is as old as the backup.
-  if (state.table('node').get(own.node)?.awaitsReport) return false
+  if (state.table('node').get(replica.node)?.awaitsReport) return false
 
-  // The data in use is the volume's data, and so is the only copy.
-  const rivals = rivalsOf(volume, own)
-  if (rivals.length === 0 || servesVolume(volume, own)) return true
+  // The only replica is current by definition, and so is the attached primary.
+  const others = rivalsOf(volume, replica)
+  if (others.length === 0 || isSoleActivePrimary(volume, replica)) return true
 
-  // Any other proof is worthless if the next write can pass the replica by.
-  if (!staysCurrent(state, volume, own, false)) return false
+  // The remaining proofs hold only if the replica cannot miss the next write.
+  if (!staysCurrent(state, volume, replica, false)) return false
 
   return (
-    volume.status.replicas.some((peer) => isInSyncWithCurrent(state, volume, own, peer)) ||
-    rivals.every(({ node }) => hasComparedWith(own, node)) ||
-    hasTrustedQuorum(state, volume, own)
+    volume.status.replicas.some((peer) => isInSyncWithCurrent(state, volume, replica, peer)) ||
+    others.every(({ node }) => hasComparedWith(replica, node)) ||
+    hasTrustedQuorum(state, volume, replica)
   )
 }
 
 /** Whether the replica's node is the only attached one, and DRBD lets it write. */
-function servesVolume({ status }: Volume, { node, replication }: Replica): boolean {
-  const isOnlyUser = status.attachments?.every((one) => one.node === node) ?? false
-  return isOnlyUser && replication?.role === 'Primary' && replication.quorum !== false
+function isSoleActivePrimary({ status }: Volume, { node, replication }: Replica): boolean {
+  const isOnlyAttachedNode =
+    status.attachments?.every((attachment) => attachment.node === node) ?? false
+
+  return isOnlyAttachedNode && replication?.role === 'Primary' && replication.quorum !== false
 }
 
 /** DRBD compares data generations when two nodes connect, and resyncs or outdates the older one. */
 function isInSyncWithCurrent(
   state: StateView,
   volume: Volume,
-  own: Replica,
+  replica: Replica,
   peer: Replica,
 ): boolean {
-  if (!isConnected(own, peer.node)) return false
+  if (!isConnected(replica, peer.node)) return false
 
-  // A diskless primary remembers the generation that it has written.
-  const peerAgrees = isFresh(state, peer) && seesUpToDate(peer, own.node)
-  if (servesVolume(volume, peer) && peerAgrees && isQuorate(state, own)) return true
+  // This also holds for a diskless primary, which remembers the data generation that it wrote.
+  const peerAgrees = isFresh(state, peer) && seesUpToDate(peer, replica.node)
+  if (isSoleActivePrimary(volume, peer) && peerAgrees && isQuorate(state, replica)) return true
 
-  if (!rivalsOf(volume, own).includes(peer) || !isCurrent(peer)) return false
-  if (!seesUpToDate(own, peer.node)) return false
+  if (!rivalsOf(volume, replica).includes(peer) || !isCurrent(peer)) return false
+  if (!seesUpToDate(replica, peer.node)) return false
 
   // The peer's last report may be older than another node's writes.
-  return writersBesides(state, volume, peer).length === 0
+  return otherWriters(state, volume, peer).length === 0
 }
 
-/** Any two quorums of one membership share a voter, which keeps a stale replica from having one. */
-function hasTrustedQuorum(state: StateView, volume: Volume, own: Replica): boolean {
+/** Any two quorums of the same voters overlap, so a stale replica cannot have a trusted quorum. */
+function hasTrustedQuorum(state: StateView, volume: Volume, replica: Replica): boolean {
   const { isQuorumUntrusted, writers = [] } = volume.status
   const membership = membershipOf(state, volume)
   if (isQuorumUntrusted || !membership.hasQuorum) return false
-  if (!writers.every((one) => one.wasOutvoted || writesNeedQuorum(state, volume, one))) return false
 
-  return isQuorate(state, own) && holdsMajority(own, [membership])
+  const allWritesNeedQuorum = writers.every(
+    (writer) => writer.wasOutvoted || writesNeedQuorum(state, volume, writer),
+  )
+  if (!allWritesNeedQuorum) return false
+
+  return isQuorate(state, replica) && holdsMajority(replica, [membership])
 }

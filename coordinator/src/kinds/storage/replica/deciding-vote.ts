@@ -1,6 +1,6 @@
 /**
- * Keeps an undone move or add from costing quorum. A new replica votes even while it syncs, and
- * a tiebreaker cannot replace it afterwards, as it only preserves quorum and never restores it.
+ * Prevents a loss of quorum when a replica move or add is undone. A new replica votes even while it
+ * syncs, and a tiebreaker cannot replace that vote later: it preserves quorum, never restores it.
  */
 import type { Replica, Volume } from '@keelson/shared/model'
 import { isMajority, type StateView } from '../../../state/index.ts'
@@ -14,12 +14,18 @@ export function absencesCoveredBy(state: StateView, volume: Volume, newNode: str
   if (attachments.length === 0) return []
 
   const staying = dataReplicas(volume).filter(({ node }) => node !== newNode)
-  const isWriter = ({ node }: Replica): boolean => attachments.some((one) => one.node === node)
+  const isWriter = ({ node }: Replica): boolean =>
+    attachments.some((attachment) => attachment.node === node)
 
-  for (const own of staying.filter((one) => isQuorate(state, one) && isConnected(one, newNode))) {
-    const missing = staying.filter((one) => one !== own && !isConnected(own, one.node))
+  const quorate = staying.filter(
+    (replica) => isQuorate(state, replica) && isConnected(replica, newNode),
+  )
 
-    // A writer that is cut off still counts the new replica, so outvoting it takes that vote too.
+  for (const replica of quorate) {
+    const missing = staying.filter((peer) => peer !== replica && !isConnected(replica, peer.node))
+
+    // A partitioned writer still counts the new replica as a voter, so outvoting the writer takes
+    // that vote too.
     if (missing.some(isWriter) || !isMajority(staying.length - missing.length, staying.length)) {
       return missing.map(({ node }) => node)
     }
@@ -28,7 +34,7 @@ export function absencesCoveredBy(state: StateView, volume: Volume, newNode: str
   return []
 }
 
-/** Raises FAILED_PRECONDITION if there are such nodes. */
+/** Raises FAILED_PRECONDITION if the volume needs the vote of its new replica for quorum. */
 export function requireSpareVote(state: StateView, volume: Volume, newNode: string): void {
   const absent = absencesCoveredBy(state, volume, newNode).join(', ')
   if (absent === '') return

@@ -13,38 +13,47 @@ import { dataReplicas, hasSynced, isCurrent } from './preconditions.ts'
 
 /** Whether the node depends on its peers' data, because it has no replica or an empty one. */
 export function lacksOwnData(volume: Volume, node: string): boolean {
-  const own = dataReplicas(volume).find((one) => one.node === node)
-  return !own || own.quorumHistory === 'Unsynced'
+  const localReplica = dataReplicas(volume).find((replica) => replica.node === node)
+  return !localReplica || localReplica.quorumHistory === 'Unsynced'
 }
 
-/** The volume after its attachment to a node, which need not wait if no replica can be stale. */
+/** Marks a new attachment as unconfirmed if its node has no data and any replica may be stale. */
 export function afterAttach(volume: Volume, node: string): Volume {
   const areAllCurrent = dataReplicas(volume).filter(hasSynced).every(isCurrent)
   return lacksOwnData(volume, node) && !areAllCurrent ? withUnconfirmed(volume, node, true) : volume
 }
 
-/** The volume after a node's reboot; the same object unless the node writes without own data. */
+/**
+ * Marks a rebooted writer as unconfirmed if it has no data of its own. For any other node, returns
+ * the same volume object.
+ */
 export function afterReboot(state: StateView, volume: Volume, node: string): Volume {
-  const writer = volume.status.writers?.find((one) => one.node === node)
+  const writer = volume.status.writers?.find((entry) => entry.node === node)
   if (!writer || writer.stage === 'Released' || !lacksOwnData(volume, node)) return volume
 
   // Without quorum, only the writer knew who has its last writes.
-  const isForgotten = writer.stage === 'Attached' && !writesNeedQuorum(state, volume, writer)
-  const judged = isForgotten ? withCurrent(volume, () => false) : volume
+  const areWritesUntraceable =
+    writer.stage === 'Attached' && !writesNeedQuorum(state, volume, writer)
 
-  // Those writes may be newer than every report.
+  const judged = areWritesUntraceable ? withCurrent(volume, () => false) : volume
+
+  // The node's last writes may be newer than every report, so all replicas must report again.
   return withNewEpoch(state, withUnconfirmed(judged, node, true), () => true)
 }
 
 /** Confirms the attachment of each writer that has reached a current replica. */
-export function confirmWriters(state: StateView, given: Volume): Volume {
-  let volume = given
+export function confirmWriters(state: StateView, original: Volume): Volume {
+  let volume = original
 
-  for (const { isUnconfirmed, node } of given.status.writers ?? []) {
-    if (!isUnconfirmed || !reachesCurrentData(state, given, node)) continue
+  for (const { isUnconfirmed, node } of original.status.writers ?? []) {
+    if (!isUnconfirmed || !reachesCurrentData(state, original, node)) continue
 
     // The new epoch sends the decision to the node.
-    volume = withNewEpoch(state, withUnconfirmed(volume, node, false), (one) => one.node === node)
+    volume = withNewEpoch(
+      state,
+      withUnconfirmed(volume, node, false),
+      (replica) => replica.node === node,
+    )
   }
 
   return volume
@@ -52,20 +61,25 @@ export function confirmWriters(state: StateView, given: Volume): Volume {
 
 /** Whether the node's attachment is unconfirmed, and no online replica could confirm it. */
 export function awaitsCurrentReplica(state: StateView, volume: Volume, node: string): boolean {
-  if (!volume.status.writers?.some((one) => one.node === node && one.isUnconfirmed)) return false
+  if (!volume.status.writers?.some((writer) => writer.node === node && writer.isUnconfirmed)) {
+    return false
+  }
 
-  return !dataReplicas(volume).some((one) => isCurrent(one) && isReporting(state, one))
+  return !dataReplicas(volume).some((replica) => isCurrent(replica) && isReporting(state, replica))
 }
 
 function reachesCurrentData(state: StateView, volume: Volume, node: string): boolean {
-  const own = volume.status.replicas.find((one) => one.node === node)
-  if (!own || !isFresh(state, own)) return false
+  const localReplica = volume.status.replicas.find((replica) => replica.node === node)
+  if (!localReplica || !isFresh(state, localReplica)) return false
 
   // An agent that reaches every data replica promotes without waiting for the coordinator.
-  if (own.replication?.role === 'Primary') return true
+  if (localReplica.replication?.role === 'Primary') return true
 
   return dataReplicas(volume).some(
-    (one) => isCurrent(one) && isFresh(state, one) && (one === own || seesUpToDate(own, one.node)),
+    (replica) =>
+      isCurrent(replica) &&
+      isFresh(state, replica) &&
+      (replica === localReplica || seesUpToDate(localReplica, replica.node)),
   )
 }
 

@@ -1,4 +1,4 @@
-/** Notices when a volume that is encrypted without requiring it gets a replica in a plain pool. */
+/** Warns when a volume that is encrypted, but need not be, gets an unencrypted replica. */
 import { isDiskful, type PlacementReport, type Volume } from '@keelson/shared/model'
 import { type Draft, poolId, type StateView } from '../../../state/index.ts'
 import type { PoolLocation } from './allocation.ts'
@@ -12,7 +12,7 @@ export function isEncryptedAtRest(state: StateView, { status }: Volume): boolean
   return pools.length > 0 && pools.every(({ spec }) => spec.encryption !== undefined)
 }
 
-/** Warns, in an event and in the report, if a replica there is the first unencrypted one. */
+/** Warns in an event and in the report if `place` would hold the first unencrypted replica. */
 export function warnOfLostEncryption(
   draft: Draft,
   volume: Volume,

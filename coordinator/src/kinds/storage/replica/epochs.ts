@@ -6,7 +6,7 @@ import type { Replica, Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 
-/** Whether the node reports changes. A replica is Unknown from an outage until its next report. */
+/** Whether the replica's state is live. After an outage it is Unknown until its next report. */
 export function isReporting(state: StateView, { node, phase }: Replica): boolean {
   return phase !== 'Unknown' && phase !== 'Deleting' && isOnline(state, node)
 }
@@ -16,7 +16,7 @@ export function hasAcknowledged(replica: Replica): boolean {
   return lacksEpochs(replica) || replica.reportedEpoch === (replica.epoch ?? 0)
 }
 
-/** Whether the replica's last report counts as evidence. */
+/** Whether the last report counts as evidence: it is from an online node, in the latest epoch. */
 export function isFresh(state: StateView, replica: Replica): boolean {
   return isReporting(state, replica) && hasAcknowledged(replica)
 }

@@ -6,19 +6,19 @@
 import { type Replica, setCondition, type Volume } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
 
-/** The type of a condition, which ends with "NODE/PEER". */
+/** Prefix of a condition type, followed by "NODE/PEER". */
 const FORMER_PEER = 'FormerPeer.'
 
 /** Records that `node` no longer had the replica on `peer` in its DRBD configuration. */
 export function withFormerPeer(volume: Volume, node: string, peer: string, now: number): Volume {
-  const remove = `keelson volume replica remove ${volume.meta.name} --node ${peer}`
+  const removeCommand = `keelson volume replica remove ${volume.meta.name} --node ${peer}`
   const conditions = setCondition(
     volume.status.conditions,
     {
       type: conditionType(node, peer),
       status: 'True',
       reason: 'Restored',
-      message: `the replica on ${peer} was removed after the restored backup, so ${node} does not connect to it; remove it again: ${remove}`,
+      message: `the replica on ${peer} was removed after the restored backup, so ${node} does not connect to it; remove it again: ${removeCommand}`,
     },
     now,
   )
@@ -36,7 +36,7 @@ export function wasRemovedAfterBackup(volume: Volume, peer: string): boolean {
   return volume.status.replicas.some(({ node }) => isFormerPeer(volume, node, peer))
 }
 
-/** Reconnects a replica that has just reported an Inconsistent disk: DRBD never syncs from one. */
+/** Lets a former peer reconnect once its disk is Inconsistent, and so cannot be a sync source. */
 export function readmitEmptyReplica(draft: Draft, volume: Volume, reported: Replica): Volume {
   if (reported.replication?.disk !== 'Inconsistent') return volume
 
@@ -44,22 +44,25 @@ export function readmitEmptyReplica(draft: Draft, volume: Volume, reported: Repl
     if (isFormerPeer(volume, node, reported.node)) draft.touchNode(node)
   }
 
-  return keepPairs(volume, (_, peer) => peer !== reported.node)
+  return filterFormerPeers(volume, (_, peer) => peer !== reported.node)
 }
 
-/** Forgets the pairs of which either replica has left the volume. */
+/** Removes each FormerPeer condition whose node or peer no longer has a replica. */
 export function pruneFormerPeers(volume: Volume): Volume {
   const isMember = (name: string): boolean =>
     volume.status.replicas.some(({ node, phase }) => node === name && phase !== 'Deleting')
 
-  return keepPairs(volume, (node, peer) => isMember(node) && isMember(peer))
+  return filterFormerPeers(volume, (node, peer) => isMember(node) && isMember(peer))
 }
 
 function conditionType(node: string, peer: string): string {
   return `${FORMER_PEER}${node}/${peer}`
 }
 
-function keepPairs(volume: Volume, isKept: (node: string, peer: string) => boolean): Volume {
+function filterFormerPeers(
+  volume: Volume,
+  isKept: (node: string, peer: string) => boolean,
+): Volume {
   const conditions = volume.status.conditions.filter(({ type }) => {
     if (!type.startsWith(FORMER_PEER)) return true
 

@@ -10,20 +10,25 @@ import { obstaclesToUse } from './newer-data.ts'
 import { dataReplicas, isCurrent } from './preconditions.ts'
 
 /**
- * Decides on an attachment that has outlived the other one: it becomes permanent, or ends too.
- * That does not interrupt a running guest, because DRBD does not demote an open device.
+ * Handles the attachment that remains after dual-primary mode: makes it permanent, or detaches it
+ * if its node may lack writes. A running guest is not interrupted by that detach, because DRBD does
+ * not demote an open device.
  */
 export function settleHandover(draft: Draft, volume: Volume): Volume {
   const { attachments = [], ...status } = volume.status
-  const [kept] = attachments
-  if (!kept || attachments.length > 1) return volume
-  if (kept.expiresAt === undefined && !isHandedBack(draft.state, volume, kept)) return volume
+  const [remaining] = attachments
+  if (!remaining || attachments.length > 1) return volume
 
-  const { attachedAt, node } = kept
+  if (remaining.expiresAt === undefined && !isHandedBack(draft.state, volume, remaining)) {
+    return volume
+  }
+
+  const { attachedAt, node } = remaining
   const { name } = volume.meta
   for (const replica of status.replicas) draft.touchNode(replica.node)
 
-  // The stored record still has both nodes, and does not take this one's data for the volume's.
+  // Check the stored record, which still has both attachments. In the new record the remaining
+  // node would count as current merely because it is the only attached primary.
   if (mayTakeOver(draft.state, draft.state.volumes.get(name) ?? volume, node)) {
     return { ...volume, status: { ...status, attachments: [{ node, attachedAt }] } }
   }
@@ -34,20 +39,22 @@ export function settleHandover(draft: Draft, volume: Volume): Volume {
 }
 
 /**
- * Whether the target of a live migration leaves after the guest may have written there alone. The
- * two nodes then swap their parts in the checks below.
+ * Whether the target of a live migration detaches after the guest may have written there alone.
+ * The source must then pass the takeover checks that normally apply to the target.
  */
-function isHandedBack(state: StateView, { meta, status }: Volume, kept: Attachment): boolean {
+function isHandedBack(state: StateView, { meta, status }: Volume, remaining: Attachment): boolean {
   const stored = state.volumes.get(meta.name)
   const [source, leaving] = stored?.status.attachments ?? []
-  if (!stored || !leaving || source?.node !== kept.node) return false
+  if (!stored || !leaving || source?.node !== remaining.node) return false
 
   // An administrator has chosen the source's data.
-  if (kept.overridesQuorum || status.discardingNode === leaving.node) return false
+  if (remaining.overridesQuorum || status.discardingNode === leaving.node) return false
 
   // If the source is offline, the VM follows the target's report of a running guest.
-  const own = dataReplicas(stored).find(({ node }) => node === kept.node)
-  if (!own || isCurrent(own) || !isOnline(state, own.node)) return false
+  const sourceReplica = dataReplicas(stored).find(({ node }) => node === remaining.node)
+  if (!sourceReplica || isCurrent(sourceReplica) || !isOnline(state, sourceReplica.node)) {
+    return false
+  }
 
   // A guest that still runs on the source has never run on the target.
   return [...state.nodeIndex.vmsOf(meta.name)].some(
@@ -57,38 +64,40 @@ function isHandedBack(state: StateView, { meta, status }: Volume, kept: Attachme
 
 function mayTakeOver(state: StateView, volume: Volume, node: string): boolean {
   const { attachments = [], replicas } = volume.status
-  const first = attachments.find((one) => one.node !== node)
-  const source = replicas.find((one) => one.node === first?.node)
-  const copies = dataReplicas(volume)
+  const sourceAttachment = attachments.find((attachment) => attachment.node !== node)
+  const source = replicas.find((replica) => replica.node === sourceAttachment?.node)
+  const diskful = dataReplicas(volume)
 
-  const own = copies.find((one) => one.node === node)
-  if (own) return canContinueFrom(state, volume, own, source)
+  const target = diskful.find((replica) => replica.node === node)
+  if (target) return canContinueFrom(state, volume, target, source)
 
   // A diskless target reads from the newest replica that it reaches.
-  const reached = copies.filter((one) => isConnected(one, node))
-  const candidates = reached.length > 0 ? reached : copies
-  return candidates.some((one) => one === source || canContinueFrom(state, volume, one, source))
+  const connected = diskful.filter((replica) => isConnected(replica, node))
+  const candidates = connected.length > 0 ? connected : diskful
+  return candidates.some(
+    (replica) => replica === source || canContinueFrom(state, volume, replica, source),
+  )
 }
 
 function canContinueFrom(
   state: StateView,
   volume: Volume,
-  own: Replica,
+  target: Replica,
   source: Replica | undefined,
 ): boolean {
-  const obstacles = obstaclesToUse(state, volume, own)
+  const obstacles = obstaclesToUse(state, volume, target)
   if (!source) return obstacles.length === 0
   if (obstacles.some(({ evidence }) => evidence === 'Reported')) return false
 
-  // Only the target has written since the two parted, so it had taken over before.
-  if (own.replication?.role === 'Primary' && unsentBytes(own, source.node) > 0) return true
+  // Only the target has written since the two disconnected, so it had already taken over.
+  if (target.replication?.role === 'Primary' && unsentBytes(target, source.node) > 0) return true
 
-  if (own.replication && isOnline(state, source.node)) {
+  if (target.replication && isOnline(state, source.node)) {
     // The source has stopped writing, so it knows best who has its writes.
-    if (seesUpToDate(source, own.node) && isConnected(own, source.node)) return true
+    if (seesUpToDate(source, target.node) && isConnected(target, source.node)) return true
 
     // Either report may be older than the source's last write.
-    if (!isConnected(source, own.node) || !isConnected(own, source.node)) return false
+    if (!isConnected(source, target.node) || !isConnected(target, source.node)) return false
   }
 
   return obstacles.length === 0

@@ -31,12 +31,12 @@ declare module '../../common/command.ts' {
     readonly ResolveSplitBrain: { readonly volume: string; readonly discardNode: string }
     readonly UpdateResync: {
       readonly volume: string
-      /** Whether its copies are held; undefined leaves it. */
+      /** Whether the volume's resyncs are paused. Undefined means no change. */
       readonly paused: boolean | undefined
-      /** Larger ones go first; undefined leaves it. */
+      /** Resyncs with a higher priority run first. Undefined means no change. */
       readonly priority: number | undefined
     }
-    /** Lets the next copies of the queue go on and the others wait. */
+    /** Lets the resyncs at the head of the queue run, and makes the others wait. */
     readonly QueueResyncs: Record<never, never>
   }
 }

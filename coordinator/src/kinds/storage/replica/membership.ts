@@ -15,7 +15,7 @@ import { mayStillWrite } from './safety-rule.ts'
 import { isConfirmedOff, isLostBy } from './unreachable-node.ts'
 import { mayHaveDisk } from './unrecorded-writers.ts'
 
-/** Why the voters cannot change, and the way out. */
+/** Why the voters cannot change, and what an administrator can do about it. */
 export interface MembershipObstacle {
   readonly problem: string
   readonly remedy: string
@@ -29,48 +29,51 @@ export function whyMembershipFrozen(
   const unreported = whyUnreported(state, volume)
   if (unreported) return unreported
 
-  const obstacles = usableReplicas(state, volume).map((one) => whyStale(state, volume, one))
+  const obstacles = usableReplicas(state, volume).map((replica) => whyStale(state, volume, replica))
   if (obstacles[0] && obstacles.every(Boolean)) return obstacles[0]
 
-  // Only its lack of quorum keeps a stale replica that has been attached from writing.
+  // A stale replica that is attached but not yet writing is held back only by its lack of quorum.
   const awaitsPromotion = ({ node, replication }: Replica): boolean =>
     (replication?.role !== 'Primary' || replication.quorum === false) &&
     mayStillWrite(state, volume, node)
 
   // A diskless node writes through whichever replica gains quorum first.
-  const client = volume.status.replicas.find((one) => !isDiskful(one) && awaitsPromotion(one))
+  const client = volume.status.replicas.find(
+    (replica) => !isDiskful(replica) && awaitsPromotion(replica),
+  )
 
-  // The replica that it wrote to last may have failed before it could report the others' absence.
+  // The last replica that the client wrote to may have failed before it could report that the
+  // other replicas were missing.
   const vanished =
-    client && usableReplicas(state, volume).find((one) => isLostBy(state, one, client))
+    client && usableReplicas(state, volume).find((replica) => isLostBy(state, replica, client))
   if (vanished) {
     return { problem: `${vanished.node} may have just failed`, remedy: 'try again shortly' }
   }
 
-  const isAboutToWrite = (one: Replica): boolean =>
-    one.replication?.disk === 'UpToDate' &&
-    (awaitsPromotion(one) || (client !== undefined && isOnline(state, one.node)))
+  const isAboutToWrite = (replica: Replica): boolean =>
+    replica.replication?.disk === 'UpToDate' &&
+    (awaitsPromotion(replica) || (client !== undefined && isOnline(state, replica.node)))
 
   return dataReplicas(volume)
     .filter(isAboutToWrite)
-    .map((one) => whyStale(state, volume, one) ?? whyAwaited(state, volume, one))
+    .map((replica) => whyStale(state, volume, replica) ?? whyReportAwaited(state, volume, replica))
     .find(Boolean)
 }
 
 /**
  * Raises FAILED_PRECONDITION with the reason `breaks-redundancy` unless a voter may be added.
- * `leaving` is the replica that it replaces.
+ * `leaving` is the replica that the new voter replaces.
  */
 export function requireCurrentReplica(state: StateView, volume: Volume, leaving?: Replica): void {
-  // The new replica could sync from a stale one that is cut off, and form a quorum with it.
-  const isCutOff = (own: Replica): boolean =>
-    replicasNewerThan(state, volume, own).every(({ node }) => !isConnected(own, node))
+  // The new replica could sync from a stale, partitioned replica and form a quorum with it.
+  const isPartitioned = (replica: Replica): boolean =>
+    replicasNewerThan(state, volume, replica).every(({ node }) => !isConnected(replica, node))
 
   const obstacle =
     whyMembershipFrozen(state, volume) ??
     usableReplicas(state, volume)
-      .filter((one) => one.node !== leaving?.node && isCutOff(one))
-      .map((one) => whyStale(state, volume, one))
+      .filter((replica) => replica.node !== leaving?.node && isPartitioned(replica))
+      .map((replica) => whyStale(state, volume, replica))
       .find(Boolean)
   if (!obstacle) return
 
@@ -94,14 +97,14 @@ export function whyVoteNeeded(state: StateView, volume: Volume): MembershipObsta
   }
 }
 
-/** After a restore, a silent node may have written since the backup, even without a disk. */
+/** After a restore, a voter that has yet to report may have written since the backup. */
 function whyUnreported(state: StateView, volume: Volume): MembershipObstacle | undefined {
   const isAwaited = ({ node }: Replica): boolean =>
     state.table('node').get(node)?.awaitsReport === true
 
   const node = volume.status.replicas
     .filter(mayHaveDisk)
-    .find((one) => isAwaited(one) && !isConfirmedOff(state, volume, one.node))?.node
+    .find((replica) => isAwaited(replica) && !isConfirmedOff(state, volume, replica.node))?.node
   if (node === undefined) return undefined
 
   return {
@@ -116,40 +119,49 @@ function usableReplicas(state: StateView, volume: Volume): readonly Replica[] {
   )
 }
 
-function whyStale(state: StateView, volume: Volume, own: Replica): MembershipObstacle | undefined {
-  const newer = replicasNewerThan(state, volume, own).find(({ evidence }) => evidence !== 'Awaited')
+function whyStale(
+  state: StateView,
+  volume: Volume,
+  replica: Replica,
+): MembershipObstacle | undefined {
+  const newer = replicasNewerThan(state, volume, replica).find(
+    ({ evidence }) => evidence !== 'Awaited',
+  )
   if (!newer) return undefined
 
-  const problem = `${newer.node} may have writes that ${own.node} lacks`
+  const problem = `${newer.node} may have writes that ${replica.node} lacks`
 
   // DRBD is not allowed to compare these two, so only an administrator can decide.
-  const former = [own.node, newer.node].find((node) => wasRemovedAfterBackup(volume, node))
-  if (former) {
-    const discard = `keelson volume resolve ${volume.meta.name} --discard ${former}`
+  const formerPeer = [replica.node, newer.node].find((node) => wasRemovedAfterBackup(volume, node))
+  if (formerPeer) {
+    const discardCommand = `keelson volume resolve ${volume.meta.name} --discard ${formerPeer}`
     return {
       problem,
-      remedy: `${former} was removed after the restored backup; to give up its data: ${discard}`,
+      remedy: `${formerPeer} was removed after the restored backup; to give up its data: ${discardCommand}`,
     }
   }
 
   if (usableReplicas(state, volume).some(({ node }) => node === newer.node)) {
     // Between connected replicas, the proof comes with their next reports.
-    if (newer.evidence === 'Missing' && isConnected(own, newer.node)) {
+    if (newer.evidence === 'Missing' && isConnected(replica, newer.node)) {
       return { problem, remedy: 'try again shortly' }
     }
 
-    return { problem, remedy: `restore the replication link between ${newer.node} and ${own.node}` }
+    return {
+      problem,
+      remedy: `restore the replication link between ${newer.node} and ${replica.node}`,
+    }
   }
 
-  const force = `keelson volume attach ${volume.meta.name} --node ${own.node} --force`
-  return { problem, remedy: `bring ${newer.node} back, or discard those writes: ${force}` }
+  const forceCommand = `keelson volume attach ${volume.meta.name} --node ${replica.node} --force`
+  return { problem, remedy: `bring ${newer.node} back, or discard those writes: ${forceCommand}` }
 }
 
-function whyAwaited(
+function whyReportAwaited(
   state: StateView,
   volume: Volume,
-  own: Replica,
+  replica: Replica,
 ): MembershipObstacle | undefined {
-  const [awaited] = replicasNewerThan(state, volume, own)
+  const [awaited] = replicasNewerThan(state, volume, replica)
   return awaited && { problem: awaited.words, remedy: 'try again shortly' }
 }

@@ -8,12 +8,12 @@ import { dataReplicas } from './preconditions.ts'
 import { retireReplica } from './removal.ts'
 import { findReplica, touchNodes, withStatus } from './volume-record.ts'
 
-/** Whether DRBD has a part in the move. */
+/** Whether the move uses DRBD, unlike an offline move or a move of snapshots only. */
 export function movesByReplication({ status: { move } }: Volume): boolean {
   return move?.toNode !== '' && !move?.offline
 }
 
-/** Both exist while a replica is in the stage Copying. */
+/** The source and target replicas of the volume's move. Both exist in the stage Copying. */
 export function findSourceAndTarget(volume: Volume): {
   readonly source: Replica
   readonly target: Replica
@@ -35,21 +35,22 @@ export function withoutMove(draft: Draft, volume: Volume): Volume {
   return withStatus(volume, { move: undefined })
 }
 
-/** Marks the source for deletion. Raises what `retireReplica` raises. */
+/** Marks the source replica for deletion. Raises FAILED_PRECONDITION if that is unsafe. */
 export function retireSource(draft: Draft, volume: Volume): Volume {
-  return withTargetListed(retireReplica(draft, volume, findSourceAndTarget(volume).source))
+  return withTargetInSpecNodes(retireReplica(draft, volume, findSourceAndTarget(volume).source))
 }
 
 /** Ends the move with the target as an additional replica. */
 export function keepBothEnds(draft: Draft, volume: Volume): Volume {
   const { fromNode, toNode } = volume.status.move!
+
   // The target was placed on the assumption that the source would leave.
   const isCrowded = crowdsDomain(draft.state, volume, toNode, dataReplicas(volume))
-  const kept = isCrowded ? withStatus(volume, { crowdedNodes: [fromNode, toNode] }) : volume
-  return withoutMove(draft, withTargetListed(kept))
+  const next = isCrowded ? withStatus(volume, { crowdedNodes: [fromNode, toNode] }) : volume
+  return withoutMove(draft, withTargetInSpecNodes(next))
 }
 
-/** Ends the move without its target. Raises what `retireReplica` raises. */
+/** Ends the move and removes its target replica. Raises FAILED_PRECONDITION if that is unsafe. */
 export function undoMove(draft: Draft, volume: Volume): Volume {
   const target = findReplica(volume, volume.status.move!.toNode)
   const next = target ? retireReplica(draft, volume, target, { isNew: true }) : volume
@@ -63,17 +64,19 @@ export function withSourceOutdated(state: StateView, moving: Volume, ended: Volu
   // The source may have the only copy of a write, so DRBD has to decide the direction.
   if (discardingNode === undefined || mayNeedParkedSource(state, moving)) return ended
 
-  // After a restore, only its first report tells whether it was in use since the backup.
+  // After a restore, only the source's first report shows whether it was used since the backup.
   if (state.table('node').get(discardingNode)?.awaitsReport) return ended
 
   return withStatus(ended, { discardingNode })
 }
 
 /** A target outside `spec.nodes` replaces the listed node that has lost its replica. */
-function withTargetListed(volume: Volume): Volume {
+function withTargetInSpecNodes(volume: Volume): Volume {
   const { meta, spec } = volume
   const { target } = findSourceAndTarget(volume)
-  const vacated = spec.nodes.find((node) => dataReplicas(volume).every((one) => one.node !== node))
+  const vacated = spec.nodes.find((node) =>
+    dataReplicas(volume).every((replica) => replica.node !== node),
+  )
   if (vacated === undefined || !isDiskful(target) || spec.nodes.includes(target.node)) return volume
 
   const nodes = spec.nodes.map((node) => (node === vacated ? target.node : node)).sort()

@@ -23,11 +23,12 @@ import { areCopiesSettled } from './snapshot-copies.ts'
 import { findReplica } from './volume-record.ts'
 import { syncWait } from './waits.ts'
 
-/** The reaction while the source still counts. */
+/** Handles the loss of a node in the stage Copying, in which the source replica still counts. */
 export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss): Reaction<Volume> {
   const { cause, message, node } = loss
   const { fromNode, toNode, transfer } = volume.status.move!
-  if (toNode === '' && node !== fromNode && node !== transfer?.target.node) {
+  const movesOnlySnapshots = toNode === ''
+  if (movesOnlySnapshots && node !== fromNode && node !== transfer?.target.node) {
     return { action: 'continue', record: volume }
   }
 
@@ -41,8 +42,8 @@ export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss)
     }
 
     // On DRBD 8.4 the source rejoins now, and lacks the writes that a synced target has.
-    const isBehind = hasSynced(findSourceAndTarget(volume).target)
-    const record = isBehind ? withSourceOutdated(draft.state, volume, volume) : volume
+    const isSourceBehind = hasSynced(findSourceAndTarget(volume).target)
+    const record = isSourceBehind ? withSourceOutdated(draft.state, volume, volume) : volume
     return { action: 'continue', record }
   }
 
@@ -62,7 +63,7 @@ export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss)
     return finishTiebreakerMove(draft, volume)
   }
 
-  // The target is lost, or the move of a tiebreaker that is in use makes way for healing.
+  // Undo the move: its target is lost, or it moves a tiebreaker that is in use and blocks healing.
   if (whyNotRemovable(draft.state, volume, target, { isNew: true })) return { action: 'wait' }
   return { action: 'fail', record: undoMove(draft, volume), message }
 }
@@ -100,7 +101,10 @@ function replaceLostPeer(
   }
 }
 
-/** The data has moved. Ending now lets healing start, and the source cleans up when it can. */
+/**
+ * Handles the loss of a node after the data has moved. Ending the move now lets healing start, and
+ * the source deletes its replica when it can.
+ */
 export function onLossWhileDropping(
   draft: Draft,
   volume: Volume,

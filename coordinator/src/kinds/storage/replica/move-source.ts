@@ -16,13 +16,13 @@ import { isUsedOn } from './unreachable-node.ts'
 export function findMovableReplica(state: StateView, volume: Volume, fromNode: string): Replica {
   const { name } = volume.meta
   const { actualSizeBytes, replicas } = volume.status
-  const left = replicas.find(
-    (one) =>
-      one.phase === 'Deleting' &&
-      isOnline(state, one.node) &&
-      (!isInFailedPool(state, one) || findWriter(volume, one.node)),
+  const stillDeleting = replicas.find(
+    (replica) =>
+      replica.phase === 'Deleting' &&
+      isOnline(state, replica.node) &&
+      (!isInFailedPool(state, replica) || findWriter(volume, replica.node)),
   )
-  if (left) refuseVolume(volume, `is still being removed from ${left.node}`)
+  if (stillDeleting) refuseVolume(volume, `is still being removed from ${stillDeleting.node}`)
 
   const leaving = replicas.find(({ node }) => node === fromNode)
   if (leaving?.phase === 'Deleting') {
@@ -50,15 +50,12 @@ export function findMovableReplica(state: StateView, volume: Volume, fromNode: s
   }
 
   if (isBeforeFirstSync(volume)) refuseVolume(volume, 'has not finished its initial sync')
-  if (leaving.drbdNodeId !== undefined) requireSource(state, volume, leaving)
+  if (leaving.drbdNodeId !== undefined) requireSyncSource(state, volume, leaving)
   if (leaving.drbdNodeId === undefined) return leaving
 
-  const needing = vmRequiringLocalReplica(state, volume, fromNode)
-  if (needing !== undefined) {
-    refuseVolume(
-      volume,
-      `is used by VM "${needing}" on ${fromNode}, which requires a local replica`,
-    )
+  const vm = vmRequiringLocalReplica(state, volume, fromNode)
+  if (vm !== undefined) {
+    refuseVolume(volume, `is used by VM "${vm}" on ${fromNode}, which requires a local replica`)
   }
 
   return leaving
@@ -68,9 +65,9 @@ export function findMovableReplica(state: StateView, volume: Volume, fromNode: s
  * The new replica needs a sync source. DRBD 8.4 connects only two nodes, so the old replica is
  * disconnected during the move: it must be unused, and the other one must be up to date.
  */
-function requireSource(state: StateView, volume: Volume, leaving: Replica): void {
+function requireSyncSource(state: StateView, volume: Volume, leaving: Replica): void {
   const { node } = leaving
-  const others = dataReplicas(volume).filter((one) => one !== leaving)
+  const others = dataReplicas(volume).filter((replica) => replica !== leaving)
   if (others.length === 0 && leaving.phase === 'Ready') return
 
   if (others.length > 0 && isLimitedToTwoNodes(state, volume)) {
@@ -87,6 +84,6 @@ function requireSource(state: StateView, volume: Volume, leaving: Replica): void
 
   if (others.some(({ phase }) => phase === 'Ready')) return
 
-  const phases = others.map((one) => `${one.node} is ${one.phase}`).join(', ')
+  const phases = others.map((replica) => `${replica.node} is ${replica.phase}`).join(', ')
   refuseVolume(volume, `has no other replica that is Ready: ${phases}`)
 }

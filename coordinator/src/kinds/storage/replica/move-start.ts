@@ -73,7 +73,7 @@ export function decideMoveReplica(state: StateView, command: CommandOf<'MoveRepl
   return draft.decision({ name: command.volume, ...started })
 }
 
-/** The same within a larger decision; a refusal comes before the first write. */
+/** Starts to move a replica as part of a larger decision. Any error precedes the first write. */
 export function moveReplica(draft: Draft, request: MoveRequest): StartedMove {
   const { fromNode } = request
   const volume = findVolume(draft.state, request.volume)
@@ -113,13 +113,17 @@ function startMove(draft: Draft, volume: Volume, request: MoveRequest): StartedM
 /** Whether a node has snapshots of a volume but no replica to move, as after healing. */
 export function hasOnlySnapshotsOn(state: StateView, volume: Volume, node: string): boolean {
   const hasReplica = volume.status.replicas.some(
-    (one) => one.node === node && one.role !== 'Diskless' && one.phase !== 'Deleting',
+    (replica) =>
+      replica.node === node && replica.role !== 'Diskless' && replica.phase !== 'Deleting',
   )
 
   return !hasReplica && snapshotsOn(state, volume, node).length > 0
 }
 
-/** Starts to move a replica that may leave, with these snapshots. Refuses before any write. */
+/**
+ * Places the target and starts the move of a replica and the given snapshots. The caller must have
+ * checked that the replica can move. Any error precedes the first write.
+ */
 export function beginMove(
   draft: Draft,
   volume: Volume,
@@ -135,10 +139,12 @@ export function beginMove(
   if (!offline) requireCurrentReplica(state, volume, leaving)
 
   const needs = targetNeeds(state, volume, leaving, snapshots)
-  const allowed = hasData ? withTargetAllowed(volume, request) : volume
-  const { place, report } = placeMovedReplica(state, allowed, leaving, { ...request, needs })
-  const target = hasData || !snapshots[0] ? place : snapshotTarget(state, volume, snapshots, '')
-  const replicas = withJoining(state, volume, leaving, place)
+  const volumeToPlace = hasData ? withTargetAllowed(volume, request) : volume
+  const { place, report } = placeMovedReplica(state, volumeToPlace, leaving, { ...request, needs })
+  const transferTarget =
+    hasData || !snapshots[0] ? place : snapshotTarget(state, volume, snapshots, '')
+
+  const replicas = withTargetReplica(state, volume, leaving, place)
   const message = hasData
     ? `moving the replica on ${describeReplicaLocations([leaving])} to ${describeReplicaLocations(replicas.slice(-1))}`
     : `moving the tie-breaker on ${fromNode} to ${place.node}`
@@ -154,14 +160,17 @@ export function beginMove(
   }
 
   const moving = withStatus(volume, { replicas })
-  putMove(draft, moving, withTransfer(state, volume, move, snapshots, target))
+  putMove(draft, moving, withTransfer(state, volume, move, snapshots, transferTarget))
   if (offline) moveHeldVms(draft, volume, place.node)
 
-  const nodes = replicas.filter((one) => isDiskful(one) && one !== leaving).map(({ node }) => node)
-  const demand = demandOfVolume(allowed)
+  const nodes = replicas
+    .filter((replica) => isDiskful(replica) && replica !== leaving)
+    .map(({ node }) => node)
+
+  const demand = demandOfVolume(volumeToPlace)
   const warnings = hasData ? volumeWarnings(state, volume.meta.name, demand, nodes) : []
-  const checked = warnOfLostEncryption(draft, volume, place, report)
-  return { operation, report: recordPlacementWarnings(draft, subject, checked, warnings) }
+  const annotatedReport = warnOfLostEncryption(draft, volume, place, report)
+  return { operation, report: recordPlacementWarnings(draft, subject, annotatedReport, warnings) }
 }
 
 /** Starts to remove a volume's snapshots from a node that keeps no replica of it. */
@@ -191,8 +200,8 @@ function putMove(draft: Draft, volume: Volume, move: ReplicaMove): void {
   reserveCopies(draft, moving)
 }
 
-/** The volume's replicas with the new one at the end. */
-function withJoining(
+/** The volume's replicas, followed by the new replica or tiebreaker that replaces `leaving`. */
+function withTargetReplica(
   state: StateView,
   { status: { replicas } }: Volume,
   leaving: Replica,
@@ -203,7 +212,10 @@ function withJoining(
   return [...replicas, newTiebreaker(state, place.node, freeDrbdNodeId(replicas))]
 }
 
-/** A volume that fills all the nodes it was created for moves only to a node that a user names. */
+/**
+ * If every node in `spec.nodes` already has a replica, adds the target that the user named to that
+ * list. Raises RESOURCE_EXHAUSTED in that case if the user named no target.
+ */
 function withTargetAllowed(volume: Volume, request: MoveRequest): Volume {
   const { meta, spec } = volume
   const holders = dataReplicas(volume).map(({ node }) => node)
@@ -240,7 +252,7 @@ function targetNeeds(
   }
 }
 
-/** The replica whose pool receives snapshots that move alone, so that a rollback can use them. */
+/** Chooses a pool for snapshots that move alone. It must hold a replica, for later rollbacks. */
 function snapshotTarget(
   state: StateView,
   volume: Volume,
@@ -264,12 +276,12 @@ function snapshotTarget(
     return shortage ? `in pool ${node}/${pool}, ${shortage}` : targetProblem(state, snapshots, node)
   })
 
-  const why = problems.join('; ') || `it has no replica on ${toNode}`
+  const reason = problems.join('; ') || `it has no replica on ${toNode}`
   return (
     replicas[problems.indexOf(undefined)] ??
     refuseVolume(
       volume,
-      `has no replica that can take snapshot "${snapshots[0]?.meta.name}": ${why}`,
+      `has no replica that can take snapshot "${snapshots[0]?.meta.name}": ${reason}`,
     )
   )
 }

@@ -31,31 +31,32 @@ import { isEncryptedAtRest } from './encryption.ts'
 import { isUnrecordedWriter } from './unrecorded-writers.ts'
 import { withStatus } from './volume-record.ts'
 
-/** What is asked for. */
+/** A request to move a replica. */
 export type MoveRequest = Omit<CommandOf<'MoveReplica'>, 'type'> & {
   /** Whether a user chose `toNode`, and not a drain or rebalance. */
   readonly isTargetNamed?: boolean
   readonly needs?: TargetNeeds | undefined
 }
 
-/** What a transfer needs from the new place, in addition to the volume's rules. */
+/** Requirements for a move's target, in addition to the volume's placement rules. */
 export interface TargetNeeds {
+  /** The provisioned size of the snapshots and other VM disks that must follow the replica. */
   readonly extraBytes: number
-  /** The physical space that the same data takes. */
+  /** The physical space that the data of those snapshots takes. */
   readonly extraCopyBytes?: number
   /** Why a node is unsuitable; undefined if it is suitable. */
   problemOn(node: string): string | undefined
 }
 
-/** Where a replica goes, and the report about it. */
+/** The pool chosen for a replica, and the report that explains the choice. */
 export interface ReplicaPlacement {
   readonly place: PoolLocation
   readonly report: PlacementReport
 }
 
 /**
- * A place for a replica that keeps the rules beside the ones that stay: RESOURCE_EXHAUSTED if there
- * is none. A tiebreaker needs no pool.
+ * Chooses a pool that satisfies the placement rules together with the remaining replicas, or only a
+ * node for a tiebreaker. Raises RESOURCE_EXHAUSTED if there is none.
  */
 export function placeMovedReplica(
   state: StateView,
@@ -63,22 +64,22 @@ export function placeMovedReplica(
   leaving: Replica,
   request: MoveRequest,
 ): ReplicaPlacement {
-  if (!isDiskful(leaving)) return placeVote(state, volume, request)
-  return placeCopy(state, volume, leaving, request)
+  if (!isDiskful(leaving)) return placeMovedTiebreaker(state, volume, request)
+  return placeDataReplica(state, volume, leaving, request)
 }
 
-/** A place for one replica more, with the same refusals. */
+/** Chooses a pool for an additional replica. Raises RESOURCE_EXHAUSTED if there is none. */
 export function placeAddedReplica(
   state: StateView,
   volume: Volume,
   { dryRun = false, node, pool, stamp }: Omit<CommandOf<'AddReplica'>, 'type'>,
 ): ReplicaPlacement {
-  return placeCopy(state, volume, undefined, { dryRun, stamp, toNode: node, toPool: pool })
+  return placeDataReplica(state, volume, undefined, { dryRun, stamp, toNode: node, toPool: pool })
 }
 
 const nodeOf = ({ node }: Replica): string => node
 
-function placeVote(
+function placeMovedTiebreaker(
   state: StateView,
   volume: Volume,
   { stamp, toNode, toPool }: MoveRequest,
@@ -94,14 +95,17 @@ function placeVote(
     ...demand.rules,
     nodes: toNode === '' ? nodes : [toNode],
     // Diskless nodes are already members of the volume.
-    excludedNodes: [...excludedNodes, ...replicas.filter((one) => !isDiskful(one)).map(nodeOf)],
+    excludedNodes: [
+      ...excludedNodes,
+      ...replicas.filter((replica) => !isDiskful(replica)).map(nodeOf),
+    ],
   }
 
-  const copies = replicas.filter(isDiskful).map(nodeOf)
-  const allowed = toNode === '' || nodes.length === 0 || nodes.includes(toNode)
-  const node = allowed ? placeTiebreaker(state, stamp, { ...demand, rules }, copies) : ''
-  const who = toNode === '' ? 'no other node can' : `node "${toNode}" cannot`
-  if (node === '') throw nowhere(`${who} hold the tie-breaker of volume "${name}"`)
+  const dataNodes = replicas.filter(isDiskful).map(nodeOf)
+  const isTargetAllowed = toNode === '' || nodes.length === 0 || nodes.includes(toNode)
+  const node = isTargetAllowed ? placeTiebreaker(state, stamp, { ...demand, rules }, dataNodes) : ''
+  const refusal = toNode === '' ? 'no other node can' : `node "${toNode}" cannot`
+  if (node === '') throw placementError(`${refusal} hold the tie-breaker of volume "${name}"`)
 
   const report = summaryReport(state, `volume/${name}`, `tie-breaker on ${node}`)
   return { place: { node, pool: '' }, report }
@@ -122,20 +126,20 @@ export function summaryReport(state: StateView, subject: string, summary: string
   }
 }
 
-function nowhere(message: string): KeelsonError {
+function placementError(message: string): KeelsonError {
   return new KeelsonError('RESOURCE_EXHAUSTED', message, { reason: 'not-placeable' })
 }
 
-/** What is asked of the new place. */
-type Target = Omit<MoveRequest, 'fromNode' | 'volume'>
+/** The fields of a request that constrain the new replica's node and pool. */
+type TargetRequest = Omit<MoveRequest, 'fromNode' | 'volume'>
 
-function placeCopy(
+function placeDataReplica(
   state: StateView,
   volume: Volume,
   leaving: Replica | undefined,
-  target: Target,
+  target: TargetRequest,
 ): ReplicaPlacement {
-  // Only a preference, so that a failing disk can still be evacuated.
+  // Try encrypted pools first. This is only a preference, so that a failing disk can be evacuated.
   if (isEncryptedAtRest(state, volume)) {
     const spec = { ...volume.spec, encrypted: true }
     const { places, report } = findPlace(state, { ...volume, spec }, leaving, target)
@@ -145,7 +149,9 @@ function placeCopy(
     const isPlanned = leaving !== undefined && target.toNode !== '' && !target.isTargetNamed
     const anywhere = { ...target, toNode: '', toPool: '' }
     if (isPlanned && findPlace(state, { ...volume, spec }, leaving, anywhere).places[0]) {
-      throw nowhere(`volume "${volume.meta.name}" would lose its encryption on ${target.toNode}`)
+      throw placementError(
+        `volume "${volume.meta.name}" would lose its encryption on ${target.toNode}`,
+      )
     }
   }
 
@@ -159,50 +165,62 @@ function findPlace(
   state: StateView,
   volume: Volume,
   leaving: Replica | undefined,
-  command: Target,
+  request: TargetRequest,
 ): VolumePlacement {
-  const { needs, toNode } = command
-  const stays = volume.status.replicas.filter(
+  const { needs, toNode } = request
+  const remaining = volume.status.replicas.filter(
     (replica) => replica !== leaving && replica.phase !== 'Deleting',
   )
 
-  const copies = stays.filter(isDiskful)
-  const isOffline = leaving !== undefined && leaving.drbdNodeId === undefined
+  const diskful = remaining.filter(isDiskful)
+  const isOfflineMove = leaving !== undefined && leaving.drbdNodeId === undefined
   const whyUnfit = (node: string) => whyOccupied(state, volume, node) ?? needs?.problemOn(node)
   const problemOn = (node: string) =>
-    (isOffline ? undefined : whyReplicationIncompatible(state, stays, node)) ?? whyUnfit(node)
-  if (isOffline) {
+    (isOfflineMove ? undefined : whyReplicationIncompatible(state, remaining, node)) ??
+    whyUnfit(node)
+
+  if (isOfflineMove) {
     const nodes = state.nodes.sortedIds().filter((node) => problemOn(node) === undefined)
-    const placed = placeAmong(state, volume, command, nodes)
-    if (placed) return placed
-    throw nowhere(whyNowhere(state, volume, stays, toNode, problemOn))
+    const placement = placeAmong(state, volume, request, nodes)
+    if (placement) return placement
+    throw placementError(whyNotPlaceable(state, volume, remaining, toNode, problemOn))
   }
 
   const rules = domainRules(state, volume)
-  const binding = rules.filter(({ mode }) => mode !== 'PreferDifferent')
+  const hardRules = rules.filter(({ mode }) => mode !== 'PreferDifferent')
 
   // With two replicas, the tiebreaker is the third vote; with more, losing it and one replica keeps
   // quorum.
-  const voting = copies.length === 1 ? stays : copies
-  const guaranteed = new Set(nodesBeside(state, voting, guaranteesOf(state, volume)))
-  const beside = (others: readonly Replica[], kept: readonly ReplicaRule[]) =>
-    nodesBeside(state, others, kept).filter((node) => guaranteed.has(node) && !whyUnfit(node))
+  const voters = diskful.length === 1 ? remaining : diskful
+  const guaranteed = new Set(nodesSatisfyingRules(state, voters, guaranteesOf(state, volume)))
+  const eligibleNodes = (others: readonly Replica[], appliedRules: readonly ReplicaRule[]) =>
+    nodesSatisfyingRules(state, others, appliedRules).filter(
+      (node) => guaranteed.has(node) && !whyUnfit(node),
+    )
 
-  const preferred = toNode === '' ? [beside(stays, rules), beside(copies, rules)] : []
-  const allowed = beside(copies, binding)
-  let placed: VolumePlacement | undefined
+  const preferred =
+    toNode === '' ? [eligibleNodes(remaining, rules), eligibleNodes(diskful, rules)] : []
+
+  const allowed = eligibleNodes(diskful, hardRules)
+
+  let placement: VolumePlacement | undefined
   for (const nodes of [...preferred, allowed]) {
-    placed = placeAmong(state, volume, command, nodes)
-    if (placed?.places[0]) return placed
+    placement = placeAmong(state, volume, request, nodes)
+    if (placement?.places[0]) return placement
   }
 
   // If no other node is left, a tiebreaker or diskless client gets a disk.
-  const diskless = stays.filter((one) => !isDiskful(one)).map(nodeOf)
-  const members = allowed.filter((node) => diskless.includes(node))
-  const instead = placeAmong(state, withStatus(volume, { replicas: copies }), command, members)
-  if (instead?.places[0]) return instead
-  if (placed) return placed
-  throw nowhere(whyNowhere(state, volume, stays, toNode, problemOn))
+  const diskless = remaining.filter((replica) => !isDiskful(replica)).map(nodeOf)
+  const allowedDiskless = allowed.filter((node) => diskless.includes(node))
+  const onDisklessNode = placeAmong(
+    state,
+    withStatus(volume, { replicas: diskful }),
+    request,
+    allowedDiskless,
+  )
+  if (onDisklessNode?.places[0]) return onDisklessNode
+  if (placement) return placement
+  throw placementError(whyNotPlaceable(state, volume, remaining, toNode, problemOn))
 }
 
 /**
@@ -227,45 +245,53 @@ function whyOccupied(state: StateView, volume: Volume, node: string): string | u
   return pool && `pool ${pool} has a foreign copy of it; save or delete that copy first`
 }
 
-/** Why no node, or not the requested one, can hold a replica in addition to these. */
-function whyNowhere(
+/** Explains why no node, or not the requested node, can hold another replica of the volume. */
+function whyNotPlaceable(
   state: StateView,
   volume: Volume,
-  stays: readonly Replica[],
+  remaining: readonly Replica[],
   toNode: string,
   problemOn: TargetNeeds['problemOn'],
 ): string {
   const { meta, status } = volume
   const { nodes } = demandOfVolume(volume).rules
-  const possible = nodes.length > 0 ? nodes : state.nodes.sortedIds()
-  const asked = toNode === '' ? possible : [toNode]
-  const holders = asked.filter(
+  const allowedNodes = nodes.length > 0 ? nodes : state.nodes.sortedIds()
+  const candidates = toNode === '' ? allowedNodes : [toNode]
+  const holders = candidates.filter(
     (node) =>
       !whyOccupied(state, volume, node) &&
       status.replicas.some((replica) => replica.node === node && replica.phase !== 'Deleting'),
   )
 
-  const problems = asked.flatMap((node) => {
-    if (!possible.includes(node)) return `only ${nodes.join(', ')} may be used`
+  const problems = candidates.flatMap((node) => {
+    if (!allowedNodes.includes(node)) return `only ${nodes.join(', ')} may be used`
     if (holders.includes(node)) return []
 
-    const isLeaving = status.replicas.some((one) => one.node === node && one.phase === 'Deleting')
+    const isLeaving = status.replicas.some(
+      (replica) => replica.node === node && replica.phase === 'Deleting',
+    )
+
     return isLeaving ? `${node} is still removing a replica` : problemOn(node)
   })
 
-  const beside = stays.filter(isDiskful).map(({ node }) => node)
-  const rule = `it would violate a placement rule together with ${beside.join(', ')}`
-  const only = toNode === '' && nodes.length > 0 ? `only ${nodes.join(', ')} may be used: ` : ''
-  const taken = holders.length > 1 ? 'have one each already' : 'has one already'
+  const dataNodes = remaining.filter(isDiskful).map(({ node }) => node)
+  const ruleViolation = `it would violate a placement rule together with ${dataNodes.join(', ')}`
+  const restriction =
+    toNode === '' && nodes.length > 0 ? `only ${nodes.join(', ')} may be used: ` : ''
+
+  const alreadyHave = holders.length > 1 ? 'have one each already' : 'has one already'
   const reasons = [
-    ...(holders.length > 0 ? [`${holders.join(', ')} ${taken}`] : []),
+    ...(holders.length > 0 ? [`${holders.join(', ')} ${alreadyHave}`] : []),
     // Many nodes have the same reason.
     ...[...new Set(problems)].slice(0, 2),
   ]
 
-  const why = problems.includes(undefined) ? rule : `${only}${reasons.join('; ')}`
-  const who = toNode === '' ? 'no node can' : `node "${toNode}" cannot`
-  return `${who} have a replica of volume "${meta.name}": ${why}`
+  const reason = problems.includes(undefined)
+    ? ruleViolation
+    : `${restriction}${reasons.join('; ')}`
+
+  const refusal = toNode === '' ? 'no node can' : `node "${toNode}" cannot`
+  return `${refusal} have a replica of volume "${meta.name}": ${reason}`
 }
 
 /**
@@ -274,8 +300,8 @@ function whyNowhere(
 function placeAmong(
   state: StateView,
   volume: Volume,
-  { dryRun = false, needs, stamp, toNode, toPool }: Target,
-  hosts: readonly string[],
+  { dryRun = false, needs, stamp, toNode, toPool }: TargetRequest,
+  candidates: readonly string[],
 ): VolumePlacement | undefined {
   if (toNode !== '') findNode(state, toNode)
 
@@ -283,7 +309,7 @@ function placeAmong(
   const { pool, rules } = demand
   if (pool !== '' && toPool !== '' && pool !== toPool) return undefined
 
-  const nodes = hosts.filter(
+  const nodes = candidates.filter(
     (node) =>
       (toNode === '' || node === toNode) &&
       (rules.nodes.length === 0 || rules.nodes.includes(node)) &&
@@ -305,7 +331,7 @@ function placeAmong(
   )
 }
 
-/** Whether a replica on `node` is one too many for its failure domain, beside the `others`. */
+/** Whether a replica on `node`, together with `others`, exceeds a limit per failure domain. */
 export function crowdsDomain(
   state: StateView,
   volume: Volume,
@@ -317,23 +343,26 @@ export function crowdsDomain(
       state.nodes.get(name)?.meta.labels[failureDomain]
 
     const domain = domainOf(node)
-    const sharing = others.filter((one) => one.node !== node && domainOf(one.node) === domain)
+    const sharing = others.filter(
+      (replica) => replica.node !== node && domainOf(replica.node) === domain,
+    )
+
     return mode !== 'Same' && domain !== undefined && sharing.length >= maximumPerDomain
   })
 }
 
-/** The rules about failure domains: that of the class, then the volume's own. */
+/** The failure domain rule of the storage class, followed by the volume's own rules. */
 function domainRules(state: StateView, { spec }: Volume): readonly ReplicaRule[] {
   const { failureDomain, failureDomainMode } = state.classes.get(spec.storageClass)?.spec ?? {
     failureDomain: RACK_LABEL,
     failureDomainMode: 'PreferDifferent' as const,
   }
 
-  const ofClass = { failureDomain, mode: failureDomainMode, maximumPerDomain: 1 }
-  return [ofClass, ...(spec.replicaRules ?? [])]
+  const classRule = { failureDomain, mode: failureDomainMode, maximumPerDomain: 1 }
+  return [classRule, ...(spec.replicaRules ?? [])]
 }
 
-/** What enforced guarantees ask of copies. */
+/** The replica rules that follow from the enforced guarantees of the volume's placement policy. */
 function guaranteesOf(state: StateView, { meta, spec }: Volume): readonly ReplicaRule[] {
   const { tenant = '' } = meta
   return guaranteeRules(
@@ -346,43 +375,49 @@ function guaranteesOf(state: StateView, { meta, spec }: Volume): readonly Replic
  * Nodes that support replication and satisfy every rule, given the remaining replicas. A tiebreaker
  * among those occupies its failure domain, but need not be colocated with diskful replicas.
  */
-function nodesBeside(
+function nodesSatisfyingRules(
   state: StateView,
-  stays: readonly Replica[],
+  remaining: readonly Replica[],
   rules: readonly ReplicaRule[],
 ): readonly string[] {
   const domainOf = (node: string, label: string) =>
     label === '' ? node : state.nodes.get(node)?.meta.labels[label]
 
-  const keeps = (node: string) =>
+  const satisfiesRules = (node: string) =>
     rules.every(({ failureDomain: label, maximumPerDomain, mode }) => {
       const domain = domainOf(node, label)
       if (domain === undefined) return false
 
-      const same = (replica: Replica) => domainOf(replica.node, label) === domain
-      if (mode === 'Same') return stays.filter(isDiskful).every(same)
-      return stays.filter(same).length < maximumPerDomain
+      const isInDomain = (replica: Replica) => domainOf(replica.node, label) === domain
+      if (mode === 'Same') return remaining.filter(isDiskful).every(isInDomain)
+      return remaining.filter(isInDomain).length < maximumPerDomain
     })
 
   return state.nodes
     .sortedIds()
-    .filter((name) => whyReplicationIncompatible(state, stays, name) === undefined && keeps(name))
+    .filter(
+      (name) =>
+        whyReplicationIncompatible(state, remaining, name) === undefined && satisfiesRules(name),
+    )
 }
 
-/** Why the replication on a node does not go with that on the nodes that stay. */
+/** Why a node's DRBD cannot replicate with the remaining replicas; undefined if it can. */
 export function whyReplicationIncompatible(
   state: StateView,
-  stays: readonly Replica[],
+  remaining: readonly Replica[],
   name: string,
 ): string | undefined {
-  const profiles = stays.flatMap(({ node }) => replicationProfileOf(state.nodes.get(node)) ?? [])
-  const other = profiles.find(
+  const profiles = remaining.flatMap(
+    ({ node }) => replicationProfileOf(state.nodes.get(node)) ?? [],
+  )
+
+  const incompatible = profiles.find(
     ({ quorum }) => quorum !== replicationProfileOf(state.nodes.get(name))?.quorum,
   )
 
-  const hosts = stays.filter(isDiskful).length + 1
-  const needs = { hosts, quorum: stays.length >= hosts }
+  const diskfulCount = remaining.filter(isDiskful).length + 1
+  const needs = { hosts: diskfulCount, quorum: remaining.length >= diskfulCount }
   const problem = replicationProblem(state.nodes.get(name), needs)
-  if (problem !== undefined || !other) return problem
-  return `its DRBD version is incompatible with ${other.moduleVersion} on the peers`
+  if (problem !== undefined || !incompatible) return problem
+  return `its DRBD version is incompatible with ${incompatible.moduleVersion} on the peers`
 }

@@ -70,11 +70,11 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
   stageOf({ status: { move, replicas } }) {
     if (move?.toNode === '') return move.transfer ? 'Copying' : 'Dropping'
 
-    const isKept = replicas.some(
+    const hasSource = replicas.some(
       ({ node, phase }) => node === move?.fromNode && phase !== 'Deleting',
     )
 
-    return isKept ? 'Copying' : 'Dropping'
+    return hasSource ? 'Copying' : 'Dropping'
   },
   stages: {
     Copying: {
@@ -95,12 +95,12 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
   advance,
   percentOf(volume, state) {
     const { move, replicas } = volume.status
-    const joined = replicas.find(({ node }) => node === move?.toNode)
-    const transferred = transferProgress(state, volume)?.percent
-    if (transferred === undefined) return copiedPercent(joined)
+    const target = replicas.find(({ node }) => node === move?.toNode)
+    const transferPercent = transferProgress(state, volume)?.percent
+    if (transferPercent === undefined) return copiedPercent(target)
 
-    const isSyncing = joined?.replication !== undefined && joined.phase !== 'Ready'
-    return isSyncing ? Math.min(transferred, copiedPercent(joined)) : transferred
+    const isSyncing = target?.replication !== undefined && target.phase !== 'Ready'
+    return isSyncing ? Math.min(transferPercent, copiedPercent(target)) : transferPercent
   },
   whyNotCancellable: ({ meta, status }) =>
     `the replica of volume "${meta.name}" on ${status.move?.fromNode} is already being removed`,
@@ -130,25 +130,27 @@ function claims(volume: Volume, state: StateView): readonly Claim[] {
 
 function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
   const { fromNode, transfer } = volume.status.move!
-  const replicas = replicaWaits(state, volume)
+  const waits = replicaWaits(state, volume)
   const source = findReplica(volume, fromNode)
   if (volumeMove.stageOf(volume) === 'Dropping') {
-    if (source?.phase === 'Deleting') return [deletionWait(source), ...replicas]
-    return [...replicas, { reason: `${fromNode} to delete its snapshots`, node: fromNode }]
+    if (source?.phase === 'Deleting') return [deletionWait(source), ...waits]
+    return [...waits, { reason: `${fromNode} to delete its snapshots`, node: fromNode }]
   }
 
-  const ends = transfer && !isTransferred(state, volume) ? [transfer.target, transfer.source] : []
-  const transfers = ends.map(
+  const transferPeers =
+    transfer && !isTransferred(state, volume) ? [transfer.target, transfer.source] : []
+
+  const transferWaits = transferPeers.map(
     ({ node }): Wait => ({
       reason: `the transfer from ${fromNode} to ${transfer?.target.node}`,
       node,
       expectedMs: copyTimeMs(volume.spec.sizeBytes),
     }),
   )
-  if (!movesByReplication(volume)) return transfers
+  if (!movesByReplication(volume)) return transferWaits
 
-  const others = replicas.filter(({ node }) => node !== fromNode)
-  return [...transfers, ...others, ...sourceWaits(state, volume)]
+  const peerWaits = waits.filter(({ node }) => node !== fromNode)
+  return [...transferWaits, ...peerWaits, ...sourceWaits(state, volume)]
 }
 
 /** The source matters only once the target is complete, or if it has the only data to sync from. */
@@ -176,7 +178,7 @@ function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
   return [{ reason: `the volume to be detached from ${node}`, node, remedy }]
 }
 
-/** Updates the next batch of snapshots, and says what the move is waiting for. */
+/** Updates the next batch of snapshot copies, and records the move's progress message. */
 function advance(draft: Draft, volume: Volume, operation: Operation): void {
   const { state } = draft
   const { move } = volume.status
@@ -189,7 +191,7 @@ function advance(draft: Draft, volume: Volume, operation: Operation): void {
 
   if (transferFailure(draft, volume) === undefined) reserveCopies(draft, volume)
 
-  // The source may never return, so what has arrived must survive the failure of the move.
+  // The source may never return, so keep the verified snapshot copies even if the move fails.
   if (offlineMs(draft, move.fromNode) >= TRANSFER_TIMEOUT_MS / 2) adoptCopies(draft, volume, move)
 
   const user = move.awaitsDetach ? blockingUser(state, volume) : undefined
@@ -199,7 +201,7 @@ function advance(draft: Draft, volume: Volume, operation: Operation): void {
   if (message !== undefined) recordProgress(draft, operation.meta.name, { message })
 }
 
-/** The user of the source replica, once the target is complete. */
+/** The VM or attachment that still uses the source replica after the target is complete. */
 function blockingUser(state: StateView, volume: Volume): ReturnType<typeof attachedUser> {
   const { source, target } = findSourceAndTarget(volume)
   if (!isComplete(volume, target) || !isOnline(state, source.node)) return undefined
@@ -228,14 +230,13 @@ function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
     ]
   }
 
-  const why =
+  const failure =
     transferFailure(draft, volume) ??
-    (movesByReplication(volume) ? whyPointless(state, volume) : undefined)
-  if (why === undefined || (target && whyNotRemovable(state, volume, target, { isNew: true }))) {
-    return undefined
-  }
+    (movesByReplication(volume) ? whyMoveMustBeUndone(state, volume) : undefined)
+  if (failure === undefined) return undefined
+  if (target && whyNotRemovable(state, volume, target, { isNew: true })) return undefined
 
-  return [undoMove(draft, volume), why]
+  return [undoMove(draft, volume), failure]
 }
 
 /** Whether the volume would have too few replicas without its healthy source. */
@@ -247,8 +248,8 @@ function isSourceNeeded(state: StateView, volume: Volume): boolean {
   )
 }
 
-/** The target cannot be created, or the source is needed or has been put to use meanwhile. */
-function whyPointless(state: StateView, volume: Volume): string | undefined {
+/** Why to undo a move: its target cannot be created, or its source is now needed or in use. */
+function whyMoveMustBeUndone(state: StateView, volume: Volume): string | undefined {
   const { source, target } = findSourceAndTarget(volume)
   if (target.phase === 'Failed' && !wasProvisioned(target)) {
     return `${target.node}: ${target.message}`
@@ -258,6 +259,7 @@ function whyPointless(state: StateView, volume: Volume): string | undefined {
     return `${source.node} may have writes that the other replicas lack, so it stays; move it again`
   }
 
+  // The target must stay if a VM requires it, or if its vote is needed for quorum.
   if (vmRequiringLocalReplica(state, volume, target.node) !== undefined) return undefined
   if (absencesCoveredBy(state, volume, target.node).length > 0) return undefined
 
@@ -272,12 +274,10 @@ function dropSource(draft: Draft, volume: Volume): StepResult<Volume> {
   const { state } = draft
   if (!isTransferOver(draft, volume)) return undefined
 
-  if (
+  const mustKeepSource =
     movesByReplication(volume) &&
     (!isSourceRedundant(state, volume) || vmRequiringSource(state, volume))
-  ) {
-    return undefined
-  }
+  if (mustKeepSource) return undefined
 
   touchNodes(draft, volume)
 
@@ -294,7 +294,7 @@ function isTransferOver(draft: Draft, volume: Volume): boolean {
   return movesByReplication(volume) && transferFailure(draft, volume) !== undefined
 }
 
-/** Whether all other replicas are Ready and connected, and the source node can drop its own. */
+/** Whether all other replicas are Ready and connected, and the source can be deleted safely. */
 function isSourceRedundant(state: StateView, volume: Volume): boolean {
   const { source, target } = findSourceAndTarget(volume)
   if (isNodeLost(state, volume, source.node) || isUsedOn(volume, source.node)) return false
@@ -307,7 +307,7 @@ function isSourceRedundant(state: StateView, volume: Volume): boolean {
   )
 }
 
-/** Other nodes may be offline too. The replicas of all online nodes have to be Ready. */
+/** Finishes a move whose source node is lost, once the replicas of all live nodes are Ready. */
 function replaceOfflineSource(draft: Draft, volume: Volume): StepResult<Volume> {
   const { stamp, state } = draft
   if (!movesByReplication(volume) || !isTransferOver(draft, volume)) return undefined

@@ -1,4 +1,4 @@
-/** Names the replicas that may have writes which another one lacks. */
+/** Finds the peers that may have writes which a replica lacks. */
 import { formatSize, type Replica, type Volume } from '@keelson/shared/model'
 import { connectedReplicas, needsQuorum, type StateView } from '../../../state/index.ts'
 import { hasComparedWith, unsentBytes } from './connections.ts'
@@ -8,48 +8,62 @@ import { describeUnsentWrites } from './out-of-sync.ts'
 import { dataReplicas, isCurrent } from './preconditions.ts'
 import { assessVolume } from './safety-rule.ts'
 
-/** A replica that may have been written without another. */
+/** A peer that may have writes which the examined replica lacks. */
 export interface NewerReplica {
   readonly node: string
-  /** What is known of the difference, as a part of a sentence. */
+  /** Describes the difference, as a clause for a message. */
   readonly words: string
-  /** DRBD reports a difference; nothing rules one out; or the next report will tell. */
+  /**
+   * Reported: DRBD reports a difference. Missing: nothing proves that there is none.
+   * Awaited: the replica's next report will decide.
+   */
   readonly evidence: 'Reported' | 'Missing' | 'Awaited'
 }
 
 /** The replicas that may have writes which this one lacks; none if it is provably current. */
 export function replicasNewerThan(
   state: StateView,
-  given: Volume,
+  original: Volume,
   replica: Replica,
 ): readonly NewerReplica[] {
-  const volume = assessVolume(state, given)
-  const own = volume.status.replicas.find(({ node }) => node === replica.node) ?? replica
+  const volume = assessVolume(state, original)
+  const assessed = volume.status.replicas.find(({ node }) => node === replica.node) ?? replica
 
   const reported = connectedReplicas(state, volume)
-    .filter((other) => rivalsOf(volume, own).includes(other))
+    .filter((other) => rivalsOf(volume, assessed).includes(other))
     .flatMap((other): NewerReplica | [] => {
-      const words = describeReportedWrites(state, volume, own, other)
-      return words === undefined ? [] : { node: other.node, words, evidence: 'Reported' }
+      const description = describeReportedWrites(state, volume, assessed, other)
+      return description === undefined
+        ? []
+        : { node: other.node, words: description, evidence: 'Reported' }
     })
 
-  const possible = isCurrent(own) ? awaitedProof(volume, own) : missingProof(state, volume, own)
-  return [...reported, ...possible.filter(({ node }) => reported.every((one) => one.node !== node))]
+  const possible = isCurrent(assessed)
+    ? awaitedProof(volume, assessed)
+    : missingProof(state, volume, assessed)
+
+  return [
+    ...reported,
+    ...possible.filter(({ node }) => reported.every((entry) => entry.node !== node)),
+  ]
 }
 
-/** An attach need not wait for a report if quorum keeps DRBD from promoting stale data anyway. */
+/**
+ * The possibly newer peers that block an attach of this replica. An awaited report does not block
+ * it if a trusted quorum keeps DRBD from promoting stale data anyway.
+ */
 export function obstaclesToUse(
   state: StateView,
   volume: Volume,
-  own: Replica,
+  replica: Replica,
 ): readonly NewerReplica[] {
-  const isGuarded = needsQuorum(state, volume) && !volume.status.isQuorumUntrusted
-  return replicasNewerThan(state, volume, own).filter(
-    ({ evidence }) => evidence !== 'Awaited' || !isGuarded,
+  const isGuardedByQuorum = needsQuorum(state, volume) && !volume.status.isQuorumUntrusted
+  return replicasNewerThan(state, volume, replica).filter(
+    ({ evidence }) => evidence !== 'Awaited' || !isGuardedByQuorum,
   )
 }
 
-/** Whether another replica has every write that this one has. */
+/** Whether another complete replica has every write that `leaving` has. */
 export function hasNewestData(state: StateView, volume: Volume, leaving: Replica): boolean {
   return dataReplicas(volume).some((other) => {
     const isComplete = other.replication
@@ -64,40 +78,46 @@ export function hasNewestData(state: StateView, volume: Volume, leaving: Replica
 function describeReportedWrites(
   state: StateView,
   volume: Volume,
-  own: Replica,
+  replica: Replica,
   other: Replica,
 ): string | undefined {
-  const bytes = unsentBytes(other, own.node)
-  if (bytes === 0) return describeUnsentWrites(state, volume, { ...other, ...other.lastWords }, own)
+  const bytes = unsentBytes(other, replica.node)
+  if (bytes === 0) {
+    return describeUnsentWrites(state, volume, { ...other, ...other.lastWords }, replica)
+  }
 
-  if (isCurrent(own) && !reportsWritesFor(state, other, own)) return undefined
+  if (isCurrent(replica) && !reportsWritesFor(state, other, replica)) return undefined
 
-  const since = new Date((other.lastWords ?? other).reportedAt ?? 0).toISOString()
-  return `${other.node} continued without it and was last seen at ${since}: ${formatSize(bytes)} differ`
+  const lastSeenAt = new Date((other.lastWords ?? other).reportedAt ?? 0).toISOString()
+  return `${other.node} continued without it and was last seen at ${lastSeenAt}: ${formatSize(bytes)} differ`
 }
 
-function missingProof(state: StateView, volume: Volume, own: Replica): readonly NewerReplica[] {
-  const rivals = rivalsOf(volume, own)
-  const uncompared = rivals.filter(
-    ({ node }) => !isFresh(state, own) || !hasComparedWith(own, node),
+function missingProof(state: StateView, volume: Volume, replica: Replica): readonly NewerReplica[] {
+  const others = rivalsOf(volume, replica)
+  const uncompared = others.filter(
+    ({ node }) => !isFresh(state, replica) || !hasComparedWith(replica, node),
   )
 
   // A current replica has every write. If there is none, the newest data can be on any replica.
-  const holders = [rivals.filter(isCurrent), uncompared].find(({ length }) => length > 0) ?? rivals
+  const holders = [others.filter(isCurrent), uncompared].find(({ length }) => length > 0) ?? others
 
   return holders.map(({ node }) => ({
     node,
-    words: `${node} may have been written while ${own.node} was out of contact`,
+    words: `${node} may have been written while ${replica.node} was out of contact`,
     evidence: 'Missing',
   }))
 }
 
-function awaitedProof(volume: Volume, own: Replica): readonly NewerReplica[] {
+function awaitedProof(volume: Volume, replica: Replica): readonly NewerReplica[] {
   const writer = volume.status.writers?.find(
-    (one) => one.stage === 'Released' && !isJudgedAfter(volume, own, one),
+    (entry) => entry.stage === 'Released' && !isJudgedAfter(volume, replica, entry),
   )
   if (!writer) return []
 
-  const words = `${own.node} has not reported since the volume was detached from ${writer.node}`
-  return rivalsOf(volume, own).map(({ node }) => ({ node, words, evidence: 'Awaited' }))
+  const description = `${replica.node} has not reported since the volume was detached from ${writer.node}`
+  return rivalsOf(volume, replica).map(({ node }) => ({
+    node,
+    words: description,
+    evidence: 'Awaited',
+  }))
 }

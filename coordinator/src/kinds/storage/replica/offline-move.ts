@@ -32,7 +32,7 @@ export function requireOfflineMove(
     const { meta, spec, status } = vm
     if (status.node === '' || followsItsDisks(state, vm)) continue
 
-    const halt =
+    const stopCommand =
       spec.runPolicy === 'Manual'
         ? `keelson vm update ${meta.name} --run-policy halted`
         : `keelson vm stop ${meta.name}`
@@ -40,7 +40,7 @@ export function requireOfflineMove(
     refuseVolumeInUse(
       volume,
       `is not replicated, so it moves offline, but VM "${meta.name}" uses it`,
-      `fix: ${halt}, then try again`,
+      `fix: ${stopCommand}, then try again`,
     )
   }
 
@@ -63,10 +63,11 @@ export interface VmNeeds {
 }
 
 /** A VM runs where its unreplicated disks are, so all of them must go to one node. */
-export function vmNeeds(state: StateView, volume: Volume, from: Replica): VmNeeds {
+export function vmNeeds(state: StateView, volume: Volume, source: Replica): VmNeeds {
   const view = fleetView(state)
   const checks: VmNeeds['problemOn'][] = []
   let followingBytes = 0
+
   for (const vm of vmsOf(state, volume)) {
     // The operation of a clone has chosen one node for all its disks.
     if (vm.relocation) continue
@@ -84,16 +85,17 @@ export function vmNeeds(state: StateView, volume: Volume, from: Replica): VmNeed
     }
 
     for (const disk of vm.status.disks) {
-      const other = state.volumes.get(disk.volume)
-      const replica = other?.status.replicas.findLast(({ phase }) => phase !== 'Deleting')
-      if (disk.volume === volume.meta.name || !other || !replica) continue
+      const otherVolume = state.volumes.get(disk.volume)
+      const replica = otherVolume?.status.replicas.findLast(({ phase }) => phase !== 'Deleting')
+      if (disk.volume === volume.meta.name || !otherVolume || !replica) continue
       if (replica.drbdNodeId !== undefined) continue
 
-      if (replica.node !== from.node) {
+      if (replica.node !== source.node) {
         const problem = `VM "${name}" has its disk "${disk.volume}" on ${replica.node}`
         checks.push((node) => (node === replica.node ? undefined : problem))
-      } else if (replica.pool === from.pool) {
-        followingBytes += other.spec.sizeBytes * (1 + snapshotsOn(state, other, from.node).length)
+      } else if (replica.pool === source.pool) {
+        followingBytes +=
+          otherVolume.spec.sizeBytes * (1 + snapshotsOn(state, otherVolume, source.node).length)
       }
     }
   }
@@ -101,7 +103,7 @@ export function vmNeeds(state: StateView, volume: Volume, from: Replica): VmNeed
   return { followingBytes, problemOn: (node) => checks.map((check) => check(node)).find(Boolean) }
 }
 
-/** Whether the VM is held, and changes nodes with the offline move of an unreplicated disk. */
+/** Whether the VM is at rest on a node, and changes nodes when an unreplicated disk moves. */
 export function followsItsDisks(state: StateView, vm: VmRecord): boolean {
   const { spec, status } = vm
   if (status.node === '' || spec.rules.pinned || spec.evictionPolicy === 'Block') return false
@@ -109,7 +111,7 @@ export function followsItsDisks(state: StateView, vm: VmRecord): boolean {
   return isAtRest(state, vm) && replicatedDisks(state, vm).length < status.disks.length
 }
 
-/** Reserves the target for the volume's held VMs now, so that they can start after the move. */
+/** Reserves capacity on the target for the VMs that follow the volume, so they can start there. */
 export function moveHeldVms(draft: Draft, volume: Volume, node: string): void {
   for (const vm of vmsOf(draft.state, volume)) {
     const { meta, status } = vm
@@ -137,7 +139,7 @@ function replicatedDisks({ volumes }: StateView, { status }: VmRecord): string[]
   return status.disks
     .map(({ volume }) => volume)
     .filter((name) =>
-      volumes.get(name)?.status.replicas.some((one) => one.drbdNodeId !== undefined),
+      volumes.get(name)?.status.replicas.some((replica) => replica.drbdNodeId !== undefined),
     )
 }
 

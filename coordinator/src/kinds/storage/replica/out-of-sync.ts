@@ -34,23 +34,24 @@ export function describeUnsentWrites(
   if (verification && verification.finishedAt === undefined) return undefined
   if (actualSizeBytes !== volume.spec.sizeBytes) return undefined
   if (target.replication?.peers.some(({ outOfSyncBytes }) => outOfSyncBytes > 0)) return undefined
+
   return `${source.node} has ${formatSize(peer.outOfSyncBytes)} of writes that ${target.node} lacks`
 }
 
 /** Sets or removes the OutOfSync condition after a report, with an event when it appears. */
 export function followOutOfSync(draft: Draft, volume: Volume): Volume {
   const { conditions } = volume.status
-  const isKnown = conditions.some(({ type }) => type === OUT_OF_SYNC)
+  const hasCondition = conditions.some(({ type }) => type === OUT_OF_SYNC)
   const message = findProblem(draft.state, volume)
   if (message === undefined) {
-    if (!isKnown) return volume
+    if (!hasCondition) return volume
     return withConditions(
       volume,
       conditions.filter(({ type }) => type !== OUT_OF_SYNC),
     )
   }
 
-  if (!isKnown) draft.event('Warning', OUT_OF_SYNC, `volume/${volume.meta.name}`, message)
+  if (!hasCondition) draft.event('Warning', OUT_OF_SYNC, `volume/${volume.meta.name}`, message)
 
   const condition = { type: OUT_OF_SYNC, status: 'True', reason: 'UnsentWrites', message } as const
   return withConditions(volume, setCondition(conditions, condition, draft.stamp.now))

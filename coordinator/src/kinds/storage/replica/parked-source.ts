@@ -1,6 +1,6 @@
 /**
- * DRBD 8.4 connects only two nodes, so the source of a move is parked: disconnected, with its data.
- * While it is, DRBD cannot compare it, and a proof that needs every replica is out of reach.
+ * DRBD 8.4 connects only two nodes, so the source of a move is parked: it is disconnected, but
+ * keeps its data. Meanwhile no replica can be proven current by a comparison with all the others.
  */
 import type { Volume } from '@keelson/shared/model'
 import { parkedNode, type StateView } from '../../../state/index.ts'
@@ -13,10 +13,10 @@ export function mayNeedParkedSource(state: StateView, volume: Volume): boolean {
   const parked = parkedNode(state, volume)
   if (parked === undefined) return false
 
-  return !dataReplicas(volume).some((one) => one.node !== parked && isCurrent(one))
+  return !dataReplicas(volume).some((replica) => replica.node !== parked && isCurrent(replica))
 }
 
-/** Whether the move's target has to make way for the parked source, and can do so without loss. */
+/** Whether the parked source must replace the move's target, and no write is lost by that. */
 export function shouldReconnectSource(state: StateView, volume: Volume): boolean {
   if (!mayNeedParkedSource(state, volume)) return false
 
@@ -24,8 +24,8 @@ export function shouldReconnectSource(state: StateView, volume: Volume): boolean
   const { move, writers = [] } = volume.status
   if (writers.some(({ stage }) => stage !== 'Released')) return false
 
-  // The remaining replica has whatever the target has.
+  // The remaining replica must have every write that the target has.
   return dataReplicas(volume).some(
-    (one) => isFresh(state, one) && hasComparedWith(one, move!.toNode),
+    (replica) => isFresh(state, replica) && hasComparedWith(replica, move!.toNode),
   )
 }

@@ -1,6 +1,6 @@
 /**
- * Who may write. A node is a possible writer from its attachment until it acknowledges the detach.
- * In between, only fencing or a quorum of the other voters shows that it cannot write.
+ * Tracks which nodes may write. A node is a possible writer from its attachment until it
+ * acknowledges the detach. In between, only fencing or a quorum of the other voters rules it out.
  */
 import {
   isDiskful,
@@ -28,7 +28,7 @@ export function nextWriters(state: StateView, volume: Volume): readonly Possible
   const members = connectedReplicas(state, volume)
 
   // A node can be primary without an attachment, such as after booting with an old desired state.
-  const primaries = members.filter((one) => isPrimary(one) && one.phase !== 'Deleting')
+  const primaries = members.filter((replica) => isPrimary(replica) && replica.phase !== 'Deleting')
   const nodes = new Set([...writers, ...attachments, ...primaries].map(({ node }) => node))
 
   return [...nodes]
@@ -78,20 +78,22 @@ export function isOutvoted(state: StateView, volume: Volume, writer: PossibleWri
       ({ connection, node }) => node === writer.node && connection === 'Connected',
     )
 
-  const against = volume.status.replicas.filter(votesAgainst).map(({ node }) => node)
+  const opposingNodes = volume.status.replicas.filter(votesAgainst).map(({ node }) => node)
 
   return dataReplicas(volume)
-    .filter((one) => isCurrent(one) && against.includes(one.node))
-    .some((one) => holdsMajority(one, writer.memberships, (node) => against.includes(node)))
+    .filter((replica) => isCurrent(replica) && opposingNodes.includes(replica.node))
+    .some((replica) =>
+      holdsMajority(replica, writer.memberships, (node) => opposingNodes.includes(node)),
+    )
 }
 
-/** The writer with the verdict that it is outvoted, which holds until it is seen again. */
+/** Marks the writer as outvoted. The mark holds until its node reports, or a peer sees it. */
 export function asOutvoted({ status }: Volume, writer: PossibleWriter): PossibleWriter {
   const lastReportedAt = status.replicas.find(({ node }) => node === writer.node)?.reportedAt ?? 0
   return { ...writer, wasOutvoted: true, lastReportedAt }
 }
 
-/** Whether the replica's node has applied the volume's present membership, and no other. */
+/** Whether a fresh report shows a DRBD configuration with every voter and no former member. */
 export function hasAppliedMembership(state: StateView, volume: Volume, replica: Replica): boolean {
   if (!isFresh(state, replica)) return false
 
@@ -105,36 +107,38 @@ export function hasAppliedMembership(state: StateView, volume: Volume, replica: 
 
 /** A lone node keeps quorum if the others left one by one, or before quorum was turned on. */
 export function keptQuorumAlone(volume: Volume, writer: PossibleWriter): boolean {
-  const own = dataReplicas(volume).find(({ node }) => node === writer.node)
-  const last = own && lastKnownState(own)
-  return last?.quorum === true && !last.peers.some(isLinked)
+  const replica = dataReplicas(volume).find(({ node }) => node === writer.node)
+  const lastState = replica && lastKnownState(replica)
+  return lastState?.quorum === true && !lastState.peers.some(isLinked)
 }
 
 function nextWriter(state: StateView, volume: Volume, node: string): PossibleWriter {
-  const before = volume.status.writers?.find((one) => one.node === node)
-  const replica = volume.status.replicas.find((one) => one.node === node)
-  const stage = nextStage(volume, before, replica)
+  const previous = volume.status.writers?.find((writer) => writer.node === node)
+  const replica = volume.status.replicas.find((member) => member.node === node)
+  const stage = nextStage(volume, previous, replica)
 
-  // What happens to the volume after the last write does not concern that write.
-  if (before?.stage === 'Released' && stage === 'Released') return before
+  // A released writer has made its last write, so later changes of the voters do not affect it.
+  if (previous?.stage === 'Released' && stage === 'Released') return previous
 
   const next: PossibleWriter = {
     node,
     stage,
-    memberships: nextMemberships(state, volume, before, replica),
-    ...(before?.isUnconfirmed && stage !== 'Released' && { isUnconfirmed: true }),
+    memberships: nextMemberships(state, volume, previous, replica),
+    ...(previous?.isUnconfirmed && stage !== 'Released' && { isUnconfirmed: true }),
   }
 
   // DRBD regains quorum only by connecting to a peer. During an upgrade, the node may have come and
   // gone under a coordinator of 0.4.0, which records its reports but leaves the verdict in place.
-  const hasReportedSince = (replica?.reportedAt ?? 0) > (before?.lastReportedAt ?? 0)
-  const staysOutvoted = before?.wasOutvoted && !hasReportedSince && isNodeLost(state, volume, node)
+  const hasReportedSince = (replica?.reportedAt ?? 0) > (previous?.lastReportedAt ?? 0)
+  const staysOutvoted =
+    previous?.wasOutvoted && !hasReportedSince && isNodeLost(state, volume, node)
+
   return staysOutvoted ? asOutvoted(volume, next) : next
 }
 
 function nextStage(
   volume: Volume,
-  before: PossibleWriter | undefined,
+  previous: PossibleWriter | undefined,
   replica: Replica | undefined,
 ): PossibleWriter['stage'] {
   // The node has confirmed the replica's deletion, or has been deleted itself.
@@ -144,8 +148,8 @@ function nextStage(
   if (isPrimary(replica)) return 'Detaching'
 
   // The detach begins its epoch in this transaction, so no report can have acknowledged it.
-  if (before?.stage === 'Attached' && !lacksEpochs(replica)) return 'Detaching'
-  return before?.stage === 'Released' || hasReleased(replica) ? 'Released' : 'Detaching'
+  if (previous?.stage === 'Attached' && !lacksEpochs(replica)) return 'Detaching'
+  return previous?.stage === 'Released' || hasReleased(replica) ? 'Released' : 'Detaching'
 }
 
 /** A report of Secondary from an earlier epoch may have been followed by a promotion. */
@@ -156,29 +160,33 @@ function hasReleased(replica: Replica): boolean {
 function nextMemberships(
   state: StateView,
   volume: Volume,
-  before: PossibleWriter | undefined,
+  previous: PossibleWriter | undefined,
   replica: Replica | undefined,
 ): readonly Membership[] {
-  const present = membershipOf(state, volume)
+  const latest = membershipOf(state, volume)
 
   // A replica that has yet to report on the change still has to be judged by the old membership.
-  const isApplied = (one: Replica): boolean => hasAppliedMembership(state, volume, one)
+  const isApplied = (member: Replica): boolean => hasAppliedMembership(state, volume, member)
   const current = dataReplicas(volume).filter(isCurrent)
-  if (replica && isApplied(replica) && current.every(hasAcknowledged)) return [present]
+  if (replica && isApplied(replica) && current.every(hasAcknowledged)) return [latest]
 
-  const earlier = before?.memberships ?? unannouncedMemberships(present, replica)
-  return earlier.some((one) => sameData(one, present)) ? earlier : [...earlier, present]
+  const earlier = previous?.memberships ?? unannouncedMemberships(latest, replica)
+  const isListed = earlier.some((membership) => sameData(membership, latest))
+  return isListed ? earlier : [...earlier, latest]
 }
 
-/** An agent configures DRBD before it promotes, but a node that is found primary may lag behind. */
+/**
+ * The outdated membership of a node that is found primary and lacks a voter in its configuration.
+ * A new attachment has none, because an agent configures DRBD before it promotes.
+ */
 function unannouncedMemberships(
-  present: Membership,
+  latest: Membership,
   replica: Replica | undefined,
 ): readonly Membership[] {
   if (!replica || !isPrimary(replica)) return []
 
   const voters = configuredNodes(replica)
-  if (present.voters.every((node) => voters.includes(node))) return []
+  if (latest.voters.every((node) => voters.includes(node))) return []
   return [{ voters, hasQuorum: replica.replication?.quorum !== undefined }]
 }
 
@@ -186,7 +194,7 @@ function unannouncedMemberships(
 function isExpelled(state: StateView, volume: Volume, writer: PossibleWriter): boolean {
   const replica = volume.status.replicas.find(({ node }) => node === writer.node)
 
-  // The failover of a VM can come after the replica's replacement, and still needs this verdict.
+  // A VM may fail over after the replica was replaced, and then still needs the outvoted mark.
   if (writer.wasOutvoted) return !replica
 
   // The other replicas have yet to be judged against its last writes.

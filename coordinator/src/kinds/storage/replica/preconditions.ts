@@ -21,14 +21,14 @@ export function requireInitialized(volume: Volume, problem: string): void {
   }
 }
 
-/** Whether nodes have begun the volume, and none has said that its data counts. */
+/** Whether DRBD is set up for the volume, but no replica has ever reported UpToDate data. */
 export function isBeforeFirstSync({ status }: Volume): boolean {
   return !status.initialized && status.replicas.some(({ replication }) => replication !== undefined)
 }
 
-/** Replicas with data that are not on their way out. */
+/** The volume's diskful replicas, except those that are being deleted. */
 export function dataReplicas({ status }: Volume): readonly Replica[] {
-  return status.replicas.filter((one) => isDiskful(one) && one.phase !== 'Deleting')
+  return status.replicas.filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
 }
 
 /** Whether the replica had all of the volume's data when its node last reported on it. */
@@ -44,7 +44,7 @@ export function isCurrent({ quorumHistory }: Replica): boolean {
   return quorumHistory !== 'Absent' && quorumHistory !== 'Unsynced'
 }
 
-/** "n1 is Pending; n2 is Failed, why". */
+/** Lists replica phases for a message, such as "n1 is Pending; n2 is Failed, REASON". */
 export function describeReplicaPhases(replicas: readonly Replica[]): string {
   return replicas
     .map(({ message, node, phase }) => `${node} is ${phase}${message && `, ${message}`}`)
@@ -52,12 +52,12 @@ export function describeReplicaPhases(replicas: readonly Replica[]): string {
 }
 
 /**
- * Whether a replica is Ready and has the volume's current size. It cannot wait for a resize:
- * DRBD grows a volume only after the offline replica that this one replaces has been removed.
+ * Whether a replica is Ready and has the volume's actual size. A pending resize is ignored, because
+ * DRBD grows a volume only after the offline replica that is being replaced has been removed.
  */
 export function isComplete({ spec, status }: Volume, replica: Replica): boolean {
   // The volume has no size while a replica, such as the offline one, has never reported any.
-  const largest = Math.max(...status.replicas.map((one) => one.sizeBytes))
+  const largest = Math.max(...status.replicas.map((member) => member.sizeBytes))
   const sizeBytes = status.actualSizeBytes || largest || spec.sizeBytes
   return replica.phase === 'Ready' && (!isDiskful(replica) || replica.sizeBytes >= sizeBytes)
 }

@@ -49,6 +49,7 @@ export function whyNotRemovable(
   { isNew = false }: RemovalOptions = {},
 ): RemovalObstacle | undefined {
   const { node } = replica
+
   // The present content is being discarded, so only the snapshot counts.
   if (isClearingForRollback(volume)) {
     return holdsLastSnapshot(state, volume, replica)
@@ -72,7 +73,7 @@ export function whyNotRemovable(
     }
   }
 
-  const others = dataReplicas(volume).filter((one) => one.node !== node)
+  const others = dataReplicas(volume).filter((other) => other.node !== node)
   if (others.length === 0) return { problem: 'it is the only one' }
 
   if (isMovingOffline(volume)) {
@@ -84,6 +85,7 @@ export function whyNotRemovable(
   if (isNew && !hasSynced(replica)) return whyVoteNeeded(state, volume)
   if (isNew && shouldReconnectSource(state, volume)) return undefined
   if (canStartFromSnapshot(state, volume, others)) return undefined
+
   return (
     whyMembershipFrozen(state, volume) ??
     whyPrimaryWouldHang(state, volume, replica) ??
@@ -113,7 +115,7 @@ export function requireRemovable(
 
 /**
  * The volume with the replica marked for deletion, which an offline node carries out when it
- * returns. Raises what `requireRemovable` raises.
+ * returns. Raises FAILED_PRECONDITION if the removal is unsafe.
  */
 export function retireReplica(
   draft: Draft,
@@ -145,10 +147,10 @@ export function waitToRetire(
 
 /** The wait for an offline node that still replicates, because only its agent is down. */
 export function waitForAgent(state: StateView, volume: Volume, node: string): Wait | undefined {
-  const witness = connectedPeerOf(state, volume, node)
-  if (witness === undefined) return undefined
+  const connectedPeer = connectedPeerOf(state, volume, node)
+  if (connectedPeer === undefined) return undefined
 
-  const reason = `the agent on ${node}, which is unreachable although ${witness} still replicates with the node`
+  const reason = `the agent on ${node}, which is unreachable although ${connectedPeer} still replicates with the node`
   return { reason, node, remedy: `start the agent on ${node}, or power the node off` }
 }
 
@@ -167,8 +169,11 @@ export function otherSnapshotHolders(
   const snapshot = state.snapshots.get(sourceOf(volume))
   const members = isClearingForRollback(volume) ? volume.status.replicas : dataReplicas(volume)
   return members.filter(
-    (one) =>
-      one.node !== node && !one.staleContentUid && snapshot && hasSnapshotCopy(snapshot, one),
+    (replica) =>
+      replica.node !== node &&
+      !replica.staleContentUid &&
+      snapshot &&
+      hasSnapshotCopy(snapshot, replica),
   )
 }
 
@@ -184,14 +189,15 @@ function canStartFromSnapshot(
   // Any node can download an image.
   const awaitsImage = !snapshot && volume.spec.image !== undefined && !volume.status.rollback
   return others.some(
-    (one) =>
-      isOnline(state, one.node) && (awaitsImage || (snapshot && hasSnapshotCopy(snapshot, one))),
+    (replica) =>
+      isOnline(state, replica.node) &&
+      (awaitsImage || (snapshot && hasSnapshotCopy(snapshot, replica))),
   )
 }
 
 /**
- * Only the order to delete it demotes an outvoted primary. While that order is held after a
- * restore, its guest could neither write nor exit.
+ * An outvoted primary is demoted only by the deletion of its replica. While deletions are held
+ * after a restore, its guest could neither write nor exit.
  */
 function whyPrimaryWouldHang(
   state: StateView,
@@ -218,26 +224,26 @@ function whyLastCurrent(
   others: readonly Replica[],
 ): RemovalObstacle | undefined {
   const { node } = leaving
-  const healthy = others.filter((one) => isHealthy(state, volume, one))
+  const healthy = others.filter((replica) => isHealthy(state, volume, replica))
   if (!healthy[0]) return { problem: `no other is healthy: ${describeReplicaPhases(others)}` }
 
-  if (healthy.every((one) => hasVanished(state, volume, one))) {
+  if (healthy.every((replica) => hasVanished(state, volume, replica))) {
     return { problem: `${healthy[0].node} may have just failed`, remedy: 'try again shortly' }
   }
 
   if (volume.status.discardingNode === node) return undefined
 
   const problem = `${node} has changes that ${healthy[0].node} lacks`
-  const isBehind = (one: Replica): boolean =>
-    replicasNewerThan(state, volume, one).some((newer) => newer.node === node)
+  const isBehind = (replica: Replica): boolean =>
+    replicasNewerThan(state, volume, replica).some((newer) => newer.node === node)
   if (healthy.every(isBehind)) return { problem }
 
   // Quorum says that these blocks were never acknowledged. A deletion is final, though, and DRBD
   // can still compare the data of a node that is alive.
-  if (
+  const hasUnsentBlocks =
     isHealthy(state, volume, leaving) &&
-    healthy.every((one) => unsentBytes(leaving, one.node) > 0)
-  ) {
+    healthy.every((replica) => unsentBytes(leaving, replica.node) > 0)
+  if (hasUnsentBlocks) {
     return { problem, remedy: `restore the replication link of ${node}, or power the node off` }
   }
 
@@ -250,10 +256,10 @@ function whyNeededForRedundancy(
   replica: Replica,
   others: readonly Replica[],
 ): RemovalObstacle | undefined {
-  const offline = others.find(({ node }) => !isOnline(state, node))?.node
-  if (offline === undefined || !isHealthy(state, volume, replica)) return undefined
+  const offlineNode = others.find(({ node }) => !isOnline(state, node))?.node
+  if (offlineNode === undefined || !isHealthy(state, volume, replica)) return undefined
   return {
-    problem: `the replica on ${offline} is offline`,
-    remedy: `bring ${offline} back, or wait until its replica has been replaced`,
+    problem: `the replica on ${offlineNode} is offline`,
+    remedy: `bring ${offlineNode} back, or wait until its replica has been replaced`,
   }
 }

@@ -15,56 +15,56 @@ import {
 import { type Draft, firstReplica } from '../../../state/index.ts'
 import { touchNodes, withStatus } from './volume-record.ts'
 
-/** The replica with a report of its node. */
-export function replicaWithReport(replica: Replica, item: ObservedReplica, now: number): Replica {
-  const { lastWords: _, replication: __, reportedEpoch: ___, ...before } = replica
-  const lastWords = knowsData(item) ? undefined : lastWordsOf(replica)
-  const seen = {
-    ...phaseOf(replica, item),
+/** Updates a replica's record from its node's report. */
+export function replicaWithReport(replica: Replica, report: ObservedReplica, now: number): Replica {
+  const { lastWords: _, replication: __, reportedEpoch: ___, ...unchanged } = replica
+  const lastWords = isDataStateKnown(report) ? undefined : lastKnownDataState(replica)
+  const reported = {
+    ...phaseOf(replica, report),
     reportedAt: now,
-    ...(item.epoch !== undefined && { reportedEpoch: item.epoch }),
-    ...(item.replication && { replication: item.replication }),
+    ...(report.epoch !== undefined && { reportedEpoch: report.epoch }),
+    ...(report.replication && { replication: report.replication }),
     ...(lastWords && { lastWords }),
   }
+
   // A tiebreaker has a usable device only while the volume is attached there.
-  if (replica.role === 'TieBreaker' && item.replication?.role !== 'Primary') {
-    return { ...before, ...seen, devicePath: '', kernelDevice: '' }
+  if (replica.role === 'TieBreaker' && report.replication?.role !== 'Primary') {
+    return { ...unchanged, ...reported, devicePath: '', kernelDevice: '' }
   }
 
-  const reached = {
-    devicePath: item.devicePath || replica.devicePath,
-    kernelDevice: item.kernelDevice,
+  const devices = {
+    devicePath: report.devicePath || replica.devicePath,
+    kernelDevice: report.kernelDevice,
   }
-  if (!isDiskful(replica)) return { ...before, ...reached, ...seen }
+  if (!isDiskful(replica)) return { ...unchanged, ...devices, ...reported }
+
   return {
-    ...before,
-    ...reached,
-    // A replica that is not there at present keeps its size: that it once was made matters.
-    sizeBytes: item.sizeBytes || replica.sizeBytes,
-    allocatedBytes: item.allocatedBytes,
-    ...seen,
+    ...unchanged,
+    ...devices,
+    // A missing replica keeps its last size, which records that it was once provisioned.
+    sizeBytes: report.sizeBytes || replica.sizeBytes,
+    allocatedBytes: report.allocatedBytes,
+    ...reported,
   }
 }
 
-/**
- * Whether the node knows the state of its data: not before the device is up, nor without its disk.
- */
-function knowsData({ replication }: Pick<Replica, 'replication'>): boolean {
+/** Whether DRBD knows the state of the local data, which takes a running device with its disk. */
+function isDataStateKnown({ replication }: Pick<Replica, 'replication'>): boolean {
   return /^(UpToDate|Outdated|Inconsistent)$/.test(replication?.disk ?? '')
 }
 
-function lastWordsOf(replica: Replica): Replica['lastWords'] {
+function lastKnownDataState(replica: Replica): Replica['lastWords'] {
   const { lastWords, replication, reportedAt = 0 } = replica
-  return replication && knowsData(replica) ? { replication, reportedAt } : lastWords
+  return replication && isDataStateKnown(replica) ? { replication, reportedAt } : lastWords
 }
 
 /**
  * An existing replicated device is usable only once its data is up to date or, if diskless, once it
  * reaches a peer's data.
  */
-function phaseOf(replica: Replica, item: ObservedReplica): Pick<Replica, 'phase' | 'message'> {
-  const { message, replication } = item
-  const phase = replicaPhase(item.phase)
+function phaseOf(replica: Replica, report: ObservedReplica): Pick<Replica, 'phase' | 'message'> {
+  const { message, replication } = report
+  const phase = replicaPhase(report.phase)
   if (!replication) return { phase, message }
 
   // A tiebreaker that is becoming diskful may report once more before it receives that change.
@@ -75,23 +75,26 @@ function phaseOf(replica: Replica, item: ObservedReplica): Pick<Replica, 'phase'
     return { phase: 'Pending', message: cause || 'being set up' }
   }
 
-  const judged = isDiskful(replica)
-    ? judgeData(replication, Math.max(item.sizeBytes, 1))
-    : judgeReach(replication)
+  const drbdStatus = isDiskful(replica)
+    ? diskfulStatus(replication, Math.max(report.sizeBytes, 1))
+    : disklessStatus(replication)
 
-  const usable = phase === 'Ready' ? judged.phase : phase
-  return { phase: usable, message: message || judged.message }
+  const effectivePhase = phase === 'Ready' ? drbdStatus.phase : phase
+  return { phase: effectivePhase, message: message || drbdStatus.message }
 }
 
 function replicaPhase(phase: ItemPhase): ReplicaPhase {
-  return phase === 'Ready' ? 'Ready' : phase === 'Failed' ? 'Failed' : 'Pending'
+  if (phase === 'Ready') return 'Ready'
+  return phase === 'Failed' ? 'Failed' : 'Pending'
 }
 
-type Judgement = Pick<Replica, 'phase' | 'message'>
+type PhaseAndMessage = Pick<Replica, 'phase' | 'message'>
 
-function judgeData({ disk, peers }: ReplicationState, sizeBytes: number): Judgement {
-  const apart = peers.filter(({ connection }) => connection !== 'Connected')
-  if (disk === 'UpToDate') return { phase: 'Ready', message: apart.map(apartWords).join(', ') }
+function diskfulStatus({ disk, peers }: ReplicationState, sizeBytes: number): PhaseAndMessage {
+  const disconnected = peers.filter(({ connection }) => connection !== 'Connected')
+  if (disk === 'UpToDate') {
+    return { phase: 'Ready', message: disconnected.map(describeMissingLink).join(', ') }
+  }
 
   if (disk === 'Unconfigured') {
     return { phase: 'Pending', message: 'not participating in replication' }
@@ -104,71 +107,77 @@ function judgeData({ disk, peers }: ReplicationState, sizeBytes: number): Judgem
   const source = peers.find(({ replication }) => /^(Paused)?Sync(Target|T)$/.test(replication))
   if (!source) return { phase: 'Pending', message: `its data is ${disk}` }
 
-  const percent = `${equalPercent(source.outOfSyncBytes, sizeBytes)} % in sync with ${source.node}`
-  const waits = source.replication === 'SyncTarget' ? 'is resyncing' : 'is queued for resync'
-  return { phase: 'Pending', message: `${waits}, ${percent}` }
+  const progress = `${inSyncPercent(source.outOfSyncBytes, sizeBytes)} % in sync with ${source.node}`
+  const activity = source.replication === 'SyncTarget' ? 'is resyncing' : 'is queued for resync'
+  return { phase: 'Pending', message: `${activity}, ${progress}` }
 }
 
-function judgeReach({ peers }: ReplicationState): Judgement {
-  const reached = peers.some(isLinked)
-  const message = peers.map(apartWords).join(', ')
-  return reached ? { phase: 'Ready', message: '' } : { phase: 'Pending', message }
+function disklessStatus({ peers }: ReplicationState): PhaseAndMessage {
+  const isConnected = peers.some(isLinked)
+  const message = peers.map(describeMissingLink).join(', ')
+  return isConnected ? { phase: 'Ready', message: '' } : { phase: 'Pending', message }
 }
 
-function apartWords({ connection, node }: PeerState): string {
+function describeMissingLink({ connection, node }: PeerState): string {
   if (connection === 'Connected') return `DRBD handshake with ${node} in progress`
   return `not connected to ${node} (${connection})`
 }
 
 /**
  * Records that the volume is initialized or has a file system, so that neither step is repeated,
- * and updates the node that was to do it. A pending discard ends once its node is connected to its
- * peers.
+ * and notifies the node that was assigned those steps. Also ends a pending discard of changes once
+ * the discarding node has reconnected to its peers.
  */
 export function applyReportToVolume(
   draft: Draft,
   volume: Volume,
-  seen: Replica,
-  item: ObservedReplica,
+  reportedReplica: Replica,
+  report: ObservedReplica,
 ): Volume {
   const { discardingNode, ...status } = volume.status
-  const began = !status.initialized && isDiskful(seen) && item.replication?.disk === 'UpToDate'
-  const made = status.filesystem === undefined && item.filesystem
-  const gaveUp = discardingNode === seen.node && isInTouch(volume, seen)
-  if (!began && !made && !gaveUp) return volume
-  if (began || made) draft.touchNode(firstReplica(volume)?.node ?? seen.node)
+  const isNewlyInitialized =
+    !status.initialized && isDiskful(reportedReplica) && report.replication?.disk === 'UpToDate'
+
+  const newFilesystem = status.filesystem === undefined && report.filesystem
+  const isDiscardFinished =
+    discardingNode === reportedReplica.node && hasReconnected(volume, reportedReplica)
+  if (!isNewlyInitialized && !newFilesystem && !isDiscardFinished) return volume
+
+  if (isNewlyInitialized || newFilesystem) {
+    draft.touchNode(firstReplica(volume)?.node ?? reportedReplica.node)
+  }
 
   // Replicas not yet provisioned now get the current data, not the volume's original source.
-  if (began && sourceOf(volume) !== '') {
-    for (const one of volume.status.replicas) {
-      if (isDiskful(one) && !wasProvisioned(one)) draft.touchNode(one.node)
+  if (isNewlyInitialized && sourceOf(volume) !== '') {
+    for (const replica of volume.status.replicas) {
+      if (isDiskful(replica) && !wasProvisioned(replica)) draft.touchNode(replica.node)
     }
   }
 
   // The peers lose their permission to promote outdated data.
-  if (gaveUp) touchNodes(draft, volume)
+  if (isDiscardFinished) touchNodes(draft, volume)
+
   return withStatus(volume, {
-    ...(gaveUp && { discardingNode: undefined }),
-    ...(began && { initialized: true }),
-    ...(made && { filesystem: made }),
+    ...(isDiscardFinished && { discardingNode: undefined }),
+    ...(isNewlyInitialized && { initialized: true }),
+    ...(newFilesystem && { filesystem: newFilesystem }),
   })
 }
 
-function isInTouch({ status }: Volume, { replication }: Replica): boolean {
-  const copies = status.replicas.filter(isDiskful).map(({ node }) => node)
-  const peers = replication?.peers.filter(({ node }) => copies.includes(node)) ?? []
+function hasReconnected({ status }: Volume, { replication }: Replica): boolean {
+  const dataNodes = status.replicas.filter(isDiskful).map(({ node }) => node)
+  const peers = replication?.peers.filter(({ node }) => dataNodes.includes(node)) ?? []
   return peers.some(isLinked) && peers.every(({ connection }) => connection !== 'StandAlone')
 }
 
-/** How much of a replica is there; 0 until the copy has begun. */
+/** The progress of the resync to a replica in percent, or 0 if none is running. */
 export function copiedPercent(replica: Replica | undefined): number {
   const peers = replica?.replication?.peers ?? []
   const source = peers.find(({ replication }) => replication === 'SyncTarget')
   if (!source || !replica?.sizeBytes) return 0
-  return equalPercent(source.outOfSyncBytes, replica.sizeBytes)
+  return inSyncPercent(source.outOfSyncBytes, replica.sizeBytes)
 }
 
-/** How much of a replica is equal with where its data comes from. */
-function equalPercent(outOfSyncBytes: number, sizeBytes: number): number {
+function inSyncPercent(outOfSyncBytes: number, sizeBytes: number): number {
   return Math.floor((1 - Math.min(outOfSyncBytes / sizeBytes, 1)) * 100)
 }

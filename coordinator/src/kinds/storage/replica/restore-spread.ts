@@ -11,15 +11,17 @@ import { findReplica, putVolume, withStatus } from './volume-record.ts'
 export function restoreSpread(draft: Draft, volume: Volume): void {
   const { stamp, state } = draft
   const { name } = volume.meta
-  const copies = dataReplicas(volume)
+  const replicas = dataReplicas(volume)
   const crowded = (volume.status.crowdedNodes ?? []).filter(
-    (node) => copies.some((one) => one.node === node) && crowdsDomain(state, volume, node, copies),
+    (node) =>
+      replicas.some((replica) => replica.node === node) &&
+      crowdsDomain(state, volume, node, replicas),
   )
 
-  function startMove(fromNode: string): boolean {
+  function tryMove(fromNode: string): boolean {
     const request = { stamp, volume: name, fromNode, toNode: '', toPool: '', requireDetached: true }
     const leaving = findReplica(volume, fromNode)!
-    const staying = copies.filter((one) => one !== leaving)
+    const staying = replicas.filter((replica) => replica !== leaving)
     try {
       const { place } = placeMovedReplica(state, volume, leaving, request)
       if (crowdsDomain(state, volume, place.node, staying)) return false
@@ -33,7 +35,7 @@ export function restoreSpread(draft: Draft, volume: Volume): void {
   }
 
   // Only one move is started, so that cancelling it is final.
-  if (crowded.length === 0 || crowded.some(startMove)) {
+  if (crowded.length === 0 || crowded.some(tryMove)) {
     putVolume(draft, withStatus(draft.get('volume', name)!, { crowdedNodes: undefined }))
   }
 }

@@ -20,7 +20,7 @@ export interface QueuedResync extends Omit<Resync, 'expectedAt' | 'rateBytes'> {
   readonly reportedAt: number
 }
 
-interface Copy extends Omit<QueuedResync, 'hasTurn' | 'state' | 'volume'> {
+interface ReportedResync extends Omit<QueuedResync, 'hasTurn' | 'state' | 'volume'> {
   readonly volume: Volume
   readonly isRunning: boolean
   readonly isWaiting: boolean
@@ -32,45 +32,51 @@ interface Copy extends Omit<QueuedResync, 'hasTurn' | 'state' | 'volume'> {
  */
 const VOLUMES_PER_COMMAND = 12
 
-/** What is being copied or waits for that, in the order in which it goes. */
+/** All running, waiting and paused resyncs, in queue order. */
 export function resyncQueue(state: StateView): readonly QueuedResync[] {
   const { resyncPaused, resyncsPerNode } = replicationSettings(state)
-  const busy = new Map<string, number>()
-  const copies = behind(state.volumes).flatMap((volume) => copiesInto(state, volume))
-  return copies.sort(compare).map((copy) => {
-    const { isRunning, isWaiting, volume, wholeReplicas: _, ...told } = copy
-    const ends = [copy.fromNode, copy.toNode]
+  const resyncsByNode = new Map<string, number>()
+  const resyncs = volumesWithUnreadyReplica(state.volumes).flatMap((volume) =>
+    reportedResyncs(state, volume),
+  )
+
+  return resyncs.sort(compareQueueOrder).map((resync) => {
+    const { isRunning, isWaiting, volume, wholeReplicas: _, ...details } = resync
+    const nodes = [resync.fromNode, resync.toNode]
     const isPaused = resyncPaused || volume.status.resyncPaused === true
-    const hasTurn = !isPaused && ends.every((node) => (busy.get(node) ?? 0) < resyncsPerNode)
+    const hasTurn =
+      !isPaused && nodes.every((node) => (resyncsByNode.get(node) ?? 0) < resyncsPerNode)
     if (hasTurn) {
-      for (const node of ends) busy.set(node, (busy.get(node) ?? 0) + 1)
+      for (const node of nodes) resyncsByNode.set(node, (resyncsByNode.get(node) ?? 0) + 1)
     }
 
-    const goesOn = hasTurn && isRunning && !isWaiting
+    const activeState = hasTurn && isRunning && !isWaiting ? 'Running' : 'Waiting'
     return {
-      ...told,
+      ...details,
       volume: volume.meta.name,
       hasTurn,
-      state: isPaused ? 'Paused' : goesOn ? 'Running' : 'Waiting',
+      state: isPaused ? 'Paused' : activeState,
     }
   })
 }
 
-const behind = createSelection(({ status }: Volume) =>
-  status.replicas.some((one) => one.phase !== 'Ready' && one.replication !== undefined),
+const volumesWithUnreadyReplica = createSelection(({ status }: Volume) =>
+  status.replicas.some((replica) => replica.phase !== 'Ready' && replica.replication !== undefined),
 )
 
-const withWaiting = createSelection(({ status }: Volume) => !!status.resyncWaitingNodes?.length)
+const volumesWithWaitingNodes = createSelection(
+  ({ status }: Volume) => !!status.resyncWaitingNodes?.length,
+)
 
-/** The incoming resyncs that nodes report; an offline node cannot be told to pause. */
-function copiesInto(state: StateView, volume: Volume): readonly Copy[] {
+/** The volume's incoming resyncs. Offline nodes are left out, as they cannot be told to pause. */
+function reportedResyncs(state: StateView, volume: Volume): readonly ReportedResync[] {
   const { resyncPriority: priority = 0, resyncWaitingNodes = [] } = volume.status
-  const copies = volume.status.replicas.flatMap((replica): Copy[] => {
+  const resyncs = volume.status.replicas.flatMap((replica): ReportedResync[] => {
     const { node: toNode, phase, reportedAt = 0 } = replica
     if (phase === 'Ready' || phase === 'Deleting' || !isDiskful(replica)) return []
     if (state.nodes.get(toNode)?.status.phase !== 'Online') return []
 
-    const source = sourceFor(replica)
+    const source = syncSourceOf(replica)
     if (!source) return []
 
     const { node: fromNode, outOfSyncBytes: remainingBytes, replication } = source
@@ -88,14 +94,14 @@ function copiesInto(state: StateView, volume: Volume): readonly Copy[] {
       },
     ]
   })
-  if (copies.length === 0) return copies
+  if (resyncs.length === 0) return resyncs
 
   const wholeReplicas = dataReplicas(volume).filter(({ phase }) => phase === 'Ready').length
-  return copies.map((copy) => ({ ...copy, wholeReplicas }))
+  return resyncs.map((resync) => ({ ...resync, wholeReplicas }))
 }
 
-/** The node that is the sync source; of several, the active one. */
-function sourceFor({ replication }: Replica) {
+/** The peer that the replica syncs from. An active source is preferred to a paused source. */
+function syncSourceOf({ replication }: Replica) {
   const peers = replication?.peers ?? []
   return (
     peers.find((peer) => peer.replication === 'SyncTarget') ??
@@ -103,7 +109,7 @@ function sourceFor({ replication }: Replica) {
   )
 }
 
-function compare(a: Copy, b: Copy): number {
+function compareQueueOrder(a: ReportedResync, b: ReportedResync): number {
   return (
     b.priority - a.priority ||
     a.wholeReplicas - b.wholeReplicas ||
@@ -113,7 +119,7 @@ function compare(a: Copy, b: Copy): number {
   )
 }
 
-/** Volumes whose record does not say what the queue does, with the nodes that are to wait. */
+/** The correct `resyncWaitingNodes` of each volume whose stored list differs from the queue. */
 export function staleResyncWaits(state: StateView): ReadonlyMap<string, readonly string[]> {
   const waiting = new Map<string, string[]>()
   for (const { hasTurn, toNode, volume } of resyncQueue(state)) {
@@ -121,19 +127,19 @@ export function staleResyncWaits(state: StateView): ReadonlyMap<string, readonly
     waiting.set(volume, hasTurn ? nodes : [...nodes, toNode].sort())
   }
 
-  for (const { meta } of withWaiting(state.volumes)) {
+  for (const { meta } of volumesWithWaitingNodes(state.volumes)) {
     waiting.set(meta.name, waiting.get(meta.name) ?? [])
   }
 
-  for (const [name, wanted] of waiting) {
+  for (const [name, expected] of waiting) {
     const { resyncWaitingNodes = [] } = state.volumes.get(name)!.status
-    if (sameData(wanted, resyncWaitingNodes)) waiting.delete(name)
+    if (sameData(expected, resyncWaitingNodes)) waiting.delete(name)
   }
 
   return waiting
 }
 
-/** Lets the next copies go on and the others wait; nothing if all is as it should be. */
+/** Updates the waiting nodes of a batch of volumes to match the queue, and notifies the nodes. */
 export function decideQueueResyncs(
   state: StateView,
   { stamp }: CommandOf<'QueueResyncs'>,
@@ -153,7 +159,7 @@ export function decideQueueResyncs(
   return draft.decision({ name: '' })
 }
 
-/** Holds the copies of a volume, lets them go on, or changes their place in the queue. */
+/** Pauses or resumes a volume's resyncs, or changes their priority. */
 export function decideUpdateResync(
   state: StateView,
   { paused, priority, stamp, volume: name }: CommandOf<'UpdateResync'>,
@@ -168,11 +174,15 @@ export function decideUpdateResync(
   const draft = createDraft(state, stamp)
   const { resyncPaused = false, resyncPriority = 0 } = volume.status
   const isPaused = paused ?? resyncPaused
-  const place = priority ?? resyncPriority
-  if (isPaused === resyncPaused && place === resyncPriority) return draft.decision({ name })
+  const nextPriority = priority ?? resyncPriority
+  if (isPaused === resyncPaused && nextPriority === resyncPriority) return draft.decision({ name })
 
-  const wishes = { resyncPaused: isPaused || undefined, resyncPriority: place || undefined }
-  putVolume(draft, withStatus(volume, wishes))
+  const requested = {
+    resyncPaused: isPaused || undefined,
+    resyncPriority: nextPriority || undefined,
+  }
+
+  putVolume(draft, withStatus(volume, requested))
 
   if (isPaused !== resyncPaused) {
     touchNodes(draft, volume)

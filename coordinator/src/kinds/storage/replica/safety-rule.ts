@@ -28,10 +28,10 @@ import { isConfirmedOff, isNodeLost } from './unreachable-node.ts'
  * The volume with its epochs, possible writers and current replicas brought up to date; the same
  * object if nothing changes. `reconnected` names a node whose agent has just begun a session.
  */
-export function applySafetyRule(state: StateView, given: Volume, reconnected?: string): Volume {
-  if (given.status.replicas.every(({ drbdNodeId }) => drbdNodeId === undefined)) return given
+export function applySafetyRule(state: StateView, original: Volume, reconnected?: string): Volume {
+  if (original.status.replicas.every(({ drbdNodeId }) => drbdNodeId === undefined)) return original
 
-  let volume = recordReconfiguration(state, given)
+  let volume = recordReconfiguration(state, original)
   volume = updateWriters(state, volume)
 
   if (volume.status.initialized) {
@@ -42,18 +42,20 @@ export function applySafetyRule(state: StateView, given: Volume, reconnected?: s
 
   volume = forgetReleasedWriters(confirmWriters(state, volume))
 
-  return sameData(volume.status, given.status) ? given : volume
+  return sameData(volume.status, original.status) ? original : volume
 }
 
 /**
- * The volume as a guard sees it, with outvoted writers counted as stopped. That is stored only
- * when the coordinator acts on it, because a late report can still overturn it.
+ * Applies the safety rule and marks outvoted writers, for use in safety checks. The marks are
+ * stored only when the coordinator acts on them, because a late report can still overturn them.
  */
-export function assessVolume(state: StateView, given: Volume): Volume {
-  const volume = applySafetyRule(state, given)
+export function assessVolume(state: StateView, original: Volume): Volume {
+  const volume = applySafetyRule(state, original)
   const writers = volume.status.writers ?? []
-  const assessed = writers.map((one) =>
-    one.stage !== 'Released' && isOutvoted(state, volume, one) ? asOutvoted(volume, one) : one,
+  const assessed = writers.map((writer) =>
+    writer.stage !== 'Released' && isOutvoted(state, volume, writer)
+      ? asOutvoted(volume, writer)
+      : writer,
   )
 
   return sameData(assessed, writers)
@@ -63,12 +65,12 @@ export function assessVolume(state: StateView, given: Volume): Volume {
 
 /** The node's entry among the volume's possible writers, unless it has released the volume. */
 export function findWriter({ status }: Volume, node: string): PossibleWriter | undefined {
-  return status.writers?.find((one) => one.node === node && one.stage !== 'Released')
+  return status.writers?.find((writer) => writer.node === node && writer.stage !== 'Released')
 }
 
 /** Whether the node is a possible writer that is neither fenced nor outvoted. */
-export function mayStillWrite(state: StateView, given: Volume, node: string): boolean {
-  const volume = applySafetyRule(state, given)
+export function mayStillWrite(state: StateView, original: Volume, node: string): boolean {
+  const volume = applySafetyRule(state, original)
   const writer = findWriter(volume, node)
   if (!writer || volume.status.discardingNode === node) return false
 
@@ -83,33 +85,40 @@ export function mayHaveWrittenAlone(state: StateView, volume: Volume, node: stri
   return isNodeLost(state, volume, node) && mayStillWrite(state, volume, node)
 }
 
-/** Makes the data on a node the volume's data, for an administrator who gives up newer writes. */
-export function acceptAsCurrent(volume: Volume, own: Replica): Volume {
-  const accepted = withCurrent(volume, ({ node }) => node === own.node || seesUpToDate(own, node))
+/** Declares a replica and its in-sync peers current, if an administrator gives up newer writes. */
+export function acceptAsCurrent(volume: Volume, replica: Replica): Volume {
+  const accepted = withCurrent(
+    volume,
+    ({ node }) => node === replica.node || seesUpToDate(replica, node),
+  )
+
   return withQuorumTrust(accepted, false)
 }
 
-/** Reacts to a transaction that attaches the volume to another node, or changes its quorum. */
+/** Begins a new epoch if this transaction adds an attachment, or changes the voters or quorum. */
 function recordReconfiguration(state: StateView, volume: Volume): Volume {
   const stored = state.volumes.get(volume.meta.name)
   if (stored === volume) return volume
   if (!stored) return withQuorumTrust(volume, false)
 
-  const attached = (volume.status.attachments ?? []).filter(
+  const newAttachments = (volume.status.attachments ?? []).filter(
     ({ attachedAt, node }) =>
-      !stored.status.attachments?.some((one) => one.node === node && one.attachedAt === attachedAt),
+      !stored.status.attachments?.some(
+        (attachment) => attachment.node === node && attachment.attachedAt === attachedAt,
+      ),
   )
 
   const changesQuorum =
     !sameData(quorumSettings(state, stored), quorumSettings(state, volume)) ||
-    attached.some(({ overridesQuorum }) => overridesQuorum)
-  if (!changesQuorum && attached.length === 0) return volume
+    newAttachments.some(({ overridesQuorum }) => overridesQuorum)
+  if (!changesQuorum && newAttachments.length === 0) return volume
 
-  // The change makes all reports old, and can suspend quorum, so keep the verdict that allowed it.
+  // After the change no report is fresh, and quorum may be suspended, so record now which writers
+  // were outvoted: the change was allowed on that basis.
   const before = applySafetyRule(state, stored)
   const writers = (volume.status.writers ?? before.status.writers ?? []).map((writer) => {
-    const known = findWriter(before, writer.node)
-    return known && isOutvoted(state, before, known) ? asOutvoted(before, writer) : writer
+    const previous = findWriter(before, writer.node)
+    return previous && isOutvoted(state, before, previous) ? asOutvoted(before, writer) : writer
   })
 
   const changed = withNewEpoch(state, withWriters(volume, writers), () => true)
@@ -126,21 +135,25 @@ function updateWriters(state: StateView, before: Volume): Volume {
   let volume = withWriters(before, writers)
 
   for (const writer of writers) {
-    const earlier = findWriter(before, writer.node)
+    const previous = findWriter(before, writer.node)
 
-    if (earlier?.stage !== 'Attached' && writer.stage === 'Attached') {
+    if (previous?.stage !== 'Attached' && writer.stage === 'Attached') {
       volume = afterAttach(volume, writer.node)
     }
 
     // The writer has to acknowledge its detach.
-    if (earlier?.stage === 'Attached' && writer.stage === 'Detaching') {
+    if (previous?.stage === 'Attached' && writer.stage === 'Detaching') {
       volume = withNewEpoch(state, volume, ({ node }) => node === writer.node)
     }
 
-    // Its last write may be newer than the reports of the replicas that it does not vouch for.
-    if (earlier && writer.stage === 'Released') {
-      const unknown = dataReplicas(volume).filter((one) => !isVouchedFor(volume, one, writer))
-      volume = withNewEpoch(state, volume, (one) => unknown.includes(one))
+    // A replica that the writer does not report as in sync must report again, because its last
+    // report may be older than the last write.
+    if (previous && writer.stage === 'Released') {
+      const unverified = dataReplicas(volume).filter(
+        (replica) => !isVouchedFor(volume, replica, writer),
+      )
+
+      volume = withNewEpoch(state, volume, (replica) => unverified.includes(replica))
     }
   }
 
@@ -150,15 +163,16 @@ function updateWriters(state: StateView, before: Volume): Volume {
 /** A released writer matters until every current replica has been judged after its last write. */
 function forgetReleasedWriters(volume: Volume): Volume {
   const current = dataReplicas(volume).filter(isCurrent)
-  const matters = (writer: PossibleWriter): boolean =>
-    writer.stage !== 'Released' || !current.every((one) => isJudgedAfter(volume, one, writer))
+  const isStillNeeded = (writer: PossibleWriter): boolean =>
+    writer.stage !== 'Released' ||
+    !current.every((replica) => isJudgedAfter(volume, replica, writer))
 
-  return withWriters(volume, volume.status.writers?.filter(matters) ?? [])
+  return withWriters(volume, volume.status.writers?.filter(isStillNeeded) ?? [])
 }
 
 /**
  * Whether a write may have been acknowledged with the vote of a replica that cannot serve it. That
- * replica can later give quorum to a stale one, and become UpToDate by meeting it.
+ * voter can later give quorum to a stale replica, and become UpToDate by connecting to it.
  */
 function mayWriteToMinority(volume: Volume): boolean {
   const { replicas, writers = [] } = volume.status
@@ -166,22 +180,27 @@ function mayWriteToMinority(volume: Volume): boolean {
   if (members.some(({ quorumHistory }) => quorumHistory === 'Unsynced')) return true
 
   // A diskless node borrows the quorum of any one peer, whose voters it need not reach.
-  const active = writers.filter(({ wasOutvoted }) => !wasOutvoted)
-  if (active.some(({ node }) => lacksOwnData(volume, node))) return true
+  const activeWriters = writers.filter(({ wasOutvoted }) => !wasOutvoted)
+  if (activeWriters.some(({ node }) => lacksOwnData(volume, node))) return true
 
-  if (active.length > 0 && hasVoterWithoutDisk(volume)) return true
-  return active.some((writer) => members.some((one) => reportsLaggingVoter(one, writer)))
+  if (activeWriters.length > 0 && hasVoterWithoutDisk(volume)) return true
+  return activeWriters.some((writer) =>
+    members.some((replica) => reportsLaggingVoter(replica, writer)),
+  )
 }
 
-/** Either end of a connection may be the only one to report it. */
-function reportsLaggingVoter(own: Replica, writer: PossibleWriter): boolean {
-  const { disk, peers = [] } = own.replication ?? {}
+/**
+ * Whether the replica reports an Inconsistent or Outdated disk at the far end of one of the
+ * writer's connections. Either end of a connection may be the only one to report it.
+ */
+function reportsLaggingVoter(replica: Replica, writer: PossibleWriter): boolean {
+  const { disk, peers = [] } = replica.replication ?? {}
   const linked = peers.filter(isLinked)
-  if (own.node === writer.node) return linked.some((one) => isLagging(one.disk))
-  if (isConnected(own, writer.node)) return isLagging(disk)
+  if (replica.node === writer.node) return linked.some((peer) => isLagging(peer.disk))
+  if (isConnected(replica, writer.node)) return isLagging(disk)
 
   // The source of an interrupted resync may have been the writer.
-  return disk === 'Inconsistent' && !linked.some((one) => one.disk === 'UpToDate')
+  return disk === 'Inconsistent' && !linked.some((peer) => peer.disk === 'UpToDate')
 }
 
 function isLagging(disk: string | undefined): boolean {
@@ -190,13 +209,13 @@ function isLagging(disk: string | undefined): boolean {
 
 /** Whether all data replicas are current and connected, so that none has a quorum of its own. */
 function areAllInSync(state: StateView, volume: Volume): boolean {
-  const copies = dataReplicas(volume)
-  const isInSync = (own: Replica): boolean =>
-    isCurrent(own) &&
-    hasAppliedMembership(state, volume, own) &&
-    copies.every((peer) => peer === own || seesUpToDate(own, peer.node))
+  const replicas = dataReplicas(volume)
+  const isInSync = (replica: Replica): boolean =>
+    isCurrent(replica) &&
+    hasAppliedMembership(state, volume, replica) &&
+    replicas.every((peer) => peer === replica || seesUpToDate(replica, peer.node))
 
-  return copies.every(isInSync)
+  return replicas.every(isInSync)
 }
 
 function isQuorumTrusted({ status }: Volume): boolean {

@@ -21,7 +21,7 @@ import type { Draft, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 
 /** Snapshots that one transaction updates; a volume may have hundreds. */
-const BATCH = 16
+const SNAPSHOTS_PER_TRANSACTION = 16
 
 /** The user's snapshots of a volume, oldest first. Hidden and expendable ones do not move. */
 export function movableSnapshots(state: StateView, { meta }: Volume): readonly Snapshot[] {
@@ -103,7 +103,8 @@ export function reserveCopies(draft: Draft, volume: Volume): void {
   const { node } = transfer.target
   const uids = new Set(transfer.snapshotUids)
   const missing = snapshotsOn(draft.state, volume, transfer.source.node).filter(
-    ({ meta, status }) => uids.has(meta.uid) && status.replicas.every((one) => one.node !== node),
+    ({ meta, status }) =>
+      uids.has(meta.uid) && status.replicas.every((existing) => existing.node !== node),
   )
 
   const copy: SnapshotReplica = {
@@ -116,35 +117,38 @@ export function reserveCopies(draft: Draft, volume: Volume): void {
     transferOperation: transfer.id,
   }
 
-  for (const snapshot of missing.slice(0, BATCH)) {
+  for (const snapshot of missing.slice(0, SNAPSHOTS_PER_TRANSACTION)) {
     const { meta, status } = snapshot
     draft.put('snapshot', meta.name, withCopies(snapshot, [...status.replicas, copy]))
     draft.touchNode(node)
   }
 }
 
-/** Makes the next verified copies count, so that they outlast the move. */
+/** Turns a batch of verified incoming copies into regular copies, which outlast the move. */
 export function adoptCopies(draft: Draft, volume: Volume, move: ReplicaMove): void {
   const { state } = draft
   const verified = movableSnapshots(state, volume).filter(
-    (one) => incomingCopy(one, move)?.phase === 'Ready' && !restoreInProgress(state, one),
+    (snapshot) =>
+      incomingCopy(snapshot, move)?.phase === 'Ready' && !restoreInProgress(state, snapshot),
   )
 
-  for (const snapshot of verified.slice(0, BATCH)) {
+  for (const snapshot of verified.slice(0, SNAPSHOTS_PER_TRANSACTION)) {
     draft.put('snapshot', snapshot.meta.name, withAdoptedCopies(snapshot, volume))
     draft.touchNode(incomingCopy(snapshot, move)!.node)
   }
 }
 
-/** Deletes the next copies on a node that another node has too. */
+/** Deletes the next batch of snapshot copies on a node that another online node also has. */
 export function dropRedundantCopies(draft: Draft, volume: Volume, node: string): void {
   const { state } = draft
   const redundant = snapshotsOn(state, volume, node)
     .map(({ meta }) => draft.get('snapshot', meta.name)!)
-    .filter((one) => otherHolders(volume, one, node).some((other) => isOnline(state, other)))
-    .filter((one) => !restoreInProgress(state, one))
+    .filter((snapshot) =>
+      otherHolders(volume, snapshot, node).some((other) => isOnline(state, other)),
+    )
+    .filter((snapshot) => !restoreInProgress(state, snapshot))
 
-  for (const snapshot of redundant.slice(0, BATCH)) {
+  for (const snapshot of redundant.slice(0, SNAPSHOTS_PER_TRANSACTION)) {
     const { name } = snapshot.meta
     const replicas = snapshot.status.replicas.map((copy) =>
       copy.node === node ? { ...copy, phase: 'Deleting' as const } : copy,
@@ -154,8 +158,8 @@ export function dropRedundantCopies(draft: Draft, volume: Volume, node: string):
     draft.put('snapshot', name, next)
     draft.touchNode(node)
 
-    const left = snapshotCopies(next).map((copy) => copy.node)
-    const message = `removed from ${node}, kept on ${left.join(', ')}`
+    const remainingNodes = snapshotCopies(next).map((copy) => copy.node)
+    const message = `removed from ${node}, kept on ${remainingNodes.join(', ')}`
     draft.event('Normal', 'SnapshotCopyRemoved', `snapshot/${name}`, message)
   }
 }
@@ -167,13 +171,15 @@ export function areCopiesSettled(draft: Draft, volume: Volume, move: ReplicaMove
   return movableSnapshots(draft.state, volume).every((snapshot) => {
     if (incomingCopy(snapshot, move)?.phase === 'Ready') return false
 
-    const old = snapshot.status.replicas.find(({ node }) => node === fromNode)
-    if (!old || !isAwaited(fromNode)) return true
-    return old.phase !== 'Deleting' && !otherHolders(volume, snapshot, fromNode).some(isAwaited)
+    const sourceCopy = snapshot.status.replicas.find(({ node }) => node === fromNode)
+    if (!sourceCopy || !isAwaited(fromNode)) return true
+    return (
+      sourceCopy.phase !== 'Deleting' && !otherHolders(volume, snapshot, fromNode).some(isAwaited)
+    )
   })
 }
 
-/** A volume that is still being made of the snapshot, or is about to be. */
+/** The name of a volume that is being created from the snapshot, or is about to be. */
 export function restoreInProgress(state: StateView, snapshot: Snapshot): string | undefined {
   const claim = findConflict(state, `snapshot/${snapshot.meta.name}`, 'move-replica')
   return claim && subjectName(claim.operation)

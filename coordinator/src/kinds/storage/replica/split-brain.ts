@@ -40,29 +40,29 @@ export function decideResolveSplitBrain(
 
   requireAvailable(state, volume, 'remove-replica', 'cannot discard changes')
 
-  const copies = dataReplicas(volume)
-  const loser = copies.find(({ node }) => node === discardNode)
-  if (!loser) {
+  const replicas = dataReplicas(volume)
+  const victim = replicas.find(({ node }) => node === discardNode)
+  if (!victim) {
     return refuseVolume(
       volume,
       `has no data on ${discardNode}`,
-      `its replicas are on ${copies.map(({ node }) => node).join(', ')}`,
+      `its replicas are on ${replicas.map(({ node }) => node).join(', ')}`,
     )
   }
 
   // Nodes retry periodically, and are briefly not StandAlone while they do.
-  const isKnown = hasSplitBrain(volume)
-  const refusesLoser = (one: Replica): boolean =>
-    areApart(one, loser) ||
-    isFormerPeer(volume, one.node, loser.node) ||
-    (isKnown && !isConnected(one, loser.node))
+  const isRecorded = hasSplitBrain(volume)
+  const refusesVictim = (replica: Replica): boolean =>
+    haveStoppedConnecting(replica, victim) ||
+    isFormerPeer(volume, replica.node, victim.node) ||
+    (isRecorded && !isConnected(replica, victim.node))
 
-  const winners = copies.filter((one) => one !== loser && refusesLoser(one))
-  if (winners.length === 0) {
+  const survivors = replicas.filter((replica) => replica !== victim && refusesVictim(replica))
+  if (survivors.length === 0) {
     refuseVolume(volume, `has no split brain: ${discardNode} has no known changes to discard`)
   }
 
-  if (!winners.some(({ phase }) => phase === 'Ready')) {
+  if (!survivors.some(({ phase }) => phase === 'Ready')) {
     refuseVolume(
       volume,
       `has no other replica that is up to date: ${discardNode} has the best data`,
@@ -77,21 +77,22 @@ export function decideResolveSplitBrain(
     )
   }
 
-  const primary = volume.status.attachments?.find(({ node }) => isConnected(loser, node))
-  const hasOnlyQuorum = isQuorate(state, loser) && winners.every(lacksQuorum)
-  if (primary || hasOnlyQuorum) {
+  const primary = volume.status.attachments?.find(({ node }) => isConnected(victim, node))
+  const onlyVictimHasQuorum = isQuorate(state, victim) && survivors.every(lacksQuorum)
+  if (primary || onlyVictimHasQuorum) {
     refuseVolume(
       volume,
       `is up to date on node ${discardNode}: its data cannot be discarded`,
       primary ? `it is in sync with the primary on ${primary.node}` : 'only its side has quorum',
-      `the diverged data is on ${winners.map(({ node }) => node).join(', ')}`,
+      `the diverged data is on ${survivors.map(({ node }) => node).join(', ')}`,
     )
   }
 
-  const message = `${discardNode} discards its changes; ${sidesOf([loser, ...winners])}`
-  const told = withCondition(volume, 'ChangesGivenUp', message, stamp.now)
-  putVolume(draft, withStatus(told, { discardingNode: discardNode }))
+  const message = `${discardNode} discards its changes; ${describeSides([victim, ...survivors])}`
+  const resolving = withCondition(volume, 'ChangesGivenUp', message, stamp.now)
+  putVolume(draft, withStatus(resolving, { discardingNode: discardNode }))
   touchNodes(draft, volume)
+
   preemptOperations(
     draft,
     volumeSubject(volume),
@@ -99,78 +100,82 @@ export function decideResolveSplitBrain(
     `discarding the changes on ${discardNode}`,
   )
   draft.event('Warning', 'SplitBrainResolved', `volume/${name}`, message)
+
   return draft.decision({ name })
 }
 
 function hasSplitBrain({ status }: Volume): boolean {
-  return status.conditions.some(({ status: is, type }) => type === CONDITION && is === 'True')
+  return status.conditions.some(
+    (condition) => condition.type === CONDITION && condition.status === 'True',
+  )
 }
 
 /** Whether either of two nodes reports that they have stopped trying to connect. */
-function areApart(one: Replica, other: Replica): boolean {
-  if (isConnected(one, other.node) || isConnected(other, one.node)) return false
-  return standsAlone(one, other.node) || standsAlone(other, one.node)
+function haveStoppedConnecting(replica: Replica, other: Replica): boolean {
+  if (isConnected(replica, other.node) || isConnected(other, replica.node)) return false
+  return isStandAloneFrom(replica, other.node) || isStandAloneFrom(other, replica.node)
 }
 
 /**
  * A dropped connection alone is no split brain. DRBD 9 also drops it when it meets a stale primary,
  * and every connection is StandAlone for a moment after a boot.
  */
-function haveDiverged(one: Replica, other: Replica): boolean {
-  if (!areApart(one, other)) return false
+function haveDiverged(replica: Replica, other: Replica): boolean {
+  if (!haveStoppedConnecting(replica, other)) return false
 
-  const sides = [one, other]
+  const sides = [replica, other]
   if (sides.some(({ replication }) => replication?.disk === 'Inconsistent')) return false
   if (sides.every(({ replication }) => replication?.quorum === undefined)) return true
 
   // DRBD itself resyncs a side without quorum from the side that has it.
-  if (lacksQuorum(one) !== lacksQuorum(other)) return false
-  return outOfSyncBytes(one, other.node) > 0 && outOfSyncBytes(other, one.node) > 0
+  if (lacksQuorum(replica) !== lacksQuorum(other)) return false
+  return outOfSyncBytes(replica, other.node) > 0 && outOfSyncBytes(other, replica.node) > 0
 }
 
 function lacksQuorum({ replication }: Replica): boolean {
   return replication?.quorum === false
 }
 
-function standsAlone({ replication }: Replica, node: string): boolean {
+function isStandAloneFrom({ replication }: Replica, node: string): boolean {
   const peers = replication?.peers ?? []
   return peers.some((peer) => peer.node === node && peer.connection === 'StandAlone')
 }
 
-/** "64 MiB differ on n1, heard last at …; …". */
-function sidesOf(replicas: readonly Replica[]): string {
+/** Describes each side of a split brain: its out-of-sync bytes, its use and its last report. */
+function describeSides(replicas: readonly Replica[]): string {
   return replicas
-    .map((one) => {
-      const others = replicas.filter((other) => other !== one)
-      const bytes = Math.max(0, ...others.map(({ node }) => outOfSyncBytes(one, node)))
-      const role = one.replication?.role === 'Primary' ? 'in use' : 'not in use'
-      const heard = new Date(one.reportedAt ?? 0).toISOString()
-      return `${one.node} has ${formatSize(bytes)} out of sync, is ${role}, last seen at ${heard}`
+    .map((replica) => {
+      const others = replicas.filter((other) => other !== replica)
+      const bytes = Math.max(0, ...others.map(({ node }) => outOfSyncBytes(replica, node)))
+      const role = replica.replication?.role === 'Primary' ? 'in use' : 'not in use'
+      const lastSeenAt = new Date(replica.reportedAt ?? 0).toISOString()
+      return `${replica.node} has ${formatSize(bytes)} out of sync, is ${role}, last seen at ${lastSeenAt}`
     })
     .join('; ')
 }
 
-/** After a report: the condition follows what nodes say, with an event when it becomes true. */
-export function updateSplitBrainCondition(draft: Draft, volume: Volume, seen: Replica): Volume {
+/** Updates the SplitBrain condition after a replica's report, with an event if it becomes true. */
+export function updateSplitBrainCondition(draft: Draft, volume: Volume, reported: Replica): Volume {
   const { discardingNode, initialized, move } = volume.status
+
   // Replicas cannot diverge before the volume is initialized, and the nodes of a move are
   // disconnected on purpose.
   if (!initialized || move) return volume
 
-  const isKnown = hasSplitBrain(volume)
-  const others = dataReplicas(volume).filter(({ node }) => node !== seen.node)
-  if (!isDiskful(seen) || others.length === 0) return volume
+  const isRecorded = hasSplitBrain(volume)
+  const others = dataReplicas(volume).filter(({ node }) => node !== reported.node)
+  if (!isDiskful(reported) || others.length === 0) return volume
 
-  const apart = others.filter((other) => haveDiverged(seen, other))
-  if (isKnown && others.every(({ node }) => isConnected(seen, node))) {
+  const diverged = others.filter((other) => haveDiverged(reported, other))
+  if (isRecorded && others.every(({ node }) => isConnected(reported, node))) {
     return withCondition(volume, 'Connected', '', draft.stamp.now)
   }
 
-  if (isKnown || apart.length === 0 || discardingNode !== undefined) return volume
+  if (isRecorded || diverged.length === 0 || discardingNode !== undefined) return volume
 
   const { name } = volume.meta
-  const way = `keelson volume resolve ${name} --discard NODE`
-  const message = `${sidesOf([seen, ...apart])}; choose whose changes to discard: ${way}`
+  const resolveCommand = `keelson volume resolve ${name} --discard NODE`
+  const message = `${describeSides([reported, ...diverged])}; choose whose changes to discard: ${resolveCommand}`
   draft.event('Warning', CONDITION, `volume/${name}`, message)
   return withCondition(volume, 'WentApart', message, draft.stamp.now)
 }

@@ -10,18 +10,21 @@ import { retireReplica } from './removal.ts'
 import { isUsedOn } from './unreachable-node.ts'
 import { volumeSubject, withStatus } from './volume-record.ts'
 
-/** The volume with a tiebreaker where its copies want one and there is a node, else without. */
+/**
+ * Adds a tiebreaker for an even number of data replicas, if a node is available, and removes it for
+ * an odd number.
+ */
 export function reconcileTiebreaker(draft: Draft, volume: Volume): Volume {
   const { replicas } = volume.status
-  const beside = dataReplicas(volume).map(({ node }) => node)
-  const copies = beside.length
+  const dataNodes = dataReplicas(volume).map(({ node }) => node)
+  const dataCount = dataNodes.length
   const tiebreaker = replicas.find(
     ({ phase, role }) => role === 'TieBreaker' && phase !== 'Deleting',
   )
 
-  const isWanted = copies > 0 && copies % 2 === 0
-  // Healing makes up for a change that has to wait.
-  if (isWanted === (tiebreaker !== undefined) || whyMembershipFrozen(draft.state, volume)) {
+  const isNeeded = dataCount > 0 && dataCount % 2 === 0
+  // If the voters cannot change now, healing makes the change later.
+  if (isNeeded === (tiebreaker !== undefined) || whyMembershipFrozen(draft.state, volume)) {
     return volume
   }
 
@@ -30,20 +33,20 @@ export function reconcileTiebreaker(draft: Draft, volume: Volume): Volume {
   }
 
   if (tiebreaker) {
-    // Where the volume is used, the device stays until it is detached; it only votes no more.
-    const leaving: Replica = { ...tiebreaker, role: 'Diskless' }
+    // The volume is in use on that node, so the device stays as a non-voting diskless client.
+    const client: Replica = { ...tiebreaker, role: 'Diskless' }
     return withStatus(volume, {
-      replicas: replicas.map((one) => (one === tiebreaker ? leaving : one)),
+      replicas: replicas.map((replica) => (replica === tiebreaker ? client : replica)),
     })
   }
 
-  return withTiebreaker(draft, volume, beside)
+  return withTiebreaker(draft, volume, dataNodes)
 }
 
 function withTiebreaker(
   { stamp, state }: Draft,
   volume: Volume,
-  beside: readonly string[],
+  dataNodes: readonly string[],
 ): Volume {
   const { replicas } = volume.status
   const demand = demandOfVolume(volume)
@@ -51,39 +54,46 @@ function withTiebreaker(
   function placeWithout(excluded: readonly Replica[]): string {
     const excludedNodes = [...demand.rules.excludedNodes, ...excluded.map(({ node }) => node)]
     const rules = { ...demand.rules, excludedNodes }
-    return placeTiebreaker(state, stamp, { ...demand, replicas: beside.length, rules }, beside)
+    return placeTiebreaker(
+      state,
+      stamp,
+      { ...demand, replicas: dataNodes.length, rules },
+      dataNodes,
+    )
   }
 
   // If no other node is left, a diskless client gets the vote. Without it, quorum would stay off.
-  const others = replicas.filter(({ node }) => !beside.includes(node))
+  const others = replicas.filter(({ node }) => !dataNodes.includes(node))
   const leaving = others.filter(({ phase }) => phase === 'Deleting')
   const node = placeWithout(others) || (leaving.length < others.length ? placeWithout(leaving) : '')
   if (node === '') return volume
 
-  const client = others.find((one) => one.node === node)
-  const vote: Replica = client
+  const client = others.find((replica) => replica.node === node)
+  const tiebreaker: Replica = client
     ? { ...client, role: 'TieBreaker' }
     : newTiebreaker(state, node, freeDrbdNodeId(replicas))
 
-  return withStatus(volume, { replicas: [...replicas.filter((one) => one !== client), vote] })
+  return withStatus(volume, {
+    replicas: [...replicas.filter((replica) => replica !== client), tiebreaker],
+  })
 }
 
 /**
- * A tiebreaker that shares a failure domain with copies though another node would not, and that may
- * go there now; undefined if it stands well.
+ * The move that takes a tiebreaker out of a failure domain that it shares with data replicas.
+ * Undefined if no node is better, or if the volume is busy or not Ready.
  */
 export function misplacedTiebreaker(
   state: StateView,
   name: string,
 ): { readonly volume: string; readonly fromNode: string; readonly toNode: string } | undefined {
   const volume = state.volumes.get(name)
-  const vote = volume?.status.replicas.find(
+  const tiebreaker = volume?.status.replicas.find(
     ({ phase, role }) => role === 'TieBreaker' && phase !== 'Deleting',
   )
-  if (!volume || !vote || volume.status.phase !== 'Ready') return undefined
+  if (!volume || !tiebreaker || volume.status.phase !== 'Ready') return undefined
 
   const toNode = betterTiebreaker(state, volume)
   // This move is optional, so it preempts no operation.
   if (toNode === '' || claimsOn(state, volumeSubject(volume)).length > 0) return undefined
-  return { volume: name, fromNode: vote.node, toNode }
+  return { volume: name, fromNode: tiebreaker.node, toNode }
 }

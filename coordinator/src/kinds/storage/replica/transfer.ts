@@ -36,9 +36,9 @@ export function targetProblem(
   node: string,
 ): string | undefined {
   const blocked = snapshots.find(
-    (one) =>
-      one.status.replicas.some((copy) => copy.node === node) &&
-      copyOn(one, node)?.phase !== 'Ready',
+    (snapshot) =>
+      snapshot.status.replicas.some((copy) => copy.node === node) &&
+      copyOn(snapshot, node)?.phase !== 'Ready',
   )
   if (blocked) return `${node} still has an unusable copy of snapshot "${blocked.meta.name}"`
   return transferProblem(state, node)
@@ -92,6 +92,7 @@ export function withTransfer(
     replicated: volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined),
     ...(move.offline && { volumeUid: contentUidOf(volume) }),
   }
+
   // Two agents with loopback addresses can share a host.
   if (isLocalOnlyAddress(transfer.source.address) && !isLocalOnlyAddress(transfer.target.address)) {
     refuseVolume(
@@ -131,13 +132,13 @@ export function withTransferReport(
   if (!isMovingOffline(volume) || move?.toNode !== node) return [volume, item]
 
   const { copiedBytes = move.copiedBytes, receivedTransfer } = item
-  const checked: ObservedReplica = {
+  const adjusted: ObservedReplica = {
     ...item,
     phase: item.phase === 'Failed' ? 'Failed' : 'Pending',
     sizeBytes: receivedTransfer === move.operation ? item.sizeBytes : 0,
   }
-  if (copiedBytes === undefined || copiedBytes === move.copiedBytes) return [volume, checked]
-  return [withStatus(volume, { move: { ...move, copiedBytes } }), checked]
+  if (copiedBytes === undefined || copiedBytes === move.copiedBytes) return [volume, adjusted]
+  return [withStatus(volume, { move: { ...move, copiedBytes } }), adjusted]
 }
 
 /** One snapshot or volume of a transfer, as its target last reported it. */
@@ -184,7 +185,7 @@ function itemsOf(state: StateView, { meta, spec, status }: Volume): readonly Tra
   return items
 }
 
-/** Whether the target has verified everything, and both nodes are there to switch over. */
+/** Whether the target has verified every item, and both nodes are online for the switchover. */
 export function isTransferred(state: StateView, volume: Volume): boolean {
   const { transfer } = volume.status.move ?? {}
   if (!transfer) return true
@@ -198,8 +199,12 @@ export function transferFailure(draft: Draft, volume: Volume): string | undefine
   if (!transfer) return undefined
 
   const { source, target } = transfer
-  const away = [source, target].find(({ node }) => offlineMs(draft, node) >= TRANSFER_TIMEOUT_MS)
-  if (away) return `node ${away.node} is offline; move the volume again when it is back`
+  const offlinePeer = [source, target].find(
+    ({ node }) => offlineMs(draft, node) >= TRANSFER_TIMEOUT_MS,
+  )
+  if (offlinePeer) {
+    return `node ${offlinePeer.node} is offline; move the volume again when it is back`
+  }
 
   const pool = poolId(target.node, transferPool)
   const { phase = 'Deleting' } = draft.state.pools.get(pool)?.status ?? {}
@@ -209,7 +214,7 @@ export function transferFailure(draft: Draft, volume: Volume): string | undefine
   return failed && `cannot transfer ${failed.subject} to ${target.node}: ${failed.message}`
 }
 
-/** How far the volume's transfer is; undefined if nothing is left to transfer. */
+/** The progress of the volume's transfer; undefined if nothing is left to transfer. */
 export function transferProgress(
   state: StateView,
   volume: Volume,
@@ -218,9 +223,12 @@ export function transferProgress(
   const current = items.find(({ isVerified }) => !isVerified)
   if (!current) return undefined
 
-  const bytes = (some: readonly TransferItem[]) => some.reduce((sum, one) => sum + one.sizeBytes, 0)
+  const totalBytes = (subset: readonly TransferItem[]) =>
+    subset.reduce((sum, item) => sum + item.sizeBytes, 0)
+
   const done = items.filter(({ isVerified }) => isVerified)
-  const percent = Math.floor((100 * (bytes(done) + current.copiedBytes)) / bytes(items))
+  const percent = Math.floor((100 * (totalBytes(done) + current.copiedBytes)) / totalBytes(items))
+
   const target = volume.status.move?.transfer?.target.node
   const step = `transferring ${current.subject} to ${target} (${done.length + 1} of ${items.length})`
   return {

@@ -8,57 +8,59 @@ import { isReporting } from './epochs.ts'
 
 /** Whether the node may write to the volume: it is attached, or has not finished detaching. */
 export function isUsedOn({ status }: Volume, node: string): boolean {
-  const own = status.replicas.find((replica) => replica.node === node)
-  const attached = status.attachments?.some((one) => one.node === node) ?? false
-  const isDetaching = status.writers?.some((one) => one.node === node && one.stage === 'Detaching')
+  const localReplica = status.replicas.find((replica) => replica.node === node)
+  const isAttached = status.attachments?.some((attachment) => attachment.node === node) ?? false
+  const isDetaching = status.writers?.some(
+    (writer) => writer.node === node && writer.stage === 'Detaching',
+  )
 
-  return attached || isDetaching || own?.replication?.role === 'Primary'
+  return isAttached || isDetaching || localReplica?.replication?.role === 'Primary'
 }
 
 /**
- * Whether the node is gone as far as this volume goes. An agent may be silent while its node lives:
- * then the other nodes still see its replica.
+ * Whether the node is offline and no peer replicates this volume with it. If only its agent is
+ * down, the peers still see its replica, and the node is not lost.
  */
 export function isNodeLost(state: StateView, volume: Volume, node: string): boolean {
   return !isOnline(state, node) && connectedPeerOf(state, volume, node) === undefined
 }
 
-/** A node that is online and exchanges data of the volume with that one. */
+/** An online node that reports a replication link to `node` for this volume. */
 export function connectedPeerOf(
   state: StateView,
   { status }: Volume,
   node: string,
 ): string | undefined {
   // The DRBD state of a replica is no longer updated once its deletion has been requested.
-  const sees = (other: Replica) =>
+  const isConnectedPeer = (other: Replica) =>
     other.node !== node &&
     other.phase !== 'Deleting' &&
     isOnline(state, other.node) &&
     isConnected(other, node)
 
-  return status.replicas.find(sees)?.node
+  return status.replicas.find(isConnectedPeer)?.node
 }
 
 /**
  * Whether its peers have lost a replica that has not reported this itself. Its node may be dead,
  * although it counts as online until its heartbeat is overdue.
  */
-export function hasVanished(state: StateView, volume: Volume, own: Replica): boolean {
+export function hasVanished(state: StateView, volume: Volume, replica: Replica): boolean {
   return (
-    connectedPeerOf(state, volume, own.node) === undefined &&
-    volume.status.replicas.some((peer) => isLostBy(state, own, peer))
+    connectedPeerOf(state, volume, replica.node) === undefined &&
+    volume.status.replicas.some((peer) => isLostBy(state, replica, peer))
   )
 }
 
 /** Whether a peer's later report denies the connection that the replica last reported. */
-export function isLostBy(state: StateView, own: Replica, peer: Replica): boolean {
-  const isLater = isReporting(state, peer) && (peer.reportedAt ?? 0) > (own.reportedAt ?? 0)
+export function isLostBy(state: StateView, replica: Replica, peer: Replica): boolean {
+  const isLater = isReporting(state, peer) && (peer.reportedAt ?? 0) > (replica.reportedAt ?? 0)
   if (!isLater || !peer.replication) return false
 
-  return isConnected(own, peer.node) && !isConnected(peer, own.node)
+  return isConnected(replica, peer.node) && !isConnected(peer, replica.node)
 }
 
-/** Whether the node has been offline too long to wait for. */
+/** Whether the node has been offline for the healing delay, and is not in maintenance. */
 export function isLongOffline(state: StateView, node: string, now: number): boolean {
   const { maintenanceUntil = now, offlineSince = now, phase } = state.nodes.get(node)?.status ?? {}
   if (now < maintenanceUntil) return false

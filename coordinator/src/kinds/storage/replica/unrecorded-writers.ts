@@ -9,7 +9,7 @@ import { hasVoterWithoutDisk } from './connections.ts'
 import { isConfirmedOff } from './unreachable-node.ts'
 import { withStatus } from './volume-record.ts'
 
-/** The type of a condition, which ends with the node's name. */
+/** Prefix of a condition type, followed by the node's name. */
 const UNRECORDED_WRITER = 'UnrecordedWriter.'
 
 /** Marks a volume that a node without a recorded replica may have written, or may still write. */
@@ -25,17 +25,17 @@ export function withUnrecordedWriter(volume: Volume, node: string, now: number):
   return withStatus(volume, { conditions: setCondition(volume.status.conditions, condition, now) })
 }
 
-/** Whether the volume has that mark. */
+/** Whether any node is marked as a possible writer that the restored state has no replica for. */
 export function hasUnrecordedWriter({ status }: Volume): boolean {
   return status.conditions.some(({ type }) => type.startsWith(UNRECORDED_WRITER))
 }
 
-/** Whether the volume has that mark for the node. */
+/** Whether `node` is marked as a possible writer that the restored state has no replica for. */
 export function isUnrecordedWriter({ status }: Volume, node: string): boolean {
   return status.conditions.some(({ type }) => type === UNRECORDED_WRITER + node)
 }
 
-/** The volume without the mark of one node, or of all. */
+/** Removes the UnrecordedWriter condition of `node`, or of all nodes if none is given. */
 export function withoutUnrecordedWriter(volume: Volume, node?: string): Volume {
   const conditions = volume.status.conditions.filter(({ type }) =>
     node ? type !== UNRECORDED_WRITER + node : !type.startsWith(UNRECORDED_WRITER),
@@ -46,17 +46,17 @@ export function withoutUnrecordedWriter(volume: Volume, node?: string): Volume {
 
 /** Raises FAILED_PRECONDITION if a node may be writing without the record showing it. */
 export function requireKnownWriters(state: StateView, volume: Volume, node: string): void {
-  const found = volume.status.conditions.find(({ type }) => type.startsWith(UNRECORDED_WRITER))
-  if (found) {
+  const condition = volume.status.conditions.find(({ type }) => type.startsWith(UNRECORDED_WRITER))
+  if (condition) {
     refuseVolumeInUse(
       volume,
-      `may be in use: ${found.message}`,
+      `may be in use: ${condition.message}`,
       `restore a later backup, or stop its use there and run: keelson volume attach ${volume.meta.name} --node ${node} --force`,
     )
   }
 
-  // With quorum, DRBD itself keeps a silent node from writing beside this one.
-  // A missing disk voids that: the replica may have moved to the recorded tiebreaker.
+  // With quorum, DRBD itself keeps an unreachable node from writing at the same time. That does not
+  // hold if a disk is missing: its replica may have moved to the node on record as the tiebreaker.
   if (needsQuorum(state, volume) && !hasVoterWithoutDisk(volume)) return
 
   for (const { node: other } of volume.status.replicas.filter(mayHaveDisk)) {

@@ -27,7 +27,7 @@ import {
   withStatus,
 } from './volume-record.ts'
 
-/** Begins to compare; a comparison under way is the one asked for. */
+/** Starts an online verify, or returns the operation of the verify that is already running. */
 export function decideVerifyVolume(
   state: StateView,
   { stamp, volume: name }: CommandOf<'VerifyVolume'>,
@@ -40,10 +40,10 @@ export function decideVerifyVolume(
   requireAvailable(state, volume, 'verify', 'cannot be verified')
   requireInitialized(volume, 'cannot be verified')
 
-  const copies = dataReplicas(volume)
-  if (copies.length < 2) refuseVolume(volume, 'has one replica: there is nothing to compare')
+  const replicas = dataReplicas(volume)
+  if (replicas.length < 2) refuseVolume(volume, 'has one replica: there is nothing to compare')
 
-  for (const { message, node, phase } of copies) {
+  for (const { message, node, phase } of replicas) {
     if (phase !== 'Ready') {
       refuseVolume(volume, `cannot be verified: ${node} is ${phase}${message && `, ${message}`}`)
     }
@@ -51,16 +51,20 @@ export function decideVerifyVolume(
 
   refuseWhileOutOfSync(state, volume)
 
-  const parted = disconnectedReplicaPair(volume)
-  if (parted) {
-    refuseVolume(volume, `cannot be verified: ${parted[0]} is not connected to ${parted[1]}`)
+  const disconnected = disconnectedReplicaPair(volume)
+  if (disconnected) {
+    refuseVolume(
+      volume,
+      `cannot be verified: ${disconnected[0]} is not connected to ${disconnected[1]}`,
+    )
   }
 
-  const words = `comparing ${copies.length} × ${formatSize(volume.spec.sizeBytes)}`
-  const operation = startOperation(draft, 'VolumeVerify', `volume/${name}`, words)
+  const summary = `comparing ${replicas.length} × ${formatSize(volume.spec.sizeBytes)}`
+  const operation = startOperation(draft, 'VolumeVerify', `volume/${name}`, summary)
   const verification = { operation, startedAt: stamp.now, outOfSyncBytes: 0, comparedNodes: [] }
   putVolume(draft, withStatus(volume, { verification }))
-  for (const { node } of copies) draft.touchNode(node)
+  for (const { node } of replicas) draft.touchNode(node)
+
   return draft.decision({ name, operation })
 }
 
@@ -72,7 +76,7 @@ export const volumeVerify: OperationType<Volume, 'Comparing'> = {
   stages: {
     Comparing: {
       Failed: failIfReplicasChanged,
-      Succeeded: allCompared,
+      Succeeded: finishWhenCompared,
       Cancelled: (draft, volume) => [stopVerify(draft, volume)],
     },
   },
@@ -90,7 +94,7 @@ export const volumeVerify: OperationType<Volume, 'Comparing'> = {
       })),
   onNodeLost: {
     Comparing(draft, volume, { message, node }) {
-      if (dataReplicas(volume).every((one) => one.node !== node)) {
+      if (dataReplicas(volume).every((replica) => replica.node !== node)) {
         return { action: 'continue', record: volume }
       }
 
@@ -119,34 +123,36 @@ function failIfReplicasChanged(draft: Draft, volume: Volume): StepResult<Volume>
     : undefined
 }
 
-/** The volume with what a node has found. */
-export function withVerifyResult(volume: Volume, node: string, item: ObservedReplica): Volume {
+/** Records the result that a node reports for the running verify. */
+export function withVerifyResult(volume: Volume, node: string, report: ObservedReplica): Volume {
   const { verification } = volume.status
   if (!verification || verification.finishedAt !== undefined) return volume
 
   const { comparedNodes, operation } = verification
-  if (item.verifiedToken !== operation || comparedNodes.includes(node)) return volume
+  if (report.verifiedToken !== operation || comparedNodes.includes(node)) return volume
 
-  const copies = dataReplicas(volume).map((one) => one.node)
-  const peers = item.replication?.peers.filter((peer) => copies.includes(peer.node)) ?? []
-  const found = peers.map((peer) => peer.outOfSyncBytes)
-  const outOfSyncBytes = Math.max(verification.outOfSyncBytes, ...found)
+  const dataNodes = dataReplicas(volume).map((replica) => replica.node)
+  const peers = report.replication?.peers.filter((peer) => dataNodes.includes(peer.node)) ?? []
+  const bytesPerPeer = peers.map((peer) => peer.outOfSyncBytes)
+  const outOfSyncBytes = Math.max(verification.outOfSyncBytes, ...bytesPerPeer)
+
   const next = { ...verification, comparedNodes: [...comparedNodes, node], outOfSyncBytes }
   return withStatus(volume, { verification: next })
 }
 
-function allCompared(draft: Draft, volume: Volume): StepResult<Volume> {
+function finishWhenCompared(draft: Draft, volume: Volume): StepResult<Volume> {
   const { verification } = volume.status
-  const copies = dataReplicas(volume)
-  if (!verification || !copies.every(({ node }) => verification.comparedNodes.includes(node))) {
+  const replicas = dataReplicas(volume)
+  if (!verification || !replicas.every(({ node }) => verification.comparedNodes.includes(node))) {
     return undefined
   }
 
-  for (const { node } of copies) draft.touchNode(node)
+  for (const { node } of replicas) draft.touchNode(node)
+
   const { outOfSyncBytes } = verification
-  const words =
+  const summary =
     outOfSyncBytes === 0 ? 'all replicas are identical' : `${formatSize(outOfSyncBytes)} differ`
 
   const finished = { ...verification, finishedAt: draft.stamp.now }
-  return [withStatus(volume, { verification: finished }), words]
+  return [withStatus(volume, { verification: finished }), summary]
 }

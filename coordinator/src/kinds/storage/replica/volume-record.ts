@@ -83,15 +83,15 @@ export function advanceVolumeOperation(
     : volume
 }
 
-/** The volume with changes of its status; what is undefined is taken out. */
+/** Merges changes into the volume's status. A field that is set to undefined is removed. */
 export function withStatus(
   volume: Volume,
   changes: { readonly [K in keyof VolumeStatus]?: VolumeStatus[K] | undefined },
 ): Volume {
-  const all: Record<string, unknown> = { ...volume.status, ...changes }
+  const merged: Record<string, unknown> = { ...volume.status, ...changes }
   const status: Record<string, unknown> = {}
-  for (const field in all) {
-    if (all[field] !== undefined) status[field] = all[field]
+  for (const field in merged) {
+    if (merged[field] !== undefined) status[field] = merged[field]
   }
 
   return { ...volume, status: status as unknown as VolumeStatus }
@@ -99,31 +99,33 @@ export function withStatus(
 
 /** The volume without its attachment on that node. */
 export function withoutAttachment(volume: Volume, node: string): Volume {
-  const left = volume.status.attachments?.filter((one) => one.node !== node) ?? []
-  return withStatus(volume, { attachments: left.length > 0 ? left : undefined })
+  const remaining =
+    volume.status.attachments?.filter((attachment) => attachment.node !== node) ?? []
+
+  return withStatus(volume, { attachments: remaining.length > 0 ? remaining : undefined })
 }
 
 /** Marks replicas for deletion, unchecked. Use `retireReplica` if the volume keeps its data. */
 export function withReplicasDeleting(
   volume: Volume,
-  isMeant: (replica: Replica) => boolean,
+  isSelected: (replica: Replica) => boolean,
 ): Volume {
-  const replicas = volume.status.replicas.map((one) =>
-    isMeant(one) ? { ...one, phase: 'Deleting' as const } : one,
+  const replicas = volume.status.replicas.map((replica) =>
+    isSelected(replica) ? { ...replica, phase: 'Deleting' as const } : replica,
   )
 
   return withStatus(volume, { replicas })
 }
 
-/** The volume with the size that all its copies have reached. */
+/** Sets `actualSizeBytes` to the size of the smallest data replica that counts. */
 export function withActualSize(volume: Volume): Volume {
   const sizes = countedReplicas(volume)
     .filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
     .map((replica) => replica.sizeBytes)
 
   const actualSizeBytes = Math.min(...sizes)
-  const isNews = sizes.length > 0 && actualSizeBytes !== volume.status.actualSizeBytes
-  return isNews ? withStatus(volume, { actualSizeBytes }) : volume
+  const hasChanged = sizes.length > 0 && actualSizeBytes !== volume.status.actualSizeBytes
+  return hasChanged ? withStatus(volume, { actualSizeBytes }) : volume
 }
 
 /** Increments the desired state generation of all nodes of the volume. */
@@ -135,33 +137,40 @@ export function touchNodes(draft: Draft, { status }: Volume): void {
   if (source !== undefined && draft.state.nodes.has(source)) draft.touchNode(source)
 }
 
-/** Condition of a volume that lacks a copy and cannot get one. */
+/** The type of the condition that explains why a missing replica cannot be replaced. */
 export const HEALED = 'Healed'
 
-/** Puts a volume with what follows from its replicas: its phase, and what is of no interest now. */
-export function putVolume(draft: Draft, given: Volume): void {
-  const wanted = pruneFormerPeers(settleHandover(draft, given))
-  const { name } = wanted.meta
+/** Stores a volume after applying the safety rule, deriving its phase and pruning conditions. */
+export function putVolume(draft: Draft, updated: Volume): void {
+  const settled = pruneFormerPeers(settleHandover(draft, updated))
+  const { name } = settled.meta
   if (!draft.state.volumes.has(name)) checkNewVolumeName(name)
 
-  const { attachments = [], conditions, discardingNode, replicas } = wanted.status
+  const { attachments = [], conditions, discardingNode, replicas } = settled.status
 
-  // Who has no replica any more, or drops it, has no changes to give up.
-  const loser = replicas.find((one) => one.node === discardingNode && one.phase !== 'Deleting')
-  const volume = applySafetyRule(draft.state, withStatus(wanted, { discardingNode: loser?.node }))
+  // A node whose replica is gone or being deleted has no changes left to discard.
+  const discardingReplica = replicas.find(
+    (replica) => replica.node === discardingNode && replica.phase !== 'Deleting',
+  )
+
+  const volume = applySafetyRule(
+    draft.state,
+    withStatus(settled, { discardingNode: discardingReplica?.node }),
+  )
+
   announceEpochs(draft, volume)
 
   const phase = phaseOfVolume(volume)
-  const left = conditions.filter(({ type }) => {
+  const relevantConditions = conditions.filter(({ type }) => {
     if (type.startsWith(DETACHING_FROM)) {
       return attachments.some(({ node }) => type === DETACHING_FROM + node)
     }
 
-    // What stood in the way of healing is past once all is well.
+    // An obstacle to healing no longer matters once the volume is Ready.
     return type !== HEALED || phase !== 'Ready'
   })
 
-  draft.put('volume', name, withStatus(volume, { phase, conditions: left }))
+  draft.put('volume', name, withStatus(volume, { phase, conditions: relevantConditions }))
 }
 
 /** Updates the volumes of a node that has rebooted, before it is sent its desired state. */
@@ -173,7 +182,7 @@ export function recordReboot(draft: Draft, node: string): void {
   }
 }
 
-/** A replica's epoch is part of its node's desired state. A new replica is announced anyway. */
+/** Notifies each node whose replica has a new epoch. A new replica's node is notified anyway. */
 function announceEpochs(draft: Draft, volume: Volume): void {
   const stored = draft.state.volumes.get(volume.meta.name)
 
@@ -183,20 +192,20 @@ function announceEpochs(draft: Draft, volume: Volume): void {
   }
 }
 
-/** The class's rules where the request leaves a choice; NOT_FOUND if there is no such class. */
+/** Fills in the storage class's replica count and pool. Raises NOT_FOUND for an unknown class. */
 export function completeVolumeSpec(state: StateView, spec: VolumeSpec): VolumeSpec {
   const { storageClass: name } = spec
-  const ofClass =
+  const classSpec =
     name === '' ? undefined : requireFound(state.classes.get(name), 'class', name).spec
 
   return {
     ...spec,
-    replicas: spec.replicas || ofClass?.replicas || 1,
-    pool: spec.pool || ofClass?.pool || '',
+    replicas: spec.replicas || classSpec?.replicas || 1,
+    pool: spec.pool || classSpec?.pool || '',
   }
 }
 
-/** A name that exists nowhere is a mistake, not a shortage: NOT_FOUND before placing. */
+/** Raises NOT_FOUND for an unknown node or pool, which placement would report as a shortage. */
 export function checkVolumeNames(state: StateView, spec: VolumeSpec): void {
   for (const node of [...spec.nodes, ...(spec.rules?.nodes ?? [])]) {
     requireFound(state.nodes.get(node), 'node', node)
@@ -204,6 +213,8 @@ export function checkVolumeNames(state: StateView, spec: VolumeSpec): void {
 
   if (spec.pool === '') return
 
-  const known = state.nodeIndex.candidates().some(({ pool }) => pool.meta.name === spec.pool)
-  if (!known) throw new KeelsonError('NOT_FOUND', `pool "${spec.pool}" does not exist on any node`)
+  const poolExists = state.nodeIndex.candidates().some(({ pool }) => pool.meta.name === spec.pool)
+  if (!poolExists) {
+    throw new KeelsonError('NOT_FOUND', `pool "${spec.pool}" does not exist on any node`)
+  }
 }

@@ -24,13 +24,16 @@ export function replicaWaits(state: StateView, volume: Volume): readonly Wait[] 
     if (node === parked) return []
     if (phase !== 'Ready') return syncWait(volume, replica)
 
-    const isSmall = isDiskful(replica) && sizeBytes < volume.spec.sizeBytes
-    return isSmall ? { reason: `the replica on ${node} to grow`, node } : []
+    const isTooSmall = isDiskful(replica) && sizeBytes < volume.spec.sizeBytes
+    return isTooSmall ? { reason: `the replica on ${node} to grow`, node } : []
   })
 
-  const parted = parked === undefined && disconnectedReplicaPair(volume)
-  return parted
-    ? [...waits, { reason: `${parted[0]} to connect to ${parted[1]}`, node: parted[0] }]
+  const disconnected = parked === undefined && disconnectedReplicaPair(volume)
+  return disconnected
+    ? [
+        ...waits,
+        { reason: `${disconnected[0]} to connect to ${disconnected[1]}`, node: disconnected[0] },
+      ]
     : waits
 }
 
@@ -53,8 +56,14 @@ export function syncWait({ meta, spec, status }: Volume, replica: Replica): Wait
   }
 
   // Moves report each percent. Other copies may report nothing until they end.
-  const silentBytes = status.move && !status.move.transfer ? spec.sizeBytes / 100 : spec.sizeBytes
-  return { reason: `the replica on ${node} to sync`, node, expectedMs: copyTimeMs(silentBytes) }
+  const bytesBetweenReports =
+    status.move && !status.move.transfer ? spec.sizeBytes / 100 : spec.sizeBytes
+
+  return {
+    reason: `the replica on ${node} to sync`,
+    node,
+    expectedMs: copyTimeMs(bytesBetweenReports),
+  }
 }
 
 /** The wait for a node to delete its replica. */
