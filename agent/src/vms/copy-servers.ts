@@ -12,7 +12,7 @@ export interface CopyTarget {
 export interface CopyServerState {
   /** Where QEMU may create the overlay for the switch. */
   readonly overlayPath: string
-  /** QEMU has disconnected in order, and all that it sent is durable. */
+  /** QEMU has disconnected cleanly, and all its writes are durable. */
   readonly isFinished?: boolean
   readonly error?: string
 }

@@ -12,7 +12,7 @@ import { isVmProcess } from './process.ts'
 /** A VM on this node. */
 export interface AffinityGuest {
   readonly uid: string
-  /** Undefined unless it has been started. */
+  /** The PID of QEMU; undefined unless the VM has been started. */
   readonly pid: number | undefined
   readonly vcpus: number
   /** The dedicated CPUs of its spec. */
@@ -26,31 +26,34 @@ export function createCpuAffinity(
   sysroot: string,
 ): (guests: readonly AffinityGuest[]) => Promise<void> {
   let wasRestricted = false
-  const read = (path: string): Promise<string> =>
+  const readOrEmpty = (path: string): Promise<string> =>
     readFile(join(sysroot, path), 'utf8').catch(() => '')
 
   const readCpus = async (path: string): Promise<readonly number[]> =>
-    parseCpuList(await read(`sys/devices/system/${path}`))
+    parseCpuList(await readOrEmpty(`sys/devices/system/${path}`))
 
-  async function confine(guest: AffinityGuest, shared: readonly number[]): Promise<void> {
+  async function setGuestAffinity(
+    guest: AffinityGuest,
+    sharedCpus: readonly number[],
+  ): Promise<void> {
     const { binding, cpuIds, pid, uid, vcpus } = guest
     if (!pid || binding?.cpuIds.length || !(await isVmProcess(uid, pid, sysroot))) return
 
-    const cells = await Promise.all(
+    const cpusByNumaNode = await Promise.all(
       (binding?.numaNodes ?? []).map((id) => readCpus(`node/node${id}/cpulist`)),
     )
 
-    const usable = cpuIds.length > 0 ? cpuIds.toSorted((a, b) => a - b) : shared
+    const usable = cpuIds.length > 0 ? cpuIds.toSorted((a, b) => a - b) : sharedCpus
     for (const thread of await readdir(join(sysroot, `proc/${pid}/task`)).catch(() => [])) {
-      const status = await read(`proc/${pid}/task/${thread}/status`)
+      const status = await readOrEmpty(`proc/${pid}/task/${thread}/status`)
       const current = parseCpuList(/^Cpus_allowed_list:\s*(\S+)/m.exec(status)?.[1] ?? '')
       const vcpu = /^Name:\s*CPU (\d+)\//m.exec(status)?.[1]
-      const wanted = threadCpus(usable, cells, Number(vcpu) / vcpus).join()
+      const wanted = threadCpus(usable, cpusByNumaNode, Number(vcpu) / vcpus).join()
       if (wanted === '' || wanted === current.join()) continue
 
       const args = ['--pid', '--cpu-list', wanted, thread]
 
-      // Worker threads come and go.
+      // Exit code 1 is accepted because a worker thread may have exited meanwhile.
       await runner.run({ file: 'taskset', args, timeoutMs: 5_000, acceptExitCodes: [0, 1] })
     }
   }
@@ -62,22 +65,25 @@ export function createCpuAffinity(
     if (!isRestricted && !wasRestricted) return
 
     const excluded = new Set(dedicated.concat(await readCpus('cpu/isolated')))
-    const shared = (await readCpus('cpu/online')).filter((id) => !excluded.has(id))
-    for (const guest of guests) await confine(guest, shared)
+    const sharedCpus = (await readCpus('cpu/online')).filter((id) => !excluded.has(id))
+
+    for (const guest of guests) await setGuestAffinity(guest, sharedCpus)
     wasRestricted = isRestricted
   }
 }
 
 /**
- * The usable CPUs of a thread's NUMA node, or all of them if it has none left. `position` is the
- * vCPU's number divided by the number of vCPUs, and NaN for other threads.
+ * The usable CPUs on a thread's NUMA node, or all usable CPUs if that node has none. `position` is
+ * the vCPU's index divided by the number of vCPUs, and NaN for other threads.
  */
 export function threadCpus(
   usable: readonly number[],
-  cells: readonly (readonly number[])[],
+  cpusByNumaNode: readonly (readonly number[])[],
   position: number,
 ): readonly number[] {
-  const cell = cells[Math.floor(position * cells.length)] ?? cells.flat()
-  const local = usable.filter((id) => cell.includes(id))
+  const numaCpus =
+    cpusByNumaNode[Math.floor(position * cpusByNumaNode.length)] ?? cpusByNumaNode.flat()
+
+  const local = usable.filter((id) => numaCpus.includes(id))
   return local.length > 0 ? local : usable
 }

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { findQemuProcess } from './process.ts'
 
 /**
- * libvirt counts the uses of a device in an attribute of its node. It cannot count down once the
- * volume's link is gone, as after a cancelled copy, and then refuses the next volume that gets this
- * device number. Call this before QEMU opens `link`; libvirt creates the node again.
+ * libvirt keeps a reference count in an attribute of each device node. It cannot decrement the
+ * count once the volume's symlink is gone, as after a cancelled copy, and then refuses the next
+ * volume with this device number. Call this before QEMU opens `link`; libvirt recreates the node.
  */
 export async function removeStaleNode(uid: string, link: string, sysroot: string): Promise<void> {
   const [pid, device] = await Promise.all([findQemuProcess(uid, sysroot), realpath(link)])
@@ -14,8 +14,8 @@ export async function removeStaleNode(uid: string, link: string, sysroot: string
 
   const path = join(sysroot, `proc/${pid}/root`, device)
 
-  // An agent that may not look into the process must still attach disks.
-  const [own, ofQemu] = await Promise.all([stat(device), lstat(path).catch(() => undefined)])
-  // Without a mount namespace, both are the host's node.
-  if (ofQemu?.isBlockDevice() && ofQemu.dev !== own.dev) await unlink(path)
+  // An agent without access to QEMU's root directory must still be able to attach disks.
+  const [hostFile, qemuFile] = await Promise.all([stat(device), lstat(path).catch(() => undefined)])
+  // If QEMU has no mount namespace, both paths are the host's device node, which must stay.
+  if (qemuFile?.isBlockDevice() && qemuFile.dev !== hostFile.dev) await unlink(path)
 }

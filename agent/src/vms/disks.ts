@@ -20,13 +20,13 @@ export type DiskStep =
 
 export interface DiskPlan {
   readonly step?: DiskStep
-  /** What is waited for; "" for nothing. */
+  /** A status message that names an unavailable volume; empty if there is none. */
   readonly waitsFor: string
-  /** A disk differs that can be changed at the next start only. */
+  /** A disk has a pending change that takes effect only at the VM's next start. */
   readonly isForStart: boolean
 }
 
-/** Plans the next step of the disks. `volumes` has the sizes of those that can be used. */
+/** Plans the next disk operation. `volumes` has the sizes of the available volumes, by name. */
 export function planDisks(
   wanted: readonly DiskSpec[],
   observed: readonly ObservedVmDisk[],
@@ -36,17 +36,19 @@ export function planDisks(
 ): DiskPlan {
   const deviceOf = ({ volume }: DiskSpec) => join(node.deviceDirectory, volume)
   const plan = { waitsFor: '', isForStart: false }
+
   for (const disk of wanted) {
     const device = deviceOf(disk)
     const sizeBytes = volumes.get(disk.volume)
-    const own = observed.find((one) => one.device === device)
-    if (own) {
-      const step = planAttached(disk, own, sizeBytes)
+    const attached = observed.find((candidate) => candidate.device === device)
+    if (attached) {
+      const step = planAttached(disk, attached, sizeBytes)
       if (step) return { ...plan, step }
 
-      plan.isForStart ||= own.bus !== disk.bus.toLowerCase()
-      plan.isForStart ||= own.sectorSizeBytes !== disk.sectorSizeBytes
+      plan.isForStart ||= attached.bus !== disk.bus.toLowerCase()
+      plan.isForStart ||= attached.sectorSizeBytes !== disk.sectorSizeBytes
     } else if (disk.bus === 'Sata') {
+      // SATA disks cannot be hotplugged.
       plan.isForStart = true
     } else if (sizeBytes === undefined) {
       plan.waitsFor = `waits for volume ${disk.volume}`
@@ -56,16 +58,16 @@ export function planDisks(
     }
   }
 
-  // Without a device are CDs: a seed, and one that was taken out.
-  const devices = new Set(['', ...wanted.map(deviceOf)])
+  // Disks with an empty device path stay: they are the cloud-init seed or an ejected CD-ROM.
+  const devicesToKeep = new Set(['', ...wanted.map(deviceOf)])
   for (const { bus, device, target } of observed) {
-    if (devices.has(device)) continue
+    if (devicesToKeep.has(device)) continue
 
     // A restored coordinator may not know that the missing volume was migrated to this one.
     if (plan.waitsFor !== '' && isStorageName(basename(device))) continue
 
-    const place = `<source dev='${escapeXml(device)}'/><target dev='${target}' bus='${bus}'/>`
-    const xml = `<disk type='block' device='disk'>${place}</disk>`
+    const sourceAndTarget = `<source dev='${escapeXml(device)}'/><target dev='${target}' bus='${bus}'/>`
+    const xml = `<disk type='block' device='disk'>${sourceAndTarget}</disk>`
     if (bus !== 'sata') return { ...plan, step: { type: 'Unplug', device, xml } }
 
     plan.isForStart = true
@@ -87,20 +89,20 @@ function planAttached(
   return sameData(limits, observed.limits) ? undefined : { type: 'Throttle', target, limits }
 }
 
-/** What a VM that is paused by a disk write error waits for. */
+/** The status message of a VM that is paused by a disk I/O error. */
 export function describeDiskFault(
   { disks, faults }: ObservedDomain,
   wanted: readonly DiskSpec[],
   { deviceDirectory }: DomainNodeSettings,
 ): string {
-  const words = disks.flatMap(({ device, target }) => {
+  const problems = disks.flatMap(({ device, target }) => {
     const fault = faults.get(target)
+    if (fault === undefined) return []
+
     const disk = wanted.find(({ volume }) => join(deviceDirectory, volume) === device)
-    const isFull = fault === 'no space'
-    return fault === undefined
-      ? []
-      : `disk ${disk?.name ?? target} ${isFull ? 'is full' : 'cannot be read or written'}`
+    const problem = fault === 'no space' ? 'is full' : 'cannot be read or written'
+    return `disk ${disk?.name ?? target} ${problem}`
   })
 
-  return `${words.join(', ') || 'a disk cannot be written'}: paused until this is fixed`
+  return `${problems.join(', ') || 'a disk cannot be written'}: paused until this is fixed`
 }

@@ -46,14 +46,14 @@ export function createVmDriver(
 
     for (const [uid, item] of items) {
       const desired = readDesiredVm(item.desired)
-      const known = vms.get(uid)
-      if (known) known.desired = desired
+      const tracked = vms.get(uid)
+      if (tracked) tracked.desired = desired
       else vms.set(uid, { desired, item })
     }
 
     volumesChanged()
     selfFencing.renew()
-    arrivals.expect([...vms.values()].flatMap(expectedOf))
+    arrivals.expect([...vms.values()].flatMap(asIncomingVm))
 
     for (const [uid, { desired }] of vms) {
       if (desired.refusal !== undefined) continue
@@ -63,11 +63,14 @@ export function createVmDriver(
     }
   }
 
-  function writersOf(volumes: readonly string[]): readonly string[] {
+  function vmsWritingTo(volumes: readonly string[]): readonly string[] {
     return [...vms].flatMap(([uid, { desired }]) => {
       const { disks = [], firmwareVolume = '' } = specOf(desired) ?? {}
-      const writes = disks.some((disk) => !disk.isReadOnly && volumes.includes(disk.volume))
-      return writes || volumes.includes(firmwareVolume) ? uid : []
+      const hasWritableDisk = disks.some(
+        (disk) => !disk.isReadOnly && volumes.includes(disk.volume),
+      )
+
+      return hasWritableDisk || volumes.includes(firmwareVolume) ? uid : []
     })
   }
 
@@ -103,23 +106,23 @@ export function createVmDriver(
         )
     },
     plan({ uid }, signal) {
-      const places: SharedDomainSettings = {
+      const domainSettings: SharedDomainSettings = {
         deviceDirectory: node.deviceDirectory,
         consoleDirectory: node.runDirectory,
         virtualization: hypervisor.virtualization,
         machineTypes: hypervisor.machineTypes,
       }
 
-      return inspectVm(vms.get(uid)!, places, services, signal)
+      return inspectVm(vms.get(uid)!, domainSettings, services, signal)
     },
     perform: ({ action, situation }, { signal }) =>
       isDiskCopyStep(action)
         ? performDiskCopy(action, situation, services, signal)
         : performStep(action, situation, services, signal),
-    quiesce: (volumes) => freezer.hold(writersOf(volumes)),
+    quiesce: (volumes) => freezer.hold(vmsWritingTo(volumes)),
     pause(volumes, leaseMs) {
       const { exclusive: run, log, signal, wake: onNews } = context
-      return pauseGuests(writersOf(volumes), leaseMs, { ...services, log, onNews, run, signal })
+      return pauseGuests(vmsWritingTo(volumes), leaseMs, { ...services, log, onNews, run, signal })
     },
     async cancel() {
       tending.stop()
@@ -133,7 +136,7 @@ export function createVmDriver(
   }
 }
 
-function expectedOf({ desired, item }: TrackedVm): readonly ExpectedVm[] {
+function asIncomingVm({ desired, item }: TrackedVm): readonly ExpectedVm[] {
   if (desired.refusal !== undefined || !desired.spec || desired.order?.role !== 'Arrives') return []
   return [{ uid: item.desired.uid, spec: desired.spec, order: desired.order }]
 }

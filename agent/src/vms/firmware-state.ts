@@ -22,8 +22,9 @@ export interface FirmwareStateStore {
   /** Saves a VM's firmware files to its volume. */
   save(uid: string, volume: string): Promise<void>
   /**
-   * Makes them what the volume has, unless they are as new. DATA_LOSS if that is damaged. Another
-   * `mode` than before resets the UEFI variables, because they hold the keys of Secure Boot.
+   * Restores the local files from the volume, unless they are up to date. Throws DATA_LOSS if the
+   * saved state is damaged. A change of `mode` resets the UEFI variables, because they hold the
+   * Secure Boot keys.
    */
   restore(uid: string, volume: string, mode?: string): Promise<void>
   /** Makes the next `restore` prefer the volume to the files that are on this node now. */
@@ -35,7 +36,7 @@ export interface FirmwareStateStore {
 /** Where the node keeps the state. */
 export interface FirmwareStateOptions {
   readonly node: string
-  /** libvirt's own: /var/lib/libvirt. */
+  /** libvirt's state directory: /var/lib/libvirt. */
   readonly libvirtDirectory: string
   readonly deviceDirectory: string
 }
@@ -49,38 +50,40 @@ export function openFirmwareStateStore({
   libvirtDirectory,
   node,
 }: FirmwareStateOptions): FirmwareStateStore {
-  const variablesOf = (uid: string) => join(libvirtDirectory, 'qemu/nvram', `${uid}_VARS.fd`)
+  const uefiVariablesPath = (uid: string) => join(libvirtDirectory, 'qemu/nvram', `${uid}_VARS.fd`)
   const pathsOf = (uid: string) =>
     Object.entries({
       tpm: join(libvirtDirectory, 'swtpm', uid, 'tpm2/tpm2-00.permall'),
-      uefi: variablesOf(uid),
+      uefi: uefiVariablesPath(uid),
     })
 
   return {
     async stampOf(uid) {
-      const stamps = pathsOf(uid).map(([, path]) => orNothing(stat(path, { bigint: true })))
-      return (await Promise.all(stamps)).map((found) => found?.mtimeNs).join()
+      const stamps = pathsOf(uid).map(([, path]) => ignoreMissing(stat(path, { bigint: true })))
+      return (await Promise.all(stamps)).map((stats) => stats?.mtimeNs).join()
     },
     async markStale(uid) {
-      for (const [, path] of pathsOf(uid)) await orNothing(utimes(path, STALE_TIME, STALE_TIME))
+      for (const [, path] of pathsOf(uid)) await ignoreMissing(utimes(path, STALE_TIME, STALE_TIME))
     },
     async remove(uid) {
       for (const [, path] of pathsOf(uid)) await rm(path, { force: true })
     },
     async save(uid, volume) {
       await using device = await open(join(deviceDirectory, volume), 'r+')
-      const before = await readNewest(device, volume)
-      const files = { ...before?.files }
+      const previous = await readNewestSlot(device, volume)
+
+      const files = { ...previous?.files }
       for (const [kind, path] of pathsOf(uid)) {
-        const content = await orNothing(readFile(path, 'base64'))
+        const content = await ignoreMissing(readFile(path, 'base64'))
         if (content !== undefined) files[kind] = content
       }
 
-      await writeNext(device, volume, before, { node, mode: before?.mode, files })
+      await writeNextSlot(device, volume, previous, { node, mode: previous?.mode, files })
     },
     async restore(uid, volume, mode) {
       await using device = await open(join(deviceDirectory, volume), 'r+')
-      const saved = await readNewest(device, volume)
+      const saved = await readNewestSlot(device, volume)
+
       for (const [kind, path] of pathsOf(uid)) {
         const content = saved?.files[kind]
         // If this node saved the file last, only the local copy can have changed since.
@@ -95,44 +98,49 @@ export function openFirmwareStateStore({
       const files = { ...saved?.files }
       if (saved?.mode !== undefined) {
         delete files.uefi
-        await rm(variablesOf(uid), { force: true })
+        await rm(uefiVariablesPath(uid), { force: true })
       }
 
-      await writeNext(device, volume, saved, { node, mode, files })
+      await writeNextSlot(device, volume, saved, { node, mode, files })
     },
   }
 }
 
 async function isCurrent(path: string): Promise<boolean> {
-  const file = await orNothing(stat(path))
+  const file = await ignoreMissing(stat(path))
   return file !== undefined && file.mtimeMs !== STALE_TIME
 }
 
-async function writeNext(
+async function writeNextSlot(
   device: FileHandle,
   volume: string,
-  before: SavedFirmware | undefined,
+  previous: SavedFirmware | undefined,
   next: Omit<SavedFirmware, 'sequence'>,
 ): Promise<void> {
-  const sequence = (before?.sequence ?? -1) + 1
-  const all = encodeFirmwareSlot({ sequence, ...next })
-  if (all.length > FIRMWARE_SLOT_BYTES) {
+  const sequence = (previous?.sequence ?? -1) + 1
+  const encoded = encodeFirmwareSlot({ sequence, ...next })
+  if (encoded.length > FIRMWARE_SLOT_BYTES) {
     throw new KeelsonError(
       'RESOURCE_EXHAUSTED',
-      `the TPM and UEFI state needs ${all.length} bytes, but volume ${volume} holds only ${FIRMWARE_SLOT_BYTES}`,
+      `the TPM and UEFI state needs ${encoded.length} bytes, but volume ${volume} holds only ${FIRMWARE_SLOT_BYTES}`,
     )
   }
 
-  await device.write(all, 0, all.length, (sequence % 2) * FIRMWARE_SLOT_BYTES)
+  await device.write(encoded, 0, encoded.length, (sequence % 2) * FIRMWARE_SLOT_BYTES)
   await device.sync()
 }
 
-/** Undefined for a volume that was never written whole. */
-async function readNewest(device: FileHandle, volume: string): Promise<SavedFirmware | undefined> {
-  const places = await Promise.all([0, 1].map((place) => readPlace(device, place)))
-  const whole = places.filter((one) => typeof one === 'object')
-  if (whole.length > 0 || places[1] === 'Empty') {
-    return whole.sort((a, b) => b.sequence - a.sequence)[0]
+/** The newest intact slot; undefined if no save to the volume has ever completed. */
+async function readNewestSlot(
+  device: FileHandle,
+  volume: string,
+): Promise<SavedFirmware | undefined> {
+  const slots = await Promise.all([0, 1].map((slotIndex) => readSlot(device, slotIndex)))
+  const intact = slots.filter((slot) => typeof slot === 'object')
+
+  // The first save goes to slot 0. While slot 1 is empty, damage counts as an interrupted save.
+  if (intact.length > 0 || slots[1] === 'Empty') {
+    return intact.sort((a, b) => b.sequence - a.sequence)[0]
   }
 
   throw new KeelsonError('DATA_LOSS', `the TPM and UEFI state on volume ${volume} is damaged`, {
@@ -140,17 +148,17 @@ async function readNewest(device: FileHandle, volume: string): Promise<SavedFirm
   })
 }
 
-async function readPlace(
+async function readSlot(
   device: FileHandle,
-  place: number,
+  slotIndex: number,
 ): Promise<SavedFirmware | 'Empty' | 'Damaged'> {
   const buffer = Buffer.alloc(FIRMWARE_SLOT_BYTES)
-  await device.read(buffer, 0, FIRMWARE_SLOT_BYTES, place * FIRMWARE_SLOT_BYTES)
+  await device.read(buffer, 0, FIRMWARE_SLOT_BYTES, slotIndex * FIRMWARE_SLOT_BYTES)
   return decodeFirmwareSlot(buffer)
 }
 
-function orNothing<T>(reading: Promise<T>): Promise<T | undefined> {
-  return reading.catch((error) => {
+function ignoreMissing<T>(operation: Promise<T>): Promise<T | undefined> {
+  return operation.catch((error) => {
     if (error.code !== 'ENOENT') throw error
     return undefined
   })

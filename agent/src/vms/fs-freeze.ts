@@ -23,21 +23,22 @@ export interface FreezerOptions extends Pick<Environment, 'log'> {
 
 /** Freezes and thaws guests. */
 export interface Freezer {
-  /** Holds them until the function that it returns is called; never raises. */
+  /** Freezes the guests until the returned function is called or time runs out. Never throws. */
   hold(uids: readonly string[]): Promise<() => void>
+  /** Whether a snapshot currently wants the guest frozen. */
   holds(uid: string): boolean
 }
 
-/** How long a snapshot waits for a guest; after that it is as after a loss of power. */
-const ANSWER_MS = 10_000
-/** Longest time that a guest stands still once it does. */
-const STILL_MS = 15_000
+/** How long a snapshot waits for the freeze. Without it, the snapshot is only crash-consistent. */
+const FREEZE_TIMEOUT_MS = 10_000
+/** The guests are thawed after this time even if the snapshot has not finished. */
+const MAX_FROZEN_MS = 15_000
 
 /** Starts with no guest frozen. */
 export function createFreezer(options: FreezerOptions): Freezer {
   const { clock, libvirt, log, records, onNews, run, signal } = options
-  const holders = new Set<ReadonlySet<string>>()
-  const holds = (uid: string) => [...holders].some((uids) => uids.has(uid))
+  const freezeRequests = new Set<ReadonlySet<string>>()
+  const holds = (uid: string) => [...freezeRequests].some((uids) => uids.has(uid))
 
   async function freeze(uid: string): Promise<void> {
     const [observed, record] = await Promise.all([libvirt.look(uid, signal), records.read(uid)])
@@ -56,26 +57,26 @@ export function createFreezer(options: FreezerOptions): Freezer {
     holds,
     async hold(vms) {
       const uids = new Set(vms)
-      holders.add(uids)
+      freezeRequests.add(uids)
 
-      const frozen = vms.map((uid) =>
+      const freezes = vms.map((uid) =>
         run(uid, () => freeze(uid)).catch((err) =>
           log.warn({ item: uid, err }, 'a guest does not hold its file systems for a snapshot'),
         ),
       )
 
-      const waiting = new AbortController()
-      const late = sleep(clock, ANSWER_MS, waiting.signal).catch(() => undefined)
-      await Promise.race([Promise.all(frozen), late])
-      waiting.abort()
+      const timeoutControl = new AbortController()
+      const timeout = sleep(clock, FREEZE_TIMEOUT_MS, timeoutControl.signal).catch(() => undefined)
+      await Promise.race([Promise.all(freezes), timeout])
+      timeoutControl.abort()
 
       const release = () => {
         timer.cancel()
-        holders.delete(uids)
+        freezeRequests.delete(uids)
         for (const uid of uids) onNews(uid)
       }
 
-      const timer = clock.after(STILL_MS, release)
+      const timer = clock.after(MAX_FROZEN_MS, release)
       return release
     },
   }

@@ -11,12 +11,14 @@ const MAX_MESSAGE_LENGTH = 200
 
 /** virsh reads the command from a pipe, so the password is in no process's arguments. */
 export function createGuestPasswordSetter(openVirsh: () => Virsh): SetGuestPassword {
-  const busy = new Set<string>()
+  const resetsInProgress = new Set<string>()
 
   return async ({ password, user, vmUid }) => {
-    if (busy.has(vmUid)) throw new KeelsonError('ABORTED', 'another password reset is in progress')
+    if (resetsInProgress.has(vmUid)) {
+      throw new KeelsonError('ABORTED', 'another password reset is in progress')
+    }
 
-    busy.add(vmUid)
+    resetsInProgress.add(vmUid)
 
     // A pooled virsh would keep the password in its command history.
     const virsh = openVirsh()
@@ -24,15 +26,18 @@ export function createGuestPasswordSetter(openVirsh: () => Virsh): SetGuestPassw
       const command = ['set-user-password', vmUid, '--user', user, '--password', password]
       await virsh.run([command], TIMEOUT_MS)
     } catch (error) {
-      throw new KeelsonError('FAILED_PRECONDITION', explain(KeelsonError.from(error), password))
+      throw new KeelsonError(
+        'FAILED_PRECONDITION',
+        explainFailure(KeelsonError.from(error), password),
+      )
     } finally {
       virsh.close()
-      busy.delete(vmUid)
+      resetsInProgress.delete(vmUid)
     }
   }
 }
 
-function explain({ code, message }: KeelsonError, password: string): string {
+function explainFailure({ code, message }: KeelsonError, password: string): string {
   if (code === 'DEADLINE_EXCEEDED') {
     return `the guest agent did not answer within ${TIMEOUT_MS / 1_000} s; the password may have changed`
   }
@@ -45,7 +50,7 @@ function explain({ code, message }: KeelsonError, password: string): string {
     return 'the guest agent is not running: install and start qemu-guest-agent in the VM'
   }
 
-  // The guest chooses a part of this text.
+  // The guest controls part of this message, so it is sanitized and truncated.
   const cause = message
     .replace(/^.*'guest-set-user-password': /, '')
     .replaceAll(password, '[redacted]')

@@ -19,8 +19,8 @@ export type HotplugStep =
   | { readonly type: 'PlugCard'; readonly card: InterfaceSpec; readonly xml: string }
   | { readonly type: 'UnplugCard'; readonly card: ObservedVmNic; readonly xml: string }
 
-/** Linux takes memory in blocks of this size, and leaves what is less. */
-const BLOCK_BYTES = 2 ** 27
+/** Linux brings hotplugged memory online in blocks of this size, and ignores any remainder. */
+const MEMORY_BLOCK_BYTES = 2 ** 27
 
 /**
  * The next step, if any. Only NICs are unplugged, because a guest need not release CPUs or memory.
@@ -34,25 +34,33 @@ export function planHotplug(
   const { interfaces, memoryBytes, vcpus } = wanted
   if (vcpus > size.vcpus && vcpus <= size.mostVcpus) return { type: 'AddProcessors', vcpus }
 
-  const moreBytes = memoryBytes - size.memoryBytes
-  if (moreBytes > 0 && moreBytes % BLOCK_BYTES === 0 && memoryBytes <= size.mostMemoryBytes) {
-    return { type: 'AddMemory', xml: renderMemory(moreBytes) }
+  const extraBytes = memoryBytes - size.memoryBytes
+  if (
+    extraBytes > 0 &&
+    extraBytes % MEMORY_BLOCK_BYTES === 0 &&
+    memoryBytes <= size.mostMemoryBytes
+  ) {
+    return { type: 'AddMemory', xml: renderMemory(extraBytes) }
   }
 
-  const old = cards.find((card) => !interfaces.some((one) => isSame(one, card)))
-  if (old) {
-    const mac = `<mac address='${escapeXml(old.macAddress)}'/>`
-    const source = old.type === 'bridge' ? "<source bridge='any'/>" : ''
+  const removedNic = cards.find((nic) => !interfaces.some((spec) => isSameNic(spec, nic)))
+  if (removedNic) {
+    const mac = `<mac address='${escapeXml(removedNic.macAddress)}'/>`
+    const source = removedNic.type === 'bridge' ? "<source bridge='any'/>" : ''
     return {
       type: 'UnplugCard',
-      card: old,
-      xml: `<interface type='${old.type}'>${mac}${source}</interface>`,
+      card: removedNic,
+      xml: `<interface type='${removedNic.type}'>${mac}${source}</interface>`,
     }
   }
 
-  const card = interfaces.find((one) => !cards.some((observed) => isSame(one, observed)))
+  const newNic = interfaces.find((spec) => !cards.some((nic) => isSameNic(spec, nic)))
   return (
-    card && { type: 'PlugCard', card, xml: renderInterface(card, wanted, layout, kernelBridges) }
+    newNic && {
+      type: 'PlugCard',
+      card: newNic,
+      xml: renderInterface(newNic, wanted, layout, kernelBridges),
+    }
   )
 }
 
@@ -61,7 +69,7 @@ export function hasDesiredSize({ memoryBytes, vcpus }: VmSpec, { size }: Observe
   return size.vcpus === vcpus && size.memoryBytes === memoryBytes
 }
 
-function isSame(wanted: InterfaceSpec, { alias, macAddress }: ObservedVmNic): boolean {
+function isSameNic(wanted: InterfaceSpec, { alias, macAddress }: ObservedVmNic): boolean {
   return alias === ''
     ? macAddress === wanted.macAddress.toLowerCase()
     : alias === interfaceAlias(wanted)

@@ -21,15 +21,15 @@ export interface HousekeepingOptions {
 
 /** Maintains the running VMs of a node. */
 export interface VmHousekeeping {
-  /** Guests may have come or gone. */
+  /** Updates OOM scores, CPU affinity and firmware polling for the VMs that are running now. */
   follow(): Promise<void>
   stop(): void
 }
 
 /** TPM changes made within this time before a node failure do not reach other nodes. */
-const FIRMWARE_MS = 1_000
+const FIRMWARE_POLL_MS = 1_000
 
-/** Takes the driver's VMs by UID. */
+/** `vms` is the driver's live map, by UID. */
 export function createHousekeeping(
   vms: ReadonlyMap<string, TrackedVm>,
   { clock, firmware, records, onNews, runner, sysroot, system }: HousekeepingOptions,
@@ -40,26 +40,27 @@ export function createHousekeeping(
   let isStopped = false
   const setAffinity = createCpuAffinity(runner, sysroot)
 
-  const running = () =>
+  const runningVms = () =>
     [...vms].flatMap(([uid, { desired, item }]) => {
       const spec = specOf(desired)
       return spec && item.report?.status.state === 'Running' ? { ...spec, uid } : []
     })
 
-  async function rank(): Promise<void> {
-    const guests = running()
-    const byPriority = oomScoresByPriority(guests.map(({ priority = 0 }) => priority))
-    const next = new Map<number, number>()
+  async function updateOomScores(): Promise<void> {
+    const guests = runningVms()
+    const scoreByPriority = oomScoresByPriority(guests.map(({ priority = 0 }) => priority))
+
+    const nextScores = new Map<number, number>()
     for (const { priority = 0, uid } of guests) {
       const { pid } = await records.read(uid)
-      if (pid !== undefined) next.set(pid, byPriority.get(priority)!)
+      if (pid !== undefined) nextScores.set(pid, scoreByPriority.get(priority)!)
     }
 
-    for (const [pid, score] of next) {
+    for (const [pid, score] of nextScores) {
       if (scores.get(pid) !== score) await system.setOomScore(pid, score)
     }
 
-    scores = next
+    scores = nextScores
   }
 
   async function affinityOf([uid, { binding, desired }]: [
@@ -72,11 +73,13 @@ export function createHousekeeping(
   }
 
   function watchFirmware(): void {
-    const keepers = running().filter(({ firmwareVolume }) => firmwareVolume !== undefined)
-    if (timer || isStopped || keepers.length === 0) return
+    const vmsWithFirmware = runningVms().filter(
+      ({ firmwareVolume }) => firmwareVolume !== undefined,
+    )
+    if (timer || isStopped || vmsWithFirmware.length === 0) return
 
-    timer = clock.after(FIRMWARE_MS, async () => {
-      for (const { uid } of keepers) {
+    timer = clock.after(FIRMWARE_POLL_MS, async () => {
+      for (const { uid } of vmsWithFirmware) {
         const stamp = await firmware.stampOf(uid).catch(() => undefined)
         if (stamp !== (await records.read(uid)).firmware?.stamp) onNews(uid)
       }
@@ -89,7 +92,7 @@ export function createHousekeeping(
   return {
     async follow() {
       watchFirmware()
-      await rank()
+      await updateOomScores()
       await setAffinity(await Promise.all([...vms].map(affinityOf)))
     },
     stop() {

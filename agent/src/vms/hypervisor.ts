@@ -8,7 +8,6 @@ import type { DriverContext } from '../reconcile/index.ts'
 import { isKvmFault, runTestGuest } from './kvm-probe.ts'
 import { type Libvirt, queryCpuCapabilities } from './libvirt/index.ts'
 
-/** What the probe needs of its node. */
 export interface ProbeDeps {
   readonly runner: CommandRunner
   readonly sysroot: string
@@ -26,7 +25,7 @@ const BROKEN: Verdict = {
   problem: 'KVM cannot run a test guest; if the node is a VM, enable nested virtualization for it',
 }
 
-/** The node gets no new VMs, but its own stay on KVM: a timeout or a full /run proves nothing. */
+/** The node gets no new VMs. Existing VMs stay on KVM: a timeout or a full /run proves nothing. */
 const UNTESTED: Verdict = {
   accelerator: '',
   problem: "the KVM test guest did not finish; see the agent's log",
@@ -38,23 +37,23 @@ export function createHypervisorProbe(
   { runDirectory, runner, sysroot }: ProbeDeps,
   { clock, log, signal }: Pick<DriverContext, 'clock' | 'log' | 'signal'>,
 ): () => Promise<NodeHypervisor> {
-  let tested = UNTESTED
+  let lastVerdict = UNTESTED
   let retestAt = 0
 
   async function testKvm(): Promise<Verdict> {
-    if (tested === WORKING || clock.now() < retestAt) return tested
+    if (lastVerdict === WORKING || clock.now() < retestAt) return lastVerdict
 
     try {
       await runTestGuest('kvm', runDirectory, runner, signal)
-      tested = WORKING
+      lastVerdict = WORKING
     } catch (err) {
       signal.throwIfAborted()
       log.warn({ err }, 'the KVM test guest failed')
-      if (isKvmFault(err)) tested = BROKEN
-      if (tested === BROKEN) retestAt = clock.now() + RETEST_MS
+      if (isKvmFault(err)) lastVerdict = BROKEN
+      if (lastVerdict === BROKEN) retestAt = clock.now() + RETEST_MS
     }
 
-    return tested
+    return lastVerdict
   }
 
   return async () => {
@@ -74,7 +73,7 @@ export function createHypervisorProbe(
   }
 }
 
-/** How the node's VMs are defined. */
+/** The libvirt domain type for the node's VMs. An inconclusive KVM test counts as KVM. */
 export function domainTypeOf({ accelerator }: Verdict): 'kvm' | 'qemu' {
   return accelerator === 'qemu' ? 'qemu' : 'kvm'
 }

@@ -18,12 +18,16 @@ export { createVmUsageSource } from './usage.ts'
 /** The driver module for the item kind "machine". */
 export const vmModule: DriverModule = {
   real({ dataDirectory, vmsDirectory, ...node }) {
-    const notesDirectory = join(dataDirectory, 'machines')
-    const switchSocket = join(node.sysroot, 'run/openvswitch/db.sock')
-    const places = { notesDirectory, switchSocket, identityDirectory: dataDirectory }
-    const libvirtDirectory = join(node.sysroot, 'var/lib/libvirt')
-    const parts = { ...node, ...places, libvirtDirectory, runDirectory: vmsDirectory }
-    return (context) => createVmDriver(parts, context)
+    const deps = {
+      ...node,
+      notesDirectory: join(dataDirectory, 'machines'),
+      switchSocket: join(node.sysroot, 'run/openvswitch/db.sock'),
+      identityDirectory: dataDirectory,
+      libvirtDirectory: join(node.sysroot, 'var/lib/libvirt'),
+      runDirectory: vmsDirectory,
+    }
+
+    return (context) => createVmDriver(deps, context)
   },
   simulated: () => simulateVms,
 }

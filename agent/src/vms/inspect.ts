@@ -20,7 +20,7 @@ import type { SelfFencing } from './self-fencing.ts'
 import { type DesiredVm, type ValidVm, volumesOf } from './spec.ts'
 import { buildVmReport, plainReport, removalReport } from './status.ts'
 
-/** What the driver remembers about a VM. */
+/** The driver's in-memory state of a VM. */
 export interface TrackedVm extends RunCandidate {
   desired: DesiredVm
   /** As of the last scan; undefined if libvirt has no such domain. */
@@ -31,14 +31,13 @@ export interface TrackedVm extends RunCandidate {
   isForeign?: boolean
   /** As of the last inspection. */
   binding?: VmBinding | undefined
-  /** The CPU features of the guest that started at that time. */
+  /** The guest's CPU features, cached for the run that began at `startedAt`. */
   cpu?: { readonly startedAt: number; readonly features: readonly string[] }
 }
 
 /** The domain settings that are the same for all VMs of a node. */
 export type SharedDomainSettings = Omit<DomainNodeSettings, 'kernelBridges'>
 
-/** What an inspection needs. */
 export interface InspectOptions extends PerformOptions {
   readonly arrivals: IncomingMigrations
   readonly freezer: Freezer
@@ -47,7 +46,7 @@ export interface InspectOptions extends PerformOptions {
   readonly log: Pick<Logger, 'warn'>
 }
 
-/** A step with the situation that it was planned for. */
+/** A planned action, with the planner input that it is based on. */
 export interface VmStep {
   readonly type: VmAction['type']
   readonly action: VmAction
@@ -55,17 +54,17 @@ export interface VmStep {
 }
 
 /** Maximum interval between inspections; libvirt events report changes in between. */
-const LOOK_MS = 600_000
-/** The same for a waiting VM, or one with a guest agent, which does not announce new addresses. */
-const ASK_MS = 120_000
+const IDLE_POLL_MS = 600_000
+/** The interval for a pending VM, or a VM with a guest agent: new addresses cause no event. */
+const ACTIVE_POLL_MS = 120_000
 /** How often the progress of a disk copy is read. */
-const COPY_MS = 1_000
-/** A guest agent that has just come up knows no addresses yet. */
-const ADDRESSES_MS = 5_000
-/** A guest that has just arrived is asked nothing for so long: it has its pause to make up for. */
+const DISK_COPY_POLL_MS = 1_000
+/** The interval while data is missing, such as the addresses of a guest that has just booted. */
+const RETRY_POLL_MS = 5_000
+/** The guest agent is not queried for this long after a live migration, so the guest catches up. */
 const SETTLE_MS = 1_000
-/** Steps after which it fares as before. */
-const QUIET: ReadonlySet<VmAction['type']> = new Set([
+/** Steps during which the VM keeps its last reported status. */
+const UNREPORTED_STEPS: ReadonlySet<VmAction['type']> = new Set([
   'AbortDiskCopy',
   'CompleteDiskCopy',
   'EndDiskCopy',
@@ -92,7 +91,7 @@ const QUIET: ReadonlySet<VmAction['type']> = new Set([
 /** Plans the next step of a VM. */
 export async function inspectVm(
   vm: TrackedVm,
-  places: SharedDomainSettings,
+  domainSettings: SharedDomainSettings,
   options: InspectOptions,
   signal: AbortSignal,
 ): Promise<ItemPlan<'machine', VmStep>> {
@@ -102,68 +101,69 @@ export async function inspectVm(
     return { report: plainReport('Failed', state, desired.refusal) }
   }
 
-  const situation = await lookAt(item.desired.uid, desired, places, options, signal)
-  const { record, now, observed, uid } = situation
+  const input = await gatherPlanInput(item.desired.uid, desired, domainSettings, options, signal)
+  const { record, now, observed, uid } = input
   vm.isForeign = observed !== undefined && observed.metadata === undefined
   vm.arrivedAt = record.arrival?.takenAt ?? vm.arrivedAt
   vm.binding = observed?.binding
+
   await options.system
-    .linkDisplay(situation)
+    .linkDisplay(input)
     .catch((err) => options.log.warn({ err, uid }, 'cannot link the VNC socket'))
 
   const plan =
-    planWatchdog(situation) ??
-    planCrash(situation) ??
-    planThaw(situation) ??
-    planDiskCopy(situation) ??
-    planMigration(situation) ??
-    planVm(situation)
+    planWatchdog(input) ??
+    planCrash(input) ??
+    planThaw(input) ??
+    planDiskCopy(input) ??
+    planMigration(input) ??
+    planVm(input)
   if (plan.step) {
-    const step: VmStep = { type: plan.step.type, action: plan.step, situation }
-    if (QUIET.has(step.type)) return { step }
+    const step: VmStep = { type: plan.step.type, action: plan.step, situation: input }
+    if (UNREPORTED_STEPS.has(step.type)) return { step }
     return { step, report: buildVmReport(plan, desired.spec, record.startedAt, new Map()) }
   }
 
   if (plan.phase === 'Absent') {
-    return { report: removalReport(desired.removalId), nextAt: now + LOOK_MS }
+    return { report: removalReport(desired.removalId), nextAt: now + IDLE_POLL_MS }
   }
 
-  const copy = diskCopyStatusOf(situation)
+  const copy = diskCopyStatusOf(input)
   if (copy) {
     // The guest may be paused, and its layout may name the other copy, so neither is read.
-    const percent = copy.percent ?? (await readCopyPercent(situation, options.libvirt, signal))
+    const percent = copy.percent ?? (await readCopyPercent(input, options.libvirt, signal))
     const { status, ...report } = buildVmReport(plan, desired.spec, record.startedAt, new Map())
     const addresses = item.report?.status.addresses
     return {
       report: { ...report, status: { ...status, addresses, diskCopy: { ...copy, percent } } },
-      nextAt: now + COPY_MS,
+      nextAt: now + DISK_COPY_POLL_MS,
     }
   }
 
   const hasAgent = plan.state === 'Running' && observed?.hasAgent === true
   // A frozen guest does not answer, so it keeps its last report.
-  if (hasAgent && record.isFrozen && situation.isHeld) return { nextAt: now + ASK_MS }
+  if (hasAgent && record.isFrozen && input.isHeld) return { nextAt: now + ACTIVE_POLL_MS }
 
-  // An arrival is reported before the guest agent is queried.
+  // A completed incoming migration is reported before the guest agent is queried.
   const isUnreported = record.arrival !== undefined && item.report?.phase !== 'Ready'
-  const isNew = isUnreported || Math.abs(now - (vm.arrivedAt ?? 0)) < SETTLE_MS
-  const addresses = hasAgent && !isNew ? await options.libvirt.addresses(uid, signal) : new Map()
-  const usualMs = hasAgent || plan.phase === 'Pending' ? ASK_MS : LOOK_MS
-  const soonMs = isNew ? SETTLE_MS : ADDRESSES_MS
+  const hasJustMigrated = isUnreported || Math.abs(now - (vm.arrivedAt ?? 0)) < SETTLE_MS
+  const addresses =
+    hasAgent && !hasJustMigrated ? await options.libvirt.addresses(uid, signal) : new Map()
+
+  const regularPollMs = hasAgent || plan.phase === 'Pending' ? ACTIVE_POLL_MS : IDLE_POLL_MS
+  const fastPollMs = hasJustMigrated ? SETTLE_MS : RETRY_POLL_MS
 
   // If QEMU was too busy to say why it is paused, the guest may have crashed.
-  const isUnexplained =
+  const isPauseUnexplained =
     plan.state === 'Running' && observed?.power.is === 'Paused' && observed.power.by === 'Libvirt'
 
-  const isIncomplete = isUnexplained || lacksDiskSizes(situation)
-  const waitMs = (hasAgent && addresses.size === 0) || isIncomplete ? soonMs : usualMs
-  const report = withHardware(
-    buildVmReport(plan, desired.spec, record.startedAt, addresses),
-    situation,
-  )
+  const isIncomplete = isPauseUnexplained || lacksDiskSizes(input)
+  const waitMs = (hasAgent && addresses.size === 0) || isIncomplete ? fastPollMs : regularPollMs
 
-  const relayReason = situation.outgoing?.relayReason ?? options.arrivals.relayReason(uid)
-  const cpuFeatures = await readCpuFeatures(vm, situation, options, signal)
+  const report = withHardware(buildVmReport(plan, desired.spec, record.startedAt, addresses), input)
+
+  const relayReason = input.outgoing?.relayReason ?? options.arrivals.relayReason(uid)
+  const cpuFeatures = await readCpuFeatures(vm, input, options, signal)
   return {
     report: { ...report, status: { ...report.status, cpuFeatures, relayReason } },
     nextAt: Math.min(plan.nextAt ?? Number.POSITIVE_INFINITY, now + waitMs),
@@ -189,27 +189,24 @@ async function readCpuFeatures(
   }
 }
 
-function withHardware(
-  report: ItemReport<'machine'>,
-  situation: VmPlanInput,
-): ItemReport<'machine'> {
-  const { observed, wanted } = situation
+function withHardware(report: ItemReport<'machine'>, input: VmPlanInput): ItemReport<'machine'> {
+  const { observed, wanted } = input
   if (!wanted || !observed?.metadata) return report
 
-  const layout = resolveDeviceLayout(wanted, situation)
+  const layout = resolveDeviceLayout(wanted, input)
   return { ...report, status: { ...report.status, layout, binding: observed.binding } }
 }
 
-/** QEMU was too busy to report them, so a volume may have grown unnoticed. */
+/** Whether QEMU was too busy to report a disk's size, so a volume may have grown unnoticed. */
 function lacksDiskSizes({ observed }: VmPlanInput): boolean {
   if (observed?.power.is !== 'Running') return false
   return observed.disks.some(({ device, sizeBytes }) => device !== '' && sizeBytes === undefined)
 }
 
-async function lookAt(
+async function gatherPlanInput(
   uid: string,
   { isDeleted, maxStopSeconds, order, spec: wanted }: ValidVm,
-  places: SharedDomainSettings,
+  domainSettings: SharedDomainSettings,
   options: InspectOptions,
   signal: AbortSignal,
 ): Promise<VmPlanInput> {
@@ -224,17 +221,19 @@ async function lookAt(
   ])
 
   const outgoing = departures.journeyOf(uid, order?.role === 'Leaves' ? order.id : '')
-  const move = { order, outgoing, isIncoming: arrivals.isIncoming(uid) }
-  const host = { ...places, kernelBridges }
+  const isIncoming = arrivals.isIncoming(uid)
   const now = clock.now()
-  const others = { permission: options.permissions.of(uid), isHeld: options.freezer.holds(uid) }
+
   return {
     uid,
     wanted,
     isDeleted,
     maxStopSeconds,
-    ...move,
-    ...others,
+    order,
+    outgoing,
+    isIncoming,
+    permission: options.permissions.of(uid),
+    isHeld: options.freezer.holds(uid),
     isFenced: options.selfFencing.isFenced(uid),
     copyServer: system.copyServers?.stateOf(uid),
     firmwareStamp,
@@ -243,6 +242,6 @@ async function lookAt(
     bootId,
     volumes,
     now,
-    host,
+    host: { ...domainSettings, kernelBridges },
   }
 }

@@ -17,7 +17,7 @@ const CHECK_MS = 2_000
 const HOST_PID_NAMESPACE = 'pid:[4026531836]'
 /** KubeVirt names a domain NAMESPACE_NAME. */
 const KUBEVIRT_DOMAIN = /\0-name\0guest=[a-z0-9-]+_[a-z0-9.-]+,/
-/** The status of a QEMU with a second PID, which it has in its container. */
+/** Matches /proc/PID/status of a QEMU in a container, whose NSpid line has a second PID. */
 const QEMU_IN_POD = /^Name:\tqemu.*\nNSpid:\t\d+\t\d+/s
 
 export interface KubeVirtWatchdogOptions extends Pick<Environment, 'clock' | 'log' | 'rng'> {
@@ -48,14 +48,19 @@ export function startKubeVirtWatchdog(options: KubeVirtWatchdogOptions): Reconci
 /** Returns one pass of the watchdog. */
 export function createKubeVirtFencer(options: KubeVirtWatchdogOptions): () => Promise<void> {
   const { clock, cluster, deviceOf, log } = options
-  let lostAt = new Map<string, number>()
+  let quorumLostAt = new Map<string, number>()
 
   return async () => {
     const now = clock.now()
-    const lost = [...cluster.standings()].filter(([, { peerVerdict }]) => peerVerdict === 'Refused')
-    lostAt = new Map(lost.map(([volume]) => [volume, lostAt.get(volume) ?? now]))
+    const withoutQuorum = [...cluster.standings()].filter(
+      ([, { peerVerdict }]) => peerVerdict === 'Refused',
+    )
 
-    const overdue = [...lostAt].filter(([, at]) => now - at >= WATCHDOG_MS)
+    quorumLostAt = new Map(
+      withoutQuorum.map(([volume]) => [volume, quorumLostAt.get(volume) ?? now]),
+    )
+
+    const overdue = [...quorumLostAt].filter(([, at]) => now - at >= WATCHDOG_MS)
     if (overdue.length === 0 || cluster.isCoordinatorConnected()) return
 
     const devices = await deviceIds(overdue.flatMap(([volume]) => deviceOf(volume) || []))

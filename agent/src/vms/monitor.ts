@@ -8,7 +8,7 @@ import { domainTypeOf, explainLibvirtFailure } from './hypervisor.ts'
 import type { TrackedVm } from './inspect.ts'
 import type { VmServices } from './services.ts'
 
-/** What the node offers its VMs, as of the last scan. */
+/** The node's virtualization capabilities, as of the last scan. */
 interface Hypervisor {
   isAvailable: boolean
   virtualization: 'kvm' | 'qemu'
@@ -29,7 +29,7 @@ export interface LibvirtMonitor {
 
 /** How often libvirt is asked for its capabilities. */
 const PROBE_MS = 60_000
-/** The pause after libvirtd has exited. */
+/** The delay before reconnecting after libvirtd has exited. */
 const RECONNECT_MS = 1_000
 const NO_VIRSH = 'virsh is not installed (Debian package libvirt-clients)'
 
@@ -102,7 +102,7 @@ export function createLibvirtMonitor(
     scan: () =>
       scan().catch(async (error: unknown) => {
         const problem = await explainLibvirtFailure(error)
-        // The CPU stays known, so that a restart of libvirtd changes no migration verdict.
+        // Keep the last CPU data, so that a libvirtd restart does not affect migration checks.
         const { cpuFeatures = [], cpuModels = [] } = hypervisor.report ?? {}
         hypervisor.report = { accelerator: '', problem, cpuModels, cpuFeatures }
         hypervisor.isAvailable = false

@@ -3,15 +3,15 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { CommandRunner } from '@keelson/shared/exec'
 
-/** The kernel kills the highest; a step of 1,000 outweighs all the memory that a process has. */
-const LEAST_SCORE = 100
-const MOST_SCORE = 1_000
+/** The OOM killer picks the highest score. An adjustment of 1,000 outweighs any memory usage. */
+const MIN_SCORE = 100
+const MAX_SCORE = 1_000
 
 /** Evenly spaced scores, all above those of the node's daemons, which can restart a VM. */
 export function oomScoresByPriority(priorities: readonly number[]): ReadonlyMap<number, number> {
   const levels = [...new Set(priorities)].sort((a, b) => b - a)
-  const step = (MOST_SCORE - LEAST_SCORE) / Math.max(1, levels.length - 1)
-  return new Map(levels.map((level, rank) => [level, Math.round(LEAST_SCORE + rank * step)]))
+  const step = (MAX_SCORE - MIN_SCORE) / Math.max(1, levels.length - 1)
+  return new Map(levels.map((level, rank) => [level, Math.round(MIN_SCORE + rank * step)]))
 }
 
 /** Sets a process's score, unless it has exited. */
@@ -20,7 +20,7 @@ export async function setOomScore(pid: number, score: number, sysroot: string): 
   await writeFile(file, String(score), { flag: 'r+' }).catch(() => undefined)
 }
 
-/** Whether the kernel says so of this process. */
+/** Whether the kernel log shows that the OOM killer ended this QEMU process. */
 export async function wasOomKilled(pid: number, runner: CommandRunner): Promise<boolean> {
   const command = { file: 'dmesg', args: [], timeoutMs: 5_000, maxOutputBytes: 64 * 2 ** 20 }
   const log = await runner.run(command).catch(() => undefined)

@@ -34,7 +34,8 @@ function pauseGuest(uid: string, leaseMs: number, options: FreezerOptions): Prom
   const isRunning = async (): Promise<boolean> =>
     (await libvirt.look(uid, signal))?.power.is === 'Running'
 
-  async function hold(): Promise<boolean> {
+  /** Returns whether the guest stayed paused until the caller released it, within the lease. */
+  async function pauseUntilReleased(): Promise<boolean> {
     const record = await records.read(uid)
     if (record.leaving) throw new KeelsonError('FAILED_PRECONDITION', 'the VM is migrating')
 
@@ -48,7 +49,7 @@ function pauseGuest(uid: string, leaseMs: number, options: FreezerOptions): Prom
     const timer = clock.after(leaseMs, () => released.resolve(false))
     paused.resolve({ resume })
 
-    const isInTime = await released.promise
+    const isReleasedInTime = await released.promise
     timer.cancel()
 
     const stayedPaused = !(await isRunning())
@@ -58,16 +59,16 @@ function pauseGuest(uid: string, leaseMs: number, options: FreezerOptions): Prom
       await records.write(uid, { ...(await records.read(uid)), isPaused: false })
     }
 
-    return isInTime && stayedPaused
+    return isReleasedInTime && stayedPaused
   }
 
   function resume(): Promise<boolean> {
     released.resolve(true)
-    return held
+    return pauseResult
   }
 
   // After a failure, the planner resumes the guest.
-  const held = run(uid, hold).finally(() => onNews(uid))
-  held.catch(paused.reject)
+  const pauseResult = run(uid, pauseUntilReleased).finally(() => onNews(uid))
+  pauseResult.catch(paused.reject)
   return paused.promise
 }

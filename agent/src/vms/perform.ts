@@ -16,7 +16,6 @@ import type { VmSwitchPorts } from './ports.ts'
 import type { VmRecordStore, VmRunRecord } from './records.ts'
 import type { VmSystem } from './system.ts'
 
-/** What steps are carried out with. */
 export interface PerformOptions {
   readonly libvirt: Libvirt
   readonly records: VmRecordStore
@@ -31,11 +30,11 @@ export interface PerformOptions {
 }
 
 /** A guest that still cannot write is paused again within this time. */
-const RESUME_MS = 500
+const RESUME_CHECK_MS = 500
 /** The guest agent lacks the command or is set to refuse it, so no retry can succeed. */
-const NO_THAW = /guest-fsfreeze-thaw has (been disabled|not been found)/
+const THAW_UNSUPPORTED = /guest-fsfreeze-thaw has (been disabled|not been found)/
 
-/** Carries out a step of the plan for `situation`. Raises what is against it. */
+/** Performs one planned step, given the input that it was planned from. Throws if it fails. */
 export async function performStep(
   step: DomainAction,
   {
@@ -52,12 +51,12 @@ export async function performStep(
   { clock, departures, firmware, libvirt, records, plugs, runner, system }: PerformOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const note = (next: VmRunRecord) => records.write(uid, next)
+  const writeRecord = (next: VmRunRecord) => records.write(uid, next)
 
-  const noteStart = async (startedAt: number, starts = wanted?.starts ?? 0) => {
+  const recordStart = async (startedAt: number, starts = wanted?.starts ?? 0) => {
     const pid = await system.findProcess(uid)
     const frozen = step.type === 'NoteStart' && record.isFrozen && { isFrozen: true }
-    return note({
+    return writeRecord({
       bootId,
       startedAt,
       starts,
@@ -68,26 +67,26 @@ export async function performStep(
     })
   }
 
-  /** What a guest has written to its TPM last, unless it may have gone on elsewhere since. */
+  /** Saves the last TPM and UEFI changes, unless the VM may have run on another node since. */
   const saveFirmware = async () => {
     const { stamp, volume } = record.firmware ?? {}
-    const isOwn =
+    const ranHereLast =
       record.bootId === bootId && !record.leaving && permission?.peerVerdict !== 'Refused'
-    if (!volume || !isOwn || stamp === (await firmware.stampOf(uid))) return
+    if (!volume || !ranHereLast || stamp === (await firmware.stampOf(uid))) return
 
     const disk = { volume, isReadOnly: false }
     if ((await system.whyDiskUnusable(disk)) === undefined) await firmware.save(uid, volume)
   }
 
-  // Users write passwords into cloud-init data.
+  // The seed must not outlive the VM's run, because cloud-init data can contain passwords.
   const removeSeed = () => system.removeSeed(uid)
-  const isOurs = ({ bridge }: InterfaceSpec) => !host.kernelBridges.has(bridge)
+  const isOnOpenVswitch = ({ bridge }: InterfaceSpec) => !host.kernelBridges.has(bridge)
 
-  /** What counts is the state: libvirt also refuses what it has just done. */
-  const power = (command: 'start' | 'destroy', result: DomainPowerState['is']) =>
+  /** Ignores an error if the VM ends up in `expected`: libvirt refuses a repeated command. */
+  const changePower = (command: 'start' | 'destroy', expected: DomainPowerState['is']) =>
     libvirt.call(signal, command, uid).catch(async (error) => {
-      const after = await libvirt.look(uid, signal)
-      if (after?.power.is !== result) throw error
+      const domain = await libvirt.look(uid, signal)
+      if (domain?.power.is !== expected) throw error
     })
 
   const now = clock.now()
@@ -99,10 +98,11 @@ export async function performStep(
       return libvirt.give(signal, step.xml, ['define'])
     case 'Undefine': {
       const nvram = observed?.metadata?.keepsNvram && !isDeleted ? '--keep-nvram' : '--nvram'
-      const extras = ['--managed-save', '--snapshots-metadata', '--checkpoints-metadata', nvram]
+      const flags = ['--managed-save', '--snapshots-metadata', '--checkpoints-metadata', nvram]
+
       await saveFirmware()
       await plugs.unplug(observed?.links ?? [], signal)
-      await libvirt.call(signal, 'undefine', uid, ...extras)
+      await libvirt.call(signal, 'undefine', uid, ...flags)
       await removeSeed()
       return records.remove(uid)
     }
@@ -119,35 +119,41 @@ export async function performStep(
         await firmware.restore(uid, wanted.firmwareVolume, wanted.firmware)
       }
 
-      const interfaces = (wanted?.interfaces ?? []).filter(isOurs)
+      const interfaces = (wanted?.interfaces ?? []).filter(isOnOpenVswitch)
       await plugs.plug(interfaces, signal)
-      await power('start', 'Running')
-      await noteStart(clock.now())
+      await changePower('start', 'Running')
+      await recordStart(clock.now())
       return plugs.setUp(interfaces, signal)
     }
     case 'AskToStop':
-      // Written first: a guest that cannot even be asked is switched off in time all the same.
-      await note({ ...record, asked: { firstAt: record.asked?.firstAt ?? now, lastAt: now } })
-      return wanted?.stopSeconds === 0 ? power('destroy', 'Off') : libvirt.askToStop(uid, signal)
+      // Recorded first, so that the VM is powered off at its deadline even if the request fails.
+      await writeRecord({
+        ...record,
+        asked: { firstAt: record.asked?.firstAt ?? now, lastAt: now },
+      })
+
+      return wanted?.stopSeconds === 0
+        ? changePower('destroy', 'Off')
+        : libvirt.askToStop(uid, signal)
     case 'SwitchOff':
-      return power('destroy', 'Off')
+      return changePower('destroy', 'Off')
     case 'Abandon':
-      await note({ ...record, ended: { at: now, why: step.why, isFailure: true } })
-      return power('destroy', 'Off')
+      await writeRecord({ ...record, ended: { at: now, why: step.why, isFailure: true } })
+      return changePower('destroy', 'Off')
     case 'Unpause':
       if (observed?.power.is === 'Paused') await libvirt.call(signal, 'resume', uid)
-      return note({ ...record, isPaused: false })
+      return writeRecord({ ...record, isPaused: false })
     case 'Thaw':
       await libvirt.call(signal, 'domfsthaw', uid).catch((error) => {
         // A restarted guest has no guest agent at first, and nothing frozen.
-        if (observed?.hasAgent && !NO_THAW.test(error.message)) throw error
+        if (observed?.hasAgent && !THAW_UNSUPPORTED.test(error.message)) throw error
       })
 
-      return note({ ...record, isFrozen: false })
+      return writeRecord({ ...record, isFrozen: false })
     case 'SaveFirmware': {
       const volume = wanted!.firmwareVolume!
       await firmware.save(uid, volume)
-      return note({ ...record, firmware: { volume, stamp: firmwareStamp } })
+      return writeRecord({ ...record, firmware: { volume, stamp: firmwareStamp } })
     }
     case 'Forget':
       await saveFirmware()
@@ -158,17 +164,18 @@ export async function performStep(
       await removeSeed()
       return records.remove(uid)
     case 'NoteStart': {
-      const isSame = record.bootId === bootId && record.ended === undefined
-      const isKnown = isSame && record.startedAt !== undefined
-      return isKnown ? noteStart(record.startedAt, record.starts ?? 0) : noteStart(now)
+      const isSameRun = record.bootId === bootId && record.ended === undefined
+      const hasStartTime = isSameRun && record.startedAt !== undefined
+      return hasStartTime ? recordStart(record.startedAt, record.starts ?? 0) : recordStart(now)
     }
     case 'NoteEnd': {
       const { isFailure } = step
       const ranLong = now - (record.startedAt ?? now) > LONG_RUN_MS
       const ends = ranLong ? 1 : (record.ends ?? 0) + 1
-      const isKilled = isFailure && record.pid && (await wasOomKilled(record.pid, runner))
-      const why = isKilled ? 'out of memory: killed by the kernel' : step.why
-      return note({ ...record, ends, ended: { at: now, why, isFailure } })
+
+      const isOomKilled = isFailure && record.pid && (await wasOomKilled(record.pid, runner))
+      const why = isOomKilled ? 'out of memory: killed by the kernel' : step.why
+      return writeRecord({ ...record, ends, ended: { at: now, why, isFailure } })
     }
     case 'Depart':
       return departures.begin(uid, step.peer, step.id)
@@ -176,10 +183,11 @@ export async function performStep(
       return libvirt.call(signal, 'resume', uid)
     case 'Resume': {
       await libvirt.call(signal, 'resume', uid)
-      await sleep(clock, RESUME_MS, signal)
-      const after = await libvirt.look(uid, signal)
-      if (after?.power.is !== 'Paused') return
-      throw new KeelsonError('UNAVAILABLE', describeDiskFault(after, wanted?.disks ?? [], host))
+      await sleep(clock, RESUME_CHECK_MS, signal)
+
+      const domain = await libvirt.look(uid, signal)
+      if (domain?.power.is !== 'Paused') return
+      throw new KeelsonError('UNAVAILABLE', describeDiskFault(domain, wanted?.disks ?? [], host))
     }
     case 'Plug':
       await system.removeStaleNode(uid, step.device)
@@ -189,9 +197,9 @@ export async function performStep(
     case 'Unplug': {
       await libvirt.give(signal, step.xml, ['detach-device', uid], ['--live'])
 
-      // libvirt calls it done although a guest that is starting up has not heard of it.
-      const after = await libvirt.look(uid, signal)
-      if (!after?.disks.some(({ device }) => device === step.device)) return
+      // libvirt reports success even if a booting guest has missed the unplug request.
+      const domain = await libvirt.look(uid, signal)
+      if (!domain?.disks.some(({ device }) => device === step.device)) return
 
       const message = `the guest has not released ${basename(step.device)} yet`
       throw new KeelsonError('UNAVAILABLE', message)
@@ -206,18 +214,18 @@ export async function performStep(
     case 'AddProcessors':
       return libvirt.call(signal, 'setvcpus', uid, String(step.vcpus), '--live')
     case 'PlugCard':
-      await plugs.plug([step.card].filter(isOurs), signal)
+      await plugs.plug([step.card].filter(isOnOpenVswitch), signal)
       await libvirt.give(signal, step.xml, ['attach-device', uid], ['--live'])
-      return plugs.setUp([step.card].filter(isOurs), signal)
+      return plugs.setUp([step.card].filter(isOnOpenVswitch), signal)
     case 'UnplugCard': {
       const { link, macAddress, type } = step.card
-      // First: what is not to reach a network any more does not, whatever the guest does.
+      // Remove the switch port first, so that network access ends even if the guest keeps the NIC.
       if (type === 'ethernet') await plugs.unplug([link], signal)
 
       await libvirt.give(signal, step.xml, ['detach-device', uid], ['--live'])
 
-      const after = await libvirt.look(uid, signal)
-      if (!after?.cards.some((card) => card.macAddress === macAddress)) return
+      const domain = await libvirt.look(uid, signal)
+      if (!domain?.cards.some((card) => card.macAddress === macAddress)) return
       throw new KeelsonError(
         'UNAVAILABLE',
         `the guest has not released interface ${macAddress} yet`,

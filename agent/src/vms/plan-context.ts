@@ -14,17 +14,18 @@ import type { VmSpec } from './spec.ts'
 
 /** The facts that decide whether a VM may run on this node. */
 export interface RunPermission {
-  /** A coordinator is there, and what is wanted is what it says. */
+  /** The agent has a coordinator session, and its desired state is current. */
   readonly isCoordinatorConnected: boolean
   /** The worst verdict from the nodes of the VM's volumes, and the volume that it concerns. */
   readonly peerVerdict: PeerVerdict
   readonly volume: string
-  /** One of its volumes that is Secondary on this node. */
+  /** A volume of the VM that is Secondary on this node. */
   readonly secondary?: string | undefined
-  /** One of its volumes whose replica on this node has been replaced. */
+  /** A volume of the VM whose replica on this node has been replaced. */
   readonly replaced?: string | undefined
-  /** Its volumes that need quorum, and since when the node is Primary with quorum on them all. */
+  /** The VM's volumes that need quorum. */
   readonly quorumVolumes?: readonly string[]
+  /** Since when this node has been Primary, with quorum, on all `quorumVolumes`. */
   readonly heldSince?: number | undefined
   /** The name of a VM that must start first. */
   readonly after?: string | undefined
@@ -33,13 +34,13 @@ export interface RunPermission {
 /** Everything that a plan depends on. */
 export interface VmPlanInput {
   readonly uid: string
-  /** Undefined if it is to go. */
+  /** Undefined if the VM is to be removed from this node. */
   readonly wanted: VmSpec | undefined
   /** The VM is being removed from all nodes. */
   readonly isDeleted?: boolean | undefined
   /** Limits the grace period of a VM that is being removed. */
   readonly maxStopSeconds?: number | undefined
-  /** Undefined if it stays where it is. */
+  /** This node's role in a live migration of the VM; undefined if none is requested. */
   readonly order?: MigrationOrder | undefined
   /** Undefined unless an outgoing migration is running, or has run since it was requested. */
   readonly outgoing?: OutgoingMigrationState | undefined
@@ -52,16 +53,16 @@ export interface VmPlanInput {
   readonly bootId: string
   /** Epoch milliseconds. */
   readonly now: number
-  /** Sizes of the volumes' devices, by name; a volume that cannot be used now is not in it. */
+  /** The device size of each volume, by name. Unavailable volumes are left out. */
   readonly volumes: ReadonlyMap<string, number>
   readonly host: DomainNodeSettings
-  /** Undefined where nothing is against it. */
+  /** Undefined means no restrictions. */
   readonly permission?: RunPermission | undefined
   /** The watchdog's timeout for the VM has run out. */
   readonly isFenced?: boolean
-  /** A snapshot wants its file systems still. */
+  /** A snapshot needs the guest's file systems frozen. */
   readonly isHeld?: boolean
-  /** Differs when its TPM or UEFI has written; undefined if no volume keeps that. */
+  /** Changes when the VM's TPM or UEFI state is written; undefined without a firmware volume. */
   readonly firmwareStamp?: string | undefined
   /** Undefined unless this agent process serves a sparse copy of one of the VM's disks. */
   readonly copyServer?: CopyServerState | undefined
@@ -87,28 +88,29 @@ export type VmAction =
   | DiskStep
   | DiskCopyStep
   | HotplugStep
-  /** Migrates the VM to another node, which takes a while. */
+  /** Starts a live migration to another node, which continues in the background. */
   | { readonly type: 'Depart'; readonly peer: PeerEndpoint; readonly id: string }
-  /** It has come from one, and goes on here. */
+  /** Resumes a VM that has migrated to this node. */
   | { readonly type: 'TakeOver' }
-  /** It runs, or has ended by itself; both are written down. */
+  /** Records that the VM is running. */
   | { readonly type: 'NoteStart' }
+  /** Records that the VM has exited without a request from the agent. */
   | { readonly type: 'NoteEnd'; readonly why: string; readonly isFailure: boolean }
 
-/** A step that is no part of a disk copy. */
+/** Any step except those of a live storage migration. */
 export type DomainAction = Exclude<VmAction, DiskCopyStep>
 
-/** What a plan says. */
+/** A planner's result: the VM's status, and its next step. */
 export interface VmPlan {
   readonly phase: ItemPhase
   readonly state: VmState
   readonly message: string
   /** The node that has taken over the VM. */
   readonly movedTo?: string
-  /** The move that has failed, by its id. */
+  /** The ID of a live migration that has failed. */
   readonly gaveUp?: string
   /** Undefined if there is nothing to do now. */
   readonly step?: VmAction
-  /** When it may need something although nothing has changed; undefined for never. */
+  /** When to plan again even if nothing changes, in epoch milliseconds. */
   readonly nextAt?: number
 }

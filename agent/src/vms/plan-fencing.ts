@@ -6,7 +6,7 @@
 import { DEFAULT_FAILOVER_AFTER_MS, SESSION_DETECTION_MS } from '@keelson/shared/node-items'
 import type { RunPermission, VmPlan, VmPlanInput } from './plan-context.ts'
 
-const LOOK_AGAIN_MS = 1_000
+const RECHECK_MS = 1_000
 
 /**
  * For this long after a failover, the old node cannot have restarted the guest. It waits for at
@@ -14,7 +14,7 @@ const LOOK_AGAIN_MS = 1_000
  */
 const PROMPT_TAKEOVER_MS = DEFAULT_FAILOVER_AFTER_MS - SESSION_DETECTION_MS
 
-/** Why a fenced VM has ended. */
+/** The exit reason of a self-fenced VM. */
 export const FENCED = 'self-fenced: its node had neither quorum nor a coordinator'
 
 /** Reports a VM that will be fenced, and has libvirt destroy one that the watchdog has missed. */
@@ -33,26 +33,28 @@ export function planWatchdog({
 
   const message = `volume ${permission.volume} has no quorum on the VM's node`
   const plan = { phase: 'Pending', state: 'Running', message } as const
-  if (!isFenced) return { ...plan, nextAt: now + LOOK_AGAIN_MS }
+  if (!isFenced) return { ...plan, nextAt: now + RECHECK_MS }
   return { ...plan, step: { type: 'Abandon', why: FENCED } }
 }
 
 /** The plan for a stopped VM that may not start yet; undefined if it may. */
 export function planWait(input: VmPlanInput): VmPlan | undefined {
   const { bootId, record, now, permission } = input
+  if (!permission) return undefined
+
+  const isFirstStartSinceBoot = record.bootId !== bootId
   const message =
-    permission &&
-    (whyNotYet(permission, record.bootId !== bootId) ?? whyContested(permission, input))
+    whyStartBlocked(permission, isFirstStartSinceBoot) ?? whyMayRunElsewhere(permission, input)
   if (message === undefined) return undefined
-  return { phase: 'Pending', state: 'Starting', message, nextAt: now + LOOK_AGAIN_MS }
+  return { phase: 'Pending', state: 'Starting', message, nextAt: now + RECHECK_MS }
 }
 
 /**
- * After a failover, two nodes want the VM until the old one reaches a coordinator. DRBD promotes
- * only one at a time, but the other's guest lives until it is self-fenced. A node that may have a
- * rival therefore holds the volumes for the failover delay before it starts the VM.
+ * After a failover, the VM is in two nodes' desired state until the old node reaches a coordinator.
+ * DRBD promotes only one node at a time, but the other node's guest runs until it is self-fenced.
+ * If such a guest may exist, this node must be Primary for the failover delay before a start.
  */
-function whyContested(
+function whyMayRunElsewhere(
   {
     heldSince = Number.POSITIVE_INFINITY,
     isCoordinatorConnected,
@@ -76,21 +78,21 @@ function whyContested(
   return `waiting ${delayMs / 1_000} s, so that another node that may run the VM can self-fence`
 }
 
-function whyNotYet(
+function whyStartBlocked(
   { after, peerVerdict, isCoordinatorConnected, secondary, volume }: RunPermission,
-  isFirst: boolean,
+  isFirstStartSinceBoot: boolean,
 ) {
   if (peerVerdict === 'Refused') {
     return `waiting for volume ${volume} to have quorum on the VM's node`
   }
 
   // While this node was off, it may have been fenced and the VM started elsewhere.
-  if (isFirst && peerVerdict === 'Unknown' && !isCoordinatorConnected) {
+  if (isFirstStartSinceBoot && peerVerdict === 'Unknown' && !isCoordinatorConnected) {
     return `may have failed over: waiting for a coordinator or the peers of volume ${volume}`
   }
 
   // A node that rejoins after a failover has quorum, but the VM's new node is Primary.
   if (secondary) return `waiting for volume ${secondary} to become Primary on the VM's node`
-  if (!isFirst) return undefined
+  if (!isFirstStartSinceBoot) return undefined
   return after && `starts after ${after}, whose priority is higher`
 }

@@ -11,19 +11,19 @@ import type { VmPlan, VmPlanInput } from './plan-context.ts'
 import { planWait } from './plan-fencing.ts'
 import { type VmSpec, volumesOf } from './spec.ts'
 
-/** A guest that is starting up does not hear that it is asked. */
-const ASK_AGAIN_MS = 10_000
+/** The shutdown request is repeated, because a booting guest misses it. */
+const SHUTDOWN_RETRY_MS = 10_000
 const GONE: VmPlan = { phase: 'Absent', state: 'Stopped', message: '' }
 
 /** Plans the next step for a VM. */
-export function planVm(situation: VmPlanInput): VmPlan {
-  const { host, maxStopSeconds = Infinity, observed, uid, wanted } = situation
+export function planVm(input: VmPlanInput): VmPlan {
+  const { host, maxStopSeconds = Infinity, observed, uid, wanted } = input
   const isForeign = observed !== undefined && observed.metadata === undefined
   if (wanted === undefined) {
     if (observed === undefined || isForeign) return GONE
 
     const stopSeconds = Math.min(observed.metadata?.stopSeconds ?? 0, maxStopSeconds)
-    if (observed.power.is !== 'Off') return planStop(situation, stopSeconds)
+    if (observed.power.is !== 'Off') return planStop(input, stopSeconds)
     return { ...pending('Stopping', ''), step: { type: 'Undefine' } }
   }
 
@@ -34,7 +34,7 @@ export function planVm(situation: VmPlanInput): VmPlan {
     return { phase: 'Failed', state: 'Failed', message }
   }
 
-  const { metadata, xml } = renderDomain(uid, wanted, resolveDeviceLayout(wanted, situation), host)
+  const { metadata, xml } = renderDomain(uid, wanted, resolveDeviceLayout(wanted, input), host)
   if (
     observed?.metadata?.definition !== metadata.definition ||
     wouldStartOnOtherCopy(observed, wanted)
@@ -44,14 +44,14 @@ export function planVm(situation: VmPlanInput): VmPlan {
   }
 
   if (observed.power.is === 'Off') {
-    return wanted.isRunning ? planStart(situation, wanted, observed) : planRest(situation)
+    return wanted.isRunning ? planStart(input, wanted, observed) : planStopped(input)
   }
 
-  if (!wanted.isRunning || isOfEarlierStart(situation)) {
-    return planStop(situation, wanted.stopSeconds)
+  if (!wanted.isRunning || isRestartRequested(input)) {
+    return planStop(input, wanted.stopSeconds)
   }
 
-  return planRun(situation, wanted, observed, metadata.compute)
+  return planRunning(input, wanted, observed, metadata.compute)
 }
 
 /** A block copy rewrites the disk in the definition, even if its migration fails afterwards. */
@@ -75,25 +75,25 @@ export function planCrash({ record, observed }: VmPlanInput): VmPlan | undefined
   }
 }
 
-/** A running guest has the last word. A stopped one may have run on another node since. */
+/**
+ * The VM's device addresses. For a running VM, libvirt's layout takes precedence. For a stopped VM
+ * the spec's does, because the VM may have run on another node since.
+ */
 export function resolveDeviceLayout(wanted: VmSpec, { host, observed }: VmPlanInput): VmLayout {
-  const known = [wanted.layout, observed?.layout].filter((one) => one !== undefined)
-  return assignLayout(
-    wanted,
-    observed?.power.is === 'Off' ? known : known.reverse(),
-    host.machineTypes,
-  )
+  const layouts = [wanted.layout, observed?.layout].filter((layout) => layout !== undefined)
+  const byPrecedence = observed?.power.is === 'Off' ? layouts : layouts.reverse()
+  return assignLayout(wanted, byPrecedence, host.machineTypes)
 }
 
 /**
- * Thaws a guest whose freeze has no owner. This comes first, because a frozen guest accepts nothing
- * else.
+ * Thaws or unpauses a guest that no snapshot holds any more. This comes before other changes,
+ * because a frozen guest accepts no other command.
  */
-export function planThaw(situation: VmPlanInput): VmPlan | undefined {
-  const { isHeld, record, observed } = situation
-  const isFrozen = record.isFrozen && !isHeld && observed?.power.is === 'Running'
-  // No plan is made during a snapshot's pause, so this one was left behind.
-  if (!record.isPaused && (!isFrozen || isStopDue(situation))) return undefined
+export function planThaw(input: VmPlanInput): VmPlan | undefined {
+  const { isHeld, record, observed } = input
+  const needsThaw = record.isFrozen && !isHeld && observed?.power.is === 'Running'
+  // A snapshot holds the VM's lock throughout its pause, so a pause recorded here is a leftover.
+  if (!record.isPaused && (!needsThaw || isStopDue(input))) return undefined
   return {
     phase: 'Ready',
     state: 'Running',
@@ -103,24 +103,24 @@ export function planThaw(situation: VmPlanInput): VmPlan | undefined {
 }
 
 /** A hung guest agent fails every thaw. A shutdown must still begin, and end at its deadline. */
-function isStopDue(situation: VmPlanInput): boolean {
-  const { record, order, wanted } = situation
-  if (order || (wanted?.isRunning && !isOfEarlierStart(situation))) return false
-  return !record.asked || planVm(situation).step?.type === 'SwitchOff'
+function isStopDue(input: VmPlanInput): boolean {
+  const { record, order, wanted } = input
+  if (order || (wanted?.isRunning && !isRestartRequested(input))) return false
+  return !record.asked || planVm(input).step?.type === 'SwitchOff'
 }
 
 /** Whether a start has been requested since the recorded one. */
-function isOfEarlierStart({ bootId, record, wanted }: VmPlanInput): boolean {
-  const isNoted = record.startedAt !== undefined && record.bootId === bootId
-  return isNoted && (wanted?.starts ?? 0) > (record.starts ?? 0)
+function isRestartRequested({ bootId, record, wanted }: VmPlanInput): boolean {
+  const isStartRecorded = record.startedAt !== undefined && record.bootId === bootId
+  return isStartRecorded && (wanted?.starts ?? 0) > (record.starts ?? 0)
 }
 
-/** It is on and should not be. */
+/** Plans a graceful shutdown, and a forced power-off after `stopSeconds`. */
 function planStop({ record, now, permission, observed }: VmPlanInput, stopSeconds: number): VmPlan {
   const { asked } = record
   const plan = pending('Stopping', 'asked to shut down')
 
-  // It could not write what it has.
+  // Without quorum or after a demotion, the guest cannot write, so it cannot shut down cleanly.
   const isDemoted =
     observed?.power.is === 'Paused' && observed.power.by === 'Disk' && permission?.secondary
   if (permission?.peerVerdict === 'Refused' || isDemoted) {
@@ -129,64 +129,70 @@ function planStop({ record, now, permission, observed }: VmPlanInput, stopSecond
 
   if (asked === undefined) return { ...plan, step: { type: 'AskToStop' } }
 
-  const endsAt = asked.firstAt + stopSeconds * 1_000
-  if (now >= endsAt) {
+  const deadline = asked.firstAt + stopSeconds * 1_000
+  if (now >= deadline) {
     const message = `did not shut down within ${stopSeconds} s: switched off`
     return { ...plan, message, step: { type: 'SwitchOff' } }
   }
 
-  const againAt = asked.lastAt + ASK_AGAIN_MS
-  if (now >= againAt) return { ...plan, step: { type: 'AskToStop' } }
-  return { ...plan, nextAt: Math.min(endsAt, againAt) }
+  const retryAt = asked.lastAt + SHUTDOWN_RETRY_MS
+  if (now >= retryAt) return { ...plan, step: { type: 'AskToStop' } }
+  return { ...plan, nextAt: Math.min(deadline, retryAt) }
 }
 
-/** It is off, as it should be. */
-function planRest({ record }: VmPlanInput): VmPlan {
+/** Plans for a VM that is stopped as desired: only its run record is left to remove. */
+function planStopped({ record }: VmPlanInput): VmPlan {
   const plan: VmPlan = { phase: 'Ready', state: 'Stopped', message: '' }
   return Object.keys(record).length > 0 ? { ...plan, step: { type: 'Forget' } } : plan
 }
 
-/** It is off and should run. */
-function planStart(situation: VmPlanInput, wanted: VmSpec, observed: ObservedDomain): VmPlan {
-  const { bootId, record, now, volumes } = situation
+/** Plans for a stopped VM that should run: applies its restart policy, then starts it. */
+function planStart(input: VmPlanInput, wanted: VmSpec, observed: ObservedDomain): VmPlan {
+  const { bootId, record, now, volumes } = input
   const starting = pending('Starting', '')
 
-  // A VM that stopped with its node or on request did not stop on its own.
-  const isOwnEnd = record.bootId === bootId && !record.asked && !isOfEarlierStart(situation)
-  if (isOwnEnd && record.startedAt !== undefined && observed.power.is === 'Off') {
+  // The restart policy does not apply after a node reboot, or a requested stop or restart.
+  const isUnrequestedExit = record.bootId === bootId && !record.asked && !isRestartRequested(input)
+  if (isUnrequestedExit && record.startedAt !== undefined && observed.power.is === 'Off') {
     const { ended } = record
     if (ended === undefined) return { ...starting, step: createExitRecord(observed.power.why) }
 
-    const stay = statusWithoutRestart(wanted.restarts, ended)
-    if (stay) return stay
+    const finalStatus = statusWithoutRestart(wanted.restarts, ended)
+    if (finalStatus) return finalStatus
 
-    const againAt = ended.at + restartBackoffMs(record.ends ?? 1)
-    const times = (record.ends ?? 1) > 1 ? `, ${record.ends} times in a row` : ''
-    const seconds = restartBackoffMs(record.ends ?? 1) / 1_000
-    const message = `${ended.why}${times}: starts again after a pause of ${seconds} s`
-    if (now < againAt) return { ...starting, message, nextAt: againAt }
+    const exitCount = record.ends ?? 1
+    const backoffMs = restartBackoffMs(exitCount)
+    const restartAt = ended.at + backoffMs
+    const times = exitCount > 1 ? `, ${exitCount} times in a row` : ''
+    const message = `${ended.why}${times}: starts again after a pause of ${backoffMs / 1_000} s`
+    if (now < restartAt) return { ...starting, message, nextAt: restartAt }
   }
 
   const missing = volumesOf(wanted).find((volume) => !volumes.has(volume))
   if (missing) return { ...starting, message: `waits for volume ${missing}` }
-  return planWait(situation) ?? { ...starting, step: { type: 'Start' } }
+  return planWait(input) ?? { ...starting, step: { type: 'Start' } }
 }
 
-/** It is on, as it should be. */
-function planRun(
-  situation: VmPlanInput,
+/** Plans for a VM that is running as desired: handles faults, then applies live changes. */
+function planRunning(
+  input: VmPlanInput,
   wanted: VmSpec,
   observed: ObservedDomain,
-  compute: string,
+  computeHash: string,
 ): VmPlan {
-  const { bootId, firmwareStamp, host, record, now, volumes } = situation
+  const { bootId, firmwareStamp, host, record, now, volumes } = input
   const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
-  const isNoted = record.startedAt !== undefined && record.bootId === bootId && !record.ended
-  const wasAsked = record.asked && now >= record.asked.firstAt + wanted.stopSeconds * 1_000
-  if (!isNoted || wasAsked) return { ...running, step: { type: 'NoteStart' } }
 
-  // The node was outvoted, and returned before it self-fenced. Quorum no longer protects the guest.
-  if (observed.disks.some(({ device }) => basename(device) === situation.permission?.replaced)) {
+  const isStartRecorded =
+    record.startedAt !== undefined && record.bootId === bootId && !record.ended
+
+  const hasExpiredStopRequest =
+    record.asked && now >= record.asked.firstAt + wanted.stopSeconds * 1_000
+  if (!isStartRecorded || hasExpiredStopRequest) return { ...running, step: { type: 'NoteStart' } }
+
+  // The majority replaced this node's replica during a partition, which ended before the node
+  // self-fenced. Quorum no longer protects the guest.
+  if (observed.disks.some(({ device }) => basename(device) === input.permission?.replaced)) {
     const why = 'powered off, because a replica was replaced while its node was unreachable'
     return { ...pending('Stopping', why), step: { type: 'Abandon', why } }
   }
@@ -197,7 +203,7 @@ function planRun(
   }
 
   if (power.is === 'Paused' && power.by === 'Disk') {
-    return planDiskFault(situation, wanted, observed)
+    return planDiskFault(input, wanted, observed)
   }
 
   if (firmwareStamp !== undefined && firmwareStamp !== record.firmware?.stamp) {
@@ -209,8 +215,8 @@ function planRun(
     return { ...running, message }
   }
 
-  const layout = resolveDeviceLayout(wanted, situation)
-  const { isForStart, waitsFor, ...disks } = planDisks(
+  const layout = resolveDeviceLayout(wanted, input)
+  const { isForStart, waitsFor, ...diskPlan } = planDisks(
     wanted.disks,
     observed.disks,
     volumes,
@@ -218,14 +224,15 @@ function planRun(
     host,
   )
 
-  const step = disks.step ?? planHotplug(wanted, observed, layout, host)
+  const step = diskPlan.step ?? planHotplug(wanted, observed, layout, host)
   if (step) return { ...running, step }
   if (waitsFor !== '') return pending('Running', waitsFor)
 
+  const isUpToDate =
+    observed.compute === computeHash && hasDesiredSize(wanted, observed) && !isForStart
+
   const remarks = [
-    observed.compute === compute && hasDesiredSize(wanted, observed) && !isForStart
-      ? ''
-      : 'pending changes take effect at the next start',
+    isUpToDate ? '' : 'pending changes take effect at the next start',
     power.is === 'Asleep' ? 'the guest has suspended itself' : '',
     host.virtualization === 'kvm' ? '' : 'emulated, which is slow: its node offers no KVM',
   ]

@@ -11,11 +11,11 @@ import { tapDeviceName } from './libvirt/index.ts'
 
 /** The VM ports of a node's switch. */
 export interface VmSwitchPorts {
-  /** Plugs in what libvirt does not; raises UNAVAILABLE while there is no such bridge. */
+  /** Adds a switch port for each interface. Throws UNAVAILABLE while a bridge is missing. */
   plug(interfaces: readonly InterfaceSpec[], signal: AbortSignal): Promise<void>
   /** Sets the tap devices up, once libvirt has created them and the switch has opened them. */
   setUp(interfaces: readonly InterfaceSpec[], signal: AbortSignal): Promise<void>
-  /** Takes links out, if they are there. */
+  /** Removes the switch ports of these tap devices, if they exist. */
   unplug(links: readonly string[], signal: AbortSignal): Promise<void>
 }
 
@@ -23,7 +23,7 @@ const TIMEOUT_MS = 15_000
 
 /** The Open vSwitch whose database listens at `socket`. */
 export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwitchPorts {
-  async function change(
+  async function runVsctl(
     commands: readonly string[][],
     signal: AbortSignal,
     waitsForSwitch = false,
@@ -46,19 +46,20 @@ export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwit
     async plug(interfaces, signal) {
       // The userspace datapath keeps reading a restarted VM's old link unless ovs-vswitchd sees
       // the port removed. A daemon that is down has no old link, so a timeout is harmless.
-      const removals = interfaces.map((one) => ['--if-exists', 'del-port', tapDeviceName(one)])
-      await change(removals, signal, true).catch(() => signal.throwIfAborted())
-      const commands = interfaces.flatMap((one) => {
-        const link = tapDeviceName(one)
-        const id = `external_ids:iface-id=${JSON.stringify(one.port)}`
+      const removals = interfaces.map((nic) => ['--if-exists', 'del-port', tapDeviceName(nic)])
+      await runVsctl(removals, signal, true).catch(() => signal.throwIfAborted())
+
+      const commands = interfaces.flatMap((nic) => {
+        const link = tapDeviceName(nic)
+        const id = `external_ids:iface-id=${JSON.stringify(nic.port)}`
         return [
           ['--if-exists', 'del-port', link],
-          ['add-port', one.bridge, link],
-          ...(one.port === '' ? [] : [['set', 'Interface', link, id]]),
+          ['add-port', nic.bridge, link],
+          ...(nic.port === '' ? [] : [['set', 'Interface', link, id]]),
         ]
       })
 
-      return change(commands, signal)
+      return runVsctl(commands, signal)
     },
     async setUp(interfaces, signal) {
       // The userspace datapath reads a new device's flags, and later writes them back with PROMISC.
@@ -67,7 +68,7 @@ export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwit
       const untilOpened = links.map((link) => ['wait-until', 'Interface', link, 'ofport>0'])
 
       // A daemon that is down reads the final flags when it starts.
-      await change(untilOpened, signal).catch(() => signal.throwIfAborted())
+      await runVsctl(untilOpened, signal).catch(() => signal.throwIfAborted())
 
       for (const link of links) {
         // The device is gone if the guest has stopped already.
@@ -84,7 +85,7 @@ export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwit
     async unplug(links, signal) {
       if (links.length === 0 || !(await findTool('ovs-vsctl'))) return
 
-      await change(
+      await runVsctl(
         links.map((link) => ['--if-exists', 'del-port', link]),
         signal,
       )
@@ -92,13 +93,13 @@ export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwit
   }
 }
 
-/** Which of these bridges are the kernel's own; libvirt plugs into them by itself. */
+/** The interfaces' bridges that are Linux bridges, to which libvirt attaches tap devices itself. */
 export async function findKernelBridges(
   interfaces: readonly InterfaceSpec[],
   sysroot: string,
 ): Promise<ReadonlySet<string>> {
   const names = [...new Set(interfaces.map(({ bridge }) => bridge))]
-  const isOwn = await Promise.all(
+  const isKernelBridge = await Promise.all(
     names.map((name) =>
       access(join(sysroot, 'sys/class/net', name, 'bridge')).then(
         () => true,
@@ -107,5 +108,5 @@ export async function findKernelBridges(
     ),
   )
 
-  return new Set(names.filter((_, index) => isOwn[index]))
+  return new Set(names.filter((_, index) => isKernelBridge[index]))
 }

@@ -2,7 +2,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
-/** Its id; undefined if there is none. */
+/** The PID of the VM's QEMU; undefined if it is not running. */
 export async function findQemuProcess(uid: string, sysroot: string): Promise<number | undefined> {
   const pids = (await readdir(join(sysroot, 'proc'))).map(Number).filter(Number.isInteger)
   for (const pid of pids) {
@@ -17,10 +17,10 @@ export async function findQemuProcess(uid: string, sysroot: string): Promise<num
  */
 export async function isVmProcess(uid: string, pid: number, sysroot: string): Promise<boolean> {
   const file = join(sysroot, 'proc', String(pid), 'cmdline')
-  const line = await readFile(file, 'utf8').catch((error) => {
+  const commandLine = await readFile(file, 'utf8').catch((error) => {
     if (error.code === 'ENOENT' || error.code === 'ESRCH') return ''
     throw error
   })
 
-  return line.includes(`\0guest=${uid},`)
+  return commandLine.includes(`\0guest=${uid},`)
 }

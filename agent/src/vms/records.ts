@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { writeFileDurably } from '@keelson/shared/exec'
 import type { PeerEndpoint } from '../connection/peers/index.ts'
 
-/** A disk copy that was started. It stays until the guest runs on the copy that counts. */
+/** A disk copy in progress. The record stays until the VM uses the volume that its spec names. */
 export interface DiskCopyRecord {
   readonly id: string
   readonly source: string
@@ -16,7 +16,7 @@ export interface DiskCopyRecord {
   readonly isSparse?: boolean
   /** libvirt refused to take the overlay of a failed switch off the disk. */
   readonly isStuckOnOverlay?: boolean
-  /** QEMU has had the job, so its absence is a failure. */
+  /** QEMU's block job was started, so a missing job means that it has failed. */
   readonly isStarted?: boolean
   /** The agent has paused the guest for the switch. */
   readonly isPaused?: boolean
@@ -29,24 +29,24 @@ export interface DiskCopyRecord {
 export interface VmRunRecord {
   /** The node's boot ID when the VM last ran. */
   readonly bootId?: string
-  /** Absent while it is not meant to run. */
+  /** Absent while the VM is stopped on request. */
   readonly startedAt?: number
-  /** `starts` of its spec when it started. */
+  /** The spec's `starts` counter at the time of the start. A higher value requests a restart. */
   readonly starts?: number
-  /** Its guest was asked to hold its file systems still. */
+  /** The guest agent was asked to freeze the file systems. */
   readonly isFrozen?: boolean
-  /** The agent paused its guest for a snapshot. */
+  /** The agent paused the VM for a snapshot. */
   readonly isPaused?: boolean
-  /** Where its TPM and UEFI are kept, and their stamp when they were written there last. */
+  /** The volume with the TPM and UEFI state, and the stamp of the files last saved to it. */
   readonly firmware?: { readonly volume: string; readonly stamp: string }
   readonly diskCopy?: DiskCopyRecord | undefined
-  /** The process that it is. */
+  /** The PID of QEMU. */
   readonly pid?: number
-  /** How it ended by itself, until it starts again. */
+  /** The last unrequested exit; cleared at the next start. */
   readonly ended?: { readonly at: number; readonly why: string; readonly isFailure: boolean }
-  /** How often it ended in a row without running for long. */
+  /** The number of consecutive exits without a long run, for the restart backoff. */
   readonly ends?: number
-  /** When it was first asked to shut down, and when last. */
+  /** The times of the first and the latest shutdown request. */
   readonly asked?: { readonly firstAt: number; readonly lastAt: number }
   /** The node to which the VM was migrating when last seen here. */
   readonly leaving?: PeerEndpoint
@@ -57,7 +57,7 @@ export interface VmRunRecord {
    * Until then the VM may continue on the source, and the local one is only a copy.
    */
   readonly arrival?: { readonly from: string; readonly takenAt?: number }
-  /** Links added to the switch for an incoming or outgoing migration. */
+  /** The tap devices whose switch ports must be cleaned up after a live migration. */
   readonly links?: readonly string[]
 }
 
@@ -71,29 +71,30 @@ export interface VmRecordStore {
 
 /** Stores records as files in a directory, which is created on demand. */
 export function openVmRecordStore(directory: string): VmRecordStore {
-  const known = new Map<string, VmRunRecord>()
+  const cache = new Map<string, VmRunRecord>()
   const fileOf = (uid: string) => join(directory, `${uid}.json`)
+
   return {
     async read(uid) {
-      const record = known.get(uid) ?? (await readNotes(fileOf(uid)))
-      known.set(uid, record)
+      const record = cache.get(uid) ?? (await readRecordFile(fileOf(uid)))
+      cache.set(uid, record)
       return record
     },
     async write(uid, record) {
       await mkdir(directory, { recursive: true, mode: 0o700 })
       await writeFileDurably(fileOf(uid), JSON.stringify(record))
-      known.set(uid, record)
+      cache.set(uid, record)
     },
     async remove(uid) {
       await unlink(fileOf(uid)).catch((error) => {
         if (error.code !== 'ENOENT') throw error
       })
-      known.delete(uid)
+      cache.delete(uid)
     },
   }
 }
 
-async function readNotes(file: string): Promise<VmRunRecord> {
+async function readRecordFile(file: string): Promise<VmRunRecord> {
   try {
     return Object(JSON.parse(await readFile(file, 'utf8')))
   } catch {

@@ -27,68 +27,70 @@ export interface RunPermissions {
   quorumVolumesOf(uid: string): readonly string[]
 }
 
-interface Known
+interface VolumeSummary
   extends Pick<RunPermission, 'peerVerdict' | 'heldSince' | 'replaced' | 'secondary' | 'volume'> {
   readonly volumes: readonly string[]
   readonly quorumVolumes: readonly string[]
-  /** Differs when one of them stands otherwise. */
+  /** A fingerprint of the volumes' states, to detect changes. */
   readonly sight: string
 }
 
 /** For this long after the agent starts, VMs wait for those with a higher priority. */
-const ORDER_MS = 120_000
+const START_ORDER_MS = 120_000
 const WORST_FIRST: readonly PeerVerdict[] = ['Refused', 'Unknown']
 
-/** Takes the driver's VMs by UID. */
+/** `vms` is the driver's live map, by UID. */
 export function createRunPermissions(
   vms: ReadonlyMap<string, RunCandidate>,
   cluster: ClusterView | undefined,
   clock: Clock,
 ): RunPermissions {
-  const known = new Map<string, Known>()
-  const orderEndsAt = clock.now() + ORDER_MS
+  const summaries = new Map<string, VolumeSummary>()
+  const startOrderEndsAt = clock.now() + START_ORDER_MS
 
-  function read(
+  function summarizeVolumes(
     uid: string,
     desired: DesiredVm,
-    all: ReadonlyMap<string, LocalVolumeAccess>,
-  ): Known {
-    const before = known.get(uid)
+    accessByVolume: ReadonlyMap<string, LocalVolumeAccess>,
+  ): VolumeSummary {
+    const previous = summaries.get(uid)
     const spec = specOf(desired)
 
-    // One that is to go still has them.
-    const volumes = spec ? volumesOf(spec) : (before?.volumes ?? [])
-    const saying = (peerVerdict: PeerVerdict) =>
-      volumes.find((name) => all.get(name)?.peerVerdict === peerVerdict)
+    // A VM that is being removed has no spec, but still uses its volumes.
+    const volumes = spec ? volumesOf(spec) : (previous?.volumes ?? [])
+    const findVolumeWith = (peerVerdict: PeerVerdict) =>
+      volumes.find((name) => accessByVolume.get(name)?.peerVerdict === peerVerdict)
 
-    const peerVerdict = WORST_FIRST.find(saying) ?? 'Given'
+    const peerVerdict = WORST_FIRST.find(findVolumeWith) ?? 'Given'
 
-    const quorumVolumes = volumes.filter((name) => all.get(name)?.needsQuorum)
-    const isHeld =
+    const quorumVolumes = volumes.filter((name) => accessByVolume.get(name)?.needsQuorum)
+    const isPrimaryWithQuorum =
       quorumVolumes.length > 0 &&
       quorumVolumes.every(
-        (name) => all.get(name)!.isUsable && all.get(name)!.peerVerdict === 'Given',
+        (name) =>
+          accessByVolume.get(name)!.isUsable && accessByVolume.get(name)!.peerVerdict === 'Given',
       )
 
     return {
       peerVerdict,
-      heldSince: isHeld ? (before?.heldSince ?? clock.now()) : undefined,
-      volume: saying(peerVerdict) ?? '',
-      replaced: volumes.find((name) => all.get(name)?.isReplaced),
-      secondary: volumes.find((name) => all.get(name)?.isSecondary),
+      heldSince: isPrimaryWithQuorum ? (previous?.heldSince ?? clock.now()) : undefined,
+      volume: findVolumeWith(peerVerdict) ?? '',
+      replaced: volumes.find((name) => accessByVolume.get(name)?.isReplaced),
+      secondary: volumes.find((name) => accessByVolume.get(name)?.isSecondary),
       volumes,
       quorumVolumes,
-      sight: JSON.stringify(volumes.map((name) => all.get(name))),
+      sight: JSON.stringify(volumes.map((name) => accessByVolume.get(name))),
     }
   }
 
-  function firstBefore({ priority = 0 }: VmSpec): string | undefined {
-    if (clock.now() >= orderEndsAt) return undefined
+  /** The name of a higher-priority VM that is still starting, and that this VM must wait for. */
+  function findHigherPriorityVm({ priority = 0 }: VmSpec): string | undefined {
+    if (clock.now() >= startOrderEndsAt) return undefined
 
     for (const { item, desired } of vms.values()) {
       const other = specOf(desired)
-      const isOnItsWay = !item.report || item.report.status.state === 'Starting'
-      if (other?.isRunning && (other.priority ?? 0) > priority && isOnItsWay) return other.name
+      const isStarting = !item.report || item.report.status.state === 'Starting'
+      if (other?.isRunning && (other.priority ?? 0) > priority && isStarting) return other.name
     }
 
     return undefined
@@ -96,29 +98,29 @@ export function createRunPermissions(
 
   return {
     refresh() {
-      for (const uid of known.keys()) {
-        if (!vms.has(uid)) known.delete(uid)
+      for (const uid of summaries.keys()) {
+        if (!vms.has(uid)) summaries.delete(uid)
       }
 
       if (vms.size === 0) return []
 
-      const all = cluster?.standings() ?? new Map()
+      const accessByVolume = cluster?.standings() ?? new Map()
       return [...vms].flatMap(([uid, { desired }]) => {
-        const next = read(uid, desired, all)
-        const isNews = next.sight !== known.get(uid)?.sight
-        known.set(uid, next)
-        return isNews ? uid : []
+        const next = summarizeVolumes(uid, desired, accessByVolume)
+        const hasChanged = next.sight !== summaries.get(uid)?.sight
+        summaries.set(uid, next)
+        return hasChanged ? uid : []
       })
     },
-    quorumVolumesOf: (uid) => known.get(uid)?.quorumVolumes ?? [],
+    quorumVolumesOf: (uid) => summaries.get(uid)?.quorumVolumes ?? [],
     of(uid) {
-      const own = known.get(uid)
+      const summary = summaries.get(uid)
       const spec = specOf(vms.get(uid)?.desired)
       return (
-        own && {
-          ...own,
+        summary && {
+          ...summary,
           isCoordinatorConnected: cluster?.isCoordinatorConnected() ?? true,
-          after: spec && firstBefore(spec),
+          after: spec && findHigherPriorityVm(spec),
         }
       )
     },

@@ -63,7 +63,8 @@ export function createSelfFencing(
       const killed = await host.kill(uids)
 
       // Not awaited: the VM's queue may be stuck in a libvirt call.
-      for (const uid of uids.filter((one) => !watchdog.isFenced(one))) {
+      const newlyFenced = uids.filter((uid) => !watchdog.isFenced(uid))
+      for (const uid of newlyFenced) {
         recordFenced(uid).catch((err) => log.warn({ err, item: uid }, 'cannot record self-fencing'))
       }
 
@@ -71,7 +72,7 @@ export function createSelfFencing(
     },
   })
 
-  /** libvirt takes the kill for a crash, also if it came from the watchdog service. */
+  /** Records the real exit reason, because libvirt reports a kill by either watchdog as a crash. */
   async function recordFenced(uid: string): Promise<void> {
     const ended = { at: clock.now(), why: FENCED, isFailure: true }
 
@@ -104,16 +105,16 @@ export function createSelfFencing(
     timer = clock.after(WATCHDOG_TICK_MS, renew)
 
     const now = host.now()
-    const before = lease
-    const connectedAt = isConnected(now) ? now : before?.connectedAt
+    const previous = lease
+    const connectedAt = isConnected(now) ? now : previous?.connectedAt
     lease = { writtenAt: now, connectedAt, vms: leasedVms() }
-    if (isPublished && before?.vms.length === 0 && lease.vms.length === 0) return
+    if (isPublished && previous?.vms.length === 0 && lease.vms.length === 0) return
 
     try {
       host.publish(lease)
       isPublished = true
     } catch (err) {
-      if (isPublished || !before) log.warn({ err }, 'cannot write the lease of the VM watchdog')
+      if (isPublished || !previous) log.warn({ err }, 'cannot write the lease of the VM watchdog')
 
       isPublished = false
     }

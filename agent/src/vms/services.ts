@@ -26,32 +26,31 @@ import { specOf, volumesOf } from './spec.ts'
 import { openVmSystem, type VmSystem } from './system.ts'
 
 export interface VmDriverDeps {
-  /** Its name. */
+  /** This node's name. */
   readonly node: string
   readonly runner: CommandRunner
   /** Root of the host's file system; "/" except in tests. */
   readonly sysroot: string
-  /** Where virsh finds its daemon. */
   readonly libvirtUri: string
   /** libvirt's VM state directory: /var/lib/libvirt. */
   readonly libvirtDirectory: string
   /** Root of libvirt's file system, for tests with a mount namespace. Default: `sysroot`. */
   readonly libvirtRoot?: string
-  /** Socket of the database of Open vSwitch. */
+  /** The socket of the Open vSwitch database. */
   readonly switchSocket: string
-  /** Where the devices of volumes are. */
+  /** Directory with a device link for each volume. */
   readonly deviceDirectory: string
   /** Directory of the agent's persistent VM records. */
   readonly notesDirectory: string
-  /** Sockets of serial consoles. */
+  /** Directory for runtime files, such as serial console sockets. */
   readonly runDirectory: string
   /** Directory of the certificate that identifies the node to peers; required for migration. */
   readonly identityDirectory?: string
-  /** Emulated guests may run while they are copied; for tests, which see to that. */
+  /** For tests: trusts the emulator to track guest writes, so emulated VMs migrate unpaused. */
   readonly isEmulatorSound?: boolean
 }
 
-/** The parts of the VM driver that perform I/O. The simulation brings its own. */
+/** The parts of the VM driver that perform I/O. The simulation replaces them. */
 export interface VmBackends {
   readonly system: VmSystem
   readonly libvirt: Libvirt
@@ -75,8 +74,8 @@ export function openVmBackends(node: VmDriverDeps, context: DriverContext): VmBa
     sockets: MIGRATION_SOCKETS,
     probe: createHypervisorProbe(libvirt, node, context),
     async proof() {
-      const found = identity && (await identity.load())
-      if (found) return found
+      const credentials = identity && (await identity.load())
+      if (credentials) return credentials
       throw new KeelsonError('FAILED_PRECONDITION', 'this node has not joined a cluster')
     },
   }
@@ -87,7 +86,7 @@ export interface VmServices extends InspectOptions, VmBackends {
   readonly tending: VmHousekeeping
 }
 
-/** `machines` is the driver's live map, by UID. */
+/** `vms` is the driver's live map, by UID. */
 export function createVmServices(
   node: VmDriverDeps,
   vms: ReadonlyMap<string, TrackedVm>,
@@ -95,7 +94,7 @@ export function createVmServices(
   backends: VmBackends,
 ): VmServices {
   const { libvirtUri, runDirectory, runner, sysroot } = node
-  const parts = {
+  const common = {
     ...backends,
     clock,
     log,
@@ -111,24 +110,24 @@ export function createVmServices(
   }
 
   return {
-    ...parts,
+    ...common,
     departures: createOutgoingMigrations({
-      ...parts,
+      ...common,
       directory: runDirectory,
       isEmulatorSound: node.isEmulatorSound ?? false,
-      async findApart(uid, node) {
+      async findApart(uid, targetNode) {
         const spec = specOf(vms.get(uid)?.desired)
-        return spec && cluster?.findApart(volumesOf(spec), node)
+        return spec && cluster?.findApart(volumesOf(spec), targetNode)
       },
     }),
     arrivals: createIncomingMigrations({
-      ...parts,
+      ...common,
       libvirtUri,
       isSecondary: (volume) => cluster?.standings().get(volume)?.isSecondary === true,
       warn: (error) => log.warn({ err: error }, 'an incoming live migration failed'),
     }),
-    freezer: createFreezer({ ...parts, signal }),
-    tending: createHousekeeping(vms, parts),
-    selfFencing: createSelfFencing(vms, { ...parts, cluster, host: backends.system.fencing }),
+    freezer: createFreezer({ ...common, signal }),
+    tending: createHousekeeping(vms, common),
+    selfFencing: createSelfFencing(vms, { ...common, cluster, host: backends.system.fencing }),
   }
 }

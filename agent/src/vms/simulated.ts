@@ -24,7 +24,7 @@ import {
 } from './status.ts'
 
 /** Duration of a live migration. */
-const MOVE_MS = 5_000
+const MIGRATION_MS = 5_000
 
 interface Guest {
   desired: DesiredVm
@@ -33,7 +33,7 @@ interface Guest {
   arrival?: { readonly timer: Timer; isDone: boolean } | undefined
 }
 
-function isWaiting({ arrival, desired, startedAt }: Guest): boolean {
+function isWaitingToStart({ arrival, desired, startedAt }: Guest): boolean {
   return startedAt === undefined && (arrival !== undefined || specOf(desired)?.isRunning === true)
 }
 
@@ -51,15 +51,15 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
     if (isOff || (spec?.starts ?? 0) > startsBefore) guest.startedAt = undefined
 
     if (order?.role === 'Arrives') {
-      guest.arrival ??= startArrival()
+      guest.arrival ??= startIncomingMigration()
     } else {
       guest.arrival?.timer.cancel()
       guest.arrival = undefined
     }
   }
 
-  function startArrival(): Guest['arrival'] {
-    const timer = clock.after(MOVE_MS, () => {
+  function startIncomingMigration(): Guest['arrival'] {
+    const timer = clock.after(MIGRATION_MS, () => {
       arrival.isDone = true
       wake()
     })
@@ -73,10 +73,10 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
     const spec = specOf(desired)
     if (!spec || !cluster) return undefined
 
-    const standings = cluster.standings()
+    const accessByVolume = cluster.standings()
     return volumesOf(spec).find((name) => {
-      const standing = standings.get(name)
-      return !standing?.isUsable || standing.peerVerdict === 'Refused'
+      const access = accessByVolume.get(name)
+      return !access?.isUsable || access.peerVerdict === 'Refused'
     })
   }
 
@@ -86,7 +86,7 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
 
     const { order, spec } = desired
 
-    function running(state: VmState, message = ''): ItemReport<'machine'> {
+    function reportRunning(state: VmState, message = ''): ItemReport<'machine'> {
       guest.startedAt ??= clock.now()
       const { startedAt } = guest
       const generation = spec?.generation
@@ -103,14 +103,14 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
       }
     }
 
-    const unusable = isWaiting(guest) ? findUnusableVolume(guest) : undefined
+    const unusable = isWaitingToStart(guest) ? findUnusableVolume(guest) : undefined
     if (order?.role === 'Arrives') {
       if (!arrival?.isDone || unusable) {
         return plainReport('Pending', 'Arriving', `migrating from ${order.peer.node}`)
       }
 
       guest.startedAt ??= order.startedAt
-      return running('Running')
+      return reportRunning('Running')
     }
 
     if (!spec?.isRunning) return plainReport(spec ? 'Ready' : 'Absent', 'Stopped', '')
@@ -123,8 +123,8 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
       return plainReport('Pending', 'Starting', `waiting for volume ${unusable} on the VM's node`)
     }
 
-    if (order?.role !== 'Leaves') return running('Running')
-    return running('Migrating', `migrating to ${order.peer.node}`)
+    if (order?.role !== 'Leaves') return reportRunning('Running')
+    return reportRunning('Migrating', `migrating to ${order.peer.node}`)
   }
 
   return {
@@ -155,7 +155,7 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
     },
     report: (item) => reportOf(guests.get(item.uid) ?? { desired: readDesiredVm(item) }),
     volumesChanged() {
-      if ([...guests.values()].some(isWaiting)) wake()
+      if ([...guests.values()].some(isWaitingToStart)) wake()
     },
     // Simulated guests do not write.
     pause: async () => ({ resume: async () => true }),

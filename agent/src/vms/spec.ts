@@ -12,7 +12,7 @@ import {
 } from '@keelson/shared/node-items'
 import type { SeedFiles } from './cloud-init/index.ts'
 
-/** How a guest sees a disk. */
+/** The bus through which a disk is attached to the guest. */
 export type DiskBus = Exclude<VmDiskSpec['bus'], 'Firmware'>
 
 /** A disk on a volume. */
@@ -28,7 +28,7 @@ export interface Seed {
   readonly files: SeedFiles
 }
 
-/** What a VM should be. */
+/** A VM's desired configuration. */
 export interface VmSpec extends Omit<ItemSpec<'machine'>, 'disks'> {
   /** In boot order. */
   readonly disks: readonly DiskSpec[]
@@ -41,7 +41,7 @@ export interface ValidVm {
   /** Undefined if the VM is to be removed. */
   readonly spec: VmSpec | undefined
   readonly order?: MigrationOrder | undefined
-  /** It leaves all nodes, so no other node can be running it. */
+  /** The VM is being removed from all nodes, so no other node can be running it. */
   readonly isDeleted?: boolean | undefined
   /** Limits the grace period of a VM that is being removed. */
   readonly maxStopSeconds?: number | undefined
@@ -81,7 +81,7 @@ export function readVmSpec(spec: object): VmSpec {
   return { ...vm, firmwareVolume, disks: guestDisks(vm.disks) }
 }
 
-/** The disks with volumes; the one with files goes with the first of them. */
+/** The guest's volume-backed disks. The cloud-init disk becomes the `seed` of the first disk. */
 function guestDisks(disks: readonly VmDiskSpec[]): readonly DiskSpec[] {
   const seeds = disks.flatMap(({ files, volume }) => (files ? { name: volume, files } : []))
   return disks
@@ -92,7 +92,7 @@ function guestDisks(disks: readonly VmDiskSpec[]): readonly DiskSpec[] {
     }))
 }
 
-/** Names of all volumes that it needs. */
+/** The names of all volumes that the VM needs, including its firmware volume. */
 export function volumesOf({ disks, firmwareVolume }: VmSpec): readonly string[] {
   return [...disks.map(({ volume }) => volume), ...(firmwareVolume ? [firmwareVolume] : [])]
 }

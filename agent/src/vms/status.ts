@@ -22,7 +22,7 @@ export function plainReport(
   return { phase, message, status: { state, addresses: [] } }
 }
 
-/** Confirms one particular order to remove a VM. */
+/** Acknowledges the removal request with this ID. */
 export function removalReport(removalId = 0): ItemReport<'machine'> {
   return { phase: 'Absent', message: '', status: { state: 'Stopped', addresses: [], removalId } }
 }
@@ -34,10 +34,10 @@ export function buildVmReport(
   startedAt: number | undefined,
   addresses: ReadonlyMap<string, readonly string[]>,
 ): ItemReport<'machine'> {
-  const own = (spec?.interfaces ?? []).flatMap(({ macAddress, name }) => {
-    const all = addresses.get(macAddress.toLowerCase()) ?? []
+  const interfaceAddresses = (spec?.interfaces ?? []).flatMap(({ macAddress, name }) => {
+    const reported = addresses.get(macAddress.toLowerCase()) ?? []
     // Every NIC has a link-local address, which is of no use to others.
-    const ipAddresses = all.filter((address) => !address.toLowerCase().startsWith('fe80:'))
+    const ipAddresses = reported.filter((address) => !address.toLowerCase().startsWith('fe80:'))
     return ipAddresses.length > 0 ? [{ interface: name, ipAddresses }] : []
   })
 
@@ -51,7 +51,7 @@ export function buildVmReport(
       gaveUp: gaveUp || undefined,
       generation: step ? undefined : spec?.generation,
       failoverRevision: spec?.failover?.revision,
-      addresses: own,
+      addresses: interfaceAddresses,
     },
   }
 }

@@ -40,7 +40,7 @@ export interface VmSystem {
   readonly copyServers?: CopyServers
 
   createConsoleDirectory(): Promise<void>
-  linkDisplay(situation: VmPlanInput): Promise<void>
+  linkDisplay(input: VmPlanInput): Promise<void>
 
   /** The PID of the VM's QEMU process, if it has one. */
   findProcess(uid: string): Promise<number | undefined>
@@ -83,7 +83,7 @@ export function openVmSystem({ deviceDirectory, runDirectory, sysroot }: VmDirec
     async createConsoleDirectory() {
       await mkdir(runDirectory, { recursive: true, mode: 0o700 })
     },
-    linkDisplay: (situation) => linkDisplay(situation, sysroot),
+    linkDisplay: (input) => linkDisplay(input, sysroot),
 
     findProcess: (uid) => findQemuProcess(uid, sysroot),
     isProcess: (uid, pid) => isVmProcess(uid, pid, sysroot),

@@ -11,13 +11,13 @@ const TIMEOUT_MS = 10_000
 const GROUPS = ['--state', '--cpu-total', '--balloon', '--block', '--interface']
 /** With --nowait, one busy VM does not delay the metrics of the others. */
 const COMMAND = ['domstats', '--raw', '--nowait', ...GROUPS]
-/** Ours are called by their uids. */
+/** Keelson's domains are named by the VM's UID. */
 const UID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 /** The number of libvirt's state "running". */
 const RUNNING = '1'
 /** Maximum number of unmanaged VMs listed by name. */
-const MOST_FOREIGN = 20
-const LONGEST_NAME = 63
+const MAX_UNMANAGED_NAMES = 20
+const MAX_NAME_LENGTH = 63
 const KIB = 1_024
 
 /** Reads usage from the libvirt at `uri`. */
@@ -53,34 +53,39 @@ export function createVmUsageSource(uri: string, clock: Clock): VmUsageSource {
 /** The usage of running VMs, from the output of `domstats --raw`. */
 export function parseVmUsage(text: string): Omit<MachineReadings, 'collectedAt'> {
   const running = [...readStats(text)].filter(([, stats]) => stats.get('state.state') === RUNNING)
-  const foreign = running.flatMap(([name]) => (UID.test(name) ? [] : name.slice(0, LONGEST_NAME)))
+  const unmanaged = running.flatMap(([name]) =>
+    UID.test(name) ? [] : name.slice(0, MAX_NAME_LENGTH),
+  )
+
   return {
     machines: running.flatMap(([uid, stats]) => (UID.test(uid) ? readVm(uid, stats) : [])),
-    ...(foreign.length > 0 && { foreignMachines: foreign.slice(0, MOST_FOREIGN).join(', ') }),
+    ...(unmanaged.length > 0 && {
+      foreignMachines: unmanaged.slice(0, MAX_UNMANAGED_NAMES).join(', '),
+    }),
   }
 }
 
 function readVm(uid: string, stats: ReadonlyMap<string, string>): MachineReading {
-  const number = (key: string) => Number(stats.get(key) ?? 0)
+  const stat = (key: string) => Number(stats.get(key) ?? 0)
 
-  /** Over all disks, or all interfaces. */
+  /** Sums a counter over all disks or all interfaces. */
   const sum = (kind: string, field: string) => {
     let total = 0
-    for (let index = 0; index < number(`${kind}.count`); index++) {
-      total += number(`${kind}.${index}.${field}`)
+    for (let index = 0; index < stat(`${kind}.count`); index++) {
+      total += stat(`${kind}.${index}.${field}`)
     }
 
     return total
   }
 
-  // What the guest has, less what it could give away: caches are not in use.
-  const isTold = stats.has('balloon.available') && stats.has('balloon.usable')
-  const usedKib = number('balloon.available') - number('balloon.usable')
+  // "available" is the guest's total memory. "usable" includes caches, so they count as free.
+  const hasGuestStats = stats.has('balloon.available') && stats.has('balloon.usable')
+  const usedKib = stat('balloon.available') - stat('balloon.usable')
   return compact({
     uid,
-    cpuSeconds: number('cpu.time') / 1e9,
-    memoryBytes: number('balloon.rss') * KIB,
-    guestMemoryBytes: isTold ? usedKib * KIB : undefined,
+    cpuSeconds: stat('cpu.time') / 1e9,
+    memoryBytes: stat('balloon.rss') * KIB,
+    guestMemoryBytes: hasGuestStats ? usedKib * KIB : undefined,
     diskReadBytes: sum('block', 'rd.bytes'),
     diskWrittenBytes: sum('block', 'wr.bytes'),
     diskReads: sum('block', 'rd.reqs'),

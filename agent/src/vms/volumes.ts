@@ -6,7 +6,7 @@ import { findHolders, readDeviceBytes } from '../storage/pools/index.ts'
 import { seedPath, writeSeed } from './cloud-init/index.ts'
 import type { DiskSpec } from './spec.ts'
 
-/** Sizes in bytes of the devices that are there, by volume. */
+/** The device size in bytes of each volume that has a device, by name. */
 export async function readSizes(
   volumes: readonly string[],
   { deviceDirectory, sysroot }: { readonly deviceDirectory: string; readonly sysroot: string },

@@ -8,24 +8,23 @@ import { writeFileDurably } from '@keelson/shared/exec'
 import { makePublicDirectory } from '../../storage/pools/index.ts'
 import { buildIsoImage } from './iso9660.ts'
 
-/** By this label cloud-init finds them. */
+/** The file system label by which cloud-init recognizes a NoCloud seed. */
 const LABEL = 'cidata'
 
 /** Files on a seed, by name. */
 export type SeedFiles = Readonly<Record<string, string>>
 
-/** Where a seed is. Names of volumes have no dot, so none can be in the way. */
+/** The path of a seed. Volume names contain no dot, so ".seeds" cannot collide with a volume. */
 export function seedPath(deviceDirectory: string, name: string): string {
   return join(deviceDirectory, '.seeds', name)
 }
 
-/** Makes a seed. Users write passwords into them: only root can read it. */
+/** Writes a seed image that only root can read, because it can contain passwords. */
 export async function writeSeed(path: string, files: SeedFiles): Promise<void> {
   const directory = dirname(path)
   await makePublicDirectory(directory)
 
-  // QEMU is not root on most nodes; libvirt grants it this one file, which it must be able to
-  // reach.
+  // QEMU is usually not root. libvirt gives it the file, but it must also traverse the directory.
   await chmod(directory, 0o711)
   await writeFileDurably(path, buildIsoImage(LABEL, files))
 }

@@ -13,21 +13,21 @@ export type SendConsoleOutput = (output: ConsoleOutput) => Promise<void>
 /** A node's VM consoles. */
 export interface Consoles {
   /** Opens a console, types into it, or closes it. */
-  take(input: ConsoleInput, tell: SendConsoleOutput): void
+  take(input: ConsoleInput, send: SendConsoleOutput): void
   /** Called when no client is listening any more. */
   closeAll(): void
   readonly hasDisplays: true
 }
 
-interface Open {
+interface ConsoleSession {
   readonly id: number
   readonly socket: Socket
   end(why: keyof typeof CONSOLE_CLOSE_REASONS): void
   acknowledge(bytes: number): void
 }
 
-/** Largest part of what a console says that goes in one message. */
-const MOST_BYTES = 16_384
+/** The limit for console output in one message. */
+const MAX_MESSAGE_BYTES = 16_384
 /** VNC cannot skip output, so the VM waits when its client is this far behind. */
 const DISPLAY_WINDOW_BYTES = 512 * 1024
 const MAX_UNREAD_INPUT_BYTES = 16 * 2 ** 20
@@ -48,31 +48,31 @@ function socketName({ display, machineUid }: ConsoleInput): string {
 
 /** Relays the sockets "<uid>.console" and "<uid>.vnc" in `directory`. */
 export function openConsoles(directory: string): Consoles {
-  const open = new Map<string, Open>()
-  /** Largest id that was opened: what is typed into a console that is over opens no other. */
-  let newest = 0
+  const sessions = new Map<string, ConsoleSession>()
+  /** The highest ID opened so far. Late input for a closed console must not reopen it. */
+  let newestId = 0
 
-  function start(input: ConsoleInput, tell: SendConsoleOutput): Open {
+  function openSession(input: ConsoleInput, send: SendConsoleOutput): ConsoleSession {
     const { display, id } = input
     const name = socketName(input)
-    open.get(name)?.end('taken')
+    sessions.get(name)?.end('taken')
 
     const socket = connectToQemu(join(directory, name))
-    let window = display ? DISPLAY_WINDOW_BYTES : Number.POSITIVE_INFINITY
+    let windowBytes = display ? DISPLAY_WINDOW_BYTES : Number.POSITIVE_INFINITY
     let isSending = false
     let hasConnected = false
-    let isOver = false
+    let isClosed = false
 
     const end = (why: keyof typeof CONSOLE_CLOSE_REASONS) => {
-      if (isOver) return
+      if (isClosed) return
 
-      isOver = true
-      if (open.get(name)?.id === id) open.delete(name)
+      isClosed = true
+      if (sessions.get(name)?.id === id) sessions.delete(name)
 
       socket.destroy()
 
       const stopped = why === 'stopped' && { stopped: true }
-      void tell({
+      void send({
         id,
         data: new Uint8Array(),
         ended: CONSOLE_CLOSE_REASONS[why],
@@ -81,11 +81,11 @@ export function openConsoles(directory: string): Consoles {
     }
 
     const resume = () => {
-      if (!isSending && window > 0) socket.resume()
+      if (!isSending && windowBytes > 0) socket.resume()
     }
 
     const acknowledge = (bytes: number) => {
-      window += bytes
+      windowBytes += bytes
       resume()
     }
 
@@ -93,8 +93,8 @@ export function openConsoles(directory: string): Consoles {
       // A VM with endless output must be throttled, so that it does not delay the node's reports.
       socket.pause()
       isSending = true
-      window -= data.length
-      void tellAll(id, data, tell).then(
+      windowBytes -= data.length
+      void sendInChunks(id, data, send).then(
         () => {
           isSending = false
           resume()
@@ -109,37 +109,37 @@ export function openConsoles(directory: string): Consoles {
     socket.on('close', () => end('stopped'))
 
     const opened = { id, socket, end, acknowledge }
-    open.set(name, opened)
+    sessions.set(name, opened)
     return opened
   }
 
   return {
     hasDisplays: true,
-    take(input, tell) {
-      const known = open.get(socketName(input))
+    take(input, send) {
+      const existing = sessions.get(socketName(input))
       if (input.closes) {
-        if (known?.id === input.id) known.end('closed')
+        if (existing?.id === input.id) existing.end('closed')
         return
       }
 
-      if (known?.id !== input.id && input.id <= newest) return
+      if (existing?.id !== input.id && input.id <= newestId) return
 
-      newest = Math.max(newest, input.id)
+      newestId = Math.max(newestId, input.id)
 
-      const console = known?.id === input.id ? known : start(input, tell)
-      if (input.data.length > 0) console.socket.write(input.data)
-      if (input.acknowledgedBytes) console.acknowledge(input.acknowledgedBytes)
-      if (console.socket.writableLength > MAX_UNREAD_INPUT_BYTES) console.end('overrun')
+      const session = existing?.id === input.id ? existing : openSession(input, send)
+      if (input.data.length > 0) session.socket.write(input.data)
+      if (input.acknowledgedBytes) session.acknowledge(input.acknowledgedBytes)
+      if (session.socket.writableLength > MAX_UNREAD_INPUT_BYTES) session.end('overrun')
     },
     closeAll() {
-      for (const { end } of [...open.values()]) end('disconnected')
-      newest = 0
+      for (const { end } of [...sessions.values()]) end('disconnected')
+      newestId = 0
     },
   }
 }
 
-async function tellAll(id: number, data: Uint8Array, tell: SendConsoleOutput): Promise<void> {
-  for (let from = 0; from < data.length; from += MOST_BYTES) {
-    await tell({ id, data: data.subarray(from, from + MOST_BYTES), ended: '' })
+async function sendInChunks(id: number, data: Uint8Array, send: SendConsoleOutput): Promise<void> {
+  for (let offset = 0; offset < data.length; offset += MAX_MESSAGE_BYTES) {
+    await send({ id, data: data.subarray(offset, offset + MAX_MESSAGE_BYTES), ended: '' })
   }
 }

@@ -11,8 +11,8 @@ export type CaptureScreenshot = (vmUid: string) => Promise<Uint8Array>
 
 /** Under AppArmor libvirt recompiles the profile of the VM first, which is slow on a busy node. */
 const TIMEOUT_MS = 25_000
-/** It travels in one message with little else. */
-const MOST_BYTES = 3 * 2 ** 20
+/** A screenshot must fit in one message to the coordinator. */
+const MAX_BYTES = 3 * 2 ** 20
 
 /** Uses the libvirt at `libvirtUri`, with temporary files in `directory`. */
 export function createScreenshotCapture(
@@ -20,18 +20,18 @@ export function createScreenshotCapture(
   libvirtUri: string,
   directory: string,
 ): CaptureScreenshot {
-  const underWay = new Map<string, Promise<Uint8Array>>()
-  let files = 0
+  const inFlight = new Map<string, Promise<Uint8Array>>()
+  let fileCount = 0
 
   async function capture(vmUid: string): Promise<Uint8Array> {
     await mkdir(directory, { recursive: true, mode: 0o700 })
-    const file = join(directory, `${process.pid}-${files++}.screen`)
+    const file = join(directory, `${process.pid}-${fileCount++}.screen`)
     const args = ['-q', '-c', libvirtUri, 'screenshot', vmUid, file]
     try {
       const options = { timeoutMs: TIMEOUT_MS, acceptExitCodes: [0, 1] }
       const { exitCode, stderr } = await runner.run({ file: 'virsh', args, ...options })
-      if (exitCode !== 0) throw new KeelsonError('FAILED_PRECONDITION', said(stderr))
-      return pngOf(await readFile(file))
+      if (exitCode !== 0) throw new KeelsonError('FAILED_PRECONDITION', explainVirshError(stderr))
+      return toPng(await readFile(file))
     } finally {
       await unlink(file).catch(() => undefined)
     }
@@ -39,30 +39,31 @@ export function createScreenshotCapture(
 
   return (vmUid) => {
     // Concurrent requests for one VM share a screenshot.
-    const known = underWay.get(vmUid)
-    if (known) return known
+    const pending = inFlight.get(vmUid)
+    if (pending) return pending
 
-    const taken = capture(vmUid).finally(() => underWay.delete(vmUid))
-    underWay.set(vmUid, taken)
-    return taken
+    const screenshot = capture(vmUid).finally(() => inFlight.delete(vmUid))
+    inFlight.set(vmUid, screenshot)
+    return screenshot
   }
 }
 
-function pngOf(file: Uint8Array): Uint8Array {
+function toPng(file: Uint8Array): Uint8Array {
   const picture = isPng(file) ? undefined : readPpm(file)
   if (!isPng(file) && !picture) {
     throw new KeelsonError('INTERNAL', 'libvirt wrote a screenshot that is neither PNG nor PPM')
   }
 
   const png = picture ? encodePng(picture) : file
-  if (png.length <= MOST_BYTES) return png
+  if (png.length <= MAX_BYTES) return png
 
-  const [size, most] = [formatSize(png.length), formatSize(MOST_BYTES)]
-  throw new KeelsonError('RESOURCE_EXHAUSTED', `the screenshot has ${size}, the limit is ${most}`)
+  const size = formatSize(png.length)
+  const limit = formatSize(MAX_BYTES)
+  throw new KeelsonError('RESOURCE_EXHAUSTED', `the screenshot has ${size}, the limit is ${limit}`)
 }
 
-/** The first error message from virsh, which knows a VM only by its UID. */
-function said(stderr: string): string {
+/** virsh's first error message. Errors that would name the VM only by its UID are reworded. */
+function explainVirshError(stderr: string): string {
   if (/failed to get domain|domain is not running/i.test(stderr)) {
     return 'the VM is not running on its node'
   }

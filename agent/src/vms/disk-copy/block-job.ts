@@ -15,14 +15,14 @@ export interface BlockJobs {
   progress(): Promise<{ readonly done: number; readonly total: number } | undefined>
   unthrottle(): Promise<void>
   pivot(): Promise<void>
-  /** The VM stays on its disk. A mirror that is ready copies the remaining changes first. */
+  /** Ends the job without a pivot. A mirror that is ready copies the remaining changes first. */
   end(): Promise<void>
 }
 
 const REUSE = ['--reuse-external', '--transient-job']
 const RAW_DEVICE = ['--blockdev', '--format=raw', ...REUSE]
 
-/** `disk` is libvirt's name for it, such as "vda". */
+/** `disk` is the disk's target name in libvirt, such as "vda". */
 export function blockJobsOf(
   libvirt: Libvirt,
   uid: string,

@@ -38,7 +38,7 @@ const MAXIMUM_PAYLOAD_BYTES = 32 * 2 ** 20
 const MAXIMUM_IN_FLIGHT = 16
 
 /**
- * Resolves if the client disconnected in order and every request succeeded. The first error closes
+ * Resolves if the client disconnected cleanly and every request succeeded. The first error closes
  * the connection, which fails the client's job. Either way, no write is in progress afterwards.
  * The server must accept with `pauseOnConnect`.
  */

@@ -31,7 +31,7 @@ export async function performDiskCopy(
   const isFirmware = source === wanted?.firmwareVolume
   const targetPath = join(host.deviceDirectory, target)
 
-  async function updateCopy(changes: Partial<DiskCopyRecord>): Promise<void> {
+  async function updateCopyRecord(changes: Partial<DiskCopyRecord>): Promise<void> {
     const current = await records.read(uid)
     await records.write(uid, {
       ...current,
@@ -46,7 +46,7 @@ export async function performDiskCopy(
 
   async function recordFailure(error: unknown): Promise<void> {
     rethrowIfTransient(error)
-    await updateCopy({ error: errorChain(error) })
+    await updateCopyRecord({ error: errorChain(error) })
   }
 
   async function start(): Promise<void> {
@@ -55,10 +55,10 @@ export async function performDiskCopy(
 
     // A repeated start keeps its method, because QEMU may still have the earlier job.
     const isSparse = !isFirmware && (record.diskCopy ?? wanted!.diskCopy!).isSparse === true
-    await updateCopy({ isSparse, isStarted: false })
+    await updateCopyRecord({ isSparse, isStarted: false })
     if (!isFirmware) await startJob(isSparse)
 
-    await updateCopy({ isStarted: true })
+    await updateCopyRecord({ isStarted: true })
   }
 
   async function startJob(isSparse: boolean): Promise<void> {
@@ -76,7 +76,7 @@ export async function performDiskCopy(
 
   /** QEMU zeroes all of its target first, for which thin LVM would allocate every block. */
   async function startSparseJob(jobs: BlockJobs, hasEarlierJob: boolean): Promise<void> {
-    // That job may fail by itself meanwhile. If it stays, libvirt refuses the new one.
+    // The earlier job may have failed by itself. If it survives, libvirt refuses the new job.
     if (hasEarlierJob) await jobs.end().catch(rethrowIfTransient)
 
     const { bytesPerSecond, limitBytes } = wanted!.diskCopy!
@@ -90,7 +90,7 @@ export async function performDiskCopy(
     if (!disk?.hasOverlay) await jobs?.unthrottle()
 
     if (observed?.power.is !== 'Paused') {
-      await updateCopy({ isPaused: true })
+      await updateCopyRecord({ isPaused: true })
       await libvirt.call(signal, 'suspend', uid)
     }
 
@@ -101,7 +101,7 @@ export async function performDiskCopy(
       await pivot()
     }
 
-    await updateCopy({ isComplete: true })
+    await updateCopyRecord({ isComplete: true })
   }
 
   async function pivot(): Promise<void> {
@@ -122,24 +122,24 @@ export async function performDiskCopy(
     await device.flush()
   }
 
-  async function revert(): Promise<void> {
+  async function revertOverlay(): Promise<void> {
     await jobs!.commitOverlay().catch(rethrowIfTransient)
 
     // virsh can end without an error although the job has failed.
     const reverted = findOpenDisk(await libvirt.look(uid, signal), source)
-    if (reverted?.hasOverlay) await updateCopy({ isStuckOnOverlay: true })
+    if (reverted?.hasOverlay) await updateCopyRecord({ isStuckOnOverlay: true })
   }
 
   /** libvirt may still be adding the overlay for a call that timed out, or for a killed agent. */
   async function hasLateOverlay(): Promise<boolean> {
     if (!record.diskCopy?.isSparse || !disk || observed?.power.is !== 'Paused') return false
 
-    // This changes nothing, but waits for libvirt's other work on the VM.
+    // The VM is already paused. This call only waits for libvirt's pending operations on it.
     await libvirt.call(signal, 'suspend', uid)
     return findOpenDisk(await libvirt.look(uid, signal), source)?.hasOverlay === true
   }
 
-  async function end(): Promise<void> {
+  async function cleanUp(): Promise<void> {
     if (await hasLateOverlay()) return
 
     const { diskCopy, ...rest } = record
@@ -152,8 +152,11 @@ export async function performDiskCopy(
       await servers!.removeOverlay(uid)
     }
 
-    const hasMoved = wanted?.firmwareVolume === target
-    await records.write(uid, hasMoved ? { ...rest, firmware: { volume: target, stamp: '' } } : rest)
+    const hasFirmwareMoved = wanted?.firmwareVolume === target
+    await records.write(
+      uid,
+      hasFirmwareMoved ? { ...rest, firmware: { volume: target, stamp: '' } } : rest,
+    )
   }
 
   switch (step.type) {
@@ -164,13 +167,13 @@ export async function performDiskCopy(
     case 'AbortDiskCopy':
       return jobs!.end()
     case 'RevertDiskCopy':
-      return revert()
+      return revertOverlay()
     case 'EndDiskCopy':
-      return end()
+      return cleanUp()
   }
 }
 
-/** Raises UNAVAILABLE, which is retried, while a DRBD device is missing or not yet Primary. */
+/** Throws UNAVAILABLE, which is retried, while a DRBD device is missing or not yet Primary. */
 async function writableBytes(system: VmSystem, path: string): Promise<number> {
   await using device = await system.openDevice(path, 'write').catch((cause) => {
     throw new KeelsonError('UNAVAILABLE', 'waiting for the target of a storage migration', {

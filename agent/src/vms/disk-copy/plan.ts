@@ -21,27 +21,29 @@ export function findOpenDisk(
   return observed?.disks.find(({ device }) => basename(device) === volume)
 }
 
-/** Undefined if the VM's other planners may act. */
-export function planDiskCopy(situation: VmPlanInput): VmPlan | undefined {
-  const { record, permission, observed, wanted } = situation
-  const [order, copyRecord] = [wanted?.diskCopy, record.diskCopy]
-  if (copyRecord && copyRecord.id !== order?.id) return planEnd(situation, copyRecord)
-  if (!order) return undefined
+/** Plans the next step of a live storage migration; undefined if the other planners may act. */
+export function planDiskCopy(input: VmPlanInput): VmPlan | undefined {
+  const { record, permission, observed, wanted } = input
+  const request = wanted?.diskCopy
+  const copyRecord = record.diskCopy
+  if (copyRecord && copyRecord.id !== request?.id) return planCleanup(input, copyRecord)
+  if (!request) return undefined
 
-  const isOn = observed !== undefined && observed.power.is !== 'Off'
-  const state = diskCopyStatusOf(situation)?.state
-  if (!order.isSwitching) {
-    if (!isOn) return undefined
+  const isPoweredOn = observed !== undefined && observed.power.is !== 'Off'
+  const state = diskCopyStatusOf(input)?.state
+  if (!request.isSwitching) {
+    if (!isPoweredOn) return undefined
 
-    if (state === 'Copying' && (!copyRecord?.isStarted || hasLostServer(situation, copyRecord))) {
+    if (state === 'Copying' && (!copyRecord?.isStarted || hasLostServer(input, copyRecord))) {
       return { ...RUNNING, step: { type: 'StartDiskCopy' } }
     }
 
-    // The attempts to resume a guest whose old pool is full would keep this from being reported.
+    // A guest may be paused because its old pool is full. The other planners would keep trying to
+    // resume it, and the state of the copy would never be reported.
     return state !== 'Copying' && observed.power.is === 'Paused' ? RUNNING : undefined
   }
 
-  if (!isOn) {
+  if (!isPoweredOn) {
     return {
       phase: 'Pending',
       state: 'Starting',
@@ -50,22 +52,24 @@ export function planDiskCopy(situation: VmPlanInput): VmPlan | undefined {
   }
 
   // Without a coordinator, the pause would last until one returns.
-  const isDue =
+  const shouldSwitch =
     state !== 'Complete' && state !== 'Failed' && permission?.isCoordinatorConnected !== false
 
-  return isDue ? { ...RUNNING, step: { type: 'CompleteDiskCopy' } } : RUNNING
+  return shouldSwitch ? { ...RUNNING, step: { type: 'CompleteDiskCopy' } } : RUNNING
 }
 
-/** The order is gone, and the VM's spec names the copy that counts. */
-function planEnd({ observed, wanted }: VmPlanInput, copyRecord: DiskCopyRecord): VmPlan {
+/** Cleans up a copy that is no longer requested. The VM's spec now names the volume to use. */
+function planCleanup({ observed, wanted }: VmPlanInput, copyRecord: DiskCopyRecord): VmPlan {
   const { isStuckOnOverlay, source, target } = copyRecord
   const disk = findOpenDisk(observed, source)
   if (disk?.mirror) return { ...RUNNING, step: { type: 'AbortDiskCopy' } }
   if (disk?.hasOverlay && !isStuckOnOverlay) return { ...RUNNING, step: { type: 'RevertDiskCopy' } }
 
   const isCommitted = wanted !== undefined && volumesOf(wanted).includes(target)
-  // The guest must never resume on an overlay, which is deleted with all that it writes there.
-  if (!disk?.hasOverlay && !findOpenDisk(observed, isCommitted ? source : target)) {
+  const discardedVolume = isCommitted ? source : target
+
+  // The guest must never resume on the discarded volume or an overlay: its writes would be lost.
+  if (!disk?.hasOverlay && !findOpenDisk(observed, discardedVolume)) {
     return { ...RUNNING, step: { type: 'EndDiskCopy' } }
   }
 
@@ -78,9 +82,9 @@ function hasLostServer({ copyServer }: VmPlanInput, { isSparse }: DiskCopyRecord
   return isSparse === true && copyServer === undefined
 }
 
-/** The status of the ordered copy. A failure is final. */
-export function diskCopyStatusOf(situation: VmPlanInput): DiskCopyStatus | undefined {
-  const { copyServer, record, observed, wanted } = situation
+/** The status of the requested copy. A failure is final. */
+export function diskCopyStatusOf(input: VmPlanInput): DiskCopyStatus | undefined {
+  const { copyServer, record, observed, wanted } = input
   if (!wanted?.diskCopy) return undefined
 
   const { id, isSwitching, source, target } = wanted.diskCopy
@@ -101,8 +105,8 @@ export function diskCopyStatusOf(situation: VmPlanInput): DiskCopyStatus | undef
     return failed(`${copyServer.error}; check the free space and the disks of the new pool`)
   }
 
-  if (mirror === 'Copying' || !copyRecord.isStarted || hasLostServer(situation, copyRecord)) {
-    // The guest would stay paused for a whole new copy.
+  if (mirror === 'Copying' || !copyRecord.isStarted || hasLostServer(input, copyRecord)) {
+    // Starting over during the switch would keep the guest paused for a whole new copy.
     return copyRecord.isSparse && isSwitching
       ? failed('the agent restarted just before the switch; repeat the migration')
       : { id, state: 'Copying' }

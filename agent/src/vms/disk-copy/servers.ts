@@ -48,7 +48,8 @@ export function createCopyServers(sysroot: string): CopyServers {
     const device = server.resources.use(await openBlockDevice(path, 'write'))
     const sizeBytes = await device.sizeBytes()
 
-    // Taking a used target for blank would corrupt the copy, so a lost record must not cause it.
+    // Treating a used target as blank would corrupt the copy. The marker file prevents that even
+    // if the VM's record was lost.
     const isBlank = (await markAsUsed(directory, path)) && isNew
     const writer = createSparseWriter(device, { isBlank, limitBytes, sizeBytes })
 

@@ -52,7 +52,7 @@ export async function prepareSparsePivot(
 
   async function isReadyToPivot(): Promise<boolean> {
     const observed = await libvirt.look(uid, signal)
-    // No job would have copied what the guest wrote before it had the overlay.
+    // If the guest ran between the end of the first job and the overlay, no job copied its writes.
     if (observed?.power.is !== 'Paused') {
       throw new KeelsonError('ABORTED', 'the VM was resumed or stopped during the switch')
     }

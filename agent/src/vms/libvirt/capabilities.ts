@@ -19,8 +19,11 @@ export async function queryCpuCapabilities(
 ): Promise<CpuCapabilities> {
   const xml = await libvirt.query(signal, ['domcapabilities', ...selectHypervisor(accelerator)])
   const root = parseRoot(xml)
-  const usable = findAll(root, 'cpu/mode/model').filter((one) => one.attributes.usable === 'yes')
-  const hostModel = findAll(root, 'cpu/mode').find((one) => one.attributes.name === 'host-model')
+  const usable = findAll(root, 'cpu/mode/model').filter(
+    (model) => model.attributes.usable === 'yes',
+  )
+
+  const hostModel = findAll(root, 'cpu/mode').find((mode) => mode.attributes.name === 'host-model')
   return {
     cpuModels: usable.map(({ text }) => text).sort(),
     cpuFeatures: await expandFeatures(libvirt, hostModel, accelerator, signal),
@@ -44,7 +47,10 @@ function selectHypervisor(accelerator: Accelerator): readonly string[] {
   return ['--machine', 'q35', '--virttype', accelerator]
 }
 
-/** A CPU is a model with exceptions. The baseline of a single CPU lists all its features. */
+/**
+ * Lists all features of a CPU that libvirt describes as a model plus exceptions. The "baseline" of
+ * that single CPU is the full list.
+ */
 async function expandFeatures(
   libvirt: Libvirt,
   cpu: XmlElement | undefined,

@@ -30,13 +30,13 @@ export interface Libvirt {
   look(name: string, signal: AbortSignal): Promise<ObservedDomain | undefined>
   /** Addresses by MAC address, from the guest agent; none if it does not answer. */
   addresses(name: string, signal: AbortSignal): Promise<ReadonlyMap<string, readonly string[]>>
-  /** Asks the guest to shut down, as far as it hears. */
+  /** Requests a graceful shutdown, which the guest may ignore. Never throws. */
   askToStop(name: string, signal: AbortSignal): Promise<void>
-  /** Runs a command of virsh; raises what libvirt says against it. */
+  /** Runs a virsh command, and throws libvirt's error if it fails. */
   call(signal: AbortSignal, ...args: readonly string[]): Promise<void>
   /** Returns the output of a command. `xml` is passed as its --file. */
   query(signal: AbortSignal, command: readonly string[], xml?: string): Promise<string>
-  /** Runs a command with XML, which comes last but for `options`. */
+  /** Runs `virsh COMMAND FILE OPTIONS`, with `xml` in a temporary file. */
   give(
     signal: AbortSignal,
     xml: string,
@@ -56,15 +56,15 @@ export interface Libvirt {
     signal: AbortSignal,
   ): Promise<void>
   /**
-   * How much of its memory has been copied; undefined if it is not on its way. Allows a longer
-   * pause to a move that gets no further.
+   * The memory transfer's progress; undefined if the VM is not migrating. Also raises the maximum
+   * downtime of a migration that does not converge.
    */
   moveProgress(name: string, signal: AbortSignal): Promise<MigrationJobProgress | undefined>
-  /** Has it stay. */
+  /** Aborts the VM's outgoing migration. */
   abortMove(name: string): Promise<void>
   /** Calls back with the VM's name for each libvirt event. */
-  follow(onNews: (name: string) => void): Promise<LineStream>
-  /** Ends what waits for further calls. */
+  follow(onEvent: (name: string) => void): Promise<LineStream>
+  /** Ends the idle virsh processes. */
   close(): void
 }
 
@@ -75,23 +75,35 @@ export interface MigrationJobProgress {
 }
 
 const TIMEOUT_MS = 60_000
-const MOVE_MS = 24 * 3_600_000
-const MOVE = ['--p2p', '--suspend', '--persistent', '--undefinesource', '--abort-on-error']
-/** A guest that writes faster than the network is slowed down, and gets there at last. */
-const LIVE = ['--live', '--auto-converge']
+const MIGRATION_TIMEOUT_MS = 24 * 3_600_000
+const MIGRATION_FLAGS = [
+  '--p2p',
+  '--suspend',
+  '--persistent',
+  '--undefinesource',
+  '--abort-on-error',
+]
+
+/** Auto-converge throttles a guest that dirties memory faster than the network can carry it. */
+const LIVE_FLAGS = ['--live', '--auto-converge']
 /**
- * A guest stands still for the last of its memory: for what can be copied in so long. One that
- * still writes too fast for that after some rounds gets QEMU's usual time.
+ * The maximum downtime at switchover. A migration that has not converged after `rounds` memory
+ * iterations gets `laterMs`, which is QEMU's default.
  */
-const PAUSE = { firstMs: 100, rounds: 5, laterMs: 300 }
-const pauseOf = (name: string, ms: number) => ['migrate-setmaxdowntime', name, String(ms)]
-/** A guest agent that hangs is not waited for. */
+const DOWNTIME = { firstMs: 100, rounds: 5, laterMs: 300 }
+const setDowntimeCommand = (name: string, ms: number) => [
+  'migrate-setmaxdowntime',
+  name,
+  String(ms),
+]
+
+/** For calls that depend on the guest agent or on QEMU, either of which can hang. */
 const GUEST_TIMEOUT_MS = 5_000
 
 /** The libvirt at `uri`; `directory` is for files that virsh reads. */
 export function openLibvirt(uri: string, directory: string, clock: Clock): Libvirt {
   const { close, run } = openVirsh(uri, clock)
-  let files = 0
+  let fileCount = 0
   const virsh = (
     signal: AbortSignal | undefined,
     args: readonly string[],
@@ -107,12 +119,12 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
 
   async function withFile(xml: string, use: (file: string) => Promise<string>): Promise<string> {
     await mkdir(directory, { recursive: true, mode: 0o700 })
-    const file = join(directory, `${files++}.xml`)
+    const file = join(directory, `${fileCount++}.xml`)
     await writeFile(file, xml, { mode: 0o600 })
     return use(file).finally(() => unlink(file))
   }
 
-  async function look(name: string, signal: AbortSignal): Promise<ObservedDomain> {
+  async function inspectDomain(name: string, signal: AbortSignal): Promise<ObservedDomain> {
     const commands = [
       ['domstats', '--raw', '--state', name],
       ['dumpxml', name],
@@ -120,24 +132,25 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     ]
 
     const text = await run(commands, TIMEOUT_MS, signal)
-    const [state = '', live = '', defined = ''] = text.split(/^(?=<domain )/m)
-    const statsOf = (numbers: string) => readStats(numbers).get(name) ?? new Map()
+    const [state = '', liveXml = '', definedXml = ''] = text.split(/^(?=<domain )/m)
+    const statsOf = (output: string) => readStats(output).get(name) ?? new Map()
     const power = parsePowerState(statsOf(state))
     const pausedBy = power.is === 'Paused' ? power.by : undefined
 
     // For an incoming VM whose source node is unreachable, libvirt would wait 30 s for disk sizes.
-    const disks =
+    const diskStats =
       pausedBy === 'Libvirt'
         ? ''
         : await askQemu(signal, ['domstats', '--raw', '--nowait', '--block', name])
 
     const errors = pausedBy === 'Disk' ? await askQemu(signal, ['domblkerror', name]) : ''
     const observed = parseDomain(
-      new Map([...statsOf(state), ...statsOf(disks)]),
-      live,
-      defined,
+      new Map([...statsOf(state), ...statsOf(diskStats)]),
+      liveXml,
+      definedXml,
       errors,
     )
+
     // libvirt has no pause reason for a KVM internal error. Reason 0 is "unknown".
     if (pausedBy !== 'Libvirt' || statsOf(state).get('state.reason') !== '0') return observed
 
@@ -160,11 +173,11 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     },
     machineTypes: async (signal) => readMachineTypes(await virsh(signal, ['capabilities'])),
     async states(signal) {
-      const all = readStats(await virsh(signal, ['domstats', '--raw', '--state']))
-      return new Map([...all].map(([name, stats]) => [name, parsePowerState(stats)]))
+      const statsByName = readStats(await virsh(signal, ['domstats', '--raw', '--state']))
+      return new Map([...statsByName].map(([name, stats]) => [name, parsePowerState(stats)]))
     },
     look: (name, signal) =>
-      look(name, signal).catch((error: KeelsonError) => {
+      inspectDomain(name, signal).catch((error: KeelsonError) => {
         if (error.code !== 'NOT_FOUND') throw error
         return undefined
       }),
@@ -186,29 +199,39 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
         ? virsh(signal, command)
         : withFile(xml, (file) => virsh(signal, [...command, '--file', file])),
     async move(name, socket, transport, isLive, signal) {
-      const to = `qemu+unix:///system?socket=${encodeURIComponent(socket)}`
-      const migrate = ['migrate', name, to, ...MOVE, ...transport, ...(isLive ? LIVE : [])]
-      await run([pauseOf(name, PAUSE.firstMs), migrate], MOVE_MS, signal)
+      const targetUri = `qemu+unix:///system?socket=${encodeURIComponent(socket)}`
+      const migrate = [
+        'migrate',
+        name,
+        targetUri,
+        ...MIGRATION_FLAGS,
+        ...transport,
+        ...(isLive ? LIVE_FLAGS : []),
+      ]
+
+      await run([setDowntimeCommand(name, DOWNTIME.firstMs), migrate], MIGRATION_TIMEOUT_MS, signal)
     },
     async moveProgress(name, signal) {
       const text = await virsh(signal, ['domjobinfo', name, '--rawstats'], GUEST_TIMEOUT_MS)
       const numberOf = (key: string) => Number(new RegExp(`\\b${key}: (\\d+)`).exec(text)?.[1])
-      const [totalBytes, leftBytes] = [numberOf('memory_total'), numberOf('memory_remaining')]
-      if (numberOf('memory_iteration') >= PAUSE.rounds) {
-        await virsh(signal, pauseOf(name, PAUSE.laterMs), GUEST_TIMEOUT_MS)
+      const totalBytes = numberOf('memory_total')
+      const remainingBytes = numberOf('memory_remaining')
+
+      if (numberOf('memory_iteration') >= DOWNTIME.rounds) {
+        await virsh(signal, setDowntimeCommand(name, DOWNTIME.laterMs), GUEST_TIMEOUT_MS)
       }
 
-      return totalBytes > 0 ? { totalBytes, doneBytes: totalBytes - leftBytes } : undefined
+      return totalBytes > 0 ? { totalBytes, doneBytes: totalBytes - remainingBytes } : undefined
     },
     async abortMove(name) {
       await virsh(undefined, ['domjobabort', name])
     },
-    follow: (onNews) =>
+    follow: (onEvent) =>
       followLines(
         { file: 'virsh', args: ['-q', '-c', uri, 'event', '--all', '--loop'] },
         (line) => {
           const name = / for domain '?([^':\s]+)/.exec(line)?.[1]
-          if (name !== undefined) onNews(name)
+          if (name !== undefined) onEvent(name)
         },
       ),
   }

@@ -3,14 +3,14 @@ import { addressBitsFor } from '@keelson/shared/node-items'
 import type { VmSpec } from '../spec.ts'
 import { escapeXml } from './xml.ts'
 
-/** A guest can grow to so many times what it began with: each place that is kept costs it some. */
-const GROWTH = 4
-const MOST_GROWN_VCPUS = 128
+/** Hotplug can grow a VM to this multiple of its initial size. More headroom costs it memory. */
+const HOTPLUG_FACTOR = 4
+const MAX_HOTPLUG_VCPUS = 128
 /**
  * The size range for memory hotplug: a smaller guest would lose 64 MiB to bounce buffers for
  * addresses above 4 GiB, and QEMU's CPUs address 1 TiB.
  */
-const GROWING_BYTES = { least: 2 ** 30, most: 2 ** 39 }
+const HOTPLUG_BYTES = { least: 2 ** 30, most: 2 ** 39 }
 const MEMORY_SLOTS = 16
 /** The enlightenments that do not depend on the CPU vendor and do not restrict live migration. */
 const HYPER_V = {
@@ -35,6 +35,7 @@ export function renderCompute(
   const cpuset = cpuIds.length > 0 ? ` cpuset='${cpuIds.join()}'` : ''
   const pages = `<hugepages><page size='${hugepageSizeBytes / 1024}' unit='KiB'/></hugepages>`
   const maxBytes = maxMemoryBytes(spec)
+
   return [
     spec.generationId ? `<genid>${spec.generationId}</genid>` : '',
     maxBytes > memoryBytes
@@ -54,7 +55,7 @@ export function renderCompute(
   ].join('')
 }
 
-/** The element of more memory. */
+/** The XML of a DIMM for memory hotplug. */
 export function renderMemory(sizeBytes: number): string {
   const target = `<target><size unit='b'>${sizeBytes}</size><node>0</node></target>`
   return `<memory model='dimm'>${target}</memory>`
@@ -77,20 +78,22 @@ function renderHyperV(features: readonly string[]): string {
 }
 
 /** The guest has one NUMA node for each host NUMA node. */
-function cellCount({ numaNodes }: VmSpec): number {
+function numaCellCount({ numaNodes }: VmSpec): number {
   return numaNodes?.length ?? 1
 }
 
 function maxVcpus(spec: VmSpec): number {
   const { cpuIds, vcpus } = spec
-  if (cpuIds.length > 0 || cellCount(spec) > 1) return vcpus
-  return Math.max(vcpus, Math.min(GROWTH * vcpus, MOST_GROWN_VCPUS))
+  if (cpuIds.length > 0 || numaCellCount(spec) > 1) return vcpus
+  return Math.max(vcpus, Math.min(HOTPLUG_FACTOR * vcpus, MAX_HOTPLUG_VCPUS))
 }
 
 function maxMemoryBytes(spec: VmSpec): number {
   const { hugepageSizeBytes, memoryBytes } = spec
-  const isFixed = hugepageSizeBytes > 0 || cellCount(spec) > 1 || memoryBytes < GROWING_BYTES.least
-  return isFixed ? memoryBytes : Math.min(GROWTH * memoryBytes, GROWING_BYTES.most)
+  const isFixed =
+    hugepageSizeBytes > 0 || numaCellCount(spec) > 1 || memoryBytes < HOTPLUG_BYTES.least
+
+  return isFixed ? memoryBytes : Math.min(HOTPLUG_FACTOR * memoryBytes, HOTPLUG_BYTES.most)
 }
 
 function renderCpu(spec: VmSpec): string {
@@ -105,8 +108,8 @@ function renderCpu(spec: VmSpec): string {
   const topology = `<topology sockets='${sockets}' dies='1' cores='${cores}' threads='1'/>`
 
   // Memory hotplug needs a NUMA node to plug into.
-  const hasCells = cellCount(spec) > 1 || maxMemoryBytes(spec) > memoryBytes
-  return `<cpu ${model}${topology}${renderAddressWidth(spec)}${hasCells ? renderCells(spec) : ''}</cpu>`
+  const hasCells = numaCellCount(spec) > 1 || maxMemoryBytes(spec) > memoryBytes
+  return `<cpu ${model}${topology}${renderAddressWidth(spec)}${hasCells ? renderNumaCells(spec) : ''}</cpu>`
 }
 
 /**
@@ -117,7 +120,7 @@ function renderCpu(spec: VmSpec): string {
 function socketCount(spec: VmSpec): number {
   const { cpuIds, hardwareVersion = 1, isWindows, numaNodes } = spec
   const hasCores = hardwareVersion < 2 || isWindows || cpuIds.length > 0 || numaNodes !== undefined
-  return hasCores ? cellCount(spec) : maxVcpus(spec)
+  return hasCores ? numaCellCount(spec) : maxVcpus(spec)
 }
 
 /** A host-passthrough guest already has the width of its node. */
@@ -126,8 +129,8 @@ function renderAddressWidth({ cpuModel, memoryBytes }: VmSpec): string {
   return bits === undefined ? '' : `<maxphysaddr mode='emulate' bits='${bits}'/>`
 }
 
-function renderCells(spec: VmSpec): string {
-  const count = cellCount(spec)
+function renderNumaCells(spec: VmSpec): string {
+  const count = numaCellCount(spec)
   const cores = maxVcpus(spec) / count
   const unitBytes = Math.max(2 ** 20, spec.hugepageSizeBytes)
   const startOf = (cell: number): number =>
@@ -141,12 +144,13 @@ function renderCells(spec: VmSpec): string {
   return `<numa>${cells.join('')}</numa>`
 }
 
-/** Without CPUs of their own, QEMU's other threads share those of the vCPUs. */
+/** Pins each vCPU. QEMU's other threads get the remaining dedicated CPUs, or share the vCPUs'. */
 function renderPinning({ cpuIds, vcpus }: VmSpec): string {
   if (cpuIds.length === 0) return ''
 
   const pins = cpuIds.slice(0, vcpus).map((id, vcpu) => `<vcpupin vcpu='${vcpu}' cpuset='${id}'/>`)
-  const cpuset = `cpuset='${(cpuIds.length > vcpus ? cpuIds.slice(vcpus) : cpuIds).join()}'`
+  const emulatorCpus = cpuIds.length > vcpus ? cpuIds.slice(vcpus) : cpuIds
+  const cpuset = `cpuset='${emulatorCpus.join()}'`
   return `<cputune>${pins.join('')}<emulatorpin ${cpuset}/><iothreadpin iothread='1' ${cpuset}/></cputune>`
 }
 
@@ -157,8 +161,8 @@ function renderNumaBinding({ numaNodes }: VmSpec): string {
     (id, cell) => `<memnode cellid='${cell}' mode='strict' nodeset='${id}'/>`,
   )
 
-  const whole = `<memory mode='strict' nodeset='${numaNodes.join()}'/>`
-  return `<numatune>${whole}${cells.length > 1 ? cells.join('') : ''}</numatune>`
+  const memoryPolicy = `<memory mode='strict' nodeset='${numaNodes.join()}'/>`
+  return `<numatune>${memoryPolicy}${cells.length > 1 ? cells.join('') : ''}</numatune>`
 }
 
 /** libvirt selects the UEFI firmware files, and stores each VM's variables on its node. */

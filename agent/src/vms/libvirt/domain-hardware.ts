@@ -11,7 +11,7 @@ export function readLayout(domain: XmlElement): VmLayout {
   const diskTargets: Record<string, string> = {}
   for (const type of ['interface', 'controller', 'disk', 'hostdev', 'memballoon', 'rng']) {
     for (const [index, device] of findAll(domain, `devices/${type}`).entries()) {
-      const key = keyOf(device, index)
+      const key = layoutKeyOf(device, index)
       const bus = Number(attributeAt(device, 'address', 'bus'))
       if (attributeAt(device, 'address', 'type') === 'pci' && bus > 0) pciBuses[key] = bus
       if (type === 'disk') diskTargets[key] = attributeAt(device, 'target', 'dev')
@@ -21,19 +21,19 @@ export function readLayout(domain: XmlElement): VmLayout {
   return { machineType: attributeAt(domain, 'os/type', 'machine'), pciBuses, diskTargets }
 }
 
-function keyOf(device: XmlElement, index: number): string {
+function layoutKeyOf(device: XmlElement, index: number): string {
   const { attributes, name } = device
   if (name === 'interface') return interfaceKey(attributeAt(device, 'mac', 'address'))
   if (name === 'disk') return diskKey(basename(readDiskDevice(device)))
   return name === 'controller' ? `${attributes.type}/${attributes.index}` : `${name}/${index}`
 }
 
-/** Undefined if the domain names no CPU, NUMA node or device of its host. */
+/** The host CPUs, NUMA nodes and PCI devices that a domain is bound to; undefined if none. */
 export function readBinding(domain: XmlElement): VmBinding | undefined {
   const cpuIds = parseCpuList(attributeAt(domain, 'vcpu', 'cpuset'))
   const numaNodes = parseCpuList(attributeAt(domain, 'numatune/memory', 'nodeset'))
-  const devices = findAll(domain, 'devices/hostdev/source/address').map(({ attributes: at }) =>
-    `${at.domain}:${at.bus}:${at.slot}.${at.function}`.replaceAll('0x', ''),
+  const devices = findAll(domain, 'devices/hostdev/source/address').map(({ attributes: pci }) =>
+    `${pci.domain}:${pci.bus}:${pci.slot}.${pci.function}`.replaceAll('0x', ''),
   )
 
   const isBound = cpuIds.length + numaNodes.length + devices.length > 0

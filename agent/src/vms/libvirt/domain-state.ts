@@ -18,7 +18,7 @@ export type ShutoffReason = 'Unknown' | 'ShutDown' | 'Destroyed' | 'Crashed' | '
 
 /** A disk, with its size while the VM runs. */
 export interface ObservedVmDisk extends DomainDisk {
-  /** In libvirt's words, such as "virtio". */
+  /** libvirt's bus name, such as "virtio". */
   readonly bus: string
   /** As the guest sees it. */
   readonly sizeBytes: number | undefined
@@ -31,13 +31,14 @@ export interface ObservedVmDisk extends DomainDisk {
   readonly hasOverlay?: true | undefined
 }
 
-/** A network card. */
+/** A network interface of a domain. */
 export interface ObservedVmNic {
-  /** In libvirt's words: "bridge" for one that it has plugged in by itself. */
+  /** libvirt's interface type: "bridge" on a Linux bridge, "ethernet" on Open vSwitch. */
   readonly type: string
   readonly macAddress: string
-  /** Empty for those of agents that gave none. */
+  /** Empty if the agent that defined the interface set no alias. */
   readonly alias: string
+  /** The name of the tap device. */
   readonly link: string
 }
 
@@ -46,7 +47,7 @@ export interface ObservedVmSize {
   readonly vcpus: number
   readonly mostVcpus: number
   readonly memoryBytes: number
-  /** Its memory if it cannot get more. */
+  /** Equals `memoryBytes` if no more memory can be hotplugged. */
   readonly mostMemoryBytes: number
 }
 
@@ -55,31 +56,31 @@ export interface ObservedDomain {
   readonly power: DomainPowerState
   /** From the definition used at the next start; undefined for unmanaged VMs. */
   readonly metadata: DomainMetadata | undefined
-  /** `compute` of what runs, or of the definition while it is off. */
+  /** The `compute` hash of the live domain, or of the definition while the VM is off. */
   readonly compute: string | undefined
-  /** Of what runs, or of the definition while it is off. */
+  /** The disks of the live domain, or of the definition while the VM is off. */
   readonly disks: readonly ObservedVmDisk[]
-  /** The same. */
+  /** The NICs of the live domain, or of the definition while the VM is off. */
   readonly cards: readonly ObservedVmNic[]
   readonly size: ObservedVmSize
   readonly layout: VmLayout
-  /** Absent while it is off. */
+  /** Absent while the VM is off. */
   readonly binding?: VmBinding | undefined
-  /** Where QEMU serves VNC; absent while it is off, or if it has no display. */
+  /** QEMU's VNC socket; absent if the VM is off or has no display. */
   readonly displaySocket?: string | undefined
-  /** What is wrong with disks that paused it, by target. */
+  /** The I/O errors that paused the VM, by disk target. */
   readonly faults: ReadonlyMap<string, string>
-  /** Links that were added to Open vSwitch. */
+  /** The VM's tap devices on Open vSwitch. */
   readonly links: readonly string[]
-  /** A guest agent answers. */
+  /** The QEMU guest agent is connected. */
   readonly hasAgent: boolean
-  /** It runs without KVM. */
+  /** The VM runs without KVM. */
   readonly isEmulated: boolean
 }
 
-/** Numbers of libvirt's virDomainState and of the reasons that belong to them. */
+/** Values of libvirt's virDomainState. The tables below map the reason codes of two states. */
 const STATE = { paused: 3, off: 5, crashed: 6, asleep: 7 }
-const ENDS: Readonly<Record<number, ShutoffReason>> = {
+const SHUTOFF_REASONS: Readonly<Record<number, ShutoffReason>> = {
   1: 'ShutDown',
   2: 'Destroyed',
   3: 'Crashed',
@@ -104,8 +105,10 @@ export function readStats(text: string): ReadonlyMap<string, ReadonlyMap<string,
 
 /** A domain's state, from its statistics. */
 export function parsePowerState(stats: ReadonlyMap<string, string>): DomainPowerState {
-  const [state, reason] = [Number(stats.get('state.state')), Number(stats.get('state.reason'))]
-  if (state === STATE.off) return { is: 'Off', why: ENDS[reason] ?? 'Unknown' }
+  const state = Number(stats.get('state.state'))
+  const reason = Number(stats.get('state.reason'))
+
+  if (state === STATE.off) return { is: 'Off', why: SHUTOFF_REASONS[reason] ?? 'Unknown' }
   if (state === STATE.asleep) return { is: 'Asleep' }
 
   if (state === STATE.paused || state === STATE.crashed) {
@@ -127,6 +130,7 @@ export function parseDomain(
 ): ObservedDomain {
   const live = parseRoot(liveXml)
   const defined = parseRoot(definedXml)
+
   const sizes = new Map<string | undefined, number>()
   for (let index = 0; stats.has(`block.${index}.name`); index++) {
     const capacity = Number(stats.get(`block.${index}.capacity`))
@@ -155,20 +159,20 @@ export function parseDomain(
     }
   })
 
-  const cards = cardsOf(live)
-  const plugged = [...cards, ...cardsOf(defined)].filter(({ type }) => type === 'ethernet')
+  const nics = readNics(live)
+  const openVswitchNics = [...nics, ...readNics(defined)].filter(({ type }) => type === 'ethernet')
   return {
     power: parsePowerState(stats),
-    metadata: markOf(defined),
-    compute: markOf(live)?.compute,
+    metadata: readMetadata(defined),
+    compute: readMetadata(live)?.compute,
     disks,
     faults: new Map(errors.split('\n').map((line) => line.split(': ', 2) as [string, string])),
-    cards,
+    cards: nics,
     size: sizeOf(live),
     layout: readLayout(live),
     binding: parsePowerState(stats).is === 'Off' ? undefined : readBinding(live),
     displaySocket: attributeAt(live, 'devices/graphics/listen', 'socket') || undefined,
-    links: [...new Set(plugged.map(({ link }) => link))],
+    links: [...new Set(openVswitchNics.map(({ link }) => link))],
     isEmulated: live.attributes.type === 'qemu',
     hasAgent: findAll(live, 'devices/channel/target').some(
       ({ attributes }) =>
@@ -182,37 +186,37 @@ function mirrorOf(disk: XmlElement): ObservedVmDisk['mirror'] {
   return attributeAt(disk, 'mirror', 'ready') === 'yes' ? 'Ready' : 'Copying'
 }
 
-function cardsOf(domain: XmlElement): readonly ObservedVmNic[] {
-  return findAll(domain, 'devices/interface').map((card) => {
-    const alias = attributeAt(card, 'alias', 'name')
+function readNics(domain: XmlElement): readonly ObservedVmNic[] {
+  return findAll(domain, 'devices/interface').map((nic) => {
+    const alias = attributeAt(nic, 'alias', 'name')
     return {
-      type: card.attributes.type ?? '',
-      macAddress: attributeAt(card, 'mac', 'address'),
+      type: nic.attributes.type ?? '',
+      macAddress: attributeAt(nic, 'mac', 'address'),
       // Aliases without this prefix are generated by libvirt.
       alias: alias.startsWith('ua-') ? alias : '',
-      link: attributeAt(card, 'target', 'dev'),
+      link: attributeAt(nic, 'target', 'dev'),
     }
   })
 }
 
 /** libvirt prints memory in KiB, whatever unit the definition used. */
 function sizeOf(domain: XmlElement): ObservedVmSize {
-  const mostVcpus = Number(textAt(domain, 'vcpu'))
+  const maxVcpus = Number(textAt(domain, 'vcpu'))
   const memoryBytes = 1_024 * Number(textAt(domain, 'memory'))
   const dimms = findAll(domain, 'devices/memory').filter(
     ({ attributes }) => attributes.model === 'dimm',
   )
 
-  const hasSlot = Number(attributeAt(domain, 'maxMemory', 'slots')) > dimms.length
+  const hasFreeSlot = Number(attributeAt(domain, 'maxMemory', 'slots')) > dimms.length
   return {
-    vcpus: Number(attributeAt(domain, 'vcpu', 'current')) || mostVcpus,
-    mostVcpus,
+    vcpus: Number(attributeAt(domain, 'vcpu', 'current')) || maxVcpus,
+    mostVcpus: maxVcpus,
     memoryBytes,
-    mostMemoryBytes: hasSlot ? 1_024 * Number(textAt(domain, 'maxMemory')) : memoryBytes,
+    mostMemoryBytes: hasFreeSlot ? 1_024 * Number(textAt(domain, 'maxMemory')) : memoryBytes,
   }
 }
 
-function markOf(domain: XmlElement): DomainMetadata | undefined {
+function readMetadata(domain: XmlElement): DomainMetadata | undefined {
   const [metadata] = findAll(domain, 'metadata/keelson:machine')
   if (metadata === undefined) return undefined
 
@@ -233,30 +237,30 @@ export function readVirtualization(xml: string): 'kvm' | 'qemu' {
 
 /** The Q35 machine types in the output of `capabilities`, with the default first. */
 export function readMachineTypes(xml: string): readonly string[] {
-  const vms = findAll(parseRoot(xml), 'guest/arch')
+  const machineTypes = findAll(parseRoot(xml), 'guest/arch')
     .filter(({ attributes }) => attributes.name === 'x86_64')
     .flatMap((arch) => findAll(arch, 'machine'))
 
-  const newest = vms.find(({ text }) => text === 'q35')?.attributes.canonical ?? 'q35'
-  const all = vms.map(({ text }) => text).filter((name) => name.startsWith('pc-q35-'))
-  return [...new Set([newest, ...all])]
+  const defaultType = machineTypes.find(({ text }) => text === 'q35')?.attributes.canonical ?? 'q35'
+  const q35Types = machineTypes.map(({ text }) => text).filter((name) => name.startsWith('pc-q35-'))
+  return [...new Set([defaultType, ...q35Types])]
 }
 
-/** Addresses by MAC address, from what `guestinfo --interface` prints. */
+/** Addresses by MAC address, from the output of `guestinfo --interface`. */
 export function readAddresses(text: string): ReadonlyMap<string, readonly string[]> {
   const fields = new Map(
     text.split('\n').map((line) => line.split(/\s*: (.*)/, 2) as [string, string]),
   )
 
-  const found = new Map<string, string[]>()
-  for (let card = 0; fields.has(`if.${card}.name`); card++) {
+  const addressesByMac = new Map<string, string[]>()
+  for (let nic = 0; fields.has(`if.${nic}.name`); nic++) {
     const addresses: string[] = []
-    for (let index = 0; fields.has(`if.${card}.addr.${index}.addr`); index++) {
-      addresses.push(fields.get(`if.${card}.addr.${index}.addr`)!)
+    for (let index = 0; fields.has(`if.${nic}.addr.${index}.addr`); index++) {
+      addresses.push(fields.get(`if.${nic}.addr.${index}.addr`)!)
     }
 
-    found.set(fields.get(`if.${card}.hwaddr`)?.toLowerCase() ?? '', addresses)
+    addressesByMac.set(fields.get(`if.${nic}.hwaddr`)?.toLowerCase() ?? '', addresses)
   }
 
-  return found
+  return addressesByMac
 }

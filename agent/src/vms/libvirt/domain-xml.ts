@@ -17,45 +17,45 @@ import { escapeXml } from './xml.ts'
 
 /** The node's settings that a domain definition uses. */
 export interface DomainNodeSettings {
-  /** Where the devices of volumes are, by their names. */
+  /** Directory with a device link for each volume, named after the volume. */
   readonly deviceDirectory: string
-  /** Where the sockets of serial consoles are, as "<uid>.console". */
+  /** Directory of the serial console sockets, named "<uid>.console". */
   readonly consoleDirectory: string
   /** Hardware virtualization or CPU emulation. */
   readonly virtualization: 'kvm' | 'qemu'
-  /** The Q35 machine types of its QEMU, with the default first. */
+  /** The Q35 machine types of the node's QEMU, with the default first. */
   readonly machineTypes: readonly string[]
-  /** Bridges of the kernel; all others are those of Open vSwitch. */
+  /** The names of Linux bridges. Any other bridge belongs to Open vSwitch. */
   readonly kernelBridges: ReadonlySet<string>
 }
 
 /** Keelson's metadata in a domain. */
 export interface DomainMetadata {
-  /** Changes with any part of the libvirt definition. */
+  /** A hash of the whole libvirt definition. */
   readonly definition: string
-  /** Changes with what takes effect at the next start only. */
+  /** A hash of the settings that take effect only at the next start. */
   readonly compute: string
   readonly stopSeconds: number
-  /** No volume has its UEFI variables, so the node keeps them while the VM is stopped. */
+  /** The VM has no firmware volume, so the node keeps its UEFI variables while it is stopped. */
   readonly keepsNvram?: true
 }
 
 /** A VM's disk. */
 export interface DomainDisk {
-  /** Path of its device; "" for a seed, which is none. */
+  /** The path of the block device; empty for the cloud-init seed, which is a file. */
   readonly device: string
-  /** As libvirt calls it, such as "vda". */
+  /** libvirt's target name, such as "vda". */
   readonly target: string
 }
 
-/** For disks and the VM's built-in devices. Ports cannot be added while it runs. */
-const PORTS = 20
+/** PCIe root ports for disks and built-in devices. Ports cannot be added to a running VM. */
+const BASE_PCIE_PORTS = 20
 /** Each queue pair of an interface takes a thread on the node and two interrupts in the guest. */
 const MAX_QUEUES = 8
-/** What can change while it runs is compared with the guest itself, and is in no mark. */
-const WHILE_RUNNING = { vcpus: 1, memoryBytes: 0, interfaces: [] } as const
+/** Keeps hotpluggable settings out of the `compute` hash. They are compared with the live VM. */
+const HOTPLUG_PLACEHOLDERS = { vcpus: 1, memoryBytes: 0, interfaces: [] } as const
 const NO_LAYOUT: VmLayout = { machineType: '', pciBuses: {}, diskTargets: {} }
-/** Of seeds, which stand apart: Linux does not look for what comes after a place that is empty. */
+/** The seed has its own SCSI target, because Linux stops scanning a target at an empty LUN. */
 const SEED_ADDRESS = "<address type='drive' controller='0' bus='0' target='1' unit='0'/>"
 /** libvirt chooses the socket, in a directory that QEMU may write to. No TCP port is opened. */
 const DISPLAY = [
@@ -71,17 +71,26 @@ export function renderDomain(
   node: DomainNodeSettings,
 ): { readonly xml: string; readonly metadata: DomainMetadata } {
   const { stopSeconds } = spec
-  const body = renderBody(uid, spec, layout, node)
-  const plugs = spec.disks.flatMap((disk, index) => [
+  const [computeXml, devicesXml] = renderBody(uid, spec, layout, node)
+  const diskElements = spec.disks.flatMap((disk, index) => [
     renderDisk(disk, layout, node, renderBootOrder(spec, index)),
     ...(disk.seed ? [renderSeed(disk.seed, node)] : []),
   ])
 
   const title = `<title>${escapeXml(spec.name)}</title>`
-  const fixed = renderBody(uid, { ...spec, ...WHILE_RUNNING }, NO_LAYOUT, node)
-  const compute = digest(node.virtualization, ...fixed)
+  const restartOnlyXml = renderBody(uid, { ...spec, ...HOTPLUG_PLACEHOLDERS }, NO_LAYOUT, node)
+  const compute = digest(node.virtualization, ...restartOnlyXml)
   const nvram = spec.firmware && !spec.firmwareVolume ? " nvram='keep'" : ''
-  const definition = digest(compute, title, String(stopSeconds), nvram, ...body, ...plugs)
+  const definition = digest(
+    compute,
+    title,
+    String(stopSeconds),
+    nvram,
+    computeXml,
+    devicesXml,
+    ...diskElements,
+  )
+
   const metadata: DomainMetadata = {
     definition,
     compute,
@@ -94,11 +103,11 @@ export function renderDomain(
     `<name>${escapeXml(uid)}</name><uuid>${escapeXml(uid)}</uuid>${title}`,
     `<metadata><keelson:machine xmlns:keelson='urn:keelson:machine' definition='${metadata.definition}'`,
     ` compute='${metadata.compute}' stop-seconds='${stopSeconds}'${nvram}/></metadata>`,
-    body[0],
+    computeXml,
     '<on_poweroff>destroy</on_poweroff><on_reboot>restart</on_reboot><on_crash>destroy</on_crash>',
     '<devices>',
-    ...plugs,
-    body[1],
+    ...diskElements,
+    devicesXml,
     '</devices></domain>',
   ]
 
@@ -109,22 +118,23 @@ function renderBootOrder({ bootsFirstDiskOnly }: VmSpec, index: number): string 
   return bootsFirstDiskOnly && index > 0 ? '' : `<boot order='${index + 1}'/>`
 }
 
-/** The element of one disk; `boot` says when it is booted from. */
+/** The XML of one disk. `boot` is its <boot> element, if any. */
 export function renderDisk(
   { bus, isReadOnly, limits, name, sectorSizeBytes, volume }: DiskSpec,
   layout: VmLayout,
   { deviceDirectory }: DomainNodeSettings,
   boot = '',
 ): string {
-  // There are no SATA disks that cannot be written, but there are CD-ROMs.
+  // SATA has no read-only disks, so a read-only volume becomes a CD-ROM.
   const device = bus === 'Sata' && isReadOnly ? 'cdrom' : 'disk'
-  const space = isReadOnly ? '' : " discard='unmap' detect_zeroes='unmap'"
+  const discard = isReadOnly ? '' : " discard='unmap' detect_zeroes='unmap'"
   const target = layout.diskTargets[diskKey(volume)]!
-  const thread = bus === 'Virtio' ? " iothread='1'" : ''
+  const ioThread = bus === 'Virtio' ? " iothread='1'" : ''
   const serial = /^[\w .+-]+$/.test(name) ? `<serial>${escapeXml(name)}</serial>` : ''
+
   return [
     `<disk type='block' device='${device}'>`,
-    `<driver name='qemu' type='raw' cache='none' io='native' error_policy='stop'${space}${thread}/>`,
+    `<driver name='qemu' type='raw' cache='none' io='native' error_policy='stop'${discard}${ioThread}/>`,
     `<source dev='${escapeXml(join(deviceDirectory, volume))}'/>`,
     sectorSizeBytes
       ? `<blockio logical_block_size='${sectorSizeBytes}' physical_block_size='${sectorSizeBytes}'/>`
@@ -163,7 +173,7 @@ function renderAddress({ pciBuses }: VmLayout, key: string): string {
   return bus === undefined ? '' : `<address type='pci' bus='${bus}' slot='0' function='0'/>`
 }
 
-/** Everything but disks: what stands before the devices, and the devices. */
+/** Returns the XML that precedes <devices>, and the XML of all devices except disks. */
 function renderBody(
   uid: string,
   spec: VmSpec,
@@ -171,31 +181,33 @@ function renderBody(
   { consoleDirectory, kernelBridges, virtualization }: DomainNodeSettings,
 ): readonly [string, string] {
   const { devices, interfaces } = spec
-  const at = (key: string): string => renderAddress(layout, key)
+  const addressOf = (key: string): string => renderAddress(layout, key)
   const ports = Math.max(
-    PORTS + interfaces.length + devices.length,
+    BASE_PCIE_PORTS + interfaces.length + devices.length,
     ...Object.values(layout.pciBuses),
   )
 
-  const console = escapeXml(join(consoleDirectory, `${uid}.console`))
-  const all = [
-    `<controller type='scsi' model='virtio-scsi'>${at('scsi/0')}</controller>`,
+  const consolePath = escapeXml(join(consoleDirectory, `${uid}.console`))
+  const elements = [
+    `<controller type='scsi' model='virtio-scsi'>${addressOf('scsi/0')}</controller>`,
     "<controller type='pci' model='pcie-root'/>",
     "<controller type='pci' model='pcie-root-port'/>".repeat(ports),
-    `<controller type='usb' model='qemu-xhci'>${at('usb/0')}</controller>`,
-    `<controller type='virtio-serial'>${at('virtio-serial/0')}</controller>`,
-    ...interfaces.map((one) => renderInterface(one, spec, layout, kernelBridges)),
-    ...devices.map((address, index) => renderDevice(address, at(`hostdev/${index}`))),
+    `<controller type='usb' model='qemu-xhci'>${addressOf('usb/0')}</controller>`,
+    `<controller type='virtio-serial'>${addressOf('virtio-serial/0')}</controller>`,
+    ...interfaces.map((nic) => renderInterface(nic, spec, layout, kernelBridges)),
+    ...devices.map((address, index) =>
+      renderPciPassthrough(address, addressOf(`hostdev/${index}`)),
+    ),
     spec.hasTpm ? "<tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm>" : '',
-    `<serial type='unix'><source mode='bind' path='${console}'/></serial>`,
+    `<serial type='unix'><source mode='bind' path='${consolePath}'/></serial>`,
     "<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>",
     spec.isHeadless ? '' : DISPLAY,
     "<panic model='isa'/>",
-    `<memballoon model='virtio'><stats period='10'/>${at('memballoon/0')}</memballoon>`,
-    `<rng model='virtio'><backend model='random'>/dev/urandom</backend>${at('rng/0')}</rng>`,
+    `<memballoon model='virtio'><stats period='10'/>${addressOf('memballoon/0')}</memballoon>`,
+    `<rng model='virtio'><backend model='random'>/dev/urandom</backend>${addressOf('rng/0')}</rng>`,
   ]
 
-  return [renderCompute(spec, layout.machineType, virtualization), all.join('')]
+  return [renderCompute(spec, layout.machineType, virtualization), elements.join('')]
 }
 
 /** The name of an interface's tap device. */
@@ -203,7 +215,7 @@ export function tapDeviceName({ macAddress }: InterfaceSpec): string {
   return `vm${macAddress.replaceAll(':', '').toLowerCase()}`
 }
 
-/** What libvirt calls a network card: another one whenever anything about it differs. */
+/** A NIC's alias in libvirt. It hashes the NIC's settings, so a changed NIC counts as a new NIC. */
 export function interfaceAlias({
   bridge,
   macAddress,
@@ -214,31 +226,31 @@ export function interfaceAlias({
   return `ua-${digest(macAddress.toLowerCase(), bridge, port, `${mtuBytes}${model ?? ''}`)}`
 }
 
-/** The element of a network card. */
+/** The XML of a network interface. */
 export function renderInterface(
-  one: InterfaceSpec,
+  nic: InterfaceSpec,
   { hardwareVersion = 1, vcpus }: VmSpec,
   layout: VmLayout,
   kernelBridges: ReadonlySet<string>,
 ): string {
-  const { bridge, macAddress, model = 'Virtio', mtuBytes } = one
+  const { bridge, macAddress, model = 'Virtio', mtuBytes } = nic
   const queues = hardwareVersion >= 2 && model === 'Virtio' ? Math.min(vcpus, MAX_QUEUES) : 1
-  const place = kernelBridges.has(bridge)
+  const typeAndSource = kernelBridges.has(bridge)
     ? `type='bridge'><source bridge='${escapeXml(bridge)}'/>`
     : "type='ethernet'>"
 
   return [
-    `<interface ${place}<mac address='${escapeXml(macAddress)}'/><target dev='${tapDeviceName(one)}'/>`,
-    `<alias name='${interfaceAlias(one)}'/>${renderAddress(layout, interfaceKey(macAddress))}`,
+    `<interface ${typeAndSource}<mac address='${escapeXml(macAddress)}'/><target dev='${tapDeviceName(nic)}'/>`,
+    `<alias name='${interfaceAlias(nic)}'/>${renderAddress(layout, interfaceKey(macAddress))}`,
     queues > 1 ? `<driver queues='${queues}'/>` : '',
     `<model type='${model.toLowerCase()}'/>${mtuBytes > 0 ? `<mtu size='${mtuBytes}'/>` : ''}</interface>`,
   ].join('')
 }
 
-function renderDevice(address: string, guestAddress: string): string {
-  const [part, slot, bus, domain = '0'] = address.split(/[:.]/).reverse()
-  const place = `domain='0x${domain}' bus='0x${bus}' slot='0x${slot}' function='0x${part}'`
-  const source = `<source><address ${place}/></source>`
+function renderPciPassthrough(address: string, guestAddress: string): string {
+  const [pciFunction, slot, bus, domain = '0'] = address.split(/[:.]/).reverse()
+  const hostAddress = `domain='0x${domain}' bus='0x${bus}' slot='0x${slot}' function='0x${pciFunction}'`
+  const source = `<source><address ${hostAddress}/></source>`
   return `<hostdev mode='subsystem' type='pci' managed='yes'>${source}${guestAddress}</hostdev>`
 }
 

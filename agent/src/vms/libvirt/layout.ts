@@ -19,30 +19,30 @@ export function interfaceKey(macAddress: string): string {
 }
 
 /**
- * The layout for a spec. Each device keeps its address from the first of `known` that has one.
+ * The layout for a spec. Each device keeps its address from the first `previous` layout with one.
  * `machineTypes` are those of the node's QEMU, with its default first.
  */
 export function assignLayout(
   spec: VmSpec,
-  known: readonly VmLayout[],
+  previous: readonly VmLayout[],
   machineTypes: readonly string[],
 ): VmLayout {
   // Starting with another machine type is better than not failing over at all.
-  const supported = known.find(({ machineType }) => machineTypes.includes(machineType))
+  const supported = previous.find(({ machineType }) => machineTypes.includes(machineType))
   return {
     machineType: supported?.machineType ?? machineTypes[0]!,
-    pciBuses: allocate(
+    pciBuses: allocateAddresses(
       pciKeys(spec).map((key) => ({ key, nth: (index) => index + 1 })),
-      known.map(({ pciBuses }) => pciBuses),
+      previous.map(({ pciBuses }) => pciBuses),
     ),
-    diskTargets: allocate(spec.disks.map(targetRequest), [
+    diskTargets: allocateAddresses(spec.disks.map(targetRequest), [
       { seed: SEED_TARGET },
-      ...known.map(({ diskTargets }) => diskTargets),
+      ...previous.map(({ diskTargets }) => diskTargets),
     ]),
   }
 }
 
-/** In libvirt's own order, so that a VM which was stopped without a layout finds its addresses. */
+/** In libvirt's assignment order, so that a stopped VM with no saved layout keeps its addresses. */
 function pciKeys({ devices, disks, interfaces }: VmSpec): readonly string[] {
   return [
     ...interfaces.map(({ macAddress }) => interfaceKey(macAddress)),
@@ -58,19 +58,19 @@ function pciKeys({ devices, disks, interfaces }: VmSpec): readonly string[] {
 
 interface AddressRequest<T> {
   readonly key: string
-  /** The addresses that the device can have, from 0. */
+  /** The device's candidate addresses, indexed from 0. */
   readonly nth: (index: number) => T
-  /** Default: it can keep any address that it had. */
+  /** Whether a previous address is still valid for the device (default: always). */
   readonly canKeep?: (address: T) => boolean
 }
 
-/** A new device avoids all known addresses: the guest may not have released a removed one yet. */
-function allocate<T>(
+/** A new device avoids all previous addresses: the guest may still hold a removed device. */
+function allocateAddresses<T>(
   requests: readonly AddressRequest<T>[],
-  known: readonly Readonly<Record<string, T>>[],
+  previous: readonly Readonly<Record<string, T>>[],
 ): Record<string, T> {
   const owners = new Map<T, string>()
-  for (const [key, address] of known.flatMap((one) => Object.entries(one))) {
+  for (const [key, address] of previous.flatMap((addresses) => Object.entries(addresses))) {
     if (!owners.has(address)) owners.set(address, key)
   }
 
@@ -92,13 +92,13 @@ function targetRequest({ bus, volume }: DiskSpec): AddressRequest<string> {
   const prefix = bus === 'Virtio' ? 'vd' : 'sd'
   return {
     key: diskKey(volume),
-    nth: (index) => prefix + letters(index),
+    nth: (index) => prefix + driveLetters(index),
     canKeep: (target) => target.startsWith(prefix),
   }
 }
 
 /** "a" to "z", then "aa", "ab", … */
-function letters(index: number): string {
+function driveLetters(index: number): string {
   const last = String.fromCharCode(97 + (index % 26))
-  return index < 26 ? last : letters(Math.floor(index / 26) - 1) + last
+  return index < 26 ? last : driveLetters(Math.floor(index / 26) - 1) + last
 }

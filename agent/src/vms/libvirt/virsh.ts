@@ -13,22 +13,25 @@ import type { Clock, Timer } from '@keelson/shared/runtime'
 /** A command with its arguments. */
 export type VirshCommand = readonly string[]
 
-/** The way to one libvirt. */
+/** A pool of virsh processes that are connected to one libvirt daemon. */
 export interface Virsh {
   /**
    * Runs commands in sequence and returns their output. Throws UNAVAILABLE if libvirt does not
    * respond, NOT_FOUND for an unknown VM, and otherwise libvirt's error for the failed command.
    */
   run(commands: readonly VirshCommand[], timeoutMs: number, signal?: AbortSignal): Promise<string>
-  /** Ends those that wait. */
+  /** Ends the idle processes. Busy processes end after their command. */
   close(): void
 }
 
 /** Idle timeout of a virsh process: longer than the interval between commands on an idle node. */
 const IDLE_MS = 45_000
-/** Between the marks are the answers, without prompts and what virsh repeats of the question. */
-const [BEGIN, END, OVER] = ['<<begin>>', '<<end>>', '<<over>>'] as const
-const AWAY =
+/** These markers enclose the commands' output, and exclude virsh's prompts and echoed input. */
+const BEGIN = '<<begin>>'
+const END = '<<end>>'
+/** Ends the response on both stdout and stderr. */
+const OVER = '<<over>>'
+const CONNECTION_ERROR =
   /failed to connect|no valid connection|socket is closed|end of file|(dis|re)connected (from|to)/i
 
 const NO_FIRMWARE = /Unable to find (any|'efi') firmware/
@@ -38,23 +41,23 @@ export function openVirsh(uri: string, clock: Clock): Virsh {
   const idle = new Map<InteractiveProcess, Timer>()
   let isClosed = false
 
-  function leave(dialogue: InteractiveProcess): void {
-    idle.get(dialogue)?.cancel()
-    idle.delete(dialogue)
-    dialogue.end()
+  function endIdleProcess(shell: InteractiveProcess): void {
+    idle.get(shell)?.cancel()
+    idle.delete(shell)
+    shell.end()
   }
 
-  /** The one that was used last, so that the others end when there is little to do. */
-  async function take(): Promise<InteractiveProcess> {
-    for (const [dialogue, timer] of [...idle].reverse()) {
+  /** Prefers the most recently used process, so that the others time out under low load. */
+  async function acquireProcess(): Promise<InteractiveProcess> {
+    for (const [shell, timer] of [...idle].reverse()) {
       timer.cancel()
-      idle.delete(dialogue)
-      if (dialogue.isSound()) return dialogue
+      idle.delete(shell)
+      if (shell.isSound()) return shell
 
-      dialogue.end()
+      shell.end()
     }
 
-    // Its line editor is to take bytes as they are, whatever root likes in his shell.
+    // root's readline configuration must not change how virsh interprets its input.
     return startInteractiveProcess({
       file: 'virsh',
       args: ['-q', '-c', uri],
@@ -64,26 +67,28 @@ export function openVirsh(uri: string, clock: Clock): Virsh {
 
   return {
     async run(commands, timeoutMs, signal) {
-      const text = questionOf(commands)
-      const dialogue = await take()
-      const { stderr, stdout } = await dialogue
-        .ask({ text, isWhole, timeoutMs, signal })
+      const text = buildInput(commands)
+      const shell = await acquireProcess()
+      const { stderr, stdout } = await shell
+        .ask({ text, isWhole: isResponseComplete, timeoutMs, signal })
         .catch((error) => {
-          dialogue.end()
+          shell.end()
           if (!isCode(error, 'UNAVAILABLE')) throw error
 
           // virsh dies silently of SIGPIPE if it writes to a daemon that has just exited.
-          const cause = wordsOf(error.details) || `lost the connection to libvirt: ${error.message}`
+          const cause =
+            joinErrorLines(error.details) || `lost the connection to libvirt: ${error.message}`
+
           throw new KeelsonError('UNAVAILABLE', cause)
         })
 
-      const complaints = stderr.split('\n').filter((line) => !line.includes(OVER))
-      const failure = failureOf(complaints)
+      const errorLines = stderr.split('\n').filter((line) => !line.includes(OVER))
+      const failure = parseFailure(errorLines)
       if (isClosed || failure?.code === 'UNAVAILABLE') {
-        dialogue.end()
+        shell.end()
       } else {
-        const timer = clock.after(IDLE_MS, () => leave(dialogue))
-        idle.set(dialogue, timer)
+        const timer = clock.after(IDLE_MS, () => endIdleProcess(shell))
+        idle.set(shell, timer)
       }
 
       if (failure) throw failure
@@ -91,14 +96,15 @@ export function openVirsh(uri: string, clock: Clock): Virsh {
     },
     close() {
       isClosed = true
-      for (const dialogue of [...idle.keys()]) leave(dialogue)
+      for (const shell of [...idle.keys()]) endIdleProcess(shell)
     },
   }
 }
 
-/** A line that virsh cannot read runs no part of itself, so the last marks have their own. */
-function questionOf(commands: readonly VirshCommand[]): string {
-  const echo = (metadata: string, how = '') => `echo ${how} ${metadata.replace('<<', "<''<")}`
+/** virsh skips a whole line if it cannot parse it, so the final markers are on a separate line. */
+function buildInput(commands: readonly VirshCommand[]): string {
+  // The empty quotes keep virsh's echo of the input from matching the marker.
+  const echo = (marker: string, flag = '') => `echo ${flag} ${marker.replace('<<', "<''<")}`
   const lines = [
     [echo(BEGIN), ...commands.map((command) => command.map(quote).join(' ')), echo(END)],
     [echo(OVER, '--err'), echo(OVER)],
@@ -107,11 +113,11 @@ function questionOf(commands: readonly VirshCommand[]): string {
   return lines.map((line) => `${line.join('; ')}\n`).join('')
 }
 
-function isWhole({ stderr, stdout }: InteractiveOutput): boolean {
+function isResponseComplete({ stderr, stdout }: InteractiveOutput): boolean {
   return stderr.endsWith(`${OVER}\n`) && stdout.includes(OVER, Math.max(0, stdout.length - 100))
 }
 
-/** To its line editor a control character would be a key. */
+/** Rejects control characters, which virsh's line editor would interpret as keystrokes. */
 function quote(word: string): string {
   if (/\p{Cc}/u.test(word)) {
     throw new KeelsonError('INVALID_ARGUMENT', `cannot pass ${JSON.stringify(word)} to virsh`)
@@ -120,11 +126,11 @@ function quote(word: string): string {
   return /^[\w./:=+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
 }
 
-function failureOf(lines: readonly string[]): KeelsonError | undefined {
+function parseFailure(lines: readonly string[]): KeelsonError | undefined {
   if (!lines.some((line) => line.startsWith('error: '))) return undefined
 
-  const message = wordsOf(lines)
-  if (AWAY.test(message)) return new KeelsonError('UNAVAILABLE', message)
+  const message = joinErrorLines(lines)
+  if (CONNECTION_ERROR.test(message)) return new KeelsonError('UNAVAILABLE', message)
 
   if (NO_FIRMWARE.test(message)) {
     return new KeelsonError('FAILED_PRECONDITION', 'the node has no suitable UEFI firmware', {
@@ -136,8 +142,8 @@ function failureOf(lines: readonly string[]): KeelsonError | undefined {
   return new KeelsonError(isMissing ? 'NOT_FOUND' : 'FAILED_PRECONDITION', message)
 }
 
-/** What libvirt says, without the word "error" before each line. */
-function wordsOf(lines: readonly string[]): string {
-  const words = lines.map((line) => line.replace(/^error: /, '').trim())
-  return words.filter((line) => line !== '').join(': ')
+/** Joins virsh's error lines into one message, without their "error: " prefixes. */
+function joinErrorLines(lines: readonly string[]): string {
+  const messages = lines.map((line) => line.replace(/^error: /, '').trim())
+  return messages.filter((line) => line !== '').join(': ')
 }

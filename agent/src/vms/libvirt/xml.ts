@@ -4,7 +4,7 @@ import { parseXml, XmlElement } from '@rgrove/parse-xml'
 
 export type { XmlElement }
 
-/** The root element. Raises INTERNAL for malformed XML, which must not pass for an empty VM. */
+/** The root element. Throws INTERNAL for malformed XML, so it is not mistaken for an empty VM. */
 export function parseRoot(xml: string): XmlElement {
   try {
     return parseXml(xml).root!
@@ -43,7 +43,7 @@ const ENTITIES: Readonly<Record<string, string>> = {
   '"': '&quot;',
 }
 
-/** A text or number as XML has it, also between quotes. */
+/** Escapes a value for use as XML text or as a quoted attribute. */
 export function escapeXml(value: string | number): string {
   return String(value).replace(/[&<>'"]/g, (character) => ENTITIES[character]!)
 }

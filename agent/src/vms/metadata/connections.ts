@@ -7,7 +7,7 @@ import type { Server } from 'node:net'
 import type { Clock } from '@keelson/shared/runtime'
 
 const MAX_PER_GUEST = 16
-/** Guests that may spoof addresses can pose as many. */
+/** A guest that is allowed to spoof addresses could evade the per-guest limit. */
 const MAX_PER_NETWORK = 256
 const LIFETIME_MS = 10_000
 
@@ -18,21 +18,21 @@ export function serveGuests(server: Server, clock: Clock, listener: RequestListe
   )
 
   server.maxConnections = MAX_PER_NETWORK
-  const open = new Map<string, number>()
+  const connectionCounts = new Map<string, number>()
   server.on('connection', (socket) => {
     const guest = socket.remoteAddress ?? ''
-    const count = open.get(guest) ?? 0
+    const count = connectionCounts.get(guest) ?? 0
     if (count >= MAX_PER_GUEST) return void socket.destroy()
 
-    open.set(guest, count + 1)
+    connectionCounts.set(guest, count + 1)
 
     // Node.js enforces its own HTTP timeouts only on a server that listens itself.
     const deadline = clock.after(LIFETIME_MS, () => socket.destroy())
     socket.once('close', () => {
       deadline.cancel()
-      const left = open.get(guest)! - 1
-      if (left > 0) open.set(guest, left)
-      else open.delete(guest)
+      const remaining = connectionCounts.get(guest)! - 1
+      if (remaining > 0) connectionCounts.set(guest, remaining)
+      else connectionCounts.delete(guest)
     })
     http.emit('connection', socket)
   })

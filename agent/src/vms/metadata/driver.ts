@@ -20,16 +20,16 @@ export function createMetadataDriver(
   node: MetadataEndpointDeps,
   { clock, log }: Environment,
 ): BatchDriver {
-  const doors = openMetadataEndpoints(node)
-  const open = new Map<string, { readonly door: MetadataEndpoint; readonly server: Server }>()
+  const endpoints = openMetadataEndpoints(node)
+  const listeners = new Map<string, { readonly door: MetadataEndpoint; readonly server: Server }>()
   let networks: ReadonlyMap<string, MetadataNetwork> = new Map()
 
   /** Whether the endpoints of networks that no longer use the service have been removed. */
-  let isTidy = false
+  let isCleanedUp = false
 
   function close(uid: string): void {
-    open.get(uid)?.server.close()
-    open.delete(uid)
+    listeners.get(uid)?.server.close()
+    listeners.delete(uid)
   }
 
   return {
@@ -41,32 +41,32 @@ export function createMetadataDriver(
       networks = findMetadataNetworks(items, node.node)
     },
     async apply(signal) {
-      if (networks.size === 0 && isTidy) return
+      if (networks.size === 0 && isCleanedUp) return
 
-      for (const uid of open.keys()) {
+      for (const uid of listeners.keys()) {
         if (!networks.has(uid)) close(uid)
       }
 
-      await doors.keepOnly([...networks.keys()], signal)
-      isTidy = networks.size === 0
+      await endpoints.keepOnly([...networks.keys()], signal)
+      isCleanedUp = networks.size === 0
 
       for (const [uid, network] of networks) {
-        const door = await doors.make(uid, network, signal)
-        const before = open.get(uid)
-        if (before?.door.made === door.made) continue
+        const endpoint = await endpoints.make(uid, network, signal)
+        const existing = listeners.get(uid)
+        if (existing?.door.made === endpoint.made) continue
 
         close(uid)
 
-        const server = await door.listen({ address: METADATA_ADDRESS, port: 80 })
+        const server = await endpoint.listen({ address: METADATA_ADDRESS, port: 80 })
         serveGuests(server, clock, (request, response) =>
           respond(request, response, networks.get(uid)?.guests),
         )
-        open.set(uid, { door, server })
+        listeners.set(uid, { door: endpoint, server })
         log.info({ network: uid }, 'guests are answered')
       }
     },
     async close() {
-      for (const uid of [...open.keys()]) close(uid)
+      for (const uid of [...listeners.keys()]) close(uid)
     },
   }
 }
@@ -78,8 +78,8 @@ function respond(
 ): void {
   const guest = guests.get((socket.remoteAddress ?? '').replace(/^::ffff:/, ''))
   // A forwarded request, as from a proxy in the guest, does not count as the guest's own.
-  const isItself = method === 'GET' && headers['x-forwarded-for'] === undefined
-  const answer = guest && isItself ? metadataResponse(guest, url) : undefined
-  response.writeHead(answer === undefined ? 404 : 200, { 'content-type': 'text/plain' })
-  response.end(answer)
+  const isDirectGet = method === 'GET' && headers['x-forwarded-for'] === undefined
+  const body = guest && isDirectGet ? metadataResponse(guest, url) : undefined
+  response.writeHead(body === undefined ? 404 : 200, { 'content-type': 'text/plain' })
+  response.end(body)
 }

@@ -21,26 +21,25 @@ export interface MetadataEndpointDeps {
   readonly switchSocket: string
   /** Packets are forwarded by Open vSwitch itself, not by the kernel. */
   readonly isUserspace: () => boolean
-  /** Command that opens a port and hands it over. */
+  /** The command that opens a listening socket in a namespace and passes it to the agent. */
   readonly helper: readonly string[]
 }
 
 /** An existing endpoint. */
 export interface MetadataEndpoint {
-  listen(place: ListenEndpoint): Promise<Server>
-  /** When its namespace was made: who listens in another one is not heard here. */
+  listen(endpoint: ListenEndpoint): Promise<Server>
+  /** The namespace's inode and creation time. If they change, the listener must be reopened. */
   readonly made: string
 }
 
-/** What has to be known of a network. */
-type About = Pick<MetadataNetwork, 'key' | 'subnets'>
+type NetworkSettings = Pick<MetadataNetwork, 'key' | 'subnets'>
 
 /** The endpoints of a node. */
 export interface MetadataEndpoints {
-  /** Takes away what is not for one of these networks. */
+  /** Removes the endpoints of all other networks. */
   keepOnly(networks: readonly string[], signal: AbortSignal): Promise<void>
-  /** Makes the door to a network, or what lacks of it. */
-  make(network: string, about: About, signal: AbortSignal): Promise<MetadataEndpoint>
+  /** Creates a network's endpoint, or completes a partial one. */
+  make(network: string, settings: NetworkSettings, signal: AbortSignal): Promise<MetadataEndpoint>
 }
 
 const TIMEOUT_MS = 15_000
@@ -57,7 +56,7 @@ const digest = (text: string, length: number) =>
 /** Manages the endpoints of a real node. */
 export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpoints {
   const prefix = `keelson-${digest(node.directory, 4)}-`
-  const nameOf = (network: string) => `${prefix}${digest(network, 6)}`
+  const namespaceOf = (network: string) => `${prefix}${digest(network, 6)}`
   const linkOf = (name: string) => `md${name.replaceAll('-', '').slice(-10)}`
 
   async function run(signal: AbortSignal, file: string, ...args: string[]): Promise<string> {
@@ -65,10 +64,10 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
     return stdout
   }
 
-  const change = (signal: AbortSignal, ...args: string[]) =>
+  const runVsctl = (signal: AbortSignal, ...args: string[]) =>
     run(signal, 'ovs-vsctl', `--db=unix:${node.switchSocket}`, '--timeout=10', '--no-wait', ...args)
 
-  async function list(signal: AbortSignal): Promise<readonly string[]> {
+  async function listNamespaces(signal: AbortSignal): Promise<readonly string[]> {
     if (!(await findTool('ip'))) return []
 
     const names = (await run(signal, 'ip', 'netns', 'list')).split('\n')
@@ -76,7 +75,7 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
   }
 
   /** Creates the veth pair, or completes one whose setup was interrupted. */
-  async function connect(name: string, signal: AbortSignal): Promise<void> {
+  async function ensureVethPair(name: string, signal: AbortSignal): Promise<void> {
     const link = linkOf(name)
     const peer = ['type', 'veth', 'peer', 'name', 'eth0', 'netns', name]
     const links = await run(signal, 'ip', '-n', name, '-o', 'link', 'show')
@@ -84,34 +83,36 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
 
     await run(signal, 'ip', 'link', 'set', link, 'up')
 
-    // Open vSwitch does not finish checksums that were left to the hardware.
+    // The userspace datapath does not complete offloaded checksums.
     if (node.isUserspace()) {
       await run(signal, 'ip', 'netns', 'exec', name, 'ethtool', '-K', 'eth0', 'tx', 'off')
     }
 
-    const own = ['address', 'replace', `${METADATA_ADDRESS}/32`, 'dev', 'eth0']
-    await run(signal, 'ip', '-n', name, ...own)
+    const setAddress = ['address', 'replace', `${METADATA_ADDRESS}/32`, 'dev', 'eth0']
+    await run(signal, 'ip', '-n', name, ...setAddress)
   }
 
   return {
     async keepOnly(networks, signal) {
-      const wanted = new Set(networks.map(nameOf))
-      for (const name of await list(signal)) {
+      const wanted = new Set(networks.map(namespaceOf))
+      for (const name of await listNamespaces(signal)) {
         if (wanted.has(name)) continue
 
-        await change(signal, '--if-exists', 'del-port', linkOf(name))
+        await runVsctl(signal, '--if-exists', 'del-port', linkOf(name))
         await run(signal, 'ip', 'netns', 'delete', name)
       }
     },
     async make(network, { key, subnets }, signal) {
-      const name = nameOf(network)
+      const name = namespaceOf(network)
       const link = linkOf(name)
-      if (!(await list(signal)).includes(name)) await run(signal, 'ip', 'netns', 'add', name)
+      if (!(await listNamespaces(signal)).includes(name)) {
+        await run(signal, 'ip', 'netns', 'add', name)
+      }
 
       await run(signal, 'ip', 'netns', 'exec', name, 'sh', '-ec', DISABLE_ROUTING)
 
       const addresses = await run(signal, 'ip', '-n', name, '-o', 'address', 'show')
-      if (!addresses.includes(METADATA_ADDRESS)) await connect(name, signal)
+      if (!addresses.includes(METADATA_ADDRESS)) await ensureVethPair(name, signal)
 
       const mac = metadataMacAddress(key)
       await run(signal, 'ip', '-n', name, 'link', 'set', 'eth0', 'address', mac, 'up')
@@ -121,13 +122,13 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
       }
 
       const id = `external_ids:iface-id=${JSON.stringify(metadataPortUid(network))}`
-      const plug = ['--may-exist', 'add-port', 'br-keelson', link]
-      await change(signal, ...plug, '--', 'set', 'Interface', link, id)
+      const addPort = ['--may-exist', 'add-port', 'br-keelson', link]
+      await runVsctl(signal, ...addPort, '--', 'set', 'Interface', link, id)
 
-      const made = await run(signal, 'stat', '--format=%i %w', `${NAMESPACES}/${name}`)
+      const namespaceId = await run(signal, 'stat', '--format=%i %w', `${NAMESPACES}/${name}`)
       return {
-        made,
-        listen: (place) => listenInNamespace(name, place, node.helper),
+        made: namespaceId,
+        listen: (endpoint) => listenInNamespace(name, endpoint, node.helper),
       }
     },
   }

@@ -4,7 +4,7 @@ import { isIPv4 } from 'node:net'
 import type { DesiredItem } from '@keelson/shared/model'
 import { presentSpecs, specField } from '@keelson/shared/node-items'
 
-/** A guest with what it may know. */
+/** The metadata that is served to one guest. */
 export interface Guest {
   readonly name: string
   readonly address: string
@@ -16,9 +16,9 @@ export interface Guest {
 /** A network with the metadata service. */
 export interface MetadataNetwork {
   readonly key: number
-  /** Those of IPv4. */
+  /** The CIDRs of the IPv4 subnets. */
   readonly subnets: readonly string[]
-  /** By their addresses. */
+  /** By IPv4 address. */
   readonly guests: ReadonlyMap<string, Guest>
 }
 
@@ -30,27 +30,31 @@ export function findMetadataNetworks(
   const served = [...presentSpecs('network', items)].filter(([, spec]) => spec.hasMetadata)
   if (served.length === 0) return new Map()
 
-  const files = new Map(
+  const filesByVm = new Map(
     [...presentSpecs('machine', items).values()].map(({ disks, name }) => [
       name,
       disks.find((disk) => disk.files)?.files ?? {},
     ]),
   )
 
-  const local = items.filter(({ spec }) => specField('port', spec, 'node') === node)
-  const ports = Map.groupBy(presentSpecs('port', local).values(), ({ network }) => network)
+  const localPorts = items.filter(({ spec }) => specField('port', spec, 'node') === node)
+  const portsByNetwork = Map.groupBy(
+    presentSpecs('port', localPorts).values(),
+    ({ network }) => network,
+  )
+
   return new Map(
     served.flatMap(([uid, spec]) => {
-      const own = (ports.get(uid) ?? []).flatMap((port) => {
+      const networkGuests = (portsByNetwork.get(uid) ?? []).flatMap((port) => {
         const vm = port.name.replace(/\/.*/, '')
         const name = port.hostnames?.[0]?.split('.')[0] ?? vm
         const { macAddress } = port
         return port.addresses
           .filter((address) => isIPv4(address))
-          .map((address): Guest => ({ name, address, macAddress, files: files.get(vm) ?? {} }))
+          .map((address): Guest => ({ name, address, macAddress, files: filesByVm.get(vm) ?? {} }))
       })
 
-      const guests = new Map(own.map((guest) => [guest.address, guest]))
+      const guests = new Map(networkGuests.map((guest) => [guest.address, guest]))
       const subnets = spec.subnets.map(({ cidr }) => cidr).filter((cidr) => !cidr.includes(':'))
       return guests.size > 0 ? [[uid, { key: spec.key, subnets, guests }] as const] : []
     }),

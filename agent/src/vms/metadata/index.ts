@@ -14,7 +14,7 @@ export { DISABLE_ROUTING } from './endpoints.ts'
 export const metadataModule: DriverModule = {
   real: ({ networksDirectory, node, runner, sysroot }) => {
     const program = isSea() ? [process.execPath] : [process.execPath, process.argv[1]!]
-    const host = {
+    const deps = {
       node,
       runner,
       directory: networksDirectory,
@@ -23,6 +23,6 @@ export const metadataModule: DriverModule = {
       isUserspace: () => !existsSync(join(sysroot, 'sys/module/openvswitch')),
     }
 
-    return (context) => createMetadataDriver(host, context)
+    return (context) => createMetadataDriver(deps, context)
   },
 }

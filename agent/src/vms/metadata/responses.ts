@@ -4,7 +4,7 @@
  */
 import type { Guest } from './guests.ts'
 
-interface Told {
+interface NoCloudMetadata {
   readonly 'instance-id'?: string
   readonly 'public-keys'?: readonly string[]
 }
@@ -12,34 +12,34 @@ interface Told {
 /** The response to a guest's request; undefined for an unknown path. */
 export function metadataResponse(guest: Guest, url: string): string | undefined {
   const path = url.replace(/[?#].*/s, '').replace(/^\/(latest|20\d\d-\d\d-\d\d)\//, '/latest/')
-  const answers = answersFor(guest)
-  return answers.get(path) ?? answers.get(`${path}/`)
+  const responses = responsesByPath(guest)
+  return responses.get(path) ?? responses.get(`${path}/`)
 }
 
-function answersFor({ address, files, macAddress, name }: Guest): ReadonlyMap<string, string> {
-  const told = JSON.parse(files['meta-data'] ?? '{}') as Told
-  const keys = told['public-keys'] ?? []
-  const facts = new Map([
-    ['instance-id', told['instance-id'] ?? name],
+function responsesByPath({ address, files, macAddress, name }: Guest): ReadonlyMap<string, string> {
+  const metadata = JSON.parse(files['meta-data'] ?? '{}') as NoCloudMetadata
+  const publicKeys = metadata['public-keys'] ?? []
+  const ec2Values = new Map([
+    ['instance-id', metadata['instance-id'] ?? name],
     ['local-hostname', name],
     ['hostname', name],
     ['local-ipv4', address],
     ['mac', macAddress],
-    ...keys.flatMap((key, index): [string, string][] => [
+    ...publicKeys.flatMap((key, index): [string, string][] => [
       [`public-keys/${index}/openssh-key`, key],
     ]),
   ])
 
-  const names = [...facts.keys()].filter((key) => !key.includes('/'))
-  const listing = [...names, ...(keys.length > 0 ? ['public-keys/'] : [])].join('\n')
-  const user = files['user-data']
+  const names = [...ec2Values.keys()].filter((key) => !key.includes('/'))
+  const listing = [...names, ...(publicKeys.length > 0 ? ['public-keys/'] : [])].join('\n')
+  const userData = files['user-data']
   return new Map([
     ['/', 'latest/\n'],
-    ['/latest/', `meta-data/\n${user === undefined ? '' : 'user-data\n'}`],
+    ['/latest/', `meta-data/\n${userData === undefined ? '' : 'user-data\n'}`],
     ['/latest/meta-data/', listing],
-    ['/latest/meta-data/public-keys/', keys.map((_, index) => `${index}=key`).join('\n')],
-    ...[...facts].map(([key, value]): [string, string] => [`/latest/meta-data/${key}`, value]),
-    ...(user === undefined ? [] : [['/latest/user-data', user] as [string, string]]),
+    ['/latest/meta-data/public-keys/', publicKeys.map((_, index) => `${index}=key`).join('\n')],
+    ...[...ec2Values].map(([key, value]): [string, string] => [`/latest/meta-data/${key}`, value]),
+    ...(userData === undefined ? [] : [['/latest/user-data', userData] as [string, string]]),
     ...Object.entries(files).map(([file, text]): [string, string] => [`/${file}`, text]),
   ])
 }

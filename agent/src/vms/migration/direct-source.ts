@@ -35,7 +35,7 @@ export interface DirectRoute {
 }
 
 /**
- * More are unsafe in QEMU 7.2 and 10.0. When one channel fails, the others exit without waking the
+ * More channels are unsafe in QEMU 7.2 and 10.0. If one fails, the others exit without waking the
  * migration thread. During the switchover, that deadlock freezes the guest on the source.
  */
 const MULTIFD_CHANNELS = 1
@@ -77,17 +77,18 @@ async function negotiate(
 ): Promise<DirectRoute> {
   const lease = tlsDirectory.lease()
   try {
-    const call = { proof: await proof(), clock, signal }
+    const callOptions = { proof: await proof(), clock, signal }
     const { credentials, port } = (await callPeer(
       peer,
       `/machines/${uid}/direct`,
-      call,
+      callOptions,
     )) as DirectOffer
 
-    await probe(peer, port, signal)
+    await checkPortReachable(peer, port, signal)
     await lease.install('client', credentials)
 
-    const endpoint = `${isIPv6(peer.address) ? `[${peer.address}]` : peer.address}:${port}`
+    const host = isIPv6(peer.address) ? `[${peer.address}]` : peer.address
+    const endpoint = `${host}:${port}`
     return {
       flags: [
         ['--tls', '--tls-destination', MIGRATION_SERVER_NAME],
@@ -106,8 +107,8 @@ async function negotiate(
   }
 }
 
-/** Behind a firewall that drops packets, QEMU would try to connect for two minutes. */
-async function probe(
+/** Fails fast behind a firewall that drops packets, where QEMU would try for two minutes. */
+async function checkPortReachable(
   { address, node }: PeerEndpoint,
   port: number,
   signal: AbortSignal,

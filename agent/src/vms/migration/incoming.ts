@@ -50,60 +50,63 @@ export interface ExpectedVm {
 
 /** All migrations to this node. */
 export interface IncomingMigrations {
-  /** All that are to come now. */
+  /** Replaces the set of VMs that may migrate to this node. */
   expect(vms: readonly ExpectedVm[]): void
   /** Whether another node is migrating the VM here, or may still hand it over. */
   isIncoming(uid: string): boolean
-  /** Whether it is copied at this moment; the end of that is news. */
+  /** Whether the source is connected to libvirt for the VM. `onNews` is called when that ends. */
   isCopied(uid: string): boolean
   /** Set if the source's agent is too old to migrate directly, or to report that. */
   relayReason(uid: string): string | undefined
   stop(): Promise<void>
 }
 
-interface Guest extends ExpectedVm {
-  /** It was announced, and is not any more. */
+interface IncomingVm extends ExpectedVm {
+  /** The migration is no longer in the desired state. */
   isOver: boolean
+  /** The number of open connections from the source node to libvirt. */
   ways: number
-  /** When the last of them ended, in epoch milliseconds. */
+  /** When such a connection last closed, in epoch milliseconds. */
   quietSince: number
   reservation?: MigrationReservation
   relayReason?: string | undefined
 }
 
 /** Time allowed for the source node to make contact again, as after an agent restart. */
-const WORD_MS = 15_000
+const SOURCE_GRACE_MS = 15_000
 
 /** Creates the target side of a node. */
 export function createIncomingMigrations(options: IncomingMigrationOptions): IncomingMigrations {
   const { clock, libvirt, records, onNews, plugs, proof, run, sockets, system, warn } = options
-  const guests = new Map<string, Guest>()
-  const signal = new AbortController()
-  let door: Promise<PeerListener | undefined> = Promise.resolve(undefined)
+  const guests = new Map<string, IncomingVm>()
+  const shutdown = new AbortController()
+  let listener: Promise<PeerListener | undefined> = Promise.resolve(undefined)
   let address = ''
 
   const isIncoming = (uid: string) => {
     const guest = guests.get(uid)
-    return guest !== undefined && (guest.ways > 0 || clock.now() < guest.quietSince + WORD_MS)
+    return (
+      guest !== undefined && (guest.ways > 0 || clock.now() < guest.quietSince + SOURCE_GRACE_MS)
+    )
   }
 
-  /** The guest that `node` speaks of, and what it says of it. */
-  function guestOf(node: string, path: string): readonly [Guest, string] {
-    const [, uid = '', word = ''] = /^\/machines\/([\da-f-]{36})\/(\w+)$/.exec(path) ?? []
+  /** Parses a request path into the VM and the action. Only the VM's source node is allowed. */
+  function authorizeRequest(node: string, path: string): readonly [IncomingVm, string] {
+    const [, uid = '', action = ''] = /^\/machines\/([\da-f-]{36})\/(\w+)$/.exec(path) ?? []
     const guest = guests.get(uid)
-    if (guest?.order.peer.node === node) return [guest, word]
+    if (guest?.order.peer.node === node) return [guest, action]
     throw new KeelsonError('PERMISSION_DENIED', 'the target node does not expect this VM yet')
   }
 
-  async function switchedInterfaces({ interfaces }: VmSpec): Promise<VmSpec['interfaces']> {
+  async function openVswitchInterfaces({ interfaces }: VmSpec): Promise<VmSpec['interfaces']> {
     const bridges = await system.kernelBridges(interfaces)
     return interfaces.filter(({ bridge }) => !bridges.has(bridge))
   }
 
-  /** Has everything ready that the guest finds here. */
-  async function makeReady({ order, spec, uid }: Guest): Promise<TargetReadiness> {
+  /** Prepares the disks, the switch ports and the record that the incoming VM needs. */
+  async function prepareTarget({ order, spec, uid }: IncomingVm): Promise<TargetReadiness> {
     const [observed, record] = await Promise.all([
-      libvirt.look(uid, signal.signal),
+      libvirt.look(uid, shutdown.signal),
       records.read(uid),
     ])
     if (record.arrival?.takenAt !== undefined) {
@@ -117,65 +120,66 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       )
     }
 
-    // The source ends the migration if it finds this node secondary, which then means a demotion.
+    // Wait for the promotion: later, the source treats a Secondary target as demoted, and aborts.
     const secondary = volumesOf(spec).find(options.isSecondary)
     if (secondary !== undefined) {
       throw new KeelsonError('UNAVAILABLE', `waits for volume ${secondary} to become primary`)
     }
 
-    // What is left of an earlier try is older than the guest by now.
-    if (observed && observed.power.is !== 'Off') await libvirt.call(signal.signal, 'destroy', uid)
+    // A domain left by an earlier attempt has outdated memory.
+    if (observed && observed.power.is !== 'Off') await libvirt.call(shutdown.signal, 'destroy', uid)
 
     for (const disk of spec.disks) await system.prepareIncomingDisk(disk)
     await system.createConsoleDirectory()
 
-    const own = await switchedInterfaces(spec)
-    await plugs.plug(own, signal.signal)
-    await records.write(uid, { arrival: { from: order.peer.node }, links: own.map(tapDeviceName) })
+    const nics = await openVswitchInterfaces(spec)
+    await plugs.plug(nics, shutdown.signal)
+    await records.write(uid, { arrival: { from: order.peer.node }, links: nics.map(tapDeviceName) })
     return { sizesBytes: Object.fromEntries(await system.volumeSizes(volumesOf(spec))) }
   }
 
-  /** This node now owns the VM. It is paused until then, so no query is repeated. */
-  async function take({ order, spec, uid }: Guest): Promise<undefined> {
-    const before = await records.read(uid)
-    if (!before.arrival) throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
-    if (before.arrival.takenAt !== undefined) return
+  /** Takes ownership of the VM and resumes it. Queries are kept few, as they add to downtime. */
+  async function takeOver({ order, spec, uid }: IncomingVm): Promise<undefined> {
+    const record = await records.read(uid)
+    if (!record.arrival) throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
+    if (record.arrival.takenAt !== undefined) return
 
     const { startedAt = clock.now() } = order
     const { starts = 0 } = spec
-    const arrival = { ...before.arrival, takenAt: clock.now() }
+    const arrival = { ...record.arrival, takenAt: clock.now() }
     const bootId = await system.bootId()
-    await records.write(uid, { ...before, bootId, startedAt, starts, ends: 0, arrival })
-    await libvirt.call(signal.signal, 'resume', uid).catch(async (error) => {
-      const observed = await libvirt.look(uid, signal.signal)
-      // If the VM exists, it is resumed like any other migrated VM.
+    await records.write(uid, { ...record, bootId, startedAt, starts, ends: 0, arrival })
+
+    await libvirt.call(shutdown.signal, 'resume', uid).catch(async (error) => {
+      const observed = await libvirt.look(uid, shutdown.signal)
+      // If the domain is still active, the planner retries the resume.
       if (observed && observed.power.is !== 'Off') return warn(error)
 
-      await records.write(uid, before)
+      await records.write(uid, record)
       throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
     })
 
-    // The handover is complete, so it neither waits for the switch nor fails with it.
-    void switchedInterfaces(spec)
-      .then((interfaces) => plugs.setUp(interfaces, signal.signal))
+    // The handover is complete, so it must not wait for Open vSwitch or fail because of it.
+    void openVswitchInterfaces(spec)
+      .then((interfaces) => plugs.setUp(interfaces, shutdown.signal))
       .catch(warn)
   }
 
-  /** Called by a source node that may already have handed the VM over, but would not do so now. */
-  async function taken({ uid }: Guest): Promise<undefined> {
+  /** Lets a source that must no longer hand the VM over ask whether that has already happened. */
+  async function requireTakenOver({ uid }: IncomingVm): Promise<undefined> {
     if ((await records.read(uid)).arrival?.takenAt === undefined) {
       throw new KeelsonError('NOT_FOUND', 'the VM is not running on the target node')
     }
   }
 
-  async function checkExpected(guest: Guest): Promise<void> {
+  async function checkExpected(guest: IncomingVm): Promise<void> {
     const { arrival } = await records.read(guest.uid)
     if (guest.isOver || arrival?.takenAt !== undefined) {
       throw new KeelsonError('FAILED_PRECONDITION', 'the incoming migration was cancelled')
     }
   }
 
-  async function offerDirect(guest: Guest): Promise<DirectOffer> {
+  async function offerDirect(guest: IncomingVm): Promise<DirectOffer> {
     await checkExpected(guest)
     await guest.reservation?.release()
     guest.reservation = await reserveDirectMigration(
@@ -187,8 +191,9 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     return guest.reservation.offer
   }
 
-  async function connect(guest: Guest, endpoint: string): Promise<PeerUpstream> {
+  async function connectToLibvirt(guest: IncomingVm, endpoint: string): Promise<PeerUpstream> {
     await checkExpected(guest)
+
     const socket = sockets.connect(await sockets.findLibvirtSocket(options.libvirtUri))
     const { order, reservation } = guest
     const release = (): void => void reservation?.release()
@@ -209,39 +214,41 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     return { stream: socket, look: createRpcFilter(reservation?.claim()) }
   }
 
-  async function setDoor(next: string): Promise<void> {
-    if (next === address) return
+  async function answerPeer(node: string, path: string): Promise<object> {
+    const [guest, action] = authorizeRequest(node, path)
+    if (action === 'direct') return offerDirect(guest)
 
-    address = next
-    const before = door
-    door = before
-      .then((open) => open?.close())
+    const handlers: Record<string, (guest: IncomingVm) => Promise<object | undefined>> = {
+      expect: prepareTarget,
+      take: takeOver,
+      taken: requireTakenOver,
+    }
+
+    const handler = handlers[action]
+    if (!handler) throw new KeelsonError('UNIMPLEMENTED', `unknown migration request "${action}"`)
+
+    const response = await run(guest.uid, () => handler(guest))
+    onNews(guest.uid)
+    return response ?? {}
+  }
+
+  /** Moves the listener for source nodes to another address. An empty address closes it. */
+  async function listenAt(newAddress: string): Promise<void> {
+    if (newAddress === address) return
+
+    address = newAddress
+    listener = listener
+      .then((previous) => previous?.close())
       .then(async () => {
-        if (next === '') return undefined
+        if (newAddress === '') return undefined
         return sockets.listenForPeers({
-          address: next,
+          address: newAddress,
           proof,
           clock,
           uidOf: (node) =>
             [...guests.values()].find(({ order }) => order.peer.node === node)?.order.peer.uid,
-          async answer(node, path) {
-            const [guest, word] = guestOf(node, path)
-            if (word === 'direct') return offerDirect(guest)
-
-            const words: Record<string, (guest: Guest) => Promise<object | undefined>> = {
-              expect: makeReady,
-              take,
-              taken,
-            }
-
-            const act = words[word]
-            if (!act) throw new KeelsonError('UNIMPLEMENTED', `unknown migration request "${word}"`)
-
-            const answer = await run(guest.uid, () => act(guest))
-            onNews(guest.uid)
-            return answer ?? {}
-          },
-          connect: async (node, path) => connect(...guestOf(node, path)),
+          answer: answerPeer,
+          connect: async (node, path) => connectToLibvirt(...authorizeRequest(node, path)),
         })
       })
       .catch((error) => {
@@ -256,9 +263,9 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     isCopied: (uid) => (guests.get(uid)?.ways ?? 0) > 0,
     relayReason: (uid) => guests.get(uid)?.relayReason,
     expect(vms) {
-      const named = new Set(vms.map(({ uid }) => uid))
+      const expectedUids = new Set(vms.map(({ uid }) => uid))
       for (const [uid, guest] of guests) {
-        guest.isOver = !named.has(uid)
+        guest.isOver = !expectedUids.has(uid)
         if (!guest.isOver) continue
 
         guest.relayReason = undefined
@@ -266,20 +273,20 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
         if (!isIncoming(uid)) guests.delete(uid)
       }
 
-      for (const one of vms) {
-        // Ways that are open count themselves in this very record.
-        const guest = guests.get(one.uid) ?? { ways: 0, quietSince: 0 }
-        guests.set(one.uid, Object.assign(guest, one, { isOver: false }))
+      for (const vm of vms) {
+        // Updated in place, because open connections keep their count in this object.
+        const guest = guests.get(vm.uid) ?? { ways: 0, quietSince: 0 }
+        guests.set(vm.uid, Object.assign(guest, vm, { isOver: false }))
       }
 
-      void setDoor([...guests.values()][0]?.order.address ?? '')
+      void listenAt([...guests.values()][0]?.order.address ?? '')
     },
     async stop() {
-      signal.abort(new KeelsonError('CANCELLED', 'the agent is stopping'))
+      shutdown.abort(new KeelsonError('CANCELLED', 'the agent is stopping'))
       for (const { reservation } of guests.values()) await reservation?.release()
       guests.clear()
-      await setDoor('')
-      await door
+      await listenAt('')
+      await listener
     },
   }
 }

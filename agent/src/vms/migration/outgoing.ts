@@ -25,23 +25,23 @@ export interface OutgoingMigrationOptions extends TransferOptions {
 export interface OutgoingMigrations {
   /** Starts migrating a VM to another node, or reports that it has left. Returns immediately. */
   begin(uid: string, peer: PeerEndpoint, id: string): void
-  /** How the move with that id goes, or another one that has not ended; undefined for none. */
+  /** The state of the VM's migration, if that has this ID or is still in progress. */
   journeyOf(uid: string, id: string): OutgoingMigrationState | undefined
-  /** Whether it is copied at this moment; the end of that is news. */
+  /** Whether the VM's memory is being transferred. `onNews` is called with the outcome. */
   isCopied(uid: string): boolean
   /**
    * Cancels any migration except the one with this ID. A VM that has already left returns only if
    * the target node releases it.
    */
   callBack(uid: string, id: string): void
-  /** No other node has the VM, so no handover is needed. */
+  /** Stops retrying the handover. Call it when no other node can have the VM. */
   release(uid: string): void
   stop(): Promise<void>
 }
 
-interface Departure {
+interface Migration {
   readonly id: string
-  /** Aborted when it is to stay. */
+  /** Aborted when the migration is cancelled. */
   readonly recall: AbortController
   /** Aborted when no other node can have the VM. */
   readonly free: AbortController
@@ -51,149 +51,155 @@ interface Departure {
   done: Promise<void>
 }
 
-/** Guests that are copied at the same time: more share one link, and each takes longer. */
-const AT_ONCE = 2
+/** Concurrent transfers share one network link, so more of them only make each slower. */
+const MAX_CONCURRENT_TRANSFERS = 2
 /** Time allowed for the target node to prepare volumes, bridges and capacity. */
-const READY_MS = 600_000
+const PREPARE_TIMEOUT_MS = 600_000
 /** How long the target node may be unreachable when only the handover remains. */
-const WORD_MS = 120_000
+const HANDOVER_TIMEOUT_MS = 120_000
 const RETRY = { initialMs: 50, maximumMs: 2_000 }
 
 /** Creates the source side of a node. */
 export function createOutgoingMigrations(options: OutgoingMigrationOptions): OutgoingMigrations {
   const { clock, libvirt, records, onNews, proof, rng } = options
-  const departures = new Map<string, Departure>()
-  const queue = createKeyedQueue(AT_ONCE)
-  const copied = new Set<string>()
-  const end = new AbortController()
+  const migrations = new Map<string, Migration>()
+  const queue = createKeyedQueue(MAX_CONCURRENT_TRANSFERS)
+  const transferring = new Set<string>()
+  const shutdown = new AbortController()
 
-  function tell(uid: string, departure: Departure, outgoing: OutgoingMigrationState): void {
-    departure.outgoing = { ...outgoing, relayReason: departure.relayReason }
-    if (departures.get(uid) === departure) onNews(uid)
+  function reportState(uid: string, migration: Migration, outgoing: OutgoingMigrationState): void {
+    migration.outgoing = { ...outgoing, relayReason: migration.relayReason }
+    if (migrations.get(uid) === migration) onNews(uid)
   }
 
-  /** Retries until the target node accepts. `isOver` decides whether a refusal is final. */
-  async function persuade(
+  /** Retries until the target node accepts. `isFinal` decides whether to give up after an error. */
+  async function callTarget(
     uid: string,
-    departure: Departure,
-    word: 'expect' | 'take' | 'taken',
+    migration: Migration,
+    action: 'expect' | 'take' | 'taken',
     signal: AbortSignal,
-    isOver: (error: KeelsonError, sinceMs: number) => boolean,
+    isFinal: (error: KeelsonError, elapsedMs: number) => boolean,
   ): Promise<unknown> {
-    const { peer } = departure
-    const begin = clock.now()
+    const { peer } = migration
+    const startedAt = clock.now()
     for (let failures = 1; ; failures++) {
       try {
-        const call = { proof: await proof(), clock, signal }
-        return await options.sockets.callPeer(peer, `/machines/${uid}/${word}`, call)
+        const callOptions = { proof: await proof(), clock, signal }
+        return await options.sockets.callPeer(peer, `/machines/${uid}/${action}`, callOptions)
       } catch (error) {
         signal.throwIfAborted()
         const refusal = KeelsonError.from(error)
-        if (isOver(refusal, clock.now() - begin)) throw refusal
+        if (isFinal(refusal, clock.now() - startedAt)) throw refusal
 
-        // Once the guest has left, nobody is known to run it. "paused" makes the VM not Ready.
-        const state = word === 'expect' ? 'waits' : `paused unless ${peer.node} has taken over`
-        tell(uid, departure, { is: 'UnderWay', message: `${state}: ${refusal.message}` })
+        // After the transfer, no node is known to run the guest. "paused" makes the VM not Ready.
+        const state = action === 'expect' ? 'waits' : `paused unless ${peer.node} has taken over`
+        reportState(uid, migration, { is: 'UnderWay', message: `${state}: ${refusal.message}` })
         await sleep(clock, backoffMs(failures, RETRY, rng), signal)
       }
     }
   }
 
-  /** What libvirt has of it, as soon as it answers. */
-  async function look(uid: string): Promise<ObservedDomain | undefined> {
+  /** Inspects the domain, and retries while libvirt is unavailable. */
+  async function inspectDomain(uid: string): Promise<ObservedDomain | undefined> {
     for (let failures = 1; ; failures++) {
       try {
-        return await libvirt.look(uid, end.signal)
+        return await libvirt.look(uid, shutdown.signal)
       } catch (error) {
-        if (end.signal.aborted || !isCode(error, 'UNAVAILABLE')) throw error
+        if (shutdown.signal.aborted || !isCode(error, 'UNAVAILABLE')) throw error
 
-        await sleep(clock, backoffMs(failures, RETRY, rng), end.signal)
+        await sleep(clock, backoffMs(failures, RETRY, rng), shutdown.signal)
       }
     }
   }
 
-  async function copy(uid: string, departure: Departure, isLive: boolean): Promise<void> {
-    const { peer, recall: cancel } = departure
+  async function transferMemory(uid: string, migration: Migration, isLive: boolean): Promise<void> {
+    const { peer, recall: cancel } = migration
 
     const onProgress = (doneBytes: number, totalBytes: number): void => {
       const percent = Math.floor((100 * doneBytes) / Math.max(1, totalBytes))
       const message = `${percent} % of ${formatSize(totalBytes)} are on ${peer.node}`
-      tell(uid, departure, { is: 'UnderWay', message })
+      reportState(uid, migration, { is: 'UnderWay', message })
     }
 
     const onRelay = (reason: string): void => {
-      departure.relayReason = reason
-      tell(uid, departure, { is: 'UnderWay', message: `migrating to ${peer.node}` })
+      migration.relayReason = reason
+      reportState(uid, migration, { is: 'UnderWay', message: `migrating to ${peer.node}` })
     }
 
-    const transfer = { uid, peer, isLive, cancel, signal: end.signal, onProgress, onRelay }
-    copied.add(uid)
-    await transferGuest(transfer, options).finally(() => copied.delete(uid))
+    const transfer = { uid, peer, isLive, cancel, signal: shutdown.signal, onProgress, onRelay }
+    transferring.add(uid)
+    await transferGuest(transfer, options).finally(() => transferring.delete(uid))
   }
 
-  const hasLeft = async (uid: string) => hasMigratedAway(await look(uid), await records.read(uid))
+  const hasLeft = async (uid: string) =>
+    hasMigratedAway(await inspectDomain(uid), await records.read(uid))
 
-  async function travel(uid: string, departure: Departure): Promise<void> {
-    const { peer, recall } = departure
-    const observed = await look(uid)
+  /** Transfers the VM unless it has already left this node, then hands it over to the target. */
+  async function runMigration(uid: string, migration: Migration): Promise<void> {
+    const { peer, recall: cancel } = migration
+    const observed = await inspectDomain(uid)
     if (!hasMigratedAway(observed, await records.read(uid))) {
       if (observed?.power.is !== 'Running') return forget(uid)
 
-      const isOver = (_: KeelsonError, sinceMs: number) => sinceMs > READY_MS
-      const readiness = await persuade(uid, departure, 'expect', recall.signal, isOver)
+      const hasTimedOut = (_: KeelsonError, elapsedMs: number) => elapsedMs > PREPARE_TIMEOUT_MS
+      const readiness = await callTarget(uid, migration, 'expect', cancel.signal, hasTimedOut)
       checkSizes(observed, readiness as TargetReadiness)
 
       const record = await records.read(uid)
       await records.write(uid, { ...record, leaving: peer, links: observed.links })
-      tell(uid, departure, { is: 'UnderWay', message: `queued for migration to ${peer.node}` })
+      reportState(uid, migration, {
+        is: 'UnderWay',
+        message: `queued for migration to ${peer.node}`,
+      })
 
       // Without KVM, QEMU before 9.0 misses some writes: the guest would arrive with broken memory.
       const isLive = !observed.isEmulated || options.isEmulatorSound
       const failure = await queue
-        .run(uid, () => copy(uid, departure, isLive))
+        .run(uid, () => transferMemory(uid, migration, isLive))
         .then(
           () => undefined,
           (error) => error,
         )
-      // libvirt may also have ended its part, and not have been heard.
-      if (failure !== undefined && !(await hasLeft(uid))) throw recall.signal.reason ?? failure
+      // Despite an error, libvirt may have completed the migration, with only its reply lost.
+      if (failure !== undefined && !(await hasLeft(uid))) throw cancel.signal.reason ?? failure
     }
 
-    const isOver = ({ code }: KeelsonError, sinceMs: number) =>
-      code === 'NOT_FOUND' || sinceMs > WORD_MS
+    const isFinal = ({ code }: KeelsonError, elapsedMs: number) =>
+      code === 'NOT_FOUND' || elapsedMs > HANDOVER_TIMEOUT_MS
 
-    const signal = AbortSignal.any([end.signal, departure.free.signal])
+    const signal = AbortSignal.any([shutdown.signal, migration.free.signal])
     try {
-      // Its last writes may be here alone: then it does not go on there, unless it has already.
-      const isApart = (await options.findApart(uid, peer.node)) !== undefined
-      await persuade(uid, departure, isApart ? 'taken' : 'take', signal, isOver)
+      // If a volume is not replicating to the target, the last writes may exist only here. The VM
+      // must then not resume there, so only ask whether it already has ("taken").
+      const isDisconnected = (await options.findApart(uid, peer.node)) !== undefined
+      await callTarget(uid, migration, isDisconnected ? 'taken' : 'take', signal, isFinal)
     } catch (cause) {
       // If the VM is running there anyway, the coordinator lets no other node start it.
       throw new KeelsonError('NOT_FOUND', `the VM is not on ${peer.node}`, { cause })
     }
 
-    tell(uid, departure, { is: 'Arrived', message: `migrated to ${peer.node}` })
+    reportState(uid, migration, { is: 'Arrived', message: `migrated to ${peer.node}` })
   }
 
-  /** The VM is then inspected again. */
+  /** Drops the migration, and triggers a new inspection of the VM. */
   function forget(uid: string): void {
-    departures.delete(uid)
+    migrations.delete(uid)
     onNews(uid)
   }
 
-  function callBack(uid: string, id: string): void {
-    const departure = departures.get(uid)
-    if (departure?.id !== id) {
-      departure?.recall.abort(new KeelsonError('CANCELLED', 'migration cancelled'))
+  function cancelOthers(uid: string, id: string): void {
+    const migration = migrations.get(uid)
+    if (migration?.id !== id) {
+      migration?.recall.abort(new KeelsonError('CANCELLED', 'migration cancelled'))
     }
   }
 
   return {
     begin(uid, peer, id) {
-      if (departures.get(uid)?.outgoing.is === 'UnderWay') return
+      if (migrations.get(uid)?.outgoing.is === 'UnderWay') return
 
       const message = `migrating to ${peer.node}`
-      const departure: Departure = {
+      const migration: Migration = {
         id,
         peer,
         recall: new AbortController(),
@@ -202,39 +208,44 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
         done: Promise.resolve(),
       }
 
-      departures.set(uid, departure)
-      departure.done = travel(uid, departure).catch((error) => {
-        if (isCode(error, 'NOT_FOUND')) return tell(uid, departure, { is: 'Lost', message: '' })
+      migrations.set(uid, migration)
+      migration.done = runMigration(uid, migration).catch((error) => {
+        if (isCode(error, 'NOT_FOUND')) {
+          return reportState(uid, migration, { is: 'Lost', message: '' })
+        }
 
         const why = `migration to ${peer.node} failed: ${errorChain(error)}`
-        tell(uid, departure, { is: 'GivenUp', message: why })
+        reportState(uid, migration, { is: 'GivenUp', message: why })
       })
     },
     journeyOf(uid, id) {
-      const departure = departures.get(uid)
-      return departure?.id === id || departure?.outgoing.is === 'UnderWay'
-        ? departure.outgoing
+      const migration = migrations.get(uid)
+      return migration?.id === id || migration?.outgoing.is === 'UnderWay'
+        ? migration.outgoing
         : undefined
     },
-    isCopied: (uid) => copied.has(uid),
-    callBack,
-    release: (uid) => departures.get(uid)?.free.abort(new KeelsonError('CANCELLED', 'released')),
+    isCopied: (uid) => transferring.has(uid),
+    callBack: cancelOthers,
+    release: (uid) => migrations.get(uid)?.free.abort(new KeelsonError('CANCELLED', 'released')),
     async stop() {
-      for (const { recall } of departures.values()) recall.abort()
-      end.abort(new KeelsonError('CANCELLED', 'the agent is stopping'))
-      await Promise.all([...departures.values()].map(({ done }) => done))
+      for (const { recall: cancel } of migrations.values()) cancel.abort()
+      shutdown.abort(new KeelsonError('CANCELLED', 'the agent is stopping'))
+      await Promise.all([...migrations.values()].map(({ done }) => done))
     },
   }
 }
 
-/** QEMU would not notice, and the guest would write past the end of its disk. */
+/**
+ * Throws if a volume is smaller on the target. QEMU would not notice, and the guest would write
+ * past the end of the device.
+ */
 function checkSizes({ disks }: ObservedDomain, { sizesBytes = {} }: TargetReadiness): void {
   for (const { device, sizeBytes = 0 } of disks) {
     const volume = basename(device)
-    const thereBytes = sizesBytes[volume] ?? sizeBytes
-    if (thereBytes >= sizeBytes) continue
+    const targetBytes = sizesBytes[volume] ?? sizeBytes
+    if (targetBytes >= sizeBytes) continue
 
-    const sizes = `${thereBytes} bytes on the target node but ${sizeBytes} on the source`
+    const sizes = `${targetBytes} bytes on the target node but ${sizeBytes} on the source`
     throw new KeelsonError('FAILED_PRECONDITION', `volume ${volume} has ${sizes}`)
   }
 }

@@ -16,7 +16,7 @@ export async function openMigrationProxy(
   connect: () => Promise<Duplex>,
   onFinish: () => void,
 ): Promise<Server> {
-  const way = createServer(async (socket) => {
+  const server = createServer(async (socket) => {
     socket.on('error', () => undefined)
 
     try {
@@ -28,7 +28,7 @@ export async function openMigrationProxy(
 
   await mkdir(dirname(path), { recursive: true, mode: 0o700 })
   await rm(path, { force: true })
-  await once(way.listen(path), 'listening')
+  await once(server.listen(path), 'listening')
   await chmod(path, 0o600)
-  return way
+  return server
 }

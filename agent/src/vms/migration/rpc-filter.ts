@@ -5,17 +5,17 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ChunkInspector } from '../../connection/peers/index.ts'
 
-/** A message begins with its length, program, version, procedure, type, number and outcome. */
-const HEAD_BYTES = 28
+/** The header has seven 32-bit words: length, program, version, procedure, type, serial, status. */
+const HEADER_BYTES = 28
 const LIBVIRT = 0x20008086
 const KEEPALIVE = 0x6b656570
 
-/** Numbers of libvirt's protocol, which never change. */
+/** Procedure numbers of libvirt's remote protocol, which never change. */
 const PREPARE_DIRECT = 303
 const PREPARE_TUNNEL = 304
 const FINISH = 306
-const CALLS: ReadonlySet<number> = new Set([
-  // Opening a connection, what the other side can do, and closing it.
+const ALLOWED_CALLS: ReadonlySet<number> = new Set([
+  // Open and close a connection, and query the features that the daemon supports.
   1,
   2,
   60,
@@ -30,7 +30,7 @@ const CALLS: ReadonlySet<number> = new Set([
 const REPLY = 1
 const OK = 0
 
-interface Head {
+interface RpcHeader {
   readonly program: number
   readonly procedure: number
   readonly isSuccess: boolean
@@ -41,9 +41,9 @@ interface Head {
  * all of it. QEMU may open a port only with `allowsDirect`.
  */
 export function createRpcFilter(allowsDirect = false): ChunkInspector {
-  return followHeads(({ procedure, program }) => {
+  return inspectHeaders(({ procedure, program }) => {
     if (allowsDirect && program === LIBVIRT && procedure === PREPARE_DIRECT) return
-    if (program === KEEPALIVE || (program === LIBVIRT && CALLS.has(procedure))) return
+    if (program === KEEPALIVE || (program === LIBVIRT && ALLOWED_CALLS.has(procedure))) return
 
     const call = `call ${procedure} of program ${program.toString(16)}`
     throw new KeelsonError('PERMISSION_DENIED', `libvirt ${call} is not part of a migration`)
@@ -52,48 +52,49 @@ export function createRpcFilter(allowsDirect = false): ChunkInspector {
 
 /** Calls back when the target's libvirt replies that it has the whole VM. */
 export function detectMigrationFinish(onFinish: () => void): ChunkInspector {
-  return followHeads(({ isSuccess, procedure, program }) => {
+  return inspectHeaders(({ isSuccess, procedure, program }) => {
     if (program === LIBVIRT && procedure === FINISH && isSuccess) onFinish()
   })
 }
 
 /** Reports libvirt's answer to the call that starts the target's QEMU, successful or not. */
 export function watchPrepare(onAnswer: () => void): ChunkInspector {
-  return followHeads(({ procedure, program }) => {
+  return inspectHeaders(({ procedure, program }) => {
     if (program === LIBVIRT && [PREPARE_DIRECT, PREPARE_TUNNEL].includes(procedure)) onAnswer()
   })
 }
 
-function followHeads(onHead: (head: Head) => void): ChunkInspector {
-  const head = Buffer.alloc(HEAD_BYTES)
+/** Calls `onHeader` for each RPC message in a byte stream. A header can span chunks. */
+function inspectHeaders(onHeader: (header: RpcHeader) => void): ChunkInspector {
+  const header = Buffer.alloc(HEADER_BYTES)
   let filledBytes = 0
 
-  /** Bytes of the message that are still to come after its head. */
-  let leftBytes = 0
+  /** The bytes of the current message's body that have yet to be skipped. */
+  let bodyBytesLeft = 0
 
   return (chunk) => {
-    for (let at = 0; at < chunk.length; ) {
-      const skippedBytes = Math.min(leftBytes, chunk.length - at)
-      leftBytes -= skippedBytes
+    for (let offset = 0; offset < chunk.length; ) {
+      const skippedBytes = Math.min(bodyBytesLeft, chunk.length - offset)
+      bodyBytesLeft -= skippedBytes
 
-      const copiedBytes = chunk.copy(head, filledBytes, at + skippedBytes)
-      at += skippedBytes + copiedBytes
+      const copiedBytes = chunk.copy(header, filledBytes, offset + skippedBytes)
+      offset += skippedBytes + copiedBytes
       filledBytes += copiedBytes
-      if (filledBytes < HEAD_BYTES) return
+      if (filledBytes < HEADER_BYTES) return
 
       filledBytes = 0
 
-      const word = (index: number) => head.readUInt32BE(4 * index)
-      leftBytes = word(0) - HEAD_BYTES
+      const word = (index: number) => header.readUInt32BE(4 * index)
+      bodyBytesLeft = word(0) - HEADER_BYTES
 
-      if (leftBytes < 0) {
+      if (bodyBytesLeft < 0) {
         throw new KeelsonError(
           'PERMISSION_DENIED',
           `invalid libvirt message length: ${word(0)} bytes`,
         )
       }
 
-      onHead({
+      onHeader({
         program: word(1),
         procedure: word(3),
         isSuccess: word(4) === REPLY && word(6) === OK,

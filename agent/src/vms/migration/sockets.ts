@@ -29,23 +29,20 @@ export const MIGRATION_SOCKETS: MigrationSockets = {
   connect: createConnection,
 }
 
-/** What libvirt listens at, where the daemon is one, and where it is many. */
+/** The default sockets of the monolithic libvirtd and of the modular virtqemud. */
 const SOCKETS = ['/run/libvirt/libvirt-sock', '/run/libvirt/virtqemud-sock']
 
-/** Where the libvirt behind an address listens. */
+/** The socket that a libvirt URI names, or else the first default socket that exists. */
 async function findLibvirtSocket(uri: string): Promise<string> {
-  const told = new URL(uri).searchParams.get('socket')
-  if (told) return told
+  const configured = new URL(uri).searchParams.get('socket')
+  if (configured) return configured
 
   for (const path of SOCKETS) {
-    if (
-      await access(path).then(
-        () => true,
-        () => false,
-      )
-    ) {
-      return path
-    }
+    const exists = await access(path).then(
+      () => true,
+      () => false,
+    )
+    if (exists) return path
   }
 
   throw new KeelsonError('UNAVAILABLE', `libvirt is not listening on any of ${SOCKETS.join(', ')}`)

@@ -100,7 +100,7 @@ function checkSettings(config: string): void {
   }
 }
 
-/** Returns the names of the other PEM files. */
+/** Deletes the agent's PEM files, and returns the names of all other PEM files. */
 async function removeOwnFiles(directory: string): Promise<readonly string[]> {
   const foreign: string[] = []
   for (const name of await readdir(directory)) {

@@ -10,7 +10,7 @@ import type { VmSystem } from '../system.ts'
 import type { DirectOptions, DirectRoute } from './direct-source.ts'
 import type { MigrationSockets } from './sockets.ts'
 
-/** What all transfers of a node share. */
+/** The dependencies that all transfers of a node share. */
 export interface TransferOptions extends DirectOptions {
   readonly libvirt: Libvirt
   readonly records: VmRecordStore
@@ -27,7 +27,7 @@ export interface TransferOptions extends DirectOptions {
 export interface Transfer {
   readonly uid: string
   readonly peer: PeerEndpoint
-  /** Otherwise the guest is paused throughout. */
+  /** If false, the guest is paused throughout the transfer. */
   readonly isLive: boolean
   /** Cancels the migration. The transfer aborts it too, if a volume disconnects. */
   readonly cancel: AbortController
@@ -39,16 +39,21 @@ export interface Transfer {
 
 const PROGRESS_MS = 1_000
 /** Polling for the exit of the source's QEMU. */
-const EXIT = { intervalMs: 4, timeoutMs: 1_000 }
+const EXIT_POLL = { intervalMs: 4, timeoutMs: 1_000 }
 
 /** If this throws, the guest may be on either node. */
 export async function transferGuest(transfer: Transfer, options: TransferOptions): Promise<void> {
   const { cancel, peer, signal, uid } = transfer
   const { clock, libvirt, log, records, sockets, system } = options
-  const call = async (): Promise<CallOptions> => ({ proof: await options.proof(), clock, signal })
+  const callOptions = async (): Promise<CallOptions> => ({
+    proof: await options.proof(),
+    clock,
+    signal,
+  })
+
   let hasProgress = false
 
-  /** The guest must find all its writes on the target. */
+  /** Throws unless all volumes replicate to the target, where the guest must find its writes. */
   async function checkVolumes(): Promise<void> {
     const volume = await options.findApart(uid, peer.node)
     if (volume !== undefined) {
@@ -65,18 +70,20 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
   async function migrate(route?: DirectRoute): Promise<void> {
     const path = join(options.directory, `${uid}.way`)
     const { pid } = await records.read(uid)
-    const isKnown = pid !== undefined && (await system.isProcess(uid, pid))
+    const isPidCurrent = pid !== undefined && (await system.isProcess(uid, pid))
+
     let handover: Promise<void> | undefined
     const proxy = await sockets.openMigrationProxy(
       path,
-      async () => sockets.openPeerStream(peer, `/machines/${uid}/rpc`, await call()),
+      async () => sockets.openPeerStream(peer, `/machines/${uid}/rpc`, await callOptions()),
       () => {
-        // The caller repeats the handover when libvirt has answered.
-        if (isKnown) handover ??= handOver(pid).catch(() => undefined)
+        // An error is harmless: the caller repeats the handover when libvirt has answered.
+        if (isPidCurrent) handover ??= handOver(pid).catch(() => undefined)
       },
     )
 
-    const [closed, done] = [new AbortController(), new AbortController()]
+    const closed = new AbortController()
+    const done = new AbortController()
     proxy.on('connection', (socket) => socket.once('close', () => closed.abort()))
     monitor(route, closed.signal, done.signal).catch(() => undefined)
 
@@ -124,17 +131,17 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
 
   /** Has the target resume the guest as soon as QEMU exits here; libvirt notices 200 ms later. */
   async function handOver(pid: number): Promise<void> {
-    await sockets.callPeer(peer, `/machines/${uid}/take`, await call(), async () => {
-      for (let waitedMs = 0; await system.isProcess(uid, pid); waitedMs += EXIT.intervalMs) {
-        if (waitedMs >= EXIT.timeoutMs) {
+    await sockets.callPeer(peer, `/machines/${uid}/take`, await callOptions(), async () => {
+      for (let waitedMs = 0; await system.isProcess(uid, pid); waitedMs += EXIT_POLL.intervalMs) {
+        if (waitedMs >= EXIT_POLL.timeoutMs) {
           throw new KeelsonError('ABORTED', "the VM's QEMU process is still running")
         }
 
-        await sleep(clock, EXIT.intervalMs, signal)
+        await sleep(clock, EXIT_POLL.intervalMs, signal)
       }
 
-      const noted = records.write(uid, { ...(await records.read(uid)), hasLeft: true })
-      await Promise.all([checkVolumes(), noted])
+      const recordWritten = records.write(uid, { ...(await records.read(uid)), hasLeft: true })
+      await Promise.all([checkVolumes(), recordWritten])
     })
   }
 
@@ -143,7 +150,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
     const [observed, record] = await Promise.all([libvirt.look(uid, signal), records.read(uid)])
     if (observed?.power.is !== 'Running' || record.hasLeft) return false
 
-    await sockets.callPeer(peer, `/machines/${uid}/expect`, await call())
+    await sockets.callPeer(peer, `/machines/${uid}/expect`, await callOptions())
     return true
   }
 

@@ -27,7 +27,7 @@ export interface SshDialerDeps {
   readonly helper: readonly string[]
 }
 
-/** Runs `use` with a connection, unless the guest accepts none. Then closes it. */
+/** Connects, runs `use`, and closes the socket. Skips `use` if the guest accepts no connection. */
 export type DialSsh = (
   target: SshTarget,
   signal: AbortSignal,
@@ -56,10 +56,10 @@ export function sshDialerDepsOf(
 export function createSshDialer(deps: SshDialerDeps): DialSsh {
   const prefix = `keelson-ssh-${hash('sha256', deps.directory).slice(0, 8)}-`
   const queue = createKeyedQueue(1)
-  const inTurn = (work: () => Promise<void>): Promise<void> => queue.run('', work)
+  const serialized = (work: () => Promise<void>): Promise<void> => queue.run('', work)
 
   /** Open connections by namespace. */
-  const users = new Map<string, number>()
+  const connectionCounts = new Map<string, number>()
   const linkOf = (namespace: string): string => `ssh${hash('sha256', namespace).slice(0, 12)}`
   const run = (file: string, ...args: string[]): Promise<unknown> =>
     deps.runner.run({ file, args, timeoutMs: TIMEOUT_MS })
@@ -67,9 +67,9 @@ export function createSshDialer(deps: SshDialerDeps): DialSsh {
   const vsctl = (...args: string[]): Promise<unknown> =>
     run('ovs-vsctl', `--db=unix:${deps.switchSocket}`, '--timeout=20', ...args)
 
-  async function removeUnused(): Promise<void> {
+  async function removeUnusedNamespaces(): Promise<void> {
     for (const name of await readdir('/run/netns').catch(() => [])) {
-      if (!name.startsWith(prefix) || users.has(name)) continue
+      if (!name.startsWith(prefix) || connectionCounts.has(name)) continue
 
       await vsctl('--if-exists', 'del-port', linkOf(name))
 
@@ -79,14 +79,15 @@ export function createSshDialer(deps: SshDialerDeps): DialSsh {
     }
   }
 
-  async function create(
+  async function createNamespace(
     name: string,
     { mtuBytes, networkKey, networkUid }: SshTarget,
   ): Promise<void> {
     const link = linkOf(name)
     const port = sshRelayPort(networkUid, networkKey)
     const mtu = ['mtu', String(mtuBytes)]
-    await removeUnused()
+
+    await removeUnusedNamespaces()
     await run('ip', 'netns', 'add', name)
     await run('ip', 'netns', 'exec', name, 'sh', '-ec', DISABLE_ROUTING)
 
@@ -120,7 +121,7 @@ export function createSshDialer(deps: SshDialerDeps): DialSsh {
   }
 
   // If this fails, the first connection tries again and reports the error.
-  inTurn(removeUnused).catch(() => undefined)
+  serialized(removeUnusedNamespaces).catch(() => undefined)
 
   return async (target, signal, use) => {
     const { address, networkUid, sourceAddress } = target
@@ -129,12 +130,12 @@ export function createSshDialer(deps: SshDialerDeps): DialSsh {
     }
 
     const name = prefix + networkUid
-    await inTurn(async () => {
+    await serialized(async () => {
       signal.throwIfAborted()
-      if (!users.has(name)) await create(name, target)
+      if (!connectionCounts.has(name)) await createNamespace(name, target)
 
       await addRoute(name, target)
-      users.set(name, (users.get(name) ?? 0) + 1)
+      connectionCounts.set(name, (connectionCounts.get(name) ?? 0) + 1)
     })
 
     try {
@@ -146,12 +147,12 @@ export function createSshDialer(deps: SshDialerDeps): DialSsh {
       )
       if (socket) await use(socket).finally(() => socket.destroy())
     } finally {
-      await inTurn(async () => {
-        const left = users.get(name)! - 1
-        if (left > 0) users.set(name, left)
-        else users.delete(name)
+      await serialized(async () => {
+        const remaining = connectionCounts.get(name)! - 1
+        if (remaining > 0) connectionCounts.set(name, remaining)
+        else connectionCounts.delete(name)
 
-        await removeUnused()
+        await removeUnusedNamespaces()
       })
     }
   }

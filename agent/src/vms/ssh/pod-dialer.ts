@@ -11,12 +11,16 @@ const COMMAND_MS = 30_000
 /** The PID of the QEMU that is the only writer of a volume, if there is one. */
 export type FindGuest = (volume: string) => Promise<number | undefined>
 
-/** The same dialer, which also reaches guests on the pod network. */
-export function withPodNetwork(dial: DialSsh, runner: CommandRunner, find: FindGuest): DialSsh {
+/** Extends a dialer to KubeVirt guests on the pod network. */
+export function withPodNetwork(
+  dial: DialSsh,
+  runner: CommandRunner,
+  findGuest: FindGuest,
+): DialSsh {
   return async (target, signal, use) => {
     if (!target.guestVolume) return dial(target, signal, use)
 
-    const pid = await find(target.guestVolume)
+    const pid = await findGuest(target.guestVolume)
     const address = pid && (await podAddress(runner, pid))
     if (!address) return
 

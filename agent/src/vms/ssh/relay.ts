@@ -19,12 +19,12 @@ interface Connection {
 const WINDOW_BYTES = 512 * 1024
 const MAX_UNREAD_INPUT_BYTES = 16 * 2 ** 20
 const MAX_PER_VM = 16
-/** Each attempt runs a helper process. The coordinator retries the others. */
+/** Each attempt runs a helper process. The coordinator retries attempts beyond this limit. */
 const MAX_CONNECTING_PER_VM = 2
 /** Detects a guest that was reset. */
 const KEEPALIVE_MS = 15_000
 
-/** The same consoles, which also accept SSH connections. */
+/** Extends the consoles to accept SSH connections. */
 export function withSshRelay(
   consoles: Consoles,
   dial: DialSsh,

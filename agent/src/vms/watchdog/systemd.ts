@@ -75,7 +75,12 @@ export async function startWatchdogService(
       await run('systemctl', 'start', UNIT)
       restartOnceConnected()
     } else {
-      const flags = ['--collect', `--unit=${UNIT}`, ...PROPERTIES.map((one) => `--property=${one}`)]
+      const flags = [
+        '--collect',
+        `--unit=${UNIT}`,
+        ...PROPERTIES.map((property) => `--property=${property}`),
+      ]
+
       const program = isSea() ? [process.execPath] : [process.execPath, process.argv[1]!]
       await run('systemd-run', ...flags, ...program, 'watchdog', leasePath)
     }
@@ -93,16 +98,16 @@ export function createSystemdPing(
   { log, runner }: SystemdDeps,
 ): (lease: Lease | undefined) => void {
   const { NOTIFY_SOCKET } = process.env
-  let last = { at: 0, timeoutMs: 0 }
+  let lastPing = { at: 0, timeoutMs: 0 }
 
   return (lease) => {
-    // A hung watchdog is replaced in half the time that its VMs have.
-    const halves = lease?.vms.map((vm) => Math.floor(vm.timeoutMs / 2)) ?? []
-    const timeoutMs = Math.min(IDLE_TIMEOUT_MS, ...halves)
-    const isDue = timeoutMs !== last.timeoutMs || now() - last.at >= timeoutMs / 4
+    // systemd must replace a hung watchdog within half of the shortest self-fencing timeout.
+    const halfTimeouts = lease?.vms.map((vm) => Math.floor(vm.timeoutMs / 2)) ?? []
+    const timeoutMs = Math.min(IDLE_TIMEOUT_MS, ...halfTimeouts)
+    const isDue = timeoutMs !== lastPing.timeoutMs || now() - lastPing.at >= timeoutMs / 4
     if (!NOTIFY_SOCKET || !isDue) return
 
-    last = { at: now(), timeoutMs }
+    lastPing = { at: now(), timeoutMs }
 
     const args = ['--ready', 'WATCHDOG=1', `WATCHDOG_USEC=${timeoutMs * 1_000}`]
     runner

@@ -15,7 +15,7 @@ export interface LeasedVm {
   readonly timeoutMs: number
 }
 
-/** What the agent tells the watchdog. Times are on the node's monotonic clock. */
+/** The state that the agent publishes to the watchdog. Times are on the node's monotonic clock. */
 export interface Lease {
   readonly writtenAt: number
   /** When the agent was last connected to a coordinator; absent if not since it started. */
@@ -59,18 +59,18 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
   const startedAt = now()
   let countdowns = new Map<string, Countdown>()
   let query: Promise<void> | undefined
-  let hasAnswer = false
+  let hasReadQuorum = false
   let isStopped = false
   let timer: Timer = clock.after(0, run)
 
-  function follow({ connectedAt, vms, writtenAt }: Lease): void {
-    const known = countdowns
+  function applyLease({ connectedAt, vms, writtenAt }: Lease): void {
+    const previous = countdowns
     countdowns = new Map()
 
     for (const vm of vms) {
       // A restarted agent does not reset the countdown. A restarted watchdog counts from the
       // agent's last sign of life.
-      const countdown = known.get(vm.uid) ?? { vm, safeAt: writtenAt, state: 'Counting' }
+      const countdown = previous.get(vm.uid) ?? { vm, safeAt: writtenAt, state: 'Counting' }
       countdown.vm = vm
       if (connectedAt !== undefined) renew(countdown, connectedAt)
 
@@ -79,14 +79,14 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
   }
 
   async function renewByQuorum(): Promise<void> {
-    // A slow answer proves nothing about the time after the question.
-    const askedAt = now()
-    const lost = await volumesWithoutQuorum()
-    hasAnswer = true
+    // Renew from the start of the query, because a slow result may already be outdated.
+    const queriedAt = now()
+    const withoutQuorum = await volumesWithoutQuorum()
+    hasReadQuorum = true
 
     for (const countdown of countdowns.values()) {
-      if (countdown.vm.volumes.some((volume) => lost.has(volume))) countdown.outage = {}
-      else renewOnceStable(countdown, askedAt)
+      if (countdown.vm.volumes.some((volume) => withoutQuorum.has(volume))) countdown.outage = {}
+      else renewOnceStable(countdown, queriedAt)
     }
   }
 
@@ -104,40 +104,40 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
     limit.cancel()
   }
 
-  function isDue({ outage, safeAt, state, vm }: Countdown): boolean {
+  function shouldFence({ outage, safeAt, state, vm }: Countdown): boolean {
     // Quorum that has returned in time gets the chance to become stable.
     if (outage?.returnedAt !== undefined && now() < outage.returnedAt + 2 * STABLE_MS) return false
 
     // An old lease alone is no reason to kill: the agent may have died long ago on a healthy node.
-    const since = hasAnswer ? safeAt : Math.max(safeAt, startedAt)
+    const since = hasReadQuorum ? safeAt : Math.max(safeAt, startedAt)
     return state !== 'Dead' && now() - since >= vm.timeoutMs
   }
 
   /** Repeats on every tick until the process is gone. */
   async function fence(due: readonly Countdown[]): Promise<void> {
-    const found = await kill(due.map(({ vm }) => vm.uid))
+    const killed = await kill(due.map(({ vm }) => vm.uid))
 
     for (const countdown of due) {
       const { uid } = countdown.vm
-      if (found.includes(uid) && countdown.state === 'Counting') {
+      if (killed.includes(uid) && countdown.state === 'Counting') {
         log.warn({ item: uid }, 'VM killed: this node has neither quorum nor a coordinator')
       }
 
-      countdown.state = found.includes(uid) ? 'Killing' : 'Dead'
+      countdown.state = killed.includes(uid) ? 'Killing' : 'Dead'
     }
   }
 
   async function tick(): Promise<void> {
-    // An unreadable lease changes nothing: the last one keeps running out.
+    // If the lease is unreadable, the countdowns of the previous lease continue.
     const lease = readLease()
-    if (lease) follow(lease)
+    if (lease) applyLease(lease)
 
     const isConnected = lease?.connectedAt !== undefined && now() - lease.connectedAt < STALE_MS
     if (isConnected || countdowns.size === 0) return
 
     await checkQuorum()
 
-    const due = [...countdowns.values()].filter(isDue)
+    const due = [...countdowns.values()].filter(shouldFence)
     if (due.length > 0 && !isStopped) await fence(due)
   }
 
