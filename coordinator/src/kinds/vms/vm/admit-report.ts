@@ -20,12 +20,12 @@ const PHASES: ReadonlySet<VirtualMachinePhase> = new Set([
   'Failed',
 ])
 
-const LONGEST_NAME = 63
-const MOST_INTERFACES = MAX_ITEMS.EngineReport.addresses
-/** Addresses of one interface that are kept. */
-const MOST_ADDRESSES = 32
+const MAX_NAME_LENGTH = 63
+const MAX_INTERFACES = MAX_ITEMS.EngineReport.addresses
+/** Addresses beyond this number are dropped from each interface. */
+const MAX_ADDRESSES = 32
 
-/** What an engine says of a VM; without a report it has nothing of it any more. */
+/** Builds the command for an engine's report. No report means that the engine removed the VM. */
 export function reportVirtualMachineCommand(
   admission: Admission,
   actor: string,
@@ -38,20 +38,20 @@ export function reportVirtualMachineCommand(
 
 function admitReport(report: EngineReport): EngineReport {
   const { addresses, message, name, phase } = report
-  if (name === '' || name.length > LONGEST_NAME) {
-    refuseField('report.name', `an engine name must have 1 to ${LONGEST_NAME} characters`)
+  if (name === '' || name.length > MAX_NAME_LENGTH) {
+    refuseField('report.name', `an engine name must have 1 to ${MAX_NAME_LENGTH} characters`)
   }
 
   if (!PHASES.has(phase)) {
     refuseField('report.phase', `${phase} is not one of ${[...PHASES].join(', ')}`)
   }
 
-  checkLength('report.addresses', addresses, MOST_INTERFACES)
-  return { ...report, message: eventMessage(message), addresses: addresses.map(withoutNonsense) }
+  checkLength('report.addresses', addresses, MAX_INTERFACES)
+  return { ...report, message: eventMessage(message), addresses: addresses.map(sanitizeAddresses) }
 }
 
-/** Guests say what they like; that is no reason to refuse what the engine says. */
-function withoutNonsense({ interface: name, ipAddresses }: GuestAddresses): GuestAddresses {
+/** The guest supplies these values, so bad ones are dropped or truncated instead of refused. */
+function sanitizeAddresses({ interface: name, ipAddresses }: GuestAddresses): GuestAddresses {
   const valid = ipAddresses.filter((address) => isIP(address) !== 0)
-  return { interface: name.slice(0, LONGEST_NAME), ipAddresses: valid.slice(0, MOST_ADDRESSES) }
+  return { interface: name.slice(0, MAX_NAME_LENGTH), ipAddresses: valid.slice(0, MAX_ADDRESSES) }
 }

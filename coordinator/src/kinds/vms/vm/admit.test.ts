@@ -54,7 +54,7 @@ const disk = (name: string, volume = '') => {
   return { ...made, source: { type: 'NewVolume' as const, newVolume } }
 }
 
-describe('the spec of a machine', () => {
+describe('VM spec validation', () => {
   it.each<[string, Partial<VirtualMachineSpec>]>([
     ['the fewest CPUs', compute({ vcpus: 1 })],
     ['the most CPUs', compute({ vcpus: 1024 })],
@@ -66,11 +66,11 @@ describe('the spec of a machine', () => {
     ['devices', device('nvidia.com/TU104GL_Tesla_T4', '', 64)],
     ['devices by id', device('', '10de:1eb8')],
     ['an address of each family', nic({ ipAddresses: ['10.0.0.1', 'fd00::1'] })],
-    ['a hardware address', nic({ macAddress: '52:54:00:12:34:56' })],
+    ['a MAC address', nic({ macAddress: '52:54:00:12:34:56' })],
     ['keys with and without options', cloudInit([KEY, `from="10.0.0.1" ${KEY} ada@laptop`])],
     ['a script', cloudInit([], '#!/bin/sh\n')],
     ['a toleration of everything', rules({ tolerations: [{ key: '' }] })],
-  ])('may have %s', (_name, spec) => {
+  ])('accepts %s', (_name, spec) => {
     expect(() => admit(spec)).not.toThrow()
   })
 
@@ -138,12 +138,12 @@ describe('the spec of a machine', () => {
     ],
     ['affinities[0].failure_domain', rules({ affinities: [{ ...apart, failureDomain: '-' }] })],
     ['spec.rules.affinities: 33 entries', rules({ affinities: Array(33).fill(apart) })],
-  ])('is refused: %s', (message, spec) => {
+  ])('rejects an invalid spec with "%s"', (message, spec) => {
     expect(() => admit(spec)).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }))
     expect(() => admit(spec)).toThrow(message)
   })
 
-  it('names its new volumes after itself, and gives each a fresh id', () => {
+  it('names unnamed new volumes after the VM and disk, and gives each new volume a UID', () => {
     const { spec, volumeUids } = admit({
       disks: [disk('root'), volumeDisk('data'), disk('b', 'c')],
     })
@@ -156,13 +156,13 @@ describe('the spec of a machine', () => {
     expect(new Set(volumeUids).size).toBe(2)
   })
 
-  it('with names in another order is the same', () => {
+  it('sorts and deduplicates the node names in placement rules', () => {
     const { spec } = admit(rules({ nodes: ['b', 'a', 'b'], excludedNodes: ['d', 'c'] }))
     expect(spec.rules).toMatchObject({ nodes: ['a', 'b'], excludedNodes: ['c', 'd'] })
   })
 })
 
-describe('a change of a machine', () => {
+describe('VM update validation', () => {
   const change = (fields: object) =>
     updateVirtualMachineCommand(admission, 'user/ada', {
       name: 'web',
@@ -172,7 +172,7 @@ describe('a change of a machine', () => {
       ...fields,
     })
 
-  it('of the whole spec says what it is based on, and has one run policy', () => {
+  it('requires a resource version and no separate run policy when the whole spec is replaced', () => {
     const spec = vmSpec()
     expect(() => change({ spec })).toThrow('expected_resource_version')
 
@@ -183,7 +183,7 @@ describe('a change of a machine', () => {
   })
 })
 
-describe('a volume', () => {
+describe('volume request validation', () => {
   const volume = { sizeBytes: GIB, storageClass: '', pool: '', replicas: 1, nodes: [] }
   const create = (fields: object, tenant?: string) =>
     createVolumeCommand(
@@ -193,7 +193,7 @@ describe('a volume', () => {
       { ...volume, sourceSnapshot: '', ...fields },
     )
 
-  it('that says what would be so anyway is the same as one that does not', () => {
+  it('gives the same spec for explicit defaults as for omitted fields', () => {
     const plain = create({}, '')
     const said = create({ rules: NO_RULES, tieBreakerMode: 'Auto' })
     expect(said.spec).toStrictEqual(plain.spec)
@@ -214,7 +214,7 @@ describe('a volume', () => {
       'spec.rules.affinities[0].weight',
       { rules: { ...NO_RULES, affinities: [{ ...apart, weight: -1 }] } },
     ],
-  ] as const)('is refused: %s', (message, fields, tenant?: string) => {
+  ] as const)('rejects an invalid volume request with "%s"', (message, fields, tenant?: string) => {
     expect(() => create(fields, tenant)).toThrow(message)
   })
 })

@@ -39,21 +39,20 @@ import { checkDescription } from './description.ts'
 import { checkImportedHardware } from './imported-hardware.ts'
 
 const MIB = 2 ** 20
-const MOST_VCPUS = 1024
-/** Most memory of one guest: 64 TiB. */
-const MOST_MEMORY_BYTES = 2 ** 46
+const MAX_VCPUS = 1024
+/** 64 TiB per VM. */
+const MAX_MEMORY_BYTES = 2 ** 46
 const HUGEPAGE_SIZES: readonly number[] = [0, 2 * MIB, 1024 * MIB]
-const MOST_DEVICES = MAX_ITEMS.ComputeDemand.devices
-const MOST_FEATURES = MAX_ITEMS.ComputeDemand.cpuFeatures
-/** Most disks of one VM. */
+const MAX_DEVICES = MAX_ITEMS.ComputeDemand.devices
+const MAX_CPU_FEATURES = MAX_ITEMS.ComputeDemand.cpuFeatures
 export const MAX_VM_DISKS = MAX_ITEMS.VirtualMachineSpec.disks
 /** A VM, its new volumes and the generations of all their nodes must fit in one transaction. */
 export const MAX_NEW_VOLUMES = MAX_ITEMS.VirtualMachineDemand.newVolumes
-const MOST_INTERFACES = MAX_ITEMS.VirtualMachineSpec.interfaces
+const MAX_INTERFACES = MAX_ITEMS.VirtualMachineSpec.interfaces
 
 const PCI_ID = /^[0-9a-f]{4}:[0-9a-f]{4}$/
 const RESOURCE = /^[A-Za-z0-9]([-A-Za-z0-9_./]{0,251}[A-Za-z0-9])?$/
-const WORD = /^[A-Za-z0-9][-A-Za-z0-9_.]{0,62}$/
+const IDENTIFIER = /^[A-Za-z0-9][-A-Za-z0-9_.]{0,62}$/
 const MAC = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/
 
 /**
@@ -69,9 +68,9 @@ export function admitVmSpec(name: string, spec: VirtualMachineSpec): VirtualMach
 
   // Defaults are stored as absent fields, so that both ways to write them are the same spec.
   const { guestOs, ...compute } = spec.compute
-  const interfaces = spec.interfaces.map(({ limitBitsPerSecond = 0, model, ...one }) => ({
-    ...one,
-    macAddress: one.macAddress.toLowerCase(),
+  const interfaces = spec.interfaces.map(({ limitBitsPerSecond = 0, model, ...nic }) => ({
+    ...nic,
+    macAddress: nic.macAddress.toLowerCase(),
     ...(model === 'E1000e' && { model }),
     ...(limitBitsPerSecond > 0 && { limitBitsPerSecond }),
   }))
@@ -84,15 +83,15 @@ export function admitVmSpec(name: string, spec: VirtualMachineSpec): VirtualMach
   if (cloudInit) checkCloudInit(cloudInit, 'spec.cloud_init')
 
   checkLength('spec.disks', disks, MAX_VM_DISKS)
-  checkLength('spec.interfaces', interfaces, MOST_INTERFACES)
+  checkLength('spec.interfaces', interfaces, MAX_INTERFACES)
 
-  for (const [index, item] of interfaces.entries()) {
-    checkInterface(item, `spec.interfaces[${index}]`)
+  for (const [index, nic] of interfaces.entries()) {
+    checkInterface(nic, `spec.interfaces[${index}]`)
   }
 
   checkUnique(
     'spec.interfaces',
-    interfaces.map((item) => item.name),
+    interfaces.map((nic) => nic.name),
   )
 
   return {
@@ -105,11 +104,11 @@ export function admitVmSpec(name: string, spec: VirtualMachineSpec): VirtualMach
   }
 }
 
-/** INVALID_ARGUMENT with the path of the field if no VM can be like this. */
+/** Validates CPUs, memory and devices. Raises INVALID_ARGUMENT with the path of the field. */
 export function checkCompute(compute: ComputeDemand, path: string): void {
   const { cpuFeatures, cpuPolicy, devices, hugepageSizeBytes, memoryBytes, vcpus } = compute
-  if (vcpus < 1 || vcpus > MOST_VCPUS) {
-    refuseField(`${path}.vcpus`, `${vcpus} is not between 1 and ${MOST_VCPUS}`)
+  if (vcpus < 1 || vcpus > MAX_VCPUS) {
+    refuseField(`${path}.vcpus`, `${vcpus} is not between 1 and ${MAX_VCPUS}`)
   }
 
   if (compute.isolateEmulatorThread && cpuPolicy !== 'Dedicated') {
@@ -121,14 +120,14 @@ export function checkCompute(compute: ComputeDemand, path: string): void {
   }
 
   const unitBytes = Math.max(MIB, hugepageSizeBytes)
-  if (memoryBytes <= 0 || memoryBytes > MOST_MEMORY_BYTES) {
+  if (memoryBytes <= 0 || memoryBytes > MAX_MEMORY_BYTES) {
     refuseField(
       `${path}.memory_bytes`,
-      `${memoryBytes} is not between 1 MiB and ${formatSize(MOST_MEMORY_BYTES)}`,
+      `${memoryBytes} is not between 1 MiB and ${formatSize(MAX_MEMORY_BYTES)}`,
     )
   }
 
-  // A manifest's "memoryBytes: 4096" gets the same hint as the flag.
+  // Gives "memoryBytes: 4096" in a manifest the same hint about units as the CLI flag.
   withFieldPath(`${path}.memory_bytes`, () => parseMemory(String(memoryBytes)))
 
   if (memoryBytes % unitBytes !== 0) {
@@ -138,14 +137,15 @@ export function checkCompute(compute: ComputeDemand, path: string): void {
     )
   }
 
-  checkLength(`${path}.devices`, devices, MOST_DEVICES)
+  checkLength(`${path}.devices`, devices, MAX_DEVICES)
   for (const [index, device] of devices.entries()) checkDevice(device, `${path}.devices[${index}]`)
-  checkLength(`${path}.cpu_features`, cpuFeatures, MOST_FEATURES)
-  checkWord(`${path}.cpu_model`, compute.cpuModel)
-  checkWord(`${path}.architecture`, compute.architecture)
+
+  checkLength(`${path}.cpu_features`, cpuFeatures, MAX_CPU_FEATURES)
+  checkIdentifier(`${path}.cpu_model`, compute.cpuModel)
+  checkIdentifier(`${path}.architecture`, compute.architecture)
 
   for (const [index, feature] of cpuFeatures.entries()) {
-    checkWord(`${path}.cpu_features[${index}]`, feature)
+    checkIdentifier(`${path}.cpu_features[${index}]`, feature)
   }
 
   if (compute.confidentialMode && compute.architecture !== 'amd64') {
@@ -153,8 +153,10 @@ export function checkCompute(compute: ComputeDemand, path: string): void {
   }
 }
 
-function checkWord(path: string, word: string): void {
-  if (!WORD.test(word)) refuseField(path, `"${word.slice(0, 80)}" is not a valid identifier`)
+function checkIdentifier(path: string, value: string): void {
+  if (!IDENTIFIER.test(value)) {
+    refuseField(path, `"${value.slice(0, 80)}" is not a valid identifier`)
+  }
 }
 
 function checkDevice({ count, pciId, resource }: DeviceDemand, path: string): void {
@@ -173,30 +175,35 @@ function checkDevice({ count, pciId, resource }: DeviceDemand, path: string): vo
     refuseField(`${path}.pci_id`, `"${pciId.slice(0, 80)}" is not a PCI ID such as "10de:1eb8"`)
   }
 
-  if (count > MOST_DEVICES) {
-    refuseField(`${path}.count`, `${count} devices, at most ${MOST_DEVICES} are possible`)
+  if (count > MAX_DEVICES) {
+    refuseField(`${path}.count`, `${count} devices, at most ${MAX_DEVICES} are possible`)
   }
 }
 
 function admitDisks(
-  vm: string,
+  vmName: string,
   disks: readonly VirtualMachineDisk[],
 ): readonly VirtualMachineDisk[] {
-  const admitted = disks.map((disk, index) => admitDisk(vm, disk, `spec.disks[${index}]`))
+  const admitted = disks.map((disk, index) => admitDisk(vmName, disk, `spec.disks[${index}]`))
   checkUnique(
     'spec.disks',
     disks.map(({ name }) => name),
   )
   checkUnique('spec.disks', admitted.map(volumeOf))
 
-  const firmware = disks.filter(({ bus }) => bus === 'Firmware')
-  if (firmware.length > 1 || firmware[0]?.readOnly) {
+  const firmwareDisks = disks.filter(({ bus }) => bus === 'Firmware')
+  if (firmwareDisks.length > 1 || firmwareDisks[0]?.readOnly) {
     refuseField('spec.disks', 'at most one disk can use the bus FIRMWARE, and it must be writable')
   }
 
-  const made = disks.filter(({ bus, source }) => source.type === 'NewVolume' && bus !== 'Firmware')
-  if (made.length > MAX_NEW_VOLUMES) {
-    refuseField('spec.disks', `${made.length} new volumes, at most ${MAX_NEW_VOLUMES} are possible`)
+  const newDisks = disks.filter(
+    ({ bus, source }) => source.type === 'NewVolume' && bus !== 'Firmware',
+  )
+  if (newDisks.length > MAX_NEW_VOLUMES) {
+    refuseField(
+      'spec.disks',
+      `${newDisks.length} new volumes, at most ${MAX_NEW_VOLUMES} are possible`,
+    )
   }
 
   return admitted
@@ -206,7 +213,7 @@ function volumeOf({ source }: VirtualMachineDisk): string {
   return source.type === 'Volume' ? source.volume : source.newVolume.name
 }
 
-function admitDisk(vm: string, disk: VirtualMachineDisk, path: string): VirtualMachineDisk {
+function admitDisk(vmName: string, disk: VirtualMachineDisk, path: string): VirtualMachineDisk {
   const { name, source } = disk
   withFieldPath(`${path}.name`, () => checkName('disk', name))
 
@@ -216,7 +223,7 @@ function admitDisk(vm: string, disk: VirtualMachineDisk, path: string): VirtualM
   }
 
   const { newVolume } = source
-  const volume = newVolume.name || `${vm}-${name}`
+  const volume = newVolume.name || `${vmName}-${name}`
   withFieldPath(`${path}.new_volume.name`, () =>
     refuseImageCacheName(checkScopedName('volume', volume)),
   )
@@ -226,11 +233,11 @@ function admitDisk(vm: string, disk: VirtualMachineDisk, path: string): VirtualM
   return { ...disk, source: { type: 'NewVolume', newVolume: { ...newVolume, name: volume, spec } } }
 }
 
-function checkInterface(item: VirtualMachineInterface, path: string): void {
-  const { ipAddresses, macAddress, name, network } = item
+function checkInterface(nic: VirtualMachineInterface, path: string): void {
+  const { ipAddresses, macAddress, name, network } = nic
   withFieldPath(`${path}.name`, () => checkName('interface', name))
   withFieldPath(`${path}.network`, () => checkScopedName('network', network))
-  checkBandwidthLimit(`${path}.limit_bits_per_second`, item.limitBitsPerSecond)
+  checkBandwidthLimit(`${path}.limit_bits_per_second`, nic.limitBitsPerSecond)
 
   if (macAddress !== '' && !MAC.test(macAddress)) {
     refuseField(
@@ -239,6 +246,7 @@ function checkInterface(item: VirtualMachineInterface, path: string): void {
     )
   }
 
+  // The lowest bit of the first octet marks a multicast address.
   if (macAddress !== '' && Number.parseInt(macAddress.slice(0, 2), 16) % 2 === 1) {
     refuseField(`${path}.mac_address`, `${macAddress} is a multicast address`)
   }
@@ -258,30 +266,33 @@ function checkInterface(item: VirtualMachineInterface, path: string): void {
 
     return family
   })
+
   if (new Set(families).size !== families.length) {
     refuseField(`${path}.ip_addresses`, 'at most one address of each family is possible')
   }
 }
 
-/** A VM to make, with its volumes. */
+/** Validates a create request and builds its command, with a UID for each new volume. */
 export function createVirtualMachineCommand(
   admission: Admission,
   actor: string,
-  named: NamedRequest & OwnedRequest,
+  request: NamedRequest & OwnedRequest,
   spec: VirtualMachineSpec,
 ): CommandOf<'CreateVirtualMachine'> {
-  checkScopedName('VM', named.name)
-  const wanted = admitVmSpec(named.name, spec)
-  const made = wanted.disks.filter(({ source }) => source.type === 'NewVolume')
+  checkScopedName('VM', request.name)
+
+  const admitted = admitVmSpec(request.name, spec)
+  const newDisks = admitted.disks.filter(({ source }) => source.type === 'NewVolume')
+
   return admission.plain('CreateVirtualMachine', actor, {
-    ...admitNamed(named),
-    ...admitOwner(named),
-    spec: wanted,
-    volumeUids: made.map(() => admission.uuid()),
+    ...admitNamed(request),
+    ...admitOwner(request),
+    spec: admitted,
+    volumeUids: newDisks.map(() => admission.uuid()),
   })
 }
 
-/** A VM to change. */
+/** Validates an update request and builds its command. */
 export function updateVirtualMachineCommand(
   admission: Admission,
   actor: string,
@@ -302,7 +313,7 @@ export function updateVirtualMachineCommand(
     )
   }
 
-  const wanted = spec && { spec: admitVmSpec(name, spec) }
+  const admitted = spec && { spec: admitVmSpec(name, spec) }
   if (request.kubernetes) admitKubernetesObject(request.kubernetes)
-  return admission.plain('UpdateVirtualMachine', actor, { ...request, ...wanted })
+  return admission.plain('UpdateVirtualMachine', actor, { ...request, ...admitted })
 }

@@ -8,15 +8,17 @@ import { refusePrecondition } from '../../common/refuse.ts'
 import { LIBVIRT } from './libvirt.ts'
 
 /** The capability of agents that can run VMs. */
-const CAPABILITY = 'machine'
+const VM_CAPABILITY = 'machine'
 
-/** FAILED_PRECONDITION for what the engine that would run a new VM does not do. */
+/** Raises FAILED_PRECONDITION if a new VM needs libvirt, but new VMs run on another engine. */
 export function checkEngine(state: StateView, spec: VirtualMachineSpec): void {
   const problem = whyNotOnKubeVirt(spec)
   if (!problem || vmEngineStatus(state).engine === LIBVIRT) return
 
-  const switchEngine = 'to run new VMs with libvirt instead: keelson cluster vm-engine set libvirt'
-  refusePrecondition(problem, ...(canRunLibvirt(state) ? [switchEngine] : []))
+  const switchEngineHint =
+    'to run new VMs with libvirt instead: keelson cluster vm-engine set libvirt'
+
+  refusePrecondition(problem, ...(canRunLibvirt(state) ? [switchEngineHint] : []))
 }
 
 /** The setting that needs libvirt, with its alternative on KubeVirt. */
@@ -28,20 +30,21 @@ export function whyNotOnKubeVirt(spec: VirtualMachineSpec): string | undefined {
     : 'KubeVirt takes firmware settings only from a VMInstance; create one, or use BIOS'
 }
 
-/** Whether agents run the VMs that are made from now on. */
+/** Whether new VMs run on libvirt, and at least one node's agent can run them. */
 export function isAgentEngine(state: StateView): boolean {
   return vmEngineStatus(state).engine === LIBVIRT && canRunLibvirt(state)
 }
 
 function canRunLibvirt({ nodes }: StateView): boolean {
-  return [...nodes.values()].some(({ status }) => status.capabilities.includes(CAPABILITY))
+  return [...nodes.values()].some(({ status }) => status.capabilities.includes(VM_CAPABILITY))
 }
 
-/** Whether the agent of its node runs the VM. */
+/** Whether the agent on the VM's node runs the VM with libvirt. */
 export function isRunByAgent(state: StateView, vm: VirtualMachine): boolean {
   const { engine, node } = vm.status
   const { capabilities = [] } = state.nodes.get(node)?.status ?? {}
   return (
-    engineOf(state, vm) === LIBVIRT && (engine !== undefined || capabilities.includes(CAPABILITY))
+    engineOf(state, vm) === LIBVIRT &&
+    (engine !== undefined || capabilities.includes(VM_CAPABILITY))
   )
 }

@@ -9,13 +9,13 @@ import { awaitsQuorumOverride } from '../../storage/volume/attach-quorum.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { offlineHolderOf, whyNoQuorumFailover } from './quorum-failover.ts'
 
-type Found = Omit<Condition, 'lastTransitionAt'>
+type DerivedCondition = Omit<Condition, 'lastTransitionAt'>
 
-const REASON = 'AttachRefused'
+const ATTACH_REFUSED = 'AttachRefused'
 
-/** Whether the VM's stored Ready condition gives a refusal. */
+/** Whether the VM's stored Ready condition says that a volume attachment was refused. */
 export function showsAttachRefusal({ status }: VirtualMachine): boolean {
-  return status.conditions.some(({ reason }) => reason === REASON)
+  return status.conditions.some(({ reason }) => reason === ATTACH_REFUSED)
 }
 
 /** The VM's replicated volumes that have yet to be attached on its node. */
@@ -25,30 +25,33 @@ export function unattachedVolumes(state: StateView, { status }: VirtualMachine):
     if (!record || !isReplicated(record)) return []
     if (awaitsCurrentReplica(state, record, status.node)) return volume
 
-    const isAttached = record.status.attachments?.some((one) => one.node === status.node)
+    const isAttached = record.status.attachments?.some(
+      (attachment) => attachment.node === status.node,
+    )
+
     return isAttached && !awaitsQuorumOverride(state, record, status.node) ? [] : volume
   })
 }
 
-/** Puts the cause into a Ready condition that only says Starting. Others are unchanged. */
+/** Adds the cause of a blocked start to a Starting condition. Other conditions are unchanged. */
 export function withStartObstacle(
   state: StateView,
   vm: VirtualMachine,
-  condition: Found,
+  condition: DerivedCondition,
   now: number,
-): Found {
+): DerivedCondition {
   const { engine, node } = vm.status
   if (condition.reason !== 'Starting' || engine?.name !== LIBVIRT) return condition
 
-  // A placement that is not stored yet would be refused in favor of the VM's previous node.
+  // Until the new placement is stored, an attach would be refused in favor of the previous node.
   if (state.virtualMachines.get(vm.meta.name)?.status.node !== node) return condition
 
   for (const volume of unattachedVolumes(state, vm)) {
     // Waiting for a new volume is part of a normal start.
     if (!state.volumes.get(volume)!.status.initialized) continue
 
-    const message = whyRefused(state, volume, node, now)
-    if (message !== undefined) return { ...condition, reason: REASON, message }
+    const message = whyAttachRefused(state, volume, node, now)
+    if (message !== undefined) return { ...condition, reason: ATTACH_REFUSED, message }
   }
 
   const holder = offlineHolderOf(state, vm)
@@ -60,8 +63,8 @@ export function withStartObstacle(
   return { ...condition, message }
 }
 
-/** Asks the decision itself, so that no kind of refusal can be left out. */
-function whyRefused(
+/** Runs the real attach decision and discards its writes, so that every refusal is covered. */
+function whyAttachRefused(
   state: StateView,
   volume: string,
   node: string,
@@ -84,8 +87,13 @@ function whyRefused(
     if (!(error instanceof KeelsonError)) throw error
 
     // Fencing the previous writer is not enough if no replica is known to have its writes.
-    const next = error.reason === 'in-use' && whyMembershipFrozen(state, state.volumes.get(volume)!)
-    const outlook = next ? [`also, ${next.problem}`, next.remedy] : []
-    return [error.message, ...error.details, ...outlook].join('; ')
+    const nextObstacle =
+      error.reason === 'in-use' && whyMembershipFrozen(state, state.volumes.get(volume)!)
+
+    const furtherDetails = nextObstacle
+      ? [`also, ${nextObstacle.problem}`, nextObstacle.remedy]
+      : []
+
+    return [error.message, ...error.details, ...furtherDetails].join('; ')
   }
 }

@@ -1,4 +1,4 @@
-/** Says why a VM is not as requested. */
+/** Explains why a VM has not reached its desired state. */
 import type { Condition } from '@keelson/shared/model'
 import type { StateView, VmRecord } from '../../../state/index.ts'
 import {
@@ -36,7 +36,7 @@ const NOT_STOPPED: Problem = {
   many: '{} VMs have not stopped',
 }
 
-/** A VM is as requested when it is Ready, or else stopped on purpose. */
+/** A VM has converged when it is Ready or was stopped on purpose, and is not held. */
 export const vmCheck: ConvergenceCheck<VmRecord> = {
   title: 'VM',
   isSettled: (vm) =>
@@ -52,17 +52,19 @@ export const vmCheck: ConvergenceCheck<VmRecord> = {
       causes: causesOf(state, vm),
     }
 
-    const found: Divergence[] = phase === 'Failed' ? [{ ...details, problem: FAILED }] : []
+    const divergences: Divergence[] = phase === 'Failed' ? [{ ...details, problem: FAILED }] : []
     if (!isVmDown(state, vm)) {
       const delayMs = stopSecondsOf(vm) * 1_000 + OUTAGE_DELAY_MS
       // The hold after a restore keeps a guest from starting, but does not stop one.
-      if (isOnNode(vm) && !vm.recovery) found.push({ ...details, problem: NOT_STOPPED, delayMs })
+      if (isOnNode(vm) && !vm.recovery) {
+        divergences.push({ ...details, problem: NOT_STOPPED, delayMs })
+      }
     } else if (!awaitsDisks(state, vm)) {
-      // Also while it is Failed, so that each new attempt does not restart the delay.
-      found.push({ ...details, problem: NOT_READY, delayMs: OUTAGE_DELAY_MS })
+      // Also reported while the VM is Failed, so that each start attempt does not reset the delay.
+      divergences.push({ ...details, problem: NOT_READY, delayMs: OUTAGE_DELAY_MS })
     }
 
-    return found
+    return divergences
   },
 }
 

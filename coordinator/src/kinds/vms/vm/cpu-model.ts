@@ -32,11 +32,11 @@ export function defaultCpuModel(state: StateView): string {
   return state.cluster.get('info')?.defaultCpuModel ?? HOST_MODEL
 }
 
-/** Sets the default CPU model; INVALID_ARGUMENT for one that no node supports. */
+/** Sets the default CPU model. Raises INVALID_ARGUMENT if no node supports the model. */
 export function setDefaultCpuModel(draft: Draft, cpuModel: string): void {
   const keywords = [BASELINE, HOST_MODEL, 'host-passthrough']
   const supports = (cpu: NodeCpuInfo): boolean => modelObstacle(cpuModel, cpu) === null
-  if (!keywords.includes(cpuModel) && !cpusOf(draft.state, NO_RULES).some(supports)) {
+  if (!keywords.includes(cpuModel) && !eligibleNodeCpus(draft.state, NO_RULES).some(supports)) {
     refuseInvalid(
       `no node supports the CPU model "${cpuModel}"; use ${keywords.join(', ')} or a name such as EPYC-Milan`,
     )
@@ -56,17 +56,21 @@ export function resolveCpuModel(
   origin: ResourceOrigin,
 ): string {
   const stored = existing?.spec.compute.cpuModel
+
   // VMInstances follow KubeVirt's own default.
   const { kubernetes } = existing?.meta ?? origin
-  const preset = kubernetes ? undefined : state.cluster.get('info')?.defaultCpuModel
-  const model = compute.cpuModel || (preset === undefined ? HOST_MODEL : (stored ?? preset))
+  const clusterDefault = kubernetes ? undefined : state.cluster.get('info')?.defaultCpuModel
+  const fallback = clusterDefault === undefined ? HOST_MODEL : (stored ?? clusterDefault)
+  const model = compute.cpuModel || fallback
   if (model !== BASELINE) return model
-  return stored === undefined || stored.startsWith('host-') ? baselineOf(state, rules) : stored
+
+  const hasNamedModel = stored !== undefined && !stored.startsWith('host-')
+  return hasNamedModel ? stored : baselineOf(state, rules)
 }
 
-/** FAILED_PRECONDITION if the eligible nodes have no model in common. */
+/** The newest model that all eligible nodes support. Raises FAILED_PRECONDITION if none exists. */
 function baselineOf(state: StateView, rules: PlacementRules): string {
-  const cpus = cpusOf(state, rules)
+  const cpus = eligibleNodeCpus(state, rules)
   const model = commonModel(cpus)
   if (model !== undefined) return model
 
@@ -78,17 +82,18 @@ function baselineOf(state: StateView, rules: PlacementRules): string {
   )
 }
 
-/** Offline and cordoned nodes count too, because they come back. */
-function cpusOf(
+/** Includes offline and cordoned nodes, because they can run the VM later. */
+function eligibleNodeCpus(
   state: StateView,
   { excludedNodes, nodes, nodeSelector }: PlacementRules,
 ): readonly NodeCpuInfo[] {
-  const selects = parseSelector(nodeSelector)
+  const matchesSelector = parseSelector(nodeSelector)
   const view = fleetView(state)
   const isLibvirt = vmEngineStatus(state).engine === 'libvirt'
+
   return [...state.nodes.values()].flatMap(({ meta: { labels, name }, status }) => {
-    const isNamed = nodes.length === 0 || nodes.includes(name)
-    if (!isNamed || excludedNodes.includes(name) || !selects(labels)) return []
+    const isAllowed = nodes.length === 0 || nodes.includes(name)
+    if (!isAllowed || excludedNodes.includes(name) || !matchesSelector(labels)) return []
 
     const accelerator = isLibvirt ? status.hypervisor?.accelerator : undefined
     if (accelerator === 'qemu' && labels[EMULATION_LABEL] !== 'true') return []

@@ -6,7 +6,7 @@ import { type CommandOf, planVirtualMachines } from '../../index.ts'
 
 const GIB = 2 ** 30
 
-/** The loss of any one host is to be survived. */
+/** Enforces N+1: VMs must survive the loss of any one node. */
 const POLICY: PlacementPolicy = {
   scope: 'Cluster',
   name: '',
@@ -25,8 +25,8 @@ function creation(
   return { type: 'CreateVirtualMachine', stamp, name, labels: {}, spec, volumeUids }
 }
 
-describe('machines that are planned together', () => {
-  it('are made in the places of the plan, each with a standby where one is asked for', () => {
+describe('batch placement of VMs', () => {
+  it('creates VMs and replicas on their planned nodes, with a failover node under N+1', () => {
     const world = createPopulatedWorld()
     world.run('SetPolicy', 'policy', { policy: POLICY, expectedVersion: 0 })
     const commands = Array.from({ length: 8 }, (_, index) => creation(world, `m${index}`))
@@ -49,7 +49,7 @@ describe('machines that are planned together', () => {
     }
   })
 
-  it('go elsewhere if their place is taken by now', () => {
+  it('places a VM on another node if its planned node has filled up', () => {
     const world = createPopulatedWorld()
     const spec = vmSpec({ compute: { ...vmSpec().compute, memoryBytes: 5 * GIB } })
     const command = creation(world, 'late', spec)
@@ -62,8 +62,8 @@ describe('machines that are planned together', () => {
   })
 })
 
-describe('the largest machine', () => {
-  it('is made and deleted in one transaction each', () => {
+describe('a VM with eight disks of four replicas each', () => {
+  it('takes one transaction to create and one to delete', () => {
     const world = createPopulatedWorld()
     const disks = Array.from({ length: 8 }, (_, index) =>
       newDisk('web', `d${index}`, { sizeBytes: GIB / 8, replicas: 4 }),
@@ -71,8 +71,8 @@ describe('the largest machine', () => {
 
     const made = world.decide(creation(world, 'web', vmSpec({ disks })))
 
-    // One record and one event for each volume and the machine, and the document of each host; no
-    // host is left for a tie-breaker.
+    // One record and one event for each volume and the VM, plus each node's desired state. No node
+    // is left for a tiebreaker.
     expect(made.writes.length).toBe(9 + 9 + 4)
 
     const stamp = world.stamp('web')
@@ -80,8 +80,8 @@ describe('the largest machine', () => {
     const gone = world.decide({ type: 'DeleteVirtualMachine', stamp, ...fields })
     expect(gone.writes.length).toBe(9 + 9 + 4)
 
-    // With eight replicas of each volume on hosts of their own, a tie-breaker and a replica that
-    // is on its way, whose operation ends with an event: still one transaction.
+    // One transaction is still enough if each volume has eight replicas on separate nodes, a
+    // tiebreaker, and a moving replica whose operation ends with an event.
     expect(9 + 9 + 8 * (8 + 1 + 1) + 2 * 8).toBeLessThanOrEqual(MAXIMUM_WRITES)
   })
 })

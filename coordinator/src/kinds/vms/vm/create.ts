@@ -40,9 +40,8 @@ import {
 } from './volumes.ts'
 
 /**
- * Places and creates a VM with its new volumes: one decision, one transaction. The same name with
- * the same parameters is the same VM. One that is halted gets its volumes where it could run, and
- * no place.
+ * Places and creates a VM and its new volumes in one transaction. Repeating the request changes
+ * nothing. A halted VM gets no node, but its volumes are placed where the VM could run.
  */
 export function decideCreateVirtualMachine(
   state: StateView,
@@ -51,23 +50,24 @@ export function decideCreateVirtualMachine(
   const { name, stamp, tenant = '', volumeUids } = command
   const spec = completeDisks(state, command.spec)
   const draft = createDraft(state, stamp)
+
   const existing = state.virtualMachines.get(name)
   if (existing) {
     if (existing.meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', name)
 
-    refuseOther(existing, spec, command)
+    refuseIfDifferent(existing, spec, command)
     return draft.decision({ name })
   }
 
-  checkNames(state, name, spec)
+  checkReferences(state, name, spec)
   checkEngine(state, spec)
   checkCloudInitContent(spec.cloudInit)
 
-  const halted = !needsPlacement(spec)
+  const isHalted = !needsPlacement(spec)
   const vm = newVm(draft, command, spec)
   refuseUnsupported(state, vm)
 
-  if (halted && volumeUids.length === 0) {
+  if (isHalted && volumeUids.length === 0) {
     checkRules(state, vm.meta, newVmDemand(spec, tenant))
     draft.put('virtualMachine', name, withPlacement(state, vm, NO_PLACEMENT, stamp.now))
     draft.event('Normal', 'VirtualMachineCreated', `vm/${name}`, 'the VM is not running')
@@ -80,19 +80,20 @@ export function decideCreateVirtualMachine(
   const { tiebreakers, volumes: places } = placement
   createVmVolumes(draft, { spec, origin: command, uids: volumeUids, places, tiebreakers })
 
-  const place = halted ? NO_PLACEMENT : placement
-  if (!halted) refuseAttachedElsewhere(state, placement.node, spec)
+  const storedPlacement = isHalted ? NO_PLACEMENT : placement
+  if (!isHalted) refuseAttachedElsewhere(state, placement.node, spec)
 
-  const names = newVolumesOf(spec).map((volume) => volume.name)
+  const volumeNames = newVolumesOf(spec).map((volume) => volume.name)
   const demand = newVmDemand(spec, tenant)
-  const placed = { ...placement, ...place }
-  const warnings = vmWarnings(state, vm.meta, demand, names, placed)
+  const placed = { ...placement, ...storedPlacement }
+  const warnings = vmWarnings(state, vm.meta, demand, volumeNames, placed)
   const report = recordPlacementWarnings(draft, `vm/${name}`, placement.report, warnings)
-  const created = withPlacement(state, vm, place, stamp.now)
+
+  const created = withPlacement(state, vm, storedPlacement, stamp.now)
   refuseUnsupported(state, created)
   draft.put('virtualMachine', name, created)
 
-  const message = halted ? 'the VM is not running' : `placed on ${placement.node}`
+  const message = isHalted ? 'the VM is not running' : `placed on ${placement.node}`
   draft.event('Normal', 'VirtualMachineCreated', `vm/${name}`, message)
 
   const onNode = { ...created, status: { ...created.status, node: placement.node } }
@@ -100,24 +101,25 @@ export function decideCreateVirtualMachine(
   return draft.decision({ name, report, ...(warning && { migrationWarning: warning }) })
 }
 
-/** An interface can also name a link of the nodes, so only placement finds a mistyped network. */
+/** An interface may also name a node's link, so only placement can detect a mistyped network. */
 function placementRefusal(
   state: StateView,
   { interfaces }: VirtualMachineSpec,
   { report }: VmPlacement,
 ): KeelsonError {
-  const unknown = interfaces.find(
+  const unknownNetwork = interfaces.find(
     ({ network }) =>
       !state.table('network').has(network) && reachingNodes(state, network).length === 0,
   )?.network
-  if (unknown === undefined) return notPlaceable(report)
+  if (unknownNetwork === undefined) return notPlaceable(report)
+
   return new KeelsonError(
     'RESOURCE_EXHAUSTED',
-    `network "${unknown}" does not exist, and no node has a usable link of that name`,
+    `network "${unknownNetwork}" does not exist, and no node has a usable link of that name`,
     {
       reason: 'not-placeable',
       report,
-      details: [`to create it: keelson network create ${unknown} --subnet 10.1.0.0/24`],
+      details: [`to create it: keelson network create ${unknownNetwork} --subnet 10.1.0.0/24`],
     },
   )
 }
@@ -150,61 +152,64 @@ function newVm(
 }
 
 /** Omits the manifest, whose user data can contain passwords. */
-function ownerOf(object: VirtualMachine['meta']['kubernetes']): object {
+function kubernetesOwnerOf(object: VirtualMachine['meta']['kubernetes']): object {
   return { kubernetes: object && { ...object, manifest: undefined } }
 }
 
-function refuseOther(
+/** Refuses a repeated create request that differs from the existing VM. */
+function refuseIfDifferent(
   { meta, spec: existing }: VirtualMachine,
   spec: VirtualMachineSpec,
   { kubernetes, tenant = '' }: CommandOf<'CreateVirtualMachine'>,
 ): void {
-  const { cloudInit: told, compute: has, ...others } = existing
-  const { cloudInit, compute: wants, ...wanted } = spec
-  const changed = [
+  const { cloudInit: existingCloudInit, compute: existingCompute, ...existingRest } = existing
+  const { cloudInit, compute: requestedCompute, ...requestedRest } = spec
+
+  const differences = [
     ...describeDifferences({ tenant: meta.tenant ?? '' }, { tenant }),
-    ...describeDifferences(ownerOf(meta.kubernetes), ownerOf(kubernetes)),
-    ...describeDifferences<object>(has, {
+    ...describeDifferences(kubernetesOwnerOf(meta.kubernetes), kubernetesOwnerOf(kubernetes)),
+    ...describeDifferences<object>(existingCompute, {
       confidentialMode: undefined,
       firmware: undefined,
       guestOs: undefined,
-      ...wants,
+      ...requestedCompute,
     }),
-    ...describeDifferences(others, wanted),
-    // Not what it says: users write passwords into it.
-    ...(sameData(told, cloudInit) ? [] : ['cloudInit differs']),
+    ...describeDifferences(existingRest, requestedRest),
+    // The values are not shown, because cloud-init data can contain passwords.
+    ...(sameData(existingCloudInit, cloudInit) ? [] : ['cloudInit differs']),
   ]
-  if (changed.length > 0) refuseConflictingSpec('VM', meta.name, changed)
+  if (differences.length > 0) refuseConflictingSpec('VM', meta.name, differences)
 }
 
-/** A name that exists nowhere is a mistake, not a shortage: NOT_FOUND before placing. */
-function checkNames(state: StateView, name: string, spec: VirtualMachineSpec): void {
+/** Runs before placement, so that an unknown name gives NOT_FOUND instead of a capacity error. */
+function checkReferences(state: StateView, name: string, spec: VirtualMachineSpec): void {
   for (const node of spec.rules.nodes) requireFound(state.nodes.get(node), 'node', node)
-  const existing = spec.disks.filter(({ source }) => source.type === 'Volume')
-  checkAttachable(state, name, existing)
+
+  const existingDisks = spec.disks.filter(({ source }) => source.type === 'Volume')
+  checkAttachable(state, name, existingDisks)
   checkNewNames(state, spec)
   for (const volume of newVolumesOf(spec)) checkVolumeNames(state, volume.spec)
 }
 
 /**
- * Places for VMs that are to be created together, found as one problem; undefined for those that
- * exist or are refused whatever the places are: their own decision says so.
+ * Places a batch of new VMs together. An entry is undefined if its VM exists, needs no placement
+ * or is invalid; the VM's own create decision then handles that case.
  */
 export function planVirtualMachines(
   state: StateView,
   commands: readonly CommandOf<'CreateVirtualMachine'>[],
 ): readonly (VmPlacement | undefined)[] {
-  const wanted = commands.map((command) => plannable(state, command))
+  const requests = commands.map((command) => placementRequestOf(state, command))
   const placements = placeVms(
     state,
-    wanted.flatMap((one) => one ?? []),
+    requests.flatMap((request) => request ?? []),
   )
 
   let next = 0
-  return wanted.map((one) => one && placements[next++])
+  return requests.map((request) => request && placements[next++])
 }
 
-function plannable(
+function placementRequestOf(
   state: StateView,
   { kubernetes, labels, name, spec, stamp, tenant = '' }: CommandOf<'CreateVirtualMachine'>,
 ): VmToPlace | undefined {
@@ -212,7 +217,7 @@ function plannable(
 
   try {
     const completed = completeDisks(state, spec)
-    checkNames(state, name, completed)
+    checkReferences(state, name, completed)
 
     const newVolumes = newVolumesOf(completed).map((volume) => volume.name)
     if (!needsPlacement(completed) && newVolumes.length === 0) return undefined

@@ -41,21 +41,22 @@ export function decideDeleteVirtualMachine(
   const vm: VmRecord = findVm(state, name)
   refuseProtected('VM', vm)
 
-  const help = `if its cluster is gone: keelson vm delete ${name} --force`
-  if (!force) refuseKubernetesOwned('VM', vm.meta, stamp, 'delete', help)
+  const forceHint = `if its cluster is gone: keelson vm delete ${name} --force`
+  if (!force) refuseKubernetesOwned('VM', vm.meta, stamp, 'delete', forceHint)
   if (!force) requireNoConflict(state, `vm/${name}`, 'delete', 'cannot be deleted')
 
   const draft = createDraft(state, stamp)
-  const unused = unusedBootVolumes(state, vm)
+  const unusedVolumes = unusedBootVolumes(state, vm)
 
-  // A snapshot on a dead node goes only with that node, whose deletion waits for this VM's.
+  // Retained volumes are skipped to avoid a deadlock: a snapshot on a dead node is removed only
+  // with that node, and the node's deletion waits for this VM's deletion.
   const volumes = keepVolumes
-    ? [...rescueVolumes(vm), ...unused].filter((volume) => !isRetained(state, volume))
-    : [...volumesOfItsOwn(vm), ...unused]
+    ? [...rescueVolumes(vm), ...unusedVolumes].filter((volume) => !isRetained(state, volume))
+    : [...volumesOfItsOwn(vm), ...unusedVolumes]
 
   for (const volume of volumes) {
     refuseProtected('volume', state.volumes.get(volume), 'or delete the VM with --keep-volumes')
-    refuseShared(state, volume, name)
+    refuseSharedVolume(state, volume, name)
     refuseWithSnapshots(state, volume)
   }
 
@@ -69,8 +70,8 @@ export function decideDeleteVirtualMachine(
     return draft.decision({ name, volumes })
   }
 
-  // They would stay in their sources' pools, against their class and rules. A tenant's deletion
-  // keeps them only until their turn.
+  // The volumes of an unfinished clone would stay in their sources' pools, violating their class
+  // and rules. That is harmless during a tenant's deletion, which deletes the volumes next.
   if (keepVolumes && vm.relocation && !force && !deletingTenantOf(state, vm.meta.tenant)) {
     refusePrecondition(
       `the volumes of VM "${name}" cannot be kept: it is still being cloned`,
@@ -80,8 +81,8 @@ export function decideDeleteVirtualMachine(
 
   const { engine } = vm.status
   if (engine && !force) {
-    const going = asGoing(vm, keepVolumes, stamp.now)
-    draft.put('virtualMachine', name, withDerivedStatus(state, going, stamp.now))
+    const deleting = asDeleting(vm, keepVolumes, stamp.now)
+    draft.put('virtualMachine', name, withDerivedStatus(state, deleting, stamp.now))
 
     if (vm.meta.deletionRequestedAt === undefined) {
       draft.event(
@@ -112,8 +113,8 @@ export function discardImportedVm(draft: Draft, vm: VmRecord): void {
     if (state.nodes.has(node)) draft.touchNode(node)
   }
 
-  const going = asGoing(vm, false, stamp.now)
-  draft.put('virtualMachine', vm.meta.name, withDerivedStatus(state, going, stamp.now))
+  const deleting = asDeleting(vm, false, stamp.now)
+  draft.put('virtualMachine', vm.meta.name, withDerivedStatus(state, deleting, stamp.now))
 }
 
 function removeVm(draft: Draft, vm: VirtualMachine, volumes: readonly string[]): void {
@@ -132,8 +133,8 @@ function removeVm(draft: Draft, vm: VirtualMachine, volumes: readonly string[]):
   draft.event('Normal', 'VirtualMachineDeleted', subject, 'deletion requested')
 }
 
-/** Records in the VM's spec whether its volumes are kept, because that is not asked again later. */
-function asGoing(vm: VirtualMachine, keepVolumes: boolean, now: number): VirtualMachine {
+/** Stores `keepVolumes` in the spec, because the deletion finishes without another request. */
+function asDeleting(vm: VirtualMachine, keepVolumes: boolean, now: number): VirtualMachine {
   const { meta, spec } = vm
   const deletionRequestedAt = meta.deletionRequestedAt ?? now
   const disks = spec.disks.map((disk) => {
@@ -145,10 +146,11 @@ function asGoing(vm: VirtualMachine, keepVolumes: boolean, now: number): Virtual
   return { ...vm, meta: { ...meta, deletionRequestedAt }, spec: { ...spec, disks } }
 }
 
-/** Whether no engine has the VM, and no node has its volumes attached. */
+/** Whether the engine has removed a deleted VM, and no online node uses the VM's own volumes. */
 export function canFinishVmDeletion(state: StateView, vm: VirtualMachine): boolean {
   const { meta, status } = vm
   if (meta.deletionRequestedAt === undefined || status.engine) return false
+
   return volumesOfItsOwn(vm).every((name) => {
     const volume = state.volumes.get(name)
     return !volume?.status.replicas.some(
@@ -157,15 +159,15 @@ export function canFinishVmDeletion(state: StateView, vm: VirtualMachine): boole
   })
 }
 
-/** Ends the deletion of a VM that can go. A volume that others need by now stays. */
+/** Removes the VM and its own volumes, except any that are now shared, protected or snapshotted. */
 export function finishVmDeletion(draft: Draft, vm: VirtualMachine): void {
   const { state } = draft
-  const isFree = (volume: string) =>
+  const isDeletable = (volume: string) =>
     state.volumes.has(volume) &&
     state.nodeIndex.vmsOf(volume).size === 1 &&
     !isRetained(state, volume)
 
-  removeVm(draft, vm, volumesOfItsOwn(vm).filter(isFree))
+  removeVm(draft, vm, volumesOfItsOwn(vm).filter(isDeletable))
 }
 
 /** Whether deletion protection or a snapshot keeps the volume. */
@@ -199,12 +201,13 @@ function rescueVolumes({ status: { rescue } }: VirtualMachine): string[] {
   return rescue ? [rescue.volume] : []
 }
 
-function refuseShared(state: StateView, volume: string, name: string): void {
-  const others = [...state.nodeIndex.vmsOf(volume)].filter((other) => other !== name).sort()
-  if (others.length === 0) return
+function refuseSharedVolume(state: StateView, volume: string, vmName: string): void {
+  const otherVms = [...state.nodeIndex.vmsOf(volume)].filter((other) => other !== vmName).sort()
+  if (otherVms.length === 0) return
+
   throw new KeelsonError(
     'FAILED_PRECONDITION',
-    `volume "${volume}" of VM "${name}" is used by VM "${others[0]}" too`,
+    `volume "${volume}" of VM "${vmName}" is used by VM "${otherVms[0]}" too`,
     { reason: 'in-use', details: ['keep the volumes, or detach this one from the other VM first'] },
   )
 }

@@ -15,10 +15,14 @@ export function checkDescription({ description = '', displayName = '' }: Virtual
 
 /** Keeps omitted texts, because older clients omit them in every update, and removes empty ones. */
 export function withDescription(
-  asked: VirtualMachineSpec,
+  requested: VirtualMachineSpec,
   stored: VirtualMachineSpec | undefined,
 ): VirtualMachineSpec {
-  const { description = stored?.description, displayName = stored?.displayName, ...spec } = asked
+  const {
+    description = stored?.description,
+    displayName = stored?.displayName,
+    ...spec
+  } = requested
 
   return { ...spec, ...(displayName && { displayName }), ...(description && { description }) }
 }

@@ -16,7 +16,7 @@ import { diskLimitsOf } from './unsupported.ts'
 /** The cloud-init seed disk for the guest's first boot. */
 const SEED = { name: 'cloud-init', bus: 'Scsi', isReadOnly: true } as const
 
-const RESTARTS: Readonly<Record<RunPolicy, ItemSpec<'machine'>['restarts']>> = {
+const RESTART_POLICIES: Readonly<Record<RunPolicy, ItemSpec<'machine'>['restarts']>> = {
   Always: 'Always',
   RerunOnFailure: 'OnFailure',
   Halted: 'Never',
@@ -26,27 +26,33 @@ const RESTARTS: Readonly<Record<RunPolicy, ItemSpec<'machine'>['restarts']>> = {
 
 /** Whether the guest should run on its node now. */
 export function shouldGuestRun({ diskMoves, meta, spec, status }: VmRecord): boolean {
-  const isWanted =
+  const isPoweredOn =
     needsPlacement(spec) && (spec.runPolicy !== 'Manual' || status.poweredOn === true)
 
-  // One that is on its way stops here before it starts there.
-  const stays = status.targetNode === '' || diskMoves !== undefined
-  return isWanted && stays && meta.deletionRequestedAt === undefined
+  // Without live migration, a VM stops here before it starts on its target. It keeps running
+  // while its local disks move ahead of it.
+  const staysOnNode = status.targetNode === '' || diskMoves !== undefined
+  return isPoweredOn && staysOnNode && meta.deletionRequestedAt === undefined
 }
 
-/** The VM on a node, apart from any migration. */
+/** The VM's desired state on a node, before `migrationOverrides` are applied. */
 export function vmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'machine'> {
   const { meta, spec, status } = vm
   const { cpuModel, firmware, memoryBytes, tpm, vcpus } = spec.compute
   const { devices = [], hugepageSizeBytes = 0, numaNodes = [] } = status.reserved ?? {}
   const isNumaBound = spec.compute.numaPolicy !== 'Any' && numaNodes.length > 0
-  const volumes = new Map(status.disks.map((disk) => [disk.name, storageNameOfDisk(state, disk)]))
+
+  const storageNames = new Map(
+    status.disks.map((disk) => [disk.name, storageNameOfDisk(state, disk)]),
+  )
+
   const files = buildCloudInitSeed(state, vm)
   const seed: VmDiskSpec = { ...SEED, volume: `cloud-init.${meta.uid}`, files }
+
   return {
     name: flatName(meta.name),
     isRunning: shouldGuestRun(vm),
-    restarts: RESTARTS[spec.runPolicy],
+    restarts: RESTART_POLICIES[spec.runPolicy],
     vcpus,
     memoryBytes,
     cpuModel,
@@ -57,7 +63,7 @@ export function vmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'
     disks: [
       ...[...rescueDisks(status), ...spec.disks].map((disk) => ({
         name: disk.name,
-        volume: volumes.get(disk.name) ?? '',
+        volume: storageNames.get(disk.name) ?? '',
         bus: disk.bus,
         isReadOnly: disk.readOnly,
         sectorSizeBytes: disk.sectorSizeBytes === 4096 ? (4096 as const) : undefined,
@@ -67,14 +73,14 @@ export function vmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'
     ],
     // The VM's own system would take the rescue seed for a new instance.
     bootsFirstDiskOnly: status.rescue && true,
-    interfaces: status.interfaces.map((one, index) => {
-      const { macAddress, name: nic, network, portKey } = one
-      const own = portKey === undefined ? undefined : state.table('network').get(network)
-      const bridge = own ? INTEGRATION_BRIDGE : bridgeNamed(state, node, network)
-      const mtuBytes = own?.status.mtuBytes ?? ETHERNET_MTU
-      const port = own ? `${meta.uid}-${nic}` : ''
+    interfaces: status.interfaces.map((nic, index) => {
+      const { macAddress, name: nicName, network, portKey } = nic
+      const managedNetwork = portKey === undefined ? undefined : state.table('network').get(network)
+      const bridge = managedNetwork ? INTEGRATION_BRIDGE : bridgeNamed(state, node, network)
+      const mtuBytes = managedNetwork?.status.mtuBytes ?? ETHERNET_MTU
+      const port = managedNetwork ? `${meta.uid}-${nicName}` : ''
       const model = spec.interfaces[index]?.model === 'E1000e' ? 'E1000e' : undefined
-      return { name: nic, macAddress, bridge, port, mtuBytes, model }
+      return { name: nicName, macAddress, bridge, port, mtuBytes, model }
     }),
     stopSeconds: stopSecondsOf(vm),
     generation: meta.generation,
@@ -93,11 +99,13 @@ export function vmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'
   }
 }
 
-/** The CPUs of the vCPUs, equally many from each NUMA node of a spread VM, then the emulator's. */
+/** Host CPUs to pin: first for the vCPUs (evenly per NUMA node if spread), then the emulator. */
 function pinnedCpus({ spec: { compute }, status }: VirtualMachine): readonly number[] {
   const cells = status.reserved?.numaNodes.map(({ cpuIds }) => cpuIds) ?? []
   if (compute.numaPolicy !== 'Spread') return cells.flat()
 
-  const each = compute.vcpus / cells.length
-  return cells.flatMap((ids) => ids.slice(0, each)).concat(cells.flatMap((ids) => ids.slice(each)))
+  const vcpusPerCell = compute.vcpus / cells.length
+  const guestCpus = cells.flatMap((ids) => ids.slice(0, vcpusPerCell))
+  const emulatorCpus = cells.flatMap((ids) => ids.slice(vcpusPerCell))
+  return guestCpus.concat(emulatorCpus)
 }

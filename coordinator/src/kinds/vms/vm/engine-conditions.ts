@@ -19,57 +19,57 @@ import {
 import { whyNotLiveMigratable } from './migratability.ts'
 import { whyNoQuorumFailover } from './quorum-failover.ts'
 
-type Found = Omit<Condition, 'lastTransitionAt'>
+type DerivedCondition = Omit<Condition, 'lastTransitionAt'>
 
 /** Conditions that only VMs with an engine have. */
 export const ENGINE_CONDITION_TYPES: readonly string[] = ['Ready', 'LiveMigratable']
 
-/** What an engine's report says about a VM in that phase; nothing where there is none. */
+/** The VM's Ready and LiveMigratable conditions; empty if no engine has reported the VM. */
 export function engineConditions(
   state: StateView,
   vm: VirtualMachine,
   phase: VirtualMachinePhase,
-): readonly Found[] {
+): readonly DerivedCondition[] {
   const { engine, node } = vm.status
   if (!engine) return []
 
-  const why = node === '' ? undefined : whyNotLiveMigratable(state, vm)
-  const migratable: Found = {
+  const obstacle = node === '' ? undefined : whyNotLiveMigratable(state, vm)
+  const migratable: DerivedCondition = {
     type: 'LiveMigratable',
-    status: why ? 'False' : 'True',
-    reason: why?.reason ?? 'Migratable',
-    message: why?.message ?? '',
+    status: obstacle ? 'False' : 'True',
+    reason: obstacle?.reason ?? 'Migratable',
+    message: obstacle?.message ?? '',
   }
 
   const ready =
     phase === 'Unknown'
-      ? unknown(state, vm)
-      : (noQuorum(state, vm) ??
-        unusableDisk(state, vm, phase) ??
+      ? nodeOfflineCondition(state, vm)
+      : (noQuorumCondition(state, vm) ??
+        diskUnavailableCondition(state, vm, phase) ??
         readyCondition(engine, node, phase))
 
   return [ready, ...(node === '' ? [] : [migratable])]
 }
 
-const READY: ReadonlySet<VirtualMachinePhase> = new Set(['Running', 'Migrating'])
+const READY_PHASES: ReadonlySet<VirtualMachinePhase> = new Set(['Running', 'Migrating'])
 /** Engines report a paused guest as Running or Migrating, with such a message. */
-const PAUSED = /(^|: )paused /
+const PAUSED_MESSAGE = /(^|: )paused /
 
 /** Explains what a VM on an unreachable node is waiting for. */
-function unknown(state: StateView, vm: VirtualMachine): Found {
+function nodeOfflineCondition(state: StateView, vm: VirtualMachine): DerivedCondition {
   const { node } = vm.status
-  const isOpen = currentOffConfirmation(state.nodes.get(node)) === undefined
-  const why = isOpen ? whyNoQuorumFailover(state, vm) : undefined
-  const waits = why
-    ? ` and may still run it: ${why}; if it is off: keelson node confirm-off ${node}`
+  const mayBePoweredOn = currentOffConfirmation(state.nodes.get(node)) === undefined
+  const obstacle = mayBePoweredOn ? whyNoQuorumFailover(state, vm) : undefined
+  const outlook = obstacle
+    ? ` and may still run it: ${obstacle}; if it is off: keelson node confirm-off ${node}`
     : ` and has lost quorum: the VM can fail over after ${failoverDelayMs(state, vm) / 1_000} s`
 
-  const message = `${node} is offline${isOpen ? waits : ''}`
+  const message = `${node} is offline${mayBePoweredOn ? outlook : ''}`
   return { type: 'Ready', status: 'Unknown', reason: 'NodeOffline', message }
 }
 
 /** The engine reports a guest as Running even while all its writes hang. */
-function noQuorum(state: StateView, vm: VirtualMachine): Found | undefined {
+function noQuorumCondition(state: StateView, vm: VirtualMachine): DerivedCondition | undefined {
   const [volume] = volumesWithoutQuorum(state, vm)
   if (!volume) return undefined
 
@@ -84,17 +84,20 @@ function noQuorum(state: StateView, vm: VirtualMachine): Found | undefined {
 
 const DISK_UNAVAILABLE = 'DiskUnavailable'
 
-/** Only the VM's own node knows: a peer whose agent is down may still serve the data. */
-function unusableDisk(
+/** Judges by the VM's own node only, because a peer whose agent is down may still serve data. */
+function diskUnavailableCondition(
   state: StateView,
   { foundGuest, status }: VmRecord,
   phase: VirtualMachinePhase,
-): Found | undefined {
-  if (!status.engine || !READY.has(phase)) return undefined
+): DerivedCondition | undefined {
+  if (!status.engine || !READY_PHASES.has(phase)) return undefined
 
   for (const { volume } of status.disks) {
-    const own = state.volumes.get(volume)?.status.replicas.find(({ node }) => node === status.node)
-    const obstacle = own && whyCannotWrite(own)
+    const localReplica = state.volumes
+      .get(volume)
+      ?.status.replicas.find(({ node }) => node === status.node)
+
+    const obstacle = localReplica && whyCannotWrite(localReplica)
     if (obstacle === undefined) continue
 
     const problem = `volume ${volume} is unavailable: ${obstacle}`
@@ -118,17 +121,22 @@ export function hasStaleDiskCondition(state: StateView, name: string): boolean {
   if (!vm || showsNoQuorum(vm)) return false
 
   const isShown = vm.status.conditions.some(({ reason }) => reason === DISK_UNAVAILABLE)
-  return isShown !== (unusableDisk(state, vm, vm.status.phase) !== undefined)
+  return isShown !== (diskUnavailableCondition(state, vm, vm.status.phase) !== undefined)
 }
 
-function readyCondition(engine: EngineReport, node: string, phase: VirtualMachinePhase): Found {
+function readyCondition(
+  engine: EngineReport,
+  node: string,
+  phase: VirtualMachinePhase,
+): DerivedCondition {
   const type = 'Ready'
-  if (READY.has(phase) && PAUSED.test(engine.message)) {
+  if (READY_PHASES.has(phase) && PAUSED_MESSAGE.test(engine.message)) {
     return { type, status: 'False', reason: 'Paused', message: engine.message }
   }
 
   const isElsewhere = engine.node !== '' && engine.node !== node && engine.phase === 'Running'
-  const elsewhere = isElsewhere ? `${engine.name} reports the VM on ${engine.node}` : ''
-  const status = READY.has(phase) ? 'True' : 'False'
-  return { type, status, reason: phase, message: engine.message || elsewhere }
+  const locationMessage = isElsewhere ? `${engine.name} reports the VM on ${engine.node}` : ''
+
+  const status = READY_PHASES.has(phase) ? 'True' : 'False'
+  return { type, status, reason: phase, message: engine.message || locationMessage }
 }

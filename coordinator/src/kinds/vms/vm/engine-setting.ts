@@ -16,10 +16,10 @@ import { LIBVIRT } from './libvirt.ts'
 export function setVmEngine(draft: Draft, setting: 'auto' | 'libvirt' | 'KubeVirt'): void {
   const { vmEngine: _, ...info } = draft.get('cluster', 'info')!
   const next = setting === 'auto' ? info : { ...info, vmEngine: setting }
-  change(draft, next, `the VM engine is set to ${setting}`)
+  storeEngineSetting(draft, next, `the VM engine is set to ${setting}`)
 }
 
-/** Records what the Kubernetes layer has found. */
+/** Records whether the Kubernetes layer has found KubeVirt installed. */
 export function decideReportKubeVirt(
   state: StateView,
   { installed, stamp }: CommandOf<'ReportKubeVirt'>,
@@ -27,12 +27,12 @@ export function decideReportKubeVirt(
   const next = { ...state.cluster.get('info')!, kubevirtInstalled: installed }
   const draft = createDraft(state, stamp)
 
-  // Installing KubeVirt must not change what `vm create` does where libvirt has served it so far.
+  // Installing KubeVirt must not switch the engine of a cluster that already uses libvirt.
   const before = vmEngineStatus(state)
   const keepsLibvirt = installed && before.engine === LIBVIRT && hasLibvirtNode(state)
 
   const cause = `KubeVirt is ${installed ? 'installed' : 'not installed'}`
-  change(draft, keepsLibvirt ? { ...next, vmEngine: 'libvirt' } : next, cause)
+  storeEngineSetting(draft, keepsLibvirt ? { ...next, vmEngine: 'libvirt' } : next, cause)
   return draft.decision({ name: '' })
 }
 
@@ -42,7 +42,7 @@ function hasLibvirtNode({ nodes }: StateView): boolean {
   )
 }
 
-function change(draft: Draft, next: ClusterInfo, cause: string): void {
+function storeEngineSetting(draft: Draft, next: ClusterInfo, cause: string): void {
   if (sameData(next, draft.get('cluster', 'info'))) return
 
   draft.put('cluster', 'info', next)

@@ -12,35 +12,45 @@ import { nodesForStrandedVm } from './stranded.ts'
  * while no other had capacity.
  */
 export function vmsNeedingFailover(state: StateView): readonly string[] {
-  const onOffNodes = off(state.nodes).flatMap(({ meta: { name: node } }) =>
+  const onOffNodes = confirmedOffNodes(state.nodes).flatMap(({ meta: { name: node } }) =>
     [...state.nodeIndex.vmsOn(node)]
       .map((name) => state.virtualMachines.get(name)!)
       .filter(({ status }) => status.node === node),
   )
 
-  return movable([...hostless(state.virtualMachines), ...onOffNodes])
+  return candidatesByPriority([...unplacedVms(state.virtualMachines), ...onOffNodes])
 }
 
-/** VMs that fail over if their node stays without quorum or usable data, in the same order. */
+/**
+ * VMs that fail over if their node stays without quorum or usable data, highest priority first.
+ * They are followed by the VMs that wait for a node without quorum to release them.
+ */
 export function vmsWithoutQuorum(state: StateView): readonly string[] {
   const { virtualMachines } = state
-  const held = starting(virtualMachines).filter((vm) => asOnOutvotedHolder(state, vm))
-  const moving = movable([
-    ...unknown(virtualMachines).filter((vm) => mayMove(vm) && !whyNoQuorumFailover(state, vm)),
-    ...frozen(virtualMachines).filter((vm) => canRestartBesideQuorum(state, vm)),
-    ...starting(virtualMachines).filter((vm) => nodesForStrandedVm(state, vm).length > 0),
+  const awaitingRelease = startingVms(virtualMachines).filter((vm) => asOnOutvotedHolder(state, vm))
+  const candidates = candidatesByPriority([
+    ...vmsOnOfflineNodes(virtualMachines).filter(
+      (vm) => mayFailOver(vm) && !whyNoQuorumFailover(state, vm),
+    ),
+    ...vmsShowingNoQuorum(virtualMachines).filter((vm) => canRestartBesideQuorum(state, vm)),
+    ...startingVms(virtualMachines).filter((vm) => nodesForStrandedVm(state, vm).length > 0),
   ])
 
-  return [...moving, ...held.map(({ meta }) => meta.name)]
+  return [...candidates, ...awaitingRelease.map(({ meta }) => meta.name)]
 }
 
-const starting = createSelection(({ status }: VirtualMachine) => status.phase === 'Starting')
-const frozen = createSelection(showsNoQuorum)
-const off = createSelection((node: Node) => currentOffConfirmation(node) !== undefined)
-const hostless = createSelection(({ status }: VirtualMachine) => status.node === '')
-const unknown = createSelection(({ status }: VirtualMachine) => status.phase === 'Unknown')
+const startingVms = createSelection(({ status }: VirtualMachine) => status.phase === 'Starting')
+const vmsShowingNoQuorum = createSelection(showsNoQuorum)
+const confirmedOffNodes = createSelection(
+  (node: Node) => currentOffConfirmation(node) !== undefined,
+)
 
-function mayMove({ meta, spec, status }: VirtualMachine): boolean {
+const unplacedVms = createSelection(({ status }: VirtualMachine) => status.node === '')
+const vmsOnOfflineNodes = createSelection(
+  ({ status }: VirtualMachine) => status.phase === 'Unknown',
+)
+
+function mayFailOver({ meta, spec, status }: VirtualMachine): boolean {
   return (
     status.engine !== undefined &&
     needsPlacement(spec) &&
@@ -50,9 +60,9 @@ function mayMove({ meta, spec, status }: VirtualMachine): boolean {
   )
 }
 
-function movable(vms: readonly VirtualMachine[]): string[] {
+function candidatesByPriority(vms: readonly VirtualMachine[]): string[] {
   return vms
-    .filter(mayMove)
+    .filter(mayFailOver)
     .sort((a, b) => b.spec.priority - a.spec.priority || (a.meta.name < b.meta.name ? -1 : 1))
     .map(({ meta }) => meta.name)
 }

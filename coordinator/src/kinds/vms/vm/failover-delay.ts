@@ -16,7 +16,10 @@ import type { Draft, StateView } from '../../../state/index.ts'
 import { type Assignment, assignmentRecordId } from '../../common/assignment.ts'
 import { LIBVIRT } from './libvirt.ts'
 
-/** The minimum where only the agent self-fences: twice the fixed timeout of 0.4.0 and KubeVirt. */
+/**
+ * The minimum delay without the watchdog service, when only the agent self-fences. It is twice the
+ * fixed self-fencing timeout that applies to 0.4.0 agents and to KubeVirt VMs.
+ */
 const AGENT_ONLY_DELAY_MS = 60_000
 /** DRBD's default `ping-timeout`, in tenths of a second. */
 const DEFAULT_PING_TIMEOUT = 5
@@ -65,10 +68,11 @@ export function recordFailoverRevision(
 export function failoverDelayMs(state: StateView, vm: VirtualMachine): number {
   const settingMs = longestSettingOnNode(state, vm)
 
-  // The watchdog takes up to one tick to look, and waits up to one more for the kernel's answer.
+  // The watchdog polls once per tick, and waits up to one more tick for the kernel's answer.
   const killedAfterMs = detectionMs(state, vm) + selfFenceAfterMs(settingMs) + 2 * WATCHDOG_TICK_MS
+  const minimumMs = hasWatchdogService(state, vm) ? 0 : AGENT_ONLY_DELAY_MS
 
-  return Math.max(settingMs, killedAfterMs, hasWatchdogService(state, vm) ? 0 : AGENT_ONLY_DELAY_MS)
+  return Math.max(settingMs, killedAfterMs, minimumMs)
 }
 
 /** A node that has not acknowledged the current value may be using any earlier one. */
@@ -87,11 +91,11 @@ function detectionMs(state: StateView, { status }: VirtualMachine): number {
   const pingsMs = status.disks.map(({ volume }) => {
     const storageClass = state.classes.get(state.volumes.get(volume)?.spec.storageClass ?? '')
     const options = storageClass?.spec.replication?.options ?? {}
-    const interval = Number(options['net.ping-int']) || QUORUM_PING_SECONDS
-    const timeout = Number(options['net.ping-timeout']) || DEFAULT_PING_TIMEOUT
+    const intervalSeconds = Number(options['net.ping-int']) || QUORUM_PING_SECONDS
+    const timeoutTenths = Number(options['net.ping-timeout']) || DEFAULT_PING_TIMEOUT
 
     // DRBD skips a ping if data has arrived during the interval.
-    return 2 * interval * 1_000 + timeout * 100
+    return 2 * intervalSeconds * 1_000 + timeoutTenths * 100
   })
 
   return Math.max(SESSION_DETECTION_MS, ...pingsMs)

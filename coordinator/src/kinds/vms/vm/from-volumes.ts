@@ -19,9 +19,9 @@ export interface VmFromVolumes {
   readonly ownedVolumes: readonly string[]
 }
 
-/** Adds the VM to the draft, with the UID of its stamp. Raises what creating a VM raises. */
-export function createVmFromVolumes(draft: Draft, wanted: VmFromVolumes): DecisionOutcome {
-  const { labels, name, ownedVolumes, spec, tenant = '' } = wanted
+/** Adds the VM to the draft, with the draft stamp's UID. Raises the errors of a normal create. */
+export function createVmFromVolumes(draft: Draft, request: VmFromVolumes): DecisionOutcome {
+  const { labels, name, ownedVolumes, spec, tenant = '' } = request
   if (draft.get('virtualMachine', name)) refuseConflictingSpec('VM', name, ['it has other disks'])
 
   const outcome = includeDecision(draft, (state) =>

@@ -22,7 +22,7 @@ const NODES = ['n0', 'n1', 'n2', 'n3', 'n4'] as const
 const RACKS = ['a', 'b', 'c'] as const
 const LABELS = ['', RACK_LABEL]
 
-/** Five hosts in three racks, each with a pool. */
+/** Five nodes in three racks, each with a pool. */
 function createCluster(): World {
   const world = createWorld()
   const capabilities = ['file', 'drbd', 'kvm']
@@ -159,7 +159,7 @@ function setPolicy(world: World, step: Extract<Step, { does: 'policy' }>): void 
   })
 }
 
-/** Every host that is there has done what it was told. */
+/** Makes every online node report that it has reached its desired state. */
 function report(world: World): void {
   const { state } = world
   for (const node of state.nodes.sortedIds()) {
@@ -169,7 +169,7 @@ function report(world: World): void {
   }
 }
 
-/** What the controller does, until nothing is left to be done. */
+/** Assigns failover nodes as the controller does, until none is pending. */
 function settle(world: World): void {
   for (let turn = 0; turn < 5; turn++) {
     const failoverNodes = pendingFailoverNodes(world.state)
@@ -182,8 +182,8 @@ function settle(world: World): void {
 }
 
 /**
- * What the loss of some domain stops although a guarantee covers it. Data that lost copies with
- * hosts that are away is no work of placement: then only machines that find no room count.
+ * The enforced guarantees that the loss of a failure domain would violate. While a node is offline,
+ * only VMs without failover capacity count, because placement is not at fault for lost replicas.
  */
 function breaksOf({ state }: World): Set<string> {
   const view = fleetView(state)
@@ -208,7 +208,7 @@ function breaksOf({ state }: World): Set<string> {
   return new Set(found.map(({ reason, subject }) => `${subject}: ${reason}`))
 }
 
-/** Machines of which it was told that they have no standby. */
+/** VMs whose Guaranteed condition reports that they have no failover node. */
 function toldOf({ state }: World): string[] {
   return state.virtualMachines.sortedIds().filter((name) => {
     const { conditions } = state.virtualMachines.get(name)!.status
@@ -243,15 +243,15 @@ function eventsOf({ state }: World): number {
   return [...state.events.values()].filter(({ reason }) => reason === 'GuaranteeBroken').length
 }
 
-describe('guarantees, whatever happens', () => {
-  it('hold once the standbys have settled, or it was told which machines have none', () => {
+describe('N+1 guarantees under random cluster changes', () => {
+  it('hold once failover nodes are assigned, or else the unprotected VMs are reported', () => {
     fc.assert(
       fc.property(anySteps, (steps) => {
         walk(steps, (world, _step, before) => {
           settle(world)
           const told = toldOf(world)
 
-          // Of two that have no room for both either may be the one that was told.
+          // If two VMs compete for the same capacity, either may be the reported one.
           const lost = [...breaksOf(world)].filter((text) => text.includes('no remaining node'))
           const silent = told.length === 0 ? lost : []
           expect(silent).toEqual([])
@@ -264,7 +264,7 @@ describe('guarantees, whatever happens', () => {
     )
   })
 
-  it('are not broken by what is let in or moved', () => {
+  it('are not violated by an accepted VM creation or migration', () => {
     let admitted = 0
     fc.assert(
       fc.property(anySteps, (steps) => {

@@ -14,19 +14,23 @@ const CPU_ERROR =
 export function recordGuestCpu(draft: Draft, name: string, { status }: Report<'machine'>): void {
   const vm: VmRecord | undefined = draft.get('virtualMachine', name)
   const { cpuFeatures, startedAt } = status
-  // A verdict that changed during a live migration would turn it into a restart.
+  // Not during a live migration: if the target became incompatible, the guest would be restarted.
   if (vm?.status.targetNode !== '' || !cpuFeatures || startedAt === undefined) return
 
-  const offered = featuresOf(draft.state, vm.status.node)
-  if (!offered || vm.guestCpu?.startedAt === startedAt) return
+  const nodeFeatures = featuresOf(draft.state, vm.status.node)
+  if (!nodeFeatures || vm.guestCpu?.startedAt === startedAt) return
 
-  // QEMU adds features that no host model lists. A host-passthrough guest lists none, and has all.
-  const features = offered.filter((one) => cpuFeatures.length === 0 || cpuFeatures.includes(one))
+  // Only the node's features count, because QEMU adds some that no host model lists. A
+  // host-passthrough guest reports an empty list, and has all features of its node.
+  const features = nodeFeatures.filter(
+    (feature) => cpuFeatures.length === 0 || cpuFeatures.includes(feature),
+  )
+
   const next: VmRecord = { ...vm, guestCpu: { startedAt, features, refusals: [] } }
   draft.put('virtualMachine', name, next)
 }
 
-/** Remembers a migration that failed on the CPU, so that the next one avoids the node. */
+/** Records that a migration target refused the guest's CPU, so that the next attempt avoids it. */
 export function recordCpuRefusal(draft: Draft, name: string, node: string, error: string): void {
   const vm: VmRecord | undefined = draft.get('virtualMachine', name)
   const cpu = vm && currentCpu(vm)
@@ -34,19 +38,27 @@ export function recordCpuRefusal(draft: Draft, name: string, node: string, error
   const bootId = draft.state.nodes.get(node)?.status.bootId
   if (!vm || !cpu || !message || bootId === undefined || vm.status.targetNode !== '') return
 
-  const refusals = [...cpu.refusals.filter((one) => one.node !== node), { node, bootId, message }]
+  const refusals = [
+    ...cpu.refusals.filter((refusal) => refusal.node !== node),
+    { node, bootId, message },
+  ]
+
   const next: VmRecord = { ...vm, guestCpu: { ...cpu, refusals } }
   draft.put('virtualMachine', name, next)
 }
 
-/** Why the guest cannot continue on a node's CPU; undefined if nothing says so. */
-export function whyCpuIncompatible(state: StateView, vm: VmRecord, to: string): string | undefined {
+/** Why the running guest cannot migrate to a node's CPU; undefined if no obstacle is known. */
+export function whyCpuIncompatible(
+  state: StateView,
+  vm: VmRecord,
+  toNode: string,
+): string | undefined {
   const refusal = currentCpu(vm)?.refusals.find(
-    ({ bootId, node }) => node === to && bootId === state.nodes.get(to)?.status.bootId,
+    ({ bootId, node }) => node === toNode && bootId === state.nodes.get(toNode)?.status.bootId,
   )
   if (refusal) return `its libvirt has refused the guest's CPU: ${refusal.message}`
 
-  const missing = missingFeatures(state, vm, to)
+  const missing = missingFeatures(state, vm, toNode)
   if (missing.length === 0) return undefined
   return `its CPU lacks ${missing.join(', ')}, which the guest may use`
 }
@@ -63,13 +75,14 @@ function featuresOf(state: StateView, node: string): readonly string[] | undefin
 /** Models with which a guest sees the CPU of the node that it starts on. */
 const HOST_MODELS: ReadonlySet<string> = new Set(['', 'host-model', 'host-passthrough'])
 
-function missingFeatures(state: StateView, vm: VmRecord, to: string): readonly string[] {
+function missingFeatures(state: StateView, vm: VmRecord, toNode: string): readonly string[] {
   const { node } = vm.status
-  const followsHost = HOST_MODELS.has(vm.spec.compute.cpuModel)
-  const needed = currentCpu(vm)?.features ?? (followsHost ? featuresOf(state, node) : [])
-  const offered = featuresOf(state, to)
-  if (needed && offered) return needed.filter((feature) => !offered.includes(feature))
-  return followsHost ? missingKernelFlags(state, node, to) : []
+  const usesHostCpu = HOST_MODELS.has(vm.spec.compute.cpuModel)
+  const needed = currentCpu(vm)?.features ?? (usesHostCpu ? featuresOf(state, node) : [])
+  const available = featuresOf(state, toNode)
+  if (needed && available) return needed.filter((feature) => !available.includes(feature))
+
+  return usesHostCpu ? missingKernelFlags(state, node, toNode) : []
 }
 
 /** Kernel flags that programs in guests use. */
@@ -77,12 +90,13 @@ const GUEST_FLAGS =
   /^(s*sse|avx|amx|v?aes|bmi|fma|f16c|movbe|movdir|popcnt|abm|adx|sha|rd|clflushopt|clwb|clzero|gfni|v?pclmul|xsave|fsgsbase|pku|erms|invpcid|hle|rtm|umip|la57|cx16|lahf|pdpe1gb|serialize|waitpkg|wbnoinvd)/
 
 /** An estimate for agents that do not report libvirt's features. */
-function missingKernelFlags(state: StateView, from: string, to: string): readonly string[] {
+function missingKernelFlags(state: StateView, fromNode: string, toNode: string): readonly string[] {
   const { facts, fleet } = fleetView(state)
-  const [source, target] = [from, to].map((name) => {
+  const [source, target] = [fromNode, toNode].map((name) => {
     const row = fleet.nodeRow(name)
     return row < 0 ? undefined : facts(row).cpuFlags
   })
   if (!source || !target) return []
+
   return [...source].filter((flag) => GUEST_FLAGS.test(flag) && !target.has(flag)).sort()
 }

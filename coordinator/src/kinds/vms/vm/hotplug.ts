@@ -16,21 +16,27 @@ export function checkHotplug(
   after: VirtualMachine,
 ): void {
   const { disks, interfaces, node, targetNode } = after.status
-  const had = before.status
-  const networks = interfaces.filter(
-    ({ network }) => !had.interfaces.some((one) => one.network === network),
+  const previous = before.status
+  const addedInterfaces = interfaces.filter(
+    ({ network }) => !previous.interfaces.some((existing) => existing.network === network),
   )
 
-  const volumes = disks.filter(({ volume }) => !had.disks.some((one) => one.volume === volume))
-  for (const host of [node, targetNode].filter((name) => name !== '')) {
+  const addedDisks = disks.filter(
+    ({ volume }) => !previous.disks.some((existing) => existing.volume === volume),
+  )
+
+  for (const nodeName of [node, targetNode].filter((name) => name !== '')) {
     const problem = [
-      ...networks.map(({ network }) => whyUnreachable(state, network, host)),
-      ...volumes.map(({ volume }) => whyNotAttachable(state, volume, host)),
-      ...volumes.map(({ volume }) => sharedVolumeCheck(state, after.meta.name, volume)?.(host)),
-    ].find((why) => why !== undefined)
+      ...addedInterfaces.map(({ network }) => whyUnreachable(state, network, nodeName)),
+      ...addedDisks.map(({ volume }) => whyNotAttachable(state, volume, nodeName)),
+      ...addedDisks.map(({ volume }) =>
+        sharedVolumeCheck(state, after.meta.name, volume)?.(nodeName),
+      ),
+    ].find((reason) => reason !== undefined)
+
     if (problem) {
       refusePrecondition(
-        `cannot update VM "${after.meta.name}" on node ${host}: ${problem}`,
+        `cannot update VM "${after.meta.name}" on node ${nodeName}: ${problem}`,
         'migrate the VM first, or stop it so that its next start chooses another node',
       )
     }
@@ -41,17 +47,15 @@ export function checkHotplug(
 export function detachRemovedDisks(draft: Draft, { meta, status }: VirtualMachine): void {
   const { state } = draft
   for (const { volume } of status.disks) {
-    const users = [...state.nodeIndex.vmsOf(volume)].filter((name) =>
+    const remainingVms = [...state.nodeIndex.vmsOf(volume)].filter((name) =>
       draft.get('virtualMachine', name)?.status.disks.some((disk) => disk.volume === volume),
     )
 
     for (const { node } of state.volumes.get(volume)?.status.attachments ?? []) {
-      if (
-        isAssigned(state, meta.name, node) &&
-        !users.some((name) => isAssigned(state, name, node))
-      ) {
-        releaseVolume(draft, volume, node, 'DiskRemoved')
-      }
+      if (!isAssigned(state, meta.name, node)) continue
+
+      const isStillUsed = remainingVms.some((name) => isAssigned(state, name, node))
+      if (!isStillUsed) releaseVolume(draft, volume, node, 'DiskRemoved')
     }
   }
 }

@@ -5,7 +5,7 @@ import { volumeOf } from '../../storage/volume/writers.ts'
 
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/
 
-/** Raises INVALID_ARGUMENT. */
+/** Raises INVALID_ARGUMENT for a malformed SMBIOS UUID or an unsupported sector size. */
 export function checkImportedHardware({ disks, smbiosUuid }: VirtualMachineSpec): void {
   if (smbiosUuid && !UUID.test(smbiosUuid)) {
     refuseField('spec.smbios_uuid', 'must be a UUID such as "5f1c3a52-7d0e-4b8a-9c47-2e6b1d9a0f33"')
@@ -24,29 +24,30 @@ export function checkImportedHardware({ disks, smbiosUuid }: VirtualMachineSpec)
 }
 
 /**
- * Keeps omitted values, because older clients omit them in every update. A default is stored only
- * in place of another value, so that the completed spec still resets that value if it is sent.
+ * Keeps omitted values, because older clients omit them in every update. A default value is
+ * explicit only where it replaces a stored value, so that sending the result still resets that.
  */
 export function withImportedHardware(
-  { smbiosUuid: asked, ...spec }: VirtualMachineSpec,
+  { smbiosUuid: requested, ...spec }: VirtualMachineSpec,
   stored: VirtualMachineSpec | undefined,
 ): VirtualMachineSpec {
   const disks = spec.disks.map((disk) => withSectorSize(disk, stored))
-  if (!asked && stored?.smbiosUuid === undefined) return { ...spec, disks }
+  if (!requested && stored?.smbiosUuid === undefined) return { ...spec, disks }
 
-  return { ...spec, disks, smbiosUuid: asked?.toLowerCase() ?? stored?.smbiosUuid ?? '' }
+  return { ...spec, disks, smbiosUuid: requested?.toLowerCase() ?? stored?.smbiosUuid ?? '' }
 }
 
 function withSectorSize(
-  { sectorSizeBytes: asked, ...disk }: VirtualMachineDisk,
+  { sectorSizeBytes: requested, ...disk }: VirtualMachineDisk,
   stored: VirtualMachineSpec | undefined,
 ): VirtualMachineDisk {
-  // The size goes with the data. A request need not name a volume that was created with the VM.
+  // The sector size belongs to the data, so disks are matched by volume. The disk name is the
+  // fallback, because a request need not name a volume that was created with the VM.
   const volume = volumeOf(disk)
-  const before = stored?.disks.find((one) =>
-    volume ? volumeOf(one) === volume : one.name === disk.name,
+  const before = stored?.disks.find((storedDisk) =>
+    volume ? volumeOf(storedDisk) === volume : storedDisk.name === disk.name,
   )
 
-  const sectorSizeBytes = asked || before?.sectorSizeBytes || 512
+  const sectorSizeBytes = requested || before?.sectorSizeBytes || 512
   return sectorSizeBytes === 512 && !before?.sectorSizeBytes ? disk : { ...disk, sectorSizeBytes }
 }

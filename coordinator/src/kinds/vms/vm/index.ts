@@ -28,16 +28,16 @@ declare module '../../common/command.ts' {
     readonly CreateVirtualMachine: {
       readonly name: string
       readonly labels: Labels
-      /** Absent for the operator. */
+      /** Absent for the administrator. */
       readonly tenant?: string
-      /** Where it is changed; absent for here. */
+      /** The Kubernetes object that manages the VM, if any. */
       readonly kubernetes?: KubernetesObject
       readonly spec: VirtualMachineSpec
       /** The fields of the spec that got a default. */
       readonly defaulted?: readonly string[]
       /** A fresh UUID for each new volume. */
       readonly volumeUids: readonly string[]
-      /** Taken if it still keeps every rule. */
+      /** A placement from batch planning, which is used if it still satisfies every rule. */
       readonly plan?: VmPlan
     }
     readonly UpdateVirtualMachine: {
@@ -48,29 +48,29 @@ declare module '../../common/command.ts' {
       readonly spec?: VirtualMachineSpec
       readonly runPolicy?: RunPolicy
       readonly graceSeconds?: number | undefined
-      /** For an operation that halts the VM, and will start it again. */
+      /** Keeps the reservation, for an operation that halts the VM and will start it again. */
       readonly keepsNode?: boolean
-      /** Without a name it is changed here again. */
+      /** The Kubernetes object that manages the VM. An empty name returns control to Keelson. */
       readonly kubernetes?: KubernetesObject
-      /** 0 does not check. */
+      /** 0 skips the check for concurrent changes. */
       readonly expectedResourceVersion: number
     }
     readonly PowerVirtualMachine: {
       readonly name: string
       readonly action: PowerAction
       readonly graceSeconds?: number | undefined
-      /** Nothing is restarted if more starts were asked for by now; absent does not check. */
+      /** Makes a restart idempotent: it is skipped if `status.starts` already exceeds this. */
       readonly seenStarts?: number
     }
     readonly MoveVirtualMachine: {
       readonly name: string
       /** Empty lets placement choose. */
       readonly toNode: string
-      /** It may be stopped and started again if it cannot be migrated live. */
+      /** Allows a stop and a start if the VM cannot be migrated live. */
       readonly allowRestart?: boolean
-      /** Its node has been without quorum on its volumes for the whole failover delay. */
+      /** The VM's node has been without quorum on its volumes for the whole failover delay. */
       readonly isOutvoted?: boolean
-      /** Its single-replica disks move to the target first. */
+      /** Moves the VM's single-replica disks to the target first. */
       readonly withLocalDisks?: boolean | undefined
       readonly diskBandwidthBytesPerSecond?: number
       /** Accepts that some snapshots of those disks cannot follow. */
@@ -79,12 +79,12 @@ declare module '../../common/command.ts' {
     readonly DeleteVirtualMachine: {
       readonly name: string
       readonly keepVolumes: boolean
-      /** Does not wait for the engine, and ignores where the VM is managed. */
+      /** Does not wait for the engine, and also deletes a VM that Kubernetes manages. */
       readonly force?: boolean
     }
     readonly ReportVirtualMachine: {
       readonly name: string
-      /** Absent if the engine has nothing of it any more. */
+      /** Absent if the engine has removed the VM. */
       readonly report?: EngineReport
     }
     readonly RecordPasswordReset: { readonly name: string; readonly user: string }

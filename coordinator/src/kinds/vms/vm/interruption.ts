@@ -25,8 +25,9 @@ import { decideUpdateVirtualMachine } from './update.ts'
 type VmChange = Pick<CommandOf<'UpdateVirtualMachine'>, 'graceSeconds' | 'runPolicy' | 'spec'>
 
 /**
- * Updates the VM like a user, but never releases its node. The draft's VM must lack the record of
- * its operation, whose claim would refuse this. The caller adds it, for `interruptedPower`.
+ * Applies a normal update, but never releases the VM's node. The VM in the draft must not have its
+ * `bootChange` or `rollback` set, because the operation's claim would refuse the update. The caller
+ * sets that field afterward, since `interruptedPower` reads it.
  */
 export function updateKeepingNode(draft: Draft, name: string, change: VmChange): VmRecord {
   includeDecision(draft, (state) =>
@@ -54,7 +55,7 @@ export function hasLeftNode(state: StateView, vm: VmRecord): boolean {
 
 /**
  * The state as if the VM were halted and had no node, for an operation's own work on its disks.
- * Outside a rehearsal, the VM must have left its node, and the decision must not write the VM.
+ * Except in a dry run, the VM must have left its node, and the decision must not write the VM.
  */
 export function withVmAtRest(state: StateView, name: string): StateView {
   const vm = state.virtualMachines.get(name)!
@@ -67,7 +68,7 @@ export function withVmAtRest(state: StateView, name: string): StateView {
   return trial
 }
 
-/** Ends the interruption. If the VM cannot start, this raises and leaves the draft unchanged. */
+/** Restores the power state. If the VM cannot start, this raises and leaves the draft unchanged. */
 export function resumeVm(draft: Draft, name: string, power: PowerState): void {
   const state = stateAfter(draft)
   const vm = draft.get('virtualMachine', name)!
@@ -84,7 +85,10 @@ export function resumeVm(draft: Draft, name: string, power: PowerState): void {
   if (!hasMoved) setPower(draft, vm, power)
 }
 
-/** The same as the last step of an operation. A VM that cannot start is held or halted. */
+/**
+ * Resumes the VM as the last step of an operation, and returns it with the operation's final
+ * message. A VM that cannot start is left held or halted, and the message says why.
+ */
 export function endInterruption(
   draft: Draft,
   name: string,
@@ -95,15 +99,16 @@ export function endInterruption(
   const vm = draft.get('virtualMachine', name)!
   if (refusal === undefined) return [vm, message]
 
-  // A VM that is away from its disks keeps its run policy, and is held until they are reunited.
-  const result = `${message}, but the VM cannot start: ${refusal}`
+  const failureMessage = `${message}, but the VM cannot start: ${refusal}`
+
+  // A VM whose node cannot reach its disks keeps its run policy, and is held until it reaches them.
   const isStranded = hasVmHold(stateAfter(draft), vm, 'DisksElsewhere')
   if (isStranded && !refusalOf(() => setPower(draft, vm, power))) {
-    return [draft.get('virtualMachine', name)!, result]
+    return [draft.get('virtualMachine', name)!, failureMessage]
   }
 
-  const settle = isOnNode(vm) ? withDerivedStatus : withoutPlacement
-  return [settle(draft.state, vm, draft.stamp.now), result]
+  const updateStatus = isOnNode(vm) ? withDerivedStatus : withoutPlacement
+  return [updateStatus(draft.state, vm, draft.stamp.now), failureMessage]
 }
 
 function setPower(draft: Draft, vm: VmRecord, { poweredOn, runPolicy }: PowerState): void {

@@ -13,15 +13,15 @@ import { createTally, type Draft, type StateView, type VmRecord } from '../../..
 
 const MACHINE_TYPE = /^pc-q35-(\d+)\.(\d+)$/
 
-/** NaN for a distribution's own types, which have no order. */
+/** A sortable version number; NaN for distribution-specific machine types, which have no order. */
 function versionOf(machineType: string): number {
   const [, major, minor] = MACHINE_TYPE.exec(machineType) ?? []
   return Number(major) * 100 + Number(minor)
 }
 
-/** Agents list it among their capabilities; empty if it is not known. */
+/** The newest QEMU machine type of a node, from its agent's capabilities; empty if unknown. */
 function newestMachineType(node: Node | undefined): string {
-  return node?.status.capabilities.find((one) => MACHINE_TYPE.test(one)) ?? ''
+  return node?.status.capabilities.find((capability) => MACHINE_TYPE.test(capability)) ?? ''
 }
 
 const countByMachineType = createTally<Node>(newestMachineType)
@@ -46,7 +46,10 @@ export function storageNameOfDisk(state: StateView, { volume }: VirtualMachineDi
   return record ? storageNameOf(record) : flatName(volume)
 }
 
-/** The stored key of a disk survives storage migrations, and so does its address. */
+/**
+ * Pairs each disk's stored layout key with the key that nodes use. A storage migration changes
+ * only the latter, so the disk keeps its address.
+ */
 function diskKeys(
   state: StateView,
   vm: VirtualMachine,
@@ -66,7 +69,7 @@ function withKeysRenamed(layout: VmLayout, names: ReadonlyMap<string, string>): 
   return { ...layout, pciBuses: renamed(layout.pciBuses), diskTargets: renamed(layout.diskTargets) }
 }
 
-/** Why a node's QEMU cannot provide the VM's machine type; undefined if nothing says so. */
+/** Why a node's QEMU lacks the VM's machine type; undefined if no obstacle is known. */
 export function whyQemuTooOld(
   state: StateView,
   { status: { machineType = '' } }: VirtualMachine,
@@ -78,7 +81,7 @@ export function whyQemuTooOld(
     : undefined
 }
 
-/** Records what the VM's own node has reported. */
+/** Stores the machine type, device addresses and host binding that the VM's own node reports. */
 export function recordLayout(
   draft: Draft,
   name: string,
@@ -92,12 +95,12 @@ export function recordLayout(
   )
 
   const { machineType, ...deviceAddresses } = withKeysRenamed(layout, storedKeys)
-  // The report is from before a storage migration's switch.
-  if (
-    Object.keys(deviceAddresses.diskTargets).some((key) => isStorageName(key.slice('disk/'.length)))
-  ) {
-    return
-  }
+
+  // A storage name that maps to no disk means that the report predates a storage migration.
+  const isOutdated = Object.keys(deviceAddresses.diskTargets).some((key) =>
+    isStorageName(key.slice('disk/'.length)),
+  )
+  if (isOutdated) return
 
   const { binding: _, ...vm } = before
   const { machineType: previous = machineType, node } = vm.status

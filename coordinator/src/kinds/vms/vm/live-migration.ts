@@ -26,71 +26,80 @@ export function migrationOverrides(
   node: string,
 ): Partial<ItemSpec<'machine'>> | undefined {
   const { name } = vm.meta
-  const { node: from, startedAt } = vm.status
-  const to = liveMigrationTarget(state, vm)
+  const { node: source, startedAt } = vm.status
+  const target = liveMigrationTarget(state, vm)
 
-  const placeOf = (host: string) => {
-    const record = state.nodes.get(host)
-    return { node: host, uid: record?.meta.uid ?? '', address: tunnelAddressOf(record) }
+  const endpointOf = (nodeName: string) => {
+    const record = state.nodes.get(nodeName)
+    return { node: nodeName, uid: record?.meta.uid ?? '', address: tunnelAddressOf(record) }
   }
 
-  if (to === undefined) {
+  if (target === undefined) {
     const holder = holderOf(state, { name, node })
     return holder === undefined ? undefined : { move: { role: 'Waits', peer: { node: holder } } }
   }
 
-  if (node === to) {
-    const { address } = placeOf(to)
-    const until = sharedUntil(state, vm, to)
+  if (node === target) {
+    const { address } = endpointOf(target)
+    const until = dualPrimaryExpiry(state, vm, target)
     return {
       isRunning: false,
-      move: { role: 'Arrives', peer: placeOf(from), address, startedAt, until },
+      move: { role: 'Arrives', peer: endpointOf(source), address, startedAt, until },
     }
   }
 
-  // That its guest may be there is on record before it can be.
-  if (holderOf(state, { name, node }) !== to) {
-    return { isRunning: true, move: { role: 'Waits', peer: { node: to } } }
+  // The source sends the guest only after the target is recorded as a possible holder of the VM.
+  if (holderOf(state, { name, node }) !== target) {
+    return { isRunning: true, move: { role: 'Waits', peer: { node: target } } }
   }
 
   const id = state.runningOperation('VirtualMachineMove', `vm/${name}`)?.meta.name ?? ''
-  return { isRunning: true, move: { role: 'Leaves', peer: placeOf(to), id } }
+  return { isRunning: true, move: { role: 'Leaves', peer: endpointOf(target), id } }
 }
 
 /** When the first volume attachment on the target node expires, unless it is extended. */
-function sharedUntil(
+function dualPrimaryExpiry(
   { volumes }: StateView,
   { status }: VirtualMachine,
   node: string,
 ): number | undefined {
-  const ends = status.disks.flatMap(({ volume }) => {
-    const all = volumes.get(volume)?.status.attachments ?? []
-    return all.find((one) => one.node === node)?.expiresAt ?? []
+  const expiryTimes = status.disks.flatMap(({ volume }) => {
+    const attachments = volumes.get(volume)?.status.attachments ?? []
+    return attachments.find((attachment) => attachment.node === node)?.expiresAt ?? []
   })
 
-  return ends.length === 0 ? undefined : Math.min(...ends)
+  return expiryTimes.length === 0 ? undefined : Math.min(...expiryTimes)
 }
 
-/** Another node that may hold the VM; undefined if there is none. */
+/** Another node that may still run the VM. Looks further if the recorded holder has released it. */
 function holderOf(
   state: StateView,
   { name, node }: Pick<AssignmentRecord, 'name' | 'node'>,
 ): string | undefined {
-  const item = state.table('hostItem').get(assignmentRecordId(node, { kind: 'machine', name }))
-  if (item?.heldBy === undefined || holds(state, name, item.heldBy)) return item?.heldBy
-  return findHolder(state, item)
+  const id = assignmentRecordId(node, { kind: 'machine', name })
+  const assignment = state.table('hostItem').get(id)
+  if (assignment?.heldBy === undefined || mayHoldVm(state, name, assignment.heldBy)) {
+    return assignment?.heldBy
+  }
+
+  return findHolder(state, assignment)
 }
 
 function findHolder(state: StateView, { name, node }: AssignmentRecord): string | undefined {
-  return state.nodes.sortedIds().find((other) => other !== node && holds(state, name, other))
+  return state.nodes.sortedIds().find((other) => other !== node && mayHoldVm(state, name, other))
 }
 
-/** Whether a node was assigned a VM, has not released it, and may be powered on. */
-function holds(state: StateView, name: string, node: string): boolean {
-  const item = state.table('hostItem').get(assignmentRecordId(node, { kind: 'machine', name }))
+/**
+ * Whether a node was assigned a VM, has not released it, and is not fenced: neither confirmed off,
+ * nor recorded as having been without quorum for the whole failover delay.
+ */
+function mayHoldVm(state: StateView, name: string, node: string): boolean {
+  const id = assignmentRecordId(node, { kind: 'machine', name })
+  const assignment = state.table('hostItem').get(id)
+
   return (
-    item !== undefined &&
-    !item.isOutvoted &&
+    assignment !== undefined &&
+    !assignment.isOutvoted &&
     currentOffConfirmation(state.nodes.get(node)) === undefined
   )
 }
@@ -101,14 +110,15 @@ export function takeoverOf(
   name: string,
   node: string,
 ): ItemSpec<'machine'>['takeover'] {
-  const rivals = outvotedByVm(state.table('hostItem'), name).filter(
-    (one) => one.node !== node && !currentOffConfirmation(state.nodes.get(one.node)),
+  const unfenced = takeoversByVm(state.table('hostItem'), name).filter(
+    (assignment) =>
+      assignment.node !== node && !currentOffConfirmation(state.nodes.get(assignment.node)),
   )
 
-  return rivals.map(({ takeover }) => takeover!).sort((a, b) => b.at - a.at)[0]
+  return unfenced.map(({ takeover }) => takeover!).sort((a, b) => b.at - a.at)[0]
 }
 
-const outvotedByVm = createGrouping(({ name, takeover }: AssignmentRecord) =>
+const takeoversByVm = createGrouping(({ name, takeover }: AssignmentRecord) =>
   takeover ? name : '',
 )
 
@@ -117,13 +127,13 @@ export function recordPreviousHolder(draft: Draft, { kind, name, node }: Assignm
   const { state } = draft
   const vm = draft.get('virtualMachine', name)
   const id = assignmentRecordId(node, { kind, name })
-  const item = draft.get('hostItem', id)
-  if (!vm || !item) return
+  const assignment = draft.get('hostItem', id)
+  if (!vm || !assignment) return
 
-  const { heldBy: before, isOutvoted, takeover: _, ...rest } = item
+  const { heldBy: previousHolder, isOutvoted, takeover: _, ...rest } = assignment
   const target = liveMigrationTarget(state, vm)
-  const heldBy = target === undefined || target === node ? findHolder(state, item) : target
-  if (heldBy !== before || isOutvoted) {
+  const heldBy = target === undefined || target === node ? findHolder(state, assignment) : target
+  if (heldBy !== previousHolder || isOutvoted) {
     draft.put('hostItem', id, { ...rest, ...(heldBy && { heldBy }) })
   }
 }
@@ -135,26 +145,30 @@ export function recordPreviousHolder(draft: Draft, { kind, name, node }: Assignm
 export function migrationArrivalNode(
   draft: Draft,
   { name, node }: AssignmentRecord,
-  item: Report<'machine'>,
+  report: Report<'machine'>,
 ): string | undefined {
   const vm = draft.get('virtualMachine', name)
-  const { movedTo, state } = item.status
+  const { movedTo, state } = report.status
   if (!vm) return undefined
 
-  const { node: own, targetNode } = vm.status
-  if (own === node) {
-    const isThere = movedTo !== undefined && movedTo !== node && holds(draft.state, name, movedTo)
-    return isThere ? movedTo : undefined
+  const { node: source, targetNode } = vm.status
+  if (source === node) {
+    const hasArrived =
+      movedTo !== undefined && movedTo !== node && mayHoldVm(draft.state, name, movedTo)
+
+    return hasArrived ? movedTo : undefined
   }
 
-  // The VM's own node reports its location, if it can.
-  const isSent = holderOf(draft.state, { name, node: own }) === node && !isOnline(draft.state, own)
-  return state === 'Running' && (targetNode === node || isSent) ? node : undefined
+  // The recorded holder is believed only while the source is offline and cannot report the result.
+  const wasSentHere =
+    holderOf(draft.state, { name, node: source }) === node && !isOnline(draft.state, source)
+
+  return state === 'Running' && (targetNode === node || wasSentHere) ? node : undefined
 }
 
 /**
- * Two migrations may fail with the same message, so the message alone does not show a second
- * failure.
+ * Fails the running migration if its source node has given up. The report is matched by operation
+ * ID, because two migrations can fail with the same message.
  */
 export function recordMigrationFailure(
   draft: Draft,
@@ -163,24 +177,24 @@ export function recordMigrationFailure(
 ): void {
   const vm = draft.get('virtualMachine', name)
   const operation = draft.state.runningOperation('VirtualMachineMove', `vm/${name}`)
-  const { gaveUp } = status
-  if (vm?.status.node !== node || !operation || operation.meta.name !== gaveUp) return
+  const { gaveUp: failedMigrationId } = status
+  if (vm?.status.node !== node || !operation || operation.meta.name !== failedMigrationId) return
 
   draft.put('virtualMachine', name, endMigration(draft, vm, 'Failed', message))
 }
 
-/** VMs whose node waits until another one has let go of them. */
+/** VMs whose node waits for another node to release them. */
 export function vmsAwaitingRelease(state: StateView): readonly string[] {
-  const items = [...state.table('hostItem').values()]
-  return items.flatMap(({ heldBy, name }) => (heldBy === undefined ? [] : name))
+  const assignments = [...state.table('hostItem').values()]
+  return assignments.flatMap(({ heldBy, name }) => (heldBy === undefined ? [] : name))
 }
 
 /** How long a dual-primary attachment lasts unless it is renewed. */
 export const DUAL_PRIMARY_MS = 600_000
 
 /**
- * The volumes to attach on a migration's target. They are listed again at half their attachment's
- * lifetime.
+ * The volumes to attach on a migration's target. An attached volume is listed again for renewal
+ * when half of the attachment's lifetime has passed.
  */
 export function volumesNeedingDualPrimary(
   state: StateView,
@@ -189,12 +203,19 @@ export function volumesNeedingDualPrimary(
 ): readonly string[] {
   const vm = kind === 'machine' && !isLeaving ? state.virtualMachines.get(name) : undefined
   if (!vm || liveMigrationTarget(state, vm) !== node) return []
+
   return vm.status.disks.flatMap(({ volume }) => {
     const record = state.volumes.get(volume)
     if (!record || !isReplicated(record)) return []
 
-    const own = record.status.attachments?.find((one) => one.node === node)
-    const isFresh = own && (own.expiresAt ?? Number.POSITIVE_INFINITY) > now + DUAL_PRIMARY_MS / 2
+    const targetAttachment = record.status.attachments?.find(
+      (attachment) => attachment.node === node,
+    )
+
+    const isFresh =
+      targetAttachment &&
+      (targetAttachment.expiresAt ?? Number.POSITIVE_INFINITY) > now + DUAL_PRIMARY_MS / 2
+
     return isFresh ? [] : volume
   })
 }

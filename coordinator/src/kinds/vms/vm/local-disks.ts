@@ -40,7 +40,7 @@ export function withoutLocalDisks(state: StateView, vm: VirtualMachine): Virtual
   return { ...vm, status: { ...vm.status, disks } }
 }
 
-/** Why no disk of the VM can follow it, whatever the target; undefined if they can. */
+/** Why the VM's disks cannot migrate with it to any target; undefined if they can. */
 export function whyDisksCannotFollow(
   state: StateView,
   { status }: VirtualMachine,
@@ -83,7 +83,7 @@ export type DiskMove = Write & {
   readonly reservedSpace: readonly ReservedSpace[]
 }
 
-/** The local volumes as they would be on the node. Raises the refusal of any of them. */
+/** Plans the move of each local volume to the node. Raises if any of them cannot move. */
 export function planDiskMoves(
   state: StateView,
   stamp: Stamp,
@@ -98,15 +98,15 @@ export function planDiskMoves(
     const { migrated, space } = planDiskMove(trial, stamp, volume, toNode)
     const write: Write = { kind: 'volume', id: volume.meta.name, value: migrated }
 
-    const needs = {
+    const reservedSpace = dataReplicas(migrated).map(({ node, pool }) => ({
       volume: write.id,
       sizeBytes: volume.spec.sizeBytes,
       copyBytes: space.neededBytes,
-    }
+      node,
+      pool,
+    }))
 
-    const reservedSpace = dataReplicas(migrated).map(({ node, pool }) => ({ ...needs, node, pool }))
-
-    // The next disk must fit beside this one.
+    // The plan for the next disk must account for this disk's space.
     reserved.push(...reservedSpace)
     return { ...write, warning: space.warning, reservedSpace }
   })
@@ -119,15 +119,17 @@ export function describeSnapshotsLeftBy(state: StateView, moves: readonly Write[
   )
 }
 
-/** The storage migration that the VM's migration started last, or what delays the next one. */
+/** The latest storage migration of the VM's disks, or the operation that blocks the next move. */
 export function currentDiskMove(state: StateView, vm: VmRecord): Operation | undefined {
-  const last = state.operations.get(vm.diskMoves?.operation ?? '')
-  const [next] = localVolumesOf(state, vm)
-  if (!next || (last && last.phase !== 'Succeeded')) return last
-  return findConflict(state, `volume/${next.meta.name}`, 'move-replica')?.operation ?? last
+  const lastMove = state.operations.get(vm.diskMoves?.operation ?? '')
+  const [nextVolume] = localVolumesOf(state, vm)
+  if (!nextVolume || (lastMove && lastMove.phase !== 'Succeeded')) return lastMove
+  return (
+    findConflict(state, `volume/${nextVolume.meta.name}`, 'move-replica')?.operation ?? lastMove
+  )
 }
 
-/** Why a disk has not reached the target; undefined while all goes well. */
+/** Why a disk could not move to the target; undefined if no move has failed. */
 export function whyDiskMoveFailed(state: StateView, vm: VmRecord): string | undefined {
   const { message, phase, subject } = state.operations.get(vm.diskMoves?.operation ?? '') ?? {}
   return phase === 'Failed' || phase === 'Cancelled'
@@ -149,7 +151,10 @@ export function advanceDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation
   if (!volume) return
 
   // The storage migration takes over this disk's reservation.
-  const reservedSpace = reservedSpaceOf(vm).filter((one) => one.volume !== volume.meta.name)
+  const reservedSpace = reservedSpaceOf(vm).filter(
+    (reservation) => reservation.volume !== volume.meta.name,
+  )
+
   let diskMoves = { ...vm.diskMoves!, reservedSpace }
   const released = stateWithVm(state, { ...vm, diskMoves })
 

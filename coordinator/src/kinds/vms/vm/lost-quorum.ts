@@ -14,7 +14,7 @@ import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { runsOnAssignedNode } from './phase.ts'
 
-/** The reason of such a VM's Ready condition. */
+/** The reason in the Ready condition of a VM whose node has lost quorum. */
 export const NO_QUORUM = 'NoQuorum'
 
 /** The volumes of a running or starting VM for which its online node reports no quorum. */
@@ -23,7 +23,7 @@ export function volumesWithoutQuorum(state: StateView, vm: VirtualMachine): read
   if (!runsOnAssignedNode(vm) || !isOnline(state, node)) return []
 
   return volumesOf(state, vm).filter((volume) =>
-    volume.status.replicas.some((one) => one.node === node && lacksQuorum(volume, one)),
+    volume.status.replicas.some((replica) => replica.node === node && lacksQuorum(volume, replica)),
   )
 }
 
@@ -59,8 +59,8 @@ export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string 
     // A guest that is left alone continues without a restart when quorum returns.
     const quorate = status.replicas.filter((replica) => hasQuorumAndData(state, replica))
     if (quorate.length === 0) {
-      const check = `keelson volume attach ${meta.name} --node ${vm.status.node} --dry-run`
-      return `no other node has quorum; reconnect its replicas, or see what is missing: ${check}`
+      const checkCommand = `keelson volume attach ${meta.name} --node ${vm.status.node} --dry-run`
+      return `no other node has quorum; reconnect its replicas, or see what is missing: ${checkCommand}`
     }
 
     // Protocol A acknowledges writes that have not reached a peer.
@@ -84,7 +84,9 @@ export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string 
 /** The nodes on which the VM would have no quorum either. */
 export function nodesWithoutQuorum(state: StateView, vm: VirtualMachine): readonly string[] {
   return volumesOf(state, vm).flatMap((volume) =>
-    volume.status.replicas.filter((one) => lacksQuorum(volume, one)).map(({ node }) => node),
+    volume.status.replicas
+      .filter((replica) => lacksQuorum(volume, replica))
+      .map(({ node }) => node),
   )
 }
 
@@ -92,30 +94,32 @@ function volumesOf(state: StateView, { status }: VirtualMachine): readonly Volum
   return status.disks.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
 }
 
-/** A node that reaches no data is as stuck, also if the volume needs no quorum. */
+/** Also true if the node reaches no up-to-date data, which blocks writes even with quorum off. */
 function lacksQuorum({ status }: Volume, { node, phase, replication, role }: Replica): boolean {
   if (!replication) return false
 
-  // A replaced voter has no peers, and its report from before is never updated.
+  // A voting replica that was replaced has no peers, and its last report is never updated.
   if (phase === 'Deleting' && role !== 'Diskless' && replication.role === 'Primary') return true
 
   if (replication.quorum === false || replication.suspended.includes('no-data')) return true
 
   // DRBD suspends only a primary. A secondary without data just cannot be promoted.
-  const isAttached = status.attachments?.some((one) => one.node === node) ?? false
+  const isAttached = status.attachments?.some((attachment) => attachment.node === node) ?? false
   const reachesData = [replication, ...replication.peers].some(({ disk }) => disk === 'UpToDate')
   return status.initialized === true && isAttached && !reachesData
 }
 
 /** A diskless node keeps no writes of its own, so it is enough that all the replicas agree. */
-function hasAllWrites(state: StateView, volume: Volume, own: Replica): boolean {
+function hasAllWrites(state: StateView, volume: Volume, replica: Replica): boolean {
   return (
-    replicasNewerThan(state, volume, own).length === 0 ||
-    dataReplicas(volume).every(({ node }) => node === own.node || hasComparedWith(own, node))
+    replicasNewerThan(state, volume, replica).length === 0 ||
+    dataReplicas(volume).every(
+      ({ node }) => node === replica.node || hasComparedWith(replica, node),
+    )
   )
 }
 
-/** A volume that needs no quorum reports none. */
+/** `quorum` is absent for a volume with quorum off, so only `false` counts as lost. */
 function hasQuorumAndData(state: StateView, { node, replication }: Replica): boolean {
   return isOnline(state, node) && replication?.disk === 'UpToDate' && replication.quorum !== false
 }

@@ -12,7 +12,7 @@ import { needsPlacement } from './phase.ts'
 import { whyAgentTooOld } from './unsupported.ts'
 
 /** The capability of agents that support live migration. */
-const CAPABILITY = 'machine-move'
+const LIVE_MIGRATION_CAPABILITY = 'machine-move'
 
 /** A reason code and a message. */
 export interface MigrationObstacle {
@@ -20,14 +20,14 @@ export interface MigrationObstacle {
   readonly message: string
 }
 
-/** What keeps a VM from being migrated live; undefined if nothing is known to. */
+/** Why a VM cannot be migrated live to any node; undefined if no obstacle is known. */
 export function whyNotLiveMigratable(
   state: StateView,
   { binding, spec, status }: VmRecord,
 ): MigrationObstacle | undefined {
   const { confidentialMode, devices } = spec.compute
-  const isOnAgent = status.engine?.name === LIBVIRT
-  if (isOnAgent && !canMove(state, status.node)) {
+  const isLibvirt = status.engine?.name === LIBVIRT
+  if (isLibvirt && !supportsLiveMigration(state, status.node)) {
     return { reason: 'Restarted', message: 'libvirt restarts it on the target node' }
   }
 
@@ -45,7 +45,7 @@ export function whyNotLiveMigratable(
     return { reason: 'Confidential', message: `its memory is encrypted with ${confidentialMode}` }
   }
 
-  if (isOnAgent && status.reserved?.numaNodes.some(({ cpuIds }) => cpuIds.length > 0)) {
+  if (isLibvirt && status.reserved?.numaNodes.some(({ cpuIds }) => cpuIds.length > 0)) {
     return { reason: 'Processors', message: 'it has pinned CPUs' }
   }
 
@@ -56,16 +56,16 @@ export function whyNotLiveMigratable(
     }
   }
 
-  const alone = status.disks.find(({ volume }) => {
+  const unreplicatedDisk = status.disks.find(({ volume }) => {
     const record = state.volumes.get(volume)
     return record !== undefined && !isReplicated(record)
   })
-  if (!alone) return undefined
-  return { reason: 'Volumes', message: `volume "${alone.volume}" is not replicated` }
+  if (!unreplicatedDisk) return undefined
+  return { reason: 'Volumes', message: `volume "${unreplicatedDisk.volume}" is not replicated` }
 }
 
-function canMove(state: StateView, node: string): boolean {
-  return state.nodes.get(node)?.status.capabilities.includes(CAPABILITY) ?? false
+function supportsLiveMigration(state: StateView, node: string): boolean {
+  return state.nodes.get(node)?.status.capabilities.includes(LIVE_MIGRATION_CAPABILITY) ?? false
 }
 
 /**
@@ -75,54 +75,58 @@ function canMove(state: StateView, node: string): boolean {
 export function whyNotMigratableTo(
   state: StateView,
   vm: VirtualMachine,
-  to: string,
+  toNode: string,
 ): string | undefined {
-  if (!canMove(state, to)) return 'its agent does not support live migration'
+  if (!supportsLiveMigration(state, toNode)) return 'its agent does not support live migration'
 
   const { status } = vm
-  const incompatible = whyQemuTooOld(state, vm, to) ?? whyCpuIncompatible(state, vm, to)
+  const incompatible = whyQemuTooOld(state, vm, toNode) ?? whyCpuIncompatible(state, vm, toNode)
   if (incompatible) return incompatible
 
-  const differs = status.interfaces.find(
+  const mismatchedNic = status.interfaces.find(
     ({ network, portKey }) =>
       portKey === undefined &&
-      bridgeNamed(state, status.node, network) !== bridgeNamed(state, to, network),
+      bridgeNamed(state, status.node, network) !== bridgeNamed(state, toNode, network),
   )
 
-  return differs && `network ${differs.network} uses a different bridge there`
+  return mismatchedNic && `network ${mismatchedNic.network} uses a different bridge there`
 }
 
-/** Nodes that cannot take a guest which agents run, as it runs now, with the reason. */
+/** The nodes to which a libvirt guest cannot migrate live, each with the reason. */
 export function incompatibleMigrationTargets(
   state: StateView,
   vm: VirtualMachine,
 ): ReadonlyMap<string, string> {
   if (vm.status.engine?.name !== LIBVIRT) return new Map()
 
-  const unfit = new Map<string, string>()
-  const { meta, spec } = vm
+  const incompatible = new Map<string, string>()
   for (const [name, { status }] of state.nodes.entries()) {
-    const item = assignmentRecordId(name, { kind: 'machine', name: meta.name })
-    const why = !status.capabilities.includes('machine')
-      ? 'it cannot run VMs now'
-      : state.table('hostItem').has(item)
-        ? 'it has not released the VM yet'
-        : (whyNotMigratableTo(state, vm, name) ??
-          whyAgentTooOld(state, spec, meta.tenant ?? '', name))
-    if (why !== undefined) unfit.set(name, why)
+    const reason = status.capabilities.includes('machine')
+      ? whyCannotReceive(state, vm, name)
+      : 'it cannot run VMs now'
+    if (reason !== undefined) incompatible.set(name, reason)
   }
 
-  return unfit
+  return incompatible
 }
 
-/** The node to which agents take a VM while it runs; undefined if it goes to none. */
+/** Why a new live migration of the VM cannot target the node; undefined if it can. */
+function whyCannotReceive(state: StateView, vm: VirtualMachine, node: string): string | undefined {
+  const { meta, spec } = vm
+  const assignmentId = assignmentRecordId(node, { kind: 'machine', name: meta.name })
+  if (state.table('hostItem').has(assignmentId)) return 'it has not released the VM yet'
+
+  return whyNotMigratableTo(state, vm, node) ?? whyAgentTooOld(state, spec, meta.tenant ?? '', node)
+}
+
+/** The target of the VM's libvirt live migration; undefined if none, or while its disks move. */
 export function liveMigrationTarget(state: StateView, vm: VmRecord): string | undefined {
   const { meta, spec, status } = vm
   const { engine, targetNode } = status
   if (vm.diskMoves) return undefined
 
-  const isOnAgent = targetNode !== '' && engine?.name === LIBVIRT
-  if (!isOnAgent || !needsPlacement(spec) || meta.deletionRequestedAt !== undefined) {
+  const isLibvirtMigration = targetNode !== '' && engine?.name === LIBVIRT
+  if (!isLibvirtMigration || !needsPlacement(spec) || meta.deletionRequestedAt !== undefined) {
     return undefined
   }
 

@@ -26,13 +26,15 @@ export const vmMigration: OperationType<VmRecord, 'MovingDisks' | 'Migrating' | 
   kind: 'VirtualMachineMove',
   find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
   put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
-  stageOf: ({ diskMoves, status }) =>
-    status.targetNode === '' ? 'Arrived' : diskMoves ? 'MovingDisks' : 'Migrating',
-  // Agents say how much of its memory has been copied.
+  stageOf({ diskMoves, status }) {
+    if (status.targetNode === '') return 'Arrived'
+    return diskMoves ? 'MovingDisks' : 'Migrating'
+  },
+  // The agent's message starts with the percentage of guest memory that has been copied.
   percentOf: ({ status }) => Number(/^(\d+) % of /.exec(status.engine?.message ?? '')?.[1] ?? 0),
   stages: {
     MovingDisks: {
-      Failed: failIfDiskStays,
+      Failed: failIfDiskMoveFailed,
       Migrating: endDiskMoves,
       Succeeded: externalStep,
       Cancelled: cancel,
@@ -67,26 +69,26 @@ export const vmMigration: OperationType<VmRecord, 'MovingDisks' | 'Migrating' | 
   blocksWorkload: true,
 }
 
-function asStaying({ stamp, state }: Draft, vm: VmRecord): VmRecord {
+function withoutMigration({ stamp, state }: Draft, vm: VmRecord): VmRecord {
   return withDerivedStatus(state, withoutTarget(vm), stamp.now)
 }
 
 function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
-  return [asStaying(draft, vm)]
+  return [withoutMigration(draft, vm)]
 }
 
-/** This starts no second guest: a failover has its own proof that the source has stopped. */
+/** Failing the migration starts no second guest: a failover has its own fencing checks. */
 function onNodeLost(draft: Draft, vm: VmRecord, { message, node }: NodeLoss): Reaction<VmRecord> {
   if (node !== vm.status.node && node !== vm.status.targetNode) {
     return { action: 'continue', record: vm }
   }
 
-  return { action: 'fail', record: asStaying(draft, vm), message }
+  return { action: 'fail', record: withoutMigration(draft, vm), message }
 }
 
-function failIfDiskStays(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
-  const why = whyDiskMoveFailed(draft.state, vm)
-  return why === undefined ? undefined : [asStaying(draft, vm), why]
+function failIfDiskMoveFailed(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
+  const failure = whyDiskMoveFailed(draft.state, vm)
+  return failure === undefined ? undefined : [withoutMigration(draft, vm), failure]
 }
 
 function endDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation): StepResult<VmRecord> {

@@ -15,7 +15,7 @@ export function recordRelay(draft: Draft, name: string, reason: string): void {
   draft.event('Warning', 'VirtualMachineMigrationRelayed', `vm/${name}`, message)
 }
 
-/** What `recordRelay` added, for the migration's final message; empty if it is direct. */
+/** The remark that `recordRelay` added, for the final message; empty for a direct migration. */
 export function relayRemark(draft: Draft, name: string): string {
   const message = runningOperation(draft, 'VirtualMachineMove', `vm/${name}`)?.message ?? ''
   return message.includes(PREFIX) ? message.slice(message.indexOf(PREFIX)) : ''

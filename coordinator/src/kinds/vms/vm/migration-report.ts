@@ -9,8 +9,8 @@ import { relayRemark } from './migration-relay.ts'
 import { hasGuest } from './phase.ts'
 import { placeRunningVm, withPlacement } from './place.ts'
 
-/** The states of a Running guest in which its agent does not start to migrate it. */
-const CANNOT_DEPART = /(^|: )paused |has suspended itself/
+/** Matches the messages of a paused or suspended guest, which its agent does not migrate. */
+const PAUSED_OR_SUSPENDED = /(^|: )paused |has suspended itself/
 
 /**
  * Updates a migration from the engine's latest report. A guest that has stopped meanwhile starts on
@@ -19,7 +19,7 @@ const CANNOT_DEPART = /(^|: )paused |has suspended itself/
 export function applyMigrationReport(
   draft: Draft,
   vm: VmRecord,
-  before: EngineReport | undefined,
+  previousReport: EngineReport | undefined,
 ): VirtualMachine {
   const { engine, targetNode } = vm.status
   if (targetNode === '') return vm
@@ -28,22 +28,22 @@ export function applyMigrationReport(
     return engine?.phase === 'Running' ? vm : endMigration(draft, vm, 'Failed', 'it has stopped')
   }
 
-  const isThere = engine?.phase === 'Running' && engine.node === targetNode
-  const isOff = !hasGuest(vm) && engine?.phase !== 'Failed'
-  if (isOff && wasLive(draft.state, vm)) {
+  const runsOnTarget = engine?.phase === 'Running' && engine.node === targetNode
+  const hasStopped = !hasGuest(vm) && engine?.phase !== 'Failed'
+  if (hasStopped && wasLiveMigration(draft.state, vm)) {
     const message = `the guest stopped on ${vm.status.node} during its live migration; the VM is now on ${targetNode}`
     endMigration(draft, vm, 'Failed', message)
     return placedOnTarget(draft, vm)
   }
 
-  if (isThere || isOff) return arrived(draft, vm)
+  if (runsOnTarget || hasStopped) return completeMigration(draft, vm)
 
-  const why = engine && whyFailed(draft.state, vm, engine, before)
-  return why === undefined ? vm : endMigration(draft, vm, 'Failed', why)
+  const failure = engine && whyMigrationFailed(draft.state, vm, engine, previousReport)
+  return failure === undefined ? vm : endMigration(draft, vm, 'Failed', failure)
 }
 
-/** Whether the guest was meant to keep running. It does not if the move is a restart. */
-function wasLive(state: StateView, { meta }: VirtualMachine): boolean {
+/** Whether the guest was meant to keep running, as opposed to restarting on the target. */
+function wasLiveMigration(state: StateView, { meta }: VirtualMachine): boolean {
   const stored = state.virtualMachines.get(meta.name)
   // A VM that was still starting had no guest to lose.
   if (!stored || stored.status.engine?.phase === 'Starting') return false
@@ -51,26 +51,27 @@ function wasLive(state: StateView, { meta }: VirtualMachine): boolean {
   return liveMigrationTarget(state, stored) !== undefined
 }
 
-function whyFailed(
+function whyMigrationFailed(
   state: StateView,
   { status }: VirtualMachine,
   { message, name, node, phase }: EngineReport,
-  before: EngineReport | undefined,
+  previousReport: EngineReport | undefined,
 ): string | undefined {
   if (phase === 'Failed') return message || 'its guest has shut down'
   if (phase !== 'Running') return undefined
   if (node !== status.node) return isOnline(state, node) ? `it runs on ${node}` : undefined
-  if (before?.phase === 'Migrating') return message || undefined
+  if (previousReport?.phase === 'Migrating') return message || undefined
 
-  // An agent can send a remark before it has seen the migration. It names one that has failed.
-  if (name === LIBVIRT && !CANNOT_DEPART.test(message)) return undefined
+  // An agent's message can predate the migration. Agents report a failed migration by its ID
+  // instead; see `recordMigrationFailure`.
+  if (name === LIBVIRT && !PAUSED_OR_SUSPENDED.test(message)) return undefined
 
-  // What was said before the migration began is not about the migration.
-  return before?.message === message ? undefined : message || undefined
+  // An unchanged message is from before the migration, so it does not indicate a failure.
+  return previousReport?.message === message ? undefined : message || undefined
 }
 
-/** The VM on its new node. */
-function arrived(draft: Draft, vm: VirtualMachine): VirtualMachine {
+/** Ends the operation as Succeeded, and returns the VM placed on its target. */
+function completeMigration(draft: Draft, vm: VirtualMachine): VirtualMachine {
   const { node: from, targetNode: to } = vm.status
   const remark = relayRemark(draft, vm.meta.name)
   endMigration(draft, vm, 'Succeeded', `moved from ${from} to ${to}${remark}`)
@@ -79,8 +80,8 @@ function arrived(draft: Draft, vm: VirtualMachine): VirtualMachine {
 
 function placedOnTarget({ stamp, state }: Draft, vm: VirtualMachine): VirtualMachine {
   const to = vm.status.targetNode
-  const there = asMigrated(vm)
-  const { standbyNode = '' } = placeRunningVm(state, there, to) ?? {}
-  const { reserved } = there.status
-  return withPlacement(state, there, { node: to, reserved, standbyNode }, stamp.now)
+  const migrated = asMigrated(vm)
+  const { standbyNode = '' } = placeRunningVm(state, migrated, to) ?? {}
+  const { reserved } = migrated.status
+  return withPlacement(state, migrated, { node: to, reserved, standbyNode }, stamp.now)
 }

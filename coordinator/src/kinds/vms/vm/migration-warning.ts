@@ -11,10 +11,10 @@ import { isReplicated } from '../../storage/volume/attach.ts'
 import { isRunByAgent } from './agent-engine.ts'
 import { whyNotLiveMigratable, whyNotMigratableTo } from './migratability.ts'
 
-/** Rules about conditions that pass. */
-const TEMPORARY: ReadonlySet<string> = new Set(['node-online', 'node-schedulable'])
+/** Placement rules that exclude a node only temporarily. */
+const TEMPORARY_RULES: ReadonlySet<string> = new Set(['node-online', 'node-schedulable'])
 
-/** Undefined if a new VM could live-migrate from its node, given free capacity. */
+/** Warns that a new VM cannot live-migrate; undefined if it can, given free capacity. */
 export function migrationWarning(draft: Draft, vm: VirtualMachine): string | undefined {
   const { state } = draft
   const isLibvirt = isRunByAgent(state, vm)
@@ -22,13 +22,13 @@ export function migrationWarning(draft: Draft, vm: VirtualMachine): string | und
   if (!hasEngine || vm.spec.evictionPolicy === 'Restart') return undefined
 
   const volumes = vm.status.disks.flatMap(({ volume }) => draft.get('volume', volume) ?? [])
-  const why =
+  const reason =
     (state.nodes.size === 1 ? 'the cluster has one node' : undefined) ??
     whyNotLiveMigratable(state, vm)?.message ??
     whyTiedToNode(vm, volumes, isLibvirt) ??
     whyNoTarget(draft, vm, volumes, isLibvirt)
 
-  return why && `VM "${vm.meta.name}" cannot live-migrate to any other node: ${why}`
+  return reason && `VM "${vm.meta.name}" cannot live-migrate to any other node: ${reason}`
 }
 
 function whyTiedToNode(
@@ -39,8 +39,8 @@ function whyTiedToNode(
   if (isLibvirt && compute.cpuPolicy === 'Dedicated') return 'it has pinned CPUs'
   if (isLibvirt && compute.numaPolicy !== 'Any') return 'it is bound to NUMA nodes'
 
-  const local = volumes.find((volume) => !isReplicated(volume))
-  return local && `volume "${local.meta.name}" is not replicated`
+  const unreplicated = volumes.find((volume) => !isReplicated(volume))
+  return unreplicated && `volume "${unreplicated.meta.name}" is not replicated`
 }
 
 /** Stops at the first node that fits, which is usually the first one tried. */
@@ -53,14 +53,14 @@ function whyNoTarget(
   const { spec, status } = vm
   const view = fleetView(state)
   const rules = staticVmRules(view, demandOfVm(vm), isLibvirt).filter(
-    ({ name }) => !TEMPORARY.has(name),
+    ({ name }) => !TEMPORARY_RULES.has(name),
   )
 
   const needsReplica =
     spec.volumeLocality === 'Required' ||
     replicationProfileOf(state.nodes.get(status.node))?.quorum === false
 
-  const hasData = (name: string): boolean =>
+  const hasAllReplicas = (name: string): boolean =>
     volumes.every((volume) =>
       volume.status.replicas.some(({ node, role }) => node === name && role === 'Diskful'),
     )
@@ -68,13 +68,17 @@ function whyNoTarget(
   let obstacle: string | undefined
   for (const name of spec.rules.nodes.length > 0 ? spec.rules.nodes : state.nodes.sortedIds()) {
     if (name === status.node) continue
-    if ((needsReplica || needsLocalReplica(state.nodes.get(name))) && !hasData(name)) continue
+
+    if ((needsReplica || needsLocalReplica(state.nodes.get(name))) && !hasAllReplicas(name)) {
+      continue
+    }
+
     if (rules.some(({ check }) => check(view.fleet.nodeRow(name)) !== null)) continue
 
-    const why = isLibvirt ? whyNotMigratableTo(state, vm, name) : undefined
-    if (why === undefined) return undefined
+    const reason = isLibvirt ? whyNotMigratableTo(state, vm, name) : undefined
+    if (reason === undefined) return undefined
 
-    obstacle ??= `on ${name}, ${why}`
+    obstacle ??= `on ${name}, ${reason}`
   }
 
   return obstacle ?? 'no other node meets its placement rules and reaches its volumes and networks'

@@ -44,7 +44,7 @@ import { asOnOutvotedHolder, whyNoQuorumFailover } from './quorum-failover.ts'
 import { reservationWithGuest } from './reservation.ts'
 import { nodesForStrandedVm } from './stranded.ts'
 
-/** Moves a VM, or has its engine do it; the one under way if it goes there already. */
+/** Migrates or fails over a VM. A repeated request returns the running migration. */
 export function decideMoveVirtualMachine(
   state: StateView,
   command: CommandOf<'MoveVirtualMachine'>,
@@ -56,44 +56,47 @@ export function decideMoveVirtualMachine(
 
   const draft = createDraft(state, stamp)
 
-  const held = command.isOutvoted && asOnOutvotedHolder(state, vm)
-  if (held) {
-    noteOutvoted(draft, held)
+  // The VM only waits for a node without quorum to release it, so it does not have to move.
+  const vmOnHolder = command.isOutvoted && asOnOutvotedHolder(state, vm)
+  if (vmOnHolder) {
+    recordQuorumLoss(draft, vmOnHolder)
     return draft.decision({ name })
   }
 
-  const running = runningOperation(draft, 'VirtualMachineMove', `vm/${name}`)
+  const migration = runningOperation(draft, 'VirtualMachineMove', `vm/${name}`)
 
   // A guest that cannot flush its writes cannot migrate. The next attempt fails it over.
-  if (running && command.isOutvoted && canRestartBesideQuorum(state, vm)) {
+  if (migration && command.isOutvoted && canRestartBesideQuorum(state, vm)) {
     const staying = endMigration(draft, vm, 'Failed', `${node} has no quorum`)
     draft.put('virtualMachine', name, withDerivedStatus(state, staying, stamp.now))
     return draft.decision({ name })
   }
 
-  if (running && (toNode === '' || toNode === targetNode)) {
-    return draft.decision({ name, operation: running.meta.name })
+  if (migration && (toNode === '' || toNode === targetNode)) {
+    return draft.decision({ name, operation: migration.meta.name })
   }
 
-  if (!running && node !== '' && node === toNode) return draft.decision({ name })
+  if (!migration && node !== '' && node === toNode) return draft.decision({ name })
 
   // A dry run names the snapshots instead of asking for consent.
   const leaveSnapshots = command.leaveSnapshots || command.dryRun
   return draft.decision({ name, ...migrateVm(draft, { ...command, leaveSnapshots }) })
 }
 
-type Asked = Omit<CommandOf<'MoveVirtualMachine'>, 'type'>
+type MigrationRequest = Omit<CommandOf<'MoveVirtualMachine'>, 'type'>
 
-/** The same within a larger decision; a refusal comes before the first write. */
-export function migrateVm(draft: Draft, asked: Asked): StartedMigration {
-  const { allowRestart = false, dryRun = false, name, stamp, toNode } = asked
+/** Migrates or fails over a VM within a larger decision. Any refusal precedes the first write. */
+export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigration {
+  const { allowRestart = false, dryRun = false, name, toNode } = request
   const { state } = draft
   const vm = findVm(state, name)
   const { node } = vm.status
-  const isOutvoted = asked.isOutvoted === true && !whyNoQuorumFailover(state, vm)
-  const isEnded = isOutvoted || currentOffConfirmation(state.nodes.get(node)) !== undefined
+
+  const hasLostQuorum = request.isOutvoted === true && !whyNoQuorumFailover(state, vm)
+  const isFenced = hasLostQuorum || currentOffConfirmation(state.nodes.get(node)) !== undefined
+
   requireNoConflict(state, `vm/${name}`, 'migrate', 'cannot be moved')
-  refuseToMove(vm, toNode, isEnded)
+  requireMovable(vm, toNode, isFenced)
 
   if (followsItsDisks(state, vm)) {
     const fixes = localVolumesOf(state, vm).map(
@@ -105,27 +108,33 @@ export function migrateVm(draft: Draft, asked: Asked): StartedMigration {
   }
 
   if (canRestartBesideQuorum(state, vm)) {
-    if (!allowRestart && !asked.isOutvoted) refuseLive(name, `: it has no quorum on ${node}`)
-    return restartElsewhere(draft, vm, asked, nodesWithoutQuorum(state, vm), 'quorum')
+    if (!allowRestart && !request.isOutvoted) {
+      refuseLiveMigration(name, `: it has no quorum on ${node}`)
+    }
+
+    return restartElsewhere(draft, vm, request, nodesWithoutQuorum(state, vm), 'quorum')
   }
 
-  const usable = nodesForStrandedVm(state, vm)
-  if (asked.isOutvoted && usable.length > 0) {
-    const others = state.nodes.sortedIds().filter((one) => !usable.includes(one))
-    return restartElsewhere(draft, vm, asked, others, 'usable replica')
+  const usableNodes = nodesForStrandedVm(state, vm)
+  if (request.isOutvoted && usableNodes.length > 0) {
+    const unusableNodes = state.nodes
+      .sortedIds()
+      .filter((candidate) => !usableNodes.includes(candidate))
+
+    return restartElsewhere(draft, vm, request, unusableNodes, 'usable replica')
   }
 
   // A failover that is no longer needed must not turn into a live migration.
-  if (asked.isOutvoted && !isEnded) refuseVm(name, `does not need to fail over from ${node}`)
+  if (request.isOutvoted && !isFenced) refuseVm(name, `does not need to fail over from ${node}`)
 
-  const isRun = runsOnAssignedNode(vm) && !isEnded
-  if (isRun) refuseFailedPool(state, vm)
+  const isRunning = runsOnAssignedNode(vm) && !isFenced
+  if (isRunning) refuseFailedPool(state, vm)
 
-  if (isRun && asked.withLocalDisks && localVolumesOf(state, vm).length > 0) {
-    return migrateWithDisks(draft, vm, asked)
+  if (isRunning && request.withLocalDisks && localVolumesOf(state, vm).length > 0) {
+    return migrateWithDisks(draft, vm, request)
   }
 
-  const obstacle = isRun ? whyNotLiveMigratable(state, vm) : undefined
+  const obstacle = isRunning ? whyNotLiveMigratable(state, vm) : undefined
   if (obstacle?.reason === 'Volumes' && !allowRestart && !whyDisksCannotFollow(state, vm)) {
     refuseVm(
       name,
@@ -134,32 +143,43 @@ export function migrateVm(draft: Draft, asked: Asked): StartedMigration {
     )
   }
 
-  if (obstacle && !allowRestart) refuseLive(name, `: ${obstacle.message}`)
+  if (obstacle && !allowRestart) refuseLiveMigration(name, `: ${obstacle.message}`)
 
-  const unfit = isRun && !obstacle ? incompatibleMigrationTargets(state, vm) : NONE
-  const placement = placeElsewhere(state, vm, { dryRun, isFailover: isEnded, toNode, unfit })
+  const unfit = isRunning && !obstacle ? incompatibleMigrationTargets(state, vm) : NO_NODES
+  const placement = placeElsewhere(state, vm, { dryRun, isFailover: isFenced, toNode, unfit })
   if (placement.node === '') throw notPlaceable(placement.report)
 
   const problem = unfit.get(placement.node)
-  if (problem !== undefined && !allowRestart) refuseLive(name, ` to ${placement.node}: ${problem}`)
-
-  const way = `from ${node} to ${placement.node}`
-  if (!isRun) {
-    if (isOutvoted) noteOutvoted(draft, vm)
-    if (runsOnAssignedNode(vm)) draft.event('Warning', 'VirtualMachineFailover', `vm/${name}`, way)
-
-    draft.put('virtualMachine', name, withPlacement(state, vm, placement, stamp.now))
-
-    if (node === '') {
-      draft.event('Normal', 'VirtualMachinePlaced', `vm/${name}`, `placed on ${placement.node}`)
-    } else {
-      draft.event('Normal', 'VirtualMachineMoved', `vm/${name}`, way)
-    }
-
-    return { report: recordVmPlacementWarnings(draft, vm, placement) }
+  if (problem !== undefined && !allowRestart) {
+    refuseLiveMigration(name, ` to ${placement.node}: ${problem}`)
   }
 
-  return startMigration(draft, vm, placement)
+  if (isRunning) return startMigration(draft, vm, placement)
+
+  if (hasLostQuorum) recordQuorumLoss(draft, vm)
+  return reassignNode(draft, vm, placement, request)
+}
+
+/** Moves a VM whose guest is stopped or fenced. Only the record changes, without an operation. */
+function reassignNode(
+  draft: Draft,
+  vm: VirtualMachine,
+  placement: VmPlacement,
+  { name, stamp }: MigrationRequest,
+): StartedMigration {
+  const { node } = vm.status
+  const route = `from ${node} to ${placement.node}`
+  if (runsOnAssignedNode(vm)) draft.event('Warning', 'VirtualMachineFailover', `vm/${name}`, route)
+
+  draft.put('virtualMachine', name, withPlacement(draft.state, vm, placement, stamp.now))
+
+  if (node === '') {
+    draft.event('Normal', 'VirtualMachinePlaced', `vm/${name}`, `placed on ${placement.node}`)
+  } else {
+    draft.event('Normal', 'VirtualMachineMoved', `vm/${name}`, route)
+  }
+
+  return { report: recordVmPlacementWarnings(draft, vm, placement) }
 }
 
 interface StartedMigration {
@@ -173,11 +193,11 @@ interface StartedMigration {
 function restartElsewhere(
   draft: Draft,
   vm: VirtualMachine,
-  asked: Asked,
+  request: MigrationRequest,
   excludedNodes: readonly string[],
   missing: string,
 ): StartedMigration {
-  const { dryRun = false, name, toNode } = asked
+  const { dryRun = false, name, toNode } = request
   const { stamp, state } = draft
   const { node } = vm.status
 
@@ -188,44 +208,54 @@ function restartElsewhere(
   // QEMU cannot exit while its writes are suspended. The demotion fails them, unacknowledged.
   for (const { meta } of volumesWithoutQuorum(state, vm)) detachFrom(draft, meta.name, node)
 
-  const way = `from ${node} to ${placement.node}`
+  const route = `from ${node} to ${placement.node}`
   draft.put('virtualMachine', name, withPlacement(state, vm, placement, stamp.now))
   draft.event(
     'Warning',
     'VirtualMachineFailover',
     `vm/${name}`,
-    `${way}: ${node} has no ${missing}`,
+    `${route}: ${node} has no ${missing}`,
   )
-  draft.event('Normal', 'VirtualMachineMoved', `vm/${name}`, way)
+  draft.event('Normal', 'VirtualMachineMoved', `vm/${name}`, route)
   return { report: recordVmPlacementWarnings(draft, vm, placement) }
 }
 
-/** Targets whose pools are tried before a migration with disks is refused. */
-const TARGET_ATTEMPTS = 16
+/** How many targets are checked for pool space before a migration with disks is refused. */
+const MAX_TARGET_ATTEMPTS = 16
 
 /** Takes the best node for the VM that also has space for its local disks. */
-function migrateWithDisks(draft: Draft, vm: VirtualMachine, asked: Asked): StartedMigration {
-  const { diskBandwidthBytesPerSecond: bandwidthBytesPerSecond = 0, dryRun = false, toNode } = asked
+function migrateWithDisks(
+  draft: Draft,
+  vm: VirtualMachine,
+  request: MigrationRequest,
+): StartedMigration {
+  const {
+    diskBandwidthBytesPerSecond: bandwidthBytesPerSecond = 0,
+    dryRun = false,
+    toNode,
+  } = request
+
   const { stamp, state } = draft
-  const unbound = withoutLocalDisks(state, vm)
-  const why = whyNotLiveMigratable(state, unbound)?.message ?? whyDisksCannotFollow(state, vm)
-  if (why !== undefined) refuseVm(vm.meta.name, `cannot be migrated live: ${why}`)
+  const vmWithoutDisks = withoutLocalDisks(state, vm)
+  const reason =
+    whyNotLiveMigratable(state, vmWithoutDisks)?.message ?? whyDisksCannotFollow(state, vm)
+  if (reason !== undefined) refuseVm(vm.meta.name, `cannot be migrated live: ${reason}`)
 
   const unfit = new Map(incompatibleMigrationTargets(state, vm))
   for (let attempt = 1; ; attempt++) {
-    const placement = placeElsewhere(state, unbound, { dryRun, toNode, unfit })
+    const placement = placeElsewhere(state, vmWithoutDisks, { dryRun, toNode, unfit })
     if (placement.node === '') throw notPlaceable(placement.report)
 
     const problem = unfit.get(placement.node)
     if (problem !== undefined) {
-      refuseVm(asked.name, `cannot be migrated live to ${placement.node}: ${problem}`)
+      refuseVm(request.name, `cannot be migrated live to ${placement.node}: ${problem}`)
     }
 
     let moves: readonly DiskMove[]
     try {
       moves = planDiskMoves(state, stamp, vm, placement.node)
     } catch (error) {
-      if (!(error instanceof KeelsonError) || toNode !== '' || attempt === TARGET_ATTEMPTS) {
+      if (!(error instanceof KeelsonError) || toNode !== '' || attempt === MAX_TARGET_ATTEMPTS) {
         throw error
       }
 
@@ -234,11 +264,11 @@ function migrateWithDisks(draft: Draft, vm: VirtualMachine, asked: Asked): Start
     }
 
     const notes = describeSnapshotsLeftBy(state, moves)
-    if (notes.length > 0 && !asked.leaveSnapshots) {
+    if (notes.length > 0 && !request.leaveSnapshots) {
       refuseVm(
-        asked.name,
+        request.name,
         `has snapshots that cannot move with its disks (${notes.join('; ')})`,
-        `fix: keelson vm migrate ${asked.name} --with-local-disks --leave-snapshots`,
+        `fix: keelson vm migrate ${request.name} --with-local-disks --leave-snapshots`,
       )
     }
 
@@ -252,35 +282,35 @@ function migrateWithDisks(draft: Draft, vm: VirtualMachine, asked: Asked): Start
 function startMigration(draft: Draft, vm: VmRecord, placement: VmPlacement): StartedMigration {
   const { stamp, state } = draft
   const { name } = vm.meta
-  const way = `from ${vm.status.node} to ${placement.node}`
+  const route = `from ${vm.status.node} to ${placement.node}`
   draft.put('virtualMachine', name, withTarget(state, vm, placement, stamp.now))
-  draft.event('Normal', 'VirtualMachineMigrating', `vm/${name}`, way)
+  draft.event('Normal', 'VirtualMachineMigrating', `vm/${name}`, route)
 
-  const operation = startOperation(draft, 'VirtualMachineMove', `vm/${name}`, `migrating ${way}`)
+  const operation = startOperation(draft, 'VirtualMachineMove', `vm/${name}`, `migrating ${route}`)
   return { operation, report: recordVmPlacementWarnings(draft, vm, placement) }
 }
 
-/** The VM's next node does not wait for this one to release it. */
-function noteOutvoted(draft: Draft, vm: VirtualMachine): void {
+/** Records that the VM's node lost quorum, so that the next node does not wait for its release. */
+function recordQuorumLoss(draft: Draft, vm: VirtualMachine): void {
   const { name } = vm.meta
   const { node } = vm.status
   const id = assignmentRecordId(node, { kind: 'machine', name })
-  const item = draft.get('hostItem', id)
+  const assignment = draft.get('hostItem', id)
   const takeover = { at: draft.stamp.now, delayMs: failoverDelayMs(draft.state, vm) }
-  if (item) draft.put('hostItem', id, { ...item, isOutvoted: true, takeover })
+  if (assignment) draft.put('hostItem', id, { ...assignment, isOutvoted: true, takeover })
 
   const message = `${node} is unreachable and has had no quorum for the VM's volumes for ${takeover.delayMs / 1_000} s`
   draft.event('Warning', 'VirtualMachineOutvoted', `vm/${name}`, message)
 }
 
-const NONE: ReadonlyMap<string, string> = new Map()
+const NO_NODES: ReadonlyMap<string, string> = new Map()
 
 /** A node without its pool cannot share the volume with the target, so the migration would hang. */
 function refuseFailedPool(state: StateView, vm: VirtualMachine): void {
   const { meta, status } = vm
   const failed = status.disks
     .flatMap(({ volume }) => state.volumes.get(volume)?.status.replicas ?? [])
-    .find((one) => one.node === status.node && isInFailedPool(state, one))
+    .find((replica) => replica.node === status.node && isInFailedPool(state, replica))
   if (!failed || status.phase !== 'Running' || whyNotLiveMigratable(state, vm)) return
 
   refuseVm(
@@ -290,10 +320,10 @@ function refuseFailedPool(state: StateView, vm: VirtualMachine): void {
   )
 }
 
-function refuseLive(name: string, why: string): never {
+function refuseLiveMigration(name: string, reason: string): never {
   return refuseVm(
     name,
-    `is running and cannot be migrated live${why}`,
+    `is running and cannot be migrated live${reason}`,
     `to restart it on the target node: keelson vm migrate ${name} --allow-restart`,
   )
 }
@@ -307,7 +337,7 @@ function placeElsewhere(
     isFailover = false,
     toNode,
     unfit,
-  }: Required<Pick<Asked, 'dryRun' | 'toNode'>> & {
+  }: Required<Pick<MigrationRequest, 'dryRun' | 'toNode'>> & {
     readonly isFailover?: boolean
     /** Nodes that cannot accept the live migration, with the reason. */
     readonly unfit: ReadonlyMap<string, string>
@@ -321,14 +351,16 @@ function placeElsewhere(
     return placeExistingVm(state, vm, limits, dryRun)
   }
 
-  const live = place(unfit.keys())
-  if (unfit.size === 0 || (live.node !== '' && !unfit.has(live.node))) return live
+  const livePlacement = place(unfit.keys())
+  if (unfit.size === 0 || (livePlacement.node !== '' && !unfit.has(livePlacement.node))) {
+    return livePlacement
+  }
 
-  // One of the others may have been needed as its standby only.
+  // Retry with all nodes: an excluded node may be needed only as the VM's failover node.
   return place([])
 }
 
-/** Reports the guarantees that a placement weakens, along with its report. */
+/** Records a warning for each guarantee that the placement weakens, and returns its report. */
 export function recordVmPlacementWarnings(
   draft: Draft,
   vm: VirtualMachine,
@@ -339,10 +371,10 @@ export function recordVmPlacementWarnings(
   return recordPlacementWarnings(draft, `vm/${meta.name}`, placement.report, warnings)
 }
 
-function refuseToMove(
+function requireMovable(
   { meta, spec, status }: VirtualMachine,
   toNode: string,
-  isEnded: boolean,
+  isFenced: boolean,
 ): void {
   const refuse = (problem: string, ...details: string[]) => refuseVm(meta.name, problem, ...details)
   const { node } = status
@@ -356,7 +388,7 @@ function refuseToMove(
     )
   }
 
-  if (status.phase === 'Unknown' && !isEnded) {
+  if (status.phase === 'Unknown' && !isFenced) {
     refuse(
       `is on ${node}, which is offline: it may still run there`,
       `if ${node} is powered off: keelson node confirm-off ${node}`,
@@ -379,12 +411,15 @@ function refuseToMove(
 function withTarget(
   state: StateView,
   vm: VirtualMachine,
-  { node: targetNode, reserved: gets, standbyNode: next }: VmPlacement,
+  { node: targetNode, reserved: planned, standbyNode: plannedFailoverNode }: VmPlacement,
   now: number,
 ): VirtualMachine {
-  const reserved = reservationWithGuest(vm, gets)
-  const { node, standbyNode: before } = vm.status
-  const standbyNode = before !== targetNode ? before : next === node ? '' : next
+  const reserved = reservationWithGuest(vm, planned)
+  const { node, standbyNode: currentFailoverNode } = vm.status
+
+  const replacement = plannedFailoverNode === node ? '' : plannedFailoverNode
+  const standbyNode = currentFailoverNode === targetNode ? replacement : currentFailoverNode
+
   const target = { targetNode, ...(reserved && { targetReserved: reserved }) }
   return withDerivedStatus(state, { ...vm, status: { ...vm.status, ...target, standbyNode } }, now)
 }
@@ -393,11 +428,11 @@ function withTarget(
 export function endMigration(
   draft: Draft,
   vm: VirtualMachine,
-  end: 'Succeeded' | 'Failed',
+  result: 'Succeeded' | 'Failed',
   message: string,
 ): VirtualMachine {
   const operation = runningOperation(draft, 'VirtualMachineMove', `vm/${vm.meta.name}`)
-  if (operation) endOperation(draft, operation, end, message)
+  if (operation) endOperation(draft, operation, result, message)
   return withoutTarget(vm)
 }
 
@@ -407,12 +442,14 @@ export function withoutTarget({ diskMoves: _moves, ...vm }: VmRecord): VirtualMa
   return { ...vm, status: { ...status, targetNode: '' } }
 }
 
-/** A migrating VM with its reservation on the target; other VMs are unchanged. */
+/** The VM as it will be once its migration has succeeded; unchanged if it is not migrating. */
 export function asMigrated(vm: VirtualMachine): VirtualMachine {
   const { targetNode, targetReserved, ...status } = vm.status
   if (targetNode === '' || !targetReserved) return vm
 
   const standbyNode = status.standbyNode === targetNode ? '' : status.standbyNode
-  const there = { node: targetNode, targetNode: '', reserved: targetReserved, standbyNode }
-  return { ...vm, status: { ...status, ...there } }
+  return {
+    ...vm,
+    status: { ...status, node: targetNode, targetNode: '', reserved: targetReserved, standbyNode },
+  }
 }

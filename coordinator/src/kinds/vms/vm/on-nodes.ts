@@ -79,12 +79,12 @@ export const onNodes: TrackedOnNodes<'machine'> = {
 
     recordPreviousHolder(draft, assignment)
   },
-  observed,
+  observed: recordAgentReport,
   removed(draft, { name, node }) {
     const vm = draft.get('virtualMachine', name)
     for (const { volume } of vm?.status.disks ?? []) {
-      const users = [...draft.state.nodeIndex.vmsOf(volume)]
-      const isStillUsed = users.some(
+      const vmNames = [...draft.state.nodeIndex.vmsOf(volume)]
+      const isStillUsed = vmNames.some(
         (other) =>
           other !== name &&
           draft.get('hostItem', assignmentRecordId(node, { kind: 'machine', name: other })),
@@ -110,7 +110,10 @@ function nodesOf(state: StateView, name: string): readonly string[] {
   return isWithheld(state, vm) || hasStoppedForOperation(state, vm) ? [] : [node]
 }
 
-/** The node reports Stopping again while it removes the domain, which must not bring it back. */
+/**
+ * Whether an operation has halted the VM and its guest has stopped. The node reports Stopping again
+ * while it removes the domain, which must not put the VM back into its desired state.
+ */
 function hasStoppedForOperation(state: StateView, vm: VmRecord): boolean {
   if (needsPlacement(vm.spec) || !interruptedPower(vm)) return false
 
@@ -118,25 +121,39 @@ function hasStoppedForOperation(state: StateView, vm: VmRecord): boolean {
   return !isOnNode(vm) || state.table('hostItem').get(id)?.isLeaving === true
 }
 
-function observed(draft: Draft, assignment: AssignmentRecord, report: Report<'machine'>): void {
+function recordAgentReport(
+  draft: Draft,
+  assignment: AssignmentRecord,
+  report: Report<'machine'>,
+): void {
   const { name, node } = assignment
-  const { addresses = [], gaveUp, generation, relayReason, startedAt, state } = report.status
+  const {
+    addresses = [],
+    gaveUp: failedMigrationId,
+    generation,
+    relayReason,
+    startedAt,
+    state,
+  } = report.status
+
   recordFailoverRevision(draft, assignment, report.status.failoverRevision)
   if (report.status.diskCopy) recordCopyStatus(draft, node, report.status.diskCopy)
 
   // The report of a failed migration can be repeated after the next one has begun.
-  if (relayReason !== undefined && gaveUp === undefined) recordRelay(draft, name, relayReason)
+  if (relayReason !== undefined && failedMigrationId === undefined) {
+    recordRelay(draft, name, relayReason)
+  }
 
-  const since = startedAt === undefined ? {} : { startedAt }
-  const arrived = migrationArrivalNode(draft, assignment, report)
-  if (arrived !== undefined) {
+  const startTime = startedAt === undefined ? {} : { startedAt }
+  const arrivalNode = migrationArrivalNode(draft, assignment, report)
+  if (arrivalNode !== undefined) {
     return recordEngineReport(draft, name, {
       name: LIBVIRT,
       phase: 'Running',
-      node: arrived,
+      node: arrivalNode,
       message: '',
       addresses: [],
-      ...since,
+      ...startTime,
     })
   }
 
@@ -147,7 +164,7 @@ function observed(draft: Draft, assignment: AssignmentRecord, report: Report<'ma
   // A node that comes back can report a VM that runs elsewhere by now.
   if (draft.get('virtualMachine', name)?.status.node !== node) return
 
-  // The source's report of the finished migration has overtaken this one.
+  // The target's report is outdated: the source has already reported the finished migration.
   if (state === 'Arriving') return
 
   recordLayout(draft, name, report.status)
@@ -160,12 +177,12 @@ function observed(draft: Draft, assignment: AssignmentRecord, report: Report<'ma
     node: phase === 'Stopped' || phase === 'Failed' ? '' : node,
     message: report.message,
     addresses,
-    ...since,
+    ...startTime,
     ...(generation !== undefined && { observedGeneration: generation }),
   })
 }
 
-/** Volumes that a node has to be given before a VM can run there. */
+/** The volumes that must be attached on the assignment's node before the VM can start there. */
 export function volumesToAttach(
   state: StateView,
   { isLeaving, kind, name, node }: AssignmentRecord,

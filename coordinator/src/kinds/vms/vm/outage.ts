@@ -1,4 +1,4 @@
-/** Decides whether a VM is out of service without anyone having asked for that. */
+/** Decides whether a VM has an unplanned outage. */
 import type { StateView, VmRecord } from '../../../state/index.ts'
 import type { VmHoldKind } from '../../common/vm-holds.ts'
 import { vmRunState } from './run-state.ts'

@@ -9,7 +9,7 @@ import type { PowerState, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isWithheld } from '../../common/vm-holds.ts'
 
-/** Whether a VM is to have a place. */
+/** Whether the run policy requires a node and a reservation. */
 export function needsPlacement({ runPolicy }: Pick<VirtualMachineSpec, 'runPolicy'>): boolean {
   return runPolicy !== 'Halted'
 }
@@ -22,18 +22,21 @@ export const PHASES_ON_NODE: ReadonlySet<VirtualMachinePhase> = new Set([
   'Stopping',
 ])
 
-/** Whether an engine has something of the VM on a node, so that its capacity there is taken. */
+/** Whether the engine reports the VM as active, so that it uses capacity on a node. */
 export function isOnNode({ status }: VirtualMachine): boolean {
   return status.engine !== undefined && PHASES_ON_NODE.has(status.engine.phase)
 }
 
-/** Whether a guest runs, or is about to where an engine has put it: another node has to get it. */
+/** Whether a guest runs or is starting on a known node, so that a move must involve the engine. */
 export function hasGuest(vm: VirtualMachine): boolean {
   const { engine } = vm.status
   return isOnNode(vm) && !(engine?.phase === 'Starting' && engine.node === '')
 }
 
-/** Halting such a VM and restoring its run policy would run its guest a second time. */
+/**
+ * Whether the guest has ended and its run policy does not restart it. Halting such a VM and
+ * restoring its run policy would run the guest a second time.
+ */
 export function hasFinished({ spec, status }: VirtualMachine): boolean {
   // A held VM is Stopped too, but no engine has seen its guest end.
   const hasStopped = status.phase === 'Stopped' && status.engine !== undefined
@@ -43,7 +46,7 @@ export function hasFinished({ spec, status }: VirtualMachine): boolean {
 /** Stopped, without a reservation. */
 export const HALTED: PowerState = { runPolicy: 'Halted', poweredOn: false }
 
-/** The state that brings the VM back as it is now. */
+/** The power state to restore after an operation has halted the VM. */
 export function powerStateOf(vm: VirtualMachine): PowerState {
   if (hasFinished(vm)) return HALTED
   return { runPolicy: vm.spec.runPolicy, poweredOn: vm.status.poweredOn === true }
@@ -54,13 +57,13 @@ export function isOff({ poweredOn, runPolicy }: PowerState): boolean {
   return runPolicy === 'Halted' || (runPolicy === 'Manual' && !poweredOn)
 }
 
-/** Whether its guest is on the node that the VM has, as far as anybody knows. */
+/** Whether the VM has a guest and a node, and the engine reports the guest on no other node. */
 export function runsOnAssignedNode(vm: VirtualMachine): boolean {
   const { engine, node } = vm.status
   return hasGuest(vm) && node !== '' && (engine?.node || node) === node
 }
 
-/** The phase that follows from what is wanted, from the node, and from what an engine says. */
+/** Derives the phase from the VM's spec, its node's availability and the engine's report. */
 export function vmPhase(state: StateView, vm: VirtualMachine): VirtualMachinePhase {
   const { meta, spec, status } = vm
   const { engine, node } = status
@@ -71,11 +74,11 @@ export function vmPhase(state: StateView, vm: VirtualMachine): VirtualMachinePha
   const isHalted = !engine || (engine.name === 'KubeVirt' && engine.phase === 'Stopped')
   if (isHalted && isWithheld(state, vm)) return 'Stopped'
 
-  // An operation has halted it, and keeps its reservation.
+  // An operation has halted the VM, and keeps its reservation.
   if (!needsPlacement(spec) && !isOnNode(vm)) return 'Stopped'
   if (!isOnline(state, node)) return 'Unknown'
 
-  // Its place is given up when it has stopped, not before.
+  // A halted VM keeps its node until the guest has stopped.
   if (!needsPlacement(spec)) return 'Stopping'
   if (!engine) return spec.runPolicy === 'Manual' ? 'Stopped' : 'Starting'
   return enginePhase(vm, engine)
@@ -85,7 +88,7 @@ function enginePhase(
   { spec, status }: VirtualMachine,
   { node, phase }: EngineReport,
 ): VirtualMachinePhase {
-  // Its node was lost, and the engine has yet to start it on the new node.
+  // The previous node was lost, and the engine has yet to start the VM on the new node.
   if (phase === 'Running' && node !== '' && node !== status.node) return 'Starting'
   if (phase === 'Running' && status.targetNode !== '') return 'Migrating'
   return phase === 'Stopped' && spec.runPolicy === 'Always' ? 'Starting' : phase

@@ -32,7 +32,7 @@ import { HELD, heldCondition } from './run-state.ts'
 import { unsupportedSettings, whyAgentTooOld } from './unsupported.ts'
 import { newVolumesOf } from './volumes.ts'
 
-/** What a VM that does not exist yet demands. */
+/** The scheduler's input for a new VM. */
 export function newVmDemand(spec: VirtualMachineSpec, tenant: string): VirtualMachineDemand {
   return {
     compute: spec.compute,
@@ -50,7 +50,7 @@ export function newVmDemand(spec: VirtualMachineSpec, tenant: string): VirtualMa
 
 type NewVmRequest = Omit<CommandOf<'CreateVirtualMachine'>, 'type' | 'spec' | 'volumeUids'>
 
-/** A place for a VM and its new volumes: the planned one if it still keeps every rule. */
+/** Places a VM and its new volumes. A batch plan is used if it still satisfies every rule. */
 export function placeNewVm(
   state: StateView,
   { dryRun, kubernetes, labels, name, plan, stamp, tenant = '' }: NewVmRequest,
@@ -60,51 +60,51 @@ export function placeNewVm(
   const volumes = newVolumesOf(spec).map((volume) => volume.name)
   const subject = { name, uid: stamp.uid, labels, kubernetes }
   const options = { explain: dryRun === true }
-  const suits = (node: string): boolean =>
+  const isSuitable = (node: string): boolean =>
     seedFitsOnNode(state, node, name, spec) && !whyAgentTooOld(state, spec, tenant, node)
+
   if (plan) {
-    const narrowed = asPlanned(demand, plan)
-    const again = { ...options, asked: demand }
-    const planned = placeVm(state, subject, narrowed, volumes, again)
-    if (planned.node !== '' && suits(planned.node)) return planned
+    const narrowed = restrictToPlan(demand, plan)
+    const planned = placeVm(state, subject, narrowed, volumes, { ...options, asked: demand })
+    if (planned.node !== '' && isSuitable(planned.node)) return planned
   }
 
-  return avoidFullNodes(demand, suits, (narrowed) =>
+  return preferSuitableNode(demand, isSuitable, (narrowed) =>
     placeVm(state, subject, narrowed, volumes, options),
   )
 }
 
-/** Prefers a node that passes `hasRoom`; the first choice if there is none. */
-function avoidFullNodes(
+/** Repeats the placement until a node passes `isSuitable`. Falls back to the first choice. */
+function preferSuitableNode(
   demand: VirtualMachineDemand,
-  hasRoom: (node: string) => boolean,
+  isSuitable: (node: string) => boolean,
   place: (demand: VirtualMachineDemand) => VmPlacement,
 ): VmPlacement {
   const first = place(demand)
-  if (first.node === '' || hasRoom(first.node)) return first
+  if (first.node === '' || isSuitable(first.node)) return first
 
   const { rules } = demand
   const nodes = rules.nodes.filter((node) => node !== first.node)
   if (nodes.length === 0 && rules.nodes.length > 0) return first
 
   const excludedNodes = [...rules.excludedNodes, first.node]
-  const next = avoidFullNodes(
+  const next = preferSuitableNode(
     { ...demand, rules: { ...rules, nodes, excludedNodes } },
-    hasRoom,
+    isSuitable,
     place,
   )
 
-  return next.node !== '' && hasRoom(next.node) ? next : first
+  return next.node !== '' && isSuitable(next.node) ? next : first
 }
 
 /**
  * Allows only the planned nodes; the VM's node and failover node may swap, which breaks no rule.
  */
-function asPlanned(demand: VirtualMachineDemand, plan: VmPlan): VirtualMachineDemand {
+function restrictToPlan(demand: VirtualMachineDemand, plan: VmPlan): VirtualMachineDemand {
   const nodes = [plan.node, plan.standbyNode].filter((node) => node !== '')
   return {
     ...demand,
-    rules: { ...demand.rules, nodes: nodes },
+    rules: { ...demand.rules, nodes },
     newVolumes: demand.newVolumes.map((volume, index) => {
       const nodes = plan.volumes[index]!.map(({ node }) => node)
       return { ...volume, rules: { ...volume.rules, nodes } }
@@ -113,8 +113,8 @@ function asPlanned(demand: VirtualMachineDemand, plan: VmPlan): VirtualMachineDe
 }
 
 /**
- * A place for a VM that exists, on one of `nodes` if some are given. Taints keep newcomers away,
- * not what stays where it is.
+ * Places an existing VM, on one of `limits.nodes` if given. A VM that stays on its current node
+ * tolerates all taints, because taints only keep new VMs away.
  */
 export function placeExistingVm(
   state: StateView,
@@ -122,33 +122,35 @@ export function placeExistingVm(
   limits: {
     readonly nodes?: readonly string[]
     readonly excludedNodes?: readonly string[]
-    /** Its node has failed, so an N+1 guarantee must not keep it from restarting. */
+    /** The VM's node has failed, so an N+1 guarantee must not block the restart. */
     readonly isFailover?: boolean
   },
   explain: boolean,
 ): VmPlacement {
   const { meta, spec, status } = vm
   const { nodes = spec.rules.nodes, excludedNodes = [] } = limits
-  const only = limits.nodes?.length === 1 ? limits.nodes[0] : undefined
-  const stays = status.node !== '' && nodes.length === 1 && nodes[0] === status.node
+  const onlyNode = limits.nodes?.length === 1 ? limits.nodes[0] : undefined
+  const staysOnNode = status.node !== '' && nodes.length === 1 && nodes[0] === status.node
+
   const demand: VirtualMachineDemand = {
     ...newVmDemand(spec, meta.tenant ?? ''),
     rules: {
       ...spec.rules,
-      ...(only === undefined && {
+      ...(onlyNode === undefined && {
         nodes,
         excludedNodes: [...spec.rules.excludedNodes, ...excludedNodes],
       }),
-      ...(stays && { tolerations: [{ key: '' }] }),
+      ...(staysOnNode && { tolerations: [{ key: '' }] }),
     },
     volumes: status.disks.map(({ volume }) => volume),
     newVolumes: [],
   }
+
   // The failover node may be elsewhere, so the single node is not made a placement rule of the VM.
-  if (only !== undefined) return rescheduleVmOn(state, meta, demand, only, { explain })
+  if (onlyNode !== undefined) return rescheduleVmOn(state, meta, demand, onlyNode, { explain })
 
   const reschedule = limits.isFailover ? rescheduleFailedVm : rescheduleVm
-  return avoidFullNodes(
+  return preferSuitableNode(
     demand,
     (node) =>
       seedFitsOnNode(state, node, meta.name, spec) &&
@@ -159,8 +161,8 @@ export function placeExistingVm(
 }
 
 /**
- * The same for a VM whose guest runs on that node already; undefined if it does not fit or breaks a
- * rule there, which does not take it away.
+ * Places a VM on a given node, typically because its guest already runs there. Returns undefined
+ * instead of raising if the VM does not fit or breaks a rule there.
  */
 export function placeRunningVm(
   state: StateView,
@@ -176,7 +178,7 @@ export function placeRunningVm(
   }
 }
 
-/** The VM in its place, or without one if placement names none. */
+/** The VM with the placement's node, failover node and reservation, which may all be empty. */
 export function withPlacement(
   state: StateView,
   vm: VirtualMachine,
@@ -188,44 +190,56 @@ export function withPlacement(
   return withDerivedStatus(state, { ...vm, status: placed }, now)
 }
 
-/** The VM without its place, which it gets again if it can. */
+/** The VM without its node and reservation. Its next start prefers that node, as `lastNode`. */
 export function withoutPlacement(state: StateView, vm: VirtualMachine, now: number) {
   const { node } = vm.status
   const lastNode = node === '' ? {} : { lastNode: node }
   return withPlacement(state, { ...vm, status: { ...vm.status, ...lastNode } }, NO_PLACEMENT, now)
 }
 
-/** No place. */
 export const NO_PLACEMENT = { node: '', standbyNode: '', reserved: undefined } as const
 
-/** The VM with the phase and the conditions that follow from its place and its node. */
+/** The VM with its phase and conditions recomputed. */
 export function withDerivedStatus(
   state: StateView,
   vm: VirtualMachine,
   now: number,
 ): VirtualMachine {
   const phase = vmPhase(state, vm)
-  const engine = engineConditions(state, vm, phase).map((one) =>
-    withStartObstacle(state, vm, one, now),
+  const fromEngine = engineConditions(state, vm, phase).map((condition) =>
+    withStartObstacle(state, vm, condition, now),
   )
 
   const held = heldCondition(state, vm)
-  const found = [placedCondition(vm), compliantCondition(state, vm), ...engine.concat(held ?? [])]
-  const told = new Set(found.map(({ type }) => type))
-  const conditions = found
-    .reduce((all, condition) => setCondition(all, condition, now), withGuarantee(state, vm, now))
-    .filter(
-      ({ type }) => told.has(type) || (type !== HELD && !ENGINE_CONDITION_TYPES.includes(type)),
+  const derived = [
+    placedCondition(vm),
+    compliantCondition(state, vm),
+    ...fromEngine.concat(held ?? []),
+  ]
+
+  const derivedTypes = new Set(derived.map(({ type }) => type))
+  const isObsolete = (type: string): boolean =>
+    !derivedTypes.has(type) && (type === HELD || ENGINE_CONDITION_TYPES.includes(type))
+
+  const conditions = derived
+    .reduce(
+      (all, condition) => setCondition(all, condition, now),
+      conditionsWithGuarantee(state, vm, now),
     )
+    .filter(({ type }) => !isObsolete(type))
 
   return { ...vm, status: { ...vm.status, phase, conditions } }
 }
 
-/** Condition of VMs that an enforced guarantee covers: whether a standby reserves capacity. */
+/** The condition of VMs under an enforced N+1 guarantee: whether failover capacity is reserved. */
 export const GUARANTEED_CONDITION = 'Guaranteed'
 
-/** Missing failover capacity is reported where it is detected; this only clears that report. */
-function withGuarantee(state: StateView, vm: VirtualMachine, now: number): readonly Condition[] {
+/** Sets Guaranteed to True or removes it. False is set where missing capacity is detected. */
+function conditionsWithGuarantee(
+  state: StateView,
+  vm: VirtualMachine,
+  now: number,
+): readonly Condition[] {
   const { conditions, standbyNode } = vm.status
   if (!isCovered(state, vm)) {
     const others = conditions.filter(({ type }) => type !== GUARANTEED_CONDITION)
@@ -235,23 +249,24 @@ function withGuarantee(state: StateView, vm: VirtualMachine, now: number): reado
   if (standbyNode === '') return conditions
 
   const message = `failover capacity is reserved on ${standbyNode}`
-  const kept = {
+  const guaranteed = {
     type: GUARANTEED_CONDITION,
     status: 'True' as const,
     reason: 'StandbyKept',
     message,
   }
 
-  return setCondition(conditions, kept, now)
+  return setCondition(conditions, guaranteed, now)
 }
 
 function placedCondition({ relocation, spec, status }: VmRecord) {
-  const condition = (truth: ConditionStatus, reason: string, message: string) => ({
+  const condition = (conditionStatus: ConditionStatus, reason: string, message: string) => ({
     type: 'Placed',
-    status: truth,
+    status: conditionStatus,
     reason,
     message,
   })
+
   if (status.node !== '') return condition('True', 'Placed', `on ${status.node}`)
   if (relocation) return condition('False', 'Cloning', `its disks are moving to ${relocation.node}`)
 
@@ -263,20 +278,21 @@ function placedCondition({ relocation, spec, status }: VmRecord) {
 }
 
 function compliantCondition(state: StateView, vm: VirtualMachine) {
-  const condition = (truth: ConditionStatus, reason: string, message: string) => ({
+  const condition = (conditionStatus: ConditionStatus, reason: string, message: string) => ({
     type: COMPLIANT,
-    status: truth,
+    status: conditionStatus,
     reason,
     message,
   })
+
   if (vm.status.node === '') return condition('Unknown', 'NoPlace', 'the VM is not placed')
 
-  const broken = brokenRules(state, vm).concat(unsupportedSettings(state, vm))
-  if (broken.length === 0) return condition('True', 'RulesKept', '')
-  return condition('False', 'RulesBroken', broken.join('; '))
+  const violations = brokenRules(state, vm).concat(unsupportedSettings(state, vm))
+  if (violations.length === 0) return condition('True', 'RulesKept', '')
+  return condition('False', 'RulesBroken', violations.join('; '))
 }
 
-/** FAILED_PRECONDITION about a VM. */
+/** Raises FAILED_PRECONDITION with a message that starts with the VM's name. */
 export function refuseVm(name: string, problem: string, ...details: string[]): never {
   throw new KeelsonError('FAILED_PRECONDITION', `VM "${name}" ${problem}`, { details })
 }

@@ -12,16 +12,16 @@ import { hasGuest, needsPlacement } from './phase.ts'
 import { refuseVm, withDerivedStatus } from './place.ts'
 import { setStopGrace } from './stop-grace.ts'
 
-type Asked = CommandOf<'PowerVirtualMachine'>
+type PowerCommand = CommandOf<'PowerVirtualMachine'>
 
-/** Notifies the VM's engine; writes nothing if the power state already matches. */
-export function decidePowerVirtualMachine(state: StateView, command: Asked): Decision {
+/** Records a start, stop or restart for the VM's engine, unless it is already in effect. */
+export function decidePowerVirtualMachine(state: StateView, command: PowerCommand): Decision {
   const { action, name, seenStarts, stamp } = command
   const vm = findVm(state, name)
   if (action !== 'Stop') requireStartable(state, vm, `cannot ${action.toLowerCase()}`)
 
   // A held VM has no engine, but can be told to stay off after the hold.
-  refusePower(vm, command, action === 'Stop' && isWithheld(state, vm))
+  checkPowerAction(vm, command, action === 'Stop' && isWithheld(state, vm))
   requireNoConflict(state, `vm/${name}`, 'power', `cannot ${action.toLowerCase()}`)
 
   const draft = createDraft(state, stamp)
@@ -31,10 +31,11 @@ export function decidePowerVirtualMachine(state: StateView, command: Asked): Dec
     Stop: !poweredOn,
     Restart: starts > (seenStarts ?? starts),
   }
+
   // A retried restart must not shorten the next shutdown of the new guest.
   if (action === 'Restart' && isDone.Restart) return draft.decision({ name })
 
-  const graced = setStopGrace(draft, vm, command.graceSeconds, action !== 'Start')
+  const vmWithGrace = setStopGrace(draft, vm, command.graceSeconds, action !== 'Start')
   if (isDone[action]) return draft.decision({ name })
 
   const status = {
@@ -43,14 +44,14 @@ export function decidePowerVirtualMachine(state: StateView, command: Asked): Dec
     ...(action !== 'Stop' && { starts: starts + 1 }),
   }
 
-  draft.put('virtualMachine', name, withDerivedStatus(state, { ...graced, status }, stamp.now))
+  draft.put('virtualMachine', name, withDerivedStatus(state, { ...vmWithGrace, status }, stamp.now))
   draft.event('Normal', `VirtualMachine${action}Asked`, `vm/${name}`, `on ${status.node}`)
   return draft.decision({ name })
 }
 
-function refusePower(
+function checkPowerAction(
   { meta, spec, status }: VirtualMachine,
-  { action, stamp }: Asked,
+  { action, stamp }: PowerCommand,
   needsNoEngine: boolean,
 ): void {
   const { name } = meta
@@ -68,7 +69,7 @@ function refusePower(
   if (needsNoEngine) return
   if (!engine || node === '') refuseVm(name, 'is not running on any node')
 
-  // The others are not started again by KubeVirt when their guest is taken away.
+  // KubeVirt restarts a terminated guest only under the run policy Always.
   if (engine.name !== LIBVIRT && spec.runPolicy !== 'Always') {
     refuseVm(name, `is ${spec.runPolicy} in ${engine.name}`, `use "virtctl ${verb}"`)
   }

@@ -12,7 +12,7 @@ import { volumeOf } from '../../storage/volume/writers.ts'
 import { LIBVIRT } from './libvirt.ts'
 
 /** By engine, the capability of agents that kill its guests on loss of quorum. */
-const WATCHDOGS: ReadonlyMap<string | undefined, string> = new Map([
+const SELF_FENCING_CAPABILITIES: ReadonlyMap<string | undefined, string> = new Map([
   [LIBVIRT, 'machine-watchdog'],
   ['KubeVirt', 'kubevirt-watchdog'],
 ])
@@ -20,8 +20,8 @@ const WATCHDOGS: ReadonlyMap<string | undefined, string> = new Map([
 /** Whether the VM's agent stops it when its volumes lose quorum. */
 export function hasSelfFencing(state: StateView, { status }: VirtualMachine): boolean {
   const capabilities = state.nodes.get(status.node)?.status.capabilities ?? []
-  const watchdog = WATCHDOGS.get(status.engine?.name)
-  return watchdog !== undefined && capabilities.includes(watchdog)
+  const capability = SELF_FENCING_CAPABILITIES.get(status.engine?.name)
+  return capability !== undefined && capabilities.includes(capability)
 }
 
 /**
@@ -31,21 +31,21 @@ export function whyNoQuorumFailover(state: StateView, vm: VirtualMachine): strin
   const { node } = vm.status
   if (!hasSelfFencing(state, vm)) return `${node} does not support self-fencing`
 
-  const written = vm.spec.disks.filter(({ readOnly }) => !readOnly).map(volumeOf)
-  if (written.length === 0) return 'it writes to no volume that is protected by quorum'
+  const writableVolumes = vm.spec.disks.filter(({ readOnly }) => !readOnly).map(volumeOf)
+  if (writableVolumes.length === 0) return 'it writes to no volume that is protected by quorum'
 
-  const open = written.find((name) => {
+  const unprotected = writableVolumes.find((name) => {
     const volume = state.volumes.get(name)
     return !volume || !areWritesReplicated(state, volume, node)
   })
 
-  return open && describeUnprotected(state, open, node)
+  return unprotected && describeUnprotected(state, unprotected, node)
 }
 
 /**
  * A starting VM can wait for another node to release it, such as the target of a failed migration.
- * If that node is unreachable and outvoted, this returns the VM as if it were still there, because
- * the wait ends under the same conditions as a failover.
+ * If that node is unreachable and has lost quorum, this returns the VM as if it were still there,
+ * because the wait ends under the same conditions as a failover.
  */
 export function asOnOutvotedHolder(
   state: StateView,
@@ -54,8 +54,8 @@ export function asOnOutvotedHolder(
   const node = offlineHolderOf(state, vm)
   if (node === undefined) return undefined
 
-  const held = { ...vm, status: { ...vm.status, node } }
-  return whyNoQuorumFailover(state, held) ? undefined : held
+  const vmOnHolder = { ...vm, status: { ...vm.status, node } }
+  return whyNoQuorumFailover(state, vmOnHolder) ? undefined : vmOnHolder
 }
 
 /** The offline node that has yet to release a starting VM, if there is one. */
@@ -63,19 +63,20 @@ export function offlineHolderOf(
   state: StateView,
   { meta, status }: VirtualMachine,
 ): string | undefined {
-  const itemOn = (node: string): AssignmentRecord | undefined =>
+  const assignmentOn = (node: string): AssignmentRecord | undefined =>
     state.table('hostItem').get(assignmentRecordId(node, { kind: 'machine', name: meta.name }))
 
-  const node = status.phase === 'Starting' ? itemOn(status.node)?.heldBy : undefined
-  const item = node === undefined || isOnline(state, node) ? undefined : itemOn(node)
-  return item?.isLeaving && !item.isOutvoted ? node : undefined
+  const node = status.phase === 'Starting' ? assignmentOn(status.node)?.heldBy : undefined
+  const assignment = node === undefined || isOnline(state, node) ? undefined : assignmentOn(node)
+  return assignment?.isLeaving && !assignment.isOutvoted ? node : undefined
 }
 
 /** The survivors can have quorum, and still be unable to prove that they have every write. */
 function describeUnprotected(state: StateView, name: string, node: string): string {
   const volume = state.volumes.get(name)
   const hasQuorum = volume?.status.replicas.some(
-    (one) => one.node !== node && isOnline(state, one.node) && one.replication?.quorum,
+    (replica) =>
+      replica.node !== node && isOnline(state, replica.node) && replica.replication?.quorum,
   )
 
   const obstacle = volume && hasQuorum && whyMembershipFrozen(state, volume)

@@ -4,26 +4,26 @@ import { findUnreachableDisk, hasVmHold, isAtRest } from '../../common/vm-holds.
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { placeRunningVm, withPlacement } from './place.ts'
 
-/** Returns whether the VM was moved. */
+/** Moves a held VM to a node that reaches all its disks. Returns whether the VM was moved. */
 export function rejoinDisks(draft: Draft, vm: VmRecord): boolean {
   const { stamp, state } = draft
   const isStranded =
     hasVmHold(state, vm, 'DisksElsewhere') && !hasVmHold(state, vm, 'DiskOperation')
   if (!isStranded || !isAtRest(state, vm)) return false
 
-  const allowed = vm.spec.rules.nodes
-  const nodes = dataReplicas(findUnreachableDisk(state, vm, vm.status.node)!)
-    .filter(({ node }) => allowed.length === 0 || allowed.includes(node))
+  const allowedNodes = vm.spec.rules.nodes
+  const candidates = dataReplicas(findUnreachableDisk(state, vm, vm.status.node)!)
+    .filter(({ node }) => allowedNodes.length === 0 || allowedNodes.includes(node))
     .flatMap(({ node }) => state.nodes.get(node) ?? [])
     .filter(({ meta }) => !findUnreachableDisk(state, vm, meta.name))
     .sort((a, b) => Number(b.spec.schedulable) - Number(a.spec.schedulable))
 
-  for (const node of nodes) {
-    // A failed drain leaves its node cordoned, but the VM can run nowhere else.
+  for (const node of candidates) {
+    // Ignore cordons: a failed drain leaves its node cordoned, but the VM can run nowhere else.
     const id = node.meta.name
-    const value = { ...node, spec: { ...node.spec, schedulable: true } }
+    const uncordoned = { ...node, spec: { ...node.spec, schedulable: true } }
     const trial = createTrialState(state)
-    trial.apply([{ kind: 'node', id, value }], state.revision)
+    trial.apply([{ kind: 'node', id, value: uncordoned }], state.revision)
 
     const placement = placeRunningVm(trial, vm, id)
     if (!placement) continue

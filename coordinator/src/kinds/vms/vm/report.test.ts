@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { createPopulatedWorld, vmSpec } from '../../../testing/index.ts'
 import { decide } from '../../decide.ts'
 
-it('a guest is where it is, whatever its rules say', () => {
+it('records a VM on the node that its engine reports, even if its placement rules are broken', () => {
   const world = createPopulatedWorld()
   const group: GroupRule = {
     name: 'g',

@@ -15,13 +15,13 @@ import { reservationFromSpec, withSpecReservation } from './reservation.ts'
 import { withoutSpentGrace } from './stop-grace.ts'
 import { emitHaltedEvent } from './update.ts'
 
-/** Records a report; writes nothing if it says what is known. */
+/** Records an engine's report; writes nothing if the report changes nothing. */
 export function decideReportVirtualMachine(
   state: StateView,
   { name, report, stamp }: CommandOf<'ReportVirtualMachine'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  // Said again because the first answer was lost.
+  // The engine repeats its report of a removal if the first response was lost.
   if (!report && !state.virtualMachines.has(name)) return draft.decision({ name })
 
   const vm = findVm(state, name)
@@ -31,7 +31,7 @@ export function decideReportVirtualMachine(
   return draft.decision({ name })
 }
 
-/** The same within a larger decision. Ignores unknown VMs. */
+/** Records an engine's report within a larger decision. Ignores unknown VMs. */
 export function recordEngineReport(
   draft: Draft,
   name: string,
@@ -41,18 +41,20 @@ export function recordEngineReport(
   const before = draft.get('virtualMachine', name)
   if (!before) return
 
-  const after = settled(draft, withoutSpentGrace(withReport(before, report)), before.status.engine)
+  const reported = withoutSpentGrace(withReport(before, report))
+  const after = reconcilePlacement(draft, reported, before.status.engine)
+
   if (canFinishVmDeletion(state, after)) {
     finishVmDeletion(draft, after)
   } else if (!sameData(after, before)) {
     draft.put('virtualMachine', name, after)
-    tell(draft, before, after)
+    emitStatusEvents(draft, before, after)
   }
 }
 
 function withReport(vm: VirtualMachine, report: EngineReport | undefined): VirtualMachine {
-  const { engine: _, startedAt: before, ...status } = vm.status
-  const startedAt = report?.startedAt ?? before
+  const { engine: _, startedAt: previousStart, ...status } = vm.status
+  const startedAt = report?.startedAt ?? previousStart
   return {
     ...vm,
     status: {
@@ -64,28 +66,30 @@ function withReport(vm: VirtualMachine, report: EngineReport | undefined): Virtu
   }
 }
 
-/** The VM with its current placement: a reservation is released once nothing runs there. */
-function settled(
+/** Makes the VM's node and reservation follow the report, and releases them after a halt. */
+function reconcilePlacement(
   draft: Draft,
-  told: VirtualMachine,
-  before: EngineReport | undefined,
+  reported: VirtualMachine,
+  previousReport: EngineReport | undefined,
 ): VirtualMachine {
   const { stamp, state } = draft
-  const { engine } = told.status
-  const isWanted =
-    needsPlacement(told.spec) && (engine || told.meta.deletionRequestedAt === undefined)
-  if (!isWanted && !isOnNode(told)) {
-    const settle = interruptedPower(told) ? withDerivedStatus : withoutPlacement
-    return settle(state, endMigration(draft, told, 'Failed', 'it has stopped'), stamp.now)
+  const { engine } = reported.status
+  const needsNode =
+    needsPlacement(reported.spec) && (engine || reported.meta.deletionRequestedAt === undefined)
+  if (!needsNode && !isOnNode(reported)) {
+    const updateStatus = interruptedPower(reported) ? withDerivedStatus : withoutPlacement
+    return updateStatus(state, endMigration(draft, reported, 'Failed', 'it has stopped'), stamp.now)
   }
 
-  const vm = applyMigrationReport(draft, told, before)
+  const vm = applyMigrationReport(draft, reported, previousReport)
   const { node } = vm.status
-  const runsOn = engine?.phase === 'Running' ? engine.node : ''
-  if (runsOn !== node && isOnline(state, runsOn)) return foundOn(state, vm, runsOn, stamp.now)
+  const reportedNode = engine?.phase === 'Running' ? engine.node : ''
+  if (reportedNode !== node && isOnline(state, reportedNode)) {
+    return adoptReportedNode(state, vm, reportedNode, stamp.now)
+  }
 
-  const isAnew = !isOnNode(vm) || engine?.startedAt !== before?.startedAt
-  return isAnew
+  const hasPreviousGuestEnded = !isOnNode(vm) || engine?.startedAt !== previousReport?.startedAt
+  return hasPreviousGuestEnded
     ? withSpecReservation(state, vm, stamp.now)
     : withDerivedStatus(state, vm, stamp.now)
 }
@@ -94,7 +98,12 @@ function settled(
  * The VM on a node that the scheduler did not choose: it reserves capacity there even if it does
  * not fit.
  */
-function foundOn(state: StateView, vm: VirtualMachine, node: string, now: number): VirtualMachine {
+function adoptReportedNode(
+  state: StateView,
+  vm: VirtualMachine,
+  node: string,
+  now: number,
+): VirtualMachine {
   const placement = placeRunningVm(state, vm, node)
   if (placement) return withPlacement(state, vm, placement, now)
 
@@ -102,7 +111,7 @@ function foundOn(state: StateView, vm: VirtualMachine, node: string, now: number
   return withPlacement(state, vm, { node, reserved, standbyNode: '' }, now)
 }
 
-function tell(draft: Draft, before: VirtualMachine, after: VirtualMachine): void {
+function emitStatusEvents(draft: Draft, before: VirtualMachine, after: VirtualMachine): void {
   const subject = `vm/${after.meta.name}`
   const { engine, node, phase } = after.status
   const from = before.status.node

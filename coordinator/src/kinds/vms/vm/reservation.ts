@@ -16,39 +16,39 @@ import { placeRunningVm, withDerivedStatus, withPlacement } from './place.ts'
 /** A reservation that covers both the running guest, if any, and the new spec. */
 export function reservationWithGuest(
   before: VirtualMachine,
-  gets: HostReservation | undefined,
+  planned: HostReservation | undefined,
 ): HostReservation | undefined {
-  const has = before.status.reserved
-  if (!has || !gets || !isOnNode(before)) return gets
+  const current = before.status.reserved
+  if (!current || !planned || !isOnNode(before)) return planned
 
-  const hasMorePages = has.hugepageBytes > gets.hugepageBytes
+  const hasMoreHugepages = current.hugepageBytes > planned.hugepageBytes
   return {
-    ...gets,
+    ...planned,
     heldCompute: heldCompute(before),
-    cpuMillis: Math.max(has.cpuMillis, gets.cpuMillis),
-    memoryBytes: Math.max(has.memoryBytes, gets.memoryBytes),
-    hugepageBytes: Math.max(has.hugepageBytes, gets.hugepageBytes),
-    hugepageSizeBytes: (hasMorePages ? has : gets).hugepageSizeBytes,
+    cpuMillis: Math.max(current.cpuMillis, planned.cpuMillis),
+    memoryBytes: Math.max(current.memoryBytes, planned.memoryBytes),
+    hugepageBytes: Math.max(current.hugepageBytes, planned.hugepageBytes),
+    hugepageSizeBytes: (hasMoreHugepages ? current : planned).hugepageSizeBytes,
   }
 }
 
-/** The VM with the CPU time, memory and quota that it will need as `later`. */
+/** Grows the VM's reservation to also cover the CPU time, memory and quota of `later`. */
 export function withReservationFor(vm: VirtualMachine, later: VirtualMachine): VirtualMachine {
-  const has = vm.status.reserved
-  const needs = later.status.reserved
-  if (!has || !needs || sameData(vm.spec.compute, later.spec.compute)) return vm
+  const current = vm.status.reserved
+  const needed = later.status.reserved
+  if (!current || !needed || sameData(vm.spec.compute, later.spec.compute)) return vm
 
   const reserved: HostReservation = {
-    ...has,
+    ...current,
     heldCompute: heldCompute(later),
-    cpuMillis: Math.max(has.cpuMillis, needs.cpuMillis),
-    memoryBytes: Math.max(has.memoryBytes, needs.memoryBytes),
+    cpuMillis: Math.max(current.cpuMillis, needed.cpuMillis),
+    memoryBytes: Math.max(current.memoryBytes, needed.memoryBytes),
   }
 
   return { ...vm, status: { ...vm.status, reserved } }
 }
 
-/** What a node sets aside for a VM by its spec, wherever on the node that is. */
+/** The reservation that the VM's spec needs, without specific CPUs, NUMA nodes or devices. */
 export function reservationFromSpec(
   state: StateView,
   { meta, spec }: VirtualMachine,
@@ -66,11 +66,11 @@ export function withSpecReservation(
   const vm = withoutHeldCompute(before)
   const { node, reserved, standbyNode } = vm.status
   const needed = reservationFromSpec(state, vm)
-  const isRight = (['cpuMillis', 'memoryBytes', 'hugepageBytes'] as const).every(
+  const matchesSpec = (['cpuMillis', 'memoryBytes', 'hugepageBytes'] as const).every(
     (key) => reserved?.[key] === needed[key],
   )
 
-  const placement = isRight || node === '' ? undefined : placeRunningVm(state, vm, node)
+  const placement = matchesSpec || node === '' ? undefined : placeRunningVm(state, vm, node)
   if (!placement) return withDerivedStatus(state, vm, now)
   return withPlacement(state, vm, { ...placement, standbyNode }, now)
 }

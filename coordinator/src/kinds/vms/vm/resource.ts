@@ -4,7 +4,7 @@ import { findNode } from '../../common/lookup.ts'
 import { defineResource } from '../../kind.ts'
 import { vmCheck } from './convergence.ts'
 
-/** VMs in the API, each with how its disks fare on its node. */
+/** VMs in the API. The locality and status of each disk are derived when a VM is read. */
 export const virtualMachines = defineResource({
   message: 'VirtualMachine',
   kind: 'virtualMachine',
@@ -19,16 +19,17 @@ export const virtualMachines = defineResource({
   derived: ['status.disks.local', 'status.disks.message'],
   present(vm, { state }) {
     const { disks, node } = vm.status
-    const shown = disks.map((disk) => {
+    const derivedDisks = disks.map((disk) => {
       const volume = state.volumes.get(disk.volume)?.status
       const local = volume?.replicas.some(
-        (one) => one.node === node && one.role === 'Diskful' && one.phase === 'Ready',
+        (replica) =>
+          replica.node === node && replica.role === 'Diskful' && replica.phase === 'Ready',
       )
 
       const message = volume?.phase === 'Ready' ? '' : `the volume is ${volume?.phase ?? 'gone'}`
       return { ...disk, local: local === true, message }
     })
 
-    return { ...vm, status: { ...vm.status, disks: shown } }
+    return { ...vm, status: { ...vm.status, disks: derivedDisks } }
   },
 })

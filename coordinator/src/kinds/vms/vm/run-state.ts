@@ -4,12 +4,12 @@ import { interruptedPower, type StateView, type VmRecord } from '../../../state/
 import { findVmHold, type VmHold } from '../../common/vm-holds.ts'
 import { isOff, powerStateOf } from './phase.ts'
 
-/** What should be true of a VM's guest. Its phase says how far the node has got. */
+/** The desired state of a VM's guest. The VM's phase is the observed state. */
 export type VmRunState =
   | { readonly intent: 'Run' | 'Stop'; readonly hold?: undefined }
   | { readonly intent: 'Held'; readonly hold: VmHold }
 
-/** `Stop` if the VM was stopped, has finished or is being deleted. `Held` if it would run. */
+/** `Stop` if the VM was stopped, has finished or is being deleted. A hold overrides only `Run`. */
 export function vmRunState(state: StateView, vm: VmRecord): VmRunState {
   const power = interruptedPower(vm) ?? powerStateOf(vm)
   if (isOff(power) || vm.meta.deletionRequestedAt !== undefined) return { intent: 'Stop' }

@@ -34,7 +34,7 @@ function begin(capabilities: readonly string[]) {
   return { complete, create, state: world.state }
 }
 
-it('gives a TPM a volume that is kept as the first disk is, once', () => {
+it('creates one firmware volume for a VM with a TPM, replicated like the first disk', () => {
   const { complete, create, state } = begin(['file', 'kvm', 'machine', 'tpm'])
   create(sealed)
   expect(state.volumes.get('win-firmware')?.spec).toMatchObject({ sizeBytes: 2 ** 22, replicas: 2 })
@@ -43,11 +43,11 @@ it('gives a TPM a volume that is kept as the first disk is, once', () => {
   create(sealed)
   expect(state.revision).toBe(revision)
 
-  // A spec from a file, which does not name it, does not take it away.
+  // A manifest that omits the firmware disk does not remove it.
   expect(complete(sealed).disks.map(({ bus }) => bus)).toEqual(['Virtio', 'Firmware'])
 })
 
-it('leaves the TPM to other engines', () => {
+it('adds no firmware disk for a TPM if no node runs VMs with libvirt', () => {
   expect(begin(['file', 'kvm', 'tpm']).complete(sealed).disks).toEqual([root])
 })
 
@@ -63,11 +63,11 @@ it.each([
   ['Haswell-noTSX', [intel(...HASWELL, 'adx', 'rdseed'), intel(...HASWELL)]],
   [undefined, [intel(...HASWELL), { ...intel(...HASWELL), vendor: 'AuthenticAMD' }]],
   [undefined, []],
-])('finds the baseline %s', (model, nodes) => {
+])('derives the baseline CPU model %s from the vendors and flags of the nodes', (model, nodes) => {
   expect(commonModel(nodes)).toBe(model)
 })
 
-it('says that there is no baseline', () => {
+it('refuses the CPU model "baseline" if no node is eligible', () => {
   const spec = vmSpec({ compute: { ...compute, cpuModel: 'baseline' } })
   expect(() => begin(['kvm']).complete(spec)).toThrow(
     "no CPU model is common to the VM's 0 eligible",

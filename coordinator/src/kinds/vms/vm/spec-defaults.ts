@@ -13,20 +13,20 @@ import { freeVolumeName, withReinstalledNames } from './volume-names.ts'
 const FIRMWARE_BYTES = 2 ** 22
 
 /**
- * The spec with a CPU model for "baseline", and with a disk for TPM and UEFI state. A VM that is
- * there keeps what it got, so that a request can be repeated. FAILED_PRECONDITION where there is no
- * such model, or no such disk can be had.
+ * Resolves the CPU model, and adds a disk for TPM and UEFI state. An existing VM keeps its earlier
+ * values, so that a request can be repeated. Raises FAILED_PRECONDITION if there is no baseline
+ * model, or if a TPM is added to a libvirt VM that has no firmware disk.
  */
 export function completeVmSpec(
   state: StateView,
   name: string,
-  asked: VirtualMachineSpec,
+  requested: VirtualMachineSpec,
   origin: ResourceOrigin = {},
 ): VirtualMachineSpec {
   const existing = state.virtualMachines.get(name)
-  const described = withImportedHardware(withDescription(asked, existing?.spec), existing?.spec)
+  const described = withImportedHardware(withDescription(requested, existing?.spec), existing?.spec)
   const spec = withDefaultClass(
-    withProtection(withReinstalledNames(described, existing), existing?.spec),
+    withDeletionProtection(withReinstalledNames(described, existing), existing?.spec),
     defaultClassOf(state, (existing?.meta ?? origin).tenant ?? ''),
     existing?.spec,
   )
@@ -34,8 +34,9 @@ export function completeVmSpec(
   const { compute, disks } = spec
   const cpuModel = resolveCpuModel(state, spec, existing, origin)
   const completed = { ...spec, compute: { ...compute, cpuModel } }
-  const hasState = compute.tpm || (compute.firmware !== undefined && disks.length > 0)
-  if (!hasState || disks.some(isFirmware)) return completed
+
+  const hasFirmwareState = compute.tpm || (compute.firmware !== undefined && disks.length > 0)
+  if (!hasFirmwareState || disks.some(isFirmware)) return completed
 
   if (!existing) {
     return !origin.kubernetes && isAgentEngine(state)
@@ -43,29 +44,25 @@ export function completeVmSpec(
       : completed
   }
 
-  const own = existing.spec.disks.find(isFirmware)
-  if (
-    !own &&
-    compute.tpm &&
-    !existing.spec.compute.tpm &&
-    existing.status.engine?.name === LIBVIRT
-  ) {
+  const existingFirmwareDisk = existing.spec.disks.find(isFirmware)
+  const addsTpm = compute.tpm && !existing.spec.compute.tpm
+  if (!existingFirmwareDisk && addsTpm && existing.status.engine?.name === LIBVIRT) {
     refusePrecondition(
       `VM "${name}" has no disk for its TPM state`,
       'create a volume of 4MiB, and add it to the spec as a disk with the bus FIRMWARE',
     )
   }
 
-  return own ? withDisk(completed, own) : completed
+  return existingFirmwareDisk ? withDisk(completed, existingFirmwareDisk) : completed
 }
 
 /** An omitted setting is kept, so that an update from an older client does not turn it off. */
-function withProtection(
-  { deletionProtection: asked, ...spec }: VirtualMachineSpec,
+function withDeletionProtection(
+  { deletionProtection: requested, ...spec }: VirtualMachineSpec,
   stored: VirtualMachineSpec | undefined,
 ): VirtualMachineSpec {
-  if (!asked && stored?.deletionProtection === undefined) return spec
-  return { ...spec, deletionProtection: asked ?? stored?.deletionProtection ?? false }
+  if (!requested && stored?.deletionProtection === undefined) return spec
+  return { ...spec, deletionProtection: requested ?? stored?.deletionProtection ?? false }
 }
 
 /** Gives new volumes the tenant's only class, unless the VM was created with none for that disk. */
@@ -78,8 +75,10 @@ function withDefaultClass(
     const { source } = disk
     if (source.type === 'Volume' || source.newVolume.spec.storageClass !== '') return disk
 
-    const had = stored?.disks.find(({ name }) => name === disk.name)?.source
-    if (had?.type === 'NewVolume' && had.newVolume.spec.storageClass === '') return disk
+    const storedSource = stored?.disks.find(({ name }) => name === disk.name)?.source
+    if (storedSource?.type === 'NewVolume' && storedSource.newVolume.spec.storageClass === '') {
+      return disk
+    }
 
     const newVolume = { ...source.newVolume, spec: { ...source.newVolume.spec, storageClass } }
     return { ...disk, source: { ...source, newVolume } }
@@ -97,16 +96,16 @@ function withDisk(spec: VirtualMachineSpec, disk: VirtualMachineDisk): VirtualMa
 /** Stored like the first disk, so the VM can start wherever that disk is usable. */
 function firmwareDisk(
   state: StateView,
-  vm: string,
+  vmName: string,
   { compute: { tpm }, disks }: VirtualMachineSpec,
 ): VirtualMachineDisk {
   const source = disks[0]?.source
-  const like: Partial<VolumeSpec> =
+  const firstDiskSpec: Partial<VolumeSpec> =
     source?.type === 'Volume'
       ? findVolume(state, source.volume).spec
       : (source?.newVolume.spec ?? {})
 
-  const { nodes = [], pool = '', replicas = 0, storageClass = '' } = like
+  const { nodes = [], pool = '', replicas = 0, storageClass = '' } = firstDiskSpec
   const spec = {
     sizeBytes: FIRMWARE_BYTES,
     nodes,
@@ -116,9 +115,9 @@ function firmwareDisk(
     sourceSnapshot: '',
   }
 
-  // What the TPM has sealed on a volume that stays is of no use without it.
+  // If the first disk outlives the VM, so must the TPM state: it may hold the disk's keys.
   const keep = tpm && source !== undefined && (source.type === 'Volume' || source.newVolume.keep)
-  const newVolume = { name: tpm ? '' : freeVolumeName(state, vm, 'firmware'), keep, spec }
+  const newVolume = { name: tpm ? '' : freeVolumeName(state, vmName, 'firmware'), keep, spec }
   return {
     name: disks.some(({ name }) => name === 'firmware') ? 'firmware-state' : 'firmware',
     source: { type: 'NewVolume', newVolume },

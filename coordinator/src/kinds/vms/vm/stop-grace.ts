@@ -23,9 +23,9 @@ export function stopSecondsOf({ status, stopGrace }: VmRecord): number {
 export function removalStopSeconds(vm: VmRecord): number | undefined {
   if (!vm.stopGrace) return undefined
 
-  // An administrator's own VM may take its time during a shutdown.
-  const isOwn = vm.meta.tenant === undefined
-  return Math.min(stopSecondsOf(vm), isOwn ? MAX_SECONDS : DEFAULT_SECONDS)
+  // An administrator's own VM keeps its full grace period.
+  const isAdministratorVm = vm.meta.tenant === undefined
+  return Math.min(stopSecondsOf(vm), isAdministratorVm ? MAX_SECONDS : DEFAULT_SECONDS)
 }
 
 /** Sets the grace period for the current run of a guest, and returns the changed VM. */
@@ -54,7 +54,7 @@ export function setStopGrace(
   const changed = { ...vm, stopGrace: { seconds, starts, startedAt } }
   draft.put('virtualMachine', name, changed)
 
-  // No controller updates the item of a VM that is being removed.
+  // No controller updates the desired state of a VM that is being removed from its node.
   if (vm.status.node !== '' && isWithheld(draft.state, vm)) draft.touchNode(vm.status.node)
 
   const message = seconds === 0 ? 'without a shutdown' : `unless it shuts down within ${seconds} s`
@@ -65,5 +65,8 @@ export function setStopGrace(
 /** Drops the grace period of a guest that has stopped or started again. */
 export function withoutSpentGrace(vm: VmRecord): VmRecord {
   const { stopGrace, ...rest } = vm
-  return !stopGrace || (isOnNode(vm) && stopSecondsOf(vm) === stopGrace.seconds) ? vm : rest
+  if (!stopGrace) return vm
+
+  const stillApplies = isOnNode(vm) && stopSecondsOf(vm) === stopGrace.seconds
+  return stillApplies ? vm : rest
 }

@@ -10,27 +10,32 @@ import { isInFailedPool } from '../../storage/replica/failed-pools.ts'
 import { dataReplicas, isCurrent } from '../../storage/replica/preconditions.ts'
 import { showsAttachRefusal, unattachedVolumes } from './attach-refusal.ts'
 
-/** The nodes to which such a VM can go; none for any other VM. */
+/** For a VM that lacks a usable replica on its node, the nodes that have one; otherwise empty. */
 export function nodesForStrandedVm(state: StateView, vm: VirtualMachine): readonly string[] {
   if (!isOnline(state, vm.status.node)) return []
 
   const refused = showsAttachRefusal(vm) ? unattachedVolumes(state, vm) : []
-  const [first = [], ...others] = [...refused, ...volumesInFailedPools(state, vm)].map((name) =>
-    dataReplicas(state.volumes.get(name)!).flatMap((one) => (isUsable(state, one) ? one.node : [])),
+  const blockedVolumes = [...refused, ...volumesInFailedPools(state, vm)]
+  const [first = [], ...others] = blockedVolumes.map((name) =>
+    dataReplicas(state.volumes.get(name)!).flatMap((replica) =>
+      isUsable(state, replica) ? replica.node : [],
+    ),
   )
 
   const nodes = first.filter((node) => others.every((usable) => usable.includes(node)))
 
-  // A refusal despite usable replicas would follow the VM to any node.
+  // If the VM's own node has usable replicas, the refusal has a cause that no move would fix.
   return nodes.includes(vm.status.node) ? [] : nodes
 }
 
-/** The node cannot open these. A primary that loses its disk later goes on through its peers. */
+/** Volumes that a starting VM cannot open. A replica that is already primary can use its peers. */
 function volumesInFailedPools(state: StateView, { status }: VirtualMachine): readonly string[] {
   if (status.phase !== 'Starting') return []
 
-  const isUnopenable = (own: Replica): boolean =>
-    own.node === status.node && isInFailedPool(state, own) && own.replication?.role !== 'Primary'
+  const isUnopenable = (replica: Replica): boolean =>
+    replica.node === status.node &&
+    isInFailedPool(state, replica) &&
+    replica.replication?.role !== 'Primary'
 
   return status.disks
     .map(({ volume }) => volume)

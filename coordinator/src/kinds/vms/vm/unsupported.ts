@@ -23,8 +23,10 @@ export function refuseUnsupported(
   vm: VirtualMachine,
   before?: VirtualMachine,
 ): void {
-  const known = before ? unsupportedSettings(state, before) : []
-  const [problem, ...others] = unsupportedSettings(state, vm).filter((one) => !known.includes(one))
+  const existingProblems = before ? unsupportedSettings(state, before) : []
+  const [problem, ...others] = unsupportedSettings(state, vm).filter(
+    (setting) => !existingProblems.includes(setting),
+  )
   if (problem) refusePrecondition(`VM "${vm.meta.name}" is refused: ${problem}`, ...others)
 }
 
@@ -32,7 +34,7 @@ export function refuseUnsupported(
 export function unsupportedSettings(state: StateView, vm: VirtualMachine): readonly string[] {
   const { meta, spec, status } = vm
   const problems = spec.interfaces
-    .filter((one) => one.limitBitsPerSecond && !state.table('network').has(one.network))
+    .filter((nic) => nic.limitBitsPerSecond && !state.table('network').has(nic.network))
     .map(
       ({ name }) =>
         `interface ${name} is on a node bridge; a bandwidth limit needs a Keelson network`,
@@ -48,8 +50,8 @@ export function unsupportedSettings(state: StateView, vm: VirtualMachine): reado
     return problems.concat(libvirtProblems(spec.compute), reservationProblems(vm))
   }
 
-  const willRun = engine === LIBVIRT && status.node === '' && isAgentEngine(state)
-  return willRun ? problems.concat(libvirtProblems(spec.compute)) : problems
+  const willRunOnLibvirt = engine === LIBVIRT && status.node === '' && isAgentEngine(state)
+  return willRunOnLibvirt ? problems.concat(libvirtProblems(spec.compute)) : problems
 }
 
 function libvirtProblems({
@@ -64,6 +66,7 @@ function libvirtProblems({
       ({ resource }) =>
         `libvirt cannot attach the device resource ${resource}; request it by PCI ID`,
     )
+
   if (confidentialMode) {
     problems.push(
       `the libvirt engine does not encrypt memory with ${confidentialMode}; remove confidentialMode`,
@@ -92,12 +95,17 @@ function reservationProblems({
     missing.push('CPUs to pin')
   }
 
-  if (reserved.devices.some((one) => !one.pciAddress && compute.devices[one.demandIndex]?.pciId)) {
+  if (
+    reserved.devices.some(
+      (device) => !device.pciAddress && compute.devices[device.demandIndex]?.pciId,
+    )
+  ) {
     missing.push('PCI device')
   }
 
   return missing.map(
-    (what) => `node ${node} has assigned it no ${what}; stop and start the VM, or use another node`,
+    (resource) =>
+      `node ${node} has assigned it no ${resource}; stop and start the VM, or use another node`,
   )
 }
 
@@ -109,6 +117,7 @@ function kubeVirtProblems(state: StateView, { meta, spec }: VirtualMachine): rea
       ({ name }) =>
         `KubeVirt cannot limit the I/O of disk ${name}; use a storage class without limits`,
     )
+
   // The other settings of such a VM come from KubeVirt's own objects.
   if (meta.kubernetes) return problems
 
@@ -138,30 +147,27 @@ export function whyAgentTooOld(
   node: string,
 ): string | undefined {
   const { capabilities = [] } = state.nodes.get(node)?.status ?? {}
+  const runsVms = capabilities.includes('machine')
   const isImported = spec.smbiosUuid || spec.disks.some((disk) => disk.sectorSizeBytes === 4096)
-  if (
-    isImported &&
-    capabilities.includes('machine') &&
-    !capabilities.includes(VM_IMPORTED_HARDWARE)
-  ) {
+  if (isImported && runsVms && !capabilities.includes(VM_IMPORTED_HARDWARE)) {
     return 'its agent cannot set an SMBIOS UUID or sector size; run keelson node upgrade'
   }
 
   if (capabilities.includes(VM_TUNING)) return undefined
 
-  const isLimited = spec.interfaces.some((one) =>
-    effectiveInterfaceLimit(state, tenant, one.limitBitsPerSecond),
+  const isLimited = spec.interfaces.some((nic) =>
+    effectiveInterfaceLimit(state, tenant, nic.limitBitsPerSecond),
   )
 
   const feature =
     isLimited && capabilities.includes('network')
       ? 'bandwidth limits'
-      : capabilities.includes('machine') && tuningOf(state, spec)
+      : runsVms && firstTuningFeature(state, spec)
 
   return feature ? `its agent does not support ${feature}; run keelson node upgrade` : undefined
 }
 
-function tuningOf(
+function firstTuningFeature(
   state: StateView,
   { compute, disks, interfaces }: VirtualMachineSpec,
 ): string | undefined {

@@ -7,14 +7,15 @@ import { requireStartable } from '../../common/vm-holds.ts'
 import { vmRunState } from './run-state.ts'
 import { decideUpdateVirtualMachine } from './update.ts'
 
-/** The outcome's notes are warnings. */
+/** Applies a user's update, with warnings in `notes` for changes that cannot take effect now. */
 export function decideUpdateRequest(
   state: StateView,
   command: CommandOf<'UpdateVirtualMachine'>,
 ): Decision {
   const { name, runPolicy, spec } = command
   const before = findVm(state, name)
-  // This is how clients start a VM. A whole spec can still be applied during a hold.
+
+  // Clients start a VM by setting Always. A whole spec can still be applied during a hold.
   if (runPolicy === 'Always') requireStartable(state, before)
 
   const { outcome, writes } = decideUpdateVirtualMachine(state, command)
@@ -28,7 +29,10 @@ export function decideUpdateRequest(
   return { writes, outcome: notes.length > 0 ? { ...outcome, notes } : outcome }
 }
 
-/** A new instance ID would apply them, but would also rerun user data that can format disks. */
+/**
+ * Warns about cloud-init changes that a guest ignores after its first boot. A new instance ID would
+ * apply them, but would also rerun user data that can format disks.
+ */
 function cloudInitWarnings(before: VmRecord, after: VmRecord): string[] {
   const old = before.spec.cloudInit
   const hasBooted = before.status.startedAt !== undefined || before.status.phase === 'Running'

@@ -51,13 +51,13 @@ export function decideUpdateVirtualMachine(
 ): Decision {
   const { name, stamp } = command
   const before = findVm(state, name)
-  refuseOutdated(before, command.expectedResourceVersion)
+  checkResourceVersion(before, command.expectedResourceVersion)
 
   if (command.spec || command.runPolicy) {
     requireNoConflict(state, `vm/${name}`, 'update', 'cannot be changed')
   }
 
-  const kubernetes = changedOrigin(before, command)
+  const kubernetes = kubernetesOwnerAfterUpdate(before, command)
   const labels: Record<string, string> = { ...before.meta.labels, ...command.setLabels }
   for (const key of command.removeLabels) delete labels[key]
   checkLabels(labels)
@@ -75,17 +75,23 @@ export function decideUpdateVirtualMachine(
   }
 
   const draft = createDraft(state, stamp)
-  const graced = setStopGrace(draft, before, command.graceSeconds, command.runPolicy === 'Halted')
-  const changed = !sameData(spec, before.spec)
-  const isElsewhere = !sameData(kubernetes, before.meta.kubernetes)
-  if (!changed && !isElsewhere && sameData(labels, before.meta.labels)) {
+  const vmWithGrace = setStopGrace(
+    draft,
+    before,
+    command.graceSeconds,
+    command.runPolicy === 'Halted',
+  )
+
+  const isSpecChanged = !sameData(spec, before.spec)
+  const isOwnerChanged = !sameData(kubernetes, before.meta.kubernetes)
+  if (!isSpecChanged && !isOwnerChanged && sameData(labels, before.meta.labels)) {
     return draft.decision({ name })
   }
 
-  const generation = before.meta.generation + (changed ? 1 : 0)
+  const generation = before.meta.generation + (isSpecChanged ? 1 : 0)
   const { kubernetes: _, ...meta } = before.meta
   const vm: VirtualMachine = {
-    ...graced,
+    ...vmWithGrace,
     meta: { ...meta, labels, generation, ...(kubernetes && { kubernetes }) },
     spec,
     status: {
@@ -105,11 +111,14 @@ export function decideUpdateVirtualMachine(
   if (placement?.node === '') throw notPlaceable(placement.report)
 
   const reserved = reservationWithGuest(before, placement?.reserved)
-  const next = placement
-    ? withPlacement(state, vm, { ...placement, reserved }, stamp.now)
-    : needsPlacement(spec) || isOnNode(vm) || command.keepsNode || interruptedPower(vm)
-      ? withDerivedStatus(state, vm, stamp.now)
-      : withoutPlacement(state, vm, stamp.now)
+  let next: VirtualMachine
+  if (placement) {
+    next = withPlacement(state, vm, { ...placement, reserved }, stamp.now)
+  } else if (needsPlacement(spec) || isOnNode(vm) || command.keepsNode || interruptedPower(vm)) {
+    next = withDerivedStatus(state, vm, stamp.now)
+  } else {
+    next = withoutPlacement(state, vm, stamp.now)
+  }
 
   draft.put('virtualMachine', name, next)
 
@@ -120,7 +129,7 @@ export function decideUpdateVirtualMachine(
     detachRemovedDisks(draft, before)
   }
 
-  sayChange(draft, before, next)
+  emitUpdateEvent(draft, before, next)
   return draft.decision({
     name,
     ...(placement && { report: recordVmPlacementWarnings(draft, next, placement) }),
@@ -132,8 +141,11 @@ function interfaceOwner({ meta, status }: VirtualMachine): Parameters<typeof all
   return { uid: meta.uid, tenant: meta.tenant ?? '', isKubeVirt }
 }
 
-/** Where the VM is managed from now on; rejected if it is managed elsewhere or being deleted. */
-function changedOrigin(
+/**
+ * The Kubernetes object that manages the VM after the update. Refuses changes other than labels if
+ * the VM is being deleted, or if they bypass the object that manages it.
+ */
+function kubernetesOwnerAfterUpdate(
   { meta }: VirtualMachine,
   { kubernetes, runPolicy, spec, stamp }: CommandOf<'UpdateVirtualMachine'>,
 ): KubernetesObject | undefined {
@@ -141,12 +153,14 @@ function changedOrigin(
 
   refuseKubernetesOwned('VM', meta, stamp, 'edit')
   if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', meta.name)
+
   if (!kubernetes) return meta.kubernetes
   return kubernetes.name === '' ? undefined : kubernetes
 }
 
-function refuseOutdated({ meta }: VirtualMachine, expected: number): void {
+function checkResourceVersion({ meta }: VirtualMachine, expected: number): void {
   if (expected === 0 || expected === meta.resourceVersion) return
+
   throw new KeelsonError(
     'ABORTED',
     `VM "${meta.name}" has changed: its resource version is ${meta.resourceVersion}, expected ${expected}`,
@@ -169,7 +183,9 @@ function changedSpec(
 
   // A storage class may have changed since a disk was created with it.
   const disks = spec.disks.flatMap((disk) =>
-    needsNoVolume(before, disk) ? disk : completeDisks(state, { ...spec, disks: [disk] }).disks,
+    usesExistingVolume(before, disk)
+      ? disk
+      : completeDisks(state, { ...spec, disks: [disk] }).disks,
   )
 
   // Clients that do not know this setting omit it, which must not undo an opt-out.
@@ -178,52 +194,53 @@ function changedSpec(
     installGuestAgent !== undefined && { installGuestAgent, ...spec.cloudInit }
 
   const completed = { ...spec, disks, ...(cloudInit && { cloudInit }) }
-  const known = new Set(before.spec.disks.map(volumeOf))
-  for (const disk of completed.disks) refuseMaking(state, before, disk)
+  const currentVolumes = new Set(before.spec.disks.map(volumeOf))
+  for (const disk of completed.disks) refuseNewVolume(state, before, disk)
   checkAttachable(
     state,
     name,
-    completed.disks.filter((disk) => !disk.readOnly || !known.has(volumeOf(disk))),
+    completed.disks.filter((disk) => !disk.readOnly || !currentVolumes.has(volumeOf(disk))),
   )
 
   return completed
 }
 
 /** Whether a disk names an existing volume, or one that was created with the VM. */
-function needsNoVolume({ spec }: VirtualMachine, disk: VirtualMachineDisk): boolean {
+function usesExistingVolume({ spec }: VirtualMachine, disk: VirtualMachineDisk): boolean {
   if (disk.source.type === 'Volume') return true
 
-  const wanted = disk.source.newVolume
+  const requested = disk.source.newVolume
   return spec.disks.some(
     ({ source }) =>
-      source.type === 'NewVolume' && sameData({ ...source.newVolume, keep: wanted.keep }, wanted),
+      source.type === 'NewVolume' &&
+      sameData({ ...source.newVolume, keep: requested.keep }, requested),
   )
 }
 
 /**
  * New volumes are created only with the VM; a disk added later must name an existing volume. A disk
- * may be updated to what its volume has become, as by a storage migration or a resize.
+ * may be updated to match its volume's current spec, as after a storage migration or a resize.
  */
-function refuseMaking(state: StateView, vm: VirtualMachine, disk: VirtualMachineDisk): void {
-  if (disk.source.type === 'Volume' || needsNoVolume(vm, disk)) return
+function refuseNewVolume(state: StateView, vm: VirtualMachine, disk: VirtualMachineDisk): void {
+  if (disk.source.type === 'Volume' || usesExistingVolume(vm, disk)) return
 
-  const { name, spec: wanted } = disk.source.newVolume
-  const original = newVolumesOf(vm.spec).find((one) => one.name === name)?.spec
+  const { name, spec: requested } = disk.source.newVolume
+  const original = newVolumesOf(vm.spec).find((volume) => volume.name === name)?.spec
   const current = state.volumes.get(name)?.spec
   if (original && current) {
-    const fields = Object.keys({ ...original, ...wanted }) as (keyof VolumeSpec)[]
-    const changed = fields.filter(
+    const fields = Object.keys({ ...original, ...requested }) as (keyof VolumeSpec)[]
+    const changedFields = fields.filter(
       (field) =>
-        !sameData(wanted[field], original[field]) && !sameData(wanted[field], current[field]),
+        !sameData(requested[field], original[field]) && !sameData(requested[field], current[field]),
     )
-    if (changed.length === 0) return
+    if (changedFields.length === 0) return
 
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `spec.disks: disk "${disk.name}" requests a new volume that the VM was not created with`,
       {
         details: [
-          `it differs from volume "${name}" in ${changed.join(', ')}`,
+          `it differs from volume "${name}" in ${changedFields.join(', ')}`,
           'change the volume first, with keelson volume migrate or keelson volume update',
         ],
       },
@@ -247,7 +264,7 @@ function placementFor(
   // A clone is placed when its disks have arrived.
   if (vm.relocation) {
     if (needsPlacement(vm.spec) && !needsPlacement(before.spec)) {
-      requireRoomOn(state, vm, vm.relocation.node)
+      requireCapacityOn(state, vm, vm.relocation.node)
     }
 
     return undefined
@@ -265,21 +282,21 @@ function placementFor(
 
   const { nodes } = vm.spec.rules
   if (state.nodes.has(lastNode) && (nodes.length === 0 || nodes.includes(lastNode))) {
-    const back = placeExistingVm(state, vm, { nodes: [lastNode] }, explain)
-    if (back.node !== '') return back
+    const onLastNode = placeExistingVm(state, vm, { nodes: [lastNode] }, explain)
+    if (onLastNode.node !== '') return onLastNode
   }
 
   return placeExistingVm(state, vm, {}, explain)
 }
 
 /** Starting an unfinished clone reserves its node, which others may have filled meanwhile. */
-function requireRoomOn(state: StateView, vm: VmRecord, node: string): void {
+function requireCapacityOn(state: StateView, vm: VmRecord, node: string): void {
   const withoutDisks = { ...vm, status: { ...vm.status, disks: [] } }
   const placement = placeExistingVm(state, withoutDisks, { nodes: [node] }, false)
   if (placement.node === '') throw notPlaceable(placement.report)
 }
 
-function sayChange(draft: Draft, before: VirtualMachine, after: VirtualMachine): void {
+function emitUpdateEvent(draft: Draft, before: VirtualMachine, after: VirtualMachine): void {
   const subject = `vm/${after.meta.name}`
   const { node } = after.status
   if (before.status.node === '' && node !== '') {
@@ -308,22 +325,25 @@ export function emitHaltedEvent(draft: Draft, subject: string, node: string): vo
 }
 
 /**
- * Gives VMs the phases and conditions that their nodes and rules give them now. One that was only
- * waiting for its volumes goes; one at a time, as each concerns many nodes.
+ * Recomputes the phases and conditions of VMs. Also finishes at most one deletion that was waiting
+ * for volumes to detach, because each deletion writes to many nodes.
  */
 export function decideRefreshVirtualMachines(
   state: StateView,
   command: CommandOf<'RefreshVirtualMachines'>,
 ): Decision {
   const draft = createDraft(state, command.stamp)
-  const going = command.machines.find((name) => isOver(state, state.virtualMachines.get(name)))
+  const vmToDelete = command.machines.find((name) =>
+    isReadyToDelete(state, state.virtualMachines.get(name)),
+  )
+
   let hasPlaced = false
 
   for (const name of command.machines) {
     const vm = state.virtualMachines.get(name)
     if (!vm) continue
 
-    if (name === going) {
+    if (name === vmToDelete) {
       finishVmDeletion(draft, vm)
       continue
     }
@@ -341,17 +361,17 @@ export function decideRefreshVirtualMachines(
   return draft.decision({ name: '' })
 }
 
-function isOver(state: StateView, vm: VirtualMachine | undefined): boolean {
+function isReadyToDelete(state: StateView, vm: VirtualMachine | undefined): boolean {
   return vm !== undefined && canFinishVmDeletion(state, vm)
 }
 
-/** Whether a VM is not as its nodes would have it; quick, unlike judging its rules. */
+/** Whether the VM's phase or hold is outdated, or its deletion can finish. Skips costly rules. */
 export function hasStalePhase(state: StateView, name: string): boolean {
   const vm = state.virtualMachines.get(name)
   if (!vm) return false
 
-  const shown = vm.status.conditions.find(({ type }) => type === HELD)
-  if (shown?.message !== heldCondition(state, vm)?.message) return true
+  const storedHold = vm.status.conditions.find(({ type }) => type === HELD)
+  if (storedHold?.message !== heldCondition(state, vm)?.message) return true
 
   return vm.status.phase !== vmPhase(state, vm) || canFinishVmDeletion(state, vm)
 }

@@ -2,21 +2,21 @@
 import { localName, type VirtualMachine, type VirtualMachineSpec } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 
-const LONGEST_NAME = 63
+const MAX_NAME_LENGTH = 63
 /** Leaves space for a part of the VM's name. */
-const LONGEST_ROLE = 40
+const MAX_ROLE_LENGTH = 40
 
 /** "VM-ROLE", or "VM-ROLE-2" and so on if that is taken. A long name is shortened. */
 export function freeVolumeName(state: StateView, vm: string, role: string): string {
   return freeName(state.volumes, vm, role)
 }
 
-/** The same for the resources of any table. */
+/** The first of "VM-ROLE", "VM-ROLE-2" and so on that is not taken, shortened if too long. */
 export function freeName(taken: { has(id: string): boolean }, vm: string, role: string): string {
-  const word = role.slice(0, LONGEST_ROLE).replace(/-+$/, '')
+  const shortRole = role.slice(0, MAX_ROLE_LENGTH).replace(/-+$/, '')
   for (let attempt = 1; ; attempt++) {
-    const suffix = attempt === 1 ? `-${word}` : `-${word}-${attempt}`
-    const excess = Math.max(0, localName(vm).length + suffix.length - LONGEST_NAME)
+    const suffix = attempt === 1 ? `-${shortRole}` : `-${shortRole}-${attempt}`
+    const excess = Math.max(0, localName(vm).length + suffix.length - MAX_NAME_LENGTH)
     const name = vm.slice(0, vm.length - excess).replace(/-+$/, '') + suffix
     if (!taken.has(name)) return name
   }

@@ -35,32 +35,32 @@ import {
 import { completeVolumeSpec, putVolume } from '../../storage/replica/volume-record.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 
-/** The volumes a spec asks to be made, in the order of the disks. */
+/** The volumes that are created with the VM, in disk order. */
 export function newVolumesOf({ disks }: Pick<VirtualMachineSpec, 'disks'>): NewVolume[] {
   return disks.flatMap(({ source }) => (source.type === 'NewVolume' ? source.newVolume : []))
 }
 
-/** The spec with the rules of classes in its new volumes; NOT_FOUND for what does not exist. */
+/** Applies storage classes to the spec's new volumes. Raises NOT_FOUND for an unknown class. */
 export function completeDisks(state: StateView, spec: VirtualMachineSpec): VirtualMachineSpec {
   const disks = spec.disks.map((disk): VirtualMachineDisk => {
     const { source } = disk
     if (source.type === 'Volume') return disk
 
     const { newVolume } = source
-    const wanted = completeVolumeSpec(state, newVolume.spec)
-    return { ...disk, source: { type: 'NewVolume', newVolume: { ...newVolume, spec: wanted } } }
+    const volumeSpec = completeVolumeSpec(state, newVolume.spec)
+    return { ...disk, source: { type: 'NewVolume', newVolume: { ...newVolume, spec: volumeSpec } } }
   })
 
   return { ...spec, disks }
 }
 
 /**
- * Checks that a VM may use these volumes: they exist, are not being deleted, and no other user
- * reads or writes one that it writes. Raises NOT_FOUND and FAILED_PRECONDITION.
+ * Checks that a VM may use these volumes: they exist, are not being deleted, and would have only
+ * one VM writing to them. Raises NOT_FOUND and FAILED_PRECONDITION.
  */
 export function checkAttachable(
   state: StateView,
-  vm: string,
+  vmName: string,
   disks: readonly VirtualMachineDisk[],
 ): void {
   for (const disk of disks) {
@@ -80,17 +80,17 @@ export function checkAttachable(
       }
     }
 
-    if (!state.nodeIndex.vmsOf(name).has(vm)) {
-      requireNoConflict(state, `volume/${name}`, 'add-disk', `cannot be attached to VM "${vm}"`)
+    if (!state.nodeIndex.vmsOf(name).has(vmName)) {
+      requireNoConflict(state, `volume/${name}`, 'add-disk', `cannot be attached to VM "${vmName}"`)
     }
 
     if (disk.readOnly) continue
 
     const writer = [...state.nodeIndex.vmsOf(name)].sort().find((other) => {
-      if (other === vm) return false
+      if (other === vmName) return false
 
-      const used = state.virtualMachines.get(other)!.spec.disks
-      return used.some((one) => volumeOf(one) === name && !one.readOnly)
+      const otherDisks = state.virtualMachines.get(other)!.spec.disks
+      return otherDisks.some((otherDisk) => volumeOf(otherDisk) === name && !otherDisk.readOnly)
     })
     if (writer !== undefined) {
       throw new KeelsonError(
@@ -110,7 +110,7 @@ export function refuseAttachedElsewhere(
 ): void {
   for (const disk of disks) {
     const volume = state.volumes.get(volumeOf(disk))
-    const other = volume?.status.attachments?.find((one) => one.node !== node)
+    const other = volume?.status.attachments?.find((attachment) => attachment.node !== node)
     if (!volume || !other) continue
 
     const { name } = volume.meta
@@ -122,10 +122,10 @@ export function refuseAttachedElsewhere(
   }
 }
 
-/** ALREADY_EXISTS if a volume to be made has the name of another; its image has to be there. */
+/** Checks the image of each new volume, and raises ALREADY_EXISTS if its name is taken. */
 export function checkNewNames(state: StateView, spec: VirtualMachineSpec): void {
-  for (const { name, spec: wanted } of newVolumesOf(spec)) {
-    if (wanted.image !== undefined) requireImage(state, wanted.image, wanted.sizeBytes)
+  for (const { name, spec: volumeSpec } of newVolumesOf(spec)) {
+    if (volumeSpec.image !== undefined) requireImage(state, volumeSpec.image, volumeSpec.sizeBytes)
 
     if (state.volumes.has(name)) {
       throw new KeelsonError('ALREADY_EXISTS', `volume "${name}" exists`, {
@@ -135,44 +135,52 @@ export function checkNewNames(state: StateView, spec: VirtualMachineSpec): void 
   }
 }
 
-/** How new volumes are made. */
+/** The input of `createVmVolumes`. Each array has one entry per new volume. */
 export interface VmVolumeCreation {
   readonly spec: VirtualMachineSpec
   /** The VM's origin. */
   readonly origin: ResourceOrigin
-  /** One for each. */
   readonly uids: readonly string[]
-  /** For each the places of its replicas. */
+  /** The pools of each volume's replicas. */
   readonly places: readonly (readonly PoolLocation[])[]
   /** The tiebreaker node of each volume; empty for none. */
   readonly tiebreakers: readonly string[]
 }
 
-/** Makes the volumes of a VM. Together they get DRBD numbers as one after the other would. */
+/** Creates the new volumes of a VM. Each avoids the DRBD numbers of the volumes before it. */
 export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
   const { origin, places, spec, tiebreakers, uids } = volumes
-  const made: Replica[] = []
-  for (const [index, { name, spec: wanted }] of newVolumesOf(spec).entries()) {
+  const createdReplicas: Replica[] = []
+
+  for (const [index, { name, spec: volumeSpec }] of newVolumesOf(spec).entries()) {
     requireSpaceForDisk(draft, places[index]!.length)
+
     const stamp: Stamp = { ...draft.stamp, uid: uids[index]! }
-    const taken = usedNumbersIncluding(draft.state, made)
-    const always = alwaysReplicates(draft.state, wanted)
-    const replicas = newReplicas(taken, places[index]!, tiebreakers[index]!, always)
-    made.push(...replicas)
+    const usedNumbers = usedNumbersIncluding(draft.state, createdReplicas)
+    const isAlwaysReplicated = alwaysReplicates(draft.state, volumeSpec)
+    const replicas = newReplicas(
+      usedNumbers,
+      places[index]!,
+      tiebreakers[index]!,
+      isAlwaysReplicated,
+    )
+
+    createdReplicas.push(...replicas)
 
     const meta = newMeta(name, {}, stamp, origin)
     putVolume(draft, {
       meta,
-      spec: prepareVolumeFromImage(draft, { meta, spec: wanted }, places[index]![0]!),
+      spec: prepareVolumeFromImage(draft, { meta, spec: volumeSpec }, places[index]![0]!),
       status: { phase: 'Pending', conditions: [], replicas, actualSizeBytes: 0 },
     })
     for (const { node } of replicas) draft.touchNode(node)
-    const placed = `${formatSize(wanted.sizeBytes)} placed on ${describeReplicaLocations(replicas)}`
-    draft.event('Normal', 'VolumeCreated', `volume/${name}`, placed)
+
+    const message = `${formatSize(volumeSpec.sizeBytes)} placed on ${describeReplicaLocations(replicas)}`
+    draft.event('Normal', 'VolumeCreated', `volume/${name}`, message)
   }
 }
 
-/** The records of one volume and its tiebreaker's node, and those of the VM. */
+/** Transaction space for the records of one volume, its tiebreaker's node and the VM. */
 const RESERVED_WRITES = 12
 
 /** FAILED_PRECONDITION if the transaction cannot take another new volume. */
@@ -185,7 +193,7 @@ export function requireSpaceForDisk(draft: Draft, replicas: number): void {
   }
 }
 
-/** Disks as their volumes are known; whether they are local follows from the volumes. */
+/** The disk statuses to store. `local` and `message` are derived when the API reads the VM. */
 export function diskStatuses(
   { disks }: VirtualMachineSpec,
   status?: VirtualMachineStatus,
