@@ -19,7 +19,7 @@ export interface CloudInitRequest {
   readonly loginUser?: string | undefined
 }
 
-/** The limit for all seeds of a node counts the VMs' own data, so rescue data must stay small. */
+/** The per-node seed limit counts only the data in VM specs, so a rescue seed must stay small. */
 const RESCUE_SEED_BYTES = 4096
 
 /** The data after a reinstall; undefined if neither the request nor the image changes it. */
@@ -37,7 +37,7 @@ export function reinstallCloudInit(
 
   const base = spec.cloudInit ?? { sshKeys: savedKeys(state, vm), userData: '' }
   const defaults = installsGuestAgentByDefault(state, image) ? { installGuestAgent: true } : {}
-  const cloudInit = overridden({ ...defaults, ...base }, image, request)
+  const cloudInit = applyOverrides({ ...defaults, ...base }, image, request)
   requireSeedFits(state, status.node, { ...vm, spec: { ...spec, cloudInit } })
   return cloudInit
 }
@@ -49,9 +49,10 @@ export function rescueCloudInit(
   image: Image,
   request: CloudInitRequest,
 ): CloudInit {
-  const own = vm.spec.cloudInit?.sshKeys ?? []
-  const sshKeys = own.length > 0 ? own : savedKeys(state, vm)
-  const cloudInit = overridden({ sshKeys, userData: '' }, image, request)
+  const vmKeys = vm.spec.cloudInit?.sshKeys ?? []
+  const sshKeys = vmKeys.length > 0 ? vmKeys : savedKeys(state, vm)
+  const cloudInit = applyOverrides({ sshKeys, userData: '' }, image, request)
+
   const limitBytes = Math.max(RESCUE_SEED_BYTES, seedBytes(vm.spec))
   if (seedBytes({ ...vm.spec, cloudInit }) > limitBytes) {
     refuseInvalid(
@@ -66,7 +67,7 @@ function savedKeys(state: StateView, { meta }: VirtualMachine): readonly string[
   return vmDefaultsOf(state, meta.tenant ?? '').sshKeys
 }
 
-function overridden(base: CloudInit, image: Image, request: CloudInitRequest): CloudInit {
+function applyOverrides(base: CloudInit, image: Image, request: CloudInitRequest): CloudInit {
   const loginUser =
     request.loginUser || findCatalogImage(image.spec.catalog)?.loginUser || base.loginUser
 

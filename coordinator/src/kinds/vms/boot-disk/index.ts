@@ -23,7 +23,7 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. Its tenant access is declared with that of VMs. */
+/** Tenant access to these commands is declared in `vm/tenancy.ts`. */
 export const bootDisk = defineKind({
   decisions: {
     ReinstallVirtualMachine: decideReinstall,

@@ -56,7 +56,7 @@ export const vmReinstall: BootOperation = {
   put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
   stageOf: ({ bootChange }) => (bootChange?.halted ? 'Stopping' : 'Preparing'),
   stages: {
-    Preparing: { Failed: failWhilePreparing, Stopping: halt, Cancelled: cancel },
+    Preparing: { Failed: failWhilePreparing, Stopping: haltWhenPrepared, Cancelled: cancel },
     Stopping: { Failed: failWhileStopping, Succeeded: finish, Cancelled: cancel },
   },
   claims({ bootChange, meta }) {
@@ -64,19 +64,19 @@ export const vmReinstall: BootOperation = {
 
     const activity = bootChange.halted ? 'switching-boot-disk' : 'preparing-boot-disk'
     const description = DESCRIPTIONS[bootChange.goal.type]
-    const own: Claim = { subject: `vm/${meta.name}`, activity, description }
-    if (bootChange.goal.type === 'Unrescue') return [own]
+    const vmClaim: Claim = { subject: `vm/${meta.name}`, activity, description }
+    if (bootChange.goal.type === 'Unrescue') return [vmClaim]
 
-    const volume: Claim = {
+    const volumeClaim: Claim = {
       subject: `volume/${bootChange.goal.volume.name}`,
       activity: 'awaiting-switch',
       description: `it is the new boot disk of VM "${meta.name}"`,
     }
 
-    return [own, volume]
+    return [vmClaim, volumeClaim]
   },
   waitingFor,
-  onNodeLost: { Preparing: giveUp, Stopping: giveUp },
+  onNodeLost: { Preparing: onNodeLost, Stopping: onNodeLost },
   nodeTimeoutMs: () => NODE_TIMEOUT_MS,
   blocksWorkload: true,
 }
@@ -151,12 +151,13 @@ function failWhilePreparing(
 ): StepResult<VmRecord> {
   const { stamp, state } = draft
   const problem =
-    findObstacle(state, vm) ?? refusalOf(() => halt(createDraft(state, stamp), vm, operation))
+    findObstacle(state, vm) ??
+    refusalOf(() => haltWhenPrepared(createDraft(state, stamp), vm, operation))
 
   return problem === undefined ? undefined : undo(draft, vm, problem)
 }
 
-function halt(draft: Draft, vm: VmRecord, operation: Operation): StepResult<VmRecord> {
+function haltWhenPrepared(draft: Draft, vm: VmRecord, operation: Operation): StepResult<VmRecord> {
   if (waitingFor(draft.state, vm).length > 0) return undefined
 
   rehearseSwitch(draft.state, draft.stamp, vm)
@@ -181,8 +182,8 @@ function isReleased(state: StateView, vm: VmRecord): boolean {
 
   const { rescue } = vm.status
   const { goal } = vm.bootChange!
-  const leaving = goal.type === 'Reinstall' ? goal.oldVolume.name : rescue?.volume
-  const volume = leaving === undefined ? undefined : state.volumes.get(leaving)
+  const outgoingVolume = goal.type === 'Reinstall' ? goal.oldVolume.name : rescue?.volume
+  const volume = outgoingVolume === undefined ? undefined : state.volumes.get(outgoingVolume)
   if (!volume || state.nodeIndex.vmsOf(volume.meta.name).size > 1) return true
   return nodeUsingVolume(state, volume) === undefined
 }
@@ -197,12 +198,12 @@ function failWhileStopping(
   if (obstacle) return undo(draft, vm, obstacle)
 
   if (!isReleased(state, vm)) {
-    // The time since the backup says nothing about the guest.
+    // After a restore of the cluster state, the elapsed time does not show that the guest is stuck.
     if (operation.isRestored) return undefined
 
     const change = vm.bootChange!
-    const isLate = stamp.now > change.halted!.at + graceMs(change) + NODE_TIMEOUT_MS
-    return isLate ? undo(draft, vm, "the VM's disks are still in use") : undefined
+    const hasTimedOut = stamp.now > change.halted!.at + graceMs(change) + NODE_TIMEOUT_MS
+    return hasTimedOut ? undo(draft, vm, "the VM's disks are still in use") : undefined
   }
 
   const refusal = refusalOf(() => rehearseSwitch(state, stamp, vm))
@@ -221,7 +222,7 @@ function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   return undo(draft, vm, 'cancelled')
 }
 
-function giveUp(draft: Draft, vm: VmRecord, loss: NodeLoss): Reaction<VmRecord> {
+function onNodeLost(draft: Draft, vm: VmRecord, loss: NodeLoss): Reaction<VmRecord> {
   // Deleting the node releases the VM and its disks.
   if (loss.cause === 'deleted') return { action: 'wait' }
 
@@ -233,14 +234,15 @@ function undo(draft: Draft, vm: VmRecord, problem: string): readonly [VmRecord, 
   const { halted } = vm.bootChange!
   const unchanged = withoutBootChange(vm)
   draft.put('virtualMachine', vm.meta.name, unchanged)
-  const message = `${problem}; ${cleanUp(draft, vm)}`
+
+  const message = `${problem}; ${cleanUpNewVolume(draft, vm)}`
   return halted
     ? endInterruption(draft, vm.meta.name, halted.before, message)
     : [unchanged, message]
 }
 
 /** Deletes the new volume if the VM cannot have used it, and describes the outcome. */
-function cleanUp(draft: Draft, { bootChange, meta }: VmRecord): string {
+function cleanUpNewVolume(draft: Draft, { bootChange, meta }: VmRecord): string {
   const { goal } = bootChange!
   if (goal.type === 'Unrescue' || !findByIdentity(draft.state, goal.volume)) return UNCHANGED
 

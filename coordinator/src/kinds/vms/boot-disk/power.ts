@@ -13,7 +13,7 @@ export function stopped({ runPolicy }: PowerState): PowerState {
   return runPolicy === 'Manual' ? { runPolicy, poweredOn: false } : HALTED
 }
 
-/** The VM without the record of its operation, whose claim would refuse an update. */
+/** The VM without `bootChange`, so that the operation's claim does not refuse its own updates. */
 export function withoutBootChange({ bootChange: _, ...vm }: VmRecord): VmRecord {
   return vm
 }

@@ -17,24 +17,25 @@ import { diskStatuses } from '../vm/volumes.ts'
 import { started, stopped, withoutBootChange } from './power.ts'
 import { discardVolume, whyOldVolumeIsKept } from './volumes.ts'
 
-/** What was done, and the power state that the VM should get. */
+/** The operation's final message, and the power state that the VM should get. */
 export interface Switched {
   readonly message: string
   readonly power: PowerState
 }
 
-/** Puts the changed VM, still halted and without its `bootChange`. */
+/** Writes the VM with its new disks to the draft, still halted and without its `bootChange`. */
 export function switchDisks(draft: Draft, changing: VmRecord): Switched {
   const { goal, halted } = changing.bootChange!
   const vm = withoutBootChange(changing)
   const { before } = halted!
+
   if (goal.type === 'Reinstall') return { message: replaceBootDisk(draft, vm, goal), power: before }
   return goal.type === 'Rescue'
     ? addRescueDisk(draft, vm, goal, before)
     : removeRescueDisk(draft, vm, before)
 }
 
-/** Raises what would keep the VM from starting after the switch, even before it has stopped. */
+/** Dry-runs the switch, even while the VM runs. Raises if the VM could not start afterward. */
 export function rehearseSwitch(state: StateView, stamp: Stamp, vm: VmRecord): void {
   const change = vm.bootChange!
   // Leaving rescue mode must always be possible.
@@ -58,6 +59,7 @@ function replaceBootDisk(draft: Draft, vm: VmRecord, goal: Reinstall): string {
   const { deviceAddresses, meta, spec, status } = vm
   const old = spec.disks.find((disk) => volumeOf(disk) === oldVolume.name)!
   const disks = spec.disks.map((disk) => (disk === old ? withNewVolume(disk, goal) : disk))
+
   putVm(draft, {
     ...vm,
     meta: { ...meta, generation: meta.generation + 1 },
@@ -72,11 +74,11 @@ function replaceBootDisk(draft: Draft, vm: VmRecord, goal: Reinstall): string {
   })
   inheritSettings(draft, oldVolume.name, volume.name)
 
-  const fate = whyOldVolumeIsKept(draft.state, vm, goal)
+  const oldVolumeResult = whyOldVolumeIsKept(draft.state, vm, goal)
     ? `kept volume ${oldVolume.name}`
     : discardVolume(draft, oldVolume.name)
 
-  return `reinstalled from image ${image}; ${fate}`
+  return `reinstalled from image ${image}; ${oldVolumeResult}`
 }
 
 function withNewVolume(old: VirtualMachineDisk, goal: Reinstall): VirtualMachineDisk {
@@ -90,7 +92,7 @@ function withNewVolume(old: VirtualMachineDisk, goal: Reinstall): VirtualMachine
   return { ...disk, source: { ...source, newVolume: { ...source.newVolume, name, spec } } }
 }
 
-/** With a new address, the guest would find the boot disk after its data disks. */
+/** Gives the new boot disk the old address, or the guest would find it after the data disks. */
 function withInheritedAddress<T>(
   addresses: Readonly<Record<string, T>>,
   { oldVolume, volume }: Reinstall,
@@ -99,11 +101,12 @@ function withInheritedAddress<T>(
   return address === undefined ? others : { ...others, [`disk/${flatName(volume.name)}`]: address }
 }
 
-/** Schedules and affinities select volumes by label. */
+/** Copies rules, deletion protection and labels, by which schedules and affinities select. */
 function inheritSettings(draft: Draft, from: string, to: string): void {
   const old = draft.get('volume', from)!
   const volume = draft.get('volume', to)!
   const { deletionProtection, rules } = old.spec
+
   draft.put('volume', to, {
     ...volume,
     meta: { ...volume.meta, labels: old.meta.labels },
@@ -114,10 +117,10 @@ function inheritSettings(draft: Draft, from: string, to: string): void {
     },
   })
 
-  // If the old volume is kept, it shares its nodes with the new one, which has taken its place.
+  // A kept old volume shares nodes with its replacement, so it must leave its affinity rules.
   if (rules) {
-    const unbound = { ...rules, affinities: [], groups: [] }
-    draft.put('volume', from, { ...old, spec: { ...old.spec, rules: unbound } })
+    const withoutAffinities = { ...rules, affinities: [], groups: [] }
+    draft.put('volume', from, { ...old, spec: { ...old.spec, rules: withoutAffinities } })
   }
 }
 

@@ -12,7 +12,7 @@ import { refuseVolumeInUse } from '../../common/refuse.ts'
 
 const vmsByTemporaryVolume = createGrouping((vm: VmRecord) => temporaryVolumeOf(vm) ?? '')
 
-/** Raises FAILED_PRECONDITION for writes that would block the deletion of such a volume. */
+/** Refuses writes that would block the deletion of a temporary volume that exceeds the quota. */
 export function protectTemporaryVolumes(state: StateView, writes: readonly Write[]): void {
   for (const name of writes.flatMap((write) => volumesPinnedBy(state, write))) {
     const volume = state.volumes.get(name)
@@ -27,6 +27,7 @@ export function protectTemporaryVolumes(state: StateView, writes: readonly Write
   }
 }
 
+/** The volumes that a write newly snapshots, attaches or protects, which blocks their deletion. */
 function volumesPinnedBy(state: StateView, { id, kind, value }: Write): readonly string[] {
   if (!value) return []
 
@@ -44,7 +45,7 @@ function volumesPinnedBy(state: StateView, { id, kind, value }: Write): readonly
   if (kind !== 'volume') return []
 
   const before = state.volumes.get(id)
-  const isProtected = value.spec.deletionProtection && !before?.spec.deletionProtection
-  const isAttached = value.status.attachments && !before?.status.attachments
-  return isProtected || isAttached ? [id] : []
+  const becomesProtected = value.spec.deletionProtection && !before?.spec.deletionProtection
+  const becomesAttached = value.status.attachments && !before?.status.attachments
+  return becomesProtected || becomesAttached ? [id] : []
 }

@@ -43,7 +43,7 @@ export function findByIdentity(
   return isSame ? volume : undefined
 }
 
-/** Creates the successor of a boot volume, with its size unless the image is larger. */
+/** Creates the replacement of a boot volume, with the same size unless the image is larger. */
 export function createBootVolume(
   draft: Draft,
   vm: VirtualMachine,
@@ -52,8 +52,9 @@ export function createBootVolume(
   image: Image,
 ): Volume {
   const name = freeVolumeName(draft.state, vm.meta.name, diskName)
-  const sizeBytes = Math.max(old.spec.sizeBytes, sizeOf(image))
-  const spec = { ...storageLike(draft.state, old, image), sizeBytes }
+  const sizeBytes = Math.max(old.spec.sizeBytes, alignedSizeOf(image))
+  const spec = { ...specOnSameNodes(draft.state, old, image), sizeBytes }
+
   try {
     createVolume(draft, vm, name, spec)
   } catch (error) {
@@ -67,7 +68,7 @@ export function createBootVolume(
   return withoutPlacementLimits(draft, name, old)
 }
 
-/** Creates a rescue disk beside the boot volume. It does without the nodes that are unavailable. */
+/** Creates a rescue volume on the boot volume's nodes, skipping offline and cordoned ones. */
 export function createRescueVolume(
   draft: Draft,
   vm: VirtualMachine,
@@ -76,7 +77,8 @@ export function createRescueVolume(
 ): Volume {
   const { state } = draft
   const name = freeVolumeName(state, vm.meta.name, 'rescue')
-  const like = storageLike(state, boot, image)
+  const baseSpec = specOnSameNodes(state, boot, image)
+
   const nodes = dataReplicas(boot)
     .filter(({ node }) => isOnline(state, node) && state.nodes.get(node)?.spec.schedulable)
     .filter(({ node, pool }) => !state.pools.get(poolId(node, pool))?.spec.cordoned)
@@ -87,21 +89,22 @@ export function createRescueVolume(
     )
   }
 
-  const sizeBytes = sizeOf(image) + RESCUE_SPARE_BYTES
-  const replicas = Math.min(like.replicas, nodes.length)
-  createVolume(draft, vm, name, { ...like, nodes, replicas, sizeBytes })
+  const sizeBytes = alignedSizeOf(image) + RESCUE_SPARE_BYTES
+  const replicas = Math.min(baseSpec.replicas, nodes.length)
+  createVolume(draft, vm, name, { ...baseSpec, nodes, replicas, sizeBytes })
   return withoutPlacementLimits(draft, name, boot)
 }
 
-function sizeOf({ status }: Image): number {
+function alignedSizeOf({ status }: Image): number {
   return alignUp(status.sizeBytes, VOLUME_ALIGNMENT_BYTES)
 }
 
 /**
- * The same nodes keep the VM's locality and failover node valid. They satisfy the source's
- * affinities already, and its anti-affinities would exclude them.
+ * The spec of a volume on the source's nodes, which keeps the VM's locality and failover node
+ * valid. Affinities are dropped: these nodes already satisfy them, and the source's anti-affinities
+ * would exclude these nodes.
  */
-function storageLike(state: StateView, source: Volume, image: Image): VolumeSpec {
+function specOnSameNodes(state: StateView, source: Volume, image: Image): VolumeSpec {
   const { deletionProtection: _, rules, ...spec } = source.spec
   return {
     ...spec,
@@ -137,7 +140,7 @@ function withoutPlacementLimits(draft: Draft, name: string, source: Volume): Vol
   endEncryptionRequirement(draft, name, source.spec)
   const placed = draft.get('volume', name)!
 
-  // Until the switch, the source holds this volume's place in its groups.
+  // The source stays in its placement groups until the switch, so this volume cannot join yet.
   const rules = placed.spec.rules && { ...placed.spec.rules, affinities: [], groups: [] }
   const volume = {
     ...placed,
@@ -172,7 +175,7 @@ export function whyOldVolumeIsKept(
 ): string | undefined {
   const { name } = goal.oldVolume
   // The VM can be edited, protected or snapshotted while the image is being written.
-  const isOwned = newVolumesOf(vm.spec).some((one) => one.name === name && !one.keep)
+  const isOwned = newVolumesOf(vm.spec).some((volume) => volume.name === name && !volume.keep)
   if (goal.keepsOldVolume || !isOwned) return 'it is marked to be kept'
 
   return refusalOf(() => requireDeletable(state, vm, findVolume(state, name)))

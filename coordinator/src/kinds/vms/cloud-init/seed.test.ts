@@ -13,7 +13,7 @@ const subnet = (cidr: string, gateway: string, dhcp?: Subnet['dhcp']): Subnet =>
 const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA "me"'
 const ASKS = { leaseSeconds: 0, dnsServers: [], searchDomains: [], ntpServers: [], routes: [] }
 
-it('tells a guest who it is, and how each of its cards gets its addresses', () => {
+it('builds a seed with the hostname, SSH keys, and DHCP or static addresses per interface', () => {
   const world = createPopulatedWorld()
 
   const network = (name: string, ...subnets: Subnet[]) => {
@@ -84,7 +84,7 @@ it('tells a guest who it is, and how each of its cards gets its addresses', () =
   expect(buildCloudInitSeed(world.state, { ...vm, spec: vmSpec() })).toBeUndefined()
 })
 
-it('is refused where a host could not be told of it any more', () => {
+it('refuses a VM whose cloud-init data takes its node above the size limit', () => {
   const world = createPopulatedWorld()
 
   const create = (name: string, userData: string) => {

@@ -9,15 +9,15 @@ import { GUEST_AGENT_VENDOR_DATA } from './guest-agent.ts'
 
 const MAX_NODE_BYTES = 2 * 2 ** 20
 
-const sizes = new WeakMap<object, number>()
+const sizeCache = new WeakMap<object, number>()
 
 /** Bytes of user data, vendor data and SSH keys, as they are sent to a node. */
 export function seedBytes({ cloudInit }: VirtualMachineSpec): number {
   if (!cloudInit) return 0
 
   const { installGuestAgent, sshKeys, userData } = cloudInit
-  if (!sizes.has(cloudInit)) {
-    sizes.set(
+  if (!sizeCache.has(cloudInit)) {
+    sizeCache.set(
       cloudInit,
       Buffer.byteLength(userData) +
         (installGuestAgent ? GUEST_AGENT_VENDOR_DATA.length : 0) +
@@ -25,7 +25,7 @@ export function seedBytes({ cloudInit }: VirtualMachineSpec): number {
     )
   }
 
-  return sizes.get(cloudInit)!
+  return sizeCache.get(cloudInit)!
 }
 
 /** VMs that run on the node or migrate to it. */
@@ -35,7 +35,7 @@ export function vmsSentTo(state: StateView, node: string): readonly VirtualMachi
     .filter(({ status }) => status.node === node || status.targetNode === node)
 }
 
-/** Whether the cloud-init data of the VM fits beside that of the node's other VMs. */
+/** Whether the cloud-init data of this VM and the node's other VMs stays within the limit. */
 export function seedFitsOnNode(
   state: StateView,
   node: string,
@@ -45,10 +45,11 @@ export function seedFitsOnNode(
   if (seedBytes(spec) === 0) return true
 
   const others = vmsSentTo(state, node).filter(({ meta }) => meta.name !== name)
-  return others.reduce((sum, vm) => sum + seedBytes(vm.spec), seedBytes(spec)) <= MAX_NODE_BYTES
+  const totalBytes = others.reduce((sum, vm) => sum + seedBytes(vm.spec), seedBytes(spec))
+  return totalBytes <= MAX_NODE_BYTES
 }
 
-/** FAILED_PRECONDITION if it does not. */
+/** Raises FAILED_PRECONDITION if the VM's cloud-init data takes the node above its limit. */
 export function requireSeedFits(
   state: StateView,
   node: string,

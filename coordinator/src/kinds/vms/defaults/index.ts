@@ -1,4 +1,4 @@
-/** Fills in what the request for a new VM omits, from the cluster settings and saved SSH keys. */
+/** Fills in the omitted fields of a new VM, from the cluster settings and saved SSH keys. */
 import { findCatalogImage } from '@keelson/shared/image-catalog'
 import {
   type CloudInit,
@@ -38,7 +38,7 @@ export interface DefaultedSpec {
 }
 
 /** Chooses the value of an omitted field: the default, or the one that the VM got earlier. */
-type Fill = <T>(field: string, value: T, stored: T | undefined) => T | undefined
+type FillDefault = <T>(field: string, value: T, stored: T | undefined) => T | undefined
 
 /** Stands in for the size of a missing or unfinished image, which the decision then refuses. */
 const UNKNOWN_IMAGE_BYTES = 2 ** 20
@@ -71,25 +71,25 @@ function defaultNetworkOf(state: StateView, tenant: string): string {
   return usable ?? ''
 }
 
-/** A repeated request gets the values of the first, even if the defaults have changed since. */
+/** Applies the defaults. A repeated request gets the original values, even if defaults changed. */
 export function withVmDefaults(
   state: StateView,
   request: DefaultsRequest,
-  asked: VirtualMachineSpec,
+  requested: VirtualMachineSpec,
 ): DefaultedSpec {
   const existing: VmRecord | undefined = state.virtualMachines.get(request.name)
   const stored = existing?.spec
   const defaults = vmDefaultsOf(state, request.tenant)
   const defaulted: string[] = []
 
-  const fill: Fill = (field, value, before) => {
+  const fill: FillDefault = (field, value, before) => {
     if (existing) return existing.defaulted?.includes(field) ? before : undefined
     if (value) defaulted.push(field)
     return value
   }
 
-  const imageName = newVolumesOf(asked).find(({ spec }) => spec.image)?.spec.image
-  const compute = { ...asked.compute }
+  const imageName = newVolumesOf(requested).find(({ spec }) => spec.image)?.spec.image
+  const compute = { ...requested.compute }
   if (imageName) {
     compute.vcpus ||=
       fill('vcpus', defaults.vcpus, stored?.compute.vcpus) ?? SETTINGS.vmCpus.default
@@ -99,19 +99,19 @@ export function withVmDefaults(
   }
 
   const network =
-    asked.interfaces.length === 0 &&
+    requested.interfaces.length === 0 &&
     !request.noDefaultNetwork &&
     fill('network', defaults.network, stored?.interfaces[0]?.network)
 
   const interfaces = network
     ? [{ name: 'eth0', network, macAddress: '', ipAddresses: [] }]
-    : asked.interfaces
+    : requested.interfaces
 
   const context = { state, defaults, fill, stored }
-  const disks = asked.disks.map((disk) => completeDisk(context, disk))
-  const cloudInit = completeCloudInit(context, request, asked.cloudInit, imageName)
+  const disks = requested.disks.map((disk) => completeDisk(context, disk))
+  const cloudInit = completeCloudInit(context, request, requested.cloudInit, imageName)
   return {
-    spec: { ...asked, compute, disks, interfaces, ...(cloudInit && { cloudInit }) },
+    spec: { ...requested, compute, disks, interfaces, ...(cloudInit && { cloudInit }) },
     defaulted,
   }
 }
@@ -119,7 +119,7 @@ export function withVmDefaults(
 interface Context {
   readonly state: StateView
   readonly defaults: VmDefaults
-  readonly fill: Fill
+  readonly fill: FillDefault
   readonly stored: VirtualMachineSpec | undefined
 }
 
@@ -130,7 +130,7 @@ function completeDisk(
   const { name, source } = disk
   if (source.type === 'Volume') return disk
 
-  const storedSource = stored?.disks.find((one) => one.name === name)?.source
+  const storedSource = stored?.disks.find((storedDisk) => storedDisk.name === name)?.source
   const before = storedSource?.type === 'NewVolume' ? storedSource.newVolume.spec : undefined
   const spec = { ...source.newVolume.spec }
   if (spec.image) {
@@ -153,27 +153,34 @@ function choosesStorage({ nodes, replicas, storageClass }: VolumeSpec): boolean 
 function completeCloudInit(
   { defaults, fill, state, stored }: Context,
   { noDefaultCloudInit, noSavedKeys }: DefaultsRequest,
-  asked: CloudInit | undefined,
+  requested: CloudInit | undefined,
   imageName: string | undefined,
 ): CloudInit | undefined {
   const before = stored?.cloudInit
   const image = findImage(state, imageName)
-  const entry = findCatalogImage(image?.spec.catalog)
+  const catalogEntry = findCatalogImage(image?.spec.catalog)
 
   // Catalog images have no password, so they are unusable without cloud-init.
-  const isDefault = imageName !== undefined && (defaults.cloudInit || entry !== undefined)
-  if (!asked && (noDefaultCloudInit || !fill('cloudInit', isDefault, true))) return undefined
+  const isEnabledByDefault =
+    imageName !== undefined && (defaults.cloudInit || catalogEntry !== undefined)
+  if (!requested && (noDefaultCloudInit || !fill('cloudInit', isEnabledByDefault, true))) {
+    return undefined
+  }
 
-  const { sshKeys = [], userData = '' } = asked ?? {}
-  const saved = defaults.sshKeys.length > 0 ? defaults.sshKeys : undefined
-  const keys = sshKeys.length > 0 || noSavedKeys ? sshKeys : fill('sshKeys', saved, before?.sshKeys)
-  const loginUser = asked?.loginUser ?? fill('loginUser', entry?.loginUser, before?.loginUser)
-  const canInstall = vmEngineStatus(state).engine === 'libvirt'
+  const { sshKeys = [], userData = '' } = requested ?? {}
+  const savedKeys = defaults.sshKeys.length > 0 ? defaults.sshKeys : undefined
+  const keys =
+    sshKeys.length > 0 || noSavedKeys ? sshKeys : fill('sshKeys', savedKeys, before?.sshKeys)
+
+  const loginUser =
+    requested?.loginUser ?? fill('loginUser', catalogEntry?.loginUser, before?.loginUser)
+
+  const isLibvirt = vmEngineStatus(state).engine === 'libvirt'
   const installGuestAgent =
-    asked?.installGuestAgent ??
+    requested?.installGuestAgent ??
     fill(
       'guestAgent',
-      (canInstall && installsGuestAgentByDefault(state, image)) || undefined,
+      (isLibvirt && installsGuestAgentByDefault(state, image)) || undefined,
       before?.installGuestAgent,
     )
 

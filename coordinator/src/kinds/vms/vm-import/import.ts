@@ -63,7 +63,7 @@ export function decideImportVm(
   return draft.decision({ ...outcome, operation })
 }
 
-/** An import that fails deletes the VM and all its disks. */
+/** Requires a halted VM with blank, unprotected volumes, because a failed import deletes them. */
 function checkImportable({ deletionProtection, disks, runPolicy }: VirtualMachineSpec): void {
   if (runPolicy !== 'Halted') {
     refuseField('spec.run_policy', 'must be HALTED; start the VM after the import')
@@ -84,11 +84,12 @@ function checkImportable({ deletionProtection, disks, runPolicy }: VirtualMachin
   }
 }
 
+/** Marks the volume as being imported, and chooses the node that writes to it. */
 function reserveVolume(draft: Draft, disk: VirtualMachineDiskStatus): ImportedDisk {
   const volume = draft.get('volume', disk.volume)!
   const node =
-    dataReplicas(volume).find((one) =>
-      draft.state.nodes.get(one.node)?.status.capabilities.includes('volumeImport'),
+    dataReplicas(volume).find((replica) =>
+      draft.state.nodes.get(replica.node)?.status.capabilities.includes('volumeImport'),
     )?.node ??
     refuseVolume(volume, 'cannot be imported: its nodes are simulated, or need an agent upgrade')
 
@@ -111,7 +112,7 @@ function reserveVolume(draft: Draft, disk: VirtualMachineDiskStatus): ImportedDi
   }
 }
 
-/** Stores where a client can resume. With `complete`, the nodes close the volumes. */
+/** Stores the checkpoint for resuming an import. With `complete`, the nodes close the volumes. */
 export function decideRecordImportProgress(
   state: StateView,
   command: CommandOf<'RecordImportProgress'>,
@@ -138,10 +139,11 @@ export function decideRecordImportProgress(
 
   if (!complete) requireFreeSpace(state, vm.diskImport.disks)
 
-  const disks = vm.diskImport.disks.map((one) => ({
-    ...one,
-    ...command.disks.find(({ disk }) => disk === one.disk),
+  const disks = vm.diskImport.disks.map((stored) => ({
+    ...stored,
+    ...command.disks.find(({ disk }) => disk === stored.disk),
   }))
+
   if (complete) {
     const partial = disks.find(({ copiedBytes, sizeBytes }) => copiedBytes < sizeBytes)
     if (partial) refusePrecondition(`disk "${partial.disk}" of VM "${name}" is not fully copied`)
@@ -158,12 +160,12 @@ export function decideRecordImportProgress(
 /** Stops the client before it fills a thin pool. The import can resume from its last checkpoint. */
 function requireFreeSpace(state: StateView, disks: readonly ImportedDisk[]): void {
   for (const { volume } of disks) {
-    const why = whyReserveIsUsed(state, findVolume(state, volume))
-    if (why === undefined) continue
+    const shortage = whyReserveIsUsed(state, findVolume(state, volume))
+    if (shortage === undefined) continue
 
     throw new KeelsonError(
       'RESOURCE_EXHAUSTED',
-      `the import of volume "${volume}" is paused: ${why}`,
+      `the import of volume "${volume}" is paused: ${shortage}`,
       {
         reason: 'not-placeable',
         details: ['free space in the pool or extend it, then repeat "keelson vm import"'],

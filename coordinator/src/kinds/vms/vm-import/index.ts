@@ -16,7 +16,7 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. Its state is part of the VM's record. */
+/** An import has no table of its own: its state is part of the VM's record. */
 export const vmImport = defineKind({
   onNodes,
   decisions: {

@@ -1,9 +1,9 @@
 /**
- * The state machine of an import. One that fails or is cancelled deletes its VM, whose volumes hold
- * partial data.
+ * The state machine of an import. A failed or cancelled import deletes its VM, because the volumes
+ * hold partial data.
  *
  *   Preparing   the replicas are created, and each volume is attached on one node
- *   Copying     the client sends chunks; it may leave and return
+ *   Copying     the client sends chunks; it may disconnect and resume
  *   Closing     the nodes confirm that no write is in flight, and the volumes are detached
  */
 import { KeelsonError } from '@keelson/shared/errors'
@@ -56,10 +56,11 @@ export const vmImportOperation: OperationType<ImportingVm, DiskImport['stage']> 
   waitingFor,
   onNodeLost: { Preparing: onNodeLost, Copying: onNodeLost, Closing: onNodeLost },
   advance,
-  percentOf: (vm) => Math.floor((99 * total(vm, 'copiedBytes')) / (total(vm, 'sizeBytes') || 1)),
+  percentOf: (vm) =>
+    Math.floor((99 * sumOverDisks(vm, 'copiedBytes')) / (sumOverDisks(vm, 'sizeBytes') || 1)),
 }
 
-function total({ diskImport }: ImportingVm, field: 'copiedBytes' | 'sizeBytes'): number {
+function sumOverDisks({ diskImport }: ImportingVm, field: 'copiedBytes' | 'sizeBytes'): number {
   return diskImport.disks.reduce((sum, disk) => sum + disk[field], 0)
 }
 
@@ -80,15 +81,15 @@ function waitingFor(state: StateView, vm: ImportingVm): readonly Wait[] {
     reason: 'the client to send the disks',
     remedy: 'if it was interrupted, repeat its "keelson vm import"',
     // The client's final check reads the whole source without progress, but only locally.
-    expectedMs: copyTimeMs(total(vm, 'sizeBytes')) / 10,
+    expectedMs: copyTimeMs(sumOverDisks(vm, 'sizeBytes')) / 10,
   }
 
   return [client, ...writers]
 }
 
 function onNodeLost(draft: Draft, vm: ImportingVm, loss: NodeLoss): Reaction<ImportingVm> {
-  const isPeer = vm.diskImport.disks.every(({ node }) => node !== loss.node)
-  if (isPeer && loss.cause === 'deleted') return { action: 'continue', record: vm }
+  const writesNoDisk = vm.diskImport.disks.every(({ node }) => node !== loss.node)
+  if (writesNoDisk && loss.cause === 'deleted') return { action: 'continue', record: vm }
 
   abandon(draft, vm)
   return { action: 'fail', record: vm, message: loss.message }
@@ -97,25 +98,28 @@ function onNodeLost(draft: Draft, vm: ImportingVm, loss: NodeLoss): Reaction<Imp
 function failOnLoss(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
   const failure = vm.diskImport.isInterrupted
     ? 'the cluster state was restored while it was running; unless it had completed, delete the VM and import it again'
-    : vm.diskImport.disks.map((disk) => lossOf(draft, disk)).find(Boolean)
+    : vm.diskImport.disks.map((disk) => whyDiskIsLost(draft, disk)).find(Boolean)
   if (!failure) return undefined
 
   abandon(draft, vm)
   return [vm, failure]
 }
 
-function lossOf(draft: Draft, { node, uid, volume: name }: ImportedDisk): string | undefined {
+function whyDiskIsLost(
+  draft: Draft,
+  { node, uid, volume: name }: ImportedDisk,
+): string | undefined {
   const volume = draft.get('volume', name)
   if (volume?.meta.uid !== uid) return `volume "${name}" was deleted`
 
-  const replica = volume.status.replicas.find((one) => one.node === node)
+  const replica = volume.status.replicas.find((candidate) => candidate.node === node)
   if (replica && replica.phase !== 'Deleting') return undefined
   return `volume "${name}" lost its replica on ${node}`
 }
 
-/** In a restored cluster state, the VM may have been complete and in use for a long time. */
+/** Deletes the VM, except after a restore of the cluster state: it may be complete and in use. */
 function abandon(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
-  if (vm.diskImport.isInterrupted) release(draft, vm)
+  if (vm.diskImport.isInterrupted) clearImportState(draft, vm)
   else discardImportedVm(draft, vm)
   return [vm]
 }
@@ -125,7 +129,10 @@ function isReady({ status }: Volume): boolean {
 }
 
 function isAttached(volume: Volume, node: string): boolean {
-  return !isReplicated(volume) || !!volume.status.attachments?.some((one) => one.node === node)
+  return (
+    !isReplicated(volume) ||
+    !!volume.status.attachments?.some((attachment) => attachment.node === node)
+  )
 }
 
 function startCopying(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
@@ -150,14 +157,14 @@ function advance(draft: Draft, vm: ImportingVm, { meta }: Operation): void {
   }
 
   const message =
-    disks.map((disk) => attach(draft, disk)).find(Boolean) ??
-    `copied ${formatSize(total(vm, 'copiedBytes'))} of ${formatSize(total(vm, 'sizeBytes'))}`
+    disks.map((disk) => tryAttach(draft, disk)).find(Boolean) ??
+    `copied ${formatSize(sumOverDisks(vm, 'copiedBytes'))} of ${formatSize(sumOverDisks(vm, 'sizeBytes'))}`
 
   recordProgress(draft, meta.name, { message })
 }
 
-/** Returns why the volume cannot be attached yet. */
-function attach(draft: Draft, { node, volume: name }: ImportedDisk): string | undefined {
+/** Attaches the volume on its writing node, or returns why that is not possible yet. */
+function tryAttach(draft: Draft, { node, volume: name }: ImportedDisk): string | undefined {
   const volume = draft.get('volume', name)!
   if (isAttached(volume, node)) return undefined
   if (!isReady(volume)) return `waiting for the replicas of volume "${name}"`
@@ -183,12 +190,14 @@ function isReleased(state: StateView, { isClosed, node, volume: name }: Imported
 function finish(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
   if (!vm.diskImport.disks.every((disk) => isReleased(draft.state, disk))) return undefined
 
-  release(draft, vm)
-  return [vm, `imported ${formatSize(total(vm, 'sizeBytes'))}`]
+  clearImportState(draft, vm)
+  return [vm, `imported ${formatSize(sumOverDisks(vm, 'sizeBytes'))}`]
 }
 
-function release(draft: Draft, { diskImport, ...vm }: ImportingVm): void {
-  for (const volume of diskImport.disks.flatMap((one) => draft.get('volume', one.volume) ?? [])) {
+/** Removes the import's state from the VM and its volumes, which makes them usable. */
+function clearImportState(draft: Draft, { diskImport, ...vm }: ImportingVm): void {
+  const volumes = diskImport.disks.flatMap((disk) => draft.get('volume', disk.volume) ?? [])
+  for (const volume of volumes) {
     const conditions = volume.status.conditions.filter(({ type }) => type !== RESTORING)
     putVolume(draft, withStatus(volume, { conditions }))
   }

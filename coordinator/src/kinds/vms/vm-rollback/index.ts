@@ -21,7 +21,7 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** The kind. Its tenant access is declared with that of VM snapshots. */
+/** Tenant access to rollbacks is declared in `vm-snapshot/tenancy.ts`. */
 export const vmRollbacks = defineKind({
   decisions: {
     RollbackVirtualMachine: (state, command) =>

@@ -4,7 +4,7 @@
  *   Stopping     the VM is halted with its reservation, and releases its disks
  *   Saving       for a backup: the stopped VM gets a snapshot
  *   Overwriting  for a backup: a restore writes the disks; if it fails, Restoring undoes it
- *   Restoring    all volumes roll back, having started in one transaction with the change of spec
+ *   Restoring    all volumes roll back; one transaction starts them all and changes the VM's spec
  *
  * The VM cannot be changed or started meanwhile, so no guest sees a mix of old and new disks.
  */
@@ -103,12 +103,12 @@ function stageOf({ status: { rollback } }: VirtualMachine): Stage {
 }
 
 function claims({ meta, status: { rollback } }: VirtualMachine, state: StateView): Claim[] {
-  // The rollback's own updates of the VM are decided without this field.
+  // The rollback removes this field for its own updates, so that its claim does not block them.
   if (!rollback) return []
 
   const backup = state.table('dataBackup').get(rollback.backup ?? '')
   const source = backup ? `backup "${backup.meta.name}"` : `snapshot "${rollback.snapshot}"`
-  const reading = (subject: string): Claim => ({
+  const readClaim = (subject: string): Claim => ({
     subject,
     activity: 'reading',
     description: 'it is in use by a rollback',
@@ -120,8 +120,8 @@ function claims({ meta, status: { rollback } }: VirtualMachine, state: StateView
       activity: 'rolling-back-vm',
       description: `it is being rolled back to ${source}`,
     },
-    reading(`vm-snapshot/${rollback.snapshot}`),
-    ...(backup ? [reading(`backup/${backup.meta.name}`), targetClaim(backup)] : []),
+    readClaim(`vm-snapshot/${rollback.snapshot}`),
+    ...(backup ? [readClaim(`backup/${backup.meta.name}`), targetClaim(backup)] : []),
   ]
 }
 
@@ -150,13 +150,15 @@ function failWhileStopping(
   vm: VirtualMachine,
   operation: OperationRecord,
 ): StepResult<VirtualMachine> {
-  // The request did not cover what the guest has written since the backup.
+  // Continuing would discard data that the guest wrote after the cluster state was backed up.
   if (operation.isRestored) return endRollback(draft, vm, RESTORED_STATE)
 
   const { stamp, state } = draft
   const nextStep = vm.status.rollback!.backup ? saveDisks : rollDisksBack
-  const isLate = stamp.now - operation.meta.createdAt > STOP_TIMEOUT_MS && !isReleased(state, vm)
-  const problem = isLate
+  const hasTimedOut =
+    stamp.now - operation.meta.createdAt > STOP_TIMEOUT_MS && !isReleased(state, vm)
+
+  const problem = hasTimedOut
     ? `the VM's disks are still in use after ${STOP_TIMEOUT_MS / 60_000} minutes`
     : refusalOf(() => nextStep(createDraft(state, stamp), vm))
 
@@ -164,7 +166,7 @@ function failWhileStopping(
   return endRollback(draft, vm, `${problem}; no disk was changed`)
 }
 
-/** A rollback that has only undone a failed restore has not done what was asked. */
+/** Fails if a disk is lost. Undoing a failed restore also ends as Failed, once it is complete. */
 function failWhileRestoring(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   const isUndo = vm.status.rollback!.failure !== undefined
   return failOnLostDisk(draft, vm) ?? (isUndo ? finishRollback(draft, vm) : undefined)

@@ -41,7 +41,7 @@ export const STOP_TIMEOUT_MS = 600_000
 /** Why a rollback from a restored cluster state fails. */
 export const RESTORED_STATE = 'the cluster state was restored while it ran'
 
-/** Starts a rollback. A retry returns the same operation; without an ID, only while that runs. */
+/** Starts a rollback. A retry returns its operation; without a request ID, only while it runs. */
 export function decideRollbackVm(
   state: StateView,
   command: CommandOf<'RollbackVirtualMachine'>,
@@ -50,6 +50,7 @@ export function decideRollbackVm(
   const vm = findVm(state, name)
   const snapshot = findVmSnapshot(state, command.snapshot)
   const draft = createDraft(state, stamp)
+
   const retried = retriedRollback(state, `vm/${name}`, requestId, snapshot)
   if (retried) return draft.decision({ name, operation: retried })
 
@@ -64,14 +65,20 @@ export function decideRollbackVm(
   requireStopped(vm, restart)
 
   for (const disk of snapshot.status.disks) {
-    const user = state.nodeIndex.vmsOf(disk.volume).has(name) ? vm : undefined
-    refuseRollback(state, findVolume(state, disk.volume), findSnapshot(state, disk.snapshot), user)
+    const attachedVm = state.nodeIndex.vmsOf(disk.volume).has(name) ? vm : undefined
+    refuseRollback(
+      state,
+      findVolume(state, disk.volume),
+      findSnapshot(state, disk.snapshot),
+      attachedVm,
+    )
   }
 
-  // Refuses now what would fail after the shutdown, such as more memory than the quota allows.
+  // Dry run, so that problems such as an exceeded memory quota are refused before the shutdown.
   const restored = updateVm(createDraft(state, stamp), vm, restoredSpec(vm, snapshot))
-  const kept = new Set(restored.spec.disks.map(volumeOf))
-  const detached = vm.spec.disks.map(volumeOf).filter((volume) => !kept.has(volume))
+  const restoredVolumes = new Set(restored.spec.disks.map(volumeOf))
+  const detached = vm.spec.disks.map(volumeOf).filter((volume) => !restoredVolumes.has(volume))
+
   const halted = withReservationFor(
     updateKeepingNode(draft, name, { runPolicy: 'Halted' }),
     restored,
@@ -121,14 +128,14 @@ function restoredSpec({ spec }: VirtualMachine, { status }: VmSnapshot): Virtual
     const current = spec.disks.find((disk) => volumeOf(disk) === volumeOf(saved))
     if (current) return { ...saved, source: current.source }
 
-    // No snapshot keeps a read-only volume, so its name may be another's by now.
+    // Snapshots do not retain read-only volumes, so the name may now belong to a different volume.
     return saved.readOnly ? [] : asExistingVolume(saved)
   })
 
   return { ...spec, compute: status.vmSpec.compute, disks }
 }
 
-/** The VM without the record of its rollback, whose claim would refuse an update. */
+/** The VM without `status.rollback`, so that the rollback's claim does not refuse its updates. */
 export function withoutRollback(vm: VirtualMachine): VirtualMachine {
   const { rollback: _, ...status } = vm.status
   return { ...vm, status }
@@ -154,7 +161,10 @@ function placeRestored(draft: Draft, vm: VirtualMachine): void {
   draft.put('virtualMachine', vm.meta.name, withPlacement(state, vm, placement, draft.stamp.now))
 }
 
-/** The node must also have removed the domain, whose firmware files would outlive the rollback. */
+/**
+ * Whether no node uses the disks to roll back. The VM's node must also have removed the domain,
+ * whose firmware files would otherwise outlive the rollback.
+ */
 export function isReleased(state: StateView, vm: VirtualMachine): boolean {
   if (!hasLeftNode(state, vm)) return false
 
@@ -166,7 +176,7 @@ export function isReleased(state: StateView, vm: VirtualMachine): boolean {
     .some((volume) => nodeUsingVolume(state, volume))
 }
 
-/** Starts to roll all volumes back, once they are released. Raises if one cannot be. */
+/** Starts to roll all volumes back, once they are released. Raises if any volume refuses. */
 export function rollDisksBack(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   if (!isReleased(draft.state, vm)) return undefined
 
@@ -196,7 +206,7 @@ export function failOnLostDisk(
   { stamp, state }: Draft,
   vm: VirtualMachine,
 ): StepResult<VirtualMachine> {
-  const lost = vm.status.disks.find((disk) => {
+  const lostDisk = vm.status.disks.find((disk) => {
     const volume = state.volumes.get(disk.volume)
     if (!volume || volume.meta.deletionRequestedAt !== undefined) return true
 
@@ -206,9 +216,9 @@ export function failOnLostDisk(
     const phase = state.snapshots.get(rollback.snapshot)?.status.phase
     return phase !== 'Ready' && phase !== 'Pending'
   })
-  if (!lost) return undefined
+  if (!lostDisk) return undefined
 
-  const problem = `disk "${lost.name}" or its snapshot was lost`
+  const problem = `disk "${lostDisk.name}" or its snapshot was lost`
   const halted = withoutPlacement(state, withoutRollback(vm), stamp.now)
   return [halted, `${problem}; the VM stays halted, so check its disks`]
 }

@@ -42,7 +42,7 @@ import {
 
 type Result = StepResult<VirtualMachine>
 
-/** Starts the rollback. A retry returns the same operation; without an ID, only while that runs. */
+/** Starts a rollback. A retry returns its operation; without a request ID, only while it runs. */
 export function decideRollbackToBackup(
   state: StateView,
   command: CommandOf<'RollbackVirtualMachine'>,
@@ -54,6 +54,7 @@ export function decideRollbackToBackup(
   const backup = findReadyBackup(state, command.backup ?? '')
   const subject = `vm/${name}`
   const draft = createDraft(state, stamp)
+
   const retried = retriedRollback(state, subject, requestId, backup)
   if (retried) return draft.decision({ name, operation: retried })
 
@@ -70,7 +71,7 @@ export function decideRollbackToBackup(
 
   requireStopped(vm, restart)
 
-  // Refuses now what would fail after the shutdown.
+  // Dry-run the restore and the snapshot, so that problems are refused before the shutdown.
   const snapshot = freeName(state.table('vmSnapshot'), name, 'before-restore')
   startInPlaceRestore(createDraft(state, stamp), vm, backup)
   startSnapshot(createDraft(state, stamp), name, snapshot)
@@ -155,7 +156,7 @@ export function failWhileSaving(
   vm: VirtualMachine,
   operation: OperationRecord,
 ): Result {
-  if (operation.isRestored) return leaveAsItIs(draft, vm, RESTORED_STATE)
+  if (operation.isRestored) return endWithoutStarting(draft, vm, RESTORED_STATE)
 
   const problem = refusalOf(() => overwriteDisks(createDraft(draft.state, draft.stamp), vm))
   if (problem === undefined) return undefined
@@ -169,8 +170,9 @@ export function cancelSaving(
   operation: OperationRecord,
   message = '',
 ): Result {
-  // The disks may have been overwritten since, which makes the snapshot their only copy.
-  if (operation.isRestored) return leaveAsItIs(draft, vm, RESTORED_STATE)
+  // A restored cluster state is outdated: the disks may already have been overwritten, which leaves
+  // the snapshot as the only copy of the previous data.
+  if (operation.isRestored) return endWithoutStarting(draft, vm, RESTORED_STATE)
 
   const snapshot = draft.get('vmSnapshot', vm.status.rollback!.snapshot)
   if (snapshot && snapshot.meta.deletionRequestedAt === undefined) {
@@ -189,7 +191,7 @@ export function finishOverwriting(draft: Draft, vm: VirtualMachine): Result {
   return endRollback(draft, vm, message)
 }
 
-/** Why the restore has ended without success; undefined if it has not. */
+/** Why the restore failed; undefined if it is running or has succeeded. */
 function restoreFailure(state: StateView, vm: VirtualMachine): string | undefined {
   const { message = 'its result is unknown', phase } = childOf(state, vm) ?? {}
   if (phase === 'Running' || phase === 'Succeeded') return undefined
@@ -214,8 +216,8 @@ export function failWhileOverwriting(
   vm: VirtualMachine,
   operation: OperationRecord,
 ): Result {
-  // The restore may have completed, and the guest may have written since.
-  if (operation.isRestored) return leaveAsItIs(draft, vm, RESTORED_STATE)
+  // A restored cluster state is outdated: the disks may be complete, with new writes of the guest.
+  if (operation.isRestored) return endWithoutStarting(draft, vm, RESTORED_STATE)
 
   const { stamp, state } = draft
   const failure = restoreFailure(state, vm)
@@ -223,11 +225,11 @@ export function failWhileOverwriting(
   if (!failure || stamp.now - endedAt < STOP_TIMEOUT_MS) return undefined
 
   const obstacle = whyNotUndoable(draft, vm)
-  return obstacle ? leaveAsItIs(draft, vm, `${failure}; ${obstacle}`) : undefined
+  return obstacle ? endWithoutStarting(draft, vm, `${failure}; ${obstacle}`) : undefined
 }
 
 /** Ends without starting the VM, because its disks may be partly written. */
-function leaveAsItIs(draft: Draft, vm: VirtualMachine, problem: string): Result {
+function endWithoutStarting(draft: Draft, vm: VirtualMachine, problem: string): Result {
   const { name } = vm.meta
   const remedy = `keelson vm rollback ${name} ${vm.status.rollback!.snapshot}`
   const message = `${problem}; the disks may be partly overwritten, so the VM was not started; to get the previous data back: ${remedy}`

@@ -57,11 +57,11 @@ export const vmClone: OperationType<VmRecord, 'Copying'> = {
   advance: startNextMove,
   percentOf(vm, state) {
     const percents = volumesOf(state, vm).map((volume) => {
-      if (volume.status.move) return childOf(state, volume)?.progressPercent ?? 0
+      if (volume.status.move) return childOperationOf(state, volume)?.progressPercent ?? 0
       return isCloneComplete(volume) && possibleMoves(vm, volume).length === 0 ? 100 : 0
     })
 
-    return Math.floor(percents.reduce((sum, one) => sum + one / percents.length, 0))
+    return Math.floor(percents.reduce((sum, percent) => sum + percent / percents.length, 0))
   },
   whyNotCancellable: ({ meta }) => `VM "${meta.name}" may already be running; delete it instead`,
 }
@@ -71,7 +71,7 @@ function volumesOf(state: StateView, { spec }: VmRecord): Volume[] {
 }
 
 /** The running copy or move of a volume. */
-function childOf(state: StateView, volume: Volume): Operation | undefined {
+function childOperationOf(state: StateView, volume: Volume): Operation | undefined {
   const subject = volumeSubject(volume)
   return (
     state.runningOperation('VolumeClone', subject) ??
@@ -80,57 +80,60 @@ function childOf(state: StateView, volume: Volume): Operation | undefined {
   )
 }
 
-/** Each way to bring one more replica to a planned node. Placement rules may allow only some. */
+/** All moves of a replica to a planned node that lacks one. Placement rules may refuse some. */
 function possibleMoves({ relocation }: VmRecord, volume: Volume): Omit<MoveRequest, 'stamp'>[] {
   const { name } = volume.meta
-  const planned = relocation?.replicas.filter((one) => one.volume === name) ?? []
+  const planned = relocation?.replicas.filter((replica) => replica.volume === name) ?? []
   const missing = planned.filter(({ node }) => !isOn(volume, node))
+
   return dataReplicas(volume)
-    .filter(({ node }) => planned.every((one) => one.node !== node))
+    .filter(({ node }) => planned.every((replica) => replica.node !== node))
     .flatMap(({ node: fromNode }) =>
       missing.map(({ node, pool }) => ({ volume: name, fromNode, toNode: node, toPool: pool })),
     )
 }
 
-function unfinished(state: StateView, vm: VmRecord): Volume[] {
+function unfinishedVolumes(state: StateView, vm: VmRecord): Volume[] {
   return volumesOf(state, vm).filter(
-    (volume) => childOf(state, volume) || possibleMoves(vm, volume).length > 0,
+    (volume) => childOperationOf(state, volume) || possibleMoves(vm, volume).length > 0,
   )
 }
 
 function claims(vm: VmRecord, state: StateView): readonly Claim[] {
   const description = 'it is still being cloned'
-  const own: Claim = { subject: `vm/${vm.meta.name}`, activity: 'cloning', description }
-  const moving = vm.relocation ? [own.subject, ...volumesOf(state, vm).map(volumeSubject)] : []
+  const vmClaim: Claim = { subject: `vm/${vm.meta.name}`, activity: 'cloning', description }
+  const moving = vm.relocation ? [vmClaim.subject, ...volumesOf(state, vm).map(volumeSubject)] : []
 
   return [
-    own,
+    vmClaim,
     ...moving.map((subject): Claim => ({ subject, activity: 'relocating', description })),
   ]
 }
 
 function waitingFor(state: StateView, vm: VmRecord): readonly Wait[] {
-  return unfinished(state, vm).flatMap((volume) => {
-    const child = childOf(state, volume)
+  return unfinishedVolumes(state, vm).flatMap((volume) => {
+    const child = childOperationOf(state, volume)
     if (child) return waitsOfChild(child)
     return [...replicaWaits(state, volume), { reason: `volume "${volume.meta.name}" to move` }]
   })
 }
 
-/** Starts one move, so that the next one sees the space that it takes. */
+/** Starts at most one replica move, so that the next move accounts for its space. */
 function startNextMove(draft: Draft, vm: VmRecord, { meta }: Operation): void {
   const { stamp, state } = draft
   const { relocation } = vm
-  const volume = unfinished(state, vm).find((one) => !childOf(state, one))
+  const volume = unfinishedVolumes(state, vm).find(
+    (candidate) => !childOperationOf(state, candidate),
+  )
   if (!relocation || !volume) return
 
-  const update = (change: Partial<Relocation>): void =>
+  const updateRelocation = (change: Partial<Relocation>): void =>
     vmClone.put(draft, { ...vm, relocation: { ...relocation, ...change } })
 
   const refusals: KeelsonError[] = []
   for (const move of possibleMoves(vm, volume)) {
     const reservedSpace = reservedSpaceOf(vm).filter(
-      (one) => one.volume !== move.volume || one.node !== move.toNode,
+      (reservation) => reservation.volume !== move.volume || reservation.node !== move.toNode,
     )
 
     const released: VmRecord = { ...vm, relocation: { ...relocation, reservedSpace } }
@@ -140,7 +143,7 @@ function startNextMove(draft: Draft, vm: VmRecord, { meta }: Operation): void {
       const { operation } = moveReplica(attempt, { ...move, stamp })
       includeDecision(draft, () => attempt.decision({ name: move.volume }))
       recordProgress(draft, meta.name, { message: `moving the disks to ${relocation.node}` })
-      return update({ reservedSpace, moves: [...relocation.moves, operation] })
+      return updateRelocation({ reservedSpace, moves: [...relocation.moves, operation] })
     } catch (error) {
       if (!(error instanceof KeelsonError)) throw error
 
@@ -148,9 +151,9 @@ function startNextMove(draft: Draft, vm: VmRecord, { meta }: Operation): void {
     }
   }
 
-  const temporary = refusals.find(({ code }) => code === 'FAILED_PRECONDITION')
-  if (temporary) recordProgress(draft, meta.name, { message: temporary.message })
-  else update({ failure: refusals[0]!.message })
+  const temporaryRefusal = refusals.find(({ code }) => code === 'FAILED_PRECONDITION')
+  if (temporaryRefusal) recordProgress(draft, meta.name, { message: temporaryRefusal.message })
+  else updateRelocation({ failure: refusals[0]!.message })
 }
 
 function withoutRelocation({ stamp, state }: Draft, { relocation: _, ...vm }: VmRecord): VmRecord {
@@ -159,7 +162,7 @@ function withoutRelocation({ stamp, state }: Draft, { relocation: _, ...vm }: Vm
 
 function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   const { stamp, state } = draft
-  if (unfinished(state, vm).length > 0) return undefined
+  if (unfinishedVolumes(state, vm).length > 0) return undefined
 
   const message = `copied ${plural(volumesOf(state, vm).length, 'disk')}`
   if (!vm.relocation) return [vm, message]
@@ -174,6 +177,7 @@ function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   return [withPlacement(state, arrived, placement, stamp.now), message]
 }
 
+/** After a failed move, keeps the clone with its source's replicas if it fits there. */
 function fallBack(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   const fallback = vm.relocation?.fallback
   const failure = moveFailure(draft.state, vm)
@@ -185,7 +189,7 @@ function fallBack(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
 }
 
 function fail(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
-  if (unfinished(draft.state, vm).length === 0) {
+  if (unfinishedVolumes(draft.state, vm).length === 0) {
     return [
       withoutRelocation(draft, vm),
       `the clone is complete, but no longer fits on ${vm.relocation?.node}; it is Pending until it can be placed`,
@@ -204,23 +208,26 @@ function failureOf(state: StateView, vm: VmRecord): string | undefined {
     return isEmpty(volume) && (!source || source.status.phase === 'Deleting')
   }
 
-  if (unfinished(state, vm).some(isLost)) return 'the snapshot for the clone failed or was lost'
+  if (unfinishedVolumes(state, vm).some(isLost)) {
+    return 'the snapshot for the clone failed or was lost'
+  }
+
   return moveFailure(state, vm)
 }
 
 function moveFailure(state: StateView, vm: VmRecord): string | undefined {
-  const ended = vm.relocation?.moves
+  const failedMove = vm.relocation?.moves
     .flatMap((name) => state.operations.get(name) ?? [])
     .find(({ phase }) => phase === 'Failed' || phase === 'Cancelled')
 
-  const cause = vm.relocation?.failure ?? ended?.message
+  const cause = vm.relocation?.failure ?? failedMove?.message
   return cause && `its disks could not move to ${vm.relocation?.node} (${cause})`
 }
 
 function isEmpty({ status }: Volume): boolean {
   return (
     !status.initialized &&
-    status.replicas.every((one) => one.role !== 'Diskful' || !wasProvisioned(one))
+    status.replicas.every((replica) => replica.role !== 'Diskful' || !wasProvisioned(replica))
   )
 }
 
@@ -229,12 +236,15 @@ function cannotHaveRun(state: StateView, vm: VmRecord): boolean {
   if (vm.status.startedAt !== undefined) return false
   if (vm.relocation) return true
 
-  const empty = unfinished(state, vm).filter(isEmpty)
-  return empty.some((volume) => !vm.status.engine || !isUsableUnreported(state, volume))
+  const empty = unfinishedVolumes(state, vm).filter(isEmpty)
+  return empty.some((volume) => !vm.status.engine || !mayBeUsedBeforeReport(state, volume))
 }
 
-/** An unreplicated disk needs no attachment, so its node starts the guest right after the copy. */
-function isUsableUnreported(state: StateView, volume: Volume): boolean {
+/**
+ * Whether a guest may use the volume before its copy is reported as complete. An unreplicated disk
+ * needs no attachment, so its node starts the guest right after the copy.
+ */
+function mayBeUsedBeforeReport(state: StateView, volume: Volume): boolean {
   const source = state.snapshots.get(volume.spec.sourceSnapshot)
   return !isReplicated(volume) && wasCompleted(source)
 }

@@ -29,8 +29,8 @@ import { needsPlacement } from '../vm/phase.ts'
 import { placeNewVm } from '../vm/place.ts'
 
 /**
- * Undefined if the volumes in the draft stay where they are. Raises RESOURCE_EXHAUSTED if the
- * clone is to start, or was given nodes or a class, and fits nowhere.
+ * Plans where a clone and its volumes move; undefined if they stay. Raises RESOURCE_EXHAUSTED if
+ * the clone fits nowhere, although it has to start or was given nodes or a storage class.
  */
 export function planRelocation(
   draft: Draft,
@@ -69,24 +69,24 @@ export function planRelocation(
   const replicas = volumes.flatMap((volume, index) =>
     isOn(volume, node) && isCompliant(volume) && standbyNode === ''
       ? []
-      : placement.volumes[index]!.map((place) => ({ volume: volume.meta.name, ...place })),
+      : placement.volumes[index]!.map((location) => ({ volume: volume.meta.name, ...location })),
   )
 
-  const reservedSpace = replicas.flatMap((place) => spaceFor(draft, place))
+  const reservedSpace = replicas.flatMap((location) => spaceFor(draft, location))
   const relocation: Relocation = { node, reserved, replicas, reservedSpace, moves: [] }
   if (!inPlace.reserved || !volumes.every(isCompliant)) return relocation
 
   const fallback: Relocation = {
     node: inPlace.node,
     reserved: inPlace.reserved,
-    replicas: volumes.flatMap(currentPlaces),
+    replicas: volumes.flatMap(currentLocations),
     moves: [],
   }
 
   return replicas.length === 0 ? undefined : { ...relocation, fallback }
 }
 
-function currentPlaces(volume: Volume): Relocation['replicas'] {
+function currentLocations(volume: Volume): Relocation['replicas'] {
   return dataReplicas(volume).map(({ node, pool }) => ({ volume: volume.meta.name, node, pool }))
 }
 
@@ -95,14 +95,19 @@ export function isOn(volume: Volume, node: string): boolean {
   return dataReplicas(volume).some((replica) => replica.node === node)
 }
 
-/** What a planned replica needs, unless it is there already. */
-function spaceFor(draft: Draft, place: Relocation['replicas'][number]): readonly ReservedSpace[] {
-  const volume = draft.get('volume', place.volume)!
-  if (isOn(volume, place.node)) return []
+/** The pool space to reserve for a planned replica; none if its node already has a replica. */
+function spaceFor(
+  draft: Draft,
+  location: Relocation['replicas'][number],
+): readonly ReservedSpace[] {
+  const volume = draft.get('volume', location.volume)!
+  if (isOn(volume, location.node)) return []
 
   const { sizeBytes, sourceSnapshot } = volume.spec
   const source = draft.get('volume', draft.get('snapshot', sourceSnapshot)?.spec.volume ?? '')
-  return [{ ...place, sizeBytes, copyBytes: Math.min(sizeBytes, source ? dataBytesOf(source) : 0) }]
+  return [
+    { ...location, sizeBytes, copyBytes: Math.min(sizeBytes, source ? dataBytesOf(source) : 0) },
+  ]
 }
 
 /** The spec as if the volumes had yet to be placed. */
@@ -115,8 +120,12 @@ function withNewVolumes(
     const volume = volumes.find(({ meta }) => meta.name === volumeOf(disk))
     if (!volume) return disk
 
-    const { rules: own = NO_RULES } = volume.spec
-    const rules = { ...own, excludedNodes: [...own.excludedNodes, ...unusableNodes(state, volume)] }
+    const { rules: volumeRules = NO_RULES } = volume.spec
+    const rules = {
+      ...volumeRules,
+      excludedNodes: [...volumeRules.excludedNodes, ...unusableNodes(state, volume)],
+    }
+
     const { encrypted } = protectionOf(state, volume)
     const newVolume = {
       name: volume.meta.name,
@@ -130,14 +139,18 @@ function withNewVolumes(
   return { ...spec, disks }
 }
 
-/** A replica cannot change pools within its node, and an unreplicated one needs a transfer. */
+/**
+ * The nodes that cannot be the volume's target. A misplaced replica cannot change pools within its
+ * node, and an unreplicated volume moves only if both nodes support a transfer.
+ */
 function unusableNodes(state: StateView, volume: Volume): string[] {
   const misplaced = brokenVolumeRules(state, volume).flatMap(({ nodes }) => nodes)
   if (isReplicated(volume)) return misplaced
 
   const source = dataReplicas(volume)[0]!.node
   const isUnreachable = (node: string): boolean =>
-    node !== source && [source, node].some((end) => transferProblem(state, end) !== undefined)
+    node !== source &&
+    [source, node].some((endpoint) => transferProblem(state, endpoint) !== undefined)
 
   return [...misplaced, ...state.nodes.sortedIds().filter(isUnreachable)]
 }

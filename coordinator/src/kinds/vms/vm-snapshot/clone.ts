@@ -48,24 +48,25 @@ import { planRelocation } from './clone-placement.ts'
 import { savedSpec, snapshotVmDisks } from './disks.ts'
 import { findVmSnapshot, requireUsable, type VmSnapshotRecord } from './status.ts'
 
-type Clone = CommandOf<'CloneVirtualMachine'>
-type Source = VmRecord | VmSnapshotRecord
+type CloneCommand = CommandOf<'CloneVirtualMachine'>
+type CloneSource = VmRecord | VmSnapshotRecord
 
 /** A clone that is being decided. */
 interface CloneContext {
   readonly draft: Draft
-  readonly command: Clone
-  readonly source: Source
+  readonly command: CloneCommand
+  readonly source: CloneSource
   readonly tenant: string
   readonly notes: Set<string>
 }
 
 /** Creates the clone. Repeating the request returns the same one. */
-export function decideCloneVm(state: StateView, command: Clone): Decision {
+export function decideCloneVm(state: StateView, command: CloneCommand): Decision {
   const { name, nodes = [], replicas = 0, stamp } = command
   checkScopedName('VM', name)
   checkReplicas(replicas)
   for (const node of nodes) findNode(state, node)
+
   const source = findSource(state, command)
   const existing = state.virtualMachines.get(name)
   if (existing) {
@@ -87,28 +88,29 @@ export function decideCloneVm(state: StateView, command: Clone): Decision {
     )
 
   try {
-    return attempt(isPrivate)
+    return attempt(mustBeCopied)
   } catch (error) {
     if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
 
-    // A shared read-only volume may be what ties the clone to a full node.
+    // A shared read-only volume may tie the clone to a full node, so copy the owner's own too.
     try {
       return attempt(
         (disk) =>
-          isPrivate(disk) || findVolume(state, volumeOf(disk)).meta.tenant === source.meta.tenant,
+          mustBeCopied(disk) ||
+          findVolume(state, volumeOf(disk)).meta.tenant === source.meta.tenant,
       )
-    } catch (second) {
-      throw second instanceof KeelsonError ? error : second
+    } catch (retryError) {
+      throw retryError instanceof KeelsonError ? error : retryError
     }
   }
 }
 
 /** A volume that is deleted with the source cannot be shared, even if it is read-only. */
-function isPrivate({ readOnly, source }: VirtualMachineDisk): boolean {
+function mustBeCopied({ readOnly, source }: VirtualMachineDisk): boolean {
   return !readOnly || (source.type === 'NewVolume' && !source.newVolume.keep)
 }
 
-function findSource(state: StateView, command: Clone): Source {
+function findSource(state: StateView, command: CloneCommand): CloneSource {
   const vm = command.virtualMachine === '' ? undefined : findVm(state, command.virtualMachine)
   if (command.snapshot === '') return vm ?? refuseInvalid('name a VM or a VM snapshot to clone')
 
@@ -127,19 +129,20 @@ function createClone(
 ): Decision {
   const { command, draft, notes, source, tenant } = context
   const { name, nodes = [], start } = command
-  const saved = isSnapshot(source) ? savedSpec(draft.state, source) : source.spec
-  const copies = copyDisks(context, saved.disks.filter(isCopied))
-  const volumes = saved.disks.map((disk): VirtualMachineDisk['source'] => ({
+  const sourceSpec = isSnapshot(source) ? savedSpec(draft.state, source) : source.spec
+  const copies = copyDisks(context, sourceSpec.disks.filter(isCopied))
+  const volumes = sourceSpec.disks.map((disk): VirtualMachineDisk['source'] => ({
     type: 'Volume',
     volume: copies.get(disk.name) ?? volumeOf(disk),
   }))
 
-  for (const disk of saved.disks.filter((one) => !isCopied(one))) {
+  const sharedDisks = sourceSpec.disks.filter((disk) => !isCopied(disk))
+  for (const disk of sharedDisks) {
     notes.add(`it shares the read-only disk "${disk.name}", whose VMs must run on one node`)
   }
 
   const runPolicy = start ? 'Always' : 'Halted'
-  const spec = copiedVmSpec('clone', saved, { runPolicy, nodes, volumes }, notes)
+  const spec = copiedVmSpec('clone', sourceSpec, { runPolicy, nodes, volumes }, notes)
   const labels = labelsOf(context)
   createVm(context, { name, labels, tenant, spec, ownedVolumes: [...copies.values()] })
 
@@ -149,15 +152,17 @@ function createClone(
 }
 
 /** A clone whose disks have to move gets its run policy now, but no node yet. */
-function createVm({ command, draft, notes, source }: CloneContext, wanted: VmFromVolumes): void {
-  const { name, spec } = wanted
-  const relocation = planRelocation(draft, wanted, !!command.storageClass)
-  for (const volume of relocation ? [] : wanted.ownedVolumes) {
-    for (const note of leaveCrowdedGroups(draft, volume)) notes.add(note)
+function createVm({ command, draft, notes, source }: CloneContext, request: VmFromVolumes): void {
+  const { name, spec } = request
+  const relocation = planRelocation(draft, request, !!command.storageClass)
+  if (!relocation) {
+    for (const volume of request.ownedVolumes) {
+      for (const note of leaveCrowdedGroups(draft, volume)) notes.add(note)
+    }
   }
 
-  const halted: VmFromVolumes = { ...wanted, spec: { ...spec, runPolicy: 'Halted' } }
-  createVmFromVolumes(draft, relocation ? halted : wanted)
+  const halted: VmFromVolumes = { ...request, spec: { ...spec, runPolicy: 'Halted' } }
+  createVmFromVolumes(draft, relocation ? halted : request)
 
   const created = draft.get('virtualMachine', name)!
   const hardware = {
@@ -211,17 +216,17 @@ function copyDisks(
     )
   }
 
-  const taken = isSnapshot(source)
+  const diskSnapshots = isSnapshot(source)
     ? source.status.disks
     : snapshotVmDisks(draft, source, (_, uid) => cloneSnapshotName(source.meta.uid, uid), {}).disks
 
-  const snapshots = new Map(taken.map(({ name, snapshot }) => [name, snapshot]))
+  const snapshots = new Map(diskSnapshots.map(({ name, snapshot }) => [name, snapshot]))
   return new Map(
     disks.map((disk) => [disk.name, copyDisk(context, disk, snapshots.get(disk.name))]),
   )
 }
 
-/** A read-only disk has no snapshot yet. */
+/** Restores the disk's snapshot, or clones a read-only disk, which has none. Returns the new ID. */
 function copyDisk(
   { command, draft, notes, source, tenant }: CloneContext,
   disk: VirtualMachineDisk,

@@ -30,13 +30,14 @@ export function decideCreateVmSnapshot(
   checkScopedName('VM snapshot', name)
   const vm = findVm(state, virtualMachine)
   const draft = createDraft(state, stamp)
+
   const existing = state.table('vmSnapshot').get(name)
   if (existing && isRepeatedCreate('VM snapshot', existing, { virtualMachine })) {
     if (existing.status.vmUid !== vm.meta.uid) {
       refuseConflictingSpec('VM snapshot', name, ['it was taken of an earlier VM with this name'])
     }
 
-    return draft.decision({ name, operation: takingOperation(state, existing) })
+    return draft.decision({ name, operation: runningCreateOperation(state, existing) })
   }
 
   function nameOf(disk: VirtualMachineDisk, uid: string): string {
@@ -46,8 +47,11 @@ export function decideCreateVmSnapshot(
 
   const { disks, operation } = snapshotVmDisks(draft, vm, nameOf, labels)
   const members = disks.map(({ snapshot }) => draft.get('snapshot', snapshot)!)
-  for (const one of members) {
-    draft.put('snapshot', one.meta.name, { ...one, status: { ...one.status, vmSnapshot: name } })
+  for (const member of members) {
+    draft.put('snapshot', member.meta.name, {
+      ...member,
+      status: { ...member.status, vmSnapshot: name },
+    })
   }
 
   const { hardwareVersion }: VmRecord = vm
@@ -72,7 +76,7 @@ export function decideCreateVmSnapshot(
   return draft.decision({ name, operation })
 }
 
-function takingOperation(state: StateView, { status }: VmSnapshot): string {
+function runningCreateOperation(state: StateView, { status }: VmSnapshot): string {
   const subject = `snapshot/${status.disks[0]?.snapshot}`
   return state.runningOperation('SnapshotCreate', subject)?.meta.name ?? ''
 }
@@ -88,6 +92,7 @@ export function decideDeleteVmSnapshot(
 
   requireNoConflict(state, `vm-snapshot/${name}`, 'delete', 'cannot be deleted')
   for (const member of volumeSnapshotsOf(state, snapshot)) refuseWhileRead(state, member)
+
   markVmSnapshotDeleting(draft, snapshot)
   draft.event('Normal', 'VmSnapshotDeleting', `vm-snapshot/${name}`, 'deletion requested')
   return draft.decision({ name })

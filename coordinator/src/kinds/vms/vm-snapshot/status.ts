@@ -48,20 +48,20 @@ function currentPhase(
   state: StateView,
   snapshot: VmSnapshot,
 ): Pick<VmSnapshotStatus, 'phase' | 'message'> {
-  const kept = volumeSnapshotsOf(state, snapshot).filter(
+  const remaining = volumeSnapshotsOf(state, snapshot).filter(
     ({ status }) => status.phase !== 'Deleting',
   )
-  if (kept.length === 0) return { phase: 'Deleting', message: '' }
+  if (remaining.length === 0) return { phase: 'Deleting', message: '' }
 
   for (const disk of snapshot.status.disks) {
-    const status = kept.find(({ meta }) => meta.name === disk.snapshot)?.status
+    const status = remaining.find(({ meta }) => meta.name === disk.snapshot)?.status
     if (status && status.phase !== 'Failed') continue
 
     const cause = status ? 'has failed' : 'no longer exists'
     return { phase: 'Failed', message: `the snapshot of disk "${disk.name}" ${cause}` }
   }
 
-  const isReady = kept.every(({ status }) => status.phase === 'Ready')
+  const isReady = remaining.every(({ status }) => status.phase === 'Ready')
   return { phase: isReady ? 'Ready' : 'Pending', message: '' }
 }
 
@@ -110,7 +110,7 @@ export function decideRefreshVmSnapshot(
     draft.put('vmSnapshot', name, next)
   }
 
-  // The request that moved or deleted the disk has announced this loss.
+  // The request that moved or deleted the disk has already warned about this loss.
   const isExpected = isExpendable(snapshot) && isPartial(state, next)
   if (phase === 'Failed' && !isExpected) {
     draft.event('Warning', 'VmSnapshotFailed', subject, message)
@@ -122,7 +122,7 @@ export function decideRefreshVmSnapshot(
 /** Starts deleting a VM snapshot and its volume snapshots. */
 export function markVmSnapshotDeleting(draft: Draft, snapshot: VmSnapshot): void {
   for (const { meta } of volumeSnapshotsOf(draft.state, snapshot)) {
-    // Giving up one snapshot of an unfinished group gives up the others too.
+    // Read from the draft: aborting one snapshot of an unfinished group aborts the others too.
     const member = draft.get('snapshot', meta.name)!
     if (member.meta.deletionRequestedAt === undefined) {
       abortSnapshot(draft, member, 'the VM snapshot was deleted')
@@ -136,7 +136,7 @@ export function markVmSnapshotDeleting(draft: Draft, snapshot: VmSnapshot): void
   })
 }
 
-/** A VM snapshot as it is stored, with what its clones need besides the spec. */
+/** A stored VM snapshot, with the hardware version and labels that its clones need. */
 export interface VmSnapshotRecord extends VmSnapshot, Pick<VmRecord, 'hardwareVersion'> {
   /** Absent in the snapshots of earlier releases. */
   readonly vmLabels?: Labels
