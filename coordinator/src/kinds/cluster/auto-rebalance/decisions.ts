@@ -15,7 +15,7 @@ export interface AutomaticMove {
   readonly explanation: string
 }
 
-/** Unlike a user's migration, this one is also refused if it breaks a warn-only guarantee. */
+/** Starts the migration. Unlike a user's, it is also refused if it breaks a warn-only guarantee. */
 export function decideAutomaticMove(
   state: StateView,
   { dryRun, explanation, fromNode, name, stamp, toNode }: CommandOf<'StartAutomaticMove'>,
@@ -24,8 +24,8 @@ export function decideAutomaticMove(
     refusePrecondition('automatic rebalancing has been turned off')
   }
 
-  const hold = whyOnHold(state, stamp.now)
-  if (hold) refusePrecondition(hold)
+  const holdReason = whyOnHold(state, stamp.now)
+  if (holdReason) refusePrecondition(holdReason)
 
   const vm = findVm(state, name)
   if (vm.status.node !== fromNode || !mayMoveAutomatically(state, vm, stamp.now)) {
@@ -34,7 +34,7 @@ export function decideAutomaticMove(
 
   const draft = createDraft(state, stamp)
 
-  // An event of the VM would show the nodes' load to its tenant.
+  // The event is on the node, because an event on the VM would show node load to the VM's tenant.
   draft.event('Normal', 'RebalanceMove', `node/${fromNode}`, explanation)
   migrateVm(draft, { name, stamp, toNode })
   recordMove(draft, vm)

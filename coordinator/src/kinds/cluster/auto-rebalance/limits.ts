@@ -23,8 +23,8 @@ const HISTORY_ID = 'automatic'
 const DAY_MS = 86_400_000
 const WEEK_MS = 7 * DAY_MS
 
-/** These change the load of nodes, or need the network themselves. */
-const MOVING: ReadonlySet<OperationKind> = new Set([
+/** Operations that change the load of nodes, or compete with a migration for the network. */
+const MOVING_OPERATIONS: ReadonlySet<OperationKind> = new Set([
   'NodeDrain',
   'PoolDrain',
   'Rebalance',
@@ -39,7 +39,7 @@ function movesSince(state: StateView, since: number): readonly PastMove[] {
   return moves.filter(({ at }) => at > since)
 }
 
-/** The used part of the daily budget. */
+/** The number of automatic moves in the last 24 hours, which count against the daily budget. */
 export function movesOfLastDay(state: StateView, now: number): number {
   return movesSince(state, now - DAY_MS).length
 }
@@ -69,7 +69,7 @@ export function whyOnHold(state: StateView, now: number): string | undefined {
     if (status.maintenanceUntil !== undefined) return `node ${meta.name} is in maintenance mode`
   }
 
-  if (state.runningOperations().some(({ kind }) => MOVING.has(kind))) {
+  if (state.runningOperations().some(({ kind }) => MOVING_OPERATIONS.has(kind))) {
     return 'a drain, migration or replica move is in progress'
   }
 
@@ -94,11 +94,14 @@ export function mayMoveAutomatically(state: StateView, vm: VirtualMachine, now: 
     return volume && isReplicated(volume) && claimsOn(state, `volume/${name}`).length === 0
   })
 
-  const recent = movesSince(state, now - SETTINGS.rebalanceCooldownMs.read(state))
-  return hasIdleReplicatedDisks && !recent.some(({ vmUid }) => vmUid === meta.uid)
+  const movesInCooldown = movesSince(state, now - SETTINGS.rebalanceCooldownMs.read(state))
+  return hasIdleReplicatedDisks && !movesInCooldown.some(({ vmUid }) => vmUid === meta.uid)
 }
 
-/** A daily load cycle would send the VM back to these nodes after each cooldown. */
+/**
+ * The nodes that the VM was moved away from in the last week. They are excluded as targets, or a
+ * daily load cycle would send the VM back after each cooldown.
+ */
 export function nodesLeftThisWeek(
   state: StateView,
   { meta }: VirtualMachine,

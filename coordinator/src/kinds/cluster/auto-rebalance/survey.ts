@@ -23,7 +23,7 @@ export interface LoadSurvey {
   readonly loads: Readonly<Record<string, number>>
   /** By VM name, the nodes to which a migration would be worthwhile. */
   worthwhileTargets(now: number): Readonly<Record<string, readonly string[]>>
-  /** Explains planned moves, and sorts them by falling gain. */
+  /** Adds an explanation to each planned move, and sorts the moves by gain, highest first. */
   rank(moves: readonly Move[]): readonly AutomaticMove[]
   describeNode(node: string): string
 }
@@ -32,7 +32,7 @@ interface NodeLoad {
   readonly capacityMillis: number
   readonly totals: Float64Array
   meanMillis: number
-  /** False if it runs a VM whose usage is unknown. */
+  /** False if the node runs a VM whose usage is unknown. */
   isMeasured: boolean
 }
 
@@ -51,25 +51,25 @@ export function surveyLoad(
   const minimumGain = SETTINGS.rebalanceMinimumGainPercent.read(state)
   const { loads, nodes } = sumByNode(state, seriesByUid, sampleCount)
 
-  const percentOf = (node: string, addedMillis: number = 0): number => {
+  const loadPercentOf = (node: string, addedMillis: number = 0): number => {
     const { capacityMillis, meanMillis } = nodes.get(node)!
     return (100 * (meanMillis + addedMillis)) / capacityMillis
   }
 
   const gainOf = (millis: number, from: string, to: string): number =>
-    percentOf(from) - Math.max(percentOf(from, -millis), percentOf(to, millis))
+    loadPercentOf(from) - Math.max(loadPercentOf(from, -millis), loadPercentOf(to, millis))
 
   const overloadedNodes = [...nodes.keys()]
     .filter((node) => isOverloaded(nodes.get(node)!, threshold))
-    .sort((a, b) => percentOf(b) - percentOf(a))
+    .sort((a, b) => loadPercentOf(b) - loadPercentOf(a))
 
   function candidatesOn(node: string, now: number): readonly VirtualMachine[] {
     return [...state.nodeIndex.vmsOn(node)]
       .map((name) => state.virtualMachines.get(name)!)
       .filter(({ meta, status }) => {
-        const isSettled = (seriesByUid.get(meta.uid)?.samplesOnNode ?? 0) >= sampleCount
-        const relief = percentOf(node) - percentOf(node, -(loads[meta.name] ?? 0))
-        return status.node === node && isSettled && relief >= minimumGain
+        const hasEnoughSamples = (seriesByUid.get(meta.uid)?.samplesOnNode ?? 0) >= sampleCount
+        const relief = loadPercentOf(node) - loadPercentOf(node, -(loads[meta.name] ?? 0))
+        return status.node === node && hasEnoughSamples && relief >= minimumGain
       })
       .filter((vm) => mayMoveAutomatically(state, vm, now))
   }
@@ -77,23 +77,25 @@ export function surveyLoad(
   function targetsOf(vm: VirtualMachine, now: number): readonly string[] {
     const millis = loads[vm.meta.name]!
     const incompatible = incompatibleMigrationTargets(state, vm)
-    const left = nodesLeftThisWeek(state, vm, now)
+    const recentlyLeft = nodesLeftThisWeek(state, vm, now)
     return [...nodes.keys()]
-      .filter((to) => nodes.get(to)!.isMeasured && !incompatible.has(to) && !left.includes(to))
-      .filter((to) => percentOf(to, millis) < threshold)
+      .filter(
+        (to) => nodes.get(to)!.isMeasured && !incompatible.has(to) && !recentlyLeft.includes(to),
+      )
+      .filter((to) => loadPercentOf(to, millis) < threshold)
       .filter((to) => gainOf(millis, vm.status.node, to) >= minimumGain)
   }
 
   function describeNode(node: string): string {
     const period = formatDuration(SETTINGS.rebalanceSustainedForMs.read(state))
-    return `VMs used ${Math.round(percentOf(node))}% of the CPU of ${node} over ${period}`
+    return `VMs used ${Math.round(loadPercentOf(node))}% of the CPU of ${node} over ${period}`
   }
 
   function explain({ fromNode, subject, toNode }: Move): AutomaticMove {
     const name = subjectName({ subject })
     const millis = loads[name]!
-    const source = `${fromNode} at ${Math.round(percentOf(fromNode, -millis))}%`
-    const target = `${toNode} at ${Math.round(percentOf(toNode, millis))}%`
+    const source = `${fromNode} at ${Math.round(loadPercentOf(fromNode, -millis))}%`
+    const target = `${toNode} at ${Math.round(loadPercentOf(toNode, millis))}%`
     const effect = `${subject} (${(millis / 1_000).toFixed(1)} CPUs) to ${toNode} leaves ${source} and ${target}`
     return { name, fromNode, toNode, explanation: `${describeNode(fromNode)}; migrating ${effect}` }
   }

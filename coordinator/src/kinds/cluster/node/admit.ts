@@ -3,7 +3,7 @@ import { checkLabels, checkName } from '@keelson/shared/model'
 import type { Admission, CommandFields } from '../../common/admission.ts'
 import type { CommandOf } from '../../common/command.ts'
 
-/** A node that wants to join. */
+/** Builds the command. Raises INVALID_ARGUMENT for an invalid node name or label. */
 export function enrollNodeCommand(
   admission: Admission,
   request: CommandFields<'EnrollNode'>,

@@ -24,7 +24,7 @@ export function decideConfirmNodeOff(
   }
 
   const node = findNode(state, name)
-  refuseHeard(state, node)
+  refuseStillReachable(state, node)
 
   const draft = createDraft(state, stamp)
   const released = workloadsReleasedBy(state, name)
@@ -42,11 +42,14 @@ export function decideConfirmNodeOff(
   return draft.decision({ name, released })
 }
 
-function refuseHeard(state: StateView, { meta, status }: Node): void {
+/** FAILED_PRECONDITION unless the node is Offline and no DRBD peer is connected to it. */
+function refuseStillReachable(state: StateView, { meta, status }: Node): void {
   const { name } = meta
   if (status.phase !== 'Offline') {
-    const ready = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionAt
-    const since = ready === undefined ? '' : ` since ${new Date(ready).toISOString()}`
+    const readyChangedAt = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionAt
+    const since =
+      readyChangedAt === undefined ? '' : ` since ${new Date(readyChangedAt).toISOString()}`
+
     const from = status.address === '' ? '' : `, connected from ${status.address}`
     refuseOccupied(
       `node "${name}" is ${status.phase}${since}${from}: it is not off`,
@@ -71,16 +74,18 @@ export function volumesAtRiskOn(state: StateView, node: string): readonly string
   })
 }
 
-/** What a confirmation that the node is off would release. */
+/** The VMs and volumes that manual fencing of the node would release for failover. */
 export function workloadsReleasedBy(state: StateView, node: string): ReleasedWorkloads {
   const { lost: waiting } = nodeLossImpact(state, node, { isFenced: true })
 
-  const isHeld = (name: string) => {
+  const isHeldByNode = (name: string) => {
     const volume = state.volumes.get(name)!
-    const isElsewhere = volume.status.attachments?.every((one) => one.node !== node) ?? false
-    return isUsedOn(volume, node) && !isElsewhere && !waiting.includes(name)
+    const isDetachedFromNode =
+      volume.status.attachments?.every((attachment) => attachment.node !== node) ?? false
+
+    return isUsedOn(volume, node) && !isDetachedFromNode && !waiting.includes(name)
   }
 
-  const volumes = [...state.nodeIndex.volumesOn(node)].sort().filter(isHeld)
+  const volumes = [...state.nodeIndex.volumesOn(node)].sort().filter(isHeldByNode)
   return { volumes, waiting, machines: [...state.nodeIndex.vmsOn(node)].sort() }
 }

@@ -27,19 +27,19 @@ export interface Outage {
   readonly remedy: string
 }
 
-/** Empty if the control plane keeps working without these servers. */
+/** The outages that the loss of these servers would cause; empty if the control plane survives. */
 export function outagesWithout(
   { coordinators, voters }: ControlPlane,
-  lost: readonly string[],
+  lostServers: readonly string[],
 ): readonly Outage[] {
-  const isLost = ({ server }: ControlPlaneMember): boolean => lost.includes(server)
+  const isLost = ({ server }: ControlPlaneMember): boolean => lostServers.includes(server)
   const remains = (member: ControlPlaneMember): boolean => !member.isDown && !isLost(member)
 
-  function remedy(members: readonly ControlPlaneMember[], otherwise: string): string {
+  function remedy(members: readonly ControlPlaneMember[], fallback: string): string {
     const down = members.filter((member) => member.isDown && !isLost(member))
     return down.length > 0
       ? `bring ${down.map(({ address }) => address).join(', ')} back`
-      : otherwise
+      : fallback
   }
 
   const outages: Outage[] = []
@@ -51,11 +51,11 @@ export function outagesWithout(
     })
   }
 
-  const votes = voters.filter(remains).length
-  if (voters.some(isLost) && votes * 2 <= voters.length) {
+  const remainingVotes = voters.filter(remains).length
+  if (voters.some(isLost) && remainingVotes * 2 <= voters.length) {
     outages.push({
       reason: 'NoEtcdQuorum',
-      problem: `etcd would lose quorum, with ${votes} of ${voters.length} members left`,
+      problem: `etcd would lose quorum, with ${remainingVotes} of ${voters.length} members left`,
       remedy: remedy(voters, 'run one etcd member on each of three servers'),
     })
   }
@@ -63,7 +63,7 @@ export function outagesWithout(
   return outages
 }
 
-/** The etcd members of the Kubernetes from `platform install`. */
+/** The etcd members of the Kubernetes cluster that `platform install` has set up. */
 export function kubernetesVoters(state: StateView): readonly ControlPlaneMember[] {
   return [...state.nodes.values()]
     .filter(({ meta }) => meta.labels[PLATFORM_ROLE_LABEL] === 'control-plane')
@@ -86,16 +86,18 @@ export function kubernetesOutages(
 }
 
 /**
- * Reasons against a reboot. A part that runs entirely on this node does not block it, because
- * waiting would never help. Members on offline nodes count as down: they may be shutting down.
+ * Reasons against a reboot of the node. A component that runs only on this node does not block the
+ * reboot, because waiting would never help. Members on offline nodes count as down: they may be
+ * shutting down.
  */
 export function controlPlaneBlockers(
   state: StateView,
   plane: ControlPlane,
   node: string,
 ): readonly string[] {
-  function redundant(members: readonly ControlPlaneMember[]): readonly ControlPlaneMember[] {
+  function membersToCheck(members: readonly ControlPlaneMember[]): readonly ControlPlaneMember[] {
     if (members.every(({ server }) => server === node)) return []
+
     return members.map((member) =>
       state.nodes.get(member.server)?.status.phase === 'Offline'
         ? { ...member, isDown: true }
@@ -103,10 +105,13 @@ export function controlPlaneBlockers(
     )
   }
 
-  const checked = { coordinators: redundant(plane.coordinators), voters: redundant(plane.voters) }
+  const checked = {
+    coordinators: membersToCheck(plane.coordinators),
+    voters: membersToCheck(plane.voters),
+  }
 
   // A Kubernetes that has lost its quorum already must not hold up the repair of its nodes.
-  const voters = redundant(kubernetesVoters(state))
+  const voters = membersToCheck(kubernetesVoters(state))
   const hasQuorum = voters.filter(({ isDown }) => !isDown).length * 2 > voters.length
 
   const outages = [

@@ -1,4 +1,4 @@
-/** Says why a node is not as requested. */
+/** Reports why a node has not converged. */
 import type { Node } from '@keelson/shared/model'
 import {
   type ConvergenceCheck,
@@ -16,7 +16,7 @@ const OFFLINE: Problem = {
 
 const NODE_NOT_READY = notReady('NodeNotReady', 'node')
 
-/** A node is as requested while its agent is connected. */
+/** A node has converged while its agent is connected. */
 export const nodeCheck: ConvergenceCheck<Node> = {
   title: 'node',
   isSettled: ({ status }) => status.phase === 'Online',

@@ -36,29 +36,30 @@ import { beginMove } from '../rebalance/step.ts'
 export type BusyVolumes = Readonly<Record<string, string>>
 
 /**
- * Where everything there would go, and what cannot leave as things are. Each move is decided as it
- * will be when the drain makes it: after those before it, and with nothing new coming. `isEvicted`
- * plans for the time when nothing there uses volumes any more.
+ * Plans a destination for each workload on the node or pool, and lists the workloads that cannot
+ * move. Each move is decided on the state that the earlier moves leave, assuming that no new
+ * workloads arrive. With `isEvicted`, the plan assumes that the node has released all its volumes.
  */
 export function planDrain(
   state: StateView,
   stamp: Stamp,
-  emptied: DrainTarget,
+  source: DrainTarget,
   isEvicted = false,
   busy: BusyVolumes = {},
 ): DrainPlan {
-  return simulateDrain(emptyingTrial(state, emptied, isEvicted), stamp, emptied, busy)
+  return simulateDrain(emptyingTrial(state, source, isEvicted), stamp, source, busy)
 }
 
 /**
- * A trial state that allows no new placements there; FAILED_PRECONDITION if the node is not online.
+ * Creates a trial state in which the node or pool is cordoned. FAILED_PRECONDITION if the node is
+ * not online.
  */
 export function emptyingTrial(
   state: StateView,
-  emptied: DrainTarget,
+  source: DrainTarget,
   isEvicted: boolean,
 ): ClusterState {
-  const { node } = emptied
+  const { node } = source
   if (state.nodes.get(node)?.status.phase !== 'Online') {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
@@ -70,65 +71,71 @@ export function emptyingTrial(
   }
 
   const trial = createTrialState(state)
-  const unused = isEvicted ? [...state.nodeIndex.volumesOn(node)].map(unusedOn(state, node)) : []
-  trial.apply([asCordoned(state, emptied), ...unused], state.revision)
+  const releases = isEvicted
+    ? [...state.nodeIndex.volumesOn(node)].map(volumeReleaseOn(state, node))
+    : []
+
+  trial.apply([asCordoned(state, source), ...releases], state.revision)
   return trial
 }
 
 /**
- * Why a plan cannot be carried out as it was shown; undefined if it can. What could not leave then
- * stays, also if it could leave by now.
+ * Why an approved plan can no longer run as the user saw it; undefined if it can. Workloads that
+ * the plan lists as blocked stay on the node, even if they could move by now.
  */
 export function whyDrainPlanStale(
   state: StateView,
   stamp: Stamp,
-  emptied: DrainTarget,
+  source: DrainTarget,
   { blockers, moves }: DrainPlan,
   isEvicted = false,
 ): string | undefined {
-  const trial = emptyingTrial(state, emptied, isEvicted)
-  const things = workloadsOn(trial, emptied)
-  const shown = new Set([...moves, ...blockers].map(({ subject }) => subject))
-  const takenAlong = moves.flatMap((move) => {
+  const trial = emptyingTrial(state, source, isEvicted)
+  const workloads = workloadsOn(trial, source)
+  const plannedSubjects = new Set([...moves, ...blockers].map(({ subject }) => subject))
+  const disksMovedWithVms = moves.flatMap((move) => {
     const vm = move.kind !== 'Replica' && trial.virtualMachines.get(moveSubjectName(move))
     return vm && needsDiskMoves(trial, vm) ? localVolumesOf(trial, vm).map(volumeSubject) : []
   })
 
-  const others = things.filter(
+  const unplanned = workloads.filter(
     (subject) =>
-      !shown.has(subject) &&
-      !takenAlong.includes(subject) &&
-      !leavesWithDisks(trial, subject, emptied),
+      !plannedSubjects.has(subject) &&
+      !disksMovedWithVms.includes(subject) &&
+      !leavesWithDisks(trial, subject, source),
   )
-  if (others.length > 0) {
-    return `the plan does not include ${summarizeBlockers(others, () => undefined)}`
+  if (unplanned.length > 0) {
+    return `the plan does not include ${summarizeBlockers(unplanned, () => undefined)}`
   }
 
   for (const move of moves) {
     const { copiedBytes, subject, toNode } = move
-    if (!things.includes(subject)) return `${subject} is no longer on the node`
+    if (!workloads.includes(subject)) return `${subject} is no longer on the node`
 
-    const bytes = dataOn(trial, subject, emptied.node)
+    const bytes = dataBytesOn(trial, subject, source.node)
     if (move.kind === 'Replica' && bytes !== copiedBytes) {
       return `${subject} has ${formatSize(bytes)} to copy, not ${formatSize(copiedBytes)}`
     }
 
-    const tried = tryMove(trial, stamp, emptied, move, true)
-    if (typeof tried === 'string') return `${subject} cannot move to ${toNode}: ${tried}`
-    if (tried.kind !== 'Replica') letGo(trial, tried)
+    const moveOrRefusal = tryMove(trial, stamp, source, move, true)
+    if (typeof moveOrRefusal === 'string') {
+      return `${subject} cannot move to ${toNode}: ${moveOrRefusal}`
+    }
+
+    if (moveOrRefusal.kind !== 'Replica') releaseVolumesOfMovedVm(trial, moveOrRefusal)
   }
 
   return undefined
 }
 
-/** A volume's state after the node has released it. */
-function unusedOn(state: StateView, node: string): (name: string) => Write {
+/** Returns a function that builds the write which detaches and demotes a volume on the node. */
+function volumeReleaseOn(state: StateView, node: string): (name: string) => Write {
   return (name) => {
     const volume = withoutAttachment(state.volumes.get(name)!, node)
-    const replicas = volume.status.replicas.map((one) =>
-      one.node === node && one.replication
-        ? { ...one, replication: { ...one.replication, role: 'Secondary' } }
-        : one,
+    const replicas = volume.status.replicas.map((replica) =>
+      replica.node === node && replica.replication
+        ? { ...replica, replication: { ...replica.replication, role: 'Secondary' } }
+        : replica,
     )
 
     return { kind: 'volume', id: name, value: withStatus(volume, { replicas, writers: undefined }) }
@@ -139,21 +146,22 @@ function unusedOn(state: StateView, node: string): (name: string) => Write {
 export function simulateDrain(
   trial: ClusterState,
   stamp: Stamp,
-  emptied: DrainTarget,
+  source: DrainTarget,
   busy: BusyVolumes = {},
 ): DrainPlan {
-  const { node, pool, vmsOnly } = emptied
+  const { node, pool, vmsOnly } = source
   // A node drain is planned as one problem; in a pool drain, each volume is placed separately.
   const steps = pool === undefined && !vmsOnly ? [{ type: 'DrainNode', node } as const] : []
-  const [played] = simulateSteps(buildClusterModel(fleetView(trial)), steps)
-  const planned = new Map(played?.moves.map((move) => [move.subject, move]))
+  const [simulation] = simulateSteps(buildClusterModel(fleetView(trial)), steps)
+  const simulatedMoves = new Map(simulation?.moves.map((move) => [move.subject, move]))
+
   const moves: Move[] = []
   const blockers: { subject: string; reason: string }[] = []
 
-  /** For each volume, the move of the VM that uses it, which comes first. */
-  const users = new Map<string, number>()
-  for (const subject of workloadsOn(trial, emptied)) {
-    if (hasLeftWithVm(trial, subject, node) || leavesWithDisks(trial, subject, emptied)) continue
+  /** By volume subject, the number of the VM move that must finish before the volume moves. */
+  const vmMoveByVolume = new Map<string, number>()
+  for (const subject of workloadsOn(trial, source)) {
+    if (hasLeftWithVm(trial, subject, node) || leavesWithDisks(trial, subject, source)) continue
 
     if (moves.length === MAXIMUM_MOVES) {
       blockers.push({
@@ -164,20 +172,26 @@ export function simulateDrain(
     }
 
     const move =
-      planned.get(subject) ?? moveWithoutTarget(subject, node, dataOn(trial, subject, node))
+      simulatedMoves.get(subject) ??
+      moveWithoutTarget(subject, node, dataBytesOn(trial, subject, node))
 
-    const after = users.get(subject)
-    const tried =
+    const vmMoveNumber = vmMoveByVolume.get(subject)
+    const moveOrRefusal =
       busy[subject] ??
-      tryMove(trial, stamp, emptied, { ...move, after: after === undefined ? [] : [after] })
-    if (typeof tried === 'string') {
-      blockers.push({ subject, reason: tried })
+      tryMove(trial, stamp, source, {
+        ...move,
+        after: vmMoveNumber === undefined ? [] : [vmMoveNumber],
+      })
+    if (typeof moveOrRefusal === 'string') {
+      blockers.push({ subject, reason: moveOrRefusal })
       continue
     }
 
-    const number = moves.push({ ...tried, number: moves.length + 1 })
-    if (tried.kind !== 'Replica') {
-      for (const name of letGo(trial, tried)) users.set(`volume/${name}`, number)
+    const number = moves.push({ ...moveOrRefusal, number: moves.length + 1 })
+    if (moveOrRefusal.kind !== 'Replica') {
+      for (const name of releaseVolumesOfMovedVm(trial, moveOrRefusal)) {
+        vmMoveByVolume.set(`volume/${name}`, number)
+      }
     }
   }
 
@@ -185,41 +199,47 @@ export function simulateDrain(
   return { moves, blockers, copiedBytes }
 }
 
-/** A held VM with unreplicated disks needs no move of its own: the first disk takes it along. */
+/**
+ * A VM that is held stopped and has unreplicated disks needs no move of its own: it changes nodes
+ * with the first of those disks.
+ */
 function leavesWithDisks(trial: StateView, subject: string, { vmsOnly }: DrainTarget): boolean {
   const vm = subject.startsWith('vm/') && trial.virtualMachines.get(moveSubjectName({ subject }))
   return !!vm && !vmsOnly && followsItsDisks(trial, vm)
 }
 
-/** Whether an earlier move of the plan takes the volume along, and leaves no snapshot of it. */
+/** Whether an earlier VM move has taken the volume along, and left no snapshot on the node. */
 function hasLeftWithVm(trial: StateView, subject: string, node: string): boolean {
   const volume = subject.startsWith('volume/') && trial.volumes.get(moveSubjectName({ subject }))
-  if (!volume || volume.status.replicas.some((one) => one.node === node)) return false
+  if (!volume || volume.status.replicas.some((replica) => replica.node === node)) return false
   return snapshotsOn(trial, volume, node).length === 0
 }
 
-/** Volumes that the node uses only for this VM, and releases once the VM has left. */
-function letGo(trial: ClusterState, move: Move): readonly string[] {
+/**
+ * Releases the moved VM's volumes on the source node, unless another VM there uses them. Returns
+ * the names of the released volumes.
+ */
+function releaseVolumesOfMovedVm(trial: ClusterState, move: Move): readonly string[] {
   const disks = trial.virtualMachines.get(moveSubjectName(move))?.status.disks ?? []
-  const names = disks.flatMap(({ volume }) => {
+  const released = disks.flatMap(({ volume }) => {
     const record = trial.volumes.get(volume)
-    const others = [...trial.nodeIndex.vmsOf(volume)].filter(
+    const otherVms = [...trial.nodeIndex.vmsOf(volume)].filter(
       (name) => trial.virtualMachines.get(name)?.status.node === move.fromNode,
     )
 
-    return record && isUsedOn(record, move.fromNode) && others.length === 0 ? volume : []
+    return record && isUsedOn(record, move.fromNode) && otherVms.length === 0 ? volume : []
   })
 
-  trial.apply(names.map(unusedOn(trial, move.fromNode)), trial.revision)
-  return names
+  trial.apply(released.map(volumeReleaseOn(trial, move.fromNode)), trial.revision)
+  return released
 }
 
-/** The node or pool as it is during a drain: cordoned. */
+/** The write that cordons the node or pool, as a drain does. */
 export function asCordoned(state: StateView, { node: name, pool }: DrainTarget): Write {
   if (pool !== undefined) {
-    const found = findPool(state, pool, name)
-    const spec = { ...found.spec, cordoned: true }
-    return { kind: 'pool', id: poolId(name, pool), value: { ...found, spec } }
+    const poolRecord = findPool(state, pool, name)
+    const spec = { ...poolRecord.spec, cordoned: true }
+    return { kind: 'pool', id: poolId(name, pool), value: { ...poolRecord, spec } }
   }
 
   const node = findNode(state, name)
@@ -227,7 +247,7 @@ export function asCordoned(state: StateView, { node: name, pool }: DrainTarget):
   return { kind: 'node', id: name, value: { ...node, spec } }
 }
 
-/** A move with an open destination, for subjects without data or without a simulated placement. */
+/** A move whose destination is chosen later, for subjects without data or a simulated placement. */
 export function moveWithoutTarget(subject: string, fromNode: string, copiedBytes: number): Move {
   return {
     number: 0,
@@ -245,32 +265,32 @@ export function moveWithoutTarget(subject: string, fromNode: string, copiedBytes
 }
 
 /** A volume's bytes on a node; 0 for a VM, a tiebreaker or a diskless client. */
-function dataOn(state: StateView, subject: string, node: string): number {
+function dataBytesOn(state: StateView, subject: string, node: string): number {
   const volume = subject.startsWith('vm/')
     ? undefined
     : state.volumes.get(moveSubjectName({ subject }))
 
-  const here = volume?.status.replicas.find((replica) => replica.node === node)
-  return volume && here && isDiskful(here) ? volume.spec.sizeBytes : 0
+  const localReplica = volume?.status.replicas.find((replica) => replica.node === node)
+  return volume && localReplica && isDiskful(localReplica) ? volume.spec.sizeBytes : 0
 }
 
 /**
- * The move with the place that it gets in the trial, where it is made; or why it cannot be. One
- * that is not fixed goes elsewhere if it has to.
+ * Carries a move out on the trial state. Returns the move with its destination, or the reason why
+ * it is refused. Unless the destination is fixed, a refused move is retried with any destination.
  */
 function tryMove(
   trial: ClusterState,
   stamp: Stamp,
-  emptied: DrainTarget,
+  source: DrainTarget,
   move: Move,
-  isFixed = false,
+  isDestinationFixed = false,
 ): DrainPlan['moves'][number] | string {
   const volume = move.kind === 'Replica' ? trial.volumes.get(moveSubjectName(move)) : undefined
   if (volume && isUsedOn(volume, move.fromNode)) {
     return `it is in use on ${move.fromNode}; detach it first`
   }
 
-  // These only delay the move, so the plan ignores them.
+  // Pending snapshots of schedules and backups only delay the move, so the plan ignores them.
   for (const id of volume ? pendingExpendableSnapshots(trial, volume.meta.name) : []) {
     trial.apply([{ kind: 'snapshot', id, value: undefined }], trial.revision)
   }
@@ -280,36 +300,36 @@ function tryMove(
   // The drain only waits for a VM that is already leaving, as after another node's maintenance.
   const vm = move.kind === 'Replica' ? undefined : trial.virtualMachines.get(moveSubjectName(move))
   if (vm?.status.targetNode && vm.status.node === move.fromNode) {
-    trial.apply(endsOf(draft, move), trial.revision)
+    trial.apply(completionWrites(draft, move), trial.revision)
     return { ...move, toNode: vm.status.targetNode }
   }
 
-  const why = beginMove(draft, move, {
+  const refusal = beginMove(draft, move, {
     explain: move.toNode === '',
     empties: true,
-    takesDisks: !emptied.vmsOnly,
+    takesDisks: !source.vmsOnly,
   })
-  if (why === undefined) {
-    const toNode = placeOf(draft, move)
+  if (refusal === undefined) {
+    const toNode = destinationOf(draft, move)
     const takesDisks = vm && draft.get('virtualMachine', vm.meta.name)?.diskMoves
     const disks = takesDisks ? planDiskMoves(trial, stamp, vm, toNode) : []
     const copiedBytes = disks.reduce(
-      (sum, { id }) => sum + dataOn(trial, `volume/${id}`, move.fromNode),
+      (sum, { id }) => sum + dataBytesOn(trial, `volume/${id}`, move.fromNode),
       move.copiedBytes,
     )
 
-    trial.apply([...endsOf(draft, move), ...disks], trial.revision)
+    trial.apply([...completionWrites(draft, move), ...disks], trial.revision)
 
     const warning = disks.flatMap((disk) => disk.warning ?? []).join('; ')
     return { ...move, toNode, copiedBytes, ...(warning && { warning }) }
   }
 
-  if (isFixed || move.toNode === '') return why
-  return tryMove(trial, stamp, emptied, { ...move, toNode: '', toPool: '' })
+  if (isDestinationFixed || move.toNode === '') return refusal
+  return tryMove(trial, stamp, source, { ...move, toNode: '', toPool: '' })
 }
 
-/** What a move that has begun in the draft leaves when it is over. */
-function endsOf(draft: Draft, move: Move): readonly Write[] {
+/** The writes that turn a move that has begun in the draft into a completed move. */
+function completionWrites(draft: Draft, move: Move): readonly Write[] {
   const name = moveSubjectName(move)
   if (move.kind !== 'Replica') {
     const { diskMoves: _, ...vm } = draft.get('virtualMachine', name)!
@@ -319,30 +339,32 @@ function endsOf(draft: Draft, move: Move): readonly Write[] {
   const volume = draft.get('volume', name)
   if (!volume) return []
 
-  const { move: made, ...status } = volume.status
-  const following = snapshotsOn(draft.state, volume, move.fromNode).filter(({ meta }) =>
-    made?.transfer?.snapshotUids.includes(meta.uid),
+  const { move: volumeMove, ...status } = volume.status
+  const transferredSnapshots = snapshotsOn(draft.state, volume, move.fromNode).filter(({ meta }) =>
+    volumeMove?.transfer?.snapshotUids.includes(meta.uid),
   )
 
-  const expectedBytes = following.reduce(
-    (sum, one) => sum + snapshotDataBytes(one),
+  const expectedBytes = transferredSnapshots.reduce(
+    (sum, snapshot) => sum + snapshotDataBytes(snapshot),
     dataBytesOf(volume),
   )
 
   const replicas = status.replicas
-    .filter(({ node }) => node !== made?.fromNode)
-    .map((one) =>
-      one.node === made?.toNode ? { ...one, phase: 'Ready' as const, expectedBytes } : one,
+    .filter(({ node }) => node !== volumeMove?.fromNode)
+    .map((replica) =>
+      replica.node === volumeMove?.toNode
+        ? { ...replica, phase: 'Ready' as const, expectedBytes }
+        : replica,
     )
 
-  const moved: Write = {
+  const volumeWrite: Write = {
     kind: 'volume',
     id: name,
     value: { ...volume, status: { ...status, replicas } },
   }
 
-  const { transfer, transferPool: pool = '' } = made ?? {}
-  const snapshots = snapshotsOn(draft.state, volume, move.fromNode).map((snapshot): Write => {
+  const { transfer, transferPool: pool = '' } = volumeMove ?? {}
+  const snapshotWrites = snapshotsOn(draft.state, volume, move.fromNode).map((snapshot): Write => {
     const { meta, status } = snapshot
     const copies = status.replicas.flatMap((copy) => {
       if (copy.node !== move.fromNode) return copy
@@ -358,12 +380,12 @@ function endsOf(draft: Draft, move: Move): readonly Write[] {
     }
   })
 
-  const heldVms = draft.decision({}).writes.filter(({ kind }) => kind === 'virtualMachine')
-  return [moved, ...snapshots, ...heldVms]
+  const vmWrites = draft.decision({}).writes.filter(({ kind }) => kind === 'virtualMachine')
+  return [volumeWrite, ...snapshotWrites, ...vmWrites]
 }
 
-/** Where a move that has begun in the draft goes. */
-function placeOf(draft: Draft, move: Move): string {
+/** The destination node of a move that has begun in the draft. */
+function destinationOf(draft: Draft, move: Move): string {
   const name = moveSubjectName(move)
   if (move.kind === 'Replica') return draft.get('volume', name)?.status.move?.toNode ?? ''
 

@@ -26,7 +26,7 @@ function begin(names: readonly string[]) {
 
 const numbered = (moves: readonly Move[]) => moves.map((one, at) => ({ ...one, number: at + 1 }))
 
-it('goes by the guests that moved lately, as many at once as there are turns', () => {
+it('estimates a drain from recent VM migration times and the concurrency limit', () => {
   const names = ['a', 'b', 'c', 'off']
   const { advance, follow, run, state } = begin(names)
   const moves = numbered(names.map((name) => moveWithoutTarget(`vm/${name}`, 'n0', 0)))
@@ -43,7 +43,7 @@ it('goes by the guests that moved lately, as many at once as there are turns', (
   )
 })
 
-it('lets copies wait for what comes before them, and for their bandwidth', () => {
+it('adds the wait for earlier moves and for the bandwidth limit to a drain estimate', () => {
   const { state } = begin([])
   const copy = moveWithoutTarget('volume/a', 'n0', 1_000 * MIB)
   const timeOf = (moves: Move[], pace = {}) =>

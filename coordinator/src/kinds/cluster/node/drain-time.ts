@@ -6,7 +6,7 @@ import { moveSubjectName } from '../rebalance/next-moves.ts'
 
 export interface DrainEstimate {
   readonly durationMs: number
-  /** Nothing of a sort that has to move did so lately, so that its speed is assumed. */
+  /** True if a kind of move in the plan has no recent samples, so that its speed is assumed. */
   readonly isAssumed: boolean
 }
 
@@ -16,76 +16,84 @@ export interface DrainLimits {
   readonly bandwidthBytesPerSecond?: number
 }
 
-/** Moves of a drain that are under way at once, by default. */
+/** The default number of concurrent moves in a drain. */
 export const DEFAULT_CONCURRENCY = 2
 
-/** What a move costs whatever its size, in bytes that could be copied meanwhile. */
-const FIXED_BYTES = { VirtualMachineMove: 2 ** 30, VolumeMove: 2 ** 28 } as const
-/** Two moves that share 10 Gbit/s, and what disks take beside their work. */
+/** The fixed overhead of a move, as the number of bytes that could be copied in that time. */
+const OVERHEAD_BYTES = { VirtualMachineMove: 2 ** 30, VolumeMove: 2 ** 28 } as const
+/** Two live migrations that share 10 Gbit/s, and the spare throughput of disks that are in use. */
 const ASSUMED_BYTES_PER_MS = { VirtualMachineMove: 500_000, VolumeMove: 100_000 } as const
-/** Of each sort so many of the newest count. */
-const SAMPLES = 20
+/** The number of recent moves of each kind that an estimate uses. */
+const MAX_SAMPLES = 20
 
-type Sort = keyof typeof FIXED_BYTES
+type MoveKind = keyof typeof OVERHEAD_BYTES
 
 /** Simulates the moves in order, within the concurrency limit. */
 export function estimateDrainTime(
   state: StateView,
   moves: readonly Move[],
-  pace: DrainLimits,
+  limits: DrainLimits,
 ): DrainEstimate {
   const rates = {
-    VirtualMachineMove: rateOf(state, 'VirtualMachineMove'),
-    VolumeMove: rateOf(state, 'VolumeMove'),
+    VirtualMachineMove: recentRateOf(state, 'VirtualMachineMove'),
+    VolumeMove: recentRateOf(state, 'VolumeMove'),
   }
 
-  const turns: number[] = Array(
-    Math.min(moves.length, pace.concurrency || DEFAULT_CONCURRENCY),
-  ).fill(0)
+  const slotCount = Math.min(moves.length, limits.concurrency || DEFAULT_CONCURRENCY)
+  const slotFreeAtMs: number[] = Array(slotCount).fill(0)
 
-  const ends = new Map<number, number>()
+  const endMsByMove = new Map<number, number>()
   let isAssumed = false
   let copiedBytes = 0
   for (const move of moves) {
-    const sort: Sort = move.kind === 'Replica' ? 'VolumeMove' : 'VirtualMachineMove'
-    const vm = sort === 'VolumeMove' ? undefined : state.virtualMachines.get(moveSubjectName(move))
-    // Without a guest only its record goes.
+    const moveKind: MoveKind = move.kind === 'Replica' ? 'VolumeMove' : 'VirtualMachineMove'
+    const vm =
+      moveKind === 'VolumeMove' ? undefined : state.virtualMachines.get(moveSubjectName(move))
+    // Moving a VM that is not running only updates its record.
     if (vm && !runsOnAssignedNode(vm)) continue
 
     const bytes = vm?.spec.compute.memoryBytes ?? move.copiedBytes
-    const turn = turns.indexOf(Math.min(...turns))
-    const paidMs = vm ? 0 : (1_000 * copiedBytes) / (pace.bandwidthBytesPerSecond || Infinity)
-    const begin = Math.max(turns[turn]!, paidMs, ...move.after.map((one) => ends.get(one) ?? 0))
-    turns[turn] = begin + (bytes + FIXED_BYTES[sort]) / (rates[sort] ?? ASSUMED_BYTES_PER_MS[sort])
-    ends.set(move.number, turns[turn])
-    isAssumed ||= rates[sort] === undefined
+    const slot = slotFreeAtMs.indexOf(Math.min(...slotFreeAtMs))
+    const throttledUntilMs = vm
+      ? 0
+      : (1_000 * copiedBytes) / (limits.bandwidthBytesPerSecond || Infinity)
+
+    const dependencyEnds = move.after.map((number) => endMsByMove.get(number) ?? 0)
+    const startMs = Math.max(slotFreeAtMs[slot]!, throttledUntilMs, ...dependencyEnds)
+    const bytesPerMs = rates[moveKind] ?? ASSUMED_BYTES_PER_MS[moveKind]
+
+    slotFreeAtMs[slot] = startMs + (bytes + OVERHEAD_BYTES[moveKind]) / bytesPerMs
+    endMsByMove.set(move.number, slotFreeAtMs[slot])
+    isAssumed ||= rates[moveKind] === undefined
     if (!vm) copiedBytes += bytes
   }
 
-  return { durationMs: Math.round(Math.max(0, ...turns)), isAssumed }
+  return { durationMs: Math.round(Math.max(0, ...slotFreeAtMs)), isAssumed }
 }
 
-/** Bytes for each millisecond that such moves took lately; undefined if there were none. */
-function rateOf(state: StateView, sort: Sort): number | undefined {
+/** The median speed of recent moves of a kind, in bytes per millisecond; undefined without any. */
+function recentRateOf(state: StateView, moveKind: MoveKind): number | undefined {
   const sampleOf = ({ finishedAt, kind, meta, phase, subject }: Operation) => {
-    if (kind !== sort || phase !== 'Succeeded' || finishedAt === undefined) return []
+    if (kind !== moveKind || phase !== 'Succeeded' || finishedAt === undefined) return []
 
     const name = moveSubjectName({ subject })
     const bytes =
-      sort === 'VolumeMove'
+      moveKind === 'VolumeMove'
         ? state.volumes.get(name)?.spec.sizeBytes
         : state.virtualMachines.get(name)?.spec.compute.memoryBytes
 
     const tookMs = Math.max(1, finishedAt - meta.createdAt)
-    return bytes === undefined ? [] : { finishedAt, rate: (bytes + FIXED_BYTES[sort]) / tookMs }
+    return bytes === undefined
+      ? []
+      : { finishedAt, rate: (bytes + OVERHEAD_BYTES[moveKind]) / tookMs }
   }
 
   const samples = [...state.operations.values()].flatMap(sampleOf)
-  const newest = samples.sort((a, b) => b.finishedAt - a.finishedAt).slice(0, SAMPLES)
+  const newest = samples.sort((a, b) => b.finishedAt - a.finishedAt).slice(0, MAX_SAMPLES)
   return median(newest.map(({ rate }) => rate))
 }
 
-/** The one in the middle; undefined of none. */
+/** The upper median; undefined for an empty list. */
 export function median(values: readonly number[]): number | undefined {
   return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)]
 }

@@ -1,30 +1,33 @@
-/** What an approved plan changes while it is carried out. The rest is in `testdata/drain.txt`. */
+/** How approval affects a running drain. The other drain tests are in `testdata/drain.txt`. */
 import { expect, it } from 'vitest'
 import { convergedReport, createPopulatedWorld } from '../../../testing/index.ts'
 
 it.each([
   [true, 'Skipped'],
   [false, 'Running'],
-])('a place that is gone by then, approved %s: %s', (isApproved, phase) => {
-  const world = createPopulatedWorld()
-  const spec = { sizeBytes: 2 ** 30, storageClass: '', pool: '', replicas: 2, sourceSnapshot: '' }
-  world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec: { ...spec, nodes: [] } })
+])(
+  'if the planned destination is cordoned and approved is %s, the move is %s',
+  (isApproved, phase) => {
+    const world = createPopulatedWorld()
+    const spec = { sizeBytes: 2 ** 30, storageClass: '', pool: '', replicas: 2, sourceSnapshot: '' }
+    world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec: { ...spec, nodes: [] } })
 
-  for (const node of world.state.nodes.sortedIds()) {
-    world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
-  }
+    for (const node of world.state.nodes.sortedIds()) {
+      world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
+    }
 
-  const { node } = world.state.volumes.get('data')!.status.replicas[0]!
-  const wish = { node, concurrency: 0 }
-  const shown = world.run('DrainNode', node, { ...wish, dryRun: true }).drain!
-  const approved = isApproved ? { approved: { ...shown, id: 'drain-1' } } : {}
-  const operation = world.run('DrainNode', node, { ...wish, ...approved }).operation!
-  const { toNode } = shown.moves[0]!
-  const closed = { node: toNode, schedulable: false, setLabels: {}, removeLabels: [] }
-  world.run('UpdateNode', toNode, { ...closed, setTaints: [], removeTaints: [] })
-  world.run('AdvanceRebalance', operation, { operation })
+    const { node } = world.state.volumes.get('data')!.status.replicas[0]!
+    const wish = { node, concurrency: 0 }
+    const shown = world.run('DrainNode', node, { ...wish, dryRun: true }).drain!
+    const approved = isApproved ? { approved: { ...shown, id: 'drain-1' } } : {}
+    const operation = world.run('DrainNode', node, { ...wish, ...approved }).operation!
+    const { toNode } = shown.moves[0]!
+    const closed = { node: toNode, schedulable: false, setLabels: {}, removeLabels: [] }
+    world.run('UpdateNode', toNode, { ...closed, setTaints: [], removeTaints: [] })
+    world.run('AdvanceRebalance', operation, { operation })
 
-  const { moves, plan } = world.state.rebalances.get(operation)!
-  expect(moves[0]!.phase).toBe(phase)
-  expect(plan.moves[0]!.toNode === toNode).toBe(isApproved)
-})
+    const { moves, plan } = world.state.rebalances.get(operation)!
+    expect(moves[0]!.phase).toBe(phase)
+    expect(plan.moves[0]!.toNode === toNode).toBe(isApproved)
+  },
+)

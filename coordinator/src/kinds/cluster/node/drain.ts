@@ -36,10 +36,10 @@ import { moveWithoutTarget, planDrain, whyDrainPlanStale } from './drain-plan.ts
 import { DEFAULT_CONCURRENCY } from './drain-time.ts'
 import { enterMaintenance, withDisplacedVms, withoutMaintenance } from './maintenance-mode.ts'
 
-/** Moves in a domain are bounded only by the per-node limits. */
+/** A drain limits concurrent moves per node only, not per failure domain. */
 const NO_LIMIT = 1_000_000
 
-/** Takes a node out of scheduling and begins to empty it; one drain of a node at a time. */
+/** Cordons a node and starts draining it. A repeated request joins the running drain. */
 export function decideDrainNode(state: StateView, command: CommandOf<'DrainNode'>): Decision {
   const { maintenanceSeconds, node: name, stamp } = command
   const node = findNode(state, name)
@@ -53,50 +53,55 @@ export function decideDrainNode(state: StateView, command: CommandOf<'DrainNode'
   const subject = `node/${name}`
   const vmsOnly = maintenanceSeconds !== undefined
   if (vmsOnly) enterMaintenance(draft, name, maintenanceSeconds)
-  return draft.decision({ name, ...empty(draft, { node: name, vmsOnly }, subject, command) })
+
+  const outcome = startDrain(draft, { node: name, vmsOnly }, subject, command)
+  return draft.decision({ name, ...outcome })
 }
 
-/** Closes a pool to new volumes and begins to empty it; one drain of a pool at a time. */
+/** Cordons a pool and starts draining it. A repeated request joins the running drain. */
 export function decideDrainPool(state: StateView, command: CommandOf<'DrainPool'>): Decision {
   const { node, pool: name, stamp } = command
   const pool = findPool(state, name, node)
   const id = poolId(pool.spec.node, name)
   const draft = createDraft(state, stamp)
   if (!pool.spec.cordoned) {
-    const closed = { ...pool, spec: { ...pool.spec, cordoned: true } }
-    draft.put('pool', id, closed)
-    draft.event('Normal', 'PoolCordoned', `pool/${id}`, whyPoolClosed(closed) ?? '')
+    const cordoned = { ...pool, spec: { ...pool.spec, cordoned: true } }
+    draft.put('pool', id, cordoned)
+    draft.event('Normal', 'PoolCordoned', `pool/${id}`, whyPoolClosed(cordoned) ?? '')
   }
 
-  const emptied = { node: pool.spec.node, pool: name }
-  const outcome = empty(draft, emptied, `pool/${id}`, command)
+  const source = { node: pool.spec.node, pool: name }
+  const outcome = startDrain(draft, source, `pool/${id}`, command)
   const { blockers, moves } = outcome.drain
   if (moves.length === 0 && blockers.length > 0) {
-    const why = new Map(blockers.map(({ reason, subject }) => [subject, reason]))
-    const told = summarizeBlockers([...why.keys()], (one) => why.get(one))
-    draft.event('Warning', 'PoolNotEmptied', `pool/${id}`, `nothing can be moved: ${told}`)
+    const reasonBySubject = new Map(blockers.map(({ reason, subject }) => [subject, reason]))
+    const summary = summarizeBlockers([...reasonBySubject.keys()], (subject) =>
+      reasonBySubject.get(subject),
+    )
+
+    draft.event('Warning', 'PoolNotEmptied', `pool/${id}`, `nothing can be moved: ${summary}`)
   }
 
   return draft.decision({ name: id, ...outcome })
 }
 
-/** How something is emptied. */
-type Wishes = Pick<
+type DrainOptions = Pick<
   CommandOf<'DrainNode'>,
   'approved' | 'bandwidthBytesPerSecond' | 'busy' | 'concurrency'
 >
 
-/** Begins the moves that empty something, unless they are under way or there are none. */
-function empty(
+/** Plans a drain and starts its operation, unless a drain is running or there is nothing to do. */
+function startDrain(
   draft: Draft,
-  emptied: DrainTarget,
+  source: DrainTarget,
   subject: string,
-  { approved, bandwidthBytesPerSecond = 0, busy, concurrency }: Wishes,
+  { approved, bandwidthBytesPerSecond = 0, busy, concurrency }: DrainOptions,
 ): { readonly drain: DrainPlan; readonly operation?: string } {
   const { stamp, state } = draft
-  const kind = emptied.pool === undefined ? 'NodeDrain' : 'PoolDrain'
+  const kind = source.pool === undefined ? 'NodeDrain' : 'PoolDrain'
   const running = state.runningOperation(kind, subject)
-  const hasPods = emptied.pool === undefined && isEvicted(findNode(state, emptied.node))
+  const hasPods = source.pool === undefined && isEvicted(findNode(state, source.node))
+
   // A client that approved a plan and got no response is retrying.
   if (running && approved && state.rebalances.get(running.meta.name)?.approved === approved.id) {
     return { operation: running.meta.name, drain: approved }
@@ -104,26 +109,29 @@ function empty(
 
   if (approved) requireNoConflict(state, subject, 'plan', 'cannot start this plan')
 
-  if (running && state.rebalances.get(running.meta.name)?.plan.id !== drainPlanId(emptied)) {
+  if (running && state.rebalances.get(running.meta.name)?.plan.id !== drainPlanId(source)) {
     requireNoConflict(state, subject, 'plan', 'cannot switch between a drain and maintenance mode')
   }
 
-  const changed = approved && whyDrainPlanStale(state, stamp, emptied, approved, hasPods)
-  if (changed !== undefined) {
-    refusePrecondition(`${subject} has changed since this was planned: ${changed}`, 'plan again')
+  const staleReason = approved && whyDrainPlanStale(state, stamp, source, approved, hasPods)
+  if (staleReason !== undefined) {
+    refusePrecondition(
+      `${subject} has changed since this was planned: ${staleReason}`,
+      'plan again',
+    )
   }
 
-  const drain = approved ?? planDrain(state, stamp, emptied, hasPods, busy)
+  const drain = approved ?? planDrain(state, stamp, source, hasPods, busy)
   if (running) return { operation: running.meta.name, drain }
   if (drain.moves.length === 0 && !hasPods) return { drain }
 
   const { copiedBytes, moves } = drain
-  const name = drainTargetName(emptied)
+  const name = drainTargetName(source)
   const summary = `draining ${name}: ${moves.length} moves, ${formatSize(copiedBytes)} to copy`
   const operation = startOperation(draft, kind, subject, summary)
   draft.put('rebalance', operation, {
     operation,
-    ...movesOf(hasPods && !approved ? NOTHING_YET : drain, emptied),
+    ...toRebalanceMoves(hasPods && !approved ? EMPTY_PLAN : drain, source),
     ...(approved && { approved: approved.id }),
     ...(hasPods && { eviction: { message: '' } }),
     phase: 'Running',
@@ -140,15 +148,15 @@ function empty(
   return { operation, drain }
 }
 
-/** Where things go is planned when the pods have left. */
-const NOTHING_YET: DrainPlan = { blockers: [], copiedBytes: 0, moves: [] }
+/** The initial plan of a node with pods. Its moves are planned after the eviction. */
+const EMPTY_PLAN: DrainPlan = { blockers: [], copiedBytes: 0, moves: [] }
 
-/** Whether the node's pods get evicted. */
+/** Whether a drain of the node evicts its Kubernetes pods first. */
 export function isEvicted({ meta }: Node): boolean {
   return EVICTS_LABEL in meta.labels
 }
 
-/** The pods of a node that is drained leave; with the last one the moves begin. */
+/** Records the progress of a drain's pod eviction. The moves begin when no pod is left. */
 export function decideReportEviction(
   state: StateView,
   { message, node: name, podsLeft, stamp }: CommandOf<'ReportEviction'>,
@@ -161,16 +169,15 @@ export function decideReportEviction(
 
   const { eviction, ...record } = before
   if (podsLeft > 0) {
-    const told = { podsLeft, message }
     if (eviction.podsLeft !== podsLeft || eviction.message !== message) {
-      putRebalance(draft, { ...record, eviction: told })
+      putRebalance(draft, { ...record, eviction: { podsLeft, message } })
     }
 
     return draft.decision({ name, operation: record.operation })
   }
 
-  const emptied = drainTargetOf(record)!
-  const planned = record.approved ? {} : movesOf(planDrain(state, stamp, emptied), emptied)
+  const source = drainTargetOf(record)!
+  const planned = record.approved ? {} : toRebalanceMoves(planDrain(state, stamp, source), source)
   putRebalance(draft, { ...record, ...planned })
   draft.event(
     'Normal',
@@ -182,23 +189,26 @@ export function decideReportEviction(
   return draft.decision({ name })
 }
 
-/** What cannot leave is in the plan too, skipped from the start, so that the end can say why. */
-function movesOf(
+/**
+ * Converts a drain plan to a rebalance plan. Blocked workloads become moves that are already
+ * skipped, so that the drain's final message can give their reasons.
+ */
+function toRebalanceMoves(
   { blockers, copiedBytes, moves }: DrainPlan,
-  emptied: DrainTarget,
+  source: DrainTarget,
 ): Pick<RebalanceRecord, 'moves' | 'plan'> {
   const blocked = blockers.slice(0, MAXIMUM_MOVES - moves.length)
-  const stay = blocked.map(({ subject }, index) => ({
-    ...moveWithoutTarget(subject, emptied.node, 0),
+  const skippedMoves = blocked.map(({ subject }, index) => ({
+    ...moveWithoutTarget(subject, source.node, 0),
     number: moves.length + index + 1,
   }))
 
   const status = { copiedBytes: 0, message: '' }
   return {
     plan: {
-      id: drainPlanId(emptied),
+      id: drainPlanId(source),
       objective: 'Spread',
-      moves: [...moves, ...stay],
+      moves: [...moves, ...skippedMoves],
       copiedBytes,
       imbalanceBefore: 0,
       imbalanceAfter: 0,
@@ -207,14 +217,14 @@ function movesOf(
     },
     moves: [
       ...moves.map(({ number }): MoveStatus => ({ ...status, number, phase: 'Waiting' })),
-      ...stay.map(({ number }, index): MoveStatus => {
+      ...skippedMoves.map(({ number }, index): MoveStatus => {
         return { ...status, number, phase: 'Skipped', message: blocked[index]!.reason }
       }),
     ],
   }
 }
 
-/** Takes a node back into scheduling; a drain begins no further move. */
+/** Uncordons a node and cancels its drain. Moves that have started continue. */
 export function decideRestoreNode(
   state: StateView,
   { leaveVms, node: name, stamp }: CommandOf<'RestoreNode'>,
@@ -236,7 +246,7 @@ export function decideRestoreNode(
   return draft.decision({ name })
 }
 
-/** Opens a pool to new volumes; a drain begins no further move. */
+/** Uncordons a pool and cancels its drain. Moves that have started continue. */
 export function decideRestorePool(
   state: StateView,
   { node, pool: name, stamp }: CommandOf<'RestorePool'>,

@@ -11,7 +11,7 @@ export function deleteInventory(draft: Draft, node: string): void {
   }
 }
 
-/** Stores hardware sections whose facts changed, and what changed in them. */
+/** Stores the hardware sections that have changed, and adds the changes to their history. */
 export function decideRecordInventory(
   state: StateView,
   command: CommandOf<'RecordInventory'>,
@@ -20,28 +20,28 @@ export function decideRecordInventory(
   findNode(state, node)
 
   const draft = createDraft(state, stamp)
-  const seen = { lastSeenAt: unseenSince ?? stamp.now, firstSeenAt: stamp.now }
+  const changeWindow = { lastSeenAt: unseenSince ?? stamp.now, firstSeenAt: stamp.now }
   for (const section of command.sections) {
     const id = `${node}/${section.meta.name}`
     const before = state.inventory.get(id)
-    if (before && sameFinding(before, section)) continue
+    if (before && isSameScanResult(before, section)) continue
 
     draft.put('inventory', id, section)
 
-    const known = state.hardwareHistory.get(id)
-    const { changes, history } = nextHistory(known, [before, section], seen)
-    if (!sameData(history, known)) draft.put('hardwareHistory', id, history)
+    const storedHistory = state.hardwareHistory.get(id)
+    const { changes, history } = nextHistory(storedHistory, [before, section], changeWindow)
+    if (!sameData(history, storedHistory)) draft.put('hardwareHistory', id, history)
     if (changes.length === 0) continue
 
-    const texts = changes.map(({ after, before, part }) => `${part}: ${before} → ${after}`)
-    draft.event('Normal', 'HardwareChanged', `node/${node}`, texts.join('; '))
+    const descriptions = changes.map(({ after, before, part }) => `${part}: ${before} → ${after}`)
+    draft.event('Normal', 'HardwareChanged', `node/${node}`, descriptions.join('; '))
   }
 
   return draft.decision({ name: node })
 }
 
-/** Equal facts, read equally well; when and how long it took does not matter. */
-function sameFinding({ meta: a }: HardwareSection, { meta: b }: HardwareSection): boolean {
+/** Compares the facts, status and gaps of two scans, and ignores their time and duration. */
+function isSameScanResult({ meta: a }: HardwareSection, { meta: b }: HardwareSection): boolean {
   if (a.sha256 !== b.sha256 || a.status !== b.status) return false
   return sameData(a.gaps, b.gaps)
 }

@@ -40,7 +40,7 @@ declare module '../../common/command.ts' {
     readonly RecordHello: { readonly hello: Hello; readonly address: string }
     readonly ReportClone: {
       readonly node: string
-      /** Of the agent that stays, and of the one that was kept out. */
+      /** The addresses of the agent that stays connected, and of the rejected agent. */
       readonly addresses: readonly [string, string]
     }
     readonly RecordInventory: {
@@ -60,24 +60,24 @@ declare module '../../common/command.ts' {
       readonly node: string
       readonly setLabels: Labels
       readonly removeLabels: readonly string[]
-      /** One of the same key and effect is replaced. */
+      /** Each replaces the existing taint with the same key and effect. */
       readonly setTaints?: readonly Taint[]
-      /** Keys, whatever the effect. */
+      /** The keys of the taints to remove, whatever their effect. */
       readonly removeTaints?: readonly string[]
       readonly schedulable?: boolean
       readonly witness?: boolean | undefined
-      /** Empty for none. */
+      /** The hardware profile to assign; empty for none. */
       readonly profile?: string
-      /** Created if they do not exist. */
+      /** Built-in profiles to store, unless they exist already. */
       readonly adopted?: readonly AdoptedProfile[]
     }
     readonly DeleteNode: { readonly node: string }
     readonly DrainNode: {
       readonly node: string
       readonly busy?: BusyVolumes
-      /** Moves under way at once; 0 leaves it to the coordinator. */
+      /** Maximum concurrent moves; 0 means the default. */
       readonly concurrency: number
-      /** Most bytes copied per second; absent for no limit. */
+      /** Absent for no limit. */
       readonly bandwidthBytesPerSecond?: number
       readonly approved?: ApprovedPlan
       /** Set for maintenance mode, which moves only VMs; 0 means the default duration. */
@@ -86,7 +86,7 @@ declare module '../../common/command.ts' {
     readonly ReportEviction: {
       readonly node: string
       readonly podsLeft: number
-      /** What keeps them; may be empty. */
+      /** Why the remaining pods have not been evicted; may be empty. */
       readonly message: string
     }
     /** Resource requests of the Kubernetes pods on a node; undefined if not reported. */
@@ -98,7 +98,7 @@ declare module '../../common/command.ts' {
       readonly busy?: BusyVolumes
       /** The pool's name on the node. */
       readonly pool: string
-      /** Moves under way at once; 0 leaves it to the coordinator. */
+      /** Maximum concurrent moves; 0 means the default. */
       readonly concurrency: number
     }
     readonly RestorePool: { readonly node: string; readonly pool: string }
@@ -106,7 +106,7 @@ declare module '../../common/command.ts' {
     readonly ConfirmNodeOff: { readonly node: string; readonly why: string }
     /** Declares a node permanently lost. */
     readonly LoseNode: { readonly node: string; readonly acceptDataLoss: boolean }
-    /** Continues forgetting a lost node; a no-op if it is not lost. */
+    /** Takes the next step in removing a lost node; a no-op if the node is not lost. */
     readonly ForgetNode: { readonly node: string }
   }
 }

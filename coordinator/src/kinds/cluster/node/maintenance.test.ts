@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { createPopulatedWorld, helloOf } from '../../../testing/index.ts'
 import { planMaintenance } from './maintenance.ts'
 
-it('takes as long as the last reboot, not as long as the host has been up since', () => {
+it("estimates a node's downtime from its last reboot, excluding the uptime since", () => {
   const world = createPopulatedWorld()
   const isBack = (bootId: string) =>
     world.run('RecordHello', 'n1', { hello: helloOf('n1', { bootId }), address: '' })

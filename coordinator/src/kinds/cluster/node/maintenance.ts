@@ -12,7 +12,7 @@ import { estimateDrainTime, median } from './drain-time.ts'
 import { whyNotReboot } from './reboot-check.ts'
 import { copyState } from './state-copy.ts'
 
-/** What is planned. */
+/** The nodes and options of a rolling maintenance. */
 export interface MaintenanceRequest {
   /** Node names in the requested order; NOT_FOUND for an unknown one. */
   readonly nodes: readonly string[]
@@ -25,36 +25,38 @@ export interface MaintenanceRequest {
   readonly controlPlane?: ControlPlane
 }
 
-/** Nodes that have their turn together. */
+/** A batch of nodes that are maintained at the same time. */
 export interface MaintenanceStep {
   readonly nodes: readonly string[]
-  /** What keeps them from it, one sentence each. */
+  /** Why the step is blocked, one sentence each. */
   readonly reasons: readonly string[]
-  /** Volumes that have several copies, and one that is up to date meanwhile. */
+  /** Replicated volumes that have only one up-to-date replica online during the step. */
   readonly exposedVolumes: readonly string[]
-  /** Bytes to copy before. */
+  /** Bytes to copy before the nodes go down. */
   readonly copiedBytes: number
-  /** As long as such things took lately; undefined when there were none. */
+  /** Estimated from recent moves or reboots; undefined if there were none. */
   readonly durationMs?: number
 }
 
 /**
- * The steps in their order, one at a time, because each can take a while. Each is judged as things
- * are after the ones before it, in a copy of the state as it was at the first. While that is made,
- * it yields undefined wherever others may have a turn.
+ * Yields the steps in order, one at a time, because planning a step can be slow. Each step is
+ * simulated after the earlier steps, on a copy of the state. While preparing that copy, the
+ * generator yields undefined wherever the caller may let other work run.
  */
 export function* planMaintenance(
   state: StateView,
   stamp: Stamp,
-  wish: MaintenanceRequest,
+  request: MaintenanceRequest,
 ): Generator<MaintenanceStep | undefined, void> {
-  const nodes = [...new Set(wish.nodes)]
+  const nodes = [...new Set(request.nodes)]
   for (const node of nodes) findNode(state, node)
-  const history = { awayMs: absences(state) }
+
+  const history = { awayMs: rebootDowntimes(state) }
   const trial = yield* copyState(state)
-  yield* wish.isDrain
+
+  yield* request.isDrain
     ? planDrains(trial, stamp, nodes, state)
-    : planAbsences(trial, stamp, { ...wish, nodes }, history)
+    : planReboots(trial, stamp, { ...request, nodes }, history)
 }
 
 /** The reasons against a reboot that would remain after the node has entered maintenance mode. */
@@ -66,76 +68,79 @@ export function whyNotRebootInMaintenance(
   const node = findNode(state, name)
   if (node.status.phase !== 'Online') return whyNotReboot(state, name)
 
-  const emptied = { node: name, vmsOnly: true }
-  const trial = emptyingTrial(state, emptied, isEvicted(node))
-  const { blockers } = simulateDrain(trial, stamp, emptied)
+  const source = { node: name, vmsOnly: true }
+  const trial = emptyingTrial(state, source, isEvicted(node))
+  const { blockers } = simulateDrain(trial, stamp, source)
   if (blockers.length === 0) return whyNotReboot(trial, name)
   return blockers.map(({ reason, subject }) => `${subject} cannot be moved: ${reason}`)
 }
 
-/** How such things went lately; what is not known is undefined. */
+/** Durations taken from past events; undefined if not known. */
 interface History {
   /** A node's downtime during a reboot. */
   readonly awayMs: (node: string) => number | undefined
 }
 
-/** None of these nodes receives workloads drained from another. */
+/** Plans one drain per node. All are cordoned first, so that none receives another's workloads. */
 function* planDrains(
   trial: ClusterState,
   stamp: Stamp,
   nodes: readonly string[],
-  before: StateView,
+  liveState: StateView,
 ): Generator<MaintenanceStep | undefined, void> {
-  const writes = nodes.map((node) => asCordoned(trial, { node }))
-  trial.apply(writes, trial.revision)
+  const cordons = nodes.map((node) => asCordoned(trial, { node }))
+  trial.apply(cordons, trial.revision)
   yield* prepareView(trial)
 
   for (const node of nodes) {
     if (trial.nodes.get(node)?.status.phase !== 'Online') {
-      yield { ...NOTHING, nodes: [node], reasons: [`${node} is offline, so its state is unknown`] }
+      yield {
+        ...EMPTY_STEP,
+        nodes: [node],
+        reasons: [`${node} is offline, so its state is unknown`],
+      }
       continue
     }
 
     const { blockers, copiedBytes, moves } = simulateDrain(trial, stamp, { node })
     const reasons = blockers.map(({ reason, subject }) => `${subject} cannot be moved: ${reason}`)
-    const { durationMs, isAssumed } = estimateDrainTime(before, moves, {})
-    const known = isAssumed ? {} : { durationMs }
-    yield { ...NOTHING, nodes: [node], reasons, copiedBytes, ...known }
+    const { durationMs, isAssumed } = estimateDrainTime(liveState, moves, {})
+    yield { ...EMPTY_STEP, nodes: [node], reasons, copiedBytes, ...(!isAssumed && { durationMs }) }
   }
 }
 
-const NOTHING = { reasons: [], exposedVolumes: [], copiedBytes: 0 } as const
+const EMPTY_STEP = { reasons: [], exposedVolumes: [], copiedBytes: 0 } as const
 
-/** As many as may be away go together, as long as that does no harm. */
-function* planAbsences(
+/** Groups the nodes into batches of up to `maximumAway` that can safely be down together. */
+function* planReboots(
   trial: ClusterState,
   stamp: Stamp,
   { controlPlane, maximumAway, moveVms, nodes }: MaintenanceRequest,
   history: History,
 ): Generator<MaintenanceStep, void> {
-  const waiting = new Set(nodes)
-  while (waiting.size > 0) {
-    const together: string[] = []
-    let refused: MaintenanceStep | undefined
-    for (const node of waiting) {
-      if (together.length === maximumAway) break
+  const remaining = new Set(nodes)
+  while (remaining.size > 0) {
+    const batch: string[] = []
+    let blockedStep: MaintenanceStep | undefined
+    for (const node of remaining) {
+      if (batch.length === maximumAway) break
 
       const reasons = [
         ...(moveVms ? whyNotRebootInMaintenance(trial, stamp, node) : whyNotReboot(trial, node)),
         ...(controlPlane ? controlPlaneBlockers(trial, controlPlane, node) : []),
       ]
       if (reasons.length > 0) {
-        refused ??= { ...NOTHING, nodes: [node], reasons }
+        blockedStep ??= { ...EMPTY_STEP, nodes: [node], reasons }
         continue
       }
 
-      together.push(node)
+      batch.push(node)
       setPhase(trial, node, 'Offline')
     }
 
-    const step = together.length === 0 && refused ? refused : absence(trial, together, history)
-    for (const node of together) setPhase(trial, node, 'Online')
-    for (const node of step.nodes) waiting.delete(node)
+    const step = batch.length === 0 && blockedStep ? blockedStep : rebootStep(trial, batch, history)
+    for (const node of batch) setPhase(trial, node, 'Online')
+    for (const node of step.nodes) remaining.delete(node)
     yield step
   }
 }
@@ -146,39 +151,44 @@ function setPhase(trial: ClusterState, name: string, phase: 'Online' | 'Offline'
   trial.apply([{ kind: 'node', id: name, value }], trial.revision)
 }
 
-function absence(
+function rebootStep(
   trial: ClusterState,
   nodes: readonly string[],
   { awayMs }: History,
 ): MaintenanceStep {
-  const isThere = ({ node, phase }: Replica) =>
+  const isAvailable = ({ node, phase }: Replica) =>
     phase === 'Ready' && trial.nodes.get(node)?.status.phase === 'Online'
 
   const volumes = new Set(nodes.flatMap((node) => [...trial.nodeIndex.volumesOn(node)]))
   const exposedVolumes = [...volumes].sort().filter((name) => {
-    const copies = trial.volumes.get(name)!.status.replicas.filter(isDiskful)
-    return copies.length > 1 && copies.filter(isThere).length === 1
+    const diskful = trial.volumes.get(name)!.status.replicas.filter(isDiskful)
+    return diskful.length > 1 && diskful.filter(isAvailable).length === 1
   })
 
-  const times = nodes.map(awayMs)
-  const known = times.includes(undefined) ? {} : { durationMs: Math.max(...(times as number[])) }
-  return { ...NOTHING, nodes, exposedVolumes, ...known }
+  const downtimes = nodes.map(awayMs)
+  const estimate = downtimes.includes(undefined)
+    ? {}
+    : { durationMs: Math.max(...(downtimes as number[])) }
+
+  return { ...EMPTY_STEP, nodes, exposedVolumes, ...estimate }
 }
 
-/** A node's downtime in its last reboot, or else the median of other nodes. */
-function absences(state: StateView): History['awayMs'] {
-  const since = new Map<string, number>()
-  const took = new Map<string, number>()
+/** Estimates a node's downtime from its last reboot, or else from the median of other nodes. */
+function rebootDowntimes(state: StateView): History['awayMs'] {
+  const offlineSince = new Map<string, number>()
+  const downtimeMs = new Map<string, number>()
   for (const { reason, subject, time } of state.events.values()) {
-    if (reason === 'NodeOffline') since.set(subject, time)
+    if (reason === 'NodeOffline') offlineSince.set(subject, time)
 
-    const left = since.get(subject)
-    if (reason === 'NodeRebooted' && left !== undefined) took.set(subject, time - left)
+    const wentOfflineAt = offlineSince.get(subject)
+    if (reason === 'NodeRebooted' && wentOfflineAt !== undefined) {
+      downtimeMs.set(subject, time - wentOfflineAt)
+    }
 
     // The node came back online, so a later reboot is not part of this outage.
-    if (reason === 'NodeOnline') since.delete(subject)
+    if (reason === 'NodeOnline') offlineSince.delete(subject)
   }
 
-  const usual = median([...took.values()])
-  return (node) => took.get(`node/${node}`) ?? usual
+  const medianMs = median([...downtimeMs.values()])
+  return (node) => downtimeMs.get(`node/${node}`) ?? medianMs
 }

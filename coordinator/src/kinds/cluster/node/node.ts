@@ -28,24 +28,26 @@ import { withoutMaintenance } from './maintenance-mode.ts'
 import { isRevoked, readmitNode } from './revocation.ts'
 import { setWitness } from './witness.ts'
 
-/** Lets a node in for a join token. The certificate is signed only after this is durable. */
+/** Enrolls a node with a join token. Its certificate is signed only after this is durable. */
 export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNode'>): Decision {
   const { node: name, stamp } = command
   const draft = createDraft(state, stamp)
-  const known = state.nodes.has(name)
-  const same = state.hostKeys.get(name)?.machineKeySha256 === command.machineKeySha256
+  const isEnrolled = state.nodes.has(name)
+  const hasSameKey = state.hostKeys.get(name)?.machineKeySha256 === command.machineKeySha256
 
   // A node retries if the first response was lost; that counts as one use of the token, not two.
-  const again = known && same
-  const token = usableToken(state, command, again)
-  // A token valid for any node may have leaked together with the node key.
+  const isRetry = isEnrolled && hasSameKey
+  const token = requireUsableToken(state, command, isRetry)
+
+  // A node that was ever revoked needs a token issued for its name: a token that is valid for any
+  // node may have leaked together with the node key.
   if (state.hostKeys.get(name)?.certificateGeneration && token.node !== name) {
     throw certificateRevoked(name)
   }
 
   if (isRevoked(state, name)) return readmitNode(state, command, token)
 
-  if (known && !same) {
+  if (isEnrolled && !hasSameKey) {
     throw new KeelsonError(
       'ALREADY_EXISTS',
       `another server has already joined as node "${name}"`,
@@ -59,7 +61,7 @@ export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNod
     )
   }
 
-  if (again) return draft.decision({ name })
+  if (isRetry) return draft.decision({ name })
 
   draft.put('node', name, newNode(command))
   draft.event('Normal', 'NodeEnrolled', `node/${name}`, `joined with token ${token.id}`)
@@ -75,13 +77,13 @@ export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNod
   return draft.decision({ name })
 }
 
-function usableToken(
+function requireUsableToken(
   state: StateView,
   command: CommandOf<'EnrollNode'>,
-  again: boolean,
+  isRetry: boolean,
 ): JoinToken {
   const token = state.joinTokens.get(command.joinTokenId)
-  // One message for an unknown id and a wrong secret: a guess learns nothing.
+  // An unknown ID and a wrong secret get the same message, so that guessing reveals nothing.
   if (!token || token.secretSha256 !== command.joinSecretSha256) {
     throw new KeelsonError('UNAUTHENTICATED', 'the join token is not known')
   }
@@ -93,7 +95,7 @@ function usableToken(
     )
   }
 
-  if (token.usesLeft === 0 && !again) {
+  if (token.usesLeft === 0 && !isRetry) {
     throw new KeelsonError('UNAUTHENTICATED', 'the join token has been used up')
   }
 
@@ -123,7 +125,7 @@ function newNode({ node, labels, stamp }: CommandOf<'EnrollNode'>): Node {
   }
 }
 
-/** An agent has opened a session: its node is online. */
+/** Marks a node Online when its agent opens a session, and stores the details that it reports. */
 export function decideRecordHello(state: StateView, command: CommandOf<'RecordHello'>): Decision {
   const { address, stamp } = command
   const node = state.nodes.get(command.hello.node)
@@ -150,7 +152,7 @@ export function decideRecordHello(state: StateView, command: CommandOf<'RecordHe
     recordReboot(draft, hello.node)
   }
 
-  keepAhead(draft, hello)
+  skipPastNodeGeneration(draft, hello)
 
   if (
     hasReplicationChanged(node, hello, address) &&
@@ -168,14 +170,14 @@ export function decideRecordHello(state: StateView, command: CommandOf<'RecordHe
 /** Reports that a second agent uses a node's identity; has no other effect. */
 export function decideReportClone(
   state: StateView,
-  { addresses: [stays, refused], node, stamp }: CommandOf<'ReportClone'>,
+  { addresses: [connectedAddress, rejectedAddress], node, stamp }: CommandOf<'ReportClone'>,
 ): Decision {
   const draft = createDraft(state, stamp)
   draft.event(
     'Warning',
     'NodeCloned',
     `node/${node}`,
-    `two agents use this node's identity: ${stays} stays connected and ${refused} is rejected; ` +
+    `two agents use this node's identity: ${connectedAddress} stays connected and ${rejectedAddress} is rejected; ` +
       'stop the cloned agent, remove its data directory and join it under a new name',
   )
 
@@ -186,9 +188,9 @@ export function decideReportClone(
  * After a restore from backup, a node may hold a newer desired state than the coordinator knows.
  * Its generation is skipped, never reused, or the node would reject all further updates.
  */
-function keepAhead(draft: Draft, { node, ledgerGeneration }: Hello): void {
-  const known = draft.state.generations.get(node)?.generation ?? 0
-  if (ledgerGeneration <= known) return
+function skipPastNodeGeneration(draft: Draft, { node, ledgerGeneration }: Hello): void {
+  const storedGeneration = draft.state.generations.get(node)?.generation ?? 0
+  if (ledgerGeneration <= storedGeneration) return
 
   draft.put('generation', node, { generation: ledgerGeneration + 1 })
   draft.event(
@@ -196,7 +198,7 @@ function keepAhead(draft: Draft, { node, ledgerGeneration }: Hello): void {
     'NodeAhead',
     `node/${node}`,
     `the node has desired-state generation ${ledgerGeneration}, but the coordinator has ` +
-      `${known}: restored from a backup?`,
+      `${storedGeneration}: restored from a backup?`,
   )
 }
 
@@ -209,7 +211,7 @@ function withReachableAddress(hello: Hello, node: Node | undefined, source: stri
   if (!replication || hello.simulated || !isLocalOnlyAddress(replication.address)) return hello
 
   const address = [node?.status.replication?.address, source].find(
-    (one) => one && !isLocalOnlyAddress(one),
+    (candidate) => candidate && !isLocalOnlyAddress(candidate),
   )
 
   return address ? { ...hello, replication: { ...replication, address } } : hello
@@ -218,18 +220,24 @@ function withReachableAddress(hello: Hello, node: Node | undefined, source: stri
 function withHello(node: Node, hello: Hello, address: string): Node {
   const { agentVersion, capabilities, os, simulated, bootId, cpuCount, memoryBytes } = hello
   const capacity = { cpuMillis: cpuCount * 1000, memoryBytes, storageBytes: 0 }
-  const { replication: _, transferAddress: __, hypervisor: known, ...status } = node.status
+  const {
+    replication: _,
+    transferAddress: __,
+    hypervisor: previousHypervisor,
+    ...status
+  } = node.status
 
   // A restarted agent connects before it has probed libvirt.
   const isRestart = agentVersion === status.agentVersion && bootId === status.bootId
-  const hypervisor = hello.hypervisor ?? (isRestart ? known : undefined)
-  const makes = [...new Set([...capabilities, ...(hello.itemKinds ?? [])])]
+  const hypervisor = hello.hypervisor ?? (isRestart ? previousHypervisor : undefined)
+  const allCapabilities = [...new Set([...capabilities, ...(hello.itemKinds ?? [])])]
+
   return {
     ...node,
     status: {
       ...status,
       agentVersion,
-      capabilities: makes,
+      capabilities: allCapabilities,
       os,
       simulated,
       bootId,
@@ -263,7 +271,7 @@ export function decideRefreshDocuments(
   return draft.decision({ name: '' })
 }
 
-/** Liveness as the node controller judges it. */
+/** Records the phase that the node controller has derived from a node's liveness. */
 export function decideSetNodePhase(state: StateView, command: CommandOf<'SetNodePhase'>): Decision {
   const draft = createDraft(state, command.stamp)
   const node = state.nodes.get(command.node)
@@ -274,56 +282,68 @@ export function decideSetNodePhase(state: StateView, command: CommandOf<'SetNode
   return draft.decision({ name: command.node })
 }
 
-function putPhase(draft: Draft, node: Node, phase: Node['status']['phase'], why: string): void {
+function putPhase(draft: Draft, node: Node, phase: Node['status']['phase'], message: string): void {
   const { name } = node.meta
+  const isOnline = phase === 'Online'
+  const retainedConditions = isOnline
+    ? node.status.conditions.filter(({ type }) => type !== REPLACED)
+    : node.status.conditions
+
   const conditions = setCondition(
-    phase === 'Online'
-      ? node.status.conditions.filter(({ type }) => type !== REPLACED)
-      : node.status.conditions,
+    retainedConditions,
     {
       type: 'Ready',
-      status: phase === 'Online' ? 'True' : 'False',
-      reason: phase === 'Online' ? 'AgentOnline' : 'AgentSilent',
-      message: why,
+      status: isOnline ? 'True' : 'False',
+      reason: isOnline ? 'AgentOnline' : 'AgentSilent',
+      message,
     },
     draft.stamp.now,
   )
+
   if (draft.state.nodes.get(name)?.status.phase !== phase) {
-    draft.event(phase === 'Offline' ? 'Warning' : 'Normal', `Node${phase}`, `node/${name}`, why)
+    draft.event(phase === 'Offline' ? 'Warning' : 'Normal', `Node${phase}`, `node/${name}`, message)
   }
 
   const { confirmedOff: _, offlineSince = draft.stamp.now, ...status } = node.status
-  const silent = phase === 'Offline' && { offlineSince }
-  const next = { ...node, status: { ...status, phase, conditions, ...silent } }
+  const next = {
+    ...node,
+    status: { ...status, phase, conditions, ...(phase === 'Offline' && { offlineSince }) },
+  }
   if (!sameData(next, draft.state.nodes.get(name))) draft.put('node', name, next)
 }
 
-/** Labels, taints and scheduling. */
+/** Updates a node's labels, taints, cordon, hardware profile and witness role. */
 export function decideUpdateNode(state: StateView, command: CommandOf<'UpdateNode'>): Decision {
   const { node: name, stamp } = command
   const draft = createDraft(state, stamp)
   const node = setWitness(draft, findNode(state, name), command.witness)
+
   const labels: Record<string, string> = { ...node.meta.labels, ...command.setLabels }
   for (const key of command.removeLabels) delete labels[key]
   checkLabels(labels)
 
   const schedulable = command.schedulable ?? node.spec.schedulable
   const taints = changedTaints(node.spec.taints ?? [], command)
-  const tainted = !sameData(taints, node.spec.taints ?? [])
-  const profile = namedProfile(draft, node, command)
-  const labelled = !sameData(labels, node.meta.labels)
-  if (labelled) checkNetworkLabels(state, node, labels)
+  const taintsChanged = !sameData(taints, node.spec.taints ?? [])
+  const profile = requestedProfile(draft, node, command)
+  const labelsChanged = !sameData(labels, node.meta.labels)
+  if (labelsChanged) checkNetworkLabels(state, node, labels)
 
-  const profiled = profile !== node.spec.profile
-  if (schedulable === node.spec.schedulable && !labelled && !tainted && !profiled) {
+  const profileChanged = profile !== node.spec.profile
+  if (
+    schedulable === node.spec.schedulable &&
+    !labelsChanged &&
+    !taintsChanged &&
+    !profileChanged
+  ) {
     return draft.decision({ name })
   }
 
-  const { taints: _, ...others } = node.spec
+  const { taints: _, ...spec } = node.spec
   draft.put('node', name, {
     ...(schedulable ? withoutMaintenance(node) : node),
     meta: { ...node.meta, labels, generation: node.meta.generation + 1 },
-    spec: { ...others, profile, schedulable, ...(taints.length > 0 && { taints }) },
+    spec: { ...spec, profile, schedulable, ...(taints.length > 0 && { taints }) },
   })
 
   if (schedulable && node.status.maintenanceUntil !== undefined) {
@@ -339,7 +359,7 @@ export function decideUpdateNode(state: StateView, command: CommandOf<'UpdateNod
     )
   }
 
-  if (tainted) {
+  if (taintsChanged) {
     draft.event(
       'Normal',
       'NodeTainted',
@@ -348,13 +368,13 @@ export function decideUpdateNode(state: StateView, command: CommandOf<'UpdateNod
     )
   }
 
-  if (labelled) draft.event('Normal', 'NodeLabelled', `node/${name}`, JSON.stringify(labels))
-  if (profiled) draft.event('Normal', 'NodeProfileSet', `node/${name}`, profile || 'none')
+  if (labelsChanged) draft.event('Normal', 'NodeLabelled', `node/${name}`, JSON.stringify(labels))
+  if (profileChanged) draft.event('Normal', 'NodeProfileSet', `node/${name}`, profile || 'none')
   return draft.decision({ name })
 }
 
 /** The hardware profile to assign to the node; NOT_FOUND if none has that name. */
-function namedProfile(
+function requestedProfile(
   draft: Draft,
   { spec }: Node,
   { adopted = [], profile }: CommandOf<'UpdateNode'>,
@@ -366,23 +386,26 @@ function namedProfile(
   return profile
 }
 
-/** Removed by key, set by key and effect. */
+/** A node's taints after the command, which removes by key and replaces by key and effect. */
 function changedTaints(
   before: readonly Taint[],
   { removeTaints = [], setTaints = [] }: CommandOf<'UpdateNode'>,
 ): readonly Taint[] {
   checkTaints(setTaints)
-  const kept = before.filter(({ key }) => !removeTaints.includes(key))
-  return canonicalTaints([...kept, ...setTaints])
+  const remaining = before.filter(({ key }) => !removeTaints.includes(key))
+  return canonicalTaints([...remaining, ...setTaints])
 }
 
 /** The last taint of each key and effect, sorted by both. Raises INVALID_ARGUMENT. */
 export function canonicalTaints(taints: readonly Taint[]): readonly Taint[] {
-  const all = new Map(taints.map((taint) => [`${taint.key}:${taint.effect}`, taint]))
-  return checkTaints([...all.keys()].sort().map((key) => all.get(key)!))
+  const byKeyAndEffect = new Map(taints.map((taint) => [`${taint.key}:${taint.effect}`, taint]))
+  return checkTaints([...byKeyAndEffect.keys()].sort().map((key) => byKeyAndEffect.get(key)!))
 }
 
-/** Forgets a node that carries nothing. Its generation number stays, so that it never goes back. */
+/**
+ * Deletes a node that has no pools, replicas or VMs and is not online. Its desired-state generation
+ * stays in the store, so that the generation for this node name never decreases.
+ */
 export function decideDeleteNode(state: StateView, command: CommandOf<'DeleteNode'>): Decision {
   const { node: name, stamp } = command
   const node = findNode(state, name)

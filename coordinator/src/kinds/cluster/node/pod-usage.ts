@@ -3,7 +3,7 @@ import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode } from '../../common/lookup.ts'
 
-/** Counts it from now on; nothing is written if it is known. */
+/** Stores the resource requests of a node's pods. Writes nothing if they are unchanged. */
 export function decideReportPodUse(
   state: StateView,
   { node: name, podUse, stamp }: CommandOf<'ReportPodUse'>,

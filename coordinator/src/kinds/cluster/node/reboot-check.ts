@@ -18,13 +18,18 @@ import { isConnected } from '../../storage/replica/connections.ts'
 import { replicasNewerThan } from '../../storage/replica/newer-data.ts'
 import { transfersOn } from '../../storage/replica/transfer.ts'
 
-/** What a reboot would do to a volume: words before and after its name. */
+/** A reason against a reboot: the text before the affected resources' names, and the remedy. */
 type Harm = readonly [problem: string, help: string]
 
-/** Stopped VMs need no node. */
-const RUNNING: ReadonlySet<string> = new Set(['Starting', 'Running', 'Migrating', 'Stopping'])
-/** Names in one sentence. */
-const NAMES = 10
+/** The phases in which a reboot of its node would interrupt a VM. */
+const RUNNING_PHASES: ReadonlySet<string> = new Set([
+  'Starting',
+  'Running',
+  'Migrating',
+  'Stopping',
+])
+
+const MAX_LISTED = 10
 
 /** Reasons against a reboot of the node, one sentence each; none if it does no harm. */
 export function whyNotReboot(state: StateView, name: string): readonly string[] {
@@ -35,28 +40,28 @@ export function whyNotReboot(state: StateView, name: string): readonly string[] 
 
   const vms = [...state.nodeIndex.vmsOn(name)].filter((vm) => {
     const { status } = state.virtualMachines.get(vm)!
-    return RUNNING.has(status.phase) && [status.node, status.targetNode].includes(name)
+    return RUNNING_PHASES.has(status.phase) && [status.node, status.targetNode].includes(name)
   })
 
+  const volumeReasons = harmToVolumes(state, name)
+  const transfers = transfersOn(state, name).map(({ id }) => id)
+  const openSnapshots = [...state.nodeIndex.snapshotsOn(name)].filter((id) =>
+    isConsistencyGroupOpen(state.snapshots.get(id)!),
+  )
+
   return [
-    ...sentence([`${name} runs`, 'move it away or stop it'], 'virtual machine', vms),
-    ...harmToVolumes(state, name),
-    ...sentence(
+    ...formatReason([`${name} runs`, 'move it away or stop it'], 'virtual machine', vms),
+    ...volumeReasons,
+    ...formatReason(
       [`${name} transfers data for`, 'wait for it, or cancel it'],
       'operation',
-      transfersOn(state, name).map(({ id }) => id),
+      transfers,
     ),
-    ...sentence(
-      [`${name} takes part in`, 'wait until it is taken'],
-      'snapshot',
-      [...state.nodeIndex.snapshotsOn(name)].filter((id) =>
-        isConsistencyGroupOpen(state.snapshots.get(id)!),
-      ),
-    ),
+    ...formatReason([`${name} takes part in`, 'wait until it is taken'], 'snapshot', openSnapshots),
   ]
 }
 
-/** Volumes with the same trouble share a sentence. */
+/** Describes how a reboot would harm the node's volumes, in one sentence per distinct problem. */
 function harmToVolumes(state: StateView, node: string): string[] {
   const harms = new Map<string, { readonly harm: Harm; readonly volumes: string[] }>()
   for (const name of [...state.nodeIndex.volumesOn(node)].sort()) {
@@ -67,49 +72,51 @@ function harmToVolumes(state: StateView, node: string): string[] {
     if (!harm) continue
 
     const key = harm.join()
-    const known = harms.get(key) ?? { harm, volumes: [] }
-    known.volumes.push(name)
-    harms.set(key, known)
+    const group = harms.get(key) ?? { harm, volumes: [] }
+    group.volumes.push(name)
+    harms.set(key, group)
   }
 
-  return [...harms.values()].flatMap(({ harm, volumes }) => sentence(harm, 'volume', volumes))
+  return [...harms.values()].flatMap(({ harm, volumes }) => formatReason(harm, 'volume', volumes))
 }
 
-function sentence([problem, help]: Harm, kind: string, names: readonly string[]): string[] {
+function formatReason([problem, help]: Harm, kind: string, names: readonly string[]): string[] {
   if (names.length === 0) return []
 
-  const shown = [...names].sort().slice(0, NAMES).join(', ')
-  const more = names.length > NAMES ? ` and ${names.length - NAMES} more` : ''
+  const shown = [...names].sort().slice(0, MAX_LISTED).join(', ')
+  const more = names.length > MAX_LISTED ? ` and ${names.length - MAX_LISTED} more` : ''
   return [`${problem} ${kind}${names.length > 1 ? 's' : ''} ${shown}${more}; ${help}`]
 }
 
-/** The worst a reboot would do to the volume. */
+/** The most serious harm that a reboot of the node would do to the volume. */
 function harmTo(state: StateView, volume: Volume, node: string): Harm | undefined {
-  const own = volume.status.replicas.find((replica) => replica.node === node)!
-  if (volume.meta.deletionRequestedAt !== undefined || own.phase === 'Deleting') return undefined
+  const local = volume.status.replicas.find((replica) => replica.node === node)!
+  if (volume.meta.deletionRequestedAt !== undefined || local.phase === 'Deleting') return undefined
+
   return (
-    harmToData(state, volume, own) ??
-    harmToUser(volume, own) ??
-    harmToQuorum(state, volume, own) ??
-    harmToCopies(own)
+    harmToData(state, volume, local) ??
+    harmToWorkload(volume, local) ??
+    harmToQuorum(state, volume, local) ??
+    harmToResyncs(local)
   )
 }
 
-function harmToData(state: StateView, volume: Volume, own: Replica): Harm | undefined {
-  if (!isDiskful(own)) return undefined
+function harmToData(state: StateView, volume: Volume, local: Replica): Harm | undefined {
+  if (!isDiskful(local)) return undefined
 
   const others = volume.status.replicas.filter(
-    (other) => other !== own && isDiskful(other) && other.phase !== 'Deleting',
+    (other) => other !== local && isDiskful(other) && other.phase !== 'Deleting',
   )
   if (others.length === 0) {
     return ['no other node has a replica of', 'add a replica elsewhere, or move it away']
   }
 
   const isBehind = (other: Replica) =>
-    replicasNewerThan(state, volume, other).some((newer) => newer.node === own.node)
+    replicasNewerThan(state, volume, other).some((newer) => newer.node === local.node)
   if (others.some((other) => isUp(state, other) && !isBehind(other))) return undefined
+
   return [
-    `${stateWords(state, others)}: no other node has the newest data of`,
+    `${describeReplicas(state, others)}: no other node has the newest data of`,
     remedy(state, others),
   ]
 }
@@ -123,14 +130,14 @@ function isOffline(state: StateView, { node }: Replica): boolean {
 }
 
 /** "n2 is offline, n3 is Pending". */
-function stateWords(state: StateView, replicas: readonly Replica[]): string {
-  const words = replicas.map((replica) => {
+function describeReplicas(state: StateView, replicas: readonly Replica[]): string {
+  const descriptions = replicas.map((replica) => {
     const { node, phase } = replica
     if (isOffline(state, replica)) return `${node} is offline`
     return phase === 'Ready' ? `${node} is outdated` : `${node} is ${phase}`
   })
 
-  return words.join(', ')
+  return descriptions.join(', ')
 }
 
 function remedy(state: StateView, replicas: readonly Replica[]): string {
@@ -139,39 +146,49 @@ function remedy(state: StateView, replicas: readonly Replica[]): string {
   return offline.length > 0 ? `bring ${names} back first` : `wait until it is Ready on ${names}`
 }
 
-function harmToUser({ status }: Volume, { node, replication }: Replica): Harm | undefined {
+function harmToWorkload({ status }: Volume, { node, replication }: Replica): Harm | undefined {
   const isAttached = status.attachments?.some((attachment) => attachment.node === node)
   if (!isAttached && replication?.role !== 'Primary') return undefined
   return [`${node} uses`, 'stop its workload and detach it']
 }
 
-function harmToQuorum(state: StateView, volume: Volume, own: Replica): Harm | undefined {
+function harmToQuorum(state: StateView, volume: Volume, local: Replica): Harm | undefined {
   const voters = votersOf(state, volume)
-  if (!voters.includes(own) || !needsQuorum(state, volume)) return undefined
+  if (!voters.includes(local) || !needsQuorum(state, volume)) return undefined
 
-  const others = voters.filter((other) => other !== own)
+  const others = voters.filter((other) => other !== local)
 
-  // A copy that is not equal yet has a vote too.
+  // A connected replica has a vote even while it is not up to date.
   const missing = others.filter(
-    (other) => !isUp(state, other) && (isOffline(state, other) || !isConnected(own, other.node)),
+    (other) => !isUp(state, other) && (isOffline(state, other) || !isConnected(local, other.node)),
   )
 
-  const left = countVotes(state, volume, (one) => one !== own && !missing.includes(one))
-  if (left.hasMajority) return undefined
+  const remaining = countVotes(
+    state,
+    volume,
+    (voter) => voter !== local && !missing.includes(voter),
+  )
+  if (remaining.hasMajority) return undefined
 
-  const votes = `only ${left.present} of ${left.total} votes would be left, losing quorum for`
+  const votes = `only ${remaining.present} of ${remaining.total} votes would be left, losing quorum for`
   if (missing.length === 0) return [votes, 'add a replica or a tie-breaker']
-  return [`${stateWords(state, missing)}: ${votes}`, remedy(state, missing)]
+  return [`${describeReplicas(state, missing)}: ${votes}`, remedy(state, missing)]
 }
 
-function harmToCopies({ node, replication }: Replica): Harm | undefined {
-  const filled = replication?.peers.filter(isFilled) ?? []
-  if (filled.length === 0) return undefined
+function harmToResyncs({ node, replication }: Replica): Harm | undefined {
+  const syncTargets = replication?.peers.filter(isResyncingFromHere) ?? []
+  if (syncTargets.length === 0) return undefined
 
-  const told = filled.map((peer) => `${peer.node} (${formatSize(peer.outOfSyncBytes)} left)`)
-  return [`${node} is the resync source of ${told.join(', ')} for`, 'wait for the resync to finish']
+  const descriptions = syncTargets.map(
+    (peer) => `${peer.node} (${formatSize(peer.outOfSyncBytes)} left)`,
+  )
+
+  return [
+    `${node} is the resync source of ${descriptions.join(', ')} for`,
+    'wait for the resync to finish',
+  ]
 }
 
-function isFilled({ replication }: PeerState): boolean {
+function isResyncingFromHere({ replication }: PeerState): boolean {
   return replication === 'SyncSource' || replication === 'PausedSyncS'
 }

@@ -52,7 +52,10 @@ import {
 import { deleteInventory } from './hardware.ts'
 import { refuseStillReplicating } from './still-running.ts'
 
-/** What is lost if the node never returns. Fencing has already given up its unreported writes. */
+/**
+ * The volumes and snapshots that are lost or degraded if the node never returns. With `isFenced`,
+ * the node's unreported writes do not count as a loss, because fencing has already given them up.
+ */
 export function nodeLossImpact(
   state: StateView,
   node: string,
@@ -61,18 +64,22 @@ export function nodeLossImpact(
   const lost: string[] = []
   const degraded: string[] = []
   for (const name of [...state.nodeIndex.volumesOn(node)].sort()) {
-    // They are had again from where they came.
+    // A cached image is downloaded again when it is needed.
     if (isImageCopy(name)) continue
 
     const volume = state.volumes.get(name)!
-    const own = volume.status.replicas.find((replica) => replica.node === node)!
-    if (!isDiskful(own) || (own.phase === 'Deleting' && !endsRestore(state, volume, node))) continue
-
-    if (isLastCopy(state, volume, own) || (!isFenced && mayHaveWrittenAlone(state, volume, node))) {
-      lost.push(name)
-    } else {
-      degraded.push(name)
+    const local = volume.status.replicas.find((replica) => replica.node === node)!
+    if (
+      !isDiskful(local) ||
+      (local.phase === 'Deleting' && !isLastRestoreSource(state, volume, node))
+    ) {
+      continue
     }
+
+    const losesData =
+      isLastCopy(state, volume, local) || (!isFenced && mayHaveWrittenAlone(state, volume, node))
+    if (losesData) lost.push(name)
+    else degraded.push(name)
   }
 
   return { lost: [...lost, ...snapshotsLostWith(state, lost, node)], degraded }
@@ -80,18 +87,21 @@ export function nodeLossImpact(
 
 /** Whether no other replica has the newest data. */
 export function isLastCopy(state: StateView, volume: Volume, replica: Replica): boolean {
-  if (endsRestore(state, volume, replica.node)) return true
+  if (isLastRestoreSource(state, volume, replica.node)) return true
   if (isMovingOffline(volume)) return !isJoining(volume, replica)
   return replica.sizeBytes > 0 && !hasNewestData(state, volume, replica)
 }
 
 /** Whether a rollback or restore has no other replica to create the volume from. */
-function endsRestore(state: StateView, volume: Volume, node: string): boolean {
+function isLastRestoreSource(state: StateView, volume: Volume, node: string): boolean {
   const isRestoring = !!volume.status.rollback || awaitsFirstSync(state, volume)
   return isRestoring && !hasCopyLeft(state, volume, withoutNode(volume, node))
 }
 
-/** "snapshot/NAME" for each one whose last copy is on a node or pool, unless its volume is lost. */
+/**
+ * The snapshots whose last copy is on the node or pool, as "snapshot/NAME". Snapshots of
+ * `lostVolumes` are left out.
+ */
 export function snapshotsLostWith(
   state: StateView,
   lostVolumes: readonly string[],
@@ -103,14 +113,14 @@ export function snapshotsLostWith(
     if (isHidden(name) || lostVolumes.includes(snapshot.spec.volume)) return []
 
     const copies = snapshotCopies(snapshot)
-    const own = copies.find((copy) => copy.node === node && (pool ?? copy.pool) === copy.pool)
-    const hasOther = copies.some((copy) => copy !== own && copy.phase === 'Ready')
-    return own?.method !== undefined && !hasOther ? `snapshot/${name}` : []
+    const local = copies.find((copy) => copy.node === node && (pool ?? copy.pool) === copy.pool)
+    const hasOther = copies.some((copy) => copy !== local && copy.phase === 'Ready')
+    return local?.method !== undefined && !hasOther ? `snapshot/${name}` : []
   })
 }
 
 /**
- * Starts forgetting a node; FAILED_PRECONDITION if that loses data and the loss was not accepted.
+ * Starts removing a lost node; FAILED_PRECONDITION if that loses data without `acceptDataLoss`.
  */
 export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>): Decision {
   const { acceptDataLoss, node: name, stamp } = command
@@ -130,14 +140,14 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
     )
   }
 
-  // Its VMs start elsewhere at once, and nothing would stop their first guests.
+  // The node's VMs restart elsewhere at once, and would run twice if the node were still alive.
   refuseStillReplicating(state, name)
 
   const { degraded, lost } = losses
   if (lost.length > 0 && !acceptDataLoss && command.dryRun !== true) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `only node "${name}" has the newest data of ${someOf(lost)}`,
+      `only node "${name}" has the newest data of ${listNames(lost)}`,
       {
         reason: 'breaks-redundancy',
         details: ['bring the node back', 'or discard that data with --accept-data-loss'],
@@ -149,14 +159,14 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
     for (const id of lost) refuseProtected('volume', state.volumes.get(id))
   }
 
-  refuseVms(state, name)
+  refuseVmsLosingDisks(state, name)
   notifyNodeDeleted(draft, `node/${name}`, name)
   draft.put('node', name, { ...node, meta: { ...node.meta, deletionRequestedAt: stamp.now } })
 
   const message = [
     'permanently lost',
-    ...(degraded.length > 0 ? [`lost one replica: ${someOf(degraded)}`] : []),
-    ...(lost.length > 0 ? [`data lost: ${someOf(lost)}`] : []),
+    ...(degraded.length > 0 ? [`lost one replica: ${listNames(degraded)}`] : []),
+    ...(lost.length > 0 ? [`data lost: ${listNames(lost)}`] : []),
   ].join('; ')
 
   draft.event(lost.length > 0 ? 'Warning' : 'Normal', 'NodeLost', `node/${name}`, message)
@@ -164,11 +174,12 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
 }
 
 /** A VM cannot run without its disks, so an administrator must decide what happens to it. */
-function refuseVms(state: StateView, node: string): void {
+function refuseVmsLosingDisks(state: StateView, node: string): void {
   for (const name of [...state.nodeIndex.volumesOn(node)].sort()) {
-    const isAlone = !keepsCopy(state, name, node)
-    const [vm] = isAlone ? [...state.nodeIndex.vmsOf(name)].sort() : []
+    const isOnlyOnNode = !hasReplicaElsewhere(state, name, node)
+    const [vm] = isOnlyOnNode ? [...state.nodeIndex.vmsOf(name)].sort() : []
     if (vm === undefined) continue
+
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `VM "${vm}" uses volume "${name}", which is on node "${node}" only`,
@@ -181,15 +192,15 @@ function refuseVms(state: StateView, node: string): void {
   }
 }
 
-function someOf(names: readonly string[]): string {
+function listNames(names: readonly string[]): string {
   const more = names.length > 10 ? ` and ${names.length - 10} more` : ''
   return `${names.slice(0, 10).join(', ')}${more}`
 }
 
 /** Resources removed per transaction; one volume affects up to a dozen nodes. */
-const THINGS_PER_STEP = 6
+const RESOURCES_PER_STEP = 6
 
-/** Takes some of what stands on a lost node away, and in the end the node. */
+/** Removes the next batch of a lost node's resources, or the node itself once it has none. */
 export function decideForgetNode(
   state: StateView,
   { node: name, stamp }: CommandOf<'ForgetNode'>,
@@ -198,7 +209,7 @@ export function decideForgetNode(
   const node = state.nodes.get(name)
   if (node?.meta.deletionRequestedAt === undefined) return draft.decision({ name })
 
-  if (forgetSome(draft, name)) {
+  if (removeNextBatch(draft, name)) {
     for (const id of state.nodeIndex.poolsOn(name)) draft.remove('pool', id)
     deleteInventory(draft, name)
     draft.remove('node', name)
@@ -210,56 +221,56 @@ export function decideForgetNode(
       'removed from the cluster state with its contents',
     )
   } else if (draft.decision({ name }).writes.length > 0) {
-    // Its desired state is no longer read, but a generation must identify exactly one desired
-    // state.
+    // The lost node no longer reads its desired state, but a generation must still identify exactly
+    // one desired state.
     draft.touchNode(name)
   }
 
   return draft.decision({ name })
 }
 
-/** Removes some of the node's resources; true if it had none. */
-function forgetSome(draft: Draft, name: string): boolean {
+/** Removes a batch of the node's VMs, snapshots or replicas. Returns true if the node had none. */
+function removeNextBatch(draft: Draft, name: string): boolean {
   const { state } = draft
   const { vmsOn, snapshotsOn, volumesOn } = state.nodeIndex
-  const some = (names: ReadonlySet<string>) => [...names].sort().slice(0, THINGS_PER_STEP)
+  const nextBatch = (names: ReadonlySet<string>) => [...names].sort().slice(0, RESOURCES_PER_STEP)
 
   // One VM at a time: each placement must see the capacity that the previous one took.
-  const [vm] = some(vmsOn(name))
+  const [vm] = nextBatch(vmsOn(name))
   if (vm !== undefined) {
-    displace(draft, state.virtualMachines.get(vm)!, name)
+    displaceVm(draft, state.virtualMachines.get(vm)!, name)
     return false
   }
 
-  const snapshots = some(snapshotsOn(name))
+  const snapshots = nextBatch(snapshotsOn(name))
   for (const id of snapshots) removeLostSnapshotCopy(draft, state.snapshots.get(id)!, name)
   if (snapshots.length > 0) return false
 
-  const isFree = (volume: string) =>
-    keepsCopy(state, volume, name) || state.nodeIndex.vmsOf(volume).size === 0
+  const canRemoveReplica = (volume: string) =>
+    hasReplicaElsewhere(state, volume, name) || state.nodeIndex.vmsOf(volume).size === 0
 
-  const volumes = some(new Set([...volumesOn(name)].filter(isFree)))
-  for (const id of volumes) forgetReplica(draft, state.volumes.get(id)!, name)
+  const volumes = nextBatch(new Set([...volumesOn(name)].filter(canRemoveReplica)))
+  for (const id of volumes) removeLostReplica(draft, state.volumes.get(id)!, name)
   return volumesOn(name).size === 0
 }
 
-function keepsCopy(state: StateView, name: string, node: string): boolean {
+function hasReplicaElsewhere(state: StateView, name: string, node: string): boolean {
   const volume = state.volumes.get(name)!
   const copies = isMovingOffline(volume) ? countedReplicas(volume) : dataReplicas(volume)
   return copies.some((copy) => copy.node !== node)
 }
 
 /** Places the VM elsewhere, or leaves it unplaced if there is no capacity. Any migration ends. */
-function displace(draft: Draft, before: VirtualMachine, lost: string): void {
+function displaceVm(draft: Draft, before: VirtualMachine, lostNode: string): void {
   const { state, stamp } = draft
   const { name } = before.meta
   const { node, standbyNode } = before.status
-  notifyNodeDeleted(draft, `vm/${name}`, lost)
+  notifyNodeDeleted(draft, `vm/${name}`, lostNode)
 
   const vm = draft.get('virtualMachine', name)!
-  if (node !== lost) {
-    const standby = standbyNode === lost ? '' : standbyNode
-    const status = { ...vm.status, standbyNode: standby }
+  if (node !== lostNode) {
+    const failoverNode = standbyNode === lostNode ? '' : standbyNode
+    const status = { ...vm.status, standbyNode: failoverNode }
     return draft.put('virtualMachine', name, { ...vm, status })
   }
 
@@ -267,15 +278,21 @@ function displace(draft: Draft, before: VirtualMachine, lost: string): void {
     return draft.put('virtualMachine', name, withoutPlacement(state, vm, stamp.now))
   }
 
-  const placement = placeExistingVm(state, vm, { excludedNodes: [lost], isFailover: true }, false)
-  const place = placement.node === '' ? NO_PLACEMENT : placement
-  draft.put('virtualMachine', name, withPlacement(state, vm, place, stamp.now))
+  const placement = placeExistingVm(
+    state,
+    vm,
+    { excludedNodes: [lostNode], isFailover: true },
+    false,
+  )
+
+  const newPlacement = placement.node === '' ? NO_PLACEMENT : placement
+  draft.put('virtualMachine', name, withPlacement(state, vm, newPlacement, stamp.now))
 
   if (placement.node === '') {
     return draft.event('Warning', 'VirtualMachineDisplaced', `vm/${name}`, placement.report.summary)
   }
 
-  const message = `from ${lost}, which is lost, to ${placement.node}`
+  const message = `from ${lostNode}, which is lost, to ${placement.node}`
   draft.event('Normal', 'VirtualMachineMoved', `vm/${name}`, message)
 }
 
@@ -302,8 +319,8 @@ export function removeLostSnapshotCopy(draft: Draft, before: Snapshot, node: str
     if (isRestoring || copy.transferOperation) draft.touchNode(copy.node)
   }
 
-  const left = meta.deletionRequestedAt === undefined ? snapshotCopies(next) : replicas
-  if (left.length > 0) return putSnapshot(draft, next)
+  const remaining = meta.deletionRequestedAt === undefined ? snapshotCopies(next) : replicas
+  if (remaining.length > 0) return putSnapshot(draft, next)
 
   failOperations(draft, `snapshot/${name}`, `${node} is lost`)
   if (replicas.length > 0) markSnapshotDeleting(draft, next)
@@ -313,12 +330,12 @@ export function removeLostSnapshotCopy(draft: Draft, before: Snapshot, node: str
 }
 
 /**
- * The volume goes on with its other copies. Without any it goes too; what others have of its
- * snapshots first.
+ * Removes a volume's replica on a lost node. If that was the last data replica, the volume's
+ * snapshots on other nodes are deleted first, and then the volume.
  */
-function forgetReplica(draft: Draft, before: Volume, node: string): void {
+function removeLostReplica(draft: Draft, before: Volume, node: string): void {
   const volume = notifyVolumeOperations(draft, before, node)
-  // The partial copy of the undone move must not count, so the next transaction looks again.
+  // The partial copy of the rolled-back move must not count, so the next transaction checks again.
   if (isMovingOffline(before)) return
 
   const next = withoutNode(volume, node)
@@ -341,19 +358,21 @@ export function notifyVolumeOperations(draft: Draft, volume: Volume, node: strin
 }
 
 /**
- * Whether the volume has a copy without what was lost. While it returns to a snapshot, or is
- * deleted, every copy is on its way out: that is not the loss of the last one.
+ * Whether `next`, the volume without the lost replica, still has a data replica. During a rollback
+ * or deletion all replicas are being removed, and they still count.
  */
 export function hasCopyLeft(state: StateView, volume: Volume, next: Volume): boolean {
-  const isGoing = isClearingForRollback(volume) || volume.meta.deletionRequestedAt !== undefined
-  const left = isGoing
-    ? next.status.replicas.filter((one) => isDiskful(one) && !one.staleContentUid)
-    : dataReplicas(next)
-  if (!awaitsFirstSync(state, volume)) return left.length > 0
+  const isRemovingAllReplicas =
+    isClearingForRollback(volume) || volume.meta.deletionRequestedAt !== undefined
 
-  // Replicas without the snapshot start empty, and must not become the volume.
+  const remaining = isRemovingAllReplicas
+    ? next.status.replicas.filter((replica) => isDiskful(replica) && !replica.staleContentUid)
+    : dataReplicas(next)
+  if (!awaitsFirstSync(state, volume)) return remaining.length > 0
+
+  // Replicas without the snapshot start empty, and must not become the source of the volume's data.
   const snapshot = state.snapshots.get(sourceOf(volume))
-  return left.some((replica) => snapshot !== undefined && hasSnapshotCopy(snapshot, replica))
+  return remaining.some((replica) => snapshot !== undefined && hasSnapshotCopy(snapshot, replica))
 }
 
 /** Whether a rollback or restore has yet to copy the snapshot's data between the replicas. */
@@ -365,7 +384,7 @@ function awaitsFirstSync(state: StateView, volume: Volume): boolean {
   return isClearingForRollback(volume) || (!status.initialized && !!(status.rollback ?? restore))
 }
 
-/** Asks every node to drop what it has of the volume's snapshots; whether there are any. */
+/** Starts deleting the volume's snapshots on all nodes. Returns whether any still exist. */
 export function dropAllSnapshots(draft: Draft, volume: Volume): boolean {
   const { state } = draft
   const names = [...state.nodeIndex.snapshotsOf(volume.meta.name)]
@@ -380,14 +399,14 @@ export function dropAllSnapshots(draft: Draft, volume: Volume): boolean {
 /** The volume without the node's replica and attachment. */
 export function withoutNode(volume: Volume, node: string): Volume {
   const { discardingNode, replicas } = volume.status
-  // Changes can be discarded only in favor of another replica.
-  const hasWinner = dataReplicas(volume).some(
-    (one) => one.node !== node && one.node !== discardingNode,
+  // In a split brain, a node's changes can be discarded only in favor of another replica.
+  const hasSurvivor = dataReplicas(volume).some(
+    (replica) => replica.node !== node && replica.node !== discardingNode,
   )
 
   return withStatus(withoutAttachment(volume, node), {
     replicas: replicas.filter((replica) => replica.node !== node),
-    discardingNode: discardingNode === node || !hasWinner ? undefined : discardingNode,
+    discardingNode: discardingNode === node || !hasSurvivor ? undefined : discardingNode,
   })
 }
 

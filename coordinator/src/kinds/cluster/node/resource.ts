@@ -20,7 +20,7 @@ export const nodes = defineResource({
   ],
   present(node, { presence, state }) {
     const { name } = node.meta
-    const seen = presence(name)
+    const liveness = presence(name)
     const { confirmedOff: _, ...status } = node.status
     const confirmedOff = currentOffConfirmation(node)
     let storageBytes = 0
@@ -34,8 +34,8 @@ export const nodes = defineResource({
         ...status,
         ...(confirmedOff && { confirmedOff }),
         desiredGeneration: state.generations.get(name)?.generation ?? 0,
-        appliedGeneration: seen?.appliedGeneration ?? 0,
-        ...(seen && { lastSeenAt: seen.lastSeenAt }),
+        appliedGeneration: liveness?.appliedGeneration ?? 0,
+        ...(liveness && { lastSeenAt: liveness.lastSeenAt }),
         ...(node.status.capacity && { capacity: { ...node.status.capacity, storageBytes } }),
         ...(node.status.allocatable && {
           allocatable: { ...node.status.allocatable, storageBytes },

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { prepareCluster } from '../../../testing/operations/index.ts'
 
-it('leaves a VM with the local disk that has followed it during maintenance', async () => {
+it('does not migrate a VM back if its local disk moved with it during maintenance', async () => {
   const prepare = ['vm create web --volumes v']
   const { run, settle, state } = await prepareCluster({ layout: 'unreplicated', prepare })
   run('DrainNode', 'a', { node: 'a', concurrency: 0, maintenanceSeconds: 0 })

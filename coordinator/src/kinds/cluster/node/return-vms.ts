@@ -13,14 +13,14 @@ function awaitsVms({ spec, status }: Node): boolean {
   return status.displacedVmUids !== undefined && spec.schedulable && status.phase === 'Online'
 }
 
-const awaiting = createSelection(awaitsVms)
+const selectAwaitingNodes = createSelection(awaitsVms)
 
 /** Nodes that are back in service and still lack some of their VMs. */
 export function nodesAwaitingVms(state: StateView): readonly string[] {
-  return awaiting(state.nodes).map(({ meta }) => meta.name)
+  return selectAwaitingNodes(state.nodes).map(({ meta }) => meta.name)
 }
 
-/** Starts the next migration. Each VM gets one attempt, and none is restarted for it. */
+/** Migrates the next displaced VM back. Each VM gets one attempt, without a restart. */
 export function decideReturnVms(
   state: StateView,
   { node: name, stamp }: CommandOf<'ReturnVms'>,
@@ -32,23 +32,26 @@ export function decideReturnVms(
     return draft.decision({ name })
   }
 
-  const displaced = new Set(node.status.displacedVmUids)
-  const away = vms.filter(
+  const displacedUids = new Set(node.status.displacedVmUids)
+  const displacedVms = vms.filter(
     ({ meta, status }) =>
-      displaced.has(meta.uid) &&
+      displacedUids.has(meta.uid) &&
       (status.targetNode || status.node) !== name &&
       ['Running', 'Migrating'].includes(status.phase),
   )
 
-  const next = away.find((vm) => canReturnNow(state, vm, name))
+  const next = displacedVms.find((vm) => canReturnNow(state, vm, name))
   if (next) returnVm(draft, next, name)
 
-  const left = away.filter((vm) => vm !== next).map(({ meta }) => meta.uid)
-  if (left.length < displaced.size) draft.put('node', name, withDisplacedVms(node, left))
+  const remainingUids = displacedVms.filter((vm) => vm !== next).map(({ meta }) => meta.uid)
+  if (remainingUids.length < displacedUids.size) {
+    draft.put('node', name, withDisplacedVms(node, remainingUids))
+  }
+
   return draft.decision({ name })
 }
 
-/** Waits for the resync of the VM's replicas on the node, and yields to a drain. */
+/** A VM returns only after its replicas on the node have resynced, and not from a draining node. */
 function canReturnNow(state: StateView, { status }: VirtualMachine, node: string): boolean {
   if (status.phase !== 'Running' || state.runningOperation('NodeDrain', `node/${status.node}`)) {
     return false

@@ -10,7 +10,7 @@ export function isRevoked(state: StateView, node: string): boolean {
   return state.hostKeys.get(node)?.revokedAt !== undefined
 }
 
-/** The names of all such nodes. */
+/** The names of the nodes that are revoked and have not been readmitted. */
 export function revokedNodes(state: StateView): readonly string[] {
   return state.hostKeys.sortedIds().filter((node) => isRevoked(state, node))
 }
@@ -48,7 +48,8 @@ export function readmitNode(
   // An earlier release may have revoked the node without recording its key.
   revokeTunnelKey(draft, node)
 
-  // A reinstalled agent does not remember its pools, and its disks may have other names.
+  // A reinstalled agent does not remember its pools, and its disks may have other names. It must
+  // not wipe disks for those pools again.
   const wipedPoolUids = [...state.nodeIndex.poolsOn(node)]
     .sort()
     .map((id) => state.pools.get(id)!)

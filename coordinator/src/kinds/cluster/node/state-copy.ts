@@ -11,8 +11,8 @@ import {
   type Write,
 } from '../../../state/index.ts'
 
-/** Nothing that is placed depends on these, and there may be many. */
-const LEFT_OUT: ReadonlySet<RecordKind> = new Set<RecordKind>([
+/** Placement does not depend on these records, and there may be many of them. */
+const OMITTED_KINDS: ReadonlySet<RecordKind> = new Set<RecordKind>([
   'authority',
   'event',
   'hardwareHistory',
@@ -22,24 +22,22 @@ const LEFT_OUT: ReadonlySet<RecordKind> = new Set<RecordKind>([
   'securityAudit',
 ])
 
-/** Records copied between two turns of others: some milliseconds. */
-const AT_ONCE = 2_000
+/** Records copied between two yields, which takes a few milliseconds. */
+const BATCH_SIZE = 2_000
 
-/** Copies the state as it is at the first step. The copy shares all records. */
+/** Copies the state as of the generator's first step. The copy shares the record objects. */
 export function* copyState(state: StateView): Generator<undefined, ClusterState> {
   const { revision } = state
-  const tables = RECORD_KINDS.filter((kind) => !LEFT_OUT.has(kind)).map(
+  const tables = RECORD_KINDS.filter((kind) => !OMITTED_KINDS.has(kind)).map(
     (kind) => [kind, [...state.table(kind).entries()]] as const,
   )
 
   const copy = createClusterState()
   for (const [kind, entries] of tables) {
-    for (let start = 0; start < entries.length; start += AT_ONCE) {
-      const some = entries.slice(start, start + AT_ONCE)
-      copy.apply(
-        some.map(([id, value]) => ({ kind, id, value }) as Write),
-        revision,
-      )
+    for (let start = 0; start < entries.length; start += BATCH_SIZE) {
+      const batch = entries.slice(start, start + BATCH_SIZE)
+      const writes = batch.map(([id, value]) => ({ kind, id, value }) as Write)
+      copy.apply(writes, revision)
       yield
     }
   }

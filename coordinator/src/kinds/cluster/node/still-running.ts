@@ -3,7 +3,7 @@ import type { StateView } from '../../../state/index.ts'
 import { refuseOccupied } from '../../common/refuse.ts'
 import { connectedPeerOf } from '../../storage/replica/unreachable-node.ts'
 
-/** Its session and its last DRBD connection take this long to time out. */
+/** A hint for refusals: a node's session and DRBD connections take this long to time out. */
 export const JUST_NOW = 'if it was switched off just now, try again in 15 s'
 
 /** FAILED_PRECONDITION if a peer replicates with the node, whose guests may then still write. */

@@ -5,16 +5,16 @@ import { refusePrecondition } from '../../common/refuse.ts'
 
 const MAX_LISTED = 5
 
-/** Returns the changed node. FAILED_PRECONDITION if a new witness still has other duties. */
+/** Returns the changed node. FAILED_PRECONDITION if a new witness has VMs, pools or gateways. */
 export function setWitness(draft: Draft, node: Node, witness: boolean | undefined): Node {
   const { witness: wasWitness = false, ...spec } = node.spec
   if (witness === undefined || witness === wasWitness) return node
 
   const { generation, name } = node.meta
-  const duties = witness ? dutiesOf(draft.state, name) : []
-  if (duties.length > 0) {
+  const blockers = witness ? resourcesOn(draft.state, name) : []
+  if (blockers.length > 0) {
     refusePrecondition(
-      `node "${name}" cannot become a witness while it has ${duties.slice(0, MAX_LISTED).join(', ')}`,
+      `node "${name}" cannot become a witness while it has ${blockers.slice(0, MAX_LISTED).join(', ')}`,
       'maintenance mode moves VMs and gateways away; pools must be drained and deleted',
     )
   }
@@ -30,7 +30,7 @@ export function setWitness(draft: Draft, node: Node, witness: boolean | undefine
   return changed
 }
 
-function dutiesOf(state: StateView, node: string): readonly string[] {
+function resourcesOn(state: StateView, node: string): readonly string[] {
   const vms = [...state.virtualMachines.values()].filter(({ status }) =>
     [status.node, status.targetNode].includes(node),
   )

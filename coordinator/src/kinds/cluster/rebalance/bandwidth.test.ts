@@ -34,23 +34,29 @@ describe('the bandwidth at a time of day', () => {
     expect(bandwidthAt(LIMITS, time)).toBe(mib * MIB)
   })
 
-  it('has no bound without a limit', () => {
+  it('is unlimited if no limit is set', () => {
     expect(bandwidthAt(FREE, day(9))).toBe(Number.POSITIVE_INFINITY)
   })
 
-  it('is that of a window which lasts the whole day', () => {
+  it('uses a window all day if its start equals its end', () => {
     const windows = [{ startMinute: 60, endMinute: 60, bandwidthBytesPerSecond: MIB }]
     for (const hour of [0, 1, 2, 23]) expect(bandwidthAt({ ...FREE, windows }, day(hour))).toBe(MIB)
   })
 })
 
-describe('paying off', () => {
+describe('bandwidth debt', () => {
   const cases: [name: string, from: number, to: number, mib: number, left: number][] = [
-    ['at the usual rate', day(9), day(9, 1), 1000, 400],
-    ['nothing left is nothing', day(9), day(9, 10), 1000, 0],
-    ['across the beginning of a window', day(21, 59), day(22, 1), 10_000, 10_000 - 600 - 6000],
-    ['not in a window that allows none', day(11, 59), day(12, 30), 1000, 400],
-    ['again after it', day(12, 30), day(13, 1), 1000, 400],
+    ['shrinks at the default rate', day(9), day(9, 1), 1000, 400],
+    ['never falls below zero', day(9), day(9, 10), 1000, 0],
+    [
+      "shrinks at a window's rate once it opens",
+      day(21, 59),
+      day(22, 1),
+      10_000,
+      10_000 - 600 - 6000,
+    ],
+    ['does not shrink in a window without bandwidth', day(11, 59), day(12, 30), 1000, 400],
+    ['shrinks again after a window without bandwidth', day(12, 30), day(13, 1), 1000, 400],
   ]
 
   it.each(cases)('%s', (_name, from, to, mib, left) => {
@@ -60,11 +66,11 @@ describe('paying off', () => {
     })
   })
 
-  it('is at once without a limit', () => {
+  it('is cleared at once if no limit is set', () => {
     expect(remainingDebt({ bytes: 1e15, at: day(9) }, FREE, day(9) + 1).bytes).toBe(0)
   })
 
-  it('in many steps is as in one', () => {
+  it('shrinks by the same amount in many small steps as in one step', () => {
     let debt = { bytes: 50_000 * MIB, at: day(5, 30) }
     const whole = remainingDebt(debt, LIMITS, day(6, 30))
     for (let at = day(5, 30); at <= day(6, 30); at += 7_000) debt = remainingDebt(debt, LIMITS, at)

@@ -6,13 +6,16 @@
 import type { RebalanceLimits } from '@keelson/shared/model'
 import type { RebalanceRecord } from '../../../state/index.ts'
 
-/** What is owed since when. */
+/** The bytes of started moves that still count against the bandwidth limit at a given time. */
 export type BandwidthDebt = RebalanceRecord['owed']
 
 const MINUTE_MS = 60_000
 const MINUTES_OF_DAY = 24 * 60
 
-/** Bytes per second at a time; 0 allows none, Infinity any. The first matching window counts. */
+/**
+ * The bandwidth limit at a given time, in bytes per second: 0 allows no copying, and Infinity is
+ * unlimited. The first matching time window applies.
+ */
 export function bandwidthAt(
   { bandwidthBytesPerSecond, windows }: RebalanceLimits,
   time: number,
@@ -27,7 +30,7 @@ export function bandwidthAt(
   return bandwidthBytesPerSecond === 0 ? Number.POSITIVE_INFINITY : bandwidthBytesPerSecond
 }
 
-/** What is still owed at `now`. */
+/** The debt at `now`, reduced minute by minute, because the rate depends on the time of day. */
 export function remainingDebt(
   debt: BandwidthDebt,
   limits: RebalanceLimits,

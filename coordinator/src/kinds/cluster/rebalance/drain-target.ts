@@ -8,7 +8,7 @@ import { isImageCopy } from '../../storage/image-copy/index.ts'
 import { copyOn } from '../../storage/replica/snapshot-copies.ts'
 import { isAssigned } from '../../storage/volume/deferred-detach.ts'
 
-/** What is emptied: a whole node, or one of its pools. */
+/** The node or pool that a drain empties. */
 export interface DrainTarget {
   readonly node: string
   /** Absent for the whole node. */
@@ -17,23 +17,23 @@ export interface DrainTarget {
   readonly vmsOnly?: boolean
 }
 
-const PREFIX = 'drain/'
+const DRAIN_PREFIX = 'drain/'
 const MAINTENANCE_PREFIX = 'maintenance/'
 
 /** ID of a drain's plan; distinguishes a drain from other rebalances. */
-export function drainPlanId(emptied: DrainTarget): string {
-  return `${emptied.vmsOnly ? MAINTENANCE_PREFIX : PREFIX}${drainTargetName(emptied)}`
+export function drainPlanId(target: DrainTarget): string {
+  return `${target.vmsOnly ? MAINTENANCE_PREFIX : DRAIN_PREFIX}${drainTargetName(target)}`
 }
 
-/** What a rebalance empties; undefined for one that does something else. */
+/** The node or pool that a plan drains; undefined for an ordinary rebalance. */
 export function drainTargetOf({ plan }: Pick<RebalanceRecord, 'plan'>): DrainTarget | undefined {
   if (plan.id.startsWith(MAINTENANCE_PREFIX)) {
     return { node: plan.id.slice(MAINTENANCE_PREFIX.length), vmsOnly: true }
   }
 
-  if (!plan.id.startsWith(PREFIX)) return undefined
+  if (!plan.id.startsWith(DRAIN_PREFIX)) return undefined
 
-  const [node = '', pool] = plan.id.slice(PREFIX.length).split('/')
+  const [node = '', pool] = plan.id.slice(DRAIN_PREFIX.length).split('/')
   return { node, pool }
 }
 
@@ -43,10 +43,10 @@ export function drainTargetName({ node, pool }: DrainTarget): string {
 }
 
 /**
- * VMs and volumes on a node, or on their way there, VMs first: volumes may have to stay beside
- * them. Of a pool the volumes with data there. A volume also counts if only snapshots of it are
- * there. Cached images and scratch volumes do not: they are deleted when their node or pool is
- * cordoned.
+ * The subjects that a drain has to move. For a node, these are the VMs and volumes on it or moving
+ * to it. VMs come first, because a volume may have to stay with its VM. For a pool, they are the
+ * volumes with data in it. A volume also counts if only its snapshots are there. Cached images and
+ * scratch volumes do not count: they are deleted when their node or pool is cordoned.
  */
 export function workloadsOn(
   state: StateView,
@@ -81,12 +81,14 @@ export function workloadsOn(
 }
 
 /**
- * A VM that has left a node in maintenance mode, which has yet to close and demote its volumes. The
- * node is not safe to reboot before that. A drain waits only for the VM's diskless clients.
+ * Finds a VM that has left the node, but whose volumes the node has yet to close and demote. A node
+ * in maintenance mode is not safe to reboot before that. A full drain waits only for VMs that have
+ * a diskless client on the node.
  */
 export function unreleasedVm(state: StateView, record: RebalanceRecord): string | undefined {
   const { node = '', vmsOnly } = drainTargetOf(record) ?? {}
   if (!isOnline(state, node)) return undefined
+
   return record.plan.moves
     .filter(({ subject }) => subject.startsWith('vm/'))
     .map(({ subject }) => subject.slice('vm/'.length))
@@ -97,7 +99,7 @@ export function unreleasedVm(state: StateView, record: RebalanceRecord): string 
       if (!vmsOnly) {
         return (
           isAssigned(state, name, node) &&
-          status.disks.some(({ volume }) => hasClientOn(state, volume, node))
+          status.disks.some(({ volume }) => hasDisklessClientOn(state, volume, node))
         )
       }
 
@@ -106,51 +108,56 @@ export function unreleasedVm(state: StateView, record: RebalanceRecord): string 
     })
 }
 
-function hasClientOn(state: StateView, volume: string, node: string): boolean {
+function hasDisklessClientOn(state: StateView, volume: string, node: string): boolean {
   const { replicas = [] } = state.volumes.get(volume)?.status ?? {}
-  return replicas.some((one) => one.node === node && one.role === 'Diskless')
+  return replicas.some((replica) => replica.node === node && replica.role === 'Diskless')
 }
 
 function awaitsDemotion(state: StateView, volume: string, node: string): boolean {
   const { attachments = [], replicas = [] } = state.volumes.get(volume)?.status ?? {}
   return (
-    attachments.every((one) => one.node !== node) &&
-    replicas.some((one) => one.node === node && one.replication?.role === 'Primary')
+    attachments.every((attachment) => attachment.node !== node) &&
+    replicas.some((replica) => replica.node === node && replica.replication?.role === 'Primary')
   )
 }
 
-/** "n1 is empty", or what is left there with the reason of the first few. */
+/** "n1 is empty", or the first few remaining workloads and why they have not moved. */
 export function describeRemaining(
   state: StateView,
   { moves, plan }: RebalanceRecord,
-  emptied: DrainTarget,
+  target: DrainTarget,
 ): { readonly isEmpty: boolean; readonly message: string } {
-  const name = drainTargetName(emptied)
-  const left = workloadsOn(state, emptied)
-  if (left.length === 0) {
+  const name = drainTargetName(target)
+  const remaining = workloadsOn(state, target)
+  if (remaining.length === 0) {
     return {
       isEmpty: true,
-      message: emptied.vmsOnly ? `${name} has no VMs left` : `${name} is empty`,
+      message: target.vmsOnly ? `${name} has no VMs left` : `${name} is empty`,
     }
   }
 
-  const why = new Map(plan.moves.map(({ subject }, index) => [subject, moves[index]?.message]))
+  const reasonBySubject = new Map(
+    plan.moves.map(({ subject }, index) => [subject, moves[index]?.message]),
+  )
+
   return {
     isEmpty: false,
-    message: `still on ${name}: ${summarizeBlockers(left, (one) => why.get(one))}`,
+    message: `still on ${name}: ${summarizeBlockers(remaining, (subject) => reasonBySubject.get(subject))}`,
   }
 }
 
-/** The first few things with their reasons, and how many more there are. */
+/** Lists the first five subjects with their reasons, and counts the rest. */
 export function summarizeBlockers(
-  things: readonly string[],
-  reasonOf: (thing: string) => string | undefined,
+  subjects: readonly string[],
+  reasonOf: (subject: string) => string | undefined,
 ): string {
-  const told = things.slice(0, 5).map((thing) => {
-    const reason = reasonOf(thing)
-    return reason ? `${thing}: ${reason}` : thing
+  const listed = subjects.slice(0, 5).map((subject) => {
+    const reason = reasonOf(subject)
+    return reason ? `${subject}: ${reason}` : subject
   })
 
-  const more = things.length > told.length ? `; and ${things.length - told.length} more` : ''
-  return `${told.join('; ')}${more}`
+  const more =
+    subjects.length > listed.length ? `; and ${subjects.length - listed.length} more` : ''
+
+  return `${listed.join('; ')}${more}`
 }

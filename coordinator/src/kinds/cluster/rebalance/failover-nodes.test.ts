@@ -31,7 +31,7 @@ function reportAll(world: World): void {
   }
 }
 
-/** A machine that must run beside its data, with its standby beside the other replica. */
+/** A VM that must run on a node with a replica. The other replica is on its failover node. */
 function createWorld(): World {
   const world = createPopulatedWorld()
   world.run('SetPolicy', 'policy', { policy: POLICY, expectedVersion: 0 })
@@ -60,8 +60,8 @@ function nodesOf({ state }: World): string[] {
     .sort()
 }
 
-describe('the standby of a machine', () => {
-  it('follows the data when a rebalance moves the replica it is beside', () => {
+describe('the failover node of a VM', () => {
+  it("is reassigned when a rebalance moves the VM's replica off that node", () => {
     const world = createWorld()
     const { node, standbyNode } = world.state.virtualMachines.get('web')!.status
     expect([node, standbyNode].sort()).toEqual(nodesOf(world))

@@ -1,4 +1,4 @@
-/** Assigns the failover nodes (standbys) of VMs, and reassigns them after a replica moves. */
+/** Assigns the failover nodes of VMs, and reassigns them after a replica moves. */
 import { type Move, sameData, setCondition, type VirtualMachine } from '@keelson/shared/model'
 import {
   type FailoverNodeChange,
@@ -19,15 +19,19 @@ import { moveSubjectName } from './next-moves.ts'
 export { hasFailoverNodes } from '../../../placement/index.ts'
 
 /** Maximum VMs whose failover node follows one replica: all change in one transaction. */
-const VMS_OF_A_VOLUME = 4
+const MAX_VMS_PER_VOLUME = 4
 
 /**
- * After a replica has moved: VMs whose standby was beside it get one beside the data again, on the
- * node they are on. One that finds none keeps its record as it is.
+ * After a replica has moved, picks a new failover node for each VM of the volume whose failover
+ * node was the move's source. The VMs themselves do not move. If no other failover node is found,
+ * the VM's record is unchanged.
  */
 export function moveFailoverNodes(draft: Draft, { fromNode, ...move }: Move): void {
   const { stamp, state } = draft
-  const names = [...state.nodeIndex.vmsOf(moveSubjectName(move))].sort().slice(0, VMS_OF_A_VOLUME)
+  const names = [...state.nodeIndex.vmsOf(moveSubjectName(move))]
+    .sort()
+    .slice(0, MAX_VMS_PER_VOLUME)
+
   for (const name of names) {
     const vm = draft.get('virtualMachine', name)
     if (vm?.status.standbyNode !== fromNode) continue
@@ -40,7 +44,7 @@ export function moveFailoverNodes(draft: Draft, { fromNode, ...move }: Move): vo
 }
 
 /** Maximum VMs without a failover node that an event lists. */
-const MOST_NAMED = 10
+const MAX_LISTED = 10
 
 /**
  * Assigns the planned failover nodes that still satisfy every rule, and removes useless ones. Each
@@ -51,27 +55,31 @@ export function decideAssignFailoverNodes(
   { failoverNodes, stamp }: CommandOf<'AssignFailoverNodes'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  const settled = revalidateFailoverNodes(state, failoverNodes)
-  const without: string[] = []
-  for (const { vm: name, standbyNode } of settled.failoverNodes) {
+  const validated = revalidateFailoverNodes(state, failoverNodes)
+  const newlyUnprotected: string[] = []
+  for (const { vm: name, standbyNode } of validated.failoverNodes) {
     const before = state.virtualMachines.get(name)
     if (!before) continue
 
-    const moved = { ...before, status: { ...before.status, standbyNode } }
-    const broken = standbyNode === '' && isCovered(state, before)
-    if (broken && !isBroken(before)) without.push(name)
+    const reassigned = { ...before, status: { ...before.status, standbyNode } }
+    const breaksGuarantee = standbyNode === '' && isCovered(state, before)
+    if (breaksGuarantee && !isReportedUnprotected(before)) newlyUnprotected.push(name)
 
-    const told = broken ? withoutStandby(moved, stamp.now) : moved
-    const after = withDerivedStatus(state, told, stamp.now)
+    const withCondition = breaksGuarantee ? withBrokenGuarantee(reassigned, stamp.now) : reassigned
+    const after = withDerivedStatus(state, withCondition, stamp.now)
     if (!sameData(after, before)) draft.put('virtualMachine', name, after)
   }
 
-  if (without.length > 0) {
-    const named = without.slice(0, MOST_NAMED).join(', ')
-    const more = without.length > MOST_NAMED ? ` and ${without.length - MOST_NAMED} more` : ''
-    const have = without.length === 1 ? 'VM has' : 'VMs have'
-    const why = settled.shortages.join('; ')
-    const message = `${without.length} ${have} no failover node: ${named}${more}; ${why}`
+  if (newlyUnprotected.length > 0) {
+    const listed = newlyUnprotected.slice(0, MAX_LISTED).join(', ')
+    const more =
+      newlyUnprotected.length > MAX_LISTED
+        ? ` and ${newlyUnprotected.length - MAX_LISTED} more`
+        : ''
+
+    const have = newlyUnprotected.length === 1 ? 'VM has' : 'VMs have'
+    const shortages = validated.shortages.join('; ')
+    const message = `${newlyUnprotected.length} ${have} no failover node: ${listed}${more}; ${shortages}`
     draft.event('Warning', 'GuaranteeBroken', `policy/${policyId('Cluster', '')}`, message)
   }
 
@@ -79,21 +87,21 @@ export function decideAssignFailoverNodes(
 }
 
 /** Whether the VM was already reported as having no failover node. */
-function isBroken({ status }: VirtualMachine): boolean {
+function isReportedUnprotected({ status }: VirtualMachine): boolean {
   return status.conditions.some(
-    ({ status: truth, type }) => type === GUARANTEED_CONDITION && truth === 'False',
+    (condition) => condition.type === GUARANTEED_CONDITION && condition.status === 'False',
   )
 }
 
-function withoutStandby(vm: VirtualMachine, now: number): VirtualMachine {
-  const broken = {
+function withBrokenGuarantee(vm: VirtualMachine, now: number): VirtualMachine {
+  const condition = {
     type: GUARANTEED_CONDITION,
     status: 'False' as const,
     reason: 'NoStandby',
     message: 'no node in another failure domain has failover capacity for it',
   }
 
-  const conditions = setCondition(vm.status.conditions, broken, now)
+  const conditions = setCondition(vm.status.conditions, condition, now)
   return { ...vm, status: { ...vm.status, conditions } }
 }
 
@@ -108,6 +116,6 @@ export function pendingFailoverNodes(
   return plan.filter(({ vm: name, standbyNode }) => {
     const vm = state.virtualMachines.get(name)
     if (!vm) return false
-    return standbyNode !== vm.status.standbyNode || !isBroken(vm)
+    return standbyNode !== vm.status.standbyNode || !isReportedUnprotected(vm)
   })
 }

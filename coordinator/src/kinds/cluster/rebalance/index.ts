@@ -11,10 +11,10 @@ declare module '../../common/command.ts' {
     readonly AssignFailoverNodes: { readonly failoverNodes: readonly FailoverNodeChange[] }
     readonly ApplyRebalance: {
       readonly plan: RebalancePlan
-      /** 0 and no windows leave a limit to the policy. */
+      /** A limit of 0, or an empty list of windows, is taken from the placement policy. */
       readonly limits: RebalanceLimits
     }
-    /** Without an operation the one under way. */
+    /** An empty `operation` means the rebalance in progress. */
     readonly PauseRebalance: { readonly operation: string }
     readonly ResumeRebalance: { readonly operation: string }
     readonly AdvanceRebalance: { readonly operation: string }

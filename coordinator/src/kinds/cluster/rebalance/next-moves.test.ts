@@ -16,7 +16,7 @@ const FREE: RebalanceLimits = {
   windows: [],
 }
 
-/** Hosts n0 and n3 in rack r0, n1 in r1, n2 in r2; volumes a, b and c with replicas where told. */
+/** Nodes n0 and n3 in rack r0, n1 in r1, n2 in r2; volumes with replicas on the given nodes. */
 function world(places: Readonly<Record<string, readonly string[]>>): World {
   const made = createPopulatedWorld()
   for (const [name, nodes] of Object.entries(places)) {
@@ -89,8 +89,8 @@ function rebalance(
   }
 }
 
-/** What becomes of each move, as "1 starts", "2 waits: …", "3 is skipped: …". */
-function fates({ state }: World, record: RebalanceRecord, now = NOW): string[] {
+/** The outcome for each move, as "1 starts", "2 waits: …", "3 is skipped: …". */
+function outcomes({ state }: World, record: RebalanceRecord, now = NOW): string[] {
   const { skip, start, waiting } = nextMoves(state, record, now)
   return [
     ...start.map(({ number }) => `${number} starts`),
@@ -104,39 +104,43 @@ const TWO = { a: ['n0', 'n1'], b: ['n0', 'n1'], c: ['n1', 'n3'] }
 describe('the order of moves', () => {
   const chain = [move(1, 'a'), move(2, 'b', { after: [1] }), move(3, 'c', { fromNode: 'n3' })]
   const cases: [name: string, phases: readonly MoveStatus['phase'][], expected: string[]][] = [
-    ['the first and the free one', [], ['1 starts', '2 waits: waits for move 1', '3 starts']],
-    ['what ended no longer holds', ['Done'], ['2 starts', '3 starts']],
-    ['nor does what was skipped', ['Skipped'], ['2 starts', '3 starts']],
-    ['nor what failed', ['Failed', 'Waiting', 'Done'], ['2 starts']],
-    ['what runs does', ['Running', 'Waiting', 'Done'], ['2 waits: waits for move 1']],
+    ['independent moves start at once', [], ['1 starts', '2 waits: waits for move 1', '3 starts']],
+    ['a move starts once its dependency is done', ['Done'], ['2 starts', '3 starts']],
+    ['a move starts if its dependency was skipped', ['Skipped'], ['2 starts', '3 starts']],
+    ['a move starts if its dependency has failed', ['Failed', 'Waiting', 'Done'], ['2 starts']],
+    [
+      'a move waits while its dependency runs',
+      ['Running', 'Waiting', 'Done'],
+      ['2 waits: waits for move 1'],
+    ],
   ]
 
   it.each(cases)('%s', (_name, phases, expected) => {
-    expect(fates(world(TWO), rebalance(chain, {}, phases))).toEqual(expected)
+    expect(outcomes(world(TWO), rebalance(chain, {}, phases))).toEqual(expected)
   })
 })
 
 describe('limits', () => {
   const both = [move(1, 'a'), move(2, 'b'), move(3, 'c', { fromNode: 'n3', toNode: 'n2' })]
   const cases: [name: string, limits: Partial<RebalanceLimits>, expected: string[]][] = [
-    ['none', {}, ['1 starts', '2 starts', '3 starts']],
+    ['all moves start if no limit is reached', {}, ['1 starts', '2 starts', '3 starts']],
     [
-      'one move per host, from or to it',
+      'the limit per node counts both incoming and outgoing moves',
       { movesPerNode: 1 },
       ['1 starts', '2 waits: n0 has 1 of at most 1 moves', '3 waits: n2 has 1 of at most 1 moves'],
     ],
     [
-      'two moves per rack',
+      'a third move waits if the limit per rack is two',
       { movesPerDomain: 2 },
       ['1 starts', '2 starts', '3 waits: rack r0 has 2 of at most 2 moves'],
     ],
     [
-      'domains by another label, which nobody has',
+      'the limit per domain does not apply if no node has the domain label',
       { movesPerDomain: 1, failureDomain: 'room' },
       ['1 starts', '2 starts', '3 starts'],
     ],
     [
-      'bandwidth lets one begin, and the next when it is paid off',
+      'a bandwidth limit lets one move start and throttles the others',
       { bandwidthBytesPerSecond: GIB },
       [
         '1 starts',
@@ -145,7 +149,7 @@ describe('limits', () => {
       ],
     ],
     [
-      'a time of day without any',
+      'no move starts in a time window without bandwidth',
       { windows: [{ startMinute: 8 * 60, endMinute: 10 * 60, bandwidthBytesPerSecond: 0 }] },
       [1, 2, 3].map(
         (number) => `${number} waits: the policy allows no rebalance bandwidth at this time of day`,
@@ -155,22 +159,22 @@ describe('limits', () => {
 
   it.each(cases)('%s', (_name, limits, expected) => {
     const record = rebalance(both, { limits: { ...FREE, ...limits } })
-    expect(fates(world(TWO), record)).toEqual(expected)
+    expect(outcomes(world(TWO), record)).toEqual(expected)
   })
 
-  it('bandwidth is paid off by time', () => {
+  it('a throttled move starts once the bandwidth debt has reached zero', () => {
     const limits = { ...FREE, bandwidthBytesPerSecond: GIB }
     const record = rebalance([move(1, 'a')], { limits, owed: { bytes: 10 * GIB, at: NOW } })
-    expect(fates(world(TWO), record, NOW + 9_999)[0]).toContain('1 waits: ')
-    expect(fates(world(TWO), record, NOW + 10_000)).toEqual(['1 starts'])
+    expect(outcomes(world(TWO), record, NOW + 9_999)[0]).toContain('1 waits: ')
+    expect(outcomes(world(TWO), record, NOW + 10_000)).toEqual(['1 starts'])
   })
 
-  it('moves that somebody else asked for count', () => {
+  it('moves from outside the plan count against the limits', () => {
     const made = world(TWO)
     const fields = { volume: 'b', fromNode: 'n0', toNode: 'n2', toPool: '' }
     made.run('MoveReplica', 'b', fields)
     const record = rebalance(both, { limits: { ...FREE, movesPerNode: 1 } })
-    expect(fates(made, record)).toEqual([
+    expect(outcomes(made, record)).toEqual([
       '1 waits: n0 has 1 of at most 1 moves',
       '2 is skipped: volume/b already has a replica on n2',
       '3 waits: n2 has 1 of at most 1 moves',
@@ -181,31 +185,47 @@ describe('limits', () => {
     const made = world(TWO)
     made.run('MoveReplica', 'b', { volume: 'b', fromNode: 'n0', toNode: 'n2', toPool: '' })
     const record = rebalance([move(1, 'b', { fromNode: 'n1', toNode: 'n3' })])
-    expect(fates(made, record)).toEqual(['1 waits: a replica is moving from n0 to n2'])
+    expect(outcomes(made, record)).toEqual(['1 waits: a replica is moving from n0 to n2'])
   })
 })
 
-describe('what has become pointless is skipped', () => {
+describe('a planned move', () => {
   const cases: [name: string, move: Move, why: string][] = [
-    ['its volume is gone', move(1, 'gone'), 'volume/gone is gone'],
-    ['it left by itself', move(1, 'c'), 'volume/c has no replica on n0 any more'],
-    ['it is there already', move(1, 'a', { toNode: 'n1' }), 'volume/a already has a replica on n1'],
-    ['its machine is gone', move(1, 'a', { kind: 'Migrate', subject: 'vm/web' }), 'vm/web is gone'],
+    ['is skipped if its volume is deleted', move(1, 'gone'), 'volume/gone is gone'],
     [
-      'it would go from an emptier host to a fuller one',
+      'is skipped if the source has no replica',
+      move(1, 'c'),
+      'volume/c has no replica on n0 any more',
+    ],
+    [
+      'is skipped if the destination has a replica',
+      move(1, 'a', { toNode: 'n1' }),
+      'volume/a already has a replica on n1',
+    ],
+    [
+      'is skipped if its VM is deleted',
+      move(1, 'a', { kind: 'Migrate', subject: 'vm/web' }),
+      'vm/web is gone',
+    ],
+    [
+      'is skipped if the destination is now fuller than the source',
       move(1, 'c', { fromNode: 'n3', toNode: 'n0', gain: 0.1 }),
       'n0 now has 16.7 % of its storage allocated, n3 8.3 %',
     ],
-    ['nobody makes it', move(1, 'a', { kind: 'AddReplica' }), 'a rebalance adds no replicas'],
+    [
+      'is skipped if it would add a replica',
+      move(1, 'a', { kind: 'AddReplica' }),
+      'a rebalance adds no replicas',
+    ],
   ]
 
   it.each(cases)('%s', (_name, one, why) => {
-    expect(fates(world(TWO), rebalance([one]))).toEqual([`1 is skipped: ${why}`])
+    expect(outcomes(world(TWO), rebalance([one]))).toEqual([`1 is skipped: ${why}`])
   })
 
-  it('but not a move that only makes room for others', () => {
+  it('may go to a fuller node if it only frees capacity for other moves', () => {
     const one = move(1, 'c', { fromNode: 'n3', toNode: 'n0', gain: 0 })
-    expect(fates(world(TWO), rebalance([one]))).toEqual(['1 starts'])
+    expect(outcomes(world(TWO), rebalance([one]))).toEqual(['1 starts'])
   })
 })
 

@@ -24,24 +24,25 @@ import { bandwidthAt, remainingDebt } from './bandwidth.ts'
 /** A move with the reason why it cannot start. */
 export interface BlockedMove {
   readonly number: number
-  /** One sentence with numbers. */
+  /** One sentence, which includes the relevant figures. */
   readonly why: string
 }
 
-/** What becomes of the moves that wait. */
+/** The waiting moves of a plan, grouped by their next step. */
 export interface NextMoves {
-  /** In order; all of them together keep the limits. */
+  /** In plan order. Starting all of them stays within the limits. */
   readonly start: readonly Move[]
   readonly waiting: readonly BlockedMove[]
-  /** They have become pointless. */
+  /** Moves that are no longer possible or useful. */
   readonly skip: readonly BlockedMove[]
 }
 
-/** Judges every move that waits. */
+/** Decides for each waiting move whether it starts, keeps waiting or is skipped. */
 export function nextMoves(state: StateView, rebalance: RebalanceRecord, now: number): NextMoves {
   const { moves, plan } = rebalance
   const statuses = new Map(moves.map((status) => [status.number, status]))
   const limits = createLimits(state, rebalance, now)
+
   const start: Move[] = []
   const waiting: BlockedMove[] = []
   const skip: BlockedMove[] = []
@@ -49,16 +50,17 @@ export function nextMoves(state: StateView, rebalance: RebalanceRecord, now: num
     const { number } = move
     if (statuses.get(number)?.phase !== 'Waiting') continue
 
-    const before = whyBefore(move, statuses)
+    const dependencyWait = whyAwaitingDependencies(move, statuses)
 
-    // What comes before may bring it where this move begins.
-    const pointless = before === undefined ? whyPointless(state, rebalance, move) : undefined
-    if (pointless !== undefined) {
-      skip.push({ number, why: pointless })
+    // An unfinished earlier move may yet bring the subject to this move's source node.
+    const skipReason =
+      dependencyWait === undefined ? whyObsolete(state, rebalance, move) : undefined
+    if (skipReason !== undefined) {
+      skip.push({ number, why: skipReason })
       continue
     }
 
-    const why = before ?? whyUnderWay(state, move) ?? limits.refuse(move)
+    const why = dependencyWait ?? whySubjectBusy(state, move) ?? limits.refuse(move)
     if (why !== undefined) {
       waiting.push({ number, why })
     } else {
@@ -70,23 +72,31 @@ export function nextMoves(state: StateView, rebalance: RebalanceRecord, now: num
   return { start, waiting, skip }
 }
 
-const ENDED: ReadonlySet<MoveStatus['phase']> = new Set(['Done', 'Skipped', 'Failed'])
+const ENDED_PHASES: ReadonlySet<MoveStatus['phase']> = new Set(['Done', 'Skipped', 'Failed'])
 
-function whyBefore({ after }: Move, statuses: ReadonlyMap<number, MoveStatus>): string | undefined {
-  const open = after.filter((number) => !ENDED.has(statuses.get(number)?.phase ?? 'Done'))
-  if (open.length === 0) return undefined
-  return `waits for move${open.length > 1 ? 's' : ''} ${open.slice(0, 5).join(', ')}`
+function whyAwaitingDependencies(
+  { after }: Move,
+  statuses: ReadonlyMap<number, MoveStatus>,
+): string | undefined {
+  const unfinished = after.filter(
+    (number) => !ENDED_PHASES.has(statuses.get(number)?.phase ?? 'Done'),
+  )
+  if (unfinished.length === 0) return undefined
+  return `waits for move${unfinished.length > 1 ? 's' : ''} ${unfinished.slice(0, 5).join(', ')}`
 }
 
 /** A VM or volume has only one move at a time, regardless of how it was started. */
-function whyUnderWay(state: StateView, move: Move): string | undefined {
+function whySubjectBusy(state: StateView, move: Move): string | undefined {
   if (move.kind !== 'Replica') {
     const conflict = findConflict(state, move.subject, 'migrate')
     if (conflict) return conflict.description
 
     const disks = state.virtualMachines.get(moveSubjectName(move))?.status.disks ?? []
-    const [open] = disks.flatMap(({ volume }) => pendingExpendableSnapshots(state, volume))
-    return open && `waits until snapshot ${open} is taken`
+    const [pendingSnapshot] = disks.flatMap(({ volume }) =>
+      pendingExpendableSnapshots(state, volume),
+    )
+
+    return pendingSnapshot && `waits until snapshot ${pendingSnapshot} is taken`
   }
 
   const volume = state.volumes.get(moveSubjectName(move))
@@ -103,7 +113,7 @@ function whyUnderWay(state: StateView, move: Move): string | undefined {
 
 /**
  * After a change of writer or membership, a replica cannot be shown to be current until its node
- * has reported again. A move that started before then would be refused, and so skipped for good.
+ * has reported again. A move that started earlier would be refused, and so skipped permanently.
  */
 export function awaitedReport(state: StateView, move: Move): Wait | undefined {
   if (move.kind !== 'Replica') return undefined
@@ -112,11 +122,17 @@ export function awaitedReport(state: StateView, move: Move): Wait | undefined {
   const replicas = state.volumes.get(name)?.status.replicas ?? []
 
   // A failed replica may never acknowledge, and the move may be what replaces it.
-  const late = replicas.find(
-    (one) => one.phase === 'Ready' && isReporting(state, one) && !hasAcknowledged(one),
+  const unacknowledged = replicas.find(
+    (replica) =>
+      replica.phase === 'Ready' && isReporting(state, replica) && !hasAcknowledged(replica),
   )
 
-  return late && { reason: `${late.node} to report on volume "${name}"`, node: late.node }
+  return (
+    unacknowledged && {
+      reason: `${unacknowledged.node} to report on volume "${name}"`,
+      node: unacknowledged.node,
+    }
+  )
 }
 
 /** Whether a node still uses a volume whose VMs are now on other nodes. */
@@ -130,8 +146,8 @@ function isBeingReleased(state: StateView, volume: Volume, node: string): boolea
   )
 }
 
-/** Why a move gains nothing any more, if it does not. */
-function whyPointless(state: StateView, { plan }: RebalanceRecord, move: Move): string | undefined {
+/** Why a planned move is no longer possible or useful; undefined if it still is. */
+function whyObsolete(state: StateView, { plan }: RebalanceRecord, move: Move): string | undefined {
   const { fromNode, kind, subject, toNode } = move
   const name = moveSubjectName(move)
   if (kind === 'AddReplica') return 'a rebalance adds no replicas'
@@ -141,18 +157,22 @@ function whyPointless(state: StateView, { plan }: RebalanceRecord, move: Move): 
     if (!volume || volume.meta.deletionRequestedAt !== undefined) return `${subject} is gone`
     if (hasOnlySnapshotsOn(state, volume, fromNode)) return undefined
 
-    const on = (node: string) => volume.status.replicas.some((replica) => replica.node === node)
-    if (!on(fromNode)) return `${subject} has no replica on ${fromNode} any more`
+    const hasReplicaOn = (node: string) =>
+      volume.status.replicas.some((replica) => replica.node === node)
+    if (!hasReplicaOn(fromNode)) return `${subject} has no replica on ${fromNode} any more`
 
     // The new replica can take the place of a tiebreaker or diskless client.
-    const there = volume.status.replicas.find((replica) => replica.node === toNode)
-    if (there?.role === 'Diskful') return `${subject} already has a replica on ${toNode}`
+    const targetReplica = volume.status.replicas.find((replica) => replica.node === toNode)
+    if (targetReplica?.role === 'Diskful') return `${subject} already has a replica on ${toNode}`
 
     // A move changes the votes, which a failover needs as proof that the node has lost quorum.
-    const lost = volume.status.attachments?.find(
+    const offlineAttachment = volume.status.attachments?.find(
       ({ node }) => !isOnline(state, node) && !isConfirmedOff(state, volume, node),
     )
-    if (lost) return `${subject} is attached on ${lost.node}, which is offline`
+    if (offlineAttachment) {
+      return `${subject} is attached on ${offlineAttachment.node}, which is offline`
+    }
+
     if (volume.spec.rules?.pinned) return `${subject} is now pinned`
   } else {
     const vm = state.virtualMachines.get(name)
@@ -174,38 +194,39 @@ function whyNoGain(state: StateView, { fromNode, kind, toNode }: Move): string |
   const to = fleet.nodeRow(toNode)
   if (from < 0 || to < 0 || fleet.columns.some(({ reserve }) => reserve)) return undefined
 
-  const column =
+  const utilizationOf =
     ({ capacity, used }: (typeof fleet.columns)[number]) =>
     (node: number) =>
       used[node]! / capacity[node]!
 
   const storage = (node: number) => {
-    const sum = (of: Float64Array) =>
-      fleet.poolsOf(node).reduce((bytes, pool) => bytes + of[pool]!, 0)
+    const sum = (bytesByPool: Float64Array) =>
+      fleet.poolsOf(node).reduce((bytes, pool) => bytes + bytesByPool[pool]!, 0)
 
     return sum(fleet.poolPromised) / sum(fleet.poolCapacity)
   }
 
-  const [memory, cpu] = [column(fleet.columns[0]!), column(fleet.columns[1]!)]
+  const memory = utilizationOf(fleet.columns[0]!)
+  const cpu = utilizationOf(fleet.columns[1]!)
   const shares = kind === 'Replica' ? { storage } : { memory, cpu }
-  const fuller = Object.entries(shares).filter(([, share]) => share(to) > share(from))
-  if (fuller.length < Object.keys(shares).length) return undefined
+  const fullerOnTarget = Object.entries(shares).filter(([, share]) => share(to) > share(from))
+  if (fullerOnTarget.length < Object.keys(shares).length) return undefined
 
-  const percent = (part: number) => `${(part * 100).toFixed(1)} %`
-  const told = fuller.map(
-    ([what, share]) =>
-      `${percent(share(to))} of its ${what} allocated, ${fromNode} ${percent(share(from))}`,
+  const percent = (fraction: number) => `${(fraction * 100).toFixed(1)} %`
+  const comparisons = fullerOnTarget.map(
+    ([resource, share]) =>
+      `${percent(share(to))} of its ${resource} allocated, ${fromNode} ${percent(share(from))}`,
   )
 
-  return `${toNode} now has ${told.join(' and ')}`
+  return `${toNode} now has ${comparisons.join(' and ')}`
 }
 
-/** Name of what moves: "volume/data" is data. */
+/** The name in a move's subject: "data" for "volume/data". */
 export function moveSubjectName({ subject }: Pick<Move, 'subject'>): string {
   return subject.slice(subject.indexOf('/') + 1)
 }
 
-/** The running moves that use up a node's or failure domain's limit, which this move needs. */
+/** The running moves that block this move by using up the limit of a node or failure domain. */
 export function movesAhead(
   state: StateView,
   { limits }: RebalanceRecord,
@@ -215,30 +236,31 @@ export function movesAhead(
   return holders.get(fullSlot(move)?.key ?? '') ?? []
 }
 
-/** The moves per node and failure domain, counting those that others started. */
+/** Counts running moves per node and failure domain, including moves from outside the plan. */
 function createSlots(state: StateView, limits: RebalanceRecord['limits']) {
   const { movesPerDomain, movesPerNode } = limits
   const label = limits.failureDomain || RACK_LABEL
   const counts = new Map<string, number>()
 
-  const keysOf = (node: string) => {
+  const slotsOfNode = (node: string) => {
     const domain = state.nodes.get(node)?.meta.labels[label]
-    const host = { key: `node ${node}`, name: node, most: movesPerNode }
-    if (domain === undefined) return [host]
+    const nodeSlot = { key: `node ${node}`, name: node, most: movesPerNode }
+    if (domain === undefined) return [nodeSlot]
 
     const name = `${label.slice(label.lastIndexOf('/') + 1)} ${domain}`
-    return [host, { key: `domain ${domain}`, name, most: movesPerDomain }]
+    return [nodeSlot, { key: `domain ${domain}`, name, most: movesPerDomain }]
   }
 
-  /** From and to the same domain is one move there. */
-  const touched = (fromNode: string, toNode: string) => [
-    ...new Map([...keysOf(fromNode), ...keysOf(toNode)].map((one) => [one.key, one])).values(),
-  ]
+  /** The slots that a move takes. A move within a failure domain counts once for that domain. */
+  const slotsOfMove = (fromNode: string, toNode: string) => {
+    const slots = [...slotsOfNode(fromNode), ...slotsOfNode(toNode)]
+    return [...new Map(slots.map((slot) => [slot.key, slot])).values()]
+  }
 
   const holders = new Map<string, readonly Operation[]>()
 
   const take = (fromNode: string, toNode: string, operation?: Operation) => {
-    for (const { key } of touched(fromNode, toNode)) {
+    for (const { key } of slotsOfMove(fromNode, toNode)) {
       counts.set(key, (counts.get(key) ?? 0) + 1)
       if (operation) holders.set(key, [...(holders.get(key) ?? []), operation])
     }
@@ -257,7 +279,7 @@ function createSlots(state: StateView, limits: RebalanceRecord['limits']) {
   }
 
   const fullSlot = ({ fromNode, toNode }: Move) =>
-    touched(fromNode, toNode).find(({ key, most }) => (counts.get(key) ?? 0) >= most)
+    slotsOfMove(fromNode, toNode).find(({ key, most }) => (counts.get(key) ?? 0) >= most)
 
   return { counts, fullSlot, holders, take }
 }
@@ -265,31 +287,31 @@ function createSlots(state: StateView, limits: RebalanceRecord['limits']) {
 /** The limits on concurrent moves and on bandwidth. */
 function createLimits(state: StateView, { limits, owed }: RebalanceRecord, now: number) {
   const { counts, fullSlot, take } = createSlots(state, limits)
-  let owing = remainingDebt(owed, limits, now).bytes
+  let debtBytes = remainingDebt(owed, limits, now).bytes
 
   return {
     /** Why a move has to wait; undefined if it may begin. */
     refuse(move: Move): string | undefined {
       const full = fullSlot(move)
       if (full) return `${full.name} has ${counts.get(full.key)} of at most ${full.most} moves`
-      if (!copies(move)) return undefined
+      if (!copiesVolume(move)) return undefined
 
       const rate = bandwidthAt(limits, now)
       if (rate === 0) return 'the policy allows no rebalance bandwidth at this time of day'
-      if (owing === 0 || rate === Number.POSITIVE_INFINITY) return undefined
-      return `throttled: ${formatSize(owing)} from earlier moves still counts against the limit of ${formatSize(rate)}/s`
+      if (debtBytes === 0 || rate === Number.POSITIVE_INFINITY) return undefined
+      return `throttled: ${formatSize(debtBytes)} from earlier moves still counts against the limit of ${formatSize(rate)}/s`
     },
     take(move: Move): void {
       take(move.fromNode, move.toNode)
 
-      if (copies(move) && bandwidthAt(limits, now) !== Number.POSITIVE_INFINITY) {
-        owing += move.copiedBytes
+      if (copiesVolume(move) && bandwidthAt(limits, now) !== Number.POSITIVE_INFINITY) {
+        debtBytes += move.copiedBytes
       }
     },
   }
 }
 
 /** Whether a move copies volumes; a VM migration copies only memory. */
-function copies({ kind }: Move): boolean {
+function copiesVolume({ kind }: Move): boolean {
   return kind === 'Replica'
 }

@@ -19,30 +19,31 @@ import { describeRemaining, drainTargetName, drainTargetOf, unreleasedVm } from 
 import { awaitedReport, movesAhead } from './next-moves.ts'
 import { countRunningMoves, putRebalance, summarizeRebalance } from './progress.ts'
 
-/** Ends the drain of "node/n1" or "pool/n1/fast", if one runs; what is under way may end. */
+/** Ends the running drain of "node/n1" or "pool/n1/fast", if any. Started moves continue. */
 export function endDrain(draft: Draft, subject: string, end: OperationEnd, message: string): void {
   const kind = subject.startsWith('node/') ? 'NodeDrain' : 'PoolDrain'
   const drain = runningOperation(draft, kind, subject)
   const record = drain && rebalanceOperation.find(draft, drain)
   if (!record) return
 
-  rebalanceOperation.put(draft, withoutWaiting(draft, record))
+  rebalanceOperation.put(draft, withWaitingMovesSkipped(draft, record))
   endOperation(draft, drain, end, message)
 }
 
-function withoutWaiting({ stamp }: Draft, record: RebalanceRecord): RebalanceRecord {
+/** Marks the plan as done, and skips the moves that have not started. */
+function withWaitingMovesSkipped({ stamp }: Draft, record: RebalanceRecord): RebalanceRecord {
   const message = `cancelled by ${stamp.actor}`
   const moves = record.moves.map((status) =>
     status.phase === 'Waiting' ? { ...status, phase: 'Skipped' as const, message } : status,
   )
 
-  const { eviction: _, ...others } = record
-  return { ...others, phase: 'Done', moves }
+  const { eviction: _, ...rest } = record
+  return { ...rest, phase: 'Done', moves }
 }
 
-const cancelled: Step<RebalanceRecord> = (draft, record) => [withoutWaiting(draft, record)]
+const cancel: Step<RebalanceRecord> = (draft, record) => [withWaitingMovesSkipped(draft, record)]
 
-/** The same for rebalances and for drains. */
+/** The state machine that rebalances and drains share. */
 export const rebalanceOperation: OperationType<
   RebalanceRecord,
   RebalanceRecord['phase'] | 'Evicting'
@@ -52,27 +53,27 @@ export const rebalanceOperation: OperationType<
   put: putRebalance,
   stageOf: ({ eviction, phase }) => (eviction && phase !== 'Done' ? 'Evicting' : phase),
   stages: {
-    // Pods hold the volumes that are to move.
+    // Pods must leave first, because they use the volumes that have to move.
     Evicting: {
       Failed: externalStep,
       Running: externalStep,
       Paused: externalStep,
-      Cancelled: cancelled,
+      Cancelled: cancel,
     },
     Running: {
-      Failed: over(false),
-      Succeeded: over(true),
+      Failed: finishStep(false),
+      Succeeded: finishStep(true),
       Pausing: externalStep,
       Paused: externalStep,
-      Cancelled: cancelled,
+      Cancelled: cancel,
     },
-    Pausing: { Paused: isAtRest, Running: externalStep, Cancelled: cancelled },
-    Paused: { Running: externalStep, Cancelled: cancelled },
+    Pausing: { Paused: pauseWhenIdle, Running: externalStep, Cancelled: cancel },
+    Paused: { Running: externalStep, Cancelled: cancel },
     Done: {},
   },
   claims(record) {
-    const emptied = drainTargetOf(record)
-    if (!emptied) {
+    const drainTarget = drainTargetOf(record)
+    if (!drainTarget) {
       return [
         {
           subject: 'cluster',
@@ -82,7 +83,7 @@ export const rebalanceOperation: OperationType<
       ]
     }
 
-    const subject = `${emptied.pool === undefined ? 'node' : 'pool'}/${drainTargetName(emptied)}`
+    const subject = `${drainTarget.pool === undefined ? 'node' : 'pool'}/${drainTargetName(drainTarget)}`
     return [{ subject, activity: 'running-plan', description: 'it is already being drained' }]
   },
   waitingFor,
@@ -123,31 +124,37 @@ function waitingFor(state: StateView, record: RebalanceRecord): readonly Wait[] 
   const vm = subjects.length === 0 && unreleasedVm(state, record)
   if (vm && node) return [{ reason: `${node} to release the volumes of VM "${vm}"`, node }]
 
-  const children = subjects.flatMap((subject) =>
+  const childWaits = subjects.flatMap((subject) =>
     waitsOfChild(claimsOn(state, subject)[0]?.operation),
   )
 
-  const next = plan.moves.find((_, index) => moves[index]?.phase === 'Waiting')
-  const ahead = next && children.length === 0 ? movesAhead(state, record, next) : []
-  const report = next && awaitedReport(state, next)
+  const nextMove = plan.moves.find((_, index) => moves[index]?.phase === 'Waiting')
+  const blockingMoves =
+    nextMove && childWaits.length === 0 ? movesAhead(state, record, nextMove) : []
+
+  const report = nextMove && awaitedReport(state, nextMove)
   return [
-    ...children,
-    ...ahead.flatMap(waitsOfChild),
+    ...childWaits,
+    ...blockingMoves.flatMap(waitsOfChild),
     ...(report ? [report] : []),
     { reason: 'its limits to allow the next move', expectedMs },
   ]
 }
 
-/** The moves deal with lost nodes themselves. The plan fails only with the node that it drains. */
+/**
+ * Each move handles the loss of a node itself. The plan fails only if the node that it drains is
+ * deleted, or is lost during pod eviction.
+ */
 function onNodeLost(
   draft: Draft,
   record: RebalanceRecord,
   { cause, message, node }: NodeLoss,
 ): Reaction<RebalanceRecord> {
-  const isOver = drainTargetOf(record)?.node === node && (cause === 'deleted' || record.eviction)
-  if (!isOver) return { action: 'wait' }
+  const failsDrain =
+    drainTargetOf(record)?.node === node && (cause === 'deleted' || record.eviction)
+  if (!failsDrain) return { action: 'wait' }
 
-  const ended = withoutWaiting(draft, record)
+  const ended = withWaitingMovesSkipped(draft, record)
   const moves = ended.moves.map(
     (move): MoveStatus => (move.phase === 'Running' ? { ...move, phase: 'Failed', message } : move),
   )
@@ -155,26 +162,29 @@ function onNodeLost(
   return { action: 'fail', record: { ...ended, moves }, message }
 }
 
-function isAtRest(_: Draft, record: RebalanceRecord): StepResult<RebalanceRecord> {
+function pauseWhenIdle(_: Draft, record: RebalanceRecord): StepResult<RebalanceRecord> {
   return countRunningMoves(record) === 0 ? [{ ...record, phase: 'Paused' }] : undefined
 }
 
-/** No move is left; what was to be better or empty is, or is not. */
-function over(isReached: boolean): Step<RebalanceRecord> {
+/**
+ * Builds the step that ends a plan with the given result once no move is left. A drain succeeds if
+ * its node or pool is empty, and a rebalance if no move has failed.
+ */
+function finishStep(isSuccess: boolean): Step<RebalanceRecord> {
   return ({ state }, record) => {
     const { moves } = record
     if (moves.some(({ phase }) => phase === 'Running' || phase === 'Waiting')) return undefined
 
-    const emptied = drainTargetOf(record)
-    if ((isReached || !emptied?.vmsOnly) && unreleasedVm(state, record)) return undefined
+    const drainTarget = drainTargetOf(record)
+    if ((isSuccess || !drainTarget?.vmsOnly) && unreleasedVm(state, record)) return undefined
 
-    const { isEmpty, message } = emptied
-      ? describeRemaining(state, record, emptied)
-      : {
-          isEmpty: moves.every(({ phase }) => phase !== 'Failed'),
-          message: summarizeRebalance(record),
-        }
+    if (drainTarget) {
+      const { isEmpty, message } = describeRemaining(state, record, drainTarget)
+      return isEmpty === isSuccess ? [{ ...record, phase: 'Done' }, message] : undefined
+    }
 
-    return isEmpty === isReached ? [{ ...record, phase: 'Done' }, message] : undefined
+    const hasNoFailure = moves.every(({ phase }) => phase !== 'Failed')
+    const message = summarizeRebalance(record)
+    return hasNoFailure === isSuccess ? [{ ...record, phase: 'Done' }, message] : undefined
   }
 }

@@ -4,17 +4,17 @@ import type { Draft, RebalanceRecord } from '../../../state/index.ts'
 import { drainTargetOf } from './drain-target.ts'
 import { moveSubjectName } from './next-moves.ts'
 
-/** Whether there is anything to follow or to begin. */
+/** Whether the plan has not ended, or still has running moves to track. */
 export function isActive(record: RebalanceRecord): boolean {
   return record.phase !== 'Done' || countRunningMoves(record) > 0
 }
 
-/** How many moves are under way. */
+/** The number of moves that have started and not ended. */
 export function countRunningMoves({ moves }: RebalanceRecord): number {
   return moves.filter(({ phase }) => phase === 'Running').length
 }
 
-/** Puts the record, with its progress in its operation. */
+/** Stores the rebalance record, and updates the progress of its operation. */
 export function putRebalance(draft: Draft, record: RebalanceRecord): void {
   draft.put('rebalance', record.operation, record)
   recordRebalanceProgress(draft, record)
@@ -27,15 +27,16 @@ export function recordRebalanceProgress(draft: Draft, record: RebalanceRecord): 
 
   const { doneShare, leftBytes } = progressOf(draft, record)
   const progressPercent = Math.floor(doneShare * 100)
-  const told = record.eviction
+  const summary = record.eviction
     ? evictionText(record.eviction)
     : `${record.phase}: ${summarizeRebalance(record)}`
+
   // The remaining bytes are updated once per percent, not on every report.
-  if (operation.progressPercent === progressPercent && operation.message.startsWith(told)) return
+  if (operation.progressPercent === progressPercent && operation.message.startsWith(summary)) return
 
   // A user waiting for a drain wants to know how long it will take.
-  const copies = drainTargetOf(record) && !record.eviction
-  const message = copies ? `${told}; ${formatSize(leftBytes)} left to copy` : told
+  const showsBytesLeft = drainTargetOf(record) && !record.eviction
+  const message = showsBytesLeft ? `${summary}; ${formatSize(leftBytes)} left to copy` : summary
   draft.put('operation', operation.meta.name, { ...operation, progressPercent, message })
 }
 
@@ -44,46 +45,48 @@ function evictionText({ message, podsLeft }: NonNullable<RebalanceRecord['evicti
   return `Evicting: waiting for ${count} to leave${message && `; ${message}`}`
 }
 
-/** By bytes, with what is copied of moves under way; by moves if nothing is copied. */
+/** Measures progress in bytes, including partial copies, or in moves if the plan copies nothing. */
 function progressOf(
   draft: Draft,
   { moves, plan }: RebalanceRecord,
 ): { readonly doneShare: number; readonly leftBytes: number } {
-  const weigh = (move: Move) => (plan.copiedBytes > 0 ? move.copiedBytes : 1)
+  const weightOf = (move: Move) => (plan.copiedBytes > 0 ? move.copiedBytes : 1)
   let done = 0
-  let all = 0
+  let total = 0
   for (const [index, { phase }] of moves.entries()) {
     const move = plan.moves[index]!
-    const weight = weigh(move)
-    all += weight
+    const weight = weightOf(move)
+    total += weight
     if (phase === 'Running') done += weight * copiedShare(draft, move)
     else if (phase !== 'Waiting') done += weight
   }
 
-  const leftBytes = plan.copiedBytes > 0 ? Math.round(all - done) : 0
-  return { doneShare: all === 0 ? 0 : done / all, leftBytes }
+  const leftBytes = plan.copiedBytes > 0 ? Math.round(total - done) : 0
+  return { doneShare: total === 0 ? 0 : done / total, leftBytes }
 }
 
-/** How much of the replica that a move makes is there, from 0 to 1. */
+/** The fraction of a replica move that has been copied, from 0 to 1. */
 function copiedShare(draft: Draft, move: Move): number {
   const operation = draft.get('volume', moveSubjectName(move))?.status.move?.operation ?? ''
   return (draft.get('operation', operation)?.progressPercent ?? 0) / 100
 }
 
-/** "3 of 8 moves done (20 GiB copied), 1 under way, 1 skipped". */
+/** "3 of 8 moves done (20 GiB copied), 1 in progress, 1 skipped". */
 export function summarizeRebalance({ moves }: RebalanceRecord): string {
   const count = (phase: MoveStatus['phase']) =>
     moves.filter((status) => status.phase === phase).length
 
   const copied = moves.reduce((bytes, status) => bytes + status.copiedBytes, 0)
-  const parts = [
-    `${count('Done')} of ${moves.length} moves done (${formatSize(copied)} copied)`,
-    ...[
-      [count('Running'), 'in progress'] as const,
-      [count('Skipped'), 'skipped'] as const,
-      [count('Failed'), 'failed'] as const,
-    ].flatMap(([number, word]) => (number > 0 ? `${number} ${word}` : [])),
-  ]
+  const parts = [`${count('Done')} of ${moves.length} moves done (${formatSize(copied)} copied)`]
+  const otherCounts = [
+    [count('Running'), 'in progress'],
+    [count('Skipped'), 'skipped'],
+    [count('Failed'), 'failed'],
+  ] as const
+
+  for (const [number, label] of otherCounts) {
+    if (number > 0) parts.push(`${number} ${label}`)
+  }
 
   return parts.join(', ')
 }

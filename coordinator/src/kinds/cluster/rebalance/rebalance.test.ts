@@ -1,6 +1,6 @@
 /**
- * Rebalances carried out step by step, while hosts report well and badly, people pause, resume,
- * cancel and change things, and the coordinator starts again from its records.
+ * Runs rebalances step by step, while nodes report successes and failures, users pause, resume,
+ * cancel and change resources, and the coordinator restarts from its records.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
@@ -42,7 +42,7 @@ const LIMITS: RebalanceLimits = {
   windows: [],
 }
 
-/** A cluster that forgets everything but its records when it starts again. */
+/** A cluster that keeps only its stored records across a restart. */
 function createCluster() {
   const world = createPopulatedWorld()
   let state: ClusterState = world.state
@@ -105,12 +105,12 @@ function createCluster() {
 
 type Cluster = ReturnType<typeof createCluster>
 
-/** What is under way beyond the limits, in words. */
+/** Describes the running moves that exceed the limits. */
 function heldLimits(state: ClusterState): string {
   const counts = new Map<string, number>()
   for (const { meta, status } of state.volumes.values()) {
     const joining = status.replicas.find(({ node }) => node === status.move?.toNode)
-    // A vote that finds another host copies nothing, and no limit is about it.
+    // Moving a tiebreaker copies no data, so no limit applies.
     if (joining?.role === 'TieBreaker') continue
 
     for (const node of status.move ? [status.move.fromNode, status.move.toNode] : []) {
@@ -286,7 +286,7 @@ function planOf(state: ClusterState, { moves: draws }: Actions['apply']) {
   }
 }
 
-/** Copies of each volume that is to stay; the old place counts until it is told to go. */
+/** Diskful replicas per volume that is not being deleted. A move's source counts until Deleting. */
 function copies(state: ClusterState): Map<string, number> {
   const stay = [...state.volumes.values()].filter(
     ({ meta }) => meta.deletionRequestedAt === undefined,
@@ -300,8 +300,8 @@ function copies(state: ClusterState): Map<string, number> {
   )
 }
 
-describe('whatever happens while a rebalance is carried out', () => {
-  it('no rule is broken, no limit is passed, and no volume has a copy less', () => {
+describe('a rebalance under random events', () => {
+  it("breaks no placement rule or limit, and never reduces a volume's replica count", () => {
     fc.assert(
       fc.property(walks, (actions) => {
         const cluster = populated()
@@ -328,7 +328,7 @@ describe('whatever happens while a rebalance is carried out', () => {
     )
   })
 
-  it('hosts that do what they are told let it end, and what ended agrees with where things are', () => {
+  it('finishes once all nodes converge, with a reason for each skipped or failed move', () => {
     fc.assert(
       fc.property(walks, (actions) => {
         const cluster = populated()
@@ -357,7 +357,7 @@ describe('whatever happens while a rebalance is carried out', () => {
     )
   })
 
-  it('starting again changes nothing of what is decided next', () => {
+  it('makes the same decisions if the coordinator restarts before every step', () => {
     fc.assert(
       fc.property(walks, (actions) => {
         const steady = populated()

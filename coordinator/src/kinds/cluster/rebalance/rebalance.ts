@@ -15,14 +15,14 @@ import { nextMoves } from './next-moves.ts'
 import { countRunningMoves, putRebalance } from './progress.ts'
 import { beginMove } from './step.ts'
 
-/** Most moves of a plan: all of them are in one record, which every step writes again. */
+/** The maximum moves in a plan. All are stored in one record, which every step rewrites. */
 export const MAXIMUM_MOVES = 1000
 
 const SUBJECT = 'cluster'
 const DEFAULT_MOVES_PER_NODE = 1
 const DEFAULT_MOVES_PER_DOMAIN = 4
 
-/** Begins to carry a plan out; FAILED_PRECONDITION while another is under way. */
+/** Starts executing a plan; FAILED_PRECONDITION while another rebalance is in progress. */
 export function decideApplyRebalance(
   state: StateView,
   { dryRun = false, limits, plan, stamp }: CommandOf<'ApplyRebalance'>,
@@ -42,51 +42,59 @@ export function decideApplyRebalance(
     operation,
     plan,
     phase: 'Running',
-    limits: completeLimits(state, limits),
-    moves: plan.moves.map(({ number }) => waiting(number)),
+    limits: withDefaultLimits(state, limits),
+    moves: plan.moves.map(({ number }) => waitingStatus(number)),
     owed: { bytes: 0, at: stamp.now },
   }
 
-  draft.put('rebalance', operation, dryRun ? judged(state, record, stamp) : record)
+  draft.put('rebalance', operation, dryRun ? withRefusedMovesSkipped(state, record, stamp) : record)
   return draft.decision({ name: operation, operation })
 }
 
-function waiting(number: number): MoveStatus {
+function waitingStatus(number: number): MoveStatus {
   return { number, phase: 'Waiting', copiedBytes: 0, message: '' }
 }
 
-function completeLimits(state: StateView, own: RebalanceLimits): RebalanceLimits {
+function withDefaultLimits(state: StateView, requested: RebalanceLimits): RebalanceLimits {
   const policy = effectivePolicy(state).rebalanceLimits
   return {
-    movesPerNode: own.movesPerNode || policy?.movesPerNode || DEFAULT_MOVES_PER_NODE,
-    movesPerDomain: own.movesPerDomain || policy?.movesPerDomain || DEFAULT_MOVES_PER_DOMAIN,
-    failureDomain: own.failureDomain || policy?.failureDomain || '',
-    bandwidthBytesPerSecond: own.bandwidthBytesPerSecond || policy?.bandwidthBytesPerSecond || 0,
-    windows: own.windows.length > 0 ? own.windows : (policy?.windows ?? []),
+    movesPerNode: requested.movesPerNode || policy?.movesPerNode || DEFAULT_MOVES_PER_NODE,
+    movesPerDomain: requested.movesPerDomain || policy?.movesPerDomain || DEFAULT_MOVES_PER_DOMAIN,
+    failureDomain: requested.failureDomain || policy?.failureDomain || '',
+    bandwidthBytesPerSecond:
+      requested.bandwidthBytesPerSecond || policy?.bandwidthBytesPerSecond || 0,
+    windows: requested.windows.length > 0 ? requested.windows : (policy?.windows ?? []),
   }
 }
 
-/** The record with every move skipped that would be refused now, if it waits for no other. */
-function judged(state: StateView, record: RebalanceRecord, stamp: Stamp): RebalanceRecord {
-  const pointless = new Map(
+/**
+ * For a dry run: marks the moves that would be refused now as skipped. Moves that depend on earlier
+ * moves are not checked.
+ */
+function withRefusedMovesSkipped(
+  state: StateView,
+  record: RebalanceRecord,
+  stamp: Stamp,
+): RebalanceRecord {
+  const skipReasons = new Map(
     nextMoves(state, record, stamp.now).skip.map(({ number, why }) => [number, why]),
   )
 
   const moves = record.plan.moves.map((move): MoveStatus => {
     const { after, number } = move
     const why =
-      pointless.get(number) ??
+      skipReasons.get(number) ??
       (after.length > 0 ? undefined : beginMove(createDraft(state, stamp), move))
 
     return why === undefined
-      ? waiting(number)
-      : { ...waiting(number), phase: 'Skipped', message: why }
+      ? waitingStatus(number)
+      : { ...waitingStatus(number), phase: 'Skipped', message: why }
   })
 
   return { ...record, moves }
 }
 
-/** The rebalance of that operation; without a name the one under way. */
+/** Finds the rebalance of an operation. An empty name means the rebalance in progress. */
 export function findRebalance(state: StateView, operation: string): RebalanceRecord {
   if (operation !== '') return requireFound(state.rebalances.get(operation), 'rebalance', operation)
 
@@ -96,7 +104,7 @@ export function findRebalance(state: StateView, operation: string): RebalanceRec
   throw new KeelsonError('NOT_FOUND', 'no rebalance is in progress')
 }
 
-/** Lets moves under way end and begins no further one. */
+/** Pauses a rebalance: running moves finish, and no new move starts. */
 export function decidePauseRebalance(
   state: StateView,
   { operation, stamp }: CommandOf<'PauseRebalance'>,

@@ -30,12 +30,12 @@ import { moveSubjectName, nextMoves } from './next-moves.ts'
 import { rebalanceOperation } from './operation-type.ts'
 import { isActive, putRebalance, recordRebalanceProgress } from './progress.ts'
 
-/** Most ends of moves that one step notes, so that it fits one transaction. */
-const ENDS_PER_STEP = 20
+/** The maximum finished moves that a step records, so that the step fits in one transaction. */
+const MAX_RESULTS_PER_STEP = 20
 
 /**
- * Notes which moves have ended, and begins at most one. Writes nothing but its progress if all is
- * as it was.
+ * Records the moves that have finished, and starts at most one new move. If no move has changed,
+ * only the operation's progress is written.
  */
 export function decideAdvanceRebalance(
   state: StateView,
@@ -45,113 +45,122 @@ export function decideAdvanceRebalance(
   const draft = createDraft(state, stamp)
   if (!before || !isActive(before)) return draft.decision({ name: operation })
 
-  const followed = noteEnds(draft, before)
-  const mayBegin = followed.phase === 'Running' && !followed.eviction
-  const begun = mayBegin ? beginNext(draft, followed) : followed
-  const own = state.operations.get(operation)
+  const withResults = recordFinishedMoves(draft, before)
+  const mayBegin = withResults.phase === 'Running' && !withResults.eviction
+  const withNextMove = mayBegin ? beginNextMove(draft, withResults) : withResults
+  const operationRecord = state.operations.get(operation)
 
-  // A VM without a guest has moved in this draft, which the end of a drain would not see yet.
+  // A VM that is not running moves within this draft. The check that ends a drain reads the stored
+  // state and would still see the VM on the node, so that check waits for the next step.
   const hasMovedVm = draft.decision({}).writes.some(({ kind }) => kind === 'virtualMachine')
-  const isOpen = hasMovedVm && begun !== followed && drainTargetOf(begun) !== undefined
-  const after = own && !isOpen ? takeStep(draft, rebalanceOperation, own, begun) : begun
+  const defersEnd =
+    hasMovedVm && withNextMove !== withResults && drainTargetOf(withNextMove) !== undefined
+
+  const after =
+    operationRecord && !defersEnd
+      ? takeStep(draft, rebalanceOperation, operationRecord, withNextMove)
+      : withNextMove
+
   if (after === before) recordRebalanceProgress(draft, after)
   else putRebalance(draft, after)
   return draft.decision({ name: operation })
 }
 
-/** The record with the ends of moves in it; the same one if none has ended. */
-function noteEnds(draft: Draft, record: RebalanceRecord): RebalanceRecord {
+/** Records the results of finished moves. Returns the same object if no move has finished. */
+function recordFinishedMoves(draft: Draft, record: RebalanceRecord): RebalanceRecord {
   const { state } = draft
-  const ends = new Map<number, MoveStatus>()
+  const results = new Map<number, MoveStatus>()
   for (const [index, status] of record.moves.entries()) {
-    if (status.phase !== 'Running' || ends.size === ENDS_PER_STEP) continue
+    if (status.phase !== 'Running' || results.size === MAX_RESULTS_PER_STEP) continue
 
     const move = record.plan.moves[index]!
-    const end = move.kind === 'Replica' ? endOf(state, move) : endOfMigration(state, move)
-    if (!end) continue
+    const result =
+      move.kind === 'Replica' ? replicaMoveResult(state, move) : migrationResult(state, move)
+    if (!result) continue
 
-    ends.set(status.number, { ...status, ...end })
-    if (end.phase === 'Done' && move.kind === 'Replica') moveFailoverNodes(draft, move)
+    results.set(status.number, { ...status, ...result })
+    if (result.phase === 'Done' && move.kind === 'Replica') moveFailoverNodes(draft, move)
   }
 
-  if (ends.size === 0) return record
-  return { ...record, moves: record.moves.map((status) => ends.get(status.number) ?? status) }
+  if (results.size === 0) return record
+  return { ...record, moves: record.moves.map((status) => results.get(status.number) ?? status) }
 }
 
-type End = Pick<MoveStatus, 'phase' | 'copiedBytes' | 'message'>
+type MoveResult = Pick<MoveStatus, 'phase' | 'copiedBytes' | 'message'>
 
-/** How a replica's move that had begun has ended; undefined while it goes on. */
-function endOf(state: StateView, move: Move): End | undefined {
+/** The result of a started replica move; undefined while it runs. */
+function replicaMoveResult(state: StateView, move: Move): MoveResult | undefined {
   const { copiedBytes, fromNode, subject, toNode } = move
   const volume = state.volumes.get(moveSubjectName(move))
   if (!volume || volume.meta.deletionRequestedAt !== undefined) {
     return { phase: 'Failed', copiedBytes: 0, message: `${subject} was deleted` }
   }
 
-  const { move: underWay, replicas } = volume.status
-  if (underWay?.fromNode === fromNode && underWay.toNode === toNode) return undefined
+  const { move: runningMove, replicas } = volume.status
+  if (runningMove?.fromNode === fromNode && runningMove.toNode === toNode) return undefined
 
   const hasMoved =
     toNode === '' ? snapshotsOn(state, volume, fromNode).length === 0 : hasArrived(replicas, move)
   if (hasMoved) return { phase: 'Done', copiedBytes, message: '' }
 
-  const message = lastWord(state, 'VolumeMove', subject)
+  const message = lastOperationMessage(state, 'VolumeMove', subject)
 
   // Only its node knows that an unreplicated volume is mounted, so a plan cannot avoid it.
   const phase = message.includes(sourceInUseMessage(fromNode)) ? 'Skipped' : 'Failed'
   return { phase, copiedBytes: 0, message }
 }
 
-/** The source node may already have the volume's new tiebreaker. */
+/** Whether the replica has moved. The source node may already have the volume's new tiebreaker. */
 function hasArrived(replicas: readonly Replica[], { fromNode, toNode }: Move): boolean {
-  const [source, target] = [fromNode, toNode].map((node) =>
-    replicas.find((replica) => replica.node === node && replica.phase !== 'Deleting'),
-  )
+  const replicaOn = (node: string) =>
+    replicas.find((replica) => replica.node === node && replica.phase !== 'Deleting')
+
+  const source = replicaOn(fromNode)
+  const target = replicaOn(toNode)
 
   return target !== undefined && (!source || (isDiskful(target) && !isDiskful(source)))
 }
 
-/** How a VM's migration has ended; undefined while it runs. */
-function endOfMigration(state: StateView, move: Move): End | undefined {
+/** The result of a started VM migration; undefined while it runs. */
+function migrationResult(state: StateView, move: Move): MoveResult | undefined {
   const { copiedBytes, fromNode, subject } = move
   const status = state.virtualMachines.get(moveSubjectName(move))?.status
   if (!status) return { phase: 'Failed', copiedBytes: 0, message: `${subject} was deleted` }
   if (status.targetNode !== '') return undefined
   if (status.node !== fromNode) return { phase: 'Done', copiedBytes, message: '' }
 
-  const message = lastWord(state, 'VirtualMachineMove', subject)
+  const message = lastOperationMessage(state, 'VirtualMachineMove', subject)
   return { phase: 'Failed', copiedBytes: 0, message }
 }
 
-/** What the last operation of that kind on a subject ended with. */
-function lastWord(state: StateView, kind: OperationKind, subject: string): string {
+/** The message of the subject's most recently finished operation of this kind. */
+function lastOperationMessage(state: StateView, kind: OperationKind, subject: string): string {
   const last = [...state.operations.values()]
-    .filter((one) => one.kind === kind && one.subject === subject)
+    .filter((operation) => operation.kind === kind && operation.subject === subject)
     .sort((a, b) => (a.finishedAt ?? 0) - (b.finishedAt ?? 0))
     .at(-1)
 
   return last?.message ?? 'the move was rolled back'
 }
 
-/** Begins the first move that still keeps every rule; those before it that do not are skipped. */
-function beginNext(draft: Draft, record: RebalanceRecord): RebalanceRecord {
+/** Starts the first move that still satisfies every rule, and skips the refused moves before it. */
+function beginNextMove(draft: Draft, record: RebalanceRecord): RebalanceRecord {
   const { state, stamp } = draft
   const { skip, start } = nextMoves(state, record, stamp.now)
   const changes = new Map<number, Partial<MoveStatus>>(
     skip.map(({ number, why }) => [number, { phase: 'Skipped', message: why }]),
   )
 
-  let { owed } = record
-  let { plan } = record
+  let { owed, plan } = record
   for (const move of start.slice(0, ATTEMPTS_PER_STEP)) {
-    const why = beginPlanned(draft, record, move)
+    const why = beginPlannedMove(draft, record, move)
     if (why !== undefined) {
       changes.set(move.number, { phase: 'Skipped', message: why })
       continue
     }
 
-    const toNode = wayOf(draft, move)
-    if (toNode !== undefined && toNode !== move.toNode) plan = withPlace(plan, move, toNode)
+    const toNode = pendingDestination(draft, move)
+    if (toNode !== undefined && toNode !== move.toNode) plan = withDestination(plan, move, toNode)
 
     // A VM that no engine runs has moved as soon as its record is updated.
     const phase = toNode === undefined ? 'Done' : 'Running'
@@ -172,8 +181,8 @@ function beginNext(draft: Draft, record: RebalanceRecord): RebalanceRecord {
   return { ...record, plan, moves, owed }
 }
 
-/** Where something is on its way to; undefined if it is there already. */
-function wayOf(draft: Draft, move: Move): string | undefined {
+/** The destination of a move that has just started; undefined if the move completed at once. */
+function pendingDestination(draft: Draft, move: Move): string | undefined {
   const name = moveSubjectName(move)
   if (move.kind === 'Replica') return draft.get('volume', name)?.status.move?.toNode ?? move.toNode
   return draft.get('virtualMachine', name)?.status.targetNode || undefined
@@ -183,29 +192,32 @@ function wayOf(draft: Draft, move: Move): string | undefined {
  * A drain falls back to any target, because leaving matters more than the destination, unless a
  * user approved the planned targets.
  */
-function beginPlanned(draft: Draft, record: RebalanceRecord, move: Move): string | undefined {
+function beginPlannedMove(draft: Draft, record: RebalanceRecord, move: Move): string | undefined {
   const empties = drainTargetOf(record) !== undefined
-  const start: MoveStart = {
+  const options: MoveStart = {
     empties,
     takesDisks: empties && !drainTargetOf(record)?.vmsOnly,
     diskBandwidthBytesPerSecond: record.limits.bandwidthBytesPerSecond,
   }
 
-  const why = beginMove(draft, move, start)
-  const isFixed = !empties || record.approved !== undefined || move.toNode === ''
-  if (why === undefined || isFixed) return why
-  return beginMove(draft, { ...move, toNode: '', toPool: '' }, start)
+  const refusal = beginMove(draft, move, options)
+  const isDestinationFixed = !empties || record.approved !== undefined || move.toNode === ''
+  if (refusal === undefined || isDestinationFixed) return refusal
+  return beginMove(draft, { ...move, toNode: '', toPool: '' }, options)
 }
 
-function withPlace(plan: RebalancePlan, move: Move, toNode: string): RebalancePlan {
-  const moves = plan.moves.map((one) => (one.number === move.number ? { ...one, toNode } : one))
+function withDestination(plan: RebalancePlan, move: Move, toNode: string): RebalancePlan {
+  const moves = plan.moves.map((planned) =>
+    planned.number === move.number ? { ...planned, toNode } : planned,
+  )
+
   return { ...plan, moves }
 }
 
-/** Moves that one step tries to begin, so that a step stays short whatever is refused. */
+/** The maximum moves that a step tries to start, so that it stays short when many are refused. */
 const ATTEMPTS_PER_STEP = 10
 
-/** How a move begins. */
+/** The options of `beginMove`. */
 export interface MoveStart {
   /** Also reports the closest fit, and how to free capacity. */
   readonly explain?: boolean
@@ -216,7 +228,7 @@ export interface MoveStart {
   readonly diskBandwidthBytesPerSecond?: number
 }
 
-/** Begins a move, or says why it may not be made any more. */
+/** Starts a move in the draft. Returns the reason if the move is refused. */
 export function beginMove(
   draft: Draft,
   move: Move,
@@ -225,27 +237,27 @@ export function beginMove(
   const { stamp } = draft
   const { fromNode, kind, toNode, toPool } = move
   const name = moveSubjectName(move)
-  const asked = { stamp, toNode, dryRun: explain }
+  const request = { stamp, toNode, dryRun: explain }
   try {
     if (kind === 'Replica') {
-      moveReplica(draft, { ...asked, volume: name, fromNode, toPool, requireDetached: true })
+      moveReplica(draft, { ...request, volume: name, fromNode, toPool, requireDetached: true })
     } else if (takesDisks && needsDiskMoves(draft.state, findVm(draft.state, name))) {
-      migrateVm(draft, { ...asked, name, withLocalDisks: true, diskBandwidthBytesPerSecond })
+      migrateVm(draft, { ...request, name, withLocalDisks: true, diskBandwidthBytesPerSecond })
     } else {
-      migrateVm(draft, { ...asked, name, allowRestart: empties && isRestarted(draft, name) })
+      migrateVm(draft, { ...request, name, allowRestart: empties && mayRestartToMove(draft, name) })
     }
 
     return undefined
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
 
-    const helps = error.details.filter((detail) => /^(closest|fix): /.test(detail))
-    return [error.message, ...(explain ? helps : [])].join('; ')
+    const hints = error.details.filter((detail) => /^(closest|fix): /.test(detail))
+    return [error.message, ...(explain ? hints : [])].join('; ')
   }
 }
 
 /** Whether a VM may be stopped to move it off a draining node. */
-function isRestarted({ state }: Draft, name: string): boolean {
+function mayRestartToMove({ state }: Draft, name: string): boolean {
   const policy = state.virtualMachines.get(name)?.spec.evictionPolicy
   return policy === 'Restart' || policy === 'MigrateOrRestart'
 }

@@ -12,13 +12,13 @@ const runningDrains = createSelection(
 /** The node or pool whose drain has yet to move one of these volumes, or a VM or pod using it. */
 export function drainAwaiting(state: StateView, volumes: readonly string[]): string | undefined {
   const drain = runningDrains(state.rebalances).find((record) =>
-    volumes.some((volume) => awaits(state, record, volume)),
+    volumes.some((volume) => awaitsVolume(state, record, volume)),
   )
 
   return drain && drainTargetName(drainTargetOf(drain)!)
 }
 
-function awaits(state: StateView, drain: RebalanceRecord, volume: string): boolean {
+function awaitsVolume(state: StateView, drain: RebalanceRecord, volume: string): boolean {
   const attachments = state.volumes.get(volume)?.status.attachments ?? []
   if (drain.eviction) return attachments.some(({ node }) => node === drainTargetOf(drain)!.node)
 
