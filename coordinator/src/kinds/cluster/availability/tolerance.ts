@@ -1,4 +1,4 @@
-/** Combines capacity, replication, fencing and the control plane into a verdict on a failure. */
+/** Predicts the outcome of a failure from capacity, replication, fencing and the control plane. */
 import {
   type FailureTolerance,
   type GuaranteeCheck,
@@ -55,7 +55,7 @@ type Reason = keyof typeof CAUSES
 
 const EMPTY: Tolerance = { outcome: 'Empty', gaps: [] }
 
-/** The last result for each state, because every metrics scrape and console refresh asks. */
+/** The last result for each state. Every metrics scrape and console refresh requests it. */
 const cache = new WeakMap<StateView, { readonly key: string; readonly result: FailureTolerance }>()
 
 /** The worst outcome if any one server failed now; undefined for no or too many nodes. */
@@ -78,10 +78,12 @@ export function failureTolerance(
 function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
   const hasData = state.volumes.sortedIds().some((name) => !isImageCopy(name))
   const hasVms = [...state.virtualMachines.values()].some(({ status }) => status.node !== '')
+
   const view = fleetView(state)
   const { checks } = verifyLoss(view.fleet, placedRules(view), '')
   const online = state.nodes.sortedIds().filter((node) => isOnline(state, node))
   const breaks = checks.flatMap((check) => check.breaks)
+
   const servers = new Set([...plane.coordinators, ...plane.voters].map(({ server }) => server))
   const outages = [...servers].flatMap((server) => {
     const subject = `${state.nodes.has(server) ? 'node' : 'server'}/${server}`
@@ -93,12 +95,12 @@ function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
     kubernetesOutages(voters, server).map((outage) => ({ ...outage, subject: `node/${server}` })),
   )
 
-  const data = withOutages(
+  const data = withAlreadyDown(
     unavailableVolumes(state),
     online.flatMap((node) => exposedVolumes(state, node)),
   )
 
-  const vms = withOutages(
+  const vms = withAlreadyDown(
     unavailableVms(state),
     online.flatMap((node) => exposedVms(state, plane, [node], breaks)),
   )
@@ -111,8 +113,11 @@ function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
   }
 }
 
-/** What is down already survives nothing, whichever node fails next. */
-function withOutages(down: readonly string[], exposures: readonly Exposure[]): readonly Exposure[] {
+/** Reports subjects that are already down as unavailable, in place of their other exposures. */
+function withAlreadyDown(
+  down: readonly string[],
+  exposures: readonly Exposure[],
+): readonly Exposure[] {
   const subjects = new Set(down)
   return [
     ...down.map((subject) => exposure(subject, 'Unavailable')),
@@ -121,7 +126,7 @@ function withOutages(down: readonly string[], exposures: readonly Exposure[]): r
 }
 
 function unavailableVolumes(state: StateView): readonly string[] {
-  // A volume's record follows a moment after its node has gone offline.
+  // Checks the nodes directly, because a volume's status is updated shortly after its node's.
   const isStranded = ({ status }: Volume): boolean =>
     status.phase !== 'Deleting' &&
     !status.replicas.some((replica) => isDiskful(replica) && isOnline(state, replica.node))
@@ -147,27 +152,29 @@ export function withFailover(
   if (isTooLarge(state) || check.domains.length !== 1) return check
 
   const label = check.guarantee.failureDomain
-  const nodes = fleetView(state)
-    .fleet.nodes.filter(
-      ({ labels, name }) => (label === '' ? name : (labels[label] ?? '')) === check.domains[0],
-    )
+  const { fleet } = fleetView(state)
+  const nodes = fleet.nodes
+    .filter(({ labels, name }) => {
+      const domain = label === '' ? name : (labels[label] ?? '')
+      return domain === check.domains[0]
+    })
     .map(({ name }) => name)
 
-  const lost = nodes.filter((node) => isOnline(state, node))
+  const lostNodes = nodes.filter((node) => isOnline(state, node))
 
-  // These have not failed over from a node that is lost already.
+  // VMs that have not failed over from a node of the domain that is already offline.
   const stranded = nodes
     .filter((node) => !isOnline(state, node))
     .flatMap((node) => [...state.nodeIndex.vmsOn(node)])
     .filter((name) => isVmDown(state, state.virtualMachines.get(name)!))
     .map((name) => `vm/${name}`)
 
-  const broken = new Set(check.breaks.map(({ subject }) => subject))
-  const exposed = withOutages(stranded, exposedVms(state, plane, lost, [])).filter(
-    ({ subject }) => !broken.has(subject),
+  const withoutCapacity = new Set(check.breaks.map(({ subject }) => subject))
+  const exposed = withAlreadyDown(stranded, exposedVms(state, plane, lostNodes, [])).filter(
+    ({ subject }) => !withoutCapacity.has(subject),
   )
 
-  const manualFailoverCount = exposed.filter(isManual).length
+  const manualFailoverCount = exposed.filter(needsManualFencing).length
   const unprotectedCount = exposed.length - manualFailoverCount
   const parts = [check.summary]
   if (manualFailoverCount > 0) {
@@ -190,7 +197,7 @@ function exposure(subject: string, reason: Reason): Exposure {
   return { subject, reason, problem, remedy }
 }
 
-function isManual({ reason }: Cause): boolean {
+function needsManualFencing({ reason }: Cause): boolean {
   return reason === 'NoFencing'
 }
 
@@ -221,11 +228,11 @@ function whyUnavailable(state: StateView, name: string, node: string): Reason | 
 function exposedVms(
   state: StateView,
   plane: ControlPlane,
-  lost: readonly string[],
+  lostNodes: readonly string[],
   breaks: readonly Impact[],
 ): readonly Exposure[] {
-  const hasControlPlane = outagesWithout(plane, lost).length === 0
-  const broken = new Set(breaks.map(({ subject }) => subject))
+  const hasControlPlane = outagesWithout(plane, lostNodes).length === 0
+  const withoutCapacity = new Set(breaks.map(({ subject }) => subject))
 
   function reasonOf(name: string, node: string): Reason | undefined {
     const vm = state.virtualMachines.get(name)!
@@ -234,22 +241,27 @@ function exposedVms(
       return undefined
     }
 
-    // A VM also stops with another node, if it reads its only replica from there.
-    const stopsWith = (volume: string): boolean =>
+    // A single replica exposes the VM even if it is on another node, because that node can fail.
+    const hasSingleReplica = (volume: string): boolean =>
       state.volumes.get(volume)?.status.replicas.filter(isDiskful).length === 1
-    if (
-      status.disks.some(({ volume }) => stopsWith(volume) || whyUnavailable(state, volume, node))
-    ) {
-      return 'NotReplicated'
-    }
 
-    const { automatic, reason } = verdictOnLoss(state, vm, lost, () => !broken.has(`vm/${name}`))
+    const hasExposedDisk = status.disks.some(
+      ({ volume }) => hasSingleReplica(volume) || whyUnavailable(state, volume, node),
+    )
+    if (hasExposedDisk) return 'NotReplicated'
+
+    const { automatic, reason } = verdictOnLoss(
+      state,
+      vm,
+      lostNodes,
+      () => !withoutCapacity.has(`vm/${name}`),
+    )
     if (!automatic && reason !== 'NoFencing') return reason as Reason
     if (!hasControlPlane) return 'NoControlPlane'
     return automatic ? undefined : 'NoFencing'
   }
 
-  return lost.flatMap((node) =>
+  return lostNodes.flatMap((node) =>
     [...state.nodeIndex.vmsOn(node)].flatMap((name) => {
       const reason = reasonOf(name, node)
       return reason ? exposure(`vm/${name}`, reason) : []
@@ -271,8 +283,9 @@ function summarize(exposures: readonly Exposure[]): Tolerance {
     }
   })
   if (gaps.length === 0) return { outcome: 'Survives', gaps }
+
   return {
-    outcome: gaps.every(isManual) ? 'Manual' : 'Stops',
-    gaps: gaps.toSorted((a, b) => Number(isManual(a)) - Number(isManual(b))),
+    outcome: gaps.every(needsManualFencing) ? 'Manual' : 'Stops',
+    gaps: gaps.toSorted((a, b) => Number(needsManualFencing(a)) - Number(needsManualFencing(b))),
   }
 }

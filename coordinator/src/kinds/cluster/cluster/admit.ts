@@ -10,7 +10,7 @@ export interface HashedToken {
   readonly secretHash: string
 }
 
-/** A token for nodes to join with. */
+/** Builds the command that creates a join token. With 0 `uses`, the uses are unlimited. */
 export function createJoinTokenCommand(
   { stamp }: Admission,
   actor: string,
@@ -19,19 +19,19 @@ export function createJoinTokenCommand(
 ): CommandOf<'CreateJoinToken'> {
   if (request.node !== '') checkName('node', request.node)
 
-  const at = stamp(actor)
+  const commandStamp = stamp(actor)
   return {
     type: 'CreateJoinToken',
-    stamp: at,
+    stamp: commandStamp,
     id: token.id,
     secretSha256: token.secretHash,
-    expiresAt: at.now + request.validForMs,
+    expiresAt: commandStamp.now + request.validForMs,
     node: request.node,
     ...(request.uses > 0 && { uses: request.uses }),
   }
 }
 
-/** A token for a user; without a time it is valid for good. */
+/** Builds the command that creates a user token. With 0 `validForMs`, the token never expires. */
 export function createUserTokenCommand(
   { stamp }: Admission,
   actor: string,
@@ -48,15 +48,15 @@ export function createUserTokenCommand(
     refuseInvalid(`tenant: the role ${request.role} is cluster-wide; use admin, operator or viewer`)
   }
 
-  const at = stamp(actor)
+  const commandStamp = stamp(actor)
   return {
     type: 'CreateUserToken',
-    stamp: at,
+    stamp: commandStamp,
     id: token.id,
     secretSha256: token.secretHash,
     user: request.user,
     role: request.role,
     ...owner,
-    ...(request.validForMs > 0 && { expiresAt: at.now + request.validForMs }),
+    ...(request.validForMs > 0 && { expiresAt: commandStamp.now + request.validForMs }),
   }
 }

@@ -112,7 +112,7 @@ export function decideRetireCa(state: StateView, command: CommandOf<'RetireCa'>)
     draft.event('Normal', 'UserTokenCreated', `userToken/${id}`, 'admin token for --cli-context')
   }
 
-  // Tokens that do not fit in the transaction are the first to expire.
+  // If not all join tokens fit in the transaction, those that expire soonest are left.
   const tokens = [...state.joinTokens.values()].sort((a, b) => b.expiresAt - a.expiresAt)
   for (const { id } of tokens.slice(0, MAXIMUM_WRITES - 20)) draft.remove('joinToken', id)
   return draft.decision({ name: 'ca' })
@@ -134,7 +134,7 @@ export function pendingNodes(state: StateView): readonly CaPendingNode[] {
   })
 }
 
-/** What a rotation in progress is waiting for, and the next step. */
+/** Describes why a rotation in progress is waiting, and the administrator's next step. */
 export function describeRotationWait(state: StateView): string {
   const isTrusting = state.authority.get('ca')?.next?.stage === 'Trusting'
   const [node, ...more] = pendingNodes(state).filter(({ online }) => online || !isTrusting)

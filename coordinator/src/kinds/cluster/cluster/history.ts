@@ -13,7 +13,7 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { mayBeRetried } from '../../common/request-id.ts'
 
 /** Expired join tokens are kept this long, so that a late node gets "expired", not "unknown". */
-const KEEP_DEAD_TOKENS_MS = 24 * 3600 * 1000
+const KEEP_EXPIRED_TOKENS_MS = 24 * 3600 * 1000
 
 const surplusEvents = createSurplusFinder<Event>({
   shareOf: eventShare,
@@ -25,7 +25,7 @@ const surplusOperations = createSurplusFinder<Operation>({
   orderOf: ({ finishedAt = 0 }) => finishedAt,
 })
 
-/** Removes as much as fits in one transaction. The limits apply to each top-level tenant. */
+/** Prunes as many records as fit in one transaction. The limits apply per top-level tenant. */
 export function decidePruneHistory(state: StateView, command: CommandOf<'PruneHistory'>): Decision {
   const draft = createDraft(state, command.stamp)
 
@@ -42,23 +42,24 @@ export function decidePruneHistory(state: StateView, command: CommandOf<'PruneHi
     (operation) => !mayBeRetried(operation, command.stamp.now),
   )
 
-  // A rebalance goes with its operation, so each may be two writes.
+  // A rebalance record is removed with its operation, so an operation may take two writes.
   for (const { meta } of operations.slice(0, MAXIMUM_WRITES / 4)) {
     draft.remove('operation', meta.name)
     if (state.rebalances.has(meta.name)) draft.remove('rebalance', meta.name)
   }
 
-  const dead = [...state.joinTokens.values()].filter(
-    (token) => token.expiresAt + KEEP_DEAD_TOKENS_MS < command.stamp.now,
+  const expiredJoinTokens = [...state.joinTokens.values()].filter(
+    (token) => token.expiresAt + KEEP_EXPIRED_TOKENS_MS < command.stamp.now,
   )
 
-  for (const token of dead.slice(0, 10)) draft.remove('joinToken', token.id)
-  const ended = [...state.userTokens.values()].filter(
+  for (const token of expiredJoinTokens.slice(0, 10)) draft.remove('joinToken', token.id)
+
+  const expiredUserTokens = [...state.userTokens.values()].filter(
     (token) =>
       isEndedOidcSession(state, token, command.stamp.now) ||
-      (token.expiresAt ?? Infinity) + KEEP_DEAD_TOKENS_MS < command.stamp.now,
+      (token.expiresAt ?? Infinity) + KEEP_EXPIRED_TOKENS_MS < command.stamp.now,
   )
 
-  for (const token of ended.slice(0, 10)) draft.remove('userToken', token.id)
+  for (const token of expiredUserTokens.slice(0, 10)) draft.remove('userToken', token.id)
   return draft.decision({ name: eventId(state.lastEventSequence) })
 }

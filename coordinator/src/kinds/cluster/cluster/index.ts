@@ -38,7 +38,7 @@ declare module '../../common/command.ts' {
       /** The token for coordinators' CLI contexts, derived from the new key. */
       readonly adminToken: { readonly id: string; readonly secretSha256: string } | undefined
     }
-    /** Notes that a whole backup was handed out. */
+    /** Records that a complete cluster backup was delivered. */
     readonly RecordBackup: { readonly revision: number }
     /** Sets the schema versions in which records are stored from now on. */
     readonly SetRecordForms: { readonly forms: StoredSchemaVersions }

@@ -3,7 +3,7 @@ import { createDraft, type StateView, storedSchemaVersions } from '../../../stat
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
 
-/** Starts writing another schema version, or records that no older one is left. */
+/** Starts writing another schema version, or records that no record has an older version. */
 export function decideSetRecordForms(
   state: StateView,
   { forms, stamp }: CommandOf<'SetRecordForms'>,
@@ -20,7 +20,7 @@ export function decideSetRecordForms(
   return draft.decision({ name: info.clusterId })
 }
 
-/** Writes what is still there of some records once more, and changes nothing. */
+/** Rewrites records unchanged, in the current schema version. Skips deleted records. */
 export function decideRewriteRecords(
   state: StateView,
   { ids, kind, stamp }: CommandOf<'RewriteRecords'>,

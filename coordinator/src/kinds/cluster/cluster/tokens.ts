@@ -5,7 +5,7 @@ import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
 
-/** Gives an empty store its cluster id and authority; nothing if it has them. */
+/** Stores the cluster ID and CA in an empty store. Does nothing if the store is initialized. */
 export function decideInitializeCluster(
   state: StateView,
   command: CommandOf<'InitializeCluster'>,
@@ -21,7 +21,7 @@ export function decideInitializeCluster(
   return draft.decision({ name: clusterId })
 }
 
-/** Makes a join token; the secret itself never comes here, only its hash. */
+/** Creates a join token. The command has only the hash of the secret. */
 export function decideCreateJoinToken(
   state: StateView,
   command: CommandOf<'CreateJoinToken'>,
@@ -51,7 +51,7 @@ export function decideDeleteJoinToken(
   return draft.decision({ name: command.id })
 }
 
-/** Browser sessions per token. One more ends the oldest. */
+/** The maximum browser sessions per token. A further session ends the oldest. */
 const MAX_SESSIONS = 32
 
 /** The browser sessions that a token has started, newest first. */
@@ -61,7 +61,7 @@ function sessionsOf(state: StateView, id: string): readonly UserToken[] {
     .sort((a, b) => b.createdAt - a.createdAt || (a.id < b.id ? -1 : 1))
 }
 
-/** Makes a user token; only the hash of its secret comes here. */
+/** Creates a user token. The command has only the hash of the secret. */
 export function decideCreateUserToken(
   state: StateView,
   command: CommandOf<'CreateUserToken'>,
@@ -87,31 +87,35 @@ export function decideCreateUserToken(
     ...(parentId !== undefined && { parentId }),
   })
 
-  const reach = tenant === undefined ? '' : `, limited to tenant ${tenant}`
-  draft.event('Normal', 'UserTokenCreated', `userToken/${id}`, `${role} token for ${user}${reach}`)
+  const scope = tenant === undefined ? '' : `, limited to tenant ${tenant}`
+  draft.event('Normal', 'UserTokenCreated', `userToken/${id}`, `${role} token for ${user}${scope}`)
   return draft.decision({ name: id })
 }
 
 /** A token that expires sooner does not count as a remaining admin token. */
-const LASTING_MS = 24 * 3600 * 1000
+const MIN_ADMIN_VALIDITY_MS = 24 * 3600 * 1000
 
 function isStaticAdmin({ oidcEpoch, parentId, role, tenant }: UserToken): boolean {
   const isSession = parentId !== undefined || oidcEpoch !== undefined
   return role === 'admin' && tenant === undefined && !isSession
 }
 
-/** Revokes a user token; the last that may let others in stays. */
+/** Revokes a user token and its sessions. The last cluster-wide admin token cannot be revoked. */
 export function decideDeleteUserToken(
   state: StateView,
   command: CommandOf<'DeleteUserToken'>,
 ): Decision {
   const token = requireFound(state.userTokens.get(command.id), 'user token', command.id)
   const { now } = command.stamp
-  const letsIn = (one: UserToken, until: number) =>
-    isStaticAdmin(one) && (one.expiresAt ?? Infinity) > until
 
-  const others = [...state.userTokens.values()].filter((one) => one !== token)
-  if (letsIn(token, now) && !others.some((one) => letsIn(one, now + LASTING_MS))) {
+  const isAdminAt = (candidate: UserToken, time: number) =>
+    isStaticAdmin(candidate) && (candidate.expiresAt ?? Infinity) > time
+
+  const others = [...state.userTokens.values()].filter((other) => other !== token)
+  if (
+    isAdminAt(token, now) &&
+    !others.some((other) => isAdminAt(other, now + MIN_ADMIN_VALIDITY_MS))
+  ) {
     throw new KeelsonError('FAILED_PRECONDITION', `token ${command.id} is the last admin token`)
   }
 

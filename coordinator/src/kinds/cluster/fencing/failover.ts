@@ -12,8 +12,9 @@ import { hasSelfFencing } from '../../vms/vm/quorum-failover.ts'
 import { exceedsOfflineLimit, hasSurvivor } from './policy.ts'
 
 /**
- * Undefined for a VM without a node. Runs the scheduler, so it is too slow for lists. Tenants read
- * the message, which therefore names no BMC and no other workload.
+ * Whether the VM would fail over if its node failed now; undefined for a VM without a node. Runs
+ * the scheduler, so it is too slow for lists. Tenants read the message, which therefore names no
+ * BMC and no other workload.
  */
 export function failoverVerdict(state: StateView, vm: VirtualMachine): FailoverVerdict | undefined {
   const { node } = vm.status
@@ -21,42 +22,45 @@ export function failoverVerdict(state: StateView, vm: VirtualMachine): FailoverV
   return verdictOnLoss(state, vm, [node], () => fitsElsewhere(state, vm))
 }
 
-/** The verdict if the VM's node fails together with the others in `lost`. */
+/** The failover verdict if the VM's node fails together with the other `lostNodes`. */
 export function verdictOnLoss(
   state: StateView,
   vm: VirtualMachine,
-  lost: readonly string[],
+  lostNodes: readonly string[],
   hasCapacity: () => boolean,
 ): FailoverVerdict {
   const { node } = vm.status
   const immovable = whyNotMovable(state, vm)
-  if (immovable) return no('NotMovable', immovable)
+  if (immovable) return noFailover('NotMovable', immovable)
 
   const unreplicated = whyNotReplicated(state, vm)
-  if (unreplicated) return no('NotReplicated', unreplicated)
+  if (unreplicated) return noFailover('NotReplicated', unreplicated)
 
   if (sharesVolume(state, vm.meta.name)) {
-    return no(
+    return noFailover(
       'NoCapacity',
       'it shares a volume with other VMs, and restarts only if it fits on the node that the first of them gets',
     )
   }
 
   if (!hasCapacity()) {
-    return no('NoCapacity', 'no other node has the capacity and satisfies its placement rules')
+    return noFailover(
+      'NoCapacity',
+      'no other node has the capacity and satisfies its placement rules',
+    )
   }
 
-  const unfenced = whyNoFencing(state, node, lost)
+  const unfenced = whyNoFencing(state, node, lostNodes)
   if (!unfenced) return { automatic: true, reason: 'Fencing', message: `after ${node} is fenced` }
 
-  if (isProtectedByQuorum(state, vm, lost)) {
+  if (isProtectedByQuorum(state, vm, lostNodes)) {
     return { automatic: true, reason: 'Quorum', message: `after ${node} has lost DRBD quorum` }
   }
 
-  return no('NoFencing', `${unfenced}, and DRBD quorum does not protect the VM`)
+  return noFailover('NoFencing', `${unfenced}, and DRBD quorum does not protect the VM`)
 }
 
-function no(reason: string, message: string): FailoverVerdict {
+function noFailover(reason: string, message: string): FailoverVerdict {
   return { automatic: false, reason, message }
 }
 
@@ -72,12 +76,14 @@ function whyNotMovable(state: StateView, vm: VirtualMachine): string | undefined
 function whyNotReplicated(state: StateView, { status }: VirtualMachine): string | undefined {
   if (status.disks.length === 0) return 'it has no replicated disk'
 
-  const exposed = status.disks.find((disk) => {
+  const exposedDisk = status.disks.find((disk) => {
     const volume = state.volumes.get(disk.volume)
     return !volume || !hasSurvivor(state, volume, status.node)
   })
 
-  return exposed && `disk "${exposed.name}" has no up-to-date replica on another online node`
+  return (
+    exposedDisk && `disk "${exposedDisk.name}" has no up-to-date replica on another online node`
+  )
 }
 
 function fitsElsewhere(state: StateView, vm: VirtualMachine): boolean {
@@ -91,7 +97,11 @@ function fitsElsewhere(state: StateView, vm: VirtualMachine): boolean {
   }
 }
 
-function whyNoFencing(state: StateView, name: string, lost: readonly string[]): string | undefined {
+function whyNoFencing(
+  state: StateView,
+  name: string,
+  lostNodes: readonly string[],
+): string | undefined {
   const node = state.nodes.get(name)
   if (currentOffConfirmation(node)) return undefined
 
@@ -100,28 +110,32 @@ function whyNoFencing(state: StateView, name: string, lost: readonly string[]): 
   if (!power.automatic) return `automatic fencing is disabled for ${name}`
   if (power.poweredOnAt !== undefined) return `${name} is not fenced while it boots`
   if (power.problem !== '') return `${name} fails its fencing check`
-  return exceedsOfflineLimit(state, ...lost) ? 'too many nodes are offline for fencing' : undefined
+  return exceedsOfflineLimit(state, ...lostNodes)
+    ? 'too many nodes are offline for fencing'
+    : undefined
 }
 
 function isProtectedByQuorum(
   state: StateView,
   vm: VirtualMachine,
-  lost: readonly string[],
+  lostNodes: readonly string[],
 ): boolean {
-  const written = vm.spec.disks.filter(({ readOnly }) => !readOnly).map(volumeOf)
+  const writableVolumes = vm.spec.disks.filter(({ readOnly }) => !readOnly).map(volumeOf)
   return (
     hasSelfFencing(state, vm) &&
-    written.length > 0 &&
-    written.every((name) => keepsQuorum(state, state.volumes.get(name), lost))
+    writableVolumes.length > 0 &&
+    writableVolumes.every((name) => keepsQuorum(state, state.volumes.get(name), lostNodes))
   )
 }
 
 function keepsQuorum(
   state: StateView,
   volume: Volume | undefined,
-  lost: readonly string[],
+  lostNodes: readonly string[],
 ): boolean {
   if (!volume || !needsQuorum(state, volume)) return false
+
+  // Protocol A is asynchronous, so the surviving replicas may lack acknowledged writes.
   if (state.classes.get(volume.spec.storageClass)?.spec.replication?.protocol === 'A') return false
-  return keepsMajority(state, volume, lost)
+  return keepsMajority(state, volume, lostNodes)
 }

@@ -25,7 +25,7 @@ declare module '../../common/command.ts' {
   }
 }
 
-/** Has no records of its own. */
+/** The fencing commands. They store their state in the node record. */
 export const fencing = defineKind({
   decisions: {
     RecordNodePower: decideRecordNodePower,

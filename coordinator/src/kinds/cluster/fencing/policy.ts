@@ -7,7 +7,7 @@ import { connectedPeerOf } from '../../storage/replica/unreachable-node.ts'
 import { needsPlacement } from '../../vms/vm/phase.ts'
 import { workloadsReleasedBy } from '../node/confirm-off.ts'
 
-/** Servers with much memory spend minutes in their firmware. */
+/** The time allowed for a boot. Servers with much memory spend minutes in their firmware. */
 const BOOT_MINUTES = 10
 
 /** Nodes for which a fencer is or was configured. */
@@ -36,7 +36,7 @@ export function whyNotFence(state: StateView, node: Node, now: number): string |
   return undefined
 }
 
-/** Includes the disks of VMs that were placed on the node but have not attached them yet. */
+/** The volumes that the node uses, and the disks of its VMs that are not attached yet. */
 function volumesNeededOn(state: StateView, node: string): readonly Volume[] {
   const { machines, volumes } = workloadsReleasedBy(state, node)
   const disks = machines
@@ -59,9 +59,9 @@ function whyTooManyOffline(state: StateView, lost: readonly string[]): string | 
 
   const unplanned = offlineNodes(state.nodes).filter((node) => !isDownForMaintenance(node))
   const failed = [...new Set([...targets, ...unplanned])]
-  const unexplained = failed.filter((node) => !isKnownOff(node)).length
+  const possiblyRunningCount = failed.filter((node) => !isKnownOff(node)).length
   const total = state.nodes.size - (countByPhase(state.nodes).get('Pending') ?? 0)
-  if (unexplained > 1 && unexplained * 3 > total) {
+  if (possiblyRunningCount > 1 && possiblyRunningCount * 3 > total) {
     return 'more than a third of all nodes are offline and may be running, which suggests a network failure'
   }
 
@@ -79,7 +79,7 @@ function isKnownOff(node: Node): boolean {
   return power?.state === 'Off' || currentOffConfirmation(node) !== undefined
 }
 
-/** One that is still powered on may be on the other side of a partition. */
+/** A cordoned node counts only if it is known to be off. Otherwise it may be partitioned. */
 function isDownForMaintenance(node: Node): boolean {
   return !node.spec.schedulable && isKnownOff(node)
 }

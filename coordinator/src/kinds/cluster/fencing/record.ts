@@ -15,7 +15,7 @@ const UNCHECKED: NodePower = {
   notFencedReason: '',
 }
 
-/** Writes nothing if nothing changes, or if the node was deleted in the meantime. */
+/** Stores a node's BMC state. Writes nothing if it is unchanged, or the node has been deleted. */
 export function decideRecordNodePower(
   state: StateView,
   { node: name, power: change, stamp }: CommandOf<'RecordNodePower'>,
@@ -25,8 +25,8 @@ export function decideRecordNodePower(
   if (!node) return draft.decision({ name })
 
   const before = node.status.power ?? UNCHECKED
-  const { poweredOnAt: _, ...booted } = before
-  const power = change && { ...(isBooting(node, stamp.now) ? before : booted), ...change }
+  const { poweredOnAt: _, ...notBooting } = before
+  const power = change && { ...(isBooting(node, stamp.now) ? before : notBooting), ...change }
   if (!sameData(power, node.status.power)) putPower(draft, node, power)
 
   if (power?.problem && before.problem === '') {
@@ -36,7 +36,7 @@ export function decideRecordNodePower(
   return draft.decision({ name })
 }
 
-/** FAILED_PRECONDITION if the change is unsafe. */
+/** Records a power change before it is sent to the BMC. FAILED_PRECONDITION if it is unsafe. */
 export function decideBeginPowerChange(
   state: StateView,
   { action, force, node: name, stamp }: CommandOf<'BeginPowerChange'>,

@@ -3,12 +3,12 @@ import type { NotificationTargetSpec } from '@keelson/shared/model'
 import { checkUnique, refuseField } from '../../common/rules.ts'
 import type { NotificationSecrets } from './records.ts'
 
-/** Longer than a failover, which then shares a message with the loss of its node. */
+/** Longer than a failover takes, so that one message reports both node failure and failover. */
 const DEFAULT_GROUP_SECONDS = 90
 const MAX_GROUP_SECONDS = 3_600
 const MIN_HEARTBEAT_SECONDS = 10
 const MAX_HEARTBEAT_SECONDS = 86_400
-const ADDRESS = /^[\w.!#$%&'*+/=?^`{|}~-]{1,64}@[a-z\d.-]{1,253}$/i
+const EMAIL_ADDRESS = /^[\w.!#$%&'*+/=?^`{|}~-]{1,64}@[a-z\d.-]{1,253}$/i
 const SINGLE_LINE = /^\P{Cc}{0,1024}$/u
 
 /** Whether the target is a mail server rather than a webhook. */
@@ -33,16 +33,16 @@ export function admitNotificationSpec(spec: NotificationTargetSpec): Notificatio
     refuseField('spec.group_seconds', `must be at most ${MAX_GROUP_SECONDS}`)
   }
 
-  const isInRange =
+  const isHeartbeatInRange =
     heartbeatSeconds >= MIN_HEARTBEAT_SECONDS && heartbeatSeconds <= MAX_HEARTBEAT_SECONDS
-  if (heartbeatSeconds !== 0 && !isInRange) {
+  if (heartbeatSeconds !== 0 && !isHeartbeatInRange) {
     refuseField(
       'spec.heartbeat_seconds',
       `must be ${MIN_HEARTBEAT_SECONDS} to ${MAX_HEARTBEAT_SECONDS}, or 0 for no heartbeat`,
     )
   }
 
-  // The default format is stored as an absent field, so that both ways to write it are one spec.
+  // The default format is stored as an absent field, so that specs with and without it are equal.
   const { format = 'Generic', ...others } = spec
   const admitted = { ...others, groupSeconds: groupSeconds || DEFAULT_GROUP_SECONDS }
   if (format === 'Generic') return admitted
@@ -75,7 +75,7 @@ function checkEmail(spec: NotificationTargetSpec, url: URL): void {
   if (plaintext && url.protocol === 'smtps:') refuseField('spec.plaintext', 'smtps always uses TLS')
 }
 
-/** Raises INVALID_ARGUMENT. */
+/** Validates the format of each secret that is set. Raises INVALID_ARGUMENT. */
 export function checkSecrets(secrets: NotificationSecrets): void {
   const { accessToken = '', password = '', routingKey = '', secretPath, signingKey } = secrets
   const isKey = (key: string): boolean =>
@@ -98,7 +98,9 @@ function checkToken(path: string, token: string): void {
 }
 
 function checkAddress(path: string, address: string): void {
-  if (!ADDRESS.test(address)) refuseField(path, 'must be an address such as "ops@example.com"')
+  if (!EMAIL_ADDRESS.test(address)) {
+    refuseField(path, 'must be an address such as "ops@example.com"')
+  }
 }
 
 function checkSingleLine(path: string, text: string): void {

@@ -1,4 +1,4 @@
-/** Says why a notification target is not as requested. */
+/** Reports notification targets whose deliveries fail. */
 import type { NotificationTarget } from '@keelson/shared/model'
 import type { ConvergenceCheck, Problem } from '../../common/convergence.ts'
 
@@ -10,7 +10,7 @@ const NOTIFICATIONS_FAIL: Problem = {
   command: 'keelson notification-target test {}',
 }
 
-/** The other targets are notified of one that fails. */
+/** A failing target is a cluster problem, so the other targets are notified of it. */
 export const notificationTargetCheck: ConvergenceCheck<NotificationTarget> = {
   title: 'notification target',
   isSettled: ({ status }) => !status.error,

@@ -18,19 +18,19 @@ export function decideQueueNotification(
   const target = draft.get('notificationTarget', name)
   if (target?.meta.uid !== targetUid) return draft.decision({ name })
 
-  const all = [...draft.get('notificationQueue', name)!.messages]
-  if (changes) all.push({ id: stamp.uid, type: 'cluster.changed', time: stamp.now, changes })
+  const queued = [...draft.get('notificationQueue', name)!.messages]
+  if (changes) queued.push({ id: stamp.uid, type: 'cluster.changed', time: stamp.now, changes })
 
-  const messages = withinLimits(all)
+  const messages = withinLimits(queued)
   draft.put('notificationQueue', name, { cursor, messages })
 
-  const dropped = target.status.dropped + all.length - messages.length
+  const dropped = target.status.dropped + queued.length - messages.length
   const status = { ...target.status, queued: messages.length, dropped }
   if (changes) draft.put('notificationTarget', name, { ...target, status })
   return draft.decision({ name })
 }
 
-/** Drops the oldest messages. */
+/** Drops the oldest messages until the queue is within its limits. The newest always stays. */
 function withinLimits(messages: readonly Notification[]): readonly Notification[] {
   const [oldest, next, ...rest] = messages
   const sizeBytes = Buffer.byteLength(JSON.stringify(messages))
@@ -53,7 +53,7 @@ function afterDropping(dropped: Notification, next: Notification): Notification 
   }
 }
 
-/** The target without the delay that its receiver has asked for. */
+/** Clears the Retry-After delay that the target's receiver has requested. */
 export function withoutRetryDelay(target: NotificationTarget): NotificationTarget {
   const { retryAt: _, ...status } = target.status
   return { ...target, status }

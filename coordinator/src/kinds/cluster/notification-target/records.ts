@@ -18,7 +18,7 @@ export interface NotificationSecrets {
   readonly accessToken?: string | undefined
 }
 
-/** What changed since the previous message. */
+/** The changes since the previous message. */
 export interface ClusterChanges {
   /** Problems that are new, or affect further resources. */
   readonly opened: readonly Finding[]
@@ -51,10 +51,10 @@ export interface NotificationQueue {
   readonly messages: readonly Notification[]
 }
 
-/** A mail server that refuses only some recipients gives a delivery with an error. */
+/** If a mail server refuses only some recipients, both `isDelivered` and `error` are set. */
 export interface DeliveryResult {
   readonly isDelivered: boolean
   readonly error: string
-  /** How long the receiver wants no further attempt. */
+  /** The delay that the receiver requests before the next attempt. */
   readonly retryAfterMs?: number | undefined
 }

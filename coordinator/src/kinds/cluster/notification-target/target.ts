@@ -44,7 +44,10 @@ export function decideCreateTarget(
   return draft.decision({ name })
 }
 
-/** Queued messages go to the new receiver, unless the target becomes a heartbeat target. */
+/**
+ * Replaces a target's spec. Queued messages go to the new receiver, unless the target is or becomes
+ * a heartbeat target.
+ */
 export function decideUpdateTarget(
   state: StateView,
   { expectedResourceVersion, name, spec, stamp }: CommandOf<'UpdateNotificationTarget'>,

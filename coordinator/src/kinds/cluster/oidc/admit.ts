@@ -49,22 +49,22 @@ function checkIssuer(issuer: string): void {
     refuseInvalid('the issuer must not contain credentials, a query or a fragment')
   }
 
-  // The client library would not compare the issuer of such a document.
+  // Given the URL of a discovery document, the client library would skip the issuer check.
   if (url.href.includes('/.well-known/')) {
     refuseInvalid('the issuer must not include the path /.well-known/openid-configuration')
   }
 }
 
 function checkGroups(groups: readonly OidcGroup[]): void {
-  const seen = new Set<string>()
+  const groupNames = new Set<string>()
   for (const { name, role } of groups) {
     if (!/^\P{C}{1,256}$/u.test(name)) {
       refuseInvalid('a group name must be 1 to 256 printable characters')
     }
 
-    if (seen.has(withoutSlash(name))) refuseInvalid(`group "${name}" is listed twice`)
+    if (groupNames.has(withoutSlash(name))) refuseInvalid(`group "${name}" is listed twice`)
 
-    seen.add(withoutSlash(name))
+    groupNames.add(withoutSlash(name))
 
     if (!PERSONAL_ROLES.includes(role)) {
       refuseInvalid(`group "${name}" cannot have the role ${role}; use admin, operator or viewer`)
@@ -86,6 +86,7 @@ export function admitOidcSettings(settings: OidcSettings): OidcSettings {
   }
 
   for (const scope of scopes) checkWord('a scope', scope)
+
   const isCa = issuerCaPem.includes('BEGIN CERTIFICATE') && !issuerCaPem.includes('PRIVATE KEY')
   if (issuerCaPem !== '' && (!isCa || issuerCaPem.length > MAX_CA_LENGTH)) {
     refuseInvalid(

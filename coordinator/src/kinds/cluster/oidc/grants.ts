@@ -11,7 +11,7 @@ import {
 export const PERSONAL_ROLES: readonly Role[] = ['admin', 'operator', 'viewer']
 
 /** The suffixes of the groups that a tenant's Kubernetes roles are bound to. */
-const LEVELS: readonly (readonly [suffix: string, role: Role])[] = [
+const GROUP_SUFFIXES: readonly (readonly [suffix: string, role: Role])[] = [
   ['-admin', 'admin'],
   ['-super-admin', 'admin'],
   ['-use', 'operator'],
@@ -23,20 +23,20 @@ export function withoutSlash(name: string): string {
   return name.replace(/^\//, '')
 }
 
-/** Tells which tenant names are in use, and which were before. */
+/** Looks up the names of current and deleted tenants. */
 export interface TenantNames {
   exists(name: string): boolean
   wasDeleted(name: string): boolean
 }
 
 function tenantGrants(name: string, { exists, wasDeleted }: TenantNames): OidcGroup[] {
-  const grants = LEVELS.flatMap(([suffix, role]) => {
+  const grants = GROUP_SUFFIXES.flatMap(([suffix, role]) => {
     const tenant = name.endsWith(suffix) ? tenantOfNamespace(name.slice(0, -suffix.length)) : ''
     return tenant !== '' && (exists(tenant) || wasDeleted(tenant)) ? [{ name, role, tenant }] : []
   })
 
-  // The admins of a tenant "shop-super" must not become super-admins of "shop". The groups of a
-  // deleted tenant may still have its users.
+  // Only the first match counts: the admins of a tenant "shop-super" must not become super-admins
+  // of "shop". A name that was ever deleted grants nothing, as its groups may have the old users.
   return grants.slice(0, 1).filter(({ tenant }) => !wasDeleted(tenant))
 }
 
@@ -44,12 +44,12 @@ function byRole(a: OidcGroup, b: OidcGroup): number {
   return PERSONAL_ROLES.indexOf(a.role) - PERSONAL_ROLES.indexOf(b.role)
 }
 
-function byWidth(a: OidcGroup, b: OidcGroup): number {
+function byWidestScope(a: OidcGroup, b: OidcGroup): number {
   const depth = tenantAncestry(a.tenant).length - tenantAncestry(b.tenant).length
   return depth || byRole(a, b) || (a.tenant < b.tenant ? -1 : 1)
 }
 
-/** What the groups grant, widest scope first. */
+/** The roles that a user's groups grant, widest scope first. */
 export function grantsOf(
   groups: readonly string[],
   configured: readonly OidcGroup[],
@@ -57,11 +57,11 @@ export function grantsOf(
 ): OidcGroup[] {
   return [...new Set(groups.map(withoutSlash))]
     .flatMap((name) => [
-      ...configured.filter((one) => withoutSlash(one.name) === name),
+      ...configured.filter((group) => withoutSlash(group.name) === name),
       ...tenantGrants(name, tenants),
     ])
     .filter(({ tenant }) => tenant === '' || tenants.exists(tenant))
-    .sort(byWidth)
+    .sort(byWidestScope)
 }
 
 /** The strongest grant that covers `tenant`, narrowed to it. Without a tenant, the first grant. */

@@ -14,18 +14,24 @@ import { requireFound } from '../../common/lookup.ts'
 const MAX_SESSIONS_PER_USER = 32
 const SESSIONS: TenantAllowance = { limit: 10_000, reserved: MAX_SESSIONS_PER_USER }
 
-/** At the user's limit: the oldest session but the new one's parent, and those that it started. */
-function evicted(own: readonly UserToken[], parentId: string | undefined): UserToken[] {
-  if (own.length < MAX_SESSIONS_PER_USER) return []
+/**
+ * The sessions to end when a user is at the limit: the oldest session that is not the new session's
+ * parent, and the sessions that were started from it.
+ */
+function sessionsToEvict(
+  userSessions: readonly UserToken[],
+  parentId: string | undefined,
+): UserToken[] {
+  if (userSessions.length < MAX_SESSIONS_PER_USER) return []
 
-  const oldest = own
+  const oldest = userSessions
     .filter(({ id }) => id !== parentId)
     .reduce((a, b) => (b.createdAt < a.createdAt ? b : a))
 
-  return [oldest, ...own.filter((one) => one.parentId === oldest.id)]
+  return [oldest, ...userSessions.filter((token) => token.parentId === oldest.id)]
 }
 
-/** Each top-level tenant has a limit of its own, and so have the users without a tenant. */
+/** Enforces the session limit of a top-level tenant. Users without a tenant share another limit. */
 function requireFreeSession(sessions: readonly UserToken[], tenant = ''): void {
   const counts = new Map<string, number>()
   for (const { tenant: owner = '' } of sessions) counts.set(owner, (counts.get(owner) ?? 0) + 1)
@@ -59,16 +65,14 @@ export function decideCreateOidcSession(
 
   if (tenant !== undefined) requireFound(state.table('tenant').get(tenant), 'tenant', tenant)
 
-  const all = [...state.userTokens.values()].filter((one) => one.oidcEpoch === oidcEpoch)
-  const own = all.filter((one) => one.oidcSubject === oidcSubject)
-  const ending = evicted(own, session.parentId)
-  requireFreeSession(
-    all.filter((one) => !ending.includes(one)),
-    tenant,
-  )
+  const sessions = [...state.userTokens.values()].filter((token) => token.oidcEpoch === oidcEpoch)
+  const userSessions = sessions.filter((token) => token.oidcSubject === oidcSubject)
+  const evicted = sessionsToEvict(userSessions, session.parentId)
+  const remaining = sessions.filter((token) => !evicted.includes(token))
+  requireFreeSession(remaining, tenant)
 
   const draft = createDraft(state, stamp)
-  for (const old of ending) draft.remove('userToken', old.id)
+  for (const old of evicted) draft.remove('userToken', old.id)
   draft.put('userToken', id, { ...session, createdAt: stamp.now })
 
   const scope = tenant === undefined ? '' : ` of tenant ${tenant}`

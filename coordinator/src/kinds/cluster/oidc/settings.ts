@@ -10,10 +10,12 @@ function isSameClient(a: OidcSettings, b: OidcSettings): boolean {
 }
 
 function hasGroup({ groups }: OidcSettings, { name, role, tenant }: OidcGroup): boolean {
-  return groups.some((one) => one.name === name && one.role === role && one.tenant === tenant)
+  return groups.some(
+    (group) => group.name === name && group.role === role && group.tenant === tenant,
+  )
 }
 
-/** Whether the new settings still grant what the old ones did. */
+/** Whether the new settings grant all the access that the old settings did. */
 function keepsAccess(before: OidcSettings, after: OidcSettings): boolean {
   return (
     isSameClient(before, after) &&
@@ -22,7 +24,7 @@ function keepsAccess(before: OidcSettings, after: OidcSettings): boolean {
   )
 }
 
-/** Stores the settings, and starts a new epoch if they may take access away. */
+/** Stores the settings. If they may revoke access, a new epoch starts, which ends all sessions. */
 export function decideSetOidcSettings(
   state: StateView,
   command: CommandOf<'SetOidcSettings'>,

@@ -4,8 +4,8 @@ import { OPERATION_TYPES } from './types.ts'
 
 const ENDS = ['Succeeded', 'Failed', 'Cancelled']
 
-describe('the table of every operation', () => {
-  it.each(OPERATION_KINDS)('%s leads from the first stage to an end', (kind) => {
+describe('the transition table of each operation', () => {
+  it.each(OPERATION_KINDS)('%s has a path from its first stage to a final phase', (kind) => {
     const { stages } = OPERATION_TYPES[kind]
     const known = Object.keys(stages)
     const reached = new Set(known.slice(0, 1))

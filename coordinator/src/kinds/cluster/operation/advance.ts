@@ -10,7 +10,7 @@ import { refusePrecondition } from '../../common/refuse.ts'
 import { consistencyGroupOperation } from '../../storage/snapshot/consistency-group.ts'
 import { NODE_LOSS_POLICY } from '../../storage/volume/heal.ts'
 
-/** Takes the next step of an operation; asking for one that is not due writes nothing. */
+/** Takes the next step of an operation. Writes nothing if no step is due. */
 export function decideAdvanceOperation(
   state: StateView,
   { name, stamp }: CommandOf<'AdvanceOperation'>,
@@ -21,7 +21,7 @@ export function decideAdvanceOperation(
   return draft.decision({ name })
 }
 
-/** Undoes a running operation, or says why it is past undoing. */
+/** Cancels a running operation and undoes it. Refused if it is too late for that. */
 export function decideCancelOperation(
   state: StateView,
   { name, stamp }: CommandOf<'CancelOperation'>,

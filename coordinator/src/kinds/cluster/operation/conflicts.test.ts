@@ -88,21 +88,27 @@ async function relationOf(first: OperationKind, second: OperationKind): Promise<
 }
 
 // The number of pairs grows quadratically, so each kind has a test and a time limit of its own.
-it.each(OPERATION_KINDS)('an operation during %s is refused, or both end', async (first) => {
-  const results = new Map<OperationKind, string>()
-  for (const second of OPERATION_KINDS) {
-    results.set(second, await relationOf(first, second))
-  }
+it.each(OPERATION_KINDS)(
+  'a second operation during %s is refused, or both finish',
+  async (first) => {
+    const results = new Map<OperationKind, string>()
+    for (const second of OPERATION_KINDS) {
+      results.set(second, await relationOf(first, second))
+    }
 
-  const lines = ['excludes', 'yields to'].flatMap((relation) => {
-    const kinds = OPERATION_KINDS.filter((kind) => kind !== first && results.get(kind) === relation)
-    return kinds.length > 0 ? [`${first} ${relation} ${kinds.join(', ')}`] : []
-  })
+    const lines = ['excludes', 'yields to'].flatMap((relation) => {
+      const kinds = OPERATION_KINDS.filter(
+        (kind) => kind !== first && results.get(kind) === relation,
+      )
 
-  expect(lines).toEqual(CONFLICTS.filter((line) => line.startsWith(`${first} `)))
-})
+      return kinds.length > 0 ? [`${first} ${relation} ${kinds.join(', ')}`] : []
+    })
 
-describe('a verify', () => {
+    expect(lines).toEqual(CONFLICTS.filter((line) => line.startsWith(`${first} `)))
+  },
+)
+
+describe('a volume verification', () => {
   it('fails without a result when a replica is removed', async () => {
     const { script, settle, state } = await prepareCluster({})
     await script('volume verify v', 'replica remove v --node b')

@@ -8,7 +8,7 @@ import './types.ts'
 declare module '../../common/command.ts' {
   interface Commands {
     readonly CancelOperation: { readonly name: string }
-    /** Goes on with what has several steps; nothing if it has to wait. */
+    /** Takes an operation's next step; a no-op while the operation has to wait. */
     readonly AdvanceOperation: { readonly name: string }
   }
 }

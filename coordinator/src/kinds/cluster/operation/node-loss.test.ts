@@ -1,5 +1,5 @@
 /**
- * The fault matrix: every kind of operation × step × involved node × fate of that node × cancel ×
+ * The fault matrix: every kind of operation × step × involved node × type of failure × cancel ×
  * leader change. `make operation-matrix` runs all of it. By default, faults strike at the first and
  * last step of each stage, and the leader changes in every other run.
  */

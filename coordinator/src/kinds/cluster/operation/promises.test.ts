@@ -1,4 +1,4 @@
-/** What every kind of operation owes the VMs and snapshots around it. */
+/** The guarantees that every kind of operation gives for the VMs and snapshots that it affects. */
 import { EXPENDABLE_LABEL, isHidden, OPERATION_KINDS } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import type { StateView } from '../../../state/index.ts'
@@ -43,7 +43,7 @@ async function withScheduledSnapshot(scenario: Omit<Scenario, 'start'>): Promise
 }
 
 it.each(CASES)(
-  '$title deletes what its dry run names, and no VM loses its node',
+  '$title deletes exactly the data that its dry run lists, and no VM loses its node',
   async ({ scenario }) => {
     const prepared = await withScheduledSnapshot(scenario)
     const running = [...prepared.state.virtualMachines.values()].map(({ meta }) => meta.name)

@@ -12,7 +12,7 @@ export const operations = defineResource({
   convergence: { unchecked: 'the operation runner times each wait, and marks it as stalled' },
   selects: ({ subject = '' }) =>
     subject === '' ? undefined : (operation) => isAbout(operation, subject),
-  // A leader before 0.4.0 leaves the wait in place when it ends an operation.
+  // A leader older than 0.4.0 does not clear `waiting` when it ends an operation.
   present(operation) {
     const { waiting, ...ended } = operation
     return waiting && operation.phase !== 'Running' ? ended : operation
@@ -27,7 +27,7 @@ export const operations = defineResource({
 })
 
 function isAbout({ meta, subject }: Operation, filter: string): boolean {
-  // Pools and disks have a node where other subjects have a tenant.
+  // In the subject of a pool or disk, the middle segment is a node instead of a tenant.
   const hasNode = meta.tenant === undefined && subject.split('/').length > 2
   return hasNode ? subject === filter : matchesSubject(filter, subject, meta.tenant)
 }

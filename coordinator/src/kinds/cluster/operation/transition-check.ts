@@ -10,22 +10,22 @@ import { OPERATION_TYPES } from './types.ts'
 
 /**
  * Call before a command. Afterwards, the returned function names the operations that made an
- * undeclared transition. A lost subject may end one at any stage.
+ * undeclared transition. An operation whose subject is lost may end at any stage.
  */
 export function createTransitionCheck(
   state: StateView,
   { type }: Command,
 ): () => readonly string[] {
   const running = state.runningOperations()
-  const before = running.map(
+  const stagesBefore = running.map(
     (operation) => [operation, stageOfOperation(state, operation)] as const,
   )
 
   return () =>
-    before.flatMap(([{ kind, meta, subject }, stage]) => {
-      const now = state.operations.get(meta.name)!
-      const stageNow = stageOfOperation(state, now)
-      const next = now.phase === 'Running' ? stageNow : now.phase
+    stagesBefore.flatMap(([{ kind, meta, subject }, stage]) => {
+      const current = state.operations.get(meta.name)!
+      const stageNow = stageOfOperation(state, current)
+      const next = current.phase === 'Running' ? stageNow : current.phase
       const isLost = stageNow === undefined || /^(Forget|Lose)/.test(type)
       if (stage === undefined || next === stage || isLost) return []
       if (next !== undefined && OPERATION_TYPES[kind].stages[stage]?.[next]) return []

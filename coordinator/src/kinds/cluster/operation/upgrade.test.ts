@@ -12,15 +12,18 @@ import { loadCluster, type StoredCluster } from '../../../testing/operations/ind
 const recorded = readFileSync(new URL('testdata/schema-18.json.gz', import.meta.url))
 const stores: Record<string, StoredCluster> = JSON.parse(gunzipSync(recorded).toString())
 
-it.each(Object.entries(stores))('finishes %s', (name, stored) => {
-  const { settle, state } = loadCluster(stored, keepsData)
-  const running = state.runningOperations()
-  settle()
-  expect(state.runningOperations()).toEqual([])
-  expectRecovered(state)
-  expect(state.table('volumeExport').size).toBe(0)
-  for (const { phase } of state.diskTasks.values()) expect(phase).toBe('Done')
-  const phases = running.map(({ meta }) => state.operations.get(meta.name)!.phase)
-  if (name.includes('removed')) expect(phases).toEqual(['Failed'])
-  else if (!name.includes('stuck')) expect(phases).toEqual(running.map(() => 'Succeeded'))
-})
+it.each(Object.entries(stores))(
+  'finishes an operation that an earlier version started: %s',
+  (name, stored) => {
+    const { settle, state } = loadCluster(stored, keepsData)
+    const running = state.runningOperations()
+    settle()
+    expect(state.runningOperations()).toEqual([])
+    expectRecovered(state)
+    expect(state.table('volumeExport').size).toBe(0)
+    for (const { phase } of state.diskTasks.values()) expect(phase).toBe('Done')
+    const phases = running.map(({ meta }) => state.operations.get(meta.name)!.phase)
+    if (name.includes('removed')) expect(phases).toEqual(['Failed'])
+    else if (!name.includes('stuck')) expect(phases).toEqual(running.map(() => 'Succeeded'))
+  },
+)

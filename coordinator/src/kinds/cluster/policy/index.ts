@@ -6,9 +6,9 @@ import { decideSetPolicy } from './policy.ts'
 declare module '../../common/command.ts' {
   interface Commands {
     readonly SetPolicy: {
-      /** Its version and time are given by the decision. */
+      /** The decision sets its `version` and `updatedAt`. */
       readonly policy: PlacementPolicy
-      /** Version it replaces; 0 for none. */
+      /** The version to replace; 0 if the scope has no policy yet. */
       readonly expectedVersion: number
     }
   }

@@ -19,7 +19,7 @@ const kept = ({ state }: World) =>
   state.policies.get('cluster')?.versions.map(({ version }) => version) ?? []
 
 describe('setting a policy', () => {
-  it('counts its versions and says when each was set', () => {
+  it('increments the version and records the time of each change', () => {
     const world = createWorld()
     set(world, 0, { minFreeDataPercent: 1 })
 
@@ -31,7 +31,7 @@ describe('setting a policy', () => {
     )
   })
 
-  it('is ABORTED if another version came between', () => {
+  it('is ABORTED if the expected version is outdated', () => {
     const world = createWorld()
     set(world, 0, { minFreeDataPercent: 1 })
 
@@ -45,7 +45,7 @@ describe('setting a policy', () => {
     }
   })
 
-  it('changes nothing when it says what holds already, in whatever order', () => {
+  it('writes nothing if the policy is unchanged, regardless of key order', () => {
     const world = createWorld()
     set(world, 0, { weights: { space: 1, headroom: 2 } })
     set(world, 1, { weights: { headroom: 2, space: 1 } })

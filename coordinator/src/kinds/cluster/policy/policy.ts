@@ -8,9 +8,9 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
 
 /**
- * Puts a policy as the next version of its scope; setting what holds already changes nothing.
- * ABORTED if the newest version is not the one expected, INVALID_ARGUMENT for a policy that makes
- * no sense, NOT_FOUND for a class that does not exist.
+ * Stores a policy as the next version for its scope. An unchanged policy writes nothing. Raises
+ * ABORTED if the newest version is not `expectedVersion`, INVALID_ARGUMENT for an invalid policy,
+ * and NOT_FOUND for an unknown storage class.
  */
 export function decideSetPolicy(state: StateView, command: CommandOf<'SetPolicy'>): Decision {
   const { expectedVersion, policy, stamp } = command
@@ -41,7 +41,7 @@ export function decideSetPolicy(state: StateView, command: CommandOf<'SetPolicy'
   return draft.decision({ name: id })
 }
 
-/** What a policy says, without which version of it says so. */
+/** The policy as canonical JSON without its version and timestamp, for comparison. */
 function contentOf({ updatedAt: _, version: __, ...content }: PlacementPolicy): string {
   return canonicalJson(content)
 }

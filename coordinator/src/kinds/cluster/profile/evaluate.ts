@@ -26,7 +26,7 @@ import { type Change, createDraft, type Draft, type StateView } from '../../../s
 import type { CommandOf, Decision } from '../../common/command.ts'
 
 /** Maximum deviations in one message; `profile explain` lists all. */
-const TOLD = 5
+const MAX_LISTED = 5
 
 /** Updates the nodes' conformance, with an event for each change. */
 export function decideJudgeHardware(
@@ -36,39 +36,40 @@ export function decideJudgeHardware(
   const draft = createDraft(state, stamp)
   for (const name of nodes) {
     const node = state.nodes.get(name)
-    const next = node && judged(state, node, stamp.now)
+    const next = node && evaluateNode(state, node, stamp.now)
     if (!next || next === node) continue
 
     draft.put('node', name, next)
-    tell(draft, [node, next], CONFORMANT, ['HardwareDeviates', 'HardwareConforms'])
-    tell(draft, [node, next], SOUND_CONDITION, ['NodeUnsound', 'NodeSound'])
+    emitConditionEvent(draft, [node, next], CONFORMANT, ['HardwareDeviates', 'HardwareConforms'])
+    emitConditionEvent(draft, [node, next], SOUND_CONDITION, ['NodeUnsound', 'NodeSound'])
   }
 
   return draft.decision({ name: '' })
 }
 
-/** An event if a condition says something else now; `reasons` are those of False and of True. */
-function tell(
+/** Emits an event if the message of a node's condition has changed. */
+function emitConditionEvent(
   draft: Draft,
   [before, after]: readonly [Node, Node],
   type: string,
-  reasons: readonly [string, string],
+  [reasonIfFalse, reasonIfTrue]: readonly [string, string],
 ): void {
-  const [old, now] = [before, after].map((node) => conditionOf(node, type))
-  if (!now || now.message === old?.message) return
+  const previous = conditionOf(before, type)
+  const current = conditionOf(after, type)
+  if (!current || current.message === previous?.message) return
 
   const subject = `node/${after.meta.name}`
-  if (now.status === 'False') draft.event('Warning', reasons[0], subject, now.message)
-  if (now.status === 'True') draft.event('Normal', reasons[1], subject, now.message)
+  if (current.status === 'False') draft.event('Warning', reasonIfFalse, subject, current.message)
+  if (current.status === 'True') draft.event('Normal', reasonIfTrue, subject, current.message)
 }
 
 /** Whether the node's condition differs from a fresh check. */
 export function isConformanceStale(state: StateView, name: string): boolean {
   const node = state.nodes.get(name)
-  return node !== undefined && judged(state, node, 0) !== node
+  return node !== undefined && evaluateNode(state, node, 0) !== node
 }
 
-/** Nodes that a change may have made more or less conformant; all of them for a profile. */
+/** The nodes whose conformance a change may affect. A change to any profile affects all nodes. */
 export function nodesToRecheck(state: StateView, { id, kind }: Change): readonly string[] {
   if (kind === 'hardwareProfile') return state.nodes.sortedIds()
   if (kind === 'inventory') return [id.slice(0, id.indexOf('/'))]
@@ -79,31 +80,31 @@ function conditionOf({ status }: Node, wanted: string): Condition | undefined {
   return status.conditions.find(({ type }) => type === wanted)
 }
 
-/** The node record to store; the same object if nothing changes. */
-function judged(state: StateView, node: Node, now: number): Node {
-  return compared(state, withSoundness(state, node, now), now)
+/** Re-evaluates a node's memory health and conformance; the same object if nothing changes. */
+function evaluateNode(state: StateView, node: Node, now: number): Node {
+  return withConformance(state, withMemoryHealth(state, node, now), now)
 }
 
 /** Adds the health of the memory modules; a node that never had a fault lacks this condition. */
-function withSoundness(state: StateView, node: Node, now: number): Node {
+function withMemoryHealth(state: StateView, node: Node, now: number): Node {
   const { conditions } = node.status
   const health = state.inventory.get(`${node.meta.name}/health`)?.facts as HealthFacts | undefined
   const failing = (health?.memoryModules ?? []).filter(isFailing)
-  const isKnown = conditions.some(({ type }) => type === SOUND_CONDITION)
-  if (!health || (failing.length === 0 && !isKnown)) return node
+  const hasCondition = conditions.some(({ type }) => type === SOUND_CONDITION)
+  if (!health || (failing.length === 0 && !hasCondition)) return node
 
-  const told = failing.map((part) => `${memoryPart(part.id)} is ${describeHealth(part)}`)
-  const found =
+  const descriptions = failing.map((part) => `${memoryPart(part.id)} is ${describeHealth(part)}`)
+  const verdict =
     failing.length === 0
       ? ({ status: 'True', reason: 'MemorySound', message: 'its memory is healthy' } as const)
-      : ({ status: 'False', reason: 'MemoryFailing', message: told.join('; ') } as const)
+      : ({ status: 'False', reason: 'MemoryFailing', message: descriptions.join('; ') } as const)
 
-  const next = setCondition(conditions, { type: SOUND_CONDITION, ...found }, now)
+  const next = setCondition(conditions, { type: SOUND_CONDITION, ...verdict }, now)
   return next === conditions ? node : { ...node, status: { ...node.status, conditions: next } }
 }
 
-/** With what its profile says of it. */
-function compared(state: StateView, node: Node, now: number): Node {
+/** Sets the node's conformance condition and allocatable resources from its hardware profile. */
+function withConformance(state: StateView, node: Node, now: number): Node {
   const { allocatable: before, conditions, ...status } = node.status
   const { profile: name } = node.spec
   if (name === '') {
@@ -117,23 +118,26 @@ function compared(state: StateView, node: Node, now: number): Node {
     .idsWithPrefix(`${node.meta.name}/`)
     .map((id) => state.inventory.get(id)!)
 
-  const profile = resolved(state, name)
-  const found =
-    profile instanceof KeelsonError ? unknown(errorChain(profile)) : verdict(profile, sections)
+  const profile = tryResolveProfile(state, name)
+  const verdict =
+    profile instanceof KeelsonError
+      ? unknownVerdict(errorChain(profile))
+      : checkConformance(profile, sections)
 
   const reserve = profile instanceof KeelsonError ? undefined : profile.spec.reserve
-  const allocatable = reserve && leftFor(node, reserve, sections)
-  const next = setCondition(conditions, { type: CONFORMANT, ...found }, now)
+  const allocatable = reserve && allocatableResources(node, reserve, sections)
+  const next = setCondition(conditions, { type: CONFORMANT, ...verdict }, now)
   if (next === conditions && sameData(allocatable, before)) return node
+
   return {
     ...node,
     status: { ...status, conditions: next, ...(allocatable && { allocatable }) },
   }
 }
 
-function resolved(state: StateView, name: string): ResolvedProfile | KeelsonError {
+function tryResolveProfile(state: StateView, name: string): ResolvedProfile | KeelsonError {
   try {
-    return resolveProfile(name, (one) => state.hardwareProfiles.get(one)?.spec)
+    return resolveProfile(name, (other) => state.hardwareProfiles.get(other)?.spec)
   } catch (error) {
     if (error instanceof KeelsonError) return error
     throw error
@@ -142,13 +146,13 @@ function resolved(state: StateView, name: string): ResolvedProfile | KeelsonErro
 
 type Verdict = Pick<Condition, 'status' | 'reason' | 'message'>
 
-function unknown(message: string): Verdict {
+function unknownVerdict(message: string): Verdict {
   return { status: 'Unknown', reason: 'NotJudged', message }
 }
 
-function verdict(profile: ResolvedProfile, sections: readonly HardwareSection[]): Verdict {
+function checkConformance(profile: ResolvedProfile, sections: readonly HardwareSection[]): Verdict {
   const { name } = profile
-  if (sections.length === 0) return unknown('the node has not reported its hardware yet')
+  if (sections.length === 0) return unknownVerdict('the node has not reported its hardware yet')
 
   const deviations = findProfileDeviations(profile, sections).filter(
     ({ severity }) => severity !== 'info',
@@ -157,23 +161,23 @@ function verdict(profile: ResolvedProfile, sections: readonly HardwareSection[])
     return { status: 'True', reason: 'AsDeclared', message: `conforms to profile ${name}` }
   }
 
-  const told = deviations
-    .slice(0, TOLD)
+  const descriptions = deviations
+    .slice(0, MAX_LISTED)
     .map(({ actual, expected, fact }) => `${fact} is ${actual}, expected ${expected}`)
 
-  const more = deviations.length - told.length
-  if (more > 0) told.push(`and ${more} more`)
+  const more = deviations.length - descriptions.length
+  if (more > 0) descriptions.push(`and ${more} more`)
 
   const isBlocked = deviations.some(({ severity }) => severity === 'block')
   return {
     status: 'False',
     reason: isBlocked ? BLOCKED : 'Deviates',
-    message: `not compliant with profile ${name}: ${told.join('; ')}`,
+    message: `not compliant with profile ${name}: ${descriptions.join('; ')}`,
   }
 }
 
 /** The capacity left for VMs; reserved huge pages are counted separately. */
-function leftFor(
+function allocatableResources(
   { status: { capacity } }: Node,
   { cpus, memory }: NodeReserve,
   sections: readonly HardwareSection[],
@@ -182,10 +186,10 @@ function leftFor(
 
   const section = sections.find(({ name }) => name === 'memory')
   const pages = section?.name === 'memory' ? (section.facts?.hugePages ?? []) : []
-  const pagedBytes = pages.reduce((sum, { pageBytes, total }) => sum + pageBytes * total, 0)
+  const hugePageBytes = pages.reduce((sum, { pageBytes, total }) => sum + pageBytes * total, 0)
   return {
     cpuMillis: Math.max(0, capacity.cpuMillis - cpus * 1000),
-    memoryBytes: Math.max(0, capacity.memoryBytes - parseSize(memory) - pagedBytes),
+    memoryBytes: Math.max(0, capacity.memoryBytes - parseSize(memory) - hugePageBytes),
     storageBytes: 0,
   }
 }

@@ -16,16 +16,16 @@ declare module '../../common/command.ts' {
       readonly name: string
       readonly labels: Labels
       readonly spec: HardwareProfileSpec
-      /** Created if they do not exist. */
+      /** Built-in profiles to store, unless they exist already. */
       readonly adopted: readonly AdoptedProfile[]
     }
     readonly UpdateHardwareProfile: {
       readonly name: string
       /** The whole new spec. */
       readonly spec: HardwareProfileSpec
-      /** Created if they do not exist. */
+      /** Built-in profiles to store, unless they exist already. */
       readonly adopted: readonly AdoptedProfile[]
-      /** 0 does not check. */
+      /** 0 skips the version check. */
       readonly expectedResourceVersion: number
     }
     readonly DeleteHardwareProfile: { readonly name: string }

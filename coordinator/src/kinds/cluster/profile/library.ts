@@ -5,10 +5,10 @@ import type { HardwareProfileSpec } from '@keelson/shared/model'
 import type { Admission } from '../../common/admission.ts'
 import type { AdoptedProfile } from '../../common/command.ts'
 
-/** Profiles by name. */
+/** The built-in profiles by name. */
 export type ProfileLibrary = ReadonlyMap<string, HardwareProfileSpec>
 
-/** A profile of the library and what it extends, to be created if they do not exist. */
+/** A built-in profile and the profiles that it extends; empty if the name is not built in. */
 export function adoptedProfiles(
   admission: Pick<Admission, 'uuid'>,
   library: ProfileLibrary,

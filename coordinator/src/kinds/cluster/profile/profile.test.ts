@@ -50,8 +50,8 @@ function judge(world: World) {
   return { allocatable, said: status && `${status} ${reason}: ${message}` }
 }
 
-describe('a host that names a profile', () => {
-  it('is judged whenever its hardware is another, and each change is told once', () => {
+describe('a node with a hardware profile', () => {
+  it('is re-evaluated when its hardware changes, with one event per change', () => {
     const world = createPopulatedWorld()
     create(world, 'strict', STRICT)
     name(world, 'strict')
@@ -76,7 +76,7 @@ describe('a host that names a profile', () => {
     ])
   })
 
-  it('keeps its reserve from machines, and gives it back without a profile', () => {
+  it("withholds the profile's reserve from VMs until the profile is unassigned", () => {
     const world = createPopulatedWorld()
     create(world, 'strict', STRICT)
 
@@ -93,7 +93,7 @@ describe('a host that names a profile', () => {
     expect(judge(world)).toEqual({ allocatable: undefined, said: undefined })
   })
 
-  it('is looked at again after a change of its own or of any profile', () => {
+  it('is rechecked after a change to the node or to any profile', () => {
     const { state } = createPopulatedWorld()
     const looked = (kind: 'inventory' | 'node' | 'hardwareProfile' | 'volume', id: string) =>
       nodesToRecheck(state, { kind, id })
@@ -105,8 +105,8 @@ describe('a host that names a profile', () => {
   })
 })
 
-describe('a profile', () => {
-  it('comes from the library when a host or another profile names it', () => {
+describe('a hardware profile', () => {
+  it('is created from the built-in library when a node or another profile refers to it', () => {
     const world = createPopulatedWorld()
     expect(() => name(world, 'nobody')).toThrow('hardware profile "nobody" does not exist')
     expect(world.state.hardwareProfiles.size).toBe(0)
@@ -117,7 +117,7 @@ describe('a profile', () => {
     })
   })
 
-  it('can be created twice, whatever the order of its keys, but not as something else', () => {
+  it('can be created again with the same spec in any key order, but not with another spec', () => {
     const world = createPopulatedWorld()
     create(world, 'strict', STRICT)
     create(world, 'strict', Object.fromEntries(Object.entries(STRICT).reverse()))
@@ -126,7 +126,7 @@ describe('a profile', () => {
     )
   })
 
-  it('is not repeated by its events, however much it says', () => {
+  it('does not have its spec copied into events, however large the spec is', () => {
     const world = createPopulatedWorld()
     create(world, 'long', { description: 'x'.repeat(1_000) })
     world.run('JudgeHardware', 'all', { nodes: [NODE] })
@@ -134,7 +134,7 @@ describe('a profile', () => {
     expect(Math.max(...lengths)).toBeLessThan(200)
   })
 
-  it('counts its versions, and refuses a change of what somebody else changed', () => {
+  it('increments its version on update, and refuses an update of an outdated version', () => {
     const world = createPopulatedWorld()
     create(world, 'strict', STRICT)
 
@@ -152,7 +152,7 @@ describe('a profile', () => {
     expect(() => update(STRICT)).toThrow(expect.objectContaining({ code: 'ABORTED' }))
   })
 
-  it('cannot lose what another one needs of it', () => {
+  it('refuses an update that would invalidate a profile that extends it', () => {
     const world = createPopulatedWorld()
     create(world, 'roles', { disks: { data: { transport: 'NVME' } } })
     create(world, 'user', { extends: 'roles', expect: { 'disks.data.count': 8 } })
@@ -169,7 +169,7 @@ describe('a profile', () => {
     expect(() => update({ extends: 'user' })).toThrow('extends itself')
   })
 
-  it('is deleted only when nothing names it', () => {
+  it('can be deleted only when no node or profile refers to it', () => {
     const world = createPopulatedWorld()
     create(world, 'strict', STRICT)
     name(world, 'strict')
@@ -186,7 +186,7 @@ describe('a profile', () => {
   })
 })
 
-it('a host whose memory is failing gets nothing new, whatever its profile', () => {
+it("a node's Sound condition follows the health of its memory, even without a profile", () => {
   const world = createPopulatedWorld()
 
   const health = (verdict: 'OK' | 'FAILING') => {

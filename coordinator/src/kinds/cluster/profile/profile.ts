@@ -7,7 +7,7 @@ import { createDraft, type Draft, type StateView } from '../../../state/index.ts
 import type { AdoptedProfile, CommandOf, Decision } from '../../common/command.ts'
 import { newMeta, refuseConflictingSpec, requireFound } from '../../common/lookup.ts'
 
-/** Creates a hardware profile, and what it extends if that is in the library only. */
+/** Creates a hardware profile, and stores the built-in profiles that it extends. */
 export function decideCreateHardwareProfile(
   state: StateView,
   command: CommandOf<'CreateHardwareProfile'>,
@@ -30,7 +30,7 @@ export function decideCreateHardwareProfile(
   return draft.decision({ name })
 }
 
-/** Creates the profiles of the library that do not exist yet. */
+/** Stores the given built-in profiles, unless they exist already. */
 export function adoptProfiles(draft: Draft, adopted: readonly AdoptedProfile[]): void {
   for (const { name, spec, uid } of adopted) {
     if (draft.get('hardwareProfile', name)) continue
@@ -45,7 +45,7 @@ export function adoptProfiles(draft: Draft, adopted: readonly AdoptedProfile[]):
   }
 }
 
-/** Replaces the spec of a profile; all that extend it have to make sense with the new one. */
+/** Replaces a profile's spec. Refused if a profile that extends it would become invalid. */
 export function decideUpdateHardwareProfile(
   state: StateView,
   command: CommandOf<'UpdateHardwareProfile'>,
@@ -73,14 +73,14 @@ export function decideUpdateHardwareProfile(
   draft.put('hardwareProfile', name, { meta: { ...meta, generation }, spec })
 
   for (const other of state.hardwareProfiles.sortedIds()) {
-    resolveProfile(other, (one) => draft.get('hardwareProfile', one)?.spec)
+    resolveProfile(other, (id) => draft.get('hardwareProfile', id)?.spec)
   }
 
   draft.event('Normal', 'HardwareProfileUpdated', `profile/${name}`, `version ${generation}`)
   return draft.decision({ name })
 }
 
-/** Deletes a profile that nothing names. */
+/** Deletes a profile, unless a node uses it or another profile extends it. */
 export function decideDeleteHardwareProfile(
   state: StateView,
   command: CommandOf<'DeleteHardwareProfile'>,

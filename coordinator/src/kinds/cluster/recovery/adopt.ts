@@ -13,7 +13,10 @@ import { reservationFromSpec } from '../../vms/vm/reservation.ts'
 import type { FoundVm } from './found.ts'
 import { recordOnNode } from './nodes.ts'
 
-/** The VM on that node; undefined, with nothing written, if the node has none of its replicas. */
+/**
+ * Returns the VM's record placed on the node where the VM was found, and attaches its replicated
+ * volumes there. Returns undefined and writes nothing if any volume is not usable on that node.
+ */
 export function moveRecord(
   draft: Draft,
   before: VmRecord,
@@ -28,20 +31,20 @@ export function moveRecord(
   if (!volumes.every((volume) => volume !== undefined)) return undefined
 
   for (const volume of volumes.filter(isReplicated)) {
-    // A diskless client has no data of its own, and is on record now.
-    const known = found.clients.some(({ volumeUid }) => volumeUid === contentUidOf(volume))
-      ? withoutUnrecordedWriter(volume, node)
-      : volume
+    // A diskless client has no data of its own, and is now recorded as a replica.
+    const isClient = found.clients.some(({ volumeUid }) => volumeUid === contentUidOf(volume))
+    const recorded = isClient ? withoutUnrecordedWriter(volume, node) : volume
 
-    putVolume(draft, withStatus(known, { attachments: [{ node, attachedAt: stamp.now }] }))
+    putVolume(draft, withStatus(recorded, { attachments: [{ node, attachedAt: stamp.now }] }))
     for (const replica of volume.status.replicas) draft.touchNode(replica.node)
   }
 
-  const end = before.status.targetNode === node ? 'Succeeded' : 'Failed'
-  const ended = endMigration(draft, before, end, `found on ${node}`)
+  const migrationResult = before.status.targetNode === node ? 'Succeeded' : 'Failed'
+  const ended = endMigration(draft, before, migrationResult, `found on ${node}`)
   const { spec, status } = ended
 
-  // A reinstall or rescue has halted it for the switch of its disks, and starts it again itself.
+  // A VM that the backup has as halted was started since. The exception is a reinstall or rescue,
+  // which halts the VM to switch its disks and then starts it again itself.
   const wasStarted = spec.runPolicy === 'Halted' && !before.bootChange?.halted
   const phase = found.claim === 'Running' ? 'Running' : 'Starting'
   const vm: VmRecord = {
@@ -52,24 +55,27 @@ export function moveRecord(
 
   recordOnNode(draft, { kind: 'machine', name, node, uid, isLeaving: false })
 
-  const was = status.node === '' ? 'stopped' : `on ${status.node}`
+  const stateInBackup = status.node === '' ? 'stopped' : `on ${status.node}`
   draft.event(
     'Warning',
     'VirtualMachineFound',
     `vm/${name}`,
-    `on ${node}; the backup had it ${was}`,
+    `on ${node}; the backup had it ${stateInBackup}`,
   )
 
-  const place = placeRunningVm(state, vm, node) ?? {
+  const placement = placeRunningVm(state, vm, node) ?? {
     node,
     reserved: reservationFromSpec(state, vm),
     standbyNode: '',
   }
 
-  return withPlacement(state, vm, place, stamp.now)
+  return withPlacement(state, vm, placement, stamp.now)
 }
 
-/** The volume with a replica on the node, which may be a diskless one added after the backup. */
+/**
+ * Returns the volume if it has a usable replica on the node. A diskless client that the node got
+ * after the backup is added, unless its DRBD node ID, minor or port is taken.
+ */
 function usableOn(
   state: StateView,
   volume: Volume | undefined,
@@ -79,8 +85,8 @@ function usableOn(
   if (!volume || volume.status.rollback) return undefined
 
   const { replicas } = volume.status
-  const own = replicas.find((replica) => replica.node === node)
-  if (own) return own.phase === 'Deleting' ? undefined : volume
+  const local = replicas.find((replica) => replica.node === node)
+  if (local) return local.phase === 'Deleting' ? undefined : volume
 
   const { drbdMinor, drbdNodeId, drbdPort } =
     clients.find(({ volumeUid }) => volumeUid === contentUidOf(volume)) ?? {}
@@ -103,9 +109,16 @@ function usableOn(
 export function withFoundAddresses(state: StateView, vm: VmRecord, { ports }: FoundVm): VmRecord {
   const changed = new Map<string, readonly string[]>()
   for (const { ipAddresses, name, network } of vm.status.interfaces) {
-    const port = ports.find((one) => one.id === `${vm.meta.uid}-${name}` && one.network === network)
+    const port = ports.find(
+      (candidate) => candidate.id === `${vm.meta.uid}-${name}` && candidate.network === network,
+    )
+
     const added = port?.addresses.filter((address) => !ipAddresses.includes(address)) ?? []
-    if (port && added.length > 0 && added.every((address) => isFree(state, network, address))) {
+    if (
+      port &&
+      added.length > 0 &&
+      added.every((address) => isAddressFree(state, network, address))
+    ) {
       changed.set(name, port.addresses)
     }
   }
@@ -120,7 +133,7 @@ export function withFoundAddresses(state: StateView, vm: VmRecord, { ports }: Fo
   }
 }
 
-function isFree(state: StateView, network: string, address: string): boolean {
+function isAddressFree(state: StateView, network: string, address: string): boolean {
   const ranges = state.table('network').get(network)!.spec.subnets.flatMap(assignableRanges)
   const isAssignable = ranges.some((range) => overlaps(range, parseIpAddress(address)!))
   return isAssignable && !state.plugged.of(network).addresses.has(address)

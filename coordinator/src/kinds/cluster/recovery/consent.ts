@@ -5,14 +5,14 @@ import type { Command, Decision } from '../../common/command.ts'
 import { includeDecision } from '../../common/compose.ts'
 import { withProtectedData } from './protected-data.ts'
 
-/** These name what they delete. The cancellation of an operation does not, so it is no consent. */
+/** Commands that name the data to delete. Cancelling an operation does not, so is not consent. */
 const DELETIONS: ReadonlySet<Command['type']> = new Set([
   'DeleteVolume',
   'DeleteSnapshot',
   'DeletePool',
 ] as const)
 
-/** A user's decision, which also ends the protection of the data that it deletes. */
+/** Extends a user's deletion so that it also lifts the post-restore protection of that data. */
 export function withConsent(state: StateView, command: Command, decision: Decision): Decision {
   if (!DELETIONS.has(command.type)) return decision
 
@@ -28,14 +28,12 @@ export function withConsent(state: StateView, command: Command, decision: Decisi
   for (const { id, node } of deleted) {
     const record = draft.get('node', node)!
     const { awaitsReport, deletedData = [], protectedData = [] } = record
-    const next = awaitsReport
-      ? { ...record, deletedData: [...deletedData, id] }
-      : withProtectedData(
-          record,
-          protectedData.filter((other) => other !== id),
-        )
-
-    draft.put('node', node, next)
+    if (awaitsReport) {
+      draft.put('node', node, { ...record, deletedData: [...deletedData, id] })
+    } else {
+      const stillProtected = protectedData.filter((other) => other !== id)
+      draft.put('node', node, withProtectedData(record, stillProtected))
+    }
   }
 
   return draft.decision(outcome)

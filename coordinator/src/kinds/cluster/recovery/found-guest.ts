@@ -1,13 +1,13 @@
 /**
  * Keeps a restored spec from hot-plugging a running guest. The guest may depend on a device that it
- * got after the backup, and a disk that it has given up may belong to another VM by now.
+ * got after the backup, and a disk that was detached from it may belong to another VM by now.
  */
 import { sameData } from '@keelson/shared/model'
 import type { ItemPart, ItemStatus } from '@keelson/shared/node-items'
 import type { Draft, StateView, VmRecord } from '../../../state/index.ts'
 import { vmSpec } from '../../vms/vm/desired-item.ts'
 
-/** Whether the node's stored spec has other disks or interfaces than the record, or may have. */
+/** Whether the disks or interfaces in the node's copy of the spec may differ from the record. */
 export function hasOtherDevices(
   state: StateView,
   vm: VmRecord,
@@ -25,7 +25,7 @@ export function hasOtherDevices(
   )
 }
 
-/** Notes when the found guest started, and forgets it once it has stopped or restarted. */
+/** Records the start time in `foundGuest`, which is cleared when the guest stops or restarts. */
 export function trackFoundGuest(
   draft: Draft,
   name: string,

@@ -6,36 +6,39 @@ import type { ReadonlyTable, StateView } from '../../../state/index.ts'
 import { type AssignedResource, assignmentRecordId } from '../../common/assignment.ts'
 import { hasOtherDevices } from './found-guest.ts'
 
-/** An interface of a VM, in a network that the restored records have. */
+/** A VM's interface in a network that exists in the restored state. */
 export interface FoundPort {
   readonly id: string
   readonly network: string
   readonly addresses: readonly string[]
 }
 
-/** A VM on a node. */
+/** A VM that a node reports after a restore. */
 export interface FoundVm {
   readonly uid: string
   /** Empty if it is not known. */
   readonly name: string
-  /** Assigned: the node is to run it, which may be outdated. InTransit: it migrates or stops. */
+  /**
+   * Assigned: the VM is not running, and its assignment to the node may be outdated.
+   * InTransit: the VM is migrating or stopping.
+   */
   readonly claim: 'Running' | 'Assigned' | 'InTransit'
   readonly starts: number
-  /** Its disks or interfaces differ from those of its record. */
+  /** Whether the VM's disks or interfaces differ from its restored record. */
   readonly hasOtherDevices?: boolean
   readonly ports: readonly FoundPort[]
   /** The node's diskless replicas of the VM's volumes. */
   readonly clients: readonly DesiredReplica[]
 }
 
-/** What a node has, compared with the records. */
+/** The resources that a node reports, compared with the restored records. */
 export interface FoundOnNode {
   readonly vms: readonly FoundVm[]
-  /** VMs that the node was given and no longer has. */
+  /** VMs that the records assign to the node, but that the node no longer has. */
   readonly missing: readonly string[]
   /** Networks and routers that have a record. */
   readonly networkItems: readonly (AssignedResource & { readonly uid: string })[]
-  /** Segments of the networks that have none. */
+  /** Segment IDs of the node's networks that have no record. */
   readonly segments: readonly number[]
 }
 
@@ -55,22 +58,21 @@ export function findOnNode(state: StateView, node: string, observed: ObservedSta
 
   const networks = namesByUid(state.table('network'), uidsOf('network'))
   const routers = namesByUid(state.table('router'), uidsOf('router'))
-  const uids = uidsOf('machine')
-  const names = namesByUid(state.virtualMachines, uids, state.nodeIndex.vmsOn(node))
+  const vmUids = uidsOf('machine')
+  const vmNames = namesByUid(state.virtualMachines, vmUids, state.nodeIndex.vmsOn(node))
   const ports = stored.flatMap((item) => portOf(item, networks))
-  const vms = [...uids].map((uid): FoundVm => {
-    const spec = validFields('machine', 'summary', stored.find((item) => item.uid === uid)?.spec)
-    const status = validFields(
-      'machine',
-      'status',
-      reported.find((item) => item.uid === uid)?.status,
-    )
 
-    const record = state.virtualMachines.get(names.get(uid) ?? '')
+  const vms = [...vmUids].map((uid): FoundVm => {
+    const storedItem = stored.find((item) => item.uid === uid)
+    const reportedItem = reported.find((item) => item.uid === uid)
+    const spec = validFields('machine', 'summary', storedItem?.spec)
+    const status = validFields('machine', 'status', reportedItem?.status)
+
+    const record = state.virtualMachines.get(vmNames.get(uid) ?? '')
     return {
       uid,
       hasOtherDevices: record !== undefined && hasOtherDevices(state, record, node, spec),
-      name: names.get(uid) ?? spec.name ?? '',
+      name: vmNames.get(uid) ?? spec.name ?? '',
       claim: (status.state && CLAIMS[status.state]) ?? 'Assigned',
       starts: spec.starts ?? 0,
       ports: ports.filter(({ id }) => id.startsWith(`${uid}-`)),
@@ -82,8 +84,9 @@ export function findOnNode(state: StateView, node: string, observed: ObservedSta
   return {
     vms,
     missing: [...state.nodeIndex.vmsOn(node)].filter((name) => {
-      const given = state.table('hostItem').get(assignmentRecordId(node, { kind: 'machine', name }))
-      return given !== undefined && !uids.has(given.uid)
+      const assignmentId = assignmentRecordId(node, { kind: 'machine', name })
+      const assignment = state.table('hostItem').get(assignmentId)
+      return assignment !== undefined && !vmUids.has(assignment.uid)
     }),
     networkItems: [
       ...[...networks].map(([uid, name]) => ({ kind: 'network' as const, name, uid })),
@@ -104,7 +107,7 @@ function portOf(
   return kind === 'port' && network !== undefined ? [{ id: uid, network, addresses }] : []
 }
 
-/** Looks at the `likely` records first, and scans the table only for the rest. */
+/** Maps UIDs to record names. Tries the `likely` names first, and scans the table for the rest. */
 function namesByUid(
   table: ReadonlyTable<{ readonly meta: ObjectMeta }>,
   uids: ReadonlySet<string>,

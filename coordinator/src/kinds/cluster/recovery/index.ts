@@ -1,8 +1,8 @@
 /**
- * Recovery after a restore from a backup, when VMs may have moved. Every node and VM is marked; a
- * node reports what it has before it gets a desired state; a VM is recorded where it is found, and
- * is not started while it could be on a node that has not reported. The data that a node has is
- * protected from the deletions of the restored state.
+ * Recovery after the cluster state is restored from a backup, since which VMs may have moved. Every
+ * node and VM is marked as unverified. A node reports its resources before it gets a desired state.
+ * A VM is recorded on the node where it is found, and is not started while it could be on a node
+ * that has not reported. Existing data is protected from deletions that the restored state orders.
  */
 import type { ObservedReplica } from '@keelson/shared/model'
 import type { AssignedResource } from '../../common/assignment.ts'

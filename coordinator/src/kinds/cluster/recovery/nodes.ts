@@ -18,7 +18,7 @@ import { failRestoredMigrations } from '../../storage/migration/on-nodes.ts'
 import { LIBVIRT } from '../../vms/vm/libvirt.ts'
 import { withProtectedData } from './protected-data.ts'
 
-/** A record as a restore leaves it; the same object if recovery does not concern it. */
+/** Marks a record as restored from a backup. Returns the same object if it needs no recovery. */
 export function markRestored(kind: CommandOf<'BeginRecovery'>['kind'], record: object): object {
   if (kind === 'schedule') return { ...record, heldBefore: 'NextRun' }
   if (kind === 'operation') return markOperation(record as OperationRecord)
@@ -85,7 +85,7 @@ export function decideRecoverNetworkItem(
   return draft.decision({ name })
 }
 
-/** Everything that the node has reported is recorded. */
+/** Ends a node's recovery after its report has been recorded, and protects the data found on it. */
 export function decideEndNodeRecovery(
   state: StateView,
   { data, node: name, segments, stamp }: CommandOf<'EndNodeRecovery'>,
@@ -95,12 +95,10 @@ export function decideEndNodeRecovery(
   failRestoredMigrations(draft, name)
 
   const unmanagedSegments = [...new Set(segments.concat(node.unmanagedSegments ?? []))]
-  const guarded = withProtectedData(
-    node,
-    data.filter((id) => !deletedData.includes(id)),
-  )
+  const protectedIds = data.filter((id) => !deletedData.includes(id))
+  const recovered = withProtectedData(node, protectedIds)
 
-  draft.put('node', name, { ...guarded, ...(segments.length > 0 && { unmanagedSegments }) })
+  draft.put('node', name, { ...recovered, ...(segments.length > 0 && { unmanagedSegments }) })
   draft.touchNode(name)
   return draft.decision({ name })
 }

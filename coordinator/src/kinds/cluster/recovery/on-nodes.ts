@@ -8,7 +8,7 @@ import { trackFoundGuest } from './found-guest.ts'
 import { removeUnmanaged } from './unmanaged.ts'
 import { recoverVm } from './vms.ts'
 
-/** An agent keeps such a VM running if it does, and does not start it. */
+/** With this order, an agent leaves a running VM running, but does not start a stopped VM. */
 const HOLD: MigrationOrder = { role: 'Waits', peer: { node: 'another node' } }
 
 const onNodes: TrackedOnNodes<'machine'> = {
@@ -17,7 +17,7 @@ const onNodes: TrackedOnNodes<'machine'> = {
     const desired = vms.desired(state, name, node)
     if (!desired || !state.table('virtualMachine').get(name)?.recovery) return desired
 
-    // The order of a migration stays: it never starts a guest either.
+    // A real migration order is kept, because it never starts a guest either.
     const { move = HOLD, ...rest } = desired.spec
     const spec: ItemSpec<'machine'> = { move, ...rest }
     return { uid: desired.uid, spec }

@@ -1,7 +1,7 @@
 /**
- * Records which data a node had when the cluster state was restored. The restored records can call
- * that data obsolete although it has been in use since the backup, so no order to destroy it
- * reaches the node; see `nodes/dispatch/held-deletions.ts`.
+ * Records which data a node had when the cluster state was restored. The restored records can mark
+ * that data as obsolete although it has been in use since the backup, so orders to destroy it are
+ * withheld from the node; see `nodes/dispatch/held-deletions.ts`.
  */
 import { contentUidOf, isDiskful, isHidden, type ObservedState } from '@keelson/shared/model'
 import { createDraft, type NodeRecord, poolId, type StateView } from '../../../state/index.ts'
@@ -9,49 +9,50 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode } from '../../common/lookup.ts'
 import { tasksOf } from '../../storage/disk/task.ts'
 
-/** The ID of whatever is on the disks that a pool would wipe when it is created. */
+/** The ID that protects the contents of the disks that a pool would wipe when it is created. */
 export function poolWipeId(poolUid: string): string {
   return `wipe/${poolUid}`
 }
 
-/** The IDs of everything that the node may have, given its first full report. */
+/** The IDs of all data that may exist on the node, given its first full report. */
 export function findData(
   state: StateView,
   node: string,
   observed: ObservedState,
 ): readonly string[] {
   const replicas = observed.replicas.filter(({ phase }) => phase !== 'Absent')
-  const others = [...observed.snapshots, ...observed.pools].filter(
+  const snapshotsAndPools = [...observed.snapshots, ...observed.pools].filter(
     ({ phase }) => phase !== 'Absent',
   )
 
   const reported = new Set([
     ...replicas.map(({ volumeUid }) => volumeUid),
-    ...others.map(({ uid }) => uid),
+    ...snapshotsAndPools.map(({ uid }) => uid),
   ])
 
   /** Only the complete listing of a working pool proves that data is gone. */
   function mayExist({ pool, uid }: RecordedData): boolean {
     const poolUid = state.pools.get(poolId(node, pool))?.meta.uid
-    const listing = observed.pools.find((one) => one.uid === poolUid)
+    const listing = observed.pools.find((candidate) => candidate.uid === poolUid)
     if (reported.has(uid) || listing?.phase !== 'Ready') return true
     return listing.orphans.some((orphan) => orphan.includes(uid) || /^and \d+ more$/.test(orphan))
   }
 
-  // An operation can add a replica that the node has already, and then remove it again.
-  const withDisks = replicas.filter(({ replication }) => replication?.disk !== 'Diskless')
-  const pools = [...state.nodeIndex.poolsOn(node)].map((id) => state.pools.get(id)!.meta.uid)
+  // Unrecorded replicas need protection too: an operation can add a replica that the node has
+  // already, and then remove it again.
+  const diskful = replicas.filter(({ replication }) => replication?.disk !== 'Diskless')
+  const poolUids = [...state.nodeIndex.poolsOn(node)].map((id) => state.pools.get(id)!.meta.uid)
   const finishedTasks = new Set(
     observed.diskTasks?.flatMap(({ id, phase }) => (phase === 'Ready' ? id : [])),
   )
 
   const ids = [
-    ...withDisks.map(({ volumeUid }) => volumeUid),
+    ...diskful.map(({ volumeUid }) => volumeUid),
     ...recordedData(state, node)
       .filter(mayExist)
       .map(({ uid }) => uid),
     // The disks of a pool that was deleted after the backup may have a new use.
-    ...pools.map((uid) => (reported.has(uid) ? uid : poolWipeId(uid))),
+    ...poolUids.map((uid) => (reported.has(uid) ? uid : poolWipeId(uid))),
     ...tasksOf(state, node).flatMap(({ id }) => (finishedTasks.has(id) ? [] : id)),
   ]
 
@@ -73,7 +74,7 @@ function recordedData(state: StateView, node: string): readonly RecordedData[] {
   })
 
   const snapshots = [...state.nodeIndex.snapshotsOn(node)].flatMap((name) => {
-    // These only serve a clone or a backup, and no user can restore them.
+    // Hidden snapshots only serve a clone or a backup, and no user can restore them.
     if (isHidden(name)) return []
 
     const { meta, status } = state.snapshots.get(name)!
@@ -85,7 +86,7 @@ function recordedData(state: StateView, node: string): readonly RecordedData[] {
   return [...replicas, ...snapshots]
 }
 
-/** The node with exactly this data protected. */
+/** Replaces the list of a node's protected data. */
 export function withProtectedData(record: NodeRecord, ids: readonly string[]): NodeRecord {
   const { protectedData: _, ...node } = record
   return ids.length > 0 ? { ...node, protectedData: ids } : node
@@ -101,10 +102,10 @@ export function decideUnprotectData(
   const { protectedData = [] } = node
 
   const released = new Set(ids)
-  const left = protectedData.filter((id) => !released.has(id))
-  if (left.length === protectedData.length) return draft.decision({ name })
+  const stillProtected = protectedData.filter((id) => !released.has(id))
+  if (stillProtected.length === protectedData.length) return draft.decision({ name })
 
-  draft.put('node', name, withProtectedData(node, left))
+  draft.put('node', name, withProtectedData(node, stillProtected))
   draft.touchNode(name)
   if (confirmed) draft.event('Normal', 'DeletionConfirmed', `node/${name}`, confirmed)
   return draft.decision({ name })

@@ -50,7 +50,7 @@ function guestsOf({ items = [] }: DesiredState): Map<string, ItemSpec<'machine'>
 
 const volumesOf = ({ disks }: ItemSpec<'machine'>): string[] => disks.map(({ volume }) => volume)
 
-/** Returns a check of what a node is told against what it has in `reality`. */
+/** Returns a function that checks a node's desired state against its resources in `reality`. */
 function watchNode(reality: StateView, node: string): (state: StateView) => void {
   const real = deriveDesiredState(reality, node)
   const data = dataWith('Present', real)
@@ -154,7 +154,7 @@ describe.each(OPERATION_KINDS)('a restore during %s', (kind) => {
   )
 
   it.each(scenarios)(
-    'destroys and unplugs nothing unconfirmed: %s',
+    'deletes no data and unplugs no disk without confirmation: %s',
     { timeout: 600_000 },
     async (_, scenario) => {
       const original = await prepareCluster(scenario)

@@ -14,30 +14,30 @@ import { requireFound } from '../../common/lookup.ts'
 import type { FoundVm } from './found.ts'
 import { recordOnNode } from './nodes.ts'
 
-/** Leaves the guest alone, and reserves its addresses. */
-export function addUnmanaged(draft: Draft, name: string, vm: FoundVm, why: string): void {
-  const node = draft.get('node', name)!
+/** Records a guest as unmanaged on a node. It keeps running, and its addresses are reserved. */
+export function addUnmanaged(draft: Draft, nodeName: string, vm: FoundVm, why: string): void {
+  const node = draft.get('node', nodeName)!
   const ports = vm.ports.map(({ addresses, network }) => ({ addresses, network }))
-  const unmanagedVms = [...othersOn(node, vm.uid), { uid: vm.uid, name: vm.name, ports }]
-  draft.put('node', name, { ...node, unmanagedVms })
+  const unmanagedVms = [...unmanagedVmsExcept(node, vm.uid), { uid: vm.uid, name: vm.name, ports }]
+  draft.put('node', nodeName, { ...node, unmanagedVms })
 
   const message = `VM ${vm.name || vm.uid} is left running: ${why}`
-  draft.event('Warning', 'VirtualMachineUnmanaged', `node/${name}`, message)
+  draft.event('Warning', 'VirtualMachineUnmanaged', `node/${nodeName}`, message)
 }
 
 /** Frees the addresses of a guest that its node has removed. */
-export function removeUnmanaged(draft: Draft, name: string, uid: string): void {
-  const node = draft.get('node', name)
+export function removeUnmanaged(draft: Draft, nodeName: string, uid: string): void {
+  const node = draft.get('node', nodeName)
   if (node?.unmanagedVms?.some((vm) => vm.uid === uid)) {
-    draft.put('node', name, { ...node, unmanagedVms: othersOn(node, uid) })
+    draft.put('node', nodeName, { ...node, unmanagedVms: unmanagedVmsExcept(node, uid) })
   }
 }
 
-function othersOn({ unmanagedVms = [] }: NodeRecord, uid: string): typeof unmanagedVms {
+function unmanagedVmsExcept({ unmanagedVms = [] }: NodeRecord, uid: string): typeof unmanagedVms {
   return unmanagedVms.filter((vm) => vm.uid !== uid)
 }
 
-/** Has the node shut the guest down and undefine it. Its volumes stay. */
+/** Orders the node to shut an unmanaged guest down and undefine it. The guest's volumes stay. */
 export function decideDeleteUnmanagedVm(
   state: StateView,
   { stamp, uid }: CommandOf<'DeleteUnmanagedVm'>,

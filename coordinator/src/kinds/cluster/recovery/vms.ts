@@ -16,7 +16,7 @@ import type { FoundVm } from './found.ts'
 import { recordOnNode } from './nodes.ts'
 import { addUnmanaged } from './unmanaged.ts'
 
-/** Records a VM that a node has. */
+/** Records a VM that a node reports after a restore. */
 export function decideRecoverVm(
   state: StateView,
   { found, node, stamp }: CommandOf<'RecoverVm'>,
@@ -26,17 +26,17 @@ export function decideRecoverVm(
   return draft.decision({ name: found.name })
 }
 
-/** The same, within another decision. */
+/** Reconciles a VM found on a node with its restored record, or records the VM as unmanaged. */
 export function recoverVm(draft: Draft, node: string, found: FoundVm): void {
   const { claim, name, uid } = found
   const vm = draft.get('virtualMachine', name)
   if (vm?.meta.uid !== uid) return addUnmanaged(draft, node, found, 'it is not in the backup')
-  if (vm.status.node === node) return putFound(draft, vm, found)
+  if (vm.status.node === node) return putFoundVm(draft, vm, found)
 
-  const isOpen = vm.recovery !== undefined || (vm.status.node === '' && claim === 'Running')
-  if (isOpen && claim !== 'InTransit') {
+  const mayRelocate = vm.recovery !== undefined || (vm.status.node === '' && claim === 'Running')
+  if (mayRelocate && claim !== 'InTransit') {
     const moved = moveRecord(draft, vm, node, found)
-    if (moved) return putFound(draft, moved, found)
+    if (moved) return putFoundVm(draft, moved, found)
 
     draft.put('virtualMachine', name, { ...vm, recovery: 'Missing' })
     return addUnmanaged(draft, node, found, 'the backup has its volumes on other nodes')
@@ -48,11 +48,12 @@ export function recoverVm(draft: Draft, node: string, found: FoundVm): void {
     return addUnmanaged(draft, node, found, `it is also on ${vm.status.node}`)
   }
 
-  // As after a cancelled migration: a guest that arrives all the same is reported, and then found.
+  // Removes the VM from the node, as after a cancelled migration. If a guest arrives anyway, the
+  // node reports it, and it is recovered then.
   recordOnNode(draft, { kind: 'machine', name, node, uid, isLeaving: true })
 }
 
-function putFound(draft: Draft, before: VmRecord, found: FoundVm): void {
+function putFoundVm(draft: Draft, before: VmRecord, found: FoundVm): void {
   const { claim, starts } = found
   const { recovery, ...vm } = withFoundAddresses(draft.state, before, found)
   const isRunning = claim === 'Running'
@@ -62,16 +63,16 @@ function putFound(draft: Draft, before: VmRecord, found: FoundVm): void {
     ...(isRunning && vm.spec.runPolicy === 'Manual' && { poweredOn: true }),
   }
 
-  const held = claim === 'InTransit' ? 'Missing' : 'Unconfirmed'
+  const recoveryState = claim === 'InTransit' ? 'Missing' : 'Unconfirmed'
   draft.put('virtualMachine', vm.meta.name, {
     ...vm,
     status,
     ...(found.hasOtherDevices && { foundGuest: {} }),
-    ...(recovery && !isRunning && { recovery: held }),
+    ...(recovery && !isRunning && { recovery: recoveryState }),
   })
 }
 
-/** Notes that a node no longer has a VM that the records have there. */
+/** Marks a VM as missing from the node on which the restored records place it. */
 export function decideMarkVmMissing(
   state: StateView,
   { name, node, stamp }: CommandOf<'MarkVmMissing'>,
@@ -86,8 +87,8 @@ export function decideMarkVmMissing(
 }
 
 /**
- * Lets a VM start again. One that no node has is stopped instead: it was stopped or deleted after
- * the backup, or runs on a node that the backup does not know.
+ * Lets a VM start again once all nodes have reported. A VM that no node has is halted instead: it
+ * was stopped or deleted after the backup, or runs on a node that the backup does not know.
  */
 export function decideReleaseVm(
   state: StateView,
@@ -98,27 +99,31 @@ export function decideReleaseVm(
   if (!held?.recovery || awaitedNodes(state.nodes).length > 0) return draft.decision({ name })
 
   const { recovery, ...released } = held
-  const elsewhere = nodeOfUnmanaged(state.nodes, held.meta.uid)?.meta.name
-  const mayStart = recovery === 'Unconfirmed' && !elsewhere
-  if (!mayStart && needsPlacement(held.spec)) halt(draft, elsewhere ? held : released, elsewhere)
-  else if (!elsewhere) draft.put('virtualMachine', name, released)
+  const unmanagedOn = nodeOfUnmanaged(state.nodes, held.meta.uid)?.meta.name
+  const mayStart = recovery === 'Unconfirmed' && !unmanagedOn
+  if (!mayStart && needsPlacement(held.spec)) {
+    haltMissingVm(draft, unmanagedOn ? held : released, unmanagedOn)
+  } else if (!unmanagedOn) {
+    draft.put('virtualMachine', name, released)
+  }
+
   return draft.decision({ name })
 }
 
-function halt(draft: Draft, vm: VmRecord, elsewhere: string | undefined): void {
+function haltMissingVm(draft: Draft, vm: VmRecord, unmanagedOn: string | undefined): void {
   const { stamp, state } = draft
   const { engine, targetNode } = vm.status
-  // Its node has yet to confirm that the guest is not there.
+  // The VM's node has yet to confirm that the guest is not running there.
   if (engine?.phase === 'Running' || engine?.phase === 'Migrating' || targetNode !== '') return
 
   const spec = { ...vm.spec, runPolicy: 'Halted' as const }
   const meta = { ...vm.meta, generation: vm.meta.generation + 1 }
   const halted = { ...vm, meta, spec, status: withPower(vm, spec) }
-  const settle = isOnNode(vm) ? withDerivedStatus : withoutPlacement
-  draft.put('virtualMachine', meta.name, settle(state, halted, stamp.now))
+  const updateStatus = isOnNode(vm) ? withDerivedStatus : withoutPlacement
+  draft.put('virtualMachine', meta.name, updateStatus(state, halted, stamp.now))
 
-  const message = elsewhere
-    ? `not started: it runs unmanaged on ${elsewhere}`
+  const message = unmanagedOn
+    ? `not started: it runs unmanaged on ${unmanagedOn}`
     : `no node has it after the restore; if it runs nowhere else: keelson vm start ${meta.name}`
 
   draft.event('Warning', 'VirtualMachineMissing', `vm/${meta.name}`, message)

@@ -27,7 +27,10 @@ import {
   withStatus,
 } from '../../storage/replica/volume-record.ts'
 
-/** Runs before the node gets the restored desired state, which makes DRBD forget unknown peers. */
+/**
+ * Reconciles a restored volume with a node's report on its replica. Must run before the node gets
+ * the restored desired state, which makes DRBD forget the peers that the backup does not list.
+ */
 export function decideRecoverReplica(
   state: StateView,
   { node, report, stamp }: CommandOf<'RecoverReplica'>,
@@ -49,28 +52,33 @@ export function decideRecoverReplica(
 
   for (const peer of findFormerPeers(state, stored, node, report)) {
     volume = withFormerPeer(volume, node, peer, stamp.now)
-    volume = withCurrent(volume, (one) => isCurrent(one) && one.node !== peer)
+    volume = withCurrent(volume, (replica) => isCurrent(replica) && replica.node !== peer)
 
-    // Its next report tells whether it still has the old data.
+    // The peer's next report shows whether it still has the old data.
     if (state.table('node').get(peer)?.awaitsReport) continue
 
-    volume = withNewEpoch(state, volume, (one) => one.node === peer)
+    volume = withNewEpoch(state, volume, (replica) => replica.node === peer)
   }
 
   // A restored attachment would promote its node again, without the checks of an attach.
-  for (const { node: attached } of stored.status.attachments ?? []) {
-    const last = attached === node ? report : findReplica(stored, attached)
-    const mayBeStale = hasUnrecordedWriter(volume) || wasRemovedAfterBackup(volume, attached)
-    const isObsolete = mayBeStale || (attached === node && hasNewerEpoch(stored, node, report))
-    const { quorum, role } = last?.replication ?? {}
+  for (const { node: attachedNode } of stored.status.attachments ?? []) {
+    const lastKnown = attachedNode === node ? report : findReplica(stored, attachedNode)
+    const mayBeStale = hasUnrecordedWriter(volume) || wasRemovedAfterBackup(volume, attachedNode)
+    const isObsolete = mayBeStale || (attachedNode === node && hasNewerEpoch(stored, node, report))
+    const { quorum, role } = lastKnown?.replication ?? {}
 
     // A primary without quorum writes nothing now, but would resume once it regains quorum.
     const isInUse = role === 'Primary' && !(quorum === false && mayBeStale)
     if (!isObsolete || isInUse) continue
 
-    volume = withoutAttachment(volume, attached)
-    draft.touchNode(attached)
-    draft.event('Warning', 'VolumeDetached', `volume/${name}`, `from ${attached}, after the backup`)
+    volume = withoutAttachment(volume, attachedNode)
+    draft.touchNode(attachedNode)
+    draft.event(
+      'Warning',
+      'VolumeDetached',
+      `volume/${name}`,
+      `from ${attachedNode}, after the backup`,
+    )
   }
 
   if (volume !== stored) putVolume(draft, volume)
@@ -78,39 +86,42 @@ export function decideRecoverReplica(
 }
 
 /**
- * A primary must be on record before its node stops being awaited. A replica whose deletion is held
- * never reports again, and would pass for a primary for ever.
+ * Records a replica's reported DRBD role in two cases. A primary must be recorded before its node's
+ * recovery ends. A demoted replica whose deletion is held never reports again, and would otherwise
+ * count as a primary forever.
  */
 function withReportedRole(volume: Volume, node: string, { replication }: ObservedReplica): Volume {
-  const own = findReplica(volume, node)
+  const local = findReplica(volume, node)
   const isPrimary = replication?.role === 'Primary'
-  if (!own || isPrimary === (own.replication?.role === 'Primary')) return volume
-  if (!isPrimary && own.phase !== 'Deleting') return volume
+  if (!local || isPrimary === (local.replication?.role === 'Primary')) return volume
+  if (!isPrimary && local.phase !== 'Deleting') return volume
 
-  const { replication: _, ...rest } = own
+  const { replication: _, ...rest } = local
   const reported = replication ? { ...rest, replication } : rest
   return withStatus(volume, {
-    replicas: volume.status.replicas.map((one) => (one === own ? reported : one)),
+    replicas: volume.status.replicas.map((replica) => (replica === local ? reported : replica)),
   })
 }
 
 /**
- * A replica that a node with data no longer has as its peer may have missed writes since the
- * backup. DRBD keeps no bitmap for it, so no report would show that.
+ * Marks replicas as outdated if the reporting node is up to date and no longer has them as peers.
+ * They may have missed writes since the backup. DRBD keeps no bitmap for a removed peer, so no
+ * report would show that.
  */
 function withoutBypassedReplicas(
   volume: Volume,
   node: string,
   { replication }: ObservedReplica,
 ): Volume {
-  const hasData = dataReplicas(volume).some((one) => one.node === node)
+  const hasData = dataReplicas(volume).some((replica) => replica.node === node)
   if (!hasData || !volume.status.initialized || replication?.disk !== 'UpToDate') return volume
 
   const configured = [node, ...replication.peers.map((peer) => peer.node)]
-  const isBypassed = (one: Replica): boolean => isCurrent(one) && !configured.includes(one.node)
+  const isBypassed = (replica: Replica): boolean =>
+    isCurrent(replica) && !configured.includes(replica.node)
   if (!dataReplicas(volume).some(isBypassed)) return volume
 
-  return withCurrent(volume, (one) => isCurrent(one) && !isBypassed(one))
+  return withCurrent(volume, (replica) => isCurrent(replica) && !isBypassed(replica))
 }
 
 /** The nodes whose data replicas this node has stopped replicating to since the backup. */
@@ -133,11 +144,14 @@ function findFormerPeers(
 
   const members = [node, ...knownPeers.nodes]
   return dataReplicas(volume)
-    .map((one) => one.node)
-    .filter((one) => !members.includes(one))
+    .map((replica) => replica.node)
+    .filter((peer) => !members.includes(peer))
 }
 
-/** Every detach begins an epoch. Without a newer one, the node has merely yet to promote. */
+/**
+ * Whether the node reports a newer epoch than the restored record has. Every detach begins an
+ * epoch, so without a newer epoch an attached node has merely not been promoted yet.
+ */
 function hasNewerEpoch(
   volume: Volume,
   node: string,
@@ -146,7 +160,10 @@ function hasNewerEpoch(
   return epoch > (findReplica(volume, node)?.epoch ?? 0)
 }
 
-/** The backup has judged this replica. A later one on its node would have a newer epoch. */
+/**
+ * Whether the report is about a replica that was already being deleted in the backup, and cannot
+ * write. A replica that was added to the same node later would have a newer epoch.
+ */
 function isKnownRetired(volume: Volume, node: string, report: ObservedReplica): boolean {
   const { epoch, replication } = report
   const mayWrite = replication?.role === 'Primary' && replication.quorum !== false
@@ -155,48 +172,53 @@ function isKnownRetired(volume: Volume, node: string, report: ObservedReplica): 
   return findReplica(volume, node)?.phase === 'Deleting' && !hasNewerEpoch(volume, node, report)
 }
 
+/** The nodes that, by this node's report, may have writes unknown to the restored record. */
 function unrecordedWriters(
   volume: Volume,
   node: string,
   replication: ReplicationState,
 ): readonly string[] {
   const { disk, peers, quorum, role } = replication
-  const copies = dataReplicas(volume).map((one) => one.node)
+  const dataNodes = dataReplicas(volume).map((replica) => replica.node)
 
-  if (!copies.includes(node)) {
-    const hasUnsent = peers.some(
-      (one) => copies.includes(one.node) && !isLinked(one) && one.outOfSyncBytes > 0,
+  if (!dataNodes.includes(node)) {
+    const hasUnsentWrites = peers.some(
+      (peer) => dataNodes.includes(peer.node) && !isLinked(peer) && peer.outOfSyncBytes > 0,
     )
 
     const isUnknownPrimary = role === 'Primary' && !findReplica(volume, node)
-    const mayBeAhead = isUnknownPrimary || (disk === 'UpToDate' && hasUnsent)
+    const mayBeAhead = isUnknownPrimary || (disk === 'UpToDate' && hasUnsentWrites)
     return [...(mayBeAhead ? [node] : []), ...unrecordedCopiesInUse(volume, node, replication)]
   }
 
-  // A peer that is out of reach may be writing, unless this node is, or has the quorum.
-  const excludesOthers = quorum ?? role === 'Primary'
+  // An unreachable peer may be writing, unless this node has quorum or, where DRBD reports no
+  // quorum state, is the primary.
+  const excludesOtherWriters = quorum ?? role === 'Primary'
   return peers
     .filter((peer) => !findReplica(volume, peer.node))
-    .filter((peer) => (isLinked(peer) ? peer.role === 'Primary' : !excludesOthers))
+    .filter((peer) => (isLinked(peer) ? peer.role === 'Primary' : !excludesOtherWriters))
     .map((peer) => peer.node)
 }
 
 /**
- * The unrecorded copies that take writes from a primary without a recorded copy. They are in sync
- * now, but the primary writes on after this report, and may reach only them.
+ * The nodes with unrecorded replicas that take writes from a primary that has no recorded data
+ * replica. They are in sync now, but the primary keeps writing, and may later reach only them.
  */
 function unrecordedCopiesInUse(
   volume: Volume,
   node: string,
   { disk, peers, role }: ReplicationState,
 ): readonly string[] {
-  const copies = dataReplicas(volume).map((one) => one.node)
-  const others = peers.filter((peer) => isLinked(peer) && !copies.includes(peer.node))
-  if (role !== 'Primary' && others.every((peer) => peer.role !== 'Primary')) return []
+  const dataNodes = dataReplicas(volume).map((replica) => replica.node)
+  const unlistedPeers = peers.filter((peer) => isLinked(peer) && !dataNodes.includes(peer.node))
+  if (role !== 'Primary' && unlistedPeers.every((peer) => peer.role !== 'Primary')) return []
 
-  // Only its own report tells whether a retired replica's node has got a new one since.
-  const unrecorded = others.filter((peer) => findReplica(volume, peer.node)?.phase !== 'Deleting')
+  // If a peer's replica was being deleted, only that peer's report shows whether it has a new one.
+  const unrecorded = unlistedPeers.filter(
+    (peer) => findReplica(volume, peer.node)?.phase !== 'Deleting',
+  )
+
   return [{ node, disk }, ...unrecorded]
-    .filter((one) => one.disk === 'UpToDate')
-    .map((one) => one.node)
+    .filter((replica) => replica.disk === 'UpToDate')
+    .map((replica) => replica.node)
 }

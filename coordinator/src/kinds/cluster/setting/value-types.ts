@@ -76,7 +76,9 @@ export function size(
   max: string,
   parseBytes: (text: string) => number = parseSize,
 ): ValueType<number> {
-  const [MIB, GIB] = [2 ** 20, 2 ** 30]
+  const MIB = 2 ** 20
+  const GIB = 2 ** 30
+
   return {
     accepts: `a size from ${min} to ${max}, in whole MiB`,
     parse(text) {
@@ -120,7 +122,7 @@ export const DAILY_WINDOW: ValueType<string> = {
   format: String,
 }
 
-/** Whether a time is in a `DAILY_WINDOW`. Every time is in an empty one. */
+/** Whether a time is in a `DAILY_WINDOW`. An empty window means always. */
 export function isInDailyWindow(window: string, at: number): boolean {
   const [from, until] = window.split('-')
   if (!from || !until) return true
@@ -129,7 +131,7 @@ export function isInDailyWindow(window: string, at: number): boolean {
   return from < until ? from <= time && time < until : from <= time || time < until
 }
 
-/** A type with one more value, which is written as `word`. */
+/** Extends a type with a special value that is written as `word`, such as "none". */
 export function orWord<T extends SettingValue>(
   type: ValueType<T>,
   word: string,

@@ -16,9 +16,9 @@ import { isRunByAgent } from '../../vms/vm/agent-engine.ts'
 import { shouldGuestRun } from '../../vms/vm/desired-item.ts'
 import { hasGuest } from '../../vms/vm/phase.ts'
 
-const SHOWN = 20
+const MAX_LISTED = 20
 
-/** FAILED_PRECONDITION for workloads that agents cannot stop, unless forced. */
+/** Begins a shutdown. FAILED_PRECONDITION for workloads that agents cannot stop, unless forced. */
 export function decideShutDownCluster(
   state: StateView,
   { force, stamp, stopsPods = false }: CommandOf<'ShutDownCluster'>,
@@ -26,11 +26,11 @@ export function decideShutDownCluster(
   const draft = createDraft(state, stamp)
   if (isShutDown(state)) return draft.decision({ name: '' })
 
-  const others = force ? [] : otherWorkloads(state, stopsPods)
-  if (others.length > 0) {
+  const unstoppable = force ? [] : unstoppableWorkloads(state, stopsPods)
+  if (unstoppable.length > 0) {
     refusePrecondition(
       'the cluster has workloads that Keelson cannot stop',
-      ...others.slice(0, SHOWN),
+      ...unstoppable.slice(0, MAX_LISTED),
       'stop them first, or pass --force to let them end with their nodes',
     )
   }
@@ -46,8 +46,8 @@ export function decideShutDownCluster(
   return draft.decision({ name: '' })
 }
 
-function otherWorkloads(state: StateView, stopsPods: boolean): string[] {
-  const isStopped = (volume: Volume, node: string): boolean =>
+function unstoppableWorkloads(state: StateView, stopsPods: boolean): string[] {
+  const isReleasedByPodStop = (volume: Volume, node: string): boolean =>
     stopsPods &&
     isPersistentVolume(volume) &&
     state.nodes.get(node)?.meta.labels[PLATFORM_ROLE_LABEL] !== undefined
@@ -60,14 +60,14 @@ function otherWorkloads(state: StateView, stopsPods: boolean): string[] {
     .filter(({ meta }) => [...state.nodeIndex.vmsOf(meta.name)].length === 0)
     .flatMap((volume) =>
       (volume.status.attachments ?? [])
-        .filter(({ node }) => !isStopped(volume, node))
+        .filter(({ node }) => !isReleasedByPodStop(volume, node))
         .map(({ node }) => `volume/${volume.meta.name} is attached on ${node}`),
     )
 
   return [...vms, ...volumes]
 }
 
-/** FAILED_PRECONDITION while a node is missing that is not in `withoutNodes`. */
+/** Ends a shutdown. FAILED_PRECONDITION if a node is neither connected nor in `withoutNodes`. */
 export function decideStartCluster(
   state: StateView,
   { connectedNodes, stamp, withoutNodes }: CommandOf<'StartCluster'>,
@@ -81,7 +81,7 @@ export function decideStartCluster(
     .filter(({ meta, status }) => status.phase !== 'Pending' && !accounted.has(meta.name))
     .map(({ meta }) => meta.name)
     .sort()
-    .slice(0, SHOWN)
+    .slice(0, MAX_LISTED)
   if (missing.length > 0) {
     refusePrecondition(
       `nodes are not online: ${missing.join(', ')}`,
@@ -106,7 +106,7 @@ export function vmsMeantToRun(state: StateView): VirtualMachine[] {
   )
 }
 
-/** Undefined unless the cluster is shut down. Offline nodes are not awaited. */
+/** The progress of a shutdown, or undefined if there is none. Offline nodes are not awaited. */
 export function shutdownStatus(state: StateView): ClusterShutdown | undefined {
   const requestedAt = state.cluster.get('info')?.shutDownAt
   if (requestedAt === undefined) return undefined
@@ -120,10 +120,11 @@ export function shutdownStatus(state: StateView): ClusterShutdown | undefined {
       .filter(({ node, replication }) => replication?.role === 'Primary' && isOnline(state, node))
       .filter(
         ({ node }) =>
-          isDetaching(volume) || !volume.status.attachments?.some((one) => one.node === node),
+          isDetaching(volume) ||
+          !volume.status.attachments?.some((attachment) => attachment.node === node),
       )
       .map(({ node }) => `volume/${volume.meta.name} is detaching from ${node}`),
   )
 
-  return { requestedAt, pending: [...vms, ...volumes].slice(0, SHOWN) }
+  return { requestedAt, pending: [...vms, ...volumes].slice(0, MAX_LISTED) }
 }

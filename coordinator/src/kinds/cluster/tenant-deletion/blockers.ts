@@ -1,4 +1,4 @@
-/** Finds what keeps a cascading deletion from starting, or pauses it before its next step. */
+/** Finds the blockers that keep a cascading deletion from starting, or pause it. */
 import { isWithin, type ObjectMeta } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
@@ -15,7 +15,7 @@ interface Owned {
   readonly meta: ObjectMeta
 }
 
-/** At most one for each item. */
+/** The first blocker of each item that is not being deleted yet. */
 export function blockersOf(
   state: StateView,
   tenant: string,
@@ -26,18 +26,19 @@ export function blockersOf(
     .filter(({ meta }) => meta.deletionRequestedAt === undefined)
     .flatMap(
       (item) =>
-        protection(state, item) ??
-        (force ? undefined : kubernetesOwner(item)) ??
-        foreignUser(state, tenant, item) ??
-        attachment(state, item) ??
-        runningBackup(state, item) ??
+        protectionBlocker(state, item) ??
+        (force ? undefined : kubernetesBlocker(item)) ??
+        foreignUserBlocker(state, tenant, item) ??
+        attachmentBlocker(state, item) ??
+        runningBackupBlocker(state, item) ??
         [],
     )
 }
 
-function protection(state: StateView, { kind, meta, subject }: Item): Blocker | undefined {
+function protectionBlocker(state: StateView, { kind, meta, subject }: Item): Blocker | undefined {
   if (kind !== 'volume' && kind !== 'virtualMachine') return undefined
   if (!state.table(kind).get(meta.name)!.spec.deletionProtection) return undefined
+
   return {
     problem: `${subject} has deletion protection`,
     remedy: `keelson ${kind === 'volume' ? 'volume' : 'vm'} protection disable ${meta.name}`,
@@ -45,15 +46,16 @@ function protection(state: StateView, { kind, meta, subject }: Item): Blocker | 
   }
 }
 
-function kubernetesOwner({ meta: { kubernetes }, subject }: Item): Blocker | undefined {
+function kubernetesBlocker({ meta: { kubernetes }, subject }: Item): Blocker | undefined {
   if (!kubernetes) return undefined
+
   return {
     problem: `${subject} is managed by Kubernetes`,
     remedy: `delete ${kubernetes.kind} "${kubernetes.name}" there, or use --force if that cluster no longer exists`,
   }
 }
 
-function foreignUser(state: StateView, tenant: string, item: Item): Blocker | undefined {
+function foreignUserBlocker(state: StateView, tenant: string, item: Item): Blocker | undefined {
   for (const [noun, users] of Object.entries(usersOf(state, item))) {
     const user = users.find(({ meta }) => !isWithin(meta.tenant ?? '', tenant))
     if (user) {
@@ -85,6 +87,7 @@ function usersOf(
   }
 
   if (kind !== 'network') return {}
+
   return {
     vm: vms([...state.plugged.of(name).ports.values()].map(({ machine }) => machine)),
     router: [...state.table('router').values()].filter(
@@ -99,7 +102,7 @@ function usersOf(
 }
 
 /** A volume that is attached without a VM may be mounted on the node. */
-function attachment(
+function attachmentBlocker(
   state: StateView,
   { kind, meta: { name }, subject }: Item,
 ): Blocker | undefined {
@@ -111,9 +114,10 @@ function attachment(
 }
 
 /** Deleting the source would fail what may be the tenant's final backup. */
-function runningBackup(state: StateView, { kind, subject }: Item): Blocker | undefined {
+function runningBackupBlocker(state: StateView, { kind, subject }: Item): Blocker | undefined {
   const operation = kind === 'dataBackup' && state.runningOperation('BackupCreate', subject)
   if (!operation) return undefined
+
   return {
     problem: `${subject} is not complete`,
     remedy: `wait for it, or run: keelson operation cancel ${operation.meta.name}`,

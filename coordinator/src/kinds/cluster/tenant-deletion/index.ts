@@ -9,7 +9,7 @@ declare module '../../common/command.ts' {
     readonly DeleteTenantTree: {
       readonly name: string
       readonly deleteBackups: boolean
-      /** Also deletes what Kubernetes manages. */
+      /** Also deletes the resources that Kubernetes manages. */
       readonly force: boolean
     }
   }

@@ -1,12 +1,12 @@
-/** Lists what a tenant and its descendants own, in order of deletion. */
+/** Lists the resources of a tenant and its descendants, in order of deletion. */
 import { isWithin, type ObjectMeta, type TenantDeletionPlan } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import type { NamedKind, ReadRecord } from '../../common/tenancy.ts'
 import { type DeletableKind, deletableKinds } from './owned-kinds.ts'
 
 /**
- * A wave starts when the one before is gone, so no VM outlives its firewall, and a deletion that is
- * cancelled early has not touched the backups.
+ * Resources are deleted in waves, each after the previous wave is gone. So no VM outlives its
+ * firewall, and a deletion that is cancelled early has not touched the backups.
  */
 const WAVES: Partial<Record<NamedKind, number>> = {
   schedule: 0,
@@ -27,7 +27,7 @@ export interface Item {
 
 const MAX_LISTED = 1_000
 
-/** Everything that is left. Children precede their parents, so the tenant itself is last. */
+/** The resources left to delete. Child tenants precede their parents, so `tenant` is last. */
 export function inventoryOf(state: StateView, tenant: string): readonly Item[] {
   const owned = deletableKinds().flatMap((kind) => itemsOf(state, tenant, kind))
   const table = state.table('tenant')
@@ -58,13 +58,13 @@ function itemOf(kind: NamedKind, noun: string, meta: ObjectMeta): Item {
   return { kind, meta, subject: `${noun}/${meta.name}`, wave: WAVES[kind] ?? DEFAULT_WAVE }
 }
 
-/** Whether the item is a backup with data that nobody has asked to delete. */
+/** Whether the item is a backup that has data, and whose deletion was not requested. */
 export function isKept(state: StateView, { kind, meta }: Item, deleteBackups: boolean): boolean {
   if (kind !== 'dataBackup' || deleteBackups || meta.deletionRequestedAt !== undefined) return false
   return state.table(kind).get(meta.name)!.hasData
 }
 
-/** What a cascading deletion would remove now. */
+/** Lists the resources that a cascading deletion would remove now. */
 export function planTenantDeletion(
   state: StateView,
   tenant: string,

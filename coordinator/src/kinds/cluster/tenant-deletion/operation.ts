@@ -1,4 +1,7 @@
-/** Starts and runs a cascading deletion. Each step works from what is left, so none is repeated. */
+/**
+ * Starts and runs the cascading deletion of a tenant. Each step lists the remaining resources
+ * again, so no deletion is repeated.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import { isWithin, plural, ROOT_TENANT, subjectName } from '@keelson/shared/model'
 import {
@@ -28,12 +31,12 @@ import { type Item, inventoryOf } from './inventory.ts'
 type TenantRecord = RecordTypes['tenant']
 
 const MAX_SHOWN = 20
-/** Resources whose nodes one step looks up. */
+/** The maximum resources for which a step looks up the nodes that it waits for. */
 const MAX_AWAITED = 100
 /** Leaves space in the transaction for usage records and former names. */
 const MAX_WRITES = 60
-/** For decisions that are made only to learn their refusal. */
-const PROBE: Stamp = { now: 0, actor: 'controller/operations', uid: '' }
+/** The stamp of a trial deletion, which is decided only to learn why it is refused. */
+const PROBE_STAMP: Stamp = { now: 0, actor: 'controller/operations', uid: '' }
 
 /** Deletes nothing unless everything may be deleted. A repeated request joins the operation. */
 export function decideDeleteTenantTree(
@@ -94,7 +97,7 @@ function refuseBlocked(name: string, blockers: readonly Blocker[]): void {
   )
 }
 
-/** The operation. It never gives up on a node, which may still run a VM or hold its data. */
+/** The state machine. It never gives up on a lost node, which may still run a VM or hold data. */
 export const tenantDelete: OperationType<TenantRecord, 'Deleting'> = {
   kind: 'TenantDelete',
   find: (draft, operation) => draft.get('tenant', subjectName(operation)),
@@ -138,22 +141,22 @@ function cancel(
   return [{ ...tenant, meta }]
 }
 
-/** Deletes as many as fit in the transaction. A refused one is tried again in the next step. */
+/** Deletes as many items as fit in the transaction. Refused items are retried in the next step. */
 function deleteItems(draft: Draft, tenant: TenantRecord, items: readonly Item[]): void {
-  let written = 0
+  let writeCount = 0
   for (const item of items) {
     if (!draft.get(item.kind, item.meta.name)) continue
 
-    const alone = tryDelete(draft.state, draft.stamp, tenant, item)
-    if (alone instanceof KeelsonError) continue
-    if (written > 0 && written + alone.writes.length > MAX_WRITES) return
+    const trial = tryDelete(draft.state, draft.stamp, tenant, item)
+    if (trial instanceof KeelsonError) continue
+    if (writeCount > 0 && writeCount + trial.writes.length > MAX_WRITES) return
 
-    written += alone.writes.length
+    writeCount += trial.writes.length
 
     // Decided again, because the deletions before it may have changed the same records.
     includeDecision(draft, (state) => {
       const result = tryDelete(state, draft.stamp, tenant, item)
-      return result instanceof KeelsonError ? { ...alone, writes: [] } : result
+      return result instanceof KeelsonError ? { ...trial, writes: [] } : result
     })
   }
 }
@@ -186,7 +189,7 @@ function waitingFor(state: StateView, tenant: TenantRecord): readonly Wait[] {
     return deleting.slice(0, MAX_AWAITED).flatMap((item) => waitsForNodes(state, item))
   }
 
-  const refusal = tryDelete(state, PROBE, tenant, wave[0]!)
+  const refusal = tryDelete(state, PROBE_STAMP, tenant, wave[0]!)
   if (!(refusal instanceof KeelsonError)) return []
 
   const remedy = [refusal.message, ...refusal.details].join('; ')
@@ -217,6 +220,6 @@ function nodesOf(state: StateView, { kind, meta: { name, uid } }: Item): readonl
   }
 
   return [...state.table('hostItem').values()]
-    .filter((one) => one.uid === uid)
+    .filter((assignment) => assignment.uid === uid)
     .map(({ node }) => node)
 }

@@ -23,7 +23,7 @@ type Decide = (state: StateView, command: object) => Decision
 
 let registered: readonly DeletableKind[] | undefined
 
-/** Takes the list of all kinds. */
+/** Registers the tenant-owned kinds, given the list of all kinds. */
 export function registerOwnedKinds(kinds: readonly Kind<never>[]): void {
   registered = kinds
     .toReversed()
@@ -44,7 +44,7 @@ export function registerOwnedKinds(kinds: readonly Kind<never>[]): void {
     })
 }
 
-/** In reverse order of the registry, so each precedes the kinds that it refers to. */
+/** The tenant-owned kinds in reverse registry order, so each precedes the kinds it refers to. */
 export function deletableKinds(): readonly DeletableKind[] {
   assert(registered, 'the kinds are loaded before a tenant is deleted')
   return registered

@@ -10,22 +10,22 @@ import {
 import { checkBandwidthLimit } from '../../common/bandwidth-limit.ts'
 import { refuseField, withFieldPath } from '../../common/rules.ts'
 
-/** "tenant-" and the name is a namespace, which has 63 characters at most. */
-const LONGEST_NAME = 56
-const NAME = /^[a-z][a-z0-9]*(-[a-z][a-z0-9]*)*$/
+/** A tenant's Kubernetes namespace is "tenant-NAME", which is limited to 63 characters. */
+const MAX_NAME_LENGTH = 56
+const NAME_PATTERN = /^[a-z][a-z0-9]*(-[a-z][a-z0-9]*)*$/
 
-/** A name for a new tenant; INVALID_ARGUMENT. */
+/** Validates the name of a new tenant. Raises INVALID_ARGUMENT. */
 export function checkTenantName(name: string): string {
-  checkName('tenant', name, LONGEST_NAME)
+  checkName('tenant', name, MAX_NAME_LENGTH)
 
-  if (!NAME.test(name)) {
+  if (!NAME_PATTERN.test(name)) {
     refuseField('name', `"${name}" must consist of a-z and 0-9, with single hyphens between words`)
   }
 
   return name
 }
 
-/** Completes what is wanted of a tenant; INVALID_ARGUMENT. */
+/** Validates and normalizes a tenant's spec, and fills in its parent. Raises INVALID_ARGUMENT. */
 export function admitTenantSpec(name: string, spec: TenantSpec): TenantSpec {
   const parent = parentTenant(name)
   if (spec.parent !== '' && spec.parent !== parent) {

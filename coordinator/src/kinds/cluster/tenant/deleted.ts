@@ -12,7 +12,7 @@ declare module '../../../state/records.ts' {
 export interface DeletedTenant {
   readonly uid: string
   readonly deletedAt: number
-  /** What had been counted for the name on the day of the deletion. */
+  /** The usage that was recorded under the tenant's name on the day of the deletion. */
   readonly lastDayUsage: Readonly<Record<string, number>>
 }
 
@@ -24,7 +24,7 @@ export interface RecordedOwner {
   readonly namesakeDeletedAt?: number
 }
 
-/** Describes the current tenant of a name. */
+/** Identifies the tenant that currently has this name, for storing in a backup. */
 export function recordOwner(state: StateView, tenant: string): RecordedOwner {
   const tenantUid = state.table('tenant').get(tenant)?.meta.uid
   const namesakeDeletedAt = state.table('deletedTenant').get(tenant)?.deletedAt
@@ -36,8 +36,8 @@ export function recordOwner(state: StateView, tenant: string): RecordedOwner {
 }
 
 /**
- * Whether data from `createdAt` may belong to a deleted tenant, and not to its namesake.
- * `deletedElsewhereAt` is a deletion that only backups record.
+ * Whether data from `createdAt` may belong to a deleted tenant, and not to a later tenant with the
+ * same name. `deletedElsewhereAt` is the time of a deletion that only backups record.
  */
 export function isOfDeletedTenant(
   state: StateView,
@@ -45,9 +45,11 @@ export function isOfDeletedTenant(
   createdAt: number,
   deletedElsewhereAt = 0,
 ): boolean {
-  const { deletedAt = 0, uid } = state.table('deletedTenant').get(tenant) ?? {}
+  const { deletedAt = 0, uid: deletedUid } = state.table('deletedTenant').get(tenant) ?? {}
   if (tenantUid === state.table('tenant').get(tenant)?.meta.uid) return false
 
-  const latest = Math.max(deletedAt, deletedElsewhereAt)
-  return tenantUid === uid || (createdAt <= latest && namesakeDeletedAt < latest)
+  const lastDeletedAt = Math.max(deletedAt, deletedElsewhereAt)
+  return (
+    tenantUid === deletedUid || (createdAt <= lastDeletedAt && namesakeDeletedAt < lastDeletedAt)
+  )
 }

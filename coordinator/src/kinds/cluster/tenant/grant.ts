@@ -18,8 +18,8 @@ import { describeDifferences } from '../../common/lookup.ts'
 import { limitedQuotaKeys, nearestQuota, tenantsSharingQuota, unusedGrantsUnder } from './quota.ts'
 import { findTenant } from './tenant.ts'
 
-/** What a ResourceQuota cannot hold back: the coordinator itself is asked for these. */
-const OWN_KEYS: ReadonlySet<string> = new Set([
+/** Resources that a ResourceQuota cannot limit, because they are requested from the coordinator. */
+const COORDINATOR_ENFORCED_KEYS: ReadonlySet<string> = new Set([
   'snapshotBytes',
   'backupBytes',
   'virtualMachines',
@@ -34,20 +34,28 @@ const OWN_KEYS: ReadonlySet<string> = new Set([
  * Kubernetes can admit more than its ResourceQuota allows. A surplus pod runs and must be counted,
  * but a surplus claim uses nothing until it gets a volume, so it must not raise the grant.
  */
-const CLAIMED_KEYS: ReadonlySet<string> = new Set(['storageBytes', 'classStorageBytes'])
+const VOLUME_CLAIM_KEYS: ReadonlySet<string> = new Set(['storageBytes', 'classStorageBytes'])
 
-/** What the spec of a namespace's ResourceQuota may say, and what stays granted. */
-interface Granting {
+/** The limits for a namespace's ResourceQuota, and the amounts charged to the tenant's quota. */
+interface NamespaceGrant {
   readonly limits: Amounts
   readonly granted: Amounts
 }
 
-/** Takes what a namespace may use out of the quota of its tenant. */
+/** Computes the limits of a tenant's namespace, and deducts them from the tenant's quota. */
 export function decideGrantQuota(state: StateView, command: CommandOf<'GrantQuota'>): Decision {
   const { enforced, stamp, used } = command
   const tenant = findTenant(state, command.tenant)
   const draft = createDraft(state, stamp)
-  const { granted, limits } = grant(state, tenant, amountsOf(enforced), amountsOf(used), stamp.now)
+
+  const { granted, limits } = computeGrant(
+    state,
+    tenant,
+    amountsOf(enforced),
+    amountsOf(used),
+    stamp.now,
+  )
+
   const kubernetesGrant: KubernetesGrant = { granted: amountsToResources(granted), used }
   const before = tenant.status.kubernetesGrant
   if (!before || describeDifferences(before, kubernetesGrant).length > 0) {
@@ -60,30 +68,35 @@ export function decideGrantQuota(state: StateView, command: CommandOf<'GrantQuot
   return draft.decision({ name: command.tenant, limits: amountsToResources(limits) })
 }
 
-function grant(
+function computeGrant(
   state: StateView,
   { meta: { name } }: Tenant,
   enforced: Amounts,
   used: Amounts,
   now: number,
-): Granting {
+): NamespaceGrant {
   const limits = new Map<string, number>()
   const granted = new Map<string, number>()
-  const standing = state.tenancy.standing(name)
+  const account = state.tenancy.standing(name)
   for (const key of limitedQuotaKeys(state, name)) {
-    if (OWN_KEYS.has(key)) continue
+    if (COORDINATOR_ENFORCED_KEYS.has(key)) continue
 
-    const bound = nearestQuota(state, name, key)!
-    const drawn = standing.drawn.get(key) ?? 0
+    const quota = nearestQuota(state, name, key)!
+    const drawn = account.drawn.get(key) ?? 0
     const needed = Math.max(used.get(key) ?? 0, drawn)
-    const had = Math.max(standing.granted.get(key) ?? 0, drawn)
-    const left = bound.left + had - needed
-    const share = shareOf(state, { key, left, now, owner: bound.tenant, tenant: name })
-    const ceiling = CLAIMED_KEYS.has(splitKey(key)[0]) ? had + Math.max(0, bound.left) : Infinity
+    const previousGrant = Math.max(account.granted.get(key) ?? 0, drawn)
+    const left = quota.left + previousGrant - needed
+
+    const share = shareOf(state, { key, left, now, owner: quota.tenant, tenant: name })
+    const ceiling = VOLUME_CLAIM_KEYS.has(splitKey(key)[0])
+      ? previousGrant + Math.max(0, quota.left)
+      : Infinity
+
     const limit = Math.min(ceiling, needed + Math.max(0, Math.min(left, share)))
     limits.set(key, limit)
 
-    // Without a bound in force the namespace uses what it likes, and that is known.
+    // A higher limit stays charged while Kubernetes still enforces it. If no limit is enforced yet,
+    // the namespace is unrestricted, and only the new limit is charged.
     granted.set(key, Math.min(ceiling, Math.max(limit, enforced.get(key) ?? 0)))
   }
 
@@ -91,12 +104,12 @@ function grant(
 }
 
 /** A quota that a namespace shares with others. */
-interface Sharing {
+interface SharedQuota {
   readonly tenant: string
   readonly key: string
-  /** Whose quota. */
+  /** The tenant that has the quota. */
   readonly owner: string
-  /** What is left of it beside what the namespace uses. */
+  /** The free quota, including the part of this namespace's grant that it does not use. */
   readonly left: number
   readonly now: number
 }
@@ -105,16 +118,16 @@ interface Sharing {
  * A namespace's allowance beyond its usage. Namespaces that share a quota get equal parts of the
  * unused amount, minus the amount held back for waiting requests.
  */
-function shareOf(state: StateView, { key, left, now, owner, tenant }: Sharing): number {
-  const others =
+function shareOf(state: StateView, { key, left, now, owner, tenant }: SharedQuota): number {
+  const unusedByOthers =
     unusedGrantsUnder(state, owner, key) - unusedNamespaceGrant(state.tenancy.standing(tenant), key)
 
-  const idle = left + others - heldBack(state, owner, key, now)
+  const distributable = left + unusedByOthers - heldBack(state, owner, key, now)
   const sharers = tenantsSharingQuota(state, owner, key).filter(
     (name) => name === tenant || state.table('tenant').get(name)?.status.kubernetesGrant,
   )
 
-  return Math.floor(idle / sharers.length)
+  return Math.floor(distributable / sharers.length)
 }
 
 function heldBack(state: StateView, owner: string, key: string, now: number): number {
@@ -128,8 +141,11 @@ export function decideHoldBack(state: StateView, command: CommandOf<'HoldBackQuo
   const tenant = findTenant(state, command.tenant)
   const draft = createDraft(state, stamp)
   const before = tenant.status.heldBack
-  const known = before && before.until > stamp.now ? amountsOf(before.amounts) : new Map()
-  const amounts = amountsToResources(new Map([...known, [key, (known.get(key) ?? 0) + amount]]))
+  const alreadyHeld = before && before.until > stamp.now ? amountsOf(before.amounts) : new Map()
+  const amounts = amountsToResources(
+    new Map([...alreadyHeld, [key, (alreadyHeld.get(key) ?? 0) + amount]]),
+  )
+
   const heldBack = { amounts, until: stamp.now + forMs }
   draft.put('tenant', command.tenant, { ...tenant, status: { ...tenant.status, heldBack } })
   return draft.decision({ name: command.tenant })

@@ -1,4 +1,4 @@
-/** Tenants: a tree of owners, and what each may use. */
+/** Tenants: a tree of resource owners, with their quotas and usage. */
 import type { KubernetesObject, Tenant, TenantResources, TenantSpec } from '@keelson/shared/model'
 import type { Labels } from '../../common/command.ts'
 import { defineKind } from '../../kind.ts'
@@ -11,13 +11,13 @@ import { decideRecordUsage, type MonthlyUsage } from './usage.ts'
 
 declare module '../../../state/records.ts' {
   interface RecordTypes {
-    /** With the sums of its status left out: they are derived. */
+    /** Stored without the usage totals of its status, which are derived. */
     readonly tenant: Tenant & {
       /** Set while a cascading deletion runs. */
       readonly deletion?: {
         readonly deleteBackups: boolean
         readonly force: boolean
-        /** The number of resources at its start. */
+        /** The number of resources when the deletion started. */
         readonly total: number
       }
     }
@@ -43,12 +43,12 @@ declare module '../../common/command.ts' {
       /** The whole new spec. */
       readonly spec?: TenantSpec
       readonly kubernetes?: KubernetesObject
-      /** 0 does not check. */
+      /** 0 skips the version check. */
       readonly expectedResourceVersion: number
     }
     readonly DeleteTenant: {
       readonly name: string
-      /** Also if Kubernetes manages it. */
+      /** Deletes the tenant even if Kubernetes manages it. */
       readonly force: boolean
     }
     readonly SuspendTenant: {
@@ -57,7 +57,7 @@ declare module '../../common/command.ts' {
       readonly stopVms: boolean
     }
     readonly ResumeTenant: { readonly name: string }
-    /** Creates the root tenant and the tenants that volumes and VMs name. */
+    /** Creates the root tenant, and the missing tenants that volumes and VMs refer to. */
     readonly MakeTenants: {
       readonly tenants: readonly { readonly name: string; readonly uid: string }[]
     }
@@ -68,10 +68,10 @@ declare module '../../common/command.ts' {
     }
     readonly HoldBackQuota: {
       readonly tenant: string
-      /** As `amountsOf` names it. */
+      /** A quota key, as returned by `amountsOf`. */
       readonly key: string
       readonly amount: number
-      /** How long it is waited for. */
+      /** How long the amount is held back for the waiting request. */
       readonly forMs: number
     }
     readonly RecordTraffic: { readonly samples: readonly TrafficSample[] }

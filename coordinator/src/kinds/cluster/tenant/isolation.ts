@@ -18,7 +18,7 @@ import { allowedClasses } from '../../../state/index.ts'
 interface Violation {
   readonly code: Code
   readonly message: string
-  /** The next step. */
+  /** How the user can fix the violation. */
   readonly help: string
 }
 
@@ -32,8 +32,8 @@ export function enforceIsolation(state: StateView, writes: readonly Write[]): vo
     if (violations.length === 0) continue
 
     const value = state.table(write.kind).get(write.id)
-    const known = isolationViolations(state, { ...write, value } as Write)
-    const added = violations.find(({ message }) => !known.some((one) => one.message === message))
+    const existing = isolationViolations(state, { ...write, value } as Write)
+    const added = violations.find(({ message }) => !existing.some((old) => old.message === message))
     if (added) throw new KeelsonError(added.code, added.message, { details: [added.help] })
   }
 }
@@ -46,12 +46,13 @@ export function checkIsolation(state: StateView, record: Omit<Write, 'id'>): voi
 
 /** Raises for a tenant's VM that is attached to a node's link instead of a network. */
 export function checkTenantInterfaces({ meta, status }: VirtualMachine): void {
-  const direct = status.interfaces.find(({ portKey }) => portKey === undefined)
+  const directInterface = status.interfaces.find(({ portKey }) => portKey === undefined)
   // KubeVirt resolves such a name in the tenant's own namespace.
-  if (!direct || meta.tenant === undefined || status.engine?.name === 'KubeVirt') return
+  if (!directInterface || meta.tenant === undefined || status.engine?.name === 'KubeVirt') return
+
   throw new KeelsonError(
     'FAILED_PRECONDITION',
-    `tenant "${meta.tenant}" reaches the node link "${direct.network}" without port security; attach the VM to an external network instead`,
+    `tenant "${meta.tenant}" reaches the node link "${directInterface.network}" without port security; attach the VM to an external network instead`,
   )
 }
 
@@ -62,7 +63,10 @@ function isolationViolations(state: StateView, { kind, value }: Write): readonly
   return kind === 'volume' ? forbiddenClass(state, value) : []
 }
 
-/** A router is the gateway of its networks and publishes VMs, so sharing is not enough. */
+/**
+ * A router's networks and VMs must belong to its tenant or a descendant. Shared access is not
+ * enough, because the router is the gateway of those networks and exposes those VMs.
+ */
 function foreignMembers(state: StateView, { meta, spec }: Router): readonly Violation[] {
   const { name, tenant = '' } = meta
   const isForeign = (record: { readonly meta: ObjectMeta } | undefined): boolean =>

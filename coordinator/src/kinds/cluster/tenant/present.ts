@@ -25,9 +25,9 @@ import { shownAmounts } from './quota-names.ts'
 /** All zero: no usage, or no limit. */
 export const NO_AMOUNTS: TenantResources = { classStorageBytes: {}, devices: {}, extended: {} }
 
-/** The status that is stored; what it lacks is derived. */
+/** A tenant's status as it is stored, with placeholders for the derived fields. */
 export function withoutUsageTotals(
-  kept: Pick<TenantStatus, 'heldBack' | 'kubernetesGrant'> = {},
+  storedFields: Pick<TenantStatus, 'heldBack' | 'kubernetesGrant'> = {},
 ): TenantStatus {
   return {
     phase: 'Active',
@@ -39,19 +39,20 @@ export function withoutUsageTotals(
     usedInTree: NO_AMOUNTS,
     reservedForChildren: NO_AMOUNTS,
     available: NO_AMOUNTS,
-    ...kept,
+    ...storedFields,
   }
 }
 
-/** The same with its sums. */
+/** The tenant with its usage totals and the other derived status fields. */
 export function withUsageTotals(tenant: Tenant, state: StateView): Tenant {
   const { name } = tenant.meta
   const children = state.tenancy.childrenOf(name)
   const reserved = new Map<string, number>()
   for (const child of children) addAmounts(reserved, state.tenancy.standing(child).quota, 1)
+
   const used = totalOwnUsage(state.tenancy.standing(name))
-  const tree = new Map(used)
-  addBelow(state, name, tree)
+  const usedInTree = new Map(used)
+  addDescendantUsage(state, name, usedInTree)
 
   const suspension = effectiveSuspension(tenant, state)
   const isDeleting =
@@ -65,7 +66,7 @@ export function withUsageTotals(tenant: Tenant, state: StateView): Tenant {
     conditions: conditionsOf(tenant, state),
     ancestors: tenantAncestry(name).slice(1).reverse(),
     used: amountsToResources(shownAmounts(used)),
-    usedInTree: amountsToResources(shownAmounts(tree)),
+    usedInTree: amountsToResources(shownAmounts(usedInTree)),
     reservedForChildren: amountsToResources(shownAmounts(reserved)),
     available: amountsToResources(shownAmounts(availableTo(state, name))),
     isolationLevel: effectiveIsolation(state, name),
@@ -75,7 +76,10 @@ export function withUsageTotals(tenant: Tenant, state: StateView): Tenant {
   return { ...tenant, status }
 }
 
-/** The record of a dry run differs from the stored one, so only its ancestors are looked up. */
+/**
+ * The tenant's own or inherited suspension. Only the ancestors are read from the state, because in
+ * a dry run the tenant differs from its stored record.
+ */
 function effectiveSuspension(
   { spec, status }: Tenant,
   state: StateView,
@@ -85,50 +89,52 @@ function effectiveSuspension(
   return nearest && inherited?.stopVms ? { ...nearest, stopVms: true } : nearest
 }
 
-function addBelow(state: StateView, name: string, sum: Map<string, number>): void {
+function addDescendantUsage(state: StateView, name: string, sum: Map<string, number>): void {
   for (const child of state.tenancy.childrenOf(name)) {
     addAmounts(sum, totalOwnUsage(state.tenancy.standing(child)), 1)
-    addBelow(state, child, sum)
+    addDescendantUsage(state, child, sum)
   }
 }
 
-/** What is left under the quotas that bound a tenant, for each sort that has one. */
+/** The amount that a tenant can still use of each resource that a quota limits. */
 function availableTo(state: StateView, name: string): Amounts {
   const available = new Map<string, number>()
   for (const key of limitedQuotaKeys(state, name)) {
     const { left = 0 } = nearestQuota(state, name, key) ?? {}
-    // What its own namespace was granted and does not use is still its own.
+    // The unused grant of the tenant's own namespace is still available to the tenant.
     available.set(key, Math.max(0, left + unusedNamespaceGrant(state.tenancy.standing(name), key)))
   }
 
   return available
 }
 
-/** The level in force: its own, or the nearest ancestor's that has one. */
+/** The tenant's isolation level, or else the level of the nearest ancestor that sets one. */
 export function effectiveIsolation(state: StateView, name: string): IsolationLevel {
-  for (const at of tenantAncestry(name)) {
-    const own = state.table('tenant').get(at)?.spec.isolationLevel
-    if (own !== undefined) return own
+  for (const tenant of tenantAncestry(name)) {
+    const level = state.table('tenant').get(tenant)?.spec.isolationLevel
+    if (level !== undefined) return level
   }
 
   return 'Network'
 }
 
 function conditionsOf({ meta, spec }: Tenant, state: StateView): readonly Condition[] {
-  const over = [...amountsOf(spec.quota)].flatMap(([key, quota]) => {
+  const excesses = [...amountsOf(spec.quota)].flatMap(([key, quota]) => {
     const surplus = state.tenancy.load(meta.name, key) - quota
     return surplus > 0 ? `${formatQuotaAmount(key, surplus)} of ${quotaKeyLabel(key)}` : []
   })
 
   const lastTransitionAt = meta.createdAt
-  const isWithin = over.length === 0
+  const isWithinQuota = excesses.length === 0
   return [
     { type: 'Ready', status: 'True', reason: 'InUse', message: '', lastTransitionAt },
     {
       type: 'WithinQuota',
-      status: isWithin ? 'True' : 'False',
-      reason: isWithin ? 'Fits' : 'QuotaLowered',
-      message: isWithin ? '' : `over quota by ${over.join(', ')}: new resources are blocked`,
+      status: isWithinQuota ? 'True' : 'False',
+      reason: isWithinQuota ? 'Fits' : 'QuotaLowered',
+      message: isWithinQuota
+        ? ''
+        : `over quota by ${excesses.join(', ')}: new resources are blocked`,
       lastTransitionAt,
     },
   ]

@@ -10,7 +10,10 @@ import { refuseInvalid } from '../../common/refuse.ts'
 const MAX_NAMES = MAX_ITEMS.TenantResources.extended
 const MAX_TOTAL_LENGTH = 16_384
 
-/** Per sum in a status. Only the root's sums, or quotas of earlier releases, can have more. */
+/**
+ * The limit on the key length of each total in a status. Only the root tenant's totals, or quotas
+ * from earlier releases, can exceed it.
+ */
 const MAX_SHOWN_LENGTH = 65_536
 
 const nameIn = (key: string): string | undefined => splitKey(key)[1]
@@ -25,25 +28,25 @@ export function checkQuotaNames(
   const addsName = [...after.keys()].some((key) => !before.has(key) && nameIn(key) !== undefined)
   if (!addsName || tenant === ROOT_TENANT) return
 
-  const top = tenantAncestry(tenant).at(-2)!
-  const others = new Set<string>()
-  const tree = [top]
+  const topLevelTenant = tenantAncestry(tenant).at(-2)!
+  const keysOfOtherTenants = new Set<string>()
+  const tree = [topLevelTenant]
   for (const name of tree) {
     tree.push(...state.tenancy.childrenOf(name))
     if (name === tenant) continue
 
-    for (const key of state.tenancy.standing(name).quota.keys()) others.add(key)
+    for (const key of state.tenancy.standing(name).quota.keys()) keysOfOtherTenants.add(key)
   }
 
-  if ([...after.keys()].every((key) => before.has(key) || others.has(key))) return
+  if ([...after.keys()].every((key) => before.has(key) || keysOfOtherTenants.has(key))) return
 
-  const keys = new Set([...others, ...after.keys()])
+  const keys = new Set([...keysOfOtherTenants, ...after.keys()])
   const names = [...keys].flatMap((key) => nameIn(key) ?? [])
   const length = names.reduce((sum, name) => sum + name.length, 0)
   if (names.length <= MAX_NAMES && length <= MAX_TOTAL_LENGTH) return
 
   refuseInvalid(
-    `spec.quota: the quotas of tenant "${top}" and its descendants may name at most ${MAX_NAMES} different classes, devices and other resources, with ${MAX_TOTAL_LENGTH} characters in total; remove unused ones first`,
+    `spec.quota: the quotas of tenant "${topLevelTenant}" and its descendants may name at most ${MAX_NAMES} different classes, devices and other resources, with ${MAX_TOTAL_LENGTH} characters in total; remove unused ones first`,
   )
 }
 

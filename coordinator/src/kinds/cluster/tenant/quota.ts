@@ -15,9 +15,9 @@ import {
 } from '../../../state/index.ts'
 import { refuseInvalid } from '../../common/refuse.ts'
 
-/** What is lacking under a quota, and what Kubernetes could give back of it. */
+/** The amount by which a request exceeds a quota, and which Kubernetes namespaces could return. */
 export interface QuotaShortage {
-  /** Whose quota. */
+  /** The tenant that has the quota. */
   readonly tenant: string
   readonly key: string
   readonly amount: number
@@ -41,45 +41,48 @@ export function enforceQuotas(
   writes: readonly Write[],
   temporary?: Volume,
 ): void {
-  const freed = quotaUsedByRecord({ kind: 'volume', value: temporary })
-  const grown = new Map<string, { direct: Map<string, number>; drawn: Map<string, number> }>()
+  const temporaryUsage = quotaUsedByRecord({ kind: 'volume', value: temporary })
+  const growthByTenant = new Map<
+    string,
+    { direct: Map<string, number>; drawn: Map<string, number> }
+  >()
 
-  const count = (use: RecordUsage | undefined, sign: 1 | -1) => {
-    if (!use) return
+  const addUsage = (usage: RecordUsage | undefined, sign: 1 | -1) => {
+    if (!usage) return
 
-    const sums = grown.get(use.tenant) ?? { direct: new Map(), drawn: new Map() }
-    grown.set(use.tenant, sums)
-    addAmounts(sums.direct, use.direct, sign)
-    addAmounts(sums.drawn, use.drawn, sign)
+    const sums = growthByTenant.get(usage.tenant) ?? { direct: new Map(), drawn: new Map() }
+    growthByTenant.set(usage.tenant, sums)
+    addAmounts(sums.direct, usage.direct, sign)
+    addAmounts(sums.drawn, usage.drawn, sign)
   }
 
   for (const write of writes) {
     const { id, kind } = write
-    count(quotaUsedByRecord(write), 1)
-    count(quotaUsedByRecord({ kind, value: state.table(kind).get(id) } as Write), -1)
+    addUsage(quotaUsedByRecord(write), 1)
+    addUsage(quotaUsedByRecord({ kind, value: state.table(kind).get(id) } as Write), -1)
   }
 
   // One request can make several tenants grow under the same quota.
-  const needed = new Map<string, number>()
-  for (const [tenant, { direct, drawn }] of grown) {
-    const standing = state.tenancy.standing(tenant)
+  const increaseByQuota = new Map<string, number>()
+  for (const [tenant, { direct, drawn }] of growthByTenant) {
+    const account = state.tenancy.standing(tenant)
     for (const key of new Set([...direct.keys(), ...drawn.keys()])) {
       const after = {
-        granted: standing.granted,
-        direct: plus(standing.direct, direct, key),
-        drawn: plus(standing.drawn, drawn, key),
+        granted: account.granted,
+        direct: sumForKey(account.direct, direct, key),
+        drawn: sumForKey(account.drawn, drawn, key),
       }
 
-      const hasCredit = freed?.tenant === tenant && !isOverQuota(state, tenant, key)
-      const credit = hasCredit ? (freed.direct.get(key) ?? 0) : 0
-      const more = ownResourceUsage(after, key) - ownResourceUsage(standing, key) - credit
-      if (more <= 0) continue
+      const hasCredit = temporaryUsage?.tenant === tenant && !isOverQuota(state, tenant, key)
+      const credit = hasCredit ? (temporaryUsage.direct.get(key) ?? 0) : 0
+      const increase = ownResourceUsage(after, key) - ownResourceUsage(account, key) - credit
+      if (increase <= 0) continue
 
       refuseDeviceAlias(state, tenant, key)
 
-      const quota = `${nearestQuota(state, tenant, key)?.tenant} ${key}`
-      needed.set(quota, (needed.get(quota) ?? 0) + more)
-      refuseOverQuota(state, tenant, key, needed.get(quota)!)
+      const quotaId = `${nearestQuota(state, tenant, key)?.tenant} ${key}`
+      increaseByQuota.set(quotaId, (increaseByQuota.get(quotaId) ?? 0) + increase)
+      refuseOverQuota(state, tenant, key, increaseByQuota.get(quotaId)!)
     }
   }
 }
@@ -92,10 +95,12 @@ function isOverQuota({ tenancy }: StateView, tenant: string, key: string): boole
 
 /** Whether the volume counts toward a quota that is exceeded. */
 export function exceedsQuota(state: StateView, volume: Volume): boolean {
-  const use = quotaUsedByRecord({ kind: 'volume', value: volume })
-  if (!use) return false
+  const usage = quotaUsedByRecord({ kind: 'volume', value: volume })
+  if (!usage) return false
 
-  return [...use.direct.keys()].some((key) => (nearestQuota(state, use.tenant, key)?.left ?? 0) < 0)
+  return [...usage.direct.keys()].some(
+    (key) => (nearestQuota(state, usage.tenant, key)?.left ?? 0) < 0,
+  )
 }
 
 /** Placement takes "vendor.com.gpu" for "vendor.com/gpu", which would escape its quota. */
@@ -103,39 +108,49 @@ function refuseDeviceAlias(state: StateView, tenant: string, key: string): void 
   if (splitKey(key)[0] !== 'devices' || nearestQuota(state, tenant, key)) return
 
   const dotted = (text: string): string => text.replaceAll('/', '.')
-  const bound = [...limitedQuotaKeys(state, tenant)].find((one) => dotted(one) === dotted(key))
-  if (bound) {
+  const aliasedKey = [...limitedQuotaKeys(state, tenant)].find(
+    (limitedKey) => dotted(limitedKey) === dotted(key),
+  )
+  if (aliasedKey) {
     refuseInvalid(
-      `device "${quotaKeyLabel(key)}" has a quota as "${quotaKeyLabel(bound)}": use that name`,
+      `device "${quotaKeyLabel(key)}" has a quota as "${quotaKeyLabel(aliasedKey)}": use that name`,
     )
   }
 }
 
-function plus(sum: Amounts, grown: Amounts, key: string): Amounts {
-  return new Map([[key, (sum.get(key) ?? 0) + (grown.get(key) ?? 0)]])
+function sumForKey(sum: Amounts, growth: Amounts, key: string): Amounts {
+  return new Map([[key, (sum.get(key) ?? 0) + (growth.get(key) ?? 0)]])
 }
 
-/** RESOURCE_EXHAUSTED if so much more does not fit under the quotas that bound a tenant. */
-export function refuseOverQuota(state: StateView, tenant: string, key: string, more: number): void {
+/** RESOURCE_EXHAUSTED if an increase in usage exceeds the nearest quota that limits the tenant. */
+export function refuseOverQuota(
+  state: StateView,
+  tenant: string,
+  key: string,
+  increase: number,
+): void {
   const owner = nearestQuota(state, tenant, key)
-  if (!owner || more <= owner.left) return
+  if (!owner || increase <= owner.left) return
 
   const { left, quota } = owner
   const name = quotaKeyLabel(key)
-  const rest = left > 0 ? `${formatQuotaAmount(key, left)} are left` : 'nothing is left'
-  const whose = owner.tenant === tenant ? '' : `, which "${tenant}" shares`
+  const leftText = left > 0 ? `${formatQuotaAmount(key, left)} are left` : 'nothing is left'
+  const sharedText = owner.tenant === tenant ? '' : `, which "${tenant}" shares`
   const error = new KeelsonError(
     'RESOURCE_EXHAUSTED',
-    `tenant "${owner.tenant}" has a quota of ${formatQuotaAmount(key, quota)} for ${name}${whose}: ${rest}, ${formatQuotaAmount(key, more)} more are needed`,
-    { reason: 'over-quota', details: usersOf(state, owner.tenant, key) },
+    `tenant "${owner.tenant}" has a quota of ${formatQuotaAmount(key, quota)} for ${name}${sharedText}: ${leftText}, ${formatQuotaAmount(key, increase)} more are needed`,
+    { reason: 'over-quota', details: describeQuotaUsage(state, owner.tenant, key) },
   )
 
-  const idle = unusedGrantsUnder(state, owner.tenant, key)
-  if (left + idle >= more) SHORTAGES.set(error, { tenant: owner.tenant, key, amount: more - left })
+  const unusedGrant = unusedGrantsUnder(state, owner.tenant, key)
+  if (left + unusedGrant >= increase) {
+    SHORTAGES.set(error, { tenant: owner.tenant, key, amount: increase - left })
+  }
+
   throw error
 }
 
-/** The nearest quota that bounds a tenant, its own first. */
+/** The tenant's own quota for a resource, or else the nearest ancestor's, with the amount left. */
 export function nearestQuota(state: StateView, tenant: string, key: string) {
   for (const name of tenantAncestry(tenant)) {
     const quota = state.tenancy.standing(name).quota.get(key)
@@ -149,24 +164,27 @@ export function nearestQuota(state: StateView, tenant: string, key: string) {
 
 /** The resources that the quota of a tenant or an ancestor limits. */
 export function limitedQuotaKeys(state: StateView, tenant: string): ReadonlySet<string> {
-  const line = tenantAncestry(tenant)
-  return new Set(line.flatMap((name) => [...state.tenancy.standing(name).quota.keys()]))
+  const ancestry = tenantAncestry(tenant)
+  return new Set(ancestry.flatMap((name) => [...state.tenancy.standing(name).quota.keys()]))
 }
 
-/** Tenants that share a quota of this one: itself, and those below it that have none. */
+/** The tenants that draw on a tenant's quota: itself, and descendants without a nearer quota. */
 export function tenantsSharingQuota(
   state: StateView,
   tenant: string,
   key: string,
 ): readonly string[] {
-  const below = [...state.tenancy.childrenOf(tenant)].filter(
+  const childrenWithoutQuota = [...state.tenancy.childrenOf(tenant)].filter(
     (child) => !state.tenancy.standing(child).quota.has(key),
   )
 
-  return [tenant, ...below.flatMap((child) => tenantsSharingQuota(state, child, key))]
+  return [
+    tenant,
+    ...childrenWithoutQuota.flatMap((child) => tenantsSharingQuota(state, child, key)),
+  ]
 }
 
-/** What namespaces of Kubernetes were granted under a quota and do not use. */
+/** The part of a tenant's quota that is granted to Kubernetes namespaces but unused. */
 export function unusedGrantsUnder(state: StateView, tenant: string, key: string): number {
   return tenantsSharingQuota(state, tenant, key).reduce(
     (sum, name) => sum + unusedNamespaceGrant(state.tenancy.standing(name), key),
@@ -174,19 +192,22 @@ export function unusedGrantsUnder(state: StateView, tenant: string, key: string)
   )
 }
 
-const MOST_USERS = 8
+const MAX_LISTED = 8
 
-/** Who uses a quota: the parts add up to what is used of it. */
-function usersOf(state: StateView, tenant: string, key: string): readonly string[] {
-  const parts: (readonly [amount: number, words: string])[] = []
+/** Breaks the used part of a quota down by tenant, largest share first, for an error's details. */
+function describeQuotaUsage(state: StateView, tenant: string, key: string): readonly string[] {
+  const parts: (readonly [amount: number, description: string])[] = []
   for (const name of tenantsSharingQuota(state, tenant, key)) {
-    const standing = state.tenancy.standing(name)
-    const idle = unusedNamespaceGrant(standing, key)
-    const used = ownResourceUsage(standing, key) - idle
+    const account = state.tenancy.standing(name)
+    const unusedGrant = unusedNamespaceGrant(account, key)
+    const used = ownResourceUsage(account, key) - unusedGrant
     if (used > 0) parts.push([used, `${name} uses ${formatQuotaAmount(key, used)}`])
 
-    if (idle > 0) {
-      parts.push([idle, `${formatQuotaAmount(key, idle)} are granted to Kubernetes for ${name}`])
+    if (unusedGrant > 0) {
+      parts.push([
+        unusedGrant,
+        `${formatQuotaAmount(key, unusedGrant)} are granted to Kubernetes for ${name}`,
+      ])
     }
 
     for (const child of state.tenancy.childrenOf(name)) {
@@ -202,15 +223,15 @@ function usersOf(state: StateView, tenant: string, key: string): readonly string
 
   parts.sort(([a], [b]) => b - a)
 
-  const others = parts.slice(MOST_USERS)
+  const others = parts.slice(MAX_LISTED)
   const rest = others.reduce((sum, [amount]) => sum + amount, 0)
   return [
-    ...parts.slice(0, MOST_USERS).map(([, words]) => words),
+    ...parts.slice(0, MAX_LISTED).map(([, description]) => description),
     ...(others.length > 0 ? [`${others.length} more use ${formatQuotaAmount(key, rest)}`] : []),
   ]
 }
 
-const NAMES: Readonly<Record<string, string>> = {
+const LABELS: Readonly<Record<string, string>> = {
   cpuMillis: 'CPU',
   memoryBytes: 'memory',
   storageBytes: 'storage',
@@ -221,14 +242,14 @@ const NAMES: Readonly<Record<string, string>> = {
   routedPrefixes: 'routed prefixes',
 }
 
-/** What a key stands for, for people. */
+/** The human-readable name of a quota key. */
 export function quotaKeyLabel(key: string): string {
   const [group, name] = splitKey(key)
-  if (name === undefined) return NAMES[group] ?? group
+  if (name === undefined) return LABELS[group] ?? group
   return group === 'classStorageBytes' ? `storage of class "${name}"` : name
 }
 
-/** An amount for people: sizes with units, CPUs as whole ones or with a point. */
+/** Formats an amount for display: bytes with a unit, and millicores as CPUs. */
 export function formatQuotaAmount(key: string, amount: number): string {
   const [group] = splitKey(key)
   if (group.endsWith('Bytes')) return formatSize(amount)

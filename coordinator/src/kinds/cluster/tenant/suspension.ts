@@ -16,7 +16,7 @@ import { findTenant } from './tenant.ts'
 
 const MAX_REASON_LENGTH = 200
 
-/** The suspension is not part of the spec, so applying a manifest cannot end it. */
+/** Suspends a tenant. The suspension is in the status, so applying a manifest cannot end it. */
 export function decideSuspendTenant(
   state: StateView,
   { name, reason, stamp, stopVms }: CommandOf<'SuspendTenant'>,
@@ -63,11 +63,14 @@ export function decideResumeTenant(
   return draft.decision({ name })
 }
 
-/** For any caller: nothing is created in a tenant that is being deleted, and no held VM starts. */
+/**
+ * Refuses writes, from any caller, that create a resource in a tenant that is being deleted, or
+ * start a VM of a tenant that is suspended with `stopVms`.
+ */
 export function enforceTenantState(state: StateView, writes: readonly Write[]): void {
   for (const { id, kind, value } of writes) {
     if (value === undefined) continue
-    if (kind === 'virtualMachine') refuseHeldStart(state, value)
+    if (kind === 'virtualMachine') refuseStartWhileSuspended(state, value)
     if (kind === 'operation' || state.table(kind).has(id)) continue
 
     const { meta } = value as { readonly meta?: ObjectMeta }
@@ -76,12 +79,14 @@ export function enforceTenantState(state: StateView, writes: readonly Write[]): 
   }
 }
 
-function refuseHeldStart(state: StateView, { meta, status }: VirtualMachine): void {
+function refuseStartWhileSuspended(state: StateView, { meta, status }: VirtualMachine): void {
   const suspension = suspensionOf(state, meta.tenant)
   if (!suspension?.stopVms || meta.kubernetes) return
 
   const { node = '', starts = 0 } = state.virtualMachines.get(meta.name)?.status ?? {}
-  if ((node === '' && status.node !== '') || (status.starts ?? 0) > starts) {
+  const isNewlyPlaced = node === '' && status.node !== ''
+  const isStartRequested = (status.starts ?? 0) > starts
+  if (isNewlyPlaced || isStartRequested) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `VM "${meta.name}" cannot start: tenant "${suspension.tenant}" is suspended`,

@@ -33,12 +33,12 @@ import { NO_AMOUNTS, withoutUsageTotals } from './present.ts'
 import { formatQuotaAmount, quotaKeyLabel, refuseOverQuota } from './quota.ts'
 import { checkQuotaNames } from './quota-names.ts'
 
-/** The tenant of that name; the root exists from the start. */
+/** Raises NOT_FOUND for an unknown name. The root tenant exists from the start. */
 export function findTenant(state: StateView, name: string): RecordTypes['tenant'] {
   return requireFound(state.table('tenant').get(name), 'tenant', name)
 }
 
-/** Creates a tenant below one that exists. */
+/** Creates a tenant under an existing parent. Repeating the same request changes nothing. */
 export function decideCreateTenant(state: StateView, command: CommandOf<'CreateTenant'>): Decision {
   const { kubernetes, labels, name, spec, stamp } = command
   const draft = createDraft(state, stamp)
@@ -47,13 +47,13 @@ export function decideCreateTenant(state: StateView, command: CommandOf<'CreateT
     const deleting = deletingTenantOf(state, name)
     if (deleting !== undefined) refuseStillDeleting('tenant', deleting)
 
-    const changed = describeDifferences<object>(existing.spec, {
+    const differences = describeDifferences<object>(existing.spec, {
       isolationLevel: undefined,
       maxPriority: undefined,
       interfaceLimitBitsPerSecond: undefined,
       ...spec,
     })
-    if (changed.length > 0) refuseConflictingSpec('tenant', name, changed)
+    if (differences.length > 0) refuseConflictingSpec('tenant', name, differences)
 
     if (kubernetes && kubernetes.uid !== existing.meta.kubernetes?.uid) {
       refuseConflictingSpec('tenant', name, ['it does not belong to this Kubernetes object'])
@@ -67,12 +67,12 @@ export function decideCreateTenant(state: StateView, command: CommandOf<'CreateT
   checkClasses(state, spec)
 
   const meta = { ...newMeta(name, labels, stamp), ...(kubernetes && { kubernetes }) }
-  put(draft, { meta, spec, status: withoutUsageTotals() })
+  putTenant(draft, { meta, spec, status: withoutUsageTotals() })
   draft.event('Normal', 'TenantCreated', `tenant/${name}`, `below ${spec.parent}`)
   return draft.decision({ name })
 }
 
-function put(draft: Draft, tenant: Tenant): void {
+function putTenant(draft: Draft, tenant: Tenant): void {
   draft.put('tenant', tenant.meta.name, tenant)
 }
 
@@ -85,24 +85,24 @@ function checkQuota(state: StateView, name: string, before: Amounts, after: Amou
 
   for (const [key, quota] of after) {
     const load = state.tenancy.load(name, key)
-    const more = Math.max(quota, load) - Math.max(before.get(key) ?? 0, load)
-    if (more > 0) refuseOverQuota(state, parent, key, more)
+    const increase = Math.max(quota, load) - Math.max(before.get(key) ?? 0, load)
+    if (increase > 0) refuseOverQuota(state, parent, key, increase)
   }
 }
 
-/** Classes have to exist, and be among those of the parent. */
+/** The allowed storage classes must exist, and must be allowed for the parent too. */
 function checkClasses(state: StateView, { allowedStorageClasses, parent }: TenantSpec): void {
   for (const name of allowedStorageClasses) requireFound(state.classes.get(name), 'class', name)
   if (parent === '') return
 
   const allowed = allowedClasses(state, parent)
-  const odd = allowed && allowedStorageClasses.find((name) => !allowed.has(name))
-  if (odd !== undefined) {
-    refusePrecondition(`tenant "${parent}" and its descendants may not use class "${odd}"`)
+  const forbidden = allowed && allowedStorageClasses.find((name) => !allowed.has(name))
+  if (forbidden !== undefined) {
+    refusePrecondition(`tenant "${parent}" and its descendants may not use class "${forbidden}"`)
   }
 }
 
-/** Changes labels and spec. A quota may go below the use: that stops only what is new. */
+/** Updates labels and spec. A quota may be set below the usage, which blocks only new resources. */
 export function decideUpdateTenant(state: StateView, command: CommandOf<'UpdateTenant'>): Decision {
   const { kubernetes, name, removeLabels, setLabels, stamp } = command
   const before = findTenant(state, name)
@@ -116,8 +116,9 @@ export function decideUpdateTenant(state: StateView, command: CommandOf<'UpdateT
   checkLabels(labels)
 
   const spec = command.spec ?? before.spec
-  const [had, has] = [before.spec, spec].map(({ quota }) => amountsOf(quota))
-  checkQuota(state, name, had!, has!)
+  const oldQuota = amountsOf(before.spec.quota)
+  const newQuota = amountsOf(spec.quota)
+  checkQuota(state, name, oldQuota, newQuota)
   checkClasses(state, spec)
 
   const draft = createDraft(state, stamp)
@@ -128,24 +129,26 @@ export function decideUpdateTenant(state: StateView, command: CommandOf<'UpdateT
     return draft.decision({ name })
   }
 
-  put(draft, { ...before, meta, spec })
+  putTenant(draft, { ...before, meta, spec })
 
-  const below = [...has!].flatMap(([key, quota]) => {
-    const over = state.tenancy.load(name, key) - quota
-    return over > 0
-      ? `usage of ${quotaKeyLabel(key)} exceeds the quota by ${formatQuotaAmount(key, over)}`
+  const excesses = [...newQuota].flatMap(([key, quota]) => {
+    const excess = state.tenancy.load(name, key) - quota
+    return excess > 0
+      ? `usage of ${quotaKeyLabel(key)} exceeds the quota by ${formatQuotaAmount(key, excess)}`
       : []
   })
 
   const message =
-    below.length > 0 ? `${below.join(', ')}: existing resources are kept, new ones are blocked` : ''
+    excesses.length > 0
+      ? `${excesses.join(', ')}: existing resources are kept, new ones are blocked`
+      : ''
 
-  const type = below.length > 0 ? 'Warning' : 'Normal'
+  const type = excesses.length > 0 ? 'Warning' : 'Normal'
   draft.event(type, 'TenantUpdated', `tenant/${name}`, message || `generation ${generation}`)
   return draft.decision({ name })
 }
 
-const MOST_NAMED = 3
+const MAX_LISTED = 3
 
 /** Deletes a tenant, unless it has children or `owned` lists any of its objects. */
 export function decideDeleteTenant(
@@ -163,10 +166,10 @@ export function decideDeleteTenant(
   const children = [...state.tenancy.childrenOf(name)]
   const remedy = `delete those first, or all at once: keelson tenant delete ${name} --cascade`
   if (children.length > 0) {
-    refuseOccupied(`tenant "${name}" has children: ${listed(children)}`, remedy)
+    refuseOccupied(`tenant "${name}" has children: ${listNames(children)}`, remedy)
   }
 
-  if (owned.length > 0) refuseOccupied(`tenant "${name}" owns ${listed(owned)}`, remedy)
+  if (owned.length > 0) refuseOccupied(`tenant "${name}" owns ${listNames(owned)}`, remedy)
 
   const draft = createDraft(state, stamp)
   draft.remove('tenant', name)
@@ -174,9 +177,9 @@ export function decideDeleteTenant(
   return draft.decision({ name })
 }
 
-function listed(names: readonly string[]): string {
-  const more = names.length - MOST_NAMED
-  return `${names.slice(0, MOST_NAMED).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
+function listNames(names: readonly string[]): string {
+  const more = names.length - MAX_LISTED
+  return `${names.slice(0, MAX_LISTED).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
 }
 
 /** Tenants without a record: the root, resource owners and their ancestors, ancestors first. */
@@ -184,8 +187,8 @@ export function missingTenants(state: StateView): readonly string[] {
   const missing = new Set<string>()
   const table = state.table('tenant')
   for (const name of [ROOT_TENANT, ...state.tenancy.names()]) {
-    for (const one of tenantAncestry(name)) {
-      if (!table.has(one)) missing.add(one)
+    for (const tenant of tenantAncestry(name)) {
+      if (!table.has(tenant)) missing.add(tenant)
     }
   }
 
@@ -193,7 +196,7 @@ export function missingTenants(state: StateView): readonly string[] {
   return [...missing].sort((a, b) => depth(a) - depth(b) || (a < b ? -1 : 1))
 }
 
-/** Makes tenants that have a name only, without a quota. */
+/** Creates records, without a quota, for tenants that so far exist only as a name. */
 export function decideMakeTenants(state: StateView, command: CommandOf<'MakeTenants'>): Decision {
   const draft = createDraft(state, command.stamp)
   for (const { name, uid } of command.tenants) {
@@ -206,14 +209,14 @@ export function decideMakeTenants(state: StateView, command: CommandOf<'MakeTena
       allowedStorageClasses: [],
     }
 
-    put(draft, {
+    putTenant(draft, {
       meta: newMeta(name, {}, { ...command.stamp, uid }),
       spec,
       status: withoutUsageTotals(),
     })
 
-    const why = name === ROOT_TENANT ? 'the first' : 'for existing resources that name it'
-    draft.event('Normal', 'TenantCreated', `tenant/${name}`, why)
+    const message = name === ROOT_TENANT ? 'the first' : 'for existing resources that name it'
+    draft.event('Normal', 'TenantCreated', `tenant/${name}`, message)
   }
 
   return draft.decision({ name: '' })

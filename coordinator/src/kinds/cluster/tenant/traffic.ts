@@ -9,19 +9,19 @@ import { addToUsage } from './usage.ts'
 
 type Bytes = Pick<PortReading, 'receivedBytes' | 'sentBytes'>
 
-/** The counter of a port on one node. A migration starts another. */
+/** The counter of a port on one node. After a migration, the port has a new counter. */
 interface Counter extends Bytes {
   readonly id: string
   readonly node: string
 }
 
-/** How far the ports of a VM or router are counted. */
+/** The port counters of a VM or router, as last added to its tenant's usage. */
 export interface TrafficCounters {
   readonly countedAt: number
   readonly counters: readonly Counter[]
 }
 
-/** New counters of a VM or router. Without `source`, it has been deleted. */
+/** New counters of a VM or router. `source` is absent if the VM or router has been deleted. */
 export interface TrafficSample {
   readonly uid: string
   readonly source?: Source
@@ -44,10 +44,13 @@ const EXTERNAL: UsageKeys = {
 
 const ZERO: Bytes = { sentBytes: 0, receivedBytes: 0 }
 
-/** Little traffic waits this long, so that idle VMs cause few writes. */
+/** Traffic below `BUSY_BYTES` is recorded only this often, so that idle VMs cause few writes. */
 const IDLE_PERIOD_MS = 300_000
 const BUSY_BYTES = 64 * 2 ** 20
-/** The first counters of an older VM or router can hold traffic from before an upgrade. */
+/**
+ * The first counters of a VM or router older than this are not billed, because they can include
+ * traffic from before an upgrade.
+ */
 const NEW_SOURCE_MS = 3_600_000
 
 function* sourcesOf(state: StateView): Generator<Source> {
@@ -109,15 +112,15 @@ function isDue(
 
 const isSameCounter = (a: Counter, b: Counter): boolean => a.id === b.id && a.node === b.node
 
-/** A counter that has fallen was reset, as by a restart of the VM. */
+/** The traffic since the stored counter. A lower value means a reset, as by a restart of the VM. */
 function growthOf(stored: TrafficCounters | undefined, counter: Counter): Bytes {
-  const before = stored?.counters.find((one) => isSameCounter(one, counter)) ?? ZERO
+  const before = stored?.counters.find((previous) => isSameCounter(previous, counter)) ?? ZERO
   const sentBytes = counter.sentBytes - before.sentBytes
   const receivedBytes = counter.receivedBytes - before.receivedBytes
   return sentBytes < 0 || receivedBytes < 0 ? counter : { sentBytes, receivedBytes }
 }
 
-/** Counts samples. Repeating one adds nothing. */
+/** Adds the samples' traffic to the tenants' usage. Repeating a sample adds nothing. */
 export function decideRecordTraffic(
   state: StateView,
   { samples, stamp }: CommandOf<'RecordTraffic'>,
@@ -133,7 +136,9 @@ export function decideRecordTraffic(
 
     const { createdAt, tenant = '' } = source.meta
     const unreported = (stored?.counters ?? []).filter(
-      (one) => one.id in source.ports && !counters.some((other) => isSameCounter(one, other)),
+      (previous) =>
+        previous.id in source.ports &&
+        !counters.some((current) => isSameCounter(previous, current)),
     )
 
     draft.put('trafficCounters', uid, {

@@ -1,6 +1,6 @@
 /**
- * What tenants used over time, for billing: amounts times hours, added up by day. Usage
- * is counted periodically and just before it changes, so it is constant between two counts.
+ * Meters tenants' resource usage for billing: amount multiplied by time, summed per day. Usage is
+ * counted periodically and just before it changes, so it is constant between two counts.
  */
 import { ROOT_TENANT, sameData, type TenantUsage, type Volume } from '@keelson/shared/model'
 import {
@@ -23,13 +23,13 @@ import {
 import type { CommandOf, Decision, Stamp } from '../../common/command.ts'
 import type { DeletedTenant } from './deleted.ts'
 
-/** One month of a tenant. */
+/** A tenant's metered usage in one month. */
 export interface MonthlyUsage {
-  /** Everything up to here is counted. */
+  /** Usage up to this time is included in `days`. */
   readonly countedUntil: number
-  /** Whether it may have used anything since then. */
+  /** Whether the tenant may have used billed resources since `countedUntil`. */
   readonly isUsing: boolean
-  /** Amounts times milliseconds by day, such as "2026-12-24", and by sort; traffic in bytes. */
+  /** Amount times milliseconds, by day ("2026-12-24") and resource key. Traffic is in bytes. */
   readonly days: Readonly<Record<string, Readonly<Record<string, number>>>>
 }
 
@@ -44,12 +44,12 @@ export function formatIsoDay(time: number): string {
   return new Date(time).toISOString().slice(0, 10)
 }
 
-/** Key of the month that a day is in. */
+/** The ID of the tenant's usage record for the month that contains the day. */
 export function usageId(tenant: string, day: string): string {
   return `${tenant}/${day.slice(0, 7)}`
 }
 
-/** Counts what tenants use, from the last time on until now. */
+/** Adds each tenant's usage from its last count until now. */
 export function decideRecordUsage(
   state: StateView,
   { stamp, tenants }: CommandOf<'RecordTenantUsage'>,
@@ -59,7 +59,7 @@ export function decideRecordUsage(
   return draft.decision({ name: '' })
 }
 
-/** Adds the counts of the tenants whose billed usage the decision changes. */
+/** Extends a decision with writes that meter, up to now, each tenant whose usage it changes. */
 export function withUsageCounted(state: StateView, stamp: Stamp, decision: Decision): Decision {
   // Without the root tenant, a coordinator that cannot read usage records may still lead.
   if (!state.table('tenant').has(ROOT_TENANT)) return decision
@@ -69,9 +69,10 @@ export function withUsageCounted(state: StateView, stamp: Stamp, decision: Decis
 
   const draft = createDraft(state, stamp)
 
-  // A count that spans the end of a month takes two writes. The periodic count takes the rest.
-  const spare = Math.max(0, Math.floor((MAXIMUM_WRITES - decision.writes.length) / 2))
-  for (const tenant of [...tenants].slice(0, spare)) {
+  // A count that spans the end of a month takes two writes. Tenants that do not fit in the
+  // transaction are left to the periodic count.
+  const maxTenants = Math.max(0, Math.floor((MAXIMUM_WRITES - decision.writes.length) / 2))
+  for (const tenant of [...tenants].slice(0, maxTenants)) {
     const newest = newestMonth(state, tenant)
     if (!newest?.isUsing || stamp.now - newest.countedUntil >= RESOLUTION_MS) {
       countUntilNow(draft, tenant, true)
@@ -95,8 +96,8 @@ function billedTenant(state: StateView, write: Write): string | undefined {
 
   const before = quotaUsedByRecord({ kind, value: state.table(kind).get(id) } as Write)
   const after = quotaUsedByRecord(write)
-  const billed = (use: RecordUsage | undefined) =>
-    use ? [...use.direct, ...use.drawn].filter(([key]) => isBilled(key)) : []
+  const billed = (usage: RecordUsage | undefined) =>
+    usage ? [...usage.direct, ...usage.drawn].filter(([key]) => isBilled(key)) : []
 
   return sameData(billed(before), billed(after)) ? undefined : (after ?? before)?.tenant
 }
@@ -138,7 +139,7 @@ function countUntilNow(draft: Draft, tenant: string, isChanging: boolean): void 
     draft.put('tenantUsage', id, {
       countedUntil: until,
       isUsing: isUsing || isChanging,
-      days: until > from ? { ...days, [day]: grown(days[day], used, until - from) } : days,
+      days: until > from ? { ...days, [day]: withUsageAdded(days[day], used, until - from) } : days,
     })
     from = until
   } while (from < stamp.now)
@@ -158,7 +159,7 @@ export function addToUsage(draft: Draft, tenant: string, amounts: Amounts): void
     days: {},
   }
 
-  const days = { ...month.days, [day]: grown(month.days[day], amounts, 1) }
+  const days = { ...month.days, [day]: withUsageAdded(month.days[day], amounts, 1) }
   draft.put('tenantUsage', id, { ...month, days })
 }
 
@@ -168,7 +169,7 @@ function newestMonth(state: StateView, tenant: string): MonthlyUsage | undefined
   return newest === undefined ? undefined : months.get(newest)
 }
 
-/** Tenants whose use is to be counted: they use something, or did at the last look. */
+/** The tenants to meter: those that use billed resources now, or did at their last count. */
 export function countedTenants(state: StateView): readonly string[] {
   return state
     .table('tenant')
@@ -180,7 +181,7 @@ export function countedTenants(state: StateView): readonly string[] {
     )
 }
 
-function grown(
+function withUsageAdded(
   day: Readonly<Record<string, number>> = {},
   used: Amounts,
   forMs: number,
@@ -190,7 +191,7 @@ function grown(
   return next
 }
 
-const BILLED: ReadonlySet<string> = new Set([
+const BILLED_RESOURCES: ReadonlySet<string> = new Set([
   'cpuMillis',
   'memoryBytes',
   'storageBytes',
@@ -202,10 +203,10 @@ const BILLED: ReadonlySet<string> = new Set([
 ])
 
 function isBilled(key: string): boolean {
-  return BILLED.has(splitKey(key)[0])
+  return BILLED_RESOURCES.has(splitKey(key)[0])
 }
 
-/** Rows of a tenant with all below it, or of all tenants, for the days from one to another. */
+/** Yields a row for each selected tenant and each day from `fromDay` to `toDay`, inclusive. */
 export function* usageRows(
   state: StateView,
   { fromDay, isMeant, since = 0, toDay }: UsageQuery,
@@ -216,13 +217,13 @@ export function* usageRows(
     if (!isMeant(tenant)) continue
 
     const deleted = state.table('deletedTenant').get(tenant)
-    for (const [day, all] of Object.entries(months.get(id)!.days).sort()) {
+    for (const [day, daySums] of Object.entries(months.get(id)!.days).sort()) {
       if (day < fromDay || day > toDay || day < formatIsoDay(since)) continue
 
-      const isShared =
+      const includesDeletedTenant =
         deleted && deleted.deletedAt <= since && formatIsoDay(deleted.deletedAt) === day
 
-      const sums = isShared ? usageAfter(deleted, all) : all
+      const sums = includesDeletedTenant ? usageAfter(deleted, daySums) : daySums
       if (sums) yield rowOf(tenant, day, sums)
     }
   }
@@ -240,11 +241,11 @@ function usageAfter(
   return rest.length > 0 ? Object.fromEntries(rest) : undefined
 }
 
-/** Which rows are asked for. */
+/** Selects the rows of a usage report. */
 export interface UsageQuery {
   readonly fromDay: string
   readonly toDay: string
-  /** When the tenant in question was created. Earlier usage is that of a namesake. */
+  /** When the tenant was created. Earlier usage belongs to a deleted tenant with the same name. */
   readonly since?: number
   isMeant(tenant: string): boolean
 }
@@ -252,18 +253,19 @@ export interface UsageQuery {
 function rowOf(tenant: string, day: string, sums: Readonly<Record<string, number>>): TenantUsage {
   const storageGibHours: Record<string, number> = {}
   const deviceHours: Record<string, number> = {}
-  let classed = 0
+  let storageWithClass = 0
   for (const [key, sum] of Object.entries(sums)) {
     const [group, name = ''] = splitKey(key)
     if (group === 'devices') deviceHours[name] = sum / HOUR_MS
     if (group !== 'classStorageBytes') continue
 
     storageGibHours[name] = sum / GIB / HOUR_MS
-    classed += sum
+    storageWithClass += sum
   }
 
-  const rest = (sums.storageBytes ?? 0) - classed
-  if (rest > 0) storageGibHours[''] = rest / GIB / HOUR_MS
+  const storageWithoutClass = (sums.storageBytes ?? 0) - storageWithClass
+  if (storageWithoutClass > 0) storageGibHours[''] = storageWithoutClass / GIB / HOUR_MS
+
   return {
     tenant,
     day,
