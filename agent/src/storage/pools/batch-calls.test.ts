@@ -22,8 +22,8 @@ function createCalls(clock: Clock = systemClock) {
   return { ask, calls, queue }
 }
 
-describe('calls for one thing become a call for many', () => {
-  it('made of all who ask before it begins', async () => {
+describe('batchCalls', () => {
+  it('batches all calls that arrive before the batch starts', async () => {
     const { ask, calls, queue } = createCalls()
     const before = queue.run('tool', async () => {
       calls.push('something else')
@@ -34,7 +34,7 @@ describe('calls for one thing become a call for many', () => {
     expect(calls).toEqual(['something else', 'a b c', 'd'])
   })
 
-  it('that waits while more keep coming, but not for ever', async () => {
+  it('delays a batch while keys keep arriving, up to a limit', async () => {
     const clock = createFakeClock()
     const { ask, calls } = createCalls(clock)
     for (let key = 0; key < 40; key++) {
@@ -46,14 +46,14 @@ describe('calls for one thing become a call for many', () => {
     expect(calls.map((keys) => keys.split(' ').length)).toEqual([29, 11])
   })
 
-  it('and one for each when it fails, so that only the guilty one fails', async () => {
+  it('retries each key alone after a failed batch, so that only the faulty key fails', async () => {
     const { ask, calls } = createCalls()
     const results = await Promise.allSettled(['a', 'broken', 'b'].map(ask))
     expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'fulfilled'])
     expect(calls).toEqual(['a broken b', 'a', 'broken', 'b'])
   })
 
-  it('and a single one that fails is not repeated', async () => {
+  it('does not retry a failed batch of one key', async () => {
     const { ask, calls } = createCalls()
     await expect(ask('broken')).rejects.toThrow('cannot do broken')
     expect(calls).toEqual(['broken'])

@@ -4,45 +4,45 @@
  */
 import { type Clock, sleep } from '@keelson/shared/runtime'
 
-/** How calls are made. */
+/** The batched and the single-key form of one operation. */
 export interface BatchedCall {
   readonly clock: Clock
   /**
-   * Makes one call for all waiting callers. It takes their keys once, as late as possible; later
-   * callers join the next call.
+   * Runs the operation for a whole batch. Must call `take` once, as late as possible, to get the
+   * keys and close the batch. Later callers join the next batch.
    */
   together(take: () => readonly string[]): Promise<void>
-  /** Tried for each when a call for several fails: another one may be to blame. */
+  /** Retries a single key after its batch failed, because another key may have been the cause. */
   alone(key: string): Promise<void>
 }
 
-/** Those who come at once follow each other within this time. */
+/** A batch starts once no new key has arrived for this long. */
 const GATHER_MS = 10
-/** A call is put off for latecomers at most this often. */
-const MOST_WAITS = 20
+/** Limits how often new keys can postpone a batch. */
+const MAX_WAITS = 20
 
-/** A call for one thing that is made together with others. */
+/** Returns a single-key function whose concurrent calls run as one batch. */
 export function batchCalls({
   alone,
   clock,
   together,
 }: BatchedCall): (key: string) => Promise<void> {
-  let open: { readonly keys: string[]; readonly done: Promise<void> } | undefined
+  let openBatch: { readonly keys: string[]; readonly done: Promise<void> } | undefined
 
-  const begin = () => {
+  const startBatch = () => {
     const keys: string[] = []
 
     const take = () => {
-      open = undefined
+      openBatch = undefined
       return keys
     }
 
-    open = { keys, done: lull(clock, keys).then(() => together(take)) }
-    return open
+    openBatch = { keys, done: waitForMoreKeys(clock, keys).then(() => together(take)) }
+    return openBatch
   }
 
   return async (key) => {
-    const { done, keys } = open ?? begin()
+    const { done, keys } = openBatch ?? startBatch()
     keys.push(key)
     await done.catch((error) => {
       if (keys.length === 1) throw error
@@ -51,10 +51,14 @@ export function batchCalls({
   }
 }
 
-/** Waits until no more keys come after the first. */
-async function lull(clock: Clock, keys: readonly string[]): Promise<void> {
-  for (let [waits, seen] = [0, 1]; waits < MOST_WAITS; waits++, seen = keys.length) {
+/** Waits until no more keys are added to `keys`, or for at most `MAX_WAITS` intervals. */
+async function waitForMoreKeys(clock: Clock, keys: readonly string[]): Promise<void> {
+  // The caller that opened the batch adds its key during the first wait.
+  let previousCount = 1
+  for (let waits = 0; waits < MAX_WAITS; waits++) {
     await sleep(clock, GATHER_MS)
-    if (keys.length === seen) return
+    if (keys.length === previousCount) return
+
+    previousCount = keys.length
   }
 }

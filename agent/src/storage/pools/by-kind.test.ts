@@ -21,14 +21,14 @@ const pool: PoolConfig = {
   kind: 'FILE',
 }
 
-/** A host whose FILE pools cannot be removed for this reason, and which has no ZFS. */
+/** A node without ZFS, whose FILE driver fails every pool removal with this error. */
 function storage(code: Code, reason?: 'in-use') {
   const removePool = () => Promise.reject(new KeelsonError(code, 'no', reason && { reason }))
   const driver = { removePool } as Partial<StorageDriver> as StorageDriver
   return createStorageByKind(new Map([['FILE', driver]]), directory)
 }
 
-it('a pool that could not be made can be removed, whatever kept it from being made', async () => {
+it('pool removal ignores a permanent error only if the pool was never created', async () => {
   const { removePool } = storage('FAILED_PRECONDITION')
   await removePool(pool)
   await removePool({ ...pool, kind: 'ZFS' })
@@ -41,6 +41,6 @@ it.each([
   ['UNAVAILABLE', undefined],
   ['DATA_LOSS', undefined],
   ['FAILED_PRECONDITION', 'in-use'],
-] as const)('but not when that is not certain: %s %s', async (code, reason) => {
+] as const)('removal of an unrecorded pool still fails on %s, reason %s', async (code, reason) => {
   await expect(storage(code, reason).removePool(pool)).rejects.toMatchObject({ code })
 })

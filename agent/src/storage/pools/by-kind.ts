@@ -6,25 +6,25 @@ import { type Code, KeelsonError } from '@keelson/shared/errors'
 import type { PoolConfig, PoolKind, StorageDriver } from './driver.ts'
 import { readPoolRecord } from './pool-record.ts'
 
-/** Errors that say for certain why something cannot be, as one that may pass does not. */
-const CERTAIN: ReadonlySet<Code> = new Set<Code>([
+/** Error codes of permanent failures, which a retry would not fix. */
+const PERMANENT_ERROR_CODES: ReadonlySet<Code> = new Set<Code>([
   'FAILED_PRECONDITION',
   'INVALID_ARGUMENT',
   'PERMISSION_DENIED',
 ])
 
 /**
- * A driver that hands each call to the one for the pool's kind; FAILED_PRECONDITION for none.
+ * Creates a driver that dispatches by pool kind. An unsupported kind throws FAILED_PRECONDITION.
  *
- * A pool that could not be made leaves nothing to remove: what kept it from being made, such as
- * another pool in its place, does not keep it from being removed. The directory has the records of
- * pools that were.
+ * Removing a pool that was never created (it has no record in `stateDirectory`) ignores permanent
+ * errors. Otherwise the obstacle to its creation, such as another pool at the same path, would also
+ * block its deletion.
  */
 export function createStorageByKind(
   drivers: ReadonlyMap<PoolKind, StorageDriver>,
   stateDirectory: string,
 ): StorageDriver {
-  const of = ({ kind, name }: PoolConfig): StorageDriver => {
+  const driverFor = ({ kind, name }: PoolConfig): StorageDriver => {
     const driver = drivers.get(kind)
     if (driver) return driver
     throw new KeelsonError(
@@ -34,24 +34,28 @@ export function createStorageByKind(
   }
 
   return {
-    preparePool: async (pool, options) => of(pool).preparePool(pool, options),
+    preparePool: async (pool, options) => driverFor(pool).preparePool(pool, options),
     async removePool(pool, options) {
       try {
-        await of(pool).removePool(pool, options)
+        await driverFor(pool).removePool(pool, options)
       } catch (error) {
         const { code, reason } = KeelsonError.from(error)
-        if (!CERTAIN.has(code) || reason === 'in-use') throw error
-        if ((await readPoolRecord(stateDirectory, pool)) !== undefined) throw error
+        if (!PERMANENT_ERROR_CODES.has(code) || reason === 'in-use') throw error
+
+        const wasPrepared = (await readPoolRecord(stateDirectory, pool)) !== undefined
+        if (wasPrepared) throw error
       }
     },
-    listPool: async (pool, options) => of(pool).listPool(pool, options),
-    ensureVolume: async (pool, volume, options) => of(pool).ensureVolume(pool, volume, options),
-    removeVolume: async (pool, uid, options) => of(pool).removeVolume(pool, uid, options),
+    listPool: async (pool, options) => driverFor(pool).listPool(pool, options),
+    ensureVolume: async (pool, volume, options) =>
+      driverFor(pool).ensureVolume(pool, volume, options),
+    removeVolume: async (pool, uid, options) => driverFor(pool).removeVolume(pool, uid, options),
     createSnapshot: async (pool, snapshot, options) =>
-      of(pool).createSnapshot(pool, snapshot, options),
-    readSnapshot: async (pool, uid, read) => of(pool).readSnapshot(pool, uid, read),
-    scanSnapshot: async (pool, uid, options) => of(pool).scanSnapshot(pool, uid, options),
-    removeSnapshot: async (pool, uid, options) => of(pool).removeSnapshot(pool, uid, options),
-    reclaim: async (pool, options) => of(pool).reclaim(pool, options),
+      driverFor(pool).createSnapshot(pool, snapshot, options),
+    readSnapshot: async (pool, uid, read) => driverFor(pool).readSnapshot(pool, uid, read),
+    scanSnapshot: async (pool, uid, options) => driverFor(pool).scanSnapshot(pool, uid, options),
+    removeSnapshot: async (pool, uid, options) =>
+      driverFor(pool).removeSnapshot(pool, uid, options),
+    reclaim: async (pool, options) => driverFor(pool).reclaim(pool, options),
   }
 }

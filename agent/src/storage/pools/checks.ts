@@ -15,10 +15,11 @@ export function checkUid(kind: string, uid: string): void {
   checkName(`${kind} uid`, uid)
 }
 
-/** The volume with its size rounded up; raises INVALID_ARGUMENT. */
+/** Validates a volume and returns it with its size rounded up. Throws INVALID_ARGUMENT. */
 export function checkVolume(volume: VolumeConfig): VolumeConfig {
   checkUid('volume', volume.uid)
   checkName('volume', volume.name)
+
   const { sizeBytes } = volume
   if (!Number.isSafeInteger(sizeBytes) || sizeBytes <= 0) {
     const problem = `volume ${volume.name} cannot have ${sizeBytes} bytes`
@@ -35,15 +36,17 @@ export function checkSnapshot(snapshot: SnapshotConfig): void {
   checkUid('volume', snapshot.volumeUid)
 }
 
-/** A snapshot that is there already; raises ALREADY_EXISTS if its uid was given to another one. */
-export function sameSnapshot(state: SnapshotState, wanted: SnapshotConfig): SnapshotState {
-  if (state.volumeUid === wanted.volumeUid && state.name === wanted.name) return state
+/** Returns the existing snapshot if it matches the request; otherwise throws ALREADY_EXISTS. */
+export function sameSnapshot(existing: SnapshotState, requested: SnapshotConfig): SnapshotState {
+  if (existing.volumeUid === requested.volumeUid && existing.name === requested.name) {
+    return existing
+  }
 
-  const problem = `snapshot ${wanted.uid} is ${state.name} of volume ${state.volumeUid}`
+  const problem = `snapshot ${requested.uid} is ${existing.name} of volume ${existing.volumeUid}`
   throw new KeelsonError('ALREADY_EXISTS', problem)
 }
 
-/** Raises INVALID_ARGUMENT when a snapshot does not fit into the volume it shall become. */
+/** Throws INVALID_ARGUMENT if the source snapshot is larger than the new volume. */
 export function checkSource(
   volume: VolumeConfig,
   source: { readonly name: string; readonly sizeBytes: number },
@@ -56,7 +59,7 @@ export function checkSource(
   )
 }
 
-/** Raises FAILED_PRECONDITION, reason `in-use`, for a pool that still holds something. */
+/** Throws FAILED_PRECONDITION, reason `in-use`, if the pool has volumes or snapshots. */
 export function checkPoolEmpty(pool: PoolConfig, volumeCount: number, snapshotCount: number): void {
   if (volumeCount === 0 && snapshotCount === 0) return
   throw new KeelsonError(
@@ -66,10 +69,10 @@ export function checkPoolEmpty(pool: PoolConfig, volumeCount: number, snapshotCo
   )
 }
 
-/** Raises RESOURCE_EXHAUSTED when `neededBytes` cannot be had even with the trash emptied. */
+/** Throws RESOURCE_EXHAUSTED if `neededBytes` exceeds the free space plus the trash. */
 export function checkSpace(
   pool: PoolConfig,
-  what: string,
+  purpose: string,
   neededBytes: number,
   space: { readonly freeBytes: number; readonly trashBytes: number },
 ): void {
@@ -78,7 +81,7 @@ export function checkSpace(
   const trash = space.trashBytes > 0 ? ` and ${formatSize(space.trashBytes)} in its trash` : ''
   throw new KeelsonError(
     'RESOURCE_EXHAUSTED',
-    `${what} needs ${formatSize(neededBytes)}, ` +
+    `${purpose} needs ${formatSize(neededBytes)}, ` +
       `pool ${pool.name} has ${formatSize(space.freeBytes)} free${trash}`,
   )
 }
@@ -101,12 +104,12 @@ export function missingSnapshotError(pool: PoolConfig, uid: string): KeelsonErro
   return new KeelsonError('NOT_FOUND', `snapshot ${uid} is not in pool ${pool.name}`)
 }
 
-/** What the path of a pool names, for messages: `<word> <path> has vanished`. */
+/** The kind of object that a pool's path names, for messages: `<noun> <path> has vanished`. */
 export function poolPathNoun(kind: PoolKind): string {
-  return PLACES[kind]
+  return POOL_PATH_NOUNS[kind]
 }
 
-const PLACES: Readonly<Record<PoolKind, string>> = {
+const POOL_PATH_NOUNS: Readonly<Record<PoolKind, string>> = {
   FILE: 'pool directory',
   FILE_THIN: 'pool directory',
   LVM: 'volume group',
@@ -115,7 +118,7 @@ const PLACES: Readonly<Record<PoolKind, string>> = {
   ZFS_THIN: 'dataset',
 }
 
-/** The error of a pool that was prepared once and is not in its place any more. */
+/** The error for a previously prepared pool that is missing from its path. */
 export function vanishedPoolError(pool: PoolConfig): KeelsonError {
   const problem = `${poolPathNoun(pool.kind)} ${pool.path} has vanished`
   return new KeelsonError('FAILED_PRECONDITION', problem, {

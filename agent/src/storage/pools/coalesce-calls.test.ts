@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { coalesceCalls } from './coalesce-calls.ts'
 
-it('shares a call among those who came before it began, and no others', async () => {
+it('shares a call only among callers with the same key that arrived before it started', async () => {
   const endings: (() => void)[] = []
   let count = 0
   const shared = coalesceCalls(async () => {

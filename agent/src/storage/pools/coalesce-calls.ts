@@ -10,30 +10,30 @@
  */
 export function coalesceCalls<T>(call: (key: string) => Promise<T>): (key: string) => Promise<T> {
   const running = new Map<string, Promise<T>>()
-  const next = new Map<string, Promise<T>>()
+  const queued = new Map<string, Promise<T>>()
 
   const start = (key: string) => {
-    next.delete(key)
+    queued.delete(key)
     const result = call(key)
     running.set(key, result)
 
-    const end = () => {
+    const clearRunning = () => {
       if (running.get(key) === result) running.delete(key)
     }
 
-    result.then(end, end)
+    result.then(clearRunning, clearRunning)
     return result
   }
 
   return (key) => {
-    let shared = next.get(key)
-    if (shared === undefined) {
-      const begin = () => start(key)
-      // Also those who come in one go share the first call.
-      shared = (running.get(key) ?? Promise.resolve()).then(begin, begin)
-      next.set(key, shared)
+    let queuedCall = queued.get(key)
+    if (queuedCall === undefined) {
+      const startQueued = () => start(key)
+      // Even the first call is deferred, so that callers in the same tick share it.
+      queuedCall = (running.get(key) ?? Promise.resolve()).then(startQueued, startQueued)
+      queued.set(key, queuedCall)
     }
 
-    return shared
+    return queuedCall
   }
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { removeDeviceLink, removeLinkTo } from './device-link.ts'
 
-describe('the link of a volume below a replicated device', () => {
+describe('a link to a DRBD device', () => {
   let directory: string
   beforeEach(async () => {
     directory = await mkdtemp(join(tmpdir(), 'keelson-links-'))
@@ -12,7 +12,7 @@ describe('the link of a volume below a replicated device', () => {
   })
   afterEach(() => rm(directory, { recursive: true }))
 
-  it('is left alone by those who keep what is below, and goes with the device', async () => {
+  it('survives unlinking the backing volume, and is removed only for its own DRBD device', async () => {
     await removeDeviceLink(directory, { name: 'data', uid: 'volume-a' })
     await removeLinkTo(directory, 'data', '/dev/drbd1001')
     expect(await readlink(join(directory, 'data'))).toBe('/dev/drbd1000')

@@ -10,7 +10,7 @@ import { findDeviceOwner } from './device-owner.ts'
 import { errnoOf, ifExists } from './errno.ts'
 import { makePublicDirectory } from './public-directory.ts'
 
-/** Whose link it is. */
+/** The volume that a link belongs to. */
 export interface LinkedVolume {
   readonly name: string
   readonly uid: string
@@ -21,7 +21,7 @@ export function devicePathOf(deviceDirectory: string, name: string): string {
   return join(deviceDirectory, name)
 }
 
-/** What the link leads to, or undefined when there is none. */
+/** Returns the link's target, or undefined if the link does not exist. */
 export async function readDeviceLink(path: string): Promise<string | undefined> {
   try {
     return await readlink(path)
@@ -34,8 +34,8 @@ export async function readDeviceLink(path: string): Promise<string | undefined> 
 }
 
 /**
- * Makes sure that the volume may have its path, and returns what is there. Raises ALREADY_EXISTS
- * for the link of another living volume, FAILED_PRECONDITION for anything that is not a link.
+ * Checks that the volume may use its link path, and returns the current target. Throws
+ * ALREADY_EXISTS if it links to another existing volume, FAILED_PRECONDITION if it is no symlink.
  */
 export async function checkDeviceLink(
   deviceDirectory: string,
@@ -67,23 +67,23 @@ export async function ensureDeviceLink(
   await rename(temporary, devicePathOf(deviceDirectory, volume.name))
 }
 
-/** A replicated device lies on a volume of its name; its link comes and goes with replication. */
-const REPLICATED_DEVICE = /^\/dev\/drbd\d+$/
+/** A DRBD device shares its backing volume's name. The replication driver manages its link. */
+const DRBD_DEVICE = /^\/dev\/drbd\d+$/
 
-/** Removes the volume's link, unless a replicated device or another living volume has the name. */
+/** Removes the volume's link, unless it points to a DRBD device or to another existing volume. */
 export async function removeDeviceLink(
   deviceDirectory: string,
   volume: LinkedVolume,
 ): Promise<void> {
   const path = devicePathOf(deviceDirectory, volume.name)
   const target = await readDeviceLink(path)
-  if (target === undefined || REPLICATED_DEVICE.test(target)) return
+  if (target === undefined || DRBD_DEVICE.test(target)) return
 
   const owner = await ownerOf(target, volume.name)
   if (owner === undefined || owner === volume.uid) await ifExists(unlink(path))
 }
 
-/** Removes a link if it leads to this device. */
+/** Removes a link only if it points to `device`. */
 export async function removeLinkTo(
   deviceDirectory: string,
   name: string,

@@ -11,12 +11,12 @@ import { parseVolumeFileName } from './file/names.ts'
 
 const VOLUME_DEVICE = /^volume\.([a-z0-9-]+)$/
 
-/** Last part of the path of a volume's device, for kinds that choose it: `volume.<uid>`. */
+/** The name of a volume's LV or zvol, which ends its device path: `volume.<uid>`. */
 export function volumeDeviceName(uid: string): string {
   return `volume.${uid}`
 }
 
-/** The volume a device name denotes, or undefined for a foreign name. */
+/** Extracts the volume UID from a device name; undefined for a name that is not Keelson's. */
 export function parseVolumeDeviceName(name: string): string | undefined {
   return VOLUME_DEVICE.exec(name)?.[1]
 }
@@ -30,6 +30,6 @@ export async function findDeviceOwner(path: string, name: string): Promise<strin
   }
 
   const uid = parseVolumeDeviceName(basename(path))
-  const isThere = uid !== undefined && (await ifExists(access(path).then(() => true)))
-  return isThere ? uid : undefined
+  const deviceExists = uid !== undefined && (await ifExists(access(path).then(() => true)))
+  return deviceExists ? uid : undefined
 }

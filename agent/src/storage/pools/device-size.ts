@@ -2,7 +2,7 @@
 import { readFile, realpath } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 
-/** The kernel counts in sectors of this size, whatever those of the disk are. */
+/** sysfs counts in 512-byte sectors, regardless of the disk's sector size. */
 const SECTOR_BYTES = 512
 
 /** Size of a device by any of its paths. Raises ENOENT if it is gone, or is no block device. */

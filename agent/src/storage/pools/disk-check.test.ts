@@ -22,7 +22,7 @@ describe('the signatures wipefs reports', () => {
         { type: 'ext4', offsetBytes: 0x438 },
       ],
     ],
-  ])('%j', (text, signatures) => {
+  ])('are parsed from %j', (text, signatures) => {
     expect(parseSignatures(text)).toEqual(signatures)
   })
 })
@@ -46,7 +46,7 @@ describe('a disk for a pool', () => {
   it('is free when it is empty', async () => {
     expect(await checkDisksFree(runner, [disk], { wipe: false })).toEqual([disk])
   })
-  it('is refused for its signature, unless that may go', async () => {
+  it('is rejected if it has a signature, unless wiping is allowed', async () => {
     await tool('mkfs.ext4', '-q', disk)
     await expect(checkDisksFree(runner, [disk], { wipe: false })).rejects.toMatchObject({
       code: 'FAILED_PRECONDITION',
@@ -56,7 +56,7 @@ describe('a disk for a pool', () => {
     await wipeDisk(runner, disk)
     expect(await checkDisksFree(runner, [disk], { wipe: false })).toEqual([disk])
   })
-  it('is refused while somebody has it, also when it may be wiped', async () => {
+  it('is rejected while open exclusively, even if wiping is allowed', async () => {
     await using _claim = await open(disk, constants.O_RDONLY | constants.O_EXCL)
     const refusal = {
       code: 'FAILED_PRECONDITION',
@@ -67,7 +67,7 @@ describe('a disk for a pool', () => {
     await expect(checkDisksFree(runner, [disk], { wipe: true })).rejects.toMatchObject(refusal)
     await expect(wipeDisk(runner, disk)).rejects.toMatchObject(refusal)
   })
-  it('is refused when it is no disk or named twice', async () => {
+  it('is rejected if it is not a block device or is listed twice', async () => {
     for (const disks of [['sdb'], [join(directory, 'image')], [disk, disk]]) {
       await expect(checkDisksFree(runner, disks, { wipe: true })).rejects.toMatchObject({
         code: 'INVALID_ARGUMENT',
@@ -102,7 +102,7 @@ describe('a disk with partitions', () => {
     await rm(directory, { recursive: true })
   })
 
-  it('is wiped with them, unless anybody has one of them', async () => {
+  it('is wiped together with its partitions, unless a partition is open', async () => {
     await expect(wipeDisk(runner, disk)).rejects.toThrow('has partitions')
 
     {

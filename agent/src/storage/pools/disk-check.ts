@@ -13,16 +13,15 @@ import { describeGroupUse } from './lvm/disk-use.ts'
 
 const TOOL_LIMITS = { timeoutMs: 60_000, stallMs: 30_000 } as const
 
-/** A mark on a disk that says what is on it. */
+/** An on-disk signature of a file system, volume manager or partition table. */
 export interface DiskSignature {
-  /** In the words of blkid, such as `ext4`, `LVM2_member` or `gpt`. */
+  /** As blkid names it, such as `ext4`, `LVM2_member` or `gpt`. */
   readonly type: string
   readonly offsetBytes: number
 }
 
-/** What `checkDisksFree` accepts. */
 export interface DiskCheckOptions {
-  /** Whether signatures may be there, because the caller is going to destroy them. */
+  /** Accept disks with signatures, because the caller is going to erase them. */
   readonly wipe: boolean
   readonly signal?: AbortSignal | undefined
 }
@@ -44,16 +43,19 @@ export async function checkDisksFree(
     options.signal?.throwIfAborted()
     const device = await resolveDisk(disk)
     if (devices.includes(device)) {
-      throw new KeelsonError('INVALID_ARGUMENT', `disk ${nameOf(disk, device)} is named twice`)
+      throw new KeelsonError(
+        'INVALID_ARGUMENT',
+        `disk ${describeDisk(disk, device)} is named twice`,
+      )
     }
 
     devices.push(device)
     await checkUnused(disk, device)
 
     const signatures = await readSignatures(runner, device, options.signal)
-    if (signatures.length > 0 && !options.wipe) throw signed(disk, device, signatures)
+    if (signatures.length > 0 && !options.wipe) throw notEmptyError(disk, device, signatures)
 
-    await checkGroupIdle(runner, disk, device, signatures)
+    await checkVolumeGroupUnused(runner, disk, device, signatures)
   }
 
   return devices
@@ -70,9 +72,10 @@ export async function wipeDisk(
 ): Promise<void> {
   const device = await resolveDisk(disk)
   await checkUnused(disk, device)
-  await checkGroupIdle(runner, disk, device, await readSignatures(runner, device, signal))
-  const left = await eraseSignatures(runner, device, signal)
-  if (left.length > 0) throw signed(disk, device, left)
+  await checkVolumeGroupUnused(runner, disk, device, await readSignatures(runner, device, signal))
+
+  const remaining = await eraseSignatures(runner, device, signal)
+  if (remaining.length > 0) throw notEmptyError(disk, device, remaining)
 }
 
 /**
@@ -88,25 +91,25 @@ export async function wipeWithPartitions(
 ): Promise<void> {
   const device = await resolveDisk(disk)
   const partitions = (await listPartitions(device)).map((name) => join(dirname(device), name))
-  for (const each of [device, ...partitions]) {
-    await checkUnclaimed(each, each)
-    const openers = await findOpeners(each)
-    if (openers.length > 0) throw inUse(each, each, openers)
+  for (const path of [device, ...partitions]) {
+    await checkUnclaimed(path, path)
+    const openers = await findOpeners(path)
+    if (openers.length > 0) throw inUseError(path, path, openers)
 
-    await checkGroupIdle(runner, each, each, await readSignatures(runner, each, signal))
+    await checkVolumeGroupUnused(runner, path, path, await readSignatures(runner, path, signal))
   }
 
   for (const partition of partitions) {
-    const left = await eraseSignatures(runner, partition, signal)
+    const remaining = await eraseSignatures(runner, partition, signal)
     // A nested partition table has no owner, and disappears with its partition.
-    const owned = left.filter(({ type }) => !TABLES.has(type))
-    if (owned.length > 0) throw signed(partition, partition, owned)
+    const dataSignatures = remaining.filter(({ type }) => !PARTITION_TABLE_TYPES.has(type))
+    if (dataSignatures.length > 0) throw notEmptyError(partition, partition, dataSignatures)
   }
 
-  const left = await eraseSignatures(runner, device, signal)
-  if (left.length > 0) throw signed(disk, device, left)
+  const remaining = await eraseSignatures(runner, device, signal)
+  if (remaining.length > 0) throw notEmptyError(disk, device, remaining)
 
-  await wrapSystemErrors(`write zeros to ${nameOf(disk, device)}`, () => blankEnds(device))
+  await wrapSystemErrors(`write zeros to ${describeDisk(disk, device)}`, () => zeroDiskEnds(device))
   if ((await listPartitions(device)).length === 0) return
 
   // The kernel keeps the partitions if the disk was open when wipefs requested a rescan.
@@ -115,26 +118,26 @@ export async function wipeWithPartitions(
   await runner.run({ file: 'blockdev', args, ...TOOL_LIMITS, failureCode, signal })
 }
 
-const BLANK_BYTES = 1024 * 1024
+const ZEROED_END_BYTES = 1024 * 1024
 
-async function blankEnds(device: string): Promise<void> {
+async function zeroDiskEnds(device: string): Promise<void> {
   const sizeBytes = await readDeviceBytes(device)
-  const zeros = Buffer.alloc(Math.min(BLANK_BYTES, sizeBytes))
+  const zeros = Buffer.alloc(Math.min(ZEROED_END_BYTES, sizeBytes))
   await using file = await open(device, constants.O_RDWR | constants.O_EXCL)
   for (const start of [0, sizeBytes - zeros.length]) await file.write(zeros, 0, zeros.length, start)
   await file.sync()
 }
 
-/** Partition tables in the words of blkid. */
-const TABLES: ReadonlySet<string> = new Set(['dos', 'gpt', 'PMBR'])
+/** Partition table types, as blkid names them. */
+const PARTITION_TABLE_TYPES: ReadonlySet<string> = new Set(['dos', 'gpt', 'PMBR'])
 
-/** Erases what can be erased; returns what is still there. */
+/** Erases a device's signatures, and returns any that remain. */
 async function eraseSignatures(
   runner: CommandRunner,
   device: string,
   signal: AbortSignal | undefined,
 ): Promise<DiskSignature[]> {
-  // Erasing one signature can bring out another that it covered.
+  // Erasing one signature can reveal another.
   for (let tries = 0; tries < 3; tries++) {
     if ((await readSignatures(runner, device, signal)).length === 0) return []
 
@@ -179,14 +182,14 @@ async function resolveDisk(disk: string): Promise<string> {
   }
 
   const device = await wrapSystemErrors(`find disk ${disk}`, () => realpath(disk))
-  const facts = await wrapSystemErrors(`look at disk ${disk}`, () => stat(device))
-  if (facts.isBlockDevice()) return device
+  const stats = await wrapSystemErrors(`look at disk ${disk}`, () => stat(device))
+  if (stats.isBlockDevice()) return device
   throw new KeelsonError('INVALID_ARGUMENT', `disk ${disk} is not a block device`)
 }
 
 /** Throws if the disk has partitions or is held exclusively. */
 async function checkUnused(disk: string, device: string): Promise<void> {
-  const name = nameOf(disk, device)
+  const name = describeDisk(disk, device)
   const partitions = await listPartitions(device)
   if (partitions.length > 0) {
     throw new KeelsonError('FAILED_PRECONDITION', `disk ${name} has partitions`, {
@@ -201,9 +204,9 @@ async function checkUnused(disk: string, device: string): Promise<void> {
   await checkUnclaimed(disk, device)
 }
 
-/** Raises unless the kernel gives the device to us alone and for writing. */
+/** Throws unless the device can be opened exclusively for writing. */
 async function checkUnclaimed(disk: string, device: string): Promise<void> {
-  const name = nameOf(disk, device)
+  const name = describeDisk(disk, device)
   try {
     // Mounts, swap, device mapper, RAID and ZFS all hold their devices exclusively.
     const claim = await open(device, constants.O_RDWR | constants.O_EXCL)
@@ -213,12 +216,12 @@ async function checkUnclaimed(disk: string, device: string): Promise<void> {
       return wrapSystemErrors(`open disk ${name}`, () => Promise.reject(error))
     }
 
-    throw inUse(disk, device, await describeHolders(device))
+    throw inUseError(disk, device, await describeHolders(device))
   }
 }
 
-/** Raises when the disk is part of a volume group with volumes that are used, on whatever disk. */
-async function checkGroupIdle(
+/** Throws if the disk is in a volume group that Keelson uses, or with an active LV on any disk. */
+async function checkVolumeGroupUnused(
   runner: CommandRunner,
   disk: string,
   device: string,
@@ -227,37 +230,41 @@ async function checkGroupIdle(
   if (!signatures.some(({ type }) => type === 'LVM2_member')) return
 
   const uses = await describeGroupUse(runner, device)
-  if (uses.length > 0) throw inUse(disk, device, uses)
+  if (uses.length > 0) throw inUseError(disk, device, uses)
 }
 
-function inUse(disk: string, device: string, details: readonly string[]): KeelsonError {
-  const problem = `disk ${nameOf(disk, device)} is in use`
+function inUseError(disk: string, device: string, details: readonly string[]): KeelsonError {
+  const problem = `disk ${describeDisk(disk, device)} is in use`
   return new KeelsonError('FAILED_PRECONDITION', problem, { reason: 'in-use', details })
 }
 
-/** Names of a disk's partitions, as the kernel has them. */
+/** Kernel names of a disk's partitions, such as `sdb1`. */
 async function listPartitions(device: string): Promise<string[]> {
   const directory = `/sys/class/block/${basename(device)}`
   const entries = await readdir(directory).catch(() => [])
-  const found: string[] = []
+  const partitions: string[] = []
   for (const entry of entries) {
     if (!entry.startsWith(basename(device))) continue
 
     const number = await readFile(`${directory}/${entry}/partition`, 'utf8').catch(() => undefined)
-    if (number !== undefined) found.push(entry)
+    if (number !== undefined) partitions.push(entry)
   }
 
-  return found.sort()
+  return partitions.sort()
 }
 
-function signed(disk: string, device: string, signatures: readonly DiskSignature[]): KeelsonError {
-  const found = signatures.map(({ type, offsetBytes }) => `${type} at offset ${offsetBytes}`)
-  const problem = `disk ${nameOf(disk, device)} is not empty: it has ${found[0]}`
+function notEmptyError(
+  disk: string,
+  device: string,
+  signatures: readonly DiskSignature[],
+): KeelsonError {
+  const descriptions = signatures.map(({ type, offsetBytes }) => `${type} at offset ${offsetBytes}`)
+  const problem = `disk ${describeDisk(disk, device)} is not empty: it has ${descriptions[0]}`
   return new KeelsonError('FAILED_PRECONDITION', problem, {
-    details: [...found.slice(1), "create the pool with wipe to destroy the disk's contents"],
+    details: [...descriptions.slice(1), "create the pool with wipe to destroy the disk's contents"],
   })
 }
 
-function nameOf(disk: string, device: string): string {
+function describeDisk(disk: string, device: string): string {
   return disk === device ? disk : `${disk} (${device})`
 }

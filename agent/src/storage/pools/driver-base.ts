@@ -5,34 +5,34 @@ import type { StorageDriver } from './driver.ts'
 import { wrapSystemErrors } from './errno.ts'
 
 export interface DriverOptions {
-  /** Runs the tools of the driver's kind of storage. */
+  /** Runs storage tools such as losetup, lvm and zfs. */
   readonly runner: CommandRunner
   /**
    * Directory of the volumes' stable device paths, created if missing; shared by the drivers of
-   * one agent. On a tmpfs (under /run), so that no link survives a reboot that took its device.
+   * one agent. Belongs on a tmpfs (under /run), so that no stale link survives a reboot.
    */
   readonly deviceDirectory: string
   /** Directory of the driver's own records, created if missing; survives reboots. */
   readonly stateDirectory: string
   readonly clock?: Clock
-  /** How long removed data can still be brought back by hand. Default 30 s. */
+  /** How long deleted data stays in the trash, where it can be restored manually. Default 30 s. */
   readonly trashHoldMs?: number
   /** Called after each step of each call; tests stop the process there. */
   readonly onStep?: (step: string) => void
 }
 
-/** What every part of a driver works with. */
+/** Dependencies and settings common to all storage drivers. */
 export interface DriverContext {
   readonly runner: CommandRunner
   readonly clock: Clock
   readonly deviceDirectory: string
   readonly stateDirectory: string
   readonly trashHoldMs: number
-  /** Announces that a step was done and is on the disk; tests kill the process in here. */
+  /** Reports that a step is complete and durable. Crash tests kill the process here. */
   readonly step: (name: string) => void
 }
 
-/** The options with their defaults. */
+/** Builds the context from the options, applying defaults. */
 export function driverContext(options: DriverOptions): DriverContext {
   return {
     runner: options.runner,
@@ -44,8 +44,8 @@ export function driverContext(options: DriverOptions): DriverContext {
   }
 }
 
-/** The calls of a driver as its parts have them: the context comes first, nothing is optional. */
-type DriverDeps<Context> = {
+/** The StorageDriver methods as functions that take a context first, and no optional arguments. */
+type DriverOperations<Context> = {
   readonly [Call in keyof StorageDriver]: (
     context: Context,
     ...args: Required<Parameters<StorageDriver[Call]>>
@@ -55,38 +55,46 @@ type DriverDeps<Context> = {
 /** Builds a driver from its operations, and names the failed operation in system errors. */
 export function assembleStorageDriver<Context>(
   context: Context,
-  deps: DriverDeps<Context>,
+  operations: DriverOperations<Context>,
 ): StorageDriver {
   return {
-    preparePool: (pool, call = {}) =>
-      wrapSystemErrors(`prepare pool ${pool.name}`, () => deps.preparePool(context, pool, call)),
-    removePool: (pool, call = {}) =>
-      wrapSystemErrors(`remove pool ${pool.name}`, () => deps.removePool(context, pool, call)),
-    listPool: (pool, call = {}) =>
-      wrapSystemErrors(`list pool ${pool.name}`, () => deps.listPool(context, pool, call)),
-    ensureVolume: (pool, volume, call = {}) =>
-      wrapSystemErrors(`ensure volume ${volume.name}`, () =>
-        deps.ensureVolume(context, pool, volume, call),
+    preparePool: (pool, options = {}) =>
+      wrapSystemErrors(`prepare pool ${pool.name}`, () =>
+        operations.preparePool(context, pool, options),
       ),
-    removeVolume: (pool, uid, call = {}) =>
-      wrapSystemErrors(`remove volume ${uid}`, () => deps.removeVolume(context, pool, uid, call)),
-    createSnapshot: (pool, snapshot, call = {}) =>
+    removePool: (pool, options = {}) =>
+      wrapSystemErrors(`remove pool ${pool.name}`, () =>
+        operations.removePool(context, pool, options),
+      ),
+    listPool: (pool, options = {}) =>
+      wrapSystemErrors(`list pool ${pool.name}`, () => operations.listPool(context, pool, options)),
+    ensureVolume: (pool, volume, options = {}) =>
+      wrapSystemErrors(`ensure volume ${volume.name}`, () =>
+        operations.ensureVolume(context, pool, volume, options),
+      ),
+    removeVolume: (pool, uid, options = {}) =>
+      wrapSystemErrors(`remove volume ${uid}`, () =>
+        operations.removeVolume(context, pool, uid, options),
+      ),
+    createSnapshot: (pool, snapshot, options = {}) =>
       wrapSystemErrors(`create snapshot ${snapshot.name}`, () =>
-        deps.createSnapshot(context, pool, snapshot, call),
+        operations.createSnapshot(context, pool, snapshot, options),
       ),
     readSnapshot: (pool, uid, read) =>
-      wrapSystemErrors(`read snapshot ${uid}`, () => deps.readSnapshot(context, pool, uid, read)),
+      wrapSystemErrors(`read snapshot ${uid}`, () =>
+        operations.readSnapshot(context, pool, uid, read),
+      ),
     scanSnapshot: (pool, uid, options) =>
       wrapSystemErrors(`scan snapshot ${uid}`, () =>
-        deps.scanSnapshot(context, pool, uid, options),
+        operations.scanSnapshot(context, pool, uid, options),
       ),
-    removeSnapshot: (pool, uid, call = {}) =>
+    removeSnapshot: (pool, uid, options = {}) =>
       wrapSystemErrors(`remove snapshot ${uid}`, () =>
-        deps.removeSnapshot(context, pool, uid, call),
+        operations.removeSnapshot(context, pool, uid, options),
       ),
-    reclaim: (pool, call = {}) =>
+    reclaim: (pool, options = {}) =>
       wrapSystemErrors(`reclaim space of pool ${pool.name}`, () =>
-        deps.reclaim(context, pool, call),
+        operations.reclaim(context, pool, options),
       ),
   }
 }

@@ -17,28 +17,28 @@ import {
 } from '@keelson/shared/model'
 import type { ScanOptions, ScanResult } from '../../reconcile/index.ts'
 
-/** How a pool keeps its volumes. */
+/** A pool's backend (file, LVM or ZFS), and whether it is thick or thin. */
 export type PoolKind = StoragePoolKind
 
-/** A pool as the coordinator wants it. */
+/** The desired state of a pool. */
 export interface PoolConfig {
   readonly uid: string
   readonly name: string
   readonly kind: PoolKind
   /**
-   * Where it lives: an absolute directory for the file kinds, `group` for LVM, `group/pool` for
+   * The location: an absolute directory for the file kinds, `group` for LVM, `group/pool` for
    * LVM_THIN, `pool` or `pool/dataset` for the ZFS kinds.
    */
   readonly path: string
   readonly clusterId: string
   /**
-   * Disks it is made of; absent: `path` names what is there already. More of them make a pool
-   * larger that was made of disks.
+   * Disks to create the pool on. If absent, the existing storage at `path` is adopted. Adding disks
+   * extends a pool that Keelson created from disks.
    */
   readonly disks?: readonly string[]
   /**
-   * Whether foreign signatures on these disks may be destroyed when the pool is made. Disks that
-   * are added later must be free. Default false.
+   * Whether existing signatures on these disks may be erased when the pool is created. Disks that
+   * are added later must be empty. Default false.
    */
   readonly wipe?: boolean
   /** Encrypts the disks. Calls for a locked pool raise UNAVAILABLE with the reason `locked`. */
@@ -47,11 +47,11 @@ export interface PoolConfig {
   readonly provisioned?: boolean
 }
 
-/** A pool as it is. */
+/** The observed state of a pool. */
 export interface PoolState {
-  /** Capacity of what the pool lives on, shared with whatever else lives there. */
+  /** Capacity of the backing storage, which may have other users. */
   readonly totalBytes: number
-  /** What can still be promised; space in the trash is not in it. */
+  /** Space available for new allocations, excluding the trash. */
   readonly freeBytes: number
   /** Held by removed volumes and snapshots until `reclaim`, sooner when space is needed. */
   readonly trashBytes: number
@@ -67,63 +67,61 @@ export interface PoolState {
   readonly unzeroed?: boolean
   /** The free space is unknown until `preparePool` activates the pool, as after a boot. */
   readonly inactive?: boolean
-  /** What `preparePool` would add to a pool that works; absent when there is nothing. */
+  /** A defect of a working pool that `preparePool` would fix, if there is one. */
   readonly repair?: string
-  /** Sentences for the operator: what works, but worse than it should. */
+  /** Messages for the administrator about degraded or risky conditions. */
   readonly warnings: readonly string[]
 }
 
-/** A volume as the coordinator wants it. */
+/** The desired state of a volume. */
 export interface VolumeConfig {
   readonly uid: string
   /** A DNS label; names the stable device path. Never changes. */
   readonly name: string
   /** Rounded up to VOLUME_ALIGNMENT_BYTES. A smaller size than the volume has is ignored. */
   readonly sizeBytes: number
-  /** Snapshot of this pool whose content a volume that does not exist yet starts with. */
+  /** A snapshot in this pool to create the volume from. Ignored once the volume exists. */
   readonly sourceSnapshotUid?: string
   /** Recorded as previously created, so missing data means data loss. Default false. */
   readonly provisioned?: boolean
   /**
-   * It lies below a replicated device: consumers get no path to it, and `devicePath` is the device
-   * itself. Default false.
+   * The volume backs a DRBD device: it gets no link for consumers, and `devicePath` is the path for
+   * DRBD to use. Default false.
    */
   readonly backing?: boolean
-  /** It is being transferred: it has a kernel device but no stable path. Default false. */
+  /** The volume is being transferred: it has a kernel device but no stable path. Default false. */
   readonly unlinked?: boolean
 }
 
 /** Uid prefix of temporary volumes, which the agent removes when no transfer needs them. */
 export const SCRATCH_PREFIX = 'scratch-'
 
-/** A volume as it is. */
+/** The observed state of a volume. */
 export interface VolumeState {
   readonly uid: string
   readonly name: string
   readonly sizeBytes: number
-  /** Space it takes in the pool, blocks shared with snapshots included. */
+  /** Space used in the pool, including blocks shared with snapshots. */
   readonly allocatedBytes: number
   /** The path consumers use; stays the same over restarts and reboots. */
   readonly devicePath: string
   /** The volume's block device, such as `/dev/loop3`, even while `devicePath` is unlinked. */
   readonly kernelDevice: string | undefined
-  /** Whether the device serves the whole volume under its path; `ensureVolume` sees to it. */
+  /** Whether `devicePath` points to a device with the volume's full size. */
   readonly ready: boolean
-  /**
-   * What `ensureVolume` would put right although the device works; absent when there is nothing.
-   */
+  /** A defect of a working volume that `ensureVolume` would fix, if there is one. */
   readonly repair?: string
   readonly warnings: readonly string[]
 }
 
-/** A snapshot as the coordinator wants it. */
+/** The desired state of a snapshot. */
 export interface SnapshotConfig {
   readonly uid: string
   readonly name: string
   readonly volumeUid: string
 }
 
-/** A snapshot as it is; it never changes. */
+/** The observed state of a snapshot, which never changes. */
 export interface SnapshotState {
   readonly uid: string
   readonly name: string
@@ -142,38 +140,36 @@ export interface PoolInventory {
   readonly snapshots: readonly SnapshotState[]
   /** Uids of volumes that were created here and not removed, but whose data is gone. */
   readonly missingVolumes: readonly string[]
-  /** What is in the pool's place and is not ours: paths relative to it. Never touched. */
+  /** Unmanaged objects in the pool, as paths relative to it. They are never modified. */
   readonly orphans: readonly string[]
 }
 
-/** How far a copy is. */
 export interface CopyProgress {
   readonly copiedBytes: number
   readonly totalBytes: number
-  /** What happens instead of copying, such as verification. */
+  /** Describes the current activity if it is not copying, such as verification. */
   readonly note?: string
 }
 
-/** What any call accepts. */
+/** Options common to driver calls. */
 export interface CallOptions {
   readonly signal?: AbortSignal | undefined
-  /** Called now and then while data is copied. */
+  /** Called periodically while data is copied. */
   readonly onProgress?: ((progress: CopyProgress) => void) | undefined
 }
 
-/** What `removePool` accepts. */
 export interface RemovePoolOptions extends CallOptions {
-  /** Forget a pool that has vanished. Changes nothing for a pool that is there. */
+  /** Drop the node's records of a missing pool instead of failing. No effect on an intact pool. */
   readonly lost?: boolean
 }
 
-/** What `reclaim` gave back. */
+/** The number and total size of the objects that `reclaim` destroyed. */
 export interface ReclaimResult {
   readonly removedCount: number
   readonly freedBytes: number
 }
 
-/** Keeps pools of one or more kinds. */
+/** Manages pools of one or more kinds, with their volumes and snapshots. */
 export interface StorageDriver {
   /**
    * Makes the pool usable, marks it as Keelson's, and adds any disks specified since its creation.
@@ -183,7 +179,7 @@ export interface StorageDriver {
   preparePool(pool: PoolConfig, options?: CallOptions): Promise<PoolState>
 
   /**
-   * Undoes `preparePool`, leaving everything foreign. Refuses a pool that holds volumes or
+   * Undoes `preparePool`, leaving unmanaged objects alone. Refuses a pool that holds volumes or
    * snapshots: FAILED_PRECONDITION, reason `in-use`.
    */
   removePool(pool: PoolConfig, options?: RemovePoolOptions): Promise<void>
@@ -194,8 +190,8 @@ export interface StorageDriver {
   listPool(pool: PoolConfig, options?: CallOptions): Promise<PoolInventory>
 
   /**
-   * Creates, grows, attaches: whatever the volume still lacks. Data is never lost by it. Raises
-   * NOT_FOUND when the source snapshot is not there, INVALID_ARGUMENT when it is larger than the
+   * Creates, grows and attaches the volume as needed, and never destroys its data. Throws
+   * NOT_FOUND when the source snapshot is missing, INVALID_ARGUMENT when it is larger than the
    * volume, DATA_LOSS when the volume was created earlier (by the driver's own records or by
    * `provisioned`) and its data is gone.
    */
@@ -209,9 +205,9 @@ export interface StorageDriver {
   removeVolume(pool: PoolConfig, uid: string, options?: CallOptions): Promise<void>
 
   /**
-   * Keeps the volume's content of one moment between call and return, as a power cut would leave
-   * it. Raises NOT_FOUND when there is no such volume, and FAILED_PRECONDITION, reason `in-use`,
-   * when only a copy is possible and the volume is being written.
+   * Takes a crash-consistent snapshot at some point between call and return. Throws NOT_FOUND if
+   * the volume does not exist, and FAILED_PRECONDITION, reason `in-use`, if the pool must copy the
+   * volume and concurrent writes prevent that.
    */
   createSnapshot(
     pool: PoolConfig,
@@ -231,14 +227,14 @@ export interface StorageDriver {
    */
   scanSnapshot(pool: PoolConfig, uid: string, options: ScanOptions): Promise<ScanResult>
 
-  /** Puts the snapshot in the trash. One that is not there counts as removed. */
+  /** Moves the snapshot to the trash. Succeeds if the snapshot does not exist. */
   removeSnapshot(pool: PoolConfig, uid: string, options?: CallOptions): Promise<void>
 
-  /** Destroys what has been in the trash long enough, and what crashed calls left unfinished. */
+  /** Destroys expired trash, and incomplete objects left by crashed calls. */
   reclaim(pool: PoolConfig, options?: CallOptions): Promise<ReclaimResult>
 }
 
-/** The size a volume gets when `sizeBytes` is asked for. */
+/** Rounds a requested size up to the volume alignment. */
 export function roundVolumeSize(sizeBytes: number): number {
   return alignUp(sizeBytes, VOLUME_ALIGNMENT_BYTES)
 }

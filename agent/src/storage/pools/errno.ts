@@ -1,7 +1,7 @@
 /** Converts failed system calls to actionable KeelsonErrors. */
 import { type Code, KeelsonError } from '@keelson/shared/errors'
 
-const CODE_OF: Readonly<Record<string, Code>> = {
+const CODE_BY_ERRNO: Readonly<Record<string, Code>> = {
   EACCES: 'PERMISSION_DENIED',
   EBUSY: 'FAILED_PRECONDITION',
   EEXIST: 'FAILED_PRECONDITION',
@@ -18,16 +18,21 @@ const CODE_OF: Readonly<Record<string, Code>> = {
 }
 
 /**
- * Runs file calls; a failed one becomes a KeelsonError "cannot <what>" with the call's own as
- * cause. What is a KeelsonError already, or no system call's failure at all, passes as it is.
+ * Runs `action`, and converts a system call error into a KeelsonError "cannot <description>" with
+ * the original as its cause. KeelsonErrors and other errors pass through unchanged.
  */
-export async function wrapSystemErrors<T>(what: string, action: () => Promise<T>): Promise<T> {
+export async function wrapSystemErrors<T>(
+  description: string,
+  action: () => Promise<T>,
+): Promise<T> {
   try {
     return await action()
   } catch (error) {
     const errno = errnoOf(error)
     if (error instanceof KeelsonError || errno === undefined) throw error
-    throw new KeelsonError(CODE_OF[errno] ?? 'INTERNAL', `cannot ${what}`, { cause: error })
+    throw new KeelsonError(CODE_BY_ERRNO[errno] ?? 'INTERNAL', `cannot ${description}`, {
+      cause: error,
+    })
   }
 }
 
@@ -37,7 +42,7 @@ export function errnoOf(error: unknown): string | undefined {
   return typeof code === 'string' ? code : undefined
 }
 
-/** The value of a file call, or undefined where its object does not exist. */
+/** Awaits a file operation, and returns undefined if it fails with ENOENT. */
 export async function ifExists<T>(action: Promise<T>): Promise<T | undefined> {
   try {
     return await action

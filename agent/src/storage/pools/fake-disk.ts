@@ -5,7 +5,7 @@
 import { assert } from '@keelson/shared/errors'
 import type { PoolConfig, SnapshotState } from './driver.ts'
 
-/** What was written, by offset in bytes; everything else reads as zeros. */
+/** Written data by byte offset. Everything else reads as zeros. */
 export type FakeContent = ReadonlyMap<number, string>
 
 /** A volume on a fake disk. Tests set `inUse` and `beingWritten`. */
@@ -19,11 +19,11 @@ export interface FakeVolume {
   inUse: boolean
   /** Written all the time, so that it cannot be copied. */
   beingWritten: boolean
-  /** It lies below a replicated device. */
+  /** The volume backs a DRBD device. */
   backing?: boolean
   /** It has no stable path, because it is being transferred. */
   unlinked?: boolean
-  /** What simulated replication keeps at the end of the device; only it knows what that means. */
+  /** Simulated DRBD metadata at the end of the device; opaque to the storage driver. */
   replication?: object
 }
 
@@ -47,13 +47,13 @@ export interface FakePool {
 export interface FakeDisk {
   readonly totalBytes: number
   readonly supportsReflink: boolean
-  /** Pools by path; a test takes one out to let it vanish. */
+  /** Pools by path. Tests delete an entry to simulate a missing pool. */
   readonly pools: Map<string, FakePool>
   /** Uids of the pools that were prepared; kept apart from the pools, as the real records are. */
   readonly prepared: Set<string>
-  /** What simulated replication remembers of its resources, by uid. */
+  /** The fake replication driver's records of its resources, by UID. */
   replication?: Map<string, object>
-  /** Paths of things that are not ours. */
+  /** Paths of unmanaged files. */
   readonly foreign: Set<string>
 }
 

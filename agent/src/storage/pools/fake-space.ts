@@ -6,50 +6,53 @@ import type { FakeContent, FakeDisk, FakePool, FakeVolume } from './fake-disk.ts
 
 /** Bytes that some content occupies. */
 export function contentBytes(content: FakeContent): number {
-  let total = 0
-  for (const data of content.values()) total += data.length
-  return total
+  let bytes = 0
+  for (const data of content.values()) bytes += data.length
+  return bytes
 }
 
-/** Destroys what was removed until a moment. */
+/** Destroys the trash entries that were deleted at or before `removedUntil`. */
 export function emptyTrash(pool: FakePool, removedUntil: number): ReclaimResult {
-  const due = pool.trash.filter((item) => item.removedAt <= removedUntil)
-  const kept = pool.trash.filter((item) => item.removedAt > removedUntil)
-  pool.trash.splice(0, pool.trash.length, ...kept)
-  return { removedCount: due.length, freedBytes: total(due) }
+  const expired = pool.trash.filter((item) => item.removedAt <= removedUntil)
+  const remaining = pool.trash.filter((item) => item.removedAt > removedUntil)
+  pool.trash.splice(0, pool.trash.length, ...remaining)
+  return { removedCount: expired.length, freedBytes: sumAllocatedBytes(expired) }
 }
 
-/** Makes sure of `bytes` more, at the cost of the trash; raises RESOURCE_EXHAUSTED. */
-export function takeSpace(disk: FakeDisk, pool: FakePool, what: string, bytes: number): void {
+/** Checks that `bytes` fit, emptying the trash if necessary. Throws RESOURCE_EXHAUSTED. */
+export function takeSpace(disk: FakeDisk, pool: FakePool, purpose: string, bytes: number): void {
   const space = poolState(disk, pool)
-  checkSpace(pool.config, what, bytes, space)
+  checkSpace(pool.config, purpose, bytes, space)
   if (bytes > space.freeBytes) emptyTrash(pool, Number.POSITIVE_INFINITY)
 }
 
-/** What a driver reports of a pool. */
 export function poolState(disk: FakeDisk, pool: FakePool): PoolState {
-  const usedBytes = [...disk.pools.values()].reduce((sum, other) => sum + usedBy(disk, other), 0)
+  const usedBytes = [...disk.pools.values()].reduce(
+    (sum, other) => sum + poolUsedBytes(disk, other),
+    0,
+  )
+
   return {
     totalBytes: disk.totalBytes,
     freeBytes: Math.max(0, disk.totalBytes - usedBytes),
-    trashBytes: total(pool.trash),
+    trashBytes: sumAllocatedBytes(pool.trash),
     filesystem: 'fake',
     supportsReflink: disk.supportsReflink,
     warnings: [],
   }
 }
 
-function usedBy(disk: FakeDisk, pool: FakePool): number {
+function poolUsedBytes(disk: FakeDisk, pool: FakePool): number {
   let volumeBytes = 0
   for (const volume of pool.volumes.values()) volumeBytes += allocatedBytes(pool, volume)
   const snapshots = [...pool.snapshots.values()].map((snapshot) => snapshot.state)
 
   // A thin pool's reflinked snapshots share their blocks until the volume is rewritten.
-  const counted = disk.supportsReflink && isThin(pool.config.kind) ? [] : snapshots
-  return volumeBytes + total(counted) + total(pool.trash)
+  const unsharedSnapshots = disk.supportsReflink && isThin(pool.config.kind) ? [] : snapshots
+  return volumeBytes + sumAllocatedBytes(unsharedSnapshots) + sumAllocatedBytes(pool.trash)
 }
 
-function total(items: readonly { readonly allocatedBytes: number }[]): number {
+function sumAllocatedBytes(items: readonly { readonly allocatedBytes: number }[]): number {
   return items.reduce((sum, item) => sum + item.allocatedBytes, 0)
 }
 
@@ -57,7 +60,6 @@ function allocatedBytes({ config }: FakePool, { content, sizeBytes }: FakeVolume
   return isThin(config.kind) ? contentBytes(content) : sizeBytes
 }
 
-/** What a driver reports of a volume. */
 export function volumeState(pool: FakePool, volume: FakeVolume): VolumeState {
   const { uid, name, sizeBytes } = volume
   const kernelDevice = `/dev/fake-${uid}`

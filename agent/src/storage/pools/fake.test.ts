@@ -75,12 +75,12 @@ storageDriverConformance('the fake, thin without reflink', 'FILE_THIN', () =>
   setup('FILE_THIN', false),
 )
 
-describe('the faults of a fake', () => {
+describe('the fake storage driver', () => {
   const volume = { uid: 'volume-a', name: 'data', sizeBytes: MIB }
   const pool = poolOf('FILE')
   const clock = { now: () => 0 }
 
-  it('fail a call before or after its effect', async () => {
+  it('can inject a failure before or after a call takes effect', async () => {
     const disk = createFakeDisk({ totalBytes: 256 * MIB })
     const calls: FakeCall[] = []
     const failing = (hook: 'beforeCall' | 'afterCall') =>
@@ -105,7 +105,7 @@ describe('the faults of a fake', () => {
       { method: 'ensureVolume', poolUid: 'pool-a', uid: 'volume-a' },
     ])
   })
-  it('refuse to copy a volume that is being written, as a real file system would', async () => {
+  it('refuses to copy a volume that is being written, like the file driver', async () => {
     const disk = createFakeDisk({ totalBytes: 256 * MIB, supportsReflink: false })
     const driver = createFakeStorage({ disk, clock })
     await driver.preparePool(pool)

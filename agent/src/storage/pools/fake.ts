@@ -37,7 +37,7 @@ import { contentBytes, emptyTrash, poolState, takeSpace, volumeState } from './f
 export interface FakeCall {
   readonly method: keyof StorageDriver
   readonly poolUid: string
-  /** Of the volume or snapshot; empty for calls about the whole pool. */
+  /** UID of the volume or snapshot; empty for calls about the whole pool. */
   readonly uid: string
 }
 
@@ -49,7 +49,7 @@ export interface FakeStorageOptions {
   readonly trashHoldMs?: number
   /** Runs before each call; may wait, and fails the call by throwing. */
   readonly beforeCall?: (call: FakeCall) => Promise<void> | void
-  /** Runs after a call's effect and before its reply: a crash between the two, by throwing. */
+  /** Runs between a call's effect and its reply. Throwing simulates a crash at that point. */
   readonly afterCall?: (call: FakeCall) => Promise<void> | void
 }
 
@@ -73,41 +73,43 @@ export function createFakeStorage(options: FakeStorageOptions): StorageDriver {
     trashHoldMs: options.trashHoldMs ?? 30_000,
   }
 
-  async function call<R>(about: FakeCall, signal: AbortSignal | undefined, effect: () => R) {
+  async function call<R>(callInfo: FakeCall, signal: AbortSignal | undefined, effect: () => R) {
     signal?.throwIfAborted()
-    await options.beforeCall?.(about)
+    await options.beforeCall?.(callInfo)
     signal?.throwIfAborted()
 
     const result = effect()
-    await options.afterCall?.(about)
+    await options.afterCall?.(callInfo)
     return result
   }
 
-  const ofPool =
+  const poolMethod =
     <O extends CallOptions, R>(method: keyof StorageDriver, effect: Effect<[O], R>) =>
-    (pool: PoolConfig, o = {} as O) =>
-      call({ method, poolUid: pool.uid, uid: '' }, o.signal, () => effect(context, pool, o))
+    (pool: PoolConfig, callOptions = {} as O) =>
+      call({ method, poolUid: pool.uid, uid: '' }, callOptions.signal, () =>
+        effect(context, pool, callOptions),
+      )
 
-  const ofItem =
+  const itemMethod =
     <T extends string | { uid: string }, R>(
       method: keyof StorageDriver,
       effect: Effect<[T, CallOptions], R>,
     ) =>
-    (pool: PoolConfig, item: T, o: CallOptions = {}) => {
+    (pool: PoolConfig, item: T, callOptions: CallOptions = {}) => {
       const uid = typeof item === 'string' ? item : item.uid
-      return call({ method, poolUid: pool.uid, uid }, o.signal, () =>
-        effect(context, pool, item, o),
+      return call({ method, poolUid: pool.uid, uid }, callOptions.signal, () =>
+        effect(context, pool, item, callOptions),
       )
     }
 
   return {
-    preparePool: ofPool('preparePool', preparePool),
-    removePool: ofPool<RemovePoolOptions, void>('removePool', removePool),
-    listPool: ofPool('listPool', listPool),
-    reclaim: ofPool('reclaim', reclaim),
-    ensureVolume: ofItem('ensureVolume', ensureVolume),
-    removeVolume: ofItem('removeVolume', removeVolume),
-    createSnapshot: ofItem('createSnapshot', createSnapshot),
+    preparePool: poolMethod('preparePool', preparePool),
+    removePool: poolMethod<RemovePoolOptions, void>('removePool', removePool),
+    listPool: poolMethod('listPool', listPool),
+    reclaim: poolMethod('reclaim', reclaim),
+    ensureVolume: itemMethod('ensureVolume', ensureVolume),
+    removeVolume: itemMethod('removeVolume', removeVolume),
+    createSnapshot: itemMethod('createSnapshot', createSnapshot),
     async readSnapshot(pool, uid, read) {
       if (!openPool(context, pool).snapshots.has(uid)) throw missingSnapshotError(pool, uid)
 
@@ -116,7 +118,7 @@ export function createFakeStorage(options: FakeStorageOptions): StorageDriver {
     async scanSnapshot(pool) {
       throw new KeelsonError('UNIMPLEMENTED', `pool ${pool.name} tracks no changes`)
     },
-    removeSnapshot: ofItem('removeSnapshot', removeSnapshot),
+    removeSnapshot: itemMethod('removeSnapshot', removeSnapshot),
   }
 }
 
@@ -124,8 +126,8 @@ function preparePool(context: FakeContext, config: PoolConfig): PoolState {
   const { disk } = context
   checkUid('pool', config.uid)
 
-  const present = disk.pools.get(config.path)
-  if (present === undefined) {
+  const existing = disk.pools.get(config.path)
+  if (existing === undefined) {
     if (config.provisioned || disk.prepared.has(config.uid)) throw vanishedPoolError(config)
 
     disk.pools.set(config.path, {
@@ -176,10 +178,10 @@ function orphansOf(disk: FakeDisk, path: string): string[] {
 function ensureVolume(
   context: FakeContext,
   config: PoolConfig,
-  wanted: VolumeConfig,
+  requested: VolumeConfig,
   options: CallOptions,
 ): VolumeState {
-  const volumeConfig = checkVolume(wanted)
+  const volumeConfig = checkVolume(requested)
   const pool = openPool(context, config)
   const volume =
     pool.volumes.get(volumeConfig.uid) ?? createVolume(context, pool, volumeConfig, options)
@@ -188,8 +190,8 @@ function ensureVolume(
   }
 
   if (volumeConfig.sizeBytes > volume.sizeBytes) {
-    const added = isThin(pool.config.kind) ? 0 : volumeConfig.sizeBytes - volume.sizeBytes
-    takeSpace(context.disk, pool, `growing volume ${volume.name}`, added)
+    const addedBytes = isThin(pool.config.kind) ? 0 : volumeConfig.sizeBytes - volume.sizeBytes
+    takeSpace(context.disk, pool, `growing volume ${volume.name}`, addedBytes)
     volume.sizeBytes = volumeConfig.sizeBytes
   }
 
@@ -202,38 +204,38 @@ function ensureVolume(
 function createVolume(
   context: FakeContext,
   pool: FakePool,
-  wanted: VolumeConfig,
+  requested: VolumeConfig,
   options: CallOptions,
 ): FakeVolume {
-  if (wanted.provisioned || pool.records.has(wanted.uid)) {
-    throw lostVolumeError(pool.config, wanted.uid, [])
+  if (requested.provisioned || pool.records.has(requested.uid)) {
+    throw lostVolumeError(pool.config, requested.uid, [])
   }
 
-  const sourceUid = wanted.sourceSnapshotUid
+  const sourceUid = requested.sourceSnapshotUid
   const source = sourceUid === undefined ? undefined : pool.snapshots.get(sourceUid)
   if (sourceUid !== undefined && source === undefined) {
-    const problem = `volume ${wanted.name} starts from snapshot ${sourceUid}, which is not in pool ${pool.config.name}`
+    const problem = `volume ${requested.name} starts from snapshot ${sourceUid}, which is not in pool ${pool.config.name}`
     throw new KeelsonError('NOT_FOUND', problem)
   }
 
-  if (source !== undefined) checkSource(wanted, source.state)
+  if (source !== undefined) checkSource(requested, source.state)
 
   const content: FakeContent = source?.content ?? new Map()
   const copiedBytes = context.disk.supportsReflink ? 0 : contentBytes(content)
   takeSpace(
     context.disk,
     pool,
-    `volume ${wanted.name}`,
-    isThin(pool.config.kind) ? copiedBytes : wanted.sizeBytes,
+    `volume ${requested.name}`,
+    isThin(pool.config.kind) ? copiedBytes : requested.sizeBytes,
   )
 
   const totalBytes = contentBytes(content)
   if (copiedBytes > 0) options.onProgress?.({ copiedBytes: totalBytes, totalBytes })
 
   const volume: FakeVolume = {
-    uid: wanted.uid,
-    name: wanted.name,
-    sizeBytes: wanted.sizeBytes,
+    uid: requested.uid,
+    name: requested.name,
+    sizeBytes: requested.sizeBytes,
     content,
     attached: false,
     inUse: false,
@@ -268,21 +270,21 @@ function removeVolume(context: FakeContext, config: PoolConfig, uid: string): vo
 function createSnapshot(
   context: FakeContext,
   config: PoolConfig,
-  wanted: SnapshotConfig,
+  requested: SnapshotConfig,
 ): SnapshotState {
-  checkSnapshot(wanted)
+  checkSnapshot(requested)
   const pool = openPool(context, config)
-  const existing = pool.snapshots.get(wanted.uid)?.state
-  if (existing !== undefined) return sameSnapshot(existing, wanted)
+  const existing = pool.snapshots.get(requested.uid)?.state
+  if (existing !== undefined) return sameSnapshot(existing, requested)
 
-  const volume = pool.volumes.get(wanted.volumeUid)
+  const volume = pool.volumes.get(requested.volumeUid)
   if (volume === undefined) {
-    const problem = `volume ${wanted.volumeUid} is not in pool ${config.name}`
+    const problem = `volume ${requested.volumeUid} is not in pool ${config.name}`
     throw new KeelsonError('NOT_FOUND', problem)
   }
 
-  const shares = context.disk.supportsReflink
-  if (!shares && volume.beingWritten) {
+  const sharesBlocks = context.disk.supportsReflink
+  if (!sharesBlocks && volume.beingWritten) {
     throw new KeelsonError('FAILED_PRECONDITION', `volume ${volume.name} is being written`, {
       reason: 'in-use',
     })
@@ -292,13 +294,13 @@ function createSnapshot(
   takeSpace(
     context.disk,
     pool,
-    `snapshot ${wanted.name}`,
-    shares && isThin(pool.config.kind) ? 0 : allocatedBytes,
+    `snapshot ${requested.name}`,
+    sharesBlocks && isThin(pool.config.kind) ? 0 : allocatedBytes,
   )
 
-  const { uid, name, volumeUid } = wanted
+  const { uid, name, volumeUid } = requested
   const { sizeBytes } = volume
-  const method = shares ? 'Reflink' : 'Copy'
+  const method = sharesBlocks ? 'Reflink' : 'Copy'
   const createdAt = context.now()
   const state = { uid, name, volumeUid, sizeBytes, allocatedBytes, method, createdAt } as const
   pool.snapshots.set(uid, { state, content: volume.content })

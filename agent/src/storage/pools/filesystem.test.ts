@@ -1,4 +1,4 @@
-/** What the real tools say to devices that are new, made, half made, or somebody's. */
+/** Runs the real tools on blank, formatted and partly formatted devices. */
 import { mkdtemp, open, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { ensureFilesystem } from './filesystem.ts'
 
 const runner = createLocalRunner()
-/** Where the superblock of XFS says that it is still being made. */
+/** Offset of the `inprogress` flag in the XFS superblock. */
 const IN_PROGRESS_OFFSET = 126
 const UUID = { offset: 32, length: 16 }
 
@@ -32,25 +32,25 @@ async function writeAt(offset: number, byte: number): Promise<void> {
 }
 
 describe('a file system', () => {
-  it('is made once', async () => {
+  it('is not recreated if it already exists', async () => {
     await ensureFilesystem(runner, device, 'xfs')
     const made = await readAt(UUID.offset, UUID.length)
     await ensureFilesystem(runner, device, 'xfs')
     expect(await readAt(UUID.offset, UUID.length)).toBe(made)
   })
-  it.each(['ext4', 'xfs'] as const)('is made for 4096-byte sectors: %s', async (filesystem) => {
+  it.each(['ext4', 'xfs'] as const)('is created for 4096-byte sectors: %s', async (filesystem) => {
     await ensureFilesystem(runner, device, filesystem)
     const args = ['--probe', '--output', 'export', device]
     const { stdout } = await runner.run({ file: 'blkid', args, timeoutMs: 30_000 })
     expect(stdout).toMatch(/^BLOCK_SIZE=4096$/m)
   })
-  it('is made anew when its making was broken off', async () => {
+  it('is recreated if mkfs was interrupted', async () => {
     await ensureFilesystem(runner, device, 'xfs')
     await writeAt(IN_PROGRESS_OFFSET, 1)
     await ensureFilesystem(runner, device, 'xfs')
     expect(await readAt(IN_PROGRESS_OFFSET, 1)).toBe('00')
   })
-  it('never takes the place of another one', async () => {
+  it('never overwrites a file system of another type', async () => {
     await ensureFilesystem(runner, device, 'xfs')
     await writeAt(IN_PROGRESS_OFFSET, 1)
     const refused = ensureFilesystem(runner, device, 'ext4')

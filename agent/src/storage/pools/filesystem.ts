@@ -8,12 +8,12 @@ import type { CallOptions } from './driver.ts'
  * No discard, which would take minutes on a large device. Sectors and blocks have 4096 bytes
  * whatever this disk has, because another replica may be on a 4Kn disk.
  */
-const MAKE: Readonly<Record<Filesystem, readonly string[]>> = {
+const MKFS_OPTIONS: Readonly<Record<Filesystem, readonly string[]>> = {
   ext4: ['-q', '-E', 'nodiscard', '-b', '4096'],
   xfs: ['-q', '-K', '-s', 'size=4096'],
 }
 
-/** What blkid answers when it finds nothing. */
+/** blkid's exit code for a device without signatures. */
 const NOTHING_FOUND = 2
 
 /**
@@ -26,19 +26,19 @@ export async function ensureFilesystem(
   filesystem: Filesystem,
   { signal }: CallOptions = {},
 ): Promise<void> {
-  const found = await findContent(runner, device, { signal })
-  const isXfs = found === 'xfs' && filesystem === 'xfs'
-  const isHalfMade = isXfs && (await isXfsHalfMade(runner, device, signal))
-  if (found === filesystem && !isHalfMade) return
+  const existingType = await findContent(runner, device, { signal })
+  const isXfs = existingType === 'xfs' && filesystem === 'xfs'
+  const isIncomplete = isXfs && (await isXfsIncomplete(runner, device, signal))
+  if (existingType === filesystem && !isIncomplete) return
 
-  if (found !== undefined && !isHalfMade) {
+  if (existingType !== undefined && !isIncomplete) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `cannot create ${filesystem} on ${device}: it already contains ${found}`,
+      `cannot create ${filesystem} on ${device}: it already contains ${existingType}`,
     )
   }
 
-  const args = [...MAKE[filesystem], ...(isHalfMade ? ['-f'] : []), device]
+  const args = [...MKFS_OPTIONS[filesystem], ...(isIncomplete ? ['-f'] : []), device]
   await runner.run({
     file: `mkfs.${filesystem}`,
     args,
@@ -48,7 +48,7 @@ export async function ensureFilesystem(
   })
 }
 
-/** What is on a device, such as "ext4"; undefined when nothing is known to be there. */
+/** The device's signature type, such as "ext4"; undefined if blkid finds none. */
 export async function findContent(
   runner: CommandRunner,
   device: string,
@@ -66,9 +66,10 @@ export async function findContent(
 }
 
 /**
- * XFS has this flag until mkfs completes, and cannot be mounted with it, so it has no user data.
+ * Whether mkfs.xfs was interrupted. The superblock's `inprogress` flag is set until mkfs completes
+ * and prevents mounting, so such a file system has no user data.
  */
-async function isXfsHalfMade(
+async function isXfsIncomplete(
   runner: CommandRunner,
   device: string,
   signal: AbortSignal | undefined,
@@ -77,7 +78,7 @@ async function isXfsHalfMade(
     file: 'xfs_db',
     args: ['-r', '-c', 'sb 0', '-c', 'print inprogress', device],
     timeoutMs: 30_000,
-    // What it cannot read was made, and is for people to repair.
+    // A file system that xfs_db cannot read counts as complete, and needs manual repair.
     acceptExitCodes: [0, 1],
     signal,
   })

@@ -7,16 +7,16 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { Command, CommandRunner } from '@keelson/shared/exec'
 import { findMounts } from './mounts.ts'
 
-/** Writers wait this long at most. */
-const LONGEST_SECONDS = 10
-/** Of `timeout`, for what it had to end. */
-const TOO_LONG = 124
+/** The longest time that a command may block writers. */
+const MAX_FREEZE_SECONDS = 10
+/** The exit code of `timeout` when it had to stop the command. */
+const TIMEOUT_EXIT_CODE = 124
 
 /**
  * Freezes the file system at $1 around a command, or at least syncs it if it cannot be frozen.
  * Thawing may block until the device's writes resume, so it is not awaited.
  */
-const FREEZE = `path=$1; shift
+const FREEZE_SCRIPT = `path=$1; shift
 sync --file-system "$path"
 fsfreeze --freeze "$path" 2>/dev/null && frozen=yes
 "$@"
@@ -32,15 +32,15 @@ export async function createFreezingRunner(
   runner: CommandRunner,
   devices: readonly string[],
 ): Promise<CommandRunner | undefined> {
-  const paths = await pathsOf(devices)
+  const paths = await findMountPaths(devices)
   if (paths.length === 0) return undefined
   return {
     async run(command) {
-      const acceptExitCodes = [...(command.acceptExitCodes ?? [0]), TOO_LONG]
-      const result = await runner.run({ ...standingStill(command, paths), acceptExitCodes })
-      if (result.exitCode !== TOO_LONG) return result
+      const acceptExitCodes = [...(command.acceptExitCodes ?? [0]), TIMEOUT_EXIT_CODE]
+      const result = await runner.run({ ...wrapInFreeze(command, paths), acceptExitCodes })
+      if (result.exitCode !== TIMEOUT_EXIT_CODE) return result
 
-      const problem = `${command.file} took more than ${LONGEST_SECONDS} s while writes were suspended`
+      const problem = `${command.file} took more than ${MAX_FREEZE_SECONDS} s while writes were suspended`
       throw new KeelsonError('DEADLINE_EXCEEDED', problem)
     },
   }
@@ -51,26 +51,26 @@ export async function syncFilesystems(
   runner: CommandRunner,
   devices: readonly string[],
 ): Promise<void> {
-  for (const path of await pathsOf(devices)) {
+  for (const path of await findMountPaths(devices)) {
     await runner.run({ file: 'sync', args: ['--file-system', path], timeoutMs: 600_000 })
   }
 }
 
 /** One mount path for each file system, preferring the host's. */
-async function pathsOf(devices: readonly string[]): Promise<string[]> {
+async function findMountPaths(devices: readonly string[]): Promise<string[]> {
   const mounts = (await Promise.all(devices.map(findMounts))).flat().reverse()
   return [...new Map(mounts.map(({ device, path }) => [device, path])).values()]
 }
 
-/** The command within one script for each file system. */
-function standingStill(command: Command, paths: readonly string[]): Command {
-  const scripts = paths.flatMap((path) => ['sh', '-c', FREEZE, 'freeze', path])
-  const limited = ['timeout', String(LONGEST_SECONDS), command.file, ...command.args]
+/** Wraps a command in a timeout, and in one nested freeze script per file system. */
+function wrapInFreeze(command: Command, paths: readonly string[]): Command {
+  const scripts = paths.flatMap((path) => ['sh', '-c', FREEZE_SCRIPT, 'freeze', path])
+  const timedCommand = ['timeout', String(MAX_FREEZE_SECONDS), command.file, ...command.args]
   return {
     ...command,
     // A signal that stops the command must not reach the scripts.
     file: 'setsid',
-    args: ['--wait', ...scripts, ...limited],
+    args: ['--wait', ...scripts, ...timedCommand],
     finishesAlone: true,
   }
 }

@@ -4,11 +4,11 @@
  */
 import { readdir, readFile, stat } from 'node:fs/promises'
 
-/** QEMU locks byte 101 of a disk that it may write to, and byte 201 if nobody else may. */
+/** QEMU locks byte 101 of a disk that it may write to, and byte 201 to exclude other writers. */
 const EXCLUSIVE_WRITE_BYTES = [101, 201]
 const LOCKED_RANGE = /^lock:.* (\d+) (\d+)$/gm
 
-/** Returns the PID of that QEMU, if there is one. */
+/** Returns the PID of a QEMU that holds an exclusive write lock on the device, if any. */
 export async function findExclusiveWriter(device: string): Promise<number | undefined> {
   const { rdev } = await stat(device)
   for (const pid of (await readdir('/proc')).map(Number).filter(Number.isInteger)) {

@@ -5,63 +5,66 @@ import { sleep, systemClock } from '@keelson/shared/runtime'
 import { findMounts, type Mount } from './mounts.ts'
 
 /** A brief probe of a device, such as udev's after each change, ends within this time. */
-const LOOK_MS = 500
-/** One at a time, each process would wait for its own turn of a busy event loop. */
+const PROBE_DURATION_MS = 500
+/** Processes are inspected in batches, because sequential reads are slow on a busy event loop. */
 const PROCESSES_PER_BATCH = 32
 
-/** One sentence per holder of `/dev/loop3`; never empty. */
+/** One sentence per holder of a device that is known to be busy; never empty. */
 export async function describeHolders(devicePath: string): Promise<string[]> {
-  const holders = [...(await findKeepers(devicePath)), ...(await quiet(findOpeners(devicePath)))]
+  const holders = [
+    ...(await findKernelUses(devicePath)),
+    ...(await emptyOnError(findOpeners(devicePath))),
+  ]
   if (holders.length > 0) return holders
   return [`${devicePath} is held by the kernel, perhaps mounted in another mount namespace`]
 }
 
 /** One sentence per holder of a device; empty if it has only transient holders or none. */
 export async function findHolders(devicePath: string): Promise<string[]> {
-  const keepers = await findKeepers(devicePath)
-  const openers = await quiet(findOpeners(devicePath))
-  if (openers.length === 0) return keepers
+  const kernelUses = await findKernelUses(devicePath)
+  const openers = await emptyOnError(findOpeners(devicePath))
+  if (openers.length === 0) return kernelUses
 
-  await sleep(systemClock, LOOK_MS)
+  await sleep(systemClock, PROBE_DURATION_MS)
 
-  const stayed = await quiet(findOpeners(devicePath))
-  return [...keepers, ...openers.filter((opener) => stayed.includes(opener))]
+  const laterOpeners = await emptyOnError(findOpeners(devicePath))
+  return [...kernelUses, ...openers.filter((opener) => laterOpeners.includes(opener))]
 }
 
-/** Mounts and what else the kernel itself does with a device. */
-async function findKeepers(devicePath: string): Promise<string[]> {
-  const found = await Promise.all([
-    quiet(findMounts(devicePath).then((mounts) => mounts.map(mountedAt))),
-    quiet(stackedDevices(devicePath)),
-    quiet(readFile('/proc/swaps', 'utf8').then((text) => swapsOf(text, devicePath))),
+/** Describes the kernel's uses of a device: mounts, stacked devices and swap. */
+async function findKernelUses(devicePath: string): Promise<string[]> {
+  const uses = await Promise.all([
+    emptyOnError(findMounts(devicePath).then((mounts) => mounts.map(mountedAt))),
+    emptyOnError(describeStackedDevices(devicePath)),
+    emptyOnError(readFile('/proc/swaps', 'utf8').then((text) => describeSwapUse(text, devicePath))),
   ])
 
   // The same mount is seen in every namespace that was copied from another.
-  return [...new Set(found.flat())]
+  return [...new Set(uses.flat())]
 }
 
 const mountedAt = ({ mountPoint }: Mount) => `mounted at ${mountPoint}`
-const quiet = (list: Promise<string[]>): Promise<string[]> => list.catch(() => [])
+const emptyOnError = (list: Promise<string[]>): Promise<string[]> => list.catch(() => [])
 
-async function stackedDevices(devicePath: string): Promise<string[]> {
+async function describeStackedDevices(devicePath: string): Promise<string[]> {
   const names = await readdir(`/sys/block/${basename(devicePath)}/holders`)
   return names.map((name) => `used by block device ${name}`)
 }
 
-function swapsOf(swaps: string, devicePath: string): string[] {
+function describeSwapUse(swaps: string, devicePath: string): string[] {
   return swaps.split('\n').some((line) => line.startsWith(`${devicePath} `)) ? ['used as swap'] : []
 }
 
 /** Processes that have the device open; only the host's root sees those in other containers. */
 export async function findOpeners(devicePath: string): Promise<string[]> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name))
-  const found: string[] = []
+  const openers: string[] = []
   while (pids.length > 0) {
     const batch = pids.splice(0, PROCESSES_PER_BATCH).map((pid) => describeOpener(pid, devicePath))
-    found.push(...(await Promise.all(batch)).flat())
+    openers.push(...(await Promise.all(batch)).flat())
   }
 
-  return found
+  return openers
 }
 
 async function describeOpener(pid: string, devicePath: string): Promise<string[]> {

@@ -11,7 +11,7 @@ const MOUNTINFO = `22 27 0:21 / /proc rw,relatime - proc proc rw
 describe('the mounts of a device', () => {
   it.each([
     ['by number, bind mounts included', '7:3', '/dev/loop3', ['/srv/a b', '/srv/bind']],
-    ['by path where the number is made up', '7:4', '/dev/loop4', ['/srv/btrfs']],
+    ['by path if the device number is anonymous', '7:4', '/dev/loop4', ['/srv/btrfs']],
     ['not by a prefix of either', '7:0', '/dev/loop', []],
   ])('are found %s', (_, number, path, mountPoints) => {
     const found = parseDeviceMounts(MOUNTINFO, [number], path)
@@ -29,5 +29,5 @@ describe('parseMountinfo', () => {
       source: '/dev/ro ot',
     })
   })
-  it('refuses half a line', () => expect(parseMountinfo('36 35 98:0 /')).toBeUndefined())
+  it('rejects a truncated line', () => expect(parseMountinfo('36 35 98:0 /')).toBeUndefined())
 })

@@ -10,15 +10,15 @@ import { ifExists } from './errno.ts'
 export interface Mount {
   /** The same for every mount of one file system, such as "7:3". */
   readonly device: string
-  /** Where the processes that use it see it. */
+  /** The mount point within its own mount namespace. */
   readonly mountPoint: string
-  /** Where this process sees it. */
+  /** The path by which this process reaches the mount. */
   readonly path: string
 }
 
 /** Every mount of a device such as `/dev/loop3`, and of partitions on it; none if it is gone. */
 export async function findMounts(devicePath: string): Promise<Mount[]> {
-  const numbers = await ifExists(numbersOf(devicePath))
+  const numbers = await ifExists(readDiskAndPartitionNumbers(devicePath))
   if (numbers === undefined) return []
   return (await readMountTables()).flatMap(({ mountinfo, root }) =>
     parseDeviceMounts(mountinfo, numbers, devicePath).map(({ device, mountPoint }) => ({
@@ -40,12 +40,12 @@ export function parseDeviceMounts(
     .map(({ device, mountPoint }) => ({ device, mountPoint }))
 }
 
-/** What is mounted where this process sees it; of several at one place the last is on top. */
+/** The mounts in this process's namespace. If several share a mount point, the last is on top. */
 export async function readOwnMounts(): Promise<readonly MountEntry[]> {
   return parseMounts(await readFile('/proc/self/mountinfo', 'utf8'))
 }
 
-/** One line of a table of mounts. */
+/** One line of mountinfo. */
 export interface MountEntry extends Omit<Mount, 'path'> {
   /** Such as "ext4". */
   readonly filesystem: string
@@ -64,22 +64,27 @@ function parseMounts(mountinfo: string): MountEntry[] {
 
 /** A line of mountinfo (proc_pid_mountinfo(5)). */
 export function parseMountinfo(line: string) {
-  const [before, after] = line.split(' - ')
-  const deviceNumber = before?.split(' ')[2]
-  const mountPoint = before?.split(' ')[4]
-  const [fileSystem, source] = after?.split(' ') ?? []
+  const [mountFields, filesystemFields] = line.split(' - ')
+  const deviceNumber = mountFields?.split(' ')[2]
+  const mountPoint = mountFields?.split(' ')[4]
+  const [fileSystem, source] = filesystemFields?.split(' ') ?? []
   if (!deviceNumber || !mountPoint || !fileSystem || !source) return undefined
-  return { deviceNumber, mountPoint: fromOctal(mountPoint), fileSystem, source: fromOctal(source) }
+  return {
+    deviceNumber,
+    mountPoint: decodeOctalEscapes(mountPoint),
+    fileSystem,
+    source: decodeOctalEscapes(source),
+  }
 }
 
-/** The kernel writes blanks in names as octal: "\040". */
-function fromOctal(text: string): string {
+/** Decodes the kernel's octal escapes, such as "\040" for a space. */
+function decodeOctalEscapes(text: string): string {
   return text.replace(/\\([0-7]{3})/g, (_, octal: string) =>
     String.fromCharCode(Number.parseInt(octal, 8)),
   )
 }
 
-/** Number of a device as in tables of mounts, such as "7:3". */
+/** A device's "major:minor" number, such as "7:3". */
 export async function readDeviceNumber(devicePath: string): Promise<string> {
   return formatDeviceNumber((await stat(devicePath)).rdev)
 }
@@ -89,8 +94,8 @@ export function formatDeviceNumber(rdev: number): string {
   return `${(rdev >> 8) & 0xfff}:${(rdev & 0xff) | ((rdev >> 12) & 0xfff00)}`
 }
 
-/** "7:3" of the device, then those of its partitions. */
-async function numbersOf(devicePath: string): Promise<string[]> {
+/** The "major:minor" numbers of a device and its partitions. */
+async function readDiskAndPartitionNumbers(devicePath: string): Promise<string[]> {
   const number = await readDeviceNumber(devicePath)
   const directory = `/sys/dev/block/${number}`
   const children = await readdir(directory).catch(() => [])
@@ -107,28 +112,28 @@ async function numbersOf(devicePath: string): Promise<string[]> {
 /** One table for each mount namespace, ours first. */
 async function readMountTables(): Promise<{ mountinfo: string; root: string }[]> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name))
-  const seen = new Set<string>()
+  const seenNamespaces = new Set<string>()
   const tables: { mountinfo: string; root: string }[] = []
   for (const pid of ['self', ...pids]) {
-    const namespace = namespaceOf(pid)
-    if (namespace === undefined || seen.has(namespace)) continue
+    const namespace = readMountNamespace(pid)
+    if (namespace === undefined || seenNamespaces.has(namespace)) continue
 
     const mountinfo = await readFile(`/proc/${pid}/mountinfo`, 'utf8').catch(() => undefined)
     if (mountinfo === undefined) continue
 
-    seen.add(namespace)
+    seenNamespaces.add(namespace)
     tables.push({ mountinfo, root: pid === 'self' ? '' : `/proc/${pid}/root` })
   }
 
   return tables
 }
 
-/** Asked of every process while a snapshot waits; the kernel answers from memory. */
-function namespaceOf(pid: string): string | undefined {
+/** Synchronous for speed: it runs for every process while a snapshot waits, and does no I/O. */
+function readMountNamespace(pid: string): string | undefined {
   try {
     return readlinkSync(`/proc/${pid}/ns/mnt`)
   } catch {
-    // Processes end while they are looked at.
+    // The process may have exited.
     return undefined
   }
 }

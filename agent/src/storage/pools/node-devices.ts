@@ -13,13 +13,13 @@ export function findVolumeLoopPaths(): string[] {
 
 /** Disks and partitions that may hold a pool: all but volumes, zvols and DRBD devices. */
 export async function listNodeDevices(): Promise<Set<string>> {
-  const loops = findVolumeLoopPaths()
+  const volumeLoops = findVolumeLoopPaths()
   const devices = new Set<string>()
   for (const name of await readdir('/sys/class/block')) {
-    if (/^(drbd|zd)\d/.test(name) || loops.includes(`/dev/${/^loop\d+/.exec(name)}`)) continue
+    if (/^(drbd|zd)\d/.test(name) || volumeLoops.includes(`/dev/${/^loop\d+/.exec(name)}`)) continue
 
-    const mapped = await ifExists(readFile(`/sys/class/block/${name}/dm/name`, 'utf8'))
-    if (!LOGICAL_VOLUME.test(mapped ?? '')) devices.add(`/dev/${name}`)
+    const mapperName = await ifExists(readFile(`/sys/class/block/${name}/dm/name`, 'utf8'))
+    if (!LOGICAL_VOLUME.test(mapperName ?? '')) devices.add(`/dev/${name}`)
   }
 
   return devices

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { describeAddedDisks, findAddedDisks } from './pool-disks.ts'
 
-/** What the names of this host lead to. */
+/** The kernel device that each path resolves to. */
 const DEVICES: Readonly<Record<string, string>> = {
   '/dev/disk/by-id/one': '/dev/sdb',
   '/dev/disk/by-id/two': '/dev/sdc',
@@ -10,15 +10,20 @@ const DEVICES: Readonly<Record<string, string>> = {
   '/dev/sdd': '/dev/sdd',
 }
 
-describe('disks that were named for a pool after it was made', () => {
+describe('the disks to add to an existing pool', () => {
   it.each([
-    ['none', ['/dev/disk/by-id/one'], ['/dev/sdb'], []],
-    ['one', ['/dev/disk/by-id/one', '/dev/disk/by-id/two'], ['/dev/sdb'], ['/dev/disk/by-id/two']],
-    ['one by its kernel name', ['/dev/sdb', '/dev/sdc'], ['/dev/sdb'], ['/dev/sdc']],
-    ['one that is not there', ['/dev/sdb', '/dev/disk/by-id/gone'], ['/dev/sdb'], []],
-    ['none, as the kernel calls the member sdc by now', ['/dev/sdb'], ['/dev/sdc'], []],
+    ['exclude a current member', ['/dev/disk/by-id/one'], ['/dev/sdb'], []],
     [
-      'one of two, as /dev/sdb may have been the name of sdd',
+      'include a new disk with a stable path',
+      ['/dev/disk/by-id/one', '/dev/disk/by-id/two'],
+      ['/dev/sdb'],
+      ['/dev/disk/by-id/two'],
+    ],
+    ['include a new disk with a kernel name', ['/dev/sdb', '/dev/sdc'], ['/dev/sdb'], ['/dev/sdc']],
+    ['exclude a disk that does not exist', ['/dev/sdb', '/dev/disk/by-id/gone'], ['/dev/sdb'], []],
+    ['exclude a kernel name that a member may have had before', ['/dev/sdb'], ['/dev/sdc'], []],
+    [
+      'include only stable paths if a member may have been renamed',
       ['/dev/sdb', '/dev/disk/by-id/two'],
       ['/dev/sdd'],
       ['/dev/disk/by-id/two'],
@@ -26,7 +31,7 @@ describe('disks that were named for a pool after it was made', () => {
   ])('%s', async (_, wanted, members, added) => {
     expect(await findAddedDisks(wanted, members, async (disk) => DEVICES[disk])).toEqual(added)
   })
-  it('are told in a sentence', () => {
+  it('are listed in the repair message', () => {
     expect(describeAddedDisks([])).toBeUndefined()
     expect(describeAddedDisks(['/dev/a', '/dev/b'])).toBe('/dev/a, /dev/b are not part of it yet')
   })

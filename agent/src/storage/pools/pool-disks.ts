@@ -1,8 +1,8 @@
 /** Finds the disks that were added to a pool's spec and are not members yet. */
 import { realpath } from 'node:fs/promises'
 
-/** Names below it stay with their disk over reboots; `/dev/sdb` may be another one tomorrow. */
-const STABLE_NAMES = '/dev/disk/'
+/** Paths in this directory identify the same disk after a reboot, unlike `/dev/sdb`. */
+const STABLE_PATH_PREFIX = '/dev/disk/'
 
 /**
  * The `wanted` disks that exist on this node and are not `members`, under their given names. A
@@ -14,18 +14,20 @@ export async function findAddedDisks(
   members: readonly string[],
   resolve: (disk: string) => Promise<string | undefined> = kernelPathOf,
 ): Promise<string[]> {
-  const own = new Set(await Promise.all(members.map(resolve)))
-  const named = new Map<string | undefined, string>()
-  for (const disk of wanted) named.set(await resolve(disk), disk)
-  const isEachNamed = [...own].every((device) => named.has(device))
-  return [...named].flatMap(([device, disk]) =>
-    device === undefined || own.has(device) || !(isEachNamed || disk.startsWith(STABLE_NAMES))
-      ? []
-      : [disk],
-  )
+  const memberDevices = new Set(await Promise.all(members.map(resolve)))
+  const wantedByDevice = new Map<string | undefined, string>()
+  for (const disk of wanted) wantedByDevice.set(await resolve(disk), disk)
+
+  const areAllMembersWanted = [...memberDevices].every((device) => wantedByDevice.has(device))
+  return [...wantedByDevice].flatMap(([device, disk]) => {
+    if (device === undefined || memberDevices.has(device)) return []
+
+    const isNameReliable = areAllMembersWanted || disk.startsWith(STABLE_PATH_PREFIX)
+    return isNameReliable ? [disk] : []
+  })
 }
 
-/** What `PoolState.repair` says of them; undefined for none. */
+/** The `PoolState.repair` message for disks that are yet to be added; undefined for none. */
 export function describeAddedDisks(disks: readonly string[]): string | undefined {
   if (disks.length === 0) return undefined
   return `${disks.join(', ')} ${disks.length === 1 ? 'is' : 'are'} not part of it yet`

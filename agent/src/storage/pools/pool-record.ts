@@ -16,7 +16,7 @@ const VERSION = 1
 export interface PoolRecord {
   readonly version: number
   readonly path: string
-  /** `removing` from the moment on at which the pool was found empty and is taken apart. */
+  /** `removing` once the pool was found to be empty and its teardown has begun. */
   readonly phase: 'prepared' | 'removing'
 }
 
@@ -44,7 +44,7 @@ export function requireNewPool(pool: PoolConfig, record: PoolRecord | undefined)
   if (pool.provisioned || record !== undefined) throw vanishedPoolError(pool)
 }
 
-/** Records a pool; on the disk when it returns. */
+/** Writes a pool's record durably. */
 export async function writePoolRecord(
   stateDirectory: string,
   pool: PoolConfig,
@@ -60,10 +60,10 @@ export async function writePoolRecord(
   )
 }
 
-/** Forgets a pool; one that is not recorded counts as forgotten. */
+/** Deletes a pool's record, if there is one. */
 export async function forgetPool(stateDirectory: string, pool: PoolConfig): Promise<void> {
-  const gone = await ifExists(unlink(recordPath(stateDirectory, pool)).then(() => true))
-  if (gone) await syncDirectory(stateDirectory)
+  const wasDeleted = await ifExists(unlink(recordPath(stateDirectory, pool)).then(() => true))
+  if (wasDeleted) await syncDirectory(stateDirectory)
 }
 
 function recordPath(stateDirectory: string, pool: PoolConfig): string {

@@ -7,10 +7,10 @@ import { dirname } from 'node:path'
 
 /** Creates a directory and its missing parents with mode 0755, regardless of the umask. */
 export async function makePublicDirectory(path: string): Promise<void> {
-  const first = await mkdir(path, { recursive: true })
-  if (first === undefined) return
+  const topmostCreated = await mkdir(path, { recursive: true })
+  if (topmostCreated === undefined) return
 
-  for (let created = path; created.startsWith(first); created = dirname(created)) {
+  for (let created = path; created.startsWith(topmostCreated); created = dirname(created)) {
     await chmod(created, 0o755)
   }
 }

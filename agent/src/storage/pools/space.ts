@@ -9,22 +9,22 @@ import type { PoolConfig, ReclaimResult } from './driver.ts'
  */
 export const ALL_TRASH_CUTOFF = Number.POSITIVE_INFINITY
 
-/** What is about to be written. */
+/** A planned allocation. */
 export interface SpaceRequest {
-  /** For messages: "volume data". */
+  /** The purpose, for error messages, such as "volume data". */
   readonly what: string
   readonly neededBytes: number
 }
 
-/** What a pool has to give. */
+/** A pool's free and reclaimable space. */
 export interface Space {
   readonly freeBytes: number
   readonly trashBytes: number
 }
 
 /**
- * Acts where `neededBytes` more will be taken: refuses with numbers what cannot be had, and empties
- * the trash for what can only be had so.
+ * Runs an action that allocates `neededBytes`, emptying the trash first if the free space is too
+ * small. Throws RESOURCE_EXHAUSTED, with the sizes, if that would not be enough.
  */
 export async function takeSpace<T>(
   pool: PoolConfig,
@@ -41,7 +41,7 @@ export async function takeSpace<T>(
   } catch (error) {
     if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
 
-    // Others took the space meanwhile, and some may have been removed since.
+    // A concurrent allocation may have taken the space. Retry once if the trash frees some.
     const { removedCount } = await emptyTrash()
     if (removedCount === 0) throw error
     return action()

@@ -49,7 +49,7 @@ export async function installUdevRules(
     },
   )
 
-  // udevadm takes a pod that shares the node's processes for a chroot, and would do nothing.
+  // udevadm mistakes a pod in the node's PID namespace for a chroot, and would do nothing.
   const env = { SYSTEMD_IGNORE_CHROOT: '1' }
   if (hasChanged) {
     await runner.run({ file: 'udevadm', args: ['control', '--reload'], env, timeoutMs: 30_000 })

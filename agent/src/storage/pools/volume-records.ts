@@ -9,49 +9,55 @@ import type { PoolConfig } from './driver.ts'
 import { errnoOf, ifExists, wrapSystemErrors } from './errno.ts'
 
 /** Where a driver keeps its records. */
-interface Keeper {
+interface RecordContext {
   readonly stateDirectory: string
 }
 
 /** Uids of the volumes that were created and not removed. */
-export async function listRecords(keeper: Keeper, pool: PoolConfig): Promise<string[]> {
-  const directory = recordsOf(keeper, pool)
+export async function listRecords(context: RecordContext, pool: PoolConfig): Promise<string[]> {
+  const directory = recordDirectory(context, pool)
   return (await wrapSystemErrors(`list ${directory}`, () => ifExists(readdir(directory)))) ?? []
 }
 
-/** Records that a volume exists; idempotent, and on the disk when it returns. */
-export async function recordVolume(keeper: Keeper, pool: PoolConfig, uid: string): Promise<void> {
-  const directory = recordsOf(keeper, pool)
+/** Durably records that a volume exists; idempotent. */
+export async function recordVolume(
+  context: RecordContext,
+  pool: PoolConfig,
+  uid: string,
+): Promise<void> {
+  const directory = recordDirectory(context, pool)
   await wrapSystemErrors(`record volume ${uid}`, async () => {
-    if ((await mkdir(directory, { recursive: true, mode: 0o700 })) !== undefined) {
-      await syncDirectory(keeper.stateDirectory)
-    }
+    const isNewDirectory = (await mkdir(directory, { recursive: true, mode: 0o700 })) !== undefined
+    if (isNewDirectory) await syncDirectory(context.stateDirectory)
 
-    if (await createEmpty(join(directory, uid))) await syncDirectory(directory)
+    if (await createIfMissing(join(directory, uid))) await syncDirectory(directory)
   })
 }
 
-/** Forgets a volume that was removed; idempotent. */
-export async function forgetVolume(keeper: Keeper, pool: PoolConfig, uid: string): Promise<void> {
-  const directory = recordsOf(keeper, pool)
+/** Deletes a removed volume's record; idempotent. */
+export async function forgetVolume(
+  context: RecordContext,
+  pool: PoolConfig,
+  uid: string,
+): Promise<void> {
+  const directory = recordDirectory(context, pool)
   await wrapSystemErrors(`forget volume ${uid}`, async () => {
-    if (await ifExists(unlink(join(directory, uid)).then(() => true))) {
-      await syncDirectory(directory)
-    }
+    const wasDeleted = await ifExists(unlink(join(directory, uid)).then(() => true))
+    if (wasDeleted) await syncDirectory(directory)
   })
 }
 
-/** Forgets all volumes of a pool. */
-export async function forgetVolumes(keeper: Keeper, pool: PoolConfig): Promise<void> {
-  await rm(recordsOf(keeper, pool), { recursive: true, force: true })
+/** Deletes all volume records of a pool. */
+export async function forgetVolumes(context: RecordContext, pool: PoolConfig): Promise<void> {
+  await rm(recordDirectory(context, pool), { recursive: true, force: true })
 }
 
-function recordsOf(keeper: Keeper, pool: PoolConfig): string {
-  return join(keeper.stateDirectory, `volumes-${pool.uid}`)
+function recordDirectory(context: RecordContext, pool: PoolConfig): string {
+  return join(context.stateDirectory, `volumes-${pool.uid}`)
 }
 
-/** Whether the file was not there before. */
-async function createEmpty(path: string): Promise<boolean> {
+/** Creates an empty file. Returns false if the file already exists. */
+async function createIfMissing(path: string): Promise<boolean> {
   try {
     await (await open(path, 'wx', 0o600)).close()
     return true

@@ -3,7 +3,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { expect } from 'vitest'
 import type { PoolConfig, StorageDriver, VolumeConfig, VolumeState } from '../driver.ts'
 
-/** One pool's surroundings, new for every test. */
+/** The test environment of one pool, created for each test. */
 export interface StorageHarness {
   /** Not yet prepared. */
   readonly pool: PoolConfig
@@ -12,27 +12,27 @@ export interface StorageHarness {
   readonly trashHoldMs: number
   /** Creates a driver as after an agent restart, with only the on-disk state. */
   createDriver(): StorageDriver
-  /** Lets the driver's clock go forward. */
+  /** Advances the driver's clock. */
   advance(durationMs: number): void
   /** Writes through the volume's device and flushes it. */
   write(volume: VolumeState, offsetBytes: number, data: string): Promise<void>
-  /** Reads through the volume's device; what was never written reads as `\0`. */
+  /** Reads through the volume's device. Unwritten bytes read as `\0`. */
   read(volume: VolumeState, offsetBytes: number, lengthBytes: number): Promise<string>
   /** Keeps the device in use, as a mount does, until the returned function is called. */
   hold(volume: VolumeState): Promise<() => Promise<void>>
   /** Simulates the effect of a node reboot on devices. */
   reboot(): Promise<void>
-  /** Takes the pool away as an absent mount does; the returned function brings it back. */
+  /** Hides the pool, as a missing mount would. The returned function restores it. */
   hidePool(): Promise<() => Promise<void>>
   /** Destroys a volume's data behind the driver's back. */
   destroyData(volume: VolumeState): Promise<void>
-  /** Puts something into the pool that is not ours and returns how it is listed. */
+  /** Adds an unmanaged object to the pool, and returns its expected entry in `orphans`. */
   addForeign(): Promise<string>
   foreignIsUntouched(): Promise<boolean>
   close(): Promise<void>
 }
 
-/** What a test of the suite works with; new for each test. */
+/** Returns the current test's harness, driver and pool. */
 export type StorageTestContext = () => {
   readonly h: StorageHarness
   readonly driver: StorageDriver
@@ -40,7 +40,7 @@ export type StorageTestContext = () => {
 }
 
 export const MIB = 1024 * 1024
-/** What a pool may take beside a volume, to know where its blocks are. */
+/** Upper bound on a volume's metadata overhead. */
 export const OVERHEAD_BYTES = 4 * MIB
 export const DATA: VolumeConfig = { uid: 'volume-a', name: 'data', sizeBytes: 16 * MIB }
 export const OTHER: VolumeConfig = { uid: 'volume-b', name: 'other', sizeBytes: 16 * MIB }

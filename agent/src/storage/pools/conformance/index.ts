@@ -14,7 +14,7 @@ import { describeLostVolumes, describeSizes, describeVolumes } from './volumes.t
 
 export type { StorageHarness } from './harness.ts'
 
-/** Runs the suite; `setup` makes the surroundings of one test, with a pool of `kind`. */
+/** Runs the suite. `setup` creates the harness for one test, with a pool of `kind`. */
 export function storageDriverConformance(
   name: string,
   kind: StoragePoolKind,

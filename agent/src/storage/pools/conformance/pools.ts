@@ -6,13 +6,13 @@ import { DATA, expectError, OTHER, SNAP, type StorageTestContext, TEXT } from '.
 /** Preparing, listing and removing. */
 export function describePools(current: StorageTestContext): void {
   describe('a pool', () => {
-    it('is prepared, again and again, and lists as empty', async () => {
+    it('is prepared idempotently, and starts empty', async () => {
       const { h, driver, pool } = current()
       const state = await driver.preparePool(pool)
       expect(state.totalBytes).toBeGreaterThanOrEqual(state.freeBytes)
       expect(state.freeBytes).toBeGreaterThan(h.capacityBytes / 2)
 
-      // What a pool writes down about itself takes space a moment later.
+      // A pool's own metadata may take up space shortly after preparation.
       const same = { ...state, freeBytes: expect.closeTo(state.freeBytes, -6) }
       expect(await h.createDriver().preparePool(pool)).toEqual(same)
       expect(await driver.listPool(pool)).toEqual({
@@ -26,7 +26,7 @@ export function describePools(current: StorageTestContext): void {
     it.each([
       ['uid', { uid: 'pool-z' }],
       ['cluster', { clusterId: 'cluster-z' }],
-    ])('is refused to a pool of another %s', async (_, other) => {
+    ])('rejects calls for the same path with a different %s', async (_, other) => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
       const foreign = { ...pool, ...other }
@@ -42,7 +42,7 @@ export function describePools(current: StorageTestContext): void {
         })
       }
     })
-    it('keeps what is foreign and lists it', async () => {
+    it('lists unmanaged objects as orphans and never deletes them', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
 
@@ -55,7 +55,7 @@ export function describePools(current: StorageTestContext): void {
       await driver.removePool(pool)
       expect(await h.foreignIsUntouched()).toBe(true)
     })
-    it('is not removed while it holds something, and then can be prepared anew', async () => {
+    it('cannot be removed with volumes or snapshots, and frees its path once removed', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
       await driver.ensureVolume(pool, DATA)
@@ -74,10 +74,10 @@ export function describePools(current: StorageTestContext): void {
   })
 }
 
-/** A pool whose place is empty. */
+/** Tests for a prepared pool whose storage is missing. */
 export function describeVanishedPools(current: StorageTestContext): void {
   describe('a pool that has vanished', () => {
-    it('is an error, and nothing is created in its place', async () => {
+    it('fails every call and is not recreated, and works again once its storage returns', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
 
@@ -107,7 +107,7 @@ export function describeVanishedPools(current: StorageTestContext): void {
       const back = await driver.ensureVolume(pool, DATA)
       expect(await h.read(back, 0, TEXT.length)).toBe(TEXT)
     })
-    it('is not created by a node that has no record of it', async () => {
+    it('is not recreated if marked provisioned, even without a record on the node', async () => {
       const { driver, pool } = current()
       const known = { ...pool, provisioned: true }
       const vanished = { code: 'FAILED_PRECONDITION', message: expect.stringMatching(/vanished/) }
@@ -119,7 +119,7 @@ export function describeVanishedPools(current: StorageTestContext): void {
       await driver.preparePool(pool)
       await driver.preparePool(known)
     })
-    it('can be forgotten', async () => {
+    it('can be removed with the lost option', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
 

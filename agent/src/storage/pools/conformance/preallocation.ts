@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest'
 import { DATA, expectError, OTHER, OVERHEAD_BYTES, type StorageTestContext } from './harness.ts'
 
-/** Space that is promised. */
+/** Tests that apply only to thick pools. */
 export function describePreallocation(current: StorageTestContext): void {
   describe('a preallocated volume', () => {
-    it('is refused with numbers when it cannot fit, and nothing is left of it', async () => {
+    it('is rejected with the needed and free sizes if it does not fit, and leaks no space', async () => {
       const { h, driver, pool } = current()
       const { freeBytes } = await driver.preparePool(pool)
       const huge = { ...DATA, sizeBytes: h.capacityBytes * 2 }
@@ -25,7 +25,7 @@ export function describePreallocation(current: StorageTestContext): void {
       ])
       expect(state.freeBytes).toBeGreaterThan(freeBytes - OTHER.sizeBytes - OVERHEAD_BYTES)
     })
-    it('takes the space of removed ones at once when it needs it', async () => {
+    it('empties the trash early if it needs the space', async () => {
       const { h, driver, pool } = current()
       const { freeBytes } = await driver.preparePool(pool)
       const large = { ...DATA, sizeBytes: Math.floor(freeBytes * 0.7) }

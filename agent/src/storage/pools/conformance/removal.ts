@@ -20,7 +20,7 @@ export function describeRemoval(current: StorageTestContext): void {
       ])
       expect(await h.read(other, 0, TEXT.length)).toBe(TEXT)
     })
-    it('is done when it was done before, or there never was one', async () => {
+    it('succeeds if the volume is already removed or never existed', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
       await driver.ensureVolume(pool, DATA)

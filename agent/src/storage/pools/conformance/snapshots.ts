@@ -5,7 +5,7 @@ import { DATA, expectError, MIB, OTHER, SNAP, type StorageTestContext, TEXT } fr
 /** Taking snapshots. */
 export function describeSnapshots(current: StorageTestContext): void {
   describe('a snapshot', () => {
-    it('keeps the data of its moment, also when the volume is gone', async () => {
+    it('keeps its point-in-time data after the volume is overwritten and deleted', async () => {
       const { h, driver, pool } = current()
       const { supportsReflink } = await driver.preparePool(pool)
       const volume = await driver.ensureVolume(pool, DATA)
@@ -40,7 +40,7 @@ export function describeSnapshots(current: StorageTestContext): void {
       expect((await driver.listPool(pool)).volumes).toMatchObject([unlinked])
       expect(await driver.ensureVolume(pool, DATA)).toMatchObject({ ready: true })
     })
-    it('cannot be taken of nothing, nor become nothing', async () => {
+    it('fails with NOT_FOUND when taken of a missing volume, or restored while missing', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
       await expectError(driver.createSnapshot(pool, SNAP), { code: 'NOT_FOUND' })
@@ -49,7 +49,7 @@ export function describeSnapshots(current: StorageTestContext): void {
       await expectError(driver.ensureVolume(pool, wanted), { code: 'NOT_FOUND' })
       expect(await driver.listPool(pool)).toMatchObject({ volumes: [], snapshots: [] })
     })
-    it('keeps its uid for itself', async () => {
+    it('fails with ALREADY_EXISTS if its UID is reused for another volume', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
       await driver.ensureVolume(pool, DATA)
@@ -62,10 +62,10 @@ export function describeSnapshots(current: StorageTestContext): void {
   })
 }
 
-/** Restoring them. */
+/** Restoring snapshots. */
 export function describeRestoring(current: StorageTestContext): void {
-  describe('a volume made of a snapshot', () => {
-    it('becomes a larger volume, and is not needed once it has', async () => {
+  describe('a volume restored from a snapshot', () => {
+    it('can be larger than the snapshot, and survives the deletion of the snapshot', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
 
@@ -84,7 +84,7 @@ export function describeRestoring(current: StorageTestContext): void {
       expect((await driver.ensureVolume(pool, wanted)).ready).toBe(true)
       expect(await h.read(restored, DATA.sizeBytes - TEXT.length, TEXT.length)).toBe(TEXT)
     })
-    it('does not fit into a smaller volume', async () => {
+    it('is rejected if it is smaller than the snapshot', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
       await driver.ensureVolume(pool, DATA)

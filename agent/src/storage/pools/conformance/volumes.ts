@@ -16,7 +16,7 @@ import {
 /** Devices and their data. */
 export function describeVolumes(current: StorageTestContext): void {
   describe('a volume', () => {
-    it('is a device of zeros that keeps what is written', async () => {
+    it('reads as zeros when new, and stores written data', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
 
@@ -34,7 +34,7 @@ export function describeVolumes(current: StorageTestContext): void {
       await h.write(volume, last, TEXT)
       expect(await h.read(volume, last, TEXT.length)).toBe(TEXT)
     })
-    it('is the same one when ensured again and after a restart', async () => {
+    it('keeps its device and data when ensured again, even after an agent restart', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
 
@@ -71,7 +71,7 @@ export function describeVolumes(current: StorageTestContext): void {
       expect(after).toMatchObject({ devicePath: before.devicePath, ready: true })
       expect(await h.read(after, 0, TEXT.length)).toBe(TEXT)
     })
-    it('is one of many that are made, kept and removed at once', async () => {
+    it('can be created, snapshotted and removed concurrently with other volumes', async () => {
       const { h, pool } = current()
       await h.createDriver().preparePool(pool)
 
@@ -91,7 +91,7 @@ export function describeVolumes(current: StorageTestContext): void {
         else expect(await h.read(volume, 0, 16)).toBe(`volume ${index}`.padEnd(16))
       })
 
-      // All have ended before any failure ends the test.
+      // Wait for all calls to settle before a failure ends the test.
       await Promise.allSettled(lives)
       await Promise.all(lives)
 
@@ -105,14 +105,14 @@ export function describeVolumes(current: StorageTestContext): void {
       expect(snapshots).toHaveLength(6)
       expect(orphans).toEqual([])
     })
-    it('does not begin when aborted beforehand', async () => {
+    it('is not created if the signal is already aborted', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
       const signal = AbortSignal.abort(new KeelsonError('CANCELLED', 'enough'))
       await expectError(driver.ensureVolume(pool, DATA, { signal }), { code: 'CANCELLED' })
       expect((await driver.listPool(pool)).volumes).toEqual([])
     })
-    it('has a device and no path for consumers below a replicated device', async () => {
+    it('gets a device but no consumer path when it backs a DRBD device', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
 
@@ -128,7 +128,7 @@ export function describeVolumes(current: StorageTestContext): void {
       expect(await h.read(backing, 0, TEXT.length)).toBe(TEXT)
       await driver.removeVolume(pool, DATA.uid)
     })
-    it('keeps its name', async () => {
+    it('cannot be renamed', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
       await driver.ensureVolume(pool, DATA)
@@ -160,7 +160,7 @@ export function describeSizes(current: StorageTestContext): void {
       expect(kept.sizeBytes).toBe(32 * MIB)
       expect(await h.read(kept, end, TEXT.length)).toBe(TEXT)
     })
-    it('has its size rounded up to 4096', async () => {
+    it('is rounded up to a multiple of 4096 bytes', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
       const odd = await driver.ensureVolume(pool, { ...DATA, sizeBytes: MIB + 1 })
@@ -169,7 +169,7 @@ export function describeSizes(current: StorageTestContext): void {
         MIB + 4096,
       )
     })
-    it('is refused where no device can have it, and so are paths for names', async () => {
+    it('must be a positive integer, and the name and UID must not be paths', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
 
@@ -194,7 +194,7 @@ export function describeSizes(current: StorageTestContext): void {
 /** Data that disappeared. */
 export function describeLostVolumes(current: StorageTestContext): void {
   describe('a volume whose data is gone', () => {
-    it('is never made anew when its data is gone', async () => {
+    it('fails with DATA_LOSS instead of being recreated, until it is removed', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
       await h.destroyData(await driver.ensureVolume(pool, DATA))
@@ -212,7 +212,7 @@ export function describeLostVolumes(current: StorageTestContext): void {
       expect((await driver.listPool(pool)).missingVolumes).toEqual([])
       await driver.ensureVolume(pool, DATA)
     })
-    it('is never made anew when the caller remembers it', async () => {
+    it('fails with DATA_LOSS if marked provisioned, even without a record on the node', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
 

@@ -7,18 +7,17 @@ import { listSnapshots } from './snapshot-store.ts'
 import { readTrashBytes } from './trash.ts'
 import { listVolumes } from './volume-store.ts'
 
-/** Reads the pool's state. */
 export async function readPoolCapacity(
   context: FileContext,
   pool: PoolConfig,
   directory: PoolDirectory,
 ): Promise<PoolState> {
-  const [volumes, stored, trashBytes] = await Promise.all([
+  const [volumes, storedSnapshots, trashBytes] = await Promise.all([
     listVolumes(pool, directory),
     listSnapshots(pool, directory),
     readTrashBytes(pool, directory),
   ])
 
-  const snapshots = stored.map((snapshot) => snapshot.state)
+  const snapshots = storedSnapshots.map((snapshot) => snapshot.state)
   return readPoolState(context, pool, directory, { volumes, snapshots, trashBytes })
 }

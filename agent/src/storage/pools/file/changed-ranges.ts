@@ -36,26 +36,29 @@ export async function scanSnapshot(
 ): Promise<ScanResult> {
   const directory = await openPoolDirectory(pool)
 
-  async function find(wanted: string): Promise<StoredSnapshot> {
-    const snapshot = await findSnapshot(pool, directory, wanted)
-    if (snapshot === undefined) throw missingSnapshotError(pool, wanted)
+  async function requireSnapshot(snapshotUid: string): Promise<StoredSnapshot> {
+    const snapshot = await findSnapshot(pool, directory, snapshotUid)
+    if (snapshot === undefined) throw missingSnapshotError(pool, snapshotUid)
     return snapshot
   }
 
-  const list = (path: string): AsyncGenerator<string> =>
+  const streamExtents = (path: string): AsyncGenerator<string> =>
     streamLines({ file: 'filefrag', args: ['-s', '-e', `-b${SECTOR_BYTES}`, path], signal })
 
-  const { path, state } = await find(uid)
+  const { path, state } = await requireSnapshot(uid)
   const tracksChanges = state.method === 'Reflink'
-  if (!MAPPED_FILESYSTEMS.has((await statfs(path)).type) || (baseUid && !tracksChanges)) {
+  const hasExtentMaps = MAPPED_FILESYSTEMS.has((await statfs(path)).type)
+  if (!hasExtentMaps || (baseUid && !tracksChanges)) {
     throw new KeelsonError(
       'UNIMPLEMENTED',
       `the file system of pool ${pool.name} tracks no changes`,
     )
   }
 
-  const before = baseUid === undefined ? [] : list((await find(baseUid)).path)
-  await compareExtents(parseExtents(before), parseExtents(list(path)), onRange)
+  const baseLines =
+    baseUid === undefined ? [] : streamExtents((await requireSnapshot(baseUid)).path)
+
+  await compareExtents(parseExtents(baseLines), parseExtents(streamExtents(path)), onRange)
   return { tracksChanges }
 }
 
@@ -91,6 +94,7 @@ export async function compareExtents(
     for (let offset = 0; offset < Infinity; ) {
       while (old.end <= offset) old = (await before.next()).value ?? PAST_THE_END
       while (current.end <= offset) current = (await after.next()).value ?? PAST_THE_END
+
       const hadData = old.start <= offset
       const hasData = current.start <= offset
       const end = Math.min(hadData ? old.end : old.start, hasData ? current.end : current.start)

@@ -75,7 +75,7 @@ describe("after the agent's pod is replaced", () => {
     expect(await readFile(join(place, 'fresh'), 'utf8')).toBe('not synced')
   })
 
-  it('links the mounted device again where a duplicate has taken its place', async () => {
+  it('relinks the mounted loop device if the link points to a duplicate', async () => {
     await runTool('mkfs.ext4', '-q', device)
     await runTool('mount', '--mkdir', device, join(mounted.directory, 'claim'))
 
@@ -93,7 +93,7 @@ describe("after the agent's pod is replaced", () => {
     await expect(driver.ensureVolume(h.pool, DATA)).rejects.toMatchObject({ details })
   })
 
-  it('does not take the device for a file of the same name in another pool', async () => {
+  it('does not reuse the loop device for a file of the same name in another pool', async () => {
     const other = { ...h.pool, uid: 'pool-b', path: `${h.pool.path}-b` }
     await driver.preparePool(other)
     expect((await driver.ensureVolume(other, DATA)).kernelDevice).not.toBe(device)
@@ -112,7 +112,7 @@ describe('a pool path in a container', () => {
     expect(await prepare(`${h.pool.path}-b`)).toMatchObject({ warnings: [] })
   })
 
-  it('is judged by the mount that holds it', () => {
+  it('is classified as ephemeral or persistent by the mount that contains it', () => {
     const mountinfo = `1 0 0:50 / / rw - overlay overlay rw
 2 1 8:1 /srv/pool /srv/pool rw - ext4 /dev/sda1 rw
 3 1 8:1 /var/lib/kubelet/pods/1/volumes/kubernetes.io~empty-dir/a /scratch rw - ext4 /dev/sda1 rw

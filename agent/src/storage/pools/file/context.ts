@@ -1,7 +1,7 @@
 /** Dependencies and settings shared within the file pool driver. */
 import type { DriverContext } from '../driver-base.ts'
 
-/** What a pool's file system can do, found out by trying. */
+/** Probed features of a pool's file system. */
 export interface PoolCapabilities {
   readonly supportsReflink: boolean
   readonly supportsDirectIo: boolean
@@ -9,8 +9,8 @@ export interface PoolCapabilities {
 
 /** Dependencies and settings shared by the parts of one driver. */
 export interface FileContext extends DriverContext {
-  /** Unfinished files that a call of this process is working on. */
+  /** Incomplete files that this process is writing, which `reclaim` must not delete. */
   readonly busy: Set<string>
-  /** What is being or was found out about each pool directory, by real path. */
+  /** Running or completed probes, by the real path of the pool directory. */
   readonly capabilities: Map<string, Promise<PoolCapabilities>>
 }

@@ -30,7 +30,7 @@ const SNAP = { uid: 'snap-a', name: 'before', volumeUid: DATA.uid } as const
 const TEXT = 'the beam that ties the frame to the keel'
 const runner = createLocalRunner()
 
-/** A call by name and arguments after the pool, so that another process can be told to make it. */
+/** A serializable driver call for a child process: the method, and its arguments after the pool. */
 type Call = { [M in keyof StorageDriver]: readonly [M, ...unknown[]] }[keyof StorageDriver]
 
 /** Makes a call in a process of its own that kills itself after the step with index `killAt`. */
@@ -74,10 +74,10 @@ async function make(driver: StorageDriver, h: FileHarness, call: Call): Promise<
 
 interface Scenario {
   readonly name: string
-  /** Calls that come before, undisturbed. */
+  /** Setup calls, which run without a crash. */
   readonly given: readonly Call[]
   readonly call: Call
-  /** Steps the call has; a new step without a test of its crash fails. */
+  /** The call's expected steps. Each is crash-tested, and an unlisted step fails the test. */
   readonly steps: readonly string[]
 }
 
@@ -176,7 +176,7 @@ for (const [filesystem, kind] of SETTINGS) {
     })
     afterEach(() => h.close())
 
-    /** Does what came before; an existing volume holds some text. */
+    /** Runs the setup calls. An existing volume gets test data. */
     const prepare = async (scenario: Scenario) => {
       const driver = h.createDriver()
       for (const call of scenario.given) {
@@ -188,7 +188,7 @@ for (const [filesystem, kind] of SETTINGS) {
       }
     }
 
-    /** What there is to see from outside, with names of devices and times left out. */
+    /** The externally visible state, without device names and timestamps. */
     const look = async () => ({
       files: (await exists(h.pool.path)) ? (await h.files()).map(withoutTime) : [],
       loops: (await h.loops()).map((line) => line.replace(/^\S+ /, '')).sort(),
@@ -199,7 +199,7 @@ for (const [filesystem, kind] of SETTINGS) {
 
     for (const scenario of scenarios(filesystem === 'xfs')) {
       describe(`while ${scenario.name}`, () => {
-        it('announces every step', async () => {
+        it('reports exactly the expected steps', async () => {
           await prepare(scenario)
           const seen: string[] = []
           const driver = h.createDriver({ onStep: (step) => seen.push(step) })
@@ -207,7 +207,7 @@ for (const [filesystem, kind] of SETTINGS) {
           expect(seen).toEqual(scenario.steps)
         })
         it.each(scenario.steps.map((step, index) => [step, index] as const))(
-          'after "%s", the same call finishes it',
+          'completes on retry after a crash at "%s"',
           async (_, index) => {
             const undisturbed = await outcomeOf(scenario)
             await prepare(scenario)
@@ -224,7 +224,7 @@ for (const [filesystem, kind] of SETTINGS) {
       })
     }
 
-    /** What the call leads to when nobody is killed, seen in a pool of its own. */
+    /** The result of the call without a crash, observed in a separate pool. */
     const outcomeOf = async (scenario: Scenario) => {
       await prepare(scenario)
       await make(h.createDriver(), h, scenario.call)
@@ -246,7 +246,7 @@ for (const [filesystem, kind] of SETTINGS) {
     }
 
     it.each(['creating a volume', 'growing a volume', 'restoring a snapshot'])(
-      'while %s, it can be removed instead',
+      'while %s, leaves nothing behind once the volume is removed',
       async (name) => {
         const scenario = scenarios(filesystem === 'xfs').find((item) => item.name === name)
         if (scenario === undefined) throw new Error(`no scenario ${name}`)

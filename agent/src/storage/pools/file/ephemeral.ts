@@ -4,14 +4,17 @@ import { dirname } from 'node:path'
 import { ifExists } from '../errno.ts'
 import { parseMountinfo } from '../mounts.ts'
 
-/** Whether the agent runs in a container that `path` does not outlive. It need not exist yet. */
+/** Whether `path` would be lost with the agent's container. The path need not exist yet. */
 export async function isEphemeral(path: string, stateDirectory: string): Promise<boolean> {
-  const isImage = process.env.KEELSON_CONTAINER === '1'
-  if (!isImage && !(await hasOwnRoot())) return false
+  const isContainer = process.env.KEELSON_CONTAINER === '1'
+  if (!isContainer && !(await hasOwnRoot())) return false
 
   const mountinfo = await readFile('/proc/self/mountinfo', 'utf8')
   // In a chroot that also holds the agent's state, a pool lasts as long as the node does.
-  if (!isImage && isOnEphemeralMount(mountinfo, await nearestExisting(stateDirectory))) return false
+  if (!isContainer && isOnEphemeralMount(mountinfo, await nearestExisting(stateDirectory))) {
+    return false
+  }
+
   return isOnEphemeralMount(mountinfo, await nearestExisting(path))
 }
 
@@ -19,15 +22,15 @@ export async function isEphemeral(path: string, stateDirectory: string): Promise
 export function isOnEphemeralMount(mountinfo: string, path: string): boolean {
   if (path === '/') return true
 
-  const line = mountinfo.split('\n').findLast((one) => parseMountinfo(one)?.mountPoint === path)
+  const line = mountinfo.split('\n').findLast((entry) => parseMountinfo(entry)?.mountPoint === path)
   if (line === undefined) return isOnEphemeralMount(mountinfo, dirname(path))
   return / - (dev)?tmpfs |\/kubernetes\.io~empty-dir\//.test(line)
 }
 
 async function hasOwnRoot(): Promise<boolean> {
-  const own = await stat('/')
-  const node = await stat('/proc/1/root').catch(() => own)
-  return own.dev !== node.dev || own.ino !== node.ino
+  const ownRoot = await stat('/')
+  const initRoot = await stat('/proc/1/root').catch(() => ownRoot)
+  return ownRoot.dev !== initRoot.dev || ownRoot.ino !== initRoot.ino
 }
 
 async function nearestExisting(path: string): Promise<string> {

@@ -51,7 +51,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         const facts = await runTool('losetup', '-n', '-O', 'DIO,LOG-SEC,RO', kernelDevice ?? '')
         expect(facts.split(/\s+/)).toEqual(['1', '512', '0'])
       })
-      it('reserves the space that discards give back and takes it again, data and all', async () => {
+      it('keeps discarded space reserved, and reallocates it without losing data', async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         await h.write(volume, 20 * MIB, TEXT)
 
@@ -70,7 +70,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         expect(healed.repair).toBeUndefined()
         expect(await h.read(healed, 20 * MIB, TEXT.length)).toBe(TEXT)
       })
-      it('empties the trash and tries again when the disk fills up under its hands', async () => {
+      it('empties the trash and retries if the disk fills up during an allocation', async () => {
         const trashed = { uid: 'volume-b', name: 'other', sizeBytes: 100 * MIB }
         await driver.ensureVolume(h.pool, trashed)
         await driver.removeVolume(h.pool, trashed.uid)
@@ -114,7 +114,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         expect(listed?.allocatedBytes).toBeLessThan(DATA.sizeBytes + MIB)
         expect(await h.read(volume, 0, TEXT.length)).toBe(TEXT)
       })
-      it('keeps room for rewriting what a reflink shares', async () => {
+      it('reserves space for rewriting blocks that are shared with a snapshot', async () => {
         const { freeBytes } = await driver.preparePool(h.pool)
         const volume = await driver.ensureVolume(h.pool, DATA)
         await runTool('dd', 'if=/dev/urandom', `of=${volume.devicePath}`, 'bs=1M', 'count=16')
@@ -130,14 +130,14 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         const [a, b] = [volume, restored].map((v) => runTool('md5sum', v.devicePath))
         expect((await a)?.split(' ')[0]).toBe((await b)?.split(' ')[0])
       })
-      it('has snapshots of large volumes that hold little', async () => {
+      it('allocates only the written data for a snapshot of a mostly empty volume', async () => {
         const volume = await driver.ensureVolume(h.pool, { ...DATA, sizeBytes: 200 * MIB })
         await h.write(volume, 100 * MIB, TEXT)
         const snapshot = await driver.createSnapshot(h.pool, SNAP)
         expect(snapshot.sizeBytes).toBe(200 * MIB)
         expect(snapshot.allocatedBytes).toBeLessThan(MIB)
       })
-      it('refuses a snapshot it could not keep its promise beside, and leaves nothing', async () => {
+      it('rejects a snapshot that does not fit next to its thick volume, and leaves no file', async () => {
         const volume = await driver.ensureVolume(h.pool, { ...DATA, sizeBytes: 200 * MIB })
         await runTool('dd', 'if=/dev/urandom', `of=${volume.devicePath}`, 'bs=1M', 'count=190')
         await runTool('sync', volume.devicePath)
@@ -146,7 +146,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         })
         expect(await h.files()).toEqual(['keelson-pool.json', 'volumes/data.volume-a.img'])
       })
-      it('says who has the volume mounted', async () => {
+      it('names the mount point when refusing to remove a mounted volume', async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         await runTool('mkfs.ext4', '-q', volume.devicePath)
 
@@ -182,7 +182,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         await runTool('blkdiscard', volume.devicePath)
         expect((await driver.listPool(h.pool)).volumes[0]?.allocatedBytes).toBeLessThan(MIB)
       })
-      it('names the process that has the device open, and lets it finish', async () => {
+      it('refuses removal while a process has the device open, and names the process', async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         const device = await open(volume.devicePath)
         const opener = spawn('cat', { stdio: ['pipe', 'pipe', 'ignore', device.fd] })
@@ -199,7 +199,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         await driver.removeVolume(h.pool, DATA.uid)
         expect(await h.loops()).toEqual([])
       })
-      it('snapshots a mounted file system as a power cut would leave it', async () => {
+      it('takes a crash-consistent snapshot of a mounted file system', async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         await runTool('mkfs.ext4', '-q', volume.devicePath)
 
@@ -219,7 +219,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         await runTool('umount', mountPoint)
         await rm(mountPoint, { recursive: true })
       })
-      it('starts no process to list', async () => {
+      it('lists a pool without starting a process', async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         const runner: CommandRunner = {
           run: () => Promise.reject(new Error('a process was started')),
@@ -239,7 +239,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         expect(state.freeBytes).toBeLessThan(MIB)
         expect(state.totalBytes).toBeGreaterThan(300 * MIB)
       })
-      it('can have a removal undone by hand until it is reclaimed', async () => {
+      it('allows manual recovery of a deleted volume from the trash until it is reclaimed', async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         await h.write(volume, 0, TEXT)
         await driver.removeVolume(h.pool, DATA.uid)
@@ -271,12 +271,12 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         await driver.removeVolume(h.pool, DATA.uid)
         expect(await h.loops()).toEqual([])
       })
-      it('repairs a link that leads to somebody else, and leaves that device alone', async () => {
+      it('repairs a link to a loop device reused for another file, and leaves that device alone', async () => {
         const first = await driver.ensureVolume(h.pool, DATA)
         await h.write(first, 0, TEXT)
         await runTool('losetup', '--detach', first.kernelDevice ?? '')
 
-        // A device far from the free ones that other tests are given while this one has no file.
+        // A high device number, so that parallel tests do not take it while it is detached.
         const device = `/dev/loop${10_000 + process.pid}`
         await runTool('losetup', '--sector-size', '512', device, image(first))
 
@@ -284,7 +284,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         expect(volume.kernelDevice).toBe(device)
         await runTool('losetup', '--detach', device)
 
-        // The link survived, and its device now belongs to a stranger.
+        // The link survived, but its device now has an unrelated backing file.
         const stranger = join(mounted.directory, 'stranger')
         await runTool('truncate', '--size', '1M', stranger)
         await runTool('losetup', volume.kernelDevice ?? '', stranger)
@@ -302,7 +302,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         await runTool('losetup', '--detach', volume.kernelDevice ?? '')
         await rm(stranger)
       })
-      it('never takes a path that is in the way', async () => {
+      it('refuses to replace a regular file at the device link path', async () => {
         const path = join(h.deviceDirectory, 'data')
         await mkdir(h.deviceDirectory, { recursive: true })
         await writeFile(path, 'mine')
@@ -314,10 +314,10 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
       })
     })
 
-    describe('with several pools on a host', () => {
+    describe('with several pools on a node', () => {
       beforeEach(start('FILE_THIN'))
 
-      it('keeps two agents with equal pools out of each other', async () => {
+      it('isolates two agents whose pools and volumes have the same UIDs', async () => {
         const other = await createFileHarness(mounted.directory, 'FILE_THIN')
         const otherDriver = other.createDriver()
         await otherDriver.preparePool(other.pool)
@@ -336,7 +336,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         expect(kernelDevice).toBe(theirs.kernelDevice)
         await other.close()
       })
-      it('refuses one device path to two volumes', async () => {
+      it('rejects a volume whose device path belongs to a volume in another pool', async () => {
         const second = { ...h.pool, uid: 'pool-b', name: 'second', path: `${h.pool.path}-2` }
         await driver.preparePool(second)
 
@@ -383,7 +383,7 @@ describe('a disk of 4096-byte sectors', () => {
     await h.close()
     await mounted.unmount()
   })
-  it('has volumes without direct I/O, which says so', async () => {
+  it('has its volumes attached without direct I/O, with a warning', async () => {
     mounted = await mountTestFilesystem('xfs', 4096)
     h = await createFileHarness(mounted.directory, 'FILE')
 

@@ -35,9 +35,9 @@ export function createFileDriver(options: DriverOptions): StorageDriver {
   })
 }
 
-async function reclaim(context: FileContext, pool: PoolConfig, call: CallOptions) {
-  call.signal?.throwIfAborted()
+async function reclaim(context: FileContext, pool: PoolConfig, options: CallOptions) {
+  options.signal?.throwIfAborted()
   const directory = await openPoolDirectory(pool)
   const removedUntil = context.clock.now() - context.trashHoldMs
-  return emptyTrash(context, pool, directory, removedUntil, call.signal)
+  return emptyTrash(context, pool, directory, removedUntil, options.signal)
 }

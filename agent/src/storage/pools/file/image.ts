@@ -13,25 +13,25 @@ import type { PoolDirectory } from './pool-directory.ts'
 
 const DAY_MS = 86_400_000
 
-/** Size and space of a file. */
+/** A file's apparent size, allocated space and modification time. */
 export interface ImageFacts {
   readonly sizeBytes: number
   readonly allocatedBytes: number
   readonly modifiedAt: number
 }
 
-/** Reads a file's facts; undefined when it does not exist. */
+/** Stats an image file; undefined if it does not exist. */
 export async function readImage(path: string): Promise<ImageFacts | undefined> {
-  const facts = await wrapSystemErrors(`read ${path}`, () => ifExists(stat(path)))
-  if (facts === undefined) return undefined
+  const stats = await wrapSystemErrors(`read ${path}`, () => ifExists(stat(path)))
+  if (stats === undefined) return undefined
 
-  const modifiedAt = Math.round(facts.mtimeMs)
-  return { sizeBytes: facts.size, allocatedBytes: facts.blocks * 512, modifiedAt }
+  const modifiedAt = Math.round(stats.mtimeMs)
+  return { sizeBytes: stats.size, allocatedBytes: stats.blocks * 512, modifiedAt }
 }
 
 /**
- * Makes an image `sizeBytes` large and, in a FILE pool, takes all its space; the added part reads
- * as zeros. Space comes first and the size last, so a crash or a full disk leaves the old size.
+ * Grows an image to `sizeBytes`, fully preallocated in a FILE pool. The added part reads as zeros.
+ * The size changes last, so a crash or a full disk leaves the old size.
  */
 export async function growImage(
   context: FileContext,
@@ -40,14 +40,14 @@ export async function growImage(
   sizeBytes: number,
   options: CallOptions,
 ): Promise<void> {
-  if (pool.kind === 'FILE') await allocate(context, path, sizeBytes, options)
+  if (pool.kind === 'FILE') await preallocate(context, path, sizeBytes, options)
 
   options.signal?.throwIfAborted()
   await wrapSystemErrors(`grow ${path} to ${sizeBytes} bytes`, () => truncate(path, sizeBytes))
   await syncFile(path)
 }
 
-async function allocate(
+async function preallocate(
   context: FileContext,
   path: string,
   sizeBytes: number,
@@ -63,13 +63,13 @@ async function allocate(
       signal: options.signal,
     })
   } catch (error) {
-    // What was taken beyond the end of the file goes back.
-    await giveBackSurplus(path)
-    throw explainAllocation(error, path)
+    // A failed fallocate can leave blocks allocated beyond the end of the file.
+    await freeBlocksPastEnd(path)
+    throw translateAllocationError(error, path)
   }
 }
 
-async function giveBackSurplus(path: string): Promise<void> {
+async function freeBlocksPastEnd(path: string): Promise<void> {
   try {
     await truncate(path, (await stat(path)).size)
   } catch {
@@ -77,7 +77,7 @@ async function giveBackSurplus(path: string): Promise<void> {
   }
 }
 
-function explainAllocation(error: unknown, path: string): unknown {
+function translateAllocationError(error: unknown, path: string): unknown {
   const text = error instanceof KeelsonError ? error.details.join('\n') : ''
   if (text.includes('No space left') || text.includes('quota exceeded')) {
     return new KeelsonError('RESOURCE_EXHAUSTED', `no space for ${path}`, { cause: error })
@@ -91,7 +91,7 @@ function explainAllocation(error: unknown, path: string): unknown {
   return error
 }
 
-/** An empty private file in place of whatever was unfinished there. */
+/** Creates an empty file with mode 0600, replacing any leftover at that path. */
 export async function createEmpty(path: string): Promise<void> {
   await wrapSystemErrors(`create ${path}`, async () => {
     await ifExists(unlink(path))
@@ -100,8 +100,8 @@ export async function createEmpty(path: string): Promise<void> {
 }
 
 /**
- * A file that shares its blocks with `source`, as it is at one moment: the kernel locks it. With
- * `runner` a tool of it does the work.
+ * Clones `source` to `path` with shared blocks. The clone is atomic, because the kernel locks the
+ * source. With a `runner`, `cp` makes the clone, so that a freezing runner can wrap it.
  */
 export async function reflink(source: string, path: string, runner?: CommandRunner): Promise<void> {
   await wrapSystemErrors(`reflink ${source} to ${path}`, async () => {
@@ -114,12 +114,12 @@ export async function reflink(source: string, path: string, runner?: CommandRunn
       await copyFile(source, path, constants.COPYFILE_FICLONE_FORCE)
     }
 
-    // A clone has its source's mode, and a snapshot's says read-only.
+    // A clone inherits its source's mode, which is read-only for a snapshot.
     await chmod(path, 0o600)
   })
 }
 
-/** A file of its own with the data of `source`; runs of zeros take no space. */
+/** Copies `source` to `path` without sharing blocks. Runs of zeros become holes. */
 export async function copySparsely(
   context: FileContext,
   source: string,
@@ -127,8 +127,8 @@ export async function copySparsely(
   options: CallOptions,
 ): Promise<void> {
   await createEmpty(path)
-  const total = await readImage(source)
-  const stopReporting = reportProgress(context, path, total?.allocatedBytes ?? 0, options)
+  const sourceImage = await readImage(source)
+  const stopReporting = reportProgress(context, path, sourceImage?.allocatedBytes ?? 0, options)
   try {
     await context.runner.run({
       file: 'cp',
@@ -139,7 +139,7 @@ export async function copySparsely(
       signal: options.signal,
     })
   } catch (error) {
-    throw explainAllocation(error, path)
+    throw translateAllocationError(error, path)
   } finally {
     stopReporting()
   }
@@ -157,7 +157,7 @@ function reportProgress(
   let stopped = false
 
   const report = async () => {
-    // Progress is a courtesy: what is wrong with the file shows in the copy itself.
+    // Progress is best effort. The copy itself reports any problem with the file.
     const image = await readImage(path).catch(() => undefined)
     if (stopped) return
 
@@ -179,27 +179,28 @@ export function incomingPath(directory: PoolDirectory, fileName: string): string
 }
 
 /**
- * Lets `make` build the file in `incoming` and moves it into `part`. While it works, `reclaim`
- * leaves the unfinished file alone.
+ * Calls `build` to write a file in `incoming`, then moves the file durably into `subdirectory`.
+ * Meanwhile `reclaim` leaves the incomplete file alone.
  */
 export async function makeImage(
   context: FileContext,
   directory: PoolDirectory,
-  part: 'volumes' | 'snapshots',
+  subdirectory: 'volumes' | 'snapshots',
   fileName: string,
-  make: (path: string) => Promise<void>,
+  build: (path: string) => Promise<void>,
 ): Promise<void> {
   const path = incomingPath(directory, fileName)
   context.busy.add(path)
 
   try {
-    await make(path)
+    await build(path)
     await syncFile(path)
     context.step('image complete')
-    await wrapSystemErrors(`move ${path} to ${part}`, () =>
-      rename(path, join(directory[part], fileName)),
+
+    await wrapSystemErrors(`move ${path} to ${subdirectory}`, () =>
+      rename(path, join(directory[subdirectory], fileName)),
     )
-    await syncDirectory(directory[part])
+    await syncDirectory(directory[subdirectory])
     await syncDirectory(directory.incoming)
     context.step('image in place')
   } catch (error) {

@@ -17,11 +17,11 @@ describe('the write counters of a device', () => {
 
   const quiet: WriteCounters = parseWriteCounters(STAT)
   it.each<[string, WriteCounters | undefined, RegExp | undefined]>([
-    ['prove that nobody wrote', quiet, undefined],
+    ['show no write when unchanged', quiet, undefined],
     ['show a write', { ...quiet, writeCount: 43 }, /^1 writes of 0 B and 0 discards/],
     ['show a discard', { ...quiet, discardCount: 4 }, /0 writes of 0 B and 1 discards/],
     ['show a request under way', { ...quiet, inFlightCount: 1 }, /1 requests under way$/],
-    ['prove nothing when the device does not count', undefined, /was detached or stopped counting/],
+    ['are inconclusive without I/O accounting', undefined, /was detached or stopped counting/],
   ])('%s', (_, after, expected) => {
     const found = describeWrites(loop, quiet, after)
     if (expected === undefined) expect(found).toEqual([])

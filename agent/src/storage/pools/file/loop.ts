@@ -19,7 +19,7 @@ export interface LoopDevice {
   readonly backingFile: string
   /** The path as the kernel shows it, which may belong to another mount namespace. */
   readonly kernelPath: string
-  /** The backing file has no name any more, but its data lives as long as the device. */
+  /** The backing file was deleted, but its data remains until the device is detached. */
   readonly backingDeleted: boolean
   readonly sizeBytes: number
   readonly directIo: boolean
@@ -29,7 +29,7 @@ export interface LoopDevice {
   readonly regular: boolean
 }
 
-const DELETED = ' (deleted)'
+const DELETED_SUFFIX = ' (deleted)'
 const SECTOR_BYTES = 512
 const TOOL_LIMITS = { timeoutMs: 60_000, stallMs: 30_000 } as const
 
@@ -54,8 +54,11 @@ function readBacking(name: string): Pick<LoopDevice, 'backingFile' | 'backingDel
   const text = readAttribute(name, 'loop/backing_file')
   if (text === undefined) return undefined
 
-  const backingDeleted = text.endsWith(DELETED)
-  return { backingDeleted, backingFile: backingDeleted ? text.slice(0, -DELETED.length) : text }
+  const backingDeleted = text.endsWith(DELETED_SUFFIX)
+  return {
+    backingDeleted,
+    backingFile: backingDeleted ? text.slice(0, -DELETED_SUFFIX.length) : text,
+  }
 }
 
 function readLoop(name: string): LoopDevice | undefined {
@@ -76,7 +79,7 @@ function readLoop(name: string): LoopDevice | undefined {
 
 /**
  * One sysfs attribute without its final newline; undefined once the device is detached. The kernel
- * answers from memory, so waiting for it here takes a tenth of what an asynchronous read costs.
+ * answers from memory, so a synchronous read is ten times faster than an asynchronous one.
  */
 function readAttribute(name: string, attribute: string): string | undefined {
   try {
@@ -91,8 +94,8 @@ function readAttribute(name: string, attribute: string): string | undefined {
 /**
  * Attaches a file. The sector size is fixed at 512, because file systems and partition tables made
  * with one size are unreadable with another and the kernel's own choice depends on the disk below.
- * Direct I/O is asked for; where the file system cannot (such as over 4096-byte sectors) the kernel
- * attaches without it.
+ * Direct I/O is requested. If it is unsupported, as on a disk with 4096-byte sectors, the kernel
+ * attaches the file without it.
  */
 export async function attachLoop(
   runner: CommandRunner,
@@ -115,12 +118,12 @@ export async function attachLoop(
   // file corrupt it.
   await runner.run({ file: 'losetup', args: ['--detach', path], ...TOOL_LIMITS })
 
-  const shown = loop === undefined ? 'nothing' : loop.backingFile
-  const problem = `${path} was attached to ${backingFile}, but the kernel shows ${shown}`
+  const actualFile = loop === undefined ? 'nothing' : loop.backingFile
+  const problem = `${path} was attached to ${backingFile}, but the kernel shows ${actualFile}`
   throw new KeelsonError('FAILED_PRECONDITION', problem)
 }
 
-/** Makes an attached device as large as its file has become. */
+/** Resizes a loop device to the current size of its backing file. */
 export async function growLoop(
   runner: CommandRunner,
   loop: LoopDevice,
@@ -181,8 +184,8 @@ export async function detachLoop(
   }
 
   for (let waits = 0; waits < 100; waits++) {
-    const now = readLoopAt(loop.path)
-    if (now?.kernelPath !== loop.kernelPath) return true
+    const current = readLoopAt(loop.path)
+    if (current?.kernelPath !== loop.kernelPath) return true
 
     await sleep(clock, 20, signal)
   }
@@ -219,12 +222,12 @@ export async function countWrites(loop: LoopDevice): Promise<void> {
   }
 }
 
-/** Reads the device's counters; undefined when it does not count. */
+/** Reads the device's write counters; undefined if it is detached or I/O accounting is off. */
 export function readWriteCounters(loop: LoopDevice): WriteCounters | undefined {
   const name = loop.path.slice('/dev/'.length)
   const text = readAttribute(name, 'stat')
-  const counts = readAttribute(name, 'queue/iostats') === '1'
-  return counts && text !== undefined ? parseWriteCounters(text) : undefined
+  const isAccountingOn = readAttribute(name, 'queue/iostats') === '1'
+  return isAccountingOn && text !== undefined ? parseWriteCounters(text) : undefined
 }
 
 /** Fields of /sys/block/<device>/stat, in the order of Documentation/block/stat.rst. */

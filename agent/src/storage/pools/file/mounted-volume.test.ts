@@ -12,7 +12,7 @@ import {
 
 const DATA = { uid: 'volume-a', name: 'data', sizeBytes: 320 * 1024 * 1024 } as const
 const SNAP = { uid: 'snap-a', name: 'before', volumeUid: DATA.uid } as const
-/** Counts in a file for as long as there is another one; every number is on the disk. */
+/** Increments a counter file, syncing each value, while the file `go-on` exists. */
 const COUNT = `cd "$1"; i=0
 while [ -e go-on ]; do i=$((i + 1)); echo $i >next; sync next; mv next count; done`
 
@@ -38,7 +38,7 @@ describe.each([
     await mounted.unmount()
   })
 
-  it('keeps in a snapshot what was written before, although it is being written', async () => {
+  it('includes all earlier writes in a snapshot taken under continuous writes', async () => {
     mounted = await mountTestFilesystem(pool)
     h = await createFileHarness(mounted.directory, 'FILE_THIN')
 
@@ -57,14 +57,14 @@ describe.each([
 
     await expect.poll(() => count(place)).toBeGreaterThan(3)
 
-    // Nobody has asked for this one to be on the disk.
+    // This file is deliberately not synced.
     await writeFile(join(place, 'letter'), 'dear reader '.repeat(50_000))
 
     const counted = await count(place)
 
     await driver.createSnapshot(h.pool, SNAP)
 
-    // Writers go on, or this would never end.
+    // This would hang if the file system were still frozen.
     await rm(join(place, 'go-on'))
     await counting
 

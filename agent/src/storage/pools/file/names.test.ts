@@ -15,7 +15,7 @@ const method = fc.constantFrom('Reflink' as const, 'Copy' as const)
 const snapshot = fc.record({ name: label, uid: label, volumeUid: label, method })
 
 describe('file names', () => {
-  it('say everything about a volume or a snapshot, and fit a file system', () => {
+  it('encode all volume and snapshot metadata within the file name length limit', () => {
     fc.assert(
       fc.property(volume, snapshot, fc.nat(), (v, s, removedAt) => {
         expect(parseVolumeFileName(volumeFileName(v))).toEqual(v)
@@ -26,7 +26,7 @@ describe('file names', () => {
       }),
     )
   })
-  it('of a volume and of a snapshot are never taken for each other', () => {
+  it('of volumes never parse as snapshots, or vice versa', () => {
     fc.assert(
       fc.property(volume, snapshot, (v, s) => {
         expect(parseSnapshotFileName(volumeFileName(v))).toBeUndefined()
@@ -45,7 +45,7 @@ describe('file names', () => {
     '17.volume.notes.txt',
     '17.snapshot.data.uid.img',
     'soon.volume.data.uid.img',
-  ])('of others, such as %s, are foreign', (name) => {
+  ])('such as %s are treated as unmanaged', (name) => {
     expect(parseVolumeFileName(name)).toBeUndefined()
     expect(parseSnapshotFileName(name)).toBeUndefined()
     expect(parseTrashFileName(name)).toBeUndefined()

@@ -11,13 +11,13 @@
  */
 import type { SnapshotMethod } from '@keelson/shared/model'
 
-/** What a volume's file name says. */
+/** The fields of a volume's file name. */
 export interface VolumeName {
   readonly name: string
   readonly uid: string
 }
 
-/** What a snapshot's file name says. */
+/** The fields of a snapshot's file name. */
 export interface SnapshotName {
   readonly name: string
   readonly uid: string
@@ -25,7 +25,7 @@ export interface SnapshotName {
   readonly method: SnapshotMethod
 }
 
-/** What the name of a file in the trash says. */
+/** The fields of a file name in the trash. */
 export interface TrashName {
   readonly removedAt: number
   readonly kind: 'volume' | 'snapshot'
@@ -39,7 +39,7 @@ export function volumeFileName(volume: VolumeName): string {
   return `${volume.name}.${volume.uid}.img`
 }
 
-/** The volume a file name denotes, or undefined for a foreign name. */
+/** Returns undefined for the name of an unmanaged file. */
 export function parseVolumeFileName(fileName: string): VolumeName | undefined {
   const [, name, uid] = VOLUME.exec(fileName) ?? []
   return name !== undefined && uid !== undefined ? { name, uid } : undefined
@@ -50,7 +50,7 @@ export function snapshotFileName(snapshot: SnapshotName): string {
   return `${name}.${uid}.${volumeUid}.${method.toLowerCase()}.img`
 }
 
-/** The snapshot a file name denotes, or undefined for a foreign name. */
+/** Returns undefined for the name of an unmanaged file. */
 export function parseSnapshotFileName(fileName: string): SnapshotName | undefined {
   const [, name, uid, volumeUid, method] = SNAPSHOT.exec(fileName) ?? []
   if (name === undefined || uid === undefined || volumeUid === undefined) return undefined
@@ -66,7 +66,7 @@ export function trashFileName(
   return `${removedAt}.${kind}.${fileName}`
 }
 
-/** What the trash holds under a name, or undefined for a foreign name. */
+/** Returns undefined for the name of an unmanaged file. */
 export function parseTrashFileName(trashName: string): TrashName | undefined {
   const [, removedAt, kind, fileName = ''] = TRASH.exec(trashName) ?? []
   if (kind === 'volume' && parseVolumeFileName(fileName)) {

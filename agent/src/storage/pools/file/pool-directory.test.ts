@@ -31,13 +31,13 @@ describe('a pool directory', () => {
   afterEach(() => h.close())
 
   it.each(['pool', './pool', '/', '/nonexistent/../pool', '/nonexistent/pool/'])(
-    'is not %s',
+    'rejects the invalid path %s',
     async (path) => {
       const refused = driver.preparePool({ ...h.pool, path })
       await expect(refused).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
     },
   )
-  it('is not a file', async () => {
+  it('is rejected if the path is a regular file', async () => {
     await writeFile(h.pool.path, 'mine')
     await expect(driver.preparePool(h.pool)).rejects.toMatchObject({
       code: 'FAILED_PRECONDITION',
@@ -47,7 +47,7 @@ describe('a pool directory', () => {
   })
   it.each([
     ['damaged', '{"uid":', 'DATA_LOSS', /keelson-pool.json is damaged$/],
-    ['no record', 'null', 'DATA_LOSS', /keelson-pool.json is damaged$/],
+    ['not an object', 'null', 'DATA_LOSS', /keelson-pool.json is damaged$/],
     ['of a later version', '{"version":2}', 'FAILED_PRECONDITION', /has layout version 2, not 1$/],
   ])('is refused when its marker is %s', async (_, marker, code, message) => {
     await driver.preparePool(h.pool)
@@ -60,7 +60,7 @@ describe('a pool directory', () => {
       })
     }
   })
-  it('is refused when a part of it was removed by hand', async () => {
+  it('is rejected if a subdirectory was removed manually', async () => {
     await driver.preparePool(h.pool)
     await rm(join(h.pool.path, 'volumes'), { recursive: true })
 
@@ -70,7 +70,7 @@ describe('a pool directory', () => {
 
     expect(await exists(join(h.pool.path, 'volumes'))).toBe(false)
   })
-  it('is taken over by its marker when the agent lost its own records', async () => {
+  it('is recognized by its marker after the agent lost its own records', async () => {
     await driver.preparePool(h.pool)
     const volume = await driver.ensureVolume(h.pool, DATA)
     await h.write(volume, 0, TEXT)
@@ -84,13 +84,13 @@ describe('a pool directory', () => {
     await expect(fresh.preparePool(h.pool)).rejects.toThrow('has vanished')
     await bringBack()
   })
-  it('stays where it was prepared', async () => {
+  it('cannot change its path once prepared', async () => {
     await driver.preparePool(h.pool)
     const moved = driver.preparePool({ ...h.pool, path: `${h.pool.path}-2` })
     await expect(moved).rejects.toThrow(`was prepared at ${h.pool.path}, not at`)
     expect(await exists(`${h.pool.path}-2`)).toBe(false)
   })
-  it('keeps the foreign files it was made around', async () => {
+  it('preserves unmanaged files that existed before the pool', async () => {
     await mkdir(h.pool.path)
     await writeFile(join(h.pool.path, 'notes'), 'mine')
     await driver.preparePool(h.pool)

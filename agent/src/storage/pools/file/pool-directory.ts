@@ -30,7 +30,7 @@ const VERSION = 1
 /** Subdirectories of a pool; `records` holds an empty file per volume that was created. */
 export const SUBDIRECTORIES = ['volumes', 'snapshots', 'records', 'incoming', 'trash'] as const
 
-/** Real paths of a pool's parts. */
+/** Real paths of a pool's root and subdirectories. */
 export type PoolDirectory = Readonly<Record<'root' | (typeof SUBDIRECTORIES)[number], string>>
 
 interface Marker {
@@ -41,16 +41,16 @@ interface Marker {
   readonly clusterId: string
 }
 
-/** Opens a prepared pool; raises FAILED_PRECONDITION when it is not there, or not this pool. */
+/** Opens a prepared pool. Throws FAILED_PRECONDITION if its marker is missing or does not match. */
 export async function openPoolDirectory(pool: PoolConfig): Promise<PoolDirectory> {
   const marker = await readMarker(pool)
   if (marker === undefined) throw vanishedPoolError(pool)
 
   checkMarker(pool, marker)
-  return partsOf(await realpath(pool.path))
+  return poolPaths(await realpath(pool.path))
 }
 
-/** Creates what is missing of a pool that is new or ours, and leaves everything else. */
+/** Creates a new pool's directory, or verifies an existing pool's. Leaves other files alone. */
 export async function preparePoolDirectory(
   context: FileContext,
   pool: PoolConfig,
@@ -69,11 +69,15 @@ export async function preparePoolDirectory(
     await createPoolDirectory(context, pool)
   }
 
-  const directory = partsOf(await realpath(pool.path))
+  const directory = poolPaths(await realpath(pool.path))
   if (record?.phase === 'removing') {
-    await createParts(directory)
+    // An interrupted removal may have deleted subdirectories.
+    await createSubdirectories(directory)
   } else {
-    for (const part of SUBDIRECTORIES) await listPoolSubdirectory(pool, directory, part)
+    // Throws DATA_LOSS if a subdirectory is missing.
+    for (const subdirectory of SUBDIRECTORIES) {
+      await listPoolSubdirectory(pool, directory, subdirectory)
+    }
   }
 
   if (record?.phase !== 'prepared') await writePoolRecord(context.stateDirectory, pool, 'prepared')
@@ -89,8 +93,8 @@ async function createPoolDirectory(context: FileContext, pool: PoolConfig): Prom
     mkdir(pool.path, { recursive: true, mode: 0o700 }),
   )
 
-  const directory = partsOf(await realpath(pool.path))
-  await createParts(directory)
+  const directory = poolPaths(await realpath(pool.path))
+  await createSubdirectories(directory)
   await syncDirectory(dirname(directory.root))
   context.step('pool created')
 
@@ -103,51 +107,58 @@ async function createPoolDirectory(context: FileContext, pool: PoolConfig): Prom
 }
 
 /**
- * Takes our parts out of the directory once the caller made sure that they hold nothing, and
- * forgets the pool. Returns without a trace when there is nothing of ours.
+ * Removes the pool's subdirectories, marker and record, after `ensureEmpty` has checked and cleaned
+ * the pool. If the pool was never prepared, nothing changes.
  */
 export async function removePoolDirectory(
   context: FileContext,
   pool: PoolConfig,
-  emptyOut: (directory: PoolDirectory) => Promise<void>,
+  ensureEmpty: (directory: PoolDirectory) => Promise<void>,
   lost: boolean,
 ): Promise<void> {
   const record = await readPoolRecord(context.stateDirectory, pool)
   const marker = await readMarker(pool)
   if (marker === undefined) {
-    if (record !== undefined && record.phase !== 'removing' && !lost) throw vanishedPoolError(pool)
+    const hasVanished = record !== undefined && record.phase !== 'removing'
+    if (hasVanished && !lost) throw vanishedPoolError(pool)
     return forgetPool(context.stateDirectory, pool)
   }
 
   checkMarker(pool, marker)
 
-  const directory = partsOf(await realpath(pool.path))
-  // Once removal has begun nothing is left to look at; what is not empty is not removed anyway.
-  if (record?.phase !== 'removing') await emptyOut(directory)
+  const directory = poolPaths(await realpath(pool.path))
+  // A resumed removal skips the check: subdirectories may be gone, and only empty ones are removed.
+  if (record?.phase !== 'removing') await ensureEmpty(directory)
 
   await writePoolRecord(context.stateDirectory, pool, 'removing')
   context.step('pool removal recorded')
-  for (const part of SUBDIRECTORIES) await removeEmpty(directory[part])
+
+  for (const subdirectory of SUBDIRECTORIES) await removeIfEmpty(directory[subdirectory])
   context.step('pool emptied')
+
   await wrapSystemErrors(`unmark pool directory ${pool.path}`, () =>
     unlink(join(directory.root, MARKER_NAME)),
   )
   await syncDirectory(directory.root)
   context.step('pool unmarked')
+
   await forgetPool(context.stateDirectory, pool)
 }
 
-/** Lists a subdirectory; a missing one was removed manually. */
+/** Lists a subdirectory in name order. Throws DATA_LOSS if it was removed outside Keelson. */
 export async function listPoolSubdirectory(
   pool: PoolConfig,
   directory: PoolDirectory,
-  part: (typeof SUBDIRECTORIES)[number],
+  subdirectory: (typeof SUBDIRECTORIES)[number],
 ): Promise<string[]> {
-  const names = await wrapSystemErrors(`list ${directory[part]}`, () =>
-    ifExists(readdir(directory[part])),
+  const names = await wrapSystemErrors(`list ${directory[subdirectory]}`, () =>
+    ifExists(readdir(directory[subdirectory])),
   )
   if (names !== undefined) return names.sort()
-  throw new KeelsonError('DATA_LOSS', `pool ${pool.name} has lost its directory ${directory[part]}`)
+  throw new KeelsonError(
+    'DATA_LOSS',
+    `pool ${pool.name} has lost its directory ${directory[subdirectory]}`,
+  )
 }
 
 function checkPool(pool: PoolConfig): void {
@@ -175,8 +186,8 @@ function checkMarker(pool: PoolConfig, marker: Marker): void {
 }
 
 async function checkIsDirectory(pool: PoolConfig): Promise<void> {
-  const facts = await wrapSystemErrors(`look at ${pool.path}`, () => ifExists(stat(pool.path)))
-  if (facts === undefined || facts.isDirectory()) return
+  const stats = await wrapSystemErrors(`look at ${pool.path}`, () => ifExists(stat(pool.path)))
+  if (stats === undefined || stats.isDirectory()) return
   throw new KeelsonError('FAILED_PRECONDITION', `pool path ${pool.path} is not a directory`)
 }
 
@@ -190,29 +201,29 @@ async function checkNotEphemeral({ stateDirectory }: FileContext, pool: PoolConf
   })
 }
 
-/** A pool inside another would have its files swept up as the other's orphans. */
+/** Rejects nested pools: the outer pool would treat the inner pool's files as orphans. */
 async function checkNotInsidePool(pool: PoolConfig): Promise<void> {
-  for (let at = dirname(pool.path); ; at = dirname(at)) {
-    if (await ifExists(stat(join(at, MARKER_NAME)))) {
-      const problem = `pool directory ${pool.path} lies inside the pool at ${at}`
+  for (let ancestor = dirname(pool.path); ; ancestor = dirname(ancestor)) {
+    if (await ifExists(stat(join(ancestor, MARKER_NAME)))) {
+      const problem = `pool directory ${pool.path} lies inside the pool at ${ancestor}`
       throw new KeelsonError('FAILED_PRECONDITION', problem)
     }
 
-    if (at === dirname(at)) return
+    if (ancestor === dirname(ancestor)) return
   }
 }
 
-async function createParts(directory: PoolDirectory): Promise<void> {
-  for (const part of SUBDIRECTORIES) {
-    await wrapSystemErrors(`create ${directory[part]}`, () =>
-      mkdir(directory[part], { recursive: true, mode: 0o700 }),
+async function createSubdirectories(directory: PoolDirectory): Promise<void> {
+  for (const subdirectory of SUBDIRECTORIES) {
+    await wrapSystemErrors(`create ${directory[subdirectory]}`, () =>
+      mkdir(directory[subdirectory], { recursive: true, mode: 0o700 }),
     )
   }
 
   await syncDirectory(directory.root)
 }
 
-function partsOf(root: string): PoolDirectory {
+function poolPaths(root: string): PoolDirectory {
   return {
     root,
     volumes: join(root, 'volumes'),
@@ -227,8 +238,8 @@ async function readMarker(pool: PoolConfig): Promise<Marker | undefined> {
   return readJsonFile<Marker>(join(pool.path, MARKER_NAME))
 }
 
-/** Removes a directory that holds nothing; one with foreign files stays. */
-async function removeEmpty(path: string): Promise<void> {
+/** Removes a directory unless it still contains files. */
+async function removeIfEmpty(path: string): Promise<void> {
   try {
     await rmdir(path)
   } catch (error) {

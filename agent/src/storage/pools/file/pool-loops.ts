@@ -19,12 +19,12 @@ export async function findPoolLoops(
   { records, root }: PoolDirectory,
   isWanted: (file: string) => boolean = () => true,
 ): Promise<LoopDevice[]> {
-  const inPool = (file: string): string =>
+  const toPoolPath = (file: string): string =>
     file.startsWith(`${root}/`) ? file : join(root, basename(dirname(file)), basename(file))
 
-  let attached: Promise<ReadonlyMap<string, string>> | undefined
+  let backingInodes: Promise<ReadonlyMap<string, string>> | undefined
 
-  async function isMatch(loop: LoopDevice): Promise<boolean> {
+  async function isBackedByPoolFile(loop: LoopDevice): Promise<boolean> {
     if (loop.backingFile === loop.kernelPath) return true
 
     // A deleted file has no inode to compare, but the pool still has the volume's record.
@@ -37,26 +37,26 @@ export async function findPoolLoops(
     const inode = await inodeOf(loop.backingFile)
     if (inode === undefined) return false
 
-    const visible = await inodeOf(loop.kernelPath)
-    if (visible !== undefined) return visible === inode
+    const kernelPathInode = await inodeOf(loop.kernelPath)
+    if (kernelPathInode !== undefined) return kernelPathInode === inode
 
-    attached ??= readBackingInodes(runner)
-    return (await attached).get(loop.path) === inode
+    backingInodes ??= readBackingInodes(runner)
+    return (await backingInodes).get(loop.path) === inode
   }
 
-  const candidates = findLoops((file) => isWanted(inPool(file))).map((loop) => ({
+  const candidates = findLoops((file) => isWanted(toPoolPath(file))).map((loop) => ({
     ...loop,
-    backingFile: inPool(loop.kernelPath),
+    backingFile: toPoolPath(loop.kernelPath),
   }))
 
-  const matches = await Promise.all(candidates.map(isMatch))
+  const matches = await Promise.all(candidates.map(isBackedByPoolFile))
   return candidates.filter((_, index) => matches[index])
 }
 
 /** Device and inode of a file, such as "8:1 1234". */
 async function inodeOf(path: string): Promise<string | undefined> {
-  const found = await ifExists(stat(path, { bigint: true }))
-  return found && `${formatDeviceNumber(Number(found.dev))} ${found.ino}`
+  const stats = await ifExists(stat(path, { bigint: true }))
+  return stats && `${formatDeviceNumber(Number(stats.dev))} ${stats.ino}`
 }
 
 /** Device and inode of every backing file, by loop device. sysfs does not have them. */

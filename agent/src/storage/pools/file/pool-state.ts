@@ -11,7 +11,7 @@ import type { PoolDirectory } from './pool-directory.ts'
 /** Prefix of short-lived files in `incoming`. */
 export const PROBE_PREFIX = '.probe-'
 
-/** Numbers of linux/magic.h. */
+/** File system names by statfs type; see linux/magic.h. */
 const FILESYSTEMS: ReadonlyMap<number, string> = new Map([
   [0xef53, 'ext4'],
   [0x58465342, 'xfs'],
@@ -38,21 +38,23 @@ export async function readPoolState(
   directory: PoolDirectory,
   contents: PoolContents,
 ): Promise<PoolState> {
-  const room = await wrapSystemErrors(`read the free space of ${directory.root}`, () =>
+  const fsStats = await wrapSystemErrors(`read the free space of ${directory.root}`, () =>
     statfs(directory.root),
   )
 
   const { dev } = await wrapSystemErrors(`look at ${directory.root}`, () => stat(directory.root))
   const capabilities = await readCapabilities(context, directory)
-  const filesystem = FILESYSTEMS.get(room.type >>> 0) ?? `0x${(room.type >>> 0).toString(16)}`
+  const magic = fsStats.type >>> 0
+  const filesystem = FILESYSTEMS.get(magic) ?? `0x${magic.toString(16)}`
+
   const warnings = warningsFor(pool, filesystem, capabilities)
   if (await isEphemeral(directory.root, context.stateDirectory)) {
     warnings.push(`${pool.path} is inside the agent's container: replacing it destroys all volumes`)
   }
 
   return {
-    totalBytes: room.blocks * room.bsize,
-    freeBytes: Math.max(0, room.bavail * room.bsize - reservedBytes(pool, contents)),
+    totalBytes: fsStats.blocks * fsStats.bsize,
+    freeBytes: Math.max(0, fsStats.bavail * fsStats.bsize - reservedBytes(pool, contents)),
     trashBytes: contents.trashBytes,
     filesystem,
     supportsReflink: capabilities.supportsReflink,
@@ -62,9 +64,9 @@ export async function readPoolState(
 }
 
 /**
- * A FILE volume promises that no write fails for lack of space, so what it may come to take is not
- * free: space that discards (mkfs sends one first of all) have given back until `ensureVolume`
- * takes it again, and a new block for each one shared with a snapshot, should it be rewritten.
+ * Free space that a thick (FILE) pool must hold back so that no write fails. It covers holes from
+ * discards (mkfs starts with one) until `ensureVolume` reallocates them, and a copy of each block
+ * shared with a snapshot, in case the block is rewritten.
  */
 function reservedBytes(pool: PoolConfig, contents: PoolContents): number {
   if (pool.kind !== 'FILE') return 0
@@ -102,22 +104,22 @@ function warningsFor(
   return warnings
 }
 
-/** What the file system can do; tried once per pool, because a mount does not change its nature. */
+/** Probes the file system's features once per pool. They do not change while it is mounted. */
 export async function readCapabilities(
   context: FileContext,
   directory: PoolDirectory,
 ): Promise<PoolCapabilities> {
-  const known = context.capabilities.get(directory.root)
-  const found = known ?? probe(directory.incoming)
-  context.capabilities.set(directory.root, found)
+  const cached = context.capabilities.get(directory.root)
+  const capabilities = cached ?? probeCapabilities(directory.incoming)
+  context.capabilities.set(directory.root, capabilities)
 
   try {
-    return await found
+    return await capabilities
   } catch (error) {
     context.capabilities.delete(directory.root)
 
-    // A full or read-only pool must still be listed; its nature is found out when it is better.
-    if (UNWRITABLE.includes(errnoOf(error) ?? '')) {
+    // A full or read-only pool must still be listed. The next call probes again.
+    if (UNWRITABLE_ERRNOS.includes(errnoOf(error) ?? '')) {
       return { supportsReflink: false, supportsDirectIo: true }
     }
 
@@ -125,16 +127,16 @@ export async function readCapabilities(
   }
 }
 
-const UNWRITABLE = ['ENOSPC', 'EDQUOT', 'EROFS', 'EIO']
+const UNWRITABLE_ERRNOS = ['ENOSPC', 'EDQUOT', 'EROFS', 'EIO']
 
-async function probe(directory: string): Promise<PoolCapabilities> {
+async function probeCapabilities(directory: string): Promise<PoolCapabilities> {
   const source = join(directory, `${PROBE_PREFIX}source`)
   const clone = join(directory, `${PROBE_PREFIX}clone`)
   try {
     await (await open(source, 'w', 0o600)).close()
     return {
-      supportsReflink: await succeeds(copyFile(source, clone, constants.COPYFILE_FICLONE_FORCE)),
-      supportsDirectIo: await succeeds(
+      supportsReflink: await isSupported(copyFile(source, clone, constants.COPYFILE_FICLONE_FORCE)),
+      supportsDirectIo: await isSupported(
         open(source, constants.O_RDWR | constants.O_DIRECT).then((direct) => direct.close()),
       ),
     }
@@ -144,14 +146,14 @@ async function probe(directory: string): Promise<PoolCapabilities> {
   }
 }
 
-const UNSUPPORTED = ['ENOTSUP', 'EOPNOTSUPP', 'EINVAL', 'ENOSYS', 'EXDEV', 'ENOTTY']
+const UNSUPPORTED_ERRNOS = ['ENOTSUP', 'EOPNOTSUPP', 'EINVAL', 'ENOSYS', 'EXDEV', 'ENOTTY']
 
-async function succeeds(trial: Promise<unknown>): Promise<boolean> {
+async function isSupported(attempt: Promise<unknown>): Promise<boolean> {
   try {
-    await trial
+    await attempt
     return true
   } catch (error) {
-    if (UNSUPPORTED.includes(errnoOf(error) ?? '')) return false
+    if (UNSUPPORTED_ERRNOS.includes(errnoOf(error) ?? '')) return false
     throw error
   }
 }

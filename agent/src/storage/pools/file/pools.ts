@@ -40,7 +40,7 @@ export async function preparePool(
   options.signal?.throwIfAborted()
   const directory = await preparePoolDirectory(context, pool)
 
-  // The path may lead to another file system than when a call last looked.
+  // Another file system may have been mounted at this path since the last probe.
   context.capabilities.delete(directory.root)
   return readPoolCapacity(context, pool, directory)
 }
@@ -56,7 +56,7 @@ export async function removePool(
     context,
     pool,
     async (directory) => {
-      await checkNothingLeft(context, pool, directory)
+      await checkPoolUnused(context, pool, directory)
       await emptyTrash(context, pool, directory, ALL_TRASH_CUTOFF, options.signal)
       context.capabilities.delete(directory.root)
     },
@@ -64,17 +64,17 @@ export async function removePool(
   )
 }
 
-async function checkNothingLeft(
+async function checkPoolUnused(
   context: FileContext,
   pool: PoolConfig,
   directory: PoolDirectory,
 ): Promise<void> {
-  const existing = async (part: (typeof SUBDIRECTORIES)[number]) =>
-    (await ifExists(readdir(directory[part]))) ?? []
+  const listIfExists = async (subdirectory: (typeof SUBDIRECTORIES)[number]) =>
+    (await ifExists(readdir(directory[subdirectory]))) ?? []
 
-  const volumes = (await existing('volumes')).map((name) => parseVolumeFileName(name)?.uid)
-  const snapshots = (await existing('snapshots')).filter(parseSnapshotFileName)
-  const uids = new Set([...volumes, ...(await existing('records'))].filter((uid) => uid))
+  const volumeUids = (await listIfExists('volumes')).map((name) => parseVolumeFileName(name)?.uid)
+  const snapshots = (await listIfExists('snapshots')).filter(parseSnapshotFileName)
+  const uids = new Set([...volumeUids, ...(await listIfExists('records'))].filter((uid) => uid))
   checkPoolEmpty(pool, uids.size, snapshots.length)
 
   const loops = await findPoolLoops(context.runner, directory)
@@ -103,7 +103,7 @@ export async function listPool(
 
   const snapshots = (await listSnapshots(pool, directory)).map((snapshot) => snapshot.state)
   const trashBytes = await readTrashBytes(pool, directory)
-  const present = new Set(images.map((image) => image.uid))
+  const presentUids = new Set(images.map((image) => image.uid))
   return {
     state: await readPoolState(context, pool, directory, {
       volumes: images,
@@ -112,7 +112,7 @@ export async function listPool(
     }),
     volumes,
     snapshots,
-    missingVolumes: (await listRecords(pool, directory)).filter((uid) => !present.has(uid)),
+    missingVolumes: (await listRecords(pool, directory)).filter((uid) => !presentUids.has(uid)),
     orphans: [
       ...(await findForeignFiles(pool, directory)),
       ...loops.filter((loop) => isStray(directory, loop)).map(describeStray),
@@ -128,7 +128,7 @@ function loopsOf(
   return loops.filter((loop) => volumeOfFile(directory, loop.backingFile)?.uid === uid)
 }
 
-/** A device over something of the pool that is not a volume (any more). */
+/** Whether a loop device's backing file was deleted, or is not a volume. */
 function isStray(directory: PoolDirectory, loop: LoopDevice): boolean {
   return loop.backingDeleted || volumeOfFile(directory, loop.backingFile) === undefined
 }
@@ -137,7 +137,9 @@ function describeStray(loop: LoopDevice): string {
   return `${loop.path} over ${loop.backingFile}${loop.backingDeleted ? ' (deleted)' : ''}`
 }
 
-const IS_OURS: Readonly<Record<(typeof SUBDIRECTORIES)[number], (name: string) => boolean>> = {
+const IS_MANAGED_NAME: Readonly<
+  Record<(typeof SUBDIRECTORIES)[number], (name: string) => boolean>
+> = {
   volumes: (name) => parseVolumeFileName(name) !== undefined,
   snapshots: (name) => parseSnapshotFileName(name) !== undefined,
   records: () => true,
@@ -147,13 +149,26 @@ const IS_OURS: Readonly<Record<(typeof SUBDIRECTORIES)[number], (name: string) =
 
 async function findForeignFiles(pool: PoolConfig, directory: PoolDirectory): Promise<string[]> {
   // Every ext file system has a lost+found in its root.
-  const own = new Set<string>([MARKER_NAME, `.${MARKER_NAME}.tmp`, 'lost+found', ...SUBDIRECTORIES])
-  const top = await wrapSystemErrors(`list ${directory.root}`, () => readdir(directory.root))
-  const foreign = top.filter((name) => !own.has(name))
-  for (const part of SUBDIRECTORIES) {
-    const prefix = relative(directory.root, directory[part])
-    const names = await listPoolSubdirectory(pool, directory, part)
-    foreign.push(...names.filter((name) => !IS_OURS[part](name)).map((name) => `${prefix}/${name}`))
+  const expectedNames = new Set<string>([
+    MARKER_NAME,
+    `.${MARKER_NAME}.tmp`,
+    'lost+found',
+    ...SUBDIRECTORIES,
+  ])
+
+  const rootEntries = await wrapSystemErrors(`list ${directory.root}`, () =>
+    readdir(directory.root),
+  )
+
+  const foreign = rootEntries.filter((name) => !expectedNames.has(name))
+  for (const subdirectory of SUBDIRECTORIES) {
+    const prefix = relative(directory.root, directory[subdirectory])
+    const names = await listPoolSubdirectory(pool, directory, subdirectory)
+    foreign.push(
+      ...names
+        .filter((name) => !IS_MANAGED_NAME[subdirectory](name))
+        .map((name) => `${prefix}/${name}`),
+    )
   }
 
   return foreign.sort()

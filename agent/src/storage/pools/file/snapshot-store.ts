@@ -19,11 +19,10 @@ export async function listSnapshots(
 ): Promise<StoredSnapshot[]> {
   const fileNames = await listPoolSubdirectory(pool, directory, 'snapshots')
   const names = fileNames.map(parseSnapshotFileName).filter((name) => name !== undefined)
-  const found = await Promise.all(names.map((name) => readSnapshot(directory, name)))
-  return found.filter((snapshot) => snapshot !== undefined)
+  const snapshots = await Promise.all(names.map((name) => readSnapshot(directory, name)))
+  return snapshots.filter((snapshot) => snapshot !== undefined)
 }
 
-/** One snapshot, or undefined. */
 export async function findSnapshot(
   pool: PoolConfig,
   directory: PoolDirectory,
@@ -41,10 +40,10 @@ async function readSnapshot(
 ): Promise<StoredSnapshot | undefined> {
   const fileName = snapshotFileName(name)
   const path = join(directory.snapshots, fileName)
-  const facts = await readImage(path)
-  if (facts === undefined) return undefined
+  const image = await readImage(path)
+  if (image === undefined) return undefined
 
-  const { sizeBytes, allocatedBytes, modifiedAt } = facts
+  const { sizeBytes, allocatedBytes, modifiedAt } = image
   return {
     path,
     fileName,

@@ -41,7 +41,7 @@ describe('a snapshot of a volume that is being written', () => {
     closeSync(device)
   }
 
-  it('is copied again until nobody interfered', async () => {
+  it('is retried until a copy completes without concurrent writes', async () => {
     let writes = 0
     const { driver, volume } = await start('ext4', (step) => {
       if (step !== 'snapshot copied' || writes === 2) return
@@ -56,7 +56,7 @@ describe('a snapshot of a volume that is being written', () => {
     const wanted = { ...DATA, uid: 'volume-b', name: 'restored', sourceSnapshotUid: SNAP.uid }
     expect(await h.read(await driver.ensureVolume(h.pool, wanted), 0, 9)).toBe('version 2')
   })
-  it('is given up with the numbers, and leaves nothing', async () => {
+  it('fails with the write counts after three tries, and leaves no file', async () => {
     const { driver, volume } = await start('ext4', (step) => {
       if (step === 'snapshot copied') writeNow(volume.devicePath, 'again')
     })
@@ -72,7 +72,7 @@ describe('a snapshot of a volume that is being written', () => {
     expect(error.details[2]).toMatch(/^try 3: \d+ writes of 4 KiB and 0 discards to \/dev\/loop/)
     expect(await h.files()).toEqual(['keelson-pool.json', 'volumes/data.volume-a.img'])
   })
-  it('is noticed also where counting of writes was switched off', async () => {
+  it('detects concurrent writes even if I/O accounting was disabled', async () => {
     const { driver, volume } = await start('ext4', (step) => {
       if (step === 'snapshot copied') writeNow(volume.devicePath, 'again')
     })
@@ -81,7 +81,7 @@ describe('a snapshot of a volume that is being written', () => {
     const refused = driver.createSnapshot(h.pool, SNAP)
     await expect(refused).rejects.toMatchObject({ reason: 'in-use' })
   })
-  it('tells how far its copy is', async () => {
+  it('reports the progress of its copy', async () => {
     const { volume } = await start('ext4', () => undefined)
     await runTool('dd', 'if=/dev/urandom', `of=${volume.devicePath}`, 'bs=1M', 'count=8')
 
@@ -115,9 +115,9 @@ describe('a snapshot of a volume that is being written', () => {
     await driver.reclaim(h.pool)
     expect(await h.files()).toEqual(['keelson-pool.json', 'volumes/data.volume-a.img'])
   })
-  it('is one moment when the blocks are shared', async () => {
+  it('is point-in-time consistent when taken by reflink', async () => {
     const { driver, volume } = await start('xfs', () => undefined)
-    // Two far blocks count together; the second never runs ahead of the first.
+    // Two distant blocks hold the same counter. The second is never ahead of the first.
     await using device = await open(volume.kernelDevice ?? '', constants.O_RDWR | constants.O_SYNC)
     let stopped = false
     let count = 0

@@ -48,14 +48,14 @@ export async function createSnapshot(
     throw new KeelsonError('NOT_FOUND', problem)
   }
 
-  await makeSnapshot(context, pool, directory, snapshot, volume, options)
+  await createSnapshotFile(context, pool, directory, snapshot, volume, options)
 
-  const made = await findSnapshot(pool, directory, snapshot.uid)
-  if (made !== undefined) return made.state
+  const created = await findSnapshot(pool, directory, snapshot.uid)
+  if (created !== undefined) return created.state
   throw new KeelsonError('DATA_LOSS', `snapshot ${snapshot.name} was removed outside Keelson`)
 }
 
-async function makeSnapshot(
+async function createSnapshotFile(
   context: FileContext,
   pool: PoolConfig,
   directory: PoolDirectory,
@@ -70,60 +70,68 @@ async function makeSnapshot(
   const loops = await findVolumeLoops(context, directory, volumeUid)
   const state = await readPoolCapacity(context, pool, directory)
   const what = `snapshot ${name}`
-  const make = (fill: (path: string) => Promise<void>) =>
+
+  const createImage = (fill: (path: string) => Promise<void>) =>
     makeImage(context, directory, 'snapshots', fileName, async (path) => {
       await fill(path)
       await chmod(path, 0o400)
       context.step('snapshot filled')
     })
+
   if (method === 'Reflink') {
-    return make(async (path) => {
+    return createImage(async (path) => {
       for (const loop of loops) await flushDevice(loop)
-      const still = await createFreezingRunner(context.runner, pathsOf(loops))
-      await reflink(volume.path, path, still)
+      const freezingRunner = await createFreezingRunner(context.runner, pathsOf(loops))
+      await reflink(volume.path, path, freezingRunner)
 
       // Shared blocks use no space until overwritten, but a FILE pool must have capacity for that.
-      const shared = pool.kind === 'FILE' ? ((await readImage(path))?.allocatedBytes ?? 0) : 0
-      await ensureFreeSpace(context, pool, directory, { what, neededBytes: shared, state })
+      const sharedBytes = pool.kind === 'FILE' ? ((await readImage(path))?.allocatedBytes ?? 0) : 0
+      await ensureFreeSpace(context, pool, directory, { what, neededBytes: sharedBytes, state })
     })
   }
 
-  // How much of a preallocated file was ever written shows only while it is copied.
+  // The written size of a preallocated file is unknown until it is copied.
   const neededBytes = pool.kind === 'FILE' ? 0 : volume.allocatedBytes
   await withSpace(context, pool, directory, { what, neededBytes, state }, () =>
-    make((path) => copyUnwritten(context, volume, loops, path, options)),
+    createImage((path) => copyConsistently(context, volume, loops, path, options)),
   )
 }
 
 const pathsOf = (loops: readonly LoopDevice[]) => loops.map(({ path }) => path)
 
-/** Copies a volume during a period without writes, or reports that there was none. */
-async function copyUnwritten(
+/**
+ * Copies a volume, and retries if it was written meanwhile. The last try freezes its file systems,
+ * if any is mounted. Throws FAILED_PRECONDITION, reason `in-use`, if no copy is consistent.
+ */
+async function copyConsistently(
   context: FileContext,
   volume: VolumeImage,
   loops: readonly LoopDevice[],
   path: string,
   options: CallOptions,
 ): Promise<void> {
-  const seen: string[] = []
+  const observedWrites: string[] = []
   for (const loop of loops) await countWrites(loop)
 
   for (let tries = 1; tries <= COPY_TRIES; tries++) {
-    const still =
+    const freezingRunner =
       tries === COPY_TRIES && (await createFreezingRunner(context.runner, pathsOf(loops)))
-    if (still) return copySparsely({ ...context, runner: still }, volume.path, path, options)
+    if (freezingRunner) {
+      return copySparsely({ ...context, runner: freezingRunner }, volume.path, path, options)
+    }
 
     await syncFilesystems(context.runner, pathsOf(loops))
     for (const loop of loops) await flushDevice(loop)
+
     const before = loops.map(readWriteCounters)
     await copySparsely(context, volume.path, path, options)
     context.step('snapshot copied')
 
     const after = loops.map(readWriteCounters)
-    const written = loops.flatMap((loop, i) => describeWrites(loop, before[i], after[i]))
-    if (written.length === 0) return
+    const writes = loops.flatMap((loop, i) => describeWrites(loop, before[i], after[i]))
+    if (writes.length === 0) return
 
-    seen.push(...written.map((text) => `try ${tries}: ${text}`))
+    observedWrites.push(...writes.map((text) => `try ${tries}: ${text}`))
   }
 
   throw new KeelsonError(
@@ -132,7 +140,7 @@ async function copyUnwritten(
     {
       reason: 'in-use',
       details: [
-        ...seen,
+        ...observedWrites,
         'unmount it or stop its writers, or keep the pool on xfs or btrfs, which need no copy',
       ],
     },
@@ -161,6 +169,7 @@ export async function removeSnapshot(
 ): Promise<void> {
   options.signal?.throwIfAborted()
   checkUid('snapshot', uid)
+
   const directory = await openPoolDirectory(pool)
   const snapshot = await findSnapshot(pool, directory, uid)
   if (snapshot !== undefined) await moveToTrash(context, directory, 'snapshot', snapshot.fileName)

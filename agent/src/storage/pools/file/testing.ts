@@ -37,7 +37,7 @@ export async function runTool(file: string, ...args: string[]): Promise<string> 
   return (await runner.run({ file, args, timeoutMs: 60_000 })).stdout.trim()
 }
 
-/** A runner that does something before each run of one tool. */
+/** A runner that calls `action` before each run of the tool `file`. */
 export function runnerWithHook(file: string, action: () => Promise<void> | void): CommandRunner {
   return {
     async run(command) {
@@ -47,13 +47,13 @@ export function runnerWithHook(file: string, action: () => Promise<void> | void)
   }
 }
 
-/** A mounted file system of a test's own. */
+/** A mounted file system that is private to a test. */
 export interface TestFilesystem {
   readonly directory: string
   unmount(): Promise<void>
 }
 
-/** Makes and mounts a file system; `sectorBytes` is that of the disk it believes to be on. */
+/** Creates and mounts a file system on a loop device with a sector size of `sectorBytes`. */
 export async function mountTestFilesystem(
   kind: 'btrfs' | 'ext4' | 'xfs',
   sectorBytes = 512,
@@ -79,7 +79,7 @@ export async function mountTestFilesystem(
   }
 }
 
-/** A harness with what tests of the file driver itself need besides. */
+/** The conformance harness, with extra helpers for the file driver's own tests. */
 export interface FileHarness extends StorageHarness {
   readonly deviceDirectory: string
   readonly stateDirectory: string
@@ -87,7 +87,7 @@ export interface FileHarness extends StorageHarness {
   createDriver(overrides?: Partial<DriverOptions>): StorageDriver
   /** Loop devices over anything in the pool, as `/dev/loop3 <path in the pool>`. */
   loops(): Promise<string[]>
-  /** Every file of the pool, as paths in it; empty records aside. */
+  /** Relative paths of all files in the pool, except the volume records. */
   files(): Promise<string[]>
 }
 
@@ -105,7 +105,7 @@ export async function createFileHarness(
   const stateDirectory = join(work, 'state')
   const foreign = join(path, 'volumes', 'holiday.img')
 
-  // The present, because tests also make calls from processes that have the real clock.
+  // Starts at the real time, because tests also make calls from processes with the real clock.
   let now = Date.now()
   const clock: Clock = { now: () => now, after: systemClock.after }
   const loops = () => findLoops((file) => file.startsWith(`${base}/`))
@@ -169,7 +169,7 @@ export async function createFileHarness(
         .sort()
     },
     async close() {
-      // A device that a test left mounted goes with its mount; a mount it keeps busy goes after it.
+      // The kernel defers detaching a device that a test left mounted until it is unmounted.
       await detachAll()
       await unmountUnder(directory)
       while (loops().length > 0) await delay(5)
@@ -180,7 +180,7 @@ export async function createFileHarness(
   }
 }
 
-/** Unmounts what a test mounted inside its file system, or from it, and did not unmount. */
+/** Unmounts everything that a test left mounted below `directory`. */
 async function unmountUnder(directory: string): Promise<void> {
   const mounts = (await readFile('/proc/self/mounts', 'utf8')).split('\n')
   const inside = mounts
@@ -190,7 +190,7 @@ async function unmountUnder(directory: string): Promise<void> {
   for (const mountPoint of inside.reverse()) await runTool('umount', mountPoint)
 }
 
-/** XFS frees the blocks of removed files a moment later; the next test counts on them. */
+/** XFS frees the blocks of deleted files asynchronously, and the next test needs the space. */
 async function waitForFree(directory: string, freeBlocks: number): Promise<void> {
   const tolerance = 256
   while ((await statfs(directory)).bavail < freeBlocks - tolerance) await delay(5)

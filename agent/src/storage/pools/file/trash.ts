@@ -23,24 +23,23 @@ import { listPoolSubdirectory, type PoolDirectory } from './pool-directory.ts'
 import { findPoolLoops } from './pool-loops.ts'
 import { PROBE_PREFIX } from './pool-state.ts'
 
-/** Moves a file of the pool into its trash; one that is gone already stays gone. */
+/** Moves a volume or snapshot file to the trash. Succeeds if the file does not exist. */
 export async function moveToTrash(
   context: FileContext,
   directory: PoolDirectory,
   kind: TrashName['kind'],
   fileName: string,
 ): Promise<void> {
-  const part = kind === 'volume' ? directory.volumes : directory.snapshots
+  const sourceDirectory = kind === 'volume' ? directory.volumes : directory.snapshots
   const target = join(directory.trash, trashFileName(kind, fileName, context.clock.now()))
   await wrapSystemErrors(`move ${fileName} to the trash`, () =>
-    ifExists(rename(join(part, fileName), target)),
+    ifExists(rename(join(sourceDirectory, fileName), target)),
   )
   await syncDirectory(directory.trash)
-  await syncDirectory(part)
+  await syncDirectory(sourceDirectory)
   context.step(`${kind} in trash`)
 }
 
-/** Space the trash holds. */
 export async function readTrashBytes(pool: PoolConfig, directory: PoolDirectory): Promise<number> {
   let totalBytes = 0
   for (const name of await listPoolSubdirectory(pool, directory, 'trash')) {
@@ -53,8 +52,8 @@ export async function readTrashBytes(pool: PoolConfig, directory: PoolDirectory)
 }
 
 /**
- * Destroys what was removed until a moment, and unfinished files no call is working on. A file that
- * is attached as a device is left, whatever its name says.
+ * Deletes the files trashed at or before `removedUntil`, and abandoned incomplete files. Skips any
+ * file that backs a loop device.
  */
 export async function emptyTrash(
   context: FileContext,
@@ -63,17 +62,18 @@ export async function emptyTrash(
   removedUntil: number,
   signal?: AbortSignal,
 ): Promise<ReclaimResult> {
-  const due = [
-    ...(await dueTrash(pool, directory, removedUntil)),
-    ...(await unfinished(context, pool, directory)),
+  const candidates = [
+    ...(await listExpiredTrash(pool, directory, removedUntil)),
+    ...(await listAbandonedFiles(context, pool, directory)),
   ]
-  if (due.length === 0) return { removedCount: 0, freedBytes: 0 }
+  if (candidates.length === 0) return { removedCount: 0, freedBytes: 0 }
 
-  const loops = await findPoolLoops(context.runner, directory, (file) => due.includes(file))
+  const loops = await findPoolLoops(context.runner, directory, (file) => candidates.includes(file))
   const attached = new Set(loops.map((loop) => loop.backingFile))
+
   let removedCount = 0
   let freedBytes = 0
-  for (const path of due) {
+  for (const path of candidates) {
     signal?.throwIfAborted()
     const image = await readImage(path)
     if (image === undefined || attached.has(path) || context.busy.has(path)) continue
@@ -86,22 +86,22 @@ export async function emptyTrash(
   return { removedCount, freedBytes }
 }
 
-async function dueTrash(
+async function listExpiredTrash(
   pool: PoolConfig,
   directory: PoolDirectory,
   removedUntil: number,
 ): Promise<string[]> {
   const names = await listPoolSubdirectory(pool, directory, 'trash')
-  const due = names.filter((name) => {
+  const expired = names.filter((name) => {
     const trashed = parseTrashFileName(name)
     return trashed !== undefined && trashed.removedAt <= removedUntil
   })
 
-  return due.map((name) => join(directory.trash, name))
+  return expired.map((name) => join(directory.trash, name))
 }
 
-/** Files of ours in `incoming` that a crash left; a call under way is not disturbed. */
-async function unfinished(
+/** Files that a crash left in `incoming`, excluding those that this process is writing. */
+async function listAbandonedFiles(
   context: FileContext,
   pool: PoolConfig,
   directory: PoolDirectory,
@@ -113,36 +113,36 @@ async function unfinished(
     .filter((path) => !context.busy.has(path))
 }
 
-/** Whether a name in `incoming` is one of ours. */
+/** Whether a file name in `incoming` is one that the driver uses. */
 export function isIncoming(name: string): boolean {
   if (name.startsWith(PROBE_PREFIX)) return true
   return (parseVolumeFileName(name) ?? parseSnapshotFileName(name)) !== undefined
 }
 
-/** Space that something needs, and how much there was when it began. */
-interface RoomRequest extends SpaceRequest {
+/** A planned allocation, with the pool's state from before the operation began. */
+interface FileSpaceRequest extends SpaceRequest {
   readonly state: PoolState
 }
 
-/** Empties the trash if that frees enough space, and otherwise throws an error with the sizes. */
+/** Empties the trash if its space is needed. Throws RESOURCE_EXHAUSTED if that is not enough. */
 export async function ensureFreeSpace(
   context: FileContext,
   pool: PoolConfig,
   directory: PoolDirectory,
-  { what, neededBytes, state }: RoomRequest,
+  { what, neededBytes, state }: FileSpaceRequest,
 ): Promise<void> {
   checkSpace(pool, what, neededBytes, state)
   if (neededBytes > state.freeBytes) await emptyTrash(context, pool, directory, ALL_TRASH_CUTOFF)
 }
 
-/** See `takeSpace`. */
+/** Runs an action that allocates space, emptying the trash if necessary. See `takeSpace`. */
 export async function withSpace(
   context: FileContext,
   pool: PoolConfig,
   directory: PoolDirectory,
-  request: RoomRequest,
+  request: FileSpaceRequest,
   action: () => Promise<void>,
 ): Promise<void> {
-  const empty = () => emptyTrash(context, pool, directory, ALL_TRASH_CUTOFF)
-  await takeSpace(pool, request, request.state, empty, action)
+  const emptyAllTrash = () => emptyTrash(context, pool, directory, ALL_TRASH_CUTOFF)
+  await takeSpace(pool, request, request.state, emptyAllTrash, action)
 }

@@ -51,8 +51,8 @@ export async function readVolumeImage(
   name: VolumeName,
 ): Promise<VolumeImage | undefined> {
   const path = join(directory.volumes, volumeFileName(name))
-  const facts = await readImage(path)
-  return facts && { ...name, ...facts, path }
+  const stats = await readImage(path)
+  return stats && { ...name, ...stats, path }
 }
 
 /** Loop devices backed by a volume's file, even if the file has been deleted. */
@@ -69,7 +69,7 @@ export function volumeOfFile(directory: PoolDirectory, file: string): VolumeName
   return dirname(file) === directory.volumes ? parseVolumeFileName(basename(file)) : undefined
 }
 
-/** Whether a device gives the whole volume, as ours do. */
+/** Whether a loop device maps a whole, undeleted file read-write. */
 export function canServe(loop: LoopDevice): boolean {
   return loop.regular && !loop.backingDeleted
 }
@@ -82,41 +82,42 @@ export async function chooseLoop(
   loops: readonly LoopDevice[],
   linked: string | undefined,
 ): Promise<LoopDevice | undefined> {
-  const serving = loops
+  const usableLoops = loops
     .filter(canServe)
     .sort((a, b) => Number(b.path === linked) - Number(a.path === linked))
-  if (serving.length > 1) {
-    for (const loop of serving) {
+  if (usableLoops.length > 1) {
+    for (const loop of usableLoops) {
       if ((await findHolders(loop.path)).length > 0) return loop
     }
   }
 
-  return serving[0]
+  return usableLoops[0]
 }
 
 /**
- * Directory of the links to volumes, or to those that lie below replicated devices. A loop device
- * has no name that lasts, and replication needs one as consumers do.
+ * The directory of volume links, or of the links to DRBD backing volumes. Loop devices have no
+ * stable names, so DRBD needs a link too.
  */
 export function linkDirectory({ deviceDirectory }: FileContext, isBacking: boolean): string {
   return isBacking ? join(deviceDirectory, '.backing') : deviceDirectory
 }
 
-/** What is to be seen of a volume, given all devices over its file. */
+/** Builds a volume's state from its image, its link and all loop devices over its file. */
 export async function describeVolume(
   context: FileContext,
   pool: PoolConfig,
   image: VolumeImage,
   loops: readonly LoopDevice[],
 ): Promise<VolumeState> {
-  const [own, backing] = await Promise.all([
+  const [consumerLink, backingLink] = await Promise.all([
     readLink(context, image, false, loops),
     readLink(context, image, true, loops),
   ])
 
-  const { devicePath, linked } = backing.linked ? backing : own
+  const { devicePath, linked } = backingLink.linked ? backingLink : consumerLink
   const loop = linked ?? loops.find(canServe)
-  const chosen = linked && (await chooseLoop(loops, linked.path))
+  const preferred = linked && (await chooseLoop(loops, linked.path))
+
   const warnings: string[] = []
   for (const other of loops.filter((other) => other !== loop)) {
     warnings.push(`${other.path} is attached to the same file: writing through both corrupts it`)
@@ -131,8 +132,10 @@ export async function describeVolume(
     devicePath,
     kernelDevice: loop?.path,
     ready: linked?.sizeBytes === image.sizeBytes,
-    ...(lacksSpace(pool, image) && { repair: describeLack(image) }),
-    ...(chosen !== linked && { repair: `${chosen?.path} is in use, but a duplicate is linked` }),
+    ...(lacksSpace(pool, image) && { repair: describeDiscardedSpace(image) }),
+    ...(preferred !== linked && {
+      repair: `${preferred?.path} is in use, but a duplicate is linked`,
+    }),
     warnings,
   }
 }
@@ -148,9 +151,9 @@ async function readLink(
   return { devicePath, linked: loops.find((loop) => loop.path === target && canServe(loop)) }
 }
 
-function describeLack(image: ImageFacts): string {
-  const lackBytes = image.sizeBytes - image.allocatedBytes
-  return `${formatSize(lackBytes)} of its space were given back by discards`
+function describeDiscardedSpace(image: ImageFacts): string {
+  const discardedBytes = image.sizeBytes - image.allocatedBytes
+  return `${formatSize(discardedBytes)} of its space were given back by discards`
 }
 
 /** Whether a preallocated file has holes, as zeroing through the device can punch. */
@@ -178,7 +181,7 @@ export async function recordVolume(directory: PoolDirectory, uid: string): Promi
   if (isNew) await syncDirectory(directory.records)
 }
 
-/** Forgets a volume that was removed; idempotent. */
+/** Deletes a removed volume's record; idempotent. */
 export async function forgetVolume(directory: PoolDirectory, uid: string): Promise<void> {
   await wrapSystemErrors(`forget volume ${uid}`, () =>
     ifExists(unlink(join(directory.records, uid))),

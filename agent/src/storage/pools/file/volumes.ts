@@ -45,26 +45,26 @@ export async function ensureVolume(
   options: CallOptions,
 ): Promise<VolumeState> {
   options.signal?.throwIfAborted()
-  const wanted = checkVolume(volume)
+  const desired = checkVolume(volume)
   const directory = await openPoolDirectory(pool)
-  const links = linkDirectory(context, wanted.backing ?? false)
-  await checkDeviceLink(links, wanted)
+  const linksPath = linkDirectory(context, desired.backing ?? false)
+  await checkDeviceLink(linksPath, desired)
 
-  let image = await findVolume(pool, directory, wanted.uid)
+  let image = await findVolume(pool, directory, desired.uid)
   if (image === undefined) {
-    image = await createVolume(context, pool, directory, wanted, options)
-  } else if (image.name !== wanted.name) {
-    throw new KeelsonError('ALREADY_EXISTS', `volume ${wanted.uid} is called ${image.name}`)
-  } else if (image.sizeBytes < wanted.sizeBytes || lacksSpace(pool, image)) {
-    image = await growVolume(context, pool, directory, image, wanted.sizeBytes, options)
+    image = await createVolume(context, pool, directory, desired, options)
+  } else if (image.name !== desired.name) {
+    throw new KeelsonError('ALREADY_EXISTS', `volume ${desired.uid} is called ${image.name}`)
+  } else if (image.sizeBytes < desired.sizeBytes || lacksSpace(pool, image)) {
+    image = await growVolume(context, pool, directory, image, desired.sizeBytes, options)
   }
 
-  await recordVolume(directory, wanted.uid)
+  await recordVolume(directory, desired.uid)
   context.step('volume recorded')
 
-  const loop = await attachVolume(context, directory, image, links, options)
-  if (wanted.unlinked) await removeDeviceLink(links, image)
-  else await ensureDeviceLink(links, image, loop.path)
+  const loop = await attachVolume(context, directory, image, linksPath, options)
+  if (desired.unlinked) await removeDeviceLink(linksPath, image)
+  else await ensureDeviceLink(linksPath, image, loop.path)
 
   context.step('volume linked')
   return describeVolume(context, pool, image, [loop])
@@ -78,15 +78,15 @@ async function createVolume(
   options: CallOptions,
 ): Promise<VolumeImage> {
   if (volume.provisioned || (await listRecords(pool, directory)).includes(volume.uid)) {
-    throw lostVolumeError(pool, volume.uid, await rescueHints(context, directory, volume.uid))
+    throw lostVolumeError(pool, volume.uid, await recoveryHints(context, directory, volume.uid))
   }
 
   const source = await findSource(pool, directory, volume)
   const { supportsReflink } = await readCapabilities(context, directory)
 
   // A preallocated volume owns every block, so it never shares those of its source.
-  const shares = supportsReflink && pool.kind === 'FILE_THIN'
-  const copiedBytes = shares ? 0 : (source?.allocatedBytes ?? 0)
+  const sharesBlocks = supportsReflink && pool.kind === 'FILE_THIN'
+  const copiedBytes = sharesBlocks ? 0 : (source?.allocatedBytes ?? 0)
   const request = {
     what: `volume ${volume.name}`,
     neededBytes: pool.kind === 'FILE' ? volume.sizeBytes : copiedBytes,
@@ -96,7 +96,7 @@ async function createVolume(
   await withSpace(context, pool, directory, request, () =>
     makeImage(context, directory, 'volumes', volumeFileName(volume), async (path) => {
       if (source === undefined) await createEmpty(path)
-      else if (shares) await reflink(source.path, path)
+      else if (sharesBlocks) await reflink(source.path, path)
       else await copySparsely(context, source.path, path, options)
 
       context.step('volume filled')
@@ -104,7 +104,7 @@ async function createVolume(
     }),
   )
 
-  return imageInPlace(directory, volume)
+  return requireVolumeImage(directory, volume)
 }
 
 async function findSource(pool: PoolConfig, directory: PoolDirectory, volume: VolumeConfig) {
@@ -121,8 +121,8 @@ async function findSource(pool: PoolConfig, directory: PoolDirectory, volume: Vo
   return { path: source.path, allocatedBytes: source.state.allocatedBytes }
 }
 
-/** A removed file lives as long as a device is attached to it: the operator can still save it. */
-async function rescueHints(
+/** Recovery hints for a deleted file, whose data survives while a loop device is attached. */
+async function recoveryHints(
   context: FileContext,
   directory: PoolDirectory,
   uid: string,
@@ -142,7 +142,7 @@ async function growVolume(
   const sizeBytes = Math.max(image.sizeBytes, wantedBytes)
   const request = {
     what: `growing volume ${image.name} to ${formatSize(sizeBytes)}`,
-    // What the volume lacks of its present size is reserved for it already.
+    // Holes within the current size are already deducted from the pool's free space.
     neededBytes: pool.kind === 'FILE' ? sizeBytes - image.sizeBytes : 0,
     state: await readPoolCapacity(context, pool, directory),
   }
@@ -151,10 +151,10 @@ async function growVolume(
     growImage(context, pool, image.path, sizeBytes, options),
   )
   context.step('volume grown')
-  return imageInPlace(directory, image)
+  return requireVolumeImage(directory, image)
 }
 
-async function imageInPlace(
+async function requireVolumeImage(
   directory: PoolDirectory,
   volume: { readonly name: string; readonly uid: string },
 ): Promise<VolumeImage> {
@@ -167,11 +167,11 @@ async function attachVolume(
   context: FileContext,
   directory: PoolDirectory,
   image: VolumeImage,
-  links: string,
+  linksPath: string,
   options: CallOptions,
 ): Promise<LoopDevice> {
-  const linked = await readDeviceLink(devicePathOf(links, image.name))
-  let loop = await chooseLoop(await findVolumeLoops(context, directory, image.uid), linked)
+  const linkTarget = await readDeviceLink(devicePathOf(linksPath, image.name))
+  let loop = await chooseLoop(await findVolumeLoops(context, directory, image.uid), linkTarget)
   if (loop === undefined) {
     loop = await attachLoop(context.runner, image.path, options.signal)
     context.step('volume attached')
@@ -204,6 +204,7 @@ export async function removeVolume(
   if (image !== undefined) {
     await removeLinks(context, image)
     context.step('volume unlinked')
+
     const fileName = volumeFileName(image)
     await ifExists(unlink(incomingPath(directory, fileName)))
     await moveToTrash(context, directory, 'volume', fileName)
@@ -219,7 +220,7 @@ async function removeLinks(context: FileContext, volume: VolumeName): Promise<vo
   }
 }
 
-/** Detaches one device of a volume, or explains who needs it. */
+/** Detaches a volume's loop device. Throws FAILED_PRECONDITION with its holders if it is in use. */
 async function detachVolume(
   context: FileContext,
   directory: PoolDirectory,
@@ -227,7 +228,7 @@ async function detachVolume(
   options: CallOptions,
 ): Promise<void> {
   const volume = volumeOfFile(directory, loop.backingFile)
-  const inUse = async () =>
+  const inUseError = async () =>
     new KeelsonError('FAILED_PRECONDITION', `volume ${volume?.name} is in use`, {
       reason: 'in-use',
       details: await describeHolders(loop.path),
@@ -235,15 +236,15 @@ async function detachVolume(
 
   const claim = await claimDevice(loop)
   if (claim === 'gone') return
-  if (claim === 'in-use') throw await inUse()
+  if (claim === 'in-use') throw await inUseError()
 
-  // No new user comes by the stable path once the device is about to go.
+  // Remove the links first, so that no new user opens the device by its stable path.
   if (volume !== undefined) await removeLinks(context, volume)
 
   context.step('device claimed')
 
   if (!(await detachLoop(context.runner, context.clock, loop, claim, options.signal))) {
-    throw await inUse()
+    throw await inUseError()
   }
 
   context.step('device detached')

@@ -14,7 +14,7 @@ export async function createSealedKey(
   signal?: AbortSignal,
 ): Promise<string> {
   const input = Array.from({ length: 8 }, () => randomBytes(4).toString('hex')).join('-')
-  const [pin, config] = pinOf(encryption)
+  const [pin, config] = clevisPinFor(encryption)
   const args = ['encrypt', pin, JSON.stringify(config)]
   try {
     if (encryption.tpm) await requireTool('clevis-encrypt-tpm2')
@@ -23,7 +23,7 @@ export async function createSealedKey(
     return result.stdout.trim()
   } catch (cause) {
     const hint = encryption.tpm ? 'the node needs a TPM 2.0' : 'check the URL and the thumbprint'
-    throw failure(`cannot seal the key to ${describeUnlocking(encryption)}`, cause, hint)
+    throw clevisError(`cannot seal the key to ${describeUnlocking(encryption)}`, cause, hint)
   }
 }
 
@@ -37,11 +37,11 @@ export async function unsealKey(
   try {
     return (await runner.run({ ...command, signal })).stdout
   } catch (cause) {
-    throw failure('cannot unseal the key', cause)
+    throw clevisError('cannot unseal the key', cause)
   }
 }
 
-function pinOf({ tang, tpm }: PoolEncryption): readonly [pin: string, config: object] {
+function clevisPinFor({ tang, tpm }: PoolEncryption): readonly [pin: string, config: object] {
   if (tpm) return ['tpm2', {}]
 
   const servers = tang.map(({ thumbprint, url }) => ({ url, thp: thumbprint }))
@@ -50,7 +50,7 @@ function pinOf({ tang, tpm }: PoolEncryption): readonly [pin: string, config: ob
 }
 
 /** Reports show only the message of a cause, so it must include what clevis printed. */
-function failure(problem: string, cause: unknown, ...details: string[]): KeelsonError {
+function clevisError(problem: string, cause: unknown, ...details: string[]): KeelsonError {
   const error = KeelsonError.from(cause)
   const printed = error.details.filter((line) => !line.startsWith('command: '))
   const message = `${problem}: ${printed.join(' ') || error.message}`

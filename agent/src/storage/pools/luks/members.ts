@@ -21,15 +21,15 @@ export async function findLocked(runner: CommandRunner, record: LuksRecord): Pro
   for (const member of record.members) {
     if (await exists(decryptedDevicePath(member.uuid))) continue
 
-    const disk = await locate(runner, member)
+    const disk = await findMemberDisk(runner, member)
     if (disk) locked.push({ ...member, disk })
   }
 
   return locked
 }
 
-/** A disk without a stable name may have another path after a reboot. */
-async function locate(
+/** Finds a member's current path by its LUKS UUID, because a reboot can rename the disk. */
+async function findMemberDisk(
   runner: CommandRunner,
   { disk, uuid }: LuksMember,
 ): Promise<string | undefined> {
@@ -57,7 +57,9 @@ export async function addMember(
   const ownUuid = header?.label === pool.uid ? header.uuid : undefined
   const isUnfinished = ownUuid !== undefined && ownUuid === record.formatting?.uuid
   const member: LuksMember = { disk, uuid: ownUuid ?? randomUUID() }
-  // Any other header of this pool belongs to a disk that was absent when the record was rebuilt.
+
+  // A disk with any other header of this pool is not formatted: it is a member that was absent
+  // when the record was rebuilt.
   if (ownUuid === undefined || isUnfinished) {
     await closeDisk(runner, member.uuid)
     const wipe = isUnfinished || Boolean(pool.wipe && record.initialDisks?.includes(disk))
@@ -85,7 +87,7 @@ export async function findEmpty(runner: CommandRunner, record: LuksRecord): Prom
     const signatures = await readSignatures(runner, decryptedDevicePath(member.uuid)).catch(
       () => undefined,
     )
-    if (signatures?.length === 0 && (await locate(runner, member))) empty.push(member)
+    if (signatures?.length === 0 && (await findMemberDisk(runner, member))) empty.push(member)
   }
 
   return empty
@@ -97,7 +99,7 @@ export async function eraseMember(
   member: LuksMember,
 ): Promise<void> {
   await closeDisk(runner, member.uuid)
-  const disk = await locate(runner, member)
+  const disk = await findMemberDisk(runner, member)
   if (!disk) return
 
   await eraseKeys(runner, disk)

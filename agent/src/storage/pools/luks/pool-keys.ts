@@ -10,7 +10,7 @@ import { openDisk } from './cryptsetup.ts'
 import { findLocked } from './members.ts'
 import { type LuksRecord, loadRecord } from './record.ts'
 
-/** What an administrator can do with a pool's key. */
+/** Recovery key operations for administrators. */
 export interface PoolKeys {
   /** Unseals the key. */
   reveal(pool: PoolConfig): Promise<string>
@@ -23,16 +23,16 @@ export function createPoolKeys(options: DriverOptions): PoolKeys {
   const context = driverContext(options)
   const { runner } = context
 
-  async function recordOf(pool: PoolConfig): Promise<LuksRecord> {
+  async function requireRecord(pool: PoolConfig): Promise<LuksRecord> {
     const record = await loadRecord(context, pool)
     if (record) return record
     throw new KeelsonError('FAILED_PRECONDITION', `pool ${pool.name} has no encrypted disks`)
   }
 
   return {
-    reveal: async (pool) => unsealKey(runner, (await recordOf(pool)).sealedKey),
+    reveal: async (pool) => unsealKey(runner, (await requireRecord(pool)).sealedKey),
     async unlock(pool, recoveryKey) {
-      for (const { disk, uuid } of await findLocked(runner, await recordOf(pool))) {
+      for (const { disk, uuid } of await findLocked(runner, await requireRecord(pool))) {
         await openDisk(runner, disk, uuid, recoveryKey)
       }
     },

@@ -32,14 +32,16 @@ export function withEncryption(inner: StorageDriver, options: DriverOptions): St
   const context: LuksContext = { ...driverContext(options), inner }
   return {
     ...inner,
-    preparePool: (pool, call = {}) =>
+    preparePool: (pool, callOptions = {}) =>
       pool.encryption
-        ? preparePool(context, pool, pool.encryption, call)
-        : inner.preparePool(pool, call),
-    listPool: (pool, call = {}) =>
-      pool.encryption ? listPool(context, pool, call) : inner.listPool(pool, call),
-    removePool: (pool, call = {}) =>
-      pool.encryption ? removePool(context, pool, call) : inner.removePool(pool, call),
+        ? preparePool(context, pool, pool.encryption, callOptions)
+        : inner.preparePool(pool, callOptions),
+    listPool: (pool, callOptions = {}) =>
+      pool.encryption ? listPool(context, pool, callOptions) : inner.listPool(pool, callOptions),
+    removePool: (pool, callOptions = {}) =>
+      pool.encryption
+        ? removePool(context, pool, callOptions)
+        : inner.removePool(pool, callOptions),
   }
 }
 
@@ -47,26 +49,27 @@ async function preparePool(
   context: LuksContext,
   pool: PoolConfig,
   encryption: PoolEncryption,
-  call: CallOptions,
+  callOptions: CallOptions,
 ): Promise<PoolState> {
   const { inner, runner } = context
   let record =
-    (await loadRecord(context, pool)) ?? (await createRecord(context, pool, encryption, call))
-  await unlock(context, pool, record, call)
+    (await loadRecord(context, pool)) ??
+    (await createRecord(context, pool, encryption, callOptions))
+  await unlock(context, pool, record, callOptions)
 
-  const added = disksToAdd(pool, record)
-  if (added.length > 0) {
+  const newDisks = disksToAdd(pool, record)
+  if (newDisks.length > 0) {
     // An existing pool must work even if its new disks cannot be added.
-    if (!record.initialDisks) await inner.preparePool(decrypted(pool, record), call)
+    if (!record.initialDisks) await inner.preparePool(innerPoolConfig(pool, record), callOptions)
 
-    const key = await unsealKey(runner, record.sealedKey, call.signal)
-    for (const disk of added) {
-      call.signal?.throwIfAborted()
+    const key = await unsealKey(runner, record.sealedKey, callOptions.signal)
+    for (const disk of newDisks) {
+      callOptions.signal?.throwIfAborted()
       record = await addMember(context, pool, record, { disk, key })
     }
   }
 
-  const state = await inner.preparePool(decrypted(pool, record), call)
+  const state = await inner.preparePool(innerPoolConfig(pool, record), callOptions)
   await saveRecord(context, pool, { ...record, initialDisks: undefined })
   return state
 }
@@ -106,25 +109,25 @@ async function unlock(
     const key = await unsealKey(runner, record.sealedKey, signal)
     for (const { disk, uuid } of locked) await openDisk(runner, disk, uuid, key)
   } catch (cause) {
-    throw lockedPool(pool, cause)
+    throw lockedPoolError(pool, cause)
   }
 }
 
 async function listPool(
   context: LuksContext,
   pool: PoolConfig,
-  call: CallOptions,
+  callOptions: CallOptions,
 ): Promise<PoolInventory> {
   const record = await loadRecord(context, pool)
   if (!record) throw vanishedPoolError(pool)
-  if ((await findLocked(context.runner, record)).length > 0) throw lockedPool(pool)
+  if ((await findLocked(context.runner, record)).length > 0) throw lockedPoolError(pool)
 
   // No volume may exist while the disks can still be wiped.
   if (record.initialDisks) {
     throw new KeelsonError('FAILED_PRECONDITION', `pool ${pool.name} is still being created`)
   }
 
-  const inventory = await context.inner.listPool(decrypted(pool, record), call)
+  const inventory = await context.inner.listPool(innerPoolConfig(pool, record), callOptions)
   const repair = describeAddedDisks(disksToAdd(pool, record))
   return repair ? { ...inventory, state: { ...inventory.state, repair } } : inventory
 }
@@ -133,16 +136,16 @@ async function listPool(
 async function removePool(
   context: LuksContext,
   pool: PoolConfig,
-  call: RemovePoolOptions,
+  callOptions: RemovePoolOptions,
 ): Promise<void> {
   let record = await loadRecord(context, pool)
-  if (!record) return context.inner.removePool({ ...pool, disks: [] }, call)
+  if (!record) return context.inner.removePool({ ...pool, disks: [] }, callOptions)
 
   if (!record.isErasing) {
-    await unlock(context, pool, record, call).catch((error: unknown) => {
-      if (!call.lost) throw error
+    await unlock(context, pool, record, callOptions).catch((error: unknown) => {
+      if (!callOptions.lost) throw error
     })
-    await context.inner.removePool(decrypted(pool, record), call)
+    await context.inner.removePool(innerPoolConfig(pool, record), callOptions)
     const members = await findEmpty(context.runner, record)
     record = await saveRecord(context, pool, { ...record, members, isErasing: true })
   }
@@ -151,13 +154,16 @@ async function removePool(
   await deleteRecord(context, pool)
 }
 
-/** New mappings are wiped: they decrypt to noise, which can look like a signature. */
-function decrypted(pool: PoolConfig, { initialDisks, members }: LuksRecord): PoolConfig {
+/**
+ * The pool's config for the inner driver, on the decrypted devices. A new pool's devices are wiped,
+ * because they decrypt to noise that can look like a signature.
+ */
+function innerPoolConfig(pool: PoolConfig, { initialDisks, members }: LuksRecord): PoolConfig {
   const disks = members.map(({ uuid }) => decryptedDevicePath(uuid))
   return { ...pool, disks, wipe: initialDisks !== undefined }
 }
 
-function lockedPool({ name }: PoolConfig, cause?: unknown): KeelsonError {
+function lockedPoolError({ name }: PoolConfig, cause?: unknown): KeelsonError {
   const details = cause instanceof KeelsonError ? cause.details : []
   const options = { reason: 'locked', cause, details } as const
   return new KeelsonError('UNAVAILABLE', `pool ${name} is locked`, options)

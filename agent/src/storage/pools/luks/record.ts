@@ -37,7 +37,7 @@ export async function loadRecord(
   context: DriverContext,
   pool: PoolConfig,
 ): Promise<LuksRecord | undefined> {
-  const stored = await readJsonFile<LuksRecord>(pathOf(context, pool))
+  const stored = await readJsonFile<LuksRecord>(recordPath(context, pool))
   if (stored) return stored
 
   const members: LuksMember[] = []
@@ -58,7 +58,7 @@ export async function saveRecord(
 ): Promise<LuksRecord> {
   await wrapSystemErrors(`record the encryption of pool ${pool.name}`, async () => {
     await mkdir(context.stateDirectory, { recursive: true, mode: 0o700 })
-    await writeFileDurably(pathOf(context, pool), `${JSON.stringify(record)}\n`)
+    await writeFileDurably(recordPath(context, pool), `${JSON.stringify(record)}\n`)
   })
   context.step('encryption recorded')
   return record
@@ -66,9 +66,9 @@ export async function saveRecord(
 
 /** Deletes the record, if there is one. */
 export async function deleteRecord(context: DriverContext, pool: PoolConfig): Promise<void> {
-  await rm(pathOf(context, pool), { force: true })
+  await rm(recordPath(context, pool), { force: true })
 }
 
-function pathOf({ stateDirectory }: DriverContext, { uid }: PoolConfig): string {
+function recordPath({ stateDirectory }: DriverContext, { uid }: PoolConfig): string {
   return join(stateDirectory, `luks-${uid}.json`)
 }

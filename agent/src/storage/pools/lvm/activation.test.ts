@@ -24,15 +24,15 @@ function recordingContext() {
   return { context: context as LvmContext, runs }
 }
 
-describe('volumes that want their devices', () => {
-  it('share one run while they wait for it', async () => {
+describe('concurrent LV activations', () => {
+  it('are batched into one lvchange', async () => {
     const { context, runs } = recordingContext()
     await Promise.all(['a', 'b', 'c'].map((name) => activateVolume(context, 'group', name)))
     await activateVolume(context, 'group', 'd')
     expect(runs).toEqual([['a', 'b', 'c'], ['d']])
   })
 
-  it('do not suffer from one that is broken', async () => {
+  it('succeed even if another LV in the batch fails', async () => {
     const { context } = recordingContext()
     const ends = ['a', 'broken', 'c'].map((name) => activateVolume(context, 'group', name))
     const results = await Promise.allSettled(ends)

@@ -4,8 +4,8 @@ import type { LvmContext } from './context.ts'
 import { devicePath } from './device.ts'
 
 /**
- * Makes sure that a volume has a device. After a boot all volumes of a group want theirs at once:
- * those that wait for the group share one run of the tool.
+ * Activates a logical volume. Concurrent activations in one volume group, as after a boot, share a
+ * single `lvchange`.
  */
 export async function activateVolume(
   context: LvmContext,
@@ -13,17 +13,20 @@ export async function activateVolume(
   name: string,
 ): Promise<void> {
   const { activating } = context
-  const activateOne = activating.get(group) ?? activator(context, group)
-  activating.set(group, activateOne)
-  await activateOne(`${group}/${name}`)
+  const activate = activating.get(group) ?? createBatchedActivator(context, group)
+  activating.set(group, activate)
+  await activate(`${group}/${name}`)
 }
 
-function activator(context: LvmContext, group: string): (path: string) => Promise<void> {
-  const line = ['lvchange', '--activate', 'y', '--ignoreactivationskip']
+function createBatchedActivator(
+  context: LvmContext,
+  group: string,
+): (path: string) => Promise<void> {
+  const command = ['lvchange', '--activate', 'y', '--ignoreactivationskip']
   return batchCalls({
     clock: context.clock,
-    together: (take) => context.changeTogether(group, (run) => run([...line, ...take()])),
-    alone: (path) => context.change(group, [...line, path]),
+    together: (take) => context.changeTogether(group, (run) => run([...command, ...take()])),
+    alone: (path) => context.change(group, [...command, path]),
   })
 }
 
@@ -36,19 +39,19 @@ export async function withActiveSnapshot<T>(
 ): Promise<T> {
   const path = `${group}/${name}`
 
-  const count = (change: number) => {
-    const readers = (context.readers.get(path) ?? 0) + change
+  const adjustReaderCount = (delta: number) => {
+    const readers = (context.readers.get(path) ?? 0) + delta
     if (readers === 0) context.readers.delete(path)
     else context.readers.set(path, readers)
   }
 
-  count(+1)
+  adjustReaderCount(+1)
 
   try {
     await activateVolume(context, group, name)
     return await read(devicePath(group, name))
   } finally {
-    count(-1)
+    adjustReaderCount(-1)
     await context.changeTogether(group, async (run) => {
       if (!context.readers.has(path)) await run(['lvchange', '--activate', 'n', path])
     })

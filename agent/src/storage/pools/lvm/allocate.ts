@@ -12,16 +12,16 @@ import type { LogicalVolume } from './report.ts'
 import { addTags, type LvmTags, tagsOf } from './tags.ts'
 import { destroyLogicalVolumes } from './trash.ts'
 
-/** What a new logical volume is called and marked. */
+/** The name, tags and size of a new logical volume. */
 export interface NewVolume {
   readonly name: string
   readonly marks: LvmTags
-  /** Whole extents. */
+  /** A multiple of the extent size. */
   readonly deviceBytes: number
 }
 
-/** Options of `lvcreate` that no volume goes without. */
-function identity({ name, marks }: Pick<NewVolume, 'name' | 'marks'>): string[] {
+/** The `lvcreate` options that name and tag a volume. */
+function nameAndTagArgs({ name, marks }: Pick<NewVolume, 'name' | 'marks'>): string[] {
   return ['--name', name, ...addTags(marks)]
 }
 
@@ -33,27 +33,43 @@ export async function allocateThickVolume(
   options: CallOptions,
 ): Promise<void> {
   // Old signatures would confuse the device's next user, so they are always wiped.
-  const clean = ['--yes', '--wipesignatures', 'y', '--zero', 'y']
-  const size = ['--size', `${volume.deviceBytes}b`]
-  const line = ['lvcreate', ...clean, ...NO_AUTOACTIVATION, ...identity(volume), ...size, group]
-  await context.change(group, line, options)
+  const wipeArgs = ['--yes', '--wipesignatures', 'y', '--zero', 'y']
+  const sizeArgs = ['--size', `${volume.deviceBytes}b`]
+  const command = [
+    'lvcreate',
+    ...wipeArgs,
+    ...NO_AUTOACTIVATION,
+    ...nameAndTagArgs(volume),
+    ...sizeArgs,
+    group,
+  ]
+
+  await context.change(group, command, options)
   context.step('space allocated')
 }
 
-/** Makes a thin volume of zeros. */
+/** Creates an empty thin volume. */
 export async function createThinVolume(
   context: LvmContext,
   { group, thinPool }: LvmPoolContents,
   volume: NewVolume,
   options: CallOptions,
 ): Promise<void> {
-  const size = ['--virtualsize', `${volume.deviceBytes}b`, '--thinpool', thinPool?.name ?? '']
-  const line = ['lvcreate', '--yes', ...NO_AUTOACTIVATION, ...identity(volume), ...size, group.name]
-  await context.change(group.name, line, options)
+  const sizeArgs = ['--virtualsize', `${volume.deviceBytes}b`, '--thinpool', thinPool?.name ?? '']
+  const command = [
+    'lvcreate',
+    '--yes',
+    ...NO_AUTOACTIVATION,
+    ...nameAndTagArgs(volume),
+    ...sizeArgs,
+    group.name,
+  ]
+
+  await context.change(group.name, command, options)
   context.step('thin volume created')
 }
 
-/** Makes a thin volume that shares its blocks with another; one to keep stays inactive. */
+/** Creates a thin snapshot of `origin`: active for a cloned volume, inactive for a snapshot. */
 export async function createThinSnapshot(
   context: LvmContext,
   { group }: LvmPoolContents,
@@ -65,17 +81,27 @@ export async function createThinSnapshot(
     ? [...NO_AUTOACTIVATION, '--activate', 'y']
     : ['--setactivationskip', 'y', '--activate', 'n']
 
-  const line = ['lvcreate', '--yes', '--snapshot', ...activation, ...identity(volume)]
-  const kept = { name: volume.name, tags: tagsOf(volume.marks), origin: origin.name }
-  const adds = { ...origin, ...kept, isActive: false, skipsActivation: true, dataShare: undefined }
-  const call = volume.isActive ? options : { ...options, adds }
-  await context.change(group.name, [...line, `${group.name}/${origin.name}`], call)
+  const command = ['lvcreate', '--yes', '--snapshot', ...activation, ...nameAndTagArgs(volume)]
+
+  // Describing the new LV keeps the cached report valid, which saves the next snapshot a reread.
+  const inactiveSnapshot = {
+    ...origin,
+    name: volume.name,
+    tags: tagsOf(volume.marks),
+    origin: origin.name,
+    isActive: false,
+    skipsActivation: true,
+    dataShare: undefined,
+  }
+
+  const changeOptions = volume.isActive ? options : { ...options, adds: inactiveSnapshot }
+  await context.change(group.name, [...command, `${group.name}/${origin.name}`], changeOptions)
   context.step('blocks shared')
 }
 
 /**
- * Makes a volume that owns its space, lets `fill` write it, and only then gives it its name. While
- * it works `reclaim` leaves the unfinished volume alone; afterwards nothing is left of a failure.
+ * Creates a thick volume under a temporary name, calls `fill` to write it, and then renames it.
+ * Meanwhile `reclaim` leaves the incomplete volume alone. A failure removes it.
  */
 export async function createFilledVolume(
   context: LvmContext,
@@ -86,23 +112,25 @@ export async function createFilledVolume(
   options: CallOptions,
 ): Promise<void> {
   const group = contents.group.name
-  const name = temporaryVolumeName(volume.name)
-  await withTemporaryVolume(context, pool, contents, name, async () => {
-    await allocateThickVolume(context, group, { ...volume, name }, options)
-    await fill(devicePath(group, name))
+  const temporaryName = temporaryVolumeName(volume.name)
+  await withTemporaryVolume(context, pool, contents, temporaryName, async () => {
+    await allocateThickVolume(context, group, { ...volume, name: temporaryName }, options)
+    await fill(devicePath(group, temporaryName))
     context.step('volume filled')
-    await context.changeTogether(group, async (run) => {
-      // Two active devices with one file system on them confuse everything that looks for it.
-      if (!volume.isActive) await run(['lvchange', '--activate', 'n', `${group}/${name}`])
 
-      await run(['lvrename', group, name, volume.name])
+    await context.changeTogether(group, async (run) => {
+      // Two active devices with the same file system make lookups by UUID or label ambiguous.
+      if (!volume.isActive) await run(['lvchange', '--activate', 'n', `${group}/${temporaryName}`])
+
+      await run(['lvrename', group, temporaryName, volume.name])
     })
     context.step('volume in place')
   })
 }
 
 /**
- * Works on an unfinished volume. Removes leftovers of a crash first, and cleans up after a failure.
+ * Runs `work`, which creates the temporary LV `name`, and protects that LV from `reclaim`. Removes
+ * a crash's leftover first, and the LV itself if `work` fails.
  */
 export async function withTemporaryVolume<T>(
   context: LvmContext,
@@ -113,7 +141,7 @@ export async function withTemporaryVolume<T>(
 ): Promise<T> {
   const group = contents.group.name
   const key = `${group}/${name}`
-  const leftover = contents.unfinished.filter((one) => one.name === name)
+  const leftover = contents.unfinished.filter((volume) => volume.name === name)
   if (leftover.length > 0) await destroyLogicalVolumes(context, pool, group, leftover)
 
   context.busy.add(key)
@@ -126,8 +154,10 @@ export async function withTemporaryVolume<T>(
   } finally {
     context.busy.delete(key)
 
-    // What stays after this is left to `reclaim`.
-    const remains = [{ name, isActive: true }]
-    if (!isDone) await destroyLogicalVolumes(context, pool, group, remains).catch(() => undefined)
+    // If this cleanup fails, `reclaim` removes the volume later.
+    const incomplete = [{ name, isActive: true }]
+    if (!isDone) {
+      await destroyLogicalVolumes(context, pool, group, incomplete).catch(() => undefined)
+    }
   }
 }

@@ -17,7 +17,10 @@ export const NO_AUTOACTIVATION: readonly string[] = [
 /** LVM rewrites the metadata for each volume, and blocks the group until the command ends. */
 const VOLUMES_PER_COMMAND = 16
 
-/** Includes the thin pool, whose data device can begin with a guest's partition table. */
+/**
+ * The pool's LVs that the host would activate at boot. Includes the thin pool, whose data device
+ * can begin with a guest's partition table.
+ */
 function autoactivatedPaths({
   group,
   snapshots,
@@ -28,19 +31,19 @@ function autoactivatedPaths({
   // LVM does not change a group that lacks a disk.
   if (group.missingDiskCount > 0) return []
 
-  const items = [...volumes, ...snapshots, ...trash].map(({ volume }) => volume)
-  return items
+  const logicalVolumes = [...volumes, ...snapshots, ...trash].map(({ volume }) => volume)
+  return logicalVolumes
     .concat(thinPool ?? [])
     .filter(({ skipsActivation }) => !skipsActivation)
     .map(({ name }) => `${group.name}/${name}`)
 }
 
-/** What `disableAutoactivation` would fix, for `PoolState.repair`; undefined for nothing. */
+/** The `PoolState.repair` message if `disableAutoactivation` is needed. */
 export function describeAutoactivationRepair(contents: LvmPoolContents): string | undefined {
   return autoactivatedPaths(contents).length > 0 ? 'the host would activate it at boot' : undefined
 }
 
-/** Works while the volumes are in use. */
+/** Sets the activation skip flag on the pool's LVs. Safe while they are in use. */
 export async function disableAutoactivation(
   context: LvmContext,
   contents: LvmPoolContents,
@@ -48,8 +51,14 @@ export async function disableAutoactivation(
 ): Promise<void> {
   const paths = autoactivatedPaths(contents)
   while (paths.length > 0) {
-    const line = ['lvchange', '--setactivationskip', 'y', ...paths.splice(0, VOLUMES_PER_COMMAND)]
-    await context.change(contents.group.name, line, options)
+    const command = [
+      'lvchange',
+      '--setactivationskip',
+      'y',
+      ...paths.splice(0, VOLUMES_PER_COMMAND),
+    ]
+
+    await context.change(contents.group.name, command, options)
     context.step('autoactivation disabled')
   }
 }

@@ -40,11 +40,11 @@ export async function scanSnapshot(
 
   const configuration = lvmConfiguration(await context.hostFilter())
 
-  async function thinId(wanted: string): Promise<string> {
-    const snapshot = snapshots.find((one) => one.uid === wanted)
-    if (snapshot === undefined) throw missingSnapshotError(pool, wanted)
+  async function readThinId(snapshotUid: string): Promise<string> {
+    const snapshot = snapshots.find((item) => item.uid === snapshotUid)
+    if (snapshot === undefined) throw missingSnapshotError(pool, snapshotUid)
 
-    const line = [
+    const command = [
       'lvm',
       'lvs',
       '--noheadings',
@@ -53,18 +53,18 @@ export async function scanSnapshot(
       `${group.name}/${snapshot.volume.name}`,
     ]
 
-    return (await runLvmTool(context.runner, configuration, line, READ_COMMAND_LIMITS)).trim()
+    return (await runLvmTool(context.runner, configuration, command, READ_COMMAND_LIMITS)).trim()
   }
 
-  const device = [group.name, thinPool.name].map((name) => name.replaceAll('-', '--')).join('-')
+  const mapperName = [group.name, thinPool.name].map((name) => name.replaceAll('-', '--')).join('-')
   const file = baseUid === undefined ? 'thin_dump' : 'thin_delta'
-  const id = await thinId(uid)
+  const id = await readThinId(uid)
   const selection =
-    baseUid === undefined ? ['--dev-id', id] : ['--snap1', await thinId(baseUid), '--snap2', id]
+    baseUid === undefined ? ['--dev-id', id] : ['--snap1', await readThinId(baseUid), '--snap2', id]
 
-  const args = ['--metadata-snap', ...selection, `/dev/mapper/${device}_tmeta`]
-  await reservations.run(device, () =>
-    withMetadataSnapshot(context, device, () =>
+  const args = ['--metadata-snap', ...selection, `/dev/mapper/${mapperName}_tmeta`]
+  await reservations.run(mapperName, () =>
+    withMetadataSnapshot(context, mapperName, () =>
       parseThinRanges(streamLines({ file, args, signal }), onRange),
     ),
   )
@@ -72,16 +72,19 @@ export async function scanSnapshot(
   return { tracksChanges: true }
 }
 
-/** A marker file distinguishes a crashed agent's reservation from that of another program. */
+/**
+ * Reserves a thin pool's metadata snapshot while `read` runs. A marker file distinguishes a crashed
+ * agent's reservation from that of another program.
+ */
 async function withMetadataSnapshot(
   { runner, stateDirectory, step }: LvmContext,
-  device: string,
+  mapperName: string,
   read: () => Promise<void>,
 ): Promise<void> {
-  const marker = join(stateDirectory, `${device}.metadata-snapshot`)
+  const marker = join(stateDirectory, `${mapperName}.metadata-snapshot`)
 
   async function send(message: string, acceptExitCodes: number[] = [0]): Promise<void> {
-    const args = ['message', `${device}-tpool`, '0', message]
+    const args = ['message', `${mapperName}-tpool`, '0', message]
     await runner.run({
       file: 'dmsetup',
       args,

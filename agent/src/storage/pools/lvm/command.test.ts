@@ -8,7 +8,7 @@ const WARNING = `  WARNING: VG name a is used by VGs x and y.
   Devices file sys_wwid naa.5000 PVID none last seen on /dev/sdb already exists.
 `
 
-describe('a tool of LVM that failed', () => {
+describe('a failed LVM command', () => {
   it.each([
     ['  Volume group "fast" not found\n  Cannot process volume group fast', 'NOT_FOUND', undefined],
     ['  Failed to find logical volume "fast/x"', 'NOT_FOUND', undefined],
@@ -25,16 +25,16 @@ describe('a tool of LVM that failed', () => {
       undefined,
     ],
     ['  Something new', 'FAILED_PRECONDITION', undefined],
-  ])('says what it means: %s', (stderr, code, reason) => {
+  ])('gets its error code from stderr: %s', (stderr, code, reason) => {
     const error = explainFailure(['lvcreate', '-n', 'x'], WARNING + stderr)
     const [first = ''] = stderr.trim().split('\n')
     expect(error).toMatchObject({ code, reason, message: `lvcreate failed: ${first}` })
   })
-  it('says what there is when LVM has nothing but warnings', () => {
+  it('reports the warning if stderr has only warnings', () => {
     const { message } = explainFailure(['vgchange'], '  WARNING: lvmlockd is not running.\n')
     expect(message).toBe('vgchange failed: WARNING: lvmlockd is not running.')
   })
-  it('names a kernel that cannot do it', () => {
+  it('reports missing device-mapper support in the kernel', () => {
     const text =
       '/dev/mapper/control: open failed\nFailure to communicate with kernel device-mapper driver.'
 

@@ -5,9 +5,9 @@
 import { type Code, type ErrorOptions, KeelsonError } from '@keelson/shared/errors'
 import type { Command, CommandRunner } from '@keelson/shared/exec'
 
-type Meaning = readonly [text: RegExp, code: Code, reason?: ErrorOptions['reason']]
+type ErrorPattern = readonly [text: RegExp, code: Code, reason?: ErrorOptions['reason']]
 
-const MEANINGS: readonly Meaning[] = [
+const ERROR_PATTERNS: readonly ErrorPattern[] = [
   [/Multiple VGs found with the same name/, 'FAILED_PRECONDITION'],
   [/Volume group ".*" not found|Failed to find|No PV found/, 'NOT_FOUND'],
   [/already exists/, 'ALREADY_EXISTS'],
@@ -15,8 +15,8 @@ const MEANINGS: readonly Meaning[] = [
   [/insufficient (suitable |free )|reached threshold|Insufficient/, 'RESOURCE_EXHAUSTED'],
 ]
 
-const UNKNOWN_MEANING: Meaning = [/^/, 'FAILED_PRECONDITION']
-const FAILED = 5
+const FALLBACK_PATTERN: ErrorPattern = [/^/, 'FAILED_PRECONDITION']
+const FAILURE_EXIT_CODE = 5
 /**
  * Output lines unrelated to the failure. On nodes with a devices file, Keelson's filter makes LVM
  * warn that it ignores filters.
@@ -24,7 +24,7 @@ const FAILED = 5
 const NOISE =
   /^(WARNING|File descriptor|Fix duplicate VG names|Please remove the lvm.conf|Devices file )/
 
-/** How a run may end. */
+/** Time and output limits of a command. */
 export type RunLimits = Pick<Command, 'timeoutMs' | 'stallMs' | 'maxOutputBytes' | 'finishesAlone'>
 
 /** For tools that only read. */
@@ -35,51 +35,53 @@ export const READ_COMMAND_LIMITS: RunLimits = {
 }
 
 /**
- * For tools that change something. Nothing stops them half way, neither a caller who lost interest
- * nor the end of this process: volumes are frozen for a moment and would stay so for ever. The next
- * tool waits for LVM's own lock.
+ * For commands that change LVM state. Neither cancellation nor the agent's exit interrupts them,
+ * because LVM briefly suspends volumes and would leave them suspended. The next command waits for
+ * LVM's own lock.
  */
 export const WRITE_COMMAND_LIMITS: RunLimits = { timeoutMs: 86_400_000, finishesAlone: true }
 
-/** Output of a run that succeeded. Raises what `explainFailure` makes of any other. */
+/** Runs an LVM command and returns its stdout. `explainFailure` classifies a failure. */
 export async function runLvmTool(
   runner: CommandRunner,
   configuration: string,
   [file = '', ...args]: readonly string[],
   limits: RunLimits,
 ): Promise<string> {
-  // The umbrella command takes its own verb first.
-  const verb = file === 'lvm' ? args.slice(0, 1) : []
+  // `lvm` expects its subcommand before any option.
+  const subcommand = file === 'lvm' ? args.slice(0, 1) : []
   const result = await runner.run({
     file,
-    args: [...verb, '--config', configuration, ...args.slice(verb.length)],
+    args: [...subcommand, '--config', configuration, ...args.slice(subcommand.length)],
     ...limits,
-    acceptExitCodes: [0, FAILED],
+    acceptExitCodes: [0, FAILURE_EXIT_CODE],
     failureCode: 'FAILED_PRECONDITION',
   })
   if (result.exitCode === 0) return result.stdout
   throw explainFailure([file, ...args], result.stderr)
 }
 
-/** The error of a failed run, by what the tool printed. Pure. */
-export function explainFailure(line: readonly string[], stderr: string): KeelsonError {
-  const all = stderr
+/** Converts a failed LVM command's stderr into a KeelsonError with a matching code. Pure. */
+export function explainFailure(argv: readonly string[], stderr: string): KeelsonError {
+  const allLines = stderr
     .split('\n')
     .map((text) => text.trim())
     .filter((text) => text !== '')
 
-  const telling = all.filter((text) => !NOISE.test(text))
-  const lines = telling.length > 0 ? telling : all
-  const command = `command: ${line.join(' ')}`
+  const relevantLines = allLines.filter((text) => !NOISE.test(text))
+  const lines = relevantLines.length > 0 ? relevantLines : allLines
+  const command = `command: ${argv.join(' ')}`
   if (/device-mapper (driver|is)|device-mapper target/.test(stderr)) {
     return new KeelsonError('FAILED_PRECONDITION', 'this kernel lacks what LVM needs', {
       details: [...lines, command],
     })
   }
 
-  const said = lines.join('\n')
-  const [, code, reason] = MEANINGS.find(([text]) => text.test(said)) ?? UNKNOWN_MEANING
-  return new KeelsonError(code, `${line[0]} failed: ${lines[0] ?? 'no error output'}`, {
+  const output = lines.join('\n')
+  const [, code, reason] =
+    ERROR_PATTERNS.find(([pattern]) => pattern.test(output)) ?? FALLBACK_PATTERN
+
+  return new KeelsonError(code, `${argv[0]} failed: ${lines[0] ?? 'no error output'}`, {
     ...(reason && { reason }),
     details: [...lines.slice(1), command],
   })

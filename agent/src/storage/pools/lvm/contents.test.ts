@@ -21,8 +21,8 @@ function group(tags: string[], volumes: LogicalVolume[]): VolumeGroup {
   return { name: 'fast', tags, volumes } as unknown as VolumeGroup
 }
 
-describe('what is in a volume group', () => {
-  it('is ours only by its tag, whatever its name', () => {
+describe('a logical volume', () => {
+  it('is managed only if it has the pool tag, regardless of its name', () => {
     const contents = readContents(
       POOL,
       group(OURS, [
@@ -44,7 +44,7 @@ describe('what is in a volume group', () => {
     expect(contents.unfinished.map((one) => one.name)).toEqual(['new.volume.f'])
     expect(contents.orphans).toEqual(['root', 'trash.5.1.volume.e', 'volume.b', 'volume.c'])
   })
-  it('concerns a thin pool only as far as it lies in it', () => {
+  it('is ignored by an LVM_THIN pool if it is outside the thin pool', () => {
     const thin = { ...POOL, kind: 'LVM_THIN', path: 'fast/thin' } as const
     const contents = readContents(
       thin,

@@ -4,14 +4,14 @@ import { type ItemKind, parseItemName, parsePoolLocation } from './names.ts'
 import type { LogicalVolume, VolumeGroup } from './report.ts'
 import { type LvmTags, parseLvmTags } from './tags.ts'
 
-/** A volume or snapshot in its place. */
+/** A complete volume or snapshot that has not been deleted. */
 export interface StoredItem {
   readonly uid: string
   readonly marks: LvmTags
   readonly volume: LogicalVolume
 }
 
-/** Something removed. */
+/** A deleted volume or snapshot. */
 export interface TrashItem {
   readonly removedAt: number
   readonly takenBytes: number
@@ -21,31 +21,31 @@ export interface TrashItem {
 /** The contents of a pool's location, whether or not the pool exists. */
 export interface LvmPoolContents {
   readonly group: VolumeGroup
-  /** For thin pools, once it is there. */
+  /** The thin pool LV of an LVM_THIN pool, if it exists. */
   readonly thinPool: LogicalVolume | undefined
-  /** Tags of what carries the pool's mark: the group, or the thin pool in it. */
+  /** The pool's ownership tags: those of the volume group, or of the thin pool for LVM_THIN. */
   readonly marks: LvmTags
   readonly volumes: readonly StoredItem[]
   readonly snapshots: readonly StoredItem[]
   readonly trash: readonly TrashItem[]
-  /** What calls under way are making, or left when they crashed. */
+  /** Temporary LVs of running or crashed calls. */
   readonly unfinished: readonly LogicalVolume[]
-  /** Names of what is foreign. */
+  /** Names of unmanaged LVs. */
   readonly orphans: readonly string[]
 }
 
-/** Sorts what is in a volume group. */
+/** Classifies the LVs in a pool's location by their tags and names. */
 export function readContents(pool: PoolConfig, group: VolumeGroup): LvmPoolContents {
   const thinPoolName = parsePoolLocation(pool)?.thinPool
-  const thinPool = group.volumes.find((one) => one.isThinPool && one.name === thinPoolName)
-  const isInside = (one: LogicalVolume) =>
-    thinPoolName === undefined || one.poolName === thinPoolName
+  const thinPool = group.volumes.find((volume) => volume.isThinPool && volume.name === thinPoolName)
+  const isInPool = (volume: LogicalVolume) =>
+    thinPoolName === undefined || volume.poolName === thinPoolName
 
   const items: Record<ItemKind, StoredItem[]> = { volume: [], snap: [] }
   const trash: TrashItem[] = []
   const unfinished: LogicalVolume[] = []
   const orphans: string[] = []
-  for (const volume of group.volumes.filter(isInside)) {
+  for (const volume of group.volumes.filter(isInPool)) {
     const marks = parseLvmTags(volume.tags)
     const item = marks.pool === pool.uid ? parseItemName(volume.name) : undefined
     if (item === undefined) orphans.push(volume.name)

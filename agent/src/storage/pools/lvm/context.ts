@@ -8,30 +8,30 @@ import type { LogicalVolume, VolumeGroup } from './report.ts'
 /** Dependencies and settings shared by the parts of one driver. */
 export interface LvmContext extends DriverContext {
   /** The filter from the host's configuration; cached, and reread by `preparePool`. */
-  readonly hostFilter: (anew?: boolean) => Promise<HostFilter>
-  /** Reads a volume group as it is now; callers that ask at once share one reading. */
+  readonly hostFilter: (refresh?: boolean) => Promise<HostFilter>
+  /** Reads a fresh report of a volume group. Concurrent callers share one command. */
   readonly readGroup: (name: string) => Promise<VolumeGroup | undefined>
-  /** The same, or the last reading if it is young and holds as far as this driver knows. */
+  /** Like `readGroup`, but reuses a recent report that this driver has not invalidated. */
   readonly recentGroup: (name: string) => Promise<VolumeGroup | undefined>
   /**
-   * Runs a tool that changes a volume group, after all earlier ones of that group; those of other
-   * groups run meanwhile. LVM has a lock of its own, which does not queue but poll. `adds` is all
-   * that the tool changes, if that is known: `recentGroup` need not read then.
+   * Runs a command that changes a volume group. Commands are queued per group, because LVM's own
+   * lock polls instead of queueing. Pass `adds` if the only effect is that new LV: the cached
+   * report is then updated instead of invalidated.
    */
   readonly change: (
     group: string,
-    line: readonly string[],
+    command: readonly string[],
     options?: Pick<CallOptions, 'signal'> & { readonly adds?: LogicalVolume },
   ) => Promise<void>
-  /** The same for several tools in a row that nothing may come between. */
+  /** Like `change`, for several commands that no other change of the group may interrupt. */
   readonly changeTogether: <T>(
     group: string,
-    work: (run: (line: readonly string[]) => Promise<void>) => Promise<T>,
+    work: (run: (command: readonly string[]) => Promise<void>) => Promise<T>,
   ) => Promise<T>
-  /** `group/name` of unfinished volumes that a call of this process is working on. */
+  /** `group/name` of temporary LVs that this process is using, which `reclaim` must not remove. */
   readonly busy: Set<string>
-  /** By group: gives the volume at a path its device, with others that want theirs. */
+  /** The batching activation function of each volume group. */
   readonly activating: Map<string, (path: string) => Promise<void>>
-  /** How many copies read from a snapshot at the moment, by `group/name`. */
+  /** The number of current readers of each snapshot, by `group/name`. */
   readonly readers: Map<string, number>
 }

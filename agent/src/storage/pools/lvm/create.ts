@@ -21,39 +21,39 @@ import type { LvmTags } from './tags.ts'
 import { withSpace } from './trash.ts'
 import { enableZeroing } from './zeroing.ts'
 
-/** Creates a volume, from a snapshot where one is named; it is active afterwards. */
+/** Creates an active volume, either empty or from its source snapshot. */
 export async function createVolume(
   context: LvmContext,
   pool: PoolConfig,
   contents: LvmPoolContents,
-  wanted: VolumeConfig,
+  desired: VolumeConfig,
   options: CallOptions,
 ): Promise<StoredItem> {
-  if (wanted.provisioned || (await listRecords(context, pool)).includes(wanted.uid)) {
-    throw lostVolumeError(pool, wanted.uid, rescueHints(contents, wanted.uid))
+  if (desired.provisioned || (await listRecords(context, pool)).includes(desired.uid)) {
+    throw lostVolumeError(pool, desired.uid, recoveryHints(contents, desired.uid))
   }
 
-  const source = findSource(pool, contents, wanted)
-  const deviceBytes = alignUp(wanted.sizeBytes, contents.group.extentBytes)
+  const source = findSource(pool, contents, desired)
+  const deviceBytes = alignUp(desired.sizeBytes, contents.group.extentBytes)
   const marks: LvmTags = {
     pool: pool.uid,
     cluster: pool.clusterId,
-    name: wanted.name,
-    size: sizeTagOf(contents.group, wanted.sizeBytes),
-    backing: wanted.backing ? 'yes' : undefined,
+    name: desired.name,
+    size: sizeTagOf(contents.group, desired.sizeBytes),
+    backing: desired.backing ? 'yes' : undefined,
   }
 
-  const name = volumeDeviceName(wanted.uid)
+  const name = volumeDeviceName(desired.uid)
   const volume = { name, marks, deviceBytes }
   await enableZeroing(context, contents, options)
 
   const isThin = contents.thinPool !== undefined
-  const request = { what: `volume ${wanted.name}`, neededBytes: isThin ? 0 : deviceBytes }
+  const request = { what: `volume ${desired.name}`, neededBytes: isThin ? 0 : deviceBytes }
   return withSpace(context, pool, contents, request, async () => {
-    if (isThin) return createThin(context, contents, wanted.uid, volume, source, options)
+    if (isThin) return createThin(context, contents, desired.uid, volume, source, options)
 
     await createThick(context, pool, contents, volume, source, options)
-    return stored(wanted.uid, marks, { name, sizeBytes: deviceBytes })
+    return describeNewVolume(desired.uid, marks, { name, sizeBytes: deviceBytes })
   })
 }
 
@@ -69,17 +69,17 @@ async function createThin(
   const poolName = contents.thinPool?.name
   if (source === undefined) {
     await createThinVolume(context, contents, volume, options)
-    return stored(uid, marks, { name, sizeBytes: deviceBytes, poolName })
+    return describeNewVolume(uid, marks, { name, sizeBytes: deviceBytes, poolName })
   }
 
-  // Larger than its source it becomes like any other volume, by growing.
+  // A clone starts at its source's size. `ensureVolume` then grows it if necessary.
   const { sizeBytes } = source.volume
-  const sourceMarks = { ...marks, size: sizeBytes === deviceBytes ? marks.size : source.marks.size }
-  const shared = { name, marks: sourceMarks, isActive: true }
-  await createThinSnapshot(context, contents, source.volume, shared, options)
+  const cloneTags = { ...marks, size: sizeBytes === deviceBytes ? marks.size : source.marks.size }
+  const clone = { name, marks: cloneTags, isActive: true }
+  await createThinSnapshot(context, contents, source.volume, clone, options)
 
   const dataShare = takenBytes(source) / sizeBytes
-  return stored(uid, sourceMarks, { name, sizeBytes, poolName, dataShare })
+  return describeNewVolume(uid, cloneTags, { name, sizeBytes, poolName, dataShare })
 }
 
 async function createThick(
@@ -95,13 +95,13 @@ async function createThick(
   const fill = async (path: string) => {
     const copiedBytes = source?.volume.sizeBytes ?? 0
     if (source !== undefined) {
-      await withActiveSnapshot(context, group, source.volume.name, (from) =>
-        copyDevice(context, from, path, copiedBytes, options),
+      await withActiveSnapshot(context, group, source.volume.name, (sourcePath) =>
+        copyDevice(context, sourcePath, path, copiedBytes, options),
       )
     }
 
-    const rest = { offsetBytes: copiedBytes, sizeBytes: volume.deviceBytes }
-    await zeroDevice(context, path, rest, options)
+    const remainder = { offsetBytes: copiedBytes, sizeBytes: volume.deviceBytes }
+    await zeroDevice(context, path, remainder, options)
   }
 
   await createFilledVolume(context, pool, contents, { ...volume, isActive: true }, fill, options)
@@ -110,35 +110,35 @@ async function createThick(
 function findSource(
   pool: PoolConfig,
   contents: LvmPoolContents,
-  wanted: VolumeConfig,
+  desired: VolumeConfig,
 ): StoredItem | undefined {
-  const uid = wanted.sourceSnapshotUid
+  const uid = desired.sourceSnapshotUid
   if (uid === undefined) return undefined
 
   const source = contents.snapshots.find((snapshot) => snapshot.uid === uid)
   if (source === undefined) {
-    const problem = `volume ${wanted.name} starts from snapshot ${uid}`
+    const problem = `volume ${desired.name} starts from snapshot ${uid}`
     throw new KeelsonError('NOT_FOUND', `${problem}, which is not in pool ${pool.name}`)
   }
 
   const sizeBytes = sizeOf(contents.group, source)
-  checkSource(wanted, { name: source.marks.name ?? uid, sizeBytes })
+  checkSource(desired, { name: source.marks.name ?? uid, sizeBytes })
   return source
 }
 
-/** A volume that was removed in error can still be in the trash. */
-function rescueHints({ group, trash }: LvmPoolContents, uid: string): string[] {
+/** Recovery hints for a volume that was deleted by mistake and is still in the trash. */
+function recoveryHints({ group, trash }: LvmPoolContents, uid: string): string[] {
   const name = volumeDeviceName(uid)
   return trash
     .filter((item) => item.volume.name.endsWith(`.${name}`))
     .map((item) => `lvrename ${group.name} ${item.volume.name} ${name} brings its data back`)
 }
 
-/** What the next reading will show of a volume that was just made. */
-function stored(
+/** Describes a volume that was just created, without reading the volume group again. */
+function describeNewVolume(
   uid: string,
   marks: LvmTags,
-  facts: Pick<LogicalVolume, 'name' | 'sizeBytes'> & Partial<LogicalVolume>,
+  attributes: Pick<LogicalVolume, 'name' | 'sizeBytes'> & Partial<LogicalVolume>,
 ): StoredItem {
   const volume: LogicalVolume = {
     tags: [],
@@ -154,7 +154,7 @@ function stored(
     errorsWhenFull: false,
     zeroes: false,
     problems: [],
-    ...facts,
+    ...attributes,
   }
 
   return { uid, marks, volume }

@@ -14,7 +14,7 @@ import { describeHolders } from '../holders.ts'
 import type { LvmContext } from './context.ts'
 
 const DAY_MS = 86_400_000
-/** Small enough to stop between two, large enough to keep disks busy. */
+/** Small enough for prompt cancellation, large enough to keep the disks busy. */
 const ZERO_STEP_BYTES = 64 * 1024 * 1024
 const LONG_LIMITS = { timeoutMs: 7 * DAY_MS, stallMs: 600_000 } as const
 
@@ -23,7 +23,7 @@ export function devicePath(group: string, name: string): string {
   return `/dev/${group}/${name}`
 }
 
-/** What the path leads to at the moment, such as `/dev/dm-3`; undefined while it is inactive. */
+/** Resolves an LV to its kernel device, such as `/dev/dm-3`; undefined while it is inactive. */
 export async function readKernelDevice(group: string, name: string): Promise<string | undefined> {
   return ifExists(realpath(devicePath(group, name)))
 }
@@ -41,7 +41,7 @@ export async function deviceInUse(
   })
 }
 
-/** Whether a mount, a replicated device or anything else has claimed the device for itself. */
+/** Whether the device is held exclusively, for example by a mount or by DRBD. */
 export async function isClaimed(group: string, name: string): Promise<boolean> {
   try {
     const claim = await ifExists(
@@ -56,7 +56,7 @@ export async function isClaimed(group: string, name: string): Promise<boolean> {
   }
 }
 
-/** Makes a device read as zeros from an offset to its end, on the disk when it returns. */
+/** Durably zeroes a device from `offsetBytes` up to `sizeBytes`. */
 export async function zeroDevice(
   context: LvmContext,
   path: string,
@@ -74,16 +74,16 @@ export async function zeroDevice(
     options.onProgress?.({ ...progress, note })
   }
 
-  await whileReporting(context, path, totalBytes, { onProgress }, () =>
-    fill(context, 'blkdiscard', args, options),
+  await withProgress(context, path, totalBytes, { onProgress }, () =>
+    runLongCommand(context, 'blkdiscard', args, options),
   )
 
-  // The tool leaves what it wrote in the disk's own cache.
+  // blkdiscard does not flush the disk's write cache.
   await using device = await open(path, 'r+')
   await device.sync()
 }
 
-/** Copies a device to the beginning of another, on the disk when it returns. */
+/** Durably copies a device to the start of another. */
 export async function copyDevice(
   context: LvmContext,
   source: string,
@@ -93,12 +93,12 @@ export async function copyDevice(
 ): Promise<void> {
   const flags = ['bs=4M', 'iflag=direct', 'oflag=direct', 'conv=fsync', 'status=none']
   const args = [`if=${source}`, `of=${target}`, ...flags]
-  await whileReporting(context, target, sizeBytes, options, () =>
-    fill(context, 'dd', args, options),
+  await withProgress(context, target, sizeBytes, options, () =>
+    runLongCommand(context, 'dd', args, options),
   )
 }
 
-async function fill(
+async function runLongCommand(
   context: LvmContext,
   file: string,
   args: readonly string[],
@@ -108,7 +108,7 @@ async function fill(
 }
 
 /** Periodically reports how much has been written to a previously unwritten device. */
-async function whileReporting(
+async function withProgress(
   context: LvmContext,
   path: string,
   totalBytes: number,
@@ -118,10 +118,10 @@ async function whileReporting(
   if (onProgress === undefined) return work()
 
   const name = basename(await realpath(path))
-  const before = readWrittenBytes(name)
+  const initialBytes = readWrittenBytes(name)
 
   const report = () => {
-    const writtenBytes = readWrittenBytes(name) - before
+    const writtenBytes = readWrittenBytes(name) - initialBytes
     onProgress({ copiedBytes: Math.min(writtenBytes, totalBytes), totalBytes })
     timer = context.clock.after(1_000, report)
   }
@@ -138,7 +138,7 @@ function readWrittenBytes(device: string): number {
   try {
     return parseWriteCounters(readFileSync(`/sys/block/${device}/stat`, 'utf8')).writtenBytes
   } catch {
-    // Progress is a courtesy: what is wrong with the device shows in the work itself.
+    // Progress is best effort. The writing command reports any problem with the device.
     return 0
   }
 }

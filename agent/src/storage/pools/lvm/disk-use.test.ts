@@ -8,17 +8,22 @@ const volume = (name: string, tags: string[], isActive: boolean) =>
 
 describe('the disks of a volume group', () => {
   it.each<[what: string, tags: string[], volumes: LogicalVolume[], uses: string[]]>([
-    ['are free when it is empty and not ours', ['theirs'], [], []],
-    ['are free when nobody uses what is in it', [], [volume('old', [], false)], []],
-    ['are not, as a pool of ours', OURS, [], ['volume group vg is a pool of Keelson']],
+    ['are free if the group is empty and unmanaged', ['theirs'], [], []],
+    ['are free if all LVs are inactive and unmanaged', [], [volume('old', [], false)], []],
     [
-      'are not, under a volume of ours',
+      'are in use if the group is a Keelson pool',
+      OURS,
+      [],
+      ['volume group vg is a pool of Keelson'],
+    ],
+    [
+      'are in use if the group has a Keelson volume',
       [],
       [volume('a', OURS, false)],
       ["volume vg/a is Keelson's"],
     ],
     [
-      'are not, under an active volume',
+      'are in use if the group has an active LV',
       [],
       [volume('root', [], true)],
       ['volume vg/root is active'],

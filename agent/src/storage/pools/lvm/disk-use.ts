@@ -14,13 +14,16 @@ import { isTagged } from './tags.ts'
 export async function describeGroupUse(runner: CommandRunner, device: string): Promise<string[]> {
   const hostFilter = createFilterReader(runner)
   const configuration = lvmConfiguration(await hostFilter())
-  const line = ['pvs', '--noheadings', '--options', 'vg_name', device]
-  const name = (await ifFound(runLvmTool(runner, configuration, line, READ_COMMAND_LIMITS)))?.trim()
-  const group = name ? await readGroup(runner, hostFilter, name) : undefined
+  const command = ['pvs', '--noheadings', '--options', 'vg_name', device]
+  const groupName = (
+    await ifFound(runLvmTool(runner, configuration, command, READ_COMMAND_LIMITS))
+  )?.trim()
+
+  const group = groupName ? await readGroup(runner, hostFilter, groupName) : undefined
   return group === undefined ? [] : volumeGroupUses(group)
 }
 
-/** What a volume group is needed for: ours, or active. Pure. */
+/** Lists the reasons that a volume group is in use: Keelson's tags, or active LVs. Pure. */
 export function volumeGroupUses({ name, tags, volumes }: VolumeGroup): string[] {
   return [
     ...(isTagged(tags) ? [`volume group ${name} is a pool of Keelson`] : []),

@@ -17,7 +17,7 @@ import { requirePoolLocation } from './open-pool.ts'
 import type { VolumeGroup } from './report.ts'
 import { addTags, type LvmTags } from './tags.ts'
 
-interface DiskNote {
+interface PendingDisksRecord {
   readonly disks: readonly string[]
 }
 
@@ -25,13 +25,17 @@ interface DiskNote {
 export async function createVolumeGroup(
   context: LvmContext,
   pool: PoolConfig,
-  marks: LvmTags,
+  tags: LvmTags,
   { signal }: CallOptions,
 ): Promise<void> {
-  const wanted = pool.disks ?? []
+  const requestedDisks = pool.disks ?? []
   await releasePendingDisks(context, pool)
 
-  const disks = await checkDisksFree(context.runner, wanted, { wipe: pool.wipe ?? false, signal })
+  const disks = await checkDisksFree(context.runner, requestedDisks, {
+    wipe: pool.wipe ?? false,
+    signal,
+  })
+
   await recordPendingDisks(context, pool, disks)
 
   if (pool.wipe) {
@@ -41,11 +45,11 @@ export async function createVolumeGroup(
   context.step('disks checked')
 
   const { group } = requirePoolLocation(pool)
-  await context.change(group, ['vgcreate', ...addTags(marks), group, ...disks], { signal })
+  await context.change(group, ['vgcreate', ...addTags(tags), group, ...disks], { signal })
   context.step('volume group created')
 }
 
-/** Removes an empty volume group and gives its disks back. */
+/** Removes an empty volume group, and records its disks for `releasePendingDisks`. */
 export async function removeVolumeGroup(
   context: LvmContext,
   pool: PoolConfig,
@@ -59,22 +63,23 @@ export async function removeVolumeGroup(
 
 /** Removes the PV labels of pending disks that belong to no group. */
 export async function releasePendingDisks(context: LvmContext, pool: PoolConfig): Promise<void> {
-  const note = await readJsonFile<DiskNote>(notePath(context, pool))
+  const record = await readJsonFile<PendingDisksRecord>(pendingDisksPath(context, pool))
   const { group } = requirePoolLocation(pool)
-  for (const disk of note?.disks ?? []) {
+  for (const disk of record?.disks ?? []) {
     const signatures = await unlessRefused(readSignatures(context.runner, disk))
-    if (signatures?.length !== 1 || signatures[0]?.type !== 'LVM2_member') continue
+    const hasOnlyPvLabel = signatures?.length === 1 && signatures[0]?.type === 'LVM2_member'
+    if (!hasOnlyPvLabel) continue
 
-    // LVM refuses where the disk is part of a group.
+    // pvremove refuses a disk that belongs to a volume group.
     await unlessRefused(context.change(group, ['pvremove', disk]))
     context.step('disk given back')
   }
 }
 
-/** A disk that is not there any more, or has found another use, is none of our business. */
-async function unlessRefused<T>(run: Promise<T>): Promise<T | undefined> {
+/** Returns undefined if the command fails because its disk is missing or has been reused. */
+async function unlessRefused<T>(command: Promise<T>): Promise<T | undefined> {
   try {
-    return await run
+    return await command
   } catch (error) {
     if (isCode(error, 'FAILED_PRECONDITION') || isCode(error, 'NOT_FOUND')) return undefined
     throw error
@@ -83,8 +88,8 @@ async function unlessRefused<T>(run: Promise<T>): Promise<T | undefined> {
 
 /** Deletes the record of pending disks. */
 export async function clearPendingDisks(context: LvmContext, pool: PoolConfig): Promise<void> {
-  const gone = await ifExists(unlink(notePath(context, pool)).then(() => true))
-  if (gone) await syncDirectory(context.stateDirectory)
+  const wasDeleted = await ifExists(unlink(pendingDisksPath(context, pool)).then(() => true))
+  if (wasDeleted) await syncDirectory(context.stateDirectory)
 }
 
 /** Records the disks that are about to be changed. */
@@ -93,13 +98,13 @@ export async function recordPendingDisks(
   pool: PoolConfig,
   disks: readonly string[],
 ): Promise<void> {
-  const note: DiskNote = { disks }
+  const record: PendingDisksRecord = { disks }
   await wrapSystemErrors(`note the disks of pool ${pool.name}`, async () => {
     await mkdir(context.stateDirectory, { recursive: true, mode: 0o700 })
-    await writeFileDurably(notePath(context, pool), `${JSON.stringify(note)}\n`)
+    await writeFileDurably(pendingDisksPath(context, pool), `${JSON.stringify(record)}\n`)
   })
 }
 
-function notePath(context: LvmContext, pool: PoolConfig): string {
+function pendingDisksPath(context: LvmContext, pool: PoolConfig): string {
   return join(context.stateDirectory, `disks-${pool.uid}.json`)
 }

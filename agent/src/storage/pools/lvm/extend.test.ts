@@ -12,7 +12,7 @@ const MIB = 1024 * 1024
 const SIZE_BYTES = 64 * MIB
 const [uid, clusterId] = ['p1', 'c1']
 
-/** A volume group that is only numbers, and does what the tools are told. */
+/** An in-memory volume group that simulates the LVM commands. */
 function fakeGroup(first: string, thin: boolean, crashAfter?: string) {
   const kind = thin ? 'LVM_THIN' : 'LVM'
   const marks = tagsOf({ pool: uid, cluster: clusterId, made: uid, kind })
@@ -83,8 +83,8 @@ async function setup(disks: readonly string[], directory: string, thin = false, 
   }
 }
 
-describe('a pool that gets one more disk', () => {
-  it('takes it into its volume group, once', async () => {
+describe('adding a disk to an LVM pool', () => {
+  it('extends the volume group exactly once', async () => {
     await using loops = await createLoopDisks(2)
     const [, second = ''] = loops.disks
     const { extend, lack, lines } = await setup(loops.disks, loops.directory)
@@ -95,7 +95,7 @@ describe('a pool that gets one more disk', () => {
     expect(lines).toEqual([`vgextend fast ${second}`])
   })
 
-  it('lets its thin pool have all of it, after a crash at any step', async () => {
+  it('extends the thin pool over the whole disk, even after a crash at any step', async () => {
     await using loops = await createLoopDisks(2)
     const steps = [
       'new disks checked',
@@ -117,7 +117,7 @@ describe('a pool that gets one more disk', () => {
     }
   })
 
-  it('refuses one that is not empty, whatever the pool may wipe', async () => {
+  it('rejects a disk that is not empty, even if the pool allows wiping', async () => {
     await using loops = await createLoopDisks(2)
     const [, second = ''] = loops.disks
     const runner = createLocalRunner()
@@ -130,9 +130,9 @@ describe('a pool that gets one more disk', () => {
   })
 
   it.each([
-    ['a disk of it is missing', { missingDiskCount: 1 }],
-    ['its group was there before it', { tags: tagsOf({ pool: uid, cluster: clusterId }) }],
-  ])('lacks nothing while %s', async (_, facts) => {
+    ['a physical volume is missing', { missingDiskCount: 1 }],
+    ['the volume group was adopted', { tags: tagsOf({ pool: uid, cluster: clusterId }) }],
+  ])('is not proposed if %s', async (_, facts) => {
     await using loops = await createLoopDisks(2)
     const { contents, pool } = await setup(loops.disks, loops.directory)
     const found = contents()

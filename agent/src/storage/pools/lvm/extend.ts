@@ -14,32 +14,32 @@ import { planThinPool } from './prepare-group.ts'
 import type { GroupDisk } from './report.ts'
 import { parseLvmTags } from './tags.ts'
 
-/** What `extendPool` would do, for `PoolState.repair`; undefined for nothing. */
+/** The `PoolState.repair` message if `extendPool` is needed. */
 export async function describeExtension(
   pool: PoolConfig,
   contents: LvmPoolContents,
 ): Promise<string | undefined> {
-  const idle = idleDisks(pool, contents)
-  if (idle.length > 0) {
-    return `the thin pool does not use ${idle.map(({ path }) => path).join(', ')}`
+  const unused = unusedDisks(pool, contents)
+  if (unused.length > 0) {
+    return `the thin pool does not use ${unused.map(({ path }) => path).join(', ')}`
   }
 
   return describeAddedDisks(await disksToAdd(pool, contents))
 }
 
-/** Adds the disks that the pool lacks, if they are free; returns what is there afterwards. */
+/** Adds the spec's new disks, which must be empty, and returns the pool's updated contents. */
 export async function extendPool(
   context: LvmContext,
   pool: PoolConfig,
   contents: LvmPoolContents,
   options: CallOptions,
 ): Promise<LvmPoolContents> {
-  const added = await disksToAdd(pool, contents)
+  const newDisks = await disksToAdd(pool, contents)
   let current = contents
-  if (added.length > 0) {
+  if (newDisks.length > 0) {
     await releasePendingDisks(context, pool)
     const { signal } = options
-    const disks = await checkDisksFree(context.runner, added, { wipe: false, signal })
+    const disks = await checkDisksFree(context.runner, newDisks, { wipe: false, signal })
     await recordPendingDisks(context, pool, disks)
     context.step('new disks checked')
 
@@ -49,15 +49,15 @@ export async function extendPool(
     current = await openPool(context, pool)
   }
 
-  if (idleDisks(pool, current).length === 0) return current
+  if (unusedDisks(pool, current).length === 0) return current
 
   await extendThinPool(context, pool, current, options)
   return openPool(context, pool)
 }
 
 function isExtensible(pool: PoolConfig, { group }: LvmPoolContents): boolean {
-  const isMade = parseLvmTags(group.tags).made === pool.uid
-  return isMade && group.missingDiskCount === 0 && (pool.disks ?? []).length > 0
+  const wasCreatedForPool = parseLvmTags(group.tags).made === pool.uid
+  return wasCreatedForPool && group.missingDiskCount === 0 && (pool.disks ?? []).length > 0
 }
 
 async function disksToAdd(pool: PoolConfig, contents: LvmPoolContents): Promise<string[]> {
@@ -68,15 +68,15 @@ async function disksToAdd(pool: PoolConfig, contents: LvmPoolContents): Promise<
 }
 
 /**
- * Disks of the group that its thin pool has not taken yet. It takes whole disks, but for the little
- * that its metadata needs elsewhere.
+ * Disks of the volume group that the thin pool has not been extended onto. Its data takes whole
+ * disks and its metadata is small, so a disk that is more than half free counts as unused.
  */
-function idleDisks(pool: PoolConfig, contents: LvmPoolContents): readonly GroupDisk[] {
+function unusedDisks(pool: PoolConfig, contents: LvmPoolContents): readonly GroupDisk[] {
   if (contents.thinPool === undefined || !isExtensible(pool, contents)) return []
   return contents.group.disks.filter(({ freeBytes, sizeBytes }) => freeBytes > sizeBytes / 2)
 }
 
-/** Metadata first, as much as the thin pool would have if it were made now; data gets the rest. */
+/** Grows the metadata to the size that a new thin pool would get, then gives data the rest. */
 async function extendThinPool(
   context: LvmContext,
   pool: PoolConfig,
@@ -86,9 +86,9 @@ async function extendThinPool(
   const { group, thinPool } = contents
 
   const extend = async (option: string, bytes: number) => {
-    const disks = idleDisks(pool, contents).map(({ path }) => path)
-    const line = ['lvextend', option, `+${bytes}b`, pool.path, ...disks]
-    await context.change(group.name, line, options)
+    const disks = unusedDisks(pool, contents).map(({ path }) => path)
+    const command = ['lvextend', option, `+${bytes}b`, pool.path, ...disks]
+    await context.change(group.name, command, options)
   }
 
   const { extentBytes, sizeBytes } = group
@@ -99,10 +99,8 @@ async function extendThinPool(
     context.step('metadata of the thin pool extended')
   }
 
-  const left = idleDisks(pool, await openPool(context, pool))
-  await extend(
-    '--size',
-    left.reduce((sum, { freeBytes }) => sum + freeBytes, 0),
-  )
+  const remainingDisks = unusedDisks(pool, await openPool(context, pool))
+  const remainingBytes = remainingDisks.reduce((sum, { freeBytes }) => sum + freeBytes, 0)
+  await extend('--size', remainingBytes)
   context.step('thin pool extended')
 }

@@ -4,7 +4,7 @@ import { filterWarnings, lvmConfiguration, parseHostFilter } from './filter.ts'
 const PLAIN = 'global_filter=["a|.*|"]\nfilter=["a|.*|"]\nuse_devicesfile=0\n'
 const OURS = '"r|^/dev/drbd.*|","r|^/dev/zd[0-9].*|","r|^/dev/zvol/.*|"'
 
-describe('the devices LVM may look into', () => {
+describe('the LVM configuration', () => {
   it.each([
     ['no pattern of its own', PLAIN, OURS],
     [
@@ -13,12 +13,12 @@ describe('the devices LVM may look into', () => {
       String.raw`${OURS},"r|/dev/sd\\.x|"`,
     ],
     // One accepted name is enough for LVM, and every device has several.
-    ['a closing "everything"', 'global_filter=["r|/dev/sdz|","a/.*/"]', `${OURS},"r|/dev/sdz|"`],
-  ])('are the host’s with %s, without those of guests', (_, settings, filter) => {
+    ['a final accept-all', 'global_filter=["r|/dev/sdz|","a/.*/"]', `${OURS},"r|/dev/sdz|"`],
+  ])('excludes DRBD devices and zvols when the host filter has %s', (_, settings, filter) => {
     const configuration = lvmConfiguration(parseHostFilter(settings, true))
     expect(configuration).toContain(`devices { global_filter=[${filter}] scan_lvs=0 `)
   })
-  it('keep errors where errors are', () => {
+  it('disables the command log report, so that errors go to stderr', () => {
     const configuration = lvmConfiguration(parseHostFilter(PLAIN, true))
     expect(configuration).toContain('log { report_command_log=0 }')
   })
@@ -28,7 +28,7 @@ describe('the devices LVM may look into', () => {
     ['global_filter=["a|.*|"]\nfilter=["a|/dev/sd.*|","r|.*|"]', 0],
     ['global_filter=["a|.*|","r|/dev/drbd|"]\nfilter=["a|.*|"]', 1],
     ['global_filter=["a|.*|"]\nuse_devicesfile=1', 0],
-  ])('are warned of where other tools of the host look further: %s', (settings, count) => {
+  ])('causes a warning only if the host would scan DRBD devices: %s', (settings, count) => {
     expect(filterWarnings(parseHostFilter(settings, true))).toHaveLength(count)
     expect(filterWarnings(parseHostFilter(settings, false))).toEqual([])
   })

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { createVolumeGroupCache } from './group-cache.ts'
 import type { LogicalVolume, VolumeGroup } from './report.ts'
 
-/** Readings that are numbered by the size of the group. */
+/** A cache whose reports carry their sequence number in `sizeBytes`. */
 function counted() {
   const clock = createFakeClock()
   let count = 0
@@ -16,15 +16,15 @@ function counted() {
   return { clock, readings, recent }
 }
 
-describe('the last reading of a volume group', () => {
-  it('is used again while it is young', async () => {
+describe('the cached report of a volume group', () => {
+  it('is reused until it expires', async () => {
     const { clock, recent } = counted()
     expect([await recent(), await recent()]).toEqual([1, 1])
     await clock.advance(31_000)
     expect(await recent()).toBe(2)
   })
 
-  it('is forgotten when the group is changed, also if the change fails', async () => {
+  it('is invalidated by a change to the group, even a failed one', async () => {
     const { readings, recent } = counted()
     await recent()
     await readings.whileChanging('fast', async () => undefined)
@@ -35,7 +35,7 @@ describe('the last reading of a volume group', () => {
     expect(await recent()).toBe(3)
   })
 
-  it('gets a volume that is all that a change adds, unless that fails', async () => {
+  it('is updated in place by a change that only adds an LV, unless the change fails', async () => {
     const { readings, recent } = counted()
     const adds = { name: 'snap' } as LogicalVolume
     await recent()
@@ -47,7 +47,7 @@ describe('the last reading of a volume group', () => {
     expect(await readings.recent('fast')).toEqual({ sizeBytes: 2, volumes: [] })
   })
 
-  it('is not kept if it was made during a change', async () => {
+  it('is discarded if it was read during a change', async () => {
     const { readings, recent } = counted()
     const change = Promise.withResolvers<void>()
     const changing = readings.whileChanging('fast', () => change.promise)

@@ -6,61 +6,61 @@ import { type Clock, createSteadyClock } from '@keelson/shared/runtime'
 import { coalesceCalls } from '../coalesce-calls.ts'
 import type { LogicalVolume, VolumeGroup } from './report.ts'
 
-/** Longest age of a reading that is used again; pools are looked at more often than that. */
-const RECENT_MS = 30_000
+/** Maximum age of a reused report. Pools are polled more often than this. */
+const MAX_AGE_MS = 30_000
 
 /** Cached reports by group name. */
 export interface VolumeGroupCache {
-  /** Reads a group as it is now; callers that ask at once share one reading. */
+  /** Reads a fresh report. Concurrent callers share one read. */
   read(name: string): Promise<VolumeGroup | undefined>
-  /** The last reading if it still holds as far as this driver knows; a new one otherwise. */
+  /** Returns the cached report, unless it has expired or was invalidated. */
   recent(name: string): Promise<VolumeGroup | undefined>
   /**
-   * Changes a group; changes of one group must not overlap. If all it does is to add the volume
-   * `adds`, the last reading holds on with that in it.
+   * Runs `change` and invalidates the report. Changes of one group must not overlap. If the only
+   * effect is to create the LV `adds`, the cached report is kept with that LV appended.
    */
   whileChanging<T>(name: string, change: () => Promise<T>, adds?: LogicalVolume): Promise<T>
 }
 
 /** Caches the results of `read`. */
 export function createVolumeGroupCache(
-  wall: Clock,
+  wallClock: Clock,
   read: (name: string) => Promise<VolumeGroup | undefined>,
 ): VolumeGroupCache {
-  const clock = createSteadyClock(wall)
-  const known = new Map<string, { readonly group: VolumeGroup; readonly readAt: number }>()
+  const clock = createSteadyClock(wallClock)
+  const reports = new Map<string, { readonly group: VolumeGroup; readonly readAt: number }>()
 
-  /** Counts beginnings and ends: during a change, of which there is one at a time, it is odd. */
-  const changes = new Map<string, number>()
+  /** Incremented when a change starts and when it ends, so odd during a change (a seqlock). */
+  const sequences = new Map<string, number>()
 
-  const noteChange = (name: string) => {
-    known.delete(name)
-    changes.set(name, (changes.get(name) ?? 0) + 1)
+  const invalidate = (name: string) => {
+    reports.delete(name)
+    sequences.set(name, (sequences.get(name) ?? 0) + 1)
   }
 
-  const readNow = coalesceCalls(async (name) => {
-    const before = changes.get(name) ?? 0
+  const readFresh = coalesceCalls(async (name) => {
+    const startSequence = sequences.get(name) ?? 0
     const readAt = clock.now()
     const group = await read(name)
-    const isWhole = before % 2 === 0 && (changes.get(name) ?? 0) === before
-    if (group && isWhole) known.set(name, { group, readAt })
+    const isConsistent = startSequence % 2 === 0 && (sequences.get(name) ?? 0) === startSequence
+    if (group && isConsistent) reports.set(name, { group, readAt })
     return group
   })
 
   return {
-    read: readNow,
+    read: readFresh,
     async recent(name) {
-      const last = known.get(name)
-      return last && clock.now() - last.readAt <= RECENT_MS ? last.group : readNow(name)
+      const cached = reports.get(name)
+      return cached && clock.now() - cached.readAt <= MAX_AGE_MS ? cached.group : readFresh(name)
     },
     async whileChanging(name, change, adds) {
-      const last = known.get(name)
-      noteChange(name)
-      const result = await change().finally(() => noteChange(name))
-      if (last && adds) {
-        known.set(name, {
-          ...last,
-          group: { ...last.group, volumes: [...last.group.volumes, adds] },
+      const cached = reports.get(name)
+      invalidate(name)
+      const result = await change().finally(() => invalidate(name))
+      if (cached && adds) {
+        reports.set(name, {
+          ...cached,
+          group: { ...cached.group, volumes: [...cached.group.volumes, adds] },
         })
       }
 

@@ -15,14 +15,17 @@ export async function readGroup(
   name: string,
 ): Promise<VolumeGroup | undefined> {
   const configuration = lvmConfiguration(await hostFilter())
-  const line = ['lvm', 'fullreport', ...REPORT_ARGUMENTS, name]
-  const reading = runLvmTool(runner, configuration, line, READ_COMMAND_LIMITS)
-  const text = await ifFound(reading.catch((error) => Promise.reject(explainTwins(error, name))))
+  const command = ['lvm', 'fullreport', ...REPORT_ARGUMENTS, name]
+  const pendingRead = runLvmTool(runner, configuration, command, READ_COMMAND_LIMITS)
+  const text = await ifFound(
+    pendingRead.catch((error) => Promise.reject(explainDuplicateName(error, name))),
+  )
+
   return text === undefined ? undefined : parseReport(text)
 }
 
-/** LVM refuses to touch groups that share a name, and so do we: one of them is not ours. */
-function explainTwins(error: unknown, name: string): unknown {
+/** Explains LVM's refusal to use volume groups that share a name. Other errors are unchanged. */
+function explainDuplicateName(error: unknown, name: string): unknown {
   if (!(error instanceof KeelsonError) || !error.message.includes('Multiple VGs')) return error
 
   const problem = `several volume groups of this node are called ${name}`
@@ -31,29 +34,31 @@ function explainTwins(error: unknown, name: string): unknown {
   })
 }
 
-/** Reads the host's filter on first use, and again if the caller passes `anew`. */
-export function createFilterReader(runner: CommandRunner): (anew?: boolean) => Promise<HostFilter> {
-  let known: Promise<HostFilter> | undefined
+/** Reads the host's filter on first use, and again if the caller passes `refresh`. */
+export function createFilterReader(
+  runner: CommandRunner,
+): (refresh?: boolean) => Promise<HostFilter> {
+  let cached: Promise<HostFilter> | undefined
 
   const read = async () => {
     const settings = ['global_filter', 'filter', 'use_devicesfile']
     const args = ['--type', 'full', ...settings.map((name) => `devices/${name}`)]
 
-    // Older versions do not know the last one, say so, and print the others.
+    // Older LVM versions fail on `use_devicesfile`, but still print the other settings.
     const command = { file: 'lvmconfig', args, ...READ_COMMAND_LIMITS, acceptExitCodes: [0, 5] }
     const { stdout } = await runner.run(command)
     return parseHostFilter(stdout, existsSync('/sys/module/drbd'))
   }
 
-  return (anew = false) => {
-    if (known === undefined || anew) {
-      const reading = read()
-      known = reading
-      reading.catch(() => {
-        if (known === reading) known = undefined
+  return (refresh = false) => {
+    if (cached === undefined || refresh) {
+      const pendingRead = read()
+      cached = pendingRead
+      pendingRead.catch(() => {
+        if (cached === pendingRead) cached = undefined
       })
     }
 
-    return known.then((filter) => ({ ...filter, volumeLoops: findVolumeLoopPaths() }))
+    return cached.then((filter) => ({ ...filter, volumeLoops: findVolumeLoopPaths() }))
   }
 }

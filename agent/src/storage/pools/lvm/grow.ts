@@ -11,7 +11,7 @@ import { sizeTagOf } from './sizes.ts'
 import { withSpace } from './trash.ts'
 import { enableZeroing } from './zeroing.ts'
 
-/** Grows a volume's device so that `sizeBytes` fit in; what is added reads as zeros. */
+/** Grows a volume to at least `sizeBytes`. The added space reads as zeros. */
 export async function growVolume(
   context: LvmContext,
   pool: PoolConfig,
@@ -30,8 +30,8 @@ export async function growVolume(
     await enableZeroing(context, contents, options)
     await withSpace(context, pool, contents, { what, neededBytes }, () =>
       thinPool === undefined
-        ? addZeros(context, pool, contents, item, addedBytes, options)
-        : extend(context, group.name, volume.name, addedBytes, options),
+        ? extendWithZeroedExtents(context, pool, contents, item, addedBytes, options)
+        : extendThinVolume(context, group.name, volume.name, addedBytes, options),
     )
     context.step('volume grown')
   }
@@ -52,16 +52,16 @@ export async function changeVolumeTag(
   if (marks[key] === value) return
 
   const tag = (text: string) => `keelson.${key}=${text}`
-  const change = [
+  const tagArgs = [
     ...(marks[key] === undefined ? [] : ['--deltag', tag(marks[key])]),
     ...(value === undefined ? [] : ['--addtag', tag(value)]),
   ]
 
-  await context.change(group.name, ['lvchange', ...change, `${group.name}/${volume.name}`])
+  await context.change(group.name, ['lvchange', ...tagArgs, `${group.name}/${volume.name}`])
   context.step('mark changed')
 }
 
-function extend(
+function extendThinVolume(
   context: LvmContext,
   group: string,
   name: string,
@@ -76,10 +76,10 @@ function extend(
 }
 
 /**
- * Gives a volume space that was zeroed before. Its user sees the new end at once and may write
- * there at once, so there is no moment at which it could be zeroed afterwards.
+ * Grows a thick volume by zeroing extents in a temporary LV, then reassigning them. Zeroing after
+ * `lvextend` would be unsafe, because the volume's user can access the new space immediately.
  */
-async function addZeros(
+async function extendWithZeroedExtents(
   context: LvmContext,
   pool: PoolConfig,
   contents: LvmPoolContents,
@@ -90,8 +90,9 @@ async function addZeros(
   const group = contents.group.name
   const name = zeroedName(uid)
   await withTemporaryVolume(context, pool, contents, name, async () => {
-    const spare = { name, marks: { pool: marks.pool, cluster: marks.cluster } }
-    await allocateThickVolume(context, group, { ...spare, deviceBytes: addedBytes }, options)
+    const ownerTags = { pool: marks.pool, cluster: marks.cluster }
+    const temporary = { name, marks: ownerTags, deviceBytes: addedBytes }
+    await allocateThickVolume(context, group, temporary, options)
     await zeroDevice(
       context,
       devicePath(group, name),
@@ -100,10 +101,10 @@ async function addZeros(
     )
     context.step('space zeroed')
 
-    const spareNow = (await context.readGroup(group))?.volumes.find((one) => one.name === name)
-    const ranges = spareNow?.ranges ?? []
+    const zeroedVolume = (await context.readGroup(group))?.volumes.find((lv) => lv.name === name)
+    const ranges = zeroedVolume?.ranges ?? []
 
-    // Without them LVM would take any space, with old data on it.
+    // Without explicit ranges, lvextend could pick other extents, which may hold old data.
     assert(ranges.length > 0, `LVM does not say where ${group}/${name} lies`)
     await context.changeTogether(group, async (run) => {
       await run(['lvchange', '--activate', 'n', `${group}/${name}`])

@@ -38,25 +38,26 @@ function createContext(options: DriverOptions): LvmContext {
   const hostFilter = createFilterReader(runner)
   const queue = createKeyedQueue(Number.POSITIVE_INFINITY)
 
-  const run = async (line: readonly string[], signal?: AbortSignal) => {
+  const run = async (command: readonly string[], signal?: AbortSignal) => {
     signal?.throwIfAborted()
-    await runLvmTool(runner, lvmConfiguration(await hostFilter()), line, WRITE_COMMAND_LIMITS)
+    await runLvmTool(runner, lvmConfiguration(await hostFilter()), command, WRITE_COMMAND_LIMITS)
   }
 
-  const shared = driverContext(options)
-  const readings = createVolumeGroupCache(shared.clock, (name) =>
+  const baseContext = driverContext(options)
+  const groupCache = createVolumeGroupCache(baseContext.clock, (name) =>
     readGroup(runner, hostFilter, name),
   )
 
   const changeGroup = <T>(group: string, work: () => Promise<T>, adds?: LogicalVolume) =>
-    queue.run(group, () => readings.whileChanging(group, work, adds))
+    queue.run(group, () => groupCache.whileChanging(group, work, adds))
 
   return {
-    ...shared,
+    ...baseContext,
     hostFilter,
-    readGroup: readings.read,
-    recentGroup: readings.recent,
-    change: (group, line, call) => changeGroup(group, () => run(line, call?.signal), call?.adds),
+    readGroup: groupCache.read,
+    recentGroup: groupCache.recent,
+    change: (group, command, callOptions) =>
+      changeGroup(group, () => run(command, callOptions?.signal), callOptions?.adds),
     changeTogether: (group, work) => changeGroup(group, () => work(run)),
     busy: new Set(),
     activating: new Map(),

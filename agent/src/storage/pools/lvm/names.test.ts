@@ -21,7 +21,7 @@ describe('the name of a logical volume', () => {
     ['volume.', undefined],
     ['volume.a.b', undefined],
     ['trash.17.volume.a', undefined],
-  ])('%s is read as it was meant', (name, expected) => {
+  ])('%s parses to its role, or to undefined if unmanaged', (name, expected) => {
     expect(parseItemName(name)).toEqual(expected)
   })
 })
@@ -37,7 +37,7 @@ describe('the path of a pool', () => {
     ['LVM', '/dev/fast', undefined],
     ['LVM', '--force', undefined],
     ['LVM', '..', undefined],
-  ] as const)('of kind %s may be %s or not', (kind, path, place) => {
+  ] as const)('of kind %s is parsed only if valid: %s', (kind, path, place) => {
     expect(parsePoolLocation({ kind, path })).toEqual(place)
   })
 })

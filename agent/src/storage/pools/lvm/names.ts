@@ -7,17 +7,17 @@
  *     snap.<uid>                                        a snapshot
  *     trash.<epoch ms>.<KiB taken>.<volume|snap>.<uid>  deleted at that time
  *     new.<volume|snap>.<uid>                           being filled
- *     cow.<snapshot uid>                                frozen view of a volume being copied
+ *     cow.<snapshot uid>                                temporary snapshot of a volume being copied
  *     zero.<volume uid>                                 space being zeroed before a volume gets it
  *
  * A logical volume without the pool's tag is unmanaged, whatever its name.
  */
 import type { PoolConfig } from '../driver.ts'
 
-/** A volume or a snapshot, as names call it. */
+/** The LV name prefix of a volume or a snapshot. */
 export type ItemKind = 'volume' | 'snap'
 
-/** What the name of a logical volume of ours says. */
+/** The fields of a managed LV's name. */
 export type ItemName =
   | { readonly role: ItemKind; readonly uid: string }
   | { readonly role: 'trash'; readonly removedAt: number; readonly takenBytes: number }
@@ -28,7 +28,7 @@ const TRASH = /^trash\.(\d+)\.(\d+)\.(volume|snap)\.[a-z0-9-]+$/
 const UNFINISHED = /^(new\.(volume|snap)|cow|zero)\.[a-z0-9-]+$/
 const KIB = 1024
 
-/** What a name says, or undefined for one that we never give. */
+/** Parses an LV name; undefined for a name that Keelson does not use. */
 export function parseItemName(name: string): ItemName | undefined {
   const [, role, uid] = PLAIN.exec(name) ?? []
   if (role !== undefined && uid !== undefined) return { role: role as ItemKind, uid }
@@ -45,7 +45,7 @@ export function snapshotName(uid: string): string {
   return `snap.${uid}`
 }
 
-/** Name of something removed at a moment that took so much space then. */
+/** The name of a deleted LV, which records the deletion time and its allocated space. */
 export function trashName(name: string, removedAt: number, takenBytes: number): string {
   return `trash.${removedAt}.${Math.ceil(takenBytes / KIB)}.${name}`
 }
@@ -55,20 +55,20 @@ export function temporaryVolumeName(name: string): string {
   return `new.${name}`
 }
 
-/** Begins the names of frozen views. */
+/** Name prefix of temporary copy-on-write snapshots. */
 export const FROZEN_PREFIX = 'cow.'
 
-/** Name of the frozen view that a snapshot is copied from. */
+/** Name of the temporary copy-on-write snapshot from which a thick snapshot is copied. */
 export function frozenName(snapshotUid: string): string {
   return `${FROZEN_PREFIX}${snapshotUid}`
 }
 
-/** Name of the space that a volume is about to get. */
+/** Name of the temporary LV in which extents are zeroed before a volume grows onto them. */
 export function zeroedName(volumeUid: string): string {
   return `zero.${volumeUid}`
 }
 
-/** Where a pool is. */
+/** A parsed pool path. */
 export interface LvmPoolLocation {
   readonly group: string
   /** For thin pools. */

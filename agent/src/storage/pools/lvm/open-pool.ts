@@ -6,16 +6,16 @@ import { type LvmPoolContents, readContents } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { type LvmPoolLocation, parsePoolLocation } from './names.ts'
 
-/** Raises INVALID_ARGUMENT for a path that cannot be a pool's; returns what it names. */
+/** Parses a pool's path. Throws INVALID_ARGUMENT if the path is malformed. */
 export function requirePoolLocation(pool: PoolConfig): LvmPoolLocation {
   assert(pool.kind === 'LVM' || pool.kind === 'LVM_THIN', `LVM keeps no ${pool.kind} pools`)
   checkUid('pool', pool.uid)
 
-  const place = parsePoolLocation(pool)
-  if (place !== undefined) return place
+  const location = parsePoolLocation(pool)
+  if (location !== undefined) return location
 
-  const wanted = pool.kind === 'LVM' ? '"group"' : '"group/thin-pool"'
-  const problem = `pool path ${JSON.stringify(pool.path)} is not of the form ${wanted}`
+  const expectedForm = pool.kind === 'LVM' ? '"group"' : '"group/thin-pool"'
+  const problem = `pool path ${JSON.stringify(pool.path)} is not of the form ${expectedForm}`
   throw new KeelsonError('INVALID_ARGUMENT', problem)
 }
 
@@ -29,7 +29,7 @@ export async function readPoolLocation(
   return group && readContents(pool, group)
 }
 
-/** What is in a prepared pool; raises FAILED_PRECONDITION when it is not there, or another's. */
+/** Reads a prepared pool. Throws FAILED_PRECONDITION if it is missing or tagged as another pool. */
 export async function openPool(
   context: LvmContext,
   pool: PoolConfig,

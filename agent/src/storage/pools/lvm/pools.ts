@@ -38,8 +38,8 @@ export async function preparePool(
   options: CallOptions,
 ): Promise<PoolState> {
   options.signal?.throwIfAborted()
-  const place = requirePoolLocation(pool)
-  const host = await context.hostFilter(true)
+  const location = requirePoolLocation(pool)
+  const hostFilter = await context.hostFilter(true)
   const record = await readPoolRecord(context.stateDirectory, pool)
   checkPoolRecord(pool, record)
 
@@ -54,9 +54,9 @@ export async function preparePool(
 
   if (contents.thinPool !== undefined && contents.thinPool.dataShare === undefined) {
     // Only an active thin pool reports its usage.
-    const path = `${place.group}/${place.thinPool}`
-    const line = ['lvchange', '--activate', 'y', '--ignoreactivationskip', path]
-    await context.change(place.group, line, options)
+    const path = `${location.group}/${location.thinPool}`
+    const command = ['lvchange', '--activate', 'y', '--ignoreactivationskip', path]
+    await context.change(location.group, command, options)
     contents = await openPool(context, pool)
   }
 
@@ -67,10 +67,10 @@ export async function preparePool(
 
   await disableAutoactivation(context, contents, options)
 
-  // Last, because the pool works also without the disks that cannot be added.
+  // Extend last, so that the pool is usable even if a new disk cannot be added.
   contents = await extendPool(context, pool, contents, options)
   await clearPendingDisks(context, pool)
-  return describePool(pool, contents, host)
+  return describePool(pool, contents, hostFilter)
 }
 
 /** See StorageDriver.listPool. */
@@ -81,8 +81,8 @@ export async function listPool(
 ): Promise<PoolInventory> {
   options.signal?.throwIfAborted()
   const contents = await openPool(context, pool)
-  const present = new Set(contents.volumes.map((volume) => volume.uid))
-  const [host, repair, records, volumes] = await Promise.all([
+  const presentUids = new Set(contents.volumes.map((volume) => volume.uid))
+  const [hostFilter, repair, records, volumes] = await Promise.all([
     context.hostFilter(),
     describeZeroingRepair(contents) ??
       describeAutoactivationRepair(contents) ??
@@ -92,10 +92,10 @@ export async function listPool(
   ])
 
   return {
-    state: { ...describePool(pool, contents, host), ...(repair && { repair }) },
+    state: { ...describePool(pool, contents, hostFilter), ...(repair && { repair }) },
     volumes,
     snapshots: contents.snapshots.map((item) => describeSnapshot(contents, item)),
-    missingVolumes: records.filter((uid) => !present.has(uid)),
+    missingVolumes: records.filter((uid) => !presentUids.has(uid)),
     orphans: contents.orphans,
   }
 }
@@ -110,10 +110,10 @@ export async function removePool(
   const record = await readPoolRecord(context.stateDirectory, pool)
   const contents = await readPoolLocation(context, pool)
   if (contents?.marks.pool === undefined) {
-    const isLost = record !== undefined && record.phase !== 'removing'
-    if (isLost && !options.lost) throw vanishedPoolError(pool)
-    if (!isLost) await finishRemoval(context, pool, contents)
-    return forget(context, pool)
+    const hasVanished = record !== undefined && record.phase !== 'removing'
+    if (hasVanished && !options.lost) throw vanishedPoolError(pool)
+    if (!hasVanished) await finishRemoval(context, pool, contents)
+    return deleteRecords(context, pool)
   }
 
   checkPoolTags(pool, contents)
@@ -123,37 +123,40 @@ export async function removePool(
   checkPoolEmpty(pool, uids.size, contents.snapshots.length)
   await emptyTrash(context, pool, ALL_TRASH_CUTOFF, options.signal)
 
-  const left = await openPool(context, pool)
-  checkNothingOpen(pool, left)
+  const remaining = await openPool(context, pool)
+  checkNothingOpen(pool, remaining)
   await writePoolRecord(context.stateDirectory, pool, 'removing')
   context.step('pool removal recorded')
-  await releasePlace(context, pool, left)
+
+  await releaseLocation(context, pool, remaining)
   await finishRemoval(context, pool, await readPoolLocation(context, pool))
-  await forget(context, pool)
+  await deleteRecords(context, pool)
 }
 
-/** What the emptied trash still holds is open, or has snapshots that are not ours. */
+/** Throws if any LV survived emptying the trash: it is open, or has unmanaged snapshots. */
 function checkNothingOpen(pool: PoolConfig, contents: LvmPoolContents): void {
-  const left = [...contents.trash.map((item) => item.volume), ...contents.unfinished]
-  if (left.length === 0) return
+  const remaining = [...contents.trash.map((item) => item.volume), ...contents.unfinished]
+  if (remaining.length === 0) return
   throw new KeelsonError('FAILED_PRECONDITION', `removed volumes of pool ${pool.name} are in use`, {
     reason: 'in-use',
-    details: left.map(({ name }) => `${contents.group.name}/${name} is open or has snapshots`),
+    details: remaining.map(({ name }) => `${contents.group.name}/${name} is open or has snapshots`),
   })
 }
 
-/** Takes our mark off the place; a thin pool that was made with its group goes altogether. */
-async function releasePlace(
+/** Removes the pool's tags. A thin pool that Keelson created is deleted instead, if it is empty. */
+async function releaseLocation(
   context: LvmContext,
   pool: PoolConfig,
   { group, thinPool, orphans }: LvmPoolContents,
 ): Promise<void> {
-  const isOwn = parseLvmTags(group.tags).made === pool.uid
+  const wasCreatedForPool = parseLvmTags(group.tags).made === pool.uid
   if (thinPool === undefined) {
-    // The mark of a group that is ours altogether goes with it.
-    const marks = isOwn && group.volumes.length === 0 ? [] : deleteTags(group.tags)
-    if (marks.length > 0) await context.change(group.name, ['vgchange', ...marks, group.name])
-  } else if (isOwn && orphans.length === 0) {
+    // An empty group that Keelson created keeps its tags, so that `finishRemoval` deletes it.
+    const untagArgs = wasCreatedForPool && group.volumes.length === 0 ? [] : deleteTags(group.tags)
+    if (untagArgs.length > 0) {
+      await context.change(group.name, ['vgchange', ...untagArgs, group.name])
+    }
+  } else if (wasCreatedForPool && orphans.length === 0) {
     const path = `${group.name}/${thinPool.name}`
     await context.changeTogether(group.name, async (run) => {
       await run(['lvchange', '--activate', 'n', path])
@@ -161,33 +164,33 @@ async function releasePlace(
     })
   } else {
     const path = `${group.name}/${thinPool.name}`
-    const line = ['lvchange', '--setactivationskip', 'n', ...deleteTags(thinPool.tags), path]
-    await context.change(group.name, line)
+    const command = ['lvchange', '--setactivationskip', 'n', ...deleteTags(thinPool.tags), path]
+    await context.change(group.name, command)
   }
 
   context.step('pool released')
 }
 
-/** Removes the group if it was made for this pool and is empty; else only what says so. */
+/** Deletes a volume group created for this pool if it is unused, and otherwise untags it. */
 async function finishRemoval(
   context: LvmContext,
   pool: PoolConfig,
   contents: LvmPoolContents | undefined,
 ): Promise<void> {
   const group = contents?.group
-  const marks = parseLvmTags(group?.tags ?? [])
-  if (group !== undefined && marks.made === pool.uid) {
-    // Another pool may have been put beside a thin pool since.
-    const isShared = marks.pool !== undefined && marks.pool !== pool.uid
-    const tags = isShared ? tagsOf({ made: marks.made }).slice(1) : group.tags
+  const groupTags = parseLvmTags(group?.tags ?? [])
+  if (group !== undefined && groupTags.made === pool.uid) {
+    // A thick pool may have adopted this thin pool's group. Then only the `made` tag is removed.
+    const isShared = groupTags.pool !== undefined && groupTags.pool !== pool.uid
+    const tagsToDelete = isShared ? tagsOf({ made: groupTags.made }).slice(1) : group.tags
     if (group.volumes.length === 0 && !isShared) await removeVolumeGroup(context, pool, group)
-    else await context.change(group.name, ['vgchange', ...deleteTags(tags), group.name])
+    else await context.change(group.name, ['vgchange', ...deleteTags(tagsToDelete), group.name])
   }
 
   await releasePendingDisks(context, pool)
 }
 
-async function forget(context: LvmContext, pool: PoolConfig): Promise<void> {
+async function deleteRecords(context: LvmContext, pool: PoolConfig): Promise<void> {
   await forgetVolumes(context, pool)
   await clearPendingDisks(context, pool)
   await forgetPool(context.stateDirectory, pool)

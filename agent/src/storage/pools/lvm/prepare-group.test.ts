@@ -4,12 +4,12 @@ import { planThinPool } from './prepare-group.ts'
 const MIB = 1024 ** 2
 const TIB = 1024 ** 4
 
-describe('a thin pool of all free space', () => {
+describe('planThinPool', () => {
   it.each([
     ['a small test disk', 504 * MIB, 64 * 1024],
     ['a disk', 4 * TIB, 64 * 1024],
     ['a shelf of disks', 200 * TIB, 2048 * 1024],
-  ])('has room for its records on %s', (_, freeBytes, chunkBytes) => {
+  ])('allocates enough metadata space on %s', (_, freeBytes, chunkBytes) => {
     const extentBytes = 4 * MIB
     const plan = planThinPool({ freeBytes, extentBytes })
     expect(plan.chunkBytes).toBe(chunkBytes)
@@ -18,7 +18,7 @@ describe('a thin pool of all free space', () => {
     expect(plan.metadataBytes).toBeGreaterThan((plan.dataBytes / plan.chunkBytes) * 64)
     expect(plan.metadataBytes / freeBytes).toBeLessThan(0.02)
   })
-  it('needs a disk of some size', () => {
+  it('rejects a volume group that is too small', () => {
     expect(() => planThinPool({ freeBytes: 12 * MIB, extentBytes: 4 * MIB })).toThrow('too small')
   })
 })

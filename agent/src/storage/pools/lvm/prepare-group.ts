@@ -13,60 +13,61 @@ const KIB = 1024
 const MIB = 1024 * KIB
 const GIB = 1024 * MIB
 
-/** Tags the pool's location once it exists. Resumes after a crash. */
+/** Creates or adopts the pool's volume group and thin pool, and tags them. Resumable. */
 export async function preparePoolLocation(
   context: LvmContext,
   pool: PoolConfig,
-  found: LvmPoolContents | undefined,
+  existing: LvmPoolContents | undefined,
   options: CallOptions,
 ): Promise<void> {
-  const place = requirePoolLocation(pool)
+  const location = requirePoolLocation(pool)
   const hasDisks = (pool.disks ?? []).length > 0
-  const isOwn = found !== undefined && parseLvmTags(found.group.tags).made === pool.uid
-  if (hasDisks && found !== undefined && !isOwn) {
-    throw new KeelsonError('FAILED_PRECONDITION', `volume group ${place.group} already exists`, {
+  const wasCreatedForPool =
+    existing !== undefined && parseLvmTags(existing.group.tags).made === pool.uid
+  if (hasDisks && existing !== undefined && !wasCreatedForPool) {
+    throw new KeelsonError('FAILED_PRECONDITION', `volume group ${location.group} already exists`, {
       details: ['omit the disks to adopt it, or choose another volume group name'],
     })
   }
 
-  if (!hasDisks && found === undefined) {
-    throw new KeelsonError('FAILED_PRECONDITION', `there is no volume group ${place.group}`, {
+  if (!hasDisks && existing === undefined) {
+    throw new KeelsonError('FAILED_PRECONDITION', `there is no volume group ${location.group}`, {
       details: ['specify disks to create it on, or name an existing volume group'],
     })
   }
 
-  if (place.thinPool === undefined) {
-    const marks = { ...poolMarks(pool), made: hasDisks ? pool.uid : undefined }
-    if (found === undefined) return createVolumeGroup(context, pool, marks, options)
+  if (location.thinPool === undefined) {
+    const tags = { ...poolMarks(pool), made: hasDisks ? pool.uid : undefined }
+    if (existing === undefined) return createVolumeGroup(context, pool, tags, options)
 
-    await context.change(place.group, ['vgchange', ...addTags(marks), place.group], options)
+    await context.change(location.group, ['vgchange', ...addTags(tags), location.group], options)
   } else {
-    if (found === undefined) {
-      const marks = { cluster: pool.clusterId, made: pool.uid }
-      await createVolumeGroup(context, pool, marks, options)
+    if (existing === undefined) {
+      const tags = { cluster: pool.clusterId, made: pool.uid }
+      await createVolumeGroup(context, pool, tags, options)
     }
 
-    if (found?.thinPool === undefined) {
-      await makeThinPool(context, pool, hasDisks, options)
+    if (existing?.thinPool === undefined) {
+      await createThinPool(context, pool, hasDisks, options)
     } else {
-      const line = ['lvchange', ...addTags(poolMarks(pool)), pool.path]
-      await context.change(place.group, line, options)
+      const command = ['lvchange', ...addTags(poolMarks(pool)), pool.path]
+      await context.change(location.group, command, options)
     }
   }
 
   context.step('pool marked')
 }
 
-/** A thin pool that takes all of its group. */
-async function makeThinPool(
+/** Creates a thin pool from all free space in its volume group. */
+async function createThinPool(
   context: LvmContext,
   pool: PoolConfig,
-  isWanted: boolean,
+  mayCreate: boolean,
   options: CallOptions,
 ): Promise<void> {
   const { group: groupName, thinPool = '' } = requirePoolLocation(pool)
   const group = await context.readGroup(groupName)
-  if (!isWanted || group === undefined) {
+  if (!mayCreate || group === undefined) {
     throw new KeelsonError('FAILED_PRECONDITION', `there is no thin pool ${pool.path}`, {
       details: [`create it with: lvcreate --type thin-pool -l 90%FREE -n ${thinPool} ${groupName}`],
     })
@@ -90,8 +91,8 @@ async function makeThinPool(
 
   const behaviour = ['--zero', 'y', '--discards', 'passdown']
   const identity = ['--name', thinPool, ...addTags(poolMarks(pool))]
-  const line = ['lvcreate', '--yes', '--type', 'thin-pool', ...identity, ...sizes, ...behaviour]
-  await context.change(groupName, [...line, groupName], options)
+  const command = ['lvcreate', '--yes', '--type', 'thin-pool', ...identity, ...sizes, ...behaviour]
+  await context.change(groupName, [...command, groupName], options)
   context.step('thin pool created')
 }
 
@@ -103,22 +104,25 @@ export interface ThinPoolLayout {
 }
 
 /** LVM's own limit is 15.81 GiB. */
-const MOST_METADATA_BYTES = 15.75 * GIB
+const MAX_METADATA_BYTES = 15.75 * GIB
 /** An allocated chunk needs about 50 bytes of metadata; twice that allows for snapshots. */
-const RECORD_BYTES = 128
+const METADATA_BYTES_PER_CHUNK = 128
 
 /**
  * Divides the free space of a group into data, metadata, and a spare of the metadata for repairs.
- * Small chunks share more between snapshots, but need more records: they grow when the records
- * would not fit otherwise. Pure.
+ * Small chunks share more between snapshots but need more metadata, so the chunk size is doubled
+ * only until the metadata fits. Pure.
  */
 export function planThinPool(
   group: Pick<VolumeGroup, 'freeBytes' | 'extentBytes'>,
 ): ThinPoolLayout {
-  const recordBytes = (chunkBytes: number) => Math.ceil(group.freeBytes / chunkBytes) * RECORD_BYTES
+  const metadataBytesFor = (chunkBytes: number) =>
+    Math.ceil(group.freeBytes / chunkBytes) * METADATA_BYTES_PER_CHUNK
+
   let chunkBytes = 64 * KIB
-  while (recordBytes(chunkBytes) > MOST_METADATA_BYTES) chunkBytes *= 2
-  const wantedBytes = Math.max(recordBytes(chunkBytes), 8 * MIB)
+  while (metadataBytesFor(chunkBytes) > MAX_METADATA_BYTES) chunkBytes *= 2
+
+  const wantedBytes = Math.max(metadataBytesFor(chunkBytes), 8 * MIB)
   const metadataBytes = alignUp(wantedBytes, group.extentBytes)
   const dataBytes = group.freeBytes - 2 * metadataBytes
   if (dataBytes > 0) return { dataBytes, metadataBytes, chunkBytes }

@@ -35,7 +35,7 @@ const REPORT = `  {
 `
 
 describe('the report of a volume group', () => {
-  it('tells its room, its disks and what is missing', () => {
+  it('gives the capacity, the disks and the number of missing disks', () => {
     expect(parseReport(REPORT)).toMatchObject({
       name: 'fast',
       tags: ['keelson', 'keelson.made=p1'],
@@ -46,7 +46,7 @@ describe('the report of a volume group', () => {
       disks: [{ path: '/dev/sdb', sizeBytes: 4292870144, freeBytes: 1073741824 }],
     })
   })
-  it('tells of each volume what is known, and no more', () => {
+  it('gives the attributes of each LV, leaving unknown usage undefined', () => {
     const [thin, volume, mine] = parseReport(REPORT)?.volumes ?? []
     expect(thin).toMatchObject({
       isThinPool: true,
@@ -67,7 +67,7 @@ describe('the report of a volume group', () => {
     })
     expect(mine).toMatchObject({ isActive: true, ranges: ['/dev/sdb:0-0', '/dev/sdb:9-9'] })
   })
-  it('can be about nothing', () => {
+  it('parses to undefined if empty, and is rejected if it is invalid JSON', () => {
     expect(parseReport('{"report": []}')).toBeUndefined()
     expect(() => parseReport('{"report": [')).toThrow('not valid JSON')
   })

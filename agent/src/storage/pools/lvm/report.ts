@@ -18,7 +18,7 @@ export const REPORT_ARGUMENTS: readonly string[] = [
     'lv_name,lv_tags,lv_size,lv_layout,lv_active,pool_lv,origin,data_percent,metadata_percent,' +
       'lv_metadata_size,lv_when_full,lv_health_status,lv_check_needed,lv_skip_activation',
   ),
-  // Reports of these two cannot be left out, only cut short.
+  // These two subreports cannot be disabled, only reduced to fewer columns.
   ...columns('seg', 'lv_name,seg_pe_ranges,zero'),
   ...columns('pvseg', 'pv_name'),
 ]
@@ -27,7 +27,7 @@ function columns(report: string, fields: string): string[] {
   return ['--configreport', report, '-o', fields]
 }
 
-/** A volume group with all that is in it. */
+/** A volume group with its physical and logical volumes. */
 export interface VolumeGroup {
   readonly name: string
   readonly uuid: string
@@ -35,9 +35,9 @@ export interface VolumeGroup {
   readonly sizeBytes: number
   readonly freeBytes: number
   readonly extentBytes: number
-  /** Disks that belong to the group and are not there. */
+  /** The number of missing physical volumes. */
   readonly missingDiskCount: number
-  /** Those that are there. */
+  /** The physical volumes that are present. */
   readonly disks: readonly GroupDisk[]
   readonly volumes: readonly LogicalVolume[]
 }
@@ -46,11 +46,11 @@ export interface VolumeGroup {
 export interface GroupDisk {
   readonly path: string
   readonly sizeBytes: number
-  /** Of it, not taken by any logical volume. */
+  /** Space not allocated to any logical volume. */
   readonly freeBytes: number
 }
 
-/** A logical volume; those LVM keeps for itself are not listed. */
+/** A logical volume. LVM's hidden internal volumes are not listed. */
 export interface LogicalVolume {
   readonly name: string
   readonly tags: readonly string[]
@@ -59,13 +59,13 @@ export interface LogicalVolume {
   /** Whether only `--ignoreactivationskip` activates it. */
   readonly skipsActivation: boolean
   readonly isThinPool: boolean
-  /** Name of the thin pool it lives in. */
+  /** For thin volumes: the name of the thin pool. */
   readonly poolName: string | undefined
-  /** Name of the logical volume it is a snapshot of. */
+  /** For snapshots: the name of the origin LV. */
   readonly origin: string | undefined
   /** Used fraction of the data space, 0 to 1; known only to the kernel, while the LV is active. */
   readonly dataShare: number | undefined
-  /** The same of a thin pool's own records. */
+  /** Used fraction of a thin pool's metadata space, 0 to 1. */
   readonly metadataShare: number | undefined
   readonly metadataBytes: number
   /** Physical extents, such as `/dev/sdb:0-24`. */
@@ -74,14 +74,14 @@ export interface LogicalVolume {
   readonly errorsWhenFull: boolean
   /** For thin pools: whether blocks are zeroed before a volume gets them. */
   readonly zeroes: boolean
-  /** What LVM finds wrong with it; empty when nothing. */
+  /** Health problems that LVM reports. */
   readonly problems: readonly string[]
 }
 
 type Row = Readonly<Record<string, string>>
 type Section = 'vg' | 'pv' | 'lv' | 'seg'
 
-/** The group a report is about, or undefined when it is about none. */
+/** Parses the output of `lvm fullreport`; undefined if it contains no volume group. */
 export function parseReport(text: string): VolumeGroup | undefined {
   const { report } = parseJson(text)
   const sections = report[0]
@@ -92,7 +92,7 @@ export function parseReport(text: string): VolumeGroup | undefined {
   return {
     name: group.vg_name ?? '',
     uuid: group.vg_uuid ?? '',
-    tags: listOf(group.vg_tags),
+    tags: splitList(group.vg_tags),
     sizeBytes: Number(group.vg_size),
     freeBytes: Number(group.vg_free),
     extentBytes: Number(group.vg_extent_size),
@@ -119,20 +119,20 @@ function parseJson(text: string): {
 }
 
 function parseVolume(row: Row, segments: readonly Row[]): LogicalVolume {
-  const layout = listOf(row.lv_layout)
+  const layout = splitList(row.lv_layout)
   const health = row.lv_health_status ?? ''
   const needsCheck = row.lv_check_needed !== '' && row.lv_check_needed !== 'unknown'
   return {
     name: row.lv_name ?? '',
-    tags: listOf(row.lv_tags),
+    tags: splitList(row.lv_tags),
     sizeBytes: Number(row.lv_size),
     isActive: row.lv_active === 'active',
     skipsActivation: Boolean(row.lv_skip_activation),
     isThinPool: layout.includes('thin') && layout.includes('pool'),
     poolName: row.pool_lv || undefined,
     origin: row.origin || undefined,
-    dataShare: shareOf(row.data_percent),
-    metadataShare: shareOf(row.metadata_percent),
+    dataShare: percentToFraction(row.data_percent),
+    metadataShare: percentToFraction(row.metadata_percent),
     metadataBytes: Number(row.lv_metadata_size),
     ranges: segments.flatMap((segment) => segment.seg_pe_ranges?.split(' ').filter(Boolean) ?? []),
     errorsWhenFull: row.lv_when_full === 'error',
@@ -141,10 +141,10 @@ function parseVolume(row: Row, segments: readonly Row[]): LogicalVolume {
   }
 }
 
-function listOf(text: string | undefined): string[] {
+function splitList(text: string | undefined): string[] {
   return text ? text.split(',') : []
 }
 
-function shareOf(percent: string | undefined): number | undefined {
+function percentToFraction(percent: string | undefined): number | undefined {
   return percent ? Number(percent) / 100 : undefined
 }

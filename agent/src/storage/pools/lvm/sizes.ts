@@ -5,17 +5,19 @@ import type { LvmPoolContents, StoredItem } from './contents.ts'
 import { filterWarnings, type HostFilter } from './filter.ts'
 import type { LogicalVolume, VolumeGroup } from './report.ts'
 
-/** From here on a thin pool needs the operator: what is full fails every write. */
-const DATA_ALARM = 0.8
-const METADATA_ALARM = 0.75
+/** Usage at which a thin pool gets a warning, because writes fail once it is full. */
+const DATA_WARNING_THRESHOLD = 0.8
+const METADATA_WARNING_THRESHOLD = 0.75
 
 /**
  * The requested size, which the device may exceed by less than an extent. A size tag that does not
  * match the device predates the last resize.
  */
 export function sizeOf(group: VolumeGroup, { marks, volume }: StoredItem): number {
-  const asked = Number(marks.size)
-  return alignUp(asked, group.extentBytes) === volume.sizeBytes ? asked : volume.sizeBytes
+  const requestedBytes = Number(marks.size)
+  return alignUp(requestedBytes, group.extentBytes) === volume.sizeBytes
+    ? requestedBytes
+    : volume.sizeBytes
 }
 
 /** The tag for a requested size; none if it equals the device's size. */
@@ -24,8 +26,8 @@ export function sizeTagOf(group: VolumeGroup, sizeBytes: number): string | undef
 }
 
 /**
- * Space something takes. Of a thin volume only the kernel knows, and only while it is active;
- * snapshots have it written down, because theirs never changes.
+ * The space allocated to a volume or snapshot. The kernel reports a thin volume's usage only while
+ * it is active, so thin snapshots store theirs, which never changes, in a tag.
  */
 export function takenBytes({ marks, volume }: Pick<StoredItem, 'marks' | 'volume'>): number {
   if (volume.poolName === undefined) return volume.sizeBytes
@@ -33,22 +35,21 @@ export function takenBytes({ marks, volume }: Pick<StoredItem, 'marks' | 'volume
   return Math.round((volume.dataShare ?? 0) * volume.sizeBytes)
 }
 
-/** Space the trash holds. */
 export function trashBytes(contents: LvmPoolContents): number {
   return contents.trash.reduce((sum, item) => sum + item.takenBytes, 0)
 }
 
-/** Space that is left, without what is in the trash. */
+/** Free space, excluding the trash. Zero for a thin pool whose usage is unknown. */
 export function freeBytes({ group, thinPool }: LvmPoolContents): number {
   if (thinPool === undefined) return group.freeBytes
   return Math.floor(thinPool.sizeBytes * (1 - (thinPool.dataShare ?? 1)))
 }
 
-/** The pool as its operator sees it. */
+/** Builds a pool's state: capacity, features and warnings. */
 export function describePool(
   pool: PoolConfig,
   contents: LvmPoolContents,
-  host: HostFilter,
+  hostFilter: HostFilter,
 ): PoolState {
   const { group, thinPool } = contents
   const metadataBytes = thinPool?.metadataBytes ?? 0
@@ -65,7 +66,7 @@ export function describePool(
     warnings: [
       ...groupWarnings(group),
       ...(thinPool ? thinPoolWarnings(group, thinPool) : []),
-      ...filterWarnings(host),
+      ...filterWarnings(hostFilter),
     ],
   }
 }
@@ -85,13 +86,13 @@ function thinPoolWarnings(group: VolumeGroup, pool: LogicalVolume): string[] {
   const warnings = pool.problems.map(
     (problem) => `LVM reports a problem with thin pool ${path}: ${problem}`,
   )
-  if (pool.dataShare >= DATA_ALARM) {
+  if (pool.dataShare >= DATA_WARNING_THRESHOLD) {
     warnings.push(
       `${percent(pool.dataShare)} of thin pool ${path} is used: writes fail when it is full`,
     )
   }
 
-  if (pool.metadataShare >= METADATA_ALARM) {
+  if (pool.metadataShare >= METADATA_WARNING_THRESHOLD) {
     warnings.push(
       `${percent(pool.metadataShare)} of the metadata of thin pool ${path} is used: ` +
         `run lvextend --poolmetadatasize +1G ${path}`,
@@ -111,6 +112,6 @@ function thinPoolWarnings(group: VolumeGroup, pool: LogicalVolume): string[] {
   return warnings
 }
 
-function percent(share: number): string {
-  return `${Math.floor(share * 100)} %`
+function percent(fraction: number): string {
+  return `${Math.floor(fraction * 100)} %`
 }

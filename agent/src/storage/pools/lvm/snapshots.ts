@@ -18,10 +18,10 @@ import { freeBytes, sizeOf, takenBytes, trashBytes } from './sizes.ts'
 import { addTags, type LvmTags } from './tags.ts'
 import { destroyLogicalVolumes, moveToTrash, withSpace } from './trash.ts'
 
-/** Part of a volume that the notes of what was kept take: 16 bytes for each 4 KiB. */
-const FROZEN_NOTES = 1 / 256
-/** Part of a volume that must be free to be overwritten while it is copied. */
-const LEAST_FROZEN = 0.1
+/** Overhead of a copy-on-write (COW) snapshot's exception table: 16 bytes per 4 KiB chunk. */
+const COW_OVERHEAD = 1 / 256
+/** Minimum COW space for writes during the copy, as a fraction of the volume's size. */
+const MIN_COW_FRACTION = 0.1
 
 /** See StorageDriver.createSnapshot. */
 export async function createSnapshot(
@@ -38,11 +38,11 @@ export async function createSnapshot(
   // Writes may be suspended during this call. A thin snapshot needs no space, so it relies on
   // nothing that could be stale.
   const contents = await openPool(context, pool, isThin ? context.recentGroup : context.readGroup)
-  const existing = contents.snapshots.find((one) => one.uid === snapshot.uid)
+  const existing = contents.snapshots.find((item) => item.uid === snapshot.uid)
   if (existing !== undefined) return sameSnapshot(describeSnapshot(contents, existing), snapshot)
 
-  const volume = contents.volumes.find((one) => one.uid === snapshot.volumeUid)
-  if (volume === undefined) {
+  const source = contents.volumes.find((item) => item.uid === snapshot.volumeUid)
+  if (source === undefined) {
     const problem = `volume ${snapshot.volumeUid} is not in pool ${pool.name}`
     throw new KeelsonError('NOT_FOUND', problem)
   }
@@ -53,23 +53,23 @@ export async function createSnapshot(
     name: snapshot.name,
     of: snapshot.volumeUid,
     created: String(context.clock.now()),
-    size: volume.marks.size,
-    taken: isThin ? String(takenBytes(volume)) : undefined,
+    size: source.marks.size,
+    taken: isThin ? String(takenBytes(source)) : undefined,
   }
 
   const name = snapshotName(snapshot.uid)
   if (isThin) {
-    const shared = { name, marks, isActive: false }
+    const thinSnapshot = { name, marks, isActive: false }
     const request = { what: `snapshot ${snapshot.name}`, neededBytes: 0 }
     await withSpace(context, pool, contents, request, () =>
-      createThinSnapshot(context, contents, volume.volume, shared, options),
+      createThinSnapshot(context, contents, source.volume, thinSnapshot, options),
     )
   } else {
-    await copyVolume(context, pool, contents, volume, { uid: snapshot.uid, marks }, options)
+    await copyVolume(context, pool, contents, source, { uid: snapshot.uid, marks }, options)
   }
 
-  const made = { uid: snapshot.uid, marks, volume: { ...volume.volume, name } }
-  return describeSnapshot(contents, made)
+  const created = { uid: snapshot.uid, marks, volume: { ...source.volume, name } }
+  return describeSnapshot(contents, created)
 }
 
 export function describeSnapshot(
@@ -87,6 +87,7 @@ export function describeSnapshot(
   }
 }
 
+/** Creates a thick snapshot by copying the volume from a temporary copy-on-write (COW) snapshot. */
 async function copyVolume(
   context: LvmContext,
   pool: PoolConfig,
@@ -97,27 +98,27 @@ async function copyVolume(
 ): Promise<void> {
   const { name: group, extentBytes } = contents.group
   const deviceBytes = volume.sizeBytes
-  const frozen = frozenName(snapshot.uid)
+  const cowName = frozenName(snapshot.uid)
 
-  // Each chunk that is overwritten meanwhile is kept, with a note of where it was.
-  const fullBytes = alignUp(deviceBytes * (1 + FROZEN_NOTES), extentBytes) + extentBytes
-  const leastBytes = Math.min(fullBytes, alignUp(deviceBytes * LEAST_FROZEN, extentBytes))
-  const roomBytes = freeBytes(contents) + trashBytes(contents) - deviceBytes
-  const frozenBytes = Math.max(leastBytes, Math.min(fullBytes, roomBytes))
+  // If the pool has the space, size the COW area so that the whole volume can be overwritten.
+  const maxCowBytes = alignUp(deviceBytes * (1 + COW_OVERHEAD), extentBytes) + extentBytes
+  const minCowBytes = Math.min(maxCowBytes, alignUp(deviceBytes * MIN_COW_FRACTION, extentBytes))
+  const availableBytes = freeBytes(contents) + trashBytes(contents) - deviceBytes
+  const cowBytes = Math.max(minCowBytes, Math.min(maxCowBytes, availableBytes))
   const request = {
     what: `snapshot ${snapshot.marks.name}`,
-    neededBytes: deviceBytes + frozenBytes,
+    neededBytes: deviceBytes + cowBytes,
   }
 
   await withSpace(context, pool, contents, request, () =>
-    withTemporaryVolume(context, pool, contents, frozen, async () => {
+    withTemporaryVolume(context, pool, contents, cowName, async () => {
       if (!volume.isActive) await activateVolume(context, group, volume.name)
 
       const tags = addTags({ pool: pool.uid, cluster: pool.clusterId })
-      const view = ['--snapshot', '--size', `${frozenBytes}b`, '--name', frozen, ...tags]
+      const cowArgs = ['--snapshot', '--size', `${cowBytes}b`, '--name', cowName, ...tags]
       await context.change(
         group,
-        ['lvcreate', '--yes', ...view, `${group}/${volume.name}`],
+        ['lvcreate', '--yes', ...cowArgs, `${group}/${volume.name}`],
         options,
       )
       context.step('volume frozen')
@@ -126,29 +127,33 @@ async function copyVolume(
 
       const fill = async (path: string) => {
         try {
-          await copyDevice(context, devicePath(group, frozen), path, deviceBytes, options)
+          await copyDevice(context, devicePath(group, cowName), path, deviceBytes, options)
         } finally {
-          if (!options.signal?.aborted) await checkFrozen(context, group, frozen, frozenBytes)
+          if (!options.signal?.aborted) {
+            await checkCowSnapshotValid(context, group, cowName, cowBytes)
+          }
         }
       }
 
       await createFilledVolume(context, pool, contents, copy, fill, options)
     }),
   )
-  await destroyLogicalVolumes(context, pool, group, [{ name: frozen, isActive: true }])
+  await destroyLogicalVolumes(context, pool, group, [{ name: cowName, isActive: true }])
 }
 
-/** A view that overflowed reads as errors, or worse; then the copy is worth nothing. */
-async function checkFrozen(
+/** Throws RESOURCE_EXHAUSTED if the COW snapshot overflowed, which invalidates the copy. */
+async function checkCowSnapshotValid(
   context: LvmContext,
   group: string,
-  frozen: string,
-  frozenBytes: number,
+  cowName: string,
+  cowBytes: number,
 ): Promise<void> {
-  const view = (await context.readGroup(group))?.volumes.find((one) => one.name === frozen)
-  if (view?.dataShare !== undefined && view.dataShare < 1 && view.isActive) return
+  const cowSnapshot = (await context.readGroup(group))?.volumes.find((lv) => lv.name === cowName)
+  if (cowSnapshot?.dataShare !== undefined && cowSnapshot.dataShare < 1 && cowSnapshot.isActive) {
+    return
+  }
 
-  const problem = `more than ${formatSize(frozenBytes)} were written while the volume was copied`
+  const problem = `more than ${formatSize(cowBytes)} were written while the volume was copied`
   throw new KeelsonError('RESOURCE_EXHAUSTED', problem)
 }
 
@@ -160,7 +165,7 @@ export async function readSnapshot(
   read: (path: string) => Promise<void>,
 ): Promise<void> {
   const { group, snapshots } = await openPool(context, pool)
-  const snapshot = snapshots.find((one) => one.uid === uid)
+  const snapshot = snapshots.find((item) => item.uid === uid)
   if (snapshot === undefined) throw missingSnapshotError(pool, uid)
 
   await withActiveSnapshot(context, group.name, snapshot.volume.name, read)
@@ -175,7 +180,8 @@ export async function removeSnapshot(
 ): Promise<void> {
   options.signal?.throwIfAborted()
   checkUid('snapshot', uid)
+
   const contents = await openPool(context, pool)
-  const snapshot = contents.snapshots.find((one) => one.uid === uid)
+  const snapshot = contents.snapshots.find((item) => item.uid === uid)
   if (snapshot !== undefined) await moveToTrash(context, contents, snapshot)
 }

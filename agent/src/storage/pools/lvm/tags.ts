@@ -4,24 +4,24 @@
  */
 import type { PoolConfig } from '../driver.ts'
 
-const GENERAL = 'keelson'
+const KEELSON_TAG = 'keelson'
 
 /** The parsed tags. All are optional, because administrators can remove them. */
 export interface LvmTags {
-  /** Uid of the pool something belongs to. */
+  /** UID of the pool that owns the object. */
   readonly pool?: string | undefined
   readonly cluster?: string | undefined
-  /** Of the pool, volume or snapshot. */
+  /** Name of the pool, volume or snapshot. */
   readonly name?: string | undefined
   /** Kind of a pool. */
   readonly kind?: string | undefined
-  /** Uid of the pool a volume group was made for; it goes with that pool. */
+  /** UID of the pool that a volume group was created for, and is deleted with. */
   readonly made?: string | undefined
   /** The requested size in bytes, if it was rounded up to whole extents. */
   readonly size?: string | undefined
-  /** `yes` for a volume below a replicated device. */
+  /** `yes` for a DRBD backing volume. */
   readonly backing?: string | undefined
-  /** Uid of the volume a snapshot is of. */
+  /** UID of a snapshot's source volume. */
   readonly of?: string | undefined
   /** Epoch milliseconds at which a snapshot was taken. */
   readonly created?: string | undefined
@@ -29,38 +29,38 @@ export interface LvmTags {
   readonly taken?: string | undefined
 }
 
-/** Whether something is ours. */
+/** Whether the tags mark an object as managed by Keelson. */
 export function isTagged(tags: readonly string[]): boolean {
-  return tags.includes(GENERAL)
+  return tags.includes(KEELSON_TAG)
 }
 
-/** Our tags among those of something, in any order; foreign ones are skipped. */
+/** Parses the `keelson.<key>=<value>` tags, and ignores all others. */
 export function parseLvmTags(tags: readonly string[]): LvmTags {
-  const ours = tags.filter((tag) => tag.startsWith(`${GENERAL}.`))
+  const keelsonTags = tags.filter((tag) => tag.startsWith(`${KEELSON_TAG}.`))
   return Object.fromEntries(
-    ours.map((tag) => {
-      const text = tag.slice(GENERAL.length + 1)
-      const end = text.indexOf('=')
-      return end < 0 ? [text, ''] : [text.slice(0, end), text.slice(end + 1)]
+    keelsonTags.map((tag) => {
+      const text = tag.slice(KEELSON_TAG.length + 1)
+      const separator = text.indexOf('=')
+      return separator < 0 ? [text, ''] : [text.slice(0, separator), text.slice(separator + 1)]
     }),
   )
 }
 
-/** The tags that say `marks`, the general one first. */
-export function tagsOf(marks: LvmTags): string[] {
-  const pairs = Object.entries(marks).filter(([, value]) => value !== undefined)
-  return [GENERAL, ...pairs.map(([key, value]) => `${GENERAL}.${key}=${value}`)]
+/** Formats values as LVM tags. The plain `keelson` tag comes first. */
+export function tagsOf(values: LvmTags): string[] {
+  const pairs = Object.entries(values).filter(([, value]) => value !== undefined)
+  return [KEELSON_TAG, ...pairs.map(([key, value]) => `${KEELSON_TAG}.${key}=${value}`)]
 }
 
 /** Arguments that add tags. */
-export function addTags(marks: LvmTags): string[] {
-  return tagsOf(marks).flatMap((tag) => ['--addtag', tag])
+export function addTags(values: LvmTags): string[] {
+  return tagsOf(values).flatMap((tag) => ['--addtag', tag])
 }
 
-/** Arguments that take all our tags away again, given everything there is. */
+/** Arguments that delete the Keelson tags among `tags`. */
 export function deleteTags(tags: readonly string[]): string[] {
-  const ours = tags.filter((tag) => tag === GENERAL || tag.startsWith(`${GENERAL}.`))
-  return ours.flatMap((tag) => ['--deltag', tag])
+  const keelsonTags = tags.filter((tag) => tag === KEELSON_TAG || tag.startsWith(`${KEELSON_TAG}.`))
+  return keelsonTags.flatMap((tag) => ['--deltag', tag])
 }
 
 /** The tags that identify a managed pool. */

@@ -23,17 +23,17 @@ async function runTool(file: string, ...args: string[]): Promise<string> {
   return (await runner.run({ file, args, timeoutMs: 120_000 })).stdout.trim()
 }
 
-/** A harness with what tests of the LVM driver itself need besides. */
+/** The conformance harness, with extra helpers for the LVM driver's own tests. */
 export interface LvmHarness extends StorageHarness {
   readonly group: string
   readonly disks: readonly string[]
-  /** A driver that crashes after the first step after which none of its kind has crashed yet. */
+  /** A driver that crashes after the first step at which no earlier driver has crashed. */
   createCrashingDriver(): StorageDriver
-  /** A driver whose calls are cancelled as soon as they have taken space. */
+  /** A driver whose snapshots are cancelled as soon as they have allocated space. */
   createCancelledDriver(): StorageDriver
-  /** Runs a tool where the pool is; resolves to its output. */
+  /** Runs a tool on the pool's node, and returns its output. */
   run(file: string, ...args: string[]): Promise<string>
-  /** Tools that drivers have run since this was last asked. */
+  /** The tools that drivers have run since the previous call. */
   toolsRun(): Promise<string[]>
   /** Whether the pool's disks could be made into another pool. */
   areDisksFree(): Promise<boolean>
@@ -41,7 +41,7 @@ export interface LvmHarness extends StorageHarness {
   names(): Promise<string[]>
 }
 
-/** A pool of `kind`: made of two disks, or in a group that is there already. */
+/** A harness whose pool is created on two disks, or adopts an existing volume group. */
 export async function createLvmHarness(
   kind: 'LVM' | 'LVM_THIN',
   origin: 'made' | 'adopted',
@@ -88,7 +88,7 @@ export async function createLvmHarness(
   let now = Date.now()
   const clock: Clock = { now: () => now, after: systemClock.after }
   let ran: string[] = []
-  const watched: CommandRunner = {
+  const recordingRunner: CommandRunner = {
     run(command) {
       ran.push(command.file)
       return runner.run(command)
@@ -98,7 +98,7 @@ export async function createLvmHarness(
   const crashedAfter = new Set<string>()
   const createDriver = (onStep?: DriverOptions['onStep']) =>
     createLvmStorage({
-      runner: watched,
+      runner: recordingRunner,
       clock,
       deviceDirectory,
       stateDirectory: join(work, 'state'),
@@ -129,7 +129,7 @@ export async function createLvmHarness(
       const { signal } = abort
       return {
         ...driver,
-        createSnapshot: (of, snapshot) => driver.createSnapshot(of, snapshot, { signal }),
+        createSnapshot: (config, snapshot) => driver.createSnapshot(config, snapshot, { signal }),
       }
     },
     run: runTool,
@@ -171,8 +171,8 @@ export async function createLvmHarness(
       await runTool('lvremove', '--yes', `${group}/volume.${volume.uid}`)
     },
     async addForeign() {
-      const place = kind === 'LVM' ? ['-L', '4M'] : ['-V', '4M', '--thinpool', 'thin']
-      await runTool('lvcreate', '--yes', '-n', 'holiday', '--addtag', 'mine', ...place, group)
+      const sizeArgs = kind === 'LVM' ? ['-L', '4M'] : ['-V', '4M', '--thinpool', 'thin']
+      await runTool('lvcreate', '--yes', '-n', 'holiday', '--addtag', 'mine', ...sizeArgs, group)
       return 'holiday'
     },
     foreignIsUntouched: async () =>

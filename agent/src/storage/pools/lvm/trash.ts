@@ -14,7 +14,7 @@ import type { LogicalVolume } from './report.ts'
 import { freeBytes, takenBytes, trashBytes } from './sizes.ts'
 
 /** The number of names that safely fits on one command line. */
-const MOST_NAMES = 100
+const MAX_NAMES_PER_COMMAND = 100
 
 /** See StorageDriver.reclaim. */
 export function reclaim(
@@ -37,7 +37,7 @@ export async function moveToTrash(
   context.step('moved to trash')
 }
 
-/** Destroys what was removed until a moment, and unfinished volumes no call is working on. */
+/** Destroys the LVs trashed at or before `removedUntil`, and abandoned temporary LVs. */
 export async function emptyTrash(
   context: LvmContext,
   pool: PoolConfig,
@@ -45,23 +45,26 @@ export async function emptyTrash(
   signal?: AbortSignal,
 ): Promise<ReclaimResult> {
   signal?.throwIfAborted()
-  const before = await openPool(context, pool)
-  const due = [
-    ...before.trash.filter((item) => item.removedAt <= removedUntil),
-    ...before.unfinished
-      .filter(({ name }) => !context.busy.has(`${before.group.name}/${name}`))
-      .map((volume) => ({ volume, takenBytes: takenBytes({ marks: {}, volume }) })),
-  ]
-  if (due.length === 0) return { removedCount: 0, freedBytes: 0 }
+  const contents = await openPool(context, pool)
+  const expired = contents.trash.filter((item) => item.removedAt <= removedUntil)
+  const abandoned = contents.unfinished
+    .filter(({ name }) => !context.busy.has(`${contents.group.name}/${name}`))
+    .map((volume) => ({ volume, takenBytes: takenBytes({ marks: {}, volume }) }))
 
-  const volumes = due.map((item) => item.volume)
-  await destroyLogicalVolumes(context, pool, before.group.name, volumes, signal)
+  const candidates = [...expired, ...abandoned]
+  if (candidates.length === 0) return { removedCount: 0, freedBytes: 0 }
 
-  const left = new Set((await openPool(context, pool)).group.volumes.map((volume) => volume.name))
-  const gone = due.filter((item) => !left.has(item.volume.name))
+  const volumes = candidates.map((item) => item.volume)
+  await destroyLogicalVolumes(context, pool, contents.group.name, volumes, signal)
+
+  const remainingNames = new Set(
+    (await openPool(context, pool)).group.volumes.map((volume) => volume.name),
+  )
+
+  const destroyed = candidates.filter((item) => !remainingNames.has(item.volume.name))
   return {
-    removedCount: gone.length,
-    freedBytes: gone.reduce((sum, item) => sum + item.takenBytes, 0),
+    removedCount: destroyed.length,
+    freedBytes: destroyed.reduce((sum, item) => sum + item.takenBytes, 0),
   }
 }
 
@@ -76,46 +79,49 @@ export async function destroyLogicalVolumes(
   volumes: readonly Pick<LogicalVolume, 'name' | 'isActive'>[],
   signal?: AbortSignal,
 ): Promise<void> {
-  for (let start = 0; start < volumes.length; start += MOST_NAMES) {
+  for (let start = 0; start < volumes.length; start += MAX_NAMES_PER_COMMAND) {
     signal?.throwIfAborted()
-    const some = volumes.slice(start, start + MOST_NAMES)
+    const batch = volumes.slice(start, start + MAX_NAMES_PER_COMMAND)
     await context.changeTogether(group, async (run) => {
-      const idle = some.filter(({ name }) => !context.busy.has(`${group}/${name}`))
-      const isFrozen = ({ name }: { readonly name: string }) => name.startsWith(FROZEN_PREFIX)
-      const frozen = idle.filter(isFrozen)
-      const others = idle.filter((volume) => !isFrozen(volume))
+      const idle = batch.filter(({ name }) => !context.busy.has(`${group}/${name}`))
+      const isCowSnapshot = ({ name }: { readonly name: string }) => name.startsWith(FROZEN_PREFIX)
+      const cowSnapshots = idle.filter(isCowSnapshot)
+      const others = idle.filter((volume) => !isCowSnapshot(volume))
       const active = others.filter((volume) => volume.isActive)
-      // A frozen view is active as long as its volume, so it goes as it is.
-      if (frozen.length > 0) {
-        await unlessHeld(run(['lvremove', '--yes', ...selection(pool, frozen), group]))
+
+      // A COW snapshot cannot be deactivated without its origin, so it is removed while active.
+      if (cowSnapshots.length > 0) {
+        await skipIfInUse(run(['lvremove', '--yes', ...selectArgs(pool, cowSnapshots), group]))
       }
 
       if (active.length > 0) {
-        await unlessHeld(run(['lvchange', '--activate', 'n', ...selection(pool, active), group]))
+        await skipIfInUse(run(['lvchange', '--activate', 'n', ...selectArgs(pool, active), group]))
       }
 
-      if (others.length > 0) await unlessHeld(run(['lvremove', ...selection(pool, others), group]))
+      if (others.length > 0) {
+        await skipIfInUse(run(['lvremove', ...selectArgs(pool, others), group]))
+      }
     })
     context.step('trash destroyed')
   }
 }
 
 /** Arguments that select logical volumes by name, only if they are the pool's. */
-function selection(pool: PoolConfig, volumes: readonly { readonly name: string }[]): string[] {
+function selectArgs(pool: PoolConfig, volumes: readonly { readonly name: string }[]): string[] {
   const anyName = volumes.map(({ name }) => `lv_name="${name}"`).join(' || ')
   return ['--select', `lv_tags="keelson.pool=${pool.uid}" && (${anyName})`]
 }
 
-/** What cannot be destroyed now is left for a later time. */
-async function unlessHeld(run: Promise<void>): Promise<void> {
+/** Ignores failures for LVs that are in use or already gone. A later `reclaim` retries. */
+async function skipIfInUse(command: Promise<void>): Promise<void> {
   try {
-    await run
+    await command
   } catch (error) {
     if (!isCode(error, 'FAILED_PRECONDITION') && !isCode(error, 'NOT_FOUND')) throw error
   }
 }
 
-/** See `takeSpace`. */
+/** Runs an action that allocates space, emptying the trash if necessary. See `takeSpace`. */
 export async function withSpace<T>(
   context: LvmContext,
   pool: PoolConfig,

@@ -29,30 +29,30 @@ export async function ensureVolume(
   options: CallOptions,
 ): Promise<VolumeState> {
   options.signal?.throwIfAborted()
-  const wanted = checkVolume(volume)
+  const desired = checkVolume(volume)
   const contents = await openPool(context, pool)
-  if (!wanted.backing) await checkDeviceLink(context.deviceDirectory, wanted)
+  if (!desired.backing) await checkDeviceLink(context.deviceDirectory, desired)
 
-  let item = contents.volumes.find((one) => one.uid === wanted.uid)
-  item ??= await createVolume(context, pool, contents, wanted, options)
+  let item = contents.volumes.find((candidate) => candidate.uid === desired.uid)
+  item ??= await createVolume(context, pool, contents, desired, options)
 
-  if (item.marks.name !== wanted.name) {
-    throw new KeelsonError('ALREADY_EXISTS', `volume ${wanted.uid} is called ${item.marks.name}`)
+  if (item.marks.name !== desired.name) {
+    throw new KeelsonError('ALREADY_EXISTS', `volume ${desired.uid} is called ${item.marks.name}`)
   }
 
-  await recordVolume(context, pool, wanted.uid)
+  await recordVolume(context, pool, desired.uid)
   context.step('volume recorded')
 
-  if (sizeOf(contents.group, item) < wanted.sizeBytes) {
-    await thaw(context, pool, contents, item)
-    item = await growVolume(context, pool, contents, item, wanted.sizeBytes, options)
+  if (sizeOf(contents.group, item) < desired.sizeBytes) {
+    await removeLeftoverCowSnapshots(context, pool, contents, item)
+    item = await growVolume(context, pool, contents, item, desired.sizeBytes, options)
   }
 
-  item = await attachVolume(context, contents, item, wanted)
+  item = await attachVolume(context, contents, item, desired)
   return describeVolume(context, contents.group, item)
 }
 
-/** Gives the volume its device, and those who may use it directly a stable path to it. */
+/** Activates the volume, and links its stable path unless it backs DRBD or is `unlinked`. */
 async function attachVolume(
   context: LvmContext,
   contents: LvmPoolContents,
@@ -61,19 +61,19 @@ async function attachVolume(
 ): Promise<StoredItem> {
   const group = contents.group.name
   const { uid, marks, volume } = item
-  const named = { uid, name: nameOf(item) }
+  const linkOwner = { uid, name: nameOf(item) }
   if (!volume.isActive) {
     await activateVolume(context, group, volume.name)
     context.step('volume activated')
   }
 
   const backing = isBacking ? 'yes' : undefined
-  if (isBacking || unlinked) await removeDeviceLink(context.deviceDirectory, named)
+  if (isBacking || unlinked) await removeDeviceLink(context.deviceDirectory, linkOwner)
 
   await changeVolumeTag(context, contents, item, 'backing', backing)
 
   if (!isBacking && !unlinked) {
-    await ensureDeviceLink(context.deviceDirectory, named, devicePath(group, volume.name))
+    await ensureDeviceLink(context.deviceDirectory, linkOwner, devicePath(group, volume.name))
   }
 
   context.step('volume linked')
@@ -84,7 +84,7 @@ function nameOf({ uid, marks }: StoredItem): string {
   return marks.name ?? uid
 }
 
-/** What is to be seen of a volume. */
+/** Builds a volume's state from its LV and its link. */
 export async function describeVolume(
   context: LvmContext,
   group: VolumeGroup,
@@ -119,9 +119,9 @@ export async function removeVolume(
   checkUid('volume', uid)
 
   const contents = await openPool(context, pool)
-  const item = contents.volumes.find((one) => one.uid === uid)
+  const item = contents.volumes.find((candidate) => candidate.uid === uid)
   if (item !== undefined) {
-    await thaw(context, pool, contents, item)
+    await removeLeftoverCowSnapshots(context, pool, contents, item)
     if (item.volume.isActive) await detachVolume(context, contents, item)
 
     await removeDeviceLink(context.deviceDirectory, { uid, name: nameOf(item) })
@@ -133,7 +133,7 @@ export async function removeVolume(
   context.step('volume forgotten')
 }
 
-/** Takes away the device, or explains who needs it. */
+/** Deactivates a volume. Throws FAILED_PRECONDITION with its holders if it is in use. */
 async function detachVolume(
   context: LvmContext,
   { group }: LvmPoolContents,
@@ -143,7 +143,7 @@ async function detachVolume(
   if (await isClaimed(group.name, name)) throw await deviceInUse(group.name, name, nameOf(item))
 
   try {
-    // LVM waits some seconds for those that only look, such as udev.
+    // LVM retries for a few seconds, which covers brief openers such as udev.
     await context.change(group.name, ['lvchange', '--activate', 'n', `${group.name}/${name}`])
   } catch (error) {
     if (!isCode(error, 'FAILED_PRECONDITION') || error.reason !== 'in-use') throw error
@@ -153,13 +153,15 @@ async function detachVolume(
   context.step('volume deactivated')
 }
 
-/** Removes frozen views that a crash left; the volume can neither grow nor go with them. */
-async function thaw(
+/** Removes COW snapshots left by a crash, which would block growing or removing the volume. */
+async function removeLeftoverCowSnapshots(
   context: LvmContext,
   pool: PoolConfig,
   { group, unfinished }: LvmPoolContents,
   { volume }: StoredItem,
 ): Promise<void> {
-  const views = unfinished.filter((one) => one.origin === volume.name && one.poolName === undefined)
-  if (views.length > 0) await destroyLogicalVolumes(context, pool, group.name, views)
+  const cowSnapshots = unfinished.filter(
+    (lv) => lv.origin === volume.name && lv.poolName === undefined,
+  )
+  if (cowSnapshots.length > 0) await destroyLogicalVolumes(context, pool, group.name, cowSnapshots)
 }

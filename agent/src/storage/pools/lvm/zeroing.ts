@@ -6,12 +6,12 @@ import type { CallOptions } from '../driver.ts'
 import type { LvmPoolContents } from './contents.ts'
 import type { LvmContext } from './context.ts'
 
-/** What `enableZeroing` would fix, for `PoolState.repair`; undefined for nothing. */
+/** The `PoolState.repair` message if `enableZeroing` is needed. */
 export function describeZeroingRepair({ thinPool }: LvmPoolContents): string | undefined {
   return thinPool?.zeroes === false ? 'the thin pool does not zero new blocks' : undefined
 }
 
-/** Works while the pool is in use. Returns whether the pool was changed. */
+/** Turns on zeroing of new thin chunks, even while in use. Returns whether the pool changed. */
 export async function enableZeroing(
   context: LvmContext,
   { group, thinPool }: LvmPoolContents,

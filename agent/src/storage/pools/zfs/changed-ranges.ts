@@ -22,14 +22,14 @@ export async function scanSnapshot(
 ): Promise<ScanResult> {
   const { snapshots } = await openPool(context, pool)
 
-  function datasetOf(wanted: string): string {
-    const snapshot = snapshots.find((one) => one.uid === wanted)
-    if (snapshot === undefined) throw missingSnapshotError(pool, wanted)
+  function datasetOf(snapshotUid: string): string {
+    const snapshot = snapshots.find((item) => item.uid === snapshotUid)
+    if (snapshot === undefined) throw missingSnapshotError(pool, snapshotUid)
     return snapshot.dataset.name
   }
 
-  const since = baseUid === undefined ? [] : ['-i', datasetOf(baseUid)]
-  const args = ['send', '--compressed', ...since, datasetOf(uid)]
+  const incrementalArgs = baseUid === undefined ? [] : ['-i', datasetOf(baseUid)]
+  const args = ['send', '--compressed', ...incrementalArgs, datasetOf(uid)]
   const input = streamTool({ file: 'zfs', args, signal })
   const records = streamLines({ file: 'zstream', args: ['dump', '-v'], input, signal })
   await parseSendRecords(records, (kind, offsetBytes, lengthBytes) => {
@@ -44,12 +44,12 @@ export async function parseSendRecords(
   lines: AsyncIterable<string> | Iterable<string>,
   onRange: RangeSink,
 ): Promise<void> {
-  let seen = 0
-  let total: number | undefined
+  let recordCount = 0
+  let reportedCount: number | undefined
   for await (const line of lines) {
     const summary = /Total DRR_(?:WRITE\w*|FREE) records = (\d+)/.exec(line)
-    if (summary) total = (total ?? 0) + Number(summary[1])
-    if (/^(WRITE\w*|FREE) object = \d+ /.test(line)) seen++
+    if (summary) reportedCount = (reportedCount ?? 0) + Number(summary[1])
+    if (/^(WRITE\w*|FREE) object = \d+ /.test(line)) recordCount++
 
     const type = DATA_RECORD.exec(line)?.[1]
     if (type === undefined) continue
@@ -61,5 +61,7 @@ export async function parseSendRecords(
     onRange(type === 'FREE' ? 'Zero' : 'Data', Number(range[1]), lengthBytes)
   }
 
-  if (seen !== total) throw new KeelsonError('INTERNAL', 'the output of zstream is incomplete')
+  if (recordCount !== reportedCount) {
+    throw new KeelsonError('INTERNAL', 'the output of zstream is incomplete')
+  }
 }

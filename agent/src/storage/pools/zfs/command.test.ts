@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { explainFailure } from './command.ts'
 import { parseLastHost } from './zpool.ts'
 
-describe('a failed run', () => {
+describe('a failed ZFS command', () => {
   const failures: [stderr: string, code: string, reason?: string][] = [
     ["cannot open 'tank/a': dataset does not exist", 'NOT_FOUND'],
     ["cannot import 'tank': no such pool available", 'NOT_FOUND'],
@@ -22,7 +22,7 @@ describe('a failed run', () => {
     ['something new', 'FAILED_PRECONDITION'],
   ]
 
-  it.each(failures)('%s', (stderr, code, reason) => {
+  it.each(failures)('gets its error code from stderr: %s', (stderr, code, reason) => {
     expect(explainFailure(['zfs', 'verb', 'tank/a'], `${stderr}\nmore\n`)).toMatchObject({
       code,
       reason,
@@ -34,7 +34,7 @@ describe('a failed run', () => {
     const stderr = "The ZFS modules are not loaded.\nTry running '/sbin/modprobe zfs' as root.\n"
     expect(explainFailure(['zfs', 'list'], stderr).message).toContain('Debian package zfs-dkms')
   })
-  it('tells which host had the zpool', () => {
+  it('yields the hostname that last used the zpool', () => {
     const stderr = `cannot import 'tank': pool was previously in use from another system.
 Last accessed by rack-a-1 (hostid=1f2e3d4c) at Tue May  5 10:00:00 2026
 The pool can be imported, use 'zpool import -f' to import the pool.`

@@ -5,17 +5,17 @@
 import { type Code, type ErrorOptions, KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 
-/** How a run may end. */
+/** Cancellation and limits of a command. */
 export interface RunOptions {
   readonly signal?: AbortSignal | undefined
-  /** Default 2 minutes: a busy pool may take some seconds to write what it must. */
+  /** Default 2 minutes, because a busy zpool can take several seconds to sync a change. */
   readonly timeoutMs?: number
   readonly maxOutputBytes?: number
 }
 
-type Meaning = readonly [text: RegExp, code: Code, reason?: ErrorOptions['reason']]
+type ErrorPattern = readonly [text: RegExp, code: Code, reason?: ErrorOptions['reason']]
 
-const MEANINGS: readonly Meaning[] = [
+const ERROR_PATTERNS: readonly ErrorPattern[] = [
   [/does not exist|no such pool|no such dataset|could not find any snapshots/, 'NOT_FOUND'],
   [/already exists/, 'ALREADY_EXISTS'],
   [
@@ -28,9 +28,9 @@ const MEANINGS: readonly Meaning[] = [
   [/I\/O is currently suspended/, 'UNAVAILABLE'],
 ]
 
-const UNKNOWN_MEANING: Meaning = [/^/, 'FAILED_PRECONDITION']
+const FALLBACK_PATTERN: ErrorPattern = [/^/, 'FAILED_PRECONDITION']
 
-/** Output of a run that succeeded. Raises what `explainFailure` makes of any other. */
+/** Runs `zfs` or `zpool` and returns its stdout. `explainFailure` classifies a failure. */
 export async function runZfsTool(
   runner: CommandRunner,
   file: 'zfs' | 'zpool',
@@ -43,12 +43,12 @@ export async function runZfsTool(
   throw explainFailure([file, ...args], result.stderr)
 }
 
-/** The error of a failed run, by what the tool printed. Pure. */
-export function explainFailure(line: readonly string[], stderr: string): KeelsonError {
-  const [file, verb] = line
+/** Converts a failed ZFS command's stderr into a KeelsonError with a matching code. Pure. */
+export function explainFailure(argv: readonly string[], stderr: string): KeelsonError {
+  const [file, subcommand] = argv
   const lines = stderr.split('\n').filter((text) => text.trim() !== '')
-  const missing = /modules? (are|is) not loaded|modprobe/.test(stderr)
-  if (missing) {
+  const isModuleMissing = /modules? (are|is) not loaded|modprobe/.test(stderr)
+  if (isModuleMissing) {
     return new KeelsonError(
       'FAILED_PRECONDITION',
       'this kernel has no ZFS (Debian package zfs-dkms)',
@@ -58,9 +58,11 @@ export function explainFailure(line: readonly string[], stderr: string): Keelson
     )
   }
 
-  const [, code, reason] = MEANINGS.find(([text]) => text.test(stderr)) ?? UNKNOWN_MEANING
-  return new KeelsonError(code, `${file} ${verb} failed: ${lines[0] ?? 'no error output'}`, {
+  const [, code, reason] =
+    ERROR_PATTERNS.find(([pattern]) => pattern.test(stderr)) ?? FALLBACK_PATTERN
+
+  return new KeelsonError(code, `${file} ${subcommand} failed: ${lines[0] ?? 'no error output'}`, {
     ...(reason && { reason }),
-    details: [`command: ${line.join(' ')}`, ...lines.slice(1)],
+    details: [`command: ${argv.join(' ')}`, ...lines.slice(1)],
   })
 }

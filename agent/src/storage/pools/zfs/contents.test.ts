@@ -11,7 +11,7 @@ const pool: PoolConfig = {
   clusterId: 'cluster-a',
 }
 
-/** A line as `zfs list` prints it; a dataset has the marks of its parent besides its own. */
+/** A line of `zfs list` output. A dataset also inherits its parent's user properties. */
 function line(name: string, type: string, fields: Readonly<Record<string, string>> = {}): string {
   const inherited = {
     'keelson:pool': 'pool-a',
@@ -57,11 +57,11 @@ const LISTING = [
   line('tank/keelson/photos/volume.f', 'volume', { 'keelson:volume': 'f' }),
 ].join('\n')
 
-describe('the contents of a pool', () => {
+describe('the datasets of a pool', () => {
   const contents = classifyDatasets(pool, parseDatasets(`${LISTING}\n`))
   if (contents === undefined) throw new Error('no pool')
 
-  it('are told apart by name and mark', () => {
+  it('are classified by name and user property', () => {
     expect(contents.base).toMatchObject({ availableBytes: 900, usedBytes: 100 })
     expect(contents.volumes.map((volume) => volume.uid)).toEqual(['a', 'b'])
     expect(contents.snapshots.map((snapshot) => snapshot.uid)).toEqual(['young', 'old'])
@@ -76,7 +76,7 @@ describe('the contents of a pool', () => {
       'keelson/volume.c',
     ])
   })
-  it('know what depends on what', () => {
+  it('give the snapshots of a volume in order, and the clones of a snapshot', () => {
     const snapshots = snapshotsOn(contents, 'tank/keelson/volume.a').map((item) => item.name)
     expect(snapshots.slice(-2)).toEqual([
       'tank/keelson/volume.a@old',
@@ -93,11 +93,11 @@ describe('the contents of a pool', () => {
       'dataset tank/keelson belongs to pool local (pool-a) of cluster cluster-a',
     ],
     [{ kind: 'ZFS' as const }, 'dataset tank/keelson is of kind ZFS_THIN, not ZFS'],
-  ])('are refused to %o', (other, message) => {
+  ])('are rejected if the pool config differs in %o', (other, message) => {
     const datasets = parseDatasets(LISTING)
     expect(() => classifyDatasets({ ...pool, ...other }, datasets)).toThrow(message)
   })
-  it('are nobody’s without the mark', () => {
+  it('are unmanaged if the base dataset lacks the pool property', () => {
     const bare = line('tank/keelson', 'filesystem', { 'keelson:pool': '-' })
     expect(classifyDatasets(pool, parseDatasets(bare))).toBeUndefined()
   })

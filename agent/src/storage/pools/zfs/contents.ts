@@ -4,36 +4,36 @@ import type { PoolConfig } from '../driver.ts'
 import type { Dataset } from './dataset.ts'
 import { baseOf, parseSnapshotName, parseVolumeName } from './names.ts'
 
-/** A volume of ours, whatever state it is in. */
+/** A managed volume that has not been deleted. */
 export interface StoredVolume {
   readonly uid: string
   readonly dataset: Dataset
 }
 
-/** A snapshot of ours. After its volume's removal it may hang on another one's dataset. */
+/** A managed snapshot. After its volume is deleted, `zfs promote` may move it to a clone. */
 export interface StoredSnapshot {
   readonly uid: string
   readonly dataset: Dataset
 }
 
-/** Something on its way out. */
+/** A deleted volume or snapshot. */
 export interface TrashItem {
   readonly dataset: Dataset
   /** Epoch milliseconds. */
   readonly removedAt: number
 }
 
-/** Everything below the dataset of a pool, which is `base`. */
+/** A pool's root dataset, `base`, and everything below it. */
 export interface ZfsPoolContents {
   readonly base: Dataset
   readonly volumes: readonly StoredVolume[]
   readonly snapshots: readonly StoredSnapshot[]
   readonly trash: readonly TrashItem[]
-  /** Emptied volumes that some snapshot still needs. */
+  /** Deleted volumes that were rolled back, and remain only because they have snapshots. */
   readonly husks: readonly Dataset[]
-  /** Names below the pool's path. */
+  /** Unmanaged datasets, relative to the pool's path. */
   readonly orphans: readonly string[]
-  /** All of it, as listed. */
+  /** All listed datasets, including `base`. */
   readonly datasets: readonly Dataset[]
 }
 
@@ -55,27 +55,28 @@ export function classifyDatasets(
   const snapshots: StoredSnapshot[] = []
   const trash: TrashItem[] = []
   const husks: Dataset[] = []
-  const foreign: string[] = []
+  const unmanaged: string[] = []
 
-  const visit = (dataset: Dataset) => {
-    if (foreign.some((name) => isInside(dataset.name, name))) return
+  const classify = (dataset: Dataset) => {
+    if (unmanaged.some((name) => isInside(dataset.name, name))) return
 
     const [volumeName = '', snapshotName] = dataset.name.slice(baseName.length + 1).split('@')
     const isSnapshot = snapshotName !== undefined
-    const said = isSnapshot ? parseSnapshotName(snapshotName) : parseVolumeName(volumeName)
-    const mark = isSnapshot ? dataset.marks.snapshot : dataset.marks.volume
-    const isOurs = mark !== undefined && (said?.uid ?? mark) === mark
-    if (said === undefined || !isOurs) foreign.push(dataset.name)
-    else if (said.state === 'husk') husks.push(dataset)
-    else if (said.state === 'trash') trash.push({ dataset, removedAt: said.removedAt })
-    else (isSnapshot ? snapshots : volumes).push({ uid: said.uid, dataset })
+    const parsed = isSnapshot ? parseSnapshotName(snapshotName) : parseVolumeName(volumeName)
+    const uidProperty = isSnapshot ? dataset.marks.snapshot : dataset.marks.volume
+    const isManaged = uidProperty !== undefined && (parsed?.uid ?? uidProperty) === uidProperty
+
+    if (parsed === undefined || !isManaged) unmanaged.push(dataset.name)
+    else if (parsed.state === 'husk') husks.push(dataset)
+    else if (parsed.state === 'trash') trash.push({ dataset, removedAt: parsed.removedAt })
+    else (isSnapshot ? snapshots : volumes).push({ uid: parsed.uid, dataset })
   }
 
   for (const dataset of datasets) {
-    if (dataset !== base) visit(dataset)
+    if (dataset !== base) classify(dataset)
   }
 
-  const orphans = foreign.map((name) => name.slice(pool.path.length + 1)).sort()
+  const orphans = unmanaged.map((name) => name.slice(pool.path.length + 1)).sort()
   return { base, volumes, snapshots, trash, husks, orphans, datasets }
 }
 
@@ -97,14 +98,14 @@ function isInside(name: string, ancestor: string): boolean {
   return name.startsWith(`${ancestor}/`) || name.startsWith(`${ancestor}@`)
 }
 
-/** Snapshots hanging on a dataset, foreign ones included, oldest first. */
+/** A dataset's snapshots, including unmanaged ones, oldest first. */
 export function snapshotsOn(contents: ZfsPoolContents, name: string): Dataset[] {
   return contents.datasets
     .filter((dataset) => dataset.name.startsWith(`${name}@`))
     .sort((a, b) => a.createdTxg - b.createdTxg)
 }
 
-/** Volumes of ours that are clones of a snapshot, wanted ones first. */
+/** The managed clones of a snapshot: live volumes first, then deleted ones. */
 export function findSnapshotClones(contents: ZfsPoolContents, snapshotName: string): Dataset[] {
   const removed = contents.trash.map((item) => item.dataset)
   return [

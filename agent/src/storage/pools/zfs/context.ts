@@ -6,11 +6,11 @@ import type { Dataset } from './dataset.ts'
 
 /** Dependencies and settings shared by the parts of one driver. */
 export interface ZfsContext extends DriverContext {
-  /** Lists a dataset with everything below it; callers that ask at once share one listing. */
+  /** Lists a dataset recursively. Concurrent callers share one command. */
   readonly listTree: (name: string) => Promise<Dataset[]>
-  /** Empties the trash of one pool at a time. */
+  /** Serializes emptying the trash, per pool. */
   readonly trashQueue: KeyedQueue
-  /** Devices that were seen to be a volume's, by the guid of its dataset. */
+  /** Verified kernel devices of zvols, by dataset GUID. */
   readonly knownDevices: Map<string, string>
   /** Usable capacity by the guid and the raw size of a zpool. */
   readonly capacities: Map<string, number>

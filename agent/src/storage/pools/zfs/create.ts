@@ -15,12 +15,12 @@ import { BLOCK_BYTES, describeSnapshot, deviceBytes, reservationBytes } from './
 /** Number of attempts to find a source that has moved to another dataset in the meantime. */
 const SOURCE_TRIES = 3
 
-/** What an empty volume takes at most, for its records. */
-const EMPTY_BYTES = 256 * 1024
+/** Upper bound on the metadata of a zvol that was never written. */
+const MAX_EMPTY_ZVOL_BYTES = 256 * 1024
 
 /**
- * Makes the volume's dataset with its marks. It may still lack size and space. Errors as
- * StorageDriver.ensureVolume.
+ * Creates the zvol with Keelson's properties. A clone may still need to be grown and given its
+ * reservation. Throws the same errors as StorageDriver.ensureVolume.
  */
 export async function createVolume(
   context: ZfsContext,
@@ -34,13 +34,13 @@ export async function createVolume(
   }
 
   const target = `${baseOf(pool)}/${volumeName(volume.uid)}`
-  const marks = markVolume(context, volume)
-  if (isBegun(contents, target, volume)) {
-    await runZfsTool(context.runner, 'zfs', ['set', ...marks, target], options)
+  const assignments = volumeProperties(context, volume)
+  if (isInterruptedCreation(contents, target, volume)) {
+    await runZfsTool(context.runner, 'zfs', ['set', ...assignments, target], options)
     return
   }
 
-  const properties = marks.flatMap((mark) => ['-o', mark])
+  const properties = assignments.flatMap((assignment) => ['-o', assignment])
   const neededBytes = isThin(pool.kind) ? 0 : reservationBytes(volume.sizeBytes)
   await withSpace(context, pool, contents, { what: `volume ${volume.name}`, neededBytes }, () =>
     volume.sourceSnapshotUid === undefined
@@ -50,7 +50,7 @@ export async function createVolume(
   context.step('volume created')
 }
 
-function markVolume(context: ZfsContext, volume: VolumeConfig): string[] {
+function volumeProperties(context: ZfsContext, volume: VolumeConfig): string[] {
   return [
     `${PROPERTIES.volume}=${volume.uid}`,
     `${PROPERTIES.name}=${volume.name}`,
@@ -61,32 +61,40 @@ function markVolume(context: ZfsContext, volume: VolumeConfig): string[] {
 }
 
 /**
- * Whether a power cut left the volume without its marks: ZFS writes them a moment after the
- * dataset, though one command does both. It has the volume's name, and nothing was written to it.
+ * Whether a power failure left an unwritten zvol at `target` without Keelson's properties. ZFS
+ * writes the properties shortly after the dataset, even though one command sets both.
  */
-function isBegun(contents: ZfsPoolContents, target: string, volume: VolumeConfig): boolean {
-  const begun = contents.datasets.find((dataset) => dataset.name === target)
-  if (begun?.type !== 'volume' || begun.marks.volume !== undefined) return false
+function isInterruptedCreation(
+  contents: ZfsPoolContents,
+  target: string,
+  volume: VolumeConfig,
+): boolean {
+  const existing = contents.datasets.find((dataset) => dataset.name === target)
+  if (existing?.type !== 'volume' || existing.marks.volume !== undefined) return false
 
   const source = contents.snapshots.find((snapshot) => snapshot.uid === volume.sourceSnapshotUid)
-  const isSame = begun.origin === source?.dataset.name
-  return isSame && begun.writtenBytes <= EMPTY_BYTES && snapshotsOn(contents, target).length === 0
+  const hasSameOrigin = existing.origin === source?.dataset.name
+  return (
+    hasSameOrigin &&
+    existing.writtenBytes <= MAX_EMPTY_ZVOL_BYTES &&
+    snapshotsOn(contents, target).length === 0
+  )
 }
 
 async function createEmpty(
   context: ZfsContext,
   pool: PoolConfig,
   volume: VolumeConfig,
-  rest: readonly string[],
+  trailingArgs: readonly string[],
   { signal }: CallOptions,
 ): Promise<void> {
   const sparse = isThin(pool.kind) ? ['-s'] : []
   const size = String(deviceBytes(volume.sizeBytes))
-  const args = ['create', ...sparse, '-b', String(BLOCK_BYTES), '-V', size, ...rest]
+  const args = ['create', ...sparse, '-b', String(BLOCK_BYTES), '-V', size, ...trailingArgs]
   await runZfsTool(context.runner, 'zfs', args, { signal })
 }
 
-/** A clone shares the blocks of its source; it has the source's size, and no space of its own. */
+/** Clones the volume's source snapshot. The clone has the source's size and no reservation. */
 async function cloneSource(
   context: ZfsContext,
   pool: PoolConfig,
@@ -95,12 +103,14 @@ async function cloneSource(
   clone: { readonly properties: readonly string[]; readonly target: string },
   { signal }: CallOptions,
 ): Promise<void> {
-  let now = contents
+  let currentContents = contents
   for (let tries = 1; ; tries++) {
-    const source = now.snapshots.find((snapshot) => snapshot.uid === volume.sourceSnapshotUid)
+    const source = currentContents.snapshots.find(
+      (snapshot) => snapshot.uid === volume.sourceSnapshotUid,
+    )
     if (source === undefined) {
-      const what = `volume ${volume.name} starts from snapshot ${volume.sourceSnapshotUid}`
-      throw new KeelsonError('NOT_FOUND', `${what}, which is not in pool ${pool.name}`)
+      const problem = `volume ${volume.name} starts from snapshot ${volume.sourceSnapshotUid}`
+      throw new KeelsonError('NOT_FOUND', `${problem}, which is not in pool ${pool.name}`)
     }
 
     checkSource(volume, describeSnapshot(source))
@@ -114,6 +124,6 @@ async function cloneSource(
       if (!isCode(error, 'NOT_FOUND') || tries === SOURCE_TRIES) throw error
     }
 
-    now = await openPool(context, pool)
+    currentContents = await openPool(context, pool)
   }
 }

@@ -5,31 +5,31 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { PROPERTIES } from './names.ts'
 
-/** A file system, volume or snapshot of ZFS. Numbers are bytes; what does not apply is 0. */
+/** A ZFS file system, volume or snapshot. Sizes that do not apply to its type are 0. */
 export interface Dataset {
   readonly name: string
   readonly type: string
   readonly guid: string
   /** Increases monotonically within a zpool, so it orders snapshots. */
   readonly createdTxg: number
-  /** What can still be written, reservations of others aside. */
+  /** Writable space, excluding the reservations of other datasets. */
   readonly availableBytes: number
   readonly usedBytes: number
-  /** What it shows, shared with others or not. */
+  /** The size of the dataset's data, including blocks shared with other datasets. */
   readonly referencedBytes: number
   readonly volumeBytes: number
   readonly reservedBytes: number
-  /** What destroying it would free, its snapshots aside. */
+  /** The space that destroying the dataset would free, excluding its snapshots. */
   readonly ownBytes: number
-  /** What was written since its latest snapshot, or since it was made. */
+  /** Bytes written since the latest snapshot, or since creation. */
   readonly writtenBytes: number
-  /** The snapshot it is a clone of. */
+  /** For clones: the origin snapshot. */
   readonly origin: string | undefined
-  /** User properties of ours that are set or inherited. */
+  /** Keelson's user properties, whether set locally or inherited. */
   readonly marks: Readonly<Partial<Record<keyof typeof PROPERTIES, string>>>
 }
 
-const MARKS = Object.entries(PROPERTIES) as [keyof typeof PROPERTIES, string][]
+const USER_PROPERTIES = Object.entries(PROPERTIES) as [keyof typeof PROPERTIES, string][]
 const COLUMNS = [
   'name',
   'type',
@@ -47,7 +47,10 @@ const COLUMNS = [
 ]
 
 /** Value for `zfs list -o`. */
-export const DATASET_COLUMNS = [...COLUMNS, ...MARKS.map(([, property]) => property)].join(',')
+export const DATASET_COLUMNS = [
+  ...COLUMNS,
+  ...USER_PROPERTIES.map(([, property]) => property),
+].join(',')
 
 /** Reads the output of `zfs list -Hp -o DATASET_COLUMNS`. */
 export function parseDatasets(text: string): Dataset[] {
@@ -59,13 +62,16 @@ export function parseDatasets(text: string): Dataset[] {
 
 function parseDataset(line: string): Dataset {
   const fields = line.split('\t')
-  if (fields.length !== COLUMNS.length + MARKS.length) {
+  if (fields.length !== COLUMNS.length + USER_PROPERTIES.length) {
     throw new KeelsonError('INTERNAL', `zfs list printed ${JSON.stringify(line)}`)
   }
 
   const text = (column: string) => fields[COLUMNS.indexOf(column)] ?? '-'
   const number = (column: string) => (/^\d+$/.test(text(column)) ? Number(text(column)) : 0)
-  const marks = MARKS.map(([key], index) => [key, fields[COLUMNS.length + index]] as const)
+  const properties = USER_PROPERTIES.map(
+    ([key], index) => [key, fields[COLUMNS.length + index]] as const,
+  )
+
   return {
     name: text('name'),
     type: text('type'),
@@ -76,13 +82,13 @@ function parseDataset(line: string): Dataset {
     referencedBytes: number('referenced'),
     volumeBytes: number('volsize'),
     reservedBytes: number('refreservation'),
-    // A snapshot has no parts; what only it holds is what it uses.
+    // Snapshots have no `usedby*` breakdown. Their `used` counts only blocks unique to them.
     ownBytes:
       text('type') === 'snapshot'
         ? number('used')
         : number('usedbydataset') + number('usedbyrefreservation'),
     writtenBytes: number('written'),
     origin: text('origin') === '-' ? undefined : text('origin'),
-    marks: Object.fromEntries(marks.filter(([, value]) => value !== '-' && value !== '')),
+    marks: Object.fromEntries(properties.filter(([, value]) => value !== '-' && value !== '')),
   }
 }

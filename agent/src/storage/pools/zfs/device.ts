@@ -12,12 +12,12 @@ import type { ZfsContext } from './context.ts'
 import type { Dataset } from './dataset.ts'
 
 /** Prints a device's dataset; the ZFS udev rules use the same program. */
-const IDENTIFY = '/lib/udev/zvol_id'
+const ZVOL_ID_TOOL = '/lib/udev/zvol_id'
 const POLL_MS = 20
-const NODE_TIMEOUT_MS = 120_000
-/** How long udev may take before it is asked again. */
-const UDEV_MS = 5_000
-/** Long enough for what udev looks up in a device after each change. */
+const DEVICE_TIMEOUT_MS = 120_000
+/** How long to wait for a device link before triggering udev again. */
+const UDEV_RETRY_MS = 5_000
+/** Long enough for the probe that udev runs after each change of a device. */
 const OPENERS_TIMEOUT_MS = 2_000
 
 /** Path of a volume's device, by the name of its dataset. */
@@ -25,50 +25,54 @@ export function zvolPath(datasetName: string): string {
   return `/dev/zvol/${datasetName}`
 }
 
-/** What that path leads to at the moment, such as `/dev/zd16`. */
+/** Resolves a zvol to its kernel device, such as `/dev/zd16`; undefined if its link is missing. */
 export async function readKernelDevice(datasetName: string): Promise<string | undefined> {
   return ifExists(realpath(zvolPath(datasetName)))
 }
 
 /**
- * Resolves to a volume's device once it is there, and certainly this volume's: until udev has seen
- * a rename, the path of a removed volume still leads to its old device. Raises UNAVAILABLE after
- * two minutes.
+ * Waits for a zvol's kernel device and verifies its identity, because the path of a deleted volume
+ * points to the old device until udev has processed the rename. Throws UNAVAILABLE after two
+ * minutes.
  */
 export async function waitForDevice(
   context: ZfsContext,
   dataset: Dataset,
   signal: AbortSignal | undefined,
 ): Promise<string> {
-  for (let waitedMs = 0; waitedMs < NODE_TIMEOUT_MS; waitedMs += POLL_MS) {
+  for (let waitedMs = 0; waitedMs < DEVICE_TIMEOUT_MS; waitedMs += POLL_MS) {
     const device = await readKernelDevice(dataset.name)
     if (device !== undefined && (await isDeviceOf(context, device, dataset))) return device
-    if (waitedMs % UDEV_MS === UDEV_MS - POLL_MS) await askUdevAgain(context)
+    if (waitedMs % UDEV_RETRY_MS === UDEV_RETRY_MS - POLL_MS) await retriggerUdev(context)
 
     await sleep(context.clock, POLL_MS, signal)
   }
 
   const path = zvolPath(dataset.name)
-  throw new KeelsonError('UNAVAILABLE', `${path} did not appear in ${NODE_TIMEOUT_MS / 1_000} s`, {
-    details: ['check that udev is running and has the ZFS rules'],
-  })
+  throw new KeelsonError(
+    'UNAVAILABLE',
+    `${path} did not appear in ${DEVICE_TIMEOUT_MS / 1_000} s`,
+    {
+      details: ['check that udev is running and has the ZFS rules'],
+    },
+  )
 }
 
 /**
- * ZFS gives up opening a device after a second when many volumes come and go at once. If that was
- * udev asking for its name, the path is missing, and udev does not look again by itself.
+ * Makes udev process all zvols again. Opening a zvol times out after a second while many are being
+ * created or destroyed. If that hits udev's name lookup, udev neither creates the link nor retries.
  */
-async function askUdevAgain({ runner }: ZfsContext): Promise<void> {
-  const only = ['--subsystem-match=block', '--sysname-match=zd*']
-  const command = { file: 'udevadm', args: ['trigger', '--action=change', ...only] }
-  await runner.run({ ...command, timeoutMs: 30_000 }).catch(() => undefined)
+async function retriggerUdev({ runner }: ZfsContext): Promise<void> {
+  const zvolFilter = ['--subsystem-match=block', '--sysname-match=zd*']
+  const args = ['trigger', '--action=change', ...zvolFilter]
+  await runner.run({ file: 'udevadm', args, timeoutMs: 30_000 }).catch(() => undefined)
 }
 
 async function isDeviceOf(context: ZfsContext, device: string, dataset: Dataset): Promise<boolean> {
   if (context.knownDevices.get(dataset.guid) === device) return true
 
   const acceptExitCodes = [0, 1, 2]
-  const command = { file: IDENTIFY, args: [device], timeoutMs: 30_000, acceptExitCodes }
+  const command = { file: ZVOL_ID_TOOL, args: [device], timeoutMs: 30_000, acceptExitCodes }
   const { stdout } = await context.runner.run(command)
   if (stdout.trim() !== dataset.name) return false
 
@@ -88,21 +92,21 @@ export async function whileUnused<T>(
   const device = await readKernelDevice(volume.datasetName)
   if (device === undefined) return action()
 
-  const inUse = (details: readonly string[]) =>
+  const inUseError = (details: readonly string[]) =>
     new KeelsonError('FAILED_PRECONDITION', `volume ${volume.name} is in use`, {
       reason: 'in-use',
       details,
     })
 
   const claim = await openExclusively(device)
-  if (claim === undefined) throw inUse(await describeHolders(device))
+  if (claim === undefined) throw inUseError(await describeHolders(device))
 
   try {
-    // Programs such as hypervisors open a device without claiming it.
+    // Programs such as QEMU open a device without O_EXCL, so the claim does not detect them.
     for (let waitedMs = 0; ; waitedMs += POLL_MS) {
       const openers = await findOpeners(device)
       if (openers.length === 0) break
-      if (waitedMs >= OPENERS_TIMEOUT_MS) throw inUse(openers)
+      if (waitedMs >= OPENERS_TIMEOUT_MS) throw inUseError(openers)
 
       await sleep(context.clock, POLL_MS)
     }

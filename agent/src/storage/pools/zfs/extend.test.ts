@@ -9,7 +9,7 @@ import { PROPERTIES } from './names.ts'
 import { readZpool } from './zpool.ts'
 import { readZpoolRecord } from './zpool-record.ts'
 
-/** A zpool of which only what the tools print is there; other tools are real. */
+/** Fakes the output of the ZFS tools for one zpool. Other tools are real. */
 function setup(disks: readonly string[], directory: string, group?: string, health = 'ONLINE') {
   const lines: string[] = []
   const members = disks.slice(0, 1)
@@ -60,8 +60,8 @@ function setup(disks: readonly string[], directory: string, group?: string, heal
   return { context, lacking, lines, pool }
 }
 
-describe('a zpool whose pool gets one more disk', () => {
-  it('takes it, once, and stays known by its guid meanwhile', async () => {
+describe('adding a disk to a ZFS pool', () => {
+  it('runs zpool add once, and keeps the GUID in the zpool record', async () => {
     await using loops = await createLoopDisks(2)
     const [, second = ''] = loops.disks
     const { context, lacking, lines, pool } = setup(loops.disks, loops.directory)
@@ -73,7 +73,7 @@ describe('a zpool whose pool gets one more disk', () => {
     expect(lines).toEqual([`zpool add -o ashift=12 tank ${second}`])
   })
 
-  it('refuses one that would make it weaker', async () => {
+  it('is refused if the zpool would lose its redundancy', async () => {
     await using loops = await createLoopDisks(2)
     const { context, lines, pool } = setup(loops.disks, loops.directory, 'mirror-0')
     await expect(extendZpool(context, pool, {})).rejects.toThrow(
@@ -82,7 +82,7 @@ describe('a zpool whose pool gets one more disk', () => {
     expect(lines).toEqual([])
   })
 
-  it('lacks nothing while anything is wrong with it', async () => {
+  it('is not proposed while the zpool is degraded', async () => {
     await using loops = await createLoopDisks(2)
     const { lacking } = setup(loops.disks, loops.directory, undefined, 'DEGRADED')
     expect(await lacking()).toEqual([])

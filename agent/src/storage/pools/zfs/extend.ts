@@ -27,14 +27,14 @@ export async function findLackingDisks(
   if ((pool.disks ?? []).length === 0 || facts.health !== 'ONLINE') return []
 
   const members = await disksOfVdevs(status.vdevs.map(({ name }) => name))
-  const added = await findAddedDisks(pool.disks ?? [], members)
-  if (added.length === 0) return []
+  const newDisks = await findAddedDisks(pool.disks ?? [], members)
+  if (newDisks.length === 0) return []
 
   const [root] = await listDatasets(context.runner, [facts.name])
-  return root?.marks.madeFor === pool.uid ? added : []
+  return root?.marks.madeFor === pool.uid ? newDisks : []
 }
 
-/** Adds the disks that the pool lacks, if they are free; false when it lacks none. */
+/** Adds the spec's new disks, which must be empty. Returns whether the zpool was extended. */
 export async function extendZpool(
   context: ZfsContext,
   pool: PoolConfig,
@@ -42,35 +42,39 @@ export async function extendZpool(
 ): Promise<boolean> {
   const name = zpoolOf(pool.path)
   const zpool = await readZpool(context, name)
-  const added = zpool ? await findLackingDisks(context, pool, zpool) : []
-  if (zpool === undefined || added.length === 0) return false
+  const newDisks = zpool ? await findLackingDisks(context, pool, zpool) : []
+  if (zpool === undefined || newDisks.length === 0) return false
 
-  checkLayout(zpool, added)
+  checkKeepsRedundancy(zpool, newDisks)
 
-  const devices = await Promise.all(added.map((disk) => realpath(disk)))
+  const devices = await Promise.all(newDisks.map((disk) => realpath(disk)))
   const unfinished = await unfinishedDisks(context, pool)
   await releaseDisks(
     context.runner,
     unfinished.filter((disk) => devices.includes(disk)),
   )
 
-  const free = await checkDisksFree(context.runner, added, { wipe: false, signal })
-  await recordDisks(context, pool, free, zpool.facts.guid)
+  const freeDevices = await checkDisksFree(context.runner, newDisks, { wipe: false, signal })
+  await recordDisks(context, pool, freeDevices, zpool.facts.guid)
   context.step('new disks recorded')
 
-  const args = ['add', '-o', 'ashift=12', name, ...added]
+  const args = ['add', '-o', 'ashift=12', name, ...newDisks]
   await runZfsTool(context.runner, 'zpool', args, { signal, timeoutMs: ADD_TIMEOUT_MS })
   context.step('zpool extended')
   return true
 }
 
-/** Data is spread over all parts of a zpool, so the weakest part decides what it survives. */
-function checkLayout({ facts, status }: Zpool, added: readonly string[]): void {
+/** Refuses to add single disks to a redundant zpool: losing any top-level vdev loses the zpool. */
+function checkKeepsRedundancy({ facts, status }: Zpool, newDisks: readonly string[]): void {
   const group = redundantGroup(status)
   if (group === undefined) return
 
   const problem = `zpool ${facts.name} would lose its redundancy by adding`
-  throw new KeelsonError('FAILED_PRECONDITION', `${problem} ${added.join(', ')} beside ${group}`, {
-    details: [`add a redundant vdev manually, such as: zpool add ${facts.name} mirror DISK DISK`],
-  })
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `${problem} ${newDisks.join(', ')} beside ${group}`,
+    {
+      details: [`add a redundant vdev manually, such as: zpool add ${facts.name} mirror DISK DISK`],
+    },
+  )
 }

@@ -4,17 +4,20 @@ import type { CommandRunner } from '@keelson/shared/exec'
 import { runZfsTool } from './command.ts'
 import { DATASET_COLUMNS, type Dataset, parseDatasets } from './dataset.ts'
 
-const MOST_OUTPUT_BYTES = 64 * 1024 * 1024
+const MAX_OUTPUT_BYTES = 64 * 1024 * 1024
 
-/** Lists a dataset with everything below it, snapshots included; empty when it is not there. */
+/** Lists a dataset recursively, including snapshots. Empty if the dataset does not exist. */
 export async function listTree(runner: CommandRunner, name: string): Promise<Dataset[]> {
   const types = 'filesystem,volume,snapshot'
   const args = ['list', '-Hp', '-r', '-t', types, '-o', DATASET_COLUMNS, name]
-  const maxOutputBytes = MOST_OUTPUT_BYTES
-  return parseDatasets((await ifFound(runZfsTool(runner, 'zfs', args, { maxOutputBytes }))) ?? '')
+  const output = await ifFound(
+    runZfsTool(runner, 'zfs', args, { maxOutputBytes: MAX_OUTPUT_BYTES }),
+  )
+
+  return parseDatasets(output ?? '')
 }
 
-/** Lists exactly these datasets; those that are not there are missing in the result. */
+/** Lists the named datasets, omitting any that do not exist. */
 export async function listDatasets(
   runner: CommandRunner,
   names: readonly string[],

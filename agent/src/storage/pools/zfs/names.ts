@@ -17,13 +17,13 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { parseVolumeDeviceName } from '../device-owner.ts'
 import type { PoolConfig } from '../driver.ts'
 
-/** User properties; `zfs get all` shows them to a person. */
+/** Keelson's ZFS user properties, visible in `zfs get all`. */
 export const PROPERTIES = {
   /** On the pool's dataset: uid, cluster, name and kind of the pool. */
   pool: 'keelson:pool',
   cluster: 'keelson:cluster',
   kind: 'keelson:kind',
-  /** On the root of a zpool that was made of disks: uid of the pool it was made for. */
+  /** On the root of a zpool that Keelson created: the UID of the pool it was created for. */
   madeFor: 'keelson:made-for',
   /** Name of a pool, volume or snapshot. */
   name: 'keelson:name',
@@ -35,20 +35,20 @@ export const PROPERTIES = {
   size: 'keelson:size',
   /** Epoch milliseconds. */
   created: 'keelson:created',
-  /** `yes` for a volume below a replicated device. */
+  /** `yes` for a DRBD backing volume. */
   backing: 'keelson:backing',
 } as const
 
 /** Allows for the longest child names; the ZFS limit is 255 bytes in total. */
-const LONGEST_PATH = 80
+const MAX_PATH_LENGTH = 80
 const PATH = /^[A-Za-z][A-Za-z0-9_.:-]*(\/[A-Za-z0-9_.:-]+)*$/
 
 /** Raises INVALID_ARGUMENT unless a pool's path is a zpool or a dataset of one. */
 export function checkPath(pool: PoolConfig): void {
-  if (PATH.test(pool.path) && pool.path.length <= LONGEST_PATH) return
+  if (PATH.test(pool.path) && pool.path.length <= MAX_PATH_LENGTH) return
 
   const path = JSON.stringify(pool.path)
-  const problem = `pool path ${path} is not a ZFS pool or dataset of at most ${LONGEST_PATH} bytes`
+  const problem = `pool path ${path} is not a ZFS pool or dataset of at most ${MAX_PATH_LENGTH} bytes`
   throw new KeelsonError('INVALID_ARGUMENT', problem)
 }
 
@@ -57,12 +57,12 @@ export function zpoolOf(path: string): string {
   return path.split('/', 1)[0] ?? path
 }
 
-/** The dataset that is the pool. */
+/** The name of the pool's root dataset. */
 export function baseOf(pool: PoolConfig): string {
   return `${pool.path}/keelson`
 }
 
-/** Name of a volume, the same as for every kind whose devices carry a name of ours. */
+/** A zvol's name, which has the same form as an LVM volume's. */
 export { volumeDeviceName as volumeName } from '../device-owner.ts'
 
 /** The name of a deleted volume; `guid` distinguishes volumes that had the same UID. */
@@ -80,7 +80,7 @@ export function trashSnapshotName(removedAt: number, guid: string): string {
   return `trash.${removedAt}.${guid}`
 }
 
-/** What the name of something in a pool says about it; undefined for a foreign name. */
+/** The role that a dataset's name encodes. `kept` means not deleted. */
 export type NamedState =
   | { readonly state: 'kept'; readonly uid: string }
   | { readonly state: 'trash'; readonly removedAt: number; readonly uid?: string }
@@ -91,19 +91,19 @@ const HUSK = /^husk\.\d+\.([a-z0-9-]+)$/
 const SNAPSHOT = /^[a-z0-9-]+$/
 const TRASH_SNAPSHOT = /^trash\.(\d+)\.\d+$/
 
-/** Reads the last part of a volume's dataset name. */
+/** Parses the last component of a zvol's name; undefined for an unmanaged name. */
 export function parseVolumeName(name: string): NamedState | undefined {
-  const kept = parseVolumeDeviceName(name)
-  if (kept !== undefined) return { state: 'kept', uid: kept }
+  const liveUid = parseVolumeDeviceName(name)
+  if (liveUid !== undefined) return { state: 'kept', uid: liveUid }
 
-  const husk = HUSK.exec(name)?.[1]
-  if (husk !== undefined) return { state: 'husk', uid: husk }
+  const huskUid = HUSK.exec(name)?.[1]
+  if (huskUid !== undefined) return { state: 'husk', uid: huskUid }
 
   const [, removedAt, uid] = TRASH.exec(name) ?? []
   return uid === undefined ? undefined : { state: 'trash', removedAt: Number(removedAt), uid }
 }
 
-/** Reads what stands after the `@` of a snapshot. */
+/** Parses the part of a snapshot's name after the `@`; undefined for an unmanaged name. */
 export function parseSnapshotName(name: string): NamedState | undefined {
   if (SNAPSHOT.test(name)) return { state: 'kept', uid: name }
 

@@ -18,7 +18,7 @@ export async function openPool(context: ZfsContext, pool: PoolConfig): Promise<Z
   return contents
 }
 
-/** Reads a pool; undefined when it is not there, or there is nothing of ours in its place. */
+/** Reads a pool; undefined if its zpool is not imported or has no managed dataset at the path. */
 export async function findPool(
   context: ZfsContext,
   pool: PoolConfig,
@@ -28,7 +28,7 @@ export async function findPool(
   const state = await readKernelState(zpool)
   if (state === undefined) return undefined
 
-  // Commands about it would fail or wait for the disks for ever.
+  // Commands on a suspended zpool fail or hang.
   if (state === 'SUSPENDED') {
     throw new KeelsonError('UNAVAILABLE', `zpool ${zpool} is suspended: its disks do not answer`, {
       details: [`bring them back, then: zpool clear ${zpool}`],
@@ -38,7 +38,7 @@ export async function findPool(
   return classifyDatasets(pool, await context.listTree(baseOf(pool)))
 }
 
-/** Raises INVALID_ARGUMENT for a pool that cannot be. */
+/** Throws INVALID_ARGUMENT if the pool's UID or path is malformed. */
 export function checkPool(pool: PoolConfig): void {
   assert(pool.kind === 'ZFS' || pool.kind === 'ZFS_THIN', `not a ZFS pool: ${pool.kind}`)
   checkUid('pool', pool.uid)

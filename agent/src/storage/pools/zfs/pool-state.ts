@@ -10,7 +10,7 @@ import { trashBytes } from './trash.ts'
 import { readZpool } from './zpool.ts'
 import { type ZpoolFacts, zpoolWarnings } from './zpool-status.ts'
 
-/** Reads the pool's state, given what is in it. */
+/** Reads a pool's capacity and warnings, given its contents. */
 export async function readPoolState(
   context: ZfsContext,
   pool: PoolConfig,
@@ -32,15 +32,15 @@ export async function readPoolState(
 }
 
 /**
- * What a zpool can hold, its own reserve and redundancy aside. It changes only with the disks,
- * whose sum every call reads anyway.
+ * A zpool's usable capacity, excluding redundancy and ZFS's own reserve. Cached by the raw size,
+ * which every call reads anyway, because the capacity changes only with the disks.
  */
-async function readCapacity(context: ZfsContext, facts: ZpoolFacts): Promise<number> {
-  const key = `${facts.guid}:${facts.rawBytes}`
-  const known = context.capacities.get(key)
-  if (known !== undefined) return known
+async function readCapacity(context: ZfsContext, zpool: ZpoolFacts): Promise<number> {
+  const key = `${zpool.guid}:${zpool.rawBytes}`
+  const cached = context.capacities.get(key)
+  if (cached !== undefined) return cached
 
-  const [root] = await listDatasets(context.runner, [facts.name])
+  const [root] = await listDatasets(context.runner, [zpool.name])
   const capacityBytes = (root?.usedBytes ?? 0) + (root?.availableBytes ?? 0)
   context.capacities.set(key, capacityBytes)
   return capacityBytes

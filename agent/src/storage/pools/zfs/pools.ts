@@ -43,7 +43,7 @@ export async function preparePool(
 
   const record = await readPoolRecord(context.stateDirectory, pool)
   checkPoolRecord(pool, record)
-  await bringBack(context, pool, options)
+  await ensureImported(context, pool, options)
 
   let contents = await findPool(context, pool)
   if (contents === undefined) {
@@ -58,14 +58,16 @@ export async function preparePool(
 
   context.step('pool recorded')
 
-  // Last, because the pool works also without the disks that cannot be added.
+  // Extend last, so that the pool is usable even if a new disk cannot be added.
   if (await extendZpool(context, pool, options)) contents = await openPool(context, pool)
+
+  // Rewriting the record clears its list of pending disks.
   if ((await readZpoolRecord(context, pool))?.disks) await rememberZpool(context, pool)
   return readPoolState(context, pool, contents)
 }
 
-/** Imports the zpool if a reboot or a person left it out. */
-async function bringBack(
+/** Imports the zpool if necessary, as after a reboot or a manual export. */
+async function ensureImported(
   context: ZfsContext,
   pool: PoolConfig,
   { signal }: CallOptions,
@@ -81,8 +83,8 @@ async function bringBack(
   context.knownDevices.clear()
 }
 
-/** Imports the zpool only if this node has had it before. */
-async function bringBackKnown(
+/** Imports the zpool only if this node has recorded its GUID. */
+async function importIfRecorded(
   context: ZfsContext,
   pool: PoolConfig,
   options: CallOptions,
@@ -90,7 +92,7 @@ async function bringBackKnown(
   if ((await readKernelState(zpoolOf(pool.path))) !== undefined) return
   if ((await readZpoolRecord(context, pool))?.guid === undefined) return
 
-  await bringBack(context, pool, options)
+  await ensureImported(context, pool, options)
 }
 
 async function createPool(
@@ -110,9 +112,9 @@ async function createPool(
     await createZpool(context, pool, disks, options)
   }
 
-  const [root, parent, base] = await readPlaces(context, pool)
-  const isOwn = root?.marks.madeFor === pool.uid
-  if (disks.length > 0 && !isOwn) {
+  const [root, parent, base] = await readPathDatasets(context, pool)
+  const wasCreatedForPool = root?.marks.madeFor === pool.uid
+  if (disks.length > 0 && !wasCreatedForPool) {
     throw new KeelsonError('FAILED_PRECONDITION', `zpool ${zpool} already exists`, {
       details: ['omit the disks to adopt it, or choose another zpool name'],
     })
@@ -125,13 +127,13 @@ async function createPool(
     )
   }
 
-  if (parent === undefined && !isOwn) {
+  if (parent === undefined && !wasCreatedForPool) {
     throw new KeelsonError('FAILED_PRECONDITION', `there is no dataset ${pool.path}`, {
       details: [`create it with: zfs create ${pool.path}`],
     })
   }
 
-  const marks = [
+  const ownership = [
     `${PROPERTIES.pool}=${pool.uid}`,
     `${PROPERTIES.cluster}=${pool.clusterId}`,
     `${PROPERTIES.name}=${pool.name}`,
@@ -144,24 +146,27 @@ async function createPool(
     'compression=lz4',
     // The node gets no devices for a guest's partitions.
     'volmode=dev',
-    // Snapshots of others would keep every removed volume alive.
+    // Automatic snapshots by other tools would keep deleted volumes from being destroyed.
     'com.sun:auto-snapshot=false',
   ]
 
   const args =
     base === undefined
-      ? ['create', '-p', ...[...marks, ...settings].flatMap((property) => ['-o', property])]
-      : ['set', ...marks, ...settings]
+      ? ['create', '-p', ...[...ownership, ...settings].flatMap((property) => ['-o', property])]
+      : ['set', ...ownership, ...settings]
 
   await runZfsTool(context.runner, 'zfs', [...args, baseOf(pool)], options)
   context.step('pool created')
 }
 
-/** The root of the zpool, the dataset of the pool's path, and the pool's own, as far as there. */
-async function readPlaces(context: ZfsContext, pool: PoolConfig): Promise<(Dataset | undefined)[]> {
+/** Reads the zpool's root, the dataset at the pool's path, and the pool's base, in that order. */
+async function readPathDatasets(
+  context: ZfsContext,
+  pool: PoolConfig,
+): Promise<(Dataset | undefined)[]> {
   const names = [zpoolOf(pool.path), pool.path, baseOf(pool)]
-  const found = await listDatasets(context.runner, [...new Set(names)])
-  return names.map((name) => found.find((dataset) => dataset.name === name))
+  const datasets = await listDatasets(context.runner, [...new Set(names)])
+  return names.map((name) => datasets.find((dataset) => dataset.name === name))
 }
 
 /** See StorageDriver.removePool. */
@@ -174,29 +179,28 @@ export async function removePool(
   checkPool(pool)
 
   const record = await readPoolRecord(context.stateDirectory, pool)
-  await bringBackKnown(context, pool, options)
+  await importIfRecorded(context, pool, options)
 
   const contents = await findPool(context, pool)
   if (contents === undefined) {
-    if (record !== undefined && record.phase !== 'removing' && !options.lost) {
-      throw vanishedPoolError(pool)
-    }
-
-    return forget(context, pool)
+    const hasVanished = record !== undefined && record.phase !== 'removing'
+    if (hasVanished && !options.lost) throw vanishedPoolError(pool)
+    return releaseDisksAndRecords(context, pool)
   }
 
-  await checkNothingLeft(context, pool, contents)
+  await checkNoVolumesOrSnapshots(context, pool, contents)
   await emptyTrash(context, pool, ALL_TRASH_CUTOFF, options.signal)
 
-  const left = await openPool(context, pool)
-  await checkNothingOpen(pool, left)
+  const remaining = await openPool(context, pool)
+  await checkNothingOpen(pool, remaining)
   await writePoolRecord(context.stateDirectory, pool, 'removing')
   context.step('pool removal recorded')
-  await takeApart(context, pool, left)
-  await forget(context, pool)
+
+  await tearDownPool(context, pool, remaining)
+  await releaseDisksAndRecords(context, pool)
 }
 
-async function checkNothingLeft(
+async function checkNoVolumesOrSnapshots(
   context: ZfsContext,
   pool: PoolConfig,
   contents: ZfsPoolContents,
@@ -206,13 +210,16 @@ async function checkNothingLeft(
   checkPoolEmpty(pool, uids.size, contents.snapshots.length)
 }
 
-/** What the emptied trash still holds is open, or has snapshots and clones that are not ours. */
+/**
+ * Throws if a dataset survived emptying the trash because it is open or has unmanaged clones.
+ * Datasets with unmanaged snapshots do not block the pool's removal.
+ */
 function checkNothingOpen(pool: PoolConfig, contents: ZfsPoolContents): void {
-  const left = [...contents.trash.map((item) => item.dataset), ...contents.husks]
-  const isHeld = (name: string) =>
+  const remaining = [...contents.trash.map((item) => item.dataset), ...contents.husks]
+  const hasUnmanagedSnapshot = (name: string) =>
     contents.orphans.some((orphan) => `${pool.path}/${orphan}`.startsWith(`${name}@`))
 
-  const open = left.filter((dataset) => !isHeld(dataset.name))
+  const open = remaining.filter((dataset) => !hasUnmanagedSnapshot(dataset.name))
   if (open.length === 0) return
   throw new KeelsonError('FAILED_PRECONDITION', `removed volumes of pool ${pool.name} are in use`, {
     reason: 'in-use',
@@ -220,8 +227,11 @@ function checkNothingOpen(pool: PoolConfig, contents: ZfsPoolContents): void {
   })
 }
 
-/** Destroys the zpool if it was made for this pool and holds nothing else, or our part of it. */
-async function takeApart(
+/**
+ * Destroys the zpool if it was created for this pool and holds nothing else, and otherwise the
+ * pool's base dataset. A base with children or snapshots only loses its ownership property.
+ */
+async function tearDownPool(
   context: ZfsContext,
   pool: PoolConfig,
   contents: ZfsPoolContents,
@@ -232,18 +242,21 @@ async function takeApart(
     return
   }
 
-  const [root] = await readPlaces(context, pool)
+  const [root] = await readPathDatasets(context, pool)
   if (root?.marks.madeFor === pool.uid) {
-    const all = await context.listTree(root.name)
-    const isOurs = (name: string) => name === base.name || base.name.startsWith(`${name}/`)
-    if (all.every((dataset) => isOurs(dataset.name))) return destroyZpool(context, pool)
+    const zpoolDatasets = await context.listTree(root.name)
+    const isBaseOrAncestor = (name: string) =>
+      name === base.name || base.name.startsWith(`${name}/`)
+    if (zpoolDatasets.every((dataset) => isBaseOrAncestor(dataset.name))) {
+      return destroyZpool(context, pool)
+    }
   }
 
   await runZfsTool(context.runner, 'zfs', ['destroy', base.name])
   context.step('pool destroyed')
 }
 
-async function forget(context: ZfsContext, pool: PoolConfig): Promise<void> {
+async function releaseDisksAndRecords(context: ZfsContext, pool: PoolConfig): Promise<void> {
   await releaseDisks(context.runner, await unfinishedDisks(context, pool))
   await forgetVolumes(context, pool)
   await forgetZpool(context, pool)
@@ -258,10 +271,10 @@ export async function listPool(
 ): Promise<PoolInventory> {
   options.signal?.throwIfAborted()
   checkPool(pool)
-  await bringBackKnown(context, pool, options)
+  await importIfRecorded(context, pool, options)
 
   const contents = await openPool(context, pool)
-  const present = new Set(contents.volumes.map((volume) => volume.uid))
+  const presentUids = new Set(contents.volumes.map((volume) => volume.uid))
   const [state, records, volumes] = await Promise.all([
     readPoolState(context, pool, contents),
     listRecords(context, pool),
@@ -272,7 +285,7 @@ export async function listPool(
     state,
     volumes,
     snapshots: contents.snapshots.map(describeSnapshot),
-    missingVolumes: records.filter((uid) => !present.has(uid)),
+    missingVolumes: records.filter((uid) => !presentUids.has(uid)),
     orphans: contents.orphans,
   }
 }

@@ -47,7 +47,7 @@ export async function createSnapshot(
   }
 
   const { dataset } = volume
-  const marks = [
+  const propertyArgs = [
     `${PROPERTIES.snapshot}=${snapshot.uid}`,
     `${PROPERTIES.name}=${snapshot.name}`,
     `${PROPERTIES.volume}=${snapshot.volumeUid}`,
@@ -55,22 +55,26 @@ export async function createSnapshot(
     `${PROPERTIES.created}=${context.clock.now()}`,
   ].flatMap((property) => ['-o', property])
 
-  // A volume that owns its space must be able to rewrite every block the snapshot keeps.
+  // A thick volume needs space to rewrite every block that the snapshot references.
   const neededBytes = isThin(pool.kind) ? 0 : dataset.referencedBytes
   const device = await readKernelDevice(dataset.name)
-  const still = await createFreezingRunner(context.runner, device === undefined ? [] : [device])
+  const freezingRunner = await createFreezingRunner(
+    context.runner,
+    device === undefined ? [] : [device],
+  )
+
   await withSpace(context, pool, contents, { what: `snapshot ${snapshot.name}`, neededBytes }, () =>
     runZfsTool(
-      still ?? context.runner,
+      freezingRunner ?? context.runner,
       'zfs',
-      ['snapshot', ...marks, `${dataset.name}@${snapshot.uid}`],
+      ['snapshot', ...propertyArgs, `${dataset.name}@${snapshot.uid}`],
       options,
     ),
   )
   context.step('snapshot created')
 
-  const made = findSnapshot(await openPool(context, pool), snapshot.uid)
-  if (made !== undefined) return describeSnapshot(made)
+  const created = findSnapshot(await openPool(context, pool), snapshot.uid)
+  if (created !== undefined) return describeSnapshot(created)
   throw new KeelsonError('DATA_LOSS', `snapshot ${snapshot.name} was removed outside Keelson`)
 }
 
@@ -90,7 +94,8 @@ export async function readSnapshot(
   if (snapshot === undefined) throw missingSnapshotError(pool, uid)
 
   const cloneUid = `${SCRATCH_PREFIX}${uid}`
-  const findClone = ({ volumes }: ZfsPoolContents) => volumes.find((one) => one.uid === cloneUid)
+  const findClone = ({ volumes }: ZfsPoolContents) =>
+    volumes.find((volume) => volume.uid === cloneUid)
   if (!findClone(contents)) {
     const { sizeBytes } = describeSnapshot(snapshot)
     const clone = { uid: cloneUid, name: cloneUid, sizeBytes, sourceSnapshotUid: uid }
@@ -124,9 +129,9 @@ export async function removeSnapshot(
     if (snapshot === undefined) return
 
     const { name, guid } = snapshot.dataset
-    const trash = `${name.split('@')[0]}@${trashSnapshotName(context.clock.now(), guid)}`
+    const trashedName = `${name.split('@')[0]}@${trashSnapshotName(context.clock.now(), guid)}`
     try {
-      await runZfsTool(context.runner, 'zfs', ['rename', name, trash])
+      await runZfsTool(context.runner, 'zfs', ['rename', name, trashedName])
       context.step('snapshot in trash')
       return
     } catch (error) {

@@ -22,12 +22,12 @@ async function runTool(file: string, ...args: string[]): Promise<string> {
   return (await runner.run({ file, args, timeoutMs: 120_000 })).stdout.trim()
 }
 
-/** A harness with what tests of the ZFS driver itself need besides. */
+/** The conformance harness, with extra helpers for the ZFS driver's own tests. */
 export interface ZfsHarness extends StorageHarness {
   readonly zpool: string
-  /** A driver that crashes after the first step after which none of its kind has crashed yet. */
+  /** A driver that crashes after the first step at which no earlier driver has crashed. */
   createCrashingDriver(): StorageDriver
-  /** Runs a tool where the pool is; resolves to its output. */
+  /** Runs a tool on the pool's node, and returns its output. */
   run(file: string, ...args: string[]): Promise<string>
   /** Whether the pool's disk could be made into another pool. */
   isDiskFree(): Promise<boolean>
@@ -35,7 +35,7 @@ export interface ZfsHarness extends StorageHarness {
   datasets(): Promise<string[]>
 }
 
-/** A pool of `kind`: made of a disk, or below a dataset that is there already. */
+/** A harness whose pool is created on a disk, or adopts an existing dataset. */
 export async function createZfsHarness(
   kind: StoragePoolKind,
   origin: 'made' | 'adopted',

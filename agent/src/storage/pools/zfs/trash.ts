@@ -2,9 +2,9 @@
  * Destroys a ZFS pool's deleted volumes and snapshots after they have waited in the trash, or at
  * once when their space is needed. Until then, a mistaken deletion can be undone by renaming the
  * dataset back. ZFS keeps a volume as long as it has snapshots, and a snapshot as long as it has
- * clones. So a deleted volume that cannot go yet is emptied down to its latest snapshot (a husk);
- * if that snapshot has a clone, the clone takes over all snapshots (`zfs promote`) and the volume
- * goes. Only exactly named datasets are destroyed, never their descendants.
+ * clones. So a deleted volume with snapshots is rolled back to the latest and kept as a "husk". If
+ * that snapshot has a clone, the clone takes over all snapshots (`zfs promote`) and the volume is
+ * destroyed. Only exactly named datasets are destroyed, never their descendants.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
@@ -18,14 +18,16 @@ import { huskName, zpoolOf } from './names.ts'
 import { openPool } from './open-pool.ts'
 
 const DESTROY_TRIES = 5
-const BUSY_MS = 100
+const BUSY_RETRY_MS = 100
 
-/** Space the trash holds. */
 export function trashBytes(contents: ZfsPoolContents): number {
   return contents.trash.reduce((sum, item) => sum + item.dataset.ownBytes, 0)
 }
 
-/** Destroys what was removed until a moment, and husks that nothing needs any more. */
+/**
+ * Destroys the datasets trashed at or before `removedUntil`, and deleted volumes that no snapshot
+ * needs any more.
+ */
 export function emptyTrash(
   context: ZfsContext,
   pool: PoolConfig,
@@ -36,9 +38,15 @@ export function emptyTrash(
     let removedCount = 0
     let freedBytes = 0
 
-    // What one round takes away may have held something else; each round removes a dataset.
+    // A promotion can unblock other datasets. The loop ends: each repeat follows a destroyed one.
     for (;;) {
-      const round = await emptyOnce(context, await openPool(context, pool), removedUntil, signal)
+      const round = await emptyTrashOnce(
+        context,
+        await openPool(context, pool),
+        removedUntil,
+        signal,
+      )
+
       removedCount += round.removedCount
       freedBytes += round.freedBytes
       if (!round.again) return { removedCount, freedBytes }
@@ -46,47 +54,56 @@ export function emptyTrash(
   })
 }
 
-async function emptyOnce(
+async function emptyTrashOnce(
   context: ZfsContext,
   contents: ZfsPoolContents,
   removedUntil: number,
   signal: AbortSignal | undefined,
 ) {
-  const due = contents.trash.filter((item) => item.removedAt <= removedUntil)
+  const expired = contents.trash.filter((item) => item.removedAt <= removedUntil)
   const destroyed = new Set<Dataset>()
   let removedCount = 0
   let freedBytes = 0
   let again = false
 
-  const count = (dataset: Dataset) => {
+  const countRemoved = (dataset: Dataset) => {
     removedCount++
     freedBytes += dataset.ownBytes
   }
 
-  for (const { dataset } of due.filter((item) => item.dataset.type === 'snapshot')) {
+  for (const { dataset } of expired.filter((item) => item.dataset.type === 'snapshot')) {
     signal?.throwIfAborted()
     if (findSnapshotClones(contents, dataset.name).length > 0) continue
-    if (!(await destroy(context, dataset.name))) continue
+    if (!(await destroyDataset(context, dataset.name))) continue
 
     destroyed.add(dataset)
-    count(dataset)
+    countRemoved(dataset)
   }
 
-  const removed = due.map((item) => item.dataset).filter((dataset) => dataset.type === 'volume')
-  for (const dataset of [...removed, ...contents.husks]) {
+  const expiredVolumes = expired
+    .map((item) => item.dataset)
+    .filter((dataset) => dataset.type === 'volume')
+
+  for (const dataset of [...expiredVolumes, ...contents.husks]) {
     signal?.throwIfAborted()
     const isHusk = contents.husks.includes(dataset)
-    const kept = snapshotsOn(contents, dataset.name).filter((item) => !destroyed.has(item))
-    const outcome = await discard(context, contents, dataset, kept, isHusk)
-    if (outcome !== 'kept' && !isHusk) count(dataset)
+    const remainingSnapshots = snapshotsOn(contents, dataset.name).filter(
+      (item) => !destroyed.has(item),
+    )
+
+    const outcome = await reclaimVolume(context, contents, dataset, remainingSnapshots, isHusk)
+    if (outcome !== 'kept' && !isHusk) countRemoved(dataset)
     if (outcome === 'promoted') again = true
   }
 
   return { removedCount, freedBytes, again }
 }
 
-/** Gets rid of a removed volume, or of as much of it as its snapshots allow. */
-async function discard(
+/**
+ * Destroys a deleted volume, first promoting a clone if it has snapshots. Without a clone, frees as
+ * much of its space as possible and renames it to a "husk", which exists only for the snapshots.
+ */
+async function reclaimVolume(
   context: ZfsContext,
   contents: ZfsPoolContents,
   dataset: Dataset,
@@ -94,38 +111,40 @@ async function discard(
   isHusk: boolean,
 ): Promise<'destroyed' | 'promoted' | 'emptied' | 'kept'> {
   const latest = snapshots.at(-1)
-  if (latest === undefined) return (await destroy(context, dataset.name)) ? 'destroyed' : 'kept'
+  if (latest === undefined) {
+    return (await destroyDataset(context, dataset.name)) ? 'destroyed' : 'kept'
+  }
 
-  const [heir] = findSnapshotClones(contents, latest.name)
-  if (heir !== undefined && (await succeeds(context, ['promote', heir.name]))) {
+  const [clone] = findSnapshotClones(contents, latest.name)
+  if (clone !== undefined && (await tryZfs(context, ['promote', clone.name]))) {
     context.step('clone promoted')
 
-    // What hung on the volume hangs on its clone now.
-    return (await destroy(context, dataset.name)) ? 'promoted' : 'kept'
+    // The volume's snapshots now belong to the clone.
+    return (await destroyDataset(context, dataset.name)) ? 'promoted' : 'kept'
   }
 
   if (isHusk) return 'kept'
 
-  const release = ['set', 'refreservation=none', 'volmode=none', dataset.name]
-  if (!(await succeeds(context, release))) return 'kept'
-  if (!(await succeeds(context, ['rollback', latest.name]))) return 'kept'
+  const releaseArgs = ['set', 'refreservation=none', 'volmode=none', dataset.name]
+  if (!(await tryZfs(context, releaseArgs))) return 'kept'
+  if (!(await tryZfs(context, ['rollback', latest.name]))) return 'kept'
 
   const uid = dataset.marks.volume ?? ''
   const base = contents.base.name
   const husk = `${base}/${huskName(dataset.guid, uid)}`
-  return (await succeeds(context, ['rename', dataset.name, husk])) ? 'emptied' : 'kept'
+  return (await tryZfs(context, ['rename', dataset.name, husk])) ? 'emptied' : 'kept'
 }
 
-/** Destroys one dataset that nothing depends on; false when something does, or it is in use. */
-async function destroy(context: ZfsContext, name: string): Promise<boolean> {
+/** Destroys one dataset. Returns false if it has dependents or is in use. */
+async function destroyDataset(context: ZfsContext, name: string): Promise<boolean> {
   for (let tries = 1; ; tries++) {
-    const refusal = await findRefusal(context, ['destroy', name])
+    const refusal = await runCatchingRefusal(context, ['destroy', name])
     if (refusal === undefined) break
 
-    // udev looks into a device whenever its name has changed.
+    // Retry while busy: udev briefly opens a device after each rename.
     if (!refusal.message.includes('busy') || tries === DESTROY_TRIES) return false
 
-    await sleep(context.clock, BUSY_MS)
+    await sleep(context.clock, BUSY_RETRY_MS)
   }
 
   context.step('dataset destroyed')
@@ -133,10 +152,10 @@ async function destroy(context: ZfsContext, name: string): Promise<boolean> {
 }
 
 /**
- * Runs `zfs` on something removed. What ZFS refuses is left for a later time: it is open, or a
- * person made a snapshot or clone of it.
+ * Runs `zfs` on a deleted dataset, and returns a refusal instead of throwing it. The dataset may be
+ * open, or have a manual snapshot or clone, so a later `reclaim` retries.
  */
-async function findRefusal(
+async function runCatchingRefusal(
   context: ZfsContext,
   args: readonly string[],
 ): Promise<KeelsonError | undefined> {
@@ -144,17 +163,22 @@ async function findRefusal(
     await runZfsTool(context.runner, 'zfs', args)
     return undefined
   } catch (error) {
-    const refusals = ['FAILED_PRECONDITION', 'NOT_FOUND', 'ALREADY_EXISTS', 'RESOURCE_EXHAUSTED']
-    if (error instanceof KeelsonError && refusals.includes(error.code)) return error
+    const refusalCodes = [
+      'FAILED_PRECONDITION',
+      'NOT_FOUND',
+      'ALREADY_EXISTS',
+      'RESOURCE_EXHAUSTED',
+    ]
+    if (error instanceof KeelsonError && refusalCodes.includes(error.code)) return error
     throw error
   }
 }
 
-async function succeeds(context: ZfsContext, args: readonly string[]): Promise<boolean> {
-  return (await findRefusal(context, args)) === undefined
+async function tryZfs(context: ZfsContext, args: readonly string[]): Promise<boolean> {
+  return (await runCatchingRefusal(context, args)) === undefined
 }
 
-/** See `takeSpace`. */
+/** Runs an action that allocates space, emptying the trash if necessary. See `takeSpace`. */
 export async function withSpace<T>(
   context: ZfsContext,
   pool: PoolConfig,
@@ -166,7 +190,7 @@ export async function withSpace<T>(
   return takeSpace(pool, request, space, () => freeSpace(context, pool), action)
 }
 
-/** Empties the trash and waits until ZFS has given back the space, which it does afterwards. */
+/** Empties the trash and waits for the space, which ZFS frees asynchronously. */
 async function freeSpace(context: ZfsContext, pool: PoolConfig): Promise<ReclaimResult> {
   const reclaimed = await emptyTrash(context, pool, ALL_TRASH_CUTOFF)
   await runZfsTool(context.runner, 'zpool', ['wait', '-t', 'free', zpoolOf(pool.path)])

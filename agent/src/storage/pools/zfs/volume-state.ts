@@ -10,33 +10,33 @@ import { readKernelDevice, zvolPath } from './device.ts'
 /** Block size of our volumes: small enough for databases, large enough to compress. */
 export const BLOCK_BYTES = 16 * 1024
 
-/** Size of the device that holds a volume: whole blocks. */
+/** A zvol's size: the volume's size rounded up to whole blocks. */
 export function deviceBytes(sizeBytes: number): number {
   return alignUp(sizeBytes, BLOCK_BYTES)
 }
 
-/** What a volume that owns its space takes: with two copies of the blocks that say where it is. */
+/** The space that a thick zvol reserves: its data plus two copies of its indirect blocks. */
 export function reservationBytes(sizeBytes: number): number {
   return Math.ceil(deviceBytes(sizeBytes) * (1 + 1 / 64))
 }
 
 /** The requested size, which the device may exceed by less than a block. */
 export function requestedSizeBytes(dataset: Dataset): number {
-  const asked = Number(dataset.marks.size)
-  return deviceBytes(asked) === dataset.volumeBytes ? asked : dataset.volumeBytes
+  const requestedBytes = Number(dataset.marks.size)
+  return deviceBytes(requestedBytes) === dataset.volumeBytes ? requestedBytes : dataset.volumeBytes
 }
 
-/** Whether a volume that owns its space does not: its creation or growth was interrupted. */
+/** Whether a thick zvol is not fully reserved, as after cloning or an interrupted resize. */
 export function lacksSpace(pool: PoolConfig, dataset: Dataset): boolean {
   return !isThin(pool.kind) && dataset.reservedBytes < dataset.volumeBytes
 }
 
-/** Name of a volume, which its dataset carries. */
+/** The volume's name from its dataset's properties, falling back on the UID. */
 export function datasetVolumeName({ dataset, uid }: StoredVolume): string {
   return dataset.marks.name ?? uid
 }
 
-/** Reads where a volume's paths lead and describes it. */
+/** Builds a volume's state from its dataset and its links. */
 export async function describeVolume(
   context: ZfsContext,
   pool: PoolConfig,
@@ -49,7 +49,7 @@ export async function describeVolume(
   const devicePath = isBacking ? device : devicePathOf(context.deviceDirectory, name)
   const isLinked = isBacking || (await readDeviceLink(devicePath)) === device
   const kernelDevice = await readKernelDevice(dataset.name)
-  const lackBytes = dataset.volumeBytes - dataset.reservedBytes
+  const unreservedBytes = dataset.volumeBytes - dataset.reservedBytes
   return {
     uid,
     name,
@@ -59,7 +59,7 @@ export async function describeVolume(
     kernelDevice,
     ready: isLinked && kernelDevice !== undefined,
     ...(lacksSpace(pool, dataset) && {
-      repair: `${formatSize(lackBytes)} of its space are not reserved`,
+      repair: `${formatSize(unreservedBytes)} of its space are not reserved`,
     }),
     warnings: [],
   }

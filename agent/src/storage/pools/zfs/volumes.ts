@@ -29,34 +29,34 @@ export async function ensureVolume(
   options: CallOptions,
 ): Promise<VolumeState> {
   options.signal?.throwIfAborted()
-  const wanted = checkVolume(volume)
+  const desired = checkVolume(volume)
   const contents = await openPool(context, pool)
-  if (!wanted.backing) await checkDeviceLink(context.deviceDirectory, wanted)
+  if (!desired.backing) await checkDeviceLink(context.deviceDirectory, desired)
 
-  let stored = findVolume(contents, wanted.uid)
+  let stored = findVolume(contents, desired.uid)
   if (stored === undefined) {
-    await createVolume(context, pool, contents, wanted, options)
-    stored = await readVolume(context, pool, wanted)
+    await createVolume(context, pool, contents, desired, options)
+    stored = await readVolume(context, pool, desired)
   }
 
-  if (datasetVolumeName(stored) !== wanted.name) {
+  if (datasetVolumeName(stored) !== desired.name) {
     throw new KeelsonError(
       'ALREADY_EXISTS',
-      `volume ${wanted.uid} is called ${datasetVolumeName(stored)}`,
+      `volume ${desired.uid} is called ${datasetVolumeName(stored)}`,
     )
   }
 
-  if (await adjustVolume(context, pool, contents, stored, wanted, options)) {
-    stored = await readVolume(context, pool, wanted)
+  if (await adjustVolume(context, pool, contents, stored, desired, options)) {
+    stored = await readVolume(context, pool, desired)
   }
 
-  await recordVolume(context, pool, wanted.uid)
+  await recordVolume(context, pool, desired.uid)
   context.step('volume recorded')
   await waitForDevice(context, stored.dataset, options.signal)
 
   const device = zvolPath(stored.dataset.name)
-  if (wanted.backing || wanted.unlinked) await removeDeviceLink(context.deviceDirectory, wanted)
-  else await ensureDeviceLink(context.deviceDirectory, wanted, device)
+  if (desired.backing || desired.unlinked) await removeDeviceLink(context.deviceDirectory, desired)
+  else await ensureDeviceLink(context.deviceDirectory, desired, device)
 
   context.step('volume linked')
   return describeVolume(context, pool, stored)
@@ -76,7 +76,7 @@ async function readVolume(
   throw new KeelsonError('DATA_LOSS', `volume ${volume.name} was removed outside Keelson`)
 }
 
-/** Grows a volume, gives it its space, changes its place in the stack; false when all is well. */
+/** Updates a zvol's size, reservation and DRBD backing flag. Returns whether anything changed. */
 async function adjustVolume(
   context: ZfsContext,
   pool: PoolConfig,
@@ -131,11 +131,12 @@ export async function removeVolume(
     const { dataset } = stored
     const name = datasetVolumeName(stored)
     await whileUnused(context, { name, datasetName: dataset.name }, async () => {
-      // No new user comes by the stable path once the volume is about to go.
+      // Remove the link first, so that no new user opens the device by its stable path.
       await removeDeviceLink(context.deviceDirectory, { name, uid })
       context.step('volume unlinked')
-      const removed = `${baseOf(pool)}/${trashName(context.clock.now(), dataset.guid, uid)}`
-      await ifFound(runZfsTool(context.runner, 'zfs', ['rename', dataset.name, removed]))
+
+      const trashedName = `${baseOf(pool)}/${trashName(context.clock.now(), dataset.guid, uid)}`
+      await ifFound(runZfsTool(context.runner, 'zfs', ['rename', dataset.name, trashedName]))
     })
     context.knownDevices.delete(dataset.guid)
     context.step('volume in trash')

@@ -39,6 +39,6 @@ export function createZfsStorage(options: DriverOptions): StorageDriver {
   })
 }
 
-async function reclaim(context: ZfsContext, pool: PoolConfig, call: CallOptions) {
-  return emptyTrash(context, pool, context.clock.now() - context.trashHoldMs, call.signal)
+async function reclaim(context: ZfsContext, pool: PoolConfig, options: CallOptions) {
+  return emptyTrash(context, pool, context.clock.now() - context.trashHoldMs, options.signal)
 }

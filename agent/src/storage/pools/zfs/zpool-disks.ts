@@ -1,7 +1,7 @@
 /**
  * Frees the disks of a destroyed zpool, whose two ZFS partitions would otherwise keep them from
- * counting as free. Only what is certainly ZFS's is removed, and failed or reused disks are
- * skipped.
+ * counting as free. Only ZFS's own labels and partitions are removed, and failed or reused disks
+ * are skipped.
  */
 import { readdir, readFile, realpath } from 'node:fs/promises'
 import { basename, dirname } from 'node:path'
@@ -35,7 +35,7 @@ export async function releaseDisks(runner: CommandRunner, disks: readonly string
 
     let isFree = true
     for (const partition of partitions) isFree = (await eraseLabels(runner, partition)) && isFree
-    if (partitions.length > 0 && isFree) await erase(runner, disk)
+    if (partitions.length > 0 && isFree) await eraseSignatures(runner, disk)
   }
 }
 
@@ -46,7 +46,7 @@ async function findZfsPartitions(disk: string): Promise<string[]> {
   const directory = `/sys/class/block/${name}`
   const entries = await readdir(directory).catch(() => [])
 
-  // Partitions are the only things in there that carry the disk's name.
+  // In a disk's sysfs directory, only partitions start with the disk's name.
   const partitions = entries.filter((entry) => entry.startsWith(name))
   if (partitions.sort().join() !== `${prefix}1,${prefix}9`) return []
 
@@ -54,16 +54,16 @@ async function findZfsPartitions(disk: string): Promise<string[]> {
   return sectors.trim() === RESERVED_SECTORS ? partitions.map((entry) => `/dev/${entry}`) : []
 }
 
-/** Whether nothing of anybody else is on the device. */
+/** Erases a device's ZFS labels. Returns false, and erases nothing, if it has other signatures. */
 async function eraseLabels(runner: CommandRunner, device: string): Promise<boolean> {
   const signatures = await readSignatures(runner, device).catch(() => [])
-  const isZfs = signatures.every((signature) => signature.type === 'zfs_member')
-  if (signatures.length > 0 && isZfs) await erase(runner, device)
-  return isZfs
+  const hasOnlyZfsLabels = signatures.every((signature) => signature.type === 'zfs_member')
+  if (signatures.length > 0 && hasOnlyZfsLabels) await eraseSignatures(runner, device)
+  return hasOnlyZfsLabels
 }
 
-/** wipefs itself refuses what is in use. */
-async function erase(runner: CommandRunner, device: string): Promise<void> {
+/** Erases all signatures. wipefs refuses a device that is in use, and that failure is ignored. */
+async function eraseSignatures(runner: CommandRunner, device: string): Promise<void> {
   const args = ['--all', '--', device]
   await runner.run({ file: 'wipefs', args, timeoutMs: 60_000, acceptExitCodes: [0, 1] })
 }

@@ -14,7 +14,7 @@ import type { ZfsContext } from './context.ts'
 /** This node's record of a zpool. */
 export interface ZpoolRecord {
   readonly guid?: string
-  /** Disks under work, by names that hold only in the boot `boot`. */
+  /** Disks being added or released. Their names are valid only while the boot ID equals `boot`. */
   readonly disks?: readonly string[]
   readonly boot?: string
 }
@@ -27,18 +27,18 @@ export async function readZpoolRecord(
   return readJsonFile<ZpoolRecord>(recordPath(context, pool))
 }
 
-/** Records the guid of a zpool that is there. */
+/** Records an existing zpool's GUID, and clears the list of pending disks. */
 export async function recordZpool(
   context: ZfsContext,
   pool: PoolConfig,
   guid: string,
 ): Promise<void> {
-  await write(context, pool, { guid })
+  await writeRecord(context, pool, { guid })
 }
 
 /**
- * Records that disks are about to get or to lose their partitions; `guid` is that of a zpool that
- * stays meanwhile.
+ * Records the disks that are about to be partitioned or released. Pass `guid` when extending a
+ * zpool, so that the record keeps it.
  */
 export async function recordDisks(
   context: ZfsContext,
@@ -46,10 +46,10 @@ export async function recordDisks(
   disks: readonly string[],
   guid?: string,
 ): Promise<void> {
-  await write(context, pool, { disks, boot: await readBootId(), ...(guid && { guid }) })
+  await writeRecord(context, pool, { disks, boot: await readBootId(), ...(guid && { guid }) })
 }
 
-/** The disks that a crash left unfinished; none when they may be called otherwise by now. */
+/** The disks that a crash left pending. Empty after a reboot, which may have renamed them. */
 export async function unfinishedDisks(
   context: ZfsContext,
   pool: PoolConfig,
@@ -62,7 +62,11 @@ export async function forgetZpool(context: ZfsContext, pool: PoolConfig): Promis
   await ifExists(unlink(recordPath(context, pool)))
 }
 
-async function write(context: ZfsContext, pool: PoolConfig, record: ZpoolRecord): Promise<void> {
+async function writeRecord(
+  context: ZfsContext,
+  pool: PoolConfig,
+  record: ZpoolRecord,
+): Promise<void> {
   await wrapSystemErrors(`record the zpool of pool ${pool.name}`, async () => {
     await mkdir(context.stateDirectory, { recursive: true, mode: 0o700 })
     await writeFileDurably(recordPath(context, pool), `${JSON.stringify(record)}\n`)

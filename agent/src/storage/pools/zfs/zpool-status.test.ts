@@ -40,13 +40,13 @@ describe('the warnings of a zpool', () => {
   it.each([
     ['good health', 'tank\t17\t2013265920\t1\tONLINE\n', HEALTHY, []],
     [
-      'slowness',
+      'usage above 80 percent',
       'tank\t17\t2013265920\t81\tONLINE\n',
       HEALTHY,
       ['zpool tank is 81 % full: writes get slower from here on'],
     ],
     [
-      'fullness',
+      'usage above 90 percent',
       'tank\t17\t2013265920\t91\tONLINE\n',
       HEALTHY,
       ['zpool tank is 91 % full: writes fail when it is full'],
@@ -63,15 +63,15 @@ describe('the warnings of a zpool', () => {
         "zpool tank has lost data: 2 data errors, use '-v' for a list",
       ],
     ],
-  ])('tell of %s', (_, list, status, warnings) => {
+  ])('reflect %s', (_, list, status, warnings) => {
     expect(zpoolWarnings(facts(list), parseZpoolStatus(status))).toEqual(warnings)
   })
-  it('refuse what zpool never printed', () => {
+  it('fail on malformed zpool list output', () => {
     expect(() => parseZpools('tank\t17\n')).toThrow('zpool list printed "tank\\t17"')
   })
 })
 
-describe('the group that outlasts the loss of any disk', () => {
+describe('a zpool', () => {
   /** Disks and groups, each with its depth; a section stands alone on its line. */
   const zpool = (...lines: readonly string[]) =>
     ['config:', '', '\tNAME  STATE  READ WRITE CKSUM', '\ttank  ONLINE  0  0  0', ...lines].join(
@@ -82,25 +82,29 @@ describe('the group that outlasts the loss of any disk', () => {
   const group = (name: string) => [disk(name), disk(`/dev/${name}a`, 2), disk(`/dev/${name}b`, 2)]
 
   it.each<[string, readonly string[], string | undefined]>([
-    ['is one of several', [...group('mirror-0'), ...group('mirror-1')], 'mirror-0'],
+    ['is redundant with several mirrors', [...group('mirror-0'), ...group('mirror-1')], 'mirror-0'],
     [
-      'is there with a log that is not',
+      'is redundant with raidz data and a single log disk',
       [...group('raidz1-0'), '\tlogs\t', disk('/dev/c')],
       'raidz1-0',
     ],
-    ['is none of single disks', [disk('/dev/a'), disk('/dev/b')], undefined],
-    ['is none beside a single disk', [...group('mirror-0'), disk('/dev/c')], undefined],
+    ['is not redundant with striped single disks', [disk('/dev/a'), disk('/dev/b')], undefined],
     [
-      'is none for mirrored metadata of data that is not',
+      'is not redundant with a mirror and a single disk',
+      [...group('mirror-0'), disk('/dev/c')],
+      undefined,
+    ],
+    [
+      'is not redundant if only its special vdev is mirrored',
       [disk('/dev/a'), disk('/dev/b'), '\tspecial\t', ...group('mirror-2')],
       undefined,
     ],
     [
-      'is none for mirrored data whose metadata is on one disk',
+      'is not redundant with mirrored data and a single special disk',
       [...group('mirror-0'), '\tspecial', disk('/dev/c')],
       undefined,
     ],
-    ['is none while the only disk is replaced', group('replacing-0'), undefined],
+    ['is not redundant while its only disk is being replaced', group('replacing-0'), undefined],
   ])('%s', (_, lines, expected) => {
     expect(redundantGroup(parseZpoolStatus(zpool(...lines)))).toBe(expected)
   })

@@ -5,7 +5,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 export interface ZpoolFacts {
   readonly name: string
   readonly guid: string
-  /** Of the disks, redundancy included. */
+  /** Total size of the disks, including redundancy. */
   readonly rawBytes: number
   readonly usedPercent: number
   /** `ONLINE`, `DEGRADED`, `FAULTED`, `SUSPENDED` … */
@@ -39,13 +39,13 @@ export interface Vdev {
   readonly checksumErrors: number
   /** Consists of child vdevs, whose status is more specific. */
   readonly isGroup: boolean
-  /** What of the zpool's data it keeps alone: "" for volumes, "special", "logs", "cache" … */
+  /** The section in `zpool status`: "" for data vdevs, or "special", "logs", "cache" … */
   readonly section: string
-  /** Whether the zpool itself is made of it. */
+  /** Whether this is a top-level vdev. */
   readonly isTop: boolean
 }
 
-/** What `zpool status` says of one zpool. */
+/** The parsed `zpool status` of one zpool. */
 export interface ZpoolStatus {
   readonly state: string
   /** The tool's own explanation, on one line; empty when there is nothing to explain. */
@@ -73,19 +73,21 @@ export function parseZpoolStatus(text: string): ZpoolStatus {
     }
   }
 
-  const one = (title: string) => (sections.get(title) ?? []).join(' ').replace(/\s+/g, ' ').trim()
-  const errors = one('errors')
+  const sectionText = (title: string) =>
+    (sections.get(title) ?? []).join(' ').replace(/\s+/g, ' ').trim()
+
+  const errors = sectionText('errors')
   return {
-    state: one('state'),
-    explanation: one('status'),
+    state: sectionText('state'),
+    explanation: sectionText('status'),
     vdevs: parseVdevs(sections.get('config') ?? []),
     dataErrors: errors === NO_ERRORS ? '' : errors,
   }
 }
 
 /**
- * Each is indented deeper than the group it belongs to; the first is the zpool itself. A line with
- * a name alone begins a section, whose disks are indented as if they belonged to the zpool.
+ * Parses the vdev tree, where indentation gives the depth and the first row is the zpool. A line
+ * with only a name starts a section, whose vdevs are indented like top-level ones.
  */
 function parseVdevs(lines: readonly string[]): Vdev[] {
   let section = ''
@@ -95,7 +97,7 @@ function parseVdevs(lines: readonly string[]): Vdev[] {
     return row === null ? [] : [{ row, section, indent: row[1]?.length ?? 0 }]
   })
 
-  const top = rows[1]?.indent
+  const topLevelIndent = rows[1]?.indent
   return rows.map(({ indent, row, section }, index) => ({
     name: row[2] ?? '',
     state: row[3] ?? '',
@@ -104,30 +106,33 @@ function parseVdevs(lines: readonly string[]): Vdev[] {
     checksumErrors: Number(row[6]),
     isGroup: (rows[index + 1]?.indent ?? 0) > indent,
     section,
-    isTop: indent === top,
+    isTop: indent === topLevelIndent,
   }))
 }
 
-/** Sections without which the rest of the data is lost too. */
-const VITAL = ['', 'special', 'dedup']
+/** Losing a vdev in one of these sections loses the whole zpool. */
+const ESSENTIAL_SECTIONS = ['', 'special', 'dedup']
 
 /**
- * The first group of a zpool that keeps its data whichever disk is lost; undefined for one that
- * does not: data is spread over all groups, so a single disk beside them is enough.
+ * The name of the first top-level vdev if the zpool survives the loss of any disk, otherwise
+ * undefined. Data is striped, so a single non-redundant vdev makes the zpool non-redundant.
  */
 export function redundantGroup({ vdevs }: ZpoolStatus): string | undefined {
-  const parts = vdevs.filter(({ isTop, section }) => isTop && VITAL.includes(section))
-  const isRedundant = parts.every(
+  const essentialVdevs = vdevs.filter(
+    ({ isTop, section }) => isTop && ESSENTIAL_SECTIONS.includes(section),
+  )
+
+  const isRedundant = essentialVdevs.every(
     ({ isGroup, name }) => isGroup && /^(mirror|raidz|draid)/.test(name),
   )
 
-  return isRedundant ? parts[0]?.name : undefined
+  return isRedundant ? essentialVdevs[0]?.name : undefined
 }
 
 const SLOW_PERCENT = 80
 const FULL_PERCENT = 90
 
-/** Sentences for the operator; none for a zpool in good health. */
+/** Warnings about a zpool's health and usage; empty for a healthy zpool. */
 export function zpoolWarnings(facts: ZpoolFacts, status: ZpoolStatus): string[] {
   const { name, health, usedPercent } = facts
   const warnings: string[] = []

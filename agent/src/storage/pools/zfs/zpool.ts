@@ -25,7 +25,7 @@ import {
 
 const IMPORT_TIMEOUT_MS = 10 * 60_000
 
-/** Where disks are looked for; names that stay the same over reboots come first. */
+/** Directories to search for disks, with stable names first. */
 const DISK_DIRECTORIES = ['/dev/disk/by-id', '/dev']
 
 /** The state of an imported zpool as the kernel has it, such as `ONLINE`; starts no process. */
@@ -53,29 +53,29 @@ export async function readZpool(context: ZfsContext, zpool: string): Promise<Zpo
 
 /**
  * Imports a zpool by name or GUID, without mounting anything. False if no disk has it. Throws
- * FAILED_PRECONDITION if it was last used under another hostname. If it `isOurs` and was last used
- * under this hostname, it is imported even if the host ID has changed.
+ * FAILED_PRECONDITION if it was last used under another hostname. If it `isRecorded` on this node
+ * and was last used under this hostname, it is imported even if the host ID has changed.
  */
 export async function importZpool(
   context: ZfsContext,
   zpool: string,
-  isOurs: boolean,
+  isRecorded: boolean,
   signal?: AbortSignal,
 ): Promise<boolean> {
-  const paths = isOurs ? DISK_DIRECTORIES.filter(existsSync) : await listDiskPaths()
-  const places = paths.flatMap((path) => ['-d', path])
-  const run = (force: readonly string[]) =>
-    runZfsTool(context.runner, 'zpool', ['import', '-N', ...force, ...places, zpool], {
+  const paths = isRecorded ? DISK_DIRECTORIES.filter(existsSync) : await listDiskPaths()
+  const searchArgs = paths.flatMap((path) => ['-d', path])
+  const runImport = (forceArgs: readonly string[]) =>
+    runZfsTool(context.runner, 'zpool', ['import', '-N', ...forceArgs, ...searchArgs, zpool], {
       signal,
       timeoutMs: IMPORT_TIMEOUT_MS,
     }).then(() => true)
 
   try {
-    return (await ifFound(run([]))) ?? false
+    return (await ifFound(runImport([]))) ?? false
   } catch (error) {
     const lastHost = error instanceof KeelsonError ? parseLastHost(error) : undefined
-    if (!isOurs || lastHost !== hostname()) throw error
-    return (await ifFound(run(['-f']))) ?? false
+    if (!isRecorded || lastHost !== hostname()) throw error
+    return (await ifFound(runImport(['-f']))) ?? false
   }
 }
 
@@ -111,6 +111,7 @@ export async function createZpool(
   { signal }: CallOptions,
 ): Promise<void> {
   await releaseDisks(context.runner, await unfinishedDisks(context, pool))
+
   const wipe = pool.wipe ?? false
   const devices = await checkDisksFree(context.runner, disks, { wipe, signal })
   await recordDisks(context, pool, devices)
@@ -133,18 +134,19 @@ export async function createZpool(
   context.step('zpool created')
 }
 
-/** Destroys a zpool that was made of disks for this pool, and gives the disks back empty. */
+/** Destroys a zpool that was created for this pool, and erases its labels and partitions. */
 export async function destroyZpool(context: ZfsContext, pool: PoolConfig): Promise<void> {
   const zpool = zpoolOf(pool.path)
   const vdevs = (await readZpool(context, zpool))?.status.vdevs ?? []
   const disks = await disksOfVdevs(vdevs.map((vdev) => vdev.name))
   await recordDisks(context, pool, disks)
+
   await runZfsTool(context.runner, 'zpool', ['destroy', zpool])
   context.step('zpool destroyed')
   await releaseDisks(context.runner, disks)
 }
 
-/** Remembers the zpool, so that it is found again by more than its name. */
+/** Records the zpool's GUID, so that later imports do not depend on its name. */
 export async function rememberZpool(context: ZfsContext, pool: PoolConfig): Promise<void> {
   const zpool = await readZpool(context, zpoolOf(pool.path))
   if (zpool !== undefined) await recordZpool(context, pool, zpool.facts.guid)
