@@ -13,11 +13,14 @@ import {
 import { refuseField } from '../../common/rules.ts'
 import { checkReplicas } from '../replica/admit.ts'
 
-/** Options of DRBD by section and name. Commands of its handlers would run as root. */
-const OPTION = /^(options|net|disk)\.[a-z][a-z0-9-]*$/
-const VALUE = /^[A-Za-z0-9][A-Za-z0-9._:/+-]*$/
-/** What decides who may write and whose data counts, with where it is chosen if anywhere. */
-const OWN_OPTIONS: Readonly<Record<string, string>> = {
+/** A DRBD option as SECTION.NAME. The handlers section is excluded: its commands run as root. */
+const OPTION_NAME = /^(options|net|disk)\.[a-z][a-z0-9-]*$/
+const OPTION_VALUE = /^[A-Za-z0-9][A-Za-z0-9._:/+-]*$/
+/**
+ * DRBD options that Keelson sets itself, because they decide who may write and whose data wins.
+ * Each maps to the storage class field that controls it, or to '' if there is none.
+ */
+const RESERVED_OPTIONS: Readonly<Record<string, string>> = {
   'disk.size': '',
   'net.after-sb-0pri': '',
   'net.after-sb-1pri': '',
@@ -34,11 +37,12 @@ const OWN_OPTIONS: Readonly<Record<string, string>> = {
   'options.quorum': 'quorum',
 }
 
-/** How a class replicates, in canonical form. Raises INVALID_ARGUMENT. */
+/** Validates a replication policy and drops its default values. Raises INVALID_ARGUMENT. */
 export function admitReplication(policy: ReplicationPolicy): ReplicationPolicy | undefined {
   const { always, onNoQuorum, options = {}, protocol, quorum, tieBreakerMode } = policy
   const names = Object.keys(options).sort()
   for (const name of names) checkOption(name, options[name]!)
+
   const admitted: ReplicationPolicy = {
     ...(always && { always }),
     ...(protocol !== undefined && protocol !== 'C' && { protocol }),
@@ -58,19 +62,19 @@ function checkOption(name: string, value: string): void {
     throw new KeelsonError('INVALID_ARGUMENT', `replication option ${name} ${problem}`)
   }
 
-  if (!OPTION.test(name)) refuse('must have the form options.NAME, net.NAME or disk.NAME')
+  if (!OPTION_NAME.test(name)) refuse('must have the form options.NAME, net.NAME or disk.NAME')
 
-  const field = OWN_OPTIONS[name]
+  const field = RESERVED_OPTIONS[name]
   if (field !== undefined) {
     refuse(
       field === '' ? 'is set by Keelson and cannot be overridden' : `must be set through ${field}`,
     )
   }
 
-  if (!VALUE.test(value)) refuse(`cannot have the value ${JSON.stringify(value)}`)
+  if (!OPTION_VALUE.test(value)) refuse(`cannot have the value ${JSON.stringify(value)}`)
 }
 
-/** The rules in canonical form. Raises INVALID_ARGUMENT. */
+/** Validates a storage class spec and returns its canonical form. Raises INVALID_ARGUMENT. */
 export function admitClassSpec({
   encrypted,
   replication: policy,
@@ -78,6 +82,7 @@ export function admitClassSpec({
   ...spec
 }: StorageClassSpec): StorageClassSpec {
   parseSelector(spec.poolSelector)
+
   const replication = policy && admitReplication(policy)
   return {
     ...spec,

@@ -15,14 +15,15 @@ export function decideCreateClass(state: StateView, command: CommandOf<'CreateCl
   const draft = createDraft(state, stamp)
   const existing = state.classes.get(name)
   if (existing) {
-    const optional = {
+    // Listed so that the comparison also covers the fields that the request omits.
+    const optionalFields = {
       encrypted: undefined,
       filesystem: undefined,
       replication: undefined,
       vmDiskLimits: undefined,
     }
 
-    const changed = describeDifferences<object>(existing.spec, { ...optional, ...spec })
+    const changed = describeDifferences<object>(existing.spec, { ...optionalFields, ...spec })
     if (changed.length > 0) refuseConflictingSpec('class', name, changed)
     return draft.decision({ name })
   }
@@ -37,15 +38,19 @@ export function decideDeleteClass(state: StateView, command: CommandOf<'DeleteCl
   const { name, stamp } = command
   requireFound(state.classes.get(name), 'class', name)
 
-  let users = 0
+  let volumeCount = 0
   for (const volume of state.volumes.values()) {
-    if (volume.spec.storageClass === name) users++
+    if (volume.spec.storageClass === name) volumeCount++
   }
 
-  if (users > 0) {
-    throw new KeelsonError('FAILED_PRECONDITION', `class "${name}" is used by ${users} volumes`, {
-      reason: 'in-use',
-    })
+  if (volumeCount > 0) {
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `class "${name}" is used by ${volumeCount} volumes`,
+      {
+        reason: 'in-use',
+      },
+    )
   }
 
   const draft = createDraft(state, stamp)

@@ -4,7 +4,7 @@ import { type Admission, admitNamed, type NamedRequest } from '../../common/admi
 import type { CommandOf } from '../../common/command.ts'
 import { admitClassSpec } from './admit.ts'
 
-/** A class to make. */
+/** Validates a request and builds its CreateClass command. */
 export function createClassCommand(
   admission: Admission,
   actor: string,

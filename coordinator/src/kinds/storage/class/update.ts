@@ -11,9 +11,9 @@ import { refusePrecondition } from '../../common/refuse.ts'
 /**
  * Fields that nodes read from the class for existing volumes; they are fixed once there is data.
  */
-const OF_ITS_VOLUMES = ['replication', 'filesystem'] as const
+const IMMUTABLE_WHILE_USED = ['replication', 'filesystem'] as const
 
-/** Replaces the rules for all that is decided from then on. */
+/** Replaces a storage class's spec. The new placement rules apply to future decisions. */
 export function decideUpdateClass(state: StateView, command: CommandOf<'UpdateClass'>): Decision {
   const { expectedResourceVersion, name, spec, stamp } = command
   const { meta, spec: before } = requireFound(state.classes.get(name), 'class', name)
@@ -22,25 +22,25 @@ export function decideUpdateClass(state: StateView, command: CommandOf<'UpdateCl
   const draft = createDraft(state, stamp)
   if (canonicalJson(before) === canonicalJson(spec)) return draft.decision({ name })
 
-  const bound = OF_ITS_VOLUMES.filter(
-    (part) => canonicalJson(before[part]) !== canonicalJson(spec[part]),
+  const immutableChanges = IMMUTABLE_WHILE_USED.filter(
+    (field) => canonicalJson(before[field]) !== canonicalJson(spec[field]),
   )
 
-  const users = [...state.volumes.values()].filter((volume) => volume.spec.storageClass === name)
-  if (bound.length > 0 && users.length > 0) {
+  const volumes = [...state.volumes.values()].filter((volume) => volume.spec.storageClass === name)
+  if (immutableChanges.length > 0 && volumes.length > 0) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `spec.${bound[0]}: it cannot change while ${users.length} volumes use class "${name}"`,
+      `spec.${immutableChanges[0]}: it cannot change while ${volumes.length} volumes use class "${name}"`,
       { reason: 'in-use', details: ['create another class and clone the volumes into it'] },
     )
   }
 
-  if (before.encrypted && !spec.encrypted && users.length > 0) {
+  if (before.encrypted && !spec.encrypted && volumes.length > 0) {
     refusePrecondition(`spec.encrypted: it cannot be turned off while volumes use class "${name}"`)
   }
 
   if (spec.vmDiskLimits && !before.vmDiskLimits) {
-    for (const volume of users) checkLimitable(state, name, volume.meta.name)
+    for (const volume of volumes) requireDiskLimitSupport(state, name, volume.meta.name)
   }
 
   const generation = meta.generation + 1
@@ -49,8 +49,8 @@ export function decideUpdateClass(state: StateView, command: CommandOf<'UpdateCl
   return draft.decision({ name })
 }
 
-/** FAILED_PRECONDITION if a VM that uses the volume would ignore disk limits. */
-function checkLimitable(state: StateView, storageClass: string, volume: string): void {
+/** Raises FAILED_PRECONDITION if a VM that uses the volume would ignore disk limits. */
+function requireDiskLimitSupport(state: StateView, storageClass: string, volume: string): void {
   for (const name of state.nodeIndex.vmsOf(volume)) {
     const vm = state.virtualMachines.get(name)!
     const { node } = vm.status

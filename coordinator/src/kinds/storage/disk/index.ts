@@ -5,7 +5,7 @@ import { decideAdoptDisk, decideForgetDiskTasks, decideStartDiskTask } from './t
 
 declare module '../../common/command.ts' {
   interface Commands {
-    /** Makes a disk part of a pool that is there. */
+    /** Adds a disk to an existing pool. */
     readonly AdoptDisk: {
       readonly node: string
       readonly disk: string
@@ -18,7 +18,7 @@ declare module '../../common/command.ts' {
       /** The node's time limit for the task, or how long the LED stays on; 0 turns LEDs off. */
       readonly periodMs: number
     }
-    /** Forgets tasks of disks whose time has long been over. */
+    /** Removes the records of expired disk tasks. */
     readonly ForgetDiskTasks: { readonly tasks: readonly string[] }
   }
 }

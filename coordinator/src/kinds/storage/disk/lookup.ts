@@ -18,13 +18,13 @@ export function disksOf(state: StateView, node: string): readonly PhysicalDisk[]
   return (section?.facts as DiskFacts | undefined)?.disks
 }
 
-/** Verdicts on the disks of a node, by uid. */
+/** The health of a node's disks, by disk UID. */
 export function diskHealthOf(state: StateView, node: string): ReadonlyMap<string, PartHealth> {
   const facts = state.inventory.get(`${node}/health`)?.facts as HealthFacts | undefined
   return new Map(facts?.disks.map((health) => [health.id, health]))
 }
 
-/** Whether the text is a path, a link or the serial of the disk. */
+/** Whether the text is the disk's device path, udev link, serial number, WWID or UID. */
 export function diskMatchesName(disk: PhysicalDisk, text: string): boolean {
   const kernelNames = [disk.kernelName, ...disk.paths.map(({ kernelName }) => kernelName)]
   return (
@@ -37,19 +37,21 @@ export function diskMatchesName(disk: PhysicalDisk, text: string): boolean {
 /** Resolves a disk reference, including a bare kernel name; NOT_FOUND lists the existing disks. */
 export function findDisk(state: StateView, node: string, text: string): PhysicalDisk {
   findNode(state, node)
-  const known = disksOf(state, node)
-  if (!known) {
+  const disks = disksOf(state, node)
+  if (!disks) {
     throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has not reported its disks yet`)
   }
 
-  const disk = known.find((one) => one.kernelName === text || diskMatchesName(one, text))
+  const disk = disks.find(
+    (candidate) => candidate.kernelName === text || diskMatchesName(candidate, text),
+  )
   if (disk) return disk
   throw new KeelsonError('NOT_FOUND', `node "${node}" has no disk "${text}"`, {
-    details: [`its disks: ${known.map(({ kernelName }) => kernelName).join(', ') || 'none'}`],
+    details: [`its disks: ${disks.map(({ kernelName }) => kernelName).join(', ') || 'none'}`],
   })
 }
 
-/** "Samsung PM9A3, 3.5 TiB, serial S64…". */
+/** Describes a disk for a message, such as "Samsung PM9A3, 3.5 TiB, serial S64…". */
 export function describeDisk({ model, serial, sizeBytes, vendor }: PhysicalDisk): string {
   const name = [vendor, model].filter((word) => word !== undefined && word !== '').join(' ')
   return [name, sizeBytes && formatSize(sizeBytes), serial && `serial ${serial}`]
@@ -57,11 +59,11 @@ export function describeDisk({ model, serial, sizeBytes, vendor }: PhysicalDisk)
     .join(', ')
 }
 
-/** Ids of the pools that lie on a disk, sorted. */
+/** The sorted IDs of the pools that a disk backs. */
 export function poolsOnDisk(state: StateView, node: string, disk: PhysicalDisk): string[] {
-  const all = disksOf(state, node) ?? []
+  const nodeDisks = disksOf(state, node) ?? []
   return [...state.nodeIndex.poolsOn(node)]
-    .filter((id) => diskBacksPool(disk, state.pools.get(id)!, all))
+    .filter((id) => diskBacksPool(disk, state.pools.get(id)!, nodeDisks))
     .sort()
 }
 
@@ -72,35 +74,36 @@ export function poolsOnDisk(state: StateView, node: string, disk: PhysicalDisk):
 export function diskBacksPool(
   disk: PhysicalDisk,
   { spec }: StoragePool,
-  all: readonly PhysicalDisk[],
+  nodeDisks: readonly PhysicalDisk[],
 ): boolean {
   const { disks, kind, path } = spec
-  if (disks) return disks.some((one) => diskMatchesName(disk, one))
+  if (disks) return disks.some((name) => diskMatchesName(disk, name))
 
   if (isFile(kind)) {
-    return mountAround(disk, path) !== '' && mountAround(disk, path) === nearest(all, path)
+    const mount = enclosingMount(disk, path)
+    return mount !== '' && mount === deepestEnclosingMount(nodeDisks, path)
   }
 
-  const [group] = path.split('/')
+  const [volumeGroup] = path.split('/')
   return (
     kind.startsWith('LVM') &&
     [disk, ...disk.partitions].some(({ holders }) =>
-      holders.some((holder) => holder.kind === 'LVM' && holder.name === group),
+      holders.some((holder) => holder.kind === 'LVM' && holder.name === volumeGroup),
     )
   )
 }
 
-/** The longest mount point of the disk that a directory is in; empty for none. */
-function mountAround({ mountPoint, partitions }: PhysicalDisk, path: string): string {
-  const around = [mountPoint, ...partitions.map((partition) => partition.mountPoint)].filter(
+/** The disk's longest mount point that contains `path`; empty if there is none. */
+function enclosingMount({ mountPoint, partitions }: PhysicalDisk, path: string): string {
+  const enclosing = [mountPoint, ...partitions.map((partition) => partition.mountPoint)].filter(
     (mount): mount is string => mount !== undefined && isInside(path, mount),
   )
 
-  return around.sort((a, b) => b.length - a.length)[0] ?? ''
+  return enclosing.sort((a, b) => b.length - a.length)[0] ?? ''
 }
 
-function nearest(disks: readonly PhysicalDisk[], path: string): string {
-  const mounts = disks.map((disk) => mountAround(disk, path))
+function deepestEnclosingMount(disks: readonly PhysicalDisk[], path: string): string {
+  const mounts = disks.map((disk) => enclosingMount(disk, path))
   return mounts.sort((a, b) => b.length - a.length)[0] ?? ''
 }
 

@@ -13,35 +13,48 @@ import { poolId, type StateView } from '../../../state/index.ts'
 import type { DiskPlan } from '../../common/command.ts'
 import { describeDisk, diskHealthOf, diskMatchesName, disksOf } from './lookup.ts'
 
-/** Plans for the disks of a spec, in its order; `name` is that of the pool. */
+/** Plans the action on each disk in the spec of the pool `name`, in the spec's order. */
 export function planDisks(state: StateView, name: string, spec: StoragePoolSpec): DiskPlan[] {
   const { disks = [], node } = spec
-  const known = disksOf(state, node)
-  const health = diskHealthOf(state, node)
-  const found = disks.map((asked) => known?.find((disk) => diskMatchesName(disk, asked)))
-  return disks.map((asked, index) => {
+  const inventory = disksOf(state, node)
+  const healthByUid = diskHealthOf(state, node)
+  const found = disks.map((requested) =>
+    inventory?.find((disk) => diskMatchesName(disk, requested)),
+  )
+
+  return disks.map((requested, index) => {
     const disk = found[index]
     if (!disk) {
-      const problem = known ? `${node} has no such disk` : `${node} has not reported its disks yet`
-      return { disk: asked, path: asked, description: '', sizeBytes: 0, action: '', problem }
+      const problem = inventory
+        ? `${node} has no such disk`
+        : `${node} has not reported its disks yet`
+
+      return {
+        disk: requested,
+        path: requested,
+        description: '',
+        sizeBytes: 0,
+        action: '',
+        problem,
+      }
     }
 
-    const twice = found.indexOf(disk) < index
+    const isDuplicate = found.indexOf(disk) < index
     const owner = otherPoolOf(state, disk, name, spec)
-    const problem = twice
-      ? 'is named twice'
-      : owner !== undefined
-        ? `is part of pool ${owner}`
-        : whyDiskUnusable(disk, spec.wipe === true)
 
-    const verdict = health.get(disk.uid)
+    let problem: string
+    if (isDuplicate) problem = 'is named twice'
+    else if (owner !== undefined) problem = `is part of pool ${owner}`
+    else problem = whyDiskUnusable(disk, spec.wipe === true)
+
+    const diskHealth = healthByUid.get(disk.uid)
     const warning =
-      verdict && isFailing(verdict)
-        ? `; nothing will be placed there, because it is ${describeHealth(verdict)}`
+      diskHealth && isFailing(diskHealth)
+        ? `; nothing will be placed there, because it is ${describeHealth(diskHealth)}`
         : ''
 
     return {
-      disk: asked,
+      disk: requested,
       path: stablePath(disk),
       description: describeDisk(disk),
       sizeBytes: disk.sizeBytes ?? 0,
@@ -66,19 +79,20 @@ export function stablePath({
   return byId ?? `/dev/${kernelName}`
 }
 
-/** A pool on the node that was created from the disk. */
+/** The ID of another pool on the node that was created from the disk. */
 function otherPoolOf(
   state: StateView,
   disk: PhysicalDisk,
   name: string,
   { node }: StoragePoolSpec,
 ): string | undefined {
-  const own = poolId(node, name)
+  const ownId = poolId(node, name)
   return [...state.nodeIndex.poolsOn(node)]
     .sort()
     .find(
       (id) =>
-        id !== own && state.pools.get(id)?.spec.disks?.some((one) => diskMatchesName(disk, one)),
+        id !== ownId &&
+        state.pools.get(id)?.spec.disks?.some((diskName) => diskMatchesName(disk, diskName)),
     )
 }
 
@@ -94,7 +108,7 @@ export function describeDiskUse({ holders, mountPoint, partitions, usage }: Phys
   return usage === 'OS' ? 'has the operating system on it' : ''
 }
 
-/** A disk in use is always refused. One with only old signatures can be taken on request. */
+/** Why a pool cannot use the disk; empty if it can. `wipe` allows an unused disk with old data. */
 export function whyDiskUnusable(disk: PhysicalDisk, wipe: boolean): string {
   const { partitions, readOnly, signature, usage, zoning } = disk
   const use = describeDiskUse(disk)
@@ -111,14 +125,14 @@ export function whyDiskUnusable(disk: PhysicalDisk, wipe: boolean): string {
   return `is not empty: it contains ${signature || usage}, which wipe would destroy`
 }
 
-/** What making it part of a pool does to a disk. */
+/** Describes what happens to a disk when it joins the pool. */
 export function plannedDiskAction(
   { signature, usage }: PhysicalDisk,
   { encryption, kind, path }: StoragePoolSpec,
 ): string {
   const [group = ''] = path.split('/')
-  const part = kind.startsWith('ZFS') ? 'part of ZFS pool' : 'a physical volume of'
-  const loses = usage === 'FREE' ? '' : `loses ${signature || 'its contents'}, then `
+  const role = kind.startsWith('ZFS') ? 'part of ZFS pool' : 'a physical volume of'
+  const dataLoss = usage === 'FREE' ? '' : `loses ${signature || 'its contents'}, then `
   const encrypted = encryption ? 'gets encrypted and ' : ''
-  return isFile(kind) ? '' : `${loses}${encrypted}becomes ${part} ${group}`
+  return isFile(kind) ? '' : `${dataLoss}${encrypted}becomes ${role} ${group}`
 }

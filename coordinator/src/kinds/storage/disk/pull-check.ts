@@ -7,7 +7,7 @@ import { describeDiskUse } from './plan.ts'
 
 /** Reasons against pulling the disk, one sentence each; none if it does no harm. */
 export function whyNotPull(state: StateView, node: string, disk: PhysicalDisk): readonly string[] {
-  const place = `${node}/${disk.kernelName}`
+  const diskId = `${node}/${disk.kernelName}`
   const pools = poolsOnDisk(state, node, disk)
   if (pools.length === 0) {
     const use = describeDiskUse(disk)
@@ -16,16 +16,16 @@ export function whyNotPull(state: StateView, node: string, disk: PhysicalDisk): 
 
   return pools.map((id) => {
     const name = id.slice(node.length + 1)
-    const volumes = workloadsOn(state, { node, pool: name }).length
-    const snapshots = [...state.nodeIndex.snapshotsOn(node)].filter((snapshot) =>
-      state.snapshots.get(snapshot)?.status.replicas.some((one) => one.pool === name),
+    const volumeCount = workloadsOn(state, { node, pool: name }).length
+    const snapshotCount = [...state.nodeIndex.snapshotsOn(node)].filter((snapshot) =>
+      state.snapshots.get(snapshot)?.status.replicas.some((copy) => copy.pool === name),
     ).length
-    if (volumes > 0) {
-      return `pool ${id} holds ${plural(volumes, 'volume')}; drain it: keelson disk drain ${place}`
+    if (volumeCount > 0) {
+      return `pool ${id} holds ${plural(volumeCount, 'volume')}; drain it: keelson disk drain ${diskId}`
     }
 
-    if (snapshots > 0) {
-      return `pool ${id} holds ${plural(snapshots, 'snapshot')}, to be deleted first`
+    if (snapshotCount > 0) {
+      return `pool ${id} holds ${plural(snapshotCount, 'snapshot')}, to be deleted first`
     }
 
     return `pool ${id} uses the disk; delete the pool: keelson pool delete ${name} --node ${node}`

@@ -23,28 +23,28 @@ import { describeDisk, disksOf, findDisk, poolsOnDisk } from './lookup.ts'
 import { describeDiskUse, plannedDiskAction, stablePath, whyDiskUnusable } from './plan.ts'
 import { diskSubject, followWipe } from './wipe.ts'
 
-/** How long it is remembered how a task ended. */
-const REMEMBERED_MS = 10 * 60_000
+/** How long a task's record is kept after its deadline. */
+const RETENTION_MS = 10 * 60_000
 
 /** Starts a disk task on the node; throws FAILED_PRECONDITION if it is unsafe. */
 export function decideStartDiskTask(
   state: StateView,
-  { disk: asked, node, periodMs, stamp, task: type }: CommandOf<'StartDiskTask'>,
+  { disk: diskName, node, periodMs, stamp, task: type }: CommandOf<'StartDiskTask'>,
 ): Decision {
-  const disk = findDisk(state, node, asked)
+  const disk = findDisk(state, node, diskName)
   const draft = createDraft(state, stamp)
   if (type === 'Wipe') refuseInUse(state, node, disk)
 
-  const before = tasksOf(state, node).find(
+  const activeTask = tasksOf(state, node).find(
     (task) => task.diskUid === disk.uid && task.type === type && task.until > stamp.now,
   )
   // A new period replaces the previous one; repeated requests wipe a disk only once.
-  if (before && type === 'Wipe' && before.phase === 'Pending') {
-    return draft.decision({ name: node, diskTask: before.id })
+  if (activeTask && type === 'Wipe' && activeTask.phase === 'Pending') {
+    return draft.decision({ name: node, diskTask: activeTask.id })
   }
 
-  if (!before && periodMs === 0) return draft.decision({ name: node })
-  if (before) draft.put('diskTask', diskTaskId(before), { ...before, until: stamp.now })
+  if (!activeTask && periodMs === 0) return draft.decision({ name: node })
+  if (activeTask) draft.put('diskTask', diskTaskId(activeTask), { ...activeTask, until: stamp.now })
 
   draft.touchNode(node)
   if (periodMs === 0) return draft.decision({ name: node })
@@ -63,13 +63,13 @@ export function decideStartDiskTask(
   draft.put('diskTask', diskTaskId(task), task)
 
   if (type === 'Wipe') {
-    const what = `${disk.kernelName} (${describeDisk(disk)})`
+    const description = `${disk.kernelName} (${describeDisk(disk)})`
     const content = disk.signature || disk.usage || 'unknown contents'
-    draft.event('Warning', 'DiskWipeAsked', `node/${node}`, `${what} loses ${content}`)
+    draft.event('Warning', 'DiskWipeAsked', `node/${node}`, `${description} loses ${content}`)
     followWipe(draft, task)
 
     if (canStoreTaskOperations(state)) {
-      startOperation(draft, 'DiskWipe', diskSubject(task), `wiping ${what}`)
+      startOperation(draft, 'DiskWipe', diskSubject(task), `wiping ${description}`)
     }
   }
 
@@ -86,18 +86,18 @@ function refuseInUse(state: StateView, node: string, disk: PhysicalDisk): void {
   })
 }
 
-/** Tasks of a node's disks, in no order that means anything. */
+/** The disk tasks of a node, in no particular order. */
 export function tasksOf(state: StateView, node: string): readonly DiskTask[] {
   return state.diskTasks.idsWithPrefix(`${node}/`).map((id) => state.diskTasks.get(id)!)
 }
 
-/** Notes how a task fares. */
-export function recordDiskTask(draft: Draft, node: string, item: ObservedDiskTask): void {
-  const key = diskTaskId({ node, id: item.id })
+/** Records the result of a disk task that a node reports. */
+export function recordDiskTask(draft: Draft, node: string, report: ObservedDiskTask): void {
+  const key = diskTaskId({ node, id: report.id })
   const task = draft.get('diskTask', key)
   if (task?.phase !== 'Pending') return
 
-  const { message, phase } = item
+  const { message, phase } = report
   if (phase !== 'Ready' && phase !== 'Failed') return
 
   draft.put('diskTask', key, { ...task, phase: phase === 'Ready' ? 'Done' : 'Failed', message })
@@ -118,10 +118,10 @@ export function recordDiskTask(draft: Draft, node: string, item: ObservedDiskTas
 export function expiredDiskTasks(state: StateView, now: number): readonly string[] {
   return state.diskTasks
     .sortedIds()
-    .filter((id) => state.diskTasks.get(id)!.until + REMEMBERED_MS < now)
+    .filter((id) => state.diskTasks.get(id)!.until + RETENTION_MS < now)
 }
 
-/** Forgets tasks; their nodes have ended them by themselves. */
+/** Removes the records of expired tasks, which their nodes have already stopped. */
 export function decideForgetDiskTasks(
   state: StateView,
   { stamp, tasks }: CommandOf<'ForgetDiskTasks'>,
@@ -139,12 +139,12 @@ export function decideForgetDiskTasks(
   return draft.decision({ name: '' })
 }
 
-/** Makes a free disk part of a pool; the node does it when it next looks. */
+/** Adds a free disk to a pool's spec. The node extends the pool when it next reconciles. */
 export function decideAdoptDisk(
   state: StateView,
-  { disk: asked, node, pool: name, stamp }: CommandOf<'AdoptDisk'>,
+  { disk: diskName, node, pool: name, stamp }: CommandOf<'AdoptDisk'>,
 ): Decision {
-  const disk = findDisk(state, node, asked)
+  const disk = findDisk(state, node, diskName)
   const pool = findPool(state, name, node)
   const id = poolId(node, name)
 
@@ -155,7 +155,7 @@ export function decideAdoptDisk(
   const { disks, path } = pool.spec
   const draft = createDraft(state, stamp)
   const plan = {
-    disk: asked,
+    disk: diskName,
     path: stablePath(disk),
     description: describeDisk(disk),
     sizeBytes: disk.sizeBytes ?? 0,

@@ -27,14 +27,14 @@ export { isImageCopy }
 /** The capability of agents that convert images unprivileged, and know all formats. */
 export const IMAGE_SANDBOX_CAPABILITY = 'image-sandbox'
 
-/** INVALID_ARGUMENT for a name that users cannot give: nodes write images to such volumes. */
+/** Raises INVALID_ARGUMENT for the name of an image cache volume, which nodes would overwrite. */
 export function refuseImageCacheName(name: string): void {
   if (isImageCopy(localName(name))) {
     refuseInvalid(`volume name "${name}" is reserved for cached images`)
   }
 }
 
-/** The image of that name, if a volume of that size can begin with it. */
+/** Returns the image. Raises an error unless it is Ready and fits in a volume of `sizeBytes`. */
 export function requireImage(state: StateView, name: string, sizeBytes: number): Image {
   if (!state.table('image').has(name) && findCatalogImage(localName(name))) {
     throw new KeelsonError('NOT_FOUND', `image "${name}" does not exist`, {
@@ -45,13 +45,13 @@ export function requireImage(state: StateView, name: string, sizeBytes: number):
   const image = requireFound(state.table('image').get(name), 'image', name)
   const { message, phase } = image.status
   if (phase !== 'Ready') {
-    const why = message === '' ? '' : `: ${message}`
-    refusePrecondition(`image "${name}" is ${phase}${why}`, 'to follow it: keelson image watch')
+    const detail = message === '' ? '' : `: ${message}`
+    refusePrecondition(`image "${name}" is ${phase}${detail}`, 'to follow it: keelson image watch')
   }
 
-  const leastBytes = image.status.sizeBytes
-  if (sizeBytes < leastBytes) {
-    const sizes = `has ${formatSize(leastBytes)}, a volume of ${formatSize(sizeBytes)}`
+  const minimumBytes = image.status.sizeBytes
+  if (sizeBytes < minimumBytes) {
+    const sizes = `has ${formatSize(minimumBytes)}, a volume of ${formatSize(sizeBytes)}`
     refuseInvalid(`image "${name}" ${sizes} is too small`)
   }
 
@@ -65,31 +65,32 @@ export function requireImage(state: StateView, name: string, sizeBytes: number):
 export function prepareVolumeFromImage(
   draft: Draft,
   { meta, spec }: Pick<Volume, 'meta' | 'spec'>,
-  first: PoolLocation,
+  firstPool: PoolLocation,
 ): Volume['spec'] {
   if (spec.image === undefined) return spec
 
   const { state } = draft
   const image = requireImage(state, spec.image, spec.sizeBytes)
-  if (!state.nodes.get(first.node)?.status.capabilities.includes('image')) {
+  if (!state.nodes.get(firstPool.node)?.status.capabilities.includes('image')) {
     refusePrecondition(
-      `node ${first.node} cannot import images: qemu-img is not installed`,
+      `node ${firstPool.node} cannot import images: qemu-img is not installed`,
       'apt-get install qemu-utils there, or choose other nodes with --node',
     )
   }
 
-  requireUsable(state, image, meta.tenant ?? '', first.node)
+  requireImageUsable(state, image, meta.tenant ?? '', firstPool.node)
 
-  // For the moment of the copy there is a snapshot besides.
-  const others = state.volumes.has(imageCacheVolumeIn(state, image, first)) ? 1 : 2
-  requirePoolCapacity(state, first, spec.sizeBytes + others * image.status.sizeBytes)
+  // Besides the volume, the pool needs space for a temporary snapshot of the cache volume, and for
+  // the cache volume itself if that does not exist yet.
+  const imageCopies = state.volumes.has(imageCacheVolumeIn(state, image, firstPool)) ? 1 : 2
+  requirePoolCapacity(state, firstPool, spec.sizeBytes + imageCopies * image.status.sizeBytes)
 
   const message = `waiting for image ${spec.image}`
   startOperation(draft, 'VolumeClone', `volume/${meta.name}`, message, meta.uid)
   return { ...spec, sourceSnapshot: cloneSnapshotName(image.meta.uid, meta.uid) }
 }
 
-function requireUsable(
+function requireImageUsable(
   state: StateView,
   { meta, status }: Image,
   tenant: string,
@@ -103,8 +104,12 @@ function requireUsable(
     )
   }
 
-  const isPlain = owner === '' && !status.compression && !['vhdx', 'vmdk'].includes(status.format)
-  if (!isPlain && !state.nodes.get(node)?.status.capabilities.includes(IMAGE_SANDBOX_CAPABILITY)) {
+  const worksWithoutSandbox =
+    owner === '' && !status.compression && !['vhdx', 'vmdk'].includes(status.format)
+  if (
+    !worksWithoutSandbox &&
+    !state.nodes.get(node)?.status.capabilities.includes(IMAGE_SANDBOX_CAPABILITY)
+  ) {
     refusePrecondition(
       `the agent of node ${node} is too old to convert image "${meta.name}"`,
       'upgrade the agent',
@@ -112,17 +117,19 @@ function requireUsable(
   }
 }
 
-/** Volume that has the image in a pool, or is to have it. */
+/** The name of the image's cache volume in a pool, whether or not that volume exists. */
 export function imageCacheVolumeIn(
   state: StateView,
   { meta }: Image,
   { node, pool }: PoolLocation,
 ): string {
-  const uid = requireFound(state.pools.get(poolId(node, pool)), 'pool', `${node}/${pool}`).meta.uid
-  return `image-${meta.uid.slice(0, 8)}-${uid.slice(0, 8)}`
+  const poolUid = requireFound(state.pools.get(poolId(node, pool)), 'pool', `${node}/${pool}`).meta
+    .uid
+
+  return `image-${meta.uid.slice(0, 8)}-${poolUid.slice(0, 8)}`
 }
 
-/** Removes a deleted cache volume from its image. A deleted image goes with its last one. */
+/** Removes a deleted cache volume from its image, and a Deleting image after its last cache. */
 export function removeImageCacheEntry(draft: Draft, name: string): void {
   if (!isImageCopy(name)) return
 
@@ -140,7 +147,7 @@ export function removeImageCacheEntry(draft: Draft, name: string): void {
   }
 }
 
-/** Nodes that have to write the image to a volume, with those volumes. */
+/** The cache volumes on a node to which the image has yet to be written. */
 export function pendingImageWrites(
   state: StateView,
   { status }: Image,
@@ -148,8 +155,11 @@ export function pendingImageWrites(
 ): readonly Volume[] {
   return status.copies.flatMap(({ volume, written }) => {
     const record = state.volumes.get(volume)
-    const isHere = record?.status.replicas.some((one) => one.node === node && isDiskful(one))
-    return record && isHere && !written && !record.meta.deletionRequestedAt ? record : []
+    const isOnNode = record?.status.replicas.some(
+      (replica) => replica.node === node && isDiskful(replica),
+    )
+
+    return record && isOnNode && !written && !record.meta.deletionRequestedAt ? record : []
   })
 }
 
@@ -159,15 +169,15 @@ export function isEvictableImageCache(state: StateView, { meta, status }: Volume
   if (!isImageCopy(meta.name) || !replica || meta.deletionRequestedAt !== undefined) return false
 
   const { node, pool } = replica
-  const isKept =
+  const isSchedulable =
     state.nodes.get(node)?.spec.schedulable === true &&
     state.pools.get(poolId(node, pool))?.spec.cordoned !== true
-  if (isKept || state.nodeIndex.snapshotsOf(meta.name).size > 0) return false
+  if (isSchedulable || state.nodeIndex.snapshotsOf(meta.name).size > 0) return false
 
-  const isBeingMade = (name: string) => {
+  const awaitsImage = (name: string) => {
     const volume = state.volumes.get(name)
     return volume?.spec.image !== undefined && !volume.status.replicas.some(wasProvisioned)
   }
 
-  return ![...state.nodeIndex.volumesOn(node)].some(isBeingMade)
+  return ![...state.nodeIndex.volumesOn(node)].some(awaitsImage)
 }

@@ -50,11 +50,9 @@ export function checksumsInUse(state: StateView, owner: string): Set<string> {
     const file = imageFileOf(state, image)
     if (file?.owner === owner) ids.add(file.sha256)
 
-    if (
-      (image.spec.volume || image.spec.catalog) &&
-      image.status.phase === 'Pending' &&
-      fileOwnerOf(state, image.meta.tenant) === owner
-    ) {
+    const isBeingReceived =
+      (image.spec.volume || image.spec.catalog) && image.status.phase === 'Pending'
+    if (isBeingReceived && fileOwnerOf(state, image.meta.tenant) === owner) {
       ids.add(uploadIdOf(image))
     }
   }

@@ -23,7 +23,7 @@ function itemsOf(world: World, node: string) {
   return items.filter(({ kind }) => kind === 'image')
 }
 
-/** Every host does what it is told, with images that have 2 GiB; `fails` says why it does not. */
+/** Every node reports its desired state as applied, with 2 GiB images or the error `fails`. */
 function report(world: World, fails = ''): void {
   for (const node of world.state.nodes.sortedIds()) {
     const items = itemsOf(world, node).map(({ kind, spec, uid }): ObservedItem => {
@@ -40,7 +40,7 @@ function report(world: World, fails = ''): void {
   }
 }
 
-/** Operations go on, and hosts say what they have done. */
+/** Advances the running operations and has all nodes report, for several rounds. */
 function settle(world: World, rounds = 8): void {
   for (let round = 0; round < rounds; round++) {
     for (const { meta, phase } of [...world.state.operations.values()]) {
@@ -78,7 +78,7 @@ const create = (world: World, name: string, sizeBytes = 2 * GIB) => {
   return world.run('CreateVolume', name, { name, labels: {}, spec })
 }
 
-it('is checked by one host, and can be used when that has said what it is', () => {
+it('refuses volumes from an image until a node has verified it and reported its size', () => {
   const world = createWorldWithImage()
   const { node } = imageOf(world)!.status
   expect(() => create(world, 'data')).toThrow('image "debian" is Pending')
@@ -97,14 +97,14 @@ it('is checked by one host, and can be used when that has said what it is', () =
   expect(() => create(world, 'data', GIB)).toThrow('has 2 GiB, a volume of 1 GiB is too small')
 })
 
-it('is copied once for each pool, and volumes begin as clones of that', () => {
+it('caches an image once per pool, and clones new volumes from that cache', () => {
   const world = createWorldWithImage()
   report(world)
   create(world, 'one')
 
   const told = () => deriveDesiredState(world.state, 'n0').replicas.map(({ volume }) => volume)
 
-  // A host that heard of it before would make an empty one.
+  // A node that received the volume before its source exists would create it empty.
   expect(told()).toEqual([])
   settle(world)
 
@@ -120,7 +120,7 @@ it('is copied once for each pool, and volumes begin as clones of that', () => {
   const ended = [...world.state.operations.values()].filter(({ kind }) => kind === 'VolumeClone')
   expect(ended.map(({ phase }) => phase)).toEqual(['Succeeded', 'Succeeded'])
 
-  // It is a cache: what is lost of it is made again.
+  // A deleted cache volume is recreated on demand.
   world.run('DeleteVolume', copy!.volume, { name: copy!.volume })
   settle(world)
   expect(imageOf(world)?.status.copies).toEqual([])
@@ -135,7 +135,7 @@ it('is copied once for each pool, and volumes begin as clones of that', () => {
   expect(told().toSorted()).toEqual(['one', 'three', 'two'])
 })
 
-it('leaves a host that is to be emptied, but not while a volume is made of it', () => {
+it('deletes the image cache on a cordoned node once no volume is being created from it', () => {
   const world = createWorldWithImage()
   report(world)
   create(world, 'one')
@@ -156,7 +156,7 @@ it('leaves a host that is to be emptied, but not while a volume is made of it', 
   expect(world.state.volumes.get('one')?.status.phase).toBe('Ready')
 })
 
-it('goes although a host is lost that had a copy', () => {
+it('finishes deleting an image when a node with a cached copy is deleted as lost', () => {
   const world = createWorldWithImage()
   report(world)
   create(world, 'one')
@@ -170,7 +170,7 @@ it('goes although a host is lost that had a copy', () => {
   expect(imageOf(world)).toBeUndefined()
 })
 
-it('is what the disks of a machine begin with, and all their replicas', () => {
+it('creates the replicated disks of a VM from an image', () => {
   const world = createWorldWithImage()
   report(world)
 
@@ -192,7 +192,7 @@ it('is what the disks of a machine begin with, and all their replicas', () => {
   expect(phases).toEqual(['Ready', 'Ready'])
 })
 
-it('is shown to tenants without its ways', () => {
+it("hides an image's URL and verifying node from tenants", () => {
   const world = createWorldWithImage()
   const image = imageOf(world)!
   const shown = (state: StateView) =>

@@ -23,26 +23,26 @@ import { awaitsDownload } from './files.ts'
 const MAX_IMAGE_BYTES = 16 * 2 ** 40
 
 /**
- * Has a node get and check an image. The same name with the same parameters is the same image; if
- * its node is away, another one gets it.
+ * Creates an image, and assigns a node to download and verify it. Repeating the request changes
+ * nothing, unless the image is not Ready and has no online node: then a node is assigned again.
  */
 export function decideCreateImage(state: StateView, command: CommandOf<'CreateImage'>): Decision {
   const { labels, name, spec, stamp, fileBytes, tenant = '' } = command
   const draft = createDraft(state, stamp)
   const existing = state.table('image').get(name)
-  const before = isRepeatedCreate('image', existing, spec, tenant) ? existing : undefined
+  const previous = isRepeatedCreate('image', existing, spec, tenant) ? existing : undefined
   if (spec.volume !== undefined) {
-    if (!before) createFromVolume(draft, command, spec.volume)
+    if (!previous) createFromVolume(draft, command, spec.volume)
     return draft.decision({ name })
   }
 
-  if (before && (before.status.phase === 'Ready' || isOnline(state, before.status.node))) {
+  if (previous && (previous.status.phase === 'Ready' || isOnline(state, previous.status.node))) {
     return draft.decision({ name })
   }
 
-  const node = checkerOf(state, tenant !== '' || spec.maxSizeBytes !== undefined)
+  const node = chooseVerifyingNode(state, tenant !== '' || spec.maxSizeBytes !== undefined)
   if (spec.catalog !== undefined && command.downloadedSha256 === undefined) {
-    queueDownload(draft, before ?? { meta: newMeta(name, labels, stamp, { tenant }), spec })
+    queueDownload(draft, previous ?? { meta: newMeta(name, labels, stamp, { tenant }), spec })
     return draft.decision({ name })
   }
 
@@ -56,11 +56,11 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
     copies: [],
     ...(fileBytes !== undefined && { fileBytes }),
     ...(command.downloadedSha256 && { sha256: command.downloadedSha256 }),
-    ...(quota && { quotaBytes: Math.max(0, quota.left + (before?.status.fileBytes ?? 0)) }),
+    ...(quota && { quotaBytes: Math.max(0, quota.left + (previous?.status.fileBytes ?? 0)) }),
   }
 
   draft.put('image', name, {
-    ...(before ?? { meta: newMeta(name, labels, stamp, { tenant }), spec }),
+    ...(previous ?? { meta: newMeta(name, labels, stamp, { tenant }), spec }),
     status,
   })
   draft.touchNode(node)
@@ -147,10 +147,10 @@ function createFromVolume(draft: Draft, command: CommandOf<'CreateImage'>, sourc
   draft.event('Normal', 'ImageCreated', `image/${name}`, `copying volume/${source}`)
 }
 
-/** Selects the node to check an image: the one with the fewest checks. */
-function checkerOf(state: StateView, needsSandbox: boolean): string {
-  const busy = [...state.table('image').values()].map(({ status }) => status.node)
-  const able = state.nodes.sortedIds().filter((id) => {
+/** Chooses the node to verify an image: the eligible node with the fewest assigned images. */
+function chooseVerifyingNode(state: StateView, needsSandbox: boolean): string {
+  const assignedNodes = [...state.table('image').values()].map(({ status }) => status.node)
+  const eligible = state.nodes.sortedIds().filter((id) => {
     const { spec, status } = state.nodes.get(id)!
     return (
       isOnline(state, id) &&
@@ -160,18 +160,18 @@ function checkerOf(state: StateView, needsSandbox: boolean): string {
     )
   })
 
-  const load = (node: string) => busy.filter((one) => one === node).length
-  const sandboxed = able.filter((id) =>
+  const load = (node: string) => assignedNodes.filter((assigned) => assigned === node).length
+  const sandboxed = eligible.filter((id) =>
     state.nodes.get(id)!.status.capabilities.includes(IMAGE_SANDBOX_CAPABILITY),
   )
-  if (needsSandbox && able.length > 0 && sandboxed.length === 0) {
+  if (needsSandbox && eligible.length > 0 && sandboxed.length === 0) {
     refusePrecondition(
       'cannot import the image: the agents are too old to limit its conversion',
       'upgrade the agents',
     )
   }
 
-  const [node] = (sandboxed.length > 0 ? sandboxed : able).toSorted((a, b) => load(a) - load(b))
+  const [node] = (sandboxed.length > 0 ? sandboxed : eligible).toSorted((a, b) => load(a) - load(b))
   if (node !== undefined) return node
 
   refusePrecondition(
@@ -180,7 +180,7 @@ function checkerOf(state: StateView, needsSandbox: boolean): string {
   )
 }
 
-/** Deletes an image with its copies; what began with it stays. */
+/** Deletes an image and its cache volumes. Volumes that were created from the image stay. */
 export function decideDeleteImage(state: StateView, command: CommandOf<'DeleteImage'>): Decision {
   const { name, stamp } = command
   const image = requireFound(state.table('image').get(name), 'image', name)
@@ -189,8 +189,8 @@ export function decideDeleteImage(state: StateView, command: CommandOf<'DeleteIm
 
   requireNoConflict(state, `image/${name}`, 'delete', 'cannot be deleted')
 
-  const copies = image.status.copies.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
-  for (const { meta } of copies) {
+  const cacheVolumes = image.status.copies.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
+  for (const { meta } of cacheVolumes) {
     if (![...state.nodeIndex.snapshotsOf(meta.name)].every(isHidden)) {
       refuseWithSnapshots(state, meta.name)
     }
@@ -200,15 +200,15 @@ export function decideDeleteImage(state: StateView, command: CommandOf<'DeleteIm
 
   endExport(draft, image.meta.uid)
 
-  if (copies.length === 0) {
+  if (cacheVolumes.length === 0) {
     draft.remove('image', name)
   } else {
     const meta = { ...image.meta, deletionRequestedAt: stamp.now }
     draft.put('image', name, { ...image, meta, status: { ...image.status, phase: 'Deleting' } })
   }
 
-  for (const copy of copies) {
-    if (!copy.meta.deletionRequestedAt) markDeleting(draft, copy)
+  for (const cacheVolume of cacheVolumes) {
+    if (!cacheVolume.meta.deletionRequestedAt) markDeleting(draft, cacheVolume)
   }
 
   draft.event('Normal', 'ImageDeleting', `image/${name}`, 'its cached copies are deleted too')

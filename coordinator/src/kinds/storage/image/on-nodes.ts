@@ -48,7 +48,7 @@ export const onNodes: DirectOnNodes<'image'> = {
     if (image) recordImage(draft, node, image, report)
   },
   forgetNode(draft, node) {
-    // Its volumes went before it.
+    // The node's volumes were removed before the node, so drop their cache entries.
     for (const { status } of draft.state.table('image').values()) {
       for (const { volume } of status.copies) {
         if (!draft.state.volumes.has(volume)) removeImageCacheEntry(draft, volume)
@@ -73,27 +73,30 @@ function recordImage(
 ): void {
   const { compression, format = '', sizeBytes = 0, written = [] } = reported
   const { name } = image.meta
-  const here = new Map(
-    pendingImageWrites(draft.state, image, node).map((one) => [one.meta.name, contentUidOf(one)]),
+  const pendingUids = new Map(
+    pendingImageWrites(draft.state, image, node).map((volume) => [
+      volume.meta.name,
+      contentUidOf(volume),
+    ]),
   )
 
   const copies = image.status.copies.map((copy) => {
-    const uid = here.get(copy.volume)
+    const uid = pendingUids.get(copy.volume)
     if (uid === undefined) return copy
 
     const isWritten = written.includes(uid)
     return { ...copy, written: isWritten, message: isWritten ? '' : message }
   })
 
-  const isChecker = image.status.node === node
-  const isReady = isChecker && sizeBytes > 0
+  const isVerifyingNode = image.status.node === node
+  const isReady = isVerifyingNode && sizeBytes > 0
   const excess = isReady ? quotaExcess(draft, image, sizeBytes) : undefined
   if (excess) return failImage(draft, image, excess)
 
   const status: Image['status'] = {
     ...image.status,
     copies,
-    ...(isChecker && { phase: phase === 'Failed' ? 'Failed' : 'Pending', message }),
+    ...(isVerifyingNode && { phase: phase === 'Failed' ? 'Failed' : 'Pending', message }),
     ...(isReady && { phase: 'Ready', message: '', node: '', sizeBytes, format }),
     ...(isReady && compression && { compression }),
   }
@@ -101,12 +104,10 @@ function recordImage(
 
   draft.put('image', name, { ...image, status })
 
-  if (
-    isReady ||
-    copies.some((copy, index) => copy.written !== image.status.copies[index]!.written)
-  ) {
-    draft.touchNode(node)
-  }
+  const hasNewlyWrittenCopy = copies.some(
+    (copy, index) => copy.written !== image.status.copies[index]!.written,
+  )
+  if (isReady || hasNewlyWrittenCopy) draft.touchNode(node)
 
   if (status.phase === image.status.phase) return
 
@@ -130,7 +131,10 @@ function failImage(draft: Draft, image: Image, message: string): void {
   draft.event('Warning', 'ImageFailed', `image/${meta.name}`, message)
 }
 
-/** The virtual size is known only now, and other objects may have taken the quota meanwhile. */
+/**
+ * Why the image exceeds its tenant's storage quota; undefined if it fits. The virtual size is known
+ * only after verification, and other objects may have used up the quota meanwhile.
+ */
 function quotaExcess(draft: Draft, { meta, status }: Image, sizeBytes: number): string | undefined {
   const { state } = draft
   const quotaOf = (tenant = '') => nearestQuota(state, tenant, 'storageBytes')

@@ -7,7 +7,7 @@ import { refuseField, withFieldPath } from '../../common/rules.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
 import { imageCheck } from './convergence.ts'
 
-const MOST_CHARACTERS = 2_000
+const MAX_URL_LENGTH = 2_000
 
 /** Images in the API. */
 export const images = defineResource({
@@ -34,7 +34,7 @@ export const images = defineResource({
   },
 })
 
-/** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
+/** Validates an image spec and returns its canonical form. Raises INVALID_ARGUMENT. */
 export function admitImageSpec(spec: ImageSpec): ImageSpec {
   const { maxSizeBytes } = spec
   return {
@@ -46,7 +46,7 @@ export function admitImageSpec(spec: ImageSpec): ImageSpec {
 
 function admitOrigin(spec: ImageSpec): ImageSpec {
   const { catalog, sha256, sha512, url, volume } = spec
-  if (!catalog) return volume ? admitVolume(spec, volume) : admitSource(spec)
+  if (!catalog) return volume ? admitVolumeSource(spec, volume) : admitFileSource(spec)
 
   if (url || sha256 || sha512 || volume) {
     refuseField('spec.catalog', 'cannot be combined with a URL, checksum or volume')
@@ -62,7 +62,7 @@ function admitOrigin(spec: ImageSpec): ImageSpec {
   return { url, sha256, sha512, catalog }
 }
 
-function admitVolume({ sha256, sha512, url }: ImageSpec, volume: string): ImageSpec {
+function admitVolumeSource({ sha256, sha512, url }: ImageSpec, volume: string): ImageSpec {
   if (url || sha256 || sha512) {
     refuseField('spec.volume', 'cannot be combined with a URL or checksum')
   }
@@ -71,13 +71,13 @@ function admitVolume({ sha256, sha512, url }: ImageSpec, volume: string): ImageS
   return { url, sha256, sha512, volume }
 }
 
-function admitSource({ sha256, sha512, url }: ImageSpec): ImageSpec {
+function admitFileSource({ sha256, sha512, url }: ImageSpec): ImageSpec {
   if (url === '' && sha256 !== '' && sha512 === '') {
-    return { url, sha256: admitSum('spec.sha256', sha256, 64), sha512 }
+    return { url, sha256: admitChecksum('spec.sha256', sha256, 64), sha512 }
   }
 
   const parsed = URL.canParse(url) ? new URL(url) : undefined
-  if (!parsed || !/^https?:$/.test(parsed.protocol) || url.length > MOST_CHARACTERS) {
+  if (!parsed || !/^https?:$/.test(parsed.protocol) || url.length > MAX_URL_LENGTH) {
     refuseField('spec.url', 'is not a URL such as "https://example.com/debian-13.qcow2"')
   }
 
@@ -95,13 +95,13 @@ function admitSource({ sha256, sha512, url }: ImageSpec): ImageSpec {
 
   return {
     url: parsed.href,
-    sha256: admitSum('spec.sha256', sha256, 64),
-    sha512: admitSum('spec.sha512', sha512, 128),
+    sha256: admitChecksum('spec.sha256', sha256, 64),
+    sha512: admitChecksum('spec.sha512', sha512, 128),
   }
 }
 
-function admitSum(path: string, text: string, digits: number): string {
-  const sum = text.trim().toLowerCase()
-  if (text === '' || (/^[0-9a-f]+$/.test(sum) && sum.length === digits)) return sum
-  return refuseField(path, `"${sum.slice(0, 80)}" is not ${digits} hexadecimal digits`)
+function admitChecksum(path: string, text: string, digits: number): string {
+  const checksum = text.trim().toLowerCase()
+  if (text === '' || (/^[0-9a-f]+$/.test(checksum) && checksum.length === digits)) return checksum
+  return refuseField(path, `"${checksum.slice(0, 80)}" is not ${digits} hexadecimal digits`)
 }

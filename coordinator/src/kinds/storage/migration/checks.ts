@@ -9,7 +9,7 @@ import { canReachVolume, isAtRest } from '../../common/vm-holds.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { isUsedOn } from '../replica/unreachable-node.ts'
 
-/** Where a volume is copied. */
+/** The node that copies a volume's data during a storage migration. */
 export interface Copier {
   readonly node: string
   /** The running VM whose QEMU makes the copy; absent for an offline copy. */
@@ -19,36 +19,36 @@ export interface Copier {
 /** The default extent size of LVM, and a multiple of the block size of ZFS volumes. */
 const EXTENT_BYTES = 4 * 2 ** 20
 
-/** The VMs that use the volume, or may begin to without a further request. */
+/** The VMs that use the volume, or may start to use it without a further request. */
 export function activeVmsOf(state: StateView, { meta }: Volume): readonly string[] {
   return [...state.nodeIndex.vmsOf(meta.name)]
     .sort()
     .filter((name) => !isAtRest(state, state.virtualMachines.get(name)!))
 }
 
-/** Raises FAILED_PRECONDITION if the volume has a user whose writes cannot be mirrored. */
+/** Finds the node to copy on. Raises FAILED_PRECONDITION if any writes could not be mirrored. */
 export function findCopier(state: StateView, volume: Volume): Copier {
-  const [vm, second] = activeVmsOf(state, volume)
-  if (second !== undefined) {
+  const [vm, secondVm] = activeVmsOf(state, volume)
+  if (secondVm !== undefined) {
     refuseVolumeInUse(
       volume,
-      `is shared by VMs "${vm}" and "${second}"`,
+      `is shared by VMs "${vm}" and "${secondVm}"`,
       'stop all but one of them',
     )
   }
 
   const node = vm === undefined ? dataReplicas(volume)[0]!.node : nodeOfGuest(state, volume, vm)
-  const user = volume.status.replicas.find(
-    (one) =>
-      (vm === undefined || one.node !== node) &&
-      isOnline(state, one.node) &&
-      isUsedOn(volume, one.node),
+  const usedReplica = volume.status.replicas.find(
+    (replica) =>
+      (vm === undefined || replica.node !== node) &&
+      isOnline(state, replica.node) &&
+      isUsedOn(volume, replica.node),
   )
-  if (user) {
+  if (usedReplica) {
     refuseVolumeInUse(
       volume,
-      `is attached on ${user.node}, and only the disk of a libvirt VM can be migrated while in use`,
-      `stop its user, then run: keelson volume detach ${volume.meta.name} --node ${user.node}`,
+      `is attached on ${usedReplica.node}, and only the disk of a libvirt VM can be migrated while in use`,
+      `stop its user, then run: keelson volume detach ${volume.meta.name} --node ${usedReplica.node}`,
     )
   }
 
@@ -67,15 +67,17 @@ function nodeOfGuest(state: StateView, volume: Volume, vm: string): string {
     engine?.phase === 'Running' && isOnline(state, node) && spec.runPolicy !== 'Halted'
   if (isRunning && engine.name === 'libvirt') return node
 
-  const halt = spec.runPolicy === 'Manual' ? `update ${vm} --run-policy halted` : `stop ${vm}`
+  const stopCommand =
+    spec.runPolicy === 'Manual' ? `update ${vm} --run-policy halted` : `stop ${vm}`
+
   return refuseVolumeInUse(
     volume,
     `cannot be migrated live: VM "${vm}" ${isRunning ? `runs on ${engine.name}` : `is ${phase}`}`,
-    `to migrate it offline, first run: keelson vm ${halt}`,
+    `to migrate it offline, first run: keelson vm ${stopCommand}`,
   )
 }
 
-/** Raises FAILED_PRECONDITION if a running or held VM could not use the new replicas. */
+/** Raises FAILED_PRECONDITION if a VM could not reach the new replicas from its assigned node. */
 export function requireReachable(state: StateView, migrated: Volume): void {
   for (const name of state.nodeIndex.vmsOf(migrated.meta.name)) {
     const vm = state.virtualMachines.get(name)!

@@ -1,11 +1,11 @@
-/** Storage migration: changes the pool, class or replica count of a volume, also under a VM. */
+/** Storage migration: changes a volume's pool, class or replica count, even while a VM uses it. */
 import { defineKind } from '../../kind.ts'
 import { onNodes } from './on-nodes.ts'
 import { decideMigrateVolume } from './start.ts'
 
 declare module '../../common/command.ts' {
   interface Commands {
-    /** What is absent, empty or 0 stays as it is, or follows a new class. */
+    /** A field that is absent, empty or 0 keeps its value, or takes it from a new class. */
     readonly MigrateVolume: {
       readonly volume: string
       readonly storageClass?: string

@@ -56,7 +56,7 @@ describe('a storage migration', () => {
     }
   })
 
-  it('leaves a volume that VM snapshots can roll back', async () => {
+  it('keeps the migrated volume usable for VM snapshot rollbacks', async () => {
     const cluster = await unreplicated(VM)
     const { run, settle } = cluster
     run('MigrateVolume', 'v', TO_Q)
@@ -113,7 +113,7 @@ describe('a storage migration', () => {
     expect(attempt('MigrateVolume', { volume: 'v', nodes: ['a', 'd'] })?.reason).toBe('in-use')
   })
 
-  it('names the snapshots that stay, and needs consent', async () => {
+  it('lists the snapshots that would stay behind, and requires consent to leave them', async () => {
     const cluster = await unreplicated(SNAPSHOT)
     expect(cluster.attempt('MigrateVolume', TO_Q)?.details[0]).toMatch(/stay in their pool.*: s$/)
     cluster.run('MigrateVolume', 'v', { ...TO_Q, leaveSnapshots: true })
@@ -142,7 +142,7 @@ describe('a storage migration', () => {
     expect(cluster.state.volumes.get('old')!.spec).toMatchObject({ storageClass: '', pool: '' })
   })
 
-  it('keeps other users away from both copies', async () => {
+  it('refuses other uses of the source and target volumes while it runs', async () => {
     const cluster = await unreplicated()
     cluster.run('MigrateVolume', 'v', { volume: 'v', replicas: 2 })
     runUntil(cluster, 'Copying')

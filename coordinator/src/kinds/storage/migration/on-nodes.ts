@@ -29,7 +29,7 @@ function volumesMigratedBy(state: StateView, node: string): readonly Volume[] {
     )
 }
 
-/** A restored store does not know how far the node's migrations got, so none continues. */
+/** Fails the node's storage migrations after a cluster restore, as their progress is unknown. */
 export function failRestoredMigrations(draft: Draft, node: string): void {
   for (const volume of volumesMigratedBy(draft.state, node)) {
     const failed = withMigration(volume, { error: 'the cluster was restored from a backup' })
@@ -37,7 +37,7 @@ export function failRestoredMigrations(draft: Draft, node: string): void {
   }
 }
 
-/** The order for a VM whose disk is being copied on the node. */
+/** The instructions for the agent, if one of the VM's disks is being copied on the node. */
 export function diskCopyOrderOf(
   state: StateView,
   vm: string,
@@ -64,7 +64,7 @@ export function diskCopyOrderOf(
   return undefined
 }
 
-/** Takes the next step in the report's own transaction, because the guest may be paused. */
+/** Records a copy's progress. The next step is taken at once, because the guest may be paused. */
 export function recordCopyStatus(draft: Draft, node: string, status: DiskCopyStatus): void {
   const { error = 'the copy failed', id, percent = 0, state } = status
   const operation = draft.get('operation', id)
@@ -112,7 +112,8 @@ export const onNodes: DirectOnNodes<'volumeCopy'> = {
     }
   },
   observed(draft, { node, uid }, { message, phase, status }) {
-    const state = phase === 'Ready' ? 'Complete' : phase === 'Failed' ? 'Failed' : 'Copying'
+    const unfinishedState = phase === 'Failed' ? 'Failed' : 'Copying'
+    const state = phase === 'Ready' ? 'Complete' : unfinishedState
     recordCopyStatus(draft, node, { id: uid, state, percent: status.percent, error: message })
   },
   // The operation fails when its node is lost.

@@ -52,20 +52,20 @@ export const volumeMigration: OperationType<Volume, VolumeMigration['stage']> = 
     Preparing: { Failed: failIfImpossible, Copying: startCopy, Cancelled: cancel },
     Copying: {
       Failed: failIfImpossible,
-      Switching: orderSwitch,
-      Cleaning: commit,
+      Switching: requestSwitch,
+      Cleaning: commitSwitch,
       Cancelled: cancel,
     },
-    Switching: { Failed: failIfImpossible, Cleaning: commit },
+    Switching: { Failed: failIfImpossible, Cleaning: commitSwitch },
     Cleaning: { Succeeded: finishWhenDeleted },
   },
   claims,
   claimsOwnKind: true,
   waitingFor,
   onNodeLost: {
-    Preparing: giveUp,
-    Copying: giveUp,
-    Switching: giveUp,
+    Preparing: failOnNodeLoss,
+    Copying: failOnNodeLoss,
+    Switching: failOnNodeLoss,
     Cleaning: finishWithoutNode,
   },
   nodeTimeoutMs(volume, node) {
@@ -90,7 +90,7 @@ function claims(volume: Volume): readonly Claim[] {
     description: `it is the new copy of volume "${name}"`,
   }
 
-  const user: Claim =
+  const accessClaim: Claim =
     vm === undefined
       ? volumeClaim(volume, 'moving-offline', description)
       : {
@@ -101,7 +101,7 @@ function claims(volume: Volume): readonly Claim[] {
 
   return [
     volumeClaim(volume, 'migrating-storage', description),
-    user,
+    accessClaim,
     { ...temporary, activity: 'migrating-storage' },
     { ...temporary, activity: 'moving-offline' },
   ]
@@ -114,25 +114,25 @@ function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
     return [...(temporary?.status.replicas ?? []).map(deletionWait), ...replicaWaits(state, volume)]
   }
 
-  const copy: Wait =
+  const copyWait: Wait =
     stage === 'Switching'
       ? { reason: `${node} to switch the VM to the new copy`, node }
       : { reason: `the copy on ${node}`, node, expectedMs: copyTimeMs(volume.spec.sizeBytes) }
 
   return [
     ...(temporary ? replicaWaits(state, temporary) : []),
-    copy,
+    copyWait,
     ...replicaWaits(state, volume),
   ]
 }
 
 function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
-  const why =
-    volume.status.migration!.error ??
-    whyTargetFailed(draft, volume) ??
-    whyUserChanged(draft, volume)
+  const cause =
+    volume.status.migration!.error ?? whyTargetFailed(draft, volume) ?? whyVmChanged(draft, volume)
 
-  return why === undefined ? undefined : [discardTarget(draft, volume), failureMessage(volume, why)]
+  return cause === undefined
+    ? undefined
+    : [discardTarget(draft, volume), failureMessage(volume, cause)]
 }
 
 function whyTargetFailed(draft: Draft, volume: Volume): string | undefined {
@@ -144,10 +144,10 @@ function whyTargetFailed(draft: Draft, volume: Volume): string | undefined {
   return whyPoolTooFull(draft.state, volume, target)
 }
 
-function whyUserChanged(draft: Draft, volume: Volume): string | undefined {
+function whyVmChanged(draft: Draft, volume: Volume): string | undefined {
   const { node, stage, vm: name, vmTargetNode } = volume.status.migration!
-  const other = activeVmsOf(draft.state, volume).find((one) => one !== name)
-  if (other !== undefined) return `VM "${other}" was started`
+  const otherVm = activeVmsOf(draft.state, volume).find((activeVm) => activeVm !== name)
+  if (otherVm !== undefined) return `VM "${otherVm}" was started`
   if (name === undefined) return undefined
 
   const vm = draft.get('virtualMachine', name)
@@ -183,8 +183,8 @@ function startCopy(draft: Draft, volume: Volume): StepResult<Volume> {
   if (!target || !isOnline(draft.state, node)) return undefined
 
   try {
-    const source = attachedOn(draft, volume, node)
-    putVolume(draft, attachedOn(draft, target, node))
+    const source = attachForCopy(draft, volume, node)
+    putVolume(draft, attachForCopy(draft, target, node))
     return [withMigration(source, { stage: 'Copying' })]
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
@@ -192,8 +192,8 @@ function startCopy(draft: Draft, volume: Volume): StepResult<Volume> {
   }
 }
 
-/** The claims have kept other nodes from attaching the volume since the start. */
-function attachedOn(draft: Draft, volume: Volume, node: string): Volume {
+/** Attaches a volume for the copy. The migration's claims keep other nodes from attaching it. */
+function attachForCopy(draft: Draft, volume: Volume, node: string): Volume {
   touchNodes(draft, volume)
   if (!isReplicated(volume) || volume.status.attachments) return volume
 
@@ -201,7 +201,7 @@ function attachedOn(draft: Draft, volume: Volume, node: string): Volume {
   return withStatus(usable, { attachments: [{ node, attachedAt: draft.stamp.now }] })
 }
 
-function orderSwitch(draft: Draft, volume: Volume): StepResult<Volume> {
+function requestSwitch(draft: Draft, volume: Volume): StepResult<Volume> {
   const { copyState, node } = volume.status.migration!
   if (copyState !== 'Mirrored' || !isOnline(draft.state, node) || !healthyTarget(draft, volume)) {
     return undefined
@@ -211,7 +211,7 @@ function orderSwitch(draft: Draft, volume: Volume): StepResult<Volume> {
   return [withMigration(volume, { stage: 'Switching' })]
 }
 
-function commit(draft: Draft, volume: Volume): StepResult<Volume> {
+function commitSwitch(draft: Draft, volume: Volume): StepResult<Volume> {
   const { copyState, stage } = volume.status.migration!
   // A paused guest does not wait for a replica that was in sync a moment ago.
   const target = stage === 'Switching' ? findTarget(draft, volume) : healthyTarget(draft, volume)
@@ -229,7 +229,7 @@ function cancel(draft: Draft, volume: Volume): StepResult<Volume> {
   return [discardTarget(draft, volume)]
 }
 
-function giveUp(draft: Draft, volume: Volume, { message }: NodeLoss): Reaction<Volume> {
+function failOnNodeLoss(draft: Draft, volume: Volume, { message }: NodeLoss): Reaction<Volume> {
   return {
     action: 'fail',
     record: discardTarget(draft, volume),
@@ -247,6 +247,6 @@ function successMessage(volume: Volume): string {
   return `migrated to ${describeReplicaLocations(dataReplicas(volume))}`
 }
 
-function failureMessage(volume: Volume, why: string): string {
-  return `${why}; the volume stays on ${describeReplicaLocations(dataReplicas(volume))}`
+function failureMessage(volume: Volume, cause: string): string {
+  return `${cause}; the volume stays on ${describeReplicaLocations(dataReplicas(volume))}`
 }

@@ -13,13 +13,15 @@ import { moveSnapshots } from '../replica/move-start.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { volumeSubject } from '../replica/volume-record.ts'
 
-/** The snapshots that are in no pool of the migrated volume, which a rollback requires. */
+/** The snapshots that are in none of the migrated volume's pools, and so allow no rollback. */
 function strandedSnapshots(state: StateView, migrated: Volume): readonly Snapshot[] {
   return [...state.nodeIndex.snapshotsOf(migrated.meta.name)]
     .sort()
     .map((name) => state.snapshots.get(name)!)
     .filter(({ meta }) => !isHidden(meta.name) && meta.deletionRequestedAt === undefined)
-    .filter((one) => !dataReplicas(migrated).some((replica) => hasSnapshotCopy(one, replica)))
+    .filter(
+      (snapshot) => !dataReplicas(migrated).some((replica) => hasSnapshotCopy(snapshot, replica)),
+    )
 }
 
 /** A node has one copy of a snapshot at most, so snapshots can only follow to other nodes. */
@@ -27,27 +29,36 @@ function followingSnapshots(
   state: StateView,
   migrated: Volume,
 ): { readonly fromNode: string | undefined; readonly snapshots: readonly Snapshot[] } {
-  const nodesOf = (one: Snapshot): string[] => snapshotCopies(one).map(({ node }) => node)
+  const nodesOf = (snapshot: Snapshot): string[] => snapshotCopies(snapshot).map(({ node }) => node)
   const movable = strandedSnapshots(state, migrated).filter(
-    (one) =>
-      !isExpendable(one) && !dataReplicas(migrated).some(({ node }) => nodesOf(one).includes(node)),
+    (snapshot) =>
+      !isExpendable(snapshot) &&
+      !dataReplicas(migrated).some(({ node }) => nodesOf(snapshot).includes(node)),
   )
 
   const [fromNode] = movable.flatMap(nodesOf)
-  return { fromNode, snapshots: movable.filter((one) => nodesOf(one).includes(fromNode!)) }
+  return {
+    fromNode,
+    snapshots: movable.filter((snapshot) => nodesOf(snapshot).includes(fromNode!)),
+  }
 }
 
-/** One sentence for each fate of the snapshots that cannot follow; empty if there are none. */
+/** Describes what happens to the snapshots that cannot follow the volume, a line per outcome. */
 export function describeLeftSnapshots(state: StateView, migrated: Volume): readonly string[] {
   const { snapshots: following } = followingSnapshots(state, migrated)
-  const left = strandedSnapshots(state, migrated).filter((one) => !following.includes(one))
-  const byFate = Map.groupBy(left, (one) =>
-    isExpendable(one)
+  const leftBehind = strandedSnapshots(state, migrated).filter(
+    (snapshot) => !following.includes(snapshot),
+  )
+
+  const byOutcome = Map.groupBy(leftBehind, (snapshot) =>
+    isExpendable(snapshot)
       ? 'these scheduled snapshots are deleted'
       : 'these snapshots stay in their pool, for restores to new volumes but not for rollbacks',
   )
 
-  return [...byFate].map(([fate, all]) => `${fate}: ${all.map(({ meta }) => meta.name).join(', ')}`)
+  return [...byOutcome].map(
+    ([outcome, snapshots]) => `${outcome}: ${snapshots.map(({ meta }) => meta.name).join(', ')}`,
+  )
 }
 
 /** Starts the transfer of the snapshots that follow. If it is refused, they stay where they are. */

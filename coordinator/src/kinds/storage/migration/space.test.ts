@@ -117,7 +117,7 @@ it('orders a sparse copy that is limited to the spare space', async () => {
   expect(order).toMatchObject({ isSparse: true, limitBytes: 15 * GIB })
 })
 
-it('gives way when other volumes fill the pool meanwhile', async () => {
+it('fails a storage migration if other volumes fill its target pool meanwhile', async () => {
   const cluster = await prepare('a/q', 20)
   const { operation = '' } = cluster.run('MigrateVolume', 'x', X_TO_Q)
   runUntilCopying(cluster)
@@ -129,7 +129,7 @@ it('gives way when other volumes fill the pool meanwhile', async () => {
   expect(cluster.state.nodeIndex.candidate('a/q')?.replicaCount).toBe(0)
 })
 
-it('skips no zeros in a pool that would show old data instead', async () => {
+it('makes no sparse copy into a thin pool that does not zero new blocks', async () => {
   const cluster = await prepare('a/q', 90, [VMS[0]!])
   setPool(cluster, 'a/q', { unzeroed: true })
 

@@ -18,7 +18,7 @@ import type { Copier } from './checks.ts'
 
 /** How a copy uses its thin target pools. */
 export interface CopySpace {
-  /** What it is expected to take in each of them. */
+  /** The space that the copy is expected to take in each pool. */
   readonly neededBytes: number
   readonly isSparse?: boolean
   readonly limitBytes?: number | undefined
@@ -49,19 +49,19 @@ export function planCopySpace(
 
   const policy = policyOf(state, migrated)
   for (const pool of pools) {
-    const why = whyCopyDoesNotFit(pool, policy, neededBytes)
-    if (why === null) continue
+    const shortage = whyCopyDoesNotFit(pool, policy, neededBytes)
+    if (shortage === null) continue
 
     const remedy = 'free space in the pool, extend it, or choose another one'
     throw new KeelsonError(
       'RESOURCE_EXHAUSTED',
-      `volume "${meta.name}" does not fit in pool ${nameOf(pool)}: ${why}`,
+      `volume "${meta.name}" does not fit in pool ${nameOf(pool)}: ${shortage}`,
       { reason: 'not-placeable', details: warning ? [warning, remedy] : [remedy] },
     )
   }
 
   if (warning) return { neededBytes, warning }
-  return { neededBytes, isSparse: needsSparseCopy, limitBytes: limitOf(pools, policy) }
+  return { neededBytes, isSparse: needsSparseCopy, limitBytes: copyLimitBytes(pools, policy) }
 }
 
 /** Reserves physical space for a copy to these replicas. */
@@ -72,7 +72,7 @@ export function withExpectedBytes(
   return replicas.map((replica) => (isDiskful(replica) ? { ...replica, expectedBytes } : replica))
 }
 
-/** Why a running copy must give way: other volumes can use up the space that it counted on. */
+/** Why a running copy must stop: other volumes can use up the space that was planned for it. */
 export function whyPoolTooFull(
   state: StateView,
   volume: Volume,
@@ -85,11 +85,13 @@ export function whyPoolTooFull(
   return whyReserveIsUsed(state, { ...target, meta: volume.meta, spec })
 }
 
-/** Names a thin pool of the volume that has less free space than copies must leave. */
+/** Describes a thin pool of the volume whose free space is below the reserve for copies. */
 export function whyReserveIsUsed(state: StateView, target: Volume): string | undefined {
   const policy = policyOf(state, target)
   const full = thinPoolsOf(state, target).find(
-    (one) => one.pool.status.phase === 'Ready' && one.freeBytes < copyReserveBytes(one, policy),
+    (candidate) =>
+      candidate.pool.status.phase === 'Ready' &&
+      candidate.freeBytes < copyReserveBytes(candidate, policy),
   )
 
   return (
@@ -99,8 +101,9 @@ export function whyReserveIsUsed(state: StateView, target: Volume): string | und
 }
 
 /**
- * QEMU punches holes in a file by itself, and then switches with a shorter pause. It looks for
- * zeros only on writable disks, and obeys no limit, so the source must predict the size well.
+ * Whether QEMU's own mirror keeps the copy thin by punching holes in the file, which allows a
+ * shorter pause at the switch. QEMU detects zeros only on writable disks, and obeys no size limit,
+ * so the source's allocation must predict the copy's size well.
  */
 function isThinWithQemu(state: StateView, volume: Volume, migrated: Volume, vm: string): boolean {
   const pools = [...poolsOf(state, volume), ...poolsOf(state, migrated)]
@@ -127,7 +130,7 @@ function whyNotSparse(state: StateView, migrated: Volume, node: string): string 
   return undefined
 }
 
-/** An offline copy always skips zeros, where a partly written chunk would then show old data. */
+/** An offline copy skips zeros, so a pool that does not zero new blocks would expose old data. */
 function requireZeroing(volume: Volume, pools: readonly PoolCandidate[]): void {
   const unzeroed = pools.find(({ pool }) => pool.status.unzeroed)
   if (!unzeroed) return
@@ -140,8 +143,11 @@ function requireZeroing(volume: Volume, pools: readonly PoolCandidate[]): void {
   )
 }
 
-/** Data can outgrow its estimate, as when it leaves a compressed pool. */
-function limitOf(pools: readonly PoolCandidate[], policy: EffectivePolicy): number | undefined {
+/** The most that the copy may write. Data can exceed its estimate, as when it is decompressed. */
+function copyLimitBytes(
+  pools: readonly PoolCandidate[],
+  policy: EffectivePolicy,
+): number | undefined {
   // The agent counts uncompressed bytes, which say little about the space used on ZFS.
   const uncompressed = pools.filter(({ pool }) => pool.spec.kind !== 'ZFS_THIN')
   if (uncompressed.length === 0) return undefined

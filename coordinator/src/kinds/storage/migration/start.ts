@@ -37,14 +37,14 @@ import { describeLeftSnapshots } from './snapshots.ts'
 import { type CopySpace, planCopySpace, withExpectedBytes } from './space.ts'
 import { type MigrationRequest, placeTarget, targetSpec } from './target.ts'
 
-/** A migration that is possible. */
+/** A storage migration that has passed its checks. */
 export interface MigrationPlan extends Copier {
   /** The volume with its new spec and replicas. */
   readonly migrated: Volume
   readonly space: CopySpace
 }
 
-/** The outcome's notes describe the change, and then what it costs. */
+/** Starts a storage migration. The outcome's notes describe the change, then its side effects. */
 export function decideMigrateVolume(
   state: StateView,
   command: CommandOf<'MigrateVolume'>,
@@ -72,19 +72,19 @@ export function decideMigrateVolume(
 
   requireReachable(state, migrated)
 
-  const left = describeLeftSnapshots(state, migrated)
-  if (left.length > 0 && !leaveSnapshots && !dryRun) {
+  const snapshotNotes = describeLeftSnapshots(state, migrated)
+  if (snapshotNotes.length > 0 && !leaveSnapshots && !dryRun) {
     refuseVolume(
       volume,
       'has snapshots that cannot move with it',
-      ...left,
+      ...snapshotNotes,
       'to accept this, add --leave-snapshots',
     )
   }
 
   const draft = createDraft(state, stamp)
   const operation = beginMigration(draft, volume, plan, command)
-  const notes = [draft.get('operation', operation)!.message, ...left]
+  const notes = [draft.get('operation', operation)!.message, ...snapshotNotes]
   if (plan.space.warning) notes.push(plan.space.warning)
 
   if (isEncryptedAtRest(state, volume) && !isEncryptedAtRest(state, migrated)) {
@@ -102,7 +102,7 @@ function canKeepReplicas(
 ): boolean {
   const needsDrbd = spec.replicas > 1 || alwaysReplicates(state, spec)
   const hasReplicaOn = (node: string): boolean =>
-    dataReplicas(volume).some((one) => one.node === node)
+    dataReplicas(volume).some((replica) => replica.node === node)
 
   const filesystemOf = ({ storageClass }: VolumeSpec) =>
     state.classes.get(storageClass)?.spec.filesystem
@@ -117,7 +117,10 @@ function canKeepReplicas(
   )
 }
 
-/** DRBD syncs one more replica under any user. Healing adds those that are still missing then. */
+/**
+ * Applies a spec that the existing replicas satisfy. If it needs more replicas, DRBD syncs the
+ * first of them even while the volume is in use, and healing adds the rest.
+ */
 function changeInPlace(
   state: StateView,
   volume: Volume,
@@ -145,11 +148,11 @@ function changeInPlace(
       state.revision,
     )
 
-    const adding = createDraft(trial, stamp)
-    const { operation } = addReplica(adding, { volume: name, node: '', pool: '', stamp })
-    const notes = [adding.get('operation', operation)!.message]
+    const trialDraft = createDraft(trial, stamp)
+    const { operation } = addReplica(trialDraft, { volume: name, node: '', pool: '', stamp })
+    const notes = [trialDraft.get('operation', operation)!.message]
     if (replicas > count) notes.push('healing adds the remaining replicas afterwards')
-    return adding.decision({ name, operation, notes })
+    return trialDraft.decision({ name, operation, notes })
   }
 
   putVolume(draft, { ...volume, meta: { ...volume.meta, generation: generation + 1 }, spec })
@@ -182,7 +185,7 @@ export function planMigration(
   requireEqualSizes(state, volume, replicas)
 
   const migrated = withStatus({ ...volume, spec }, { replicas, attachments: undefined })
-  if (!replicas.some((one) => isDiskful(one) && one.node === copier.node)) {
+  if (!replicas.some((replica) => isDiskful(replica) && replica.node === copier.node)) {
     requireDisklessSupport(state, migrated, copier.node)
   }
 
@@ -203,9 +206,12 @@ export function beginMigration(
   const { pool, replicas, sizeBytes, storageClass } = spec
   const { storageName, temporaryVolume } = migrationNames(stamp.uid)
   const subject = volumeSubject(volume)
-  const [from, to] = [volume, migrated].map((one) => describeReplicaLocations(dataReplicas(one)))
+
+  const from = describeReplicaLocations(dataReplicas(volume))
+  const to = describeReplicaLocations(dataReplicas(migrated))
   const message = `${copier.vm ? 'live' : 'offline'} copy from ${from} to ${to}`
   const operation = startOperation(draft, 'VolumeMigration', subject, message)
+
   putVolume(draft, {
     meta: newMeta(temporaryVolume, {}, stamp),
     spec: { sizeBytes, storageClass, pool, replicas, nodes: [], sourceSnapshot: '' },

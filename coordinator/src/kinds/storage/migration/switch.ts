@@ -1,4 +1,4 @@
-/** The two transactions that end a copy: one makes it the volume, and the other discards it. */
+/** Ends a storage migration's copy, by switching the volume to it or by discarding it. */
 import {
   contentUidOf,
   storageNameOf,
@@ -34,7 +34,7 @@ export function findTarget(draft: Draft, { status }: Volume): Volume | undefined
 export function switchToTarget(draft: Draft, volume: Volume, target: Volume): Volume {
   const { meta, spec, status } = volume
   const { encrypted, nodes, pool, replicas, storageClass } = status.migration!.spec
-  const old = withStatus(
+  const retired = withStatus(
     { ...target, status },
     {
       contentUid: contentUidOf(volume),
@@ -44,11 +44,11 @@ export function switchToTarget(draft: Draft, volume: Volume, target: Volume): Vo
     },
   )
 
-  markDeleting(draft, old)
+  markDeleting(draft, retired)
   touchNodes(draft, target)
 
-  const where = describeReplicaLocations(dataReplicas(target))
-  draft.event('Normal', 'VolumeSwitched', volumeSubject(volume), `its data is now on ${where}`)
+  const locations = describeReplicaLocations(dataReplicas(target))
+  draft.event('Normal', 'VolumeSwitched', volumeSubject(volume), `its data is now on ${locations}`)
 
   const partialRestore = findPartialRestore(volume)
   const switched = withStatus(
@@ -82,7 +82,7 @@ export function discardTarget(draft: Draft, volume: Volume): Volume {
   return withStatus(withoutCopyAttachment(volume), { migration: undefined })
 }
 
-/** The switch may have happened after the store's backup, which left the only data here. */
+/** Keeps the target, which has the only data if the switch happened after the restored backup. */
 function keepAfterRestore(draft: Draft, volume: Volume, target: Volume): void {
   putVolume(draft, withStatus(target, { temporaryFor: undefined }))
   const message = `the cluster was restored to a time during its migration; volume "${target.meta.name}" is kept, because it may have the current data`

@@ -66,29 +66,32 @@ export function placeTarget(
   copyNode: string,
 ): readonly Replica[] {
   const { meta } = volume
-  const { dryRun = false, nodes: named = [], pool, stamp, storageClass } = request
-  const nodes = (named.length > 0 ? named : dataReplicas(volume).map(({ node }) => node)).toSorted(
-    (a, b) => Number(b === copyNode) - Number(a === copyNode),
-  )
+  const { dryRun = false, nodes: requestedNodes = [], pool, stamp, storageClass } = request
+  const nodes = (
+    requestedNodes.length > 0 ? requestedNodes : dataReplicas(volume).map(({ node }) => node)
+  ).toSorted((a, b) => Number(b === copyNode) - Number(a === copyNode))
 
   // Only the choice of a pool or class can take data out of encrypted pools.
   const staysEncrypted = !pool && !storageClass && isEncryptedAtRest(state, volume)
-  const wanted = staysEncrypted ? { ...spec, encrypted: true } : spec
-  const demand = demandOfVolume({ meta, spec: wanted })
-  const first = nodes[0]!
-  if (demand.rules.nodes.length > 0 && !demand.rules.nodes.includes(first)) {
+  const placementSpec = staysEncrypted ? { ...spec, encrypted: true } : spec
+  const demand = demandOfVolume({ meta, spec: placementSpec })
+  const firstNode = nodes[0]!
+  if (demand.rules.nodes.length > 0 && !demand.rules.nodes.includes(firstNode)) {
     refuseVolume(volume, `is restricted to ${demand.rules.nodes.join(', ')}`)
   }
 
-  // A DRBD volume stays one, because its snapshots contain DRBD's metadata.
+  // A DRBD volume keeps using DRBD, because its snapshots contain DRBD's metadata.
   const replicated =
-    spec.replicas > 1 || first !== copyNode || isReplicated(volume) || alwaysReplicates(state, spec)
+    spec.replicas > 1 ||
+    firstNode !== copyNode ||
+    isReplicated(volume) ||
+    alwaysReplicates(state, spec)
 
   const copyBytes = dataBytesOf(volume)
   const { places, report } = placeVolume(
     state,
     { ...meta, uid: stamp.uid },
-    { ...demand, replicas: 1, replicaRules: [], rules: { ...demand.rules, nodes: [first] } },
+    { ...demand, replicas: 1, replicaRules: [], rules: { ...demand.rules, nodes: [firstNode] } },
     { explain: dryRun, replicated, copyBytes },
   )
   if (places.length === 0) throw notPlaceable(report)
@@ -99,12 +102,15 @@ export function placeTarget(
   )
 
   function placeNext(node = ''): PoolLocation {
-    const partial: Volume = { meta, spec: wanted, status: { ...volume.status, replicas } }
+    const partial: Volume = { meta, spec: placementSpec, status: { ...volume.status, replicas } }
     try {
       return placeAddedReplica(state, partial, { dryRun, node, pool: '', stamp, volume: meta.name })
         .place
     } catch (error) {
-      if (node === '' || named.length > 0 || !isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+      if (node === '' || requestedNodes.length > 0 || !isCode(error, 'RESOURCE_EXHAUSTED')) {
+        throw error
+      }
+
       return placeNext()
     }
   }

@@ -18,12 +18,12 @@ export function admitPoolSpec(name: string, spec: StoragePoolSpec): StoragePoolS
   const { kind, node, wipe } = spec
   const disks = checkDisks(spec)
   const encryption = admitEncryption(spec)
-  const path = spec.path === '' && disks.length > 0 ? defaultPlace(kind, name) : spec.path
+  const path = spec.path === '' && disks.length > 0 ? defaultPath(kind, name) : spec.path
   return {
     node,
     kind,
-    path: isFile(kind) ? directory(path) : place(kind, path),
-    overcommitPercent: overcommit(spec),
+    path: isFile(kind) ? admitDirectory(path) : admitLvmOrZfsPath(kind, path),
+    overcommitPercent: admitOvercommit(spec),
     ...(disks.length > 0 && { disks }),
     ...(wipe && { wipe }),
     ...(encryption && { encryption }),
@@ -37,66 +37,72 @@ function checkDisks({ disks = [], kind, wipe }: StoragePoolSpec): readonly strin
 
   if (wipe && disks.length === 0) throw invalid('wipe applies only to pools created on disks')
 
-  const twice = disks.find((disk, index) => disks.indexOf(disk) !== index)
-  if (twice !== undefined) throw invalid(`disk "${twice}" is named twice`)
+  const duplicate = disks.find((disk, index) => disks.indexOf(disk) !== index)
+  if (duplicate !== undefined) throw invalid(`disk "${duplicate}" is named twice`)
 
-  const odd = disks.find((disk) => !/^[!-~]+$/.test(disk) || disk.startsWith('-'))
-  if (odd !== undefined) throw invalid(`${JSON.stringify(odd)} is not a disk path or serial number`)
+  const malformed = disks.find((disk) => !/^[!-~]+$/.test(disk) || disk.startsWith('-'))
+  if (malformed !== undefined) {
+    throw invalid(`${JSON.stringify(malformed)} is not a disk path or serial number`)
+  }
+
   return disks
 }
 
-function defaultPlace(kind: StoragePoolKind, name: string): string {
+function defaultPath(kind: StoragePoolKind, name: string): string {
   return `keelson-${name}${kind === 'LVM_THIN' ? '/thin' : ''}`
 }
 
-function directory(path: string): string {
+function admitDirectory(path: string): string {
   if (!isAbsolute(path)) throw invalid(`pool path "${path}" is not absolute`)
 
-  const clean = normalize(path).replace(/\/+$/, '')
-  if (clean === '') throw invalid('the root directory cannot be a pool')
+  const normalized = normalize(path).replace(/\/+$/, '')
+  if (normalized === '') throw invalid('the root directory cannot be a pool')
 
-  if (/^\/(proc|sys|dev)(\/|$)/.test(clean)) {
-    throw invalid(`"${clean}" is on a kernel pseudo file system and cannot hold a pool`)
+  if (/^\/(proc|sys|dev)(\/|$)/.test(normalized)) {
+    throw invalid(`"${normalized}" is on a kernel pseudo file system and cannot hold a pool`)
   }
 
-  return clean
+  return normalized
 }
 
-/** What a place of the kind is called, and what its parts may look like. */
-const PLACES = {
+/** Per pool kind: a description of its path, and the minimum and maximum number of components. */
+const PATH_FORMATS = {
   LVM: { words: 'the name of a volume group', parts: [1, 1] },
   LVM_THIN: { words: 'a volume group and a thin pool, such as "fast/thin"', parts: [2, 2] },
   ZFS: { words: 'a ZFS pool or a dataset in it, such as "tank/keelson"', parts: [1, 16] },
 } as const
 
-/** As strict as both LVM and ZFS, and without what either keeps for itself. */
-const PART = /^[a-zA-Z][a-zA-Z0-9_.-]{0,99}$/
-const RESERVED_GROUP = /^(mirror|raidz|draid|spare|log|c[0-9])/
-const RESERVED_VOLUME =
+/** A path component that both LVM and ZFS accept, apart from the reserved names below. */
+const PATH_COMPONENT = /^[a-zA-Z][a-zA-Z0-9_.-]{0,99}$/
+const RESERVED_BY_ZFS = /^(mirror|raidz|draid|spare|log|c[0-9])/
+const RESERVED_BY_LVM =
   /^(snapshot|pvmove)|_([ctv]data|[ct]meta|[cv]orig|mlog|mimage|pmspare|rimage|rmeta)/
 
-function place(kind: StoragePoolKind, path: string): string {
-  const { parts, words } = kind === 'LVM' || kind === 'LVM_THIN' ? PLACES[kind] : PLACES.ZFS
+function admitLvmOrZfsPath(kind: StoragePoolKind, path: string): string {
+  const { parts, words } =
+    kind === 'LVM' || kind === 'LVM_THIN' ? PATH_FORMATS[kind] : PATH_FORMATS.ZFS
+
   const names = path.split('/')
   if (path === '') throw invalid(`path is missing: specify ${words}, or disks for a new pool`)
 
-  if (names.length < parts[0] || names.length > parts[1] || !names.every((one) => PART.test(one))) {
+  const hasValidDepth = names.length >= parts[0] && names.length <= parts[1]
+  if (!hasValidDepth || !names.every((name) => PATH_COMPONENT.test(name))) {
     throw invalid(`path "${path}" is not ${words}`)
   }
 
   const [first = '', second = ''] = names
-  if (kind === 'LVM_THIN' && RESERVED_VOLUME.test(second)) {
+  if (kind === 'LVM_THIN' && RESERVED_BY_LVM.test(second)) {
     throw invalid(`the name "${second}" is reserved by LVM`)
   }
 
-  if (kind.startsWith('ZFS') && RESERVED_GROUP.test(first)) {
+  if (kind.startsWith('ZFS') && RESERVED_BY_ZFS.test(first)) {
     throw invalid(`the name "${first}" starts with a prefix reserved by ZFS`)
   }
 
   return path
 }
 
-function overcommit({ kind, overcommitPercent }: StoragePoolSpec): number {
+function admitOvercommit({ kind, overcommitPercent }: StoragePoolSpec): number {
   if (!isThin(kind)) {
     if (overcommitPercent === 0 || overcommitPercent === 100) return 100
     throw invalid(`a ${kind} pool cannot be overcommitted`)
@@ -111,7 +117,7 @@ function invalid(problem: string): KeelsonError {
   return new KeelsonError('INVALID_ARGUMENT', problem)
 }
 
-/** A pool to make. */
+/** Validates a request and builds its CreatePool command. */
 export function createPoolCommand(
   admission: Admission,
   actor: string,
@@ -119,6 +125,6 @@ export function createPoolCommand(
   spec: StoragePoolSpec,
 ): CommandOf<'CreatePool'> {
   checkName('pool', named.name)
-  const wanted = admitPoolSpec(named.name, spec)
-  return admission.plain('CreatePool', actor, { ...admitNamed(named), spec: wanted })
+  const admitted = admitPoolSpec(named.name, spec)
+  return admission.plain('CreatePool', actor, { ...admitNamed(named), spec: admitted })
 }

@@ -25,7 +25,7 @@ export function decideJudgePools(
   const draft = createDraft(state, stamp)
   for (const id of pools) {
     const pool = state.pools.get(id)
-    const next = pool && judged(state, pool, stamp.now)
+    const next = pool && withDiskHealth(state, pool, stamp.now)
     if (!next || next === pool) continue
 
     draft.put('pool', id, next)
@@ -41,47 +41,47 @@ export function decideJudgePools(
 /** Whether the pool's condition differs from its disks' current health. */
 export function isPoolHealthStale(state: StateView, id: string): boolean {
   const pool = state.pools.get(id)
-  return pool !== undefined && judged(state, pool, 0) !== pool
+  return pool !== undefined && withDiskHealth(state, pool, 0) !== pool
 }
 
-/** Undefined as long as no disk has ever had a problem. */
+/** The pool's Sound condition, which is absent until one of its disks first has a problem. */
 export function poolDiskHealth({ status }: StoragePool): Condition | undefined {
   return status.conditions.find(({ type }) => type === SOUND_CONDITION)
 }
 
-function judged(state: StateView, pool: StoragePool, now: number): StoragePool {
+function withDiskHealth(state: StateView, pool: StoragePool, now: number): StoragePool {
   const before = poolDiskHealth(pool)
-  const verdict = verdictOn(state, pool)
-  if (!verdict || (before === undefined && verdict.status === 'True')) return pool
+  const condition = diskHealthCondition(state, pool)
+  if (!condition || (before === undefined && condition.status === 'True')) return pool
 
   const conditions = setCondition(
     pool.status.conditions,
-    { type: SOUND_CONDITION, ...verdict },
+    { type: SOUND_CONDITION, ...condition },
     now,
   )
   if (conditions === pool.status.conditions) return pool
   return { ...pool, status: { ...pool.status, conditions } }
 }
 
-/** Undefined while the node does not report its disks, so the last verdict stays. */
-function verdictOn(
+/** Undefined while the node does not report its disks, so that the last condition stays. */
+function diskHealthCondition(
   state: StateView,
   pool: StoragePool,
 ): Pick<Condition, 'status' | 'reason' | 'message'> | undefined {
-  const { disks: named = [], node } = pool.spec
-  const known = disksOf(state, node)
-  if (!known) return undefined
+  const { disks: poolDisks = [], node } = pool.spec
+  const inventory = disksOf(state, node)
+  if (!inventory) return undefined
 
-  const missing = named.filter((name) => !known.some((disk) => diskMatchesName(disk, name)))
+  const missing = poolDisks.filter((name) => !inventory.some((disk) => diskMatchesName(disk, name)))
   if (missing.length > 0) {
     return { status: 'False', reason: DISK_MISSING, message: `${missing.join(', ')} is gone` }
   }
 
-  const health = diskHealthOf(state, node)
-  const failing = known.flatMap((disk) => {
-    const verdict = health.get(disk.uid)
-    if (!verdict || !isFailing(verdict) || !diskBacksPool(disk, pool, known)) return []
-    return `disk ${disk.kernelName} is ${describeHealth(verdict)}`
+  const healthByUid = diskHealthOf(state, node)
+  const failing = inventory.flatMap((disk) => {
+    const diskHealth = healthByUid.get(disk.uid)
+    if (!diskHealth || !isFailing(diskHealth) || !diskBacksPool(disk, pool, inventory)) return []
+    return `disk ${disk.kernelName} is ${describeHealth(diskHealth)}`
   })
   if (failing.length > 0) {
     return { status: 'False', reason: DISK_FAILING, message: failing.join('; ') }

@@ -31,7 +31,7 @@ it.each<[string, Partial<StoragePoolSpec>]>([
   expect(() => admitPoolSpec('vault', { ...SPEC, ...changes })).toThrow(message)
 })
 
-it('gives older agents and coordinators nothing to make a plain pool from', async () => {
+it('keeps older agents and coordinators from creating an encrypted pool unencrypted', async () => {
   const world = createWorld()
   const lines = [
     'node n1 --capabilities luks',

@@ -55,12 +55,12 @@ function admitTangServer({ thumbprint, url }: TangServer): TangServer {
   return { url: url.replace(/\/+$/, ''), thumbprint }
 }
 
-/** Whether the node's agent knows encrypted pools. */
+/** Whether the node's agent supports encrypted pools. */
 export function supportsEncryption(state: StateView, node: string): boolean {
   return state.nodes.get(node)?.status.capabilities.includes(LUKS_CAPABILITY) ?? false
 }
 
-/** FAILED_PRECONDITION unless it does. */
+/** Raises FAILED_PRECONDITION unless the node's agent supports encrypted pools. */
 export function requireEncryptionSupport(state: StateView, node: string): void {
   if (supportsEncryption(state, node)) return
 
@@ -70,13 +70,13 @@ export function requireEncryptionSupport(state: StateView, node: string): void {
   )
 }
 
-/** FAILED_PRECONDITION unless the pool's node can be asked to unlock it. */
+/** Raises FAILED_PRECONDITION unless the pool's node can be asked to unlock it. */
 export function requireUnlockable(state: StateView, pool: StoragePool): void {
   const id = requireEncrypted(state, pool)
   if (!isLocked(pool)) refusePrecondition(`pool "${id}" is not locked`)
 }
 
-/** FAILED_PRECONDITION unless the pool's recovery key can be shown now. */
+/** Raises FAILED_PRECONDITION unless the pool's recovery key can be shown now. */
 export function requireRevealable(state: StateView, pool: StoragePool): void {
   const id = requireEncrypted(state, pool)
   const { phase, recoveryKeyShownAt } = pool.status

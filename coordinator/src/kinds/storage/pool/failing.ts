@@ -5,11 +5,8 @@ import { workloadsOn } from '../../cluster/rebalance/drain-target.ts'
 import { replicationSettings } from '../replication/settings.ts'
 import { poolDiskHealth } from './disk-health.ts'
 
-/**
- * Pools emptied at once. Firmware that calls a whole series of healthy disks failing must not set
- * the whole cluster in motion.
- */
-const AT_ONCE = 2
+/** Limits data movement if faulty firmware reports a whole series of healthy disks as failing. */
+const MAX_CONCURRENT_DRAINS = 2
 
 /**
  * The next pools to drain. Cordoned pools are skipped: their drain has been tried, and what remains
@@ -23,10 +20,10 @@ export function poolsToDrain(state: StateView): readonly StoragePool[] {
       poolDiskHealth(pool)?.status === 'False' && poolDiskHealth(pool)?.reason === DISK_FAILING,
   )
 
-  const isBeingEmptied = ({ meta, spec }: StoragePool) =>
+  const isDraining = ({ meta, spec }: StoragePool) =>
     state.runningOperation('PoolDrain', `pool/${spec.node}/${meta.name}`) !== undefined
 
-  const free = AT_ONCE - failing.filter(isBeingEmptied).length
+  const freeSlots = MAX_CONCURRENT_DRAINS - failing.filter(isDraining).length
   return failing
     .filter((pool) => !isLocked(pool))
     .filter(({ meta, spec, status }) => {
@@ -34,5 +31,5 @@ export function poolsToDrain(state: StateView): readonly StoragePool[] {
       if (state.nodes.get(spec.node)?.status.phase !== 'Online') return false
       return workloadsOn(state, { node: spec.node, pool: meta.name }).length > 0
     })
-    .slice(0, Math.max(0, free))
+    .slice(0, Math.max(0, freeSlots))
 }

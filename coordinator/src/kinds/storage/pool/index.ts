@@ -15,17 +15,17 @@ declare module '../../common/command.ts' {
     readonly DeletePool: {
       readonly name: string
       readonly node: string
-      /** It is gone for good, with what was in it. */
+      /** The pool and its contents are permanently lost. */
       readonly lost?: boolean
       readonly acceptDataLoss?: boolean
     }
-    /** Goes on to forget what was in a lost pool; nothing if it is not lost. */
+    /** Removes the next batch of a lost pool's replicas or snapshots. Ignored for other pools. */
     readonly ForgetPool: { readonly pool: string }
     /** Stores the wear that nodes report with their metrics. */
     readonly RecordPoolWear: { readonly pools: readonly PoolWear[] }
-    /** Uses up the one chance to see a pool's recovery key. */
+    /** Records that a pool's recovery key has been shown, which is allowed only once. */
     readonly RevealPoolKey: { readonly name: string; readonly node: string; readonly uid: string }
-    /** Looks at the disks below pools, by their ids; at most 50. */
+    /** Updates the disk health condition of up to 50 pools, given by ID. */
     readonly JudgePools: { readonly pools: readonly string[] }
   }
 }

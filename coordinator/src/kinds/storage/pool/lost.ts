@@ -32,9 +32,9 @@ import { putVolume, withStatus } from '../replica/volume-record.ts'
 import { markDeleting } from '../volume/volume.ts'
 
 /** Replicas or snapshots removed per transaction; one volume affects up to a dozen nodes. */
-const THINGS_PER_STEP = 6
+const BATCH_SIZE = 6
 
-/** FAILED_PRECONDITION unless the pool is lost and any data loss has been accepted. */
+/** Raises FAILED_PRECONDITION unless the pool is lost and any data loss has been accepted. */
 export function requirePoolLost(
   state: StateView,
   pool: StoragePool,
@@ -75,8 +75,8 @@ export function requirePoolLost(
   const volumes = volumesIn(state, pool)
   for (const [volume, replica] of volumes) {
     const vm = vmRequiringLocalReplica(state, volume, replica.node)
-    const alone = volume.status.replicas.filter(isDiskful).length === 1
-    if (vm !== undefined && alone) refuseVolumeInUse(volume, `is used by VM "${vm}"`)
+    const isOnlyReplica = volume.status.replicas.filter(isDiskful).length === 1
+    if (vm !== undefined && isOnlyReplica) refuseVolumeInUse(volume, `is used by VM "${vm}"`)
   }
 
   const lost = volumes
@@ -91,9 +91,9 @@ export function requirePoolLost(
   lost.push(...snapshotsLostWith(state, lost, node, pool.meta.name))
   if (lost.length === 0 || acceptDataLoss || dryRun) return
 
-  const some = `${lost.slice(0, 10).join(', ')}${lost.length > 10 ? ` and ${lost.length - 10} more` : ''}`
+  const names = `${lost.slice(0, 10).join(', ')}${lost.length > 10 ? ` and ${lost.length - 10} more` : ''}`
   refuse(
-    `has the only up-to-date replica of ${some}`,
+    `has the only up-to-date replica of ${names}`,
     'breaks-redundancy',
     'to discard that data: --accept-data-loss',
   )
@@ -102,8 +102,8 @@ export function requirePoolLost(
 function volumesIn(state: StateView, { meta, spec }: StoragePool): [Volume, Replica][] {
   return [...state.nodeIndex.volumesOn(spec.node)].sort().flatMap((name) => {
     const volume = state.volumes.get(name)!
-    const own = volume.status.replicas.find((one) => one.node === spec.node)
-    return own && isDiskful(own) && own.pool === meta.name ? [[volume, own]] : []
+    const replica = volume.status.replicas.find((member) => member.node === spec.node)
+    return replica && isDiskful(replica) && replica.pool === meta.name ? [[volume, replica]] : []
   })
 }
 
@@ -117,7 +117,7 @@ function snapshotsIn(state: StateView, { meta, spec }: StoragePool): string[] {
     )
 }
 
-/** Lost pools that still have something noted in them. */
+/** The IDs of lost pools that still have replicas or snapshots on record. */
 export function lostPools(state: StateView): string[] {
   return [...state.pools.entries()].flatMap(([id, pool]) => {
     if (pool.status.phase !== 'Deleting') return []
@@ -125,7 +125,7 @@ export function lostPools(state: StateView): string[] {
   })
 }
 
-/** Takes some of what is noted in a lost pool away; nothing if it is not lost. */
+/** Removes the next batch of a lost pool's snapshots, or else replicas. Ignores other pools. */
 export function decideForgetPool(
   state: StateView,
   { pool: id, stamp }: CommandOf<'ForgetPool'>,
@@ -134,7 +134,7 @@ export function decideForgetPool(
   const pool = state.pools.get(id)
   if (pool?.status.phase !== 'Deleting') return draft.decision({ name: id })
 
-  const snapshots = snapshotsIn(state, pool).slice(0, THINGS_PER_STEP)
+  const snapshots = snapshotsIn(state, pool).slice(0, BATCH_SIZE)
   for (const name of snapshots) {
     removeLostSnapshotCopy(draft, state.snapshots.get(name)!, pool.spec.node)
   }
@@ -142,8 +142,8 @@ export function decideForgetPool(
   if (snapshots.length > 0) {
     draft.touchNode(pool.spec.node)
   } else {
-    for (const [volume, replica] of volumesIn(state, pool).slice(0, THINGS_PER_STEP)) {
-      emptyReplica(draft, volume, replica)
+    for (const [volume, replica] of volumesIn(state, pool).slice(0, BATCH_SIZE)) {
+      dropReplicaData(draft, volume, replica)
     }
   }
 
@@ -154,12 +154,12 @@ export function decideForgetPool(
  * Leaves the replica on its node without data or a pool. If it was the last copy, the volume is
  * deleted after its snapshots.
  */
-function emptyReplica(draft: Draft, before: Volume, replica: Replica): void {
+function dropReplicaData(draft: Draft, before: Volume, replica: Replica): void {
   const { node, pool } = replica
   const volume = notifyVolumeOperations(draft, before, node)
   if (isMovingOffline(before)) return
 
-  const left: Replica = {
+  const diskless: Replica = {
     ...replica,
     role: 'Diskless',
     pool: '',
@@ -169,7 +169,7 @@ function emptyReplica(draft: Draft, before: Volume, replica: Replica): void {
   }
 
   const others = withoutNode(volume, node)
-  const next = withStatus(others, { replicas: [...others.status.replicas, left] })
+  const next = withStatus(others, { replicas: [...others.status.replicas, diskless] })
   if (!hasCopyLeft(draft.state, volume, next)) {
     if (dropAllSnapshots(draft, volume)) return
 
@@ -178,6 +178,6 @@ function emptyReplica(draft: Draft, before: Volume, replica: Replica): void {
     putVolume(draft, next)
   }
 
-  for (const one of next.status.replicas) draft.touchNode(one.node)
+  for (const member of next.status.replicas) draft.touchNode(member.node)
   draft.event('Warning', 'ReplicaLost', `volume/${volume.meta.name}`, `with pool ${node}/${pool}`)
 }

@@ -23,7 +23,7 @@ import { requireEncryptionSupport } from './encryption.ts'
 import { requirePoolLost } from './lost.ts'
 import { finishPoolReplacement, recordReplacedPool } from './replacement.ts'
 
-/** Creates a pool on a node; the node prepares it when it next looks. */
+/** Creates a pool's record. The node sets the pool up when it next reconciles. */
 export function decideCreatePool(state: StateView, command: CommandOf<'CreatePool'>): Decision {
   const { name, labels, stamp } = command
   if (findNode(state, command.spec.node).spec.witness) {
@@ -41,15 +41,16 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
   if (existing) {
     if (existing.status.phase === 'Deleting') refuseStillDeleting('pool', id)
 
-    const wanted = { disks: undefined, encryption: undefined, wipe: undefined }
-    const changed = describeDifferences<object>(existing.spec, { ...wanted, ...spec })
+    // Listed so that the comparison also covers the fields that the request omits.
+    const optionalFields = { disks: undefined, encryption: undefined, wipe: undefined }
+    const changed = describeDifferences<object>(existing.spec, { ...optionalFields, ...spec })
     if (changed.length > 0) refuseConflictingSpec('pool', id, changed)
     return draft.decision({ name: id })
   }
 
-  refuseSharedPlace(state, spec)
+  refuseOverlappingPath(state, spec)
   if (spec.encryption) requireEncryptionSupport(state, spec.node)
-  if (!command.dryRun) requireFit(id, diskPlans)
+  if (!command.dryRun) requireUsableDisks(id, diskPlans)
 
   finishPoolReplacement(draft, command)
 
@@ -71,8 +72,8 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
   draft.put('pool', id, pool)
   draft.touchNode(spec.node)
 
-  const of = spec.disks ? ` of ${spec.disks.join(', ')}` : ''
-  draft.event('Normal', 'PoolCreated', `pool/${id}`, `${spec.kind} at ${spec.path}${of}`)
+  const diskList = spec.disks ? ` of ${spec.disks.join(', ')}` : ''
+  draft.event('Normal', 'PoolCreated', `pool/${id}`, `${spec.kind} at ${spec.path}${diskList}`)
   return draft.decision({ name: id, diskPlans })
 }
 
@@ -81,46 +82,47 @@ function withStablePaths(spec: StoragePoolSpec, plans: readonly DiskPlan[]): Sto
   return spec.disks ? { ...spec, disks: plans.map(({ path }) => path) } : spec
 }
 
-/** FAILED_PRECONDITION with every disk that cannot be used. */
-function requireFit(id: string, plans: readonly DiskPlan[]): void {
-  const unfit = plans.filter(({ problem }) => problem !== '')
-  if (unfit.length === 0) return
+/** Raises FAILED_PRECONDITION if any disk cannot be used, and lists all such disks. */
+function requireUsableDisks(id: string, plans: readonly DiskPlan[]): void {
+  const unusable = plans.filter(({ problem }) => problem !== '')
+  if (unusable.length === 0) return
   throw new KeelsonError(
     'FAILED_PRECONDITION',
-    `pool "${id}" cannot be created: ${unfit.length} of ${plans.length} disks cannot be used`,
-    { details: unfit.map(({ disk, problem }) => `${disk} ${problem}`) },
+    `pool "${id}" cannot be created: ${unusable.length} of ${plans.length} disks cannot be used`,
+    { details: unusable.map(({ disk, problem }) => `${disk} ${problem}`) },
   )
 }
 
-/** Two pools in one place, or one inside the other, would count the same space twice. */
-function refuseSharedPlace(state: StateView, { kind, node, path }: StoragePoolSpec): void {
+/** Two pools with the same path, or with nested paths, would count the same space twice. */
+function refuseOverlappingPath(state: StateView, { kind, node, path }: StoragePoolSpec): void {
   for (const id of state.nodeIndex.poolsOn(node)) {
     const other = state.pools.get(id)
-    if (!other || familyOf(other.spec.kind) !== familyOf(kind)) continue
+    if (!other || backendOf(other.spec.kind) !== backendOf(kind)) continue
 
-    const nested = `${path}/`.startsWith(`${other.spec.path}/`)
-    const around = `${other.spec.path}/`.startsWith(`${path}/`)
-    const word = isFile(kind) ? 'directory ' : ''
-    if (nested || around) {
+    const isInsideOther = `${path}/`.startsWith(`${other.spec.path}/`)
+    const containsOther = `${other.spec.path}/`.startsWith(`${path}/`)
+    const prefix = isFile(kind) ? 'directory ' : ''
+    if (isInsideOther || containsOther) {
       throw new KeelsonError(
         'INVALID_ARGUMENT',
-        `${word}${path} overlaps pool "${id}" at ${other.spec.path}`,
+        `${prefix}${path} overlaps pool "${id}" at ${other.spec.path}`,
       )
     }
   }
 }
 
-/** Kinds whose places have the same names. */
-function familyOf(kind: StoragePoolKind): string {
+/** The thin and thick kinds of one backend share a namespace for their paths. */
+function backendOf(kind: StoragePoolKind): string {
   return kind.replace('_THIN', '')
 }
 
-/** Marks a pool for deletion: an empty one, or one that is lost with all that was in it. */
+/** Marks a pool for deletion. It must be empty, unless it is declared lost with its contents. */
 export function decideDeletePool(state: StateView, command: CommandOf<'DeletePool'>): Decision {
   const pool = findPool(state, command.name, command.node)
   const id = poolId(pool.spec.node, pool.meta.name)
   const draft = createDraft(state, command.stamp)
   if (pool.status.phase === 'Deleting') return draft.decision({ name: id })
+
   if (command.lost) requirePoolLost(state, pool, command)
   else requireEmpty(state, pool)
 
@@ -132,8 +134,8 @@ export function decideDeletePool(state: StateView, command: CommandOf<'DeletePoo
   })
   draft.touchNode(pool.spec.node)
 
-  const why = command.lost ? 'it is lost' : 'deletion requested'
-  draft.event(command.lost ? 'Warning' : 'Normal', 'PoolDeleting', `pool/${id}`, why)
+  const message = command.lost ? 'it is lost' : 'deletion requested'
+  draft.event(command.lost ? 'Warning' : 'Normal', 'PoolDeleting', `pool/${id}`, message)
   return draft.decision({ name: id })
 }
 
@@ -144,7 +146,9 @@ function requireEmpty(state: StateView, pool: StoragePool): void {
   const snapshots = [...state.nodeIndex.snapshotsOn(pool.spec.node)].filter((name) =>
     state.snapshots
       .get(name)
-      ?.status.replicas.some((r) => r.node === pool.spec.node && r.pool === pool.meta.name),
+      ?.status.replicas.some(
+        (copy) => copy.node === pool.spec.node && copy.pool === pool.meta.name,
+      ),
   )
   if (replicas + snapshots.length > 0) {
     throw new KeelsonError(

@@ -16,31 +16,31 @@ export function recordReplacedPool(draft: Draft, pool: StoragePool, isLost: bool
   if (!encryption || !isReplaced || !record) return
 
   const { name } = pool.meta
-  const others = record.replacedPools?.filter((one) => one.name !== name) ?? []
+  const others = record.replacedPools?.filter((entry) => entry.name !== name) ?? []
   draft.put('machine', node, { ...record, replacedPools: [...others, { name, encryption }] })
 }
 
-/** Forgets the pool's predecessor. FAILED_PRECONDITION if that would drop its encryption. */
+/** Forgets the replaced pool. Raises FAILED_PRECONDITION if encryption would end unrequested. */
 export function finishPoolReplacement(
   draft: Draft,
   { allowUnencrypted, name, spec }: CommandOf<'CreatePool'>,
 ): void {
   const record = draft.get('machine', spec.node)
-  const replaced = record?.replacedPools?.find((one) => one.name === name)
+  const replaced = record?.replacedPools?.find((entry) => entry.name === name)
   if (!record?.replacedPools || !replaced) return
 
   if (!spec.encryption && !allowUnencrypted) {
-    const servers = replaced.encryption.tang.map(
+    const tangFlags = replaced.encryption.tang.map(
       ({ thumbprint, url }) => ` --tang ${url}=${thumbprint}`,
     )
 
     refusePrecondition(
       `pool "${spec.node}/${name}" replaces an encrypted pool, but would not be encrypted`,
-      `to keep the encryption, run pool create of a current CLI with --encrypted${servers.join('')}`,
+      `to keep the encryption, run pool create of a current CLI with --encrypted${tangFlags.join('')}`,
       'to give it up, use --allow-unencrypted or another pool name',
     )
   }
 
-  const replacedPools = record.replacedPools.filter((one) => one !== replaced)
+  const replacedPools = record.replacedPools.filter((entry) => entry !== replaced)
   draft.put('machine', spec.node, { ...record, replacedPools })
 }

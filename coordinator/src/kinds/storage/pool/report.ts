@@ -20,7 +20,7 @@ const AGENT_TOO_OLD = {
   message: 'the agent does not support encrypted pools; upgrade it',
 } as const
 
-/** Records how a pool of the node fares; one on its way out is gone when its node says so. */
+/** Records a node's report on a pool. A Deleting pool is removed once it is reported Absent. */
 export function recordPool(draft: Draft, node: string, item: ObservedPool): void {
   const id = [...draft.state.nodeIndex.poolsOn(node)].find(
     (candidate) => draft.state.pools.get(candidate)?.meta.uid === item.uid,
@@ -56,21 +56,21 @@ export function recordPool(draft: Draft, node: string, item: ObservedPool): void
 
 function withReport(pool: StoragePool, item: ObservedPool, now: number): StoragePool {
   const phase = pool.status.phase === 'Deleting' ? 'Deleting' : poolPhase(item.phase)
-  const seen = item.phase === 'Ready'
-  const whyNot = item.locked ? POOL_LOCKED : 'PoolNotReady'
+  const isReady = item.phase === 'Ready'
+  const notReadyReason = item.locked ? POOL_LOCKED : 'PoolNotReady'
   const conditions = setCondition(
     pool.status.conditions,
     {
       type: 'Ready',
-      status: seen ? 'True' : 'False',
-      reason: seen ? 'PoolReady' : whyNot,
+      status: isReady ? 'True' : 'False',
+      reason: isReady ? 'PoolReady' : notReadyReason,
       message: item.message,
     },
     now,
   )
 
-  const { unzeroed: before, ...status } = pool.status
-  const unzeroed = seen ? item.unzeroed : before
+  const { unzeroed: wasUnzeroed, ...status } = pool.status
+  const unzeroed = isReady ? item.unzeroed : wasUnzeroed
   return {
     ...pool,
     status: {
@@ -78,11 +78,11 @@ function withReport(pool: StoragePool, item: ObservedPool, now: number): Storage
       phase,
       conditions,
       // A pool that cannot be read keeps its last sizes: unknown is not zero.
-      totalBytes: seen ? item.totalBytes : pool.status.totalBytes,
-      freeBytes: seen ? item.freeBytes : pool.status.freeBytes,
-      reflink: seen ? item.reflink : pool.status.reflink,
+      totalBytes: isReady ? item.totalBytes : pool.status.totalBytes,
+      freeBytes: isReady ? item.freeBytes : pool.status.freeBytes,
+      reflink: isReady ? item.reflink : pool.status.reflink,
       foreignFiles: item.orphans,
-      ...(seen && metadataOf(item)),
+      ...(isReady && metadataOf(item)),
       ...(unzeroed && { unzeroed }),
     },
   }
@@ -93,5 +93,6 @@ function metadataOf({ metadataFreeBytes, metadataTotalBytes }: ObservedPool) {
 }
 
 function poolPhase(phase: ItemPhase): StoragePool['status']['phase'] {
-  return phase === 'Ready' ? 'Ready' : phase === 'Failed' ? 'Failed' : 'Pending'
+  if (phase === 'Ready') return 'Ready'
+  return phase === 'Failed' ? 'Failed' : 'Pending'
 }

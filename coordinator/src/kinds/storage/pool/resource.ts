@@ -19,8 +19,11 @@ export const pools = defineResource({
   kind: 'pool',
   codec: poolCodec,
   convergence: poolCheck,
-  find(state, asked, host) {
-    const [node, name] = asked.includes('/') ? asked.split('/', 2) : [host, asked]
+  find(state, reference, defaultNode) {
+    const [node, name] = reference.includes('/')
+      ? reference.split('/', 2)
+      : [defaultNode, reference]
+
     const { meta, spec } = findPool(state, name ?? '', node ?? '')
     return poolId(spec.node, meta.name)
   },
@@ -37,16 +40,16 @@ export const pools = defineResource({
     'status.conditions',
   ],
   present(pool, { state }) {
-    const sums = state.nodeIndex.candidate(poolId(pool.spec.node, pool.meta.name))
+    const usage = state.nodeIndex.candidate(poolId(pool.spec.node, pool.meta.name))
     const closed = whyPoolClosed(pool)
     const node = state.nodes.get(pool.spec.node)
     return {
       ...pool,
       status: {
         ...pool.status,
-        promisedBytes: sums?.promisedBytes ?? 0,
-        replicaCount: sums?.replicaCount ?? 0,
-        ...(sums && { availableBytes: Math.max(0, provisionableBytes(sums)) }),
+        promisedBytes: usage?.promisedBytes ?? 0,
+        replicaCount: usage?.replicaCount ?? 0,
+        ...(usage && { availableBytes: Math.max(0, provisionableBytes(usage)) }),
         ...(closed !== undefined && { closed }),
         ...(node?.status.phase === 'Offline' && {
           nodeOffline: true,
@@ -57,7 +60,7 @@ export const pools = defineResource({
   },
 })
 
-/** The phase stays as last reported, because released clients know no other. */
+/** Only the condition shows the outage: released clients have no pool phase for it. */
 function conditionsWhileOffline(pool: StoragePool, { meta, status }: Node): readonly Condition[] {
   const { conditions, phase } = pool.status
   if (phase !== 'Ready') return conditions

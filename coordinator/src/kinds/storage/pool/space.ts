@@ -16,47 +16,48 @@ const ENOUGH_PERCENT = 15
 /** Below this, the next write may fail. */
 const FULL_PERCENT = 1
 /** How many of the largest volumes are named. */
-const NAMED = 3
+const MAX_NAMED_VOLUMES = 3
 
-/** Free space is written down so often, and two times are kept. */
-const SAMPLE_MS = 30 * 60_000
+/** The interval between samples of free space. The last two samples are kept. */
+const SAMPLE_INTERVAL_MS = 30 * 60_000
 /** A shorter interval gives no reliable rate. */
-const LEAST_SAMPLE_MS = 10 * 60_000
+const MIN_RATE_INTERVAL_MS = 10 * 60_000
 const HOUR_MS = 3_600_000
 /**
- * A half-full pool warns if it will fill up this soon; the warning clears once its space will last.
+ * A pool that is more than half full warns if it will fill up within the first of these times. The
+ * warning clears once the free space will last for the second.
  */
-const SOON_MS = 6 * HOUR_MS
-const LASTS_MS = 12 * HOUR_MS
+const WARN_HORIZON_MS = 6 * HOUR_MS
+const CLEAR_HORIZON_MS = 12 * HOUR_MS
 const HALF_PERCENT = 50
 
-/** The pool with the condition `HAS_SPACE`, and an event where that has changed. */
+/** Updates the pool's free space samples and `HAS_SPACE` condition, with an event on a change. */
 export function withSpaceCondition(draft: Draft, reported: StoragePool): StoragePool {
   const pool = withSample(reported, draft.stamp.now)
   const before = pool.status.conditions.find(({ type }) => type === HAS_SPACE)
-  const verdict = verdictOn(draft, pool, before?.status === 'False')
-  if (!verdict || (!before && verdict.status === 'True')) return pool
+  const condition = evaluateSpace(draft, pool, before?.status === 'False')
+  if (!condition || (!before && condition.status === 'True')) return pool
 
   const { conditions } = pool.status
-  const next = setCondition(conditions, { type: HAS_SPACE, ...verdict }, draft.stamp.now)
+  const next = setCondition(conditions, { type: HAS_SPACE, ...condition }, draft.stamp.now)
   if (next === conditions) return pool
 
   const subject = `pool/${pool.spec.node}/${pool.meta.name}`
-  const type = verdict.status === 'True' ? 'Normal' : 'Warning'
-  if (before?.reason !== verdict.reason) {
-    draft.event(type, `Pool${verdict.reason}`, subject, verdict.message)
+  const type = condition.status === 'True' ? 'Normal' : 'Warning'
+  if (before?.reason !== condition.reason) {
+    draft.event(type, `Pool${condition.reason}`, subject, condition.message)
   }
 
   return { ...pool, status: { ...pool.status, conditions: next } }
 }
 
-type Verdict = Pick<Condition, 'status' | 'reason' | 'message'>
+type SpaceCondition = Pick<Condition, 'status' | 'reason' | 'message'>
 
 function withSample(pool: StoragePool, now: number): StoragePool {
   const { earlierSpace = [], freeBytes, phase } = pool.status
   const last = earlierSpace.at(-1)
   if (!isThin(pool.spec.kind) || phase !== 'Ready') return pool
-  if (last && now - last.time < SAMPLE_MS) return pool
+  if (last && now - last.time < SAMPLE_INTERVAL_MS) return pool
 
   const samples = [...(last ? [last] : []), { time: now, freeBytes }]
   return { ...pool, status: { ...pool.status, earlierSpace: samples } }
@@ -65,53 +66,59 @@ function withSample(pool: StoragePool, now: number): StoragePool {
 /** How long the free space lasts at the last hour's rate; undefined if unknown. */
 function remainingMs({ earlierSpace = [], freeBytes }: StoragePool['status'], now: number) {
   const [first] = earlierSpace
-  if (!first || now - first.time < LEAST_SAMPLE_MS || first.freeBytes <= freeBytes) return undefined
+  if (!first || now - first.time < MIN_RATE_INTERVAL_MS || first.freeBytes <= freeBytes) {
+    return undefined
+  }
+
   return (freeBytes * (now - first.time)) / (first.freeBytes - freeBytes)
 }
 
-/** "about 3 hours", never more exact than such a guess can be. */
-function about(durationMs: number): string {
+/** Formats an estimate coarsely, such as "about 3 hours". */
+function formatEstimate(durationMs: number): string {
   const hours = Math.round(durationMs / HOUR_MS)
   if (hours >= 2) return `about ${hours} hours`
   return `about ${Math.max(10, Math.round(durationMs / 600_000) * 10)} minutes`
 }
 
-/** Undefined where nothing is known, or nothing promised. */
-function verdictOn(
+/** Undefined for a thick pool, and for a pool that is not Ready or has reported no size. */
+function evaluateSpace(
   { stamp, state }: Draft,
   pool: StoragePool,
-  isLow: boolean,
-): Verdict | undefined {
+  isWarningActive: boolean,
+): SpaceCondition | undefined {
   const { freeBytes, phase, totalBytes } = pool.status
   if (!isThin(pool.spec.kind) || phase !== 'Ready' || totalBytes === 0) return undefined
 
-  const percent = Math.floor((freeBytes * 100) / totalBytes)
-  const lastsMs = remainingMs(pool.status, stamp.now) ?? Number.POSITIVE_INFINITY
-  const isSoon = percent < HALF_PERCENT && lastsMs < (isLow ? LASTS_MS : SOON_MS)
-  const rate = isSoon ? `, enough for ${about(lastsMs)} at the current rate` : ''
-  const left = `${percent} % of ${formatSize(totalBytes)} are left${rate}`
-  if (percent >= (isLow ? ENOUGH_PERCENT : LOW_PERCENT) && !isSoon) {
-    return { status: 'True', reason: 'HasSpace', message: left }
+  const freePercent = Math.floor((freeBytes * 100) / totalBytes)
+  const timeToFullMs = remainingMs(pool.status, stamp.now) ?? Number.POSITIVE_INFINITY
+  const fillsSoon =
+    freePercent < HALF_PERCENT &&
+    timeToFullMs < (isWarningActive ? CLEAR_HORIZON_MS : WARN_HORIZON_MS)
+
+  const rate = fillsSoon ? `, enough for ${formatEstimate(timeToFullMs)} at the current rate` : ''
+  const freeSpace = `${freePercent} % of ${formatSize(totalBytes)} are left${rate}`
+  if (freePercent >= (isWarningActive ? ENOUGH_PERCENT : LOW_PERCENT) && !fillsSoon) {
+    return { status: 'True', reason: 'HasSpace', message: freeSpace }
   }
 
   const names = largestVolumes(state, pool)
-  const most = names.length > 0 ? `; largest consumers: ${names.join(', ')}` : ''
-  const isFull = percent < FULL_PERCENT
-  const what = `writes to its volumes fail${isFull ? '' : ' when it is full'}`
+  const consumers = names.length > 0 ? `; largest consumers: ${names.join(', ')}` : ''
+  const isFull = freePercent < FULL_PERCENT
+  const consequence = `writes to its volumes fail${isFull ? '' : ' when it is full'}`
   const reason = isFull ? 'Full' : 'NearlyFull'
-  return { status: 'False', reason, message: `${left}; ${what}${most}` }
+  return { status: 'False', reason, message: `${freeSpace}; ${consequence}${consumers}` }
 }
 
 function largestVolumes(state: StateView, { meta, spec }: StoragePool): string[] {
   const sizes = [...state.nodeIndex.volumesOn(spec.node)].flatMap((name) => {
     const replicas = state.volumes.get(name)?.status.replicas ?? []
-    const here = replicas.find(({ node, pool }) => node === spec.node && pool === meta.name)
-    return here && isDiskful(here) ? [{ name, bytes: here.allocatedBytes }] : []
+    const replica = replicas.find(({ node, pool }) => node === spec.node && pool === meta.name)
+    return replica && isDiskful(replica) ? [{ name, bytes: replica.allocatedBytes }] : []
   })
 
   return sizes
     .filter(({ bytes }) => bytes > 0)
     .sort((a, b) => b.bytes - a.bytes || (a.name < b.name ? -1 : 1))
-    .slice(0, NAMED)
+    .slice(0, MAX_NAMED_VOLUMES)
     .map(({ name }) => name)
 }

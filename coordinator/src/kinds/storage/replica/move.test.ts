@@ -1,4 +1,4 @@
-/** Moves of replicas that machines run beside. The rest is in `testdata/volume-move.txt`. */
+/** Moves of replicas that a VM requires locally. Other cases are in `testdata/volume-move.txt`. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Attachment } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
@@ -12,7 +12,7 @@ import {
 
 const GIB = 2 ** 30
 
-/** Volume "data" on n0 and n1, and machine "web", which must run beside its data, on `node`. */
+/** Volume "data" on n0 and n1, and VM "web" on `node`, which requires a local replica. */
 function createWorld(node: string): World {
   const world = createPopulatedWorld()
   const spec = { sizeBytes: GIB, storageClass: '', pool: '', replicas: 2, nodes: ['n0', 'n1'] }
@@ -63,8 +63,8 @@ function places(world: World): string[] {
   return replicas.map(({ node, phase }) => `${node} ${phase}`).sort()
 }
 
-describe('a replica that a machine must run beside', () => {
-  it('stays, while another one goes', () => {
+describe('a replica move for a VM that requires a local replica', () => {
+  it("is refused for the replica on the VM's node, but allowed for another replica", () => {
     const world = createWorld('n0')
     expect(() => move(world, 'n0')).toThrow('is used by VM "web" on n0')
     move(world, 'n1')
@@ -72,7 +72,7 @@ describe('a replica that a machine must run beside', () => {
     expect(places(world)).toEqual(['n0 Ready', 'n2 Ready'])
   })
 
-  it('stays when the machine comes while it is on its way: the new one is taken back', () => {
+  it('fails and deletes its target if the VM migrates to the source node meanwhile', () => {
     const world = createWorld('n0')
     const operation = move(world, 'n1')
     world.run('MoveVirtualMachine', 'web', { name: 'web', toNode: 'n1' })
@@ -86,7 +86,7 @@ describe('a replica that a machine must run beside', () => {
     expect(places(world)).toEqual(['n0 Ready', 'n1 Ready'])
   })
 
-  it('is not taken back from under a machine', () => {
+  it('cannot be cancelled once the VM runs on the target node', () => {
     const world = createWorld('n0')
     const operation = move(world, 'n1')
     world.run('SetNodePhase', 'n0', { node: 'n0', phase: 'Offline', reason: 'no heartbeat' })
@@ -107,7 +107,7 @@ describe('a replica that a machine must run beside', () => {
   })
 })
 
-describe('a new replica that cannot be made', () => {
+describe('a move whose target replica cannot be created', () => {
   function failing(world: World, attachments: readonly Attachment[]): void {
     const volume = world.state.volumes.get('data')!
     const value = { ...volume, status: { ...volume.status, attachments } }
@@ -118,7 +118,7 @@ describe('a new replica that cannot be made', () => {
     world.run('RecordObserved', 'n2', { node: 'n2', observed: { ...rest, replicas: failed } })
   }
 
-  it('stays below who uses the volume there, and is taken back afterwards', () => {
+  it('keeps the target while the volume is attached there, and deletes it after the detach', () => {
     const world = createWorld('n0')
     const operation = move(world, 'n1')
     failing(world, [{ node: 'n2', attachedAt: 1 }])

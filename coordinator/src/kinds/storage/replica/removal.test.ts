@@ -59,7 +59,7 @@ it('restores the full replica count after two of three are deleted as lost', asy
   expect(dataNodes(cluster)).toHaveLength(3)
 })
 
-it('has a node that missed two rollbacks delete the content that it still has', async () => {
+it('tells a node that missed two rollbacks to delete its outdated replica', async () => {
   const cluster = await prepareCluster({ prepare: ['snapshot create s --volume v'] })
   const { script, settle, state, wait } = cluster
   const { uid } = state.volumes.get('v')!.meta
@@ -76,7 +76,7 @@ it('has a node that missed two rollbacks delete the content that it still has', 
   expect(deriveDesiredState(state, 'b').replicas).toEqual([])
 })
 
-it('asks before it deletes the last node that a rollback can use', async () => {
+it('requires consent to delete the last node that a running rollback can use', async () => {
   const { script, wait } = await prepareCluster({ prepare: ['snapshot create s --volume v'] })
   await script(
     'snapshot rollback s',
@@ -137,7 +137,7 @@ it('rolls a volume back after its dead primary was replaced', async () => {
   })
 })
 
-it('separates both ends of an interrupted move if they share a rack', async () => {
+it('separates the source and target of an interrupted move if they share a rack', async () => {
   const racks = Object.entries({ a: 'x', d: 'x', e: 'x', b: 'y', f: 'y', c: 'z' }).map(
     ([node, rack]) => `node label ${node} ${RACK_LABEL}=${rack}`,
   )

@@ -129,23 +129,26 @@ it.each<[string, Report, boolean]>([
   ['rebooted unnoticed', { without: 'a', isFirst: true }, false],
   ['lost quorum', { without: 'ad', quorum: false }, false],
   ['had only the empty replica', { without: 'ac' }, false],
-])('judges a replica that %s while another was being added', async (_, first, isCurrent) => {
-  const cluster = await attachedOnA()
-  await cluster.script('volume move v --from a --to d')
-  report(cluster, 'd', { without: 'a', disk: 'Inconsistent' })
-  report(cluster, 'b', first)
-  report(cluster, 'c', { without: 'a' })
-  await loseA(cluster)
-  await cluster.script('node confirm-off a')
-  report(cluster, 'db', { without: 'a' })
+])(
+  'decides if a replica is current that %s while another was being added',
+  async (_, first, isCurrent) => {
+    const cluster = await attachedOnA()
+    await cluster.script('volume move v --from a --to d')
+    report(cluster, 'd', { without: 'a', disk: 'Inconsistent' })
+    report(cluster, 'b', first)
+    report(cluster, 'c', { without: 'a' })
+    await loseA(cluster)
+    await cluster.script('node confirm-off a')
+    report(cluster, 'db', { without: 'a' })
 
-  for (const node of 'bd') {
-    const attach = { volume: 'v', node, sharedMs: 0, force: false, dryRun: true }
-    expect(cluster.attempt('AttachVolume', attach)?.reason).toBe(
-      isCurrent ? undefined : 'breaks-redundancy',
-    )
-  }
-})
+    for (const node of 'bd') {
+      const attach = { volume: 'v', node, sharedMs: 0, force: false, dryRun: true }
+      expect(cluster.attempt('AttachVolume', attach)?.reason).toBe(
+        isCurrent ? undefined : 'breaks-redundancy',
+      )
+    }
+  },
+)
 
 it.each<[string, Report, Report, string | undefined]>([
   ['is cut off from both', {}, { without: 'a' }, undefined],
@@ -222,7 +225,7 @@ it('trusts no quorum that depends on a replica whose disk has failed', async () 
   await expect(cluster.script('volume attach v --node b')).rejects.toThrow('confirm-off a')
 })
 
-it('names the way out if a move on DRBD 8.4 has disconnected the only survivor', async () => {
+it('suggests a remedy if a move on DRBD 8.4 has disconnected the only surviving replica', async () => {
   const cluster = await prepareCluster({ layout: 'DRBD 8.4' })
   await cluster.script('volume move v --from b --to d', 'operation cancel volume/v')
   await loseA(cluster)
@@ -333,7 +336,7 @@ describe('the end of dual-primary mode without a VM', () => {
   })
 })
 
-it('drops the verdict on a writer that came and went under a coordinator of 0.4.0', async () => {
+it('clears the outvoted mark of a writer that briefly returned under a 0.4.0 coordinator', async () => {
   const cluster = await attachedOnA()
   const { state } = cluster
   report(cluster, 'bc', { without: 'a' })

@@ -19,7 +19,7 @@ async function run(...lines: string[]): Promise<string> {
   return output
 }
 
-/** Lets every online node do as it is told, until nothing changes. */
+/** Has every online node apply its desired state, until nothing changes. */
 async function settle(): Promise<void> {
   for (let revision = 0; revision < world.state.revision; ) {
     revision = world.state.revision
@@ -72,7 +72,7 @@ describe('an offline move', () => {
     expect(replicas()).toEqual(['n1 Ready'])
   })
 
-  it('keeps the source until the target names the transfer as verified', async () => {
+  it('keeps the source until the target reports the transfer as verified', async () => {
     await run(MOVE, 'observed n2 volume/data=Ready snapshot/s1=Ready,method=Copy', 'advance')
     expect(replicas()).toEqual(['n1 Ready', 'n2 Pending'])
     expect(copies()).toEqual(['n1 Ready', 'n2 Ready'])
@@ -179,7 +179,7 @@ describe('an offline move', () => {
     expect(moves[0]).toMatchObject({ kind: 'Replica', fromNode: 'n1', toNode: 'n2' })
   })
 
-  it('is not stored in the form of version 0.2.0', async () => {
+  it('cannot be stored in the schema of version 0.2.0', async () => {
     await run(MOVE)
     expect(() => RECORD_SCHEMAS.encode({ kind: 'volume', value: volume() }, 13)).toThrow('move of')
   })
@@ -198,7 +198,7 @@ describe('a replicated volume with a snapshot', () => {
     ),
   )
 
-  it('keeps it on the remaining replica, and transfers its last copy', async () => {
+  it('keeps the snapshot on the remaining replica, and transfers its last copy', async () => {
     expect(copies()).toEqual(['n2 Ready'])
     await run('volume move data --from n2 --to n4', 'observed n4 volume/data=Ready', 'advance')
     expect(replicas()).toContain('n2 Ready')
@@ -211,12 +211,12 @@ describe('a replicated volume with a snapshot', () => {
     expect([replicas(), copies()]).toEqual([['n3 Ready'], ['n3 Ready']])
   })
 
-  it('restores it to the full replica count', async () => {
+  it('restores the snapshot to a volume with the full replica count', async () => {
     await complete('snapshot restore s1 --volume again')
     expect(replicas('again')).toHaveLength(2)
   })
 
-  it('rolls back with a full sync from the replica that has it', async () => {
+  it('rolls back with a full sync from the replica that has the snapshot', async () => {
     // The last replica gets the lowest DRBD node id, and lacks the snapshot.
     await complete('volume move data --from n2 --to n4', 'volume move data --from n3 --to n1')
     await complete('replica add data --node n3', 'replica remove data --node n4')
@@ -233,7 +233,7 @@ describe('a replicated volume with a snapshot', () => {
     }
   })
 
-  it('does not come up empty when the only holder is lost during a rollback', async () => {
+  it('does not start empty if the only node with the snapshot is lost during a rollback', async () => {
     await run('snapshot rollback s1', 'report n2', 'report n3', 'node offline n2')
     await run('node lose n2 --accept-data-loss', 'heal', 'heal', 'heal')
     await settle()

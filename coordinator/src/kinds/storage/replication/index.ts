@@ -6,7 +6,7 @@ import { decideUpdateReplicationSettings } from './settings.ts'
 declare module '../../common/command.ts' {
   interface Commands {
     readonly UpdateReplicationSettings: {
-      /** What is absent stays. */
+      /** Absent fields keep their values. */
       readonly settings: Partial<ReplicationSettings>
     }
   }

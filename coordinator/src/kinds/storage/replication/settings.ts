@@ -9,7 +9,7 @@ import {
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { describeDifferences } from '../../common/lookup.ts'
 
-/** How the cluster cares for replicas by itself. */
+/** The cluster's settings for healing and resyncs, or the defaults if none are stored. */
 export function replicationSettings({
   settings,
 }: Pick<StateView, 'settings'>): ReplicationSettings {
@@ -32,7 +32,7 @@ interface StoredField<T> {
   write(draft: Draft, value: T): void
 }
 
-/** The default and the storage of a cluster setting that is a field of the replication record. */
+/** The default value and accessors of a cluster setting that the replication record stores. */
 export function replicationField<K extends keyof ReplicationSettings>(
   field: K,
 ): StoredField<ReplicationSettings[K]> {

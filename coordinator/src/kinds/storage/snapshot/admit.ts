@@ -19,9 +19,9 @@ import { refuseInvalid } from '../../common/refuse.ts'
 import { refuseImageCacheName } from '../image-copy/index.ts'
 import { checkSize } from '../replica/admit.ts'
 
-const MAXIMUM_GROUP = MAX_ITEMS.CreateSnapshotGroupRequest.volumes
+const MAX_GROUP_SIZE = MAX_ITEMS.CreateSnapshotGroupRequest.volumes
 
-/** A snapshot to take. */
+/** Validates a request and builds its CreateSnapshot command. */
 export function createSnapshotCommand(
   admission: Admission,
   actor: string,
@@ -44,7 +44,7 @@ export function createSnapshotGroupCommand(
   return admission.plain('CreateSnapshotGroup', actor, group)
 }
 
-/** A volume to make of a snapshot. */
+/** Validates a request and builds its RestoreSnapshot command. */
 export function restoreSnapshotCommand(
   admission: Admission,
   actor: string,
@@ -62,13 +62,13 @@ function checkSnapshotName(name: string): void {
   if (isHidden(localName(name))) refuseInvalid(`snapshot name "${name}" is reserved for clones`)
 }
 
-/** The volumes; INVALID_ARGUMENT unless each can have a snapshot named after group and volume. */
+/** Validates a group's volumes and their snapshot names, GROUP-VOLUME. Raises INVALID_ARGUMENT. */
 function checkGroup(name: string, volumes: readonly string[]): readonly string[] {
   checkName('group', name)
 
-  if (volumes.length < 2 || volumes.length > MAXIMUM_GROUP) {
+  if (volumes.length < 2 || volumes.length > MAX_GROUP_SIZE) {
     refuseInvalid(
-      `volumes: a snapshot group needs 2 to ${MAXIMUM_GROUP} volumes, got ${volumes.length}`,
+      `volumes: a snapshot group needs 2 to ${MAX_GROUP_SIZE} volumes, got ${volumes.length}`,
     )
   }
 

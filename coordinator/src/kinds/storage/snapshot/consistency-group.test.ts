@@ -11,9 +11,9 @@ import { operationsDueAfterReport, steppedOperations } from '../../index.ts'
 
 const SPEC = { sizeBytes: 2 ** 30, storageClass: '', pool: '', replicas: 2, sourceSnapshot: '' }
 
-describe('writes are held back', () => {
+describe('a snapshot of an attached, replicated volume', () => {
   let world: World
-  /** Where the volume is used, and the host of its other copy. */
+  /** The node where the volume is attached, and the node of its other replica. */
   let [user, other] = ['', '']
 
   beforeEach(() => {
@@ -58,7 +58,7 @@ describe('writes are held back', () => {
 
   const said = () => [...world.state.operations.values()].at(-1)!
 
-  it('before any host takes its snapshot, and until the last one has', () => {
+  it('suspends writes before any node takes its snapshot, and resumes them after the last', () => {
     expect([stage(), wanted(user), wanted(other)]).toEqual(['Holding', ['hold Present'], []])
     report(other)
     expect(stage()).toBe('Holding')
@@ -85,9 +85,9 @@ describe('writes are held back', () => {
   })
 
   it.each<[what: string, happens: () => void, message: RegExp]>([
-    ['they cannot be held', () => reportHold(user, 'Failed'), /: why$/],
+    ['writes cannot be suspended', () => reportHold(user, 'Failed'), /: why$/],
     [
-      'they went on too early',
+      'writes resume too early',
       () => {
         reportHold(user, 'Ready')
         reportHold(user, 'Absent', 10_000)
@@ -95,12 +95,12 @@ describe('writes are held back', () => {
       /resumed writes before the snapshot was complete/,
     ],
     [
-      'the host that holds them is gone',
+      'the attached node goes offline',
       () => lose(user),
       /cannot suspend writes on \S+ the node is offline/,
     ],
     [
-      'a host with a copy is gone',
+      "the other replica's node goes offline",
       () => lose(other),
       /cannot take the snapshot on \S+ the node is offline/,
     ],
@@ -114,8 +114,8 @@ describe('writes are held back', () => {
       },
       /: no space$/,
     ],
-    ['a host is silent', () => world.advance(31_000), /has not answered within 30 s/],
-  ])('and everything is given up when %s', (_what, happens, message) => {
+    ['a node does not answer in time', () => world.advance(31_000), /has not answered within 30 s/],
+  ])('fails, is deleted and resumes writes when %s', (_what, happens, message) => {
     happens()
     advance()
     expect(said()).toMatchObject({ phase: 'Failed', message: expect.stringMatching(message) })
@@ -128,21 +128,31 @@ describe('writes are held back', () => {
   it.each([
     [true, 'Succeeded', false],
     [false, 'Failed', undefined],
-  ])('and a disconnect on resume, with confirmed=%s, ends as %s', (confirmed, result, isEqual) => {
-    reportHold(user, 'Ready')
-    for (const node of [user, other]) report(node)
-    const volume = world.state.volumes.get('data')!
-    const replication = { role: 'Secondary', disk: 'UpToDate', suspended: [], peers: [] }
-    const replicas = volume.status.replicas.map((one) => ({ ...one, replication }))
-    const value = { ...volume, status: { ...volume.status, replicas } }
-    world.state.apply([{ kind: 'volume', id: 'data', value }], world.state.revision + 1)
-    advance()
+  ])(
+    'after a DRBD disconnect on resume with confirmed=%s, ends as %s',
+    (confirmed, result, isEqual) => {
+      reportHold(user, 'Ready')
+      for (const node of [user, other]) report(node)
+      const volume = world.state.volumes.get('data')!
+      const replication = { role: 'Secondary', disk: 'UpToDate', suspended: [], peers: [] }
+      const replicas = volume.status.replicas.map((one) => ({ ...one, replication }))
+      const value = { ...volume, status: { ...volume.status, replicas } }
+      world.state.apply([{ kind: 'volume', id: 'data', value }], world.state.revision + 1)
+      advance()
 
-    const moment = () => world.state.snapshots.get('s1')!.status.moment!
-    const hold = { uid: moment().uid, phase: 'Absent', message: '', heldMs: 43, confirmed } as const
-    report(user, reportOf({ holds: [hold] }))
-    expect([said().phase, moment().replicasEqual]).toEqual([result, isEqual])
-  })
+      const moment = () => world.state.snapshots.get('s1')!.status.moment!
+      const hold = {
+        uid: moment().uid,
+        phase: 'Absent',
+        message: '',
+        heldMs: 43,
+        confirmed,
+      } as const
+
+      report(user, reportOf({ holds: [hold] }))
+      expect([said().phase, moment().replicasEqual]).toEqual([result, isEqual])
+    },
+  )
 
   function lose(node: string): void {
     world.run('SetNodePhase', node, { node, phase: 'Offline', reason: 'no heartbeat' })

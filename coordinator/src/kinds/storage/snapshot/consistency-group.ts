@@ -48,11 +48,11 @@ import { markSnapshotDeleting, putSnapshot } from './records.ts'
 
 /** I/O resumes after this time, even without a coordinator. */
 export const IO_SUSPEND_LEASE_MS = 10_000
-/** A moment with writes held back that is not over by then is given up. */
-const MOMENT_TIMEOUT_MS = 3 * IO_SUSPEND_LEASE_MS
+/** A consistency group that suspends writes is aborted if it takes longer than this. */
+const SUSPENDED_TIMEOUT_MS = 3 * IO_SUSPEND_LEASE_MS
 
 /** How long a snapshot without writers waits for a node that is offline or keeps failing. */
-const QUIET_TIMEOUT_MS = 600_000
+const NO_WRITER_TIMEOUT_MS = 600_000
 
 /** The nodes that may write to the volume, and so must suspend I/O. */
 export function writerNodes({ status }: Volume): readonly string[] {
@@ -68,16 +68,16 @@ export function suspendingNodes(
   return isUnreplicated && pausedNode !== undefined ? [pausedNode] : writerNodes(volume)
 }
 
-/** A moment with what belongs to it. */
-interface Taking {
+/** A consistency group whose snapshots are still being taken. */
+interface OpenGroup {
   readonly moment: SnapshotMoment
   readonly snapshots: readonly Snapshot[]
   /** Nodes that must suspend writes. */
   readonly holders: readonly string[]
 }
 
-/** The open moment that the snapshot is part of. */
-function openMoment(draft: Draft, snapshot: Snapshot | undefined): Taking | undefined {
+/** The snapshot's consistency group, unless it has none or the group has finished. */
+function findOpenGroup(draft: Draft, snapshot: Snapshot | undefined): OpenGroup | undefined {
   const moment = snapshot?.status.moment
   if (!snapshot || !moment || !isConsistencyGroupOpen(snapshot)) return undefined
 
@@ -96,28 +96,29 @@ function openMoment(draft: Draft, snapshot: Snapshot | undefined): Taking | unde
 }
 
 /** Records a node's report on its suspended I/O. */
-export function recordIoSuspension(draft: Draft, node: string, item: ObservedHold): void {
-  const first = draft.state.nodeIndex.snapshotByUid(item.uid)
-  const taking = openMoment(draft, first === undefined ? undefined : draft.get('snapshot', first))
-  if (!taking?.holders.includes(node)) return
+export function recordIoSuspension(draft: Draft, node: string, report: ObservedHold): void {
+  const first = draft.state.nodeIndex.snapshotByUid(report.uid)
+  const group = findOpenGroup(draft, first === undefined ? undefined : draft.get('snapshot', first))
+  if (!group?.holders.includes(node)) return
 
-  const { confirmedNodes = [], heldMs, stage } = taking.moment
-  const held = heldMs[node] !== undefined
-  if (item.phase === 'Failed') return giveUpMoment(draft, taking, `${node}: ${item.message}`)
+  // A node's entry in `heldMs` is 0 while its writes are suspended, and positive once they resume.
+  const { confirmedNodes = [], heldMs, stage } = group.moment
+  const hasSuspended = heldMs[node] !== undefined
+  if (report.phase === 'Failed') return failGroup(draft, group, `${node}: ${report.message}`)
 
-  if (item.phase === 'Ready' && stage === 'Holding' && !held) {
-    return putMoment(draft, taking, { heldMs: { ...heldMs, [node]: 0 } })
+  if (report.phase === 'Ready' && stage === 'Holding' && !hasSuspended) {
+    return updateGroup(draft, group, { heldMs: { ...heldMs, [node]: 0 } })
   }
 
-  if (item.phase !== 'Absent' || heldMs[node] !== 0) return
+  if (report.phase !== 'Absent' || heldMs[node] !== 0) return
 
   if (stage !== 'Releasing') {
-    return giveUpMoment(draft, taking, `${node} resumed writes before the snapshot was complete`)
+    return failGroup(draft, group, `${node} resumed writes before the snapshot was complete`)
   }
 
-  const confirmed = item.confirmed && { confirmedNodes: [...confirmedNodes, node] }
-  putMoment(draft, taking, {
-    heldMs: { ...heldMs, [node]: Math.max(1, item.heldMs) },
+  const confirmed = report.confirmed && { confirmedNodes: [...confirmedNodes, node] }
+  updateGroup(draft, group, {
+    heldMs: { ...heldMs, [node]: Math.max(1, report.heldMs) },
     ...confirmed,
   })
 }
@@ -130,20 +131,35 @@ export const snapshotCreate: OperationType<Snapshot, SnapshotStage> = {
   stageOf: ({ status }) => status.moment?.stage ?? 'Taking',
   stages: {
     // A clone that a restore finds complete releases its snapshot early.
-    Holding: { Failed: isSpoilt, Taking: allHold, Releasing: externalStep, Cancelled: drop },
-    Taking: { Failed: isSpoilt, Releasing: allTaken, Succeeded: isOver, Cancelled: drop },
-    Releasing: { Failed: isSpoilt, Succeeded: isOver, Cancelled: drop },
+    Holding: {
+      Failed: failIfImpossible,
+      Taking: takeWhenSuspended,
+      Releasing: externalStep,
+      Cancelled: cancelSnapshot,
+    },
+    Taking: {
+      Failed: failIfImpossible,
+      Releasing: releaseWhenTaken,
+      Succeeded: finishWhenResumed,
+      Cancelled: cancelSnapshot,
+    },
+    Releasing: {
+      Failed: failIfImpossible,
+      Succeeded: finishWhenResumed,
+      Cancelled: cancelSnapshot,
+    },
     Taken: {},
   },
-  claims: (snapshot, state) => membersOf(state, snapshot).flatMap((one) => claimsOf(state, one)),
+  claims: (snapshot, state) =>
+    membersOf(state, snapshot).flatMap((member) => claimsOf(state, member)),
   waitingFor,
   onNodeLost: {
-    Holding: failWithNode,
-    Taking: failWithNode,
-    Releasing: failWithNode,
+    Holding: failOnNodeLoss,
+    Taking: failOnNodeLoss,
+    Releasing: failOnNodeLoss,
     Taken: keepWaiting,
   },
-  nodeTimeoutMs: () => QUIET_TIMEOUT_MS,
+  nodeTimeoutMs: () => NO_WRITER_TIMEOUT_MS,
   blocksWorkload: true,
   onPreempted(draft, snapshot) {
     dropSnapshots(draft, snapshot)
@@ -152,11 +168,8 @@ export const snapshotCreate: OperationType<Snapshot, SnapshotStage> = {
 }
 
 function membersOf(state: StateView, snapshot: Snapshot): readonly Snapshot[] {
-  return (
-    snapshot.status.moment?.snapshots.flatMap((name) => state.snapshots.get(name) ?? []) ?? [
-      snapshot,
-    ]
-  )
+  const names = snapshot.status.moment?.snapshots
+  return names?.flatMap((name) => state.snapshots.get(name) ?? []) ?? [snapshot]
 }
 
 function claimsOf(state: StateView, snapshot: Snapshot): readonly Claim[] {
@@ -170,10 +183,10 @@ function claimsOf(state: StateView, snapshot: Snapshot): readonly Claim[] {
   )
 
   // A guest needs no attachment for an unreplicated disk, and could write between two snapshots.
-  const isExposed =
+  const mustExcludeGuests =
     isConsistencyGroupOpen(snapshot) && volume.status.replicas[0]?.drbdNodeId === undefined
 
-  return isExposed ? [claim, { ...claim, activity: 'excluding-guests' }] : [claim]
+  return mustExcludeGuests ? [claim, { ...claim, activity: 'excluding-guests' }] : [claim]
 }
 
 function waitingFor(state: StateView, snapshot: Snapshot): readonly Wait[] {
@@ -196,7 +209,7 @@ function waitingFor(state: StateView, snapshot: Snapshot): readonly Wait[] {
     .map((node) => ({ reason: `${node} to ${verb} writes`, node }))
 }
 
-function failWithNode(
+function failOnNodeLoss(
   draft: Draft,
   snapshot: Snapshot,
   { cause, message, node }: NodeLoss,
@@ -206,59 +219,63 @@ function failWithNode(
   return { action: 'fail', record: snapshot, message: cause === 'offline' ? offline : message }
 }
 
-function isSpoilt(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
-  const taking = openMoment(draft, snapshot)
-  const judge = taking?.holders.length ? whyNotOneMoment : whyNotWaiting
-  const why = taking && judge(draft, taking)
-  if (!taking || why === undefined) return undefined
+function failIfImpossible(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
+  const group = findOpenGroup(draft, snapshot)
+  const findFailure = group?.holders.length ? whyInconsistent : whyRetriesTimedOut
+  const cause = group && findFailure(draft, group)
+  if (!group || cause === undefined) return undefined
 
-  dropMoment(draft, taking)
-  return [snapshot, why]
+  dropGroup(draft, group)
+  return [snapshot, cause]
 }
 
-function allHold(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
-  const taking = openMoment(draft, snapshot)
-  if (!taking?.holders.every((node) => taking.moment.heldMs[node] !== undefined)) return undefined
+function takeWhenSuspended(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
+  const group = findOpenGroup(draft, snapshot)
+  if (!group?.holders.every((node) => group.moment.heldMs[node] !== undefined)) return undefined
 
-  putMoment(draft, taking, { stage: 'Taking' })
-  for (const { node } of replicasOf(taking.snapshots)) draft.touchNode(node)
+  updateGroup(draft, group, { stage: 'Taking' })
+  for (const { node } of replicasOf(group.snapshots)) draft.touchNode(node)
   return [snapshot]
 }
 
-function allTaken(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
-  const taking = openMoment(draft, snapshot)
-  if (!taking?.holders.length || !areReady(taking.snapshots)) return undefined
+function releaseWhenTaken(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
+  const group = findOpenGroup(draft, snapshot)
+  if (!group?.holders.length || !areReady(group.snapshots)) return undefined
 
-  putMoment(draft, taking, { stage: 'Releasing' })
-  for (const node of taking.holders) draft.touchNode(node)
+  updateGroup(draft, group, { stage: 'Releasing' })
+  for (const node of group.holders) draft.touchNode(node)
   return [snapshot]
 }
 
-/** All snapshots are taken, and no node resumed writes before it was told to. */
-function isOver(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
-  const taking = openMoment(draft, snapshot)
-  const { holders, moment, snapshots } = taking ?? { holders: [], snapshots: [snapshot] }
-  const waitedMs = (node: string) => moment?.heldMs[node] ?? 0
-  if (!areReady(snapshots) || !holders.every((node) => waitedMs(node) > 0)) return undefined
-  if (taking) putMoment(draft, taking, { stage: 'Taken', replicasEqual: areEqual(draft, taking) })
+/** Succeeds once all snapshots are taken, and every node has resumed writes when told to. */
+function finishWhenResumed(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
+  const group = findOpenGroup(draft, snapshot)
+  const { holders, moment, snapshots } = group ?? { holders: [], snapshots: [snapshot] }
+  const suspendedMs = (node: string) => moment?.heldMs[node] ?? 0
+  if (!areReady(snapshots) || !holders.every((node) => suspendedMs(node) > 0)) return undefined
+
+  if (group) {
+    updateGroup(draft, group, { stage: 'Taken', replicasEqual: areReplicasIdentical(draft, group) })
+  }
 
   for (const node of holders) draft.touchNode(node)
+
   const methods = new Set(replicasOf(snapshots).map(({ method }) => method ?? 'unknown'))
-  const waited = holders.map(
-    (node) => `; writes were suspended for ${waitedMs(node)} ms on ${node}`,
+  const suspensions = holders.map(
+    (node) => `; writes were suspended for ${suspendedMs(node)} ms on ${node}`,
   )
 
-  return [snapshot, `taken (${[...methods].join(', ')})${waited.join('')}`]
+  return [snapshot, `taken (${[...methods].join(', ')})${suspensions.join('')}`]
 }
 
-function areEqual(draft: Draft, { moment, snapshots }: Taking): boolean {
+function areReplicasIdentical(draft: Draft, { moment, snapshots }: OpenGroup): boolean {
   return snapshots.every(({ spec }) => {
     const volume = draft.get('volume', spec.volume)
     return volume !== undefined && provesReplicasIdentical(draft.state, volume, moment)
   })
 }
 
-function drop(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
+function cancelSnapshot(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   dropSnapshots(draft, snapshot)
   return [snapshot]
 }
@@ -272,60 +289,63 @@ function areReady(snapshots: readonly Snapshot[]): boolean {
 }
 
 /**
- * All snapshots exist, and DRBD 8.4 may disconnect to resume I/O. Older agents do not confirm that
- * the replicas were in sync when they suspended it.
+ * Whether a lost connection is harmless because all snapshots exist: DRBD 8.4 may disconnect to
+ * resume I/O. Each node that has resumed must have confirmed that the replicas were in sync when it
+ * suspended I/O, which older agents do not.
  */
-function mayDisconnect({ holders, moment }: Taking): boolean {
+function mayDisconnect({ holders, moment }: OpenGroup): boolean {
   const { confirmedNodes = [], heldMs, stage } = moment
   return (
     stage === 'Releasing' && holders.every((node) => !heldMs[node] || confirmedNodes.includes(node))
   )
 }
 
-/** Why what is taken cannot be of one moment any more; undefined while it can. */
-function whyNotOneMoment(draft: Draft, taking: Taking): string | undefined {
-  const { holders, moment, snapshots } = taking
-  const lostHolder = holders.find((node) => !moment.heldMs[node] && !isOnline(draft.state, node))
-  if (lostHolder !== undefined) return `cannot suspend writes on ${lostHolder}: the node is offline`
+/** Why the group's snapshots can no longer be point-in-time consistent; undefined if they can. */
+function whyInconsistent(draft: Draft, group: OpenGroup): string | undefined {
+  const { holders, moment, snapshots } = group
+  const offlineWriter = holders.find((node) => !moment.heldMs[node] && !isOnline(draft.state, node))
+  if (offlineWriter !== undefined) {
+    return `cannot suspend writes on ${offlineWriter}: the node is offline`
+  }
 
   for (const { spec, status } of snapshots) {
     const volume = draft.get('volume', spec.volume)
     // Replicas without a copy of the snapshot do not matter, unless they are written.
     const [first, second] = status.replicas
-    const parted =
+    const disconnected =
       volume &&
       disconnectedReplicaPair(volume) &&
       (second ? disconnectedReplicaPair(volume) : disconnectedFromWriter(volume, first!.node))
-    if (parted && !mayDisconnect(taking)) {
-      return `${parted[0]} lost its connection to ${parted[1]}: the replicas of ${spec.volume} may differ`
+    if (disconnected && !mayDisconnect(group)) {
+      return `${disconnected[0]} lost its connection to ${disconnected[1]}: the replicas of ${spec.volume} may differ`
     }
   }
 
-  const open = replicasOf(snapshots).filter(({ phase }) => phase !== 'Ready')
-  const failed = open.find(({ phase }) => phase === 'Failed')
+  const unfinished = replicasOf(snapshots).filter(({ phase }) => phase !== 'Ready')
+  const failed = unfinished.find(({ phase }) => phase === 'Failed')
   if (failed) return `${failed.node}: ${failed.message}`
 
-  const lost = open.find(({ node }) => !isOnline(draft.state, node))
+  const lost = unfinished.find(({ node }) => !isOnline(draft.state, node))
   if (lost) return `cannot take the snapshot on ${lost.node}: the node is offline`
 
-  const begunAt = snapshots[0]!.meta.createdAt
-  if (draft.stamp.now - begunAt <= MOMENT_TIMEOUT_MS) return undefined
+  const startedAt = snapshots[0]!.meta.createdAt
+  if (draft.stamp.now - startedAt <= SUSPENDED_TIMEOUT_MS) return undefined
 
-  const slow = holders.find((node) => moment.heldMs[node] === undefined) ?? open[0]?.node
-  return `${slow ?? holders.join(', ')} has not answered within ${MOMENT_TIMEOUT_MS / 1000} s`
+  const slowNode = holders.find((node) => moment.heldMs[node] === undefined) ?? unfinished[0]?.node
+  return `${slowNode ?? holders.join(', ')} has not answered within ${SUSPENDED_TIMEOUT_MS / 1000} s`
 }
 
 /** Without writers a node may retry a failed snapshot, but the volumes are blocked meanwhile. */
-function whyNotWaiting({ stamp }: Draft, { snapshots }: Taking): string | undefined {
-  if (stamp.now - snapshots[0]!.meta.createdAt <= QUIET_TIMEOUT_MS) return undefined
+function whyRetriesTimedOut({ stamp }: Draft, { snapshots }: OpenGroup): string | undefined {
+  if (stamp.now - snapshots[0]!.meta.createdAt <= NO_WRITER_TIMEOUT_MS) return undefined
 
   const failed = replicasOf(snapshots).find(({ phase }) => phase === 'Failed')
   return failed && `${failed.node}: ${failed.message}`
 }
 
-function putMoment(
+function updateGroup(
   draft: Draft,
-  { moment, snapshots }: Taking,
+  { moment, snapshots }: OpenGroup,
   change: Partial<SnapshotMoment>,
 ): void {
   const next = { ...moment, ...change }
@@ -334,36 +354,36 @@ function putMoment(
   }
 }
 
-function giveUpMoment(draft: Draft, taking: Taking, why: string): void {
-  const subject = `snapshot/${taking.moment.snapshots[0]}`
+function failGroup(draft: Draft, group: OpenGroup, cause: string): void {
+  const subject = `snapshot/${group.moment.snapshots[0]}`
   const operation = draft.state.runningOperation('SnapshotCreate', subject)
-  if (operation) endOperation(draft, operation, 'Failed', why)
+  if (operation) endOperation(draft, operation, 'Failed', cause)
 
-  dropMoment(draft, taking)
+  dropGroup(draft, group)
 }
 
 /** Deletes a snapshot, and the rest of its consistency group if that is still being taken. */
 export function dropSnapshots(draft: Draft, snapshot: Snapshot): void {
-  const taking = openMoment(draft, snapshot)
-  if (taking) dropMoment(draft, taking)
+  const group = findOpenGroup(draft, snapshot)
+  if (group) dropGroup(draft, group)
   else markSnapshotDeleting(draft, snapshot)
 }
 
-/** Also ends the operation that takes it, without an event. */
-export function abortSnapshot(draft: Draft, snapshot: Snapshot, why: string): void {
+/** Deletes a snapshot like `dropSnapshots`, and cancels its operation without an event. */
+export function abortSnapshot(draft: Draft, snapshot: Snapshot, cause: string): void {
   dropSnapshots(draft, snapshot)
-  const taking = runningOperation(draft, 'SnapshotCreate', `snapshot/${snapshot.meta.name}`)
-  if (!taking) return
+  const operation = runningOperation(draft, 'SnapshotCreate', `snapshot/${snapshot.meta.name}`)
+  if (!operation) return
 
-  const ended = finishOperation(taking, 'Cancelled', why, draft.stamp.now)
-  draft.put('operation', taking.meta.name, ended)
+  const ended = finishOperation(operation, 'Cancelled', cause, draft.stamp.now)
+  draft.put('operation', operation.meta.name, ended)
 }
 
-/** Everything goes, and writes go on. */
-function dropMoment(draft: Draft, { holders, moment, snapshots }: Taking): void {
-  const status = { moment: { ...moment, stage: 'Releasing' as const } }
+/** Deletes all snapshots of the group, and tells its nodes to resume writes. */
+function dropGroup(draft: Draft, { holders, moment, snapshots }: OpenGroup): void {
+  const releasing = { ...moment, stage: 'Releasing' as const }
   for (const snapshot of snapshots) {
-    markSnapshotDeleting(draft, { ...snapshot, status: { ...snapshot.status, ...status } })
+    markSnapshotDeleting(draft, { ...snapshot, status: { ...snapshot.status, moment: releasing } })
   }
 
   for (const node of holders) draft.touchNode(node)
@@ -377,7 +397,7 @@ export function touchSuspendingNodes(draft: Draft, { spec, status }: Snapshot): 
   for (const node of volume ? suspendingNodes(volume, status.moment) : []) draft.touchNode(node)
 }
 
-/** The operation that takes the snapshot of that uid together with others; undefined if over. */
+/** The name of the running operation of a snapshot's consistency group, by the snapshot's UID. */
 export function consistencyGroupOperation(state: StateView, uid: string): string | undefined {
   const moment = state.snapshots.get(state.nodeIndex.snapshotByUid(uid) ?? '')?.status.moment
   if (!moment || moment.stage === 'Taken') return undefined

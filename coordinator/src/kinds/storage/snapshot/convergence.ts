@@ -17,7 +17,7 @@ export const snapshotCheck: ConvergenceCheck<Snapshot> = {
     return [
       {
         problem: SNAPSHOT_NOT_READY,
-        message: unready.map((one) => `${one.node}: ${one.message || one.phase}`).join('; '),
+        message: unready.map((copy) => `${copy.node}: ${copy.message || copy.phase}`).join('; '),
         delayMs: copyDelayMs(phase),
         causes: unready.map(({ node }) => `node/${node}`),
       },

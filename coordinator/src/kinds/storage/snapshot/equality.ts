@@ -23,11 +23,12 @@ export function provesReplicasIdentical(
   const { protocol = 'C' } = state.classes.get(volume.spec.storageClass)?.spec.replication ?? {}
   if (protocol !== 'C') return false
 
-  const copies = dataReplicas(volume)
-  return copies.every((one) =>
-    copies.every(
+  const replicas = dataReplicas(volume)
+  return replicas.every((replica) =>
+    replicas.every(
       ({ node }) =>
-        node === one.node || (isConnected(one, node) && outOfSyncBytes(one, node) === 0),
+        node === replica.node ||
+        (isConnected(replica, node) && outOfSyncBytes(replica, node) === 0),
     ),
   )
 }

@@ -18,10 +18,10 @@ declare module '../../common/command.ts' {
       readonly volume: string
     }
     readonly CreateSnapshotGroup: {
-      /** Each is called "<name>-<volume>". */
+      /** Each snapshot is named "<name>-<volume>". */
       readonly name: string
       readonly labels: Labels
-      /** Two or more, each once. */
+      /** At least two volumes, without duplicates. */
       readonly volumes: readonly string[]
       /** A fresh UUID for each snapshot. */
       readonly uids: readonly string[]

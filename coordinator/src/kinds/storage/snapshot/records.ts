@@ -2,20 +2,20 @@
 import { isHidden, type Snapshot, snapshotPhase, wasCompleted } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
 
-/** Puts a snapshot with the phase its replicas give it. */
+/** Stores a snapshot, with its phase derived from its replicas. */
 export function putSnapshot(draft: Draft, snapshot: Snapshot): void {
   const { name } = snapshot.meta
   const phase = snapshotPhase(snapshot)
   const before = draft.get('snapshot', name)
   const after = { ...snapshot, status: { ...snapshot.status, phase } }
   const hasChanged = before?.status.phase !== phase || wasCompleted(before) !== wasCompleted(after)
-  if (isHidden(name) && hasChanged) touchCopy(draft, name)
+  if (isHidden(name) && hasChanged) touchCloneNodes(draft, name)
 
   draft.put('snapshot', name, after)
 }
 
-/** Nodes are notified of a copy once its source data exists. */
-function touchCopy(draft: Draft, source: string): void {
+/** Notifies the nodes of the clones of a hidden snapshot, which wait for it to be complete. */
+function touchCloneNodes(draft: Draft, source: string): void {
   for (const { kind, phase, subject } of draft.state.operations.values()) {
     if (kind !== 'VolumeClone' || phase !== 'Running') continue
 

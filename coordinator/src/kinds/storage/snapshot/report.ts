@@ -18,9 +18,9 @@ import { isUnwantedCopy } from '../replica/snapshot-copies.ts'
 import { snapshotCreate, touchSuspendingNodes } from './consistency-group.ts'
 import { putSnapshot } from './records.ts'
 
-/** Records how the node's part of a snapshot fares. */
-export function recordSnapshot(draft: Draft, node: string, item: ObservedSnapshot): void {
-  const name = draft.state.nodeIndex.snapshotByUid(item.uid)
+/** Records a node's report on its copy of a snapshot. */
+export function recordSnapshot(draft: Draft, node: string, report: ObservedSnapshot): void {
+  const name = draft.state.nodeIndex.snapshotByUid(report.uid)
   const snapshot = name === undefined ? undefined : draft.get('snapshot', name)
   const replica = snapshot?.status.replicas.find((candidate) => candidate.node === node)
   if (name === undefined || !snapshot || !replica) return
@@ -28,7 +28,7 @@ export function recordSnapshot(draft: Draft, node: string, item: ObservedSnapsho
   const others = snapshot.status.replicas.filter((other) => other !== replica)
   const volume = draft.get('volume', snapshot.spec.volume)
   if (isUnwantedCopy(volume, replica)) {
-    if (item.phase !== 'Absent') return
+    if (report.phase !== 'Absent') return
 
     draft.touchNode(node)
 
@@ -37,8 +37,8 @@ export function recordSnapshot(draft: Draft, node: string, item: ObservedSnapsho
     }
 
     // After a restore, a clone can be found complete while its snapshot is still being taken.
-    const taking = runningOperation(draft, 'SnapshotCreate', `snapshot/${name}`)
-    if (taking) endOperation(draft, taking, 'Failed', 'the snapshot was deleted')
+    const operation = runningOperation(draft, 'SnapshotCreate', `snapshot/${name}`)
+    if (operation) endOperation(draft, operation, 'Failed', 'the snapshot was deleted')
 
     draft.remove('snapshot', name)
     touchSuspendingNodes(draft, snapshot)
@@ -46,37 +46,39 @@ export function recordSnapshot(draft: Draft, node: string, item: ObservedSnapsho
     return
   }
 
-  const next = snapshotWithReport(replica, item)
+  const next = snapshotWithReport(replica, report)
   if (sameData(next, replica)) return
 
   const replicas = snapshot.status.replicas.map((other) => (other === replica ? next : other))
 
   // LVM and ZFS round devices up, and a transfer to another kind of pool keeps that tail.
-  const receivedBytes = replica.transferOperation === undefined ? 0 : item.sizeBytes
+  const receivedBytes = replica.transferOperation === undefined ? 0 : report.sizeBytes
   const sizeBytes = Math.max(snapshot.status.sizeBytes, receivedBytes)
   putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas, sizeBytes } })
   if (wasTaken(next) && !wasTaken(replica)) draft.touchNode(node)
 
-  followSnapshot(draft, draft.get('snapshot', name)!)
+  advanceSnapshotOperation(draft, draft.get('snapshot', name)!)
 
   if (next.phase === 'Failed' && replica.phase !== 'Failed' && !replica.transferOperation) {
-    draft.event('Warning', 'SnapshotFailed', `snapshot/${name}`, `on ${node}: ${item.message}`)
+    draft.event('Warning', 'SnapshotFailed', `snapshot/${name}`, `on ${node}: ${report.message}`)
   }
 }
 
-function snapshotWithReport(replica: SnapshotReplica, item: ObservedSnapshot): SnapshotReplica {
+function snapshotWithReport(replica: SnapshotReplica, report: ObservedSnapshot): SnapshotReplica {
+  const unreadyPhase = report.phase === 'Failed' ? 'Failed' : 'Pending'
+
   return {
     ...replica,
-    phase: item.phase === 'Ready' ? 'Ready' : item.phase === 'Failed' ? 'Failed' : 'Pending',
-    message: item.message,
-    allocatedBytes: item.allocatedBytes,
-    copiedBytes: item.copiedBytes,
-    ...(item.phase === 'Ready' && item.method !== undefined && { method: item.method }),
+    phase: report.phase === 'Ready' ? 'Ready' : unreadyPhase,
+    message: report.message,
+    allocatedBytes: report.allocatedBytes,
+    copiedBytes: report.copiedBytes,
+    ...(report.phase === 'Ready' && report.method !== undefined && { method: report.method }),
   }
 }
 
 /** Advances the snapshot's operation at the pace of the slowest node. */
-function followSnapshot(draft: Draft, snapshot: Snapshot): void {
+function advanceSnapshotOperation(draft: Draft, snapshot: Snapshot): void {
   const { moment, replicas, sizeBytes } = snapshot.status
   const operation = runningOperation(draft, 'SnapshotCreate', `snapshot/${snapshot.meta.name}`)
   if (!operation) return
@@ -87,7 +89,10 @@ function followSnapshot(draft: Draft, snapshot: Snapshot): void {
     return
   }
 
-  const copied = Math.min(...replicas.map((r) => (r.phase === 'Ready' ? sizeBytes : r.copiedBytes)))
+  const copied = Math.min(
+    ...replicas.map((replica) => (replica.phase === 'Ready' ? sizeBytes : replica.copiedBytes)),
+  )
+
   const progressPercent = sizeBytes === 0 ? 0 : Math.floor((copied * 100) / sizeBytes)
   const failed = replicas.find((replica) => replica.phase === 'Failed')
   const message = failed ? `${failed.node}: ${failed.message}` : operation.message

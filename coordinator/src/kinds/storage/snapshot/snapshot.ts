@@ -48,12 +48,12 @@ export function decideCreateSnapshot(
   }
 
   const sources = snapshotSourceReplicas(state, volume)
-  const wanted = { name, uid: stamp.uid, volume, sources }
-  const operation = takeSnapshots(draft, [wanted], labels, sources.length > 1)
+  const requested = { name, uid: stamp.uid, volume, sources }
+  const operation = takeSnapshots(draft, [requested], labels, sources.length > 1)
   return draft.decision({ name, operation })
 }
 
-/** Takes snapshots of several volumes at one moment. */
+/** Takes snapshots of several volumes at a single point in time. */
 export function decideCreateSnapshotGroup(
   state: StateView,
   command: CommandOf<'CreateSnapshotGroup'>,
@@ -61,19 +61,19 @@ export function decideCreateSnapshotGroup(
   const { labels, name, stamp, uids, volumes: names } = command
   const volumes = names.map((volume) => findVolume(state, volume))
   const draft = createDraft(state, stamp)
-  const wanted = volumes.map((volume) => ({ volume, name: groupMemberId(state, name, volume) }))
-  const there = wanted.filter(({ name, volume }) =>
+  const requested = volumes.map((volume) => ({ volume, name: groupMemberId(state, name, volume) }))
+  const existing = requested.filter(({ name, volume }) =>
     isRepeatedCreate('snapshot', state.snapshots.get(name), { volume: volume.meta.name }),
   )
 
-  const snapshots = wanted.map((one) => one.name)
-  if (there.length === wanted.length) return draft.decision({ name, snapshots })
+  const snapshots = requested.map((member) => member.name)
+  if (existing.length === requested.length) return draft.decision({ name, snapshots })
 
-  if (there[0]) {
-    refuseConflictingSpec('snapshot', there[0].name, ['it is not part of this snapshot group'])
+  if (existing[0]) {
+    refuseConflictingSpec('snapshot', existing[0].name, ['it is not part of this snapshot group'])
   }
 
-  const items = wanted.map(({ volume, ...one }, index) => {
+  const items = requested.map(({ volume, ...member }, index) => {
     if (volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId === undefined)) {
       refuseVolume(
         volume,
@@ -82,7 +82,7 @@ export function decideCreateSnapshotGroup(
       )
     }
 
-    return { ...one, uid: uids[index]!, volume, sources: snapshotSourceReplicas(state, volume) }
+    return { ...member, uid: uids[index]!, volume, sources: snapshotSourceReplicas(state, volume) }
   })
 
   return draft.decision({ name, snapshots, operation: takeSnapshots(draft, items, labels, true) })
@@ -93,13 +93,17 @@ function groupMemberId(state: StateView, group: string, { meta }: Volume): strin
   return idFor(state, 'snapshot', meta.tenant ?? '', `${group}-${localName(meta.name)}`)
 }
 
-/** The replicas to take a snapshot of, or why none can be taken now. A backup needs `only` one. */
+/**
+ * The replicas to snapshot: all data replicas, or just `only`, which is enough for a backup. Raises
+ * an error if no snapshot can be taken now.
+ */
 export function snapshotSourceReplicas(
   state: StateView,
   volume: Volume,
   only?: Replica,
 ): readonly Replica[] {
   requireAvailable(state, volume, 'snapshot', 'cannot have a snapshot taken')
+
   const sources = only ? [only] : dataReplicas(volume)
   if (sources.some(({ phase }) => phase !== 'Ready')) {
     refuseVolume(volume, `is ${volume.status.phase}, a snapshot needs every replica Ready`)
@@ -107,20 +111,22 @@ export function snapshotSourceReplicas(
 
   refuseWhileOutOfSync(state, volume)
 
-  const parted = only ? disconnectedFromWriter(volume, only.node) : disconnectedReplicaPair(volume)
-  if (parted) {
+  const disconnected = only
+    ? disconnectedFromWriter(volume, only.node)
+    : disconnectedReplicaPair(volume)
+  if (disconnected) {
     refuseVolume(
       volume,
-      `may have diverging replicas: ${parted[0]} is not connected to ${parted[1]}`,
+      `may have diverging replicas: ${disconnected[0]} is not connected to ${disconnected[1]}`,
     )
   }
 
-  const leaving = volume.status.replicas.find(
+  const detaching = volume.status.replicas.find(
     ({ node, replication }) =>
       replication?.role === 'Primary' && !writerNodes(volume).includes(node),
   )
-  if (leaving) {
-    refuseVolume(volume, `is still primary on ${leaving.node}, being detached`, 'try again')
+  if (detaching) {
+    refuseVolume(volume, `is still primary on ${detaching.node}, being detached`, 'try again')
   }
 
   const { sizeBytes } = volume.spec
@@ -149,7 +155,7 @@ export function needsCoordination(items: readonly SnapshotToTake[]): boolean {
   )
 }
 
-/** A snapshot is whose its volume is. */
+/** A snapshot belongs to the tenant of its volume. */
 function ownerOf({ meta: { tenant } }: Volume) {
   return tenant === undefined ? {} : { tenant }
 }
@@ -158,28 +164,31 @@ function ownerOf({ meta: { tenant } }: Volume) {
 const MAXIMUM_NODES = MAXIMUM_WRITES - 24
 
 /**
- * Writes the snapshots, those of one moment if it is shared, and starts the operation that takes
- * them. Returns its name. `pausedNode` runs the VM that writes to the unreplicated volumes.
+ * Stores the snapshots, as a consistency group if `isGroup` is set, starts the operation that takes
+ * them, and returns its name. `pausedNode` runs the VM that writes to the unreplicated volumes.
  */
 export function takeSnapshots(
   draft: Draft,
   items: readonly SnapshotToTake[],
   labels: Readonly<Record<string, string>>,
-  shared: boolean,
+  isGroup: boolean,
   pausedNode?: string,
 ): string {
   const { state, stamp } = draft
-  const writers = shared ? items.flatMap(({ volume }) => writerNodes(volume)) : []
+  const writers = isGroup ? items.flatMap(({ volume }) => writerNodes(volume)) : []
   if (pausedNode !== undefined) writers.push(pausedNode)
 
-  const nodes = new Set([...writers, ...items.flatMap(({ sources }) => sources.map((s) => s.node))])
+  const nodes = new Set([
+    ...writers,
+    ...items.flatMap(({ sources }) => sources.map((source) => source.node)),
+  ])
   if (nodes.size > MAXIMUM_NODES) {
     refuseInvalid(
       `the volumes are on ${nodes.size} nodes, but a snapshot group can span at most ${MAXIMUM_NODES}`,
     )
   }
 
-  if (writers.length > 0) requireHold(state, items)
+  if (writers.length > 0) requireSuspendable(state, items)
 
   const first = items[0]!
   const moment: SnapshotMoment = {
@@ -200,16 +209,17 @@ export function takeSnapshots(
         conditions: [],
         replicas: sources.map(newSnapshotReplica),
         sizeBytes: volume.spec.sizeBytes,
-        ...(shared && { moment }),
+        ...(isGroup && { moment }),
         ...(contentUid !== undefined && { contentUid }),
       },
     })
   }
 
   for (const node of nodes) draft.touchNode(node)
-  const what = items.map(({ volume }) => volume.meta.name).join(', ')
+
+  const volumeNames = items.map(({ volume }) => volume.meta.name).join(', ')
   const sizeBytes = items.reduce((sum, { volume }) => sum + volume.spec.sizeBytes, 0)
-  const message = `taking a snapshot of ${what} (${formatSize(sizeBytes)})`
+  const message = `taking a snapshot of ${volumeNames} (${formatSize(sizeBytes)})`
   return startOperation(draft, 'SnapshotCreate', `snapshot/${first.name}`, message, first.uid)
 }
 
@@ -217,7 +227,7 @@ export function takeSnapshots(
  * Writes can be suspended for one snapshot at a time, only on online nodes, and not for a full
  * copy.
  */
-function requireHold(state: StateView, items: readonly SnapshotToTake[]): void {
+function requireSuspendable(state: StateView, items: readonly SnapshotToTake[]): void {
   for (const { sources, volume } of items) {
     const { name } = volume.meta
     const writers = writerNodes(volume)
@@ -225,17 +235,20 @@ function requireHold(state: StateView, items: readonly SnapshotToTake[]): void {
       requireAvailable(state, volume, 'freeze', 'cannot have a snapshot taken')
     }
 
-    const lost = writers.find((node) => state.nodes.get(node)?.status.phase !== 'Online')
-    if (lost !== undefined) {
-      refuseVolume(volume, `is attached on ${lost}, which is offline: writes cannot be suspended`)
+    const offlineWriter = writers.find((node) => state.nodes.get(node)?.status.phase !== 'Online')
+    if (offlineWriter !== undefined) {
+      refuseVolume(
+        volume,
+        `is attached on ${offlineWriter}, which is offline: writes cannot be suspended`,
+      )
     }
 
-    const copying = sources.find(
+    const withoutReflink = sources.find(
       ({ node, pool }) => !state.pools.get(poolId(node, pool))?.status.reflink,
     )
-    if (copying) {
+    if (withoutReflink) {
       refuseOccupied(
-        `pool ${copying.node}/${copying.pool} takes snapshots as full copies, and writes to ` +
+        `pool ${withoutReflink.node}/${withoutReflink.pool} takes snapshots as full copies, and writes to ` +
           `volume "${name}" cannot be suspended that long`,
         'detach the volume first',
       )
@@ -265,21 +278,21 @@ export function decideDeleteSnapshot(
     )
   }
 
-  refuseShared(snapshot)
+  refuseOpenGroupMember(snapshot)
   refuseWhileRead(state, snapshot)
   abortSnapshot(draft, snapshot, 'the snapshot was deleted')
   draft.event('Normal', 'SnapshotDeleting', `snapshot/${name}`, 'deletion requested')
   return draft.decision({ name })
 }
 
-/** FAILED_PRECONDITION while a transfer, restore or rollback reads the snapshot. */
+/** Raises FAILED_PRECONDITION while a transfer, restore or rollback reads the snapshot. */
 export function refuseWhileRead(state: StateView, snapshot: Snapshot): void {
   const { name } = snapshot.meta
   requireNoConflict(state, `snapshot/${name}`, 'delete', 'cannot be deleted')
 }
 
-/** One of several that are being taken cannot go alone. */
-function refuseShared(snapshot: Snapshot): void {
+/** A snapshot cannot be deleted alone while the rest of its consistency group is being taken. */
+function refuseOpenGroupMember(snapshot: Snapshot): void {
   const { snapshots = [] } = snapshot.status.moment ?? {}
   if (snapshots.length < 2 || !isConsistencyGroupOpen(snapshot)) return
 

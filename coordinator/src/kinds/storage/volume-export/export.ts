@@ -47,8 +47,8 @@ export const volumeExportOperation: OperationType<VolumeExport, 'Snapshotting' |
   put: (draft, record) => draft.put('volumeExport', record.uid, record),
   stageOf: ({ phase }) => (phase === 'Snapshotting' ? phase : 'Sending'),
   stages: {
-    Snapshotting: { Failed: failWithSnapshot, Sending: startSending, Cancelled: cancelExport },
-    Sending: { Failed: failWithSnapshot, Succeeded: externalStep, Cancelled: cancelExport },
+    Snapshotting: { Failed: failIfSnapshotFailed, Sending: startSending, Cancelled: cancelExport },
+    Sending: { Failed: failIfSnapshotFailed, Succeeded: externalStep, Cancelled: cancelExport },
   },
   claims: ({ volume }) => [
     {
@@ -73,13 +73,13 @@ function operationOf(draft: Draft, { uid, volume }: VolumeExport): Operation {
   return running?.meta.uid === unstored.meta.uid ? running : unstored
 }
 
-/** Takes the snapshot. The export and the snapshot get the command's UID. */
+/** Starts an export by taking its snapshot. Both get the command's UID. */
 export function startExport(draft: Draft, volume: Volume, image?: string): VolumeExport {
   const { state } = draft
   const { uid } = draft.stamp
   const { name } = volume.meta
 
-  // Their snapshots have no quota.
+  // Only one export of a volume runs at a time, because its snapshot counts toward no quota.
   requireAvailable(state, volume, 'export', 'cannot be exported')
 
   // An export without a stored operation has no claim.
@@ -163,7 +163,7 @@ export function decideAdvanceExport(
   return draft.decision({ name: uid })
 }
 
-function failWithSnapshot(draft: Draft, record: VolumeExport): StepResult<VolumeExport> {
+function failIfSnapshotFailed(draft: Draft, record: VolumeExport): StepResult<VolumeExport> {
   const copies = draft.get('snapshot', record.snapshot)?.status.replicas ?? []
   const failed = copies.find(({ phase }) => phase === 'Failed')
   if (!failed && copies.some(({ node, phase }) => node === record.node && phase !== 'Deleting')) {
@@ -210,7 +210,7 @@ export function decideEndExport(
   return draft.decision({ name: uid })
 }
 
-/** The coordinator has stored the whole file of an image. */
+/** Marks an image Ready and ends its export, after the coordinator has stored the whole file. */
 export function decideCompleteImage(
   state: StateView,
   { sha256, stamp, uid }: CommandOf<'CompleteImage'>,
@@ -242,7 +242,7 @@ export function failExport(draft: Draft, record: VolumeExport, cause: string): v
   endOperation(draft, operationOf(draft, record), 'Failed', cause)
 }
 
-/** A failed image takes no quota. */
+/** Marks an export and its image as Failed. The image's size becomes 0, to release its quota. */
 function markFailed(draft: Draft, record: VolumeExport, cause: string): VolumeExport {
   const message = `cannot copy volume "${record.volume}": ${cause}`
   updateImage(draft, record, { phase: 'Failed', message, sizeBytes: 0 })

@@ -6,14 +6,14 @@ declare module '../../../state/records.ts' {
   }
 }
 
-/** A hidden snapshot on its way to a client or into an image. */
+/** The transfer of a volume's hidden snapshot to a client or into an image. */
 export interface VolumeExport {
   /** For an image, the image's UID. */
   readonly uid: string
   readonly volume: string
   readonly snapshot: string
   readonly sizeBytes: number
-  /** The node that sends it. */
+  /** The node that sends the snapshot. */
   readonly node: string
   /** Absent for a download. */
   readonly image?: string

@@ -13,10 +13,10 @@ import { refuseInvalid } from '../../common/refuse.ts'
 import { refuseImageCacheName } from '../image-copy/index.ts'
 import { admitVolumeSpec, checkSize } from '../replica/admit.ts'
 
-/** Maximum time that two nodes may share a volume: a live migration finishes by then or never. */
+/** The longest dual-primary period. A live migration that takes longer will not finish. */
 const MAXIMUM_SHARED_MS = 3_600_000
 
-/** A volume to make. */
+/** Validates a request and builds its CreateVolume command. */
 export function createVolumeCommand(
   admission: Admission,
   actor: string,
@@ -28,7 +28,7 @@ export function createVolumeCommand(
   return admission.plain('CreateVolume', actor, fields)
 }
 
-/** A volume to grow. */
+/** Validates a request and builds its ResizeVolume command. */
 export function resizeVolumeCommand(
   admission: Admission,
   actor: string,
@@ -38,7 +38,7 @@ export function resizeVolumeCommand(
   return admission.plain('ResizeVolume', actor, { ...request, sizeBytes })
 }
 
-/** A volume to make as a copy of another. */
+/** Validates a request and builds its CloneVolume command. */
 export function cloneVolumeCommand(
   admission: Admission,
   actor: string,
@@ -53,7 +53,7 @@ export function cloneVolumeCommand(
   return admission.plain('CloneVolume', actor, { ...request, ...owner, sizeBytes, snapshotUid })
 }
 
-/** How long two nodes may use a volume; raises INVALID_ARGUMENT. */
+/** Returns the dual-primary period, or raises INVALID_ARGUMENT if it is too long. */
 export function checkDualPrimaryMs(sharedMs: number): number {
   if (sharedMs <= MAXIMUM_SHARED_MS) return sharedMs
 

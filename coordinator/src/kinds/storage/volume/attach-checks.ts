@@ -24,28 +24,34 @@ import { withStatus } from '../replica/volume-record.ts'
 const MAXIMUM_NODES = 12
 
 /**
- * The volume with a usable replica on the node: one that is up to date or reaches a peer's data.
- * Nodes whose newer changes are discarded are recorded, so that they discard them when they return.
+ * Checks that the node has an up-to-date replica or can reach one, and adds a diskless client if
+ * needed. A node whose newer writes are given up is recorded, so that it discards them on return.
  */
 export function withUsableReplica(
   draft: Draft,
   volume: Volume,
   { force, node }: Pick<CommandOf<'AttachVolume'>, 'force' | 'node'>,
-  silenced: readonly string[],
+  fencedWriters: readonly string[],
 ): Volume {
   const { discardingNode, move, replicas } = volume.status
-  const own = replicas.find((replica) => replica.node === node)
-  if (!own || !isDiskful(own)) refuseOldSource(draft.state, volume, node)
+  const localReplica = replicas.find((replica) => replica.node === node)
+  if (!localReplica || !isDiskful(localReplica)) refuseOldSource(draft.state, volume, node)
 
-  // A move that still removes snapshots would take a new client on its source for the old replica.
-  const isLeaving = own ? own.phase === 'Deleting' : move?.fromNode === node && move.toNode !== ''
+  // A move that is still removing snapshots would mistake a new diskless client on its source node
+  // for the old replica.
+  const isLeaving = localReplica
+    ? localReplica.phase === 'Deleting'
+    : move?.fromNode === node && move.toNode !== ''
   if (isLeaving) refuseVolume(volume, `is still being removed from ${node}`)
 
-  if (!own || (!isDiskful(own) && needsLocalReplica(draft.state.nodes.get(node)))) {
+  if (
+    !localReplica ||
+    (!isDiskful(localReplica) && needsLocalReplica(draft.state.nodes.get(node)))
+  ) {
     requireDisklessSupport(draft.state, volume, node)
   }
 
-  if (!own) return addClient(draft.state, volume, node)
+  if (!localReplica) return addDisklessClient(draft.state, volume, node)
 
   if (parkedNode(draft.state, volume) === node) {
     refuseVolume(
@@ -63,14 +69,18 @@ export function withUsableReplica(
     )
   }
 
-  if (!isDiskful(own)) return volume
+  if (!isDiskful(localReplica)) return volume
 
-  if (own.phase !== 'Ready' && !isOutdatedAndDisconnected(own) && !isInUse(own)) {
-    refuseUnready(volume, own)
+  if (
+    localReplica.phase !== 'Ready' &&
+    !isOutdatedAndDisconnected(localReplica) &&
+    !isInUse(localReplica)
+  ) {
+    refuseUnready(volume, localReplica)
   }
 
-  const newer = obstaclesToUse(draft.state, volume, own)
-  if ((newer.length > 0 || isOutdatedAndDisconnected(own)) && !force) {
+  const newer = obstaclesToUse(draft.state, volume, localReplica)
+  if ((newer.length > 0 || isOutdatedAndDisconnected(localReplica)) && !force) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `the data of volume "${volume.meta.name}" on ${node} may be outdated`,
@@ -78,55 +88,57 @@ export function withUsableReplica(
         reason: 'breaks-redundancy',
         details: [
           ...new Set(newer.map(({ words }) => words)),
-          ...newer.slice(0, 1).map((one) => `attach it on ${one.node}, or bring that node back`),
+          ...newer.slice(0, 1).map((peer) => `attach it on ${peer.node}, or bring that node back`),
           ...forceHint(draft.state, volume, node, newer),
         ],
       },
     )
   }
 
-  const lost = new Set([
-    ...silenced,
-    ...newer.flatMap((one) => (one.evidence === 'Reported' ? one.node : [])),
+  const nodesToDiscard = new Set([
+    ...fencedWriters,
+    ...newer.flatMap((peer) => (peer.evidence === 'Reported' ? peer.node : [])),
   ])
 
-  const losers = replicas.filter((one) => isDiskful(one) && lost.has(one.node))
-  if (losers.length > 1) {
-    refuseVolume(volume, `has newer data on ${losers.length} nodes; attach it on one of them`)
+  const victims = replicas.filter((peer) => isDiskful(peer) && nodesToDiscard.has(peer.node))
+  if (victims.length > 1) {
+    refuseVolume(volume, `has newer data on ${victims.length} nodes; attach it on one of them`)
   }
 
-  const loser = losers[0] ?? newer.find((one) => !isConnected(own, one.node))
-  const accepted = newer.length > 0 ? acceptAsCurrent(volume, own) : volume
-  if (!loser && discardingNode !== node) return accepted
-  return withStatus(accepted, { discardingNode: loser?.node })
+  const victim = victims[0] ?? newer.find((peer) => !isConnected(localReplica, peer.node))
+  const accepted = newer.length > 0 ? acceptAsCurrent(volume, localReplica) : volume
+  if (!victim && discardingNode !== node) return accepted
+  return withStatus(accepted, { discardingNode: victim?.node })
 }
 
 /**
- * A diskless node reads from any replica that it reaches, so none may lack data that another has,
- * except for discarded changes.
+ * Raises FAILED_PRECONDITION if a diskless node could read stale data. It reads from any replica
+ * that it reaches, so none may lack another replica's writes, except for discarded writes.
  */
 export function refuseOldSource(state: StateView, volume: Volume, node: string): void {
   const { discardingNode } = volume.status
-  const counts = (one: { readonly node: string }) => one.node !== discardingNode
-  const copies = dataReplicas(volume).filter(counts)
-  const ready = copies.filter((one) => one.phase === 'Ready' && isOnline(state, one.node))
+  const isNotDiscarded = (replica: { readonly node: string }) => replica.node !== discardingNode
+  const replicas = dataReplicas(volume).filter(isNotDiscarded)
+  const ready = replicas.filter(
+    (replica) => replica.phase === 'Ready' && isOnline(state, replica.node),
+  )
 
   // Any replica can be the first to connect. Only quorum keeps a returning one from serving alone.
-  const isGuarded = ready.length > 0 && needsQuorum(state, volume)
-  for (const copy of isGuarded ? ready : copies.filter(hasSynced)) {
-    const [newer] = obstaclesToUse(state, volume, copy).filter(counts)
+  const isGuardedByQuorum = ready.length > 0 && needsQuorum(state, volume)
+  for (const source of isGuardedByQuorum ? ready : replicas.filter(hasSynced)) {
+    const [newer] = obstaclesToUse(state, volume, source).filter(isNotDiscarded)
     if (!newer) continue
 
     const { name } = volume.meta
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `volume "${name}" has no replica on ${node}, and the replica on ${copy.node} may be outdated`,
+      `volume "${name}" has no replica on ${node}, and the replica on ${source.node} may be outdated`,
       {
         reason: 'breaks-redundancy',
         details: [
           newer.words,
           `attach it on ${newer.node}, or wait for the resync`,
-          ...forceHint(state, volume, copy.node, [newer]),
+          ...forceHint(state, volume, source.node, [newer]),
         ],
       },
     )
@@ -141,9 +153,10 @@ function forceHint(
   newer: readonly { readonly node: string }[],
 ): readonly string[] {
   const usable = status.replicas.filter(
-    (one) => one.node !== node && one.phase !== 'Failed' && isOnline(state, one.node),
+    (replica) =>
+      replica.node !== node && replica.phase !== 'Failed' && isOnline(state, replica.node),
   )
-  if (usable.some((replica) => newer.some((one) => one.node === replica.node))) return []
+  if (usable.some((replica) => newer.some((peer) => peer.node === replica.node))) return []
   return [
     `if the newer data is lost for good: keelson volume attach ${meta.name} --node ${node} --force`,
   ]
@@ -161,30 +174,30 @@ function refuseUnready(volume: Volume, { message, node, phase }: Replica): never
   )
 }
 
-/** Applies to a tiebreaker's node too. */
+/** Raises FAILED_PRECONDITION unless a client or tiebreaker on the node can use the volume. */
 export function requireDisklessSupport(state: StateView, volume: Volume, node: string): void {
-  const places = volume.status.replicas.filter(isDiskful).map((one) => one.node)
-  for (const name of [node, ...places]) {
+  const dataNodes = volume.status.replicas.filter(isDiskful).map((replica) => replica.node)
+  for (const name of [node, ...dataNodes]) {
     const profile = replicationProfileOf(state.nodes.get(name))
     if (profile?.quorum && (name !== node || !needsLocalReplica(state.nodes.get(node)))) continue
 
-    const why = profile
+    const problem = profile
       ? `DRBD ${profile.moduleVersion} on ${name} does not support diskless clients`
       : `${name} cannot replicate (no DRBD)`
 
     refuseVolume(
       volume,
-      `has no replica on ${node}, and ${why}`,
-      `attach it on ${places.join(' or ')}, or move a replica to ${node} first`,
+      `has no replica on ${node}, and ${problem}`,
+      `attach it on ${dataNodes.join(' or ')}, or move a replica to ${node} first`,
     )
   }
 }
 
-/** The volume with a replica that reaches the data of others. */
-function addClient(state: StateView, volume: Volume, node: string): Volume {
+/** Adds a diskless client on the node. */
+function addDisklessClient(state: StateView, volume: Volume, node: string): Volume {
   const { replicas } = volume.status
-  const unreachable = replicationAddressProblem(state.nodes.get(node))
-  if (unreachable) refuseVolume(volume, `cannot be used on ${node}: ${unreachable}`)
+  const addressProblem = replicationAddressProblem(state.nodes.get(node))
+  if (addressProblem) refuseVolume(volume, `cannot be used on ${node}: ${addressProblem}`)
 
   if (replicas.length >= MAXIMUM_NODES) {
     refuseVolume(
@@ -197,7 +210,7 @@ function addClient(state: StateView, volume: Volume, node: string): Volume {
   return withStatus(volume, { replicas: [...replicas, { ...client, role: 'Diskless' }] })
 }
 
-/** FAILED_PRECONDITION unless replication is synchronous and the two nodes are connected. */
+/** Raises FAILED_PRECONDITION unless replication is synchronous and both nodes are connected. */
 export function requireDualPrimarySafe(
   state: StateView,
   volume: Volume,
@@ -213,14 +226,15 @@ export function requireDualPrimarySafe(
     refuseVolume(volume, `uses DRBD protocol ${protocol}, but dual-primary requires protocol C`)
   }
 
-  // Its last report is stale, and this may be a restart beside a running guest, not a migration.
+  // An offline node's last report is stale. Its guest may still run, so this attach could start a
+  // second instance of the VM instead of migrating it.
   if (!isOnline(state, first.node)) {
     refuseVolumeInUse(volume, `cannot be shared with ${first.node}, which is offline`)
   }
 
-  const here = volume.status.replicas.find((one) => one.node === node)
-  const there = volume.status.replicas.find((one) => one.node === first.node)
-  if (!here || !there?.replication || isConnected(there, node)) return
+  const target = volume.status.replicas.find((replica) => replica.node === node)
+  const source = volume.status.replicas.find((replica) => replica.node === first.node)
+  if (!target || !source?.replication || isConnected(source, node)) return
 
   refuseVolume(volume, `cannot be shared: ${first.node} is not connected to ${node}`)
 }

@@ -15,19 +15,21 @@ import { isConfirmedOff } from '../replica/unreachable-node.ts'
 export function lacksQuorumOn(state: StateView, volume: Volume, node: string): boolean {
   if (!volume.status.initialized || !needsQuorum(state, volume)) return false
 
-  const hasNone = ({ replication }: Replica): boolean => replication?.quorum === false
-  const own = volume.status.replicas.find((one) => one.node === node)
-  if (own && isDiskful(own)) return hasNone(own)
-  return dataReplicas(volume).every((one) => hasNone(one) || !isOnline(state, one.node))
+  const lacksQuorum = ({ replication }: Replica): boolean => replication?.quorum === false
+  const localReplica = volume.status.replicas.find((replica) => replica.node === node)
+  if (localReplica && isDiskful(localReplica)) return lacksQuorum(localReplica)
+  return dataReplicas(volume).every(
+    (replica) => lacksQuorum(replica) || !isOnline(state, replica.node),
+  )
 }
 
 /** Whether the node has an attachment that DRBD will not promote unless quorum is overridden. */
 export function awaitsQuorumOverride(state: StateView, volume: Volume, node: string): boolean {
-  const attachment = volume.status.attachments?.find((one) => one.node === node)
-  const own = dataReplicas(volume).find((one) => one.node === node)
+  const attachment = volume.status.attachments?.find((candidate) => candidate.node === node)
+  const localReplica = dataReplicas(volume).find((replica) => replica.node === node)
   if (!attachment || attachment.overridesQuorum) return false
 
-  return own?.replication?.role === 'Secondary' && lacksQuorumOn(state, volume, node)
+  return localReplica?.replication?.role === 'Secondary' && lacksQuorumOn(state, volume, node)
 }
 
 /**
@@ -42,49 +44,60 @@ export function requireQuorumOverride(
 ): void {
   const { name } = volume.meta
   const problem = `has no quorum on node ${node}`
-  const copies = dataReplicas(volume)
-  const own = copies.find((one) => one.node === node)
-  if (!own) refuseVolume(volume, problem, `no replica has quorum; see keelson volume show ${name}`)
-
-  const missing = copies.filter((one) => one !== own && !isConnected(own, one.node))
-  const nodes = missing.map((one) => one.node).join(', ')
-  const quorate = missing.find((one) => isQuorate(state, one))
-  const repair = `restore the replication link to ${nodes}`
-  if (quorate) refuseVolume(volume, problem, `${repair}, or use ${quorate.node}, which has quorum`)
-  if (missing.some((one) => isOnline(state, one.node))) refuseVolume(volume, problem, repair)
-
-  const isPrimary = own.replication?.role === 'Primary'
-  if (force && !isPrimary) return
-
-  // Quorum guards against stale data and a second writer. Fencing rules out the second.
-  if (!isPrimary && needsOnlyFencing(state, volume, own, missing)) {
-    const unfenced = missing.find((one) => !isConfirmedOff(state, volume, one.node))?.node
-    if (unfenced === undefined) return
-
-    const confirm = `if ${unfenced} is powered off: keelson node confirm-off ${unfenced}`
-    refuseVolume(volume, problem, `bring ${nodes} back online`, confirm)
+  const replicas = dataReplicas(volume)
+  const localReplica = replicas.find((replica) => replica.node === node)
+  if (!localReplica) {
+    refuseVolume(volume, problem, `no replica has quorum; see keelson volume show ${name}`)
   }
 
-  const detach = isPrimary ? `keelson volume detach ${name}, then ` : ''
+  const missing = replicas.filter(
+    (replica) => replica !== localReplica && !isConnected(localReplica, replica.node),
+  )
+
+  const missingNodes = missing.map((replica) => replica.node).join(', ')
+  const quorate = missing.find((replica) => isQuorate(state, replica))
+  const repairHint = `restore the replication link to ${missingNodes}`
+  if (quorate) {
+    refuseVolume(volume, problem, `${repairHint}, or use ${quorate.node}, which has quorum`)
+  }
+
+  if (missing.some((replica) => isOnline(state, replica.node))) {
+    refuseVolume(volume, problem, repairHint)
+  }
+
+  const isPrimary = localReplica.replication?.role === 'Primary'
+  if (force && !isPrimary) return
+
+  // Quorum guards against stale data and a second writer. If the data is current, fencing the
+  // missing nodes is enough.
+  if (!isPrimary && needsOnlyFencing(state, volume, localReplica, missing)) {
+    const unfenced = missing.find((replica) => !isConfirmedOff(state, volume, replica.node))?.node
+    if (unfenced === undefined) return
+
+    const confirmHint = `if ${unfenced} is powered off: keelson node confirm-off ${unfenced}`
+    refuseVolume(volume, problem, `bring ${missingNodes} back online`, confirmHint)
+  }
+
+  const detachFirst = isPrimary ? `keelson volume detach ${name}, then ` : ''
   refuseVolume(
     volume,
     problem,
-    `bring ${nodes} back online`,
-    `if that is impossible, continue with the data on ${node}, which may lack recent writes: ${detach}keelson volume attach ${name} --node ${node} --force`,
+    `bring ${missingNodes} back online`,
+    `if that is impossible, continue with the data on ${node}, which may lack recent writes: ${detachFirst}keelson volume attach ${name} --node ${node} --force`,
   )
 }
 
 function needsOnlyFencing(
   state: StateView,
   volume: Volume,
-  own: Replica,
+  localReplica: Replica,
   missing: readonly Replica[],
 ): boolean {
-  // A majority could return with a quorum of its own.
+  // If the missing replicas are a majority, they could return and form their own quorum.
   if (missing.length === 0 || isMajority(missing.length, dataReplicas(volume).length)) return false
 
-  // A restored cluster state does not know what such a node has written since the backup.
+  // After a restore, it is unknown what a node has written since the backup until it reports.
   if (missing.some(({ node }) => state.table('node').get(node)?.awaitsReport)) return false
 
-  return replicasNewerThan(state, volume, own).length === 0
+  return replicasNewerThan(state, volume, localReplica).length === 0
 }

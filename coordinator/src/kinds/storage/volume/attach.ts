@@ -42,12 +42,13 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   }
 
   const { attachments = [] } = volume.status
-  const own = attachments.find((one) => one.node === node)
+  const existing = attachments.find((attachment) => attachment.node === node)
   const overridesQuorum = lacksQuorumOn(state, volume, node)
-  const isRepeated = own && (own.expiresAt === undefined || sharedMs === 0)
-  const overridesDistrust =
-    command.force && volume.status.replicas.some((one) => one.node === node && !isCurrent(one))
-  if (isRepeated && !overridesQuorum && !overridesDistrust) {
+  const isRepeated = existing && (existing.expiresAt === undefined || sharedMs === 0)
+  const forcesStaleReplica =
+    command.force &&
+    volume.status.replicas.some((replica) => replica.node === node && !isCurrent(replica))
+  if (isRepeated && !overridesQuorum && !forcesStaleReplica) {
     if (awaitsCurrentReplica(state, volume, node)) refuseOldSource(state, volume, node)
 
     cancelDetach(draft, name, node)
@@ -69,49 +70,52 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     )
   }
 
-  const others = attachments.filter((one) => one.node !== node)
-  const isShared = sharedMs > 0 && others.length > 0 && !overridesQuorum
-  if (isShared) requireDualPrimarySafe(state, volume, others, node)
-  if (!isShared && !command.force) requireKnownWriters(state, volume, node)
+  const others = attachments.filter((attachment) => attachment.node !== node)
+  const isDualPrimary = sharedMs > 0 && others.length > 0 && !overridesQuorum
+  if (isDualPrimary) requireDualPrimarySafe(state, volume, others, node)
+  if (!isDualPrimary && !command.force) requireKnownWriters(state, volume, node)
 
-  const silenced = isShared ? [] : requireUnused(state, volume, command)
+  const fencedWriters = isDualPrimary ? [] : requireUnused(state, volume, command)
   if (overridesQuorum) requireQuorumOverride(state, volume, node, command.force)
 
   const accepted = command.force ? withoutUnrecordedWriter(volume) : volume
-  const usable = withUsableReplica(draft, accepted, command, silenced)
-  const expiresAt = isShared ? { expiresAt: stamp.now + sharedMs } : {}
+  const usable = withUsableReplica(draft, accepted, command, fencedWriters)
+
+  const expiresAt = isDualPrimary ? { expiresAt: stamp.now + sharedMs } : {}
   const granted: Attachment = overridesQuorum
     ? { node, attachedAt: stamp.now, overridesQuorum }
-    : { node, attachedAt: own?.attachedAt ?? stamp.now, ...expiresAt }
+    : { node, attachedAt: existing?.attachedAt ?? stamp.now, ...expiresAt }
 
-  putAttachments(draft, usable, isShared ? [...others, granted] : [granted])
+  putAttachments(draft, usable, isDualPrimary ? [...others, granted] : [granted])
   cancelDetach(draft, name, node)
 
   const { discardingNode } = usable.status
-  const isLoss = discardingNode !== undefined && discardingNode !== volume.status.discardingNode
-  const loss = isLoss ? `; newer writes on ${discardingNode} are discarded` : ''
-  const override = command.force
+  const discardsWrites =
+    discardingNode !== undefined && discardingNode !== volume.status.discardingNode
+
+  const discardNote = discardsWrites ? `; newer writes on ${discardingNode} are discarded` : ''
+  const overrideReason = command.force
     ? ', forced without quorum'
     : ', without quorum: the missing replicas are fenced'
 
-  const forced = overridesQuorum ? override : ''
-  const type = isLoss || overridesQuorum ? 'Warning' : 'Normal'
-  draft.event(type, 'VolumeAttached', `volume/${name}`, `on ${node}${forced}${loss}`)
+  const quorumNote = overridesQuorum ? overrideReason : ''
+  const type = discardsWrites || overridesQuorum ? 'Warning' : 'Normal'
+  draft.event(type, 'VolumeAttached', `volume/${name}`, `on ${node}${quorumNote}${discardNote}`)
   return draft.decision({ name })
 }
 
-/** Whether it is a replicated device: it may have one replica only. */
+/** Whether the volume uses DRBD, which is possible even with a single replica. */
 export function isReplicated({ status }: Volume): boolean {
   return status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined)
 }
 
 function requireLocal(volume: Volume, node: string): void {
-  const places = volume.status.replicas.map((replica) => replica.node)
-  if (places.includes(node)) return
+  const replicaNodes = volume.status.replicas.map((replica) => replica.node)
+  if (replicaNodes.includes(node)) return
 
   refuseVolume(
     volume,
-    `is not replicated, and can be used on ${places.join(', ')} only`,
+    `is not replicated, and can be used on ${replicaNodes.join(', ')} only`,
     'give it a class that always replicates, or use it there',
   )
 }
@@ -120,20 +124,28 @@ function requireLocal(volume: Volume, node: string): void {
  * Stores a volume with these attachments. An attachment concerns only its own node; all nodes are
  * notified of dual-primary mode, membership changes and discarded changes.
  */
-function putAttachments(draft: Draft, volume: Volume, wanted: readonly Attachment[]): void {
+function putAttachments(draft: Draft, volume: Volume, attachments: readonly Attachment[]): void {
   const before = draft.state.volumes.get(volume.meta.name)!.status
-  const had = before.attachments ?? []
-  putVolume(draft, withStatus(volume, { attachments: wanted.length > 0 ? wanted : undefined }))
+  const previous = before.attachments ?? []
+  putVolume(
+    draft,
+    withStatus(volume, { attachments: attachments.length > 0 ? attachments : undefined }),
+  )
 
   const { discardingNode, replicas } = volume.status
-  const isShared = [...had, ...wanted].some(({ expiresAt }) => expiresAt !== undefined)
-  const isWide =
-    isShared || before.replicas !== replicas || before.discardingNode !== discardingNode
+  const isDualPrimary = [...previous, ...attachments].some(
+    ({ expiresAt }) => expiresAt !== undefined,
+  )
 
-  for (const { node } of isWide ? replicas : [...had, ...wanted]) draft.touchNode(node)
+  const affectsAllNodes =
+    isDualPrimary || before.replicas !== replicas || before.discardingNode !== discardingNode
+
+  for (const { node } of affectsAllNodes ? replicas : [...previous, ...attachments]) {
+    draft.touchNode(node)
+  }
 }
 
-/** Ends the use of a volume on one node, or on all. */
+/** Detaches a volume from a node, or from all nodes if none is named. */
 export function decideDetachVolume(
   state: StateView,
   { node, stamp, volume: name }: CommandOf<'DetachVolume'>,
@@ -142,32 +154,37 @@ export function decideDetachVolume(
   if (node !== '') findNode(state, node)
 
   const draft = createDraft(state, stamp)
-  const isMeant = (one: { readonly node: string }) => node === '' || one.node === node
-  const attached = volume.status.attachments?.some(isMeant) ?? false
-  const client = volume.status.replicas.some((one) => isIdleClient(one) && isMeant(one))
-  if (!attached && !client) return draft.decision({ name })
+  const isSelected = (entry: { readonly node: string }) => node === '' || entry.node === node
+  const isAttached = volume.status.attachments?.some(isSelected) ?? false
+  const hasClient = volume.status.replicas.some(
+    (replica) => isDisklessClient(replica) && isSelected(replica),
+  )
+  if (!isAttached && !hasClient) return draft.decision({ name })
 
   requireNoConflict(state, volumeSubject(volume), 'detach', 'cannot be detached')
 
-  const silent = volume.status.attachments?.find(
-    (one) => isMeant(one) && !isOnline(state, one.node) && !isWriterFenced(state, volume, one.node),
+  const unfenced = volume.status.attachments?.find(
+    (attachment) =>
+      isSelected(attachment) &&
+      !isOnline(state, attachment.node) &&
+      !isWriterFenced(state, volume, attachment.node),
   )
-  if (silent) refuseUnreachableWriter(state, volume, silent.node, 'is attached')
+  if (unfenced) refuseUnreachableWriter(state, volume, unfenced.node, 'is attached')
 
-  detach(draft, volume, isMeant)
+  detach(draft, volume, isSelected)
   return draft.decision({ name })
 }
 
-/** Ends the use of a volume on a node that says it has closed it; not while a snapshot is taken. */
+/** Detaches a volume that a node has closed, unless an operation such as a snapshot forbids it. */
 export function detachFrom(draft: Draft, name: string, node: string): void {
   const volume = draft.get('volume', name)
-  const isAttached = volume?.status.attachments?.some((one) => one.node === node)
+  const isAttached = volume?.status.attachments?.some((attachment) => attachment.node === node)
   if (isAttached && !findConflict(draft.state, `volume/${name}`, 'detach')) {
-    detach(draft, volume!, (one) => one.node === node)
+    detach(draft, volume!, (attachment) => attachment.node === node)
   }
 }
 
-/** Keeps an attachment whose detach is pending. */
+/** Cancels a deferred detach, so that the attachment stays. */
 export function cancelDetach(draft: Draft, name: string, node: string): void {
   const volume = draft.get('volume', name)!
   const conditions = volume.status.conditions.filter(({ type }) => type !== DETACHING_FROM + node)
@@ -176,29 +193,34 @@ export function cancelDetach(draft: Draft, name: string, node: string): void {
   }
 }
 
-function isIdleClient({ phase, role }: Replica): boolean {
+function isDisklessClient({ phase, role }: Replica): boolean {
   return role === 'Diskless' && phase !== 'Deleting'
 }
 
-/** Takes attachments away, and the replicas that were there for them only. */
+/** Removes the attachments and diskless clients of the selected nodes. */
 function detach(
   draft: Draft,
   volume: Volume,
-  isMeant: (one: { readonly node: string }) => boolean,
+  isSelected: (entry: { readonly node: string }) => boolean,
 ): void {
   const { attachments = [] } = volume.status
-  const ended = attachments.filter(isMeant)
-  const left = attachments.filter((one) => !isMeant(one))
+  const ended = attachments.filter(isSelected)
+  const remaining = attachments.filter((attachment) => !isSelected(attachment))
 
-  const isClient = (one: Replica) => isIdleClient(one) && isMeant(one)
+  const isClient = (replica: Replica) => isDisklessClient(replica) && isSelected(replica)
   const hasClient = volume.status.replicas.some(isClient)
-  putAttachments(draft, hasClient ? withReplicasDeleting(volume, isClient) : volume, left)
+  putAttachments(draft, hasClient ? withReplicasDeleting(volume, isClient) : volume, remaining)
 
-  const from = ended.map(({ node }) => node)
-  draft.event('Normal', 'VolumeDetached', `volume/${volume.meta.name}`, `from ${from.join(', ')}`)
+  const detachedNodes = ended.map(({ node }) => node)
+  draft.event(
+    'Normal',
+    'VolumeDetached',
+    `volume/${volume.meta.name}`,
+    `from ${detachedNodes.join(', ')}`,
+  )
 }
 
-/** Ends second attachments whose time is over; one that cannot end now is looked at again. */
+/** Ends expired dual-primary attachments. Those that cannot end now are retried later. */
 export function decideExpireAttachments(
   state: StateView,
   { stamp, volumes }: CommandOf<'ExpireAttachments'>,
@@ -206,20 +228,20 @@ export function decideExpireAttachments(
   const draft = createDraft(state, stamp)
   for (const name of volumes) {
     const volume = state.volumes.get(name)
-    const over = expiredAttachment(volume, stamp.now)
-    if (!volume || !over || !isOnline(state, over.node)) continue
+    const expired = expiredAttachment(volume, stamp.now)
+    if (!volume || !expired || !isOnline(state, expired.node)) continue
     if (findConflict(state, volumeSubject(volume), 'detach')) continue
 
-    detach(draft, volume, ({ node }) => node === over.node)
+    detach(draft, volume, ({ node }) => node === expired.node)
 
-    const message = `the dual-primary period on ${over.node} has expired; close the device there`
+    const message = `the dual-primary period on ${expired.node} has expired; close the device there`
     draft.event('Warning', 'VolumeSharingOver', `volume/${name}`, message)
   }
 
   return draft.decision({ name: '' })
 }
 
-/** The attachment of a volume that has ended by now; undefined if none has. */
+/** The volume's dual-primary attachment, if its time limit has passed. */
 export function expiredAttachment(volume: Volume | undefined, now: number): Attachment | undefined {
   return volume?.status.attachments?.find(({ expiresAt = now + 1 }) => expiresAt <= now)
 }

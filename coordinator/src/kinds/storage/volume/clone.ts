@@ -69,11 +69,11 @@ import { markDeleting } from './volume.ts'
 
 /** How the caller treats the new volume. */
 export interface CopyOptions {
-  /** It moves the volume to where its rules hold, or else calls `leaveCrowdedGroups`. */
+  /** The caller moves the volume to satisfy its rules, or else calls `leaveCrowdedGroups`. */
   readonly isPlacedLater?: boolean
 }
 
-/** Makes a volume of a snapshot, on the nodes that have the snapshot. */
+/** Creates a volume from a snapshot, on the nodes that have the snapshot. */
 export function decideRestoreSnapshot(
   state: StateView,
   command: CommandOf<'RestoreSnapshot'>,
@@ -81,9 +81,15 @@ export function decideRestoreSnapshot(
 ): Decision {
   const { stamp, volume: name } = command
   const snapshot = findSnapshot(state, command.snapshot)
-  const { sizeBytes: least } = snapshot.status
+  const { sizeBytes: sourceBytes } = snapshot.status
   const source = findVolume(state, snapshot.spec.volume)
-  const sizeBytes = atLeast(least, command.sizeBytes, `snapshot "${command.snapshot}"`, 'a volume')
+  const sizeBytes = atLeast(
+    sourceBytes,
+    command.sizeBytes,
+    `snapshot "${command.snapshot}"`,
+    'a volume',
+  )
+
   const losesClass =
     !command.storageClass && !isPlacedLater && isLeftOutsideClass(state, snapshot, source)
 
@@ -91,6 +97,7 @@ export function decideRestoreSnapshot(
   const { notes, spec: base } = deriveSpec(state, source, command, command.snapshot)
   const protection = command.deletionProtection && { deletionProtection: true }
   const spec = { ...base, ...protection, sizeBytes }
+
   const draft = createDraft(state, stamp)
   const { tenant = '' } = originOf(command, source)
   if (isRepeatedCopy(state.volumes.get(name), spec, tenant)) return draft.decision({ name })
@@ -104,7 +111,7 @@ export function decideRestoreSnapshot(
   const meta = newMeta(name, command.labels, stamp, originOf(command, source))
   const { preferred, spare } = restoreSources(state, snapshot)
   const isCountImplied = !command.replicas && !command.storageClass
-  makeOf(draft, preferred, { meta, spec }, sizeBytes, { spare, isCountImplied })
+  createInSourcePools(draft, preferred, { meta, spec }, sizeBytes, { spare, isCountImplied })
   requireTenantRules(draft, name, source)
   if (!isPlacedLater) notes.push(...leaveCrowdedGroups(draft, name))
 
@@ -126,12 +133,12 @@ function restoreSources(state: StateView, snapshot: Snapshot) {
     )
   }
 
-  const open = online.filter(({ node }) => state.nodes.get(node)?.spec.schedulable)
-  const preferred = open.length > 0 ? open : online.slice(0, 1)
+  const schedulable = online.filter(({ node }) => state.nodes.get(node)?.spec.schedulable)
+  const preferred = schedulable.length > 0 ? schedulable : online.slice(0, 1)
   return { preferred, spare: copies.filter((copy) => !preferred.includes(copy)) }
 }
 
-/** Makes a new volume with the present data of another. */
+/** Creates a volume as a point-in-time copy of another volume. */
 export function decideCloneVolume(
   state: StateView,
   command: CommandOf<'CloneVolume'>,
@@ -142,10 +149,11 @@ export function decideCloneVolume(
   const draft = createDraft(state, stamp)
   const existing = state.volumes.get(name)
   const snapshot = cloneSnapshotName(volume.meta.uid, existing?.meta.uid ?? stamp.uid)
-  const { sizeBytes: least } = volume.spec
-  const sizeBytes = atLeast(least, command.sizeBytes, `volume "${command.volume}"`, 'a copy')
+  const { sizeBytes: sourceBytes } = volume.spec
+  const sizeBytes = atLeast(sourceBytes, command.sizeBytes, `volume "${command.volume}"`, 'a copy')
   const { notes, spec: base } = copiedSpec(state, volume, command, snapshot)
   const spec = { ...base, sizeBytes }
+
   const { tenant = '' } = originOf(command, volume)
   if (isRepeatedCopy(existing, spec, tenant)) return draft.decision({ name })
 
@@ -154,11 +162,11 @@ export function decideCloneVolume(
   }
 
   const sources = snapshotSourceReplicas(state, volume)
-  const wanted = { name: snapshot, uid: snapshotUid, volume, sources }
-  takeSnapshots(draft, [wanted], {}, sources.length > 1)
+  const requested = { name: snapshot, uid: snapshotUid, volume, sources }
+  takeSnapshots(draft, [requested], {}, sources.length > 1)
 
   const meta = newMeta(name, labels, stamp, originOf(command, volume))
-  makeOf(draft, sources, { meta, spec }, least + sizeBytes)
+  createInSourcePools(draft, sources, { meta, spec }, sourceBytes + sizeBytes)
   requireTenantRules(draft, name, volume)
   if (!isPlacedLater) notes.push(...leaveCrowdedGroups(draft, name))
 
@@ -169,7 +177,7 @@ export function decideCloneVolume(
   return draft.decision({ name, operation, notes })
 }
 
-/** Like a clone, from a hidden snapshot that the caller has started. The clone deletes it. */
+/** Clones from a hidden snapshot that the caller has started, and deletes it afterwards. */
 export function decideCloneFromHidden(
   state: StateView,
   command: CommandOf<'RestoreSnapshot'>,
@@ -180,7 +188,7 @@ export function decideCloneFromHidden(
   const { notes, spec } = copiedSpec(state, source, command, command.snapshot)
   const meta = newMeta(name, labels, stamp, originOf(command, source))
   const draft = createDraft(state, stamp)
-  makeOf(draft, snapshot.status.replicas, { meta, spec }, spec.sizeBytes)
+  createInSourcePools(draft, snapshot.status.replicas, { meta, spec }, spec.sizeBytes)
   recordProtection(draft, name, source, notes)
 
   const message = `copying ${source.meta.name} (${formatSize(spec.sizeBytes)})`
@@ -188,23 +196,25 @@ export function decideCloneFromHidden(
   return draft.decision({ name, operation, notes })
 }
 
-/** Reports of the new volume and of the snapshot carry it on. */
+/** The state machine of a clone. Reports on the new volume and on its snapshot advance it. */
 export const volumeClone: OperationType<Volume, 'Copying'> = {
   ...VOLUME_OPERATION_SUBJECT,
   kind: 'VolumeClone',
   stageOf: () => 'Copying',
-  stages: { Copying: { Succeeded: isCopied, Failed: hasNoSource, Cancelled: deleteAgain } },
+  stages: {
+    Copying: { Succeeded: finishWhenCopied, Failed: failIfSourceMissing, Cancelled: cancelCopy },
+  },
   claims(volume) {
-    const own = volumeClaim(volume, 'populating', 'it is still being created')
+    const populating = volumeClaim(volume, 'populating', 'it is still being created')
     const { image } = volume.spec
-    if (image === undefined) return [own, sourceSnapshotClaim(volume)]
+    if (image === undefined) return [populating, sourceSnapshotClaim(volume)]
     return [
-      own,
+      populating,
       sourceSnapshotClaim(volume),
       {
         subject: `image/${image}`,
         activity: 'reading',
-        description: `it is being copied to ${own.subject}`,
+        description: `it is being copied to ${populating.subject}`,
       },
     ]
   },
@@ -214,13 +224,17 @@ export const volumeClone: OperationType<Volume, 'Copying'> = {
     if (wasCompleted(state.snapshots.get(sourceSnapshot))) return waits
 
     const reason = image === undefined ? 'a snapshot of the source' : `image "${image}"`
-    const taking = state.runningOperation('SnapshotCreate', `snapshot/${sourceSnapshot}`)
-    return [{ reason, expectedMs: copyTimeMs(sizeBytes) }, ...waits, ...waitsOfChild(taking)]
+    const snapshotOperation = state.runningOperation('SnapshotCreate', `snapshot/${sourceSnapshot}`)
+    return [
+      { reason, expectedMs: copyTimeMs(sizeBytes) },
+      ...waits,
+      ...waitsOfChild(snapshotOperation),
+    ]
   },
   onNodeLost: { Copying: continueWithoutNode },
 }
 
-function isCopied(draft: Draft, volume: Volume): StepResult<Volume> {
+function finishWhenCopied(draft: Draft, volume: Volume): StepResult<Volume> {
   if (!isCloneComplete(volume)) return undefined
 
   const snapshot = draft.state.snapshots.get(volume.spec.sourceSnapshot)
@@ -228,7 +242,12 @@ function isCopied(draft: Draft, volume: Volume): StepResult<Volume> {
   return [volume, `copied ${formatSize(volume.spec.sizeBytes)}`]
 }
 
-function hasNoSource(draft: Draft, volume: Volume, operation: Operation): StepResult<Volume> {
+/** Fails a clone whose snapshot is gone. For an image, works on creating the snapshot instead. */
+function failIfSourceMissing(
+  draft: Draft,
+  volume: Volume,
+  operation: Operation,
+): StepResult<Volume> {
   const { image, sourceSnapshot } = volume.spec
   const snapshot = draft.state.snapshots.get(sourceSnapshot)
   if (snapshot && snapshot.status.phase !== 'Deleting') return undefined
@@ -250,12 +269,12 @@ function hasNoSource(draft: Draft, volume: Volume, operation: Operation): StepRe
   return [volume, 'the snapshot for the clone could not be taken']
 }
 
-/** Ends when every copy is there. */
+/** The state machine of a snapshot restore. It ends when every data replica is Ready. */
 export const snapshotRestore: OperationType<Volume, 'Copying'> = {
   ...VOLUME_OPERATION_SUBJECT,
   kind: 'SnapshotRestore',
   stageOf: () => 'Copying',
-  stages: { Copying: { Succeeded: isRestored, Cancelled: deleteAgain } },
+  stages: { Copying: { Succeeded: finishWhenRestored, Cancelled: cancelCopy } },
   claims: (volume) => [
     volumeClaim(
       volume,
@@ -277,7 +296,7 @@ function continueWithoutNode(
   if (cause === 'deleted') {
     const hasSource =
       !volume.status.initialized ||
-      dataReplicas(volume).some((one) => one.node !== node && hasSynced(one))
+      dataReplicas(volume).some((replica) => replica.node !== node && hasSynced(replica))
 
     return hasSource
       ? { action: 'continue', record: volume }
@@ -294,7 +313,7 @@ function continueWithoutNode(
     : { action: 'continue', record: retireReplica(draft, volume, lost) }
 }
 
-function isRestored(_: Draft, volume: Volume): StepResult<Volume> {
+function finishWhenRestored(_: Draft, volume: Volume): StepResult<Volume> {
   if (!isCloneComplete(volume)) return undefined
   return [volume, `restored ${formatSize(volume.status.actualSizeBytes)}`]
 }
@@ -305,8 +324,8 @@ export function isCloneComplete(volume: Volume): boolean {
   return copies.length > 0 && copies.every(({ phase }) => phase === 'Ready')
 }
 
-/** Takes a volume that is being made away; FAILED_PRECONDITION if it is used by now. */
-function deleteAgain(draft: Draft, volume: Volume): StepResult<Volume> {
+/** Cancels a copy by deleting its new volume. Raises FAILED_PRECONDITION if that is in use. */
+function cancelCopy(draft: Draft, volume: Volume): StepResult<Volume> {
   refuseInUse(draft.state, volume.meta.name)
   refuseAttached(draft.state, volume)
   markDeleting(draft, volume)
@@ -325,7 +344,7 @@ interface Fallbacks {
  * Places a new volume in its snapshot's pools, if each has enough free space. Additional replicas
  * are placed by the rules and sync from the first.
  */
-function makeOf(
+function createInSourcePools(
   draft: Draft,
   sources: readonly PoolLocation[],
   { meta, spec }: Pick<Volume, 'meta' | 'spec'>,
@@ -337,37 +356,35 @@ function makeOf(
   const isAllowed = ({ node, pool }: PoolLocation): boolean =>
     !needsEncryption || state.pools.get(poolId(node, pool))?.spec.encryption !== undefined
 
-  const used = sources.filter(isAllowed).slice(0, spec.replicas)
-  if (needsEncryption && used.length === 0) {
+  const sourcePools = sources.filter(isAllowed).slice(0, spec.replicas)
+  if (needsEncryption && sourcePools.length === 0) {
     refusePrecondition(
       `${spec.encrypted ? 'the copy' : `class "${spec.storageClass}"`} requires encryption, but the source is in an unencrypted pool`,
       'a copy starts in the pool of its source; move the source to an encrypted pool first',
     )
   }
 
-  for (const source of used) requirePoolCapacity(state, source, neededBytes)
+  for (const source of sourcePools) requirePoolCapacity(state, source, neededBytes)
+
   const isReplicated = spec.replicas > 1 || alwaysReplicates(state, spec)
   if (isReplicated) {
-    for (const { node } of used) requireReplication(state, node, meta.name)
+    for (const { node } of sourcePools) requireReplication(state, node, meta.name)
   }
 
   const status = { phase: 'Pending' as const, conditions: [], actualSizeBytes: 0 }
-  let replicas: readonly Replica[] = newReplicas(state, used, '', isReplicated)
+  let replicas: readonly Replica[] = newReplicas(state, sourcePools, '', isReplicated)
   while (replicas.length < spec.replicas) {
     const volume = { meta, spec, status: { ...status, replicas } }
     try {
       const request = { node: '', pool: '', stamp: draft.stamp, volume: meta.name }
-      replicas = withNewDataReplica(
-        state,
-        replicas,
-        placeAddedReplica(state, volume, request).place,
-      ).replicas
+      const { place } = placeAddedReplica(state, volume, request)
+      replicas = withNewDataReplica(state, replicas, place).replicas
     } catch (error) {
       if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
 
       const place = spare
         .filter(isAllowed)
-        .find(({ node }) => replicas.every((one) => one.node !== node))
+        .find(({ node }) => replicas.every((replica) => replica.node !== node))
       if (!place && isCountImplied) break
       if (!place) throw error
 

@@ -54,15 +54,15 @@ export const volumeCheck: ConvergenceCheck<Volume> = {
     // No workload depends on a cached image, which is downloaded again when it is needed.
     if (isImageCopy(meta.name)) return [{ ...pending(volume), causes }]
 
-    const found = [...outage(volume), ...splitBrain(volume)]
+    const divergences = [...outage(volume), ...splitBrain(volume)]
     if (status.phase === 'Degraded') {
-      found.push({ problem: DEGRADED, message: describeReplicas(volume) })
+      divergences.push({ problem: DEGRADED, message: describeReplicas(volume) })
     }
 
     // A restore or an import is an operation on another resource.
-    if (status.phase === 'Pending' && !isRestoring(volume)) found.push(pending(volume))
+    if (status.phase === 'Pending' && !isRestoring(volume)) divergences.push(pending(volume))
 
-    return found.map((divergence) => ({ causes, ...divergence }))
+    return divergences.map((divergence) => ({ causes, ...divergence }))
   },
 }
 
@@ -83,7 +83,7 @@ function outage(volume: Volume): readonly Divergence[] {
   return [{ problem: UNAVAILABLE, message, delayMs: OUTAGE_DELAY_MS }]
 }
 
-/** It has no cause, because it stays when every node is back. */
+/** A split brain lists no node as its cause, because it persists when every node is back. */
 function splitBrain({ status }: Volume): readonly Divergence[] {
   return status.conditions
     .filter((condition) => condition.type === 'SplitBrain' && condition.status === 'True')
@@ -108,6 +108,9 @@ function describeReplicas(volume: Volume): string {
   const ready = replicas.filter((replica) => isDiskful(replica) && replica.phase === 'Ready')
   const count = `${ready.length} of ${volume.spec.replicas} replicas are healthy`
 
-  const telling = [...unreadyReplicas(volume), ...replicas].find(({ message }) => message !== '')
-  return telling ? `${count}; ${telling.node}: ${telling.message}` : count
+  const withMessage = [...unreadyReplicas(volume), ...replicas].find(
+    ({ message }) => message !== '',
+  )
+
+  return withMessage ? `${count}; ${withMessage.node}: ${withMessage.message}` : count
 }

@@ -1,4 +1,4 @@
-/** Keeps hard placement rules true for a copy, which starts in its source's pools unscheduled. */
+/** Enforces hard placement rules for a copy, which starts in its source's pools, unscheduled. */
 import {
   type GroupRule,
   hasSnapshotCopy,
@@ -14,7 +14,7 @@ import { refusePrecondition } from '../../common/refuse.ts'
 import { isUnconstrained } from '../../common/rules.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 
-/** Raises FAILED_PRECONDITION if a copy for another tenant may not be where its source is. */
+/** Raises FAILED_PRECONDITION if a copy's tenant may not use the pools of the copy's source. */
 export function requireTenantRules(draft: Draft, name: string, source: Volume): void {
   const volume = draft.get('volume', name)!
   // The owner's data is in these pools already, and must stay restorable.
@@ -30,8 +30,8 @@ export function requireTenantRules(draft: Draft, name: string, source: Volume): 
 }
 
 /**
- * Takes a new copy that stays where it is out of the required anti-affinity groups that have no
- * room for it there. As a member, it would also make its source noncompliant. Returns the notes.
+ * Removes a new copy from each required anti-affinity group that its location violates. As a
+ * member, it would also make its source noncompliant. Returns notes for the user.
  */
 export function leaveCrowdedGroups(draft: Draft, name: string): readonly string[] {
   const volume = draft.get('volume', name)!
@@ -39,10 +39,14 @@ export function leaveCrowdedGroups(draft: Draft, name: string): readonly string[
   const crowded = rules?.groups.filter((group) => isCrowded(draft, volume, group)) ?? []
   if (!rules || crowded.length === 0) return []
 
-  const kept = { ...rules, groups: rules.groups.filter((group) => !crowded.includes(group)) }
+  const remainingRules = {
+    ...rules,
+    groups: rules.groups.filter((group) => !crowded.includes(group)),
+  }
+
   draft.put('volume', name, {
     ...volume,
-    spec: isUnconstrained(kept) ? spec : { ...spec, rules: kept },
+    spec: isUnconstrained(remainingRules) ? spec : { ...spec, rules: remainingRules },
   })
 
   return crowded.map(
@@ -54,7 +58,7 @@ export function leaveCrowdedGroups(draft: Draft, name: string): readonly string[
 function isCrowded({ state }: Draft, volume: Volume, group: GroupRule): boolean {
   if (group.relation !== 'Apart' || group.strength !== 'Required') return false
 
-  return breaks(state, volume, { rules: { ...NO_RULES, groups: [group] } })
+  return violatesConstraints(state, volume, { rules: { ...NO_RULES, groups: [group] } })
 }
 
 /** Whether a storage migration left the snapshot in pools that its volume's class rules out. */
@@ -71,7 +75,7 @@ export function isLeftOutsideClass(state: StateView, snapshot: Snapshot, source:
     pool: copy.pool,
   }))
 
-  return breaks(
+  return violatesConstraints(
     state,
     { ...source, status: { ...source.status, replicas } },
     { pool, storageClass },
@@ -79,7 +83,11 @@ export function isLeftOutsideClass(state: StateView, snapshot: Snapshot, source:
 }
 
 /** Whether the volume's pools break these constraints, regardless of any others. */
-function breaks(state: StateView, volume: Volume, constraints: Partial<Volume['spec']>): boolean {
+function violatesConstraints(
+  state: StateView,
+  volume: Volume,
+  constraints: Partial<Volume['spec']>,
+): boolean {
   // Only a replica's first violation is reported, so another constraint could hide these.
   const unconstrained = { ...volume.spec, nodes: [], pool: '', rules: NO_RULES, storageClass: '' }
   const violations = (spec: Volume['spec']): string =>

@@ -13,7 +13,7 @@ import {
 } from '../../copies/index.ts'
 import { completeVolumeSpec } from '../replica/volume-record.ts'
 
-/** The spec of a volume that starts from a snapshot of another, and the protection it lacks. */
+/** The spec of a clone or restored volume, and notes on protection that it does not inherit. */
 export function copiedSpec(
   state: StateView,
   source: Volume,
@@ -21,7 +21,7 @@ export function copiedSpec(
   snapshot: string,
   protection: VolumeSource['protection'] = protectionOf(state, source),
 ): { readonly spec: Volume['spec']; readonly notes: string[] } {
-  const wanted: VolumeSource = {
+  const template: VolumeSource = {
     spec:
       storageClass === ''
         ? { ...source.spec, replicas: replicas || source.spec.replicas }
@@ -32,7 +32,7 @@ export function copiedSpec(
   }
 
   const notes = new Set<string>()
-  const { rules, ...spec } = copiedVolumeSpec(state, 'clone', wanted, notes, snapshot)
+  const { rules, ...spec } = copiedVolumeSpec(state, 'clone', template, notes, snapshot)
   return { spec: rules && !isUnconstrained(rules) ? { ...spec, rules } : spec, notes: [...notes] }
 }
 
@@ -79,7 +79,7 @@ export function isRepeatedCopy(
   return isRepeatedCreate<object>('volume', existing, { ...existing?.spec, ...requested }, tenant)
 }
 
-/** Whose a copy is. */
+/** The owner of a copy: the requested tenant, or else the tenant of the source. */
 export function originOf(
   { kubernetes, tenant }: Pick<CommandOf<'CloneVolume'>, 'kubernetes' | 'tenant'>,
   { meta }: Volume,
@@ -88,10 +88,15 @@ export function originOf(
   return { ...(owner !== undefined && { tenant: owner }), ...(kubernetes && { kubernetes }) }
 }
 
-/** The size asked for, or what there is; INVALID_ARGUMENT if that is more. */
-export function atLeast(least: number, asked: number, source: string, copy: string): number {
-  if (asked === 0 || asked >= least) return asked || least
+/** The requested size, or the source's size for 0. Raises INVALID_ARGUMENT if it is too small. */
+export function atLeast(
+  sourceBytes: number,
+  requestedBytes: number,
+  source: string,
+  copy: string,
+): number {
+  if (requestedBytes === 0 || requestedBytes >= sourceBytes) return requestedBytes || sourceBytes
 
-  const problem = `${source} has ${formatSize(least)}, ${copy} of ${formatSize(asked)} is too small`
+  const problem = `${source} has ${formatSize(sourceBytes)}, ${copy} of ${formatSize(requestedBytes)} is too small`
   throw new KeelsonError('INVALID_ARGUMENT', problem)
 }

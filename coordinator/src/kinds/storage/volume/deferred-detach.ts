@@ -12,14 +12,19 @@ import { putVolume, withStatus } from '../replica/volume-record.ts'
 import { cancelDetach, detachFrom } from './attach.ts'
 
 /** After `VmLeft` the node has closed the volume. After `DiskRemoved` a guest may still have it. */
-type Release = 'VmLeft' | 'DiskRemoved'
+type ReleaseReason = 'VmLeft' | 'DiskRemoved'
 
 /** Detaches a volume from a node, now or as soon as that is safe. */
-export function releaseVolume(draft: Draft, name: string, node: string, reason: Release): void {
+export function releaseVolume(
+  draft: Draft,
+  name: string,
+  node: string,
+  reason: ReleaseReason,
+): void {
   const volume = draft.get('volume', name)
-  if (!volume?.status.attachments?.some((one) => one.node === node)) return
+  if (!volume?.status.attachments?.some((attachment) => attachment.node === node)) return
 
-  const message = obstacleOf(draft.state, name, node, reason)
+  const message = whyDetachDeferred(draft.state, name, node, reason)
   if (message === undefined) return detachFrom(draft, name, node)
 
   const condition = { type: DETACHING_FROM + node, status: 'True', reason, message } as const
@@ -27,25 +32,25 @@ export function releaseVolume(draft: Draft, name: string, node: string, reason: 
   if (conditions !== volume.status.conditions) putVolume(draft, withStatus(volume, { conditions }))
 }
 
-function obstacleOf(
+function whyDetachDeferred(
   state: StateView,
   name: string,
   node: string,
-  reason: Release,
+  reason: ReleaseReason,
 ): string | undefined {
   if (state.volumes.get(name)?.status.migration) return 'waiting for a storage migration'
   if (findConflict(state, `volume/${name}`, 'detach')) return 'waiting for a snapshot'
   if (reason === 'VmLeft') return undefined
   if (!isOnline(state, node)) return 'waiting for the node, which is offline'
 
-  const isShared = state.volumes.get(name)?.status.attachments?.length === 2
+  const isDualPrimary = state.volumes.get(name)?.status.attachments?.length === 2
 
   // No record says which VM had the disk.
   const isMigrating = [...state.nodeIndex.vmsOn(node)].some(
     (vm) => state.virtualMachines.get(vm)?.status.targetNode,
   )
 
-  return isShared && isMigrating ? 'waiting for a live migration' : undefined
+  return isDualPrimary && isMigrating ? 'waiting for a live migration' : undefined
 }
 
 /** Carries out the pending detaches that are possible now, unless a VM uses the volume again. */
@@ -61,7 +66,7 @@ export function decideFinishDetaches(
       const node = type.slice(DETACHING_FROM.length)
       const isUsed = [...state.nodeIndex.vmsOf(name)].some((vm) => isAssigned(state, vm, node))
       if (isUsed) cancelDetach(draft, name, node)
-      else releaseVolume(draft, name, node, reason as Release)
+      else releaseVolume(draft, name, node, reason as ReleaseReason)
     }
   }
 

@@ -12,8 +12,8 @@ import { applySafetyRule, findWriter } from '../replica/safety-rule.ts'
 import { connectedPeerOf, isConfirmedOff, isUsedOn } from '../replica/unreachable-node.ts'
 
 /**
- * Requires that no other node uses or might use the volume. Returns the unreachable nodes that used
- * it and may have unreplicated writes; a user has confirmed that they are off.
+ * Raises FAILED_PRECONDITION if another node uses or might use the volume. Returns the offline
+ * writers that may have unreplicated writes, but are confirmed off or overridden with `force`.
  */
 export function requireUnused(
   state: StateView,
@@ -21,47 +21,54 @@ export function requireUnused(
   { force, node }: Pick<CommandOf<'AttachVolume'>, 'force' | 'node'>,
 ): readonly string[] {
   const { attachments = [], discardingNode, replicas } = volume.status
-  const attached = attachments.map((one) => one.node)
+  const attachedNodes = attachments.map((attachment) => attachment.node)
 
   // The last report of a retired replica stays in the record until its node returns.
-  const isRetired = (one: Replica): boolean =>
-    one.phase === 'Deleting' && !isOnline(state, one.node) && !findWriter(volume, one.node)
+  const isRetired = (replica: Replica): boolean =>
+    replica.phase === 'Deleting' &&
+    !isOnline(state, replica.node) &&
+    !findWriter(volume, replica.node)
 
-  const using = replicas.filter((one) => isUsedOn(volume, one.node) && !isRetired(one))
-  const users = new Set([...attached, ...using.map((one) => one.node)])
-  users.delete(node)
+  const usedReplicas = replicas.filter(
+    (replica) => isUsedOn(volume, replica.node) && !isRetired(replica),
+  )
 
-  const silenced: string[] = []
-  for (const user of users) {
-    if (state.nodes.get(user)?.status.phase === 'Online') {
-      refuseUsed(volume, user, attached.includes(user))
+  const writers = new Set([...attachedNodes, ...usedReplicas.map((replica) => replica.node)])
+  writers.delete(node)
+
+  const fencedWriters: string[] = []
+  for (const writer of writers) {
+    if (state.nodes.get(writer)?.status.phase === 'Online') {
+      refuseUsed(volume, writer, attachedNodes.includes(writer))
     }
 
-    if (user === discardingNode || (!force && areWritesReplicated(state, volume, user))) continue
-
-    if (!force && !isConfirmedOff(state, volume, user)) {
-      refuseUnreachableWriter(state, volume, user, 'was last used')
+    if (writer === discardingNode || (!force && areWritesReplicated(state, volume, writer))) {
+      continue
     }
 
-    silenced.push(user)
+    if (!force && !isConfirmedOff(state, volume, writer)) {
+      refuseUnreachableWriter(state, volume, writer, 'was last used')
+    }
+
+    fencedWriters.push(writer)
   }
 
-  return silenced
+  return fencedWriters
 }
 
-function refuseUsed(volume: Volume, user: string, isAttached: boolean): never {
+function refuseUsed(volume: Volume, writer: string, isAttached: boolean): never {
   if (isAttached) {
     refuseVolumeInUse(
       volume,
-      `is attached on ${user}`,
-      `keelson volume detach ${volume.meta.name} --node ${user}`,
+      `is attached on ${writer}`,
+      `keelson volume detach ${volume.meta.name} --node ${writer}`,
     )
   }
 
-  const why = volume.status.replicas.find((one) => one.node === user)?.message
+  const detail = volume.status.replicas.find((replica) => replica.node === writer)?.message
   return refuseVolumeInUse(
     volume,
-    `is still primary on ${user}, being detached${why ? `: ${why}` : ''}`,
+    `is still primary on ${writer}, being detached${detail ? `: ${detail}` : ''}`,
   )
 }
 
@@ -71,8 +78,8 @@ export function isWriterFenced(state: StateView, volume: Volume, node: string): 
 }
 
 /** Whether a lost node is outvoted: it cannot write, and a current replica has all its writes. */
-export function areWritesReplicated(state: StateView, given: Volume, node: string): boolean {
-  const volume = applySafetyRule(state, given)
+export function areWritesReplicated(state: StateView, original: Volume, node: string): boolean {
+  const volume = applySafetyRule(state, original)
 
   // A VM can be assigned to a node before its volumes are attached there.
   const memberships = [membershipOf(state, volume)]
@@ -80,7 +87,7 @@ export function areWritesReplicated(state: StateView, given: Volume, node: strin
   return isOutvoted(state, volume, writer)
 }
 
-/** FAILED_PRECONDITION, reason `in-use`: the node's state is unknown. */
+/** Raises FAILED_PRECONDITION with the reason `in-use` for an unreachable node that may write. */
 export function refuseUnreachableWriter(
   state: StateView,
   volume: Volume,
@@ -89,11 +96,11 @@ export function refuseUnreachableWriter(
 ): never {
   const { offlineSince } = state.nodes.get(node)?.status ?? {}
   const since = offlineSince ? ` since ${new Date(offlineSince).toISOString()}` : ''
-  const witness = connectedPeerOf(state, volume, node)
-  if (witness !== undefined) {
+  const connectedPeer = connectedPeerOf(state, volume, node)
+  if (connectedPeer !== undefined) {
     refuseVolumeInUse(
       volume,
-      `${problem} on ${node}, whose agent is unreachable${since}; but ${witness} still sees the node`,
+      `${problem} on ${node}, whose agent is unreachable${since}; but ${connectedPeer} still sees the node`,
       `start its agent again, or switch ${node} off`,
     )
   }

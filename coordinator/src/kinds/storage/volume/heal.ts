@@ -39,23 +39,24 @@ import {
 } from '../replica/volume-record.ts'
 import { replicationSettings } from '../replication/settings.ts'
 
-/** Nodes that have been silent for so long that what was on them is replaced. */
+/** The nodes that have been offline long enough for their replicas to be rebuilt elsewhere. */
 export function lostNodes(state: StateView, now: number): readonly Node[] {
   if (!replicationSettings(state).heal || isShutDown(state)) return []
-  return offline(state.nodes).filter(
+  return offlineNodes(state.nodes).filter(
     ({ meta }) => meta.deletionRequestedAt === undefined && isLongOffline(state, meta.name, now),
   )
 }
 
-/** Why nothing is replaced at present; undefined if it is. */
+/** Why healing is paused for the whole cluster; undefined if it is not. */
 export function whyNotHealing(state: StateView): string | undefined {
   if (isShutDown(state)) return 'the cluster is shut down'
 
-  const { healMaximumOfflinePercent: most } = replicationSettings(state)
+  const { healMaximumOfflinePercent: maxPercent } = replicationSettings(state)
   const counts = countByPhase(state.nodes)
-  const [all, away] = [state.nodes.size - (counts.get('Pending') ?? 0), counts.get('Offline') ?? 0]
-  if (away * 100 <= all * most) return undefined
-  return `${away} of ${all} nodes are offline, more than ${most} %`
+  const nodeCount = state.nodes.size - (counts.get('Pending') ?? 0)
+  const offlineCount = counts.get('Offline') ?? 0
+  if (offlineCount * 100 <= nodeCount * maxPercent) return undefined
+  return `${offlineCount} of ${nodeCount} nodes are offline, more than ${maxPercent} %`
 }
 
 /** How long a node may be offline before it is replaced. Infinite while healing is off or held. */
@@ -69,7 +70,7 @@ export function healingDelayMs(state: StateView, node: string): number {
     : Number.POSITIVE_INFINITY
 }
 
-/** Operations give up on a node when healing does. */
+/** Operations treat an offline node as lost after the same delay as healing. */
 export const NODE_LOSS_POLICY: NodeLossPolicy = {
   healingDelayMs,
   isConfirmedOff: (state, node) => currentOffConfirmation(state.nodes.get(node)) !== undefined,
@@ -81,7 +82,7 @@ export function isHealingConditionStale(state: StateView, node: Node): boolean {
   return reason !== (whyNotHealing(state) === undefined ? 'HostGone' : 'ManyOffline')
 }
 
-/** Notes at an unreachable node whether what was on it is replaced, with an event. */
+/** Records in a condition and an event whether a lost node's replicas are being rebuilt. */
 export function decideJudgeLostNode(
   state: StateView,
   { node: name, stamp }: CommandOf<'JudgeLostNode'>,
@@ -90,43 +91,43 @@ export function decideJudgeLostNode(
   const node = lostNodes(state, stamp.now).find(({ meta }) => meta.name === name)
   if (!node || !isHealingConditionStale(state, node)) return draft.decision({ name })
 
-  const why = whyNotHealing(state)
+  const pauseReason = whyNotHealing(state)
   const minutes = Math.floor((stamp.now - (node.status.offlineSince ?? stamp.now)) / 60_000)
-  const message = why
-    ? `not replaced: ${why}`
-    : `offline for ${minutes} min: ${countsOf(state, name)}`
+  const message = pauseReason
+    ? `not replaced: ${pauseReason}`
+    : `offline for ${minutes} min: ${summarizeLostReplicas(state, name)}`
 
   const condition = {
     type: REPLACED,
-    status: why ? ('False' as const) : ('True' as const),
+    status: pauseReason ? ('False' as const) : ('True' as const),
     message,
-    reason: why ? 'ManyOffline' : 'HostGone',
+    reason: pauseReason ? 'ManyOffline' : 'HostGone',
   }
 
   const conditions = setCondition(node.status.conditions, condition, stamp.now)
   draft.put('node', name, { ...node, status: { ...node.status, conditions } })
 
-  const type = why ? 'Warning' : 'Normal'
-  draft.event(type, why ? 'HealingHeld' : 'HealingStarted', `node/${name}`, message)
+  const type = pauseReason ? 'Warning' : 'Normal'
+  draft.event(type, pauseReason ? 'HealingHeld' : 'HealingStarted', `node/${name}`, message)
   return draft.decision({ name })
 }
 
-/** "to be rebuilt elsewhere: 12 replicas; without another replica: a, b, c". */
-function countsOf(state: StateView, node: string): string {
-  const replaced = replaceableVolumes(state, node).length
-  const alone = [...state.nodeIndex.volumesOn(node)].sort().filter((name) => {
-    const copies = dataReplicas(state.volumes.get(name)!)
-    return copies.length === 1 && copies[0]!.node === node && !isImageCopy(name)
+/** For example "to be rebuilt elsewhere: 12 replicas; without another replica: a, b, c". */
+function summarizeLostReplicas(state: StateView, node: string): string {
+  const replaceableCount = replaceableVolumes(state, node).length
+  const unrecoverable = [...state.nodeIndex.volumesOn(node)].sort().filter((name) => {
+    const diskful = dataReplicas(state.volumes.get(name)!)
+    return diskful.length === 1 && diskful[0]!.node === node && !isImageCopy(name)
   })
 
-  const some = `${alone.slice(0, 10).join(', ')}${alone.length > 10 ? ', …' : ''}`
+  const names = `${unrecoverable.slice(0, 10).join(', ')}${unrecoverable.length > 10 ? ', …' : ''}`
   return [
-    `to be rebuilt elsewhere: ${plural(replaced, 'replica')}`,
-    ...(alone.length > 0 ? [`without another replica: ${some}`] : []),
+    `to be rebuilt elsewhere: ${plural(replaceableCount, 'replica')}`,
+    ...(unrecoverable.length > 0 ? [`without another replica: ${names}`] : []),
   ].join('; ')
 }
 
-/** The volumes to heal for a lost node. An operation that refuses healing reacts first. */
+/** The volumes to heal for a lost node, except those whose running operation must react first. */
 export function lostReplicas(state: StateView, node: string): readonly string[] {
   return replaceableVolumes(state, node).filter((name) => canHeal(state, name))
 }
@@ -157,29 +158,29 @@ function canHeal(state: StateView, name: string): boolean {
 function replaceableVolumes(state: StateView, node: string): readonly string[] {
   return [...state.nodeIndex.volumesOn(node)].sort().filter((name) => {
     const volume = state.volumes.get(name)!
-    const own = findReplica(volume, node)
-    if (!own || own.phase === 'Deleting' || own.role === 'Diskless') return false
-    return dataReplicas(volume).some((copy) => copy.node !== node)
+    const replica = findReplica(volume, node)
+    if (!replica || replica.phase === 'Deleting' || replica.role === 'Diskless') return false
+    return dataReplicas(volume).some((other) => other.node !== node)
   })
 }
 
 /**
- * Volumes that have fewer copies than they should, because a node was forgotten, or no tiebreaker
- * beside an even number, because a copy has taken its place or no node was there for it.
+ * The volumes that need healing regardless of node state: they lack a replica, as after a node's
+ * deletion, lack a tiebreaker or have a needless one, or have two replicas in one failure domain.
  */
 export function underReplicatedVolumes(state: StateView): readonly string[] {
-  return short(state.volumes)
+  return volumesNeedingRepair(state.volumes)
     .map(({ meta }) => meta.name)
     .filter((name) => canHeal(state, name))
 }
 
-const short = createSelection(isShort)
-const offline = createSelection(({ status }: Node) => status.phase === 'Offline')
+const volumesNeedingRepair = createSelection(needsRepair)
+const offlineNodes = createSelection(({ status }: Node) => status.phase === 'Offline')
 
-function isShort(volume: Volume): boolean {
+function needsRepair(volume: Volume): boolean {
   return (
     volume.status.phase !== 'Deleting' &&
-    (lacksCopy(volume) || hasWrongParity(volume) || isCrowded(volume))
+    (lacksReplica(volume) || hasWrongParity(volume) || isCrowded(volume))
   )
 }
 
@@ -187,30 +188,37 @@ function isCrowded({ status }: Volume): boolean {
   return status.crowdedNodes !== undefined && status.phase === 'Ready'
 }
 
-function lacksCopy(volume: Volume): boolean {
-  const copies = dataReplicas(volume)
-  return copies.length < volume.spec.replicas && copies[0]?.drbdNodeId !== undefined
+function lacksReplica(volume: Volume): boolean {
+  const diskful = dataReplicas(volume)
+  return diskful.length < volume.spec.replicas && diskful[0]?.drbdNodeId !== undefined
 }
 
-/** Whether a tiebreaker is missing, or is left beside an odd number of replicas. */
+/** Whether an even number of Ready replicas has no tiebreaker, or an odd number has one. */
 function hasWrongParity(volume: Volume): boolean {
   const { replicas } = volume.status
-  const isThere = replicas.some(({ phase, role }) => role === 'TieBreaker' && phase !== 'Deleting')
-  const copies = dataReplicas(volume)
-  const isEven = copies.length % 2 === 0
-  return copies.length > 0 && isThere !== isEven && copies.every(({ phase }) => phase === 'Ready')
+  const hasTiebreaker = replicas.some(
+    ({ phase, role }) => role === 'TieBreaker' && phase !== 'Deleting',
+  )
+
+  const diskful = dataReplicas(volume)
+  const isEven = diskful.length % 2 === 0
+  return (
+    diskful.length > 0 &&
+    hasTiebreaker !== isEven &&
+    diskful.every(({ phase }) => phase === 'Ready')
+  )
 }
 
-/** Begins to make a lost or missing replica again, or notes at the volume why it cannot be. */
+/** Starts to rebuild a lost or missing replica, or records on the volume why that is blocked. */
 export function decideHealVolume(
   state: StateView,
   { node, stamp, volume: name }: CommandOf<'HealVolume'>,
 ): Decision {
   const draft = createDraft(state, stamp)
   const volume = state.volumes.get(name)
-  if (!volume || !isMeant(state, name, node, stamp.now)) return draft.decision({ name })
+  if (!volume || !isHealingDue(state, name, node, stamp.now)) return draft.decision({ name })
 
-  if (node === '' && !lacksCopy(volume)) {
+  if (node === '' && !lacksReplica(volume)) {
     const hasChanged = hasWrongParity(volume) && restoreParity(draft, volume)
     if (!hasChanged && isCrowded(volume)) restoreSpread(draft, volume)
     return draft.decision({ name })
@@ -220,7 +228,7 @@ export function decideHealVolume(
     const operation =
       node === ''
         ? addReplica(draft, { stamp, volume: name, node: '', pool: '' }, 'heal').operation
-        : replace(draft, volume, node)
+        : replaceReplica(draft, volume, node)
 
     const healing = requireFound(draft.get('volume', name), 'volume', name)
     const conditions = healing.status.conditions.filter(({ type }) => type !== HEALED)
@@ -228,7 +236,7 @@ export function decideHealVolume(
     return draft.decision({ name, operation })
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
-    return noteWhyNot(state, stamp, volume, error.message)
+    return recordHealingBlocked(state, stamp, volume, error.message)
   }
 }
 
@@ -252,10 +260,10 @@ function restoreParity(draft: Draft, volume: Volume): boolean {
   return true
 }
 
-/** What was true when this was asked for may not be any more. */
-function isMeant(state: StateView, volume: string, node: string, now: number): boolean {
+/** Checks again that healing is due, because the state may have changed since it was requested. */
+function isHealingDue(state: StateView, volume: string, node: string, now: number): boolean {
   if (!canHeal(state, volume)) return false
-  if (node === '') return isShort(state.volumes.get(volume)!)
+  if (node === '') return needsRepair(state.volumes.get(volume)!)
   if (whyNotHealing(state) !== undefined) return false
   if (replicasOfFailedPools(state, now).get(node)?.includes(volume)) return true
 
@@ -273,7 +281,7 @@ function requireLost(state: StateView, volume: Volume, node: string): void {
 }
 
 function findReplaceable(state: StateView, volume: Volume, node: string): Replica {
-  const own = findReplica(volume, node)!
+  const replica = findReplica(volume, node)!
 
   if (!isOnline(state, node)) {
     requireLost(state, volume, node)
@@ -285,28 +293,28 @@ function findReplaceable(state: StateView, volume: Volume, node: string): Replic
         ? 'stop and start its VM'
         : 'detach the volume'
 
-    const remedy = `restore the pool, ${release}, or run: keelson pool delete ${node}/${own.pool} --lost`
+    const remedy = `restore the pool, ${release}, or run: keelson pool delete ${node}/${replica.pool} --lost`
     refuseVolume(volume, `is attached on ${node}, whose pool has failed; ${remedy}`)
   } else {
     findMovableReplica(state, volume, node)
   }
 
-  requireRemovable(state, volume, own)
-  return own
+  requireRemovable(state, volume, replica)
+  return replica
 }
 
-function replace(draft: Draft, volume: Volume, node: string): string {
+function replaceReplica(draft: Draft, volume: Volume, node: string): string {
   const { state, stamp } = draft
-  const own = findReplaceable(state, volume, node)
+  const replica = findReplaceable(state, volume, node)
   const request = { stamp, volume: volume.meta.name, fromNode: node, toNode: '', toPool: '' }
 
-  // A replica that is parked while it is replaced cannot be attached; a node that is off needs no
-  // attachment.
-  const freed = isConfirmedOff(state, volume, node)
+  // Detach the volume from a fenced node. It needs no attachment, and DRBD 8.4 disconnects the
+  // replica during its replacement, which rules out an attachment.
+  const detached = isConfirmedOff(state, volume, node)
     ? withoutFencedWriter(state, volume, node)
     : volume
 
-  const { operation } = beginMove(draft, freed, own, request)
+  const { operation } = beginMove(draft, detached, replica, request)
   preemptOperations(
     draft,
     volumeSubject(volume),
@@ -317,7 +325,7 @@ function replace(draft: Draft, volume: Volume, node: string): string {
   return operation
 }
 
-/** Fencing gives up what a node wrote alone without quorum. The record has to say so. */
+/** Detaches a fenced node. If it could write without quorum, its writes are marked for discard. */
 function withoutFencedWriter(state: StateView, volume: Volume, node: string): Volume {
   const detached = withoutAttachment(volume, node)
   const writer = findWriter(volume, node)
@@ -326,7 +334,7 @@ function withoutFencedWriter(state: StateView, volume: Volume, node: string): Vo
   return withStatus(detached, { discardingNode: volume.status.discardingNode ?? node })
 }
 
-function noteWhyNot(
+function recordHealingBlocked(
   state: StateView,
   stamp: Draft['stamp'],
   volume: Volume,
@@ -335,8 +343,8 @@ function noteWhyNot(
   const draft = createDraft(state, stamp)
   const { name } = volume.meta
   const before = volume.status.conditions
-  const why = { type: HEALED, status: 'False', reason: 'Blocked', message } as const
-  const conditions = setCondition(before, why, stamp.now)
+  const condition = { type: HEALED, status: 'False', reason: 'Blocked', message } as const
+  const conditions = setCondition(before, condition, stamp.now)
   if (conditions === before) return draft.decision({ name })
 
   putVolume(draft, withStatus(volume, { conditions }))
@@ -344,5 +352,5 @@ function noteWhyNot(
   return draft.decision({ name })
 }
 
-/** Condition of an unreachable node: whether what was on it is replaced. */
+/** The type of the node condition that says whether a lost node's replicas are being rebuilt. */
 export const REPLACED = 'Replaced'

@@ -9,28 +9,28 @@ import { putVolume } from '../replica/volume-record.ts'
 import { snapshotSourceReplicas, takeSnapshots } from '../snapshot/snapshot.ts'
 
 /**
- * Sees to it that there is a snapshot that the volume can be made of, and says what that waits for.
- * Each call takes one step of it.
+ * Takes the next step toward the snapshot that a volume is cloned from: creates the image's cache
+ * volume, waits for the image to be written, or snapshots it. Returns a progress message.
  */
 export function prepareImageSource(draft: Draft, volume: Volume, imageName: string): string {
   const { state } = draft
   const image = draft.get('image', imageName)
-  const first = firstReplica(volume)
-  if (!image || !first) return `image "${imageName}" is gone`
+  const replica = firstReplica(volume)
+  if (!image || !replica) return `image "${imageName}" is gone`
 
-  const name = imageCacheVolumeIn(state, image, first)
-  const copy = draft.get('volume', name)
+  const name = imageCacheVolumeIn(state, image, replica)
+  const cacheVolume = draft.get('volume', name)
   try {
-    if (!copy) return makeCopy(draft, image, name, first)
+    if (!cacheVolume) return createCacheVolume(draft, image, name, replica)
 
     const { message = '', written = false } =
-      image.status.copies.find((one) => one.volume === name) ?? {}
-    if (!written) return `${first.node}: ${message || `waits for volume ${name}`}`
+      image.status.copies.find((entry) => entry.volume === name) ?? {}
+    if (!written) return `${replica.node}: ${message || `waits for volume ${name}`}`
 
     const { sourceSnapshot } = volume.spec
-    const sources = snapshotSourceReplicas(state, copy)
-    const wanted = { name: sourceSnapshot, uid: draft.stamp.uid, volume: copy, sources }
-    takeSnapshots(draft, [wanted], {}, false)
+    const sources = snapshotSourceReplicas(state, cacheVolume)
+    const requested = { name: sourceSnapshot, uid: draft.stamp.uid, volume: cacheVolume, sources }
+    takeSnapshots(draft, [requested], {}, false)
     return `copying image ${imageName}`
   } catch (error) {
     // Errors such as missing capacity or an offline node are transient.
@@ -38,11 +38,12 @@ export function prepareImageSource(draft: Draft, volume: Volume, imageName: stri
   }
 }
 
-function makeCopy(draft: Draft, image: Image, name: string, place: PoolLocation): string {
+function createCacheVolume(draft: Draft, image: Image, name: string, place: PoolLocation): string {
   const { state } = draft
   const { node, pool } = place
   const sizeBytes = alignUp(image.status.sizeBytes, VOLUME_ALIGNMENT_BYTES)
   requirePoolCapacity(state, place, sizeBytes)
+
   putVolume(draft, {
     meta: newMeta(name, {}, draft.stamp),
     spec: {

@@ -31,46 +31,46 @@ declare module '../../common/command.ts' {
     readonly AttachVolume: {
       readonly volume: string
       readonly node: string
-      /** How long a second node may also use it; 0 for one node only. */
+      /** The time limit for dual-primary mode; 0 for an exclusive attachment. */
       readonly sharedMs: number
       /** Treats an unreachable node as powered off, and discards newer data elsewhere. */
       readonly force: boolean
     }
-    /** Without a node from all. */
+    /** An empty `node` detaches the volume from all nodes. */
     readonly DetachVolume: { readonly volume: string; readonly node: string }
     readonly ExpireAttachments: { readonly volumes: readonly string[] }
     readonly FinishDetaches: { readonly volumes: readonly string[] }
     readonly DeleteVolume: { readonly name: string }
     readonly CloneVolume: {
       readonly volume: string
-      /** The new one. */
+      /** The name of the new volume. */
       readonly name: string
-      /** Absent or empty takes that of the volume. */
+      /** If absent or empty, the source volume's class. */
       readonly storageClass?: string
-      /** Absent or 0 takes what the class given says, without one as many as there are. */
+      /** If absent or 0, the count of the requested class, or else of the source volume. */
       readonly replicas?: number
-      /** 0 takes the volume's. */
+      /** If 0, the source volume's size. */
       readonly sizeBytes: number
       readonly labels: Labels
       /** A fresh UUID for the snapshot that is copied. */
       readonly snapshotUid: string
-    } & Copied
+    } & CopyOrigin
     readonly RestoreSnapshot: {
       readonly deletionProtection?: boolean | undefined
       readonly snapshot: string
       readonly volume: string
-      /** Absent or empty takes that of the volume. */
+      /** If absent or empty, the source volume's class. */
       readonly storageClass?: string
-      /** Absent or 0 takes what the class given says, without one as many as there are. */
+      /** If absent or 0, the count of the requested class, or else of the source volume. */
       readonly replicas?: number
       readonly sizeBytes: number
       readonly labels: Labels
-    } & Copied
+    } & CopyOrigin
   }
 }
 
-/** Whose a copy is: without a tenant that of what it is made of. */
-type Copied = { readonly [K in keyof ResourceOrigin]: ResourceOrigin[K] | undefined }
+/** The owner of a copy. Without a tenant, the copy belongs to the tenant of its source. */
+type CopyOrigin = { readonly [K in keyof ResourceOrigin]: ResourceOrigin[K] | undefined }
 
 export const volume = defineKind({
   resource: volumes,

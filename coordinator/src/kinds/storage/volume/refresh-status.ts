@@ -16,8 +16,8 @@ import { putVolume, withStatus } from '../replica/volume-record.ts'
 import { markDeleting } from './volume.ts'
 
 /**
- * Gives replicas on nodes that went offline the phase Unknown, and says whether rules are kept.
- * Copies of images leave nodes that are emptied.
+ * Sets the replicas of offline nodes to Unknown, updates each volume's compliance with its
+ * placement rules, and deletes image caches on cordoned nodes and pools.
  */
 export function decideRefreshVolumes(
   state: StateView,
@@ -33,18 +33,21 @@ export function decideRefreshVolumes(
       continue
     }
 
-    const next = withVerdict(draft, applySafetyRule(state, withLostReplicas(state, volume)))
+    const next = withComplianceCondition(
+      draft,
+      applySafetyRule(state, withOfflineReplicasUnknown(state, volume)),
+    )
     if (next !== volume) putVolume(draft, next)
   }
 
   return draft.decision({ name: '' })
 }
 
-function withLostReplicas(state: StateView, volume: Volume): Volume {
+function withOfflineReplicasUnknown(state: StateView, volume: Volume): Volume {
   if (!needsRefresh(state, volume.meta.name)) return volume
 
   const replicas = volume.status.replicas.map((replica) =>
-    isLost(state, replica)
+    isNewlyOffline(state, replica)
       ? { ...replica, phase: 'Unknown' as const, message: `node ${replica.node} is offline` }
       : replica,
   )
@@ -52,43 +55,50 @@ function withLostReplicas(state: StateView, volume: Volume): Volume {
   return withStatus(volume, { replicas })
 }
 
-function isLost(state: StateView, replica: Replica): boolean {
+function isNewlyOffline(state: StateView, replica: Replica): boolean {
   if (replica.phase === 'Unknown' || replica.phase === 'Deleting') return false
   return state.nodes.get(replica.node)?.status.phase !== 'Online'
 }
 
-/** Whether a volume has a replica on a node that is gone, and its record does not say so. */
+/** Whether a volume has a replica on an offline node that is not marked Unknown yet. */
 export function needsRefresh(state: StateView, name: string): boolean {
-  return state.volumes.get(name)?.status.replicas.some((replica) => isLost(state, replica)) ?? false
+  return (
+    state.volumes.get(name)?.status.replicas.some((replica) => isNewlyOffline(state, replica)) ??
+    false
+  )
 }
 
-/** The volume with its verdict; the same one if nothing is new. While copies change it stays. */
-function withVerdict(draft: Draft, volume: Volume): Volume {
+/**
+ * Updates the condition that says whether the placement rules are satisfied. Returns the same
+ * object if that is unchanged, or while the volume's replicas are changing.
+ */
+function withComplianceCondition(draft: Draft, volume: Volume): Volume {
   const { meta, status } = volume
   // An offline node may never confirm the deletion of its replica.
   const replicas = status.replicas.filter(
     ({ node, phase }) => phase !== 'Deleting' || isOnline(draft.state, node),
   )
 
-  const copies = replicas.filter(isDiskful)
+  const diskful = replicas.filter(isDiskful)
   const isChanging =
     (status.move ?? status.rollback ?? status.temporaryFor) !== undefined ||
-    copies.some(({ phase }) => phase === 'Deleting')
+    diskful.some(({ phase }) => phase === 'Deleting')
   if (meta.deletionRequestedAt !== undefined || isChanging) return volume
 
   const before = status.conditions.find(({ type }) => type === COMPLIANT)
-  const broken = brokenVolumeRules(draft.state, { ...volume, status: { ...status, replicas } }).map(
-    ({ why }) => why,
-  )
+  const violations = brokenVolumeRules(draft.state, {
+    ...volume,
+    status: { ...status, replicas },
+  }).map(({ why }) => why)
 
-  const message = broken.join('; ')
-  const verdict =
+  const message = violations.join('; ')
+  const compliance =
     message === ''
       ? ({ status: 'True', reason: 'RulesKept', message } as const)
       : ({ status: 'False', reason: 'RulesBroken', message } as const)
-  if (before?.status === verdict.status && before.message === message) return volume
+  if (before?.status === compliance.status && before.message === message) return volume
 
-  if (verdict.status === 'False') {
+  if (compliance.status === 'False') {
     draft.event('Warning', 'VolumeRulesBroken', `volume/${meta.name}`, message)
   } else if (before) {
     draft.event(
@@ -99,7 +109,7 @@ function withVerdict(draft: Draft, volume: Volume): Volume {
     )
   }
 
-  const condition = { type: COMPLIANT, ...verdict }
+  const condition = { type: COMPLIANT, ...compliance }
   return withStatus(volume, {
     conditions: setCondition(status.conditions, condition, draft.stamp.now),
   })

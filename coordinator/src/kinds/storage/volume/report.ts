@@ -33,7 +33,7 @@ import { recordReplicaCleared } from '../snapshot/rollback.ts'
 import { snapshotRestore } from './clone.ts'
 import { volumeResize } from './resize.ts'
 
-/** Records how a replica on the node fares. `isFirst` marks the first report of a session. */
+/** Records a node's report on a replica. `isFirst` marks the first report of an agent session. */
 export function recordReplica(
   draft: Draft,
   node: string,
@@ -48,12 +48,12 @@ export function recordReplica(
 
   const [progressed, item] = withTransferReport(volume, node, report)
   if (replica.phase === 'Deleting') {
-    if (item.phase !== 'Absent') return tellDelay(draft, volume, replica, item)
+    if (item.phase !== 'Absent') return recordDeletionDelay(draft, volume, replica, item)
 
-    const letGo =
+    const recordDeleted =
       isClearingForRollback(volume) && !replica.staleContentUid ? recordReplicaCleared : dropReplica
 
-    return letGo(draft, volume, node)
+    return recordDeleted(draft, volume, node)
   }
 
   if (isClearingForRollback(volume)) return
@@ -63,18 +63,15 @@ export function recordReplica(
   }
 
   const next = replicaWithReport(replica, item, draft.stamp.now)
-  const told = updateSplitBrainCondition(
-    draft,
-    readmitEmptyReplica(draft, applyReportToVolume(draft, progressed, next, item), next),
-    next,
-  )
+  let updated = applyReportToVolume(draft, progressed, next, item)
+  updated = readmitEmptyReplica(draft, updated, next)
+  updated = updateSplitBrainCondition(draft, updated, next)
+  updated = advanceVolumeOperation(draft, volumeVerify, withVerifyResult(updated, node, item))
 
-  const known = advanceVolumeOperation(draft, volumeVerify, withVerifyResult(told, node, item))
-
-  // Even an unchanged report can be news, because it ends a gap.
-  const isUnchanged = known === volume && sameReport(next, replica)
+  // Even an unchanged report passes through the safety rule, because it can end a gap in reports.
+  const isUnchanged = updated === volume && sameReport(next, replica)
   const replicas = volume.status.replicas.map((other) => (other === replica ? next : other))
-  const reported = isUnchanged ? volume : withStatus(known, { replicas })
+  const reported = isUnchanged ? volume : withStatus(updated, { replicas })
   const judged = applySafetyRule(draft.state, reported, isFirst ? node : undefined)
   if (judged === volume) return
 
@@ -88,16 +85,23 @@ export function recordReplica(
     draft.event('Warning', 'ReplicaFailed', subject, `on ${node}: ${item.message}`)
   }
 
-  if (next.phase === 'Ready') draft.event('Normal', 'ReplicaReady', subject, readyWords(next))
+  if (next.phase === 'Ready') {
+    draft.event('Normal', 'ReplicaReady', subject, describeReadyReplica(next))
+  }
 }
 
 /** Reports why a node has not released its replica yet, so that the waiting user can act. */
-function tellDelay(draft: Draft, volume: Volume, replica: Replica, item: ObservedReplica): void {
+function recordDeletionDelay(
+  draft: Draft,
+  volume: Volume,
+  replica: Replica,
+  item: ObservedReplica,
+): void {
   const message = item.phase === 'Failed' ? item.message : ''
   if (message === replica.message) return
 
-  const replicas = volume.status.replicas.map((one) =>
-    one === replica ? { ...replica, message } : one,
+  const replicas = volume.status.replicas.map((other) =>
+    other === replica ? { ...replica, message } : other,
   )
 
   putVolume(draft, withStatus(volume, { replicas }))
@@ -107,7 +111,7 @@ function tellDelay(draft: Draft, volume: Volume, replica: Replica, item: Observe
   draft.event('Warning', 'ReplicaInUse', subject, `on ${replica.node}: ${message}`)
 }
 
-function readyWords(replica: Replica): string {
+function describeReadyReplica(replica: Replica): string {
   const { devicePath, node, role } = replica
   if (role === 'TieBreaker') return `tie-breaker on ${node}`
   return `on ${node}${devicePath === '' ? '' : ` at ${devicePath}`}`
@@ -118,9 +122,9 @@ function sameReport(a: Replica, b: Replica): boolean {
 }
 
 /** Operations that advance on the nodes' replica reports, in this order. */
-const FOLLOWING = [volumeMove, replicaAdd, volumeResize, snapshotRestore]
+const REPORT_DRIVEN_OPERATIONS = [volumeMove, replicaAdd, volumeResize, snapshotRestore]
 
-/** Puts a volume with new replica reports, and takes the steps that they make due. */
+/** Stores a volume with its reported replicas, and advances the operations that wait for them. */
 export function putReportedVolume(
   draft: Draft,
   volume: Volume,
@@ -129,24 +133,24 @@ export function putReportedVolume(
   // A cancelled resize may have reached a node first, and a grown replica does not shrink.
   const sizeBytes = Math.max(volume.spec.sizeBytes, ...replicas.map((replica) => replica.sizeBytes))
   const reported = withStatus({ ...volume, spec: { ...volume.spec, sizeBytes } }, { replicas })
-  const goOn = (one: Volume, type: OperationType<Volume>) =>
-    advanceVolumeOperation(draft, type, withActualSize(one))
+  const advance = (current: Volume, type: OperationType<Volume>) =>
+    advanceVolumeOperation(draft, type, withActualSize(current))
 
-  putVolume(draft, FOLLOWING.reduce(goOn, followOutOfSync(draft, reported)))
+  putVolume(draft, REPORT_DRIVEN_OPERATIONS.reduce(advance, followOutOfSync(draft, reported)))
   if (sizeBytes > volume.spec.sizeBytes) touchNodes(draft, reported)
 }
 
-/** A node has released its replica; the last release also removes the volume's record. */
+/** Removes a replica that its node has deleted, and normally the volume with its last replica. */
 function dropReplica(draft: Draft, volume: Volume, node: string): void {
   const { name } = volume.meta
   const replicas = volume.status.replicas.filter((replica) => replica.node !== node)
   const isClient = volume.status.replicas.some(
-    (one) => one.node === node && one.role === 'Diskless',
+    (replica) => replica.node === node && replica.role === 'Diskless',
   )
 
   draft.touchNode(node)
 
-  // The others were connected with a client until it had finished.
+  // The peers keep their connections to a diskless client until it is gone, so notify them now.
   if (isClient) {
     for (const other of replicas) draft.touchNode(other.node)
   }

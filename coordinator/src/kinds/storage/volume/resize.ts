@@ -60,12 +60,12 @@ export function decideResizeVolume(state: StateView, command: CommandOf<'ResizeV
   return draft.decision({ name, operation })
 }
 
-/** Another size that is asked for meanwhile cancels it, too. */
+/** The state machine of a resize. A later request for another size also cancels it. */
 export const volumeResize: OperationType<Volume, 'Growing'> = {
   ...VOLUME_OPERATION_SUBJECT,
   kind: 'VolumeResize',
   stageOf: () => 'Growing',
-  stages: { Growing: { Succeeded: hasGrown, Cancelled: shrinkBack } },
+  stages: { Growing: { Succeeded: finishWhenGrown, Cancelled: cancelResize } },
   claims: (volume) => [
     volumeClaim(volume, 'resizing', `it is growing to ${formatSize(volume.spec.sizeBytes)}`),
   ],
@@ -83,17 +83,17 @@ function waitForHealing({ state }: Draft, volume: Volume, { node }: NodeLoss): R
   }
 }
 
-function hasGrown(_: Draft, before: Volume): StepResult<Volume> {
+function finishWhenGrown(_: Draft, before: Volume): StepResult<Volume> {
   const volume = withActualSize(before)
   const { actualSizeBytes } = volume.status
   if (actualSizeBytes < volume.spec.sizeBytes) return undefined
   return [volume, `grown to ${formatSize(actualSizeBytes)}`]
 }
 
-/** A size can be taken back only while no replica has grown past the old one. */
-function shrinkBack(draft: Draft, volume: Volume): StepResult<Volume> {
+/** Restores the previous size, which is possible only while no replica has grown. */
+function cancelResize(draft: Draft, volume: Volume): StepResult<Volume> {
   const { actualSizeBytes: sizeBytes, replicas } = volume.status
-  const reached = Math.max(...replicas.map((replica) => replica.sizeBytes))
+  const largestBytes = Math.max(...replicas.map((replica) => replica.sizeBytes))
   if (sizeBytes === 0) {
     refuseVolume(
       volume,
@@ -101,10 +101,10 @@ function shrinkBack(draft: Draft, volume: Volume): StepResult<Volume> {
     )
   }
 
-  if (reached > sizeBytes) {
+  if (largestBytes > sizeBytes) {
     refuseVolume(
       volume,
-      `has a replica of ${formatSize(reached)} already, growing cannot be undone`,
+      `has a replica of ${formatSize(largestBytes)} already, growing cannot be undone`,
     )
   }
 

@@ -22,7 +22,7 @@ import {
 } from '../replica/volume-record.ts'
 import { abortSnapshot } from '../snapshot/consistency-group.ts'
 
-/** Places and creates a volume; the same name with the same parameters is the same volume. */
+/** Places and creates a volume. Repeating the request with the same parameters changes nothing. */
 export function decideCreateVolume(state: StateView, command: CommandOf<'CreateVolume'>): Decision {
   const { name, labels, stamp } = command
   const spec = completeVolumeSpec(state, { ...command.spec, storageClass: classOf(state, command) })
@@ -39,8 +39,12 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
 
   const demand = demandOfVolume({ meta, spec })
   const explain = command.dryRun === true
-  const { places, tell, tieBreaker } = findVolumePlaces(state, meta, demand, { explain })
-  if (places.length === 0) throw notPlaceable(tell())
+  const {
+    places,
+    tell: buildReport,
+    tieBreaker,
+  } = findVolumePlaces(state, meta, demand, { explain })
+  if (places.length === 0) throw notPlaceable(buildReport())
 
   const draft = createDraft(state, stamp)
   const volume: Volume = {
@@ -57,21 +61,21 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
   putVolume(draft, volume)
   touchNodes(draft, volume)
 
-  const where = `${formatSize(spec.sizeBytes)} placed on ${describeReplicaLocations(volume.status.replicas)}`
-  draft.event('Normal', 'VolumeCreated', `volume/${name}`, where)
+  const message = `${formatSize(spec.sizeBytes)} placed on ${describeReplicaLocations(volume.status.replicas)}`
+  draft.event('Normal', 'VolumeCreated', `volume/${name}`, message)
 
   const nodes = places.map(({ node }) => node)
   const warnings = volumeWarnings(state, name, demand, nodes)
   if (command.isUnreported && warnings.length === 0) return draft.decision({ name })
   return draft.decision({
     name,
-    report: recordPlacementWarnings(draft, `volume/${name}`, tell(), warnings),
+    report: recordPlacementWarnings(draft, `volume/${name}`, buildReport(), warnings),
   })
 }
 
-/** With the fields that a spec may leave out, so that a comparison sees them. */
+/** Spells out the optional fields of a spec, so that a comparison also covers omitted fields. */
 function comparable({ meta, spec }: Pick<Volume, 'meta' | 'spec'>) {
-  const absent = {
+  const optionalFields = {
     rules: undefined,
     replicaRules: undefined,
     tieBreakerMode: undefined,
@@ -79,11 +83,14 @@ function comparable({ meta, spec }: Pick<Volume, 'meta' | 'spec'>) {
   }
 
   // The snapshot through which an image was copied is not part of the request.
-  const own = spec.image === undefined ? {} : { sourceSnapshot: '' }
-  return { meta, spec: { tenant: meta.tenant ?? '', ...absent, ...spec, ...own } }
+  const withoutImageSnapshot = spec.image === undefined ? {} : { sourceSnapshot: '' }
+  return {
+    meta,
+    spec: { tenant: meta.tenant ?? '', ...optionalFields, ...spec, ...withoutImageSnapshot },
+  }
 }
 
-/** Marks a volume for deletion; its record goes when every node has let go of its replica. */
+/** Marks a volume for deletion. Its record is removed when every node has deleted its replica. */
 export function decideDeleteVolume(state: StateView, command: CommandOf<'DeleteVolume'>): Decision {
   const { name, stamp } = command
   const volume = findVolume(state, name)
@@ -95,6 +102,7 @@ export function decideDeleteVolume(state: StateView, command: CommandOf<'DeleteV
   requireNoConflict(state, `volume/${name}`, 'delete', 'cannot be deleted')
   refuseAttached(state, volume)
   refuseWithSnapshots(state, name)
+
   markDeleting(draft, volume)
   draft.event('Normal', 'VolumeDeleting', `volume/${name}`, 'deletion requested')
   return draft.decision({ name })
@@ -117,25 +125,24 @@ export function markDeleting(draft: Draft, volume: Volume): void {
     abortSnapshot(draft, source, 'the clone was cancelled')
   }
 
-  const idle = {
+  const deleting = withReplicasDeleting(volume, () => true)
+  const next = withStatus(deleting, {
     attachments: undefined,
     migration: undefined,
     move: undefined,
     rollback: undefined,
-  }
-
-  const next = withStatus(
-    withReplicasDeleting(volume, () => true),
-    idle,
-  )
+  })
 
   putVolume(draft, { ...next, meta: { ...volume.meta, deletionRequestedAt: draft.stamp.now } })
   touchNodes(draft, volume)
 }
 
-/** A claim gets exactly the class of its StorageClass, and a repeated create what it got before. */
+/**
+ * The requested storage class, or else the tenant's default. A Kubernetes PVC gets no default, nor
+ * does a repeated request for a volume that has no class.
+ */
 function classOf(state: StateView, command: CommandOf<'CreateVolume'>): string {
   const { kubernetes, name, spec, tenant = '' } = command
-  const hasNone = kubernetes || state.volumes.get(name)?.spec.storageClass === ''
-  return spec.storageClass || (hasNone ? '' : defaultClassOf(state, tenant))
+  const skipsDefault = kubernetes || state.volumes.get(name)?.spec.storageClass === ''
+  return spec.storageClass || (skipsDefault ? '' : defaultClassOf(state, tenant))
 }

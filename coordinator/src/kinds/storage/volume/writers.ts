@@ -7,7 +7,7 @@ export function volumeOf({ source }: VirtualMachineDisk): string {
   return source.type === 'Volume' ? source.volume : source.newVolume.name
 }
 
-/** A VM that writes to the volume, and is neither on `node` nor on its way there. */
+/** A VM that writes to the volume, and is neither on `node` nor migrating there. */
 export function writerElsewhere(
   state: StateView,
   volume: string,
