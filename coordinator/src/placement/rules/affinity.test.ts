@@ -7,11 +7,11 @@ import { fleetView } from '../view/index.ts'
 import { compileVm } from './compile-vm.ts'
 
 const NODES = ['n0', 'n1', 'n2', 'n3', 'n4', 'n5']
-/** "" is a host without the label. */
+/** "" is a node without the label. */
 const RACKS = ['a', 'a', 'b', 'b', 'c', '']
 const NEWCOMER = 'new'
 
-/** A machine that is there already. */
+/** An existing VM. */
 interface Neighbour {
   readonly name: string
   readonly node: number
@@ -31,7 +31,7 @@ const affinity = (names: readonly string[]): fc.Arbitrary<AffinityRule> =>
     weight: fc.constant(1),
   })
 
-/** All members of the group state the same, or there would be nothing to place. */
+/** All members of the group have the same rule, because placement fails otherwise. */
 const group: fc.Arbitrary<GroupRule> = fc.record({
   name: fc.constant('g'),
   relation,
@@ -65,12 +65,12 @@ function sceneOf(neighbours: readonly Neighbour[]): PlacementFixture {
   return scene
 }
 
-/** Undefined for a host without the label. */
+/** Undefined for a node without the label. */
 function domainOf(failureDomain: string, node: number): string | undefined {
   return failureDomain === '' ? NODES[node] : RACKS[node] || undefined
 }
 
-/** The rules once more, as the contract words them. */
+/** An independent implementation of the rules, as the API specifies them. */
 function allows(node: number, own: PlacementRules, neighbours: readonly Neighbour[]): boolean {
   const near = (failureDomain: string, one: Neighbour) =>
     domainOf(failureDomain, one.node) === domainOf(failureDomain, node)
@@ -103,8 +103,8 @@ function allows(node: number, own: PlacementRules, neighbours: readonly Neighbou
   return keepsAffinities && isLeftAlone && keepsGroups
 }
 
-describe('neighbours', () => {
-  it('leave exactly the hosts that the rules allow, and the mask is what the rules say', () => {
+describe('affinity and group rules', () => {
+  it('allow the same nodes as a reference implementation, and agree with the node mask', () => {
     fc.assert(
       fc.property(situation, ({ neighbours, own }) => {
         const view = fleetView(sceneOf(neighbours).state)

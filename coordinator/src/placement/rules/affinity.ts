@@ -20,7 +20,7 @@ import { abbreviateNames, type Preference } from './node-rules.ts'
 export interface AffinitySubject {
   readonly kind: 'Volume' | 'VirtualMachine'
   readonly name: string
-  /** Empty for the operator. */
+  /** Empty if the workload belongs to no tenant. */
   readonly tenant: string
   readonly labels: Readonly<Record<string, string>>
   readonly rules: PlacementRules
@@ -29,7 +29,7 @@ export interface AffinitySubject {
 /** A subject with the rows of its nodes. */
 export interface PlacedAffinitySubject extends AffinitySubject {
   readonly nodes: readonly number[]
-  /** The nodes that it keeps after a running operation. What joins it must go there. */
+  /** Its nodes once a running operation ends. Workloads with affinity to it must go there. */
   readonly destination?: readonly number[]
   /** The reservation of a VM that is not in the state yet. */
   readonly reserved?: HostReservation
@@ -41,21 +41,24 @@ export interface AffinityRules {
   readonly preferences: readonly Preference[]
 }
 
-/** A rule that can be broken more and less. */
-interface NeighbourRule extends Rule {
-  /** How many stand there too many; absent for a rule that is kept or broken. */
+/** A rule whose violations can differ in degree. */
+interface GradedRule extends Rule {
+  /** By how many workloads the node's domain would exceed the limit; absent for pass/fail rules. */
   readonly surplus?: (node: number) => number
 }
 
-/** Falls fast, and goes on falling: where others are everywhere, a place with fewer is better. */
-function keptBy({ check, surplus }: NeighbourRule, node: number): number {
+/**
+ * Scores a node for a preferred rule: 1 if satisfied. The score drops steeply with each excess
+ * workload, so that the least crowded node still wins when every node violates the rule.
+ */
+function satisfactionOf({ check, surplus }: GradedRule, node: number): number {
   if (check(node) === null) return 1
 
   const count = surplus?.(node) ?? Infinity
   return 1 / (1 + count) ** 2
 }
 
-const NONE: AffinityRules = { rules: [], preferences: [] }
+const NO_AFFINITY_RULES: AffinityRules = { rules: [], preferences: [] }
 
 /** "volume/data" or "vm/web". */
 export function affinitySubjectId({ kind, name }: Pick<AffinitySubject, 'kind' | 'name'>): string {
@@ -68,43 +71,50 @@ export function affinitySubjectId({ kind, name }: Pick<AffinitySubject, 'kind' |
  */
 export function compileAffinityRules(
   view: FleetView,
-  newcomer: AffinitySubject,
-  shared: boolean,
+  subject: AffinitySubject,
+  mergeUnlabelled: boolean,
   others: readonly PlacedAffinitySubject[] = [],
 ): AffinityRules {
-  const { affinities, groups } = newcomer.rules
-  const boundOthers = others.filter(({ rules }) => constrainsOthers(rules))
-  if (affinities.length + groups.length + view.bound.size + boundOthers.length === 0) return NONE
+  const { affinities, groups } = subject.rules
+  const constrainingOthers = others.filter(({ rules }) => constrainsOthers(rules))
+  if (affinities.length + groups.length + view.bound.size + constrainingOthers.length === 0) {
+    return NO_AFFINITY_RULES
+  }
 
   const rules: Rule[] = []
   const preferences: Preference[] = []
 
-  const add = (rule: NeighbourRule, strength: AffinityRule['strength'], weight: number) => {
+  const add = (rule: GradedRule, strength: AffinityRule['strength'], weight: number) => {
     if (strength === 'Required') rules.push(rule)
-    else preferences.push({ weight, keeps: (node) => keptBy(rule, node) })
+    else preferences.push({ weight, keeps: (node) => satisfactionOf(rule, node) })
   }
 
-  const notItself = (thing: AffinitySubject) =>
-    affinitySubjectId(thing) !== affinitySubjectId(newcomer)
+  const isOtherWorkload = (workload: AffinitySubject) =>
+    affinitySubjectId(workload) !== affinitySubjectId(subject)
 
-  const bound = [...placedBound(view), ...boundOthers].filter(notItself)
+  const constraining = [...constrainingWorkloads(view), ...constrainingOthers].filter(
+    isOtherWorkload,
+  )
+
   for (const affinity of affinities) {
-    const targets = targetsOf(view, affinity, others).filter(notItself)
-    const rule = affinityRule(view, affinity, targets, shared)
+    const targets = targetsOf(view, affinity, others).filter(isOtherWorkload)
+    const rule = affinityRule(view, affinity, targets, mergeUnlabelled)
     if (rule) add(rule, affinity.strength, affinity.weight || 1)
   }
 
-  for (const thing of bound) {
-    for (const affinity of thing.rules.affinities) {
-      if (affinity.strength === 'Required' && affinity.relation === 'Apart') {
-        if (isTarget(affinity, newcomer)) rules.push(repelledBy(view, thing, affinity, shared))
+  for (const workload of constraining) {
+    for (const affinity of workload.rules.affinities) {
+      const isRequiredAntiAffinity =
+        affinity.strength === 'Required' && affinity.relation === 'Apart'
+      if (isRequiredAntiAffinity && isTarget(affinity, subject)) {
+        rules.push(reverseAntiAffinityRule(view, workload, affinity, mergeUnlabelled))
       }
     }
   }
 
   for (const group of groups) {
-    const members = membersOf(bound, newcomer, group)
-    const rule = groupRule(view, group, members, shared)
+    const members = membersOf(constraining, subject, group)
+    const rule = groupRule(view, group, members, mergeUnlabelled)
     if (rule) add(rule, group.strength, 1)
   }
 
@@ -121,9 +131,9 @@ export interface PreferredRelation
 
 /** All preferred rules, from both ends: moving the target of an affinity can violate it too. */
 export function* preferredRelations(view: FleetView): Generator<PreferredRelation> {
-  const bound = [...placedBound(view)]
+  const constraining = [...constrainingWorkloads(view)]
 
-  for (const subject of placedWithRules(view)) {
+  for (const subject of workloadsWithAffinityRules(view)) {
     const { affinities, groups } = subject.rules
     const isOther = ({ kind, name }: AffinitySubject): boolean =>
       kind !== subject.kind || name !== subject.name
@@ -132,7 +142,7 @@ export function* preferredRelations(view: FleetView): Generator<PreferredRelatio
       yield {
         ...group,
         subject,
-        peers: membersOf(bound, subject, group).filter(isOther),
+        peers: membersOf(constraining, subject, group).filter(isOther),
         weight: 1,
       }
     }
@@ -147,7 +157,7 @@ export function* preferredRelations(view: FleetView): Generator<PreferredRelatio
   }
 }
 
-function* placedWithRules(view: FleetView): Generator<PlacedAffinitySubject> {
+function* workloadsWithAffinityRules(view: FleetView): Generator<PlacedAffinitySubject> {
   const tables = [
     ['Volume', view.state.volumes],
     ['VirtualMachine', view.state.virtualMachines],
@@ -161,19 +171,16 @@ function* placedWithRules(view: FleetView): Generator<PlacedAffinitySubject> {
   }
 }
 
-function* placedBound(view: FleetView): Generator<PlacedAffinitySubject> {
+function* constrainingWorkloads(view: FleetView): Generator<PlacedAffinitySubject> {
   for (const id of view.bound) {
     const slash = id.indexOf('/')
-    const thing = findAffinitySubject(
-      view,
-      id.slice(0, slash) === 'vm' ? 'VirtualMachine' : 'Volume',
-      id.slice(slash + 1),
-    )
-    if (thing) yield thing
+    const kind = id.slice(0, slash) === 'vm' ? 'VirtualMachine' : 'Volume'
+    const workload = findAffinitySubject(view, kind, id.slice(slash + 1))
+    if (workload) yield workload
   }
 }
 
-/** A volume or VM of the view. */
+/** Looks up a volume or VM, with the nodes that it occupies or is moving to. */
 export function findAffinitySubject(
   { fleet, state }: FleetView,
   kind: AffinitySubject['kind'],
@@ -189,11 +196,11 @@ export function findAffinitySubject(
     const subject = { kind, ...identityOf(record.meta), rules: record.spec.rules ?? NO_RULES }
     const successor = successorOf(state, record)
     if (successor === undefined) {
-      const expected = spaceReservedBy(state, state.nodeIndex.vmsOf(name))
+      const incomingNodes = spaceReservedBy(state, state.nodeIndex.vmsOf(name))
         .filter(({ volume }) => volume === name)
         .map(({ node }) => fleet.nodeRow(node))
 
-      return { ...subject, nodes: [...nodesOf(name), ...expected.filter((row) => row >= 0)] }
+      return { ...subject, nodes: [...nodesOf(name), ...incomingNodes.filter((row) => row >= 0)] }
     }
 
     const destination = nodesOf(successor)
@@ -203,7 +210,7 @@ export function findAffinitySubject(
   const record = state.virtualMachines.get(name)
   if (!record) return undefined
 
-  // One that migrates is in both places until it has arrived.
+  // A migrating VM counts on both nodes until the migration ends.
   const nodes = [record.status.node, incomingCompute(record)?.node ?? record.status.targetNode]
     .map((node) => fleet.nodeRow(node))
     .filter((node) => node >= 0)
@@ -219,17 +226,20 @@ function identityOf({ labels, name, tenant = '' }: ObjectMeta) {
   return { name, tenant, labels }
 }
 
-/** Whether a rule speaks of a thing. */
-function isTarget({ labelSelector, names, target }: AffinityRule, thing: AffinitySubject): boolean {
-  if (target === 'Tenant') return names.includes(thing.tenant)
-  if (target !== thing.kind) return false
-  if (names.length > 0 && !names.includes(thing.name)) return false
-  if (labelSelector !== '' && !parseSelector(labelSelector)(thing.labels)) return false
+/** Whether an affinity rule selects the workload. */
+function isTarget(
+  { labelSelector, names, target }: AffinityRule,
+  workload: AffinitySubject,
+): boolean {
+  if (target === 'Tenant') return names.includes(workload.tenant)
+  if (target !== workload.kind) return false
+  if (names.length > 0 && !names.includes(workload.name)) return false
+  if (labelSelector !== '' && !parseSelector(labelSelector)(workload.labels)) return false
   return names.length > 0 || labelSelector !== ''
 }
 
-/** Names of those that a selector means: of many things few, so that the others are not made. */
-function* selected(
+/** The names of the records that match a selector. Filtering first avoids building all subjects. */
+function* namesMatching(
   table: ReadonlyTable<{ readonly meta: ObjectMeta }>,
   labelSelector: string,
 ): Generator<string> {
@@ -239,32 +249,32 @@ function* selected(
   }
 }
 
-/** What a rule speaks of. Names are looked up, selectors and tenants look at everything. */
+/** The workloads that a rule selects. Names are looked up; selectors and tenants need a scan. */
 function targetsOf(
   view: FleetView,
   rule: AffinityRule,
   others: readonly PlacedAffinitySubject[],
 ): PlacedAffinitySubject[] {
   const { labelSelector, names, target } = rule
-  const more = others.filter((thing) => isTarget(rule, thing))
+  const plannedTargets = others.filter((workload) => isTarget(rule, workload))
   const find = (kind: AffinitySubject['kind'], ids: Iterable<string>) =>
     [...ids].flatMap((name) => findAffinitySubject(view, kind, name) ?? [])
 
   const { virtualMachines, volumes } = view.state
-  const found =
-    target === 'Tenant'
-      ? [
-          ...find('Volume', volumes.sortedIds()),
-          ...find('VirtualMachine', virtualMachines.sortedIds()),
-        ]
-      : names.length > 0
-        ? find(target, names)
-        : find(
-            target,
-            [...selected(target === 'Volume' ? volumes : virtualMachines, labelSelector)].sort(),
-          )
+  let candidates: PlacedAffinitySubject[]
+  if (target === 'Tenant') {
+    candidates = [
+      ...find('Volume', volumes.sortedIds()),
+      ...find('VirtualMachine', virtualMachines.sortedIds()),
+    ]
+  } else if (names.length > 0) {
+    candidates = find(target, names)
+  } else {
+    const table = target === 'Volume' ? volumes : virtualMachines
+    candidates = find(target, [...namesMatching(table, labelSelector)].sort())
+  }
 
-  return [...found.filter((thing) => isTarget(rule, thing)), ...more]
+  return [...candidates.filter((workload) => isTarget(rule, workload)), ...plannedTargets]
 }
 
 /** "rack=b", or the node's name. */
@@ -282,19 +292,18 @@ function affinityRule(
   view: FleetView,
   affinity: AffinityRule,
   targets: readonly PlacedAffinitySubject[],
-  shared: boolean,
-): NeighbourRule | undefined {
+  mergeUnlabelled: boolean,
+): GradedRule | undefined {
   const { failureDomain: label, names, relation, target } = affinity
-  const placed = (relation === 'Together' ? targets.map(atDestination) : targets).filter(
-    ({ nodes }) => nodes.length > 0,
-  )
+  const located = relation === 'Together' ? targets.map(atDestination) : targets
+  const placed = located.filter(({ nodes }) => nodes.length > 0)
   if (placed.length === 0) return undefined
 
-  const domains = view.domains(label, shared)
-  const domainsOf = (things: readonly PlacedAffinitySubject[]) =>
-    new Set(things.flatMap(({ nodes }) => nodes.map((node) => domains[node]!)))
+  const domains = view.domains(label, mergeUnlabelled)
+  const domainsOf = (workloads: readonly PlacedAffinitySubject[]) =>
+    new Set(workloads.flatMap(({ nodes }) => nodes.map((node) => domains[node]!)))
   if (relation === 'Apart') {
-    const taken = domainsOf(placed)
+    const occupiedDomains = domainsOf(placed)
     const countIn = (domain: number) =>
       placed.filter(({ nodes }) => nodes.some((node) => domains[node] === domain)).length
 
@@ -306,81 +315,87 @@ function affinityRule(
           return `node has no label ${label}, which an anti-affinity rule needs`
         }
 
-        if (!taken.has(domains[node]!)) return null
+        if (!occupiedDomains.has(domains[node]!)) return null
 
-        const there = placed.filter((thing) =>
-          thing.nodes.some((one) => domains[one] === domains[node]),
+        const conflicting = placed.filter((workload) =>
+          workload.nodes.some((row) => domains[row] === domains[node]),
         )
 
-        const who = abbreviateNames(there.map(affinitySubjectId), 3)
-        return `anti-affinity with ${who}, which is on ${domainName(view, label, node)}`
+        const conflictingIds = abbreviateNames(conflicting.map(affinitySubjectId), 3)
+        return `anti-affinity with ${conflictingIds}, which is on ${domainName(view, label, node)}`
       },
     }
   }
 
-  // All that are named have to be there, but only one of those that a selector or tenant means.
-  const each = names.length > 0 && target !== 'Tenant' ? placed.map((thing) => [thing]) : [placed]
-  const wanted = each.map((things) => ({ things, domains: domainsOf(things) }))
+  // The domain must contain every named target, but only one match of a selector or tenant.
+  const targetSets =
+    names.length > 0 && target !== 'Tenant' ? placed.map((workload) => [workload]) : [placed]
+
+  const requirements = targetSets.map((workloads) => ({
+    things: workloads,
+    domains: domainsOf(workloads),
+  }))
+
   return {
     name: 'affinity',
     check(node) {
-      const missing = wanted.find((one) => domains[node]! < 0 || !one.domains.has(domains[node]!))
+      const domain = domains[node]!
+      const missing = requirements.find(
+        (requirement) => domain < 0 || !requirement.domains.has(domain),
+      )
       if (!missing) return null
 
-      const where = abbreviateNames(
-        [
-          ...new Set(
-            missing.things.flatMap(({ nodes }) => nodes.map((one) => domainName(view, label, one))),
-          ),
-        ],
-        3,
+      const domainNames = missing.things.flatMap(({ nodes }) =>
+        nodes.map((row) => domainName(view, label, row)),
       )
 
-      return `affinity with ${abbreviateNames(missing.things.map(affinitySubjectId), 3)}, which is on ${where}`
+      const locations = abbreviateNames([...new Set(domainNames)], 3)
+      const targetIds = abbreviateNames(missing.things.map(affinitySubjectId), 3)
+      return `affinity with ${targetIds}, which is on ${locations}`
     },
   }
 }
 
-/** Keeps the newcomer away from a thing that wants to be apart from it. */
-function repelledBy(
+/** Excludes the domains of a placed workload that has anti-affinity with the new workload. */
+function reverseAntiAffinityRule(
   view: FleetView,
-  thing: PlacedAffinitySubject,
+  workload: PlacedAffinitySubject,
   { failureDomain: label }: AffinityRule,
-  shared: boolean,
+  mergeUnlabelled: boolean,
 ): Rule {
-  const domains = view.domains(label, shared)
-  const taken = new Set(thing.nodes.map((node) => domains[node]!))
+  const domains = view.domains(label, mergeUnlabelled)
+  const occupiedDomains = new Set(workload.nodes.map((node) => domains[node]!))
   return {
     name: 'affinity',
     check: (node) =>
-      taken.has(domains[node]!)
-        ? `${affinitySubjectId(thing)} on ${domainName(view, label, node)} has anti-affinity with it`
+      occupiedDomains.has(domains[node]!)
+        ? `${affinitySubjectId(workload)} on ${domainName(view, label, node)} has anti-affinity with it`
         : null,
   }
 }
 
-/** Members of a group; FAILED_PRECONDITION if one of them states another rule. */
+/** The tenant's members of a group. Raises FAILED_PRECONDITION if a member has a different rule. */
 function membersOf(
-  bound: readonly PlacedAffinitySubject[],
-  newcomer: AffinitySubject,
+  constraining: readonly PlacedAffinitySubject[],
+  subject: AffinitySubject,
   group: GroupRule,
 ): PlacedAffinitySubject[] {
   const members: PlacedAffinitySubject[] = []
-  for (const thing of bound) {
-    if (thing.tenant !== newcomer.tenant) continue
+  for (const workload of constraining) {
+    if (workload.tenant !== subject.tenant) continue
 
-    const other = thing.rules.groups.find(({ name }) => name === group.name)
-    if (!other) continue
+    const memberRule = workload.rules.groups.find(({ name }) => name === group.name)
+    if (!memberRule) continue
 
-    const difference = differenceOf(group, other)
+    const difference = differenceOf(group, memberRule)
     if (difference) {
       throw new KeelsonError(
         'FAILED_PRECONDITION',
-        `${affinitySubjectId(newcomer)} and ${affinitySubjectId(thing)} state different rules for group "${group.name}": ${difference}`,
+        `${affinitySubjectId(subject)} and ${affinitySubjectId(workload)} state different rules for group "${group.name}": ${difference}`,
       )
     }
 
-    members.push(thing)
+    members.push(workload)
   }
 
   return members
@@ -398,21 +413,23 @@ function groupRule(
   view: FleetView,
   group: GroupRule,
   members: readonly PlacedAffinitySubject[],
-  shared: boolean,
-): NeighbourRule | undefined {
+  mergeUnlabelled: boolean,
+): GradedRule | undefined {
   const { failureDomain: label, maximumPerDomain, name, relation } = group
-  const domains = view.domains(label, shared)
-  const counts = new Map<number, number>()
+  const domains = view.domains(label, mergeUnlabelled)
+  const membersByDomain = new Map<number, number>()
   for (const { nodes } of relation === 'Together' ? members.map(atDestination) : members) {
     for (const domain of new Set(nodes.map((node) => domains[node]!))) {
-      counts.set(domain, (counts.get(domain) ?? 0) + 1)
+      membersByDomain.set(domain, (membersByDomain.get(domain) ?? 0) + 1)
     }
   }
 
-  if (relation === 'Together' && counts.size === 0) return undefined
+  if (relation === 'Together' && membersByDomain.size === 0) return undefined
 
   const surplus = (node: number) =>
-    domains[node]! < 0 ? Infinity : (counts.get(domains[node]!) ?? 0) - maximumPerDomain + 1
+    domains[node]! < 0
+      ? Infinity
+      : (membersByDomain.get(domains[node]!) ?? 0) - maximumPerDomain + 1
 
   return {
     name: 'group',
@@ -420,14 +437,14 @@ function groupRule(
     check(node) {
       if (domains[node]! < 0) return `node has no label ${label}, which group "${name}" needs`
 
-      const there = counts.get(domains[node]!) ?? 0
-      const where = domainName(view, label, node)
+      const memberCount = membersByDomain.get(domains[node]!) ?? 0
+      const location = domainName(view, label, node)
       if (relation === 'Together') {
-        return there > 0 ? null : `affinity group "${name}" has no member on ${where}`
+        return memberCount > 0 ? null : `affinity group "${name}" has no member on ${location}`
       }
 
-      if (there < maximumPerDomain) return null
-      return `${where} has ${there} of group "${name}", at most ${maximumPerDomain} allowed`
+      if (memberCount < maximumPerDomain) return null
+      return `${location} has ${memberCount} of group "${name}", at most ${maximumPerDomain} allowed`
     },
   }
 }

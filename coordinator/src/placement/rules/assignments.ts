@@ -1,4 +1,4 @@
-/** Chooses the CPUs and PCI devices that a VM has to itself on a node. */
+/** Chooses a VM's pinned CPUs and PCI passthrough devices on a node. */
 import type {
   ComputeDemand,
   DeviceReservation,
@@ -10,41 +10,41 @@ import { incomingCompute, type VmRecord } from '../../state/index.ts'
 import { dedicatedCpus, deviceColumn, type FleetView, vmsReservedOn } from '../view/index.ts'
 import type { PlacedAffinitySubject } from './affinity.ts'
 
-/** What is assigned on a node, from the view of one VM. */
+/** The CPUs and devices assigned on a node, split between a given VM and all other VMs. */
 export interface Assignments {
-  /** What the VM has there now, and keeps if it can. */
+  /** The VM's current reservation on the node. Its CPUs and devices are reused where possible. */
   readonly own: HostReservation | undefined
   readonly others: readonly HostReservation[]
-  /** Of other VMs, including what their guests hold until they restart. */
+  /** The CPUs of other VMs, including those that running guests hold until they restart. */
   readonly cpuIds: ReadonlySet<number>
   readonly pciAddresses: ReadonlySet<string>
 }
 
-/** `planned` are VMs that the state does not have yet. */
+/** Reads the assignments on a node. `planned` are VMs that are not in the state yet. */
 export function assignmentsOn(
   { fleet, state }: FleetView,
-  host: number,
+  nodeRow: number,
   vm: string,
   planned: readonly PlacedAffinitySubject[],
 ): Assignments {
-  const node = fleet.nodes[host]!.name
+  const node = fleet.nodes[nodeRow]!.name
 
-  const reservedBy = (one: VmRecord): HostReservation | undefined => {
-    const place = one.status.node === node ? one.status : incomingCompute(one)
-    return place?.node === node ? place.reserved : undefined
+  const reservedBy = (vmRecord: VmRecord): HostReservation | undefined => {
+    const placement = vmRecord.status.node === node ? vmRecord.status : incomingCompute(vmRecord)
+    return placement?.node === node ? placement.reserved : undefined
   }
 
-  const neighbours = vmsReservedOn(state, node)
+  const otherVms = vmsReservedOn(state, node)
     .filter((name) => name !== vm)
     .map((name): VmRecord => state.virtualMachines.get(name)!)
 
   const others = planned
-    .filter(({ nodes }) => nodes.includes(host))
+    .filter(({ nodes }) => nodes.includes(nodeRow))
     .map(({ reserved }) => reserved)
-    .concat(neighbours.map(reservedBy))
+    .concat(otherVms.map(reservedBy))
     .filter((reserved) => reserved !== undefined)
 
-  const bindings = neighbours.flatMap(({ binding }) => (binding?.node === node ? binding : []))
+  const bindings = otherVms.flatMap(({ binding }) => (binding?.node === node ? binding : []))
   const cells = others.flatMap(({ numaNodes }) => numaNodes)
   const record = state.virtualMachines.get(vm)
   return {
@@ -61,13 +61,22 @@ function addressesOf({ devices }: HostReservation): readonly string[] {
   return devices.map(({ pciAddress }) => pciAddress)
 }
 
-function ownFirst<T>(all: readonly T[], own: readonly T[], taken: ReadonlySet<T>): T[] {
-  return [...new Set(own.concat(all))].filter((one) => all.includes(one) && !taken.has(one))
+function availableOwnFirst<T>(
+  candidates: readonly T[],
+  own: readonly T[],
+  taken: ReadonlySet<T>,
+): T[] {
+  return [...new Set(own.concat(candidates))].filter(
+    (item) => candidates.includes(item) && !taken.has(item),
+  )
 }
 
-/** Those of `all` that the VM can have, with its current ones first. */
-export function freeCpus(all: readonly number[], { cpuIds, own }: Assignments): readonly number[] {
-  return ownFirst(all, own?.numaNodes.flatMap((cell) => cell.cpuIds) ?? [], cpuIds)
+/** The candidate CPUs that no other VM has, starting with those that the VM already has. */
+export function freeCpus(
+  candidates: readonly number[],
+  { cpuIds, own }: Assignments,
+): readonly number[] {
+  return availableOwnFirst(candidates, own?.numaNodes.flatMap((cell) => cell.cpuIds) ?? [], cpuIds)
 }
 
 /** CPUs for a VM without a NUMA policy, on one NUMA node if possible; none if too few are free. */
@@ -79,10 +88,11 @@ export function assignCpus(
 ): readonly NumaReservation[] {
   const { cells } = facts(node)
   const count = dedicatedCpus(compute)
-  const roomy = cells.find(({ cpuIds }) => freeCpus(cpuIds, assigned).length >= count)
-  const all = (roomy ? [roomy, ...cells] : cells).flatMap(({ cpuIds }) => cpuIds)
-  const chosen = freeCpus(all, assigned).slice(0, count)
+  const fittingCell = cells.find(({ cpuIds }) => freeCpus(cpuIds, assigned).length >= count)
+  const candidates = (fittingCell ? [fittingCell, ...cells] : cells).flatMap(({ cpuIds }) => cpuIds)
+  const chosen = freeCpus(candidates, assigned).slice(0, count)
   if (chosen.length < count) return []
+
   return cells
     .map(({ cpuIds, id }) => ({
       numaNode: id,
@@ -107,10 +117,10 @@ export function assignDevices(
 
   const preferred = own ? [...addressesOf(own)] : []
   return devices.flatMap((demand, demandIndex) => {
-    const all = facts(node).devices.get(deviceColumn(demand)) ?? []
+    const candidates = facts(node).devices.get(deviceColumn(demand)) ?? []
     return Array.from({ length: demand.count }, () => {
-      const [pciAddress = ''] = ownFirst(all, preferred, taken)
-      // No other VM can have the rest of the group, so this one uses it first.
+      const [pciAddress = ''] = availableOwnFirst(candidates, preferred, taken)
+      // No other VM can use the rest of the IOMMU group, so prefer those devices for this VM.
       preferred.push(...(iommuGroups.get(pciAddress) ?? []).map(({ address }) => address))
       taken.add(pciAddress)
       return { demandIndex, pciAddress }
@@ -131,8 +141,8 @@ export function iommuObstacle(
     .flatMap(({ demandIndex }) => devices.get(deviceColumn(compute.devices[demandIndex]!)) ?? [])
     .filter((address) => !assigned.pciAddresses.has(address))
     .flatMap((address) => {
-      const why = whyGroupUnusable(iommuGroups.get(address) ?? [], assigned.pciAddresses)
-      return why ? `device ${address} shares its IOMMU group with ${why}` : []
+      const conflict = whyGroupUnusable(iommuGroups.get(address) ?? [], assigned.pciAddresses)
+      return conflict ? `device ${address} shares its IOMMU group with ${conflict}` : []
     })
 
   return reasons[0] ?? null
@@ -143,10 +153,10 @@ const SAFE_DRIVER = /^(.*vfio.pci|pci-stub|pcieport)$/
 
 function whyGroupUnusable(
   group: readonly PciDevice[],
-  ofOtherVms: ReadonlySet<string>,
+  otherVmAddresses: ReadonlySet<string>,
 ): string | undefined {
   for (const { address, driver } of group) {
-    if (ofOtherVms.has(address)) return `${address}, which another VM has`
+    if (otherVmAddresses.has(address)) return `${address}, which another VM has`
 
     if (driver && !SAFE_DRIVER.test(driver)) {
       return `${address}, which must be bound to vfio-pci instead of ${driver}`

@@ -40,55 +40,57 @@ import { dynamicVmRules, staticVmRules } from './vm-rules.ts'
 
 /** The rules about nodes for a VM, in the order they are checked. */
 export interface VmRules {
-  /** The rules that depend only on the node. */
+  /** The rules that depend only on the node, so their results can be cached. */
   readonly standing: readonly Rule[]
-  /** Those that depend on what stands where. */
+  /** The rules that also depend on where other VMs and volumes are placed. */
   readonly moving: readonly Rule[]
   readonly preferences: readonly Preference[]
 }
 
-/** The rules of a VM without looking at any node. Raises what `compileVolume` raises. */
+/** Builds a VM's rules without evaluating them. Raises the same errors as `compileVolume`. */
 export function vmRules(
   view: FleetView,
   subject: PlacementSubject,
-  asked: VirtualMachineDemand,
+  requested: VirtualMachineDemand,
   others: readonly PlacedAffinitySubject[] = [],
 ): VmRules {
-  const demand = restrictToTenantNodes(view.state, asked)
+  const demand = restrictToTenantNodes(view.state, requested)
   const { cpuOvercommitPercent, missingLabelAction } = view.policy(demand)
   const { labels = {}, name } = subject
-  const { rules: own, tenant } = demand
-  const newcomer = { kind: 'VirtualMachine', name, tenant, labels, rules: own } as const
-  const neighbours = compileAffinityRules(view, newcomer, missingLabelAction === 'Warn', others)
+  const { rules: ownRules, tenant } = demand
+  const workload = { kind: 'VirtualMachine', name, tenant, labels, rules: ownRules } as const
+  const affinity = compileAffinityRules(view, workload, missingLabelAction === 'Warn', others)
+
   return {
     standing: staticVmRules(view, demand, usesLibvirt(view.state, subject)),
     moving: [
       ...dynamicVmRules(view, name, demand, cpuOvercommitPercent, others),
       ...demand.volumes.flatMap((volume) => sharedVolumeRule(view, name, volume) ?? []),
-      ...neighbours.rules,
-      ...vmIsolation(view, newcomer, others),
+      ...affinity.rules,
+      ...vmIsolation(view, workload, others),
     ],
-    preferences: [...taintPreferences(view, own.tolerations), ...neighbours.preferences],
+    preferences: [...taintPreferences(view, ownRules.tolerations), ...affinity.preferences],
   }
 }
 
 /**
- * Turns a demand into masks and numbers. `newVolumes` are names in the order of
- * `demand.newVolumes`. Raises what `compileVolume` raises.
+ * Compiles a VM's demand to a node mask and resource amounts. `newVolumes` are names in the order
+ * of `demand.newVolumes`. Raises the same errors as `compileVolume`.
  */
 export function compileVm(
   view: FleetView,
   subject: PlacementSubject,
-  asked: VirtualMachineDemand,
+  requested: VirtualMachineDemand,
   newVolumes: readonly string[],
   options: CompileOptions = {},
 ): CompiledVm {
-  const demand = restrictToTenantNodes(view.state, asked)
+  const demand = restrictToTenantNodes(view.state, requested)
   const { others = [] } = options
   const { fleet } = view
   const policy = view.policy(demand)
   const { name, uid } = subject
-  const { compute, networkReservations: parts = [], rules: own } = demand
+  const { compute, networkReservations: bandwidth = [], rules: ownRules } = demand
+
   const rules = vmRules(view, subject, demand, others)
   const { cpuOvercommitPercent } = policy
   const { amounts, missing } = reservationByColumn(
@@ -102,35 +104,40 @@ export function compileVm(
   )
 
   const replicated = volumes.some(({ replicas }) => replicas > 1)
-  const standing = [
+  const staticRules = [
     ...rules.standing,
-    ...missing.map(unknownResource),
-    ...(replicated ? [reachesReplicated(view)] : []),
+    ...missing.map(missingResourceRule),
+    ...(replicated ? [drbdAccessRule(view)] : []),
   ]
 
-  const key = JSON.stringify([
+  const maskKey = JSON.stringify([
     compute,
-    own,
+    ownRules,
     networkMaskVersions(view.state, demand.networks),
     replicated,
     usesLibvirt(view.state, subject),
-    ...parts.flatMap(({ bitsPerSecond, network }) => (bitsPerSecond > 0 ? network : [])),
+    ...bandwidth.flatMap(({ bitsPerSecond, network }) => (bitsPerSecond > 0 ? network : [])),
   ])
 
-  const mask = buildRuleMask(view.nodeMasks, key, standing, rules.moving, fleet.nodeCount)
-  const data = dataRules(view, demand, volumes, policy.weights.locality ?? 1)
-  const preferences = weighPreferences([...rules.preferences, ...data.preferences], fleet.nodeCount)
+  const mask = buildRuleMask(view.nodeMasks, maskKey, staticRules, rules.moving, fleet.nodeCount)
+  const locality = localityRules(view, demand, volumes, policy.weights.locality ?? 1)
+  const preferences = weighPreferences(
+    [...rules.preferences, ...locality.preferences],
+    fleet.nodeCount,
+  )
+
   const seed = seedFromUid(uid) % Math.max(1, fleet.nodeCount)
+
   const request: VmRequest = {
     name,
     amounts:
-      parts.length === 0
+      bandwidth.length === 0
         ? amounts
-        : [...amounts, ...linkAmounts(view.state, fleet, view.links, parts)],
+        : [...amounts, ...linkAmounts(view.state, fleet, view.links, bandwidth)],
     nodes: mask.open,
     volumes: volumes.map((volume) => volume.request),
-    attached: data.attached,
-    locality: data.locality,
+    attached: locality.attached,
+    locality: locality.locality,
     failoverMode: sharesVolume(view.state, name) ? 'None' : failoverModeOf(view, demand, volumes),
     numa: numaRequest(compute, cpuOvercommitPercent),
     preference: preferences?.byNode,
@@ -140,10 +147,10 @@ export function compileVm(
   return {
     subject: `vm/${name}`,
     policy,
-    rules: [...standing, ...rules.moving],
+    rules: [...staticRules, ...rules.moving],
     mask,
     contradictions: [
-      ...ruleContradictions(own),
+      ...ruleContradictions(ownRules),
       ...volumes.flatMap(({ contradictions }) => contradictions),
     ],
     warnings: volumes.flatMap(({ warnings }) => warnings),
@@ -155,7 +162,7 @@ export function compileVm(
 }
 
 /** Replicated volumes are accessed through DRBD, with or without a local replica. */
-function reachesReplicated({ nodes }: FleetView): Rule {
+function drbdAccessRule({ nodes }: FleetView): Rule {
   return {
     name: 'volume-reach',
     check: (node) =>
@@ -165,14 +172,14 @@ function reachesReplicated({ nodes }: FleetView): Rule {
   }
 }
 
-/** A resource that no node has. */
-function unknownResource(column: string): Rule {
-  const what = column.startsWith('device/') ? column.slice('device/'.length) : column
-  return { name: column, check: () => `no node has any ${what} for VMs` }
+/** A rule that rejects every node, for a resource that no node has. */
+function missingResourceRule(column: string): Rule {
+  const resource = column.startsWith('device/') ? column.slice('device/'.length) : column
+  return { name: column, check: () => `no node has any ${resource} for VMs` }
 }
 
 /** A VM's data locality rules. */
-interface DataRules {
+interface LocalityRules {
   readonly attached: readonly (readonly number[])[]
   readonly locality: VmRequest['locality']
   readonly preferences: readonly Preference[]
@@ -183,22 +190,22 @@ interface DataRules {
  * the demand. The same applies while any node lacks support for diskless replicas. Preferred
  * locality for other volumes then becomes a node preference.
  */
-function dataRules(
+function localityRules(
   view: FleetView,
   { volumeLocality, volumes: names }: VirtualMachineDemand,
   newVolumes: readonly CompiledVolume[],
   weight: number,
-): DataRules {
+): LocalityRules {
   const attached = names.map((volume) => upToDateNodes(view, volume))
-  const single =
+  const mustRunWithNewVolumes =
     newVolumes.some(({ replicas }) => replicas === 1) ||
-    (newVolumes.length > 0 && hasLimitedDrbd(view))
-  if (!single || volumeLocality === 'Required') {
+    (newVolumes.length > 0 && anyNodeNeedsLocalReplica(view))
+  if (!mustRunWithNewVolumes || volumeLocality === 'Required') {
     return { attached, locality: volumeLocality, preferences: [] }
   }
 
-  const near = volumeLocality === 'Preferred' ? attached : []
-  const preferences = near.map((rows) => ({
+  const preferredNodes = volumeLocality === 'Preferred' ? attached : []
+  const preferences = preferredNodes.map((rows) => ({
     weight,
     keeps: (node: number) => Number(rows.includes(node)),
   }))
@@ -207,7 +214,7 @@ function dataRules(
 }
 
 /** Whether any node can attach only volumes that have a replica there. */
-function hasLimitedDrbd({ nodes }: FleetView): boolean {
+function anyNodeNeedsLocalReplica({ nodes }: FleetView): boolean {
   return nodes.some(needsLocalReplica)
 }
 
@@ -215,15 +222,16 @@ function hasLimitedDrbd({ nodes }: FleetView): boolean {
 function upToDateNodes({ fleet, state }: FleetView, volume: string): number[] {
   const replicas = state.volumes.get(volume)?.status.replicas ?? []
   return replicas.flatMap(({ node, phase, role }) => {
-    const host = fleet.nodeRow(node)
-    return role === 'Diskful' && phase === 'Ready' && host >= 0 ? [host] : []
+    const row = fleet.nodeRow(node)
+    return role === 'Diskful' && phase === 'Ready' && row >= 0 ? [row] : []
   })
 }
 
 /**
- * Capacity is kept where a guarantee of its owner or of the cluster has this mode; beside the data
- * if the VM has to be there. None helps a VM that stays whatever happens, or whose data is in one
- * place. `newVolumes` are those of the demand.
+ * Where to reserve failover capacity for a VM, if its tenant or the cluster has a guarantee in
+ * `mode`: on a replica's node if the VM needs local data, otherwise on any node. Pinned VMs and VMs
+ * with a single-replica volume cannot fail over, so they get no reservation. `newVolumes`
+ * corresponds to `demand.newVolumes`.
  */
 export function failoverModeOf(
   view: FleetView,
@@ -231,16 +239,20 @@ export function failoverModeOf(
   newVolumes: readonly Pick<CompiledVolume, 'replicas'>[],
   mode: GuaranteeMode = 'Enforce',
 ): VmRequest['failoverMode'] {
-  const asked = guaranteedLabels(view.policy(demand), mode).length > 0
-  if (demand.rules.pinned || !asked) return 'None'
+  const hasGuarantee = guaranteedLabels(view.policy(demand), mode).length > 0
+  if (demand.rules.pinned || !hasGuarantee) return 'None'
 
-  const lone = (volume: string) => (view.fleet.volumes.get(volume)?.pools.length ?? 2) < 2
-  if (newVolumes.some(({ replicas }) => replicas < 2) || demand.volumes.some(lone)) return 'None'
+  const hasSingleReplica = (volume: string) =>
+    (view.fleet.volumes.get(volume)?.pools.length ?? 2) < 2
+  if (newVolumes.some(({ replicas }) => replicas < 2) || demand.volumes.some(hasSingleReplica)) {
+    return 'None'
+  }
 
-  const isLocal =
-    demand.volumeLocality === 'Required' || (newVolumes.length > 0 && hasLimitedDrbd(view))
+  const needsLocalData =
+    demand.volumeLocality === 'Required' ||
+    (newVolumes.length > 0 && anyNodeNeedsLocalReplica(view))
 
-  return isLocal ? 'Replica' : 'Any'
+  return needsLocalData ? 'Replica' : 'Any'
 }
 
 function numaRequest(

@@ -32,70 +32,80 @@ import { whyCopyDoesNotFit } from './copy-space.ts'
 import { nodeRules, selectionRules, taintPreferences } from './node-rules.ts'
 import { restrictToTenantNodes, volumeIsolation } from './tenant-rules.ts'
 
-/** A demand with the rules of its class where it leaves a choice. */
+/** A volume's demand, with unset fields filled in from its storage class. */
 export interface ResolvedVolumeDemand extends VolumeDemand {
   readonly poolSelector: string
   readonly encryptionRequiredBy: 'class' | 'volume' | undefined
-  /** Those of the class, its own, and those of enforced guarantees. */
+  /** The rules of the storage class, the volume and enforced guarantees. */
   readonly replicaRules: readonly ReplicaRule[]
-  /** Absent without a class, or where it leaves everything to the defaults. */
+  /** Absent if there is no storage class, or the class uses the default replication settings. */
   readonly replication?: ReplicationPolicy
 }
 
 /**
- * Turns a demand into masks and numbers. Raises NOT_FOUND for a class that does not exist,
- * FAILED_PRECONDITION for a group whose members state differing rules, INVALID_ARGUMENT for
- * selectors that cannot be read.
+ * Compiles a volume's demand to a pool mask and a scheduler request. Raises NOT_FOUND for an
+ * unknown storage class, FAILED_PRECONDITION for a group whose members have different rules, and
+ * INVALID_ARGUMENT for a malformed selector.
  */
 export function compileVolume(
   view: FleetView,
   subject: PlacementSubject,
-  asked: VolumeDemand,
+  requested: VolumeDemand,
   options: CompileOptions = {},
 ): CompiledVolume {
   const { replicated = false } = options
-  const ruled = volumeRules(view, subject, asked, options)
-  const { demand, moving, neighbours, policy, shared, standing, wanted } = ruled
+  const ruleSet = volumeRules(view, subject, requested, options)
+  const {
+    demand,
+    moving: dynamicRules,
+    neighbours: affinity,
+    policy,
+    shared: mergeUnlabelled,
+    standing: staticRules,
+    wanted: resolved,
+  } = ruleSet
+
   const { name, uid } = subject
-  const own = demand.rules
+  const ownRules = demand.rules
   const { nodeCount, poolCount, poolNode } = view.fleet
+
   const storageClass = classOf(view, demand)
   const classKey = storageClass
     ? `${storageClass.meta.uid}@${storageClass.meta.resourceVersion}`
     : ''
 
-  const key = JSON.stringify([classKey, replicated, { ...demand, sizeBytes: 0 }])
-  const mask = buildRuleMask(view.poolMasks, key, standing, moving, poolCount)
+  const maskKey = JSON.stringify([classKey, replicated, { ...demand, sizeBytes: 0 }])
+  const mask = buildRuleMask(view.poolMasks, maskKey, staticRules, dynamicRules, poolCount)
   const preferences = weighPreferences(
-    [...taintPreferences(view, own.tolerations), ...neighbours.preferences],
+    [...taintPreferences(view, ownRules.tolerations), ...affinity.preferences],
     nodeCount,
   )
 
   const spread = [
-    ...wanted.replicaRules.map((rule) => domainRule(view, rule, shared)),
-    ...moduleRule(view, wanted.replicas),
+    ...resolved.replicaRules.map((rule) => domainRule(view, rule, mergeUnlabelled)),
+    ...sameDrbdVersionRule(view, resolved.replicas),
   ]
 
   return {
     subject: `volume/${name}`,
     policy,
-    rules: [...standing, ...moving],
+    rules: [...staticRules, ...dynamicRules],
     mask,
-    contradictions: ruleContradictions(own, wanted.replicaRules),
+    contradictions: ruleContradictions(ownRules, resolved.replicaRules),
     warnings: [
-      ...(shared ? labelWarnings(view, wanted.replicaRules, mask.open, poolNode) : []),
-      ...(wanted.replicas === 1 && !replicated && isEnforced(policy)
+      ...(mergeUnlabelled ? labelWarnings(view, resolved.replicaRules, mask.open, poolNode) : []),
+      ...(resolved.replicas === 1 && !replicated && isEnforced(policy)
         ? [`volume/${name} has 1 replica: no guarantee covers it`]
         : []),
     ],
-    guaranteed: guaranteeRules(policy, wanted.replicas),
+    guaranteed: guaranteeRules(policy, resolved.replicas),
     preferences,
-    replicas: wanted.replicas,
+    replicas: resolved.replicas,
     seed: seedFromUid(uid) % Math.max(1, nodeCount),
     request: {
       name,
       sizeBytes: demand.sizeBytes,
-      replicas: wanted.replicas,
+      replicas: resolved.replicas,
       pools: mask.open,
       spread,
       preference: preferences?.byNode,
@@ -103,28 +113,36 @@ export function compileVolume(
   }
 }
 
-/** The rules of a demand, which have not looked at any pool yet. Raises as `compileVolume` does. */
+/** Builds a volume's rules without evaluating them. Raises the same errors as `compileVolume`. */
 export function volumeRules(
   view: FleetView,
   { name, labels = {} }: PlacementSubject,
-  asked: VolumeDemand,
+  requested: VolumeDemand,
   { copyBytes = 0, others, replicated = false }: CompileOptions = {},
 ) {
-  const demand = restrictToTenantNodes(view.state, asked)
-  const wanted = withClass(view, demand)
+  const demand = restrictToTenantNodes(view.state, requested)
+  const resolved = withClass(view, demand)
   const policy = view.policy(demand)
-  const shared = policy.missingLabelAction === 'Warn'
+  const mergeUnlabelled = policy.missingLabelAction === 'Warn'
   const { rules, tenant } = demand
-  const newcomer = { kind: 'Volume', name, tenant, labels, rules } as const
-  const neighbours = compileAffinityRules(view, newcomer, shared, others)
-  const standing = standingRules(view, wanted, policy, replicated)
-  const moving = [
-    ...neighbours.rules.map((rule) => onPools(view, rule)),
-    ...volumeIsolation(view, newcomer),
+  const workload = { kind: 'Volume', name, tenant, labels, rules } as const
+  const affinity = compileAffinityRules(view, workload, mergeUnlabelled, others)
+  const staticRules = staticVolumeRules(view, resolved, policy, replicated)
+  const dynamicRules = [
+    ...affinity.rules.map((rule) => nodeRuleForPools(view, rule)),
+    ...volumeIsolation(view, workload),
     ...(copyBytes > 0 ? [copySpaceRule(view, policy, copyBytes)] : []),
   ]
 
-  return { demand, moving, neighbours, policy, shared, standing, wanted }
+  return {
+    demand,
+    moving: dynamicRules,
+    neighbours: affinity,
+    policy,
+    shared: mergeUnlabelled,
+    standing: staticRules,
+    wanted: resolved,
+  }
 }
 
 function classOf({ state }: FleetView, { storageClass: name }: VolumeDemand) {
@@ -144,29 +162,36 @@ const NO_CLASS: StorageClassSpec = {
   replicas: 1,
 }
 
-/** A demand with what its class says. Raises NOT_FOUND for a class that does not exist. */
+/** Merges a demand with its storage class. Raises NOT_FOUND if the class does not exist. */
 export function withClass(view: FleetView, demand: VolumeDemand): ResolvedVolumeDemand {
-  const { failureDomain, failureDomainMode, poolKinds, poolSelector, replication, ...rest } =
+  const { failureDomain, failureDomainMode, poolKinds, poolSelector, replication, ...classSpec } =
     classOf(view, demand)?.spec ?? NO_CLASS
 
-  const ofClass = { failureDomain, mode: failureDomainMode, maximumPerDomain: 1 }
-  const replicas = demand.replicas || rest.replicas
+  const classRule = { failureDomain, mode: failureDomainMode, maximumPerDomain: 1 }
+  const replicas = demand.replicas || classSpec.replicas
   const guaranteed = guaranteeRules(view.policy(demand), replicas)
+  const encryptionByVolume = demand.encrypted ? 'volume' : undefined
+
   return {
     ...demand,
     replicas,
-    pool: demand.pool || rest.pool,
+    pool: demand.pool || classSpec.pool,
     poolKinds: demand.poolKinds.length > 0 ? demand.poolKinds : poolKinds,
     poolSelector,
-    encryptionRequiredBy: rest.encrypted ? 'class' : demand.encrypted ? 'volume' : undefined,
-    replicaRules: [ofClass, ...demand.replicaRules, ...packedRules(demand), ...guaranteed],
+    encryptionRequiredBy: classSpec.encrypted ? 'class' : encryptionByVolume,
+    replicaRules: [
+      classRule,
+      ...demand.replicaRules,
+      ...affinityGroupReplicaRules(demand),
+      ...guaranteed,
+    ],
     ...(replication && { replication }),
     ...(replication?.tieBreakerMode === 'Never' && { tieBreakerMode: 'Never' as const }),
   }
 }
 
-/** A group whose members are together is not torn apart by the replicas of one of them. */
-function packedRules({ rules }: VolumeDemand): ReplicaRule[] {
+/** A required affinity group stays in one failure domain, so a member's replicas must as well. */
+function affinityGroupReplicaRules({ rules }: VolumeDemand): ReplicaRule[] {
   return rules.groups.flatMap(({ failureDomain, relation, strength }) =>
     relation === 'Together' && strength === 'Required' && failureDomain !== ''
       ? { failureDomain, mode: 'Same' as const, maximumPerDomain: 1 }
@@ -175,37 +200,37 @@ function packedRules({ rules }: VolumeDemand): ReplicaRule[] {
 }
 
 /** Converts a node rule to a rule on the nodes' pools. */
-function onPools({ fleet }: FleetView, { check, name }: Rule): Rule {
+function nodeRuleForPools({ fleet }: FleetView, { check, name }: Rule): Rule {
   const { poolNode } = fleet
   return { name, check: (pool) => check(poolNode[pool]!) }
 }
 
 /** Every rule except capacity and affinity, in the order they are checked: simplest first. */
-function standingRules(
+function staticVolumeRules(
   view: FleetView,
-  wanted: ResolvedVolumeDemand,
+  resolved: ResolvedVolumeDemand,
   policy: EffectivePolicy,
   replicated: boolean,
 ): Rule[] {
-  const { rules } = wanted
-  const isReplicated = replicated || wanted.replicas > 1 || wanted.replication?.always === true
-  const about = (nodeRule: Rule) => onPools(view, nodeRule)
+  const { rules } = resolved
+  const isReplicated = replicated || resolved.replicas > 1 || resolved.replication?.always === true
+  const toPoolRule = (nodeRule: Rule) => nodeRuleForPools(view, nodeRule)
   return [
-    ...selectionRules(view, rules).map(about),
-    ...poolSelectionRules(view, wanted),
-    ...nodeRules(view, rules.tolerations).map(about),
+    ...selectionRules(view, rules).map(toPoolRule),
+    ...poolSelectionRules(view, resolved),
+    ...nodeRules(view, rules.tolerations).map(toPoolRule),
     ...poolConditionRules(view, policy),
     ...(policy.maxWearPercent > 0 ? [wearRule(view, policy)] : []),
-    ...(isReplicated ? [replicationRule(view, wanted)] : []).map(about),
-    ...labelRules(view, wanted, policy).map(about),
+    ...(isReplicated ? [replicationRule(view, resolved)] : []).map(toPoolRule),
+    ...labelRules(view, resolved, policy).map(toPoolRule),
   ]
 }
 
-function poolSelectionRules({ pools }: FleetView, wanted: ResolvedVolumeDemand): Rule[] {
-  const { pool: name, poolKinds, poolSelector } = wanted
-  const found: Rule[] = []
+function poolSelectionRules({ pools }: FleetView, resolved: ResolvedVolumeDemand): Rule[] {
+  const { pool: name, poolKinds, poolSelector } = resolved
+  const rules: Rule[] = []
   if (name !== '') {
-    found.push({
+    rules.push({
       name: 'pool-name',
       check(row) {
         const { pool } = pools[row]!
@@ -215,7 +240,7 @@ function poolSelectionRules({ pools }: FleetView, wanted: ResolvedVolumeDemand):
   }
 
   if (poolKinds.length > 0) {
-    found.push({
+    rules.push({
       name: 'pool-kind',
       check(row) {
         const { kind } = pools[row]!.pool.spec
@@ -225,19 +250,19 @@ function poolSelectionRules({ pools }: FleetView, wanted: ResolvedVolumeDemand):
     })
   }
 
-  if (wanted.encryptionRequiredBy) {
-    found.push({
+  if (resolved.encryptionRequiredBy) {
+    rules.push({
       name: 'pool-encrypted',
       check: (row) =>
         pools[row]!.pool.spec.encryption
           ? null
-          : `pool is not encrypted, which the ${wanted.encryptionRequiredBy} requires`,
+          : `pool is not encrypted, which the ${resolved.encryptionRequiredBy} requires`,
     })
   }
 
   if (poolSelector !== '') {
     const selects = parseSelector(poolSelector)
-    found.push({
+    rules.push({
       name: 'pool-labels',
       check: (row) =>
         selects(pools[row]!.pool.meta.labels)
@@ -246,7 +271,7 @@ function poolSelectionRules({ pools }: FleetView, wanted: ResolvedVolumeDemand):
     })
   }
 
-  return found
+  return rules
 }
 
 function copySpaceRule({ pools }: FleetView, policy: EffectivePolicy, copyBytes: number): Rule {
@@ -274,16 +299,16 @@ function poolConditionRules({ pools }: FleetView, policy: EffectivePolicy): Rule
         const { conditions, phase } = pools[row]!.pool.status
         if (phase === 'Ready') return null
 
-        const why = conditions.find((condition) => condition.type === 'Ready')?.message
-        return `pool is ${phase}${why ? `: ${why}` : ''}`
+        const detail = conditions.find((condition) => condition.type === 'Ready')?.message
+        return `pool is ${phase}${detail ? `: ${detail}` : ''}`
       },
     },
     {
       name: 'pool-sound',
       check(row) {
         const { conditions } = pools[row]!.pool.status
-        const sound = conditions.find(({ type }) => type === SOUND_CONDITION)
-        return sound?.status === 'False' ? sound.message : null
+        const health = conditions.find(({ type }) => type === SOUND_CONDITION)
+        return health?.status === 'False' ? health.message : null
       },
     },
     {
@@ -294,9 +319,9 @@ function poolConditionRules({ pools }: FleetView, policy: EffectivePolicy): Rule
       name: 'data-floor',
       check(row) {
         const { freeBytes, thin, totalBytes } = pools[row]!
-        const floor = thin ? minFreeDataPercent : minFreeThickPercent
-        if (freeBytes * 100 >= totalBytes * floor) return null
-        return `${formatSize(freeBytes)} of ${formatSize(totalBytes)} physically free, the minimum is ${floor} %`
+        const minFreePercent = thin ? minFreeDataPercent : minFreeThickPercent
+        if (freeBytes * 100 >= totalBytes * minFreePercent) return null
+        return `${formatSize(freeBytes)} of ${formatSize(totalBytes)} physically free, the minimum is ${minFreePercent} %`
       },
     },
     {
@@ -305,27 +330,30 @@ function poolConditionRules({ pools }: FleetView, policy: EffectivePolicy): Rule
         const { metadataFreeBytes = 0, metadataTotalBytes = 0 } = pools[row]!.pool.status
         if (metadataFreeBytes * 100 >= metadataTotalBytes * minFreeMetadataPercent) return null
 
-        const room = `${formatSize(metadataFreeBytes)} of ${formatSize(metadataTotalBytes)}`
-        return `${room} of pool metadata space free, the minimum is ${minFreeMetadataPercent} %`
+        const freeOfTotal = `${formatSize(metadataFreeBytes)} of ${formatSize(metadataTotalBytes)}`
+        return `${freeOfTotal} of pool metadata space free, the minimum is ${minFreeMetadataPercent} %`
       },
     },
   ]
 }
 
-/** The node replicates, as replicas beside others have to, with as many as there are to be. */
+/** Requires a node whose DRBD supports the replica count and, if the class needs it, quorum. */
 export function replicationRule(
   { nodes }: FleetView,
   { replicas, replication = {} }: Pick<ResolvedVolumeDemand, 'replicas' | 'replication'>,
 ): Rule {
   const { always = false, quorum } = replication
-  const alone = always ? 'its class always replicates' : 'its replica joins others'
-  const majority = quorum === 'Majority'
-  const why = majority ? 'its class requires quorum' : alone
-  const reason = replicas > 1 && !majority ? `${replicas} replicas are requested` : why
+  const needsQuorum = quorum === 'Majority'
+
+  let reason = 'its replica joins others'
+  if (needsQuorum) reason = 'its class requires quorum'
+  else if (replicas > 1) reason = `${replicas} replicas are requested`
+  else if (always) reason = 'its class always replicates'
+
   return {
     name: 'replication',
     check(node) {
-      const problem = replicationProblem(nodes[node], { hosts: replicas, quorum: majority })
+      const problem = replicationProblem(nodes[node], { hosts: replicas, quorum: needsQuorum })
       return problem === undefined ? null : `${problem}, and ${reason}`
     },
   }
@@ -334,7 +362,7 @@ export function replicationRule(
 /**
  * DRBD 8.4 and 9 cannot share a volume: in a mixed cluster, all its nodes need the same version.
  */
-function moduleRule(view: FleetView, replicas: number): DomainRule[] {
+function sameDrbdVersionRule(view: FleetView, replicas: number): DomainRule[] {
   const domains = replicas > 1 ? view.modules() : undefined
   return domains ? [{ domains, mode: 'Same', maximumPerDomain: 1 }] : []
 }
@@ -342,18 +370,18 @@ function moduleRule(view: FleetView, replicas: number): DomainRule[] {
 /** Nodes must have the labels that required failure domain rules name. */
 function labelRules(
   view: FleetView,
-  wanted: ResolvedVolumeDemand,
+  resolved: ResolvedVolumeDemand,
   policy: EffectivePolicy,
 ): Rule[] {
-  if (wanted.replicas <= 1 || policy.missingLabelAction === 'Warn') return []
+  if (resolved.replicas <= 1 || policy.missingLabelAction === 'Warn') return []
 
-  const labels = wanted.replicaRules
+  const labels = resolved.replicaRules
     .filter(({ mode }) => mode !== 'PreferDifferent')
     .map(({ failureDomain }) => failureDomain)
   if (labels.length === 0) return []
 
   const { nodes } = view.fleet
-  const domain: Rule = {
+  const hasLabelsRule: Rule = {
     name: 'failure-domain',
     check(node) {
       const missing = labels.find((label) => label !== '' && !(label in nodes[node]!.labels))
@@ -361,34 +389,38 @@ function labelRules(
     },
   }
 
-  return [domain]
+  return [hasLabelsRule]
 }
 
-/** How replicas stand to failure domains, by node row. */
-export function domainRule(view: FleetView, rule: ReplicaRule, shared: boolean): DomainRule {
+/** Resolves a replica rule's label to the failure domain of each node row. */
+export function domainRule(
+  view: FleetView,
+  rule: ReplicaRule,
+  mergeUnlabelled: boolean,
+): DomainRule {
   const { failureDomain, maximumPerDomain, mode } = rule
-  return { domains: view.domains(failureDomain, shared), mode, maximumPerDomain }
+  return { domains: view.domains(failureDomain, mergeUnlabelled), mode, maximumPerDomain }
 }
 
 /** Warnings for nodes that were accepted although their failure domain is unknown. */
 function labelWarnings(
   { fleet }: FleetView,
   rules: readonly ReplicaRule[],
-  open: Uint8Array,
+  allowedPools: Uint8Array,
   poolNode: Int32Array,
 ): string[] {
   return rules.flatMap(({ failureDomain: label, mode }) => {
     if (label === '' || mode === 'PreferDifferent') return []
 
     const domains = fleet.domainsOf(label)
-    const without = new Set<number>()
+    const unlabelledNodes = new Set<number>()
     for (const [row, node] of poolNode.entries()) {
-      if (open[row] === 1 && domains[node]! < 0) without.add(node)
+      if (allowedPools[row] === 1 && domains[node]! < 0) unlabelledNodes.add(node)
     }
 
-    if (without.size === 0) return []
+    if (unlabelledNodes.size === 0) return []
 
-    const count = `${without.size} node${without.size > 1 ? 's' : ''}`
+    const count = `${unlabelledNodes.size} node${unlabelledNodes.size > 1 ? 's' : ''}`
     return [`${count} without label ${label} count as one ${shortLabel(label)}`]
   })
 }

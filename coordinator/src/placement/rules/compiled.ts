@@ -9,20 +9,20 @@ import { computeMask, type Mask, type MaskCache, type Rule } from '../view/index
 import type { PlacedAffinitySubject } from './affinity.ts'
 import type { Preference } from './node-rules.ts'
 
-/** What a demand is compiled beside. */
+/** Additional context for compiling a demand. */
 export interface CompileOptions {
-  /** Things that are not in the state yet. */
+  /** Planned VMs and volumes that are not in the state yet. */
   readonly others?: readonly PlacedAffinitySubject[]
   /**
-   * Its replicas join existing ones, so their nodes must support replication even if only one is
-   * placed.
+   * The new replicas join existing replicas, so their nodes must support replication even if only
+   * one is placed.
    */
   readonly replicated?: boolean | undefined
   /** Existing data that is copied to each new replica, and needs physical space. */
   readonly copyBytes?: number | undefined
 }
 
-/** What is common to compiled volumes and VMs. */
+/** The fields common to compiled volumes and VMs. */
 export interface CompiledDemand {
   /** Such as "volume/data". */
   readonly subject: string
@@ -30,25 +30,25 @@ export interface CompiledDemand {
   /** Rules in the order they are checked, by candidate row: pools or nodes. */
   readonly rules: readonly Rule[]
   readonly mask: Mask
-  /** What makes it impossible whatever the cluster has, in sentences. */
+  /** Messages about conflicting rules, which no cluster could satisfy. */
   readonly contradictions: readonly string[]
-  /** What was let pass, in sentences. */
+  /** Messages about problems that do not prevent placement. */
   readonly warnings: readonly string[]
-  /** How well each node satisfies the preferred rules; 1 means all. Undefined if there are none. */
+  /** How well each node satisfies the preferred rules; undefined if there are none. */
   readonly preferences: Preferences | undefined
 }
 
-/** A volume against a view; rows are pools. */
+/** A volume's demand, compiled for a fleet view. Rows are pools. */
 export interface CompiledVolume extends CompiledDemand {
   readonly request: VolumeRequest
   readonly replicas: number
-  /** What enforced guarantees ask of its replicas; among the spread of the request already. */
+  /** The replica rules of enforced guarantees. `request.spread` already includes them. */
   readonly guaranteed: readonly ReplicaRule[]
-  /** Breaks ties between equals. */
+  /** Breaks ties between candidates with equal scores. */
   readonly seed: number
 }
 
-/** A VM against a view; rows are nodes. */
+/** A VM's demand, compiled for a fleet view. Rows are nodes. */
 export interface CompiledVm extends CompiledDemand {
   readonly request: VmRequest
   readonly volumes: readonly CompiledVolume[]
@@ -56,7 +56,7 @@ export interface CompiledVm extends CompiledDemand {
   readonly attached: readonly string[]
 }
 
-/** Preferred rules as numbers. */
+/** The combined scores of preferred rules. */
 export interface Preferences {
   /** Sum of the rule weights, scaled by how well each node satisfies them. */
   readonly byNode: Float64Array
@@ -64,7 +64,7 @@ export interface Preferences {
   readonly total: number
 }
 
-/** Adds up preferred rules. */
+/** Sums the weighted scores of preferred rules for each node; undefined if there are no rules. */
 export function weighPreferences(
   preferences: readonly Preference[],
   nodeCount: number,
@@ -81,7 +81,7 @@ export function weighPreferences(
   return { byNode, total }
 }
 
-/** Score part of preferred rules for a node. */
+/** The contribution of preferred rules to a node's score, for the placement report. */
 export function preferencePart(
   preferences: Preferences | undefined,
   weight: number,
@@ -93,29 +93,32 @@ export function preferencePart(
   return [{ name: 'preference', value: byNode[node]! / total, weight: weight * total }]
 }
 
-/** The mask of standing rules from the cache, with the rules that depend on neighbours on top. */
+/**
+ * Combines the cached mask of the static rules with a fresh evaluation of the dynamic rules, which
+ * depend on other workloads. In `failed`, dynamic rules are numbered after the static rules.
+ */
 export function buildRuleMask(
   cache: MaskCache,
   key: string,
-  standing: readonly Rule[],
-  moving: readonly Rule[],
+  staticRules: readonly Rule[],
+  dynamicRules: readonly Rule[],
   rowCount: number,
 ): Mask {
-  const base = cache.get(key, standing)
-  if (moving.length === 0) return base
+  const staticMask = cache.get(key, staticRules)
+  if (dynamicRules.length === 0) return staticMask
 
-  const own = computeMask(moving, rowCount)
+  const mask = computeMask(dynamicRules, rowCount)
   for (let row = 0; row < rowCount; row++) {
-    if (base.open[row] === 0) own.failed[row] = base.failed[row]!
-    else if (own.open[row] === 0) own.failed[row]! += standing.length
+    if (staticMask.open[row] === 0) mask.failed[row] = staticMask.failed[row]!
+    else if (mask.open[row] === 0) mask.failed[row]! += staticRules.length
 
-    own.open[row] = own.failed[row] === 0 ? 1 : 0
+    mask.open[row] = mask.failed[row] === 0 ? 1 : 0
   }
 
-  return own
+  return mask
 }
 
-/** 32 bits of a UUID, or of any other text that differs from subject to subject. */
+/** Hashes a UUID, or any other unique text, to a 32-bit seed for breaking ties. */
 export function seedFromUid(uid: string): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < uid.length; i++) hash = Math.imul(hash ^ uid.charCodeAt(i), 0x01000193)

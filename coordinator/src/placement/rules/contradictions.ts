@@ -5,7 +5,7 @@ import { shortLabel } from './affinity.ts'
 import type { CompiledVolume } from './compiled.ts'
 import { abbreviateNames } from './node-rules.ts'
 
-/** What the rules of one demand say against each other. */
+/** Describes the rules of a single demand that contradict each other. */
 export function ruleContradictions(
   rules: PlacementRules,
   replicaRules: readonly ReplicaRule[] = [],
@@ -34,12 +34,12 @@ function affinityContradictions({ affinities }: PlacementRules): string[] {
       if (a.relation === b.relation || a.target !== b.target) return []
       if (a.failureDomain !== b.failureDomain || a.labelSelector !== b.labelSelector) return []
 
-      const both = a.names.filter((name) => b.names.includes(name))
-      if (both.length === 0 && a.names.length + b.names.length > 0) return []
+      const commonNames = a.names.filter((name) => b.names.includes(name))
+      if (commonNames.length === 0 && a.names.length + b.names.length > 0) return []
 
-      const whom = both.length > 0 ? both.join(', ') : `"${a.labelSelector}"`
+      const targets = commonNames.length > 0 ? commonNames.join(', ') : `"${a.labelSelector}"`
       const domain = a.failureDomain === '' ? 'node' : shortLabel(a.failureDomain)
-      return [`its rules require both the same ${domain} as ${whom} and a different one`]
+      return [`its rules require both the same ${domain} as ${targets} and a different one`]
     }),
   )
 }
@@ -56,20 +56,22 @@ function replicaContradictions(rules: readonly ReplicaRule[]): string[] {
   })
 }
 
-/** What nodes, domains and pools of the cluster cannot give, however empty they were. */
+/** Describes why a volume would not fit even in an empty cluster with the same nodes and pools. */
 export function volumeContradictions(view: FleetView, volume: CompiledVolume): string[] {
   const { fleet } = view
   const { replicas, request } = volume
   const nodes = new Set(fleet.poolNode)
   if (nodes.size === 0) return []
 
-  const found: string[] = []
+  const contradictions: string[] = []
   if (replicas > nodes.size) {
-    found.push(`${replicas} replicas need ${replicas} nodes with pools, there are ${nodes.size}`)
+    contradictions.push(
+      `${replicas} replicas need ${replicas} nodes with pools, there are ${nodes.size}`,
+    )
   }
 
   return [
-    ...found,
+    ...contradictions,
     ...domainContradictions(view, volume, nodes),
     ...sizeContradictions(view, request),
   ]
@@ -82,25 +84,30 @@ function domainContradictions(
 ): string[] {
   if (replicas < 2) return []
   return request.spread.flatMap(({ domains, maximumPerDomain, mode }) => {
-    const counts = new Map<number, number>()
+    const nodesByDomain = new Map<number, number>()
     for (const node of nodes) {
-      if (domains[node]! >= 0) counts.set(domains[node]!, (counts.get(domains[node]!) ?? 0) + 1)
+      if (domains[node]! >= 0) {
+        nodesByDomain.set(domains[node]!, (nodesByDomain.get(domains[node]!) ?? 0) + 1)
+      }
     }
 
     const label = labelOf(view, domains)
     if (mode === 'Different') {
-      const places = [...counts.values()].reduce((sum, n) => sum + Math.min(n, maximumPerDomain), 0)
-      if (places >= replicas) return []
+      const maxReplicas = [...nodesByDomain.values()].reduce(
+        (sum, count) => sum + Math.min(count, maximumPerDomain),
+        0,
+      )
+      if (maxReplicas >= replicas) return []
 
-      const needed = Math.ceil(replicas / maximumPerDomain)
+      const neededDomains = Math.ceil(replicas / maximumPerDomain)
       return [
-        counts.size < needed
-          ? `${replicas} replicas need ${needed} ${label}s, ${counts.size} exist`
-          : `${replicas} replicas with at most ${maximumPerDomain} in one ${label} need more nodes: only ${places} can be placed`,
+        nodesByDomain.size < neededDomains
+          ? `${replicas} replicas need ${neededDomains} ${label}s, ${nodesByDomain.size} exist`
+          : `${replicas} replicas with at most ${maximumPerDomain} in one ${label} need more nodes: only ${maxReplicas} can be placed`,
       ]
     }
 
-    const largest = Math.max(0, ...counts.values())
+    const largest = Math.max(0, ...nodesByDomain.values())
     if (mode !== 'Same' || largest >= replicas) return []
     return [
       `${replicas} replicas in one ${label} need ${replicas} nodes there, the largest has ${largest}`,
@@ -122,29 +129,29 @@ function labelOf(view: FleetView, domains: Int32Array): string {
   return 'domain'
 }
 
-/** Only pools that the volume may use count, if there are any. */
+/** Reports a volume that is larger than every allowed pool, or every pool if none is allowed. */
 function sizeContradictions(
   { fleet }: FleetView,
   { pools: allowed, sizeBytes }: CompiledVolume['request'],
 ): string[] {
-  const all = [...fleet.poolCapacity.keys()]
-  const usable = all.filter((row) => allowed?.[row] !== 0)
-  const rows = usable.length > 0 ? usable : all
+  const allRows = [...fleet.poolCapacity.keys()]
+  const usable = allRows.filter((row) => allowed?.[row] !== 0)
+  const rows = usable.length > 0 ? usable : allRows
   const capacityOf = (row: number) => Math.max(0, fleet.poolCapacity[row]!)
   const [largest] = rows.toSorted((a, b) => capacityOf(b) - capacityOf(a))
   if (largest === undefined || sizeBytes <= capacityOf(largest)) return []
 
   const { node, name } = fleet.pools[largest]!
-  const where = `${fleet.nodes[node]!.name}/${name} with ${formatSize(capacityOf(largest))}`
-  const isAny = rows.length === all.length
-  const sum = rows.reduce((bytes, row) => bytes + capacityOf(row), 0)
-  const together =
-    sizeBytes <= sum
-      ? `; all ${isAny ? 'pools' : 'of these'} together have ${formatSize(sum)}, but a replica must fit in one pool`
+  const largestPool = `${fleet.nodes[node]!.name}/${name} with ${formatSize(capacityOf(largest))}`
+  const coversAllPools = rows.length === allRows.length
+  const totalBytes = rows.reduce((bytes, row) => bytes + capacityOf(row), 0)
+  const totalHint =
+    sizeBytes <= totalBytes
+      ? `; all ${coversAllPools ? 'pools' : 'of these'} together have ${formatSize(totalBytes)}, but a replica must fit in one pool`
       : ''
 
   return [
-    `${formatSize(sizeBytes)} is more than the largest pool ${isAny ? '' : 'it may use '}can ` +
-      `provision, ${where}${together}`,
+    `${formatSize(sizeBytes)} is more than the largest pool ${coversAllPools ? '' : 'it may use '}can ` +
+      `provision, ${largestPool}${totalHint}`,
   ]
 }

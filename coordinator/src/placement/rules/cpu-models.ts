@@ -4,7 +4,7 @@
  */
 import type { FleetView } from '../view/index.ts'
 
-/** A model as far as it matters: its maker and the features that set it apart. */
+/** A guest CPU model's vendor, and the features that distinguish it from other models. */
 interface CpuModel {
   readonly vendor: string
   readonly flags: readonly string[]
@@ -16,7 +16,7 @@ const ICELAKE = [...SKYLAKE, 'avx512_vnni', 'vaes', 'gfni']
 const ZEN = ['avx2', 'bmi2', 'sha_ni', 'rdseed', 'clzero']
 const ZEN_3 = [...ZEN, 'rdpid', 'wbnoinvd', 'vaes', 'vpclmulqdq', 'pku']
 
-/** Those of a maker from the oldest to the newest. */
+/** Grouped by vendor, oldest first. */
 const MODELS: Readonly<Record<string, CpuModel>> = {
   Nehalem: { vendor: 'GenuineIntel', flags: ['ssse3', 'sse4_2', 'popcnt'] },
   Haswell: { vendor: 'GenuineIntel', flags: HASWELL },
@@ -31,7 +31,7 @@ const MODELS: Readonly<Record<string, CpuModel>> = {
   'EPYC-Genoa': { vendor: 'AuthenticAMD', flags: [...ZEN_3, 'avx512f', 'avx512_bf16'] },
 }
 
-/** What is known of a node's CPUs. */
+/** The facts that decide which guest CPU models a node supports. */
 export interface NodeCpuInfo {
   readonly labels: Readonly<Record<string, string>>
   readonly vendor: string | undefined
@@ -48,7 +48,7 @@ export function nodeCpuInfo(view: FleetView, node: number, isLibvirt: boolean): 
   return isLibvirt && usableModels.length > 0 ? { ...cpu, usableModels } : cpu
 }
 
-/** Why a node cannot be the model; null if it can. */
+/** Why a node cannot provide the guest CPU model; null if it can. */
 export function modelObstacle(model: string, node: NodeCpuInfo): string | null {
   if (model === '' || model === 'host-model' || model === 'host-passthrough') return null
 
@@ -60,15 +60,15 @@ export function modelObstacle(model: string, node: NodeCpuInfo): string | null {
 
   if (node.labels[`cpu-model.node.kubevirt.io/${model}`] === 'true') return null
 
-  const known = MODELS[model.replace(/-(noTSX|IBRS|v\d+)/g, '')]
-  if (!known) return `node has no label cpu-model.node.kubevirt.io/${model}`
+  const definition = MODELS[model.replace(/-(noTSX|IBRS|v\d+)/g, '')]
+  if (!definition) return `node has no label cpu-model.node.kubevirt.io/${model}`
   if (!node.flags) return 'CPU features of the node are not known'
 
-  if (node.vendor !== undefined && node.vendor !== known.vendor) {
-    return `CPU is from ${node.vendor}, ${model} is from ${known.vendor}`
+  if (node.vendor !== undefined && node.vendor !== definition.vendor) {
+    return `CPU is from ${node.vendor}, ${model} is from ${definition.vendor}`
   }
 
-  const missing = known.flags.filter((flag) => !node.flags?.has(flag))
+  const missing = definition.flags.filter((flag) => !node.flags?.has(flag))
   return missing.length > 0 ? `CPU lacks ${missing.join(', ')} of ${model}` : null
 }
 
@@ -106,14 +106,16 @@ export function commonModel(nodes: readonly NodeCpuInfo[]): string | undefined {
   return BASELINES.find((model) => nodes.every((node) => modelObstacle(model, node) === null))
 }
 
-/** Features of `wanted` the node lacks; undefined if its features are not known. */
+/** The required CPU features that the node lacks; undefined if its features are not known. */
 export function missingFeatures(
-  wanted: readonly string[],
+  required: readonly string[],
   { flags, labels }: NodeCpuInfo,
 ): readonly string[] | undefined {
-  const open = wanted.filter((flag) => labels[`cpu-feature.node.kubevirt.io/${flag}`] !== 'true')
-  if (open.length > 0 && !flags) return undefined
+  const unlabelled = required.filter(
+    (flag) => labels[`cpu-feature.node.kubevirt.io/${flag}`] !== 'true',
+  )
+  if (unlabelled.length > 0 && !flags) return undefined
 
   // libvirt writes sse4.2 where the kernel writes sse4_2.
-  return open.filter((flag) => !flags?.has(flag) && !flags?.has(flag.replace(/[.-]/g, '_')))
+  return unlabelled.filter((flag) => !flags?.has(flag) && !flags?.has(flag.replace(/[.-]/g, '_')))
 }

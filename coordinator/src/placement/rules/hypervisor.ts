@@ -7,14 +7,14 @@ import type { FleetView } from '../view/index.ts'
 /** Label of nodes that may emulate guests, which is ten times slower than KVM. */
 export const EMULATION_LABEL = 'machine.keelson.io/emulation'
 
-/** Whether the node's own libvirt would run the VM. KubeVirt brings another one. */
+/** Whether the node's own libvirt would run the VM, as opposed to the libvirt inside KubeVirt. */
 export function usesLibvirt(state: StateView, { kubernetes, name }: PlacementSubject): boolean {
   const vm = state.virtualMachines.get(name)
   if (vm) return engineOf(state, vm) === 'libvirt'
   return !kubernetes && vmEngineStatus(state).engine === 'libvirt'
 }
 
-/** What the node lacks; null if it can run the VM. */
+/** Why the node has no usable hypervisor for the VM's engine; null if it has. */
 export function whyNoHypervisor(view: FleetView, node: number, isLibvirt: boolean): string | null {
   const { meta, status } = view.nodes[node] ?? {}
   const { capabilities = [], hypervisor } = status ?? {}

@@ -33,12 +33,15 @@ export function networkMaskVersions(
   })
 }
 
-/** Only nodes that reach the network. */
+/** Requires a node that can reach the network. */
 export function networkRule(view: FleetView, name: string): Rule {
   const network = view.state.table('network').get(name)
   return {
     name: 'network',
-    check: (node) => (network ? missingFor(view, network, node) : notKnown(view, name, node)),
+    check: (node) =>
+      network
+        ? whyManagedNetworkUnreachable(view, network, node)
+        : whyUnmanagedNetworkUnreachable(view, name, node),
   }
 }
 
@@ -46,7 +49,7 @@ export function networkRule(view: FleetView, name: string): Rule {
 export function reachingNodes(state: StateView, name: string): readonly string[] {
   const view = fleetView(state)
   const { check } = networkRule(view, name)
-  return view.nodes.flatMap((node, host) => (node && check(host) === null ? node.meta.name : []))
+  return view.nodes.flatMap((node, row) => (node && check(row) === null ? node.meta.name : []))
 }
 
 /** Why a node does not reach the network; undefined if it does. */
@@ -55,22 +58,22 @@ export function whyUnreachable(state: StateView, name: string, node: string): st
   return networkRule(view, name).check(view.fleet.nodeRow(node)) ?? undefined
 }
 
-function missingFor(
+function whyManagedNetworkUnreachable(
   { facts, fleet, nodes, state }: FleetView,
   { meta, spec }: RecordTypes['network'],
   node: number,
 ): string | null {
-  const owner = fleet.nodes[node]!.labels[SWITCH_LABEL] ?? SHARED_SWITCH
-  if (owner !== SHARED_SWITCH) {
-    return `node cannot carry network "${meta.name}" (${owner} controls its Open vSwitch)`
+  const switchOwner = fleet.nodes[node]!.labels[SWITCH_LABEL] ?? SHARED_SWITCH
+  if (switchOwner !== SHARED_SWITCH) {
+    return `node cannot carry network "${meta.name}" (${switchOwner} controls its Open vSwitch)`
   }
 
   if (!nodes[node]?.status.capabilities.includes(CAPABILITY)) {
-    const why = isTalos(nodes[node]?.status.os)
+    const reason = isTalos(nodes[node]?.status.os)
       ? 'the agent runs no OVN on Talos; use the pod network'
       : 'Open vSwitch or OVN is not responding'
 
-    return `node cannot carry network "${meta.name}" (${why})`
+    return `node cannot carry network "${meta.name}" (${reason})`
   }
 
   const isRouted = spec.routedRanges ?? spec.ipv6From ?? spec.slaac
@@ -85,36 +88,42 @@ function missingFor(
   const bridge = bridgeTo(spec, fleet.nodes[node]!.labels)
   if (bridge !== undefined && facts(node).links.has(bridge)) return null
 
-  const why = bridge === undefined ? 'no bridge is mapped to it' : `no bridge ${bridge}`
-  return `node does not reach "${spec.physicalNetwork}" (${why})`
+  const reason = bridge === undefined ? 'no bridge is mapped to it' : `no bridge ${bridge}`
+  return `node does not reach "${spec.physicalNetwork}" (${reason})`
 }
 
 /** Checks a network that is defined only on the nodes, by a label or a bridge. */
-function notKnown({ facts, fleet }: FleetView, name: string, node: number): string | null {
+function whyUnmanagedNetworkUnreachable(
+  { facts, fleet }: FleetView,
+  name: string,
+  node: number,
+): string | null {
   const label = `${NETWORK_LABEL_PREFIX}${name}`
-  const said = fleet.nodes[node]!.labels[label]
-  if (said !== undefined ? said !== 'false' : facts(node).links.has(name)) return null
+  const labelValue = fleet.nodes[node]!.labels[label]
+  const isReachable =
+    labelValue !== undefined ? labelValue !== 'false' : facts(node).links.has(name)
+  if (isReachable) return null
   return `node does not reach network "${name}" (no label ${label}, no such bridge)`
 }
 
-/** Only nodes that say how fast the links are of which a part is to be kept. */
+/** Requires a node that reports the speed of each uplink on which bandwidth is to be reserved. */
 export function linkRule(
   { fleet, links, state }: FleetView,
   { network }: NetworkReservation,
 ): Rule {
-  const way = networkEgressPath(state, network)
-  const label = way === TUNNEL_PATH ? ` (label ${TUNNEL_LABEL} names it)` : ''
+  const egressPath = networkEgressPath(state, network)
+  const labelHint = egressPath === TUNNEL_PATH ? ` (label ${TUNNEL_LABEL} names it)` : ''
   return {
     name: 'link-speed',
     check(node) {
-      const uplinks = (links.ofWay.has(way) && links.nodes[node]!.get(way)) || []
+      const uplinks = (links.ofWay.has(egressPath) && links.nodes[node]!.get(egressPath)) || []
       const { name } = fleet.nodes[node]!
       if (uplinks.length === 0) {
-        return `link of ${name} for network "${network}" is not known${label}`
+        return `link of ${name} for network "${network}" is not known${labelHint}`
       }
 
-      const silent = uplinks.find(({ bitsPerSecond }) => bitsPerSecond === undefined)
-      return silent ? `link ${silent.name} of ${name} does not report its speed` : null
+      const withoutSpeed = uplinks.find(({ bitsPerSecond }) => bitsPerSecond === undefined)
+      return withoutSpeed ? `link ${withoutSpeed.name} of ${name} does not report its speed` : null
     },
   }
 }

@@ -10,54 +10,55 @@ import {
 } from '@keelson/shared/model'
 import type { FleetView, Rule } from '../view/index.ts'
 
-/** A rule that is only preferred. */
+/** A soft rule, which affects a node's score but never excludes the node. */
 export interface Preference {
   readonly weight: number
   /** How well the node satisfies it: 1 fully, 0 not at all. */
   readonly keeps: (node: number) => number
 }
 
-/** Names and labels the demand asks for. */
+/** Filters nodes by the demand's allowed nodes, excluded nodes and label selector. */
 export function selectionRules(view: FleetView, rules: PlacementRules): Rule[] {
   const { excludedNodes, nodeSelector, nodes } = rules
-  const { nodes: hosts } = view.fleet
-  const found: Rule[] = []
+  const { nodes: fleetNodes } = view.fleet
+  const filters: Rule[] = []
   if (nodes.length > 0) {
-    const wanted = new Set(nodes)
+    const allowed = new Set(nodes)
     const reason = `only ${abbreviateNames(nodes)} may be used`
-    found.push({
+    filters.push({
       name: 'selected-node',
-      check: (node) => (wanted.has(hosts[node]!.name) ? null : reason),
+      check: (node) => (allowed.has(fleetNodes[node]!.name) ? null : reason),
     })
   }
 
   if (excludedNodes.length > 0) {
     const excluded = new Set(excludedNodes)
-    found.push({
+    filters.push({
       name: 'excluded-node',
-      check: (node) => (excluded.has(hosts[node]!.name) ? 'node is excluded by the request' : null),
+      check: (node) =>
+        excluded.has(fleetNodes[node]!.name) ? 'node is excluded by the request' : null,
     })
   }
 
   if (nodeSelector !== '') {
     const selects = parseSelector(nodeSelector)
     const reason = `node labels do not match "${nodeSelector}"`
-    found.push({
+    filters.push({
       name: 'node-labels',
-      check: (node) => (selects(hosts[node]!.labels) ? null : reason),
+      check: (node) => (selects(fleetNodes[node]!.labels) ? null : reason),
     })
   }
 
-  return found
+  return filters
 }
 
-/** Whether nodes take anything new at all. */
+/** Requires a node that is online, not cordoned, free of untolerated taints and healthy. */
 export function nodeRules({ nodes }: FleetView, tolerations: readonly Toleration[]): Rule[] {
   return [
     {
       name: 'node-online',
-      check(host) {
-        const node = nodes[host]
+      check(row) {
+        const node = nodes[row]
         if (node?.status.phase === 'Online') return null
         return node ? `node is ${node.status.phase}` : 'node is gone'
       },
@@ -72,10 +73,11 @@ export function nodeRules({ nodes }: FleetView, tolerations: readonly Toleration
       check(node) {
         const taints = nodes[node]?.spec.taints
         const taint = taints?.find(
-          (one) => one.effect !== 'PreferNoSchedule' && !isTolerated(one, tolerations),
+          (candidate) =>
+            candidate.effect !== 'PreferNoSchedule' && !isTolerated(candidate, tolerations),
         )
 
-        return taint ? `taint ${shown(taint)} is not tolerated` : null
+        return taint ? `taint ${formatTaint(taint)} is not tolerated` : null
       },
     },
     {
@@ -90,28 +92,28 @@ export function nodeRules({ nodes }: FleetView, tolerations: readonly Toleration
       name: 'memory-sound',
       check(node) {
         const conditions = nodes[node]?.status.conditions
-        const sound = conditions?.find(({ type }) => type === SOUND_CONDITION)
-        return sound?.status === 'False' ? sound.message : null
+        const health = conditions?.find(({ type }) => type === SOUND_CONDITION)
+        return health?.status === 'False' ? health.message : null
       },
     },
   ]
 }
 
-/** Nodes without taints that ask, but do not demand, to be left alone. */
+/** Prefers nodes that have no untolerated PreferNoSchedule taint. */
 export function taintPreferences(
   { nodes, tainted }: FleetView,
   tolerations: readonly Toleration[],
 ): Preference[] {
-  const disliked = new Set<number>()
+  const avoided = new Set<number>()
   for (const node of tainted) {
     for (const taint of nodes[node]?.spec.taints ?? []) {
       if (taint.effect === 'PreferNoSchedule' && !isTolerated(taint, tolerations)) {
-        disliked.add(node)
+        avoided.add(node)
       }
     }
   }
 
-  return disliked.size === 0 ? [] : [{ weight: 1, keeps: (node) => Number(!disliked.has(node)) }]
+  return avoided.size === 0 ? [] : [{ weight: 1, keeps: (node) => Number(!avoided.has(node)) }]
 }
 
 function isTolerated(taint: Taint, tolerations: readonly Toleration[]): boolean {
@@ -123,12 +125,12 @@ function isTolerated(taint: Taint, tolerations: readonly Toleration[]): boolean 
   )
 }
 
-function shown({ effect, key, value }: Taint): string {
+function formatTaint({ effect, key, value }: Taint): string {
   return `${key}${value === '' ? '' : `=${value}`}:${effect}`
 }
 
-/** Some names: "a, b, c and 7 more". */
-export function abbreviateNames(names: readonly string[], most = 5): string {
-  const more = names.length - most
-  return more > 0 ? `${names.slice(0, most).join(', ')} and ${more} more` : names.join(', ')
+/** Lists at most `limit` names: "a, b, c and 7 more". */
+export function abbreviateNames(names: readonly string[], limit = 5): string {
+  const omitted = names.length - limit
+  return omitted > 0 ? `${names.slice(0, limit).join(', ')} and ${omitted} more` : names.join(', ')
 }

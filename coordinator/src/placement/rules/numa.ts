@@ -5,33 +5,33 @@ import { cpuMillis, dedicatedCpus, type FleetView, overheadBytes } from '../view
 import type { PlacedAffinitySubject } from './affinity.ts'
 import { assignmentsOn, freeCpus } from './assignments.ts'
 
-/** What a NUMA node has left. */
+/** The free resources of a NUMA cell. */
 interface FreeCell {
   readonly id: number
   /** Logical CPUs that are not dedicated to a VM. */
   readonly cpuIds: readonly number[]
   /** Memory, or hugepages of the size asked for. */
   readonly memoryBytes: number
-  /** The VM is on it already. */
+  /** Whether the VM already uses this cell. */
   readonly isOwn: boolean
 }
 
-/** The cells it would lie on, or why there are none. */
+/** The VM's reservation in each chosen cell, or the reason why the VM does not fit. */
 export type NumaFit = { readonly cells: readonly NumaReservation[] } | { readonly reason: string }
 
 /**
- * Fits a VM with the policies Single or Spread to the cells of a node, beside all VMs of the state
- * but `except`, and beside `others` that the state does not have yet.
+ * Fits a VM with the NUMA policy Single or Spread to the cells of a node. Accounts for all VMs in
+ * the state except `vmName` itself, and for `others`, which are not in the state yet.
  */
 export function fitNuma(
   view: FleetView,
   node: number,
   compute: ComputeDemand,
   overcommitPercent: number,
-  except: string,
+  vmName: string,
   others: readonly PlacedAffinitySubject[] = [],
 ): NumaFit {
-  const cells = freeCells(view, node, compute.hugepageSizeBytes, except, others)
+  const cells = freeCells(view, node, compute.hugepageSizeBytes, vmName, others)
   if (cells.length === 0) return { reason: "the node's NUMA topology is not known" }
 
   const memoryBytes =
@@ -40,22 +40,19 @@ export function fitNuma(
   const dedicated = dedicatedCpus(compute)
   const cpus = Math.ceil(cpuMillis(compute, overcommitPercent) / 1000)
   if (compute.numaPolicy === 'Single') {
-    return (
-      fitParts(cells, 1, memoryBytes, cpus, dedicated > 0) ?? {
-        reason: misfit(cells, memoryBytes, cpus),
-      }
-    )
+    const fit = chooseCells(cells, 1, memoryBytes, cpus, dedicated > 0)
+    return fit ?? { reason: whyNoCellFits(cells, memoryBytes, cpus) }
   }
 
-  for (let parts = 2; parts <= cells.length; parts++) {
+  for (let cellCount = 2; cellCount <= cells.length; cellCount++) {
     const pages = compute.hugepageSizeBytes > 0 ? memoryBytes / compute.hugepageSizeBytes : 0
-    if (compute.vcpus % parts !== 0 || pages % parts !== 0) continue
+    if (compute.vcpus % cellCount !== 0 || pages % cellCount !== 0) continue
 
-    const fit = fitParts(
+    const fit = chooseCells(
       cells,
-      parts,
-      Math.ceil(memoryBytes / parts),
-      Math.ceil(cpus / parts),
+      cellCount,
+      Math.ceil(memoryBytes / cellCount),
+      Math.ceil(cpus / cellCount),
       dedicated > 0,
     )
     if (fit) return fit
@@ -71,58 +68,66 @@ function freeCells(
   view: FleetView,
   node: number,
   pageBytes: number,
-  except: string,
+  vmName: string,
   others: readonly PlacedAffinitySubject[],
 ): FreeCell[] {
-  const assigned = assignmentsOn(view, node, except, others)
-  const taken = assigned.others
+  const assigned = assignmentsOn(view, node, vmName, others)
+  const otherReservations = assigned.others
     .filter(({ hugepageSizeBytes }) => hugepageSizeBytes === pageBytes)
     .flatMap(({ numaNodes }) => numaNodes)
 
   return view.facts(node).cells.map(({ cpuIds, hugepages, id, memoryBytes }) => {
-    const isHere = ({ numaNode }: NumaReservation): boolean => numaNode === id
-    const all = pageBytes > 0 ? (hugepages.get(pageBytes) ?? 0) : memoryBytes
+    const isInCell = ({ numaNode }: NumaReservation): boolean => numaNode === id
+    const totalBytes = pageBytes > 0 ? (hugepages.get(pageBytes) ?? 0) : memoryBytes
     return {
       id,
       cpuIds: freeCpus(cpuIds, assigned),
-      memoryBytes: taken.filter(isHere).reduce((free, cell) => free - cell.memoryBytes, all),
-      isOwn: assigned.own?.numaNodes.some(isHere) ?? false,
+      memoryBytes: otherReservations
+        .filter(isInCell)
+        .reduce((free, cell) => free - cell.memoryBytes, totalBytes),
+      isOwn: assigned.own?.numaNodes.some(isInCell) ?? false,
     }
   })
 }
 
-/** Its current cells, or else the fullest that take a part each, so that empty ones stay whole. */
-function fitParts(
+/**
+ * Chooses `cellCount` cells that each have the given memory and CPUs free. Prefers the VM's current
+ * cells, then the fullest, so that empty cells remain available for large VMs.
+ */
+function chooseCells(
   cells: readonly FreeCell[],
-  parts: number,
+  cellCount: number,
   memoryBytes: number,
   cpus: number,
-  dedicated: boolean,
+  pinsCpus: boolean,
 ): NumaFit | undefined {
   const fitting = cells
     .filter((cell) => cell.memoryBytes >= memoryBytes && cell.cpuIds.length >= cpus)
     .sort(
       (a, b) => Number(b.isOwn) - Number(a.isOwn) || a.memoryBytes - b.memoryBytes || a.id - b.id,
     )
-    .slice(0, parts)
+    .slice(0, cellCount)
     .sort((a, b) => a.id - b.id)
-  if (fitting.length < parts) return undefined
+  if (fitting.length < cellCount) return undefined
   return {
     cells: fitting.map(({ cpuIds, id }) => ({
       numaNode: id,
-      cpuIds: dedicated ? cpuIds.slice(0, cpus) : [],
+      cpuIds: pinsCpus ? cpuIds.slice(0, cpus) : [],
       memoryBytes,
     })),
   }
 }
 
-function misfit(cells: readonly FreeCell[], memoryBytes: number, cpus: number): string {
-  const memory = Math.max(...cells.map((cell) => cell.memoryBytes))
-  const most = Math.max(...cells.map(({ cpuIds }) => cpuIds.length))
-  if (memory < memoryBytes) {
-    return `needs ${formatSize(memoryBytes)} on one NUMA node, at most ${formatSize(Math.max(0, memory))} is free`
+function whyNoCellFits(cells: readonly FreeCell[], memoryBytes: number, cpus: number): string {
+  const maxFreeBytes = Math.max(...cells.map((cell) => cell.memoryBytes))
+  const maxFreeCpus = Math.max(...cells.map(({ cpuIds }) => cpuIds.length))
+  if (maxFreeBytes < memoryBytes) {
+    return `needs ${formatSize(memoryBytes)} on one NUMA node, at most ${formatSize(Math.max(0, maxFreeBytes))} is free`
   }
 
-  if (most < cpus) return `needs ${cpus} CPUs on one NUMA node, at most ${most} are free`
+  if (maxFreeCpus < cpus) {
+    return `needs ${cpus} CPUs on one NUMA node, at most ${maxFreeCpus} are free`
+  }
+
   return `no NUMA node has both ${cpus} CPUs and ${formatSize(memoryBytes)}`
 }

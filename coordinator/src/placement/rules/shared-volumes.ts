@@ -17,28 +17,30 @@ function vmsSharing(state: StateView, vm: string, volume: string): VirtualMachin
     .filter(({ status }) => state.nodes.get(status.node)?.status.phase === 'Online')
 }
 
-/** Gives the reason why a VM cannot use the volume on a node. Undefined if no other VM uses it. */
+/** Returns a check for why a VM cannot use the volume on a node; none if the volume is unshared. */
 export function sharedVolumeCheck(
   state: StateView,
   vm: string,
   volume: string,
 ): ((node: string) => string | undefined) | undefined {
-  const others = vmsSharing(state, vm, volume)
-  const [first] = others
+  const otherVms = vmsSharing(state, vm, volume)
+  const [first] = otherVms
   if (!first) return undefined
 
-  const migrating = others.find(({ status }) => status.targetNode !== '')
+  const migrating = otherVms.find(({ status }) => status.targetNode !== '')
   if (migrating) return () => `volume "${volume}" is shared with a VM that is migrating`
 
   // If the VMs are on several nodes already, the node that has the volume attached wins.
-  const nodes = [...others, state.virtualMachines.get(vm)].map((one) => one?.status.node)
+  const nodes = [...otherVms, state.virtualMachines.get(vm)].map((record) => record?.status.node)
   const { attachments } = state.volumes.get(volume)!.status
-  const required = attachments?.find(({ node }) => nodes.includes(node))?.node ?? first.status.node
-  const reason = `VMs that share volume "${volume}" must all run on ${required}; remove the disk or use a clone of the volume`
-  return (node) => (node === required ? undefined : reason)
+  const requiredNode =
+    attachments?.find(({ node }) => nodes.includes(node))?.node ?? first.status.node
+
+  const reason = `VMs that share volume "${volume}" must all run on ${requiredNode}; remove the disk or use a clone of the volume`
+  return (node) => (node === requiredNode ? undefined : reason)
 }
 
-/** The same check as a placement rule. */
+/** Wraps `sharedVolumeCheck` as a placement rule. */
 export function sharedVolumeRule(
   { fleet, state }: FleetView,
   vm: string,
@@ -48,7 +50,7 @@ export function sharedVolumeRule(
   return check && { name: 'shared-volume', check: (row) => check(fleet.nodes[row]!.name) ?? null }
 }
 
-/** Whether an existing VM is tied to another one, so that no node can be reserved for it alone. */
+/** Whether a VM shares a replicated volume with another VM, and so cannot fail over on its own. */
 export function sharesVolume(state: StateView, vm: string): boolean {
   const disks = state.virtualMachines.get(vm)?.status.disks ?? []
   return disks.some(({ volume }) => vmsSharing(state, vm, volume).length > 0)

@@ -10,20 +10,20 @@ import { ownerVolumeOf, type StateView } from '../../state/index.ts'
 import { type FleetView, type Rule, spaceReservedBy, vmsReservedOn } from '../view/index.ts'
 import type { PlacedAffinitySubject } from './affinity.ts'
 
-/** A demand that some tenant makes. */
-interface Owned {
+/** The fields of a VM's or volume's demand that tenant restrictions need. */
+interface TenantDemand {
   readonly tenant: string
   readonly rules: PlacementRules
 }
 
-/** The demand, only for nodes that its tenant and all above it may use. */
-export function restrictToTenantNodes<T extends Owned>(state: StateView, demand: T): T {
+/** Adds the node selectors of the demand's tenant and its ancestors to the demand. */
+export function restrictToTenantNodes<T extends TenantDemand>(state: StateView, demand: T): T {
   const { rules, tenant } = demand
   const selectors = tenantAncestry(tenant).flatMap(
     (name) => state.table('tenant').get(name)?.spec.nodeSelector || [],
   )
 
-  // A demand may come here twice.
+  // The demand may be restricted already, so skip the selectors that it has.
   const missing = selectors.filter((selector) => !rules.nodeSelector.includes(selector))
   if (missing.length === 0) return demand
 
@@ -31,29 +31,33 @@ export function restrictToTenantNodes<T extends Owned>(state: StateView, demand:
   return { ...demand, rules: { ...rules, nodeSelector } }
 }
 
-/** Levels at which things of a kind share nothing with those of others. */
-const APART: Readonly<Record<PlacedAffinitySubject['kind'], readonly IsolationLevel[]>> = {
-  VirtualMachine: ['Host', 'Storage'],
-  Volume: ['Storage'],
-}
+/** The isolation levels at which a tenant's VMs share no node, or its volumes no pool. */
+const ISOLATING_LEVELS: Readonly<Record<PlacedAffinitySubject['kind'], readonly IsolationLevel[]>> =
+  {
+    VirtualMachine: ['Host', 'Storage'],
+    Volume: ['Storage'],
+  }
 
-/** Tenants from a tenant upwards whose boundary things of the kind do not cross, as one text. */
-function boundariesOf(
+/**
+ * A key that lists the tenants in the ancestry that isolate this kind of workload.
+ * Workloads may share a node or pool only if their keys are equal.
+ */
+function isolationKey(
   state: StateView,
   tenant: string,
   kind: PlacedAffinitySubject['kind'],
 ): string {
-  const isApart = (name: string) => {
+  const isIsolated = (name: string) => {
     const level = state.table('tenant').get(name)?.spec.isolationLevel
-    return level !== undefined && APART[kind].includes(level)
+    return level !== undefined && ISOLATING_LEVELS[kind].includes(level)
   }
 
-  return tenantAncestry(tenant).filter(isApart).join()
+  return tenantAncestry(tenant).filter(isIsolated).join()
 }
 
 /**
- * Keeps VMs apart from those of other tenants on the same node, where one of them wants that.
- * `others` are VMs that the state does not have yet.
+ * Keeps a VM off nodes that have VMs of another tenant, if either tenant requires isolation.
+ * `others` are VMs that are not in the state yet.
  */
 export function vmIsolation(
   { fleet, state }: FleetView,
@@ -62,48 +66,52 @@ export function vmIsolation(
 ): Rule[] {
   if (state.tenancy.isolated.size === 0) return []
 
-  const own = boundariesOf(state, tenant, 'VirtualMachine')
-  const isStranger = (one: string) => boundariesOf(state, one, 'VirtualMachine') !== own
+  const ownKey = isolationKey(state, tenant, 'VirtualMachine')
+  const isForeign = (otherTenant: string) =>
+    isolationKey(state, otherTenant, 'VirtualMachine') !== ownKey
+
   return [
     {
       name: 'tenant-isolation',
       check(node) {
-        const there = vmsReservedOn(state, fleet.nodes[node]!.name).filter(
-          (vm) => vm !== name && isStranger(state.virtualMachines.get(vm)?.meta.tenant ?? ''),
+        const placedCount = vmsReservedOn(state, fleet.nodes[node]!.name).filter(
+          (vm) => vm !== name && isForeign(state.virtualMachines.get(vm)?.meta.tenant ?? ''),
         ).length
 
-        const coming = others.filter(
-          (one) =>
-            one.kind === 'VirtualMachine' && one.nodes.includes(node) && isStranger(one.tenant),
+        const plannedCount = others.filter(
+          (other) =>
+            other.kind === 'VirtualMachine' &&
+            other.nodes.includes(node) &&
+            isForeign(other.tenant),
         ).length
 
-        return refusal(there + coming, 'node', 'VM')
+        return isolationViolation(placedCount + plannedCount, 'node', 'VM')
       },
     },
   ]
 }
 
-/** Keeps volumes out of pools that have some of other tenants, where one of them wants that. */
+/** Keeps a volume out of pools with another tenant's volumes, if either tenant needs isolation. */
 export function volumeIsolation(
   { pools, state }: FleetView,
   { name, tenant }: { readonly name: string; readonly tenant: string },
 ): Rule[] {
   if (state.tenancy.isolated.size === 0 || isImageCopy(name)) return []
 
-  const own = boundariesOf(state, tenant, 'Volume')
+  const ownKey = isolationKey(state, tenant, 'Volume')
   return [
     {
       name: 'tenant-isolation',
       check(row) {
         const { meta, spec } = pools[row]!.pool
-        const isHere = ({ node, pool }: Pick<Replica, 'node' | 'pool'>): boolean =>
+        const isInPool = ({ node, pool }: Pick<Replica, 'node' | 'pool'>): boolean =>
           node === spec.node && pool === meta.name
 
-        const expected = spaceReservedBy(state, state.nodeIndex.vmsExpectedOn(spec.node))
-          .filter(isHere)
+        const incoming = spaceReservedBy(state, state.nodeIndex.vmsExpectedOn(spec.node))
+          .filter(isInPool)
           .map(({ volume }) => volume)
 
-        const strangers = [...state.nodeIndex.volumesOn(spec.node), ...expected].filter(
+        const foreignVolumes = [...state.nodeIndex.volumesOn(spec.node), ...incoming].filter(
           (volume) => {
             const record = state.volumes.get(volume)
             // A cached image is in the pool only for the volumes that are created from it there.
@@ -112,20 +120,20 @@ export function volumeIsolation(
             const owner = ownerVolumeOf(state, record).meta
             return (
               owner.name !== name &&
-              (record.status.replicas.some(isHere) || expected.includes(volume)) &&
-              boundariesOf(state, owner.tenant ?? '', 'Volume') !== own
+              (record.status.replicas.some(isInPool) || incoming.includes(volume)) &&
+              isolationKey(state, owner.tenant ?? '', 'Volume') !== ownKey
             )
           },
         )
 
-        return refusal(strangers.length, 'pool', 'volume')
+        return isolationViolation(foreignVolumes.length, 'pool', 'volume')
       },
     },
   ]
 }
 
 /** Does not reveal which tenants own the other resources. */
-function refusal(count: number, place: string, noun: string): string | null {
+function isolationViolation(count: number, place: string, noun: string): string | null {
   if (count === 0) return null
   return `tenant isolation: ${place} has ${count} ${noun}${count > 1 ? 's' : ''} of other tenants`
 }

@@ -6,7 +6,7 @@ import type { FleetView, Mask, Rule } from '../view/index.ts'
 import { domainRule, withClass } from './compile-volume.ts'
 import { nodeRules, selectionRules, taintPreferences } from './node-rules.ts'
 
-/** A tiebreaker against a view; rows are nodes. */
+/** A tiebreaker's placement rules, compiled for a fleet view. Rows are nodes. */
 export interface TiebreakerRequest {
   /**
    * Eligible tiebreaker nodes: allowed by the volume's own rules, schedulable and able to
@@ -15,14 +15,14 @@ export interface TiebreakerRequest {
   readonly mask: Mask
   /** Nodes to avoid if possible. */
   readonly dislikes: (node: number) => boolean
-  /** How the volume stands to failure domains. */
+  /** The volume's failure domain rules. */
   readonly spread: readonly (DomainRule & { readonly label: string })[]
   /** Domains whose loss must be survived, by node row; -1 if unknown. */
   readonly guarded: readonly Int32Array[]
 }
 
 /** A tiebreaker's node must support quorum. */
-function votingRule({ nodes }: FleetView): Rule {
+function quorumSupportRule({ nodes }: FleetView): Rule {
   return {
     name: 'replication',
     check: (node) => replicationProblem(nodes[node], { hosts: 1, quorum: true }) ?? null,
@@ -30,34 +30,34 @@ function votingRule({ nodes }: FleetView): Rule {
 }
 
 /**
- * What a volume asks of its tiebreaker; undefined if none is wanted: its replicas are odd in
- * number, or it wants to go without. Affinities say nothing of it, for it has no data. Raises
- * NOT_FOUND for a class that does not exist.
+ * Compiles the rules for a volume's tiebreaker. Returns undefined if the replica count is odd or
+ * tiebreakers are disabled. Affinity rules do not apply, because a tiebreaker stores no data.
+ * Raises NOT_FOUND if the storage class does not exist.
  */
 export function compileTiebreaker(
   view: FleetView,
   demand: VolumeDemand,
 ): TiebreakerRequest | undefined {
-  const wanted = withClass(view, demand)
-  const { replicaRules, replicas, rules, tieBreakerMode } = wanted
+  const resolved = withClass(view, demand)
+  const { replicaRules, replicas, rules, tieBreakerMode } = resolved
   if (tieBreakerMode === 'Never' || replicas < 2 || replicas % 2 === 1) return undefined
 
   const { nodeSelector, nodes, excludedNodes, tolerations } = rules
-  const key = JSON.stringify(['tie-breaker', nodeSelector, nodes, excludedNodes, tolerations])
-  const mask = view.nodeMasks.get(key, [
+  const maskKey = JSON.stringify(['tie-breaker', nodeSelector, nodes, excludedNodes, tolerations])
+  const mask = view.nodeMasks.get(maskKey, [
     ...selectionRules(view, rules),
     ...nodeRules(view, tolerations),
-    votingRule(view),
+    quorumSupportRule(view),
   ])
 
   const preferences = taintPreferences(view, tolerations)
   const { guarantees, missingLabelAction } = view.policy(demand)
-  const shared = missingLabelAction === 'Warn'
+  const mergeUnlabelled = missingLabelAction === 'Warn'
   return {
     mask,
     dislikes: (node) => preferences.some(({ keeps }) => keeps(node) < 1),
     spread: replicaRules.map((rule: ReplicaRule) => ({
-      ...domainRule(view, rule, shared),
+      ...domainRule(view, rule, mergeUnlabelled),
       label: rule.failureDomain,
     })),
     guarded: guarantees.flatMap(({ failureDomain, mode }) =>

@@ -29,7 +29,7 @@ const place = (scene: PlacementFixture, demand = vmDemand()) =>
     { explain: true },
   )
 
-/** What n1 is told. */
+/** The rule and reason that reject node n1; empty if n1 is accepted. */
 function verdict(scene: PlacementFixture, demand: ReturnType<typeof vmDemand>): string {
   const { report } = place(scene, demand)
   const { reason, rejectedBy } = report.nodes.find(({ node }) => node === 'n1')!
@@ -77,21 +77,21 @@ const cases: readonly [
   demand: Demand,
   verdict: string,
 ][] = [
-  ['nothing special', () => undefined, {}, ''],
+  ['accepts a node for a VM without special requirements', () => undefined, {}, ''],
   [
-    'a host without KVM',
+    'rejects a node without KVM',
     (scene) => scene.node('n1', 'a', { status: { capabilities: ['drbd'] } }),
     {},
     'hypervisor: node cannot run VMs (no KVM)',
   ],
   [
-    'a host with libvirt and without KVM',
+    'rejects a node that has libvirt but no KVM',
     (scene) => scene.node('n1', 'a', { status: { capabilities: ['machine'] } }),
     {},
     'hypervisor: node has no KVM, and emulates guests only with the label machine.keelson.io/emulation=true',
   ],
   [
-    'a host that may emulate',
+    'accepts a node without KVM if a label allows emulation',
     (scene) => {
       const labels = { 'machine.keelson.io/emulation': 'true' }
       scene.node('n1', 'a', { labels, status: { capabilities: ['machine'] } })
@@ -100,7 +100,7 @@ const cases: readonly [
     '',
   ],
   [
-    'KVM seen in the inventory',
+    'accepts a node whose inventory reports KVM',
     (scene) => {
       scene.node('n1', 'a', { status: { capabilities: [] } })
       scene.facts('n1', 'os', {
@@ -114,7 +114,7 @@ const cases: readonly [
     '',
   ],
   [
-    'a host that never said what it has',
+    'rejects a node that has not reported its capacity',
     (scene) => {
       const capacity = { cpuMillis: 0, memoryBytes: 0, storageBytes: 0 }
       scene.node('n1', 'a', { status: { capacity } })
@@ -123,93 +123,103 @@ const cases: readonly [
     'capacity-known: node has not reported its CPU and memory capacity',
   ],
   [
-    'another architecture',
+    'rejects a node with a different architecture',
     (scene) => scene.facts('n1', 'cpu', cpu({ architecture: 'aarch64' })),
     {},
     'architecture: node is arm64, needs amd64',
   ],
   [
-    'a CPU model of another maker',
+    'rejects a node whose CPU vendor differs from that of the CPU model',
     (scene) => scene.facts('n1', 'cpu', cpu({})),
     { compute: { cpuModel: 'Haswell' } },
     'cpu-model: CPU is from AuthenticAMD, Haswell is from GenuineIntel',
   ],
   [
-    'a CPU model whose features are missing',
+    'rejects a node that lacks features of the CPU model',
     (scene) => scene.facts('n1', 'cpu', cpu({})),
     { compute: { cpuModel: 'EPYC' } },
     'cpu-model: CPU lacks bmi2, sha_ni, rdseed, clzero of EPYC',
   ],
   [
-    'a CPU model that a label promises',
+    'accepts a node whose label declares the CPU model',
     (scene) => scene.node('n1', 'a', { labels: { 'cpu-model.node.kubevirt.io/Odd': 'true' } }),
     { compute: { cpuModel: 'Odd' } },
     '',
   ],
   [
-    'CPU features, also as libvirt writes them',
+    'reports only missing CPU features, and understands their libvirt spelling',
     (scene) => scene.facts('n1', 'cpu', cpu({})),
     { compute: { cpuFeatures: ['sse4.2', 'avx512f'] } },
     'cpu-features: CPU lacks avx512f',
   ],
   [
-    'CPU features nobody knows',
+    'rejects a node with unknown CPU features if the VM requires any',
     () => undefined,
     { compute: { cpuFeatures: ['avx2'] } },
     'cpu-features: CPU features of the node are not known',
   ],
-  ['a TPM', () => undefined, { compute: { tpm: true } }, 'tpm: node does not report a TPM'],
   [
-    'confidential memory',
+    'rejects a node without a required TPM',
+    () => undefined,
+    { compute: { tpm: true } },
+    'tpm: node does not report a TPM',
+  ],
+  [
+    'rejects a node without SEV for a confidential VM',
     (scene) => scene.facts('n1', 'cpu', cpu({})),
     { compute: { confidentialMode: 'SEV' } },
     'confidential: node does not report SEV support (CPU feature sev)',
   ],
   [
-    'a network',
+    'rejects a node that cannot reach the network',
     () => undefined,
     { networks: ['lan'] },
     'network: node does not reach network "lan" (no label network.keelson.io/lan, no such bridge)',
   ],
   [
-    'a network that a label promises',
+    'accepts a node whose label declares the network',
     (scene) => scene.node('n1', 'a', { labels: { 'network.keelson.io/lan': '' } }),
     { networks: ['lan'] },
     '',
   ],
   [
-    'a network with a bridge of its name',
+    'accepts a node with a bridge named after the network',
     (scene) => scene.facts('n1', 'nics', { links: [{ name: 'lan', kind: 'BRIDGE' }] }),
     { networks: ['lan'] },
     '',
   ],
   [
-    'memory with what the hypervisor needs',
+    'rejects a node that lacks memory for the hypervisor overhead',
     () => undefined,
     { compute: { memoryBytes: 60.5 * GIB, vcpus: 1 } },
     'memory: needs 60.9 GiB of memory, 60.8 GiB are left',
   ],
   [
-    'dedicated CPUs',
+    'rejects a node with too few CPUs for the pinned vCPUs and emulator thread',
     () => undefined,
     { compute: { vcpus: 15, cpuPolicy: 'Dedicated', isolateEmulatorThread: true } },
     'cpu: needs 16 of CPU, 15 are left',
   ],
   [
-    'shared CPUs within the ratio of the policy',
+    'rejects a node if shared vCPUs exceed the overcommit ratio of the policy',
     (scene) => scene.policy({ cpuOvercommitPercent: 100 }),
     { compute: { vcpus: 16 } },
     'cpu: needs 16 of CPU, 15 are left',
   ],
-  ['shared CPUs within four to one', () => undefined, { compute: { vcpus: 60 } }, ''],
   [
-    'devices nobody has',
+    'accepts shared vCPUs up to the default overcommit ratio of 4:1',
+    () => undefined,
+    { compute: { vcpus: 60 } },
+    '',
+  ],
+  [
+    'rejects a PCI device that no node has',
     () => undefined,
     { compute: { devices: [device] } },
     'device/10de:1eb8: no node has any 10de:1eb8 for VMs',
   ],
   [
-    'too few devices',
+    'rejects a node with too few passthrough devices',
     (scene) => {
       scene.facts('n1', 'pci', gpus(1, 'vfio-pci'))
       scene.facts('n2', 'pci', gpus(2, 'vfio-pci'))
@@ -218,19 +228,19 @@ const cases: readonly [
     'device/10de:1eb8: needs 2 of 10de:1eb8, 1 are left',
   ],
   [
-    'devices that the host uses itself',
+    'rejects a node whose devices are bound to a host driver',
     (scene) => scene.facts('n1', 'pci', gpus(2, 'nvidia')),
     { compute: { devices: [device] } },
     'device/10de:1eb8: no node has any 10de:1eb8 for VMs',
   ],
   [
-    'devices that a label promises',
+    'accepts a node whose label declares the devices',
     (scene) => scene.node('n1', 'a', { labels: { 'device.keelson.io/nvidia.com.T4': '2' } }),
     { compute: { devices: [{ resource: 'nvidia.com/T4', pciId: '', count: 2 }] } },
     '',
   ],
   [
-    'hugepages',
+    'rejects a node with too few hugepages',
     (scene) => {
       const hugePages = [{ pageBytes: GIB, total: 2 }]
       scene.facts('n1', 'memory', { dimms: [], emptySlots: [], hugePages })
@@ -239,43 +249,43 @@ const cases: readonly [
     'hugepages-1Gi: needs 4 GiB of hugepages-1Gi, 2 GiB are left',
   ],
   [
-    'one NUMA node that is large enough',
+    'accepts a node if the VM fits in a single NUMA node',
     (scene) => scene.facts('n1', 'numa', numa([32, 32])),
     { compute: { numaPolicy: 'Single', memoryBytes: 20 * GIB } },
     '',
   ],
   [
-    'more memory than one NUMA node has',
+    'rejects a node if no single NUMA node has enough memory',
     (scene) => scene.facts('n1', 'numa', numa([32, 32])),
     { compute: { numaPolicy: 'Single', memoryBytes: 30 * GIB } },
     'numa: needs 30.4 GiB on one NUMA node, at most 28 GiB is free',
   ],
   [
-    'more CPUs than one NUMA node has',
+    'rejects a node if no single NUMA node has enough CPUs',
     (scene) => scene.facts('n1', 'numa', numa([32, 32])),
     { compute: { numaPolicy: 'Single', vcpus: 9, cpuPolicy: 'Dedicated' } },
     'numa: needs 9 CPUs on one NUMA node, at most 8 are free',
   ],
   [
-    'equal parts',
+    'accepts a node if the VM can be spread evenly over its NUMA nodes',
     (scene) => scene.facts('n1', 'numa', numa([32, 32])),
     { compute: { numaPolicy: 'Spread', memoryBytes: 50 * GIB, vcpus: 4 } },
     '',
   ],
   [
-    'equal parts on one NUMA node',
+    'rejects NUMA spreading on a node with a single NUMA node',
     (scene) => scene.facts('n1', 'numa', numa([64])),
     { compute: { numaPolicy: 'Spread' } },
     'numa: node has 1 NUMA node, but spreading needs at least 2',
   ],
   [
-    'a volume without DRBD elsewhere',
+    'rejects a node if a volume without DRBD is on another node',
     (scene) => scene.volume('db', 1, ['n2']),
     { volumes: ['db'] },
     'volume-reach: volume "db" is only on n2',
   ],
   [
-    'data that must be local',
+    'rejects a node without a replica if data locality is required',
     (scene) => {
       scene.node('n3', 'c')
       scene.volume('db', 1, ['n2', 'n3'])
@@ -285,14 +295,14 @@ const cases: readonly [
   ],
 ]
 
-describe('a machine', () => {
+describe('VM placement', () => {
   it.each(cases)('%s', (_name, prepare, demand, expected) => {
     const scene = twoNodes()
     prepare(scene)
     expect(verdict(scene, vmDemand(demand))).toBe(expected)
   })
 
-  it('needs what KubeVirt adds to the memory of its guest', () => {
+  it('reserves the KubeVirt overhead in addition to guest memory', () => {
     const demand = (compute: Demand) => vmDemand(compute).compute
     const base = 8 * MIB + 248 * MIB + 4 * 8 * MIB + 32 * MIB
     expect(overheadBytes(demand({}))).toBe(base)
@@ -304,7 +314,7 @@ describe('a machine', () => {
     expect(overheadBytes(demand({ compute: { confidentialMode: 'SEV' } }))).toBe(base + 256 * MIB)
   })
 
-  it('prefers the host of its data', () => {
+  it("prefers a node with a replica of the VM's volume", () => {
     const scene = twoNodes()
     scene.node('n3', 'c')
     scene.volume('db', 1, ['n2', 'n3'])
@@ -312,7 +322,7 @@ describe('a machine', () => {
     expect(['n2', 'n3']).toContain(node)
   })
 
-  it('gets its new volumes in the same decision, or none of it', () => {
+  it('places a VM and its new volumes together, or places nothing', () => {
     const scene = twoNodes()
     const volumes = [volumeDemand({ replicas: 2 }), volumeDemand()]
     const fits = place(scene, vmDemand({ newVolumes: volumes }))
@@ -329,7 +339,7 @@ describe('a machine', () => {
     expect(refused.report.summary).toContain('volume/new-2: 1 × 200 GiB cannot be placed')
   })
 
-  it('runs beside a new volume in one copy, and near its other data if it can', () => {
+  it('puts a VM on the node of its new single-replica volume, near other volumes if possible', () => {
     const scene = twoNodes()
     scene.node('n3', 'c')
     scene.volume('db', 1, ['n2', 'n3'])
@@ -343,7 +353,7 @@ describe('a machine', () => {
     expect([far.node, far.volumes]).toEqual(['n1', [[{ node: 'n1', pool: 'p' }]]])
   })
 
-  it('has a standby in another domain where a guarantee is enforced, or is refused', () => {
+  it('requires a failover node in another failure domain if a guarantee is enforced', () => {
     const scene = twoNodes()
     const label = 'topology.kubernetes.io/rack'
     scene.policy({ guarantees: [{ failureDomain: label, losses: 1, mode: 'Enforce' }] })
@@ -364,7 +374,7 @@ describe('a machine', () => {
     )
   })
 
-  it('has no standby where its data is in one copy, which is told', () => {
+  it('reserves no failover node for a VM with a single-replica volume, and reports that', () => {
     const scene = twoNodes()
     scene.policy({ guarantees: [{ failureDomain: '', losses: 1, mode: 'Enforce' }] })
     const newVolumes = [volumeDemand()]
@@ -377,7 +387,7 @@ describe('a machine', () => {
     }
   })
 
-  it('is told the NUMA nodes and CPUs that are its own, and they are not given twice', () => {
+  it('assigns NUMA nodes and pinned CPUs, and never gives the same CPUs to two VMs', () => {
     const scene = createPlacementFixture()
     scene.node('n1', 'a')
     scene.facts('n1', 'numa', numa([32, 32]))
@@ -399,14 +409,14 @@ describe('a machine', () => {
   })
 })
 
-describe('machines placed together', () => {
+describe('batch placement of VMs', () => {
   const wanted = (name: string, changes: Demand = {}) => ({
     subject: { name, uid: name },
     demand: vmDemand(changes),
     newVolumes: [],
   })
 
-  it('do not fail for one that is impossible, or whose rules cannot be read', () => {
+  it('places the other VMs if one cannot fit or has malformed rules', () => {
     const placed = placeVms(twoNodes().state, [
       wanted('m1'),
       wanted('huge', { compute: { memoryBytes: 900 * GIB } }),
@@ -419,7 +429,7 @@ describe('machines placed together', () => {
     expect(placed[2]!.report.summary).toContain('is not a label selector term')
   })
 
-  it('see each other where rules tie them', () => {
+  it('applies placement rules between VMs of the same batch', () => {
     const rule = {
       name: 'web',
       relation: 'Apart',

@@ -38,34 +38,36 @@ export function staticVmRules(
           ? 'node is a witness'
           : whyNoHypervisor(view, node, isLibvirt),
     },
-    ...processorRules(view, compute, isLibvirt),
-    ...extraRules(view, compute),
+    ...cpuRules(view, compute, isLibvirt),
+    ...securityFeatureRules(view, compute),
     ...networks.map((network) => networkRule(view, network)),
-    ...networkReservations.flatMap((part) => (part.bitsPerSecond > 0 ? linkRule(view, part) : [])),
+    ...networkReservations.flatMap((reservation) =>
+      reservation.bitsPerSecond > 0 ? linkRule(view, reservation) : [],
+    ),
   ]
 }
 
-function processorRules(view: FleetView, compute: ComputeDemand, isLibvirt: boolean): Rule[] {
-  const { architecture: wanted, cpuFeatures, cpuModel } = compute
-  const known = (node: number): NodeCpuInfo => nodeCpuInfo(view, node, isLibvirt)
-  const found: Rule[] = [
+function cpuRules(view: FleetView, compute: ComputeDemand, isLibvirt: boolean): Rule[] {
+  const { architecture: requested, cpuFeatures, cpuModel } = compute
+  const cpuOf = (node: number): NodeCpuInfo => nodeCpuInfo(view, node, isLibvirt)
+  const rules: Rule[] = [
     {
       name: 'architecture',
       check(node) {
         // A node that has not reported yet is assumed to have the most common architecture.
         const { architecture = 'amd64' } = view.facts(node)
-        const needed = wanted || 'amd64'
+        const needed = requested || 'amd64'
         return architecture === needed ? null : `node is ${architecture}, needs ${needed}`
       },
     },
   ]
   if (!['', 'host-model', 'host-passthrough'].includes(cpuModel)) {
-    found.push({ name: 'cpu-model', check: (node) => modelObstacle(cpuModel, known(node)) })
+    rules.push({ name: 'cpu-model', check: (node) => modelObstacle(cpuModel, cpuOf(node)) })
   }
 
   const neededBits = addressBitsFor(compute.memoryBytes)
   if (neededBits !== undefined && isLibvirt) {
-    found.push({
+    rules.push({
       name: 'address-width',
       check(node) {
         const { physicalAddressBits: bits = neededBits } = view.facts(node)
@@ -76,17 +78,17 @@ function processorRules(view: FleetView, compute: ComputeDemand, isLibvirt: bool
   }
 
   if (cpuFeatures.length > 0) {
-    found.push({
+    rules.push({
       name: 'cpu-features',
       check(node) {
-        const missing = missingFeatures(cpuFeatures, known(node))
+        const missing = missingFeatures(cpuFeatures, cpuOf(node))
         if (!missing) return 'CPU features of the node are not known'
         return missing.length > 0 ? `CPU lacks ${missing.join(', ')}` : null
       },
     })
   }
 
-  return found
+  return rules
 }
 
 const CONFIDENTIAL_FLAGS: Readonly<Record<ConfidentialMode, string>> = {
@@ -96,10 +98,10 @@ const CONFIDENTIAL_FLAGS: Readonly<Record<ConfidentialMode, string>> = {
   TDX: 'tdx_host_platform',
 }
 
-function extraRules(view: FleetView, { confidentialMode, tpm }: ComputeDemand): Rule[] {
-  const found: Rule[] = []
+function securityFeatureRules(view: FleetView, { confidentialMode, tpm }: ComputeDemand): Rule[] {
+  const rules: Rule[] = []
   if (tpm) {
-    found.push({
+    rules.push({
       name: 'tpm',
       check: (node) => (view.facts(node).tpm ? null : 'node does not report a TPM'),
     })
@@ -107,7 +109,7 @@ function extraRules(view: FleetView, { confidentialMode, tpm }: ComputeDemand): 
 
   if (confidentialMode !== undefined) {
     const flag = CONFIDENTIAL_FLAGS[confidentialMode]
-    found.push({
+    rules.push({
       name: 'confidential',
       check: (node) =>
         view.facts(node).cpuFlags?.has(flag)
@@ -116,10 +118,10 @@ function extraRules(view: FleetView, { confidentialMode, tpm }: ComputeDemand): 
     })
   }
 
-  return found
+  return rules
 }
 
-/** Rules that depend on what stands on the node. */
+/** Rules that depend on current placements: volume access, IOMMU groups and NUMA cells. */
 export function dynamicVmRules(
   view: FleetView,
   name: string,
@@ -128,16 +130,16 @@ export function dynamicVmRules(
   others: readonly PlacedAffinitySubject[],
 ): Rule[] {
   const { compute } = demand
-  const found = demand.volumes.flatMap((volume) => reachRule(view, volume) ?? [])
+  const rules = demand.volumes.flatMap((volume) => volumeAccessRule(view, volume) ?? [])
   if (compute.devices.some(({ pciId }) => pciId !== '')) {
-    found.push({
+    rules.push({
       name: 'iommu-group',
       check: (node) => iommuObstacle(view, node, compute, assignmentsOn(view, node, name, others)),
     })
   }
 
   if (compute.numaPolicy !== 'Any') {
-    found.push({
+    rules.push({
       name: 'numa',
       check(node) {
         const fit = fitNuma(view, node, compute, overcommitPercent, name, others)
@@ -146,32 +148,34 @@ export function dynamicVmRules(
     })
   }
 
-  return found
+  return rules
 }
 
 /**
- * A volume without DRBD is only where its data is, and so is one whose DRBD knows no replicas
- * without data; others are wherever DRBD is.
+ * Requires a node that can access the volume. A volume without DRBD, or whose DRBD version has no
+ * diskless clients, needs a node with a diskful replica. Other volumes need any node with DRBD.
  */
-function reachRule({ fleet, nodes, state }: FleetView, name: string): Rule | undefined {
+function volumeAccessRule({ fleet, nodes, state }: FleetView, name: string): Rule | undefined {
   const { move, replicas } = state.volumes.get(name)?.status ?? {}
   if (!replicas) return undefined
 
   if (move?.offline && move.transfer) {
-    const why = `volume "${name}" is offline while it moves; wait for ${move.operation}, or cancel it`
-    return { name: 'volume-reach', check: () => why }
+    const reason = `volume "${name}" is offline while it moves; wait for ${move.operation}, or cancel it`
+    return { name: 'volume-reach', check: () => reason }
   }
 
   const replicated = replicas.some(({ drbdMinor }) => drbdMinor !== undefined)
-  const near = replicas.some(
+  const lacksDisklessClients = replicas.some(
     ({ node }) => replicationProfileOf(state.nodes.get(node))?.quorum === false,
   )
 
-  const kept = replicas.filter(({ phase }) => replicated || phase !== 'Deleting')
-  const with_ = new Set(kept.flatMap(({ node, role }) => (role === 'Diskful' ? [node] : [])))
+  const liveReplicas = replicas.filter(({ phase }) => replicated || phase !== 'Deleting')
+  const diskfulNodes = new Set(
+    liveReplicas.flatMap(({ node, role }) => (role === 'Diskful' ? [node] : [])),
+  )
 
   // A node with a replica cannot be a diskless client, even if it cannot open that replica.
-  const unusable = replicas.filter(
+  const inFailedPools = replicas.filter(
     ({ node, pool }) =>
       replicated && state.pools.get(poolId(node, pool))?.status.phase === 'Failed',
   )
@@ -179,26 +183,26 @@ function reachRule({ fleet, nodes, state }: FleetView, name: string): Rule | und
   return {
     name: 'volume-reach',
     check(node) {
-      if (unusable.some((one) => one.node === fleet.nodes[node]!.name)) {
+      if (inFailedPools.some((replica) => replica.node === fleet.nodes[node]!.name)) {
         return `the pool with its replica of volume "${name}" has failed`
       }
 
-      if (with_.has(fleet.nodes[node]!.name)) return null
-      if (!replicated) return `volume "${name}" is only on ${[...with_].join(', ')}`
+      if (diskfulNodes.has(fleet.nodes[node]!.name)) return null
+      if (!replicated) return `volume "${name}" is only on ${[...diskfulNodes].join(', ')}`
 
       const profile = replicationProfileOf(nodes[node])
       if (!profile) return `node cannot reach volume "${name}" (no DRBD)`
 
-      if (!near && !needsLocalReplica(nodes[node])) {
+      if (!lacksDisklessClients && !needsLocalReplica(nodes[node])) {
         return replicationAddressProblem(nodes[node]) ?? null
       }
 
-      const { moduleVersion } = near
+      const { moduleVersion } = lacksDisklessClients
         ? replicationProfileOf(state.nodes.get(replicas[0]!.node))!
         : profile
 
       return (
-        `volume "${name}" is only on ${[...with_].join(', ')}, and DRBD ${moduleVersion} does ` +
+        `volume "${name}" is only on ${[...diskfulNodes].join(', ')}, and DRBD ${moduleVersion} does ` +
         'not support diskless clients'
       )
     },

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { createPlacementFixture, GIB, type PlacementFixture, volumeDemand } from '../fixture.ts'
 import { placeVolume } from '../place.ts'
 
-/** Hosts a1, a2 in rack a, b1 in rack b, x1 in none. */
+/** Nodes a1 and a2 in rack a, b1 in rack b, and x1 without a rack. */
 function fourNodes(): PlacementFixture {
   const scene = createPlacementFixture()
   for (const [name, rack] of [
@@ -20,7 +20,7 @@ function fourNodes(): PlacementFixture {
 
 const subject = { name: 'new', uid: 'new' }
 
-/** What each host's pool "p" is told: "" if it passes. */
+/** The rule and reason that reject each node's pool "p"; empty if the pool is accepted. */
 function verdicts(scene: PlacementFixture, demand = volumeDemand()): Record<string, string> {
   const { report } = placeVolume(scene.state, subject, demand, { explain: true, full: true })
   const own = report.nodes.filter(({ pool }) => pool === 'p')
@@ -66,9 +66,9 @@ const taint = (effect: 'NoSchedule' | 'PreferNoSchedule' | 'NoExecute') => ({
 const nothing = () => undefined
 
 const cases: readonly Case[] = [
-  ['nothing asked for', nothing, volumeDemand(), {}],
+  ['accepts all nodes if there are no rules', nothing, volumeDemand(), {}],
   [
-    'hosts by name',
+    'rejects nodes that are not in the node list',
     nothing,
     volumeDemand({ rules: { nodes: ['a1', 'b1'] } }),
     {
@@ -77,13 +77,13 @@ const cases: readonly Case[] = [
     },
   ],
   [
-    'hosts left out',
+    'rejects excluded nodes',
     nothing,
     volumeDemand({ rules: { excludedNodes: ['a1'] } }),
     { a1: 'excluded-node: node is excluded by the request' },
   ],
   [
-    'hosts by label',
+    'rejects nodes that do not match the node selector',
     nothing,
     volumeDemand({ rules: { nodeSelector: `${RACK_LABEL}=b` } }),
     Object.fromEntries(
@@ -94,7 +94,7 @@ const cases: readonly Case[] = [
     ),
   ],
   [
-    'taints',
+    'rejects nodes with a NoSchedule or NoExecute taint',
     (scene) => {
       scene.node('a1', 'a', taint('NoSchedule'))
       scene.node('a2', 'a', taint('NoExecute'))
@@ -107,7 +107,7 @@ const cases: readonly Case[] = [
     },
   ],
   [
-    'taints that are put up with',
+    'accepts a tainted node only if the toleration matches the effect',
     (scene) => {
       scene.node('a1', 'a', taint('NoSchedule'))
       scene.node('a2', 'a', taint('NoExecute'))
@@ -116,7 +116,7 @@ const cases: readonly Case[] = [
     { a2: 'taint: taint gpu=yes:NoExecute is not tolerated' },
   ],
   [
-    'hosts that are not there',
+    'rejects offline and cordoned nodes',
     (scene) => {
       scene.node('a1', 'a', { status: { phase: 'Offline' } })
       scene.node('a2', 'a', { spec: { schedulable: false } })
@@ -128,13 +128,13 @@ const cases: readonly Case[] = [
     },
   ],
   [
-    'hosts that cannot replicate',
+    'rejects nodes without DRBD for a replicated volume',
     (scene) => scene.node('a1', 'a', { status: { capabilities: [] } }),
     volumeDemand({ replicas: 2 }),
     { a1: 'replication: node cannot replicate (no DRBD), and 2 replicas are requested' },
   ],
   [
-    'a replica rule over a label',
+    'rejects nodes that lack the label of a replica rule',
     nothing,
     volumeDemand({
       replicas: 2,
@@ -143,13 +143,13 @@ const cases: readonly Case[] = [
     { x1: `failure-domain: node has no label ${RACK_LABEL}` },
   ],
   [
-    'room',
+    'rejects a pool with too little provisionable space',
     (scene) => scene.volume('db', 95, ['a1']),
     volumeDemand(),
     { a1: 'space: needs 10 GiB, 5 GiB can be provisioned' },
   ],
   [
-    'a floor that the policy sets',
+    'rejects a pool below the minimum free space of the policy',
     (scene) => {
       scene.policy({ minFreeDataPercent: 40 })
       scene.pool('a1', 'p', 100)
@@ -161,7 +161,7 @@ const cases: readonly Case[] = [
     { a1: 'data-floor: 30 GiB of 100 GiB physically free, the minimum is 40 %' },
   ],
   [
-    "a floor of the pool's own records",
+    'rejects a pool below the minimum free metadata space',
     (scene) => {
       scene.pool('a1', 'p', 100)
       const pool = scene.state.pools.get('a1/p')!
@@ -175,7 +175,7 @@ const cases: readonly Case[] = [
     },
   ],
   [
-    'apart from a volume, by rack',
+    'rejects the whole rack of a volume under rack anti-affinity',
     (scene) => scene.volume('db', 1, ['a1']),
     volumeDemand({ rules: { affinities: [apart()] } }),
     {
@@ -185,13 +185,13 @@ const cases: readonly Case[] = [
     },
   ],
   [
-    'apart from what does not exist',
+    'ignores anti-affinity with a volume that does not exist',
     nothing,
     volumeDemand({ rules: { affinities: [apart()] } }),
     {},
   ],
   [
-    'together with a machine, on its host',
+    "accepts only the VM's node under affinity with a VM",
     (scene) => scene.vm('web', 'b1'),
     volumeDemand({
       rules: {
@@ -210,7 +210,7 @@ const cases: readonly Case[] = [
     ),
   ],
   [
-    'a volume that wants to be apart from it',
+    "respects an existing volume's anti-affinity with the new volume",
     (scene) =>
       scene.volume('db', 1, ['b1'], {
         affinities: [apart({ names: ['new'], failureDomain: '' })],
@@ -219,7 +219,7 @@ const cases: readonly Case[] = [
     { b1: 'affinity: volume/db on b1 has anti-affinity with it' },
   ],
   [
-    'apart from a tenant',
+    "rejects nodes with a tenant's volumes under anti-affinity with that tenant",
     (scene) => scene.volume('db', 1, ['b1'], { tenant: 'blue' }),
     volumeDemand({
       tenant: 'red',
@@ -228,13 +228,13 @@ const cases: readonly Case[] = [
     { b1: 'affinity: anti-affinity with volume/db, which is on b1' },
   ],
   [
-    'a preference, which rejects nobody',
+    'rejects no node for a preferred anti-affinity',
     (scene) => scene.volume('db', 1, ['a1']),
     volumeDemand({ rules: { affinities: [apart({ strength: 'Preferred' })] } }),
     {},
   ],
   [
-    'a spread group',
+    'rejects a rack that already has a member of the anti-affinity group',
     (scene) => scene.volume('db', 1, ['a1'], { groups: [group()] }),
     volumeDemand({ rules: { groups: [group()] } }),
     {
@@ -244,13 +244,13 @@ const cases: readonly Case[] = [
     },
   ],
   [
-    'a spread group with room for more in a domain',
+    'accepts a rack that is below the member limit of the anti-affinity group',
     (scene) => scene.volume('db', 1, ['a1'], { groups: [group({ maximumPerDomain: 2 })] }),
     volumeDemand({ rules: { groups: [group({ maximumPerDomain: 2 })] } }),
     { x1: `group: node has no label ${RACK_LABEL}, which group "web" needs` },
   ],
   [
-    'a packed group',
+    'rejects nodes without a member of the affinity group',
     (scene) =>
       scene.volume('db', 1, ['b1'], {
         groups: [group({ relation: 'Together', failureDomain: '' })],
@@ -264,21 +264,21 @@ const cases: readonly Case[] = [
     ),
   ],
   [
-    'a group of the same name of another tenant',
+    "ignores another tenant's group of the same name",
     (scene) => scene.volume('db', 1, ['a1'], { tenant: 'blue', groups: [group()] }),
     volumeDemand({ rules: { groups: [group({ failureDomain: '' })] } }),
     {},
   ],
 ]
 
-describe('a volume', () => {
+describe('volume placement', () => {
   it.each(cases)('%s', (_name, prepare, demand, rejected) => {
     const scene = fourNodes()
     prepare(scene)
     expect(verdicts(scene, demand)).toEqual({ a1: '', a2: '', b1: '', x1: '', ...rejected })
   })
 
-  it('goes where preferred rules are kept, if there is room', () => {
+  it('satisfies preferred rules if there is enough space', () => {
     const scene = fourNodes()
     for (const node of ['a1', 'a2', 'x1']) scene.node(node, 'a', taint('PreferNoSchedule'))
     scene.volume('db', 50, ['b1'])
@@ -294,7 +294,7 @@ describe('a volume', () => {
     expect(Object.fromEntries(parts)).toEqual({ a1: 0, a2: 0, b1: 1, x1: 0 })
   })
 
-  it('shares one domain over all hosts without a label, with a warning, if the policy says so', () => {
+  it('treats unlabelled nodes as one failure domain and warns, if the policy allows them', () => {
     const scene = fourNodes()
     scene.node('x2', '')
     scene.policy({ missingLabelAction: 'Warn' })
@@ -312,7 +312,7 @@ describe('a volume', () => {
     expect(place(4).report.summary).toContain('4 replicas need 4 racks, 3 exist')
   })
 
-  it('puts at most so many replicas into a domain as its rule says', () => {
+  it('puts at most maximumPerDomain replicas in a failure domain', () => {
     const scene = fourNodes()
     const rule = { failureDomain: RACK_LABEL, mode: 'Different' as const, maximumPerDomain: 2 }
     const demand = volumeDemand({ replicas: 3, replicaRules: [rule] })
@@ -320,7 +320,7 @@ describe('a volume', () => {
     expect(places.map(({ node }) => node).sort()).toEqual(['a1', 'a2', 'b1'])
   })
 
-  it('is refused in a group whose members state another rule, naming both', () => {
+  it('fails if a group member has a different group rule, and names both workloads', () => {
     const scene = fourNodes()
     scene.volume('db', 1, ['a1'], { groups: [group()] })
     const demand = volumeDemand({ rules: { groups: [group({ maximumPerDomain: 2 })] } })
@@ -334,26 +334,26 @@ describe('a volume', () => {
   })
 })
 
-describe('a contradiction is named', () => {
+describe('the placement report explains an unsatisfiable request', () => {
   const both = { nodes: ['a1'], excludedNodes: ['a1'] }
   const contradictions: readonly [string, ReturnType<typeof volumeDemand>, string][] = [
     [
-      'required and excluded',
+      'a node is both required and excluded',
       volumeDemand({ rules: both }),
       'node a1 is both required and excluded',
     ],
     [
-      'a group without room',
+      'a group allows no members per failure domain',
       volumeDemand({ rules: { groups: [group({ maximumPerDomain: 0 })] } }),
       'group "web" allows 0 members in a domain',
     ],
     [
-      'together and apart',
+      'affinity and anti-affinity have the same target',
       volumeDemand({ rules: { affinities: [apart(), apart({ relation: 'Together' })] } }),
       'its rules require both the same rack as db and a different one',
     ],
     [
-      'more domains than there are',
+      'the replicas need more racks than exist',
       volumeDemand({
         replicas: 3,
         replicaRules: [{ failureDomain: RACK_LABEL, mode: 'Different', maximumPerDomain: 1 }],
@@ -361,7 +361,7 @@ describe('a contradiction is named', () => {
       '3 replicas need 3 racks, 2 exist',
     ],
     [
-      'one domain that is too small',
+      'the replicas must share a rack, but no rack has enough nodes',
       volumeDemand({
         replicas: 3,
         replicaRules: [{ failureDomain: RACK_LABEL, mode: 'Same', maximumPerDomain: 1 }],
@@ -369,12 +369,12 @@ describe('a contradiction is named', () => {
       '3 replicas in one rack need 3 nodes there, the largest has 2',
     ],
     [
-      'more replicas than hosts',
+      'there are more replicas than nodes',
       volumeDemand({ replicas: 5 }),
       '5 replicas need 5 nodes with pools, there are 4',
     ],
     [
-      'larger than any pool',
+      'the volume is larger than any pool',
       volumeDemand({ sizeBytes: 150 * GIB }),
       '150 GiB is more than the largest pool can provision, a1/p with 100 GiB; all pools together have 400 GiB, but a replica must fit in one pool',
     ],

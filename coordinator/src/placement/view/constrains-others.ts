@@ -1,11 +1,14 @@
 /** Detects placement rules that constrain workloads placed later. */
 import type { PlacementRules } from '@keelson/shared/model'
 
-/** Whether rules bind what comes later: it may have to keep apart, or to state the same rule. */
+/**
+ * Whether the rules constrain workloads that are placed later. Those must respect a required
+ * anti-affinity, and must state the same rule if they join one of the placement groups.
+ */
 export function constrainsOthers({ affinities, groups }: PlacementRules): boolean {
-  const repels = affinities.some(
+  const hasRequiredAntiAffinity = affinities.some(
     ({ relation, strength }) => relation === 'Apart' && strength === 'Required',
   )
 
-  return repels || groups.length > 0
+  return hasRequiredAntiAffinity || groups.length > 0
 }

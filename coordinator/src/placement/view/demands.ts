@@ -11,7 +11,7 @@ import {
   type VolumeSpec,
 } from '@keelson/shared/model'
 
-/** The demand behind a volume. */
+/** The placement requirements of an existing volume. */
 export function demandOfVolume({
   meta,
   spec,
@@ -25,7 +25,7 @@ export function demandOfVolume({
     pool: spec.pool,
     poolKinds: [],
     replicas: spec.replicas,
-    rules: withNodes(spec.rules ?? NO_RULES, spec.nodes),
+    rules: restrictToNodes(spec.rules ?? NO_RULES, spec.nodes),
     replicaRules: spec.replicaRules ?? [],
     tieBreakerMode: spec.tieBreakerMode ?? 'Auto',
     ...(spec.encrypted && { encrypted: true }),
@@ -33,21 +33,22 @@ export function demandOfVolume({
   }
 }
 
-/** If there are two node lists, a node must be in both. */
-function withNodes(rules: PlacementRules, nodes: readonly string[]): PlacementRules {
+/** Restricts the rules to `nodes`. If the rules list nodes too, a node must be in both lists. */
+function restrictToNodes(rules: PlacementRules, nodes: readonly string[]): PlacementRules {
   if (nodes.length === 0) return rules
   if (rules.nodes.length === 0) return { ...rules, nodes }
 
-  const both = nodes.filter((node) => rules.nodes.includes(node))
-  const excluded = both.length > 0 ? [] : nodes
+  const commonNodes = nodes.filter((node) => rules.nodes.includes(node))
+  // An empty list would allow every node, so disjoint lists require and exclude the same nodes.
+  const excluded = commonNodes.length > 0 ? [] : nodes
   return {
     ...rules,
-    nodes: both.length > 0 ? both : nodes,
+    nodes: commonNodes.length > 0 ? commonNodes : nodes,
     excludedNodes: [...rules.excludedNodes, ...excluded],
   }
 }
 
-/** The parts of links that interfaces ask for; empty for nearly all VMs. */
+/** The bandwidth that the interfaces reserve on their networks; empty for nearly all VMs. */
 export function networkReservations(
   interfaces: readonly VirtualMachineInterface[],
 ): readonly NetworkReservation[] {
@@ -56,7 +57,7 @@ export function networkReservations(
   )
 }
 
-/** The demand behind a VM; its volumes exist, so all of them are attached. */
+/** The placement requirements of an existing VM. Its volumes exist, so `newVolumes` is empty. */
 export function demandOfVm({ meta, spec, status }: VirtualMachine): VirtualMachineDemand {
   return {
     compute: spec.compute,

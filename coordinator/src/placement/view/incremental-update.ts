@@ -16,24 +16,24 @@ import { provisionableBytes } from './pool-space.ts'
 import { reservationByColumn, reservationFor } from './reservation.ts'
 import { nodeOfSection, type ViewStructure } from './structure.ts'
 
-/** The derived data of a view. */
+/** The structure of a view, and the data that is updated as records change. */
 export interface ViewData extends ViewStructure {
   readonly nodes: (Node | undefined)[]
   readonly nodeChanges: RowChanges
   readonly poolChanges: RowChanges
-  /** By subject, the pool rows in which a snapshot or a VM's operation takes space. */
+  /** The pool rows in which a snapshot or VM operation reserves space, by "<kind>/<name>". */
   readonly claimedPools: Map<string, readonly number[]>
   readonly tainted: Set<number>
   readonly bound: Set<string>
 }
 
-/** Records taken in between two turns of others: some milliseconds. */
-const AT_ONCE = 2_000
+/** How many records are loaded between two yields: a few milliseconds of work. */
+const RECORDS_PER_STEP = 2_000
 
-/** The data for a structure with nothing placed. */
+/** Creates the data of a view that has no volumes or VMs yet. */
 export function createEmptyViewData(structure: ViewStructure): ViewData {
   const { nodeNames, state } = structure
-  const kept: ViewData = {
+  const viewData: ViewData = {
     ...structure,
     nodes: nodeNames.map((name) => state.nodes.get(name)),
     nodeChanges: createRowChanges(),
@@ -43,113 +43,118 @@ export function createEmptyViewData(structure: ViewStructure): ViewData {
     bound: new Set(),
   }
 
-  for (let row = 0; row < nodeNames.length; row++) takeTaints(kept, row)
-  return kept
+  for (let row = 0; row < nodeNames.length; row++) updateTaints(viewData, row)
+  return viewData
 }
 
-/** A copy for a trial, which has yet to take in all that the trial has changed. */
-export function cloneViewDataForTrial(trial: StateView, kept: ViewData): ViewData {
-  const { links, poolRows, pools } = kept
+/** Copies the data for a trial state. The caller must still apply the trial's changes to it. */
+export function cloneViewDataForTrial(trial: StateView, viewData: ViewData): ViewData {
+  const { links, poolRows, pools } = viewData
   return {
     state: trial,
-    fleet: kept.fleet.clone(),
-    nodeNames: kept.nodeNames,
+    fleet: viewData.fleet.clone(),
+    nodeNames: viewData.nodeNames,
     poolRows,
     pools: Array.from(poolRows, ([id, row]) => trial.nodeIndex.candidate(id) ?? pools[row]!),
-    nodes: [...kept.nodes],
-    facts: [...kept.facts],
-    capacities: [...kept.capacities],
+    nodes: [...viewData.nodes],
+    facts: [...viewData.facts],
+    capacities: [...viewData.capacities],
     links: { ...links, ofNetwork: new Map(links.ofNetwork) },
     nodeChanges: createRowChanges(),
     poolChanges: createRowChanges(),
-    claimedPools: new Map(kept.claimedPools),
-    tainted: new Set(kept.tainted),
-    bound: new Set(kept.bound),
+    claimedPools: new Map(viewData.claimedPools),
+    tainted: new Set(viewData.tainted),
+    bound: new Set(viewData.bound),
   }
 }
 
-/** Takes in every record of the state, in steps between which the state must not change. */
+/** Loads all volumes, snapshots and VMs. The state must not change while the generator yields. */
 export function* loadAllRecords(structure: ViewStructure): Generator<undefined, ViewData> {
   const { state } = structure
-  const kept = createEmptyViewData(structure)
+  const viewData = createEmptyViewData(structure)
 
-  function* takeAll(names: readonly string[], takeOne: (kept: ViewData, name: string) => void) {
+  function* loadInSteps(
+    names: readonly string[],
+    loadRecord: (viewData: ViewData, name: string) => void,
+  ) {
     for (let index = 0; index < names.length; index++) {
-      if (index % AT_ONCE === 0) yield
+      if (index % RECORDS_PER_STEP === 0) yield
 
-      takeOne(kept, names[index]!)
+      loadRecord(viewData, names[index]!)
     }
   }
 
-  yield* takeAll(state.volumes.sortedIds(), takeVolume)
-  yield* takeAll(state.snapshots.sortedIds(), takeSnapshot)
-  updatePoolCapacities(kept)
-  yield* takeAll(state.virtualMachines.sortedIds(), takeVm)
-  return kept
+  yield* loadInSteps(state.volumes.sortedIds(), updateVolume)
+  yield* loadInSteps(state.snapshots.sortedIds(), updateSnapshot)
+  updatePoolCapacities(viewData)
+  yield* loadInSteps(state.virtualMachines.sortedIds(), updateVm)
+  return viewData
 }
 
-/** Takes in one record that changed and left the structure as it is. */
-export function applyRecordChange(kept: ViewData, { kind, id }: Change): void {
+/** Applies the change of a single record. The change must not affect the view's structure. */
+export function applyRecordChange(viewData: ViewData, { kind, id }: Change): void {
   switch (kind) {
     case 'node':
-      return takeNode(kept, id)
+      return updateNode(viewData, id)
     case 'inventory':
-      return takeNode(kept, nodeOfSection(id))
+      return updateNode(viewData, nodeOfSection(id))
     case 'pool': {
-      const row = kept.poolRows.get(id)!
-      kept.poolChanges.note(row)
-      return takePool(kept, row)
+      const row = viewData.poolRows.get(id)!
+      viewData.poolChanges.note(row)
+      return updatePoolCapacity(viewData, row)
     }
     case 'volume':
-      return takeVolume(kept, id)
+      return updateVolume(viewData, id)
     case 'snapshot':
-      return takeSnapshot(kept, id)
+      return updateSnapshot(viewData, id)
     case 'virtualMachine':
-      return takeVm(kept, id)
+      return updateVm(viewData, id)
     case 'network':
-      return takeNetwork(kept, id)
+      return updateNetwork(viewData, id)
     default:
   }
 }
 
-function takeNetwork({ links, state }: ViewData, name: string): void {
+function updateNetwork({ links, state }: ViewData, name: string): void {
   if (state.table('network').has(name)) links.ofNetwork.set(name, networkEgressPath(state, name))
   else links.ofNetwork.delete(name)
 }
 
-function takeNode(kept: ViewData, name: string): void {
-  const { facts, fleet, nodes, state } = kept
+function updateNode(viewData: ViewData, name: string): void {
+  const { facts, fleet, nodes, state } = viewData
   const row = fleet.nodeRow(name)
   if (row < 0) return
 
   nodes[row] = state.nodes.get(name)
   facts[row] = readNodeFacts(state, name)
-  takeTaints(kept, row)
-  kept.nodeChanges.note(row)
-  for (const pool of fleet.poolsOf(row)) kept.poolChanges.note(pool)
+  updateTaints(viewData, row)
+  viewData.nodeChanges.note(row)
+  for (const pool of fleet.poolsOf(row)) viewData.poolChanges.note(pool)
 }
 
-function takeTaints({ nodes, tainted }: ViewData, row: number): void {
+function updateTaints({ nodes, tainted }: ViewData, row: number): void {
   if ((nodes[row]?.spec.taints ?? []).length > 0) tainted.add(row)
   else tainted.delete(row)
 }
 
 /** Sets each pool's capacity, after its contents are loaded. */
-export function updatePoolCapacities(kept: ViewData): void {
-  for (let row = 0; row < kept.pools.length; row++) takePool(kept, row)
+export function updatePoolCapacities(viewData: ViewData): void {
+  for (let row = 0; row < viewData.pools.length; row++) updatePoolCapacity(viewData, row)
 }
 
 /** Sets the pool's capacity so that the part not used by volumes equals its provisionable space. */
-function takePool({ fleet, pools }: ViewData, row: number): void {
+function updatePoolCapacity({ fleet, pools }: ViewData, row: number): void {
   const capacityBytes = provisionableBytes(pools[row]!) + fleet.poolPromised[row]!
   if (fleet.poolCapacity[row] !== capacityBytes) fleet.setPoolCapacity(row, capacityBytes)
 }
 
-function takeVolume(kept: ViewData, name: string): void {
-  const { bound, fleet, poolRows, state } = kept
+function updateVolume(viewData: ViewData, name: string): void {
+  const { bound, fleet, poolRows, state } = viewData
   const volume = state.volumes.get(name)
-  const before = fleet.volumes.get(name)
+  const previous = fleet.volumes.get(name)
+
   const rules = volume?.spec.rules
+
   if (rules && constrainsOthers(rules)) bound.add(`volume/${name}`)
   else if (bound.size > 0) bound.delete(`volume/${name}`)
 
@@ -161,66 +166,70 @@ function takeVolume(kept: ViewData, name: string): void {
 
   if (volume) {
     const pinned = rules?.pinned === true || volume.meta.deletionRequestedAt !== undefined
-    // An array that has grown holds memory for many more elements.
+    // Copied because an array that grew by push() holds memory for many more elements.
     const placed = { name, sizeBytes: volume.spec.sizeBytes, pools: pools.slice(), pinned }
-    if (!sameData(before, placed)) fleet.putVolume(placed)
+    if (!sameData(previous, placed)) fleet.putVolume(placed)
   } else {
     fleet.removeVolume(name)
   }
 
-  for (const row of before?.pools ?? []) takePool(kept, row)
-  for (const row of pools) takePool(kept, row)
+  for (const row of previous?.pools ?? []) updatePoolCapacity(viewData, row)
+  for (const row of pools) updatePoolCapacity(viewData, row)
 }
 
-function takeSnapshot(kept: ViewData, name: string): void {
-  takeClaims(kept, `snapshot/${name}`, kept.state.snapshots.get(name)?.status.replicas ?? [])
+function updateSnapshot(viewData: ViewData, name: string): void {
+  updatePoolClaims(
+    viewData,
+    `snapshot/${name}`,
+    viewData.state.snapshots.get(name)?.status.replicas ?? [],
+  )
 }
 
-function takeClaims(
-  kept: ViewData,
+function updatePoolClaims(
+  viewData: ViewData,
   subject: string,
-  places: readonly { readonly node: string; readonly pool: string }[],
+  locations: readonly { readonly node: string; readonly pool: string }[],
 ): void {
-  const { claimedPools, poolRows } = kept
-  const before = claimedPools.get(subject) ?? []
-  const rows = places.flatMap(({ node, pool }) => poolRows.get(poolId(node, pool)) ?? [])
+  const { claimedPools, poolRows } = viewData
+  const previousRows = claimedPools.get(subject) ?? []
+  const rows = locations.flatMap(({ node, pool }) => poolRows.get(poolId(node, pool)) ?? [])
   if (rows.length > 0) claimedPools.set(subject, rows)
   else claimedPools.delete(subject)
 
-  for (const row of [...before, ...rows]) takePool(kept, row)
+  for (const row of [...previousRows, ...rows]) updatePoolCapacity(viewData, row)
 }
 
-/** Name in the fleet of the capacity a migrating VM has on the node it goes to. */
+/** The name under which the fleet tracks a migrating VM's reservation on the target node. */
 export function migrationName(vm: string): string {
   return `${vm}/migration`
 }
 
-/** Takes a VM out of a fleet, with the capacity it has where it goes. */
+/** Removes a VM from a fleet, including its reservation on a migration target. */
 export function withoutVm(fleet: Fleet, vm: string): void {
   for (const name of [vm, migrationName(vm)]) {
     if (fleet.vms.has(name)) fleet.removeVm(name)
   }
 }
 
-function takeVm(kept: ViewData, name: string): void {
-  const { bound, fleet, state } = kept
+function updateVm(viewData: ViewData, name: string): void {
+  const { bound, fleet, state } = viewData
   const vm = state.virtualMachines.get(name)
   const rules = vm?.spec.rules
   if (rules && constrainsOthers(rules)) bound.add(`vm/${name}`)
   else if (bound.size > 0) bound.delete(`vm/${name}`)
 
-  put(fleet, name, vm && placedVm(kept, vm))
-  put(fleet, migrationName(name), vm && placedMigration(kept, vm))
-  takeClaims(kept, `vm/${name}`, vm ? reservedSpaceOf(vm) : [])
+  putOrRemoveVm(fleet, name, vm && placedVm(viewData, vm))
+  putOrRemoveVm(fleet, migrationName(name), vm && placedMigration(viewData, vm))
+  updatePoolClaims(viewData, `vm/${name}`, vm ? reservedSpaceOf(vm) : [])
 }
 
-function put(fleet: Fleet, name: string, placed: PlacedVm | undefined): void {
+function putOrRemoveVm(fleet: Fleet, name: string, placed: PlacedVm | undefined): void {
   if (placed) fleet.putVm(placed)
   else if (fleet.vms.has(name)) fleet.removeVm(name)
 }
 
-function placedVm(kept: ViewData, vm: VirtualMachine): PlacedVm | undefined {
-  const { fleet } = kept
+function placedVm(viewData: ViewData, vm: VirtualMachine): PlacedVm | undefined {
+  const { fleet } = viewData
   const { meta, spec, status } = vm
   const node = fleet.nodeRow(status.node)
   if (node < 0) return undefined
@@ -228,36 +237,39 @@ function placedVm(kept: ViewData, vm: VirtualMachine): PlacedVm | undefined {
     name: meta.name,
     node,
     failoverNode: fleet.nodeRow(status.standbyNode),
-    amounts: amountsTaken(kept, vm, status.reserved),
+    amounts: reservedAmounts(viewData, vm, status.reserved),
     volumes: status.disks.map(({ volume }) => volume),
     pinned: spec.rules.pinned || status.targetNode !== '' || status.phase === 'Deleting',
   }
 }
 
-/** The reservation on the node that waits for the VM. It has no volumes and never moves. */
-function placedMigration(kept: ViewData, vm: VirtualMachine): PlacedVm | undefined {
+/** The VM's reservation on its migration target, as a pinned VM without volumes. */
+function placedMigration(viewData: ViewData, vm: VirtualMachine): PlacedVm | undefined {
   const { meta, status } = vm
   const incoming = incomingCompute(vm)
-  const node = kept.fleet.nodeRow(incoming?.node ?? status.targetNode)
+  const node = viewData.fleet.nodeRow(incoming?.node ?? status.targetNode)
   if (node < 0) return undefined
 
-  const amounts = amountsTaken(kept, vm, incoming?.reserved ?? status.reserved)
+  const amounts = reservedAmounts(viewData, vm, incoming?.reserved ?? status.reserved)
   const name = migrationName(meta.name)
   return { name, node, failoverNode: -1, amounts, volumes: [], pinned: true }
 }
 
-function amountsTaken(
+function reservedAmounts(
   { fleet, links, state }: ViewData,
   { meta, spec }: VirtualMachine,
   reserved: VirtualMachine['status']['reserved'],
 ): PlacedVm['amounts'] {
-  const sets = reserved ?? wouldReserve(state, meta, spec)
-  const { amounts } = reservationByColumn(fleet, spec.compute, sets)
-  const parts = networkReservations(spec.interfaces)
-  return parts.length === 0 ? amounts : [...amounts, ...linkAmounts(state, fleet, links, parts)]
+  const reservation = reserved ?? reservationFromPolicy(state, meta, spec)
+  const { amounts } = reservationByColumn(fleet, spec.compute, reservation)
+
+  const bandwidth = networkReservations(spec.interfaces)
+  return bandwidth.length === 0
+    ? amounts
+    : [...amounts, ...linkAmounts(state, fleet, links, bandwidth)]
 }
 
-function wouldReserve(
+function reservationFromPolicy(
   state: StateView,
   { tenant = '' }: VirtualMachine['meta'],
   spec: VirtualMachine['spec'],

@@ -30,19 +30,19 @@ export const TUNNEL_LABEL = 'link.keelson.io/tunnels'
 /** The links of each egress path of a node. Paths without a known link are omitted. */
 export type NodeEgressPaths = ReadonlyMap<EgressPath, readonly Uplink[]>
 
-/** How the links of all nodes are counted. */
+/** Maps networks to egress paths, and egress paths to uplinks and bandwidth columns. */
 export interface LinkColumns {
   /** By node row. */
   readonly nodes: readonly NodeEgressPaths[]
-  /** Names of the columns that a way takes from. */
+  /** The names of the columns that a reservation on each egress path is charged to. */
   readonly ofWay: ReadonlyMap<EgressPath, readonly string[]>
-  /** Ways that mappings describe. */
+  /** The egress paths that bridge mappings define. */
   readonly mapped: ReturnType<typeof mappedEgressPaths>
-  /** Ways of the networks that the cluster has records of. */
+  /** The egress path of each network that has a record. */
   readonly ofNetwork: Map<string, EgressPath>
 }
 
-/** Reads by which links what runs on a node reaches others. */
+/** Reads the uplinks of each of a node's egress paths from its NIC inventory and bridges. */
 export function readNodeEgressPaths(
   state: StateView,
   node: string,
@@ -50,43 +50,48 @@ export function readNodeEgressPaths(
 ): NodeEgressPaths {
   const section: HardwareSection | undefined = state.inventory.get(`${node}/nics`)
   const facts = section?.facts as NicFacts | undefined
-  if (!facts) return NO_WAYS
+  if (!facts) return NO_PATHS
 
-  const host = state.nodes.get(node)
-  const labels = host?.meta.labels ?? NO_LABELS
-  const address = tunnelAddressOf(host)
+  const nodeRecord = state.nodes.get(node)
+  const labels = nodeRecord?.meta.labels ?? NO_LABELS
+  const address = tunnelAddressOf(nodeRecord)
   const bridges = state.table('ovsBridge')
-  const own = bridges.idsWithPrefix(`${node}/`).map((id) => bridges.get(id)!)
-  if (own.length === 0 && mapped.size === 0) return plainWays(facts)(labels)(address)
+  const bridgeRecords = bridges.idsWithPrefix(`${node}/`).map((id) => bridges.get(id)!)
+  if (bridgeRecords.length === 0 && mapped.size === 0) {
+    return cachedEgressPaths(facts)(labels)(address)
+  }
 
-  const ownBridges = new Map(own.map(({ meta, spec }) => [meta.name, spec]))
-  return waysOf(facts, { labels, address }, ownBridges, mapped)
+  const managedBridges = new Map(bridgeRecords.map(({ meta, spec }) => [meta.name, spec]))
+  return findEgressPaths(facts, { labels, address }, managedBridges, mapped)
 }
 
-const NO_WAYS: NodeEgressPaths = new Map()
+const NO_PATHS: NodeEgressPaths = new Map()
 const NO_LABELS: Labels = {}
-const NOTHING: ReadonlyMap<string, never> = new Map<string, never>()
+const EMPTY_MAP: ReadonlyMap<string, never> = new Map<string, never>()
 
 /** For nodes without Keelson bridges; cached until the report or labels change. */
-const plainWays = memoizeBySection((facts: NicFacts) =>
+const cachedEgressPaths = memoizeBySection((facts: NicFacts) =>
   memoizeBySection((labels: Labels) => {
-    const known = new Map<string, NodeEgressPaths>()
+    const byAddress = new Map<string, NodeEgressPaths>()
 
     return (address: string) => {
-      const ways = known.get(address) ?? waysOf(facts, { labels, address }, NOTHING, NOTHING)
-      known.set(address, ways)
-      return ways
+      const paths =
+        byAddress.get(address) ?? findEgressPaths(facts, { labels, address }, EMPTY_MAP, EMPTY_MAP)
+
+      byAddress.set(address, paths)
+      return paths
     }
   }),
 )
 
-function waysOf(
+function findEgressPaths(
   { links }: NicFacts,
   { address, labels }: { readonly labels: Labels; readonly address: string },
   bridges: ReadonlyMap<string, BridgeSpec>,
   mapped: LinkColumns['mapped'],
 ): NodeEgressPaths {
   const wiring: NodeWiring = { links: new Map(links.map((link) => [link.name, link])), bridges }
+
   const devices = new Map<EgressPath, string | undefined>()
   for (const { bridge, name, ovs } of links) {
     if (bridge) devices.set(name, name)
@@ -100,52 +105,53 @@ function waysOf(
     if (label.startsWith(NETWORK_LABEL_PREFIX)) devices.set(name, bridge || name)
   }
 
-  for (const [way, spec] of mapped) devices.set(way, bridgeTo(spec, labels))
-  const tunnels = links.find(({ ipAddresses }) => ipAddresses?.includes(address))
-  devices.set(TUNNEL_PATH, labels[TUNNEL_LABEL] || (tunnels?.name ?? onlyUplink(wiring)))
+  for (const [path, spec] of mapped) devices.set(path, bridgeTo(spec, labels))
 
-  const ways = new Map<EgressPath, readonly Uplink[]>()
-  for (const [way, device] of devices) {
+  const tunnelLink = links.find(({ ipAddresses }) => ipAddresses?.includes(address))
+  devices.set(TUNNEL_PATH, labels[TUNNEL_LABEL] || (tunnelLink?.name ?? onlyUplink(wiring)))
+
+  const paths = new Map<EgressPath, readonly Uplink[]>()
+  for (const [path, device] of devices) {
     const uplinks = device === undefined ? [] : findUplinks(wiring, device)
-    if (uplinks.length > 0) ways.set(way, uplinks)
+    if (uplinks.length > 0) paths.set(path, uplinks)
   }
 
-  return ways
+  return paths
 }
 
 /** The link columns of all nodes. */
 interface CountedLinks {
   readonly links: LinkColumns
   /** A node's capacity, with a column for each link. */
-  withLinks(row: number, own: NodeInput['capacity']): Pick<NodeInput, 'capacity' | 'links'>
+  withLinks(row: number, nodeCapacity: NodeInput['capacity']): Pick<NodeInput, 'capacity' | 'links'>
 }
 
 /** Finds the columns for the egress paths of all nodes, by row. */
 export function buildLinkColumns(
   state: StateView,
-  ways: readonly NodeEgressPaths[],
+  pathsByNode: readonly NodeEgressPaths[],
   mapped: LinkColumns['mapped'],
 ): CountedLinks {
   const names = state.table('network').sortedIds()
   const ofNetwork = new Map(names.map((name) => [name, networkEgressPath(state, name)]))
-  const counted = countedWays(ways)
+  const trackedPaths = limitToCommonPaths(pathsByNode)
   const columns = new Map<string, readonly EgressPath[]>()
-  for (const one of counted) {
-    for (const [column, { together }] of columnsOf(one)) columns.set(column, together)
+  for (const nodePaths of trackedPaths) {
+    for (const [column, { together }] of linksByColumn(nodePaths)) columns.set(column, together)
   }
 
   const ofWay = new Map<EgressPath, string[]>()
   for (const [column, together] of columns) {
-    for (const way of together) ofWay.set(way, [...(ofWay.get(way) ?? []), column])
+    for (const path of together) ofWay.set(path, [...(ofWay.get(path) ?? []), column])
   }
 
   return {
-    links: { nodes: ways, ofWay, mapped, ofNetwork },
-    withLinks(row, own) {
-      const capacity: Record<string, number> = { ...own }
+    links: { nodes: pathsByNode, ofWay, mapped, ofNetwork },
+    withLinks(row, nodeCapacity) {
+      const capacity: Record<string, number> = { ...nodeCapacity }
       const links: Record<string, string> = {}
       for (const column of columns.keys()) {
-        const uplink = columnsOf(counted[row]!).get(column)?.uplink
+        const uplink = linksByColumn(trackedPaths[row]!).get(column)?.uplink
         capacity[column] = uplink ? (uplink.bitsPerSecond ?? 0) : UNLIMITED
         if (uplink) links[column] = uplink.name
       }
@@ -155,24 +161,27 @@ export function buildLinkColumns(
   }
 }
 
-/** Ways that are counted, at most. */
-const MOST_WAYS = 64
+/** The maximum number of egress paths whose bandwidth is tracked. */
+const MAX_TRACKED_PATHS = 64
 
 /**
  * The nodes' egress paths, or only the most common: if each node names its bridges after itself,
  * there would be a column per node. An uncounted path accepts no VM that reserves bandwidth.
  */
-function countedWays(nodes: readonly NodeEgressPaths[]): readonly NodeEgressPaths[] {
+function limitToCommonPaths(nodes: readonly NodeEgressPaths[]): readonly NodeEgressPaths[] {
   const counts = new Map<EgressPath, number>()
-  for (const ways of nodes) {
-    for (const way of ways.keys()) counts.set(way, (counts.get(way) ?? 0) + 1)
+  for (const paths of nodes) {
+    for (const path of paths.keys()) counts.set(path, (counts.get(path) ?? 0) + 1)
   }
 
-  if (counts.size <= MOST_WAYS) return nodes
+  if (counts.size <= MAX_TRACKED_PATHS) return nodes
 
-  const common = [...counts].sort(([a, m], [b, n]) => n - m || (a < b ? -1 : 1)).slice(0, MOST_WAYS)
-  const kept = new Set(common.map(([way]) => way))
-  return nodes.map((ways) => new Map([...ways].filter(([way]) => kept.has(way))))
+  const mostCommon = [...counts]
+    .sort(([pathA, countA], [pathB, countB]) => countB - countA || (pathA < pathB ? -1 : 1))
+    .slice(0, MAX_TRACKED_PATHS)
+
+  const trackedPaths = new Set(mostCommon.map(([path]) => path))
+  return nodes.map((paths) => new Map([...paths].filter(([path]) => trackedPaths.has(path))))
 }
 
 /** A link, and the node's egress paths that use it. */
@@ -182,28 +191,30 @@ interface SharedLink {
 }
 
 /** The link behind each of a node's columns; the slowest, if several carry the same paths. */
-const columnsOf = memoizeBySection((ways: NodeEgressPaths): ReadonlyMap<string, SharedLink> => {
-  const links = new Map<string, SharedLink>()
-  for (const [way, uplinks] of ways) {
-    for (const uplink of uplinks) {
-      const known = links.get(uplink.name)
-      if (!known) links.set(uplink.name, { uplink, together: [way] })
-      else if (!known.together.includes(way)) known.together.push(way)
+const linksByColumn = memoizeBySection(
+  (paths: NodeEgressPaths): ReadonlyMap<string, SharedLink> => {
+    const links = new Map<string, SharedLink>()
+    for (const [path, uplinks] of paths) {
+      for (const uplink of uplinks) {
+        const sharedLink = links.get(uplink.name)
+        if (!sharedLink) links.set(uplink.name, { uplink, together: [path] })
+        else if (!sharedLink.together.includes(path)) sharedLink.together.push(path)
+      }
     }
-  }
 
-  const rate = ({ uplink }: SharedLink) => uplink.bitsPerSecond ?? 0
-  const columns = new Map<string, SharedLink>()
-  for (const link of links.values()) {
-    const column = `${LINK_COLUMN}${link.together.sort().join('+')}`
-    const other = columns.get(column)
-    if (!other || rate(link) < rate(other)) columns.set(column, link)
-  }
+    const speedOf = ({ uplink }: SharedLink) => uplink.bitsPerSecond ?? 0
+    const columns = new Map<string, SharedLink>()
+    for (const link of links.values()) {
+      const column = `${LINK_COLUMN}${link.together.sort().join('+')}`
+      const slowest = columns.get(column)
+      if (!slowest || speedOf(link) < speedOf(slowest)) columns.set(column, link)
+    }
 
-  return columns
-})
+    return columns
+  },
+)
 
-/** What reservations take of the columns of links; a network without a known link has none. */
+/** Sums bandwidth reservations by link column. A network without a known link adds nothing. */
 export function linkAmounts(
   state: StateView,
   fleet: Pick<Fleet, 'columnRow'>,

@@ -1,34 +1,35 @@
 /**
  * Caches the results of placement filters as masks, which give the first rule that each node or
- * pool fails. These rarely change and requests repeat, so only changed ones are evaluated again.
+ * pool fails. Nodes and pools rarely change and requests repeat, so only the changed rows are
+ * evaluated again.
  */
 
-/** A rule about one row, with the name reports show. */
+/** A placement filter for a node or pool row. Placement reports show its name. */
 export interface Rule {
   readonly name: string
-  /** Null if the row keeps the rule, else why not, with numbers. */
+  /** Null if the row passes; otherwise the reason, with the relevant figures. */
   readonly check: (row: number) => string | null
 }
 
-/** What rules say of all rows. */
+/** The result of evaluating a list of rules on every row. */
 export interface Mask {
-  /** 1 for every row that keeps all rules. Never changed once handed out. */
+  /** 1 for every row that passes all rules. Never modified after the mask is returned. */
   readonly open: Uint8Array
-  /** For each row the number, from 1, of the first rule that it fails; 0 if it keeps all. */
+  /** For each row, the 1-based index of the first rule that it fails; 0 if it passes all. */
   readonly failed: Uint8Array
 }
 
-/** Rows that changed, in order; positions count from 0. */
+/** A log of the rows that changed. Positions count from 0. */
 export interface RowChanges {
   readonly position: number
   note(row: number): void
-  /** Rows recorded since a position; undefined if there are too many. */
+  /** The rows logged since a position; undefined if the log no longer reaches back that far. */
   since(position: number): readonly number[] | undefined
 }
 
 /** Masks by key. */
 export interface MaskCache {
-  /** The mask of the rules, which the key describes entirely but for the records of the rows. */
+  /** The mask of the rules. `key` must cover all their inputs except the rows' own records. */
   get(key: string, rules: readonly Rule[]): Mask
 }
 
@@ -37,14 +38,14 @@ export function computeMask(rules: readonly Rule[], rowCount: number): Mask {
   const failed = new Uint8Array(rowCount)
   const open = new Uint8Array(rowCount)
   for (let row = 0; row < rowCount; row++) {
-    failed[row] = firstFailed(rules, row)
+    failed[row] = firstFailedRule(rules, row)
     open[row] = failed[row] === 0 ? 1 : 0
   }
 
   return { open, failed }
 }
 
-function firstFailed(rules: readonly Rule[], row: number): number {
+function firstFailedRule(rules: readonly Rule[], row: number): number {
   for (let i = 0; i < rules.length; i++) {
     if (rules[i]!.check(row) !== null) return i + 1
   }
@@ -52,9 +53,9 @@ function firstFailed(rules: readonly Rule[], row: number): number {
   return 0
 }
 
-/** No changes. */
+/** Creates an empty log, which retains only recent changes. */
 export function createRowChanges(): RowChanges {
-  const kept = 4096
+  const retainedCount = 4096
   let rows: number[] = []
   let dropped = 0
   return {
@@ -63,47 +64,50 @@ export function createRowChanges(): RowChanges {
     },
     note(row) {
       rows.push(row)
-      if (rows.length < 2 * kept) return
+      if (rows.length < 2 * retainedCount) return
 
-      rows = rows.slice(kept)
-      dropped += kept
+      rows = rows.slice(retainedCount)
+      dropped += retainedCount
     },
     since: (position) => (position < dropped ? undefined : rows.slice(position - dropped)),
   }
 }
 
-const KEPT_MASKS = 64
+const MAX_CACHED_MASKS = 64
 
-/** A cache for rows whose changes are noted. */
+/** Creates a cache that updates its masks for the rows that are logged in `changes`. */
 export function createMaskCache(rowCount: number, changes: RowChanges): MaskCache {
   const masks = new Map<string, { readonly mask: Mask; readonly position: number }>()
   return {
     get(key, rules) {
       const { position } = changes
-      const known = masks.get(key)
-      if (known?.position === position) return known.mask
+      const cached = masks.get(key)
+      if (cached?.position === position) return cached.mask
 
-      const changed = known && changes.since(known.position)
-      const mask = changed ? judgeAgain(known.mask, rules, changed) : computeMask(rules, rowCount)
+      const changedRows = cached && changes.since(cached.position)
+      const mask = changedRows
+        ? reevaluateRows(cached.mask, rules, changedRows)
+        : computeMask(rules, rowCount)
+
       masks.delete(key)
       masks.set(key, { mask, position })
-      if (masks.size > KEPT_MASKS) masks.delete(masks.keys().next().value!)
+      if (masks.size > MAX_CACHED_MASKS) masks.delete(masks.keys().next().value!)
       return mask
     },
   }
 }
 
-/** The same mask if nothing became different: choosers know masks by identity. */
-function judgeAgain(mask: Mask, rules: readonly Rule[], rows: readonly number[]): Mask {
-  let next = mask
+/** Returns the same object if no result changed, because choosers cache by mask identity. */
+function reevaluateRows(mask: Mask, rules: readonly Rule[], rows: readonly number[]): Mask {
+  let updated = mask
   for (const row of rows) {
-    const failed = firstFailed(rules, row)
-    if (failed === next.failed[row]) continue
-    if (next === mask) next = { open: mask.open.slice(), failed: mask.failed.slice() }
+    const failed = firstFailedRule(rules, row)
+    if (failed === updated.failed[row]) continue
+    if (updated === mask) updated = { open: mask.open.slice(), failed: mask.failed.slice() }
 
-    next.failed[row] = failed
-    next.open[row] = failed === 0 ? 1 : 0
+    updated.failed[row] = failed
+    updated.open[row] = failed === 0 ? 1 : 0
   }
 
-  return next
+  return updated
 }

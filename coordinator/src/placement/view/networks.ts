@@ -7,8 +7,9 @@ import { NETWORK_LABEL_PREFIX } from './node-facts.ts'
 export type Labels = Readonly<Record<string, string>>
 
 /**
- * Bridge that leads to the physical network of a VLAN or flat network on a node: the first mapping
- * that matches the node's labels, then what its own label says, then the one of that name.
+ * The bridge that connects a node to the physical network of a VLAN or flat network. If the network
+ * has bridge mappings, the first that matches the node's labels decides. Otherwise the node's
+ * network label names the bridge, which defaults to the name of the physical network.
  */
 export function bridgeTo(
   { bridgeMappings, physicalNetwork }: RecordTypes['network']['spec'],
@@ -18,16 +19,16 @@ export function bridgeTo(
     return bridgeMappings.find(({ nodeSelector }) => parseSelector(nodeSelector)(labels))?.bridge
   }
 
-  const said = labels[`${NETWORK_LABEL_PREFIX}${physicalNetwork}`]
-  return said === 'false' ? undefined : said || physicalNetwork
+  const labelValue = labels[`${NETWORK_LABEL_PREFIX}${physicalNetwork}`]
+  return labelValue === 'false' ? undefined : labelValue || physicalNetwork
 }
 
-/** Bridge of a node for a network that only nodes know: what its label says, or its name. */
+/** A node's bridge for a network without a record: from its label, or else the network's name. */
 export function bridgeNamed(state: StateView, node: string, network: string): string {
   return state.nodes.get(node)?.meta.labels[`${NETWORK_LABEL_PREFIX}${network}`] || network
 }
 
-/** One name for all networks that leave every node by the same bridge. */
+/** An identifier shared by the networks that use the same bridge as each other on every node. */
 export type EgressPath = string
 
 /** The egress path of all overlay networks. */
@@ -38,26 +39,28 @@ export function networkEgressPath(state: StateView, network: string): EgressPath
   const spec = state.table('network').get(network)?.spec
   if (!spec) return network
   if (spec.kind === 'Geneve') return TUNNEL_PATH
-  return spec.bridgeMappings.length > 0 ? mappedWay(spec) : spec.physicalNetwork
+  return spec.bridgeMappings.length > 0 ? pathOfMappings(spec) : spec.physicalNetwork
 }
 
-function mappedWay({ bridgeMappings }: RecordTypes['network']['spec']): EgressPath {
+function pathOfMappings({ bridgeMappings }: RecordTypes['network']['spec']): EgressPath {
   return bridgeMappings.map(({ bridge, nodeSelector }) => `${bridge}@${nodeSelector}`).join('|')
 }
 
 /** Whether bridge mappings choose the path's bridge by node labels. */
-export function isMappedPath(way: EgressPath | undefined): boolean {
-  return way?.includes('@') === true
+export function isMappedPath(path: EgressPath | undefined): boolean {
+  return path?.includes('@') === true
 }
 
 /** The paths that bridge mappings define, each with one of its networks. */
 export function mappedEgressPaths(
   state: StateView,
 ): ReadonlyMap<EgressPath, RecordTypes['network']['spec']> {
-  const ways = new Map<EgressPath, RecordTypes['network']['spec']>()
+  const paths = new Map<EgressPath, RecordTypes['network']['spec']>()
   for (const { spec } of state.table('network').values()) {
-    if (spec.kind !== 'Geneve' && spec.bridgeMappings.length > 0) ways.set(mappedWay(spec), spec)
+    if (spec.kind !== 'Geneve' && spec.bridgeMappings.length > 0) {
+      paths.set(pathOfMappings(spec), spec)
+    }
   }
 
-  return ways
+  return paths
 }

@@ -10,7 +10,7 @@ import type {
 } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 
-/** A NUMA node of a node. */
+/** A NUMA node, called a cell here to distinguish it from a cluster node. */
 export interface NumaCell {
   readonly id: number
   readonly cpuIds: readonly number[]
@@ -19,12 +19,12 @@ export interface NumaCell {
   readonly hugepages: ReadonlyMap<number, number>
 }
 
-/** What is known of a node beside its record. Absent means not known. */
+/** A node's hardware, mostly from its inventory. Undefined means unknown. */
 export interface NodeFacts {
   /** As in kubernetes.io/arch. */
   readonly architecture: string | undefined
   readonly cpuVendor: string | undefined
-  /** Features of every CPU, in the kernel's words. */
+  /** The features that every CPU has, by their kernel flag names. */
   readonly cpuFlags: ReadonlySet<string> | undefined
   readonly physicalAddressBits: number | undefined
   /** The members of each passthrough device's IOMMU group, by the device's address. */
@@ -46,7 +46,7 @@ export const DEVICE_LABEL_PREFIX = 'device.keelson.io/'
 export const NETWORK_LABEL_PREFIX = 'network.keelson.io/'
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch64: 'arm64' }
-/** Driver that holds devices for guests. */
+/** The kernel driver that devices are bound to for PCI passthrough. */
 const PASSTHROUGH_DRIVER = 'vfio-pci'
 
 /** Column of hugepages of a size; undefined for sizes that VMs cannot ask for. */
@@ -55,33 +55,35 @@ export function hugepageColumn(pageBytes: number): string | undefined {
   return pageBytes === 2 ** 30 ? 'hugepages-1Gi' : undefined
 }
 
-/** Column of a sort of devices. Label keys have no second slash, so resources use a dot there. */
+/** The column of a device type. A slash in a resource name becomes a dot, as in label keys. */
 export function deviceColumn({ resource, pciId }: { resource: string; pciId: string }): string {
   return `device/${resource === '' ? pciId : resource.replace('/', '.')}`
 }
 
-/** Reads everything about one node. */
+/** Reads a node's hardware facts from its inventory, labels and capabilities. */
 export function readNodeFacts(state: StateView, name: string): NodeFacts {
   const node = state.nodes.get(name)
-  const cpu = facts(state, name, 'cpu')
-  const os = facts(state, name, 'os')
+  const cpu = inventoryFacts(state, name, 'cpu')
+  const os = inventoryFacts(state, name, 'os')
   const labels = node?.meta.labels ?? {}
-  const reported = cpu?.architecture
-  const architecture = reported && (ARCHITECTURES[reported] ?? reported)
+  const reportedArchitecture = cpu?.architecture
+  const architecture =
+    reportedArchitecture && (ARCHITECTURES[reportedArchitecture] ?? reportedArchitecture)
+
   return {
     architecture: labels['kubernetes.io/arch'] ?? architecture,
     cpuVendor: cpu?.packages[0]?.vendor,
     cpuFlags: cpu && flagsOf(cpu),
     physicalAddressBits: cpu?.physicalAddressBits,
-    iommuGroups: iommuGroupsOf(facts(state, name, 'pci')?.devices ?? NO_DEVICES),
-    cells: cellsOf(facts(state, name, 'numa') ?? NO_CELLS),
-    links: linksOf(facts(state, name, 'nics') ?? NO_LINKS),
+    iommuGroups: iommuGroupsOf(inventoryFacts(state, name, 'pci')?.devices ?? NO_DEVICES),
+    cells: cellsOf(inventoryFacts(state, name, 'numa') ?? NO_CELLS),
+    links: linksOf(inventoryFacts(state, name, 'nics') ?? NO_LINKS),
     kvm: os?.kvmDevice === true || node?.status.capabilities.includes('kvm') === true,
     tpm:
-      (facts(state, name, 'system')?.tpmVersion ?? '') !== '' ||
+      (inventoryFacts(state, name, 'system')?.tpmVersion ?? '') !== '' ||
       node?.status.capabilities.includes('tpm') === true,
-    devices: devicesOf(facts(state, name, 'pci'), labels),
-    hugepages: hugepagesOf(facts(state, name, 'memory')?.hugePages ?? []),
+    devices: devicesOf(inventoryFacts(state, name, 'pci'), labels),
+    hugepages: hugepagesOf(inventoryFacts(state, name, 'memory')?.hugePages ?? []),
   }
 }
 
@@ -89,15 +91,17 @@ const NO_CELLS: FactsBySection['numa'] = { nodes: [] }
 const NO_DEVICES: readonly PciDevice[] = []
 const NO_LINKS: FactsBySection['nics'] = { links: [] }
 
-/** Sections stay as they are for months, so what is read out of one is kept with it. */
-export function memoizeBySection<K extends object, V>(read: (facts: K) => V): (facts: K) => V {
-  const known = new WeakMap<K, V>()
+/** Caches a function's result by the identity of an inventory section, which rarely changes. */
+export function memoizeBySection<K extends object, V>(
+  read: (sectionFacts: K) => V,
+): (sectionFacts: K) => V {
+  const cache = new WeakMap<K, V>()
 
   return (section) => {
-    let value = known.get(section)
+    let value = cache.get(section)
     if (value === undefined) {
       value = read(section)
-      known.set(section, value)
+      cache.set(section, value)
     }
 
     return value
@@ -116,8 +120,8 @@ const iommuGroupsOf = memoizeBySection(
   (devices: readonly PciDevice[]): NodeFacts['iommuGroups'] => {
     const keyOf = ({ address, iommuGroup }: PciDevice): number | string => iommuGroup ?? address
     const groups = Map.groupBy(devices, keyOf)
-    const offered = devices.filter(({ driver }) => driver === PASSTHROUGH_DRIVER)
-    return new Map(offered.map((device) => [device.address, groups.get(keyOf(device))!]))
+    const passthroughDevices = devices.filter(({ driver }) => driver === PASSTHROUGH_DRIVER)
+    return new Map(passthroughDevices.map((device) => [device.address, groups.get(keyOf(device))!]))
   },
 )
 
@@ -126,23 +130,24 @@ const linksOf = memoizeBySection(
     new Set(nics.links.map((link) => link.name)),
 )
 
-function facts<N extends SectionName>(
+function inventoryFacts<N extends SectionName>(
   state: StateView,
   node: string,
   section: N,
 ): FactsBySection[N] | undefined {
-  const found: HardwareSection | undefined = state.inventory.get(`${node}/${section}`)
-  return found?.facts as FactsBySection[N] | undefined
+  const record: HardwareSection | undefined = state.inventory.get(`${node}/${section}`)
+  return record?.facts as FactsBySection[N] | undefined
 }
 
 function cellOf({ cpus, hugePages, id, memoryBytes }: NumaNode): NumaCell {
   const hugepages = hugepagesOf(hugePages)
-  let paged = 0
-  for (const bytes of hugepages.values()) paged += bytes
+  let hugepageBytes = 0
+  for (const bytes of hugepages.values()) hugepageBytes += bytes
+
   return {
     id,
     cpuIds: parseCpuList(cpus),
-    memoryBytes: Math.max(0, (memoryBytes ?? 0) - paged),
+    memoryBytes: Math.max(0, (memoryBytes ?? 0) - hugepageBytes),
     hugepages,
   }
 }
@@ -182,9 +187,9 @@ const GIB = 2 ** 30
 const NO_PODS = { cpuMillis: 0, memoryBytes: 0 }
 
 /**
- * What a node has for VMs, by column; undefined if it is not known. What it says itself counts as
- * it is; of a bare total the node keeps 1 GiB or 5 % of the memory, the larger, and the time of one
- * logical CPU. What pods have there is not free for VMs.
+ * A node's capacity for VMs, by column; undefined if unknown. Allocatable amounts are used as
+ * reported. If the node reports only totals, one logical CPU and 5 % of the memory (at least 1 GiB)
+ * are reserved for the host, and hugepages are subtracted. Pod usage is subtracted in both cases.
  */
 export function vmCapacity(
   node: Node | undefined,
@@ -192,22 +197,27 @@ export function vmCapacity(
 ): Readonly<Record<string, number>> | undefined {
   const columns: Record<string, number> = {}
   for (const [column, addresses] of devices) columns[column] = addresses.length
-  let paged = 0
+
+  let hugepageBytes = 0
   for (const [pageBytes, bytes] of hugepages) {
-    paged += bytes
+    hugepageBytes += bytes
     const column = hugepageColumn(pageBytes)
     if (column !== undefined) columns[column] = bytes
   }
 
   const { allocatable, capacity, podUse = NO_PODS } = node?.status ?? {}
-  const left = (memoryBytes: number, cpuMillis: number) => ({
+  const minusPodUsage = (memoryBytes: number, cpuMillis: number) => ({
     ...columns,
     memory: Math.max(0, memoryBytes - podUse.memoryBytes),
     cpu: Math.max(0, cpuMillis - podUse.cpuMillis),
   })
-  if (allocatable) return left(allocatable.memoryBytes, allocatable.cpuMillis)
+
+  if (allocatable) return minusPodUsage(allocatable.memoryBytes, allocatable.cpuMillis)
   if (!capacity || capacity.memoryBytes <= 0 || capacity.cpuMillis <= 0) return undefined
 
-  const keptBytes = Math.max(GIB, Math.ceil(capacity.memoryBytes * 0.05))
-  return left(capacity.memoryBytes - keptBytes - paged, capacity.cpuMillis - 1000)
+  const hostReservedBytes = Math.max(GIB, Math.ceil(capacity.memoryBytes * 0.05))
+  return minusPodUsage(
+    capacity.memoryBytes - hostReservedBytes - hugepageBytes,
+    capacity.cpuMillis - 1000,
+  )
 }

@@ -6,7 +6,7 @@ import {
   type StateView,
 } from '../../state/index.ts'
 
-/** The VMs that have compute reserved on the node, for whatever purpose. */
+/** The VMs that have CPU and memory reserved on the node: those on it, and incoming VMs. */
 export function vmsReservedOn({ nodeIndex, virtualMachines }: StateView, node: string): string[] {
   const present = nodeIndex.vmsOn(node)
   const expected = [...nodeIndex.vmsExpectedOn(node)].filter(

@@ -13,70 +13,81 @@ import {
 import { nodeOfSection, readStructure, type ViewStructure } from './structure.ts'
 
 /** Record kinds that describe one node and are named after it. */
-const OF_NODES: ReadonlySet<RecordKind> = new Set(['node', 'inventory', 'pool', 'ovsBridge'])
+const NODE_SCOPED_KINDS: ReadonlySet<RecordKind> = new Set([
+  'node',
+  'inventory',
+  'pool',
+  'ovsBridge',
+])
 
-const isOfNode = ({ kind }: Change): boolean => OF_NODES.has(kind)
+const isNodeScoped = ({ kind }: Change): boolean => NODE_SCOPED_KINDS.has(kind)
 
-/** Whether what is placed can be moved to the structure that a change makes. */
+/** Whether existing placements can be carried over after this change, instead of being reloaded. */
 export const canRemapAfter = (change: Change): boolean =>
-  isOfNode(change) || change.kind === 'policy'
+  isNodeScoped(change) || change.kind === 'policy'
 
 /** VMs whose reservation comes from policies, because their records have none. */
-const unreserved = createSelection(
+const vmsWithoutReservation = createSelection(
   ({ status }: VirtualMachine) => status.node !== '' && status.reserved === undefined,
 )
 
 /**
- * The view's data after changes in which only nodes and policies alter the structure. Undefined if
- * VMs would now use other columns.
+ * Builds the view's data after structural changes to nodes or policies. Returns undefined if the
+ * resource columns changed, which invalidates the amounts recorded for VMs.
  */
 export function remapViewData(before: ViewData, changes: readonly Change[]): ViewData | undefined {
   const { nodeIndex, virtualMachines } = before.state
   const changed = new Set(
-    changes.filter(isOfNode).map(({ id, kind }) => (kind === 'node' ? id : nodeOfSection(id))),
+    changes.filter(isNodeScoped).map(({ id, kind }) => (kind === 'node' ? id : nodeOfSection(id))),
   )
 
   const structure = readStructure(before.state, { before, changed })
   if (!sameData(columnsOf(before), columnsOf(structure))) return undefined
 
-  const kept = createEmptyViewData(structure)
-  carry(before, kept)
+  const remapped = createEmptyViewData(structure)
+  copyPlacements(before, remapped)
 
   for (const node of changed) {
-    for (const id of nodeIndex.volumesOn(node)) applyRecordChange(kept, { kind: 'volume', id })
-    for (const id of nodeIndex.snapshotsOn(node)) applyRecordChange(kept, { kind: 'snapshot', id })
+    for (const id of nodeIndex.volumesOn(node)) applyRecordChange(remapped, { kind: 'volume', id })
+
+    for (const id of nodeIndex.snapshotsOn(node)) {
+      applyRecordChange(remapped, { kind: 'snapshot', id })
+    }
 
     for (const id of [...nodeIndex.vmsOn(node), ...nodeIndex.vmsExpectedOn(node)]) {
-      applyRecordChange(kept, { kind: 'virtualMachine', id })
+      applyRecordChange(remapped, { kind: 'virtualMachine', id })
     }
   }
 
   for (const change of changes) {
-    if (!isOfNode(change)) applyRecordChange(kept, change)
+    if (!isNodeScoped(change)) applyRecordChange(remapped, change)
   }
 
   if (changes.some(({ kind }) => kind === 'policy')) {
-    for (const { meta } of unreserved(virtualMachines)) {
-      applyRecordChange(kept, { kind: 'virtualMachine', id: meta.name })
+    for (const { meta } of vmsWithoutReservation(virtualMachines)) {
+      applyRecordChange(remapped, { kind: 'virtualMachine', id: meta.name })
     }
   }
 
-  updatePoolCapacities(kept)
-  return kept
+  updatePoolCapacities(remapped)
+  return remapped
 }
 
 function columnsOf({ fleet, links }: ViewStructure) {
   return [fleet.columns.map(({ name }) => name), Object.fromEntries(links.ofWay)]
 }
 
-/** Leaves out what stands on rows that are gone. */
-function carry(before: ViewData, { bound, fleet, poolRows, claimedPools }: ViewData): void {
-  const nodeTo = before.nodeNames.map((name) => fleet.nodeRow(name))
-  const poolTo = Array.from(before.poolRows.keys(), (id) => poolRows.get(id) ?? -1)
-  const rowsOf = (rows: readonly number[]) =>
-    rows.map((row) => poolTo[row]!).filter((row) => row >= 0)
+/** Copies placements to the new row numbers, omitting those on removed nodes and pools. */
+function copyPlacements(
+  before: ViewData,
+  { bound, fleet, poolRows, claimedPools }: ViewData,
+): void {
+  const newNodeRows = before.nodeNames.map((name) => fleet.nodeRow(name))
+  const newPoolRows = Array.from(before.poolRows.keys(), (id) => poolRows.get(id) ?? -1)
+  const remapPoolRows = (rows: readonly number[]) =>
+    rows.map((row) => newPoolRows[row]!).filter((row) => row >= 0)
 
   for (const name of before.bound) bound.add(name)
-  for (const [name, rows] of before.claimedPools) claimedPools.set(name, rowsOf(rows))
-  fleet.adopt(before.fleet, { nodes: nodeTo, pools: poolTo })
+  for (const [name, rows] of before.claimedPools) claimedPools.set(name, remapPoolRows(rows))
+  fleet.adopt(before.fleet, { nodes: newNodeRows, pools: newPoolRows })
 }

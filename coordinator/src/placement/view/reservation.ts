@@ -6,13 +6,13 @@ import { deviceColumn, hugepageColumn } from './node-facts.ts'
 
 const MIB = 2 ** 20
 
-/** Memory KubeVirt's processes take beside the guest whatever its shape, with the I/O thread. */
+/** The memory of KubeVirt's processes and the I/O thread, which is the same for every VM. */
 const FIXED_OVERHEAD_BYTES = (25 + 100 + 25 + 40 + 50 + 8) * MIB
 
-/** Memory the hypervisor needs beside the guest's, by KubeVirt's formula. */
+/** The memory that the hypervisor needs in addition to the guest's, by KubeVirt's formula. */
 export function overheadBytes(compute: ComputeDemand): number {
   const { architecture, confidentialMode, cpuPolicy, devices, headless, memoryBytes } = compute
-  const sev = confidentialMode !== undefined && confidentialMode !== 'TDX'
+  const usesSev = confidentialMode !== undefined && confidentialMode !== 'TDX'
   return (
     Math.ceil(memoryBytes / 512) +
     FIXED_OVERHEAD_BYTES +
@@ -20,33 +20,33 @@ export function overheadBytes(compute: ComputeDemand): number {
     (headless ? 0 : 32 * MIB) +
     (devices.length > 0 ? 1024 * MIB : 0) +
     (cpuPolicy === 'Dedicated' ? 100 * MIB : 0) +
-    (sev ? 256 * MIB : 0) +
+    (usesSev ? 256 * MIB : 0) +
     (compute.tpm ? 53 * MIB : 0) +
     (architecture === 'arm64' ? 128 * MIB : 0)
   )
 }
 
-/** Logical CPUs the VM has to itself. */
+/** The number of logical CPUs that are pinned to the VM. */
 export function dedicatedCpus({ cpuPolicy, isolateEmulatorThread, vcpus }: ComputeDemand): number {
   return cpuPolicy === 'Dedicated' ? vcpus + (isolateEmulatorThread ? 1 : 0) : 0
 }
 
-/** Thousandths of logical CPUs; shared ones by the over-commit ratio in hundredths. */
+/** The VM's CPU reservation in millicores. Shared vCPUs are divided by the overcommit ratio. */
 export function cpuMillis(compute: ComputeDemand, overcommitPercent: number): number {
   const dedicated = dedicatedCpus(compute)
   if (dedicated > 0) return dedicated * 1000
   return Math.ceil((compute.vcpus * 100_000) / overcommitPercent)
 }
 
-/** What a node would set aside; which NUMA nodes and devices depends on the node. */
+/** A VM's reservation on any node. NUMA cells and PCI addresses are assigned later, per node. */
 export function reservationFor(compute: ComputeDemand, overcommitPercent: number): HostReservation {
-  const paged = compute.hugepageSizeBytes > 0
+  const usesHugepages = compute.hugepageSizeBytes > 0
   const overhead = overheadBytes(compute)
   return {
     cpuMillis: cpuMillis(compute, overcommitPercent),
-    memoryBytes: overhead + (paged ? 0 : compute.memoryBytes),
+    memoryBytes: overhead + (usesHugepages ? 0 : compute.memoryBytes),
     overheadBytes: overhead,
-    hugepageBytes: paged ? compute.memoryBytes : 0,
+    hugepageBytes: usesHugepages ? compute.memoryBytes : 0,
     hugepageSizeBytes: compute.hugepageSizeBytes,
     numaNodes: [],
     devices: compute.devices.flatMap(({ count }, demandIndex) =>
@@ -55,7 +55,7 @@ export function reservationFor(compute: ComputeDemand, overcommitPercent: number
   }
 }
 
-/** The reservation by column. In `missing` are columns the fleet lacks: no node has any. */
+/** Converts a reservation to amounts by column. `missing` lists the resources that no node has. */
 export function reservationByColumn(
   fleet: Pick<Fleet, 'columnRow'>,
   compute: ComputeDemand,
@@ -78,12 +78,12 @@ export function reservationByColumn(
     add(hugepageColumn(reserved.hugepageSizeBytes) ?? 'hugepages', reserved.hugepageBytes)
   }
 
-  const counts = new Map<string, number>()
+  const deviceCounts = new Map<string, number>()
   for (const demand of compute.devices) {
     const name = deviceColumn(demand)
-    counts.set(name, (counts.get(name) ?? 0) + demand.count)
+    deviceCounts.set(name, (deviceCounts.get(name) ?? 0) + demand.count)
   }
 
-  for (const [name, count] of counts) add(name, count)
+  for (const [name, count] of deviceCounts) add(name, count)
   return { amounts, missing }
 }

@@ -11,10 +11,10 @@ import { buildLinkColumns, type LinkColumns, readNodeEgressPaths } from './link-
 import { isMappedPath, mappedEgressPaths, networkEgressPath } from './networks.ts'
 import { type NodeFacts, readNodeFacts, vmCapacity } from './node-facts.ts'
 
-/** What stays for the life of a view. */
+/** The rows and columns of a view. Changing them requires a new view. */
 export interface ViewStructure {
   readonly state: StateView
-  /** Nothing is placed in it at first. */
+  /** Initially has no volumes or VMs. */
   readonly fleet: Fleet
   readonly nodeNames: readonly string[]
   readonly pools: readonly PoolCandidate[]
@@ -28,51 +28,51 @@ export interface ViewStructure {
 }
 
 /** The failure domain level at which failover capacity is counted, if a guarantee requires it. */
-interface LossCover {
+interface FailoverDomain {
   readonly label: string
   readonly enforced: boolean
 }
 
 /** An earlier structure, valid for all unchanged nodes if its columns still apply. */
-interface Known {
+interface ReusableStructure {
   readonly before: ViewStructure
   readonly changed: ReadonlySet<string>
 }
 
-/** Rows of nodes and pools in the order of their names, whatever the order they came in. */
-export function readStructure(state: StateView, known?: Known): ViewStructure {
+/** Builds the structure. Rows are sorted by name, so they do not depend on creation order. */
+export function readStructure(state: StateView, reusable?: ReusableStructure): ViewStructure {
   const poolIds = state.pools.sortedIds()
   const pools = poolIds.map((id) => state.nodeIndex.candidate(id)!)
-  const poolRows = rowsOf(poolIds)
+  const poolRows = rowsByName(poolIds)
   const nodeNames = nodeNamesOf(state, pools)
-  const nodeRows = rowsOf(nodeNames)
-  const before = known?.before
+  const nodeRows = rowsByName(nodeNames)
+
+  const before = reusable?.before
   const rowsBefore = nodeNames.map((name) =>
-    before && !known.changed.has(name) ? before.fleet.nodeRow(name) : -1,
+    before && !reusable.changed.has(name) ? before.fleet.nodeRow(name) : -1,
   )
 
   /** The cached value for an unchanged node. */
-  const earlier = <T>(byRow: readonly T[] | undefined, row: number) =>
+  const reuse = <T>(byRow: readonly T[] | undefined, row: number) =>
     rowsBefore[row]! < 0 ? undefined : byRow?.[rowsBefore[row]!]
 
   const facts = nodeNames.map(
-    (name, row) => earlier(before?.facts, row) ?? readNodeFacts(state, name),
+    (name, row) => reuse(before?.facts, row) ?? readNodeFacts(state, name),
   )
 
   const capacities = nodeNames.map(
-    (name, row) =>
-      earlier(before?.capacities, row) ?? vmCapacity(state.nodes.get(name), facts[row]!),
+    (name, row) => reuse(before?.capacities, row) ?? vmCapacity(state.nodes.get(name), facts[row]!),
   )
 
   const mapped = mappedEgressPaths(state)
-  const ways = nodeNames.map(
-    (name, row) => earlier(before?.links.nodes, row) ?? readNodeEgressPaths(state, name, mapped),
+  const egressPaths = nodeNames.map(
+    (name, row) => reuse(before?.links.nodes, row) ?? readNodeEgressPaths(state, name, mapped),
   )
 
-  const { links, withLinks } = buildLinkColumns(state, ways, mapped)
+  const { links, withLinks } = buildLinkColumns(state, egressPaths, mapped)
   const nodes = nodeNames.map(
     (name, row): NodeInput =>
-      earlier(before?.fleet.nodes, row) ?? {
+      reuse(before?.fleet.nodes, row) ?? {
         name,
         labels: state.nodes.get(name)?.meta.labels ?? {},
         ...withLinks(row, capacities[row] ?? {}),
@@ -87,8 +87,8 @@ export function readStructure(state: StateView, known?: Known): ViewStructure {
   columns.delete('memory')
   columns.delete('cpu')
 
-  const more = [...columns].sort(compare)
-  const cover = lossCover(state, nodes)
+  const extraColumns = [...columns].sort(compare)
+  const failoverDomain = failoverDomainOf(state, nodes)
   const fleet = createFleet({
     nodes,
     pools: pools.map((candidate) => ({
@@ -96,25 +96,25 @@ export function readStructure(state: StateView, known?: Known): ViewStructure {
       node: nodeRows.get(candidate.pool.spec.node)!,
       capacityBytes: nominalBytes(candidate),
     })),
-    columns: more,
-    failoverColumns: cover.enforced ? ['memory', 'cpu', ...more] : [],
-    lossLabel: cover.label,
+    columns: extraColumns,
+    failoverColumns: failoverDomain.enforced ? ['memory', 'cpu', ...extraColumns] : [],
+    lossLabel: failoverDomain.label,
   })
 
   return { state, fleet, pools, poolRows, nodeNames, facts, capacities, links }
 }
 
-/** Those that have a record, and those that only pools speak of. */
+/** The nodes that have a record, and those that have none but are referenced by a pool. */
 function nodeNamesOf({ nodes }: StateView, pools: readonly PoolCandidate[]): readonly string[] {
-  const unknown = new Set<string>()
+  const withoutRecord = new Set<string>()
   for (const { pool } of pools) {
-    if (!nodes.has(pool.spec.node)) unknown.add(pool.spec.node)
+    if (!nodes.has(pool.spec.node)) withoutRecord.add(pool.spec.node)
   }
 
-  return [...nodes.sortedIds(), ...unknown].sort(compare)
+  return [...nodes.sortedIds(), ...withoutRecord].sort(compare)
 }
 
-function rowsOf(names: readonly string[]): ReadonlyMap<string, number> {
+function rowsByName(names: readonly string[]): ReadonlyMap<string, number> {
   const rows = new Map<string, number>()
   for (let row = 0; row < names.length; row++) rows.set(names[row]!, row)
   return rows
@@ -133,7 +133,7 @@ function nominalBytes({ overcommitPercent, thin, totalBytes }: PoolCandidate): n
 }
 
 /** The coarsest failure domain whose loss VMs must survive under an enforced policy. */
-function lossCover(state: StateView, nodes: readonly NodeInput[]): LossCover {
+function failoverDomainOf(state: StateView, nodes: readonly NodeInput[]): FailoverDomain {
   const labels = enforcedForVms(state)
   const domainCount = (label: string) =>
     label === '' ? nodes.length + 1 : new Set(nodes.map((node) => node.labels[label])).size
@@ -143,7 +143,8 @@ function lossCover(state: StateView, nodes: readonly NodeInput[]): LossCover {
 }
 
 function compare(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0
+  if (a < b) return -1
+  return a > b ? 1 : 0
 }
 
 /** Whether a change leaves rows, columns, labels and policies as they are. */
@@ -162,14 +163,16 @@ export function keepsStructure(structure: ViewStructure, { kind, id }: Change): 
     case 'inventory': {
       const row = fleet.nodeRow(nodeOfSection(id))
       if (row < 0) return true
-      return (!id.endsWith('/nics') || keepsLinks(structure, row)) && keepsColumns(structure, row)
+
+      if (id.endsWith('/nics') && !keepsLinks(structure, row)) return false
+      return keepsColumns(structure, row)
     }
     case 'pool': {
       const row = poolRows.get(id)
       return row !== undefined && state.nodeIndex.candidate(id) === pools[row]
     }
     case 'network':
-      return keepsWay(structure, id)
+      return keepsEgressPath(structure, id)
     case 'ovsBridge': {
       const row = fleet.nodeRow(nodeOfSection(id))
       return row < 0 || keepsLinks(structure, row)
@@ -179,27 +182,32 @@ export function keepsStructure(structure: ViewStructure, { kind, id }: Change): 
   }
 }
 
-function capacityNow({ nodeNames, state }: ViewStructure, row: number) {
+function currentCapacity({ nodeNames, state }: ViewStructure, row: number) {
   const name = nodeNames[row]!
   return vmCapacity(state.nodes.get(name), readNodeFacts(state, name))
 }
 
-/** A column that a node loses may exist on no other node. */
+/**
+ * Whether a node's current resources leave the set of columns unchanged. A lost resource counts as
+ * a change, because the node may have been the last to provide it.
+ */
 function keepsColumns(structure: ViewStructure, row: number): boolean {
-  const [before = {}, now = {}] = [structure.capacities[row], capacityNow(structure, row)]
+  const before = structure.capacities[row] ?? {}
+  const current = currentCapacity(structure, row) ?? {}
   return (
-    Object.keys(before).every((column) => column in now) &&
-    Object.keys(now).every((column) => structure.fleet.columnRow(column) >= 0)
+    Object.keys(before).every((column) => column in current) &&
+    Object.keys(current).every((column) => structure.fleet.columnRow(column) >= 0)
   )
 }
 
 /**
- * The fleet with the sizes that nodes and pools have after changes that keep the structure; the
- * very same if none has another. Costs a look at every row, not at what is placed.
+ * Applies new node and pool sizes after changes that keep the structure. Returns the same fleet if
+ * no size changed. The cost is linear in rows, and independent of the number of VMs and volumes.
  */
 export function resizeFleet(structure: ViewStructure, changes: readonly Change[]): Fleet {
   const { capacities, fleet, poolRows } = structure
-  let [nodes, pools]: [NodeInput[]?, PoolInput[]?] = []
+  let nodes: NodeInput[] | undefined
+  let pools: PoolInput[] | undefined
   for (const { id, kind } of changes) {
     if (kind === 'pool') {
       const row = poolRows.get(id)!
@@ -213,14 +221,14 @@ export function resizeFleet(structure: ViewStructure, changes: readonly Change[]
     if (kind !== 'node' && kind !== 'inventory') continue
 
     const row = fleet.nodeRow(kind === 'node' ? id : nodeOfSection(id))
-    const now = row < 0 ? undefined : capacityNow(structure, row)
-    if (!now || sameData(capacities[row] ?? {}, now)) continue
+    const current = row < 0 ? undefined : currentCapacity(structure, row)
+    if (!current || sameData(capacities[row] ?? {}, current)) continue
 
-    capacities[row] = now
+    capacities[row] = current
     nodes ??= [...fleet.nodes]
-    nodes[row] = { ...nodes[row]!, capacity: { ...nodes[row]!.capacity, ...now } }
+    nodes[row] = { ...nodes[row]!, capacity: { ...nodes[row]!.capacity, ...current } }
 
-    for (const [column, amount] of Object.entries(now)) {
+    for (const [column, amount] of Object.entries(current)) {
       fleet.setCapacity(row, fleet.columnRow(column), amount)
     }
   }
@@ -231,19 +239,23 @@ export function resizeFleet(structure: ViewStructure, changes: readonly Change[]
 
 function keepsLinks({ nodeNames, links, state }: ViewStructure, row: number): boolean {
   const before = links.nodes[row]!
-  const now = readNodeEgressPaths(state, nodeNames[row]!, links.mapped)
-  return now === before || sameData([...now], [...before])
+  const current = readNodeEgressPaths(state, nodeNames[row]!, links.mapped)
+  return current === before || sameData([...current], [...before])
 }
 
 /** A network has no VMs when it is created or deleted, but its mappings determine the columns. */
-function keepsWay({ links, state }: ViewStructure, network: string): boolean {
+function keepsEgressPath({ links, state }: ViewStructure, network: string): boolean {
   const before = links.ofNetwork.get(network)
-  const now = state.table('network').has(network) ? networkEgressPath(state, network) : undefined
-  if (before === now) return true
-  return (before === undefined || now === undefined) && !isMappedPath(before ?? now)
+  const current = state.table('network').has(network)
+    ? networkEgressPath(state, network)
+    : undefined
+  if (before === current) return true
+
+  const isCreatedOrDeleted = before === undefined || current === undefined
+  return isCreatedOrDeleted && !isMappedPath(before ?? current)
 }
 
-/** Node of an inventory section. */
+/** The node name in an ID of the form "<node>/<name>", such as that of an inventory section. */
 export function nodeOfSection(id: string): string {
   return id.slice(0, id.indexOf('/'))
 }

@@ -8,56 +8,56 @@ export interface Uplink {
   readonly bitsPerSecond: number | undefined
 }
 
-/** What is known of the links of a node. */
+/** A node's network devices. */
 export interface NodeWiring {
   readonly links: ReadonlyMap<string, NetworkLink>
-  /** What is wanted of the bridges of Open vSwitch that are kept by us. */
+  /** The specs of the Open vSwitch bridges that Keelson manages. */
   readonly bridges: ReadonlyMap<string, BridgeSpec>
 }
 
-/** Bridges on bonds on VLANs are as deep as it gets; a report that names itself ends here, too. */
-const MOST_LEVELS = 8
+/** Allows for stacked bridges, bonds and VLANs, and stops the recursion if a report has a cycle. */
+const MAX_DEPTH = 8
 
-/** What a device sends by: itself, or what is below it. Empty if no link is known. */
-export function findUplinks(wiring: NodeWiring, device: string, level = 0): readonly Uplink[] {
-  if (level > MOST_LEVELS) return []
+/** The NICs and bonds that carry a device's traffic (a NIC carries its own); empty if unknown. */
+export function findUplinks(wiring: NodeWiring, device: string, depth = 0): readonly Uplink[] {
+  if (depth > MAX_DEPTH) return []
 
-  const below = (names: readonly string[]) =>
-    names.flatMap((name) => findUplinks(wiring, name, level + 1))
+  const uplinksOf = (names: readonly string[]) =>
+    names.flatMap((name) => findUplinks(wiring, name, depth + 1))
 
   const ports = switchPorts(wiring, device)
   if (ports.length > 0) {
     return ports.flatMap(({ balances, links, name }) =>
-      links.length === 1 ? below(links) : bondOf(wiring, name, links, balances),
+      links.length === 1 ? uplinksOf(links) : bondUplink(wiring, name, links, balances),
     )
   }
 
   const link = wiring.links.get(device)
   const { bond, bridge, vlan } = link ?? {}
-  if (bridge) return below(bridge.ports)
-  if (vlan) return below(vlan.parent === undefined ? [] : [vlan.parent])
+  if (bridge) return uplinksOf(bridge.ports)
+  if (vlan) return uplinksOf(vlan.parent === undefined ? [] : [vlan.parent])
 
   if (bond) {
-    const balances = BALANCING.has(bond.mode ?? '')
-    return bondOf(wiring, device, bond.slaves, balances, bond.activeSlave)
+    const balances = BALANCING_MODES.has(bond.mode ?? '')
+    return bondUplink(wiring, device, bond.slaves, balances, bond.activeSlave)
   }
 
-  return link && isPort(link) ? [{ name: device, bitsPerSecond: speedOf(link) }] : []
+  return link && isNic(link) ? [{ name: device, bitsPerSecond: speedOf(link) }] : []
 }
 
-/** The only link by which a node reaches anybody; undefined if there are several. */
+/** The node's only NIC or bond, preferring those that are up; undefined if there are several. */
 export function onlyUplink({ links }: NodeWiring): string | undefined {
-  const inBond = new Set([...links.values()].flatMap(({ bond }) => bond?.slaves ?? []))
-  const all = [...links.values()].filter(
-    (link) => link.bond || (isPort(link) && !inBond.has(link.name)),
+  const bondMembers = new Set([...links.values()].flatMap(({ bond }) => bond?.slaves ?? []))
+  const uplinks = [...links.values()].filter(
+    (link) => link.bond || (isNic(link) && !bondMembers.has(link.name)),
   )
 
-  const up = all.filter((link) => speedOf(link) !== 0)
-  const [only, ...others] = up.length > 0 ? up : all
+  const activeUplinks = uplinks.filter((link) => speedOf(link) !== 0)
+  const [only, ...others] = activeUplinks.length > 0 ? activeUplinks : uplinks
   return others.length > 0 ? undefined : only?.name
 }
 
-function isPort({ kind }: NetworkLink): boolean {
+function isNic({ kind }: NetworkLink): boolean {
   return kind === 'PHYSICAL' || kind === 'VIRTUAL_FUNCTION'
 }
 
@@ -68,13 +68,13 @@ interface SwitchPort {
   readonly balances: boolean
 }
 
-/** Ports that are links of the node: as desired or, for unmanaged bridges, as reported. */
+/** The uplink ports of an Open vSwitch bridge: from its spec or, if unmanaged, as reported. */
 function switchPorts({ bridges, links }: NodeWiring, name: string): readonly SwitchPort[] {
-  const wanted = bridges.get(name)
-  if (wanted) {
+  const spec = bridges.get(name)
+  if (spec) {
     return [
-      ...wanted.ports.map((port) => ({ name: port, links: [port], balances: false })),
-      ...(wanted.bonds ?? []).map((bond) => ({
+      ...spec.ports.map((port) => ({ name: port, links: [port], balances: false })),
+      ...(spec.bonds ?? []).map((bond) => ({
         name: bond.name,
         links: bond.links,
         balances: bond.mode !== 'ActiveBackup',
@@ -95,7 +95,7 @@ function switchPorts({ bridges, links }: NodeWiring, name: string): readonly Swi
 }
 
 /** Modes of the kernel's bonds that use all links at once. */
-const BALANCING: ReadonlySet<string> = new Set([
+const BALANCING_MODES: ReadonlySet<string> = new Set([
   'balance-rr',
   'balance-xor',
   '802.3ad',
@@ -103,21 +103,29 @@ const BALANCING: ReadonlySet<string> = new Set([
   'balance-alb',
 ])
 
-function bondOf(
+/**
+ * A bond as an uplink. A balancing bond has the total speed of its members. Any other has the speed
+ * of the active member or, if that is unknown, of the slowest member that is up.
+ */
+function bondUplink(
   { links }: NodeWiring,
   name: string,
   members: readonly string[],
   balances: boolean,
-  active?: string,
+  activeMember?: string,
 ): readonly Uplink[] {
   const speeds = members.map((member) => speedOf(links.get(member)))
-  const up = speeds.filter((speed) => speed !== 0)
-  const told = up.filter((speed) => speed !== undefined)
-  if (told.length < up.length) return [{ name, bitsPerSecond: undefined }]
-  if (balances) return [{ name, bitsPerSecond: told.reduce((sum, speed) => sum + speed, 0) }]
+  const upSpeeds = speeds.filter((speed) => speed !== 0)
+  const reportedSpeeds = upSpeeds.filter((speed) => speed !== undefined)
+  if (reportedSpeeds.length < upSpeeds.length) return [{ name, bitsPerSecond: undefined }]
 
-  const used = active === undefined ? 0 : speedOf(links.get(active))
-  return [{ name, bitsPerSecond: used || (told.length > 0 ? Math.min(...told) : 0) }]
+  if (balances) {
+    return [{ name, bitsPerSecond: reportedSpeeds.reduce((sum, speed) => sum + speed, 0) }]
+  }
+
+  const activeSpeed = activeMember === undefined ? 0 : speedOf(links.get(activeMember))
+  const slowestSpeed = reportedSpeeds.length > 0 ? Math.min(...reportedSpeeds) : 0
+  return [{ name, bitsPerSecond: activeSpeed || slowestSpeed }]
 }
 
 function speedOf(link: NetworkLink | undefined): number | undefined {

@@ -14,7 +14,7 @@ import { createFleetView, type FleetView, fleetView } from './view.ts'
 
 const RACK = 'topology.kubernetes.io/rack'
 
-/** Everything a view says, in a form that can be compared. */
+/** The contents of a view, in a form that can be compared. */
 function contentOf(view: FleetView) {
   const { fleet } = view
   const rows = Array.from({ length: fleet.nodeCount }, (_, row) => row)
@@ -44,8 +44,8 @@ function expectSame(state: StateView): void {
   expect(contentOf(fleetView(state))).toEqual(contentOf(createFleetView(state)))
 }
 
-describe('a view', () => {
-  it('kept through the journal equals one built anew, at every step of every walk', () => {
+describe('the fleet view', () => {
+  it('equals a rebuilt view after each random change that is applied incrementally', () => {
     fc.assert(
       fc.property(arbitraryWalks(60), (actions) => {
         const world = createPopulatedWorld()
@@ -65,7 +65,7 @@ describe('a view', () => {
     )
   })
 
-  it('of a trial equals one built anew, and leaves that of its origin alone', () => {
+  it('equals a rebuilt view for a trial state, and leaves the original view unchanged', () => {
     fc.assert(
       fc.property(arbitraryWalks(30), arbitraryWalks(30), (first, then) => {
         const [origin, ahead] = [createPopulatedWorld(), createPopulatedWorld()]
@@ -95,7 +95,7 @@ describe('a view', () => {
     )
   })
 
-  it('gives masks that equal masks made anew, at every step of every walk', () => {
+  it('returns cached masks that equal recomputed masks after each random change', () => {
     const demands = [
       volumeDemand(),
       volumeDemand({ replicas: 2 }),
@@ -130,7 +130,7 @@ describe('a view', () => {
     )
   })
 
-  it('is the same as long as the structure is, and another after a label has changed', () => {
+  it('is reused while its structure is unchanged, and replaced after a label change', () => {
     const scene = createPlacementFixture()
     scene.node('n1', 'a')
 
@@ -143,7 +143,7 @@ describe('a view', () => {
     expectSame(scene.state)
   })
 
-  it('takes in a host that joins without reading again what is placed on others', () => {
+  it('adds a new node without rereading the workloads on other nodes', () => {
     const scene = createPlacementFixture()
     scene.node('n1', 'a')
     scene.volume('v', 10, ['n1'])
@@ -156,7 +156,7 @@ describe('a view', () => {
     expectSame(scene.state)
   })
 
-  it('equals one built anew however hosts and pools come and go below what is placed', () => {
+  it('equals a rebuilt view when nodes and pools with workloads are added and removed', () => {
     const [node, name] = [fc.constantFrom('n1', 'n2', 'n3', 'n4'), fc.constantFrom('x', 'y', 'z')]
     const step = fc.record({ act: fc.nat(10), node, other: node, name, looks: fc.boolean() })
     fc.assert(
@@ -201,7 +201,7 @@ describe('a view', () => {
     )
   })
 
-  it('stays when the total of a pool wavers, and keeps what is placed when it has grown', () => {
+  it("is reused when a pool's size fluctuates slightly, and keeps placements when it grows", () => {
     const scene = createPlacementFixture()
     scene.node('n1', 'a')
 
@@ -215,7 +215,7 @@ describe('a view', () => {
     expectSame(scene.state)
   })
 
-  it('counts machines with what their host set aside, and room where they migrate to', () => {
+  it("counts a VM's recorded reservation on its node and on its migration target", () => {
     const scene = createPlacementFixture()
     for (const name of ['n1', 'n2']) scene.node(name, 'a')
     scene.vm('m', 'n1')
@@ -231,7 +231,7 @@ describe('a view', () => {
     expect([...fleetView(scene.state).fleet.columns[0]!.used]).toEqual([0, 0])
   })
 
-  it('keeps memory and a CPU for the host itself, and takes what a host says as it is', () => {
+  it('reserves memory and a CPU for the host, unless the node reports allocatable amounts', () => {
     const scene = createPlacementFixture()
     const allocatable = { cpuMillis: 12_000, memoryBytes: 60 * GIB, storageBytes: 0 }
     scene.node('bare', 'a')
@@ -247,7 +247,7 @@ describe('a view', () => {
     expect([0, 1, 2].map(view.capacityKnown)).toEqual([true, true, false])
   })
 
-  it('keeps room for standbys only where a guarantee is enforced, by the coarsest', () => {
+  it('reserves failover capacity only for enforced guarantees, by the coarsest domain', () => {
     const scene = createPlacementFixture()
     for (const name of ['n1', 'n2', 'n3']) scene.node(name, name === 'n3' ? 'b' : 'a')
     expect(fleetView(scene.state).fleet.columns[0]!.reserve).toBeUndefined()

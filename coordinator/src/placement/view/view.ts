@@ -21,7 +21,7 @@ import type { NodeFacts } from './node-facts.ts'
 import { canRemapAfter, remapViewData } from './remap-rows.ts'
 import { keepsStructure, readStructure, resizeFleet } from './structure.ts'
 
-/** The cluster as placement sees it. It follows its state; ask `fleetView` for it each time. */
+/** The scheduler's model of the cluster. Call `fleetView` before each use to update it. */
 export interface FleetView {
   readonly state: StateView
   /** Every node and pool, in any condition. Read-only: clone it for trials. */
@@ -37,43 +37,46 @@ export interface FleetView {
   /** Whether a node has reported its capacity for VMs. */
   capacityKnown(node: number): boolean
   policy(subject: PolicySubject): EffectivePolicy
-  /** Domains by label; nodes without it share one if `shared`. Always returns the same array. */
+  /**
+   * Each node's failure domain for a label. Nodes without the label get -1, or a common domain if
+   * `shared`. The same arguments always return the same array.
+   */
   domains(label: string, shared: boolean): Int32Array
   /**
    * A number for each node's DRBD version, -1 without DRBD; undefined if all match. Returns the
    * same array while its contents are unchanged.
    */
   modules(): Int32Array | undefined
-  /** Chooses in the fleet with these weights. */
+  /** The cached chooser that scores this fleet's nodes and pools with the given weights. */
   chooser(weights: EffectivePolicy['weights']): Chooser
   readonly nodeMasks: MaskCache
   readonly poolMasks: MaskCache
   /** Rows of the nodes that have taints. */
   readonly tainted: ReadonlySet<number>
-  /** "volume/<name>" and "vm/<name>" of everything that has affinities or groups. */
+  /** "volume/<name>" or "vm/<name>" of each workload with a group or a required anti-affinity. */
   readonly bound: ReadonlySet<string>
 }
 
-/** A view with what keeps it. */
-interface KeptView extends FleetView {
+/** A view with the data and methods that keep it up to date. */
+interface UpdatableView extends FleetView {
   readonly kept: ViewData
-  /** Changes of the state that it has not taken in. */
+  /** The number of state changes that have not been applied yet. */
   behind(): number
   /**
    * Applies the changes. Returns a new view if nodes, pools, their sizes, labels or policies
    * changed, and undefined if the columns changed.
    */
-  catchUp(): KeptView | undefined
+  catchUp(): UpdatableView | undefined
 }
 
-/** A view is caught up when it is so far behind, long before the journal forgets. */
-const MOST_BEHIND = 1_024
+/** The lag, in changes, at which a view is updated: long before the journal drops entries. */
+const MAX_LAG = 1_024
 
-const views = new WeakMap<StateView, KeptView>()
+const views = new WeakMap<StateView, UpdatableView>()
 
 /**
- * The view of a state, caught up. Building it costs a look at every record, catching up a look at
- * what changed.
+ * Returns the up-to-date view of a state. The first call reads every record; later calls normally
+ * read only the changed records.
  */
 export function fleetView(state: StateView): FleetView {
   const view = (views.get(state) ?? viewOfTrial(state))?.catchUp() ?? createView(state)
@@ -81,8 +84,8 @@ export function fleetView(state: StateView): FleetView {
   return view
 }
 
-/** That of a trial begins as the view of its origin. */
-function viewOfTrial(trial: StateView): KeptView | undefined {
+/** For a trial state, a copy of the view of the state that it is based on; otherwise undefined. */
+function viewOfTrial(trial: StateView): UpdatableView | undefined {
   const origin = trialOriginOf(trial)
   if (!origin) return undefined
 
@@ -90,27 +93,27 @@ function viewOfTrial(trial: StateView): KeptView | undefined {
   return viewOf(cloneViewDataForTrial(trial, views.get(origin)!.kept), 0)
 }
 
-/** A view made from nothing. */
+/** Builds a view from scratch, bypassing the cache. */
 export function createFleetView(state: StateView): FleetView {
   return createView(state)
 }
 
-/** Builds the view of a state that stays as it is meanwhile, in steps of some milliseconds. */
+/** Builds and caches a view, in steps of milliseconds. The state must not change meanwhile. */
 export function* prepareView(state: StateView): Generator<undefined, void> {
   views.set(state, viewOf(yield* loadAllRecords(readStructure(state))))
 }
 
-/** Keeps an existing view within the journal's range, which avoids a rebuild. Builds none. */
+/** Updates a cached view, if any, before it leaves the journal's range and needs a rebuild. */
 export function catchUpFleetView(state: StateView): void {
-  const known = views.get(state)
-  if (!known || known.behind() < MOST_BEHIND) return
+  const cached = views.get(state)
+  if (!cached || cached.behind() < MAX_LAG) return
 
-  const view = known.catchUp()
+  const view = cached.catchUp()
   if (view) views.set(state, view)
   else views.delete(state)
 }
 
-function createView(state: StateView): KeptView {
+function createView(state: StateView): UpdatableView {
   const steps = loadAllRecords(readStructure(state))
   for (;;) {
     const { done, value } = steps.next()
@@ -118,19 +121,23 @@ function createView(state: StateView): KeptView {
   }
 }
 
-/** `since` is the position in the journal up to which `kept` has taken in the changes. */
-function viewOf(kept: ViewData, since = kept.state.journal.position): KeptView {
-  const { bound, capacities, facts, fleet, nodeChanges, links, nodes, poolChanges, poolRows } = kept
-  const { pools, state, tainted } = kept
+/** `since` is the journal position up to which `viewData` is current. */
+function viewOf(viewData: ViewData, since = viewData.state.journal.position): UpdatableView {
+  const { bound, capacities, facts, fleet, nodeChanges, links, nodes, poolChanges, poolRows } =
+    viewData
+
+  const { pools, state, tainted } = viewData
+
   let position = since
   const policies = new Map<string, EffectivePolicy>()
   const choosers = new Map<string, Chooser>()
-  let newest: { readonly weights: object; readonly chooser: Chooser } | undefined
+  let lastUsed: { readonly weights: object; readonly chooser: Chooser } | undefined
   const sharedDomains = new Map<string, Int32Array>()
   let modules: Int32Array | undefined
-  let areModulesKnown = false
-  const view: KeptView = {
-    kept,
+  let areModulesCurrent = false
+
+  const view: UpdatableView = {
+    kept: viewData,
     state,
     fleet,
     nodes,
@@ -148,26 +155,26 @@ function viewOf(kept: ViewData, since = kept.state.journal.position): KeptView {
       return policy
     },
     domains(label, shared) {
-      const plain = fleet.domainsOf(label)
-      if (!shared || !plain.includes(-1)) return plain
+      const labelledDomains = fleet.domainsOf(label)
+      if (!shared || !labelledDomains.includes(-1)) return labelledDomains
 
-      const known = sharedDomains.get(label) ?? withSharedDomain(plain)
-      sharedDomains.set(label, known)
-      return known
+      const merged = sharedDomains.get(label) ?? withSharedDomain(labelledDomains)
+      sharedDomains.set(label, merged)
+      return merged
     },
     modules() {
-      if (!areModulesKnown) modules = modulesOf(nodes, modules)
+      if (!areModulesCurrent) modules = drbdModulesOf(nodes, modules)
 
-      areModulesKnown = true
+      areModulesCurrent = true
       return modules?.includes(0) && modules.includes(1) ? modules : undefined
     },
     chooser(weights) {
-      if (newest?.weights === weights) return newest.chooser
+      if (lastUsed?.weights === weights) return lastUsed.chooser
 
       const key = JSON.stringify(weights)
       const chooser = choosers.get(key) ?? createChooser(fleet, weights)
       choosers.set(key, chooser)
-      newest = { weights, chooser }
+      lastUsed = { weights, chooser }
       return chooser
     },
     nodeMasks: createMaskCache(fleet.nodeCount, nodeChanges),
@@ -178,38 +185,43 @@ function viewOf(kept: ViewData, since = kept.state.journal.position): KeptView {
       if (journal.position === position) return view
 
       const changes = journal.since(position)
-      const others = changes?.filter((change) => !keepsStructure(kept, change))
-      if (!changes || !others?.every(canRemapAfter)) return undefined
+      const structuralChanges = changes?.filter((change) => !keepsStructure(viewData, change))
+      if (!changes || !structuralChanges?.every(canRemapAfter)) return undefined
 
-      if (others.length > 0) {
-        const next = remapViewData(kept, changes)
+      if (structuralChanges.length > 0) {
+        const next = remapViewData(viewData, changes)
         return next && viewOf(next)
       }
 
       position = journal.position
-      for (const change of changes) applyRecordChange(kept, change)
-      if (changes.some(({ kind }) => kind === 'node')) areModulesKnown = false
+      for (const change of changes) applyRecordChange(viewData, change)
+      if (changes.some(({ kind }) => kind === 'node')) areModulesCurrent = false
 
-      const next = resizeFleet(kept, changes)
-      return next === fleet ? view : viewOf({ ...kept, fleet: next })
+      const next = resizeFleet(viewData, changes)
+      return next === fleet ? view : viewOf({ ...viewData, fleet: next })
     },
   }
 
   return view
 }
 
-function modulesOf(
+/**
+ * Classifies each node's DRBD: 1 with quorum support, 0 without, -1 if the node has no DRBD.
+ * Returns `previous` if the contents are equal.
+ */
+function drbdModulesOf(
   nodes: readonly (Node | undefined)[],
-  known: Int32Array | undefined,
+  previous: Int32Array | undefined,
 ): Int32Array {
-  const now = Int32Array.from(nodes, (node) => {
+  const current = Int32Array.from(nodes, (node) => {
     const profile = replicationProfileOf(node)
     return profile ? Number(profile.quorum) : -1
   })
 
-  return known?.every((module, node) => module === now[node]) ? known : now
+  return previous?.every((module, node) => module === current[node]) ? previous : current
 }
 
+/** Puts all nodes without a failure domain into one additional domain. */
 function withSharedDomain(domains: Int32Array): Int32Array {
   const shared = domains.reduce((largest, domain) => Math.max(largest, domain), -1) + 1
   return domains.map((domain) => (domain < 0 ? shared : domain))
