@@ -1,4 +1,4 @@
-/** Restricts a rebalance to live migrations of some VMs, each to some nodes. */
+/** Restricts a rebalance to live migrations of the given VMs, each to its given target nodes. */
 import type { StateView } from '../../state/index.ts'
 import { CPU, type Fleet } from '../fleet/index.ts'
 import type { MoveRules } from '../rebalance-search/index.ts'
@@ -10,7 +10,7 @@ export type MigrationTargets = Readonly<Record<string, readonly string[]>>
 const EVALUATIONS_PER_TARGET = 60
 const MAX_EVALUATIONS = 20_000
 
-/** The millicores that VMs can use on each node that has any. */
+/** The CPU capacity for VMs in millicores, by node name. Nodes without capacity are omitted. */
 export function cpuCapacityOf(state: StateView): ReadonlyMap<string, number> {
   const { fleet } = fleetView(state)
   const { capacity } = fleet.columns[CPU]!
@@ -30,17 +30,18 @@ export function pinAllBut(fleet: Fleet, targets: MigrationTargets): void {
   }
 }
 
-/** Closes all nodes to a VM but its own and its targets. */
+/** Restricts each VM to its current node and its migration targets. */
 export function limitedToTargets(rules: MoveRules, targets: MigrationTargets): MoveRules {
   return {
     ...rules,
     vmNodes(name, fleet) {
-      const open = rules.vmNodes(name, fleet)
+      const allowedByRules = rules.vmNodes(name, fleet)
       const { node } = fleet.vms.get(name)!
-      const names = Object.hasOwn(targets, name) ? targets[name]! : []
+      const targetNames = Object.hasOwn(targets, name) ? targets[name]! : []
+
       const mask = new Uint8Array(fleet.nodeCount)
-      for (const row of [node, ...names.map((target) => fleet.nodeRow(target))]) {
-        if (row >= 0) mask[row] = open?.[row] ?? 1
+      for (const row of [node, ...targetNames.map((target) => fleet.nodeRow(target))]) {
+        if (row >= 0) mask[row] = allowedByRules?.[row] ?? 1
       }
 
       return mask
@@ -48,11 +49,14 @@ export function limitedToTargets(rules: MoveRules, targets: MigrationTargets): M
   }
 }
 
-/** The search space is small, and the caller has decided already which moves are worth making. */
+/**
+ * Search options with few evaluations, because the search space is small, and with no cost for
+ * copying, because the caller has already decided which moves are worthwhile.
+ */
 export function searchOptionsFor(targets: MigrationTargets): {
   readonly evaluations: number
   readonly thrift: number
 } {
-  const count = Object.values(targets).flat().length
-  return { evaluations: Math.min(MAX_EVALUATIONS, EVALUATIONS_PER_TARGET * count), thrift: 0 }
+  const targetCount = Object.values(targets).flat().length
+  return { evaluations: Math.min(MAX_EVALUATIONS, EVALUATIONS_PER_TARGET * targetCount), thrift: 0 }
 }

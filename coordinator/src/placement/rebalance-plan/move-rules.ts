@@ -13,60 +13,67 @@ import { demandOfVm, demandOfVolume, type FleetView } from '../view/index.ts'
 import { preferenceLimits } from './preferences.ts'
 
 /**
- * The rules of a view. Required affinities are judged as the other workloads are now; a move that
- * breaks such a rule because of an earlier move is found out before it begins, and skipped.
+ * The rebalance constraints of a view. Required affinities are evaluated against the current
+ * placement of other workloads. A move that violates an affinity because of an earlier move is
+ * detected before it starts, and skipped.
  */
 export function moveRules(view: FleetView): MoveRules {
   const { state } = view
   const { hasPeers, narrow } = preferenceLimits(view)
-  const vms = new Map<string, CompiledVm>()
-  const volumes = new Map<string, CompiledVolume>()
+  const vmCache = new Map<string, CompiledVm>()
+  const volumeCache = new Map<string, CompiledVolume>()
 
-  function vm(name: string): CompiledVm | undefined {
+  function compiledVm(name: string): CompiledVm | undefined {
     const record = state.virtualMachines.get(name)
-    const known = vms.get(name)
-    if (known || !record) return known
+    const cached = vmCache.get(name)
+    if (cached || !record) return cached
 
     const compiled = compileVm(view, record.meta, demandOfVm(record), [])
-    vms.set(name, compiled)
+    vmCache.set(name, compiled)
     return compiled
   }
 
-  function volume(name: string): CompiledVolume | undefined {
+  function compiledVolume(name: string): CompiledVolume | undefined {
     const record = state.volumes.get(name)
-    const known = volumes.get(name)
-    if (known || !record) return known
+    const cached = volumeCache.get(name)
+    if (cached || !record) return cached
 
     const compiled = compileVolume(view, record.meta, demandOfVolume(record))
-    volumes.set(name, compiled)
+    volumeCache.set(name, compiled)
     return compiled
   }
 
   return {
-    vmNodes: (name, fleet) => narrow({ kind: 'VirtualMachine', name }, vm(name)?.mask.open, fleet),
-    volumePools: (name, fleet) => narrow({ kind: 'Volume', name }, volume(name)?.mask.open, fleet),
-    volumeSpread: (name) => volume(name)?.request.spread ?? [],
+    vmNodes: (name, fleet) =>
+      narrow({ kind: 'VirtualMachine', name }, compiledVm(name)?.mask.open, fleet),
+    volumePools: (name, fleet) =>
+      narrow({ kind: 'Volume', name }, compiledVolume(name)?.mask.open, fleet),
+    volumeSpread: (name) => compiledVolume(name)?.request.spread ?? [],
     locality(name) {
-      const locality = vm(name)?.request.locality ?? 'Ignored'
+      const locality = compiledVm(name)?.request.locality ?? 'Ignored'
       return locality === 'Preferred' && usesLocalReplicas(state, name) ? 'Required' : locality
     },
-    failoverMode: (name) => vm(name)?.request.failoverMode ?? 'None',
+    failoverMode: (name) => compiledVm(name)?.request.failoverMode ?? 'None',
     dynamic: (name) =>
       hasPeers({ kind: 'VirtualMachine', name }) || hasPeers({ kind: 'Volume', name }),
   }
 }
 
-/** Such replicas cannot move until the VM has migrated to another replica's node. */
+/**
+ * Whether a running VM has a replica of each disk on its own node. Such replicas cannot move until
+ * the VM has migrated to another replica's node.
+ */
 function usesLocalReplicas(state: StateView, name: string): boolean {
   const { disks, node, phase } = state.virtualMachines.get(name)!.status
   const isLocal = (volume: string): boolean =>
-    state.volumes.get(volume)?.status.replicas.some((one) => one.node === node && isDiskful(one)) ??
-    false
+    state.volumes
+      .get(volume)
+      ?.status.replicas.some((replica) => replica.node === node && isDiskful(replica)) ?? false
 
   return phase === 'Running' && disks.every(({ volume }) => isLocal(volume))
 }
 
-/** A fleet in which everything that cannot move at present is pinned. */
+/** Clones the fleet, and pins the VMs and volumes that currently cannot move. */
 export function withImmovablePinned({ fleet, state }: FleetView): Fleet {
   const clone = fleet.clone()
   for (const volume of fleet.volumes.values()) {
@@ -84,14 +91,14 @@ export function withImmovablePinned({ fleet, state }: FleetView): Fleet {
   return clone
 }
 
-/** Whether the replicas of a volume may move at all: all are healthy, and none is moving. */
+/** Whether a volume's replicas may move: all are ready, and no move, snapshot or resize runs. */
 function canMoveVolume(state: StateView, volume: Volume): boolean {
   const { spec, status } = volume
-  const isBeingTaken = (name: string) => state.snapshots.get(name)?.status.phase === 'Pending'
+  const isSnapshotPending = (name: string) => state.snapshots.get(name)?.status.phase === 'Pending'
   const diskful = status.replicas.filter(({ role }) => role === 'Diskful')
   return (
     status.move === undefined &&
-    ![...state.nodeIndex.snapshotsOf(volume.meta.name)].some(isBeingTaken) &&
+    ![...state.nodeIndex.snapshotsOf(volume.meta.name)].some(isSnapshotPending) &&
     status.actualSizeBytes === spec.sizeBytes &&
     diskful.every(
       ({ drbdNodeId, node, phase }) =>
@@ -111,9 +118,9 @@ function canMoveVm({ spec, status }: VirtualMachine): boolean {
   const { conditions, phase } = status
   if (spec.evictionPolicy === 'Block' || phase === 'Unknown' || phase === 'Stopping') return false
 
-  const isStuck = conditions.some(
-    ({ status: truth, type }) => type === 'LiveMigratable' && truth === 'False',
+  const cannotLiveMigrate = conditions.some(
+    ({ status: conditionStatus, type }) => type === 'LiveMigratable' && conditionStatus === 'False',
   )
 
-  return phase !== 'Running' || !isStuck
+  return phase !== 'Running' || !cannotLiveMigrate
 }

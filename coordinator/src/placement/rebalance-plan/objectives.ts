@@ -30,37 +30,41 @@ export function resolveObjective(
     case 'Spread':
       return { ...SPREAD_OBJECTIVE, excluded }
     case 'Capacity':
-      return { ...capacityObjective(usualNeeds(view.fleet)), excluded }
+      return { ...capacityObjective(meanWorkloadSize(view.fleet)), excluded }
     case 'Load':
       if (loads.size === 0) {
-        throw unmeasured('VM load is not measured: no node reports metrics for a running VM')
+        throw missingMetricsError(
+          'VM load is not measured: no node reports metrics for a running VM',
+        )
       }
 
       return { ...loadObjective(loads, view.fleet.columns[CPU]!.capacity), excluded }
     case 'Wear':
-      throw unmeasured('rebalancing by disk wear is not supported yet')
+      throw missingMetricsError('rebalancing by disk wear is not supported yet')
   }
 }
 
-function unmeasured(message: string): KeelsonError {
+function missingMetricsError(message: string): KeelsonError {
   return new KeelsonError('FAILED_PRECONDITION', message, {
     details: ['the objectives spread and capacity need no measurements'],
   })
 }
 
 /** The needs of a typical workload: the mean VM, or the mean volume if there are no VMs. */
-function usualNeeds(fleet: Fleet): Parameters<typeof capacityObjective>[0] {
+function meanWorkloadSize(fleet: Fleet): Parameters<typeof capacityObjective>[0] {
   const { vms, volumes } = fleet
-  const bytes = volumes.values().reduce((sum, volume) => sum + volume.sizeBytes, 0)
-  if (vms.size === 0) return { amounts: {}, storageBytes: bytes / Math.max(1, volumes.size) }
+  const totalVolumeBytes = volumes.values().reduce((sum, volume) => sum + volume.sizeBytes, 0)
+  if (vms.size === 0) {
+    return { amounts: {}, storageBytes: totalVolumeBytes / Math.max(1, volumes.size) }
+  }
 
-  const mean = (column: number) => {
+  const meanPerVm = (column: number) => {
     const { used } = fleet.columns[column]!
     return used.reduce((sum, amount) => sum + amount, 0) / vms.size
   }
 
   return {
-    amounts: { memory: mean(0), cpu: mean(1) },
-    storageBytes: bytes / vms.size,
+    amounts: { memory: meanPerVm(0), cpu: meanPerVm(1) },
+    storageBytes: totalVolumeBytes / vms.size,
   }
 }

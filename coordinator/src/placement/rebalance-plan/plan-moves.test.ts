@@ -1,4 +1,4 @@
-/** Plans for the cluster's records, carried out by the decisions that make each move. */
+/** Plans rebalances from cluster records, and executes each move with the real decision code. */
 import { type EvictionPolicy, isDiskful, RACK_LABEL } from '@keelson/shared/model'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
@@ -40,7 +40,7 @@ function reportAll(world: World): void {
   }
 }
 
-/** The engine has done what the record of the machine asks for. */
+/** Simulates the VM engine reaching the state that the VM's record requests. */
 function reportRun({ run, state }: World, name: string): void {
   run('ReportVirtualMachine', name, convergedEngineReport(state.virtualMachines.get(name)!))
 }
@@ -54,12 +54,12 @@ interface Draw {
   readonly sizes: readonly number[]
   readonly classes: readonly boolean[]
   readonly vms: number
-  /** Whether they have guests. */
+  /** Whether the VMs are running. */
   readonly areRun?: boolean
   readonly evictionPolicy?: EvictionPolicy
 }
 
-/** Everything on n0 and n1, as if n2 and n3 had come later. */
+/** A cluster with all workloads on n0 and n1, as if n2 and n3 had joined later. */
 function lopsided({ areRun, classes, evictionPolicy, vms, sizes }: Draw): World {
   const world = createPopulatedWorld()
   cordon(world, ['n2', 'n3'], false)
@@ -116,8 +116,8 @@ function carryOut(world: World, plan: ReturnType<typeof planMoves>): string[] {
     .moves.map(({ message, phase }) => `${phase}${message && `: ${message}`}`)
 }
 
-describe('a plan for the cluster as it is', () => {
-  it('can be carried out to its end, and leaves the cluster as it says', () => {
+describe('a rebalance plan', () => {
+  it('can be executed completely, and produces the predicted result', () => {
     fc.assert(
       fc.property(draws, (draw) => {
         const world = lopsided(draw)
@@ -136,7 +136,7 @@ describe('a plan for the cluster as it is', () => {
     )
   })
 
-  it('leaves alone what cannot move', () => {
+  it('does not move workloads that cannot move', () => {
     const world = lopsided({ sizes: [1, 1, 1, 1], classes: [], vms: 0 })
     world.run('CreateSnapshot', 's', { name: 's', labels: {}, volume: 'v0' })
     world.run('MoveReplica', 'v1', { volume: 'v1', fromNode: 'n0', toNode: 'n2', toPool: '' })
@@ -147,7 +147,7 @@ describe('a plan for the cluster as it is', () => {
     expect(subjects).not.toContain('volume/v1')
   })
 
-  it('parts the machines that are busy, by what is measured', () => {
+  it('separates busy VMs based on their measured CPU load', () => {
     const { state } = lopsided({ sizes: [], classes: [], vms: 4, areRun: true })
     const nodeOf = (name: string) => state.virtualMachines.get(name)!.status.node
     const busy = ['m0', 'm1', 'm2', 'm3']
@@ -166,7 +166,7 @@ describe('a plan for the cluster as it is', () => {
     expect(reasons).toMatch(/of its CPU time in use, .*: moves 1.5 CPUs of load/)
   })
 
-  it('migrates guests, and stops none', () => {
+  it('live-migrates running VMs instead of stopping them', () => {
     const few = { sizes: [], classes: [], vms: 4, areRun: true }
     const vmsOf = (draw: Draw) =>
       planMoves(lopsided(draw).state, SPREAD).moves.filter(({ kind }) => kind !== 'Replica')
@@ -175,7 +175,7 @@ describe('a plan for the cluster as it is', () => {
     expect(vmsOf({ ...few, evictionPolicy: 'Restart' })).toEqual([])
   })
 
-  it('neither empties nor fills hosts that are offline, and fills no cordoned one', () => {
+  it('moves nothing from or to an offline node, and nothing to a cordoned node', () => {
     const world = lopsided({ sizes: [1, 1, 1, 1], classes: [], vms: 0 })
     cordon(world, ['n3'], false)
     world.run('SetNodePhase', 'n2', { node: 'n2', phase: 'Offline', reason: 'no heartbeat' })
@@ -186,7 +186,7 @@ describe('a plan for the cluster as it is', () => {
   })
 })
 
-it('brings a replica back under its rule before anything else', () => {
+it('moves a replica that violates a placement rule before any other move', () => {
   const world = createPopulatedWorld()
   const spec = { sizeBytes: GIB, storageClass: 'different', pool: '', replicas: 2, nodes: [] }
   const fields = { name: 'data', labels: {}, spec: { ...spec, sourceSnapshot: '' } }

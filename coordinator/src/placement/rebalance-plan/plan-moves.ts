@@ -23,10 +23,10 @@ import { moveRules, withImmovablePinned } from './move-rules.ts'
 import { resolveObjective, type VmCpuLoads } from './objectives.ts'
 import { planRepairs, type Repair } from './repairs.ts'
 
-/** What to plan. */
+/** The objective and limits of a rebalance. */
 export interface PlanRequest {
   readonly objective: RebalanceObjective
-  /** Most bytes to copy; 0 for no limit. */
+  /** The maximum number of bytes to copy; 0 for no limit. */
   readonly budgetBytes: number
   /** At least 1. */
   readonly maximumMoves: number
@@ -40,10 +40,10 @@ export interface PlanRequest {
 }
 
 /** Placements that the search evaluates per VM and volume. */
-const EVALUATIONS_EACH = 3_000
-/** At most in all, and at least where there is much: a plan costs at most about two seconds. */
-const EVALUATIONS = 400_000
-const LEAST_EVALUATIONS = 100_000
+const EVALUATIONS_PER_WORKLOAD = 3_000
+/** The range of the cap on total evaluations, which keeps planning within about two seconds. */
+const MAX_EVALUATION_CAP = 400_000
+const MIN_EVALUATION_CAP = 100_000
 /** The cost of reading a VM's or volume's rules, in evaluations. */
 const COST_OF_RULES = 6
 
@@ -54,9 +54,9 @@ const COST_OF_RULES = 6
  */
 export function planMoves(state: StateView, request: PlanRequest): Omit<RebalancePlan, 'id'> {
   const view = fleetView(state)
-  const now = withImmovablePinned(view)
-  const fleet = now.clone()
-  const nodes = nodesTakingPart(view, request.labelSelector)
+  const initialFleet = withImmovablePinned(view)
+  const fleet = initialFleet.clone()
+  const nodes = participatingNodes(view, request.labelSelector)
   const budgetBytes = request.budgetBytes || Number.POSITIVE_INFINITY
   const { maximumMoves, migrationTargets: targets, objective, seed } = request
   const loads = new Map(Object.entries(request.loads ?? {}))
@@ -64,7 +64,8 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
 
   const rules = targets ? limitedToTargets(moveRules(view), targets) : moveRules(view)
   const repairs = targets ? [] : planRepairs(view, fleet, { budgetBytes, maximumMoves, nodes })
-  const spentBytes = repairs.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0)
+  const repairBytes = repairs.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0)
+
   const { after, before, moves } = planRebalance(fleet, rules, {
     objective: resolveObjective(view, objective, loads),
     nodes,
@@ -73,24 +74,27 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
     evaluations:
       repairs.length < maximumMoves ? evaluationsFor(fleet.vms.size + fleet.volumes.size) : 0,
     ...(targets && searchOptionsFor(targets)),
-    ...(request.budgetBytes > 0 && { budgetBytes: budgetBytes - spentBytes }),
+    ...(request.budgetBytes > 0 && { budgetBytes: budgetBytes - repairBytes }),
   })
 
-  const told = tellMoves(view, now, [...repairs, ...moves], loads)
-  const copiedBytes = told.reduce((sum, move) => sum + move.copiedBytes, 0)
+  const describedMoves = describeMoves(view, initialFleet, [...repairs, ...moves], loads)
+  const copiedBytes = describedMoves.reduce((sum, move) => sum + move.copiedBytes, 0)
+  const searchSummary = summaryOf(
+    objective,
+    describedMoves.slice(repairs.length),
+    copiedBytes - repairBytes,
+    [before.score, after.score],
+  )
+
   return {
     objective,
-    moves: told,
+    moves: describedMoves,
     copiedBytes,
     imbalanceBefore: before.score,
     imbalanceAfter: after.score,
-    summary: [
-      ...(repairs.length > 0 ? [repairsText(repairs.length)] : []),
-      summaryOf(objective, told.slice(repairs.length), copiedBytes - spentBytes, [
-        before.score,
-        after.score,
-      ]),
-    ].join('; '),
+    summary: [...(repairs.length > 0 ? [repairsText(repairs.length)] : []), searchSummary].join(
+      '; ',
+    ),
     resourceVersion: state.revision,
   }
 }
@@ -101,12 +105,12 @@ function repairsText(count: number): string {
 
 /** The evaluation budget, so that planning never blocks for longer than the heartbeat timeout. */
 function evaluationsFor(workloads: number): number {
-  const most = Math.max(LEAST_EVALUATIONS, EVALUATIONS - COST_OF_RULES * workloads)
-  return Math.min(most, EVALUATIONS_EACH * workloads)
+  const cap = Math.max(MIN_EVALUATION_CAP, MAX_EVALUATION_CAP - COST_OF_RULES * workloads)
+  return Math.min(cap, EVALUATIONS_PER_WORKLOAD * workloads)
 }
 
 /** The selected online nodes: the only sources and targets of moves. */
-function nodesTakingPart(view: FleetView, labelSelector: string): Uint8Array {
+function participatingNodes(view: FleetView, labelSelector: string): Uint8Array {
   const selects = parseSelector(labelSelector)
   return Uint8Array.from(view.nodes, (node) =>
     node?.status.phase === 'Online' && selects(node.meta.labels) ? 1 : 0,
@@ -114,30 +118,34 @@ function nodesTakingPart(view: FleetView, labelSelector: string): Uint8Array {
 }
 
 /**
- * The moves by name, with reasons. Failover node changes are omitted: they follow the data and the
- * VM.
+ * Converts planned moves from row numbers to names, and adds reasons and dependencies. Changes of
+ * the failover node are omitted, because they follow from the VM and replica moves.
  */
-function tellMoves(
+function describeMoves(
   view: FleetView,
   fleet: Fleet,
   planned: readonly (PlannedMove | Repair)[],
   loads: VmCpuLoads,
 ): Move[] {
-  const shadow = fleet.clone()
-  const told: Move[] = []
+  const simulatedFleet = fleet.clone()
+  const describedMoves: Move[] = []
   for (const move of planned) {
     if (move.kind !== 'Standby') {
-      const one = tellMove(view, shadow, move, loads)
-      told.push({ ...one, number: told.length + 1, after: requirements(view.state, told, one) })
+      const described = describeMove(view, simulatedFleet, move, loads)
+      describedMoves.push({
+        ...described,
+        number: describedMoves.length + 1,
+        after: prerequisiteMoves(view.state, describedMoves, described),
+      })
     }
 
-    applyMove(shadow, move)
+    applyMove(simulatedFleet, move)
   }
 
-  return told
+  return describedMoves
 }
 
-function tellMove(
+function describeMove(
   { state }: FleetView,
   fleet: Fleet,
   planned: PlannedMove | Repair,
@@ -145,21 +153,23 @@ function tellMove(
 ): Omit<Move, 'number' | 'after'> {
   const {
     copiedBytes,
-    fromNode: fromHost,
+    fromNode: fromRow,
     fromPool,
     gain,
     kind,
     memoryBytes,
     subject,
-    toNode: toHost,
+    toNode: toRow,
     toPool,
   } = planned
 
-  const fromNode = fleet.nodes[fromHost]!.name
-  const toNode = fleet.nodes[toHost]!.name
-  const percent = (part: number) => `${(part * 100).toFixed(1)} %`
-  const compare = (share: (node: number) => number, what: string) =>
-    `${fromNode} has ${percent(share(fromHost))} of its ${what} in use, ${toNode} ${percent(share(toHost))}`
+  const fromNode = fleet.nodes[fromRow]!.name
+  const toNode = fleet.nodes[toRow]!.name
+
+  const percent = (fraction: number) => `${(fraction * 100).toFixed(1)} %`
+  const compareUsage = (share: (node: number) => number, resource: string) =>
+    `${fromNode} has ${percent(share(fromRow))} of its ${resource} in use, ${toNode} ${percent(share(toRow))}`
+
   if (kind === 'Replica') {
     return {
       kind,
@@ -173,35 +183,37 @@ function tellMove(
       reason:
         'why' in planned
           ? planned.why
-          : `${compare(storageShare(fleet), 'storage')}: moves ${formatSize(copiedBytes)}`,
+          : `${compareUsage(storageShare(fleet), 'storage')}: moves ${formatSize(copiedBytes)}`,
     }
   }
 
-  const live = state.virtualMachines.get(subject)?.status.phase === 'Running'
+  const isLive = state.virtualMachines.get(subject)?.status.phase === 'Running'
   return {
-    kind: live ? 'Migrate' : 'Restart',
+    kind: isLive ? 'Migrate' : 'Restart',
     fromNode,
     toNode,
     fromPool: '',
     toPool: '',
     gain,
     subject: `vm/${subject}`,
-    copiedBytes: live ? memoryBytes : 0,
+    copiedBytes: isLive ? memoryBytes : 0,
     reason:
       loads.size > 0
-        ? `${compare(busyShare(fleet, loads), 'CPU time')}: moves ${(loads.get(subject) ?? 0) / 1_000} CPUs of load`
-        : `${compare(memoryShare(fleet), 'memory')}: moves ${formatSize(memoryBytes)}`,
+        ? `${compareUsage(cpuLoadShare(fleet, loads), 'CPU time')}: moves ${(loads.get(subject) ?? 0) / 1_000} CPUs of load`
+        : `${compareUsage(memoryShare(fleet), 'memory')}: moves ${formatSize(memoryBytes)}`,
   }
 }
 
 function storageShare({ poolCapacity, poolPromised, poolsOf }: Fleet): (node: number) => number {
   return (node) => {
-    const sum = (of: Float64Array) => poolsOf(node).reduce((bytes, pool) => bytes + of[pool]!, 0)
+    const sum = (bytesByPool: Float64Array) =>
+      poolsOf(node).reduce((bytes, pool) => bytes + bytesByPool[pool]!, 0)
+
     return sum(poolPromised) / sum(poolCapacity)
   }
 }
 
-function busyShare({ columns, vms }: Fleet, loads: VmCpuLoads): (node: number) => number {
+function cpuLoadShare({ columns, vms }: Fleet, loads: VmCpuLoads): (node: number) => number {
   return (node) => {
     let millis = 0
     for (const [name, load] of loads) {
@@ -220,7 +232,7 @@ function memoryShare({ columns }: Fleet): (node: number) => number {
  * Numbers of the earlier moves that must finish first: those that free capacity on the target node,
  * and those of the same resource, or of a VM and its data.
  */
-function requirements(
+function prerequisiteMoves(
   state: StateView,
   earlier: readonly Move[],
   { subject, toNode }: Pick<Move, 'subject' | 'toNode'>,
@@ -229,12 +241,12 @@ function requirements(
     state.virtualMachines.get(vm.slice(3))?.status.disks.map(({ volume }) => `volume/${volume}`) ??
     []
 
-  const kin = new Set([subject, ...volumesOf(subject)])
-  const together = (other: string) =>
-    kin.has(other) || (other.startsWith('vm/') && volumesOf(other).includes(subject))
+  const subjectAndVolumes = new Set([subject, ...volumesOf(subject)])
+  const isRelated = (other: string) =>
+    subjectAndVolumes.has(other) || (other.startsWith('vm/') && volumesOf(other).includes(subject))
 
   return earlier
-    .filter((move) => move.fromNode === toNode || together(move.subject))
+    .filter((move) => move.fromNode === toNode || isRelated(move.subject))
     .map(({ number }) => number)
 }
 
@@ -244,18 +256,18 @@ function summaryOf(
   copiedBytes: number,
   [before, after]: readonly [number, number],
 ): string {
-  const number = (score: number) => score.toFixed(4)
-  const many = `${moves.length} move${moves.length > 1 ? 's' : ''} copying ${formatSize(copiedBytes)}`
-  // What capacity is measured by has no meaning to people, and can be negative.
+  const formatScore = (score: number) => score.toFixed(4)
+  const movesText = `${moves.length} move${moves.length > 1 ? 's' : ''} copying ${formatSize(copiedBytes)}`
+  // The capacity score means nothing to users and can be negative, so it is not shown.
   if (objective === 'Capacity') {
     return moves.length === 0
       ? 'no move frees enough capacity to justify the copying'
-      : `${many} free capacity for more workloads`
+      : `${movesText} free capacity for more workloads`
   }
 
   if (moves.length === 0) {
-    return `no move justifies the copying; the imbalance stays ${number(before)}`
+    return `no move justifies the copying; the imbalance stays ${formatScore(before)}`
   }
 
-  return `${many} lower the imbalance from ${number(before)} to ${number(after)}`
+  return `${movesText} lower the imbalance from ${formatScore(before)} to ${formatScore(after)}`
 }

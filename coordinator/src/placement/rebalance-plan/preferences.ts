@@ -1,6 +1,6 @@
 /**
- * Keeps a rebalance from undoing preferred rules: a workload may go only where it violates them no
- * more than it does now. Its peers count where the plan has put them so far.
+ * Keeps a rebalance from undoing preferred rules: a workload may move only to nodes where it
+ * violates them no more than now. Its peers are counted at their planned locations.
  */
 import type { Fleet } from '../fleet/index.ts'
 import {
@@ -19,7 +19,7 @@ type Workload = Pick<AffinitySubject, 'kind' | 'name'>
 export interface PreferenceLimits {
   hasPeers(workload: Workload): boolean
   /** Narrows a VM's mask of nodes, or a volume's mask of pools. */
-  narrow(workload: Workload, open: Uint8Array | undefined, fleet: Fleet): Uint8Array | undefined
+  narrow(workload: Workload, allowed: Uint8Array | undefined, fleet: Fleet): Uint8Array | undefined
 }
 
 /** The limits for a plan that starts from the view. */
@@ -28,45 +28,50 @@ export function preferenceLimits(view: FleetView): PreferenceLimits {
     affinitySubjectId(subject),
   )
 
-  const masks = new Map<string, { readonly peerNodes: string; readonly mask: Uint8Array }>()
+  const maskCache = new Map<string, { readonly peerNodes: string; readonly mask: Uint8Array }>()
 
-  function penalties(workload: Workload, fleet: Fleet): (node: number) => number {
+  function penaltyFunction(workload: Workload, fleet: Fleet): (node: number) => number {
     const { tolerations } = findAffinitySubject(view, workload.kind, workload.name)!.rules
-    const own = relations.get(affinitySubjectId(workload)) ?? []
-    const parts = own.map((relation) => relationPenalty(view, fleet, relation))
+    const ownRelations = relations.get(affinitySubjectId(workload)) ?? []
+    const terms = ownRelations.map((relation) => relationPenalty(view, fleet, relation))
 
     for (const { keeps, weight } of taintPreferences(view, tolerations)) {
-      parts.push((node) => weight * (1 - keeps(node)))
+      terms.push((node) => weight * (1 - keeps(node)))
     }
 
-    return (node) => parts.reduce((sum, part) => sum + part(node), 0)
+    return (node) => terms.reduce((sum, term) => sum + term(node), 0)
   }
 
-  function narrowed(workload: Workload, open: Uint8Array, fleet: Fleet): Uint8Array {
-    // Any replica may be the one that moves, so the best placed one sets the limit.
-    const limit = Math.min(...nodesOf(view.fleet, workload).map(penalties(workload, view.fleet)))
-    const penaltyOn = penalties(workload, fleet)
+  function narrowMask(workload: Workload, allowed: Uint8Array, fleet: Fleet): Uint8Array {
+    // Any of the replicas may move, so the replica with the lowest penalty sets the limit.
+    const limit = Math.min(
+      ...nodesOf(view.fleet, workload).map(penaltyFunction(workload, view.fleet)),
+    )
 
-    return open.map((isOpen, row) => {
+    const penaltyOn = penaltyFunction(workload, fleet)
+
+    return allowed.map((isAllowed, row) => {
       const node = workload.kind === 'Volume' ? fleet.poolNode[row]! : row
-      return isOpen && Number(penaltyOn(node) <= limit)
+      return isAllowed && Number(penaltyOn(node) <= limit)
     })
   }
 
   return {
     hasPeers: (workload) => relations.has(affinitySubjectId(workload)),
-    narrow(workload, open, fleet) {
+    narrow(workload, allowed, fleet) {
       const id = affinitySubjectId(workload)
-      const own = relations.get(id) ?? []
-      if (!open || (own.length === 0 && view.tainted.size === 0)) return open
+      const ownRelations = relations.get(id) ?? []
+      if (!allowed || (ownRelations.length === 0 && view.tainted.size === 0)) return allowed
 
-      // The search asks many times between two moves of a peer.
-      const peerNodes = String(own.map(({ peers }) => peers.map((peer) => nodesOf(fleet, peer))))
-      if (masks.get(id)?.peerNodes !== peerNodes) {
-        masks.set(id, { peerNodes, mask: narrowed(workload, open, fleet) })
+      // Cached by the peers' nodes: the search needs the mask many times between two peer moves.
+      const peerNodes = String(
+        ownRelations.map(({ peers }) => peers.map((peer) => nodesOf(fleet, peer))),
+      )
+      if (maskCache.get(id)?.peerNodes !== peerNodes) {
+        maskCache.set(id, { peerNodes, mask: narrowMask(workload, allowed, fleet) })
       }
 
-      return masks.get(id)!.mask
+      return maskCache.get(id)!.mask
     },
   }
 }
@@ -77,16 +82,16 @@ function relationPenalty(
   { failureDomain, maximumPerDomain, peers, relation, weight }: PreferredRelation,
 ): (node: number) => number {
   const domains = view.domains(failureDomain, true)
-  const counts = new Map<number, number>()
+  const peersByDomain = new Map<number, number>()
 
   for (const peer of peers) {
     for (const domain of new Set(nodesOf(fleet, peer).map((node) => domains[node]!))) {
-      counts.set(domain, (counts.get(domain) ?? 0) + 1)
+      peersByDomain.set(domain, (peersByDomain.get(domain) ?? 0) + 1)
     }
   }
 
   return (node) => {
-    const count = counts.get(domains[node]!) ?? 0
+    const count = peersByDomain.get(domains[node]!) ?? 0
     const excess = relation === 'Apart' ? count + 1 - maximumPerDomain : 1 - count
     return weight * Math.max(0, excess)
   }

@@ -6,13 +6,13 @@ import type { FleetView } from '../view/index.ts'
 import { brokenVolumeRules } from '../volume-compliance.ts'
 import { createPoolFinder, placedRules } from '../whatif/index.ts'
 
-/** A move that keeps a rule again. */
+/** A replica move that fixes a placement rule violation. */
 export interface Repair extends PlannedMove {
   /** The rule that is broken, in one sentence. */
   readonly why: string
 }
 
-/** What repairs may cost. */
+/** The limits on all repairs of a plan together. */
 export interface RepairLimits {
   readonly budgetBytes: number
   readonly maximumMoves: number
@@ -21,29 +21,29 @@ export interface RepairLimits {
 }
 
 /**
- * One move for each volume whose record says that it breaks a rule, as far as there is a place.
- * The fleet is as it is after them.
+ * Plans one move for each volume that is marked non-compliant, if a suitable pool exists. Applies
+ * the moves to `fleet`.
  */
 export function planRepairs(view: FleetView, fleet: Fleet, limits: RepairLimits): Repair[] {
   const repairs: Repair[] = []
-  const repair = createRepairer(view, fleet, limits.nodes)
-  let leftBytes = limits.budgetBytes
+  const planRepair = createRepairer(view, fleet, limits.nodes)
+  let remainingBytes = limits.budgetBytes
   for (const volume of view.state.volumes.values()) {
-    const verdict = volume.status.conditions.find(({ type }) => type === COMPLIANT)
-    if (verdict?.status !== 'False' || volume.spec.sizeBytes > leftBytes) continue
+    const compliance = volume.status.conditions.find(({ type }) => type === COMPLIANT)
+    if (compliance?.status !== 'False' || volume.spec.sizeBytes > remainingBytes) continue
     if (repairs.length === limits.maximumMoves) break
 
-    const move = repair(volume)
+    const move = planRepair(volume)
     if (!move) continue
 
-    leftBytes -= move.copiedBytes
+    remainingBytes -= move.copiedBytes
     repairs.push({ ...move, number: repairs.length + 1, step: repairs.length + 1 })
   }
 
   return repairs
 }
 
-function createRepairer(view: FleetView, fleet: Fleet, nodes: Uint8Array) {
+function createRepairer(view: FleetView, fleet: Fleet, participating: Uint8Array) {
   const rules = placedRules(view)
   const finder = createPoolFinder(fleet)
   const { poolNode } = fleet
@@ -53,23 +53,28 @@ function createRepairer(view: FleetView, fleet: Fleet, nodes: Uint8Array) {
     const volume = fleet.volumes.get(meta.name)
     if (!volume || volume.pinned) return undefined
 
-    const [broken] = brokenVolumeRules(view.state, record)
-    if (!broken) return undefined
+    const [violation] = brokenVolumeRules(view.state, record)
+    if (!violation) return undefined
 
     // An attached replica moves last: its node is where the data is needed.
-    const isUsed = (node: string) => status.attachments?.some((one) => one.node === node) ?? false
-    const leaving = status.replicas
-      .filter((one) => isDiskful(one) && broken.nodes.includes(one.node))
-      .sort((a, b) => Number(isUsed(a.node)) - Number(isUsed(b.node)))
+    const isAttachedOn = (node: string) =>
+      status.attachments?.some((attachment) => attachment.node === node) ?? false
 
-    for (const { node } of leaving) {
+    const violatingReplicas = status.replicas
+      .filter((replica) => isDiskful(replica) && violation.nodes.includes(replica.node))
+      .sort((a, b) => Number(isAttachedOn(a.node)) - Number(isAttachedOn(b.node)))
+
+    for (const { node } of violatingReplicas) {
       const fromPool = volume.pools.find((pool) => fleet.nodes[poolNode[pool]!]!.name === node)
-      if (fromPool === undefined || nodes[poolNode[fromPool]!] !== 1) continue
+      if (fromPool === undefined || participating[poolNode[fromPool]!] !== 1) continue
 
-      const beside = volume.pools.filter((pool) => pool !== fromPool).map((pool) => poolNode[pool]!)
+      const otherReplicaNodes = volume.pools
+        .filter((pool) => pool !== fromPool)
+        .map((pool) => poolNode[pool]!)
+
       const { tiebreakers } = rules.votes(meta.name)
-      const toPool = finder.find(volume, rules.room(meta.name), beside, tiebreakers)
-      if (toPool < 0 || nodes[poolNode[toPool]!] !== 1) continue
+      const toPool = finder.find(volume, rules.room(meta.name), otherReplicaNodes, tiebreakers)
+      if (toPool < 0 || participating[poolNode[toPool]!] !== 1) continue
 
       const pools = volume.pools.map((pool) => (pool === fromPool ? toPool : pool))
       fleet.putVolume({ ...volume, pools })
@@ -77,7 +82,7 @@ function createRepairer(view: FleetView, fleet: Fleet, nodes: Uint8Array) {
       return {
         kind: 'Replica',
         subject: meta.name,
-        why: broken.why,
+        why: violation.why,
         fromPool,
         toPool,
         fromNode: poolNode[fromPool]!,

@@ -5,23 +5,23 @@
 import type { DomainRule, Fleet } from '../fleet/index.ts'
 import type { MoveRules, MoveUnit, UnitPlacement } from './units.ts'
 
-/** Where the VM of a unit runs and has its standby. */
+/** The rows of a VM's node and of its failover node. */
 export interface VmNodePair {
   readonly node: number
   readonly failoverNode: number
 }
 
 /**
- * The allowed placements of units. Masks that depend on other workloads come from the initial
- * fleet.
+ * The allowed placements of units. Masks are computed once, except those of `dynamic` VMs and
+ * volumes, which follow the fleet as the search changes it.
  */
 export interface AllowedPlacements {
-  /** Whether anything of a unit may move at all. */
+  /** Whether the unit has a VM or volume that is not pinned. */
   movable(unit: MoveUnit): boolean
   /** Nodes with a replica. */
-  sources(place: UnitPlacement): readonly number[]
+  sources(placement: UnitPlacement): readonly number[]
   /** Whether a node has a replica. */
-  stands(place: UnitPlacement, node: number): boolean
+  stands(placement: UnitPlacement, node: number): boolean
   /**
    * The replicas after moving those on `from` to `to`: for all of a VM's volumes if they belong
    * together, otherwise only for the given volume. Undefined if a rule forbids it.
@@ -39,10 +39,14 @@ export interface AllowedPlacements {
     after: readonly number[],
   ): boolean
   /**
-   * The possible pairs of node and failover node for a VM now at `place`, with its replicas in
-   * `pools`.
+   * The allowed pairs of node and failover node for a VM that is now at `placement`, once its
+   * replicas are in `pools`.
    */
-  seats(unit: MoveUnit, place: UnitPlacement, pools: UnitPlacement['pools']): readonly VmNodePair[]
+  seats(
+    unit: MoveUnit,
+    placement: UnitPlacement,
+    pools: UnitPlacement['pools'],
+  ): readonly VmNodePair[]
 }
 
 /** Replicas that leave a node for another. */
@@ -55,21 +59,21 @@ export interface ReplicaRelocation {
 
 /** The inputs for computing allowed placements. */
 export interface AllowedPlacementOptions {
-  /** The fleet as it is at any time. */
+  /** The working fleet. The search keeps it current if any rule is dynamic. */
   readonly fleet: Fleet
   readonly rules: MoveRules
   readonly units: readonly MoveUnit[]
-  /** Where each unit is at any time. */
+  /** The current placement of each unit, which the search updates in place. */
   readonly places: readonly UnitPlacement[]
   /** 1 for participating nodes; undefined for all. */
   readonly nodes: Uint8Array | undefined
-  /** Promised part of the capacity of a pool. */
+  /** The provisioned fraction of a pool's capacity. */
   readonly fullness: (pool: number) => number
 }
 
-const NO_SEAT: readonly VmNodePair[] = [{ node: -1, failoverNode: -1 }]
+const NO_VM_NODES: readonly VmNodePair[] = [{ node: -1, failoverNode: -1 }]
 
-/** Computes them for the units of a fleet. */
+/** Creates the placement rule checks for the units of a fleet. */
 export function createAllowedPlacements(options: AllowedPlacementOptions): AllowedPlacements {
   const { fleet, fullness, nodes, places, rules, units } = options
   const { nodeCount, lossDomains, poolNode } = fleet
@@ -89,7 +93,7 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     return poolMasks.get(name)
   }
 
-  const takesPart = (node: number) => !nodes || nodes[node] === 1
+  const participates = (node: number) => !nodes || nodes[node] === 1
 
   function poolsFor(unit: MoveUnit, volume: number, node: number): readonly number[] {
     const mask = poolMask(unit, volume)
@@ -97,9 +101,9 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
   }
 
   /** Nodes with a replica of each of the VM's volumes. */
-  function completeNodes(unit: MoveUnit, pools: UnitPlacement['pools']): readonly number[] {
-    const all = [...pools, ...unit.shared.map((row) => places[row]!.pools[0]!)]
-    const [first, ...others] = all
+  function nodesWithAllVolumes(unit: MoveUnit, pools: UnitPlacement['pools']): readonly number[] {
+    const poolsByVolume = [...pools, ...unit.shared.map((row) => places[row]!.pools[0]!)]
+    const [first, ...others] = poolsByVolume
     if (!first) return everyNode
     return first
       .map((pool) => poolNode[pool]!)
@@ -108,91 +112,103 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
 
   function seats(
     unit: MoveUnit,
-    place: UnitPlacement,
+    placement: UnitPlacement,
     pools: UnitPlacement['pools'],
   ): readonly VmNodePair[] {
-    if (!unit.vm) return usersStay(unit, pools) ? NO_SEAT : []
+    if (!unit.vm) return keepsLocalityOfSharingVms(unit, pools) ? NO_VM_NODES : []
 
-    const complete = completeNodes(unit, pools)
+    const dataNodes = nodesWithAllVolumes(unit, pools)
     const mask = vmMask(unit)
-    const allowed = (node: number) => takesPart(node) && (!mask || mask[node] === 1)
-    const still = pools === place.pools
-    const found: VmNodePair[] = []
-    for (const node of nodesFor(unit, place, complete, still)) {
-      if (node !== place.node && !allowed(node)) continue
+    const isAllowed = (node: number) => participates(node) && (!mask || mask[node] === 1)
+    const replicasStay = pools === placement.pools
 
-      for (const failoverNode of standbysFor(
+    const pairs: VmNodePair[] = []
+    for (const node of candidateNodes(unit, placement, dataNodes, replicasStay)) {
+      if (node !== placement.node && !isAllowed(node)) continue
+
+      const nothingElseMoves = replicasStay && node === placement.node
+      for (const failoverNode of candidateFailoverNodes(
         unit,
-        place,
-        complete,
-        still && node === place.node,
+        placement,
+        dataNodes,
+        nothingElseMoves,
         node,
       )) {
-        const apart = failoverNode < 0 || lossDomains[failoverNode] !== lossDomains[node]
+        // A failover node in the VM's own failure domain would fail together with the VM.
+        if (failoverNode >= 0 && lossDomains[failoverNode] === lossDomains[node]) continue
+
         if (
-          apart &&
-          (failoverNode < 0 || failoverNode === place.failoverNode || allowed(failoverNode))
+          failoverNode < 0 ||
+          failoverNode === placement.failoverNode ||
+          isAllowed(failoverNode)
         ) {
-          found.push({ node, failoverNode })
+          pairs.push({ node, failoverNode })
         }
       }
     }
 
-    return found
+    return pairs
   }
 
-  function nodesFor(
+  function candidateNodes(
     { locality, vm }: MoveUnit,
     { node }: UnitPlacement,
-    complete: readonly number[],
-    still: boolean,
+    dataNodes: readonly number[],
+    replicasStay: boolean,
   ): readonly number[] {
-    if (vm!.pinned || !takesPart(node)) {
-      return locality !== 'Required' || complete.includes(node) || still ? [node] : []
+    if (vm!.pinned || !participates(node)) {
+      const canStay = locality !== 'Required' || dataNodes.includes(node) || replicasStay
+      return canStay ? [node] : []
     }
 
-    if (locality === 'Required') return complete
-    if (locality === 'Ignored') return still ? everyNode : [node]
-    return complete.includes(node) ? complete : [...complete, node]
+    if (locality === 'Required') return dataNodes
+    if (locality === 'Ignored') return replicasStay ? everyNode : [node]
+    return dataNodes.includes(node) ? dataNodes : [...dataNodes, node]
   }
 
-  function standbysFor(
+  function candidateFailoverNodes(
     { failoverMode }: MoveUnit,
-    place: UnitPlacement,
-    complete: readonly number[],
-    still: boolean,
+    placement: UnitPlacement,
+    dataNodes: readonly number[],
+    nothingElseMoves: boolean,
     node: number,
   ): readonly number[] {
     if (failoverMode === 'None') return [-1]
-    if (place.failoverNode < 0) return [-1, ...(failoverMode === 'Replica' ? complete : everyNode)]
-    if (failoverMode === 'Replica') return complete
-    if (still) return everyNode
-    return lossDomains[place.failoverNode] === lossDomains[node]
-      ? [place.node]
-      : [place.failoverNode]
+
+    if (placement.failoverNode < 0) {
+      return [-1, ...(failoverMode === 'Replica' ? dataNodes : everyNode)]
+    }
+
+    if (failoverMode === 'Replica') return dataNodes
+    if (nothingElseMoves) return everyNode
+
+    // If the VM moves into its failover node's domain, its previous node takes over that role.
+    return lossDomains[placement.failoverNode] === lossDomains[node]
+      ? [placement.node]
+      : [placement.failoverNode]
   }
 
-  /** VMs that share a volume need it on their nodes. */
-  function usersStay({ users }: MoveUnit, pools: UnitPlacement['pools']): boolean {
-    const has = (node: number) => pools[0]!.some((pool) => poolNode[pool] === node)
+  /** Whether `pools` leaves a replica wherever the VMs that share the volume require local data. */
+  function keepsLocalityOfSharingVms({ users }: MoveUnit, pools: UnitPlacement['pools']): boolean {
+    const hasReplicaOn = (node: number) => pools[0]!.some((pool) => poolNode[pool] === node)
     return users.every((row) => {
       const { locality, failoverMode } = units[row]!
       const { node, failoverNode } = places[row]!
-      if (locality === 'Required' && !has(node)) return false
-      return failoverMode !== 'Replica' || failoverNode < 0 || has(failoverNode)
+      if (locality === 'Required' && !hasReplicaOn(node)) return false
+      return failoverMode !== 'Replica' || failoverNode < 0 || hasReplicaOn(failoverNode)
     })
   }
 
   function sources({ pools }: UnitPlacement): readonly number[] {
-    const found: number[] = []
+    const replicaNodes: number[] = []
     for (const rows of pools) {
       for (const pool of rows) {
         const node = poolNode[pool]!
-        if (!found.includes(node)) found.push(node)
+        if (!replicaNodes.includes(node)) replicaNodes.push(node)
       }
     }
 
-    return found
+    return replicaNodes
   }
 
   function switched(
@@ -200,27 +216,27 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     pools: UnitPlacement['pools'],
     { from, to, volume }: ReplicaRelocation,
   ) {
-    if (from === to || !takesPart(from) || !takesPart(to)) return undefined
+    if (from === to || !participates(from) || !participates(to)) return undefined
 
     const after = [...pools]
-    for (let v = 0; v < pools.length; v++) {
-      if (volume >= 0 && v !== volume) continue
+    for (let volumeIndex = 0; volumeIndex < pools.length; volumeIndex++) {
+      if (volume >= 0 && volumeIndex !== volume) continue
 
-      const rows = pools[v]!
+      const rows = pools[volumeIndex]!
       const index = rows.findIndex((pool) => poolNode[pool] === from)
       if (index < 0) continue
 
-      const pool = emptiest(poolsFor(unit, v, to))
+      const pool = emptiestPool(poolsFor(unit, volumeIndex, to))
       if (pool < 0) return undefined
 
-      after[v] = rows.with(index, pool)
-      if (!allows(unit, v, rows, after[v]!)) return undefined
+      after[volumeIndex] = rows.with(index, pool)
+      if (!allows(unit, volumeIndex, rows, after[volumeIndex]!)) return undefined
     }
 
     return after
   }
 
-  function emptiest(pools: readonly number[]): number {
+  function emptiestPool(pools: readonly number[]): number {
     let best = -1
     for (const pool of pools) {
       if (best < 0 || fullness(pool) < fullness(best)) best = pool
@@ -247,23 +263,29 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
       }
     }
 
-    return spread.every((rule) => broken(rule, after) <= broken(rule, before))
+    return spread.every((rule) => countViolations(rule, after) <= countViolations(rule, before))
   }
 
-  /** Replicas that are where the rule does not want them. */
-  function broken({ domains, maximumPerDomain, mode }: DomainRule, pools: readonly number[]) {
-    const replicas = new Map<number, number>()
+  /** How badly replicas in `pools` violate a failure domain rule; 0 if they satisfy it. */
+  function countViolations(
+    { domains, maximumPerDomain, mode }: DomainRule,
+    pools: readonly number[],
+  ) {
+    const replicasByDomain = new Map<number, number>()
     for (const pool of pools) {
       const domain = domains[poolNode[pool]!]!
-      replicas.set(domain, (replicas.get(domain) ?? 0) + 1)
+      replicasByDomain.set(domain, (replicasByDomain.get(domain) ?? 0) + 1)
     }
 
-    const unknown = replicas.get(-1) ?? 0
-    replicas.delete(-1)
+    const withoutDomain = replicasByDomain.get(-1) ?? 0
+    replicasByDomain.delete(-1)
 
-    const sums = [...replicas.values()]
-    if (mode === 'Same') return unknown + Math.max(0, sums.length - 1)
-    return sums.reduce((many, sum) => many + Math.max(0, sum - maximumPerDomain), unknown)
+    const replicaCounts = [...replicasByDomain.values()]
+    if (mode === 'Same') return withoutDomain + Math.max(0, replicaCounts.length - 1)
+    return replicaCounts.reduce(
+      (excess, count) => excess + Math.max(0, count - maximumPerDomain),
+      withoutDomain,
+    )
   }
 
   return {

@@ -1,6 +1,7 @@
 /**
- * The second phase of the rebalance search: simulated annealing. Any single step unbalances even
- * counts, so swaps are tried too. Slightly worse steps are accepted with decreasing probability.
+ * The second phase of the rebalance search: simulated annealing. When nodes are evenly loaded, any
+ * single move makes them less even, so swaps are tried too. Slightly worse steps are accepted with
+ * decreasing probability.
  */
 import type { SeededRandom } from '../seeded-random.ts'
 import {
@@ -13,147 +14,163 @@ import {
 } from './targets.ts'
 import type { MoveUnit, UnitPlacement } from './units.ts'
 
-/** Part of the score at the beginning that a bad step may cost with chance 1/e: first, last. */
-const HOT = 0.0003
-const COLD = 0.00003
+/**
+ * Temperatures, as fractions of the initial score. A step that worsens the score by that fraction
+ * is accepted with probability 1/e.
+ */
+const INITIAL_TEMPERATURE = 0.0003
+const FINAL_TEMPERATURE = 0.00003
 
-/** What a change adds. */
-interface Change {
+/** How much a step adds to the copied volume bytes, and to the cost, which includes VM memory. */
+interface CostDelta {
   readonly bytes: number
   readonly cost: number
 }
 
-const NOTHING: Change = { bytes: 0, cost: 0 }
+const NO_COST: CostDelta = { bytes: 0, cost: 0 }
 
-/** A place that was probed. */
-interface Try {
+/** An evaluated placement of a unit. */
+interface Candidate {
   readonly unit: MoveUnit
   readonly place: UnitPlacement
-  /** The score there. */
+  /** The score with the unit at this placement. */
   readonly after: number
-  readonly change: Change
-  /** What score and price grow by. */
+  readonly change: CostDelta
+  /** The increase in score plus the price of the added copying; negative for an improvement. */
   readonly loss: number
 }
 
-/** Partners that are tried for one step; the best is taken. */
-const PARTNERS = 6
+/** How many swap partners are tried for a step; the best is used. */
+const SWAP_PARTNERS = 6
 
-/** Tries steps until `probes` places have been looked at; leaves the best that was found. */
+/** Tries random steps for `maxProbes` evaluations, then restores the best state found. */
 export function anneal(
-  game: RebalanceSearch,
+  search: RebalanceSearch,
   movable: readonly MoveUnit[],
-  probes: number,
-  chance: SeededRandom,
+  maxProbes: number,
+  random: SeededRandom,
 ): void {
-  const { board, budgetBytes, price } = game
-  const first = board.probes()
+  const { board, budgetBytes, price } = search
+  const initialProbes = board.probes()
   let score = board.score()
   let bytes = movable.reduce(
-    (sum, unit) => sum + bytesToCopy(game, unit, board.places[unit.row]!),
+    (sum, unit) => sum + bytesToCopy(search, unit, board.places[unit.row]!),
     0,
   )
   const scale = Math.abs(score)
   let cost = movable.reduce(
-    (sum, unit) => sum + moveCostBytes(game, unit, board.places[unit.row]!),
+    (sum, unit) => sum + moveCostBytes(search, unit, board.places[unit.row]!),
     0,
   )
-  let leader = { total: score + price * cost, places: [...board.places] }
-  let heat = 0
+  let bestState = { total: score + price * cost, places: [...board.places] }
+  let temperature = 0
 
-  function changeOf(unit: MoveUnit, place: UnitPlacement): Change {
-    const here = board.places[unit.row]!
+  function costDeltaOf(unit: MoveUnit, place: UnitPlacement): CostDelta {
+    const current = board.places[unit.row]!
     return {
-      bytes: bytesToCopy(game, unit, place) - bytesToCopy(game, unit, here),
-      cost: moveCostBytes(game, unit, place) - moveCostBytes(game, unit, here),
+      bytes: bytesToCopy(search, unit, place) - bytesToCopy(search, unit, current),
+      cost: moveCostBytes(search, unit, place) - moveCostBytes(search, unit, current),
     }
   }
 
-  /** The best of some places for a unit, which is lifted for it, when `so far` comes with it. */
-  function best(unit: MoveUnit, places: readonly UnitPlacement[], soFar: Change): Try | undefined {
-    let found: Try | undefined
-    for (const place of places) {
+  /** The best placement for the lifted unit. `priorDelta` is the cost of a swap's first half. */
+  function bestCandidate(
+    unit: MoveUnit,
+    placements: readonly UnitPlacement[],
+    priorDelta: CostDelta,
+  ): Candidate | undefined {
+    let best: Candidate | undefined
+    for (const place of placements) {
       const after = board.probe(place)
       if (after === Number.POSITIVE_INFINITY) continue
 
-      const change = changeOf(unit, place)
-      const both = { bytes: soFar.bytes + change.bytes, cost: soFar.cost + change.cost }
-      const loss = after - score + price * both.cost
-      if (!found || loss < found.loss) found = { unit, place, after, change: both, loss }
+      const change = costDeltaOf(unit, place)
+      const totalDelta = {
+        bytes: priorDelta.bytes + change.bytes,
+        cost: priorDelta.cost + change.cost,
+      }
+
+      const loss = after - score + price * totalDelta.cost
+      if (!best || loss < best.loss) best = { unit, place, after, change: totalDelta, loss }
     }
 
-    return found
+    return best
   }
 
-  function accepts({ change, loss }: Try): boolean {
+  function accepts({ change, loss }: Candidate): boolean {
     if (change.bytes > 0 && bytes + change.bytes > budgetBytes) return false
-    return loss <= 0 || (heat > 0 && chance.next() < Math.exp(-loss / heat))
+    return loss <= 0 || (temperature > 0 && random.next() < Math.exp(-loss / temperature))
   }
 
-  /** Puts the lifted unit down for good. */
-  function take({ after, change, place, unit }: Try): void {
-    game.put(unit, place)
+  /** Puts the lifted unit at the candidate placement, and updates the running totals. */
+  function commit({ after, change, place, unit }: Candidate): void {
+    search.put(unit, place)
     score = after
     bytes += change.bytes
     cost += change.cost
   }
 
-  function step(unit: MoveUnit, targets: readonly UnitPlacement[]): void {
+  function tryStep(unit: MoveUnit, targets: readonly UnitPlacement[]): void {
     const from = board.places[unit.row]!
     board.lift(unit)
 
-    const alone = best(unit, targets, NOTHING)
-    if (!alone) return board.put(from)
-    if (accepts(alone)) return take(alone)
+    const singleMove = bestCandidate(unit, targets, NO_COST)
+    if (!singleMove) return board.put(from)
+    if (accepts(singleMove)) return commit(singleMove)
 
-    const way = findMoveDirection(game, alone.place, from)
-    if (!way) return board.put(from)
+    // The move alone was rejected, so try a swap with a unit that moves in the opposite direction.
+    const reverseDirection = findMoveDirection(search, singleMove.place, from)
+    if (!reverseDirection) return board.put(from)
 
-    game.put(unit, alone.place)
+    search.put(unit, singleMove.place)
 
-    let chosen: Try | undefined
-    for (let tries = 0; tries < PARTNERS; tries++) {
-      const partner = findSwapPartner(game, way, unit, movable, chance)
+    let bestSwap: Candidate | undefined
+    for (let tries = 0; tries < SWAP_PARTNERS; tries++) {
+      const partner = findSwapPartner(search, reverseDirection, unit, movable, random)
       if (!partner) break
 
       board.lift(partner.unit)
 
-      const pair = best(partner.unit, partner.places, alone.change)
+      const swap = bestCandidate(partner.unit, partner.places, singleMove.change)
       board.put(board.places[partner.unit.row]!)
-      if (pair && (!chosen || pair.loss < chosen.loss)) chosen = pair
+      if (swap && (!bestSwap || swap.loss < bestSwap.loss)) bestSwap = swap
     }
 
-    if (chosen && accepts(chosen)) {
-      board.lift(chosen.unit)
-      return take(chosen)
+    if (bestSwap && accepts(bestSwap)) {
+      board.lift(bestSwap.unit)
+      return commit(bestSwap)
     }
 
     board.lift(unit)
-    game.put(unit, from)
+    search.put(unit, from)
   }
 
-  for (let done = 0, tries = 0; done < probes && tries < 4 * probes; tries++) {
-    heat = scale * HOT * (COLD / HOT) ** (done / probes)
-    const unit = movable[chance.below(movable.length)]!
-    const targets = randomTargets(game, unit, chance)
-    if (targets.length > 0) step(unit, targets)
+  for (let usedProbes = 0, tries = 0; usedProbes < maxProbes && tries < 4 * maxProbes; tries++) {
+    temperature =
+      scale *
+      INITIAL_TEMPERATURE *
+      (FINAL_TEMPERATURE / INITIAL_TEMPERATURE) ** (usedProbes / maxProbes)
 
-    done = board.probes() - first
+    const unit = movable[random.below(movable.length)]!
+    const targets = randomTargets(search, unit, random)
+    if (targets.length > 0) tryStep(unit, targets)
+
+    usedProbes = board.probes() - initialProbes
 
     const total = score + price * cost
-    if (total < leader.total) leader = { total, places: [...board.places] }
+    if (total < bestState.total) bestState = { total, places: [...board.places] }
   }
 
-  applyUnitPlacements(game, leader.places)
+  applyUnitPlacements(search, bestState.places)
 }
 
-/** Brings every unit to its place of a list. */
+/** Moves every unit to the placement that is listed for its row. */
 export function applyUnitPlacements(
   { board, put, units }: RebalanceSearch,
-  places: readonly UnitPlacement[],
+  placements: readonly UnitPlacement[],
 ): void {
   for (const unit of units) {
-    const place = places[unit.row]!
+    const place = placements[unit.row]!
     if (board.places[unit.row] === place) continue
 
     board.lift(unit)

@@ -7,16 +7,16 @@ import { MAX_TOUCHED_NODES, type TouchedNodeCounts } from './incremental-score.t
 import type { Measure, ObjectiveTerm, ReferenceVmSize } from './objective.ts'
 import type { MoveUnit } from './units.ts'
 
-/** How the nodes of a change are loaded after it, by slot. */
+/** The load of the affected nodes after a change. A slot is an index into those nodes. */
 export interface LoadsAfterChange {
   used(column: number, slot: number): number
-  /** What is kept for standbys. */
+  /** The amount reserved for failover. */
   kept(column: number, slot: number): number
   /** Provisioned bytes in the node's pools. */
   bytes(slot: number): number
 }
 
-/** Counts by term, then node. */
+/** The measure of each objective term, by term and then by node row. */
 export interface Counters {
   readonly counts: readonly Float64Array[]
   /** Each term's divisor, by node row. */
@@ -28,52 +28,55 @@ export interface Counters {
   finish(touched: TouchedNodeCounts, after: LoadsAfterChange): void
 }
 
-interface Row {
+interface TermCounter {
   readonly of: Measure['of']
   /** Column row of "column" and "reserve"; -1 otherwise. */
   readonly column: number
   /** The contribution of each unit's VM, by unit row. */
   readonly byVm: Float64Array | undefined
-  /** What a standby adds. */
+  /** The contribution of a failover reservation. */
   readonly byFailoverNode: number
-  /** What a byte adds. */
+  /** The contribution of a provisioned byte. */
   readonly byByte: number
   readonly room: ((slot: number, node: number, after: LoadsAfterChange) => number) | undefined
 }
 
-/** Counters that begin as the fleet is. */
+/** Creates counters that start from the fleet's current placements. */
 export function createCounters(
   fleet: Fleet,
   units: readonly MoveUnit[],
   terms: readonly ObjectiveTerm[],
 ): Counters {
-  const rows = terms.map(({ measure }) => rowOf(fleet, units, measure))
-  const special = rows.flatMap(({ of }, t) => (of === 'reserve' || of === 'room' ? [t] : []))
+  const termCounters = terms.map(({ measure }) => termCounterOf(fleet, units, measure))
+  const nonAdditiveTerms = termCounters.flatMap(({ of }, termIndex) =>
+    of === 'reserve' || of === 'room' ? [termIndex] : [],
+  )
 
   return {
-    counts: rows.map((row) => countsOf(fleet, units, row)),
-    totals: terms.map((term) => term.totals ?? totalsOf(fleet, term.measure)),
+    counts: termCounters.map((counter) => initialCounts(fleet, units, counter)),
+    totals: terms.map((term) => term.totals ?? defaultDivisors(fleet, term.measure)),
     addVm({ counts }, slot, unit, sign) {
-      for (let t = 0; t < rows.length; t++) {
-        const { byVm } = rows[t]!
-        if (byVm) counts[t * MAX_TOUCHED_NODES + slot]! += sign * byVm[unit]!
+      for (let termIndex = 0; termIndex < termCounters.length; termIndex++) {
+        const { byVm } = termCounters[termIndex]!
+        if (byVm) counts[termIndex * MAX_TOUCHED_NODES + slot]! += sign * byVm[unit]!
       }
     },
     addStandby({ counts }, slot, sign) {
-      for (let t = 0; t < rows.length; t++) {
-        counts[t * MAX_TOUCHED_NODES + slot]! += sign * rows[t]!.byFailoverNode
+      for (let termIndex = 0; termIndex < termCounters.length; termIndex++) {
+        counts[termIndex * MAX_TOUCHED_NODES + slot]! +=
+          sign * termCounters[termIndex]!.byFailoverNode
       }
     },
     addBytes({ counts }, slot, bytes) {
-      for (let t = 0; t < rows.length; t++) {
-        counts[t * MAX_TOUCHED_NODES + slot]! += bytes * rows[t]!.byByte
+      for (let termIndex = 0; termIndex < termCounters.length; termIndex++) {
+        counts[termIndex * MAX_TOUCHED_NODES + slot]! += bytes * termCounters[termIndex]!.byByte
       }
     },
     finish({ count, counts, nodes }, after) {
-      for (const t of special) {
-        const { column, room } = rows[t]!
+      for (const termIndex of nonAdditiveTerms) {
+        const { column, room } = termCounters[termIndex]!
         for (let slot = 0; slot < count; slot++) {
-          counts[t * MAX_TOUCHED_NODES + slot] = room
+          counts[termIndex * MAX_TOUCHED_NODES + slot] = room
             ? room(slot, nodes[slot]!, after)
             : after.kept(column, slot)
         }
@@ -82,80 +85,87 @@ export function createCounters(
   }
 }
 
-function rowOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measure): Row {
-  const nothing = { column: -1, byVm: undefined, byFailoverNode: 0, byByte: 0 }
-  const row: Row = { of: measure.of, ...nothing, room: undefined }
+function termCounterOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measure): TermCounter {
+  const counter: TermCounter = {
+    of: measure.of,
+    column: -1,
+    byVm: undefined,
+    byFailoverNode: 0,
+    byByte: 0,
+    room: undefined,
+  }
+
   const perVm = (count: (unit: MoveUnit) => number) =>
     Float64Array.from(units, (unit) => (unit.vm ? count(unit) : 0))
 
   switch (measure.of) {
     case 'column': {
       const column = fleet.columnRow(measure.column)
-      return { ...row, column, byVm: perVm((unit) => unitResourceAmount(unit, column)) }
+      return { ...counter, column, byVm: perVm((unit) => unitResourceAmount(unit, column)) }
     }
     case 'reserve':
-      return { ...row, column: fleet.columnRow(measure.column) }
+      return { ...counter, column: fleet.columnRow(measure.column) }
     case 'storage':
-      return { ...row, byByte: 1 }
+      return { ...counter, byByte: 1 }
     case 'vms':
-      return { ...row, byVm: perVm(() => 1) }
+      return { ...counter, byVm: perVm(() => 1) }
     case 'places':
-      return { ...row, byVm: perVm(() => 1), byFailoverNode: 1 }
+      return { ...counter, byVm: perVm(() => 1), byFailoverNode: 1 }
     case 'load': {
       const { byVm } = measure
-      return { ...row, byVm: perVm(({ vm }) => byVm.get(vm!.name) ?? 0) }
+      return { ...counter, byVm: perVm(({ vm }) => byVm.get(vm!.name) ?? 0) }
     }
     case 'room':
-      return { ...row, room: roomOf(fleet, measure.needs) }
+      return { ...counter, room: spareVmCounter(fleet, measure.needs) }
   }
 }
 
-/** What a unit's VM takes of a column. */
+/** The amount of a resource column that a unit's VM reserves; 0 without a VM. */
 export function unitResourceAmount({ vm }: MoveUnit, column: number): number {
-  for (const taken of vm?.amounts ?? []) {
-    if (taken.column === column) return taken.amount
+  for (const reserved of vm?.amounts ?? []) {
+    if (reserved.column === column) return reserved.amount
   }
 
   return 0
 }
 
 /** How many more VMs fit; rises more steeply toward each whole VM, to defragment free capacity. */
-function roomOf(
+function spareVmCounter(
   fleet: Fleet,
   { amounts, storageBytes }: ReferenceVmSize,
-): NonNullable<Row['room']> {
+): NonNullable<TermCounter['room']> {
   const needs = Object.entries(amounts).map(
     ([name, amount]) => [fleet.columnRow(name), amount] as const,
   )
 
-  const storage = storageOf(fleet)
+  const storage = storageCapacityByNode(fleet)
 
   return (slot, node, after) => {
-    let most = Number.POSITIVE_INFINITY
-    if (storageBytes > 0) most = (storage[node]! - after.bytes(slot)) / storageBytes
+    let fittingVms = Number.POSITIVE_INFINITY
+    if (storageBytes > 0) fittingVms = (storage[node]! - after.bytes(slot)) / storageBytes
 
     for (const [column, amount] of needs) {
       const capacity = fleet.columns[column]!.capacity[node]!
       const free = capacity - after.used(column, slot) - after.kept(column, slot)
-      most = Math.min(most, free / amount)
+      fittingVms = Math.min(fittingVms, free / amount)
     }
 
-    if (!(most > 0)) return 0
+    if (!(fittingVms > 0)) return 0
 
-    const whole = Math.floor(most)
-    return whole + (most - whole) ** 2
+    const wholeVms = Math.floor(fittingVms)
+    return wholeVms + (fittingVms - wholeVms) ** 2
   }
 }
 
 /** Bytes that each node's pools may provision. */
-function storageOf({ nodeCount, poolCapacity, poolNode }: Fleet): Float64Array {
+function storageCapacityByNode({ nodeCount, poolCapacity, poolNode }: Fleet): Float64Array {
   const bytes = new Float64Array(nodeCount)
   for (const [pool, node] of poolNode.entries()) bytes[node]! += poolCapacity[pool]!
   return bytes
 }
 
-function totalsOf(fleet: Fleet, measure: Measure): Float64Array {
-  if (measure.of === 'storage') return storageOf(fleet)
+function defaultDivisors(fleet: Fleet, measure: Measure): Float64Array {
+  if (measure.of === 'storage') return storageCapacityByNode(fleet)
 
   if (measure.of === 'column' || measure.of === 'reserve') {
     return fleet.columns[fleet.columnRow(measure.column)]!.capacity
@@ -164,22 +174,27 @@ function totalsOf(fleet: Fleet, measure: Measure): Float64Array {
   return new Float64Array(fleet.nodeCount).fill(1)
 }
 
-function countsOf(fleet: Fleet, units: readonly MoveUnit[], row: Row): Float64Array {
+function initialCounts(
+  fleet: Fleet,
+  units: readonly MoveUnit[],
+  counter: TermCounter,
+): Float64Array {
   const counts = new Float64Array(fleet.nodeCount)
   for (const { vm, row: unit } of units) {
     if (!vm) continue
 
-    counts[vm.node]! += row.byVm?.[unit] ?? 0
-    if (vm.failoverNode >= 0) counts[vm.failoverNode]! += row.byFailoverNode
+    counts[vm.node]! += counter.byVm?.[unit] ?? 0
+    if (vm.failoverNode >= 0) counts[vm.failoverNode]! += counter.byFailoverNode
   }
 
   for (const { pools, sizeBytes } of fleet.volumes.values()) {
-    for (const pool of pools) counts[fleet.poolNode[pool]!]! += sizeBytes * row.byByte
+    for (const pool of pools) counts[fleet.poolNode[pool]!]! += sizeBytes * counter.byByte
   }
 
   const { columns, poolNode, poolPromised } = fleet
   const bytes = new Float64Array(fleet.nodeCount)
   for (const [pool, node] of poolNode.entries()) bytes[node]! += poolPromised[pool]!
+
   const after: LoadsAfterChange = {
     used: (column, node) => columns[column]!.used[node]!,
     kept: (column, node) => columns[column]!.reserve?.byNode[node] ?? 0,
@@ -187,8 +202,8 @@ function countsOf(fleet: Fleet, units: readonly MoveUnit[], row: Row): Float64Ar
   }
 
   for (let node = 0; node < counts.length; node++) {
-    if (row.room) counts[node] = row.room(node, node, after)
-    else if (row.of === 'reserve') counts[node] = after.kept(row.column, node)
+    if (counter.room) counts[node] = counter.room(node, node, after)
+    else if (counter.of === 'reserve') counts[node] = after.kept(counter.column, node)
   }
 
   return counts

@@ -9,42 +9,47 @@ import type { MoveUnit, UnitPlacement } from './units.ts'
 /** Gains below this are rounding errors. */
 export const SMALLEST_GAIN = 1e-9
 
-/** The rank of a gain: per byte; what needs no copy comes before everything that does. */
-export function rankByGainPerByte(gain: number, bytes: number): number {
+/** Ranks a step by its gain per copied byte. Gains that need no copying rank highest. */
+export function rankByGainPerByte(gain: number, extraBytes: number): number {
   if (gain < 0) return gain
-  return bytes > 0 ? gain / bytes : gain * Number.MAX_SAFE_INTEGER
+  return extraBytes > 0 ? gain / extraBytes : gain * Number.MAX_SAFE_INTEGER
 }
 
-/** Moves units until no single step is worth its bytes, or `probes` places have been looked at. */
+/** Moves units until no single step is worth its copying, or for `maxProbes` evaluations. */
 export function runGreedyDescent(
-  game: RebalanceSearch,
+  search: RebalanceSearch,
   movable: readonly MoveUnit[],
-  probes: number,
+  maxProbes: number,
 ): void {
-  const { board } = game
-  const last = board.probes() + probes
-  const queue = createLazyQueue((unit) => bestStep(game, unit))
-  let spent = movable.reduce(
-    (sum, unit) => sum + bytesToCopy(game, unit, board.places[unit.row]!),
+  const { board } = search
+  const probeLimit = board.probes() + maxProbes
+  const queue = createLazyQueue((unit) => bestStep(search, unit))
+  let spentBytes = movable.reduce(
+    (sum, unit) => sum + bytesToCopy(search, unit, board.places[unit.row]!),
     0,
   )
-  for (let moved = true; moved && board.probes() < last; ) {
+  for (let moved = true; moved && board.probes() < probeLimit; ) {
     moved = false
 
     for (const unit of movable) {
-      if (board.probes() >= last) break
+      if (board.probes() >= probeLimit) break
 
       queue.ask(unit)
     }
 
-    for (let offer = queue.take(); offer && board.probes() < last; offer = queue.take()) {
-      const { place, unit } = offer
-      const more = bytesToCopy(game, unit, place) - bytesToCopy(game, unit, board.places[unit.row]!)
-      if (more > 0 && spent + more > game.budgetBytes) continue
+    for (
+      let candidate = queue.take();
+      candidate && board.probes() < probeLimit;
+      candidate = queue.take()
+    ) {
+      const { place, unit } = candidate
+      const extraBytes =
+        bytesToCopy(search, unit, place) - bytesToCopy(search, unit, board.places[unit.row]!)
+      if (extraBytes > 0 && spentBytes + extraBytes > search.budgetBytes) continue
 
       board.lift(unit)
-      game.put(unit, place)
-      spent += more
+      search.put(unit, place)
+      spentBytes += extraBytes
       moved = true
       queue.moved()
       queue.ask(unit)
@@ -52,30 +57,30 @@ export function runGreedyDescent(
   }
 }
 
-function bestStep(game: RebalanceSearch, unit: MoveUnit): MoveCandidate | undefined {
-  const { board, price } = game
-  const here = board.places[unit.row]!
-  const targets = oneStepTargets(game, unit, here)
+function bestStep(search: RebalanceSearch, unit: MoveUnit): MoveCandidate | undefined {
+  const { board, price } = search
+  const current = board.places[unit.row]!
+  const targets = oneStepTargets(search, unit, current)
   if (targets.length === 0) return undefined
 
-  const before = board.score()
-  const bytesHere = bytesToCopy(game, unit, here)
+  const currentScore = board.score()
+  const currentBytes = bytesToCopy(search, unit, current)
   let best: UnitPlacement | undefined
   let bestRank = 0
   board.lift(unit)
 
-  for (const place of targets) {
-    const gain = before - board.probe(place)
-    const bytes = bytesToCopy(game, unit, place) - bytesHere
-    if (gain - price * bytes < SMALLEST_GAIN) continue
+  for (const placement of targets) {
+    const gain = currentScore - board.probe(placement)
+    const extraBytes = bytesToCopy(search, unit, placement) - currentBytes
+    if (gain - price * extraBytes < SMALLEST_GAIN) continue
 
-    const rank = rankByGainPerByte(gain, bytes)
+    const rank = rankByGainPerByte(gain, extraBytes)
     if (best && rank <= bestRank) continue
 
-    best = place
+    best = placement
     bestRank = rank
   }
 
-  board.put(here)
+  board.put(current)
   return best && { unit, place: best, rank: bestRank }
 }

@@ -3,7 +3,7 @@
  */
 import type { FailoverReserve } from '../fleet/index.ts'
 
-/** What the loss of each domain would bring to each node, of one column. */
+/** For one resource column, the load that each node takes over if a failure domain is lost. */
 export interface FailoverTable {
   /** The largest failover load from any one domain, by node row. */
   readonly byNode: Float64Array
@@ -12,15 +12,18 @@ export interface FailoverTable {
   add(node: number, domain: number, amount: number): void
 }
 
-/** Cells of the largest flat table, 32 MiB; beyond it the sums stay as sparse as they are. */
-const LARGEST_TABLE = 4 * 2 ** 20
+/** The size limit of a flat table (32 MiB). Larger clusters keep the sparse representation. */
+const MAX_FLAT_CELLS = 4 * 2 ** 20
 
 /** Copies the sums of existing reservations. */
-export function createFailoverTable(lossDomains: Int32Array, from: FailoverReserve): FailoverTable {
-  const width = lossDomains.reduce((most, domain) => Math.max(most, domain), -1) + 1
-  return lossDomains.length * width > LARGEST_TABLE
-    ? sparseTable(from.clone())
-    : flatTable(lossDomains, width, from)
+export function createFailoverTable(
+  lossDomains: Int32Array,
+  source: FailoverReserve,
+): FailoverTable {
+  const domainCount = lossDomains.reduce((highest, domain) => Math.max(highest, domain), -1) + 1
+  return lossDomains.length * domainCount > MAX_FLAT_CELLS
+    ? sparseTable(source.clone())
+    : flatTable(lossDomains, domainCount, source)
 }
 
 function sparseTable(reserve: FailoverReserve): FailoverTable {
@@ -32,27 +35,32 @@ function sparseTable(reserve: FailoverReserve): FailoverTable {
   }
 }
 
-function flatTable(lossDomains: Int32Array, width: number, from: FailoverReserve): FailoverTable {
-  const reserve = from.byNode.slice()
-  const sums = new Float64Array(lossDomains.length * width)
+function flatTable(
+  lossDomains: Int32Array,
+  domainCount: number,
+  source: FailoverReserve,
+): FailoverTable {
+  const reserve = source.byNode.slice()
+  const sums = new Float64Array(lossDomains.length * domainCount)
   for (let node = 0; node < lossDomains.length; node++) {
-    for (const [domain, sum] of from.toNode(node)) sums[node * width + domain] = sum
+    for (const [domain, sum] of source.toNode(node)) sums[node * domainCount + domain] = sum
   }
 
   return {
     byNode: reserve,
     reserveWith: (node, domain, amount) =>
-      Math.max(reserve[node]!, sums[node * width + domain]! + amount),
+      Math.max(reserve[node]!, sums[node * domainCount + domain]! + amount),
     add(node, domain, amount) {
-      const before = sums[node * width + domain]!
+      const before = sums[node * domainCount + domain]!
       const after = before + amount
-      sums[node * width + domain] = after
+      sums[node * domainCount + domain] = after
 
       if (after >= reserve[node]!) {
         reserve[node] = after
       } else if (before === reserve[node]) {
+        // The largest sum has shrunk, so find the new maximum.
         let largest = 0
-        for (let i = node * width; i < (node + 1) * width; i++) {
+        for (let i = node * domainCount; i < (node + 1) * domainCount; i++) {
           if (sums[i]! > largest) largest = sums[i]!
         }
 

@@ -8,7 +8,7 @@ import { createSeededRandom } from '../seeded-random.ts'
 import type { Objective } from './objective.ts'
 import type { MoveRules } from './units.ts'
 
-/** Rules that a test checks and a plan has to keep. */
+/** Requires a replica of each volume on both the VM's node and its failover node. */
 export const STRICT_RULES: MoveRules = {
   vmNodes: () => undefined,
   volumePools: () => undefined,
@@ -18,7 +18,7 @@ export const STRICT_RULES: MoveRules = {
   dynamic: () => false,
 }
 
-/** How a random fleet is made. */
+/** The shape of a random fleet. */
 export interface RandomFleetOptions {
   readonly seed: number
   readonly nodes: number
@@ -29,19 +29,19 @@ export interface RandomFleetOptions {
   readonly replicas?: number
   /** Volumes per VM. */
   readonly volumes?: number
-  /** Every how many workloads one is pinned. */
+  /** Pins every nth VM and its volumes. */
   readonly pinEvery?: number
 }
 
-/** A fleet whose last fifth of nodes is empty, and that keeps `STRICT_RULES`. */
+/** A fleet that satisfies `STRICT_RULES`, with the last fifth of its nodes empty. */
 export function randomFleet(shape: RandomFleetOptions): Fleet {
   const { nodes, vms, pinEvery = 0, rack = 0, replicas = 2, seed, volumes = 1 } = shape
-  const chance = createSeededRandom(seed)
+  const random = createSeededRandom(seed)
   const fleet = createFleet({
     nodes: Array.from({ length: nodes }, (_, node) => ({
       name: `host-${node}`,
       labels: rack > 0 ? { rack: `r${node % rack}` } : {},
-      capacity: { memory: 64 + 64 * chance.below(2), cpu: 32_000 },
+      capacity: { memory: 64 + 64 * random.below(2), cpu: 32_000 },
     })),
     pools: Array.from({ length: nodes }, (_, node) => ({
       name: `pool-${node}`,
@@ -54,17 +54,17 @@ export function randomFleet(shape: RandomFleetOptions): Fleet {
 
   const usable = Math.max(replicas + 1, Math.ceil(nodes * 0.8))
   for (let index = 0, tries = 0; index < vms && tries < 50 * vms; tries++) {
-    const pools = [...new Set(Array.from({ length: replicas }, () => chance.below(usable)))]
+    const pools = [...new Set(Array.from({ length: replicas }, () => random.below(usable)))]
     const failoverNode = pools.find(
       (pool) => fleet.lossDomains[pool] !== fleet.lossDomains[pools[0]!],
     )
     if (pools.length < replicas || failoverNode === undefined) continue
 
-    const size = 2 ** chance.below(4)
+    const size = 2 ** random.below(4)
     const name = `m-${index}`
-    const own = Array.from({ length: volumes }, (_, volume) => `${name}-v${volume}`)
+    const volumeNames = Array.from({ length: volumes }, (_, volume) => `${name}-v${volume}`)
     const pinned = pinEvery > 0 && index % pinEvery === 0
-    for (const volume of own) {
+    for (const volume of volumeNames) {
       fleet.putVolume({ name: volume, sizeBytes: size * 8, pools, pinned })
     }
 
@@ -73,20 +73,20 @@ export function randomFleet(shape: RandomFleetOptions): Fleet {
       { column: 1, amount: 1000 * Math.ceil(size / 4) },
     ]
 
-    fleet.putVm({ name, node: pools[0]!, failoverNode, amounts, volumes: own, pinned })
+    fleet.putVm({ name, node: pools[0]!, failoverNode, amounts, volumes: volumeNames, pinned })
 
     if (brokenRules(fleet).length === 0) {
       index++
     } else {
       fleet.removeVm(name)
-      for (const volume of own) fleet.removeVolume(volume)
+      for (const volume of volumeNames) fleet.removeVolume(volume)
     }
   }
 
   return fleet
 }
 
-/** Everything in a fleet that is against `STRICT_RULES` or does not fit, counted from nothing. */
+/** Lists violations of `STRICT_RULES` and of capacity, without using the fleet's running totals. */
 export function brokenRules(fleet: Fleet): string[] {
   const broken: string[] = []
   const { lossDomains, poolNode } = fleet
@@ -106,15 +106,15 @@ export function brokenRules(fleet: Fleet): string[] {
   }
 
   for (let pool = 0; pool < fleet.poolCount; pool++) {
-    let promised = 0
+    let provisioned = 0
     for (const { pools, sizeBytes } of fleet.volumes.values()) {
-      if (pools.includes(pool)) promised += sizeBytes
+      if (pools.includes(pool)) provisioned += sizeBytes
     }
 
-    if (promised > fleet.poolCapacity[pool]!) broken.push(`pool ${pool} promises ${promised}`)
+    if (provisioned > fleet.poolCapacity[pool]!) broken.push(`pool ${pool} promises ${provisioned}`)
   }
 
-  for (const [column, { capacity, reserve: kept }] of fleet.columns.entries()) {
+  for (const [column, { capacity, reserve: failoverReserve }] of fleet.columns.entries()) {
     const amountOf = (amounts: readonly { column: number; amount: number }[]) =>
       amounts.reduce((sum, taken) => sum + (taken.column === column ? taken.amount : 0), 0)
 
@@ -123,14 +123,14 @@ export function brokenRules(fleet: Fleet): string[] {
       const inbound = new Map<number, number>()
       for (const vm of fleet.vms.values()) {
         if (vm.node === node) used += amountOf(vm.amounts)
-        if (vm.failoverNode !== node || !kept) continue
+        if (vm.failoverNode !== node || !failoverReserve) continue
 
         const domain = lossDomains[vm.node]!
         inbound.set(domain, (inbound.get(domain) ?? 0) + amountOf(vm.amounts))
       }
 
-      const all = used + Math.max(0, ...inbound.values())
-      if (all > capacity[node]!) broken.push(`host ${node} needs ${all} of column ${column}`)
+      const needed = used + Math.max(0, ...inbound.values())
+      if (needed > capacity[node]!) broken.push(`host ${node} needs ${needed} of column ${column}`)
     }
   }
 
@@ -141,7 +141,7 @@ export function brokenRules(fleet: Fleet): string[] {
 export interface GanetiTotals {
   /** A node's total memory, including the host system's, in the unit of the memory column. */
   readonly memory: Float64Array
-  /** Memory of its own system. */
+  /** The memory that the host system uses. */
   readonly systemMemory: Float64Array
   readonly storageBytes: Float64Array
   /** Physical cores, in the unit of the cpu column. */

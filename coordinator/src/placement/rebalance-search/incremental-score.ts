@@ -9,36 +9,40 @@ export interface TouchedNodeCounts {
   count: number
   /** Node row of each slot. */
   readonly nodes: Int32Array
-  /** Count of term `t` on the node of slot `s` after the change, at `t * SLOTS + s`. */
+  /** The count of each term and slot after the change, at `term * MAX_TOUCHED_NODES + slot`. */
   readonly counts: Float64Array
 }
 
-/** Most nodes that one change may touch. */
+/** The maximum number of nodes that a single change may affect. */
 export const MAX_TOUCHED_NODES = 64
 
-/** The score of a fleet that changes. */
+/** A fleet's score, updated as placements change. */
 export interface IncrementalScore {
-  /** The score of the counts as they are. */
+  /** The current score. */
   score(): number
-  /** The share of each term in it. */
+  /** Each term's contribution to the score. */
   parts(): number[]
-  /** What the score would be. */
+  /** The score that a change would give, without applying the change. */
   scoreWith(touched: TouchedNodeCounts): number
-  /** Makes the change. */
   apply(touched: TouchedNodeCounts): void
-  /** Forgets rounding errors, which add up over many changes. */
+  /** Recomputes the sums from the counts, which discards accumulated rounding errors. */
   refresh(): void
 }
 
-interface Row {
+interface TermState {
   readonly kind: ObjectiveTerm['kind']
   readonly weight: number
+  /** The number of nodes that are not excluded. */
   readonly members: number
   /** 1 / total; 0 for excluded nodes. */
   readonly factor: Float64Array
+  /** An offset that is added to each node's count. */
   readonly besides: Float64Array
   readonly values: Float64Array
-  /** Sums of `value - reference` and of its square: near the mean, little precision is lost. */
+  /**
+   * The mean at the last refresh. `sum` and `squares` add up `value - reference` and its square,
+   * which loses little precision because the differences are small.
+   */
   reference: number
   sum: number
   squares: number
@@ -51,52 +55,61 @@ export function createIncrementalScore(
   counts: readonly Float64Array[],
   excluded: Uint8Array | undefined,
 ): IncrementalScore {
-  const rows = terms.map((term, t) => rowOf(term, totals[t]!, excluded))
+  const termStates = terms.map((term, termIndex) =>
+    createTermState(term, totals[termIndex]!, excluded),
+  )
 
   function refresh(): void {
-    for (let t = 0; t < rows.length; t++) refreshRow(rows[t]!, counts[t]!)
+    for (let termIndex = 0; termIndex < termStates.length; termIndex++) {
+      recomputeTerm(termStates[termIndex]!, counts[termIndex]!)
+    }
   }
 
   refresh()
 
   return {
     refresh,
-    score: () => rows.reduce((total, row) => total + part(row, row.sum, row.squares), 0),
-    parts: () => rows.map((row) => part(row, row.sum, row.squares)),
-    scoreWith({ count, counts: after, nodes }) {
+    score: () =>
+      termStates.reduce((total, term) => total + termScore(term, term.sum, term.squares), 0),
+    parts: () => termStates.map((term) => termScore(term, term.sum, term.squares)),
+    scoreWith({ count, counts: newCounts, nodes }) {
       let score = 0
-      for (let t = 0; t < rows.length; t++) {
-        const row = rows[t]!
-        const { besides, factor, reference, values } = row
-        let sum = row.sum
-        let squares = row.squares
+      for (let termIndex = 0; termIndex < termStates.length; termIndex++) {
+        const term = termStates[termIndex]!
+        const { besides, factor, reference, values } = term
+        let sum = term.sum
+        let squares = term.squares
         for (let slot = 0; slot < count; slot++) {
           const node = nodes[slot]!
           if (factor[node] === 0) continue
 
-          const value = (after[t * MAX_TOUCHED_NODES + slot]! + besides[node]!) * factor[node]!
+          const value =
+            (newCounts[termIndex * MAX_TOUCHED_NODES + slot]! + besides[node]!) * factor[node]!
+
           const change = value - values[node]!
           sum += change
           squares += change * (value + values[node]! - 2 * reference)
         }
 
-        score += part(row, sum, squares)
+        score += termScore(term, sum, squares)
       }
 
       return score
     },
-    apply({ count, counts: after, nodes }) {
-      for (let t = 0; t < rows.length; t++) {
-        const row = rows[t]!
-        const { besides, factor, reference, values } = row
+    apply({ count, counts: newCounts, nodes }) {
+      for (let termIndex = 0; termIndex < termStates.length; termIndex++) {
+        const term = termStates[termIndex]!
+        const { besides, factor, reference, values } = term
         for (let slot = 0; slot < count; slot++) {
           const node = nodes[slot]!
           if (factor[node] === 0) continue
 
-          const value = (after[t * MAX_TOUCHED_NODES + slot]! + besides[node]!) * factor[node]!
+          const value =
+            (newCounts[termIndex * MAX_TOUCHED_NODES + slot]! + besides[node]!) * factor[node]!
+
           const change = value - values[node]!
-          row.sum += change
-          row.squares += change * (value + values[node]! - 2 * reference)
+          term.sum += change
+          term.squares += change * (value + values[node]! - 2 * reference)
           values[node] = value
         }
       }
@@ -104,11 +117,11 @@ export function createIncrementalScore(
   }
 }
 
-function rowOf(
+function createTermState(
   { besides, kind, weight }: ObjectiveTerm,
   totals: Float64Array,
   excluded?: Uint8Array,
-): Row {
+): TermState {
   const factor = totals.map((total, node) => (total > 0 && !excluded?.[node] ? 1 / total : 0))
   return {
     kind,
@@ -123,28 +136,32 @@ function rowOf(
   }
 }
 
-function refreshRow(row: Row, counts: Float64Array): void {
-  const { besides, factor, members, values } = row
+function recomputeTerm(term: TermState, counts: Float64Array): void {
+  const { besides, factor, members, values } = term
   let total = 0
   for (let node = 0; node < values.length; node++) {
     values[node] = (counts[node]! + besides[node]!) * factor[node]!
     total += values[node]!
   }
 
-  row.reference = members === 0 ? 0 : total / members
-  row.sum = 0
-  row.squares = 0
+  term.reference = members === 0 ? 0 : total / members
+  term.sum = 0
+  term.squares = 0
 
   for (let node = 0; node < values.length; node++) {
     if (factor[node] === 0) continue
 
-    const difference = values[node]! - row.reference
-    row.sum += difference
-    row.squares += difference * difference
+    const difference = values[node]! - term.reference
+    term.sum += difference
+    term.squares += difference * difference
   }
 }
 
-function part({ kind, members, reference, weight }: Row, sum: number, squares: number): number {
+function termScore(
+  { kind, members, reference, weight }: TermState,
+  sum: number,
+  squares: number,
+): number {
   if (members === 0) return 0
   if (kind === 'sum') return weight * (sum + members * reference)
 

@@ -8,17 +8,17 @@ import type { MoveUnit, UnitPlacement } from './units.ts'
 export interface MoveCandidate {
   readonly unit: MoveUnit
   readonly place: UnitPlacement
-  /** The higher, the sooner. */
+  /** Candidates with a higher rank are taken first. */
   readonly rank: number
 }
 
-/** A queue of offers. */
+/** A priority queue with at most one candidate move per unit. */
 export interface LazyQueue {
-  /** Asks a unit and takes up its offer, if it has one, in the place of an earlier one. */
+  /** Computes a unit's best move, if any, and replaces the unit's previous candidate with it. */
   ask(unit: MoveUnit): void
-  /** Says that something has moved: what was offered before has to be confirmed. */
+  /** Marks all candidates as stale after a move. Each is recomputed when it reaches the top. */
   moved(): void
-  /** Takes out the best offer; undefined if there is none. */
+  /** Removes and returns the best candidate; undefined if there is none. */
   take(): MoveCandidate | undefined
 }
 
@@ -27,24 +27,26 @@ interface Entry {
   readonly version: number
 }
 
-/** Entries for each offer before those that were replaced are swept out. */
-const MOST_STALE = 3
+/** Replaced entries are purged when the queue exceeds this many entries per current candidate. */
+const MAX_ENTRIES_PER_CANDIDATE = 3
 
-/** An empty queue whose offers come from `offerOf`. */
-export function createLazyQueue(offerOf: (unit: MoveUnit) => MoveCandidate | undefined): LazyQueue {
-  /** In rising order of rank; offers that others have replaced since are among them. */
+/** Creates an empty queue. */
+export function createLazyQueue(
+  bestMoveOf: (unit: MoveUnit) => MoveCandidate | undefined,
+): LazyQueue {
+  /** In ascending order of rank. Includes entries that have since been replaced. */
   let entries: Entry[] = []
   const latest = new Map<MoveUnit, MoveCandidate>()
   let version = 0
 
   function ask(unit: MoveUnit): void {
-    const offer = offerOf(unit)
+    const offer = bestMoveOf(unit)
     latest.delete(unit)
     if (!offer) return
 
     latest.set(unit, offer)
 
-    if (entries.length > MOST_STALE * latest.size) {
+    if (entries.length > MAX_ENTRIES_PER_CANDIDATE * latest.size) {
       entries = entries.filter((entry) => latest.get(entry.offer.unit) === entry.offer)
     }
 

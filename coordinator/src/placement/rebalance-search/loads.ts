@@ -3,24 +3,24 @@ import type { Fleet } from '../fleet/index.ts'
 import { createFailoverTable, type FailoverTable } from './failover-table.ts'
 import type { MoveUnit, UnitPlacement } from './units.ts'
 
-/** Loads of nodes and pools while one unit is lifted off them. */
+/** The load of nodes and pools, excluding the unit that the search has currently lifted out. */
 export interface Loads {
   /** Amount used by VMs, by column, then node. */
   readonly used: readonly Float64Array[]
-  /** What is kept for standbys, by column. */
+  /** The failover reservations, by column. */
   readonly reserves: readonly (FailoverTable | undefined)[]
   /** Provisioned bytes in each node's pools. */
   readonly bytes: Float64Array
-  /** Promised part of the capacity of a pool. */
+  /** The provisioned fraction of a pool's capacity. */
   fullness(pool: number): number
-  /** Notes the loads where a unit is about to be lifted: they are no worse if it returns. */
-  remember(place: UnitPlacement): void
-  fits(unit: MoveUnit, place: UnitPlacement): boolean
-  /** Adds (1) or takes away (-1) a unit at a place. */
-  settle(unit: MoveUnit, place: UnitPlacement, sign: 1 | -1): void
+  /** Records a unit's placement before it is lifted, so it can return to an overloaded node. */
+  remember(placement: UnitPlacement): void
+  fits(unit: MoveUnit, placement: UnitPlacement): boolean
+  /** Adds (1) or subtracts (-1) the load of a unit at a placement. */
+  settle(unit: MoveUnit, placement: UnitPlacement, sign: 1 | -1): void
 }
 
-/** Loads as they are in a fleet. */
+/** Starts from a copy of the fleet's current loads. */
 export function createLoads(fleet: Fleet): Loads {
   const { columns, lossDomains, poolCapacity, poolNode } = fleet
   const used = columns.map((column) => column.used.slice())
@@ -28,20 +28,22 @@ export function createLoads(fleet: Fleet): Loads {
     ({ reserve }) => reserve && createFailoverTable(lossDomains, reserve),
   )
 
-  const promised = fleet.poolPromised.slice()
+  const provisioned = fleet.poolPromised.slice()
   const bytes = new Float64Array(fleet.nodeCount)
-  for (const [pool, node] of poolNode.entries()) bytes[node]! += promised[pool]!
-  let old: UnitPlacement = { node: -1, failoverNode: -1, pools: [] }
+  for (const [pool, node] of poolNode.entries()) bytes[node]! += provisioned[pool]!
+
+  let liftedFrom: UnitPlacement = { node: -1, failoverNode: -1, pools: [] }
   const loadOnNode = new Float64Array(columns.length)
-  const loadOnStandby = new Float64Array(columns.length)
+  const loadOnFailoverNode = new Float64Array(columns.length)
 
   const loadOf = (column: number, node: number) =>
     node < 0 ? 0 : used[column]![node]! + (reserves[column]?.byNode[node] ?? 0)
 
-  function ceiling(column: number, node: number): number {
+  /** The node's capacity. The lifted unit's own nodes may stay overloaded, but not get worse. */
+  function loadLimit(column: number, node: number): number {
     const capacity = columns[column]!.capacity[node]!
-    if (node === old.node) return Math.max(capacity, loadOnNode[column]!)
-    if (node === old.failoverNode) return Math.max(capacity, loadOnStandby[column]!)
+    if (node === liftedFrom.node) return Math.max(capacity, loadOnNode[column]!)
+    if (node === liftedFrom.failoverNode) return Math.max(capacity, loadOnFailoverNode[column]!)
     return capacity
   }
 
@@ -50,40 +52,49 @@ export function createLoads(fleet: Fleet): Loads {
 
     for (const { amount, column } of vm.amounts) {
       if (amount === 0) continue
-      if (loadOf(column, node) + amount > ceiling(column, node)) return false
+      if (loadOf(column, node) + amount > loadLimit(column, node)) return false
 
       const reserve = reserves[column]
       if (!reserve || failoverNode < 0) continue
 
-      const kept = reserve.reserveWith(failoverNode, lossDomains[node]!, amount)
-      if (used[column]![failoverNode]! + kept > ceiling(column, failoverNode)) return false
+      const failoverReserve = reserve.reserveWith(failoverNode, lossDomains[node]!, amount)
+      if (used[column]![failoverNode]! + failoverReserve > loadLimit(column, failoverNode)) {
+        return false
+      }
     }
 
     return true
   }
 
-  function promise({ volumes }: MoveUnit, pools: UnitPlacement['pools'], sign: 1 | -1): void {
-    for (let v = 0; v < pools.length; v++) {
-      const rows = pools[v]!
-      for (let i = 0; i < rows.length; i++) promised[rows[i]!]! += sign * volumes[v]!.sizeBytes
+  function addProvisionedBytes(
+    { volumes }: MoveUnit,
+    pools: UnitPlacement['pools'],
+    sign: 1 | -1,
+  ): void {
+    for (let volume = 0; volume < pools.length; volume++) {
+      const rows = pools[volume]!
+      for (let i = 0; i < rows.length; i++) {
+        provisioned[rows[i]!]! += sign * volumes[volume]!.sizeBytes
+      }
     }
   }
 
   function fitsPools(unit: MoveUnit, { pools }: UnitPlacement): boolean {
-    promise(unit, pools, 1)
+    addProvisionedBytes(unit, pools, 1)
+
     let fits = true
-    for (let v = 0; v < pools.length; v++) {
-      const rows = pools[v]!
-      const before = old.pools[v]!
+    for (let volume = 0; volume < pools.length; volume++) {
+      const rows = pools[volume]!
+      const before = liftedFrom.pools[volume]!
       if (rows === before) continue
 
       for (let i = 0; i < rows.length; i++) {
         const pool = rows[i]!
-        if (promised[pool]! > poolCapacity[pool]! && !before.includes(pool)) fits = false
+        if (provisioned[pool]! > poolCapacity[pool]! && !before.includes(pool)) fits = false
       }
     }
 
-    promise(unit, pools, -1)
+    addProvisionedBytes(unit, pools, -1)
     return fits
   }
 
@@ -92,18 +103,18 @@ export function createLoads(fleet: Fleet): Loads {
     reserves,
     bytes,
     fullness: (pool) =>
-      poolCapacity[pool]! > 0 ? promised[pool]! / poolCapacity[pool]! : Number.POSITIVE_INFINITY,
-    remember(place) {
-      old = place
+      poolCapacity[pool]! > 0 ? provisioned[pool]! / poolCapacity[pool]! : Number.POSITIVE_INFINITY,
+    remember(placement) {
+      liftedFrom = placement
 
       for (let column = 0; column < columns.length; column++) {
-        loadOnNode[column] = loadOf(column, place.node)
-        loadOnStandby[column] = loadOf(column, place.failoverNode)
+        loadOnNode[column] = loadOf(column, placement.node)
+        loadOnFailoverNode[column] = loadOf(column, placement.failoverNode)
       }
     },
-    fits: (unit, place) => fitsNodes(unit, place) && fitsPools(unit, place),
-    settle(unit, place, sign) {
-      const { node, pools, failoverNode } = place
+    fits: (unit, placement) => fitsNodes(unit, placement) && fitsPools(unit, placement),
+    settle(unit, placement, sign) {
+      const { node, pools, failoverNode } = placement
       for (const { amount, column } of unit.vm?.amounts ?? []) {
         used[column]![node]! += sign * amount
 
@@ -112,10 +123,12 @@ export function createLoads(fleet: Fleet): Loads {
         }
       }
 
-      promise(unit, pools, sign)
+      addProvisionedBytes(unit, pools, sign)
 
-      for (let v = 0; v < pools.length; v++) {
-        for (const pool of pools[v]!) bytes[poolNode[pool]!]! += sign * unit.volumes[v]!.sizeBytes
+      for (let volume = 0; volume < pools.length; volume++) {
+        for (const pool of pools[volume]!) {
+          bytes[poolNode[pool]!]! += sign * unit.volumes[volume]!.sizeBytes
+        }
       }
     },
   }

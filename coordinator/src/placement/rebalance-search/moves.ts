@@ -28,7 +28,7 @@ export interface PlannedMove {
   readonly copiedBytes: number
   /** Memory to copy, in bytes. */
   readonly memoryBytes: number
-  /** What its step takes off the score; 0 for all but the last move of a step. */
+  /** How much the move's step lowers the score; 0 for all but the last move of a step. */
   readonly gain: number
   /** Weighted share of each term of the objective after its step. */
   readonly after: readonly number[]
@@ -40,9 +40,9 @@ export interface RebalanceStep {
   readonly from: UnitPlacement
   readonly to: UnitPlacement
   readonly copiedBytes: number
-  /** Moves it consists of. */
+  /** The number of moves in the step. */
   readonly moves: number
-  /** The share of each term in the score after it. */
+  /** Each term's contribution to the score after the step. */
   readonly parts: readonly number[]
   /** The sum of the parts. */
   readonly score: number
@@ -50,7 +50,7 @@ export interface RebalanceStep {
 
 type Move = Omit<PlannedMove, 'number' | 'step' | 'gain' | 'after'>
 
-/** The moves of one step of a unit. */
+/** Converts a step to a VM migration, to replica moves, or to a change of failover node. */
 export function stepToMoves(
   fleet: Fleet,
   unit: MoveUnit,
@@ -58,7 +58,7 @@ export function stepToMoves(
   to: UnitPlacement,
 ): readonly Move[] {
   const { vm } = unit
-  const failoverNode =
+  const failoverChange =
     vm && from.failoverNode !== to.failoverNode
       ? { failoverNode: { vm: vm.name, node: to.failoverNode } }
       : {}
@@ -69,7 +69,7 @@ export function stepToMoves(
         subject: vm.name,
         fromNode: from.node,
         toNode: to.node,
-        ...failoverNode,
+        ...failoverChange,
         copiedBytes: 0,
         memoryBytes: unitResourceAmount(unit, MEMORY),
       },
@@ -78,7 +78,7 @@ export function stepToMoves(
 
   const replicas = replicaMoves(fleet, unit, from, to)
   const last = replicas.at(-1)
-  if (last) return [...replicas.slice(0, -1), { ...last, ...failoverNode }]
+  if (last) return [...replicas.slice(0, -1), { ...last, ...failoverChange }]
 
   assert(vm !== undefined, 'a step without moves')
   return [
@@ -87,7 +87,7 @@ export function stepToMoves(
       subject: vm.name,
       fromNode: from.failoverNode,
       toNode: to.failoverNode,
-      ...failoverNode,
+      ...failoverChange,
       copiedBytes: 0,
       memoryBytes: 0,
     },
@@ -120,46 +120,48 @@ function replicaMoves(
   )
 }
 
-/** Numbers the moves of steps, which began at `score`. */
+/** Flattens steps to numbered moves, and credits each step's gain to its last move. */
 export function numberMoves(
   fleet: Fleet,
   steps: readonly RebalanceStep[],
-  score: number,
+  initialScore: number,
 ): PlannedMove[] {
   const moves: PlannedMove[] = []
-  let before = score
+  let previousScore = initialScore
   for (const [index, step] of steps.entries()) {
-    const parts = stepToMoves(fleet, step.unit, step.from, step.to)
-    for (const [part, move] of parts.entries()) {
-      const gain = part === parts.length - 1 ? before - step.score : 0
+    const stepMoves = stepToMoves(fleet, step.unit, step.from, step.to)
+    for (const [moveIndex, move] of stepMoves.entries()) {
+      const gain = moveIndex === stepMoves.length - 1 ? previousScore - step.score : 0
       moves.push({ number: moves.length + 1, step: index + 1, ...move, gain, after: step.parts })
     }
 
-    before = step.score
+    previousScore = step.score
   }
 
   return moves
 }
 
 /**
- * Counts a move in a fleet as done.
+ * Updates a fleet as if the move had completed.
  *
- * @throws {AssertionError} its subject is not where the move begins
+ * @throws {AssertionError} if the VM or replica is not at the move's source
  */
 export function applyMove(fleet: Fleet, move: PlannedMove): void {
   const { fromPool, kind, failoverNode, subject, toPool } = move
   if (kind === 'Replica') {
     const volume = fleet.volumes.get(subject)
-    const there = volume?.pools.includes(fromPool!)
-    assert(volume && there, `volume ${subject} is not in pool ${fromPool}`)
+    const isAtSource = volume?.pools.includes(fromPool!)
+    assert(volume && isAtSource, `volume ${subject} is not in pool ${fromPool}`)
+
     const pools = volume.pools.map((pool) => (pool === fromPool ? toPool! : pool))
     fleet.putVolume({ ...volume, pools })
   }
 
   if (kind === 'Migrate') {
     const vm = fleet.vms.get(subject)
-    const there = vm?.node === move.fromNode
-    assert(vm && there, `machine ${subject} is not on host ${move.fromNode}`)
+    const isAtSource = vm?.node === move.fromNode
+    assert(vm && isAtSource, `machine ${subject} is not on host ${move.fromNode}`)
+
     fleet.putVm({ ...vm, node: move.toNode, failoverNode: failoverNode?.node ?? vm.failoverNode })
   } else if (failoverNode) {
     const vm = fleet.vms.get(failoverNode.vm)

@@ -3,24 +3,24 @@
  * of a per-node measure.
  */
 
-/** What is measured on a node. */
+/** A quantity that is measured on each node. */
 export type Measure =
-  /** The amount of a column that its VMs use. */
+  /** The amount of a column that the node's VMs use. */
   | { readonly of: 'column'; readonly column: string }
-  /** What it keeps of a column for the loss of another failure domain. */
+  /** The amount of a column that is reserved for failover from another failure domain. */
   | { readonly of: 'reserve'; readonly column: string }
-  /** Bytes its pools have promised. */
+  /** The bytes provisioned in the node's pools. */
   | { readonly of: 'storage' }
-  /** The VMs it runs. */
+  /** The number of VMs on the node. */
   | { readonly of: 'vms' }
-  /** The VMs it runs plus those it is the failover node for. */
+  /** The number of VMs on the node, plus those that would fail over to it. */
   | { readonly of: 'places' }
   /** Measured load of its VMs, by VM name; unlisted VMs have none. */
   | { readonly of: 'load'; readonly byVm: ReadonlyMap<string, number> }
   /** How many more VMs of this size fit, after its failover reserve. */
   | { readonly of: 'room'; readonly needs: ReferenceVmSize }
 
-/** A VM that is to fit as often as possible. */
+/** The size of the VM that the capacity objective tries to fit as many times as possible. */
 export interface ReferenceVmSize {
   /** Amounts by column name. */
   readonly amounts: Readonly<Record<string, number>>
@@ -42,7 +42,7 @@ export interface ObjectiveTerm {
   readonly besides?: Float64Array
 }
 
-/** What a rebalance makes small. */
+/** The function that a rebalance minimizes. */
 export interface Objective {
   readonly name: string
   readonly terms: readonly ObjectiveTerm[]
@@ -50,7 +50,7 @@ export interface Objective {
   readonly excluded?: Uint8Array
 }
 
-/** Every node is used to the same part of what it has, and little is kept for standbys. */
+/** Equalizes the utilization of nodes, and keeps failover reservations small. */
 export const SPREAD_OBJECTIVE: Objective = {
   name: 'spread',
   terms: [
@@ -63,8 +63,8 @@ export const SPREAD_OBJECTIVE: Objective = {
 }
 
 /**
- * Capacity for as many more VMs of one size as possible. Nodes that are nearly empty become empty
- * and leftovers too small for a VM come together.
+ * Maximizes the number of additional VMs of a given size that fit. This empties nearly empty nodes,
+ * and consolidates fragments of free capacity that are too small for a VM.
  */
 export function capacityObjective(needs: ReferenceVmSize): Objective {
   return {
@@ -76,7 +76,7 @@ export function capacityObjective(needs: ReferenceVmSize): Objective {
   }
 }
 
-/** Even measured load, by VM name, in parts of the cpu of a node (1000 = one core). */
+/** Equalizes measured CPU load relative to node capacity. Both arguments are in millicores. */
 export function loadObjective(
   byVm: ReadonlyMap<string, number>,
   cpuMillis: Float64Array,

@@ -17,51 +17,52 @@ import {
 } from './units.ts'
 
 /**
- * Takes at most `maximumMoves` moves from the initial placement. Units whose target is unreachable
- * stay.
+ * Moves units toward their targets in at most `maximumMoves` moves, and returns the steps. A unit
+ * whose target is unreachable stays where it is.
  */
 export function takeSteps(
-  game: RebalanceSearch,
+  search: RebalanceSearch,
   targets: readonly UnitPlacement[],
   fleet: Fleet,
   maximumMoves: number,
 ): RebalanceStep[] {
-  const { board, budgetBytes } = game
+  const { board, budgetBytes } = search
   const { poolNode } = fleet
-  const pending = pendingOf(game, targets)
-  const neighbours = createNeighbours()
-  for (const [unit, end] of pending) {
-    neighbours.add(unit, nodesOf(poolNode, board.places[unit.row]!))
-    neighbours.add(unit, nodesOf(poolNode, end))
+  const pending = pendingTargets(search, targets)
+  const unitsByNode = createUnitIndex()
+  for (const [unit, target] of pending) {
+    unitsByNode.add(unit, nodesOf(poolNode, board.places[unit.row]!))
+    unitsByNode.add(unit, nodesOf(poolNode, target))
   }
 
-  const queue = createLazyQueue((unit) => bestStop(game, poolNode, unit, pending.get(unit)!))
+  const queue = createLazyQueue((unit) => bestWaypoint(search, poolNode, unit, pending.get(unit)!))
   for (const unit of pending.keys()) queue.ask(unit)
+
   const steps: RebalanceStep[] = []
   const blocked = new Set<MoveUnit>()
   let bytes = 0
   let moves = 0
-  for (let offer = queue.take(); offer; offer = queue.take()) {
-    const { place, unit } = offer
-    const here = board.places[unit.row]!
-    if (bytes + copiedBytes(unit, here, place) > budgetBytes) continue
+  for (let candidate = queue.take(); candidate; candidate = queue.take()) {
+    const { place, unit } = candidate
+    const current = board.places[unit.row]!
+    if (bytes + copiedBytes(unit, current, place) > budgetBytes) continue
 
-    const taken = stepsTo(game, fleet, unit, place)
-    if (!taken) blocked.add(unit)
+    const route = stepsTo(search, fleet, unit, place)
+    if (!route) blocked.add(unit)
 
-    const more = taken?.reduce((sum, step) => sum + step.moves, 0) ?? 0
-    if (!taken || moves + more > maximumMoves) continue
+    const routeMoves = route?.reduce((sum, step) => sum + step.moves, 0) ?? 0
+    if (!route || moves + routeMoves > maximumMoves) continue
 
-    for (const step of taken) steps.push(walk(game, step))
-    bytes += copiedBytes(unit, here, place)
-    moves += more
+    for (const step of route) steps.push(applyStep(search, step))
+    bytes += copiedBytes(unit, current, place)
+    moves += routeMoves
     if (isSamePlacement(place, pending.get(unit)!)) pending.delete(unit)
 
     queue.moved()
-    neighbours.add(unit, nodesOf(poolNode, place))
+    unitsByNode.add(unit, nodesOf(poolNode, place))
 
-    const touched = [...nodesOf(poolNode, here), ...nodesOf(poolNode, place)]
-    for (const other of neighbours.of(touched, blocked)) {
+    const touched = [...nodesOf(poolNode, current), ...nodesOf(poolNode, place)]
+    for (const other of unitsByNode.of(touched, blocked)) {
       if (pending.has(other)) queue.ask(other)
     }
 
@@ -72,7 +73,7 @@ export function takeSteps(
 }
 
 /** Indexes units by their source, target and intermediate nodes. */
-function createNeighbours() {
+function createUnitIndex() {
   const byNode = new Map<number, Set<MoveUnit>>()
   return {
     add(unit: MoveUnit, nodes: readonly number[]): void {
@@ -80,102 +81,104 @@ function createNeighbours() {
     },
     /** The units of these nodes plus the others given, deduplicated and in row order. */
     of(nodes: readonly number[], others: Iterable<MoveUnit>): readonly MoveUnit[] {
-      const found = new Set(others)
+      const units = new Set(others)
       for (const node of new Set(nodes)) {
-        for (const unit of byNode.get(node) ?? []) found.add(unit)
+        for (const unit of byNode.get(node) ?? []) units.add(unit)
       }
 
-      return [...found].sort((one, other) => one.row - other.row)
+      return [...units].sort((a, b) => a.row - b.row)
     },
   }
 }
 
-/** Units that are not where they should be. */
-function pendingOf(
+/** The target of each unit that is not at its target yet. */
+function pendingTargets(
   { board, units }: RebalanceSearch,
   targets: readonly UnitPlacement[],
 ): Map<MoveUnit, UnitPlacement> {
   const pending = new Map<MoveUnit, UnitPlacement>()
   for (const unit of units) {
-    const here = board.places[unit.row]!
-    const target = alignReplicaOrder(here, targets[unit.row]!)
-    if (!isSamePlacement(here, target)) pending.set(unit, target)
+    const current = board.places[unit.row]!
+    const target = alignReplicaOrder(current, targets[unit.row]!)
+    if (!isSamePlacement(current, target)) pending.set(unit, target)
   }
 
   return pending
 }
 
-type Leg = Pick<RebalanceStep, 'unit' | 'from' | 'to' | 'copiedBytes' | 'moves'>
+type UnscoredStep = Pick<RebalanceStep, 'unit' | 'from' | 'to' | 'copiedBytes' | 'moves'>
 
-/** The steps of a unit to a place; undefined if every way would break a rule. */
+/** The steps that take a unit to a placement; undefined if every route would break a rule. */
 function stepsTo(
-  game: RebalanceSearch,
+  search: RebalanceSearch,
   fleet: Fleet,
   unit: MoveUnit,
   to: UnitPlacement,
-): readonly Leg[] | undefined {
-  const { board, reach } = game
-  const here = board.places[unit.row]!
+): readonly UnscoredStep[] | undefined {
+  const { board, reach } = search
+  const current = board.places[unit.row]!
   board.lift(unit)
 
-  const groups = groupReplicaChanges(fleet.poolNode, here, to)
-  const path = findShortestRoute(board, reach, groups, { unit, from: here, to })
-  board.put(here)
+  const groups = groupReplicaChanges(fleet.poolNode, current, to)
+  const path = findShortestRoute(board, reach, groups, { unit, from: current, to })
+  board.put(current)
+
   return path?.map((place, index) => {
-    const from = index === 0 ? here : path[index - 1]!
+    const from = index === 0 ? current : path[index - 1]!
     const moves = stepToMoves(fleet, unit, from, place).length
     return { unit, from, to: place, copiedBytes: copiedBytes(unit, from, place), moves }
   })
 }
 
-function walk({ board, put }: RebalanceSearch, leg: Leg): RebalanceStep {
-  board.lift(leg.unit)
-  put(leg.unit, leg.to)
+function applyStep({ board, put }: RebalanceSearch, step: UnscoredStep): RebalanceStep {
+  board.lift(step.unit)
+  put(step.unit, step.to)
+
   const parts = board.parts()
-  return { ...leg, parts, score: parts.reduce((sum, part) => sum + part, 0) }
+  return { ...step, parts, score: parts.reduce((sum, part) => sum + part, 0) }
 }
 
-/** Ways of more groups are not searched as a whole: they grow with every order of them. */
-const MOST_GROUPS = 4
+/** Routes with more replica groups are not searched whole, because the orderings multiply. */
+const MAX_GROUPS_PER_ROUTE = 4
 
-/** The best of the places on the way of a unit: its end, or some of its replicas gone. */
-function bestStop(
-  game: RebalanceSearch,
+/** A unit's best next placement: its target, or a waypoint with one group of replicas moved. */
+function bestWaypoint(
+  search: RebalanceSearch,
   poolNode: Int32Array,
   unit: MoveUnit,
-  end: UnitPlacement,
+  target: UnitPlacement,
 ): MoveCandidate | undefined {
-  const { board, reach } = game
-  const here = board.places[unit.row]!
-  const before = board.score()
-  const spent = bytesToCopy(game, unit, here)
-  const groups = groupReplicaChanges(poolNode, here, end)
+  const { board, reach } = search
+  const current = board.places[unit.row]!
+  const currentScore = board.score()
+  const spentBytes = bytesToCopy(search, unit, current)
+  const groups = groupReplicaChanges(poolNode, current, target)
   let best: MoveCandidate | undefined
 
-  const look = (place: UnitPlacement) => {
-    const gain = before - board.probe(place)
+  const consider = (place: UnitPlacement) => {
+    const gain = currentScore - board.probe(place)
     if (gain === Number.NEGATIVE_INFINITY) return
 
-    const bytes = bytesToCopy(game, unit, place) - spent
+    const bytes = bytesToCopy(search, unit, place) - spentBytes
     const rank = rankByGainPerByte(gain, bytes)
     if (!best || rank > best.rank) best = { unit, place, rank }
   }
 
   board.lift(unit)
-  if (groups.length <= MOST_GROUPS) look(end)
+  if (groups.length <= MAX_GROUPS_PER_ROUTE) consider(target)
 
   if (groups.length > 1) {
     for (const group of groups) {
-      const pools = withReplicaChanges(here.pools, [group])
-      for (const seat of reach.seats(unit, here, pools)) look({ ...seat, pools })
+      const pools = withReplicaChanges(current.pools, [group])
+      for (const vmNodes of reach.seats(unit, current, pools)) consider({ ...vmNodes, pools })
     }
   }
 
-  board.put(here)
+  board.put(current)
   return best
 }
 
 function nodesOf(poolNode: Int32Array, { node, pools, failoverNode }: UnitPlacement): number[] {
-  const data = pools.flatMap((rows) => rows.map((pool) => poolNode[pool]!))
-  return [node, failoverNode, ...data].filter((node) => node >= 0)
+  const replicaNodes = pools.flatMap((rows) => rows.map((pool) => poolNode[pool]!))
+  return [node, failoverNode, ...replicaNodes].filter((node) => node >= 0)
 }

@@ -9,7 +9,7 @@ import {
 } from './fixture.ts'
 import { applyMove, type Objective, planRebalance, type RebalancePlan } from './index.ts'
 
-/** Ganeti's score of a random fleet, with sums written out anew. */
+/** Ganeti's score of a random fleet, computed independently of the code under test. */
 function ganetiScore(fleet: Fleet): number {
   const nodes = Array.from({ length: fleet.nodeCount }, (_, node) => node)
   const vms = fleet.vms.values()
@@ -92,25 +92,25 @@ function walk(fleet: Fleet, { moves }: RebalancePlan, look: (fleet: Fleet, at: n
   return at
 }
 
-describe.each(SHAPES)('a plan for $hosts hosts, seed $seed', (shape) => {
+describe.each(SHAPES)('a rebalance plan for $nodes nodes, seed $seed', (shape) => {
   const fleet = randomFleet(shape)
   const objective = ganetiOf(fleet)
   const plan = planRebalance(fleet, STRICT_RULES, { objective, seed: 1, evaluations: 40_000 })
 
-  test('begins with a fleet that keeps the rules and leaves it alone', () => {
+  test('starts from a valid fleet and does not modify it', () => {
     expect(brokenRules(fleet)).toEqual([])
     expect(fleet.vms.values()).toEqual(randomFleet(shape).vms.values())
   })
-  test('makes the fleet better', () => {
+  test('improves the score', () => {
     expect(plan.moves.length).toBeGreaterThan(0)
     expect(plan.after.score).toBeLessThan(plan.before.score)
   })
-  test('keeps every rule after every step', () => {
+  test('satisfies every placement rule after every step', () => {
     walk(fleet, plan, (at, index) => {
       expect(brokenRules(at), `after move ${index + 1}`).toEqual([])
     })
   })
-  test('has room for both replicas while one is copied', () => {
+  test('leaves pool space for both the old and the new replica during a copy', () => {
     const at = fleet.clone()
     for (const step of new Set(plan.moves.map((move) => move.step))) {
       const moves = plan.moves.filter((move) => move.step === step)
@@ -124,7 +124,7 @@ describe.each(SHAPES)('a plan for $hosts hosts, seed $seed', (shape) => {
       for (const move of moves) applyMove(at, move)
     }
   })
-  test('claims the scores that there are', () => {
+  test('reports scores that match an independent computation', () => {
     expect(plan.before.score).toBeCloseTo(ganetiScore(fleet), 9)
     let before = plan.before.score
     const end = walk(fleet, plan, (at, index) => {
@@ -138,7 +138,7 @@ describe.each(SHAPES)('a plan for $hosts hosts, seed $seed', (shape) => {
     expect(plan.after.score).toBeCloseTo(ganetiScore(end), 9)
     expect(plan.trajectory.at(-1)?.score).toBeCloseTo(plan.after.score, 9)
   })
-  test('claims the bytes it copies', () => {
+  test('reports the number of bytes that its moves copy', () => {
     const copied = plan.moves.reduce((sum, move) => sum + move.copiedBytes, 0)
     expect(plan.copiedBytes).toBe(copied)
 
@@ -146,13 +146,13 @@ describe.each(SHAPES)('a plan for $hosts hosts, seed $seed', (shape) => {
       expect(copiedBytes).toBe(kind === 'Replica' ? fleet.volumes.get(subject)!.sizeBytes : 0)
     }
   })
-  test('leaves what is pinned', () => {
+  test('does not move pinned workloads', () => {
     for (const { kind, subject } of plan.moves) {
       if (kind === 'Replica') expect(fleet.volumes.get(subject)!.pinned).toBe(false)
       if (kind === 'Migrate') expect(fleet.vms.get(subject)!.pinned).toBe(false)
     }
   })
-  test('is the same each time', () => {
+  test('is deterministic for the same seed', () => {
     const again = planRebalance(fleet, STRICT_RULES, { objective, seed: 1, evaluations: 40_000 })
     expect(again).toEqual(plan)
   })

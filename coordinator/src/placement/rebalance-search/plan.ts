@@ -16,19 +16,19 @@ import { createRebalanceState } from './search-state.ts'
 import { moveCostBytes, type RebalanceSearch } from './targets.ts'
 import { buildMoveUnits, type MoveRules, writePlacement } from './units.ts'
 
-/** What a plan is to reach, and what it may cost. */
+/** The objective and limits of a rebalance search. */
 export interface RebalanceOptions {
   readonly objective: Objective
-  /** Most bytes of volumes to copy; left out: no limit. */
+  /** The maximum number of volume bytes to copy; unlimited by default. */
   readonly budgetBytes?: number
-  /** Most moves; left out: no limit. */
+  /** Unlimited by default. */
   readonly maximumMoves?: number
   /** 1 for nodes that VMs and replicas may move from or to; all by default. */
   readonly nodes?: Uint8Array
   /**
-   * What copying has to be worth: copying all that the pools have promised would have to lower the
-   * score by this many times the score that is left when no single move is of use any more.
-   * 0 copies whatever gains anything; left out: 1.5.
+   * How heavily copying is penalized. Copying all provisioned bytes costs this factor times the
+   * score that remains after the first greedy descent. With 0, any gain justifies a copy.
+   * Defaults to 1.5.
    */
   readonly thrift?: number
   /** Equal fleets, rules and options give equal plans. */
@@ -46,7 +46,7 @@ export interface ScoreBreakdown {
   readonly terms: readonly number[]
 }
 
-/** A point of a plan at which the fleet is better than at every point before. */
+/** A point in a plan at which the score is better than at every earlier point. */
 export interface PlanCheckpoint {
   /** Moves until then. */
   readonly moves: number
@@ -61,68 +61,75 @@ export interface RebalancePlan {
   readonly copiedBytes: number
   readonly before: ScoreBreakdown
   readonly after: ScoreBreakdown
-  /** Where it may well end early, each better than all before; between them workloads swap. */
+  /** Good points at which to stop early. Between them, a half-done swap can worsen the score. */
   readonly trajectory: readonly PlanCheckpoint[]
-  /** Places that were looked at. */
+  /** The number of placements that were evaluated. */
   readonly evaluations: number
 }
 
-/** Thrifts of the stages before the last. */
-const EARLY_THRIFTS = [10, 6, 4, 2.5]
-const USUAL_THRIFT = 1.5
+/** The copy penalties (`thrift`) of the stages before the last. */
+const EARLY_COPY_PENALTIES = [10, 6, 4, 2.5]
+const DEFAULT_COPY_PENALTY = 1.5
 const EVALUATIONS_PER_PAIR = 150
 const MAXIMUM_EVALUATIONS = 10_000_000
 
-/** Plans moves; the fleet stays as it is. */
+/** Plans the moves of a rebalance, without modifying `fleet`. */
 export function planRebalance(
   fleet: Fleet,
   rules: MoveRules,
   options: RebalanceOptions,
 ): RebalancePlan {
-  const desk = createDesk(fleet.clone(), rules, options)
-  const before = appraise(desk.board.parts())
-  const thrift = options.thrift ?? USUAL_THRIFT
-  const thrifts = [...EARLY_THRIFTS.filter((early) => early > thrift), thrift]
+  const context = createSearchContext(fleet.clone(), rules, options)
+  const before = breakdownOf(context.board.parts())
+  const finalPenalty = options.thrift ?? DEFAULT_COPY_PENALTY
+  const copyPenalties = [
+    ...EARLY_COPY_PENALTIES.filter((early) => early > finalPenalty),
+    finalPenalty,
+  ]
+
   const steps: RebalanceStep[] = []
-  for (const [stage, each] of thrifts.entries()) {
-    runStage(desk, steps, { thrift: each, stagesLeft: thrifts.length - stage })
+  for (const [stage, penalty] of copyPenalties.entries()) {
+    runStage(context, steps, { thrift: penalty, stagesLeft: copyPenalties.length - stage })
   }
 
   return {
     moves: numberMoves(fleet, steps, before.score),
     copiedBytes: steps.reduce((sum, step) => sum + step.copiedBytes, 0),
     before,
-    after: appraise(steps.at(-1)?.parts ?? before.terms),
-    trajectory: stopsOf(steps, before.score),
-    evaluations: desk.board.probes(),
+    after: breakdownOf(steps.at(-1)?.parts ?? before.terms),
+    trajectory: checkpointsOf(steps, before.score),
+    evaluations: context.board.probes(),
   }
 }
 
-function stopsOf(steps: readonly RebalanceStep[], before: number): readonly PlanCheckpoint[] {
-  const stops: PlanCheckpoint[] = []
-  let best = before
+function checkpointsOf(
+  steps: readonly RebalanceStep[],
+  initialScore: number,
+): readonly PlanCheckpoint[] {
+  const checkpoints: PlanCheckpoint[] = []
+  let bestScore = initialScore
   let copiedBytes = 0
   let moves = 0
   for (const step of steps) {
     copiedBytes += step.copiedBytes
     moves += step.moves
-    if (step.score >= best) continue
+    if (step.score >= bestScore) continue
 
-    best = step.score
-    stops.push({ moves, copiedBytes, score: best })
+    bestScore = step.score
+    checkpoints.push({ moves, copiedBytes, score: bestScore })
   }
 
-  return stops
+  return checkpoints
 }
 
-function appraise(terms: readonly number[]): ScoreBreakdown {
+function breakdownOf(terms: readonly number[]): ScoreBreakdown {
   return { score: terms.reduce((sum, term) => sum + term, 0), terms }
 }
 
-type Desk = ReturnType<typeof createDesk>
+type SearchContext = ReturnType<typeof createSearchContext>
 
-/** What all stages share. */
-function createDesk(fleet: Fleet, rules: MoveRules, options: RebalanceOptions) {
+/** Creates the state that all search stages share. */
+function createSearchContext(fleet: Fleet, rules: MoveRules, options: RebalanceOptions) {
   const { places, units } = buildMoveUnits(fleet, rules)
   const board = createRebalanceState(fleet, units, places, options.objective)
   const reach = createAllowedPlacements({
@@ -135,7 +142,10 @@ function createDesk(fleet: Fleet, rules: MoveRules, options: RebalanceOptions) {
   })
 
   const movable = units.filter(reach.movable)
-  const shadowed = units.some(({ dynamic, volumes }) => dynamic || volumes.some((v) => v.dynamic))
+  const hasDynamicRules = units.some(
+    ({ dynamic, volumes }) => dynamic || volumes.some((volume) => volume.dynamic),
+  )
+
   return {
     fleet,
     options,
@@ -147,73 +157,77 @@ function createDesk(fleet: Fleet, rules: MoveRules, options: RebalanceOptions) {
     evaluations:
       options.evaluations ??
       Math.min(EVALUATIONS_PER_PAIR * movable.length * fleet.nodeCount, MAXIMUM_EVALUATIONS),
-    /** Keeps the fleet as the board is, if a rule looks at it. */
-    put(unit: RebalanceSearch['units'][number], place: RebalanceSearch['start'][number]): void {
-      board.put(place)
-      if (shadowed) writePlacement(fleet, unit, place)
+    /** Places the lifted unit. Also updates the fleet, if dynamic rules read it. */
+    put(unit: RebalanceSearch['units'][number], placement: RebalanceSearch['start'][number]): void {
+      board.put(placement)
+      if (hasDynamicRules) writePlacement(fleet, unit, placement)
     },
-    /** What a byte costs at a thrift of 1; known when the first descent has ended. */
+    /** The score cost of a copied byte when `thrift` is 1; set after the first greedy descent. */
     unitPrice: undefined as number | undefined,
   }
 }
 
-/** Searches from where the board stands, takes the steps there and adds them. */
+/** Searches for a better placement, applies the worthwhile steps and appends them to `steps`. */
 function runStage(
-  desk: Desk,
+  context: SearchContext,
   steps: RebalanceStep[],
   { stagesLeft, thrift }: { readonly thrift: number; readonly stagesLeft: number },
 ): void {
-  const { board, chance, evaluations, fleet, movable, options } = desk
-  const spent = steps.reduce((sum, step) => sum + step.copiedBytes, 0)
-  const free: RebalanceSearch = {
-    ...desk,
+  const { board, chance, evaluations, fleet, movable, options } = context
+  const spentBytes = steps.reduce((sum, step) => sum + step.copiedBytes, 0)
+  const unpricedSearch: RebalanceSearch = {
+    ...context,
     nodeCount: fleet.nodeCount,
     start: [...board.places],
-    budgetBytes: (options.budgetBytes ?? Number.POSITIVE_INFINITY) - spent,
+    budgetBytes: (options.budgetBytes ?? Number.POSITIVE_INFINITY) - spentBytes,
     price: 0,
   }
 
-  const left = evaluations - board.probes()
-  if (movable.length === 0 || left <= 0) return
+  const remainingEvaluations = evaluations - board.probes()
+  if (movable.length === 0 || remainingEvaluations <= 0) return
 
-  runGreedyDescent(free, movable, left / 2)
+  runGreedyDescent(unpricedSearch, movable, remainingEvaluations / 2)
 
-  const promised = fleet.poolPromised.reduce((sum, bytes) => sum + bytes, 0)
-  desk.unitPrice ??= promised > 0 ? Math.abs(board.score()) / promised : 0
+  const provisionedBytes = fleet.poolPromised.reduce((sum, bytes) => sum + bytes, 0)
+  context.unitPrice ??= provisionedBytes > 0 ? Math.abs(board.score()) / provisionedBytes : 0
 
-  const game = { ...free, price: desk.unitPrice * thrift }
-  anneal(game, movable, (evaluations - board.probes()) / stagesLeft, chance)
+  const search = { ...unpricedSearch, price: context.unitPrice * thrift }
+  anneal(search, movable, (evaluations - board.probes()) / stagesLeft, chance)
 
+  // Rewind to the start of the stage, to reach the result by direct moves.
   const targets = [...board.places]
-  applyUnitPlacements(game, game.start)
+  applyUnitPlacements(search, search.start)
 
   const moves = steps.reduce((sum, step) => sum + step.moves, 0)
   const maximumMoves = (options.maximumMoves ?? Number.POSITIVE_INFINITY) - moves
-  const before = appraise(board.parts()).score
-  const taken = takeSteps(game, targets, fleet, maximumMoves)
-  const useful = usefulSteps(game, taken, before)
-  for (const { from, unit } of taken.slice(useful).reverse()) {
+  const initialScore = breakdownOf(board.parts()).score
+  const stageSteps = takeSteps(search, targets, fleet, maximumMoves)
+
+  // Undo the trailing steps that cost more than they gain.
+  const usefulCount = countUsefulSteps(search, stageSteps, initialScore)
+  for (const { from, unit } of stageSteps.slice(usefulCount).reverse()) {
     board.lift(unit)
-    desk.put(unit, from)
+    context.put(unit, from)
   }
 
-  steps.push(...taken.slice(0, useful))
+  steps.push(...stageSteps.slice(0, usefulCount))
 }
 
-/** How many of the steps are worth what they cost: the rest only makes it worse. */
-function usefulSteps(
-  game: RebalanceSearch,
+/** The number of leading steps that gives the lowest sum of score and copying cost. */
+function countUsefulSteps(
+  search: RebalanceSearch,
   steps: readonly RebalanceStep[],
-  before: number,
+  initialScore: number,
 ): number {
-  const costs = new Map<RebalanceStep['unit'], number>()
+  const costByUnit = new Map<RebalanceStep['unit'], number>()
   let cost = 0
-  let best = { total: before, steps: 0 }
+  let best = { total: initialScore, steps: 0 }
   for (const [index, { score, to, unit }] of steps.entries()) {
-    const now = moveCostBytes(game, unit, to)
-    cost += now - (costs.get(unit) ?? 0)
-    costs.set(unit, now)
-    const total = score + game.price * cost
+    const unitCost = moveCostBytes(search, unit, to)
+    cost += unitCost - (costByUnit.get(unit) ?? 0)
+    costByUnit.set(unit, unitCost)
+
+    const total = score + search.price * cost
     if (total < best.total - SMALLEST_GAIN) best = { total, steps: index + 1 }
   }
 

@@ -8,24 +8,24 @@ import type { RebalanceState } from './search-state.ts'
 import { alignReplicaOrder, isSamePlacement, type MoveUnit, type UnitPlacement } from './units.ts'
 
 /** Replicas that move from one node to another, with their targets. */
-interface Group {
+interface ReplicaGroup {
   readonly changes: readonly { readonly volume: number; readonly index: number; pool: number }[]
 }
 
-/** Differences between the replicas of two places, grouped by the nodes they leave and reach. */
+/** The replica moves between two placements, grouped by source and target node. */
 export function groupReplicaChanges(
   poolNode: Int32Array,
   from: UnitPlacement,
   to: UnitPlacement,
-): readonly Group[] {
+): readonly ReplicaGroup[] {
   const groups = new Map<string, { volume: number; index: number; pool: number }[]>()
   const target = alignReplicaOrder(from, to)
   for (const [volume, rows] of from.pools.entries()) {
-    for (const [index, before] of rows.entries()) {
+    for (const [index, sourcePool] of rows.entries()) {
       const pool = target.pools[volume]![index]!
-      if (pool === before) continue
+      if (pool === sourcePool) continue
 
-      const key = `${poolNode[before]}>${poolNode[pool]}`
+      const key = `${poolNode[sourcePool]}>${poolNode[pool]}`
       const changes = groups.get(key) ?? []
       changes.push({ volume, index, pool })
       groups.set(key, changes)
@@ -35,10 +35,10 @@ export function groupReplicaChanges(
   return [...groups.values()].map((changes) => ({ changes }))
 }
 
-/** The replicas after some groups have gone. */
+/** The pools of each volume's replicas after the given groups have moved. */
 export function withReplicaChanges(
   pools: UnitPlacement['pools'],
-  groups: readonly Group[],
+  groups: readonly ReplicaGroup[],
 ): UnitPlacement['pools'] {
   if (groups.length === 0) return pools
 
@@ -50,39 +50,42 @@ export function withReplicaChanges(
   return after
 }
 
-interface Stop {
+interface Waypoint {
   readonly place: UnitPlacement
-  /** Bit mask of the groups that have gone. */
+  /** A bit mask of the replica groups that have moved. */
   readonly gone: number
-  readonly before: Stop | undefined
+  readonly before: Waypoint | undefined
 }
 
 /**
- * The shortest way, without its beginning, for the unit that is lifted off the board; undefined if
- * every way would break a rule.
+ * Finds the shortest sequence of placements from `from` (excluded) to `to`, by breadth-first
+ * search. The unit must be lifted. Returns undefined if every route would break a rule.
  */
 export function findShortestRoute(
-  board: RebalanceState,
-  reach: AllowedPlacements,
-  groups: readonly Group[],
-  leg: { readonly unit: MoveUnit; readonly from: UnitPlacement; readonly to: UnitPlacement },
+  searchState: RebalanceState,
+  allowedPlacements: AllowedPlacements,
+  groups: readonly ReplicaGroup[],
+  move: { readonly unit: MoveUnit; readonly from: UnitPlacement; readonly to: UnitPlacement },
 ): readonly UnitPlacement[] | undefined {
-  const { from, to, unit } = leg
+  const { from, to, unit } = move
   /** The VM passes only through its initial and final nodes and failover nodes. */
-  const nodes = [from.node, from.failoverNode, to.node, to.failoverNode]
-  const seen = new Set<string>()
-  const stops: Stop[] = [{ place: from, gone: 0, before: undefined }]
-  for (const stop of stops) {
-    if (isSamePlacement(stop.place, to)) return pathTo(stop)
+  const transitNodes = [from.node, from.failoverNode, to.node, to.failoverNode]
+  const visited = new Set<string>()
+  const queue: Waypoint[] = [{ place: from, gone: 0, before: undefined }]
+  for (const waypoint of queue) {
+    if (isSamePlacement(waypoint.place, to)) return pathTo(waypoint)
 
-    for (const next of onward(reach, groups, unit, stop)) {
+    for (const next of nextWaypoints(allowedPlacements, groups, unit, waypoint)) {
       const key = `${next.place.node} ${next.place.failoverNode} ${next.gone}`
-      if (seen.has(key)) continue
+      if (visited.has(key)) continue
 
-      seen.add(key)
+      visited.add(key)
 
-      if (nodes.includes(next.place.node) && board.probe(next.place) < Number.POSITIVE_INFINITY) {
-        stops.push(next)
+      if (
+        transitNodes.includes(next.place.node) &&
+        searchState.probe(next.place) < Number.POSITIVE_INFINITY
+      ) {
+        queue.push(next)
       }
     }
   }
@@ -90,36 +93,39 @@ export function findShortestRoute(
   return undefined
 }
 
-function* onward(
-  reach: AllowedPlacements,
-  groups: readonly Group[],
+function* nextWaypoints(
+  allowedPlacements: AllowedPlacements,
+  groups: readonly ReplicaGroup[],
   unit: MoveUnit,
-  stop: Stop,
-): Generator<Stop> {
-  const { gone, place } = stop
-  for (const seat of reach.seats(unit, place, place.pools)) {
-    yield { place: { ...seat, pools: place.pools }, gone, before: stop }
+  waypoint: Waypoint,
+): Generator<Waypoint> {
+  const { gone, place } = waypoint
+  for (const vmNodes of allowedPlacements.seats(unit, place, place.pools)) {
+    yield { place: { ...vmNodes, pools: place.pools }, gone, before: waypoint }
   }
 
   for (const [index, group] of groups.entries()) {
     if (gone & (1 << index)) continue
 
     const pools = withReplicaChanges(place.pools, [group])
-    const allowed = group.changes.every(({ volume }) =>
-      reach.allows(unit, volume, place.pools[volume]!, pools[volume]!),
+    const isAllowed = group.changes.every(({ volume }) =>
+      allowedPlacements.allows(unit, volume, place.pools[volume]!, pools[volume]!),
     )
-    if (!allowed) continue
+    if (!isAllowed) continue
 
-    for (const seat of reach.seats(unit, place, pools)) {
-      if (seat.node !== place.node) continue
+    for (const vmNodes of allowedPlacements.seats(unit, place, pools)) {
+      if (vmNodes.node !== place.node) continue
 
-      yield { place: { ...seat, pools }, gone: gone | (1 << index), before: stop }
+      yield { place: { ...vmNodes, pools }, gone: gone | (1 << index), before: waypoint }
     }
   }
 }
 
-function pathTo(stop: Stop): readonly UnitPlacement[] {
-  const places: UnitPlacement[] = []
-  for (let at: Stop | undefined = stop; at?.before; at = at.before) places.unshift(at.place)
-  return places
+function pathTo(waypoint: Waypoint): readonly UnitPlacement[] {
+  const placements: UnitPlacement[] = []
+  for (let current: Waypoint | undefined = waypoint; current?.before; current = current.before) {
+    placements.unshift(current.place)
+  }
+
+  return placements
 }

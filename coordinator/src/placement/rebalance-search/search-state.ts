@@ -18,28 +18,28 @@ import type { MoveUnit, UnitPlacement } from './units.ts'
 export interface RebalanceState {
   /** Where each unit is, or was before it was lifted. */
   readonly places: readonly UnitPlacement[]
-  /** Promised part of the capacity of a pool. */
+  /** The provisioned fraction of a pool's capacity. */
   fullness(pool: number): number
   score(): number
   /** The share of each term of the objective in the score, free of rounding errors. */
   parts(): number[]
-  /** Places probed so far. */
+  /** The number of placements evaluated so far. */
   probes(): number
-  /** Takes a unit off; only one may be off at a time. */
+  /** Temporarily removes a unit's load. Only one unit may be lifted at a time. */
   lift(unit: MoveUnit): void
   /**
-   * The score with the lifted unit at a place; Infinity if it does not fit there. What is too full
-   * already may stay so, but not get fuller.
+   * The score with the lifted unit at a placement; Infinity if it does not fit. An overloaded node
+   * or pool may stay overloaded, but its load must not grow.
    */
-  probe(place: UnitPlacement): number
-  /** Puts the lifted unit down. */
-  put(place: UnitPlacement): void
+  probe(placement: UnitPlacement): number
+  /** Adds the lifted unit back, at the given placement. */
+  put(placement: UnitPlacement): void
 }
 
-const VM = 1
-const STANDBY = 2
+const RUNS_VM = 1
+const IS_FAILOVER_NODE = 2
 
-/** Changes after which rounding errors are forgotten. */
+/** The score is recomputed after this many changes, to discard accumulated rounding errors. */
 const REFRESH_AFTER = 4096
 
 /** Starts from the fleet's current placements. */
@@ -53,7 +53,7 @@ export function createRebalanceState(
   const loads = createLoads(fleet)
   const counters = createCounters(fleet, units, objective.terms)
   const { counts, totals } = counters
-  const gauge = createIncrementalScore(objective.terms, totals, counts, objective.excluded)
+  const scorer = createIncrementalScore(objective.terms, totals, counts, objective.excluded)
   const touched: TouchedNodeCounts = {
     count: 0,
     nodes: new Int32Array(MAX_TOUCHED_NODES),
@@ -61,26 +61,26 @@ export function createRebalanceState(
   }
 
   const roles = new Uint8Array(MAX_TOUCHED_NODES)
-  const bytes = new Float64Array(MAX_TOUCHED_NODES)
+  const addedBytes = new Float64Array(MAX_TOUCHED_NODES)
   let lifted: MoveUnit
 
-  /** Loss domain of the VM being probed. */
+  /** The failure domain of the VM's node in the placement being probed. */
   let domain = -1
   let changes = 0
   let probes = 0
 
-  const after: LoadsAfterChange = {
+  const loadsAfter: LoadsAfterChange = {
     used: (column, slot) =>
       loads.used[column]![touched.nodes[slot]!]! +
-      (roles[slot]! & VM ? unitResourceAmount(lifted, column) : 0),
+      (roles[slot]! & RUNS_VM ? unitResourceAmount(lifted, column) : 0),
     kept(column, slot) {
       const reserve = loads.reserves[column]
       const node = touched.nodes[slot]!
       if (!reserve) return 0
-      if (!(roles[slot]! & STANDBY)) return reserve.byNode[node]!
+      if (!(roles[slot]! & IS_FAILOVER_NODE)) return reserve.byNode[node]!
       return reserve.reserveWith(node, domain, unitResourceAmount(lifted, column))
     },
-    bytes: (slot) => loads.bytes[touched.nodes[slot]!]! + bytes[slot]!,
+    bytes: (slot) => loads.bytes[touched.nodes[slot]!]! + addedBytes[slot]!,
   }
 
   function slotOf(node: number): number {
@@ -91,85 +91,87 @@ export function createRebalanceState(
     const slot = touched.count++
     touched.nodes[slot] = node
     roles[slot] = 0
-    bytes[slot] = 0
+    addedBytes[slot] = 0
 
-    for (let t = 0; t < counts.length; t++) {
-      touched.counts[t * MAX_TOUCHED_NODES + slot] = counts[t]![node]!
+    for (let term = 0; term < counts.length; term++) {
+      touched.counts[term * MAX_TOUCHED_NODES + slot] = counts[term]![node]!
     }
 
     return slot
   }
 
   /** Accounts for a placement on the nodes it affects. */
-  function touch({ node, pools, failoverNode }: UnitPlacement, sign: 1 | -1): void {
+  function countOnAffectedNodes({ node, pools, failoverNode }: UnitPlacement, sign: 1 | -1): void {
     touched.count = 0
 
     if (node >= 0) {
       const slot = slotOf(node)
-      roles[slot]! |= VM
+      roles[slot]! |= RUNS_VM
       counters.addVm(touched, slot, lifted.row, sign)
     }
 
     if (failoverNode >= 0) {
       const slot = slotOf(failoverNode)
-      roles[slot]! |= STANDBY
+      roles[slot]! |= IS_FAILOVER_NODE
       counters.addStandby(touched, slot, sign)
     }
 
-    for (let v = 0; v < pools.length; v++) {
-      const size = sign * lifted.volumes[v]!.sizeBytes
-      const rows = pools[v]!
+    for (let volume = 0; volume < pools.length; volume++) {
+      const size = sign * lifted.volumes[volume]!.sizeBytes
+      const rows = pools[volume]!
       for (let i = 0; i < rows.length; i++) {
         const slot = slotOf(fleet.poolNode[rows[i]!]!)
-        bytes[slot]! += size
+        addedBytes[slot]! += size
         counters.addBytes(touched, slot, size)
       }
     }
   }
 
-  function settle(place: UnitPlacement, sign: 1 | -1): void {
-    touch(place, sign)
-    loads.settle(lifted, place, sign)
-    roles.fill(0, 0, touched.count)
-    bytes.fill(0, 0, touched.count)
-    counters.finish(touched, after)
+  function applyPlacement(placement: UnitPlacement, sign: 1 | -1): void {
+    countOnAffectedNodes(placement, sign)
+    loads.settle(lifted, placement, sign)
 
-    for (let t = 0; t < counts.length; t++) {
+    // The loads now include the change, so `loadsAfter` must not add it again.
+    roles.fill(0, 0, touched.count)
+    addedBytes.fill(0, 0, touched.count)
+    counters.finish(touched, loadsAfter)
+
+    for (let term = 0; term < counts.length; term++) {
       for (let slot = 0; slot < touched.count; slot++) {
-        counts[t]![touched.nodes[slot]!] = touched.counts[t * MAX_TOUCHED_NODES + slot]!
+        counts[term]![touched.nodes[slot]!] = touched.counts[term * MAX_TOUCHED_NODES + slot]!
       }
     }
 
-    gauge.apply(touched)
-    if (++changes % REFRESH_AFTER === 0) gauge.refresh()
+    scorer.apply(touched)
+    if (++changes % REFRESH_AFTER === 0) scorer.refresh()
   }
 
   return {
     places,
     fullness: loads.fullness,
-    score: gauge.score,
+    score: scorer.score,
     parts() {
-      gauge.refresh()
-      return gauge.parts()
+      scorer.refresh()
+      return scorer.parts()
     },
     probes: () => probes,
     lift(unit) {
       lifted = unit
       loads.remember(places[unit.row]!)
-      settle(places[unit.row]!, -1)
+      applyPlacement(places[unit.row]!, -1)
     },
-    probe(place) {
+    probe(placement) {
       probes++
-      if (!loads.fits(lifted, place)) return Number.POSITIVE_INFINITY
+      if (!loads.fits(lifted, placement)) return Number.POSITIVE_INFINITY
 
-      domain = place.node < 0 ? -1 : fleet.lossDomains[place.node]!
-      touch(place, 1)
-      counters.finish(touched, after)
-      return gauge.scoreWith(touched)
+      domain = placement.node < 0 ? -1 : fleet.lossDomains[placement.node]!
+      countOnAffectedNodes(placement, 1)
+      counters.finish(touched, loadsAfter)
+      return scorer.scoreWith(touched)
     },
-    put(place) {
-      settle(place, 1)
-      places[lifted.row] = place
+    put(placement) {
+      applyPlacement(placement, 1)
+      places[lifted.row] = placement
     },
   }
 }

@@ -12,7 +12,7 @@ import {
   SPREAD_OBJECTIVE,
 } from './index.ts'
 
-/** Machines of one unit of memory with a volume of 10 bytes, by host and standby. */
+/** VMs with one unit of memory and a 10-byte volume each, given as [node, failover node]. */
 function smallFleet(nodes: number, places: readonly (readonly [number, number])[]): Fleet {
   const fleet = createFleet({
     nodes: Array.from({ length: nodes }, (_, node) => ({
@@ -73,7 +73,7 @@ interface Case {
 
 const CASES: readonly Case[] = [
   {
-    title: 'what is even stays',
+    title: 'a balanced fleet needs no moves',
     fleet: smallFleet(2, [
       [0, 1],
       [1, 0],
@@ -82,7 +82,7 @@ const CASES: readonly Case[] = [
     plan: [],
   },
   {
-    title: 'a machine goes to its standby, which copies nothing',
+    title: 'a VM migrates to its failover node, which needs no replica copy',
     fleet: smallFleet(2, [
       [0, 1],
       [0, 1],
@@ -91,7 +91,7 @@ const CASES: readonly Case[] = [
     plan: ['Migrate a 0 > 1, standby of a 0'],
   },
   {
-    title: 'a new host gets replicas',
+    title: 'an empty node receives replicas',
     fleet: smallFleet(3, [
       [0, 1],
       [0, 1],
@@ -101,7 +101,7 @@ const CASES: readonly Case[] = [
     plan: ['Replica b-data 1 > 2, standby of b 2', 'Replica c-data 0 > 2, standby of c 2'],
   },
   {
-    title: 'hosts that take no part get and give nothing',
+    title: 'no replica moves to a node that is excluded from the rebalance',
     fleet: smallFleet(3, [
       [0, 1],
       [0, 1],
@@ -112,7 +112,7 @@ const CASES: readonly Case[] = [
     plan: [],
   },
   {
-    title: 'a rule of domains keeps replicas in different racks',
+    title: 'a failure domain rule keeps replicas in different racks',
     fleet: smallFleet(3, [
       [0, 1],
       [0, 1],
@@ -127,7 +127,7 @@ const CASES: readonly Case[] = [
     plan: ['Replica a-data 1 > 2, standby of a 2'],
   },
   {
-    title: 'a mask that depends on others is asked again: two of a kind are not together',
+    title: 'a dynamic node mask is re-evaluated, so VMs with anti-affinity end up apart',
     fleet: smallFleet(2, [
       [0, 1],
       [0, 1],
@@ -139,7 +139,7 @@ const CASES: readonly Case[] = [
     plan: ['Migrate a 0 > 1, standby of a -1', 'Migrate c 0 > 1, standby of c -1'],
   },
   {
-    title: 'a mask keeps machines off a host',
+    title: 'a VM does not migrate to a node that its mask excludes',
     fleet: smallFleet(2, [
       [0, 1],
       [0, 1],
@@ -163,13 +163,13 @@ test.each(CASES)('$title', ({ fleet, nodes, objective, plan, rules }) => {
   expect(told(planRebalance(fleet, { ...STRICT_RULES, ...rules }, options))).toEqual(plan)
 })
 
-/** Twins, a and b or c and d, want different hosts. */
+/** Anti-affinity between the VMs a and b, and between c and d. */
 function withoutTwin(vm: string, fleet: Fleet): Uint8Array {
   const twin = fleet.vms.get({ a: 'b', b: 'a', c: 'd', d: 'c' }[vm]!)!
   return Uint8Array.from(fleet.nodes, (_, row) => Number(row !== twin.node))
 }
 
-/** The fleet after a plan for it. */
+/** The fleet after planning and applying a rebalance. */
 function after(fleet: Fleet, objective: Objective, rules: Partial<MoveRules> = {}): Fleet {
   const plan = planRebalance(
     fleet,
@@ -183,7 +183,7 @@ function after(fleet: Fleet, objective: Objective, rules: Partial<MoveRules> = {
   return end
 }
 
-test('the usual objective evens out memory, storage and what is kept', () => {
+test('the spread objective balances memory, storage and failover reservations', () => {
   const end = after(smallFleet(4, Array(8).fill([0, 1])), SPREAD_OBJECTIVE)
   expect([...end.columns[0]!.used]).toEqual([2, 2, 2, 2])
   expect([...end.poolPromised]).toEqual([40, 40, 40, 40])
@@ -191,7 +191,7 @@ test('the usual objective evens out memory, storage and what is kept', () => {
   expect(brokenRules(end)).toEqual([])
 })
 
-test('the objective of capacity frees a large hole', () => {
+test('the capacity objective consolidates free capacity for a large VM', () => {
   const fleet = smallFleet(3, [
     [0, 1],
     [1, 2],
@@ -210,7 +210,7 @@ test('the objective of capacity frees a large hole', () => {
   expect(holes(after(fleet, capacityObjective(needs)))).toBe(1)
 })
 
-test('the objective of load separates the busy', () => {
+test('the load objective separates busy VMs', () => {
   const fleet = smallFleet(2, [
     [0, 1],
     [0, 1],
@@ -229,7 +229,7 @@ test('the objective of load separates the busy', () => {
   expect(vms.get('a')!.node).not.toBe(vms.get('b')!.node)
 })
 
-test('a volume without a machine moves by itself', () => {
+test('a volume that no VM uses moves on its own', () => {
   const fleet = smallFleet(3, [])
   for (const name of ['x', 'y', 'z']) {
     fleet.putVolume({ name, sizeBytes: 10, pools: [0], pinned: false })
@@ -238,7 +238,7 @@ test('a volume without a machine moves by itself', () => {
   expect([...after(fleet, EVEN_STORAGE).poolPromised]).toEqual([10, 10, 10])
 })
 
-test('a volume that machines share stays with all of them', () => {
+test('a shared volume stays local to all VMs that use it', () => {
   const fleet = smallFleet(4, [
     [0, 1],
     [0, 1],
@@ -263,7 +263,7 @@ test('a volume that machines share stays with all of them', () => {
   }
 })
 
-test('a machine that needs no data at hand goes anywhere, with its standby elsewhere', () => {
+test('a VM without data locality can move to any node, and gets a different failover node', () => {
   const fleet = smallFleet(3, [
     [0, 1],
     [0, 1],
@@ -279,7 +279,7 @@ test('a machine that needs no data at hand goes anywhere, with its standby elsew
   expect([...end.poolPromised]).toEqual([30, 30, 0])
 })
 
-test('what is too full already gets emptier, not fuller', () => {
+test('an overloaded node loses load and gains none', () => {
   const fleet = smallFleet(3, [
     [0, 1],
     [0, 1],
@@ -301,7 +301,7 @@ test('an empty fleet has an empty plan', () => {
   expect(plan.moves).toEqual([])
 })
 
-test('a move that does not begin where its subject is, is a mistake', () => {
+test('applying a move fails if the VM or replica is not at the source', () => {
   const fleet = smallFleet(2, [
     [0, 1],
     [0, 1],
@@ -313,7 +313,7 @@ test('a move that does not begin where its subject is, is a mistake', () => {
   expect(() => applyMove(fleet, move!)).toThrow('is not on host 0')
 })
 
-test.each([1, 2, 3])('replicas never share a rack on the way, seed %i', (seed) => {
+test.each([1, 2, 3])('replicas never share a rack at any step of a plan, seed %i', (seed) => {
   const fleet = randomFleet({ seed, nodes: 12, vms: 40, rack: 4, replicas: 3 })
   const racks = fleet.domainsOf('rack')
 

@@ -10,111 +10,117 @@ import { unitResourceAmount } from './counters.ts'
 import type { RebalanceState } from './search-state.ts'
 import { copiedBytes, type MoveUnit, type UnitPlacement } from './units.ts'
 
-/** Everything a search works with. */
+/** The state and limits of one stage of the rebalance search. */
 export interface RebalanceSearch {
   readonly nodeCount: number
   readonly units: readonly MoveUnit[]
   readonly board: RebalanceState
   readonly reach: AllowedPlacements
-  /** Where everything was when the search began: what is back there needs no copy. */
+  /** The placements at the start of the stage. A unit that returns there needs no copying. */
   readonly start: readonly UnitPlacement[]
-  /** Most bytes that may be copied. */
+  /** The maximum number of volume bytes to copy. */
   readonly budgetBytes: number
-  /** What a copied byte has to gain. */
+  /** The score improvement that each copied byte must yield. */
   readonly price: number
-  /** Puts the lifted unit down for good. */
-  put(unit: MoveUnit, place: UnitPlacement): void
+  /** Puts the lifted unit at a placement, and makes the change visible to dynamic rules. */
+  put(unit: MoveUnit, placement: UnitPlacement): void
 }
 
-/** Bytes that have to be copied to bring a unit from where it began to a place. */
+/** The volume bytes to copy to move a unit from its starting placement to the given placement. */
 export function bytesToCopy(
   { start }: RebalanceSearch,
   unit: MoveUnit,
-  place: UnitPlacement,
+  placement: UnitPlacement,
 ): number {
-  return copiedBytes(unit, start[unit.row]!, place)
+  return copiedBytes(unit, start[unit.row]!, placement)
 }
 
-/** Bytes that count for the price: those of volumes, and the memory of a VM that moves. */
-export function moveCostBytes(game: RebalanceSearch, unit: MoveUnit, place: UnitPlacement): number {
-  const moved = place.node !== game.start[unit.row]!.node
-  return bytesToCopy(game, unit, place) + (moved ? unitResourceAmount(unit, MEMORY) : 0)
+/** The cost of a move: the volume bytes to copy, plus the VM's memory if the VM migrates. */
+export function moveCostBytes(
+  search: RebalanceSearch,
+  unit: MoveUnit,
+  placement: UnitPlacement,
+): number {
+  const vmMigrates = placement.node !== search.start[unit.row]!.node
+  return bytesToCopy(search, unit, placement) + (vmMigrates ? unitResourceAmount(unit, MEMORY) : 0)
 }
 
-/** Volumes whose replicas on one node move together or not at all; -1 means all. */
+/** The indexes of the volumes that can move separately; [-1] if all must move together. */
 function movingVolumes({ locality, failoverMode, volumes }: MoveUnit): readonly number[] {
-  const together = volumes.length <= 1 || locality === 'Required' || failoverMode === 'Replica'
-  return together ? [-1] : volumes.map((_, volume) => volume)
+  const moveTogether = volumes.length <= 1 || locality === 'Required' || failoverMode === 'Replica'
+  return moveTogether ? [-1] : volumes.map((_, volume) => volume)
 }
 
-/** Every place that one switch of replicas, a change of seat, or both lead to. */
+/** All placements reached by moving one node's replicas, changing the VM's nodes, or both. */
 export function oneStepTargets(
   { nodeCount, reach }: RebalanceSearch,
   unit: MoveUnit,
-  place: UnitPlacement,
+  placement: UnitPlacement,
 ): UnitPlacement[] {
-  const found: UnitPlacement[] = []
+  const targets: UnitPlacement[] = []
 
   const add = (pools: UnitPlacement['pools']) => {
-    for (const { node, failoverNode } of reach.seats(unit, place, pools)) {
-      if (pools === place.pools && node === place.node && failoverNode === place.failoverNode) {
-        continue
-      }
+    for (const { node, failoverNode } of reach.seats(unit, placement, pools)) {
+      const isUnchanged =
+        pools === placement.pools &&
+        node === placement.node &&
+        failoverNode === placement.failoverNode
+      if (isUnchanged) continue
 
-      found.push({ node, failoverNode, pools })
+      targets.push({ node, failoverNode, pools })
     }
   }
 
-  add(place.pools)
+  add(placement.pools)
 
   for (const volume of movingVolumes(unit)) {
-    for (const from of reach.sources(place)) {
+    for (const from of reach.sources(placement)) {
       for (let to = 0; to < nodeCount; to++) {
-        const pools = reach.switched(unit, place.pools, { from, to, volume })
+        const pools = reach.switched(unit, placement.pools, { from, to, volume })
         if (pools) add(pools)
       }
     }
   }
 
-  return found
+  return targets
 }
 
-/** Places that a step at random leads to: some replicas moved, and any seat with them. */
+/** The placements after a random replica move, or none, with each allowed pair of VM nodes. */
 export function randomTargets(
-  game: RebalanceSearch,
+  search: RebalanceSearch,
   unit: MoveUnit,
-  chance: SeededRandom,
+  random: SeededRandom,
 ): readonly UnitPlacement[] {
-  const { board, nodeCount, reach } = game
-  const place = board.places[unit.row]!
-  if (unit.volumes.length === 0 || chance.next() < SEAT_ONLY) {
-    return seated(game, unit, place, place.pools)
+  const { board, nodeCount, reach } = search
+  const placement = board.places[unit.row]!
+  if (unit.volumes.length === 0 || random.next() < VM_ONLY_PROBABILITY) {
+    return placementsWithPools(search, unit, placement, placement.pools)
   }
 
-  const sources = reach.sources(place)
+  const sources = reach.sources(placement)
   const volumes = movingVolumes(unit)
-  const pools = reach.switched(unit, place.pools, {
-    from: sources[chance.below(sources.length)]!,
-    to: chance.below(nodeCount),
-    volume: volumes[chance.below(volumes.length)]!,
+  const pools = reach.switched(unit, placement.pools, {
+    from: sources[random.below(sources.length)]!,
+    to: random.below(nodeCount),
+    volume: volumes[random.below(volumes.length)]!,
   })
 
-  return pools ? seated(game, unit, place, pools) : []
+  return pools ? placementsWithPools(search, unit, placement, pools) : []
 }
 
-/** How often a step at random leaves the replicas alone. */
-const SEAT_ONLY = 0.1
+/** The probability that a random step moves no replicas. */
+const VM_ONLY_PROBABILITY = 0.1
 
-/** How many units are looked at for one that can make up for a step. */
-const LOOKS = 40
+/** How many random units are sampled to find a swap partner. */
+const PARTNER_SAMPLES = 40
 
-/** Where replicas come from and go to. */
+/** The source and target node rows of a replica move. */
 export interface MoveDirection {
   readonly from: number
   readonly to: number
 }
 
-/** The nodes between which replicas go from one place to another; undefined if none do. */
+/** The nodes that lose and gain replicas between two placements; undefined if there are none. */
 export function findMoveDirection(
   { reach }: RebalanceSearch,
   before: UnitPlacement,
@@ -122,43 +128,43 @@ export function findMoveDirection(
 ): MoveDirection | undefined {
   if (before.pools === after.pools) return undefined
 
-  const old = reach.sources(before)
-  const now = reach.sources(after)
-  const from = old.find((node) => !now.includes(node))
-  const to = now.find((node) => !old.includes(node))
+  const nodesBefore = reach.sources(before)
+  const nodesAfter = reach.sources(after)
+  const from = nodesBefore.find((node) => !nodesAfter.includes(node))
+  const to = nodesAfter.find((node) => !nodesBefore.includes(node))
   return from === undefined || to === undefined ? undefined : { from, to }
 }
 
 /** Another unit that can move in this direction, and its resulting placements. */
 export function findSwapPartner(
-  game: RebalanceSearch,
-  way: MoveDirection,
-  not: MoveUnit,
+  search: RebalanceSearch,
+  direction: MoveDirection,
+  excluded: MoveUnit,
   movable: readonly MoveUnit[],
-  chance: SeededRandom,
+  random: SeededRandom,
 ): { readonly unit: MoveUnit; readonly places: readonly UnitPlacement[] } | undefined {
-  const { board, reach } = game
-  for (let look = 0; look < LOOKS; look++) {
-    const unit = movable[chance.below(movable.length)]!
-    const place = board.places[unit.row]!
-    if (unit === not || !reach.stands(place, way.from)) continue
+  const { board, reach } = search
+  for (let sample = 0; sample < PARTNER_SAMPLES; sample++) {
+    const unit = movable[random.below(movable.length)]!
+    const placement = board.places[unit.row]!
+    if (unit === excluded || !reach.stands(placement, direction.from)) continue
 
     const volumes = movingVolumes(unit)
-    const volume = volumes[chance.below(volumes.length)]!
-    const pools = reach.switched(unit, place.pools, { ...way, volume })
-    if (pools) return { unit, places: seated(game, unit, place, pools) }
+    const volume = volumes[random.below(volumes.length)]!
+    const pools = reach.switched(unit, placement.pools, { ...direction, volume })
+    if (pools) return { unit, places: placementsWithPools(search, unit, placement, pools) }
   }
 
   return undefined
 }
 
-function seated(
+function placementsWithPools(
   { reach }: RebalanceSearch,
   unit: MoveUnit,
-  place: UnitPlacement,
+  placement: UnitPlacement,
   pools: UnitPlacement['pools'],
 ): UnitPlacement[] {
   return reach
-    .seats(unit, place, pools)
+    .seats(unit, placement, pools)
     .map(({ node, failoverNode }) => ({ node, failoverNode, pools }))
 }

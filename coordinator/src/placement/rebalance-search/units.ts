@@ -12,7 +12,7 @@ import type {
   PlacedVolume,
 } from '../fleet/index.ts'
 
-/** What the placement of workloads has to keep, asked by name. */
+/** The placement rules that moves must satisfy, by VM or volume name. */
 export interface MoveRules {
   /** 1 for every node row that the VM may run on or fail over to; undefined allows all. */
   vmNodes(vm: string, fleet: Fleet): Uint8Array | undefined
@@ -33,7 +33,7 @@ export interface UnitVolume {
   readonly dynamic: boolean
 }
 
-/** What moves as one. */
+/** A VM with the volumes that only it uses, or a single shared or unattached volume. */
 export interface MoveUnit {
   readonly row: number
   readonly vm: PlacedVm | undefined
@@ -57,27 +57,33 @@ export interface UnitPlacement {
   readonly pools: readonly (readonly number[])[]
 }
 
-/** The units of a fleet, and where each is; the same order for the same names. */
+/** Splits a fleet into units and their placements. Sorted by name, so plans are deterministic. */
 export function buildMoveUnits(
   fleet: Fleet,
   rules: MoveRules,
 ): { units: MoveUnit[]; places: UnitPlacement[] } {
-  const users = new Map<string, string[]>()
+  const vmsByVolume = new Map<string, string[]>()
   const vms = namesOf(fleet.vms)
   for (const name of vms) {
     for (const volume of fleet.vms.get(name)!.volumes) {
-      if (fleet.volumes.has(volume)) users.set(volume, [...(users.get(volume) ?? []), name])
+      if (fleet.volumes.has(volume)) {
+        vmsByVolume.set(volume, [...(vmsByVolume.get(volume) ?? []), name])
+      }
     }
   }
 
-  const alone = namesOf(fleet.volumes).filter((name) => users.get(name)?.length !== 1)
-  const volumeRows = new Map(alone.map((name, index) => [name, vms.length + index]))
+  const standaloneVolumes = namesOf(fleet.volumes).filter(
+    (name) => vmsByVolume.get(name)?.length !== 1,
+  )
+
+  const volumeRows = new Map(standaloneVolumes.map((name, index) => [name, vms.length + index]))
   const vmRows = new Map(vms.map((name, row) => [name, row]))
-  const volumesOf = (vm: string, own: boolean) =>
+  const volumesOf = (vm: string, exclusive: boolean) =>
     fleet.vms
       .get(vm)!
       .volumes.filter(
-        (volume) => fleet.volumes.has(volume) && (users.get(volume)!.length === 1) === own,
+        (volume) =>
+          fleet.volumes.has(volume) && (vmsByVolume.get(volume)!.length === 1) === exclusive,
       )
 
   const units: MoveUnit[] = [
@@ -93,7 +99,7 @@ export function buildMoveUnits(
         users: [],
       }),
     ),
-    ...alone.map(
+    ...standaloneVolumes.map(
       (name): MoveUnit => ({
         row: volumeRows.get(name)!,
         vm: undefined,
@@ -102,12 +108,12 @@ export function buildMoveUnits(
         dynamic: false,
         volumes: [unitVolume(fleet, name, rules)],
         shared: [],
-        users: (users.get(name) ?? []).map((vm) => vmRows.get(vm)!),
+        users: (vmsByVolume.get(name) ?? []).map((vm) => vmRows.get(vm)!),
       }),
     ),
   ]
 
-  return { units, places: units.map((unit) => placeOf(fleet, unit)) }
+  return { units, places: units.map((unit) => placementOf(fleet, unit)) }
 }
 
 function unitVolume(fleet: Fleet, name: string, rules: MoveRules): UnitVolume {
@@ -122,7 +128,7 @@ function volumeOf(fleet: Fleet, name: string): PlacedVolume {
   return volume
 }
 
-function placeOf(fleet: Fleet, { vm, volumes }: MoveUnit): UnitPlacement {
+function placementOf(fleet: Fleet, { vm, volumes }: MoveUnit): UnitPlacement {
   return {
     node: vm?.node ?? -1,
     failoverNode: vm?.failoverNode ?? -1,
@@ -130,28 +136,28 @@ function placeOf(fleet: Fleet, { vm, volumes }: MoveUnit): UnitPlacement {
   }
 }
 
-/** Writes a place into a fleet. */
+/** Updates the fleet's VM and volumes to match a unit's placement. */
 export function writePlacement(
   fleet: Fleet,
   { vm, volumes }: MoveUnit,
-  place: UnitPlacement,
+  placement: UnitPlacement,
 ): void {
   for (const [index, { name }] of volumes.entries()) {
     const volume = volumeOf(fleet, name)
-    const pools = place.pools[index]!
+    const pools = placement.pools[index]!
     if (volume.pools !== pools) fleet.putVolume({ ...volume, pools })
   }
 
   if (!vm) return
 
-  const now = fleet.vms.get(vm.name)!
-  const { node, failoverNode } = place
-  if (now.node !== node || now.failoverNode !== failoverNode) {
-    fleet.putVm({ ...now, node, failoverNode })
+  const current = fleet.vms.get(vm.name)!
+  const { node, failoverNode } = placement
+  if (current.node !== node || current.failoverNode !== failoverNode) {
+    fleet.putVm({ ...current, node, failoverNode })
   }
 }
 
-/** Bytes copied to bring a unit from one place to another. */
+/** The volume bytes to copy to move a unit from one placement to another. */
 export function copiedBytes({ volumes }: MoveUnit, from: UnitPlacement, to: UnitPlacement): number {
   let bytes = 0
   for (let volume = 0; volume < volumes.length; volume++) {
@@ -167,7 +173,7 @@ export function copiedBytes({ volumes }: MoveUnit, from: UnitPlacement, to: Unit
   return bytes
 }
 
-/** Whether two places are the same. */
+/** Whether two placements are equal, including the order of their replicas. */
 export function isSamePlacement(a: UnitPlacement, b: UnitPlacement): boolean {
   if (a.node !== b.node || a.failoverNode !== b.failoverNode) return false
   return a.pools.every((rows, volume) => {
@@ -176,7 +182,7 @@ export function isSamePlacement(a: UnitPlacement, b: UnitPlacement): boolean {
   })
 }
 
-/** The same place with every replica that stays in its old position. */
+/** Reorders the replicas of `to`, so that those that do not move keep their index in `from`. */
 export function alignReplicaOrder(from: UnitPlacement, to: UnitPlacement): UnitPlacement {
   const pools = to.pools.map((rows, volume) => {
     const before = from.pools[volume]!
@@ -187,6 +193,6 @@ export function alignReplicaOrder(from: UnitPlacement, to: UnitPlacement): UnitP
   return { ...to, pools }
 }
 
-function namesOf(things: Fleet['vms' | 'volumes']): string[] {
-  return things.byName().map(({ name }) => name)
+function namesOf(workloads: Fleet['vms' | 'volumes']): string[] {
+  return workloads.byName().map(({ name }) => name)
 }
