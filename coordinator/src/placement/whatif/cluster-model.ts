@@ -3,22 +3,22 @@ import type { Flavor, Guarantee, PlacementPolicy, PlacementReport } from '@keels
 import type { Fleet, PlacementChoice, VmRequest, VolumeRequest } from '../fleet/index.ts'
 import type { PlacedRules } from '../guarantee/index.ts'
 
-/** One thing of a flavor, ready to be placed. */
+/** A VM or volume of a flavor, compiled for placement. */
 export type CompiledFlavor = {
-  /** Whether its own rules let it be anywhere at all. */
+  /** False if the flavor's rules contradict each other. */
   readonly possible: boolean
-  /** What the rules and the numbers say of a fleet with rows as the world's. */
+  /** Explains a choice, or why there is none. `fleet` must have the same rows as the model's. */
   report(fleet: Fleet, choice: PlacementChoice | null): PlacementReport
 } & (
   | { readonly type: 'Machine'; readonly request: VmRequest }
   | { readonly type: 'Volume'; readonly request: VolumeRequest; readonly seed: number }
 )
 
-/** What changes the cluster in more than numbers. */
+/** A change to nodes or policies, which requires a new model. */
 export type ClusterModelChange =
   | {
       readonly type: 'AddNodes'
-      /** Names that no node has. */
+      /** Must differ from the names of existing nodes. */
       readonly names: readonly string[]
       readonly profile: string
       readonly labels: Readonly<Record<string, string>>
@@ -32,8 +32,8 @@ export interface ClusterModel {
   readonly fleet: Fleet
   readonly rules: PlacedRules
   readonly guarantees: readonly Guarantee[]
-  /** One thing of a flavor under this name; raises what is wrong with it. */
+  /** Compiles a VM or volume of the flavor with the given name. Raises if the flavor is invalid. */
   compile(flavor: Flavor, name: string): CompiledFlavor
-  /** The world after a change; raises INVALID_ARGUMENT and NOT_FOUND for what is not known. */
+  /** The changed model. Raises INVALID_ARGUMENT for an unknown profile, NOT_FOUND for a node. */
   change(change: ClusterModelChange): ClusterModel
 }

@@ -13,7 +13,7 @@ import {
   type WhatIfSimulation,
 } from './simulation.ts'
 
-/** What could not leave. */
+/** The VMs and volumes that could not be moved off a node. */
 export interface DrainLeftovers {
   readonly vms: readonly PlacedVm[]
   readonly volumes: readonly PlacedVolume[]
@@ -21,86 +21,90 @@ export interface DrainLeftovers {
 
 /** Moves every workload that fits elsewhere, and reports the rest. */
 export function simulateNodeDrain(
-  play: WhatIfSimulation,
+  simulation: WhatIfSimulation,
   node: number,
-  notes: StepEffects,
+  effects: StepEffects,
 ): DrainLeftovers {
-  const { fleet } = play
-  markNodeCordoned(play, node)
+  const { fleet } = simulation
+  markNodeCordoned(simulation, node)
 
   const chooser = createChooser(fleet)
   const vms = fleet.vms
     .byName((vm) => vm.node === node)
-    .filter((vm) => vm.pinned || !migrate(play, chooser, vm, notes))
+    .filter((vm) => vm.pinned || !tryMigrate(simulation, chooser, vm, effects))
 
-  const volumes = moveReplicas(play, node, notes)
-  reassignFailoverNodes(play)
+  const volumes = moveReplicas(simulation, node, effects)
+  reassignFailoverNodes(simulation)
   return { vms, volumes }
 }
 
 /**
- * With a failover node if a guarantee requires one and there is capacity for both; otherwise
- * without.
+ * Migrates a VM off its node, and returns false if it fits nowhere. Also reserves a failover node,
+ * if the VM's failover mode calls for one and there is capacity for both.
  */
-function migrate(
-  play: WhatIfSimulation,
+function tryMigrate(
+  simulation: WhatIfSimulation,
   chooser: Chooser,
   vm: PlacedVm,
-  notes: StepEffects,
+  effects: StepEffects,
 ): boolean {
-  const { fleet, rules } = play
-  const bare = { ...vm, failoverNode: -1 }
-  fleet.putVm(bare)
+  const { fleet, rules } = simulation
+  const withoutFailover = { ...vm, failoverNode: -1 }
+  fleet.putVm(withoutFailover)
 
-  const rule = rules.vm(vm.name)
-  const alone = loneVolumes(play, vm)
+  const vmRules = rules.vm(vm.name)
+  const localVolumes = volumesMovingWithVm(simulation, vm)
   const request: VmRequest = {
-    ...vmPlacementRequest(play, bare, rule.nodes),
-    volumes: alone.map((volume) => requestOf(play, volume)),
-    attached: vmPlacementRequest(play, withoutVolumes(bare, alone), rule.nodes).attached,
+    ...vmPlacementRequest(simulation, withoutFailover, vmRules.nodes),
+    volumes: localVolumes.map((volume) => singleReplicaRequest(simulation, volume)),
+    attached: vmPlacementRequest(
+      simulation,
+      withoutVolumes(withoutFailover, localVolumes),
+      vmRules.nodes,
+    ).attached,
   }
 
   const choice =
     chooser.choose({
       ...request,
-      failoverMode: rule.failoverMode === 'Replica' ? 'Any' : rule.failoverMode,
+      failoverMode: vmRules.failoverMode === 'Replica' ? 'Any' : vmRules.failoverMode,
     }) ?? chooser.choose(request)
   if (!choice) {
     fleet.putVm(vm)
     return false
   }
 
-  const after = alone.map((volume, index) => {
+  const replicaMoveNumbers = localVolumes.map((volume, index) => {
     const pool = choice.pools[index]![0]!
     fleet.putVolume({ ...volume, pools: [pool] })
     return addReplicaMove(
-      play,
+      simulation,
       volume,
       volume.pools[0]!,
       pool,
       'its VM requires a local replica',
-      notes,
+      effects,
     )
   })
 
-  fleet.putVm({ ...bare, node: choice.node, failoverNode: choice.failoverNode })
+  fleet.putVm({ ...withoutFailover, node: choice.node, failoverNode: choice.failoverNode })
 
   const { name: toNode } = fleet.nodes[choice.node]!
-  addMove(notes, {
+  addMove(effects, {
     kind: 'Migrate',
     subject: `vm/${vm.name}`,
     fromNode: fleet.nodes[vm.node]!.name,
     toNode,
     copiedBytes: vmMemoryBytes(vm),
     reason: `${toNode} takes ${describeVmNeeds(fleet, vm)}`,
-    after,
+    after: replicaMoveNumbers,
   })
 
   return true
 }
 
 /** Volumes that must move too: their only replica is on the node that their VM leaves. */
-function loneVolumes(
+function volumesMovingWithVm(
   { fleet, rules }: WhatIfSimulation,
   { node, name, volumes }: PlacedVm,
 ): PlacedVolume[] {
@@ -110,45 +114,62 @@ function loneVolumes(
     .filter(({ pools }) => pools.length === 1 && fleet.poolNode[pools[0]!] === node)
 }
 
-function withoutVolumes(vm: PlacedVm, left: readonly PlacedVolume[]): PlacedVm {
-  const names = new Set(left.map(({ name }) => name))
+function withoutVolumes(vm: PlacedVm, omitted: readonly PlacedVolume[]): PlacedVm {
+  const names = new Set(omitted.map(({ name }) => name))
   return { ...vm, volumes: vm.volumes.filter((name) => !names.has(name)) }
 }
 
-function requestOf({ rules }: WhatIfSimulation, { name, sizeBytes }: PlacedVolume): VolumeRequest {
+function singleReplicaRequest(
+  { rules }: WhatIfSimulation,
+  { name, sizeBytes }: PlacedVolume,
+): VolumeRequest {
   const { pools, spread } = rules.room(name)
   return { name, sizeBytes, replicas: 1, pools, spread, preference: undefined }
 }
 
-function moveReplicas(play: WhatIfSimulation, node: number, notes: StepEffects): PlacedVolume[] {
-  const { down, fleet, rules } = play
+function moveReplicas(
+  simulation: WhatIfSimulation,
+  node: number,
+  effects: StepEffects,
+): PlacedVolume[] {
+  const { down, fleet, rules } = simulation
   const finder = createPoolFinder(fleet)
   const remaining: PlacedVolume[] = []
   let missingBytes = 0
-  const isHere = (pool: number) => fleet.poolNode[pool] === node
-  for (const volume of fleet.volumes.byName(({ pools }) => pools.some(isHere))) {
-    const index = volume.pools.findIndex(isHere)
-    const rule = rules.votes(volume.name)
-    const from = volume.pools[index]!
-    const others = volume.pools.filter((pool) => pool !== from).map((pool) => fleet.poolNode[pool]!)
-    const readable = nodesWithData(fleet, volume, rule, down).length > 0
-    const found =
-      volume.pinned || !readable
-        ? -1
-        : finder.find(volume, rules.room(volume.name), others, rule.tiebreakers)
-    if (found < 0) {
+  const isOnNode = (pool: number) => fleet.poolNode[pool] === node
+  for (const volume of fleet.volumes.byName(({ pools }) => pools.some(isOnNode))) {
+    const index = volume.pools.findIndex(isOnNode)
+    const votes = rules.votes(volume.name)
+    const sourcePool = volume.pools[index]!
+    const otherReplicaNodes = volume.pools
+      .filter((pool) => pool !== sourcePool)
+      .map((pool) => fleet.poolNode[pool]!)
+
+    const readable = nodesWithData(fleet, volume, votes, down).length > 0
+    const canMove = !volume.pinned && readable
+    const targetPool = canMove
+      ? finder.find(volume, rules.room(volume.name), otherReplicaNodes, votes.tiebreakers)
+      : -1
+    if (targetPool < 0) {
       remaining.push(volume)
       if (!volume.pinned) missingBytes += volume.sizeBytes
       continue
     }
 
-    fleet.putVolume({ ...volume, pools: volume.pools.with(index, found) })
-    finder.changed(found)
-    addReplicaMove(play, volume, from, found, 'the least full pool its rules allow', notes)
+    fleet.putVolume({ ...volume, pools: volume.pools.with(index, targetPool) })
+    finder.changed(targetPool)
+    addReplicaMove(
+      simulation,
+      volume,
+      sourcePool,
+      targetPool,
+      'the least full pool its rules allow',
+      effects,
+    )
   }
 
   if (missingBytes > 0) {
-    addShortages(notes, [{ resource: 'storage_bytes', where: '', missing: missingBytes }])
+    addShortages(effects, [{ resource: 'storage_bytes', where: '', missing: missingBytes }])
   }
 
   return remaining
@@ -157,18 +178,18 @@ function moveReplicas(play: WhatIfSimulation, node: number, notes: StepEffects):
 function addReplicaMove(
   { fleet }: WhatIfSimulation,
   { name, sizeBytes }: PlacedVolume,
-  from: number,
-  to: number,
+  sourcePool: number,
+  targetPool: number,
   reason: string,
-  notes: StepEffects,
+  effects: StepEffects,
 ): number {
-  return addMove(notes, {
+  return addMove(effects, {
     kind: 'Replica',
     subject: `volume/${name}`,
-    fromNode: fleet.nodes[fleet.poolNode[from]!]!.name,
-    fromPool: fleet.pools[from]!.name,
-    toNode: fleet.nodes[fleet.poolNode[to]!]!.name,
-    toPool: fleet.pools[to]!.name,
+    fromNode: fleet.nodes[fleet.poolNode[sourcePool]!]!.name,
+    fromPool: fleet.pools[sourcePool]!.name,
+    toNode: fleet.nodes[fleet.poolNode[targetPool]!]!.name,
+    toPool: fleet.pools[targetPool]!.name,
     copiedBytes: sizeBytes,
     reason,
   })

@@ -30,22 +30,22 @@ export interface ClusterModelOptions {
   readonly gone?: readonly string[]
 }
 
-/** The guarantee that one rack, or one of another label, may be lost. */
+/** An enforced guarantee to survive the loss of one failure domain with the given label. */
 export function lossOfOne(failureDomain: string): Guarantee {
   return { failureDomain, losses: 1, mode: 'Enforce' }
 }
 
-/** Added nodes are copies of the first. */
+/** A model of the fleet. Nodes that a simulation adds are copies of the first node. */
 export function createTestClusterModel(
   fleet: Fleet,
   options: ClusterModelOptions = {},
 ): ClusterModel {
-  const gone = Uint8Array.from(fleet.nodes, ({ name }) => Number(options.gone?.includes(name)))
+  const offline = Uint8Array.from(fleet.nodes, ({ name }) => Number(options.gone?.includes(name)))
   return {
     fleet,
-    rules: { ...createTestRules(options), gone },
+    rules: { ...createTestRules(options), gone: offline },
     guarantees: options.guarantees ?? [],
-    compile: (flavor, name) => wantedOf(fleet, flavor, name),
+    compile: (flavor, name) => compileTestFlavor(fleet, flavor, name),
     change(change) {
       switch (change.type) {
         case 'ReturnNode':
@@ -71,11 +71,14 @@ function withNodes(
   const [pool] = fleet.pools
   const { length } = fleet.nodes
 
-  // In front, so that every row moves.
+  // New nodes come first, so that every existing row is renumbered.
   const nodes = [...names.map((name) => ({ ...first!, name, labels })), ...fleet.nodes]
   const pools = [
     ...names.map((_, node) => ({ ...pool!, node })),
-    ...fleet.pools.map((one) => ({ ...one, node: one.node + nodes.length - length })),
+    ...fleet.pools.map((existing) => ({
+      ...existing,
+      node: existing.node + nodes.length - length,
+    })),
   ]
 
   const bigger = createFleet({ nodes, pools, failoverColumns: ['memory'], lossLabel: 'rack' })
@@ -95,7 +98,7 @@ function withNodes(
   return bigger
 }
 
-/** A VM's memory or a volume's size, as flavors of a test. */
+/** A VM flavor with one vCPU and the given memory. */
 export function createTestFlavor(name: string, memoryGib: number): Flavor {
   const demand: VirtualMachineDemand = {
     compute: {
@@ -123,7 +126,7 @@ export function createTestFlavor(name: string, memoryGib: number): Flavor {
   return { name, demand: { type: 'VirtualMachine', virtualMachine: demand } }
 }
 
-function wantedOf(fleet: Fleet, { demand }: Flavor, name: string): CompiledFlavor {
+function compileTestFlavor(fleet: Fleet, { demand }: Flavor, name: string): CompiledFlavor {
   if (demand.type === 'Volume') throw new KeelsonError('UNIMPLEMENTED', 'machines only')
 
   const { memoryBytes } = demand.virtualMachine.compute
@@ -156,7 +159,7 @@ function wantedOf(fleet: Fleet, { demand }: Flavor, name: string): CompiledFlavo
   }
 }
 
-/** A node of `createTestState`: its rack, its memory in GiB, and whether it is there. */
+/** A node for `createTestState`. The phase defaults to Online. */
 export type NodeLine = readonly [name: string, rack: string, memoryGib: number, phase?: NodePhase]
 
 /** The workloads in `createTestState`. */
@@ -176,22 +179,22 @@ export interface TestWorkloads {
 /** Records of a small cluster: each node has a pool "p" of 1 TiB, each volume 10 GiB. */
 export function createTestState(
   nodes: readonly NodeLine[],
-  standing: TestWorkloads = {},
+  workloads: TestWorkloads = {},
 ): ClusterState {
   const state = createClusterState()
-  const { guarantees, vms = {}, volumes = {} } = standing
+  const { guarantees, vms = {}, volumes = {} } = workloads
   state.apply(
     [
       ...nodes.map((line): Write => ({ kind: 'node', id: line[0], value: nodeOf(line) })),
       ...nodes.map(([node]): Write => ({ kind: 'pool', id: `${node}/p`, value: poolOf(node) })),
       ...Object.entries(volumes).map(
-        ([id, hosts]): Write => ({ kind: 'volume', id, value: volumeOf(id, hosts) }),
+        ([id, replicaNodes]): Write => ({ kind: 'volume', id, value: volumeOf(id, replicaNodes) }),
       ),
       ...Object.entries(vms).map(
-        ([id, [node, gib, uses = [], failoverNode = '']]): Write => ({
+        ([id, [node, gib, vmVolumes = [], failoverNode = '']]): Write => ({
           kind: 'virtualMachine',
           id,
-          value: vmOf(id, node, gib, uses, failoverNode),
+          value: vmOf(id, node, gib, vmVolumes, failoverNode),
         }),
       ),
     ],

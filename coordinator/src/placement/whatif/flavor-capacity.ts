@@ -27,45 +27,48 @@ import { assignFailoverNodes, compareNatural, domainName } from '../guarantee/in
 import type { FleetView } from '../view/index.ts'
 import { compileFlavor, placedRules } from './model-from-state.ts'
 
-/** What is counted where. */
+/** The scope of a capacity count. */
 export interface CapacityQuery {
   /** Node label of the domains. */
   readonly failureDomain: string
   /** Only nodes with matching labels; empty counts all. */
   readonly labelSelector: string
-  /** Part of the usual effort for each flavor; left out: 1, which is a second or two. */
+  /** Scales the search time per flavor. The default, 1, takes a second or two. */
   readonly effort?: number
 }
 
 /**
- * Counts flavors, each by itself in the cluster as the view is now. The counter raises what
- * compiling a flavor raises.
+ * Returns a function that counts how many of a flavor fit in the current cluster, independently of
+ * other flavors. That function raises the same errors as `compileFlavor`.
  */
 export function createFlavorCounter(
   view: FleetView,
   { effort = 1, failureDomain, labelSelector }: CapacityQuery,
 ): (flavor: Flavor) => FlavorCapacity {
   const selected = labelSelector === '' ? undefined : selectedNodes(view, labelSelector)
-  const byNode = lossFleet(view, '')
-  const byDomain = lossFleet(view, failureDomain)
+  const nodeLossFleet = lossFleet(view, '')
+  const domainLossFleet = lossFleet(view, failureDomain)
   const options = { seed: 0, effort }
 
   return (flavor) => {
-    const request = restrict(view.fleet, requestOf(view, flavor), selected)
+    const request = restrictToNodes(view.fleet, requestOf(view, flavor), selected)
     const now = countIn(view.fleet, request, options, '')
     return {
       flavor: flavor.name,
       now,
-      withNodeLoss: atMost(now, withLoss(byNode, request, '', options)),
-      withDomainLoss: atMost(now, withLoss(byDomain, request, failureDomain, options)),
-      domains: domainsOf(view.fleet, request, failureDomain, options),
+      withNodeLoss: capAtCurrent(now, countWithLoss(nodeLossFleet, request, '', options)),
+      withDomainLoss: capAtCurrent(
+        now,
+        countWithLoss(domainLossFleet, request, failureDomain, options),
+      ),
+      domains: capacityByDomain(view.fleet, request, failureDomain, options),
     }
   }
 }
 
-/** Current policies may forbid placements that a smaller loss would leave capacity for. */
-function atMost(now: CapacityCount, count: CapacityCount): CapacityCount {
-  return count.count > now.upperBound ? now : count
+/** Caps a loss-tolerant count at the current count: current policies may cover a larger loss. */
+function capAtCurrent(current: CapacityCount, count: CapacityCount): CapacityCount {
+  return count.count > current.upperBound ? current : count
 }
 
 function selectedNodes({ fleet }: FleetView, labelSelector: string): Uint8Array {
@@ -75,39 +78,39 @@ function selectedNodes({ fleet }: FleetView, labelSelector: string): Uint8Array 
 
 /** A standalone volume is modeled as a VM that needs only data locality. */
 function requestOf(view: FleetView, flavor: Flavor): VmRequest {
-  const wanted = compileFlavor(view, flavor, flavor.name)
+  const compiled = compileFlavor(view, flavor, flavor.name)
   const request: VmRequest =
-    wanted.type === 'Machine'
-      ? wanted.request
+    compiled.type === 'Machine'
+      ? compiled.request
       : {
           name: flavor.name,
           amounts: [],
           nodes: undefined,
-          volumes: [wanted.request],
+          volumes: [compiled.request],
           attached: [],
           locality: 'Required',
           failoverMode: 'None',
           numa: undefined,
           preference: undefined,
-          seed: wanted.seed,
+          seed: compiled.seed,
         }
 
-  return wanted.possible ? request : { ...request, nodes: new Uint8Array(view.fleet.nodeCount) }
+  return compiled.possible ? request : { ...request, nodes: new Uint8Array(view.fleet.nodeCount) }
 }
 
-function restrict(
+function restrictToNodes(
   { poolNode }: Fleet,
   request: VmRequest,
   selected: Uint8Array | undefined,
 ): VmRequest {
   if (!selected) return request
 
-  const both = (mask: Uint8Array | undefined) =>
-    mask ? mask.map((open, node) => open & selected[node]!) : selected
+  const intersectSelected = (mask: Uint8Array | undefined) =>
+    mask ? mask.map((isAllowed, node) => isAllowed & selected[node]!) : selected
 
   return {
     ...request,
-    nodes: both(request.nodes),
+    nodes: intersectSelected(request.nodes),
     volumes: request.volumes.map((volume) => ({
       ...volume,
       pools: Uint8Array.from(
@@ -127,54 +130,60 @@ interface LossFleet {
 
 function lossFleet(view: FleetView, lossLabel: string): LossFleet {
   const { columns, nodes, vms, poolCapacity, pools, volumes } = view.fleet
-  const names = columns.map(({ name }) => name)
+  const columnNames = columns.map(({ name }) => name)
   const fleet = createFleet({
     nodes: nodes.map((node, row) => ({
       ...node,
       capacity: Object.fromEntries(columns.map(({ capacity, name }) => [name, capacity[row]!])),
     })),
     pools: pools.map((pool, row) => ({ ...pool, capacityBytes: poolCapacity[row]! })),
-    columns: names.slice(2),
-    failoverColumns: names,
+    columns: columnNames.slice(2),
+    failoverColumns: columnNames,
     lossLabel,
   })
 
   for (const volume of volumes.values()) fleet.putVolume(volume)
   for (const vm of vms.values()) fleet.putVm(vm)
+
   const { assigned, impossible } = assignFailoverNodes(fleet, placedRules(view))
   for (const { vm, failoverNode } of assigned) fleet.putVm({ ...fleet.vms.get(vm)!, failoverNode })
   return { fleet, unprotected: impossible.length }
 }
 
-function withLoss(
+function countWithLoss(
   { fleet, unprotected }: LossFleet,
   request: VmRequest,
   label: string,
   options: CapacityOptions,
 ): CapacityCount {
-  const lost = label === '' ? 'node' : domainName(label, '').replace(/^no /, '')
+  const domainKind = label === '' ? 'node' : domainName(label, '').replace(/^no /, '')
   if (request.volumes.some(({ replicas }) => replicas === 1)) {
-    return nothing(`a volume with one replica is lost with its ${lost}`)
+    return zeroCapacity(`a volume with one replica is lost with its ${domainKind}`)
   }
 
-  const alone = request.amounts.length === 0
+  const isVolumeOnly = request.amounts.length === 0
   const failoverMode: FailoverMode = request.locality === 'Required' ? 'Replica' : 'Any'
   const domains = fleet.domainsOf(label)
-  const apart = { domains, mode: 'Different' as const }
   const volumes = request.volumes.map((volume) => {
     // Half of an even replica count may be lost, because the tiebreaker is elsewhere.
     const maximumPerDomain = Math.floor(volume.replicas / 2)
-    return { ...volume, spread: [...volume.spread, { ...apart, maximumPerDomain }] }
+    const lossRule = { domains, mode: 'Different' as const, maximumPerDomain }
+    return { ...volume, spread: [...volume.spread, lossRule] }
   })
 
-  const kept = { ...request, volumes, failoverMode: alone ? ('None' as const) : failoverMode }
-  const already =
+  const lossTolerantRequest = {
+    ...request,
+    volumes,
+    failoverMode: isVolumeOnly ? ('None' as const) : failoverMode,
+  }
+
+  const unprotectedRemark =
     unprotected > 0 ? `; ${plural(unprotected, 'VM')} there could not fail over today` : ''
 
-  return countIn(fleet, kept, options, already)
+  return countIn(fleet, lossTolerantRequest, options, unprotectedRemark)
 }
 
-function nothing(summary: string): CapacityCount {
+function zeroCapacity(summary: string): CapacityCount {
   return { count: 0, upperBound: 0, bindingResource: 'domains', summary: `none fit: ${summary}` }
 }
 
@@ -185,7 +194,7 @@ function countIn(
   remark: string,
 ): CapacityCount {
   const { count, resources, upperBound } = countCapacity(fleet, request, options)
-  return toCount(count, upperBound, bindingOf(resources), remark)
+  return toCount(count, upperBound, bindingResourceName(resources), remark)
 }
 
 function toCount(
@@ -194,17 +203,24 @@ function toCount(
   bindingResource: string,
   remark: string,
 ): CapacityCount {
-  // A flavor that takes nothing has no bound.
+  // A flavor that uses no resources has an infinite bound.
   const upperBound = Number.isFinite(bound) ? bound : Number.MAX_SAFE_INTEGER
   const proof = count === bound ? 'and no more' : `proven upper bound ${upperBound}`
-  const first =
-    bindingResource === '' ? '' : `; ${bindingResource} ${LIMITS[bindingResource] ?? RUNS_OUT}`
+  const limitText =
+    bindingResource === ''
+      ? ''
+      : `; ${bindingResource} ${LIMIT_PHRASES[bindingResource] ?? RUNS_OUT}`
 
-  return { count, upperBound, bindingResource, summary: `${count} fit, ${proof}${first}${remark}` }
+  return {
+    count,
+    upperBound,
+    bindingResource,
+    summary: `${count} fit, ${proof}${limitText}${remark}`,
+  }
 }
 
 const RUNS_OUT = 'runs out first'
-const LIMITS: Readonly<Record<string, string>> = {
+const LIMIT_PHRASES: Readonly<Record<string, string>> = {
   vcpus: 'run out first',
   hugepages: 'run out first',
   devices: 'run out first',
@@ -212,8 +228,8 @@ const LIMITS: Readonly<Record<string, string>> = {
   domains: 'are the limit',
 }
 
-/** The first of what limits a flavor that has a name in the contract. */
-function bindingOf(resources: readonly { readonly name: string }[]): string {
+/** The API name of the first limiting resource that has such a name. */
+function bindingResourceName(resources: readonly { readonly name: string }[]): string {
   for (const { name } of resources) {
     if (name === 'cpu') return 'vcpus'
     if (name.startsWith('hugepages')) return 'hugepages'
@@ -225,34 +241,37 @@ function bindingOf(resources: readonly { readonly name: string }[]): string {
   return resources.length > 0 ? 'domains' : ''
 }
 
-/** Each domain separately, by name; nodes without the label form the unnamed domain. */
-function domainsOf(
+/** The capacity of each domain, sorted by name. Nodes without the label form the domain "". */
+function capacityByDomain(
   fleet: Fleet,
   request: VmRequest,
   label: string,
   options: CapacityOptions,
 ): DomainCapacity[] {
   const domains = fleet.domainsOf(label)
-  const within = (domain: string) =>
+  const allowedNodesIn = (domain: string) =>
     Uint8Array.from(fleet.nodes, ({ labels, name }, node) => {
-      const own = label === '' ? name : (labels[label] ?? '')
-      return own === domain ? (request.nodes?.[node] ?? 1) : 0
+      const nodeDomain = label === '' ? name : (labels[label] ?? '')
+      return nodeDomain === domain ? (request.nodes?.[node] ?? 1) : 0
     })
 
   const effort = (options.effort ?? 1) / Math.max(1, new Set(domains).size)
-  const found = countByDomain(fleet, request, label, options).map(
+  const capacities = countByDomain(fleet, request, label, options).map(
     ({ count, domain, upperBound }): DomainCapacity => {
-      const inside = { ...request, nodes: within(domain) }
-      const binding = bindingOf(bindingResources(fleet, inside, upperBound, effort))
+      const domainRequest = { ...request, nodes: allowedNodesIn(domain) }
+      const binding = bindingResourceName(
+        bindingResources(fleet, domainRequest, upperBound, effort),
+      )
+
       return { domain, capacity: toCount(count, upperBound, binding, '') }
     },
   )
   if (domains.includes(-1)) {
-    found.push({
+    capacities.push({
       domain: '',
-      capacity: countIn(fleet, { ...request, nodes: within('') }, options, ''),
+      capacity: countIn(fleet, { ...request, nodes: allowedNodesIn('') }, options, ''),
     })
   }
 
-  return found.sort((a, b) => compareNatural(a.domain, b.domain))
+  return capacities.sort((a, b) => compareNatural(a.domain, b.domain))
 }

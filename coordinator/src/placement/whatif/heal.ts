@@ -29,7 +29,7 @@ import {
   type WhatIfSimulation,
 } from './simulation.ts'
 
-/** What a change concerns. */
+/** The workloads that a node failure affects. */
 export interface AffectedWorkloads {
   /** VMs that need a node. */
   readonly vms: readonly PlacedVm[]
@@ -37,7 +37,7 @@ export interface AffectedWorkloads {
   readonly volumes: readonly PlacedVolume[]
 }
 
-/** Everything that stands on nodes of the mask. */
+/** Finds the VMs on the masked nodes, and the volumes with a replica or tiebreaker there. */
 export function findAffectedWorkloads(
   { fleet, rules }: WhatIfSimulation,
   nodes: Uint8Array,
@@ -48,16 +48,16 @@ export function findAffectedWorkloads(
     if (nodes[vm.node] === 1) vms.push(vm)
   }
 
-  const witnessed = new Set<PlacedVolume>()
-  for (const [node, wanted] of nodes.entries()) {
-    if (wanted === 1) {
-      for (const volume of tiebreakerVolumesOn(fleet, rules, node)) witnessed.add(volume)
+  const withTiebreaker = new Set<PlacedVolume>()
+  for (const [node, isSelected] of nodes.entries()) {
+    if (isSelected === 1) {
+      for (const volume of tiebreakerVolumesOn(fleet, rules, node)) withTiebreaker.add(volume)
     }
   }
 
   for (const volume of fleet.volumes.values()) {
-    const data = volume.pools.some((pool) => nodes[fleet.poolNode[pool]!] === 1)
-    if (data || witnessed.has(volume)) volumes.push(volume)
+    const hasReplica = volume.pools.some((pool) => nodes[fleet.poolNode[pool]!] === 1)
+    if (hasReplica || withTiebreaker.has(volume)) volumes.push(volume)
   }
 
   return { vms, volumes }
@@ -65,74 +65,84 @@ export function findAffectedWorkloads(
 
 /** Restarts VMs and rebuilds replicas, as far as capacity allows. */
 export function simulateHealing(
-  play: WhatIfSimulation,
+  simulation: WhatIfSimulation,
   affected: AffectedWorkloads,
-  notes: StepEffects,
+  effects: StepEffects,
 ): void {
-  const lost = unusableOf(play, affected.volumes)
-  for (const { impact } of lost.values()) notes.impacts.push(impact)
-  restartAll(play, affected.vms, lost, notes)
-  stopUsersOf(play, lost, notes)
-  reassignFailoverNodes(play)
-  rebuildReplicas(play, affected.volumes, lost, notes)
+  const unusable = findUnusableVolumes(simulation, affected.volumes)
+  for (const { impact } of unusable.values()) effects.impacts.push(impact)
+
+  restartAll(simulation, affected.vms, unusable, effects)
+  stopVmsUsing(simulation, unusable, effects)
+  reassignFailoverNodes(simulation)
+  rebuildReplicas(simulation, affected.volumes, unusable, effects)
 }
 
-type Unusable = ReadonlyMap<string, { readonly volume: PlacedVolume; readonly impact: Impact }>
+type UnusableVolumes = ReadonlyMap<
+  string,
+  { readonly volume: PlacedVolume; readonly impact: Impact }
+>
 
-function unusableOf(
+/** Finds the volumes that became unusable, and marks lost tiebreakers of the others as replaced. */
+function findUnusableVolumes(
   { down, fleet, removed, revoted, rules }: WhatIfSimulation,
   volumes: readonly PlacedVolume[],
 ) {
-  const lost = new Map<string, { readonly volume: PlacedVolume; readonly impact: Impact }>()
+  const unusable = new Map<string, { readonly volume: PlacedVolume; readonly impact: Impact }>()
   for (const volume of volumes) {
-    const rule = rules.votes(volume.name)
-    const survival = evaluateVolumeSurvival(fleet, volume, rule, down)
+    const votes = rules.votes(volume.name)
+    const survival = evaluateVolumeSurvival(fleet, volume, votes, down)
     if (survival.usable) {
-      if (rule.tiebreakers.some((node) => down[node] === 1)) revoted.add(volume.name)
+      if (votes.tiebreakers.some((node) => down[node] === 1)) revoted.add(volume.name)
       continue
     }
 
-    const forGood = evaluateVolumeSurvival(fleet, volume, rule, removed).upToDate === 0
+    const isPermanent = evaluateVolumeSurvival(fleet, volume, votes, removed).upToDate === 0
     const impact: Impact = {
       subject: `volume/${volume.name}`,
-      kind: forGood ? 'DataLost' : 'Unavailable',
+      kind: isPermanent ? 'DataLost' : 'Unavailable',
       reason: describeVolumeLoss(volume, survival),
     }
 
-    lost.set(volume.name, { volume, impact })
+    unusable.set(volume.name, { volume, impact })
   }
 
-  return lost
+  return unusable
 }
 
 /** Starts the VMs that fit somewhere, high-priority and large ones first. */
 function restartAll(
-  play: WhatIfSimulation,
+  simulation: WhatIfSimulation,
   vms: readonly PlacedVm[],
-  lost: Unusable,
-  notes: StepEffects,
+  unusable: UnusableVolumes,
+  effects: StepEffects,
 ): void {
-  const able: DisplacedVm[] = []
-  for (const homeless of inOrder(play, vms, countedColumns(play.fleet))) {
-    const { vm } = homeless
-    const volume = vm.volumes.find((name) => lost.has(name))
+  const restartable: DisplacedVm[] = []
+  for (const displaced of inRestartOrder(simulation, vms, countedColumns(simulation.fleet))) {
+    const { vm } = displaced
+    const volume = vm.volumes.find((name) => unusable.has(name))
     if (volume !== undefined) {
-      stop(play, vm, `it needs volume/${volume}, which is not usable`, notes)
+      stopVm(simulation, vm, `it needs volume/${volume}, which is not usable`, effects)
     } else if (vm.pinned) {
-      stop(play, vm, 'it is pinned to its node', notes)
+      stopVm(simulation, vm, 'it is pinned to its node', effects)
     } else {
-      able.push(homeless)
+      restartable.push(displaced)
     }
   }
 
-  const { left, places, shortages } = planRestarts(play, able)
-  for (const { node, vm, why } of places) restart(play, vm, node, why, notes)
+  const { left, places, shortages } = planRestarts(simulation, restartable)
+  for (const { node, vm, why } of places) restartVm(simulation, vm, node, why, effects)
 
-  for (const one of left) {
-    stop(play, one.vm, whyCannotRestart(play.fleet, play.rules, one, play.down), notes)
+  for (const displaced of left) {
+    stopVm(
+      simulation,
+      displaced.vm,
+      whyCannotRestart(simulation.fleet, simulation.rules, displaced, simulation.down),
+      effects,
+    )
   }
 
-  addShortages(notes, shortages)
+  addShortages(effects, shortages)
 }
 
 interface Restart {
@@ -148,60 +158,66 @@ interface RestartPlan {
 }
 
 /**
- * Finds nodes: first the failover nodes, then the best under all rules, then any with capacity,
- * because running matters more than reserving for another failure. If a VM is left over, all are
- * repacked as tightly as possible. The fleet is restored afterward.
+ * Chooses a node for each displaced VM: its failover node, or else the best node under all rules,
+ * or else any node with capacity, because running matters more than reserving for another failure.
+ * If a VM is left over, all are repacked as tightly as possible. The fleet is restored afterward.
  */
-function planRestarts(play: WhatIfSimulation, able: readonly DisplacedVm[]): RestartPlan {
-  const { down, fleet } = play
+function planRestarts(
+  simulation: WhatIfSimulation,
+  restartable: readonly DisplacedVm[],
+): RestartPlan {
+  const { down, fleet } = simulation
   const columns = countedColumns(fleet)
   const places: Restart[] = []
 
-  const go = ({ vm }: DisplacedVm, node: number, why: string) => {
+  const assign = ({ vm }: DisplacedVm, node: number, why: string) => {
     places.push({ vm, node, why })
     fleet.putVm({ ...vm, node, failoverNode: -1 })
   }
 
-  const waiting = able.filter((one) => {
-    const fits = standbyFits(play, one, columns)
-    if (fits) go(one, one.vm.failoverNode, 'its reserved failover node')
+  const withoutFailoverNode = restartable.filter((displaced) => {
+    const fits = fitsOnFailoverNode(simulation, displaced, columns)
+    if (fits) assign(displaced, displaced.vm.failoverNode, 'its reserved failover node')
     return !fits
   })
 
   const chooser = createChooser(fleet)
-  const without = waiting.filter((one) => {
-    const node = chooseNode(play, chooser, one)
-    if (node >= 0) go(one, node, 'which has the most free capacity')
+  const withoutNode = withoutFailoverNode.filter((displaced) => {
+    const node = chooseNode(simulation, chooser, displaced)
+    if (node >= 0) assign(displaced, node, 'which has the most free capacity')
     return node < 0
   })
 
-  const room = capacityAfterLoss(fleet, down, columns)
-  const { nodes, left } = repackVms(room, without)
-  for (const one of without) {
-    const node = nodes.get(one.vm.name)
-    if (node !== undefined) go(one, node, KEPT_FOR_OTHERS)
+  const spareCapacity = capacityAfterLoss(fleet, down, columns)
+  const { nodes, left } = repackVms(spareCapacity, withoutNode)
+  for (const displaced of withoutNode) {
+    const node = nodes.get(displaced.vm.name)
+    if (node !== undefined) assign(displaced, node, USES_OTHER_RESERVATIONS)
   }
 
   for (const { vm } of places) fleet.putVm(vm)
   if (left.length === 0) return { places, left, shortages: [] }
 
-  const tight = findFailoverCapacity(fleet, able, down)
-  if (tight.refit.left.length >= left.length) {
-    return { places, left, shortages: computeShortages(fleet, room, left, '') }
+  const repacked = findFailoverCapacity(fleet, restartable, down)
+  if (repacked.refit.left.length >= left.length) {
+    return { places, left, shortages: computeShortages(fleet, spareCapacity, left, '') }
   }
 
-  const anew = able.flatMap(({ vm }): Restart[] => {
-    const node = tight.refit.nodes.get(vm.name)
-    return node === undefined ? [] : [{ vm, node, why: KEPT_FOR_OTHERS }]
+  const repackedRestarts = restartable.flatMap(({ vm }): Restart[] => {
+    const node = repacked.refit.nodes.get(vm.name)
+    return node === undefined ? [] : [{ vm, node, why: USES_OTHER_RESERVATIONS }]
   })
 
-  const shortages = tight.room ? computeShortages(fleet, tight.room, tight.refit.left, '') : []
-  return { places: anew, left: tight.refit.left, shortages }
+  const shortages = repacked.room
+    ? computeShortages(fleet, repacked.room, repacked.refit.left, '')
+    : []
+
+  return { places: repackedRestarts, left: repacked.refit.left, shortages }
 }
 
-const KEPT_FOR_OTHERS = 'using capacity reserved for other VMs'
+const USES_OTHER_RESERVATIONS = 'using capacity reserved for other VMs'
 
-function inOrder(
+function inRestartOrder(
   { down, fleet, rules }: WhatIfSimulation,
   vms: readonly PlacedVm[],
   columns: readonly number[],
@@ -209,19 +225,19 @@ function inOrder(
   return vms
     .map((vm) => {
       const { nodes: mask, priority } = rules.vm(vm.name)
-      const near = survivingDataNodes(fleet, rules, vm, down)
-      return { vm, needs: vmResourceNeeds(vm, columns), near, mask, priority }
+      const dataNodes = survivingDataNodes(fleet, rules, vm, down)
+      return { vm, needs: vmResourceNeeds(vm, columns), near: dataNodes, mask, priority }
     })
     .sort((a, b) => b.priority - a.priority || b.needs[0]! - a.needs[0]!)
 }
 
-function standbyFits(
+function fitsOnFailoverNode(
   { down, fleet }: WhatIfSimulation,
-  { vm: { failoverNode }, mask, near, needs }: DisplacedVm,
+  { vm: { failoverNode }, mask, near: dataNodes, needs }: DisplacedVm,
   columns: readonly number[],
 ): boolean {
   if (failoverNode < 0 || down[failoverNode] === 1 || !maskAllows(mask, failoverNode)) return false
-  if (near && !near.includes(failoverNode)) return false
+  if (dataNodes && !dataNodes.includes(failoverNode)) return false
   return needs.every((need, index) => {
     const { capacity, used } = fleet.columns[columns[index]!]!
     return used[failoverNode]! + need <= capacity[failoverNode]!
@@ -230,18 +246,16 @@ function standbyFits(
 
 /** A node that satisfies every rule without using other VMs' failover capacity. */
 function chooseNode(
-  play: WhatIfSimulation,
+  simulation: WhatIfSimulation,
   chooser: Chooser,
-  { vm, mask, near }: DisplacedVm,
+  { vm, mask, near: dataNodes }: DisplacedVm,
 ): number {
-  const choice = chooser.choose(
-    vmPlacementRequest(play, vm, near ? maskOf(play, near, mask) : mask),
-  )
-
+  const allowedNodes = dataNodes ? restrictMask(simulation, dataNodes, mask) : mask
+  const choice = chooser.choose(vmPlacementRequest(simulation, vm, allowedNodes))
   return choice ? choice.node : -1
 }
 
-/** A VM that has its volumes already, as a request for a node. */
+/** A scheduler request that finds a new node for an existing VM, without placing any volumes. */
 export function vmPlacementRequest(
   { down, fleet, rules }: WhatIfSimulation,
   { amounts, name, volumes }: PlacedVm,
@@ -267,36 +281,37 @@ export function vmPlacementRequest(
   }
 }
 
-function maskOf(
+function restrictMask(
   { fleet }: WhatIfSimulation,
   rows: readonly number[],
   mask: Uint8Array | undefined,
 ) {
-  const near = new Uint8Array(fleet.nodeCount)
+  const restricted = new Uint8Array(fleet.nodeCount)
   for (const row of rows) {
-    if (maskAllows(mask, row)) near[row] = 1
+    if (maskAllows(mask, row)) restricted[row] = 1
   }
 
-  return near
+  return restricted
 }
 
-function restart(
-  play: WhatIfSimulation,
+function restartVm(
+  simulation: WhatIfSimulation,
   vm: PlacedVm,
   node: number,
   why: string,
-  notes: StepEffects,
+  effects: StepEffects,
 ): void {
-  const { fleet, vmsBefore, stopped } = play
+  const { fleet, vmsBefore, stopped } = simulation
   const { name: from } = fleet.nodes[vm.node]!
   const { name: to } = fleet.nodes[node]!
+
   rememberOriginalPlacement(vmsBefore, vm)
   stopped.delete(vm.name)
   fleet.putVm({ ...vm, node, failoverNode: -1 })
 
   const subject = `vm/${vm.name}`
-  notes.impacts.push({ subject, kind: 'Restarts', reason: `it restarts on ${to}, ${why}` })
-  addMove(notes, {
+  effects.impacts.push({ subject, kind: 'Restarts', reason: `it restarts on ${to}, ${why}` })
+  addMove(effects, {
     kind: 'Restart',
     subject,
     fromNode: from,
@@ -305,43 +320,52 @@ function restart(
   })
 }
 
-function stop(play: WhatIfSimulation, vm: PlacedVm, reason: string, notes: StepEffects): void {
-  if (play.stopped.has(vm.name)) return
+function stopVm(
+  simulation: WhatIfSimulation,
+  vm: PlacedVm,
+  reason: string,
+  effects: StepEffects,
+): void {
+  if (simulation.stopped.has(vm.name)) return
 
-  play.stopped.add(vm.name)
-  notes.impacts.push({ subject: `vm/${vm.name}`, kind: 'Stops', reason })
+  simulation.stopped.add(vm.name)
+  effects.impacts.push({ subject: `vm/${vm.name}`, kind: 'Stops', reason })
 }
 
 /** VMs on other nodes also stop when one of their volumes is unusable. */
-function stopUsersOf(play: WhatIfSimulation, lost: Unusable, notes: StepEffects): void {
-  if (lost.size === 0) return
+function stopVmsUsing(
+  simulation: WhatIfSimulation,
+  unusable: UnusableVolumes,
+  effects: StepEffects,
+): void {
+  if (unusable.size === 0) return
 
-  for (const vm of play.fleet.vms.values()) {
-    const volume = vm.volumes.find((name) => lost.has(name))
+  for (const vm of simulation.fleet.vms.values()) {
+    const volume = vm.volumes.find((name) => unusable.has(name))
     if (volume !== undefined) {
-      stop(play, vm, `it needs volume/${volume}, which is not usable`, notes)
+      stopVm(simulation, vm, `it needs volume/${volume}, which is not usable`, effects)
     }
   }
 }
 
-/** Finds standbys for VMs that lost theirs, or used them up. */
-export function reassignFailoverNodes(play: WhatIfSimulation): void {
-  const { closed, down, fleet, vmsBefore, rules } = play
+/** Finds new failover nodes for VMs whose failover node is unavailable, or that failed over. */
+export function reassignFailoverNodes(simulation: WhatIfSimulation): void {
+  const { closed, down, fleet, vmsBefore, rules } = simulation
   if (!fleet.columns.some(({ reserve }) => reserve)) return
 
-  const hasLost = ({ name, failoverNode }: PlacedVm) =>
+  const needsFailoverNode = ({ name, failoverNode }: PlacedVm) =>
     failoverNode >= 0 ? closed[failoverNode] === 1 : vmsBefore.has(name)
 
-  for (const vm of fleet.vms.byName(hasLost)) {
+  for (const vm of fleet.vms.byName(needsFailoverNode)) {
     const { node, name, pinned } = vm
     if (pinned || down[node] === 1 || rules.vm(name).failoverMode === 'None') continue
 
     rememberOriginalPlacement(vmsBefore, vm)
 
-    const bare = { ...vm, failoverNode: -1 }
-    fleet.putVm(bare)
+    const withoutFailover = { ...vm, failoverNode: -1 }
+    fleet.putVm(withoutFailover)
 
-    const found = bestFailoverNode(fleet, rules, bare, closed)
-    if (found >= 0) fleet.putVm({ ...bare, failoverNode: found })
+    const failoverNode = bestFailoverNode(fleet, rules, withoutFailover, closed)
+    if (failoverNode >= 0) fleet.putVm({ ...withoutFailover, failoverNode })
   }
 }

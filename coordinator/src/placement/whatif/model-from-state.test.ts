@@ -36,8 +36,8 @@ function play(state: ReturnType<typeof createTestState>, ...steps: WhatIfStep[])
 
 const failRack: WhatIfStep = { type: 'FailDomain', domain: { label: RACK_LABEL, value: 'a' } }
 
-describe('a play on the records of a cluster', () => {
-  it('fails a rack', () => {
+describe('a what-if simulation on cluster records', () => {
+  it('reports the effects of a rack failure', () => {
     const [result] = play(createTestState(FOUR, STANDING), failRack)
     expect(result!.impacts.map(({ kind, subject }) => `${kind} ${subject}`)).toEqual([
       'Unavailable volume/logs',
@@ -51,7 +51,7 @@ describe('a play on the records of a cluster', () => {
     ])
   })
 
-  it('returns a host that is offline', () => {
+  it('brings an offline node back online', () => {
     const nodes = FOUR.with(0, ['n1', 'a', 16, 'Offline'])
     const [result] = play(createTestState(nodes, STANDING), { type: 'ReturnNode', node: 'n1' })
     expect(result!.summary).toBe('n1 comes back: 1 VM restarts')
@@ -64,14 +64,14 @@ describe('a play on the records of a cluster', () => {
     expect(back).toEqual(play(createTestState(FOUR, STANDING), failRack)[0]!)
   })
 
-  it('empties a host with a volume that is only there: it goes along', () => {
+  it('moves a single-replica volume with its VM when their node is drained', () => {
     const [result] = play(createTestState(FOUR, STANDING), { type: 'DrainNode', node: 'n2' })
     const [copy, migration] = result!.moves
     expect([copy!.subject, migration!.subject]).toEqual(['volume/logs', 'vm/ci'])
     expect([copy!.toNode, migration!.after]).toEqual([migration!.toNode, [1]])
   })
 
-  it('adds hosts of a profile and like one that exists, and uses them', () => {
+  it('adds nodes from a profile or as copies of an existing node, and uses them', () => {
     const flavor = createTestFlavor('big', 200)
     const add = (profile: string): WhatIfStep => ({
       type: 'AddNodes',
@@ -100,7 +100,7 @@ describe('a play on the records of a cluster', () => {
     expect(results[2]!.report).toMatchObject({ placeable: false, subject: expect.any(String) })
   })
 
-  it('refuses a profile nobody knows with those that are known', () => {
+  it('rejects an unknown hardware profile and lists the known profiles', () => {
     const nodes = { names: ['x'], profile: 'ax999', labels: {} }
     const refused = (() => {
       try {
@@ -120,7 +120,7 @@ describe('a play on the records of a cluster', () => {
     )
   })
 
-  it('sets a policy: its guarantee gives machines standbys', () => {
+  it('assigns failover nodes to VMs when a new policy adds a guarantee', () => {
     const guarantees = [lossOfOne(RACK_LABEL)]
     const policy: PlacementPolicy = {
       scope: 'Cluster',
@@ -137,7 +137,7 @@ describe('a play on the records of a cluster', () => {
     expect(JSON.stringify([...state.nodes.values(), ...state.policies.values()])).toBe(before)
   })
 
-  it('leaves the view as a new one would be', () => {
+  it('does not modify the cached fleet view', () => {
     const state = createTestState(FOUR, STANDING)
     play(state, failRack, { type: 'DrainNode', node: 'n3' })
 
@@ -154,8 +154,8 @@ describe('a play on the records of a cluster', () => {
   })
 })
 
-describe('the rules of what stands', () => {
-  it('know witnesses, stale replicas, hosts that are away, and who is covered', () => {
+describe('the placement rules of existing workloads', () => {
+  it('report tiebreakers, stale replicas, offline nodes and which VMs can fail over', () => {
     const nodes = FOUR.with(1, ['n2', 'a', 16, 'Offline'])
     const view = fleetView(createTestState(nodes, { ...STANDING, guarantees: [lossOfOne('')] }))
     const rules = placedRules(view)
@@ -171,7 +171,7 @@ describe('the rules of what stands', () => {
 describe('the capacity for a flavor', () => {
   const question = { failureDomain: RACK_LABEL, labelSelector: '' }
 
-  it('is less while a host, and less still while a rack may be lost', () => {
+  it('is lower when tolerating a node loss, and lower still when tolerating a rack loss', () => {
     const [count] = [createTestFlavor('m', 4)].map(
       createFlavorCounter(fleetView(createTestState(FOUR)), question),
     )
@@ -195,7 +195,7 @@ describe('the capacity for a flavor', () => {
     expect(a!.capacity.count * 2).toBe(count!.now.count)
   })
 
-  it('counts hosts that are selected, and those without a rack', () => {
+  it('counts only the selected nodes, and includes nodes without a rack label', () => {
     const nodes: readonly NodeLine[] = [...FOUR, ['n5', '', 16]]
     const [count] = [createTestFlavor('m', 4)].map(
       createFlavorCounter(fleetView(createTestState(nodes)), {
@@ -209,7 +209,7 @@ describe('the capacity for a flavor', () => {
     expect(count!.domains[1]!.capacity.count).toBe(0)
   })
 
-  it('of a volume with one replica is none if its host may be lost', () => {
+  it('is zero for a single-replica volume when tolerating a node loss', () => {
     const flavors = [1, 2].map((replicas): Flavor => {
       const volume: VolumeDemand = {
         sizeBytes: 100 * 2 ** 30,

@@ -24,11 +24,11 @@ export function buildClusterModel(view: FleetView): ClusterModel {
     rules: placedRules(view),
     guarantees: view.policy({}).guarantees,
     compile: (flavor, name) => compileFlavor(view, flavor, name),
-    change: (change) => buildClusterModel(createFleetView(changed(view.state, change))),
+    change: (change) => buildClusterModel(createFleetView(stateAfterChange(view.state, change))),
   }
 }
 
-function changed(state: StateView, change: ClusterModelChange): StateView {
+function stateAfterChange(state: StateView, change: ClusterModelChange): StateView {
   switch (change.type) {
     case 'AddNodes':
       return overlayState(state, newNodes(state, change))
@@ -48,74 +48,82 @@ function policyOverlay(state: StateView, policy: PlacementPolicy): Overlay {
   return { policies: new Map([[policyId(scope, name), { versions: [{ ...policy, version }] }]]) }
 }
 
-/** The rules of everything that stands; what depends on neighbours is as it is in the state. */
+/** The rules of existing workloads. Affinities use the stored placements, not simulated moves. */
 export function placedRules(view: FleetView): PlacedRules {
   const { fleet, nodes, state } = view
   const vms = new Map<string, VmRules>()
   const votes = new Map<string, VolumeVotes>()
-  const vmMasks = createMaskShare()
+  const vmMasks = createCompileCache()
 
   // Without diskless clients, each VM's nodes depend on where its own replicas are.
-  const isLimited = nodes.some(needsLocalReplica)
-  const volumeMasks = createMaskShare()
+  const lacksDisklessClients = nodes.some(needsLocalReplica)
+  const volumeMasks = createCompileCache()
   return {
     gone: Uint8Array.from(fleet.nodes, (_, row) => Number(nodes[row]?.status.phase !== 'Online')),
     vm(name) {
       const record = state.virtualMachines.get(name)
-      const rules = vms.get(name) ?? (record ? vmRules(view, record, vmMasks, isLimited) : NONE)
+      const rules =
+        vms.get(name) ??
+        (record ? vmRules(view, record, vmMasks, lacksDisklessClients) : UNCONSTRAINED)
+
       vms.set(name, rules)
       return rules
     },
     votes(name) {
-      const known = votes.get(name) ?? votesOf(state, view, state.volumes.get(name))
-      votes.set(name, known)
-      return known
+      const volumeVotes = votes.get(name) ?? votesOf(state, view, state.volumes.get(name))
+      votes.set(name, volumeVotes)
+      return volumeVotes
     },
-    room: (name) => roomOf(view, state.volumes.get(name), volumeMasks),
+    room: (name) => replicaConstraintsOf(view, state.volumes.get(name), volumeMasks),
     votesOn: (node) => state.nodeIndex.volumesOn(fleet.nodes[node]!.name),
   }
 }
 
 /** For capacity held on a node by an arriving or departing workload, which has no guarantee. */
-const NONE: VmRules = { nodes: undefined, locality: 'Ignored', failoverMode: 'None', priority: 0 }
+const UNCONSTRAINED: VmRules = {
+  nodes: undefined,
+  locality: 'Ignored',
+  failoverMode: 'None',
+  priority: 0,
+}
 
-/** Compiles once for all that ask for the same. */
-type MaskShare = <T>(key: string, compile: () => T) => T
+/** Compiles once per key, so that workloads with the same requirements share the result. */
+type CompileCache = <T>(key: string, compile: () => T) => T
 
-function createMaskShare(): MaskShare {
-  const known = new Map<string, unknown>()
+function createCompileCache(): CompileCache {
+  const cache = new Map<string, unknown>()
 
   return <T>(key: string, compile: () => T) => {
-    if (!known.has(key)) known.set(key, compile())
-    return known.get(key) as T
+    if (!cache.has(key)) cache.set(key, compile())
+    return cache.get(key) as T
   }
 }
 
 function vmRules(
   view: FleetView,
   record: VirtualMachine,
-  share: MaskShare,
-  isLimited: boolean,
+  cached: CompileCache,
+  lacksDisklessClients: boolean,
 ): VmRules {
   const { fleet, state } = view
   const { meta, spec, status } = record
   const { labels, name, uid } = meta
-  const isLone = (volume: string) => (fleet.volumes.get(volume)?.pools.length ?? 2) < 2
+  const hasSingleReplica = (volume: string) => (fleet.volumes.get(volume)?.pools.length ?? 2) < 2
   const volumes = status.disks.map(({ volume }) => volume)
-  const lone = volumes.some(isLone)
+  const usesSingleReplica = volumes.some(hasSingleReplica)
 
-  // What has one replica is only where its data is: that is a matter of locality, not of the mask.
-  const reached = volumes.filter((volume) => !isLone(volume))
-  const replicated = reached.every((volume) =>
+  // A single-replica volume ties the VM to its node. `locality` expresses that, not the node mask.
+  const multiReplicaVolumes = volumes.filter((volume) => !hasSingleReplica(volume))
+  const allUseDrbd = multiReplicaVolumes.every((volume) =>
     state.volumes.get(volume)?.status.replicas.some(({ drbdMinor }) => drbdMinor !== undefined),
   )
 
   const hasAssignments = spec.compute.numaPolicy !== 'Any' || spec.compute.devices.length > 0
-  const own =
-    isLimited ||
+  const needsOwnMask =
+    lacksDisklessClients ||
     view.bound.has(`vm/${name}`) ||
     hasAssignments ||
-    !replicated ||
+    !allUseDrbd ||
     sharesVolume(state, name)
 
   const networks = spec.interfaces.map(({ network, reservedBitsPerSecond: rate = 0 }) => [
@@ -124,34 +132,52 @@ function vmRules(
   ])
 
   const engine = engineOf(state, record)
-  const alike = [engine, spec.compute, spec.rules, networks, meta.tenant, reached.length > 0]
-  const compiled = () =>
-    compileVm(view, { name, uid, labels }, { ...demandOfVm(record), volumes: reached }, [])
+  const maskKeyParts = [
+    engine,
+    spec.compute,
+    spec.rules,
+    networks,
+    meta.tenant,
+    multiReplicaVolumes.length > 0,
+  ]
 
-  const kept = fleet.columns.some(({ reserve }) => reserve !== undefined)
+  const compile = () =>
+    compileVm(
+      view,
+      { name, uid, labels },
+      { ...demandOfVm(record), volumes: multiReplicaVolumes },
+      [],
+    )
+
+  const reservesFailover = fleet.columns.some(({ reserve }) => reserve !== undefined)
+  const failoverMode = reservesFailover && spec.volumeLocality === 'Required' ? 'Replica' : 'Any'
+
   return {
     get nodes() {
-      return share(own ? name : JSON.stringify(alike), () => compiled().request.nodes)
+      return cached(
+        needsOwnMask ? name : JSON.stringify(maskKeyParts),
+        () => compile().request.nodes,
+      )
     },
     whyNot(node) {
-      const { mask, rules } = compiled()
+      const { mask, rules } = compile()
       return rules[mask.failed[node]! - 1]?.check(node) ?? null
     },
-    locality: lone ? 'Required' : spec.volumeLocality,
+    locality: usesSingleReplica ? 'Required' : spec.volumeLocality,
     // A VM on a single-replica volume stops with it, regardless of failover capacity.
-    failoverMode: lone ? 'None' : kept && spec.volumeLocality === 'Required' ? 'Replica' : 'Any',
+    failoverMode: usesSingleReplica ? 'None' : failoverMode,
     priority: spec.priority,
   }
 }
 
-const NO_VOTES: readonly number[] = []
+const NO_ROWS: readonly number[] = []
 
 function votesOf(state: StateView, view: FleetView, record: Volume | undefined): VolumeVotes {
-  let tiebreakers = NO_VOTES
-  let stale = NO_VOTES
+  let tiebreakers = NO_ROWS
+  let stale = NO_ROWS
   for (const { node, phase, pool, role } of record?.status.replicas ?? []) {
-    const host = view.fleet.nodeRow(node)
-    if (role === 'TieBreaker' && host >= 0) tiebreakers = [...tiebreakers, host]
+    const nodeRow = view.fleet.nodeRow(node)
+    if (role === 'TieBreaker' && nodeRow >= 0) tiebreakers = [...tiebreakers, nodeRow]
 
     // The replica state on an offline node is unknown; offline nodes are checked elsewhere.
     if (role !== 'Diskful' || phase === 'Ready' || phase === 'Unknown') continue
@@ -163,19 +189,23 @@ function votesOf(state: StateView, view: FleetView, record: Volume | undefined):
   return { tiebreakers, stale, quorumMode: record ? quorumModeOf(state, record) : 'Auto' }
 }
 
-function roomOf(view: FleetView, record: Volume | undefined, share: MaskShare): ReplicaConstraints {
+function replicaConstraintsOf(
+  view: FleetView,
+  record: Volume | undefined,
+  cached: CompileCache,
+): ReplicaConstraints {
   if (!record) return { pools: undefined, spread: [] }
 
   const { labels, name, uid } = record.meta
   const demand = demandOfVolume(record)
-  const own = view.bound.has(`volume/${name}`)
-  const key = own ? `volume/${name}` : JSON.stringify({ ...demand, sizeBytes: 0 })
-  return share(key, () => compileVolume(view, { name, uid, labels }, demand).request)
+  const needsOwnMask = view.bound.has(`volume/${name}`)
+  const key = needsOwnMask ? `volume/${name}` : JSON.stringify({ ...demand, sizeBytes: 0 })
+  return cached(key, () => compileVolume(view, { name, uid, labels }, demand).request)
 }
 
 const BRIEF = { explain: false }
 
-/** One thing of a flavor under this name. Raises what `compileVm` raises. */
+/** Compiles a VM or volume of the flavor with the given name. Raises the errors of `compileVm`. */
 export function compileFlavor(view: FleetView, { demand }: Flavor, name: string): CompiledFlavor {
   const subject = { name, uid: name }
   if (demand.type === 'Volume') {

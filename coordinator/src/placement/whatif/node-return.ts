@@ -12,42 +12,46 @@ import {
   type WhatIfSimulation,
 } from './simulation.ts'
 
-/** FAILED_PRECONDITION if the node has not failed. */
-export function simulateNodeReturn(play: WhatIfSimulation, node: string, notes: StepEffects): void {
-  if (play.world.rules.gone?.[play.world.fleet.nodeRow(node)] === 1) {
-    switchClusterModel(play, play.world.change({ type: 'ReturnNode', node }))
+/** Brings a failed node back online. Raises FAILED_PRECONDITION if the node has not failed. */
+export function simulateNodeReturn(
+  simulation: WhatIfSimulation,
+  node: string,
+  effects: StepEffects,
+): void {
+  if (simulation.world.rules.gone?.[simulation.world.fleet.nodeRow(node)] === 1) {
+    switchClusterModel(simulation, simulation.world.change({ type: 'ReturnNode', node }))
   }
 
-  const host = play.fleet.nodeRow(node)
-  if (play.down[host] !== 1 || play.removed[host] === 1) {
+  const row = simulation.fleet.nodeRow(node)
+  if (simulation.down[row] !== 1 || simulation.removed[row] === 1) {
     throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has not failed`)
   }
 
-  restoreNodeCapacity(play, host)
-  bringBack(play, notes)
-  resume(play, notes)
-  retryUnplaced(play, notes)
+  restoreNodeCapacity(simulation, row)
+  restoreOriginalPlacements(simulation, effects)
+  resumeStoppedVms(simulation, effects)
+  retryUnplaced(simulation, effects)
 }
 
-/** Where everything a failure moved was before, all of it is there again. */
-function bringBack(play: WhatIfSimulation, notes: StepEffects): void {
-  const { closed, down, fleet, vmsBefore, revoted, volumesBefore, world } = play
+/** Moves each displaced workload back, if all of its original nodes are available again. */
+function restoreOriginalPlacements(simulation: WhatIfSimulation, effects: StepEffects): void {
+  const { closed, down, fleet, vmsBefore, revoted, volumesBefore, world } = simulation
   for (const name of revoted) {
     if (world.rules.votes(name).tiebreakers.every((node) => down[node] !== 1)) revoted.delete(name)
   }
 
-  for (const [name, before] of volumesBefore) {
-    const now = fleet.volumes.get(name)
-    if (!now || before.pools.some((pool) => closed[fleet.poolNode[pool]!] === 1)) continue
+  for (const [name, original] of volumesBefore) {
+    const current = fleet.volumes.get(name)
+    if (!current || original.pools.some((pool) => closed[fleet.poolNode[pool]!] === 1)) continue
 
-    fleet.putVolume(before)
+    fleet.putVolume(original)
     volumesBefore.delete(name)
 
-    for (const [index, pool] of before.pools.entries()) {
-      const from = now.pools[index]!
+    for (const [index, pool] of original.pools.entries()) {
+      const from = current.pools[index]!
       if (from === pool) continue
 
-      addMove(notes, {
+      addMove(effects, {
         kind: 'Replica',
         subject: `volume/${name}`,
         fromNode: fleet.nodes[fleet.poolNode[from]!]!.name,
@@ -59,31 +63,32 @@ function bringBack(play: WhatIfSimulation, notes: StepEffects): void {
     }
   }
 
-  for (const [name, before] of vmsBefore) {
-    const now = fleet.vms.get(name)
-    const away =
-      closed[before.node] === 1 || (before.failoverNode >= 0 && closed[before.failoverNode] === 1)
-    if (!now || away) continue
+  for (const [name, original] of vmsBefore) {
+    const current = fleet.vms.get(name)
+    const isOriginUnavailable =
+      closed[original.node] === 1 ||
+      (original.failoverNode >= 0 && closed[original.failoverNode] === 1)
+    if (!current || isOriginUnavailable) continue
 
-    fleet.putVm(before)
+    fleet.putVm(original)
     vmsBefore.delete(name)
-    if (now.node !== before.node) migrateBack(play, now, before, notes)
+    if (current.node !== original.node) migrateBack(simulation, current, original, effects)
   }
 }
 
 function migrateBack(
   { fleet }: WhatIfSimulation,
-  now: PlacedVm,
-  before: PlacedVm,
-  notes: StepEffects,
+  current: PlacedVm,
+  original: PlacedVm,
+  effects: StepEffects,
 ): void {
-  const { name: toNode } = fleet.nodes[before.node]!
-  addMove(notes, {
+  const { name: toNode } = fleet.nodes[original.node]!
+  addMove(effects, {
     kind: 'Migrate',
-    subject: `vm/${now.name}`,
-    fromNode: fleet.nodes[now.node]!.name,
+    subject: `vm/${current.name}`,
+    fromNode: fleet.nodes[current.node]!.name,
     toNode,
-    copiedBytes: vmMemoryBytes(now),
+    copiedBytes: vmMemoryBytes(current),
     reason: `${toNode} is back`,
   })
 }
@@ -94,8 +99,8 @@ export function vmMemoryBytes({ amounts }: PlacedVm): number {
 }
 
 /** Resumes VMs that stopped only because their node or a volume was unavailable. */
-function resume(play: WhatIfSimulation, notes: StepEffects): void {
-  const { down, fleet, rules, stopped } = play
+function resumeStoppedVms(simulation: WhatIfSimulation, effects: StepEffects): void {
+  const { down, fleet, rules, stopped } = simulation
   for (const name of [...stopped]) {
     const vm = fleet.vms.get(name)
     if (!vm || down[vm.node] === 1) continue
@@ -109,7 +114,7 @@ function resume(play: WhatIfSimulation, notes: StepEffects): void {
     stopped.delete(name)
 
     const { name: node } = fleet.nodes[vm.node]!
-    notes.impacts.push({
+    effects.impacts.push({
       subject: `vm/${name}`,
       kind: 'Restarts',
       reason: `it restarts on ${node}`,
@@ -118,18 +123,18 @@ function resume(play: WhatIfSimulation, notes: StepEffects): void {
 }
 
 /** Retries the workloads that did not fit, and reports only improvements. */
-export function retryUnplaced(play: WhatIfSimulation, notes: StepEffects): void {
-  const again = createStepEffects()
-  const offset = notes.moves.length
-  simulateHealing(play, findAffectedWorkloads(play, play.down), again)
+export function retryUnplaced(simulation: WhatIfSimulation, effects: StepEffects): void {
+  const retryEffects = createStepEffects()
+  const offset = effects.moves.length
+  simulateHealing(simulation, findAffectedWorkloads(simulation, simulation.down), retryEffects)
 
-  for (const impact of again.impacts) {
+  for (const impact of retryEffects.impacts) {
     if (impact.kind === 'Restarts' || impact.kind === 'RedundancyReduced') {
-      notes.impacts.push(impact)
+      effects.impacts.push(impact)
     }
   }
 
-  for (const { number, ...move } of again.moves) {
-    addMove(notes, { ...move, after: move.after.map((before) => before + offset) })
+  for (const { number, ...move } of retryEffects.moves) {
+    addMove(effects, { ...move, after: move.after.map((prerequisite) => prerequisite + offset) })
   }
 }

@@ -12,7 +12,7 @@ import {
   type StateView,
 } from '../../state/index.ts'
 
-/** Records by id that replace or join those of a state. */
+/** Records to add to a state or to replace in it, by ID. */
 export interface Overlay {
   readonly nodes?: ReadonlyMap<string, Node>
   /** Pools that the state does not have. */
@@ -21,13 +21,17 @@ export interface Overlay {
   readonly policies?: ReadonlyMap<string, PolicyHistory>
 }
 
-/** The state with the records put over it, as it is at this moment. */
+/** The current state with the overlay's records applied. */
 export function overlayState(state: StateView, overlay: Overlay): StateView {
   const { inventory, nodes, policies, pools } = overlay
-  const known = state.nodeIndex.candidates().map((candidate) => withNode(candidate, nodes))
+  const existing = state.nodeIndex
+    .candidates()
+    .map((candidate) => withOverlaidNode(candidate, nodes))
+
   const added = [...(pools?.values() ?? [])].map((pool) => candidateOf(pool, nodes))
-  const candidates = [...known, ...added]
+  const candidates = [...existing, ...added]
   const byId = new Map(candidates.map((candidate) => [idOf(candidate.pool), candidate]))
+
   const poolsOn = new Map<string, Set<string>>()
   for (const [id, { spec }] of pools ?? []) {
     const ids = poolsOn.get(spec.node) ?? new Set(state.nodeIndex.poolsOn(spec.node))
@@ -53,7 +57,7 @@ function idOf({ meta, spec }: StoragePool): string {
   return poolId(spec.node, meta.name)
 }
 
-function withNode(candidate: PoolCandidate, nodes: Overlay['nodes']): PoolCandidate {
+function withOverlaidNode(candidate: PoolCandidate, nodes: Overlay['nodes']): PoolCandidate {
   const node = nodes?.get(candidate.pool.spec.node)
   return node ? { ...candidate, node, open: isOpen(candidate.pool, node) } : candidate
 }
@@ -63,7 +67,7 @@ function isOpen(pool: StoragePool, node: Node | undefined): boolean {
   return node?.status.phase === 'Online' && node.spec.schedulable
 }
 
-/** A pool in which nothing is placed. */
+/** The placement candidate for a new, empty pool. */
 function candidateOf(pool: StoragePool, nodes: Overlay['nodes']): PoolCandidate {
   const node = nodes?.get(pool.spec.node)
   return {
@@ -85,11 +89,11 @@ function candidateOf(pool: StoragePool, nodes: Overlay['nodes']): PoolCandidate 
 
 function overlayTable<T>(
   base: ReadonlyTable<T>,
-  over: ReadonlyMap<string, T> = new Map(),
+  records: ReadonlyMap<string, T> = new Map(),
 ): ReadonlyTable<T> {
-  if (over.size === 0) return base
+  if (records.size === 0) return base
 
   const table = createTable(base)
-  for (const [id, record] of over) table.set(id, record)
+  for (const [id, record] of records) table.set(id, record)
   return table
 }

@@ -6,47 +6,47 @@ import { createRanking, type Ranking } from '../choose/ranking.ts'
 import type { DomainRule, Fleet, PlacedVolume } from '../fleet/index.ts'
 import { maskAllows, type ReplicaConstraints } from '../guarantee/index.ts'
 
-/** Finds pools in a fleet that only this finder's user changes. */
+/** Finds pools for new replicas. The caller must report every change of a pool to `changed`. */
 export interface PoolFinder {
   /**
-   * The pool for another replica, given those on `hosts` and the tiebreakers; -1 if there is none.
+   * The pool for a new replica, given the nodes of the other replicas and tiebreakers; -1 if none.
    */
   find(
     volume: PlacedVolume,
-    room: ReplicaConstraints,
-    nodes: readonly number[],
+    constraints: ReplicaConstraints,
+    replicaNodes: readonly number[],
     tiebreakers: readonly number[],
   ): number
   /** Signals that a pool's provisioned size changed. */
   changed(pool: number): void
 }
 
-interface Order {
+interface PoolOrder {
   readonly ranking: Ranking
   /** The size at or above which no pool of the mask has space, regardless of the rules. */
   tooLargeBytes: number
 }
 
-/** A finder over all pools. */
+/** Creates a finder for all pools of the fleet. */
 export function createPoolFinder(fleet: Fleet): PoolFinder {
   const { poolCapacity, poolCount, poolNode, poolPromised } = fleet
   // If failover capacity is reserved for the loss of a domain, data should survive that loss too.
-  const kept = fleet.columns.some(({ reserve }) => reserve)
-  const apart: DomainRule = {
+  const reservesFailover = fleet.columns.some(({ reserve }) => reserve)
+  const lossDomainRule: DomainRule = {
     domains: fleet.lossDomains,
     mode: 'PreferDifferent',
     maximumPerDomain: 1,
   }
 
-  const orders = new Map<Uint8Array | undefined, Order>()
+  const orders = new Map<Uint8Array | undefined, PoolOrder>()
   const fullness = (mask: Uint8Array | undefined, pool: number) =>
     poolCapacity[pool]! > 0 && maskAllows(mask, pool)
       ? poolPromised[pool]! / poolCapacity[pool]!
       : Infinity
 
-  function orderOf(mask: Uint8Array | undefined): Order {
-    const known = orders.get(mask)
-    if (known) return known
+  function orderOf(mask: Uint8Array | undefined): PoolOrder {
+    const cached = orders.get(mask)
+    if (cached) return cached
 
     const ranking = createRanking(poolCount)
     ranking.fill((pool) => fullness(mask, pool))
@@ -57,30 +57,32 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
   }
 
   return {
-    find({ sizeBytes }, { pools: mask, spread }, nodes, tiebreakers) {
-      const voters = kept || tiebreakers.length > 0 ? [...nodes, ...tiebreakers] : []
+    find({ sizeBytes }, { pools: mask, spread }, replicaNodes, tiebreakers) {
+      const voters =
+        reservesFailover || tiebreakers.length > 0 ? [...replicaNodes, ...tiebreakers] : []
+
       const order = orderOf(mask)
       if (sizeBytes >= order.tooLargeBytes) return -1
 
       order.ranking.begin(0)
 
-      let second = -1
-      let room = false
-      for (let place = 0; ; place++) {
-        const pool = order.ranking.at(place)
+      let fallbackPool = -1
+      let hasSpace = false
+      for (let rank = 0; ; rank++) {
+        const pool = order.ranking.at(rank)
         if (pool < 0) break
         if (poolPromised[pool]! + sizeBytes > poolCapacity[pool]!) continue
 
-        room = true
+        hasSpace = true
 
         const node = poolNode[pool]!
-        const fit = nodes.includes(node) ? 'No' : fitOf(spread, nodes, node)
-        if (fit === 'Well' && fitOf([apart], voters, node) === 'Well') return pool
-        if (fit !== 'No' && second < 0) second = pool
+        const fit = replicaNodes.includes(node) ? 'No' : domainFit(spread, replicaNodes, node)
+        if (fit === 'Well' && domainFit([lossDomainRule], voters, node) === 'Well') return pool
+        if (fit !== 'No' && fallbackPool < 0) fallbackPool = pool
       }
 
-      if (!room) order.tooLargeBytes = sizeBytes
-      return second
+      if (!hasSpace) order.tooLargeBytes = sizeBytes
+      return fallbackPool
     },
     changed(pool) {
       for (const [mask, { ranking }] of orders) ranking.set(pool, fullness(mask, pool))
@@ -89,22 +91,22 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
 }
 
 /** How well a node satisfies the failure domain rules, given the other replicas. */
-function fitOf(
+function domainFit(
   spread: readonly DomainRule[],
-  nodes: readonly number[],
+  replicaNodes: readonly number[],
   node: number,
 ): 'Well' | 'Poorly' | 'No' {
   let fit: 'Well' | 'Poorly' = 'Well'
   for (const { domains, maximumPerDomain, mode } of spread) {
     const domain = domains[node]!
-    let there = 0
-    for (const other of nodes) {
-      if (domains[other] === domain) there++
+    let replicasInDomain = 0
+    for (const other of replicaNodes) {
+      if (domains[other] === domain) replicasInDomain++
     }
 
     if (mode === 'Same') {
-      if (domain < 0 || there < nodes.length) return 'No'
-    } else if (domain < 0 || there >= maximumPerDomain) {
+      if (domain < 0 || replicasInDomain < replicaNodes.length) return 'No'
+    } else if (domain < 0 || replicasInDomain >= maximumPerDomain) {
       if (mode === 'Different') return 'No'
 
       fit = 'Poorly'

@@ -4,18 +4,18 @@ import type { HardwareSection, Node, StoragePool } from '@keelson/shared/model'
 import { poolId, type StateView } from '../../state/index.ts'
 import type { Overlay } from './overlay.ts'
 
-/** A node as it is bought. */
+/** The hardware of a server model. */
 export interface Profile {
   /** A human-readable description of the CPU and disks. */
   readonly description: string
   readonly logicalCpus: number
   readonly memoryGib: number
   readonly disks: number
-  /** Of each disk; as its maker counts, in thousands. */
+  /** The size of each disk, in decimal gigabytes. */
   readonly diskGigabytes: number
 }
 
-/** Shapes that are known by name. Their disks are one pool, "nvme", without redundancy below it. */
+/** The built-in hardware profiles. Their disks form a single pool, "nvme", without redundancy. */
 export const PROFILES: Readonly<Record<string, Profile>> = {
   ax42: {
     description: 'AMD Ryzen 7 PRO 8700GE, 8 cores, 64 GiB, 2 × 512 GB NVMe',
@@ -47,10 +47,10 @@ export const PROFILES: Readonly<Record<string, Profile>> = {
   },
 }
 
-/** What in place of a profile's name means "like this node". */
+/** The profile name "like:<node>" copies an existing node. */
 export const LIKE_NODE_PREFIX = 'like:'
 
-/** What new nodes are. */
+/** The nodes to add in a simulation. */
 export interface NewNodes {
   readonly names: readonly string[]
   /** A name from `PROFILES`, or "like:" and a node name. */
@@ -63,35 +63,35 @@ export interface NewNodes {
  * NOT_FOUND for an unknown node.
  */
 export function newNodes(state: StateView, { labels, names, profile }: NewNodes): Overlay {
-  const model = profile.startsWith(LIKE_NODE_PREFIX)
-    ? likeNode(state, profile.slice(LIKE_NODE_PREFIX.length))
-    : ofProfile(profile)
+  const template = profile.startsWith(LIKE_NODE_PREFIX)
+    ? templateFromNode(state, profile.slice(LIKE_NODE_PREFIX.length))
+    : templateFromProfile(profile)
 
   const nodes = new Map<string, Node>()
   const pools = new Map<string, StoragePool>()
   const inventory = new Map<string, HardwareSection>()
   for (const name of names) {
-    const { meta } = model.node
-    const own = { ...meta, name, uid: name, labels: { ...meta.labels, ...labels } }
-    nodes.set(name, { ...model.node, meta: own })
+    const { meta } = template.node
+    const nodeMeta = { ...meta, name, uid: name, labels: { ...meta.labels, ...labels } }
+    nodes.set(name, { ...template.node, meta: nodeMeta })
 
-    for (const pool of model.pools) {
+    for (const pool of template.pools) {
       pools.set(poolId(name, pool.meta.name), { ...pool, spec: { ...pool.spec, node: name } })
     }
 
-    for (const section of model.sections) inventory.set(`${name}/${section.name}`, section)
+    for (const section of template.sections) inventory.set(`${name}/${section.name}`, section)
   }
 
   return { nodes, pools, inventory }
 }
 
-interface Model {
+interface NodeTemplate {
   readonly node: Node
   readonly pools: readonly StoragePool[]
   readonly sections: readonly HardwareSection[]
 }
 
-function likeNode(state: StateView, name: string): Model {
+function templateFromNode(state: StateView, name: string): NodeTemplate {
   const node = state.nodes.get(name)
   if (!node) throw new KeelsonError('NOT_FOUND', `node "${name}" not found`)
 
@@ -111,12 +111,12 @@ function likeNode(state: StateView, name: string): Model {
   }
 }
 
-function ofProfile(name: string): Model {
+function templateFromProfile(name: string): NodeTemplate {
   const profile = Object.hasOwn(PROFILES, name) ? PROFILES[name] : undefined
   if (!profile) {
     throw new KeelsonError('INVALID_ARGUMENT', `there is no hardware profile "${name}"`, {
       details: Object.entries(PROFILES).map(
-        ([known, { description }]) => `${known}: ${description}`,
+        ([profileName, { description }]) => `${profileName}: ${description}`,
       ),
     })
   }

@@ -12,111 +12,110 @@ import {
 } from './simulation.ts'
 
 /**
- * Makes up for every replica that is not there, in the least full pool its rules allow; not for
- * those of volumes that are `lost`.
+ * Replaces each replica on a failed node with a new replica in the least full allowed pool. Skips
+ * the `unusable` volumes.
  */
 export function rebuildReplicas(
-  play: WhatIfSimulation,
+  simulation: WhatIfSimulation,
   volumes: readonly PlacedVolume[],
-  lost: ReadonlyMap<string, unknown>,
-  notes: StepEffects,
+  unusable: ReadonlyMap<string, unknown>,
+  effects: StepEffects,
 ): void {
-  const { down, fleet, rules, volumesBefore } = play
+  const { down, fleet, rules, volumesBefore } = simulation
   const finder = createPoolFinder(fleet)
   let missingBytes = 0
   for (const volume of volumes) {
-    if (lost.has(volume.name)) continue
+    if (unusable.has(volume.name)) continue
 
-    const room = rules.room(volume.name)
+    const constraints = rules.room(volume.name)
     const { tiebreakers } = rules.votes(volume.name)
     const pools = [...volume.pools]
-    const nodes = pools.map((pool) => fleet.poolNode[pool]!).filter((node) => down[node] !== 1)
-    const made: string[] = []
-    let unmade = 0
-    for (const [index, pool] of volume.pools.entries()) {
-      const from = fleet.poolNode[pool]!
-      if (down[from] !== 1) continue
+    const replicaNodes = pools
+      .map((pool) => fleet.poolNode[pool]!)
+      .filter((node) => down[node] !== 1)
 
-      const found = finder.find(volume, room, nodes, tiebreakers)
-      if (found < 0) {
-        unmade++
+    const rebuiltPools: string[] = []
+    let missingCount = 0
+    for (const [index, pool] of volume.pools.entries()) {
+      const oldNode = fleet.poolNode[pool]!
+      if (down[oldNode] !== 1) continue
+
+      const targetPool = finder.find(volume, constraints, replicaNodes, tiebreakers)
+      if (targetPool < 0) {
+        missingCount++
         missingBytes += volume.sizeBytes
         continue
       }
 
-      pools[index] = found
-      nodes.push(fleet.poolNode[found]!)
-      made.push(
-        addReplica(
-          fleet,
-          volume,
-          found,
-          `the replica on ${fleet.nodes[from]!.name} is lost`,
-          notes,
-        ),
-      )
+      pools[index] = targetPool
+      replicaNodes.push(fleet.poolNode[targetPool]!)
+
+      const cause = `the replica on ${fleet.nodes[oldNode]!.name} is lost`
+      rebuiltPools.push(recordNewReplica(fleet, volume, targetPool, cause, effects))
     }
 
-    if (made.length > 0) {
+    if (rebuiltPools.length > 0) {
       rememberOriginalPlacement(volumesBefore, volume)
       fleet.putVolume({ ...volume, pools })
       for (const pool of [...pools, ...volume.pools]) finder.changed(pool)
     }
 
-    if (made.length + unmade > 0) {
-      notes.impacts.push(reducedImpact(volume, nodes.length, made, unmade))
+    if (rebuiltPools.length + missingCount > 0) {
+      effects.impacts.push(
+        redundancyImpact(volume, replicaNodes.length, rebuiltPools, missingCount),
+      )
     }
   }
 
   if (missingBytes > 0) {
-    addShortages(notes, [{ resource: 'storage_bytes', where: '', missing: missingBytes }])
+    addShortages(effects, [{ resource: 'storage_bytes', where: '', missing: missingBytes }])
   }
 }
 
-function addReplica(
+function recordNewReplica(
   fleet: Fleet,
   { name, sizeBytes }: PlacedVolume,
   pool: number,
-  why: string,
-  notes: StepEffects,
+  cause: string,
+  effects: StepEffects,
 ): string {
   const toNode = fleet.nodes[fleet.poolNode[pool]!]!.name
   const toPool = fleet.pools[pool]!.name
-  const fullness = Math.round(
+  const percentFull = Math.round(
     (100 * (fleet.poolPromised[pool]! + sizeBytes)) / fleet.poolCapacity[pool]!,
   )
 
-  addMove(notes, {
+  addMove(effects, {
     kind: 'AddReplica',
     subject: `volume/${name}`,
     toNode,
     toPool,
     copiedBytes: sizeBytes,
-    reason: `${why}; ${toNode}/${toPool} becomes ${fullness} % full`,
+    reason: `${cause}; ${toNode}/${toPool} becomes ${percentFull} % full`,
   })
 
   return `${toNode}/${toPool}`
 }
 
-function reducedImpact(
+function redundancyImpact(
   { name, pools, sizeBytes }: PlacedVolume,
-  there: number,
-  made: readonly string[],
-  unmade: number,
+  replicaCount: number,
+  rebuiltPools: readonly string[],
+  missingCount: number,
 ): Impact {
   const subject = `volume/${name}`
   const size = formatSize(sizeBytes)
-  if (unmade === 0) {
+  if (missingCount === 0) {
     return {
       subject,
       kind: 'RedundancyReduced',
-      reason: `${there - made.length} of ${pools.length} replicas until ${size} are copied to ${made.join(' and ')}`,
+      reason: `${replicaCount - rebuiltPools.length} of ${pools.length} replicas until ${size} are copied to ${rebuiltPools.join(' and ')}`,
     }
   }
 
   return {
     subject,
     kind: 'RedundancyLost',
-    reason: `${there} of ${pools.length} replicas: no allowed pool has capacity for ${size} more`,
+    reason: `${replicaCount} of ${pools.length} replicas: no allowed pool has capacity for ${size} more`,
   }
 }

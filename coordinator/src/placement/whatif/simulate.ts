@@ -27,22 +27,22 @@ import { simulateStep } from './steps.ts'
  * Runs the steps cumulatively on a copy of the model. The error for an invalid step includes its
  * number.
  */
-export function simulateSteps(world: ClusterModel, steps: readonly WhatIfStep[]): WhatIfResult[] {
-  const play = createWhatIfSimulation(world)
-  // What was broken at the beginning matters only once something is broken at all.
-  let broken: ReadonlySet<string> | undefined
+export function simulateSteps(model: ClusterModel, steps: readonly WhatIfStep[]): WhatIfResult[] {
+  const simulation = createWhatIfSimulation(model)
+  // The checks that failed before this step. The initial set is computed only if a check fails.
+  let alreadyFailing: ReadonlySet<string> | undefined
   return steps.map((step, index) => {
-    const notes = createStepEffects()
+    const effects = createStepEffects()
     try {
-      const { headline, report } = simulateStep(play, step, notes)
-      const failing = checksOf(play, steps.length)
+      const { headline, report } = simulateStep(simulation, step, effects)
+      const failing = failingChecks(simulation, steps.length)
       if (failing.length > 0) {
-        broken ??= brokenKeys(checksOf(createWhatIfSimulation(world), steps.length))
+        alreadyFailing ??= keysOf(failingChecks(createWhatIfSimulation(model), steps.length))
       }
 
-      const newly = failing.filter((check) => !broken?.has(keyOf(check)))
-      broken = brokenKeys(failing)
-      return resultOf(headline, notes, newly, report)
+      const newlyFailing = failing.filter((check) => !alreadyFailing?.has(keyOf(check)))
+      alreadyFailing = keysOf(failing)
+      return resultOf(headline, effects, newlyFailing, report)
     } catch (error) {
       if (!(error instanceof KeelsonError)) throw error
 
@@ -55,8 +55,11 @@ export function simulateSteps(world: ClusterModel, steps: readonly WhatIfStep[])
   })
 }
 
-/** The checks of the guarantees in force that do not hold. */
-function checksOf({ fleet, rules, world }: WhatIfSimulation, stepCount: number): GuaranteeCheck[] {
+/** The failing checks of all guarantees that are not turned off. */
+function failingChecks(
+  { fleet, rules, world }: WhatIfSimulation,
+  stepCount: number,
+): GuaranteeCheck[] {
   const inForce = world.guarantees.filter(({ mode }) => mode !== 'Off')
   const share = 1 / (inForce.length * stepCount)
   return inForce.flatMap((guarantee) =>
@@ -65,8 +68,8 @@ function checksOf({ fleet, rules, world }: WhatIfSimulation, stepCount: number):
 }
 
 /**
- * Checks a guarantee for every failure domain, or for every set of as many as may be lost; where
- * these are too many, for the fullest. `share` is the part it may have of the time for checks.
+ * Checks a guarantee against every combination of `losses` failure domains, or only the fullest if
+ * there are too many. `share` is the fraction of the time budget that this check may use.
  */
 export function checkGuarantee(
   fleet: Fleet,
@@ -75,20 +78,22 @@ export function checkGuarantee(
   share = 1,
 ): GuaranteeCheck[] {
   const { checks, sets } = verifyLoss(fleet, rules, failureDomain, losses, { share })
-  const all = sets < Number.MAX_SAFE_INTEGER ? `${sets}` : 'very many'
-  const some = checks.length < sets ? ` (one of the ${checks.length} fullest of ${all} sets)` : ''
+  const setCountText = sets < Number.MAX_SAFE_INTEGER ? `${sets}` : 'very many'
+  const samplingRemark =
+    checks.length < sets ? ` (one of the ${checks.length} fullest of ${setCountText} sets)` : ''
+
   return checks.map(({ breaks, domains, holds, shortages, summary }) => ({
     guarantee: { failureDomain, losses, ...guarantee },
     domains,
     holds,
-    summary: summary + some,
+    summary: summary + samplingRemark,
     breaks,
     breakCount: breaks.length,
     shortages,
   }))
 }
 
-function brokenKeys(checks: readonly GuaranteeCheck[]): Set<string> {
+function keysOf(checks: readonly GuaranteeCheck[]): Set<string> {
   return new Set(checks.map(keyOf))
 }
 
@@ -98,15 +103,19 @@ function keyOf({ domains, guarantee }: GuaranteeCheck): string {
 
 function resultOf(
   headline: string,
-  notes: StepEffects,
+  effects: StepEffects,
   brokenGuarantees: readonly GuaranteeCheck[],
   report: WhatIfResult['report'],
 ): WhatIfResult {
-  const impacts = worstFirst(notes.impacts)
+  const impacts = worstFirst(effects.impacts)
   const impactCounts = countsOf(impacts)
-  const { copiedBytes, moves, shortages } = notes
-  const parts = [...impactCounts.map(countText), ...movesText(notes)]
-  if (brokenGuarantees.length > 0) parts.push(plural(brokenGuarantees.length, ...BREAKS))
+  const { copiedBytes, moves, shortages } = effects
+
+  const parts = [...impactCounts.map(countText), ...movesText(effects)]
+  if (brokenGuarantees.length > 0) {
+    parts.push(plural(brokenGuarantees.length, ...BROKEN_GUARANTEE_PHRASES))
+  }
+
   return {
     summary: parts.length > 0 ? `${headline}: ${parts.join('; ')}` : headline,
     impacts,
@@ -120,7 +129,7 @@ function resultOf(
   }
 }
 
-/** Within a kind in the order they happened, which is that of importance. */
+/** Sorts by severity. Impacts of the same kind keep their order, which is by importance. */
 function worstFirst(impacts: readonly Impact[]): Impact[] {
   return [...impacts].sort((a, b) => IMPACT_KINDS.indexOf(b.kind) - IMPACT_KINDS.indexOf(a.kind))
 }
@@ -131,7 +140,7 @@ function countsOf(impacts: readonly Impact[]): ImpactCount[] {
   return [...counts].map(([kind, count]) => ({ kind, count }))
 }
 
-const SENTENCES: Readonly<Record<ImpactKind, readonly [one: string, many: string]>> = {
+const IMPACT_PHRASES: Readonly<Record<ImpactKind, readonly [one: string, many: string]>> = {
   Restarts: ['VM restarts', 'VMs restart'],
   RedundancyReduced: ['volume is temporarily degraded', 'volumes are temporarily degraded'],
   RedundancyLost: ['volume stays degraded', 'volumes stay degraded'],
@@ -140,13 +149,13 @@ const SENTENCES: Readonly<Record<ImpactKind, readonly [one: string, many: string
   DataLost: ['volume loses its data', 'volumes lose their data'],
 }
 
-const BREAKS = [
+const BROKEN_GUARANTEE_PHRASES = [
   'further loss would break a guarantee',
   'further losses would break a guarantee',
 ] as const
 
 function countText({ count, kind }: ImpactCount): string {
-  return plural(count, ...SENTENCES[kind])
+  return plural(count, ...IMPACT_PHRASES[kind])
 }
 
 function movesText({ copiedBytes, moves }: StepEffects): string[] {

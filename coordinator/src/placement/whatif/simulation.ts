@@ -12,7 +12,7 @@ export interface WhatIfSimulation {
   world: ClusterModel
   /** The simulation's own copy, in which down, drained and removed nodes have no capacity. */
   fleet: Fleet
-  /** The world's rules, with the nodes that are now down. */
+  /** The model's rules, adjusted for the nodes that are now down. */
   rules: PlacedRules
   /** 1 for every node row that is down. */
   down: Uint8Array
@@ -20,14 +20,14 @@ export interface WhatIfSimulation {
   closed: Uint8Array
   /** 1 for every node row that was removed. */
   removed: Uint8Array
-  /** Where what failures moved was before, by name. */
+  /** The original placements of the workloads that failures displaced, by name. */
   readonly vmsBefore: Map<string, PlacedVm>
   readonly volumesBefore: Map<string, PlacedVolume>
   /** Volumes whose tiebreaker was on a failed node and has been recreated elsewhere. */
   readonly revoted: Set<string>
   /** VMs without a running node. */
   readonly stopped: Set<string>
-  /** Names that were given to what was placed or added. */
+  /** The last number used in generated node and workload names, by name prefix. */
   readonly counts: Map<string, number>
 }
 
@@ -36,18 +36,18 @@ export interface StepEffects {
   readonly impacts: Impact[]
   readonly shortages: Shortage[]
   readonly moves: Move[]
-  /** Bytes of the moves. */
+  /** The total bytes that the moves copy. */
   copiedBytes: number
 }
 
 /** Starts from the model, whose own fleet is never changed. */
-export function createWhatIfSimulation(world: ClusterModel): WhatIfSimulation {
-  const fleet = world.fleet.clone()
+export function createWhatIfSimulation(model: ClusterModel): WhatIfSimulation {
+  const fleet = model.fleet.clone()
   const down = new Uint8Array(fleet.nodeCount)
-  const play: WhatIfSimulation = {
-    world,
+  const simulation: WhatIfSimulation = {
+    world: model,
     fleet,
-    rules: world.rules,
+    rules: model.rules,
     down,
     closed: new Uint8Array(fleet.nodeCount),
     removed: new Uint8Array(fleet.nodeCount),
@@ -58,22 +58,20 @@ export function createWhatIfSimulation(world: ClusterModel): WhatIfSimulation {
     counts: new Map(),
   }
 
-  play.rules = rulesOf(play)
+  simulation.rules = rulesOf(simulation)
 
-  for (const [node, gone] of (world.rules.gone ?? []).entries()) {
-    if (gone === 1) markNodeFailed(play, node)
+  for (const [node, isOffline] of (model.rules.gone ?? []).entries()) {
+    if (isOffline === 1) markNodeFailed(simulation, node)
   }
 
   for (const { node, name } of fleet.vms.values()) {
-    if (down[node] === 1) play.stopped.add(name)
+    if (down[node] === 1) simulation.stopped.add(name)
   }
 
-  return play
+  return simulation
 }
 
-/**
- * The world's rules with the nodes that are now down, and without the tiebreakers lost with them.
- */
+/** The model's rules, adjusted for the nodes that are down and the tiebreakers lost with them. */
 function rulesOf({ down, revoted, world }: WhatIfSimulation): PlacedRules {
   return {
     ...world.rules,
@@ -91,17 +89,17 @@ export function createStepEffects(): StepEffects {
   return { impacts: [], shortages: [], moves: [], copiedBytes: 0 }
 }
 
-/** Takes all capacity from a node, so that nothing goes there. */
+/** Sets the capacity of a node and its pools to zero, so that nothing new is placed there. */
 export function markNodeCordoned({ closed, fleet }: WhatIfSimulation, node: number): void {
   closed[node] = 1
   for (const column of fleet.columns.keys()) fleet.setCapacity(node, column, 0)
   for (const pool of fleet.poolsOf(node)) fleet.setPoolCapacity(pool, 0)
 }
 
-/** The same for a node that is not there any more. */
-export function markNodeFailed(play: WhatIfSimulation, node: number): void {
-  markNodeCordoned(play, node)
-  play.down[node] = 1
+/** Cordons a node and marks it as down. */
+export function markNodeFailed(simulation: WhatIfSimulation, node: number): void {
+  markNodeCordoned(simulation, node)
+  simulation.down[node] = 1
 }
 
 /** Restores a node's capacity from the model. */
@@ -121,30 +119,39 @@ export function restoreNodeCapacity(
   }
 }
 
-/** Writes a move down. */
+/** Records a move, and returns its number. */
 export function addMove(
-  notes: StepEffects,
+  effects: StepEffects,
   move: Pick<Move, 'kind' | 'subject' | 'reason'> & Partial<Move>,
 ): number {
-  const number = notes.moves.length + 1
-  const places = { fromNode: '', fromPool: '', toNode: '', toPool: '', after: [] }
-  notes.moves.push({ ...places, gain: 0, copiedBytes: 0, ...move, number })
-  notes.copiedBytes += move.copiedBytes ?? 0
+  const number = effects.moves.length + 1
+  effects.moves.push({
+    fromNode: '',
+    fromPool: '',
+    toNode: '',
+    toPool: '',
+    after: [],
+    gain: 0,
+    copiedBytes: 0,
+    ...move,
+    number,
+  })
+  effects.copiedBytes += move.copiedBytes ?? 0
   return number
 }
 
 /** Continues with another model. Placements carry over by name. */
-export function switchClusterModel(play: WhatIfSimulation, world: ClusterModel): void {
-  const { fleet: from } = play
-  const to = world.fleet.clone()
-  const nodeRows = from.nodes.map(({ name }) => to.nodeRow(name))
-  const poolRows = from.pools.map(({ node, name }) => {
+export function switchClusterModel(simulation: WhatIfSimulation, model: ClusterModel): void {
+  const { fleet: oldFleet } = simulation
+  const newFleet = model.fleet.clone()
+  const nodeRows = oldFleet.nodes.map(({ name }) => newFleet.nodeRow(name))
+  const poolRows = oldFleet.pools.map(({ node, name }) => {
     const row = nodeRows[node]!
-    return row < 0 ? -1 : to.poolsOf(row).find((pool) => to.pools[pool]!.name === name)!
+    return row < 0 ? -1 : newFleet.poolsOf(row).find((pool) => newFleet.pools[pool]!.name === name)!
   })
 
-  const columns = from.columns.map(({ name }) => to.columnRow(name))
-  const vm = (placed: PlacedVm): PlacedVm => ({
+  const columns = oldFleet.columns.map(({ name }) => newFleet.columnRow(name))
+  const remapVm = (placed: PlacedVm): PlacedVm => ({
     ...placed,
     node: nodeRows[placed.node]!,
     failoverNode: placed.failoverNode < 0 ? -1 : nodeRows[placed.failoverNode]!,
@@ -155,52 +162,55 @@ export function switchClusterModel(play: WhatIfSimulation, world: ClusterModel):
     }),
   })
 
-  const volume = (placed: PlacedVolume): PlacedVolume => ({
+  const remapVolume = (placed: PlacedVolume): PlacedVolume => ({
     ...placed,
     pools: placed.pools.map((pool) => poolRows[pool]!),
   })
 
-  for (const placed of from.vms.values()) to.putVm(vm(placed))
-  for (const placed of from.volumes.values()) to.putVolume(volume(placed))
-  for (const [name, placed] of play.vmsBefore) play.vmsBefore.set(name, vm(placed))
-  for (const [name, placed] of play.volumesBefore) play.volumesBefore.set(name, volume(placed))
+  for (const placed of oldFleet.vms.values()) newFleet.putVm(remapVm(placed))
+  for (const placed of oldFleet.volumes.values()) newFleet.putVolume(remapVolume(placed))
+  for (const [name, placed] of simulation.vmsBefore) simulation.vmsBefore.set(name, remapVm(placed))
 
-  const carry = (mask: Uint8Array) => {
-    const carried = new Uint8Array(to.nodeCount)
-    for (const [row, value] of mask.entries()) carried[nodeRows[row]!] = value
-    return carried
+  for (const [name, placed] of simulation.volumesBefore) {
+    simulation.volumesBefore.set(name, remapVolume(placed))
   }
 
-  play.down = carry(play.down)
-  play.closed = carry(play.closed)
-  play.removed = carry(play.removed)
-  play.world = world
-  play.fleet = to
-  play.rules = rulesOf(play)
+  const remapMask = (mask: Uint8Array) => {
+    const remapped = new Uint8Array(newFleet.nodeCount)
+    for (const [row, value] of mask.entries()) remapped[nodeRows[row]!] = value
+    return remapped
+  }
 
-  for (const [row, shut] of play.closed.entries()) {
-    if (shut === 1) markNodeCordoned(play, row)
+  simulation.down = remapMask(simulation.down)
+  simulation.closed = remapMask(simulation.closed)
+  simulation.removed = remapMask(simulation.removed)
+  simulation.world = model
+  simulation.fleet = newFleet
+  simulation.rules = rulesOf(simulation)
+
+  for (const [row, isClosed] of simulation.closed.entries()) {
+    if (isClosed === 1) markNodeCordoned(simulation, row)
   }
 }
 
-/** Keeps where something was when it was first moved away. */
+/** Records a workload's placement before its first move; later moves do not overwrite it. */
 export function rememberOriginalPlacement<T extends { readonly name: string }>(
-  before: Map<string, T>,
+  originals: Map<string, T>,
   placed: T,
 ): void {
-  if (!before.has(placed.name)) before.set(placed.name, placed)
+  if (!originals.has(placed.name)) originals.set(placed.name, placed)
 }
 
-/** Adds what is missing to what is already known to be. */
-export function addShortages(notes: StepEffects, more: readonly Shortage[]): void {
-  for (const { missing, resource, where } of more) {
-    const index = notes.shortages.findIndex(
-      (one) => one.resource === resource && one.where === where,
+/** Adds shortages to a step's effects, summing those of the same resource and location. */
+export function addShortages(effects: StepEffects, shortages: readonly Shortage[]): void {
+  for (const { missing, resource, where } of shortages) {
+    const index = effects.shortages.findIndex(
+      (shortage) => shortage.resource === resource && shortage.where === where,
     )
 
-    const before = notes.shortages[index]?.missing ?? 0
-    const sum = { resource, where, missing: before + missing }
-    if (index < 0) notes.shortages.push(sum)
-    else notes.shortages[index] = sum
+    const alreadyMissing = effects.shortages[index]?.missing ?? 0
+    const sum = { resource, where, missing: alreadyMissing + missing }
+    if (index < 0) effects.shortages.push(sum)
+    else effects.shortages[index] = sum
   }
 }

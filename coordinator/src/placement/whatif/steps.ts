@@ -30,55 +30,56 @@ import {
 
 /** A step's result besides its recorded effects. */
 export interface StepOutcome {
-  /** What happened, without what follows from the notes; empty says nothing more. */
+  /** Describes the step itself. The summary of its effects is appended to this text. */
   readonly headline: string
   readonly report?: PlacementReport
 }
 
 /** Simulates one step; raises if it is invalid. */
 export function simulateStep(
-  play: WhatIfSimulation,
+  simulation: WhatIfSimulation,
   step: WhatIfStep,
-  notes: StepEffects,
+  effects: StepEffects,
 ): StepOutcome {
   switch (step.type) {
     case 'FailNode':
-      return failNodes(play, [rowOf(play, step.node)], step.node, notes)
+      return failNodes(simulation, [requireNodeRow(simulation, step.node)], step.node, effects)
     case 'FailDomain': {
       const { label, value } = step.domain
-      const rows = rowsWith(play, label, value)
-      return failNodes(
-        play,
-        rows,
-        `${domainName(label, value)} (${plural(rows.length, 'node')})`,
-        notes,
-      )
+      const rows = requireRowsWithLabel(simulation, label, value)
+      const description = `${domainName(label, value)} (${plural(rows.length, 'node')})`
+      return failNodes(simulation, rows, description, effects)
     }
     case 'ReturnNode':
-      rowOf(play, step.node)
-      simulateNodeReturn(play, step.node, notes)
+      // Raises NOT_FOUND for an unknown or removed node.
+      requireNodeRow(simulation, step.node)
+      simulateNodeReturn(simulation, step.node, effects)
       return { headline: `${step.node} comes back` }
     case 'DrainNode':
-      return drain(play, step.node, notes)
+      return drainNode(simulation, step.node, effects)
     case 'RemoveNode':
-      return remove(play, step.node, notes)
+      return removeNode(simulation, step.node, effects)
     case 'AddNodes':
-      return addNodes(play, step, notes)
+      return addNodes(simulation, step, effects)
     case 'Place':
-      return place(play, step.flavor, step.count)
+      return placeFlavor(simulation, step.flavor, step.count)
     case 'SetPolicy':
-      return setPolicy(play, step.policy)
+      return setPolicy(simulation, step.policy)
   }
 }
 
 /** A node's row; NOT_FOUND if there is none. */
-function rowOf({ fleet, removed }: WhatIfSimulation, node: string): number {
+function requireNodeRow({ fleet, removed }: WhatIfSimulation, node: string): number {
   const row = fleet.nodeRow(node)
   if (row < 0 || removed[row] === 1) throw new KeelsonError('NOT_FOUND', `node "${node}" not found`)
   return row
 }
 
-function rowsWith({ fleet, removed }: WhatIfSimulation, label: string, value: string): number[] {
+function requireRowsWithLabel(
+  { fleet, removed }: WhatIfSimulation,
+  label: string,
+  value: string,
+): number[] {
   const rows = fleet.nodes.flatMap(({ labels }, row) =>
     removed[row] !== 1 && labels[label] === value ? [row] : [],
   )
@@ -87,51 +88,51 @@ function rowsWith({ fleet, removed }: WhatIfSimulation, label: string, value: st
 }
 
 function failNodes(
-  play: WhatIfSimulation,
+  simulation: WhatIfSimulation,
   rows: readonly number[],
   name: string,
-  notes: StepEffects,
+  effects: StepEffects,
 ): StepOutcome {
-  const failing = rows.filter((row) => play.down[row] !== 1)
+  const failing = rows.filter((row) => simulation.down[row] !== 1)
   if (failing.length === 0) {
     throw new KeelsonError('FAILED_PRECONDITION', `${name} has already failed`)
   }
 
-  const mask = new Uint8Array(play.fleet.nodeCount)
+  const mask = new Uint8Array(simulation.fleet.nodeCount)
   for (const row of failing) {
     mask[row] = 1
-    markNodeFailed(play, row)
+    markNodeFailed(simulation, row)
   }
 
-  simulateHealing(play, findAffectedWorkloads(play, mask), notes)
+  simulateHealing(simulation, findAffectedWorkloads(simulation, mask), effects)
   return { headline: `${name} fails` }
 }
 
-function drain(play: WhatIfSimulation, node: string, notes: StepEffects): StepOutcome {
-  const host = rowOf(play, node)
-  if (play.down[host] === 1) {
+function drainNode(simulation: WhatIfSimulation, node: string, effects: StepEffects): StepOutcome {
+  const row = requireNodeRow(simulation, node)
+  if (simulation.down[row] === 1) {
     throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has failed: remove or return it`)
   }
 
-  const remains = simulateNodeDrain(play, host, notes)
-  return { headline: `${node} is drained${staysText(play, remains)}` }
+  const leftovers = simulateNodeDrain(simulation, row, effects)
+  return { headline: `${node} is drained${leftoversText(simulation, leftovers)}` }
 }
 
-function staysText(play: WhatIfSimulation, { vms, volumes }: DrainLeftovers): string {
+function leftoversText(simulation: WhatIfSimulation, { vms, volumes }: DrainLeftovers): string {
   const parts = [
     ...(vms.length > 0 ? [plural(vms.length, 'VM')] : []),
     ...(volumes.length > 0 ? [plural(volumes.length, 'replica')] : []),
   ]
   if (parts.length === 0) return ''
 
-  const [first] = vms
-  const why = first ? `; vm/${first.name}: ${whyStays(play, first)}` : ''
-  const find = vms.length + volumes.length === 1 ? 'finds' : 'find'
-  return `, but ${parts.join(' and ')} ${find} no other place${why}`
+  const [firstVm] = vms
+  const reasonText = firstVm ? `; vm/${firstVm.name}: ${whyVmStays(simulation, firstVm)}` : ''
+  const verb = vms.length + volumes.length === 1 ? 'finds' : 'find'
+  return `, but ${parts.join(' and ')} ${verb} no other place${reasonText}`
 }
 
 /** Why a VM stays on a draining node. */
-function whyStays({ closed, down, fleet, rules }: WhatIfSimulation, vm: PlacedVm): string {
+function whyVmStays({ closed, down, fleet, rules }: WhatIfSimulation, vm: PlacedVm): string {
   if (vm.pinned) return 'it is pinned to the node'
 
   const mask = rules.vm(vm.name).nodes
@@ -143,31 +144,35 @@ function whyStays({ closed, down, fleet, rules }: WhatIfSimulation, vm: PlacedVm
   )
 }
 
-function remove(play: WhatIfSimulation, node: string, notes: StepEffects): StepOutcome {
-  const host = rowOf(play, node)
-  const failed = play.down[host] === 1
-  const remains = failed ? standingOn(play, host) : simulateNodeDrain(play, host, notes)
-  markNodeCordoned(play, host)
-  markNodeFailed(play, host)
-  play.removed[host] = 1
-  for (const volume of remains.volumes) leaveBehind(play, volume, notes)
+function removeNode(simulation: WhatIfSimulation, node: string, effects: StepEffects): StepOutcome {
+  const row = requireNodeRow(simulation, node)
+  const failed = simulation.down[row] === 1
+  const leftovers = failed
+    ? workloadsOn(simulation, row)
+    : simulateNodeDrain(simulation, row, effects)
 
-  for (const vm of remains.vms) {
-    if (play.stopped.has(vm.name)) continue
+  markNodeCordoned(simulation, row)
+  markNodeFailed(simulation, row)
+  simulation.removed[row] = 1
+  for (const volume of leftovers.volumes) recordReplicaRemoval(simulation, volume, effects)
 
-    play.stopped.add(vm.name)
-    const reason = whyStays(play, vm)
-    notes.impacts.push({ subject: `vm/${vm.name}`, kind: 'Stops', reason })
+  for (const vm of leftovers.vms) {
+    if (simulation.stopped.has(vm.name)) continue
+
+    simulation.stopped.add(vm.name)
+    const reason = whyVmStays(simulation, vm)
+    effects.impacts.push({ subject: `vm/${vm.name}`, kind: 'Stops', reason })
   }
 
   return { headline: `${node} is removed${failed ? ' after it failed' : ''}` }
 }
 
-function standingOn(play: WhatIfSimulation, node: number): DrainLeftovers {
-  const mask = new Uint8Array(play.fleet.nodeCount)
+function workloadsOn(simulation: WhatIfSimulation, node: number): DrainLeftovers {
+  const mask = new Uint8Array(simulation.fleet.nodeCount)
   mask[node] = 1
-  const { vms, volumes } = findAffectedWorkloads(play, mask)
-  const { fleet } = play
+
+  const { vms, volumes } = findAffectedWorkloads(simulation, mask)
+  const { fleet } = simulation
   return {
     vms,
     volumes: volumes.filter(({ pools }) => pools.some((pool) => fleet.poolNode[pool] === node)),
@@ -175,96 +180,110 @@ function standingOn(play: WhatIfSimulation, node: number): DrainLeftovers {
 }
 
 /** The effect on a volume when a replica is permanently removed with its node. */
-function leaveBehind(play: WhatIfSimulation, volume: PlacedVolume, notes: StepEffects): void {
-  const { down, fleet, removed, rules } = play
-  const rule = rules.votes(volume.name)
+function recordReplicaRemoval(
+  simulation: WhatIfSimulation,
+  volume: PlacedVolume,
+  effects: StepEffects,
+): void {
+  const { down, fleet, removed, rules } = simulation
+  const votes = rules.votes(volume.name)
   const subject = `volume/${volume.name}`
-  const all = volume.pools.length
-  if (evaluateVolumeSurvival(fleet, volume, rule, removed).upToDate === 0) {
+  const totalReplicas = volume.pools.length
+  if (evaluateVolumeSurvival(fleet, volume, votes, removed).upToDate === 0) {
     const reason =
-      all === 1 ? 'its only replica is removed' : `the last of its ${all} replicas is removed`
+      totalReplicas === 1
+        ? 'its only replica is removed'
+        : `the last of its ${totalReplicas} replicas is removed`
 
-    notes.impacts.push({ subject, kind: 'DataLost', reason })
+    effects.impacts.push({ subject, kind: 'DataLost', reason })
     return
   }
 
-  const { replicas, usable } = evaluateVolumeSurvival(fleet, volume, rule, down)
-  const reason = `${replicas} of ${all} replicas are left, and there is no capacity for another`
-  notes.impacts.push({ subject, kind: usable ? 'RedundancyLost' : 'Unavailable', reason })
+  const { replicas, usable } = evaluateVolumeSurvival(fleet, volume, votes, down)
+  const reason = `${replicas} of ${totalReplicas} replicas are left, and there is no capacity for another`
+  effects.impacts.push({ subject, kind: usable ? 'RedundancyLost' : 'Unavailable', reason })
 }
 
 function addNodes(
-  play: WhatIfSimulation,
+  simulation: WhatIfSimulation,
   { count, labels, profile }: Extract<WhatIfStep, { type: 'AddNodes' }>,
-  notes: StepEffects,
+  effects: StepEffects,
 ): StepOutcome {
-  const stem = profile.replace(/^like:/, '')
+  const prefix = profile.replace(/^like:/, '')
   const names = Array.from({ length: count }, () => {
     let name: string
-    do name = nextName(play, `${stem}-new`)
-    while (play.fleet.nodeRow(name) >= 0)
+    do name = nextName(simulation, `${prefix}-new`)
+    while (simulation.fleet.nodeRow(name) >= 0)
     return name
   })
 
-  switchClusterModel(play, play.world.change({ type: 'AddNodes', names, profile, labels }))
-  retryUnplaced(play, notes)
+  switchClusterModel(
+    simulation,
+    simulation.world.change({ type: 'AddNodes', names, profile, labels }),
+  )
+  retryUnplaced(simulation, effects)
 
-  const what = profile.startsWith('like:') ? `like ${stem}` : stem
-  const more = count > 4 ? ', …' : ''
-  const headline = `${plural(count, 'node')} ${what} added: ${names.slice(0, 4).join(', ')}${more}`
+  const profileText = profile.startsWith('like:') ? `like ${prefix}` : prefix
+  const ellipsis = count > 4 ? ', …' : ''
+  const headline = `${plural(count, 'node')} ${profileText} added: ${names.slice(0, 4).join(', ')}${ellipsis}`
   return { headline }
 }
 
-function nextName({ counts }: WhatIfSimulation, stem: string): string {
-  const number = (counts.get(stem) ?? 0) + 1
-  counts.set(stem, number)
-  return `${stem}-${number}`
+function nextName({ counts }: WhatIfSimulation, prefix: string): string {
+  const number = (counts.get(prefix) ?? 0) + 1
+  counts.set(prefix, number)
+  return `${prefix}-${number}`
 }
 
-function place(play: WhatIfSimulation, flavor: Flavor, count: number): StepOutcome {
-  const { fleet, world } = play
+function placeFlavor(simulation: WhatIfSimulation, flavor: Flavor, count: number): StepOutcome {
+  const { fleet, world } = simulation
   const chooser = createChooser(fleet)
   let placed = 0
   let report: PlacementReport | undefined
   while (placed < count && report?.placeable !== false) {
-    const wanted = world.compile(flavor, nextName(play, flavor.name))
-    const choice = choose(chooser, wanted)
-    if (!choice || placed === count - 1) report = wanted.report(fleet, choice)
+    const compiled = world.compile(flavor, nextName(simulation, flavor.name))
+    const choice = choose(chooser, compiled)
+    if (!choice || placed === count - 1) report = compiled.report(fleet, choice)
     if (!choice) break
 
-    if (wanted.type === 'Machine') {
-      applyChoice(fleet, wanted.request, choice)
+    if (compiled.type === 'Machine') {
+      applyChoice(fleet, compiled.request, choice)
     } else {
-      const { name, sizeBytes } = wanted.request
+      const { name, sizeBytes } = compiled.request
       fleet.putVolume({ name, sizeBytes, pools: choice.pools[0]!, pinned: false })
     }
 
     placed++
   }
 
-  const all = placed === count ? `${placed}` : `${placed} of ${count}`
-  const why = report && !report.placeable ? `: ${report.closestMiss || report.summary}` : ''
-  return { headline: `${all} × ${flavor.name} placed${why}`, ...(report && { report }) }
+  const countText = placed === count ? `${placed}` : `${placed} of ${count}`
+  const reasonText = report && !report.placeable ? `: ${report.closestMiss || report.summary}` : ''
+  return {
+    headline: `${countText} × ${flavor.name} placed${reasonText}`,
+    ...(report && { report }),
+  }
 }
 
-function choose(chooser: Chooser, wanted: CompiledFlavor): PlacementChoice | null {
-  if (!wanted.possible) return null
-  if (wanted.type === 'Machine') return chooser.choose(wanted.request)
+function choose(chooser: Chooser, compiled: CompiledFlavor): PlacementChoice | null {
+  if (!compiled.possible) return null
+  if (compiled.type === 'Machine') return chooser.choose(compiled.request)
 
-  const pools = chooser.chooseVolume(wanted.request, wanted.seed)
+  const pools = chooser.chooseVolume(compiled.request, compiled.seed)
   return pools && { node: -1, failoverNode: -1, pools: [pools], cost: 0 }
 }
 
-function setPolicy(play: WhatIfSimulation, policy: PlacementPolicy): StepOutcome {
-  switchClusterModel(play, play.world.change({ type: 'SetPolicy', policy }))
-  const { fleet, rules } = play
+function setPolicy(simulation: WhatIfSimulation, policy: PlacementPolicy): StepOutcome {
+  switchClusterModel(simulation, simulation.world.change({ type: 'SetPolicy', policy }))
+
+  const { fleet, rules } = simulation
   const scope = policy.scope === 'Cluster' ? 'the cluster' : policy.name
-  const kept = fleet.columns.some(({ reserve }) => reserve)
-  const { assigned, impossible } = kept
+  const reservesFailover = fleet.columns.some(({ reserve }) => reserve)
+  const { assigned, impossible } = reservesFailover
     ? assignFailoverNodes(fleet, rules)
     : { assigned: [], impossible: [] }
 
   for (const { vm, failoverNode } of assigned) fleet.putVm({ ...fleet.vms.get(vm)!, failoverNode })
+
   const parts = [`policy of ${scope} replaced`]
   if (assigned.length > 0) parts.push(`${plural(assigned.length, 'VM gets', 'VMs get')} a standby`)
   if (impossible.length > 0) parts.push(`${plural(impossible.length, 'VM finds', 'VMs find')} none`)

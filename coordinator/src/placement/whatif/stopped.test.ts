@@ -17,7 +17,7 @@ const SPREAD: Partial<PlacementRules> = {
   ],
 }
 
-/** Two racks with two hosts each. */
+/** Two racks with two nodes each. */
 function sceneOf(fill: (scene: PlacementFixture) => void): PlacementFixture {
   const scene = createPlacementFixture()
   for (const node of ['a1', 'a2', 'b1', 'b2']) scene.node(node, node[0]!)
@@ -25,7 +25,7 @@ function sceneOf(fill: (scene: PlacementFixture) => void): PlacementFixture {
   return scene
 }
 
-/** Why machines stop for good when rack a is lost, as a proof and as a play have it. */
+/** Why VMs cannot restart after rack a fails, from both the guarantee check and a simulation. */
 function reasonsIn({ state }: PlacementFixture) {
   const view = createFleetView(state)
   const guarantee = { failureDomain: RACK_LABEL, losses: 1, mode: 'Warn' } as const
@@ -42,8 +42,8 @@ function reasonsIn({ state }: PlacementFixture) {
   return { reasons: why(proof.breaks), summary: proof.summary }
 }
 
-describe('a machine that finds no other host', () => {
-  it('is kept from those left by its rule, whatever room they have', () => {
+describe('the reason why a VM cannot move to another node', () => {
+  it('names the rule that excludes the remaining nodes, regardless of their capacity', () => {
     const scene = sceneOf(({ vm }) => {
       vm('web-1', 'a1', {}, SPREAD)
       vm('web-2', 'b1', {}, SPREAD)
@@ -58,7 +58,7 @@ describe('a machine that finds no other host', () => {
     )
   })
 
-  it('finds no room where its rules allow it, though there is some elsewhere', () => {
+  it('says that the allowed nodes lack capacity if only excluded nodes have enough', () => {
     const scene = sceneOf(({ vm }) => {
       vm('db', 'a1', { memoryBytes: 40 * GIB }, { nodes: ['a1', 'b1'] })
       vm('full', 'b1', { memoryBytes: 40 * GIB })
@@ -71,7 +71,7 @@ describe('a machine that finds no other host', () => {
     ])
   })
 
-  it('finds no room at all', () => {
+  it('says that no remaining node has enough capacity', () => {
     const scene = sceneOf(({ vm }) => {
       vm('db', 'a1', { memoryBytes: 40 * GIB })
       for (const node of ['b1', 'b2']) vm(`full-${node}`, node, { memoryBytes: 40 * GIB })
@@ -82,7 +82,7 @@ describe('a machine that finds no other host', () => {
     ])
   })
 
-  it('stays on a host that is emptied, for the same reasons', () => {
+  it('is also reported for a VM that stays on a drained node', () => {
     const { state } = sceneOf(({ vm }) => vm('db', 'a1', {}, { nodes: ['a1'] }))
     const [result] = simulateSteps(buildClusterModel(createFleetView(state)), [
       { type: 'DrainNode', node: 'a1' },

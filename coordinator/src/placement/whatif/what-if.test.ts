@@ -25,7 +25,7 @@ const SIX: readonly NodeLine[] = [
   ['n6', 16, 'c'],
 ]
 
-/** Three racks, four machines, three volumes. */
+/** Three racks, four VMs, three volumes. */
 function smallCluster(): Fleet {
   const fleet = createTestFleet(SIX)
   putVolume(fleet, 'data', 100, ['n1', 'n3'])
@@ -38,7 +38,7 @@ function smallCluster(): Fleet {
   return fleet
 }
 
-/** A result as lines. */
+/** Formats a result as lines of text. */
 function linesOf({ brokenGuarantees, impacts, moves, shortages, summary }: WhatIfResult): string[] {
   return [
     summary,
@@ -76,10 +76,10 @@ const failRack = (value: string): WhatIfStep => ({
   domain: { label: 'rack', value },
 })
 
-describe('a step', () => {
+describe('a what-if step', () => {
   const tiebreaker = { data: { tiebreakers: [4] } }
 
-  it('fails a rack: machines start on their standbys, replicas are made again', () => {
+  it('restarts VMs on their failover nodes and rebuilds replicas when a rack fails', () => {
     const options = { volumes: tiebreaker, guarantees: [lossOfOne('rack')] }
     expect(play(smallCluster(), [failRack('a')], options)).toMatchInlineSnapshot(`
       "rack=a (2 nodes) fails: 1 volume cannot be used; 1 VM stops; 2 volumes are temporarily degraded; 2 VMs restart; 4 moves, 150 GiB to copy; 2 further losses would break a guarantee
@@ -98,7 +98,7 @@ describe('a step', () => {
     `)
   })
 
-  it('fails a host that has the last replica of a volume', () => {
+  it('reports the impact when the node with the last replica of a volume fails', () => {
     expect(play(smallCluster(), [{ type: 'FailNode', node: 'n1' }])).toMatchInlineSnapshot(`
       "n1 fails: 1 volume cannot be used; 1 VM stops; 1 volume is temporarily degraded; 1 VM restarts; 2 moves, 100 GiB to copy
         Unavailable volume/scratch: its only replica is lost
@@ -110,7 +110,7 @@ describe('a step', () => {
     `)
   })
 
-  it('fails more than there is room for', () => {
+  it('reports stopped VMs and unavailable volumes as all racks fail in turn', () => {
     const steps: WhatIfStep[] = [failRack('a'), failRack('b'), failRack('c')]
     expect(play(smallCluster(), steps, { volumes: tiebreaker })).toMatchInlineSnapshot(`
       "rack=a (2 nodes) fails: 1 volume cannot be used; 1 VM stops; 2 volumes are temporarily degraded; 2 VMs restart; 4 moves, 150 GiB to copy
@@ -139,7 +139,7 @@ describe('a step', () => {
     `)
   })
 
-  it('returns a host: everything goes back', () => {
+  it('moves all displaced workloads back when a failed node returns', () => {
     const steps: WhatIfStep[] = [
       { type: 'FailNode', node: 'n1' },
       { type: 'ReturnNode', node: 'n1' },
@@ -160,7 +160,7 @@ describe('a step', () => {
     `)
   })
 
-  it('returns a host that had failed before the play began', () => {
+  it('brings back a node that was offline before the simulation started', () => {
     const steps: WhatIfStep[] = [{ type: 'ReturnNode', node: 'n1' }]
     expect(play(smallCluster(), steps, { gone: ['n1'] })).toMatchInlineSnapshot(`
       "n1 comes back: 2 VMs restart
@@ -169,7 +169,7 @@ describe('a step', () => {
     `)
   })
 
-  it('empties a host', () => {
+  it('moves workloads off a drained node', () => {
     expect(play(smallCluster(), [{ type: 'DrainNode', node: 'n1' }])).toMatchInlineSnapshot(`
       "n1 is drained: 4 moves, 122 GiB to copy
         1. Migrate vm/ci n1 -> n2, 4 GiB
@@ -179,7 +179,7 @@ describe('a step', () => {
     `)
   })
 
-  it('takes a host along with the volume a machine needs near', () => {
+  it('moves a required local volume before migrating its VM off a drained node', () => {
     const vms = { ci: { locality: 'Required' as const } }
     const steps: WhatIfStep[] = [{ type: 'DrainNode', node: 'n1' }]
     const [result] = simulateSteps(createTestClusterModel(smallCluster(), { vms }), steps)
@@ -189,7 +189,7 @@ describe('a step', () => {
     expect(migration!.after).toEqual([copy!.number])
   })
 
-  it('takes a host away, and what has no other place is lost', () => {
+  it('stops the VMs and loses the volumes that fit nowhere else when a node is removed', () => {
     const fleet = createTestFleet(SIX.slice(0, 2), 'rack', 64 * GIB)
     putVolume(fleet, 'big', 60, ['n1'])
     putVolume(fleet, 'full', 60, ['n2'])
@@ -204,7 +204,7 @@ describe('a step', () => {
     `)
   })
 
-  it('adds hosts, and what had stopped starts there', () => {
+  it('restarts stopped VMs on newly added nodes', () => {
     const fleet = createTestFleet(SIX.slice(0, 2))
     putVm(fleet, 'a', 12, 'n1')
     putVm(fleet, 'b', 12, 'n2')
@@ -223,7 +223,7 @@ describe('a step', () => {
     `)
   })
 
-  it('places as many as fit, and says why no more', () => {
+  it('places as many VMs of a flavor as fit, and explains why the rest do not', () => {
     const fleet = createTestFleet(SIX)
     const flavor = createTestFlavor('small', 8)
     const steps: WhatIfStep[] = [
@@ -239,7 +239,7 @@ describe('a step', () => {
     expect(results.map(({ report }) => report?.placeable)).toEqual([true, false])
   })
 
-  it('sets a policy, and machines get the standbys its guarantee asks for', () => {
+  it('assigns the failover nodes that the guarantee of a new policy requires', () => {
     const fleet = smallCluster()
     putVm(fleet, 'huge', 16, 'n4')
     const guarantees = [lossOfOne('rack')]
@@ -257,24 +257,34 @@ describe('a step', () => {
   })
 })
 
-describe('a step that cannot be played', () => {
+describe('an invalid what-if step is rejected', () => {
   const cases: [name: string, steps: WhatIfStep[], code: string, message: string][] = [
-    ['an unknown host', [{ type: 'FailNode', node: 'nx' }], 'NOT_FOUND', 'steps[0]: node "nx"'],
-    ['an unknown domain', [failRack('x')], 'NOT_FOUND', 'no node has the label rack=x'],
     [
-      'a failure of what has failed',
+      'failing an unknown node',
+      [{ type: 'FailNode', node: 'nx' }],
+      'NOT_FOUND',
+      'steps[0]: node "nx"',
+    ],
+    [
+      'failing an unknown failure domain',
+      [failRack('x')],
+      'NOT_FOUND',
+      'no node has the label rack=x',
+    ],
+    [
+      'failing a node that has already failed',
       [failRack('a'), { type: 'FailNode', node: 'n1' }],
       'FAILED_PRECONDITION',
       'steps[1]: n1 has already failed',
     ],
     [
-      'a return of what is there',
+      'returning a node that has not failed',
       [{ type: 'ReturnNode', node: 'n1' }],
       'FAILED_PRECONDITION',
       'node "n1" has not failed',
     ],
     [
-      'anything with a host that was taken away',
+      'referring to a removed node',
       [
         { type: 'RemoveNode', node: 'n1' },
         { type: 'ReturnNode', node: 'n1' },
@@ -283,7 +293,7 @@ describe('a step that cannot be played', () => {
       'steps[1]: node "n1"',
     ],
     [
-      'emptying a host that failed',
+      'draining a failed node',
       [
         { type: 'FailNode', node: 'n1' },
         { type: 'DrainNode', node: 'n1' },
@@ -360,7 +370,7 @@ const anyStep: fc.Arbitrary<WhatIfStep> = fc.oneof(
   fc.constant<WhatIfStep>({ type: 'Place', flavor: createTestFlavor('f', 4), count: 2 }),
 )
 
-/** Everything there is to know of a fleet, whatever the order it was put in. */
+/** The full contents of a fleet, independent of insertion order. */
 function contentsOf(fleet: Fleet) {
   return {
     columns: fleet.columns.map(({ capacity, reserve, used }) => ({
@@ -374,7 +384,7 @@ function contentsOf(fleet: Fleet) {
   }
 }
 
-/** Plays as many of the steps as can be played. */
+/** Simulates as many of the steps as are valid. */
 function playPossible(
   fleet: Fleet,
   steps: readonly WhatIfStep[],
@@ -394,8 +404,8 @@ function playPossible(
   return { possible, results }
 }
 
-describe('properties', () => {
-  it('a play never changes what it began with', () => {
+describe('properties of what-if simulations', () => {
+  it('a simulation never modifies its input model', () => {
     fc.assert(
       fc.property(anyCluster, fc.array(anyStep, { maxLength: 6 }), (fleet, steps) => {
         const before = contentsOf(fleet)
@@ -408,7 +418,7 @@ describe('properties', () => {
     )
   })
 
-  it('what fails and returns leaves everything as it was: the next failure is the same again', () => {
+  it('repeating a failure after the nodes have returned gives the same result', () => {
     let moved = 0
     fc.assert(
       fc.property(anyCluster, fc.nat(6), (fleet, row) => {
@@ -430,7 +440,7 @@ describe('properties', () => {
     expect(moved).toBeGreaterThan(300)
   })
 
-  it('what fails and returns leaves every number as it was', () => {
+  it('a failure followed by a return restores the fleet exactly', () => {
     fc.assert(
       fc.property(anyCluster, fc.nat(3), (fleet, rack) => {
         const nodes = fleet.nodes.filter(({ labels }) => labels.rack === `r${rack}`)
@@ -450,7 +460,7 @@ describe('properties', () => {
     )
   })
 
-  it('a loss that verify says is survived stops nothing in a play', () => {
+  it('a loss that passes the guarantee check stops nothing in a simulation', () => {
     let held = 0
     fc.assert(
       fc.property(anyCluster, fc.nat(3), (fleet, rack) => {
@@ -477,7 +487,7 @@ describe('properties', () => {
     expect(held, 'losses that are survived').toBeGreaterThan(100)
   })
 
-  it('no move puts more into a host or pool than it has', () => {
+  it('no move exceeds the capacity of a node or pool', () => {
     fc.assert(
       fc.property(anyCluster, anyStep, (fleet, step) => {
         if (step.type === 'AddNodes' || step.type === 'Place') return
