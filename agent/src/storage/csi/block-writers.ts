@@ -8,12 +8,12 @@ import { dirname, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { findExclusiveWriter, ifExists, readOwnMounts } from '../pools/index.ts'
 
-/** What is recorded of a read-only publication. No pod can have this name. */
+/** Recorded instead of the pod name for a read-only publication. No pod can have this name. */
 const READER = '(read-only)'
 /** Stands for a pod that got the device from an agent that kept no records. */
-const UNKNOWN = ''
+const UNKNOWN_POD = ''
 
-/** The pods that have a block volume. */
+/** Tracks the pods to which each block volume is published. */
 export interface BlockWriters {
   /** Records a publication at `target`. FAILED_PRECONDITION if the pod would be a second writer. */
   admit(device: string, target: string, pod: string, isReadOnly: boolean): Promise<void>
@@ -22,9 +22,9 @@ export interface BlockWriters {
 
 /** The records in `directory` outlive the agent, and count only while their mounts exist. */
 export function createBlockWriters(directory: string): BlockWriters {
-  const recordOf = (target: string): string => join(directory, hash('sha256', target))
+  const recordPathOf = (target: string): string => join(directory, hash('sha256', target))
 
-  /** The kubelet keeps all targets of a volume in one directory. */
+  /** The pods with write access. The kubelet keeps all targets of a volume in one directory. */
   async function otherWriters(device: string, target: string): Promise<readonly string[]> {
     const { rdev } = await stat(device)
     const pods: string[] = []
@@ -33,7 +33,7 @@ export function createBlockWriters(directory: string): BlockWriters {
       if (dirname(mountPoint) !== dirname(target)) continue
       if ((await ifExists(stat(mountPoint)))?.rdev !== rdev) continue
 
-      pods.push((await ifExists(readFile(recordOf(mountPoint), 'utf8'))) ?? UNKNOWN)
+      pods.push((await ifExists(readFile(recordPathOf(mountPoint), 'utf8'))) ?? UNKNOWN_POD)
     }
 
     return pods.filter((pod) => pod !== READER)
@@ -44,13 +44,13 @@ export function createBlockWriters(directory: string): BlockWriters {
       if (!isReadOnly) await requireSoleWriter(device, pod, await otherWriters(device, target))
 
       await mkdir(directory, { recursive: true })
-      await writeFile(recordOf(target), isReadOnly ? READER : pod)
+      await writeFile(recordPathOf(target), isReadOnly ? READER : pod)
     },
-    forget: (target) => rm(recordOf(target), { force: true }),
+    forget: (target) => rm(recordPathOf(target), { force: true }),
   }
 }
 
-/** FAILED_PRECONDITION while a guest has the device open as its only writer. */
+/** Throws FAILED_PRECONDITION while a VM has the device open as its exclusive writer. */
 export async function requireNoGuest(device: string): Promise<void> {
   const pid = await findExclusiveWriter(device)
   if (pid === undefined) return
@@ -64,20 +64,22 @@ export async function requireNoGuest(device: string): Promise<void> {
 async function requireSoleWriter(
   device: string,
   pod: string,
-  others: readonly string[],
+  otherPods: readonly string[],
 ): Promise<void> {
   // KubeVirt replaces the pod that holds a guest's hotplugged disks, and starts the new one first.
   // Without an old one, the guest that has the disk open is a different, force-deleted guest.
   const isHandover =
-    isHotplugPod(pod) && others.some((other) => other === UNKNOWN || isHotplugPod(other))
+    isHotplugPod(pod) && otherPods.some((other) => other === UNKNOWN_POD || isHotplugPod(other))
   if (!isHandover) await requireNoGuest(device)
 
   // Guests can share a CD-ROM or a shareable disk, and ordinary pods can share any volume.
-  const rival = others.find((other) => other !== UNKNOWN && isGuestPod(other) !== isGuestPod(pod))
-  if (rival) {
+  const writer = otherPods.find(
+    (other) => other !== UNKNOWN_POD && isGuestPod(other) !== isGuestPod(pod),
+  )
+  if (writer) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `pod ${rival} can still write to the volume, and a VM does not share its disk with a pod`,
+      `pod ${writer} can still write to the volume, and a VM does not share its disk with a pod`,
     )
   }
 }

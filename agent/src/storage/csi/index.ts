@@ -5,7 +5,7 @@ import { NodeService } from '@keelson/shared/csi-api'
 import type { SocketServerOptions } from '@keelson/shared/grpc'
 import { createNodeService, type NodeServiceOptions } from './node-service.ts'
 
-/** What it works with, and where it is asked. */
+/** The options of the Node service and of its Unix socket. */
 export interface NodePluginOptions
   extends Omit<NodeServiceOptions, 'directory'>,
     SocketServerOptions {

@@ -17,38 +17,37 @@ import {
   wrapSystemErrors,
 } from '../pools/index.ts'
 
-/** Longest run of a tool that only changes mounts; replaying a journal takes part of it. */
-const MOUNT_MS = 300_000
-const GROW_MS = 3_600_000
+/** The timeout of `mount` and `umount`, which allows for a journal replay. */
+const MOUNT_TIMEOUT_MS = 300_000
+const GROW_TIMEOUT_MS = 3_600_000
 
-/** The path as the mount table has it; undefined if its directory is missing. */
+/** The canonical path, as in the mount table; undefined if its parent directory is missing. */
 export function resolveMountPath(path: string): Promise<string | undefined> {
   return ifExists(realpath(dirname(path)).then((parent) => join(parent, basename(path))))
 }
 
-/** What is mounted at a place; undefined if nothing is. */
-export async function findMountAt(place: string): Promise<MountEntry | undefined> {
-  return (await readOwnMounts()).findLast(({ mountPoint }) => mountPoint === place)
+/** The topmost mount at `path`, if any. */
+export async function findMountAt(path: string): Promise<MountEntry | undefined> {
+  return (await readOwnMounts()).findLast(({ mountPoint }) => mountPoint === path)
 }
 
-/** Whether the device is mounted at a place; FAILED_PRECONDITION if something else is. */
-export async function isMounted(device: string, place: string): Promise<boolean> {
-  const found = await findMountAt(place)
-  if (found === undefined) return false
-  if (found.device === (await readDeviceNumber(device))) return true
-  throw new KeelsonError('FAILED_PRECONDITION', `${found.source} is already mounted at ${place}`)
+/** Whether the device is mounted at `path`. Throws FAILED_PRECONDITION if another device is. */
+export async function isMounted(device: string, path: string): Promise<boolean> {
+  const entry = await findMountAt(path)
+  if (entry === undefined) return false
+  if (entry.device === (await readDeviceNumber(device))) return true
+  throw new KeelsonError('FAILED_PRECONDITION', `${entry.source} is already mounted at ${path}`)
 }
 
-/** Runs mount. */
 export async function mount(runner: CommandRunner, args: readonly string[]): Promise<void> {
-  await runner.run({ file: 'mount', args, timeoutMs: MOUNT_MS, failureCode: 'INTERNAL' })
+  await runner.run({ file: 'mount', args, timeoutMs: MOUNT_TIMEOUT_MS, failureCode: 'INTERNAL' })
 }
 
-/** Takes away what is mounted at a place; FAILED_PRECONDITION while it is used. */
-export async function unmount(runner: CommandRunner, place: string): Promise<void> {
+/** Unmounts every mount stacked at `path`. Throws FAILED_PRECONDITION if a mount is busy. */
+export async function unmount(runner: CommandRunner, path: string): Promise<void> {
   const failureCode = 'FAILED_PRECONDITION'
-  while (await findMountAt(place)) {
-    await runner.run({ file: 'umount', args: [place], timeoutMs: MOUNT_MS, failureCode })
+  while (await findMountAt(path)) {
+    await runner.run({ file: 'umount', args: [path], timeoutMs: MOUNT_TIMEOUT_MS, failureCode })
   }
 }
 
@@ -56,33 +55,33 @@ export async function unmount(runner: CommandRunner, place: string): Promise<voi
  * Removes a pod's mount point if it is empty. Any files in it were written while nothing was
  * mounted.
  */
-export async function removeMountPoint(place: string): Promise<void> {
-  const found = await ifExists(stat(place))
-  if (found === undefined) return
+export async function removeMountPoint(path: string): Promise<void> {
+  const stats = await ifExists(stat(path))
+  if (stats === undefined) return
 
-  if (found.isFile() && found.size > 0) {
-    throw new KeelsonError('FAILED_PRECONDITION', `${place} is a file with ${found.size} bytes`)
+  if (stats.isFile() && stats.size > 0) {
+    throw new KeelsonError('FAILED_PRECONDITION', `${path} is a file with ${stats.size} bytes`)
   }
 
-  await wrapSystemErrors(`remove ${place}`, () =>
-    found.isDirectory() ? rmdir(place) : unlink(place),
-  )
+  await wrapSystemErrors(`remove ${path}`, () => (stats.isDirectory() ? rmdir(path) : unlink(path)))
 }
 
 /**
- * The file system of a device: what it has, or a new one if it is empty. Raises FAILED_PRECONDITION
- * when there is anything else on it than `wanted`, which may be empty.
+ * Returns the device's file system type, after formatting the device if it is blank. Throws
+ * FAILED_PRECONDITION if it holds anything but `requestedType`. An empty type accepts ext4 or XFS.
  */
 export async function prepareFilesystem(
   runner: CommandRunner,
   device: string,
-  wanted: string,
+  requestedType: string,
 ): Promise<Filesystem> {
   // A device that cannot be read would pass for an empty one. While it is open, it stays readable.
   const handle = await wrapSystemErrors(`open ${device}`, () => open(device))
   try {
     await wrapSystemErrors(`read ${device}`, () => handle.read(Buffer.alloc(4096), 0, 4096, 0))
-    const filesystem = (wanted || (await findContent(runner, device))) === 'xfs' ? 'xfs' : 'ext4'
+
+    const type = requestedType || (await findContent(runner, device))
+    const filesystem = type === 'xfs' ? 'xfs' : 'ext4'
     await ensureFilesystem(runner, device, filesystem)
     return filesystem
   } finally {
@@ -92,32 +91,39 @@ export async function prepareFilesystem(
 
 /** Raises FAILED_PRECONDITION if the device's sectors are too large for its file system. */
 export async function checkSectorSize(runner: CommandRunner, device: string): Promise<void> {
-  const read = (file: string, ...args: string[]): Promise<number> =>
+  const readNumber = (file: string, ...args: string[]): Promise<number> =>
     runner.run({ file, args: [...args, device], timeoutMs: 30_000 }).then(
       ({ stdout }) => Number.parseInt(stdout, 10),
       () => Number.NaN,
     )
 
-  const needed = await read('blkid', '--probe', '--match-tag', 'BLOCK_SIZE', '--output', 'value')
-  const actual = await read('blockdev', '--getss')
-  if (needed < actual) {
+  const blockSize = await readNumber(
+    'blkid',
+    '--probe',
+    '--match-tag',
+    'BLOCK_SIZE',
+    '--output',
+    'value',
+  )
+
+  const sectorSize = await readNumber('blockdev', '--getss')
+  if (blockSize < sectorSize) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `the file system on ${device} needs sectors of at most ${needed} bytes, but this node's ` +
-        `pool has ${actual}: move the replica to a pool with 512-byte sectors`,
+      `the file system on ${device} needs sectors of at most ${blockSize} bytes, but this node's ` +
+        `pool has ${sectorSize}: move the replica to a pool with 512-byte sectors`,
     )
   }
 }
 
-/** Lets a mounted file system have all of its device. */
+/** Grows a mounted file system to the size of its device. */
 export async function growFilesystem(
   runner: CommandRunner,
   device: string,
-  place: string,
+  path: string,
 ): Promise<void> {
-  const { filesystem } = (await findMountAt(place)) ?? {}
-  const [file, args] =
-    filesystem === 'xfs' ? ['xfs_growfs', ['-d', place]] : ['resize2fs', [device]]
+  const { filesystem } = (await findMountAt(path)) ?? {}
+  const [file, args] = filesystem === 'xfs' ? ['xfs_growfs', ['-d', path]] : ['resize2fs', [device]]
 
-  await runner.run({ file, args, timeoutMs: GROW_MS, failureCode: 'INTERNAL' })
+  await runner.run({ file, args, timeoutMs: GROW_TIMEOUT_MS, failureCode: 'INTERNAL' })
 }

@@ -100,7 +100,7 @@ async function openInQemu(...flags: string[]): Promise<AsyncDisposable> {
   }
 }
 
-it('gives no second writer the disk of a running VM', async () => {
+it("refuses to publish a running VM's disk to a second writer", async () => {
   {
     await using _ = await openInQemu('-fqcow2')
     await expect(publishDevice('virt-launcher-b')).rejects.toThrow('still writes to the volume')
@@ -127,7 +127,7 @@ it.each([
   ['writer', 'virt-launcher-a'],
   ['writer', 'hp-volume-a'],
   ['virt-launcher-a', 'writer'],
-])('lets the pod %s end before %s gets the disk', async (first, second) => {
+])('waits for pod %s to end before publishing its disk to %s', async (first, second) => {
   {
     await using _ = await startPod(first)
     await expect(publishDevice(second)).rejects.toThrow(`pod ${first} can still write`)

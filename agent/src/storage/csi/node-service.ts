@@ -40,7 +40,6 @@ import { requireSharedMounts } from './propagation.ts'
 /** A volume on this node. */
 export type LocalVolume = Pick<ObservedReplica, 'devicePath' | 'message' | 'phase' | 'sizeBytes'>
 
-/** What the service works with. */
 export interface NodeServiceOptions {
   /** This node's name. */
   readonly node: string
@@ -51,15 +50,14 @@ export interface NodeServiceOptions {
   readonly find: (name: string) => LocalVolume | undefined
 }
 
-/** Volumes worked on at once. */
-const AT_ONCE = 8
+const MAX_CONCURRENT_VOLUMES = 8
 
 export function createNodeService(options: NodeServiceOptions): ServiceHandlers<Methods> {
   const { node, runner } = options
-  const { run } = createKeyedQueue(AT_ONCE)
+  const { run: runExclusive } = createKeyedQueue(MAX_CONCURRENT_VOLUMES)
   const writers = createBlockWriters(options.directory)
 
-  const find = (name: string): LocalVolume => {
+  const requireVolume = (name: string): LocalVolume => {
     const volume = options.find(name)
     if (volume) return volume
     throw new KeelsonError('NOT_FOUND', `node "${node}" has no volume "${name}"`)
@@ -71,19 +69,31 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
     async nodeStageVolume({ stagingTargetPath, volumeCapability, volumeId }) {
       const name = requiredName('volume_id', volumeId)
       const path = required('staging_target_path', stagingTargetPath)
-      const use = parseVolumeCapability(volumeCapability)
-      await run(name, async () => {
-        const volume = find(name)
-        if (use.as !== 'Device') await requireSharedMounts(await existing(path))
-
-        if (use.as === 'Device') {
-          deviceOf(name, volume)
-        } else if (!(await isMounted(knownDeviceOf(name, volume), await existing(path)))) {
-          await stage(runner, deviceOf(name, volume), await existing(path), use)
+      const access = parseVolumeCapability(volumeCapability)
+      await runExclusive(name, async () => {
+        const volume = requireVolume(name)
+        if (access.as === 'Device') {
+          // A block volume needs no staging, but must be ready.
+          requireReadyDevice(name, volume)
+          return
         }
-        // The agent may have crashed between mounting and growing.
-        else if (volume.phase === 'Ready' && !use.options.includes('ro')) {
-          await growFilesystem(runner, volume.devicePath, await existing(path))
+
+        await requireSharedMounts(await requireMountPath(path))
+
+        const isStaged = await isMounted(
+          requireKnownDevice(name, volume),
+          await requireMountPath(path),
+        )
+        if (!isStaged) {
+          await stage(
+            runner,
+            requireReadyDevice(name, volume),
+            await requireMountPath(path),
+            access,
+          )
+        } else if (volume.phase === 'Ready' && !access.options.includes('ro')) {
+          // The agent may have crashed between mounting and growing.
+          await growFilesystem(runner, volume.devicePath, await requireMountPath(path))
         }
       })
 
@@ -93,13 +103,13 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
     async nodeUnstageVolume({ stagingTargetPath, volumeId }) {
       const name = requiredName('volume_id', volumeId)
       const path = required('staging_target_path', stagingTargetPath)
-      await run(name, async () => {
+      await runExclusive(name, async () => {
         // A force-deleted guest keeps its hotplugged disks open after their pod is gone.
         const device = options.find(name)?.devicePath
         if (device) await ifExists(requireNoGuest(device))
 
-        const place = await resolveMountPath(path)
-        if (place !== undefined) await unmount(runner, place)
+        const mountPoint = await resolveMountPath(path)
+        if (mountPoint !== undefined) await unmount(runner, mountPoint)
       })
 
       return {}
@@ -108,31 +118,39 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
     async nodePublishVolume({ readonly, stagingTargetPath, targetPath, ...request }) {
       const name = requiredName('volume_id', request.volumeId)
       const target = required('target_path', targetPath)
-      const use = parseVolumeCapability(request.volumeCapability)
-      await run(name, async () => {
-        const volume = find(name)
-        await requireSharedMounts(await existing(target))
+      const access = parseVolumeCapability(request.volumeCapability)
+      await runExclusive(name, async () => {
+        const volume = requireVolume(name)
+        await requireSharedMounts(await requireMountPath(target))
 
-        if (use.as === 'Device') {
-          const device = deviceOf(name, volume)
-          const place = await existing(target)
-          if (await findMountAt(place)) return
+        if (access.as === 'Device') {
+          const device = requireReadyDevice(name, volume)
+          const mountPoint = await requireMountPath(target)
+          if (await findMountAt(mountPoint)) return
 
           const pod = request.volumeContext['csi.storage.k8s.io/pod.name'] ?? ''
-          await writers.admit(device, place, pod, readonly)
-          return showDevice(runner, device, place)
+          await writers.admit(device, mountPoint, pod, readonly)
+          return publishDevice(runner, device, mountPoint)
         }
 
-        const device = knownDeviceOf(name, volume)
-        const staged = await existing(required('staging_target_path', stagingTargetPath))
-        if (!(await isMounted(device, staged))) {
+        const device = requireKnownDevice(name, volume)
+        const stagingPath = await requireMountPath(
+          required('staging_target_path', stagingTargetPath),
+        )
+        if (!(await isMounted(device, stagingPath))) {
           throw new KeelsonError(
             'FAILED_PRECONDITION',
-            `volume "${name}" is not staged at ${staged} yet`,
+            `volume "${name}" is not staged at ${stagingPath} yet`,
           )
         }
 
-        await showDirectory(runner, device, staged, await existing(target), readonly)
+        await publishDirectory(
+          runner,
+          device,
+          stagingPath,
+          await requireMountPath(target),
+          readonly,
+        )
       })
 
       return {}
@@ -141,13 +159,13 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
     async nodeUnpublishVolume({ targetPath, volumeId }) {
       const name = requiredName('volume_id', volumeId)
       const target = required('target_path', targetPath)
-      await run(name, async () => {
-        const place = await resolveMountPath(target)
-        if (place === undefined) return
+      await runExclusive(name, async () => {
+        const mountPoint = await resolveMountPath(target)
+        if (mountPoint === undefined) return
 
-        await unmount(runner, place)
-        await writers.forget(place)
-        await removeMountPoint(place)
+        await unmount(runner, mountPoint)
+        await writers.forget(mountPoint)
+        await removeMountPoint(mountPoint)
       })
 
       return {}
@@ -156,14 +174,14 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
     async nodeGetVolumeStats({ volumeId, volumePath }) {
       const name = requiredName('volume_id', volumeId)
       const path = required('volume_path', volumePath)
-      const { sizeBytes } = find(name)
-      const place = await mountPointAt(path)
+      const { sizeBytes } = requireVolume(name)
+      const mountPoint = await mountPointAt(path)
       // Only the consumer of a block device knows how much of it is used.
-      if ((await stat(place)).isBlockDevice()) {
+      if ((await stat(mountPoint)).isBlockDevice()) {
         return { usage: [usageOf(Unit.BYTES, { total: sizeBytes, used: 0, available: 0 })] }
       }
 
-      const { bavail, bfree, blocks, bsize, ffree, files } = await statfs(place)
+      const { bavail, bfree, blocks, bsize, ffree, files } = await statfs(mountPoint)
       const bytes = { total: blocks, used: blocks - bfree, available: bavail }
       const inodes = { total: files, used: files - ffree, available: ffree }
       return { usage: [usageOf(Unit.BYTES, bytes, bsize), usageOf(Unit.INODES, inodes)] }
@@ -172,8 +190,8 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
     async nodeExpandVolume({ capacityRange, volumeId, volumePath }) {
       const name = requiredName('volume_id', volumeId)
       const path = required('volume_path', volumePath)
-      const volume = find(name)
-      const place = await mountPointAt(path)
+      const volume = requireVolume(name)
+      const mountPoint = await mountPointAt(path)
       if (volume.sizeBytes < (capacityRange?.requiredBytes ?? 0)) {
         throw new KeelsonError(
           'UNAVAILABLE',
@@ -181,8 +199,10 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
         )
       }
 
-      if (!(await stat(place)).isBlockDevice()) {
-        await run(name, () => growFilesystem(runner, deviceOf(name, volume), place))
+      if (!(await stat(mountPoint)).isBlockDevice()) {
+        await runExclusive(name, () =>
+          growFilesystem(runner, requireReadyDevice(name, volume), mountPoint),
+        )
       }
 
       return { capacityBytes: BigInt(volume.sizeBytes) }
@@ -200,72 +220,84 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
   }
 }
 
-/** Path of a volume's device; FAILED_PRECONDITION while it has none. */
-function deviceOf(name: string, { devicePath, message, phase }: LocalVolume): string {
+/** The device path of a Ready volume. Throws FAILED_PRECONDITION otherwise. */
+function requireReadyDevice(name: string, { devicePath, message, phase }: LocalVolume): string {
   if (phase === 'Ready' && devicePath !== '') return devicePath
 
-  const why = message === '' ? phase : `${phase}: ${message}`
-  throw new KeelsonError('FAILED_PRECONDITION', `volume "${name}" is ${why}`)
+  const status = message === '' ? phase : `${phase}: ${message}`
+  throw new KeelsonError('FAILED_PRECONDITION', `volume "${name}" is ${status}`)
 }
 
-/** The same, also of one that is in trouble: what is mounted stays so, and is asked for again. */
-function knownDeviceOf(name: string, volume: LocalVolume): string {
-  return volume.devicePath || deviceOf(name, volume)
+/** Also accepts a volume that is not Ready: it stays mounted, and the kubelet repeats its calls. */
+function requireKnownDevice(name: string, volume: LocalVolume): string {
+  return volume.devicePath || requireReadyDevice(name, volume)
 }
 
 /** Mounts a volume for all pods on the node. */
 async function stage(
   runner: CommandRunner,
   device: string,
-  place: string,
-  use: Extract<CsiVolumeAccess, { readonly as: 'Directory' }>,
+  mountPoint: string,
+  access: Extract<CsiVolumeAccess, { readonly as: 'Directory' }>,
 ): Promise<void> {
-  const filesystem = await prepareFilesystem(runner, device, use.filesystem)
+  const filesystem = await prepareFilesystem(runner, device, access.filesystem)
   // A restored snapshot has the UUID of its volume, and XFS mounts only one of them.
-  const options = filesystem === 'xfs' ? [...use.options, 'nouuid'] : use.options
+  const options = filesystem === 'xfs' ? [...access.options, 'nouuid'] : access.options
   const flags = options.length > 0 ? ['-o', options.join(',')] : []
-  await mount(runner, ['-t', filesystem, ...flags, device, place]).catch(async (error: unknown) => {
-    await checkSectorSize(runner, device)
-    throw error
-  })
+  await mount(runner, ['-t', filesystem, ...flags, device, mountPoint]).catch(
+    async (error: unknown) => {
+      await checkSectorSize(runner, device)
+      throw error
+    },
+  )
 
   if (options.includes('ro')) return
 
-  // It may have been restored from a smaller volume. If it cannot grow, it is not staged.
-  await growFilesystem(runner, device, place).catch(async (error: unknown) => {
-    await unmount(runner, place)
+  // The file system may come from a smaller volume's snapshot. Staging fails if it cannot grow.
+  await growFilesystem(runner, device, mountPoint).catch(async (error: unknown) => {
+    await unmount(runner, mountPoint)
     throw error
   })
 }
 
-async function showDirectory(
+async function publishDirectory(
   runner: CommandRunner,
   device: string,
-  staged: string,
-  place: string,
+  stagingPath: string,
+  mountPoint: string,
   isReadonly: boolean,
 ): Promise<void> {
-  await wrapSystemErrors(`make ${place}`, () => mkdir(place, { recursive: true, mode: 0o750 }))
-  if (!(await isMounted(device, place))) await mount(runner, ['--bind', staged, place])
-  if (isReadonly) await mount(runner, ['-o', 'remount,bind,ro', place])
+  await wrapSystemErrors(`make ${mountPoint}`, () =>
+    mkdir(mountPoint, { recursive: true, mode: 0o750 }),
+  )
+
+  if (!(await isMounted(device, mountPoint))) {
+    await mount(runner, ['--bind', stagingPath, mountPoint])
+  }
+
+  if (isReadonly) await mount(runner, ['-o', 'remount,bind,ro', mountPoint])
 }
 
-/** The pod gets the device as a file of its own. */
-async function showDevice(runner: CommandRunner, device: string, place: string): Promise<void> {
-  const handle = await wrapSystemErrors(`make ${place}`, () => open(place, 'a', 0o600))
+/** Bind-mounts the block device onto a file at the pod's target path. */
+async function publishDevice(
+  runner: CommandRunner,
+  device: string,
+  mountPoint: string,
+): Promise<void> {
+  const handle = await wrapSystemErrors(`make ${mountPoint}`, () => open(mountPoint, 'a', 0o600))
   await handle.close()
-  await mount(runner, ['--bind', device, place])
+  await mount(runner, ['--bind', device, mountPoint])
 }
 
-async function existing(path: string): Promise<string> {
-  const place = await resolveMountPath(path)
-  if (place !== undefined) return place
+async function requireMountPath(path: string): Promise<string> {
+  const mountPoint = await resolveMountPath(path)
+  if (mountPoint !== undefined) return mountPoint
   throw new KeelsonError('FAILED_PRECONDITION', `there is no directory for ${path}`)
 }
 
 async function mountPointAt(path: string): Promise<string> {
-  const place = await resolveMountPath(path)
-  if (place !== undefined && (await ifExists(findMountAt(place)))) return place
+  const mountPoint = await resolveMountPath(path)
+  if (mountPoint !== undefined && (await ifExists(findMountAt(mountPoint)))) return mountPoint
   throw new KeelsonError('NOT_FOUND', `no volume is mounted at ${path}`)
 }
 

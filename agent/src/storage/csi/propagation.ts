@@ -5,20 +5,25 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { parseMountinfo } from '../pools/index.ts'
 
 /**
- * Raises FAILED_PRECONDITION if a mount at `place` would reach neither init nor the running
+ * Raises FAILED_PRECONDITION if a mount at `target` would reach neither init nor the running
  * kubelet. A pod would then write to the directory below the mount, and lose that data.
  */
-export async function requireSharedMounts(place: string): Promise<void> {
-  const own = await readFile('/proc/self/mountinfo', 'utf8')
-  if (propagates(place, own, await readProcessFile('1', 'mountinfo'))) return
+export async function requireSharedMounts(target: string): Promise<void> {
+  const ownTable = await readFile('/proc/self/mountinfo', 'utf8')
+  if (propagates(target, ownTable, await readProcessFile('1', 'mountinfo'))) return
 
   // The caller may share the agent's namespace, or be another program than a kubelet.
-  const kubelets = await readKubeletMounts()
-  if (kubelets.length === 0 || kubelets.some((table) => propagates(place, own, table))) return
+  const kubeletTables = await readKubeletMounts()
+  if (
+    kubeletTables.length === 0 ||
+    kubeletTables.some((table) => propagates(target, ownTable, table))
+  ) {
+    return
+  }
 
   throw new KeelsonError(
     'FAILED_PRECONDITION',
-    `the kubelet would not see a volume at ${place}, because the agent's mounts are private; ` +
+    `the kubelet would not see a volume at ${target}, because the agent's mounts are private; ` +
       'run keelson-agent without settings such as PrivateTmp=, or with Bidirectional propagation',
   )
 }
@@ -39,13 +44,14 @@ function readProcessFile(pid: string, name: string): Promise<string> {
   return readFile(join('/proc', pid, name), 'utf8').catch(() => '')
 }
 
-function propagates(place: string, own: string, other: string): boolean {
-  const mounts = own
+/** Whether a new mount at `target` would appear in the namespace of the other mount table. */
+function propagates(target: string, ownTable: string, otherTable: string): boolean {
+  const mounts = ownTable
     .split('\n')
     .map((line) => ({ line, path: parseMountinfo(line)?.mountPoint ?? '' }))
 
   const parent = mounts
-    .filter(({ path }) => path !== '' && place.startsWith(join(path, '/')))
+    .filter(({ path }) => path !== '' && target.startsWith(join(path, '/')))
     .sort((a, b) => a.path.length - b.path.length)
     .at(-1)
   // In a chroot, the table lacks the mount of the root directory.
@@ -54,7 +60,7 @@ function propagates(place: string, own: string, other: string): boolean {
   // Two tables have the same mount ID only if they are of the same namespace.
   const [id] = parent.line.split(' ')
   const peerGroup = / shared:(\d+) /.exec(parent.line)?.[1]
-  return other
+  return otherTable
     .split('\n')
     .some(
       (line) => line.startsWith(`${id} `) || (peerGroup && line.includes(` shared:${peerGroup} `)),

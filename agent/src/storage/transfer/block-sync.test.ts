@@ -104,7 +104,7 @@ describe('block sync', () => {
     )
   })
 
-  it('fails if the source changes behind the copy', async () => {
+  it('fails if the source changes in a range that was already copied', async () => {
     const source = memoryDevice(Buffer.alloc(SIZE))
     const onProgress = () => source.data.fill(1, 0, 1)
     await expect(sync(source, memoryDevice(Buffer.alloc(SIZE)), { onProgress })).rejects.toThrow(

@@ -74,20 +74,25 @@ export async function receiveBlocks(
   const totalBytes = Number((await frames.receive()).readBigUInt64BE())
   if ((await device.sizeBytes()) < totalBytes) await grow(totalBytes)
 
-  const count = Math.ceil(totalBytes / SEGMENT_BYTES)
-  const offsets = Array.from({ length: count }, (_, index) => index * SEGMENT_BYTES)
-  const written: number[] = []
+  const segmentCount = Math.ceil(totalBytes / SEGMENT_BYTES)
+  const offsets = Array.from({ length: segmentCount }, (_, index) => index * SEGMENT_BYTES)
+  const writtenOffsets: number[] = []
   const buffer = alignedBuffer(SEGMENT_BYTES)
-  for await (const { local, offset, reply } of compare(frames, device, offsets, totalBytes)) {
+  for await (const { local, offset, reply } of compareSegments(
+    frames,
+    device,
+    offsets,
+    totalBytes,
+  )) {
     if (!isSame(reply, local)) {
-      const wanted = applyReply(reply, local, buffer)
-      if (isZero(wanted)) {
+      const sourceData = applyReply(reply, local, buffer)
+      if (isZero(sourceData)) {
         await discard(offset, local.length)
         await device.read(local, offset)
       }
 
-      await writeChangedPages(device, offset, local, wanted)
-      written.push(offset)
+      await writeChangedPages(device, offset, local, sourceData)
+      writtenOffsets.push(offset)
     }
 
     onProgress?.({ copiedBytes: offset + local.length, totalBytes })
@@ -95,8 +100,13 @@ export async function receiveBlocks(
 
   await device.flush()
 
-  const unverified = isMutable ? offsets : written
-  for await (const { local, offset, reply } of compare(frames, device, unverified, totalBytes)) {
+  const unverified = isMutable ? offsets : writtenOffsets
+  for await (const { local, offset, reply } of compareSegments(
+    frames,
+    device,
+    unverified,
+    totalBytes,
+  )) {
     if (!isSame(reply, local)) {
       throw new KeelsonError(
         'DATA_LOSS',
@@ -116,7 +126,7 @@ interface Segment {
 }
 
 /** Yields each segment with the source's reply to its digests. */
-async function* compare(
+async function* compareSegments(
   frames: FrameStream,
   device: BlockDevice,
   offsets: readonly number[],
@@ -142,30 +152,30 @@ function isSame(reply: Buffer, local: Buffer): boolean {
 
 /** Builds the source's version of a segment in `buffer`. */
 function applyReply(reply: Buffer, local: Buffer, buffer: Buffer): Buffer {
-  const wanted = buffer.subarray(0, local.copy(buffer))
+  const sourceData = buffer.subarray(0, local.copy(buffer))
   let position = 0
-  for (const block of split(wanted, BLOCK_BYTES)) {
+  for (const block of split(sourceData, BLOCK_BYTES)) {
     const tag = reply.readUInt8(position++)
     if (tag === ZERO) block.fill(0)
     if (tag === DATA) position += reply.copy(block, 0, position, position + block.length)
   }
 
-  return wanted
+  return sourceData
 }
 
 async function writeChangedPages(
   device: BlockDevice,
   offset: number,
   local: Buffer,
-  wanted: Buffer,
+  sourceData: Buffer,
 ): Promise<void> {
   const differs = (at: number) =>
-    at < local.length && local.compare(wanted, at, at + PAGE_BYTES, at, at + PAGE_BYTES) !== 0
+    at < local.length && local.compare(sourceData, at, at + PAGE_BYTES, at, at + PAGE_BYTES) !== 0
 
   for (let end = 0; end < local.length; end += PAGE_BYTES) {
     const start = end
     while (differs(end)) end += PAGE_BYTES
-    if (end > start) await device.write(wanted.subarray(start, end), offset + start)
+    if (end > start) await device.write(sourceData.subarray(start, end), offset + start)
   }
 }
 

@@ -25,15 +25,15 @@ export function createFrameStream(stream: Duplex, peer: string): FrameStream {
   // `receive` reports stream errors.
   stream.on('error', () => undefined)
   const chunks: AsyncIterator<Buffer> = stream[Symbol.asyncIterator]()
-  let rest: Buffer = Buffer.alloc(0)
+  let buffered: Buffer = Buffer.alloc(0)
 
   function connectionLost(cause?: unknown): never {
     throw new KeelsonError('UNAVAILABLE', `the connection to node ${peer} was lost`, { cause })
   }
 
-  async function take(length: number): Promise<Buffer> {
-    const parts = [rest]
-    for (let bytes = rest.length; bytes < length; ) {
+  async function readExactly(length: number): Promise<Buffer> {
+    const parts = [buffered]
+    for (let bytes = buffered.length; bytes < length; ) {
       const { done, value } = await chunks.next().catch(connectionLost)
       if (done) connectionLost()
 
@@ -41,9 +41,9 @@ export function createFrameStream(stream: Duplex, peer: string): FrameStream {
       bytes += value.length
     }
 
-    const all = parts.length === 1 ? rest : Buffer.concat(parts)
-    rest = all.subarray(length)
-    return all.subarray(0, length)
+    const data = parts.length === 1 ? buffered : Buffer.concat(parts)
+    buffered = data.subarray(length)
+    return data.subarray(0, length)
   }
 
   function send(type: number, parts: readonly Buffer[]): void {
@@ -60,13 +60,13 @@ export function createFrameStream(stream: Duplex, peer: string): FrameStream {
       send(ERROR, [Buffer.from(JSON.stringify({ code, message: errorChain(error) }))])
     },
     async receive() {
-      const header = await take(HEADER_BYTES)
+      const header = await readExactly(HEADER_BYTES)
       const length = header.readUInt32BE()
       if (length > MAXIMUM_PAYLOAD_BYTES) {
         throw new KeelsonError('INTERNAL', `node ${peer} sent a message of ${length} bytes`)
       }
 
-      const payload = await take(length)
+      const payload = await readExactly(length)
       if (header.readUInt8(4) === DATA) return payload
 
       const { code, message } = JSON.parse(payload.toString()) as { code: Code; message: string }

@@ -18,7 +18,7 @@ import type {
 import type { TransferTransport } from './transport.ts'
 
 const RETRY_MS = 1_000
-/** A copy that breaks off more often than this is not going to finish. */
+/** A copy that is interrupted more often than this is unlikely to finish. */
 const MAXIMUM_INTERRUPTIONS = 20
 
 /** One snapshot or volume to receive. */
@@ -81,11 +81,11 @@ async function withReconnects(
   }
 
   for (;;) {
-    const before = progress
+    const progressBefore = progress
     try {
       return await pull({ signal, onProgress: report })
     } catch (error) {
-      if (progress !== before) interruptions++
+      if (progress !== progressBefore) interruptions++
 
       const hasTimedOut = clock.now() - progressAt >= TRANSFER_TIMEOUT_MS
       if (hasTimedOut || interruptions > MAXIMUM_INTERRUPTIONS) throw error

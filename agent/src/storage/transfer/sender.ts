@@ -21,13 +21,13 @@ export interface Sender {
 /** Creates a sender. It claims the volume from the first connection until it is closed. */
 export function createSender(transfer: DesiredTransfer, source: TransferSource): Sender {
   const { replicated, snapshotSizesBytes, snapshotUids, volumeUid } = transfer
-  let claim: FileHandle | undefined
+  let exclusiveHandle: FileHandle | undefined
   let connection: Duplex | undefined
   let sending = Promise.resolve()
 
   async function send(frames: FrameStream, uid: string): Promise<void> {
     if (volumeUid !== undefined) {
-      claim ??= await claimDevice(source.volumeDevice(volumeUid), transfer.source.node)
+      exclusiveHandle ??= await claimDevice(source.volumeDevice(volumeUid), transfer.source.node)
     }
 
     const sendFrom = async (path: string) => {
@@ -49,34 +49,34 @@ export function createSender(transfer: DesiredTransfer, source: TransferSource):
 
       connection?.destroy()
 
-      const [outer, inner] = duplexPair()
-      outer.once('close', () => inner.destroy())
-      connection = outer
+      const [peerEnd, senderEnd] = duplexPair()
+      peerEnd.once('close', () => senderEnd.destroy())
+      connection = peerEnd
 
-      const frames = createFrameStream(inner, transfer.target.node)
+      const frames = createFrameStream(senderEnd, transfer.target.node)
       sending = sending.then(() => send(frames, uid)).catch(frames.sendError)
-      return outer
+      return peerEnd
     },
     async close() {
       connection?.destroy()
       await sending
-      await claim?.close()
+      await exclusiveHandle?.close()
     },
   }
 }
 
 /** Opens a device exclusively, which prevents mounts. Raises FAILED_PRECONDITION if in use. */
 async function claimDevice(device: string, node: string): Promise<FileHandle> {
-  const inUse = (holders: readonly string[]) =>
+  const inUseError = (holders: readonly string[]) =>
     new KeelsonError('FAILED_PRECONDITION', `${sourceInUseMessage(node)}: ${holders[0]}`)
 
   // QEMU and most other programs open a device without claiming it.
   const holders = await findHolders(device)
-  if (holders.length > 0) throw inUse(holders)
+  if (holders.length > 0) throw inUseError(holders)
 
   try {
     return await open(device, constants.O_RDONLY | constants.O_EXCL)
   } catch (error) {
-    throw errnoOf(error) === 'EBUSY' ? inUse(await describeHolders(device)) : error
+    throw errnoOf(error) === 'EBUSY' ? inUseError(await describeHolders(device)) : error
   }
 }

@@ -83,7 +83,7 @@ describe('the TLS transport', () => {
     expect(await pull('n2', transferTo('n2'), 'for-n2')).toEqual(DATA)
   })
 
-  it('leaves out the DRBD metadata of a replicated one', async () => {
+  it('leaves out the DRBD metadata of a replicated volume', async () => {
     expect(await pull('n3', transferTo('n3'), 'for-n3')).toEqual(Buffer.from(DATA).fill(0, 4096))
   })
 

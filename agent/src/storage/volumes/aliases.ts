@@ -11,31 +11,31 @@ import { makePublicDirectory } from '../pools/index.ts'
 export function createAliasLinker(
   directory: string,
 ): (replicas: readonly DesiredReplica[]) => Promise<void> {
-  let applied: string | undefined
+  let appliedKey: string | undefined
 
   return async (replicas) => {
-    const wanted = aliasesOf(replicas)
-    const key = JSON.stringify([...wanted])
-    if (key === applied) return
+    const linksToCreate = aliasesOf(replicas)
+    const key = JSON.stringify([...linksToCreate])
+    if (key === appliedKey) return
 
-    applied = undefined
+    appliedKey = undefined
     await makePublicDirectory(directory)
 
     for (const name of await readdir(directory)) {
       const target = await readlink(join(directory, name)).catch(() => '')
-      if (target === wanted.get(name)) {
-        wanted.delete(name)
-      } else if (isStorageName(target) || wanted.has(name)) {
+      if (target === linksToCreate.get(name)) {
+        linksToCreate.delete(name)
+      } else if (isStorageName(target) || linksToCreate.has(name)) {
         await rm(join(directory, name), { force: true })
       }
     }
 
-    for (const [name, target] of wanted) await symlink(target, join(directory, name))
-    applied = key
+    for (const [name, target] of linksToCreate) await symlink(target, join(directory, name))
+    appliedKey = key
   }
 }
 
-/** The old replica owns the path until it has been deleted. */
+/** Maps each alias to its storage name. The old replica owns the path until it has been deleted. */
 function aliasesOf(replicas: readonly DesiredReplica[]): Map<string, string> {
   const aliases = new Map<string, string>()
   for (const { alias, intent, volume } of replicas) {

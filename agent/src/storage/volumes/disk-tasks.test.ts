@@ -14,7 +14,7 @@ const silent = { info() {}, warn() {} }
 const locate: DesiredDiskTask = { id: 't1', diskUid: 'd1', type: 'Locate', until: 60_000 }
 const wipe: DesiredDiskTask = { id: 'w1', diskUid: 'd1', type: 'Wipe', until: 60_000 }
 
-/** A host: its notes, its LEDs and what was done to its disks outlive its agents. */
+/** A node whose task records, LEDs and wipe history survive agent restarts. */
 function createNode() {
   const clock = createFakeClock({ now: 0 })
   const notes = new Map<string, DiskTaskRecord>()
@@ -25,7 +25,7 @@ function createNode() {
 
 type TestNode = ReturnType<typeof createNode>
 
-/** Starts an agent; `fault` comes before and after whatever it does, and may raise or never end. */
+/** Starts an agent. `fault` runs before and after each of its calls, and may throw or hang. */
 function startAgent(node: TestNode, fault: () => Promise<void> = async () => undefined) {
   const { clock, lit, notes, wiped } = node
 
@@ -55,7 +55,7 @@ const phases = (tasks: ReturnType<typeof startAgent>) =>
   tasks.observed().map(({ id, message, phase }) => `${id} ${phase} ${message}`.trim())
 
 describe('locating a disk', () => {
-  it('lights its LED until the time is over', async () => {
+  it('keeps the LED on until the task expires', async () => {
     const node = createNode()
     const tasks = startAgent(node)
     tasks.offer([locate])
@@ -71,7 +71,7 @@ describe('locating a disk', () => {
     expect(node.lit.size).toBe(0)
   })
 
-  it('goes on when the document does not name it any more, and ends at its time', async () => {
+  it('keeps the LED on until the deadline, even if the task leaves the desired state', async () => {
     const node = createNode()
     const tasks = startAgent(node)
     tasks.offer([locate])
@@ -84,7 +84,7 @@ describe('locating a disk', () => {
     expect(node.lit.size).toBe(0)
   })
 
-  it('ends at its time under the next agent, which nobody tells of it', async () => {
+  it('turns the LED off on time after an agent restart, without receiving the task again', async () => {
     const node = createNode()
     const first = startAgent(node)
     first.offer([locate])
@@ -96,7 +96,7 @@ describe('locating a disk', () => {
     expect(node.lit.size).toBe(0)
   })
 
-  it('ends sooner or later when the time of the task is changed', async () => {
+  it('follows a shortened or extended deadline', async () => {
     const node = createNode()
     const tasks = startAgent(node)
     tasks.offer([locate])
@@ -110,7 +110,7 @@ describe('locating a disk', () => {
     expect(node.lit.size).toBe(0)
   })
 
-  it('leaves the LED to another task that wants it lit for longer', async () => {
+  it('keeps the LED on for another task with a later deadline', async () => {
     const node = createNode()
     const tasks = startAgent(node)
     tasks.offer([locate, { ...locate, id: 't2', until: 90_000 }])
@@ -121,7 +121,7 @@ describe('locating a disk', () => {
     expect(node.lit.size).toBe(0)
   })
 
-  it('says why a host cannot', async () => {
+  it('fails with a reason on a node that does not support disk tasks', async () => {
     const { clock } = createNode()
     const tasks = createDiskTasks({
       tools: NO_DISK_TOOLS,
@@ -140,7 +140,7 @@ describe('locating a disk', () => {
 })
 
 describe('wiping a disk', () => {
-  it('is done once, however often it is asked for', async () => {
+  it('runs once, however often the task is resent', async () => {
     const node = createNode()
     const first = startAgent(node)
     first.offer([wipe])
@@ -157,7 +157,7 @@ describe('wiping a disk', () => {
     expect(node.wiped).toEqual(['d1'])
   })
 
-  it('is refused after its time, also when the clock is set back then', async () => {
+  it('is refused after its deadline, even if the clock is then set back', async () => {
     const node = createNode()
     await node.clock.advance(60_000)
 
@@ -175,7 +175,7 @@ describe('wiping a disk', () => {
     expect(node.wiped).toEqual([])
   })
 
-  it('is never done twice, whatever fails and wherever agents die', async () => {
+  it('never runs twice, whichever call fails and whenever the agent crashes', async () => {
     // A fault is a call that fails, or one that never ends because the process is gone.
     const faults = fc.array(fc.constantFrom('none', 'error', 'death'), { maxLength: 12 })
     await fc.assert(
@@ -188,14 +188,14 @@ describe('wiping a disk', () => {
         expect(node.wiped.length).toBeLessThanOrEqual(1)
         expect(phases(last)[0]).toMatch(/^w1 (Ready|Failed .+)$/)
 
-        // Nobody is told that a disk is empty when nothing was done to it.
+        // A disk is never reported as wiped unless the wipe has run.
         if (phases(last)[0] === 'w1 Ready') expect(node.wiped).toEqual(['d1'])
       }),
     )
   })
 })
 
-/** One life of an agent, which ends at its first death. */
+/** Runs one agent process until its first crash. */
 async function live(
   node: { clock: FakeClock } & TestNode,
   faults: readonly string[],

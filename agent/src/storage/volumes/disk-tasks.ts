@@ -18,9 +18,9 @@ export interface DiskTaskRecord {
   readonly until: number
   /** Begun: progress is unknown if the agent that started the task has exited. */
   readonly state: 'Begun' | 'Done' | 'Failed'
-  /** Why it failed. */
+  /** The error message of a failed task. */
   readonly message: string
-  /** What it lit, see `DiskTools.findLed`. */
+  /** The LED that the task turned on; see `DiskTools.findLed`. */
   readonly led?: string
 }
 
@@ -28,16 +28,16 @@ export interface DiskTaskRecord {
 export interface DiskTaskStore {
   list(): Promise<readonly DiskTaskRecord[]>
   read(id: string): Promise<DiskTaskRecord | undefined>
-  /** The note is on the disk when the promise resolves. */
-  write(note: DiskTaskRecord): Promise<void>
+  /** Resolves once the record is durable. */
+  write(record: DiskTaskRecord): Promise<void>
   forget(id: string): Promise<void>
 }
 
-/** What disk tasks are carried out with. All errors are KeelsonErrors for the operator. */
+/** The hardware access of disk tasks. All errors are KeelsonErrors for the administrator. */
 export interface DiskTools {
-  /** Names the locate LED of a disk's bay. Raises FAILED_PRECONDITION when none can be lit. */
+  /** Returns the locate LED of a disk's bay. Throws FAILED_PRECONDITION if none is usable. */
   findLed(diskUid: string): Promise<string>
-  /** Lights the LED of that name, or puts it out; also when the disk was pulled meanwhile. */
+  /** Turns the LED on or off, even if the disk has since been pulled. */
   setLed(led: string, isLit: boolean): Promise<void>
   /** Destroys the signatures of a disk. Raises FAILED_PRECONDITION when it is in use. */
   wipe(diskUid: string, signal: AbortSignal): Promise<void>
@@ -46,28 +46,27 @@ export interface DiskTools {
 
 /** For nodes that do not support disk operations. */
 export const NO_DISK_TOOLS: DiskTools = {
-  findLed: refuse,
-  setLed: refuse,
-  wipe: refuse,
+  findLed: rejectUnsupported,
+  setLed: rejectUnsupported,
+  wipe: rejectUnsupported,
   notes: {
     list: async () => [],
     read: async () => undefined,
-    write: refuse,
+    write: rejectUnsupported,
     forget: async () => undefined,
   },
 }
 
-async function refuse(): Promise<never> {
+async function rejectUnsupported(): Promise<never> {
   throw new KeelsonError('FAILED_PRECONDITION', 'this agent does not support disk tasks')
 }
 
-/** Carries out disk tasks. */
 export interface DiskTasks {
-  /** Begins what is new. What is not named any more goes on until its time is over. */
-  offer(wanted: readonly DesiredDiskTask[]): void
-  /** How each task of the last offer fares. */
+  /** Starts new tasks. A task that is no longer listed continues until it ends or expires. */
+  offer(desiredTasks: readonly DesiredDiskTask[]): void
+  /** The status of each task in the last `offer`. */
   observed(): readonly ObservedDiskTask[]
-  /** Stops a wipe under way. What is lit stays lit; the next agent puts it out. */
+  /** Aborts running wipes. LEDs stay on until the next agent process turns them off. */
   stop(): Promise<void>
 }
 
@@ -75,7 +74,7 @@ export interface DiskTasksOptions {
   readonly tools: DiskTools
   readonly clock: Clock
   readonly log: Pick<Logger, 'info' | 'warn'>
-  /** Called when a task fares differently. */
+  /** Called when a task's status changes. */
   readonly onChange: () => void
 }
 
@@ -85,20 +84,20 @@ interface LitLed {
 }
 
 /** LED changes are serialized, so that one task does not turn off an LED that another just lit. */
-const LEDS = 'leds'
-const TASKS_AT_ONCE = 8
+const LED_QUEUE_KEY = 'leds'
+const MAX_CONCURRENT_TASKS = 8
 
-/** Starts with the LEDs that the agent before left lit. */
+/** Creates the task runner, which adopts the LEDs that the previous agent process left on. */
 export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
   const { clock, log, onChange, tools } = options
-  const { notes } = tools
+  const { notes: taskStore } = tools
   const tasks = new Map<string, { until: number; observed: ObservedDiskTask }>()
-  const lit = new Map<string, LitLed>()
-  const queue = createKeyedQueue(TASKS_AT_ONCE)
+  const litLeds = new Map<string, LitLed>()
+  const queue = createKeyedQueue(MAX_CONCURRENT_TASKS)
   const stopping = new AbortController()
   const running = new Set<Promise<void>>()
 
-  function tell(id: string, phase: ItemPhase, message = ''): void {
+  function setStatus(id: string, phase: ItemPhase, message = ''): void {
     const task = tasks.get(id)
     if (task === undefined) return
 
@@ -106,13 +105,13 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
     onChange()
   }
 
-  /** Runs a part of a task in its turn; what it raises is how the task fares. */
-  function begin(id: string, key: string, act: () => Promise<void>): void {
+  /** Queues an action under `key`. If the action throws, the task is reported as Failed. */
+  function enqueue(id: string, key: string, action: () => Promise<void>): void {
     const ended = queue
-      .run(key, async () => (stopping.signal.aborted ? undefined : act()))
+      .run(key, async () => (stopping.signal.aborted ? undefined : action()))
       .catch((error) => {
         log.warn({ err: error, task: id }, 'disk task failed')
-        tell(id, 'Failed', describeError(error))
+        setStatus(id, 'Failed', describeError(error))
       })
       .finally(() => running.delete(ended))
 
@@ -120,49 +119,52 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
   }
 
   async function locate({ diskUid, id, until }: DesiredDiskTask): Promise<void> {
-    if (clock.now() >= until) return putOut(id)
+    if (clock.now() >= until) return turnOffLed(id)
 
-    const led = lit.get(id)?.led ?? (await tools.findLed(diskUid))
-    await notes.write({ id, until, state: 'Begun', message: '', led })
-    keepLit(id, led, until)
+    const led = litLeds.get(id)?.led ?? (await tools.findLed(diskUid))
+    await taskStore.write({ id, until, state: 'Begun', message: '', led })
+    scheduleLedOff(id, led, until)
 
     try {
       await tools.setLed(led, true)
     } catch (error) {
-      await putOut(id).catch(() => undefined)
+      await turnOffLed(id).catch(() => undefined)
       throw error
     }
 
-    tell(id, 'Ready')
+    setStatus(id, 'Ready')
   }
 
-  function keepLit(id: string, led: string, until: number): void {
-    lit.get(id)?.timer.cancel()
-    const timer = clock.after(until - clock.now(), () => begin(id, LEDS, () => putOut(id)))
-    lit.set(id, { led, timer })
+  function scheduleLedOff(id: string, led: string, until: number): void {
+    litLeds.get(id)?.timer.cancel()
+    const timer = clock.after(until - clock.now(), () =>
+      enqueue(id, LED_QUEUE_KEY, () => turnOffLed(id)),
+    )
+
+    litLeds.set(id, { led, timer })
   }
 
-  async function putOut(id: string): Promise<void> {
-    const own = lit.get(id)
-    own?.timer.cancel()
-    lit.delete(id)
+  async function turnOffLed(id: string): Promise<void> {
+    const taskLed = litLeds.get(id)
+    taskLed?.timer.cancel()
+    litLeds.delete(id)
 
-    if (own !== undefined) {
-      const isShared = [...lit.values()].some(({ led }) => led === own.led)
-      if (!isShared) await tools.setLed(own.led, false)
+    if (taskLed !== undefined) {
+      const isShared = [...litLeds.values()].some(({ led }) => led === taskLed.led)
+      if (!isShared) await tools.setLed(taskLed.led, false)
 
-      await notes.forget(id)
+      await taskStore.forget(id)
     }
 
-    tell(id, 'Absent')
+    setStatus(id, 'Absent')
   }
 
   async function wipe({ diskUid, id, until }: DesiredDiskTask): Promise<void> {
-    const before = await notes.read(id)
-    if (before !== undefined) return tellNoted(before)
+    const existingRecord = await taskStore.read(id)
+    if (existingRecord !== undefined) return reportRecordedWipe(existingRecord)
 
-    const note: DiskTaskRecord = { id, until, state: 'Begun', message: '' }
-    await notes.write(note)
+    const record: DiskTaskRecord = { id, until, state: 'Begun', message: '' }
+    await taskStore.write(record)
 
     try {
       if (clock.now() >= until) {
@@ -171,62 +173,66 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
 
       await tools.wipe(diskUid, stopping.signal)
     } catch (error) {
-      // Without this the next agent would call it broken off, which is no worse.
-      await notes
-        .write({ ...note, state: 'Failed', message: describeError(error) })
+      // If this write fails, the next agent reports the wipe as interrupted, which is harmless.
+      await taskStore
+        .write({ ...record, state: 'Failed', message: describeError(error) })
         .catch(() => undefined)
       throw error
     }
 
     log.info({ task: id, disk: diskUid }, 'disk wiped')
-    await notes
-      .write({ ...note, state: 'Done' })
+    await taskStore
+      .write({ ...record, state: 'Done' })
       .catch((error) => log.warn({ err: error, task: id }, 'a wipe that was done is not noted'))
-    tell(id, 'Ready')
+    setStatus(id, 'Ready')
   }
 
-  function tellNoted({ id, message, state }: DiskTaskRecord): void {
+  function reportRecordedWipe({ id, message, state }: DiskTaskRecord): void {
     if (state === 'Done') {
-      tell(id, 'Ready')
+      setStatus(id, 'Ready')
     } else {
-      tell(id, 'Failed', state === 'Failed' ? message : 'the disk task was interrupted; try again')
+      setStatus(
+        id,
+        'Failed',
+        state === 'Failed' ? message : 'the disk task was interrupted; try again',
+      )
     }
   }
 
   /** Takes over the previous agent's LEDs, regardless of the desired state. */
-  async function takeOver(): Promise<void> {
-    for (const { id, led, until } of await notes.list()) {
-      if (led !== undefined) keepLit(id, led, until)
+  async function adoptLitLeds(): Promise<void> {
+    for (const { id, led, until } of await taskStore.list()) {
+      if (led !== undefined) scheduleLedOff(id, led, until)
     }
   }
 
   void queue
-    .run(LEDS, takeOver)
+    .run(LED_QUEUE_KEY, adoptLitLeds)
     .catch((error) => log.warn({ err: error }, 'which LEDs are lit is not known'))
 
   return {
-    offer(wanted) {
-      const named = new Set(wanted.map(({ id }) => id))
+    offer(desiredTasks) {
+      const desiredIds = new Set(desiredTasks.map(({ id }) => id))
       for (const id of tasks.keys()) {
-        if (!named.has(id)) tasks.delete(id)
+        if (!desiredIds.has(id)) tasks.delete(id)
       }
 
-      for (const task of wanted) {
+      for (const task of desiredTasks) {
         const { id, type, until } = task
-        const known = tasks.get(id)
+        const existing = tasks.get(id)
         // Turning an LED off or extending its time changes the task's deadline.
-        if (known && (type === 'Wipe' || known.until === until)) continue
+        if (existing && (type === 'Wipe' || existing.until === until)) continue
 
-        const observed = known?.observed ?? { id, phase: 'Pending', message: '' }
+        const observed = existing?.observed ?? { id, phase: 'Pending', message: '' }
         tasks.set(id, { until, observed })
-        if (type === 'Locate') begin(id, LEDS, () => locate(task))
-        else begin(id, `wipe/${id}`, () => wipe(task))
+        if (type === 'Locate') enqueue(id, LED_QUEUE_KEY, () => locate(task))
+        else enqueue(id, `wipe/${id}`, () => wipe(task))
       }
     },
     observed: () => [...tasks.values()].map(({ observed }) => observed),
     async stop() {
       stopping.abort(new KeelsonError('CANCELLED', 'the agent was stopped; try again'))
-      for (const { timer } of lit.values()) timer.cancel()
+      for (const { timer } of litLeds.values()) timer.cancel()
       await waitAtMost(clock, STOP_GRACE_MS, Promise.all(running))
     },
   }

@@ -9,29 +9,30 @@ import type { Step } from './step.ts'
 /** Acknowledges no epoch. */
 const NO_EPOCH = 0
 
-/** The plan of a replica with the epoch that it was made in, and its peers in that epoch. */
+/** Adds the desired state's epoch, and the peers in that epoch, to a replica's planned report. */
 export function withEpoch(
   context: PlanContext,
-  wanted: DesiredReplica,
-  planned: StorageItemPlan<ObservedReplica>,
+  replica: DesiredReplica,
+  plan: StorageItemPlan<ObservedReplica>,
 ): StorageItemPlan<ObservedReplica> {
-  if (!wanted.replication) return planned
+  if (!replica.replication) return plan
 
   const knownPeers = {
-    epoch: wanted.replication.epoch ?? NO_EPOCH,
-    nodes: wanted.replication.peers.map(({ node }) => node),
+    epoch: replica.replication.epoch ?? NO_EPOCH,
+    nodes: replica.replication.peers.map(({ node }) => node),
   }
 
-  // After a restart of the agent, the device may be primary although DRBD has not said so yet.
+  // After an agent restart, the device may be Primary although DRBD has not reported that yet.
   const knowsKernelState = context.replication?.list() !== undefined
   const epoch = knowsKernelState ? knownPeers.epoch : NO_EPOCH
-  return { ...planned, observed: { ...planned.observed, epoch, knownPeers } }
+  return { ...plan, observed: { ...plan.observed, epoch, knownPeers } }
 }
 
-/** The report without its epoch while a step from an earlier one may still promote the device. */
+/** Clears the report's epoch while a step from an earlier epoch may still promote the device. */
 export function withholdEpoch(report: ObservedReplica, running: Step | undefined): ObservedReplica {
   if (running?.type !== 'EnsureResource' || !report.epoch) return report
 
   const { epoch, primary } = running.resource.replication
-  return primary && epoch !== report.epoch ? { ...report, epoch: NO_EPOCH } : report
+  const isStalePromotion = primary && epoch !== report.epoch
+  return isStalePromotion ? { ...report, epoch: NO_EPOCH } : report
 }

@@ -26,14 +26,13 @@ export type StepOutcome =
   | { readonly ok: true; readonly result: StepResult }
   | { readonly ok: false; readonly error: KeelsonError; readonly cancelled: boolean }
 
-/** A step that is under way. */
 export interface RunningStep {
   readonly step: Step
   readonly startedAt: number
   readonly progress: CopyProgress | undefined
 }
 
-/** A step that failed, until it succeeds or something else is wanted. */
+/** A step's failure, kept until the step succeeds or is no longer planned. */
 export interface FailedStep {
   readonly step: Step
   readonly error: KeelsonError
@@ -45,38 +44,37 @@ export interface ExecutorOptions {
   readonly clock: Clock
   readonly rng: Rng
   readonly perform: (step: Step, options: CallOptions) => Promise<StepResult>
-  /** Called once for each started step, when nothing of it is running any more. */
+  /** Called once for each started step, after the step has completely ended. */
   readonly onSettled: (step: Step, outcome: StepOutcome) => void
   /** Whether a step must not start yet. */
   readonly isDeferred?: (step: Step) => boolean
-  /** A copy has got on; at most every two seconds per step. */
+  /** Called when a copy makes progress, at most every two seconds per step. */
   readonly onProgress: () => void
   /** Backoff after failures. Default: 1 s to 60 s. */
   readonly backoff?: BackoffOptions
 }
 
-/** Runs steps. */
 export interface Executor {
   /**
-   * Starts what can start of `wanted`, in this order. Failures of items that are neither wanted nor
-   * in `keep` are forgotten.
+   * Starts each of `steps` that can start, in order. Forgets the failures of items that have no
+   * step and are not in `keep`.
    */
-  offer(wanted: readonly Step[], keep?: ReadonlySet<ItemKey>): void
+  offer(steps: readonly Step[], keep?: ReadonlySet<ItemKey>): void
   running(item: ItemKey): RunningStep | undefined
-  /** The last failure of this very step; another wish of the item has a clean slate. */
+  /** The last failure of this exact step. A different step for the same item starts with none. */
   failure(step: Step): FailedStep | undefined
   /** Aborts the item's running step. */
   cancel(item: ItemKey, reason: string): void
-  /** Steps of the last offer that were never tried. */
+  /** The number of steps in the last `offer` that have not been attempted yet. */
   untried(): number
   /** When the next failed step may be tried again. */
   nextRetryAt(): number | undefined
   status(): { readonly running: readonly RunningStep[]; readonly failed: readonly FailedStep[] }
-  /** Aborts everything and waits until it has ended, 5 s at most. */
+  /** Aborts all running steps and waits up to 5 s for them to end. */
   stop(): Promise<void>
 }
 
-const STEPS_AT_ONCE: Readonly<Record<ConcurrencyClass, number>> = {
+const MAX_CONCURRENT_STEPS: Readonly<Record<ConcurrencyClass, number>> = {
   Copy: 4,
   Return: 128,
   Transfer: 4,
@@ -84,27 +82,26 @@ const STEPS_AT_ONCE: Readonly<Record<ConcurrencyClass, number>> = {
   Zero: 4,
 }
 
-/** How long a stop waits for what is under way. */
+/** How long a shutdown waits for running work. */
 export const STOP_GRACE_MS = 5_000
-/** How often the progress of a copy is news. */
-const PROGRESS_MS = 2_000
-/** A step that succeeded and is wanted again at once did not do what it should: no tight loop. */
-const REPEAT_MS = 5_000
+/** The minimum interval between progress notifications of one copy. */
+const PROGRESS_INTERVAL_MS = 2_000
+/** Prevents a tight loop when a step succeeds without effect and is planned again at once. */
+const REPEAT_DELAY_MS = 5_000
 
-interface Running extends RunningStep {
+interface RunningEntry extends RunningStep {
   progress: CopyProgress | undefined
   readonly locks: StepLocks
   readonly abort: AbortController
   readonly ended: Promise<void>
 }
 
-/** An executor with nothing to do. */
 export function createExecutor(options: ExecutorOptions): Executor {
   const { clock, rng } = options
   const backoff = options.backoff ?? RETRY
-  const running = new Map<ItemKey, Running>()
+  const running = new Map<ItemKey, RunningEntry>()
   const failed = new Map<ItemKey, FailedStep>()
-  const done = new Map<ItemKey, { readonly wish: string; readonly at: number }>()
+  const recentSuccesses = new Map<ItemKey, { readonly wish: string; readonly at: number }>()
   let untried = 0
   let stopped = false
 
@@ -113,28 +110,32 @@ export function createExecutor(options: ExecutorOptions): Executor {
     return failure && stepFingerprint(failure.step) === stepFingerprint(step) ? failure : undefined
   }
 
-  function wasJustDone(step: Step): boolean {
-    const last = done.get(step.item)
-    if (last === undefined || clock.now() - last.at >= REPEAT_MS) return false
-    return last.wish === stepFingerprint(step)
+  function succeededRecently(step: Step): boolean {
+    const lastSuccess = recentSuccesses.get(step.item)
+    if (lastSuccess === undefined || clock.now() - lastSuccess.at >= REPEAT_DELAY_MS) return false
+    return lastSuccess.wish === stepFingerprint(step)
   }
 
   function canStart(step: Step): boolean {
-    if (running.has(step.item) || wasJustDone(step) || options.isDeferred?.(step)) return false
-    if ((failureOf(step)?.retryAt ?? 0) > clock.now()) return false
-
-    const locks = locksOf(step)
-    const lane = concurrencyClassOf(step)
-    let sameLane = 0
-    for (const other of running.values()) {
-      if (concurrencyClassOf(other.step) === lane) sameLane++
-      if (exclude(locks, other.locks)) return false
+    if (running.has(step.item) || succeededRecently(step) || options.isDeferred?.(step)) {
+      return false
     }
 
-    return sameLane < STEPS_AT_ONCE[lane]
+    const isBackingOff = (failureOf(step)?.retryAt ?? 0) > clock.now()
+    if (isBackingOff) return false
+
+    const locks = locksOf(step)
+    const concurrencyClass = concurrencyClassOf(step)
+    let runningInClass = 0
+    for (const other of running.values()) {
+      if (concurrencyClassOf(other.step) === concurrencyClass) runningInClass++
+      if (locksConflict(locks, other.locks)) return false
+    }
+
+    return runningInClass < MAX_CONCURRENT_STEPS[concurrencyClass]
   }
 
-  /** The growth starts again once DRBD needs nothing more. */
+  /** Aborts a slow resize in favor of a DRBD change. The resize restarts after that change. */
   function preemptGrowth({ item, type }: Step): void {
     const other = running.get(item)
     if (type === 'EnsureResource' && isSlowGrowth(other?.step)) {
@@ -145,9 +146,9 @@ export function createExecutor(options: ExecutorOptions): Executor {
   function start(step: Step): void {
     const abort = new AbortController()
     const startedAt = clock.now()
-    let notedAt = startedAt
-    const { promise: ended, resolve: end } = Promise.withResolvers<void>()
-    const entry: Running = {
+    let notifiedAt = startedAt
+    const { promise: ended, resolve: markEnded } = Promise.withResolvers<void>()
+    const entry: RunningEntry = {
       step,
       startedAt,
       progress: undefined,
@@ -160,16 +161,16 @@ export function createExecutor(options: ExecutorOptions): Executor {
 
     const onProgress = (progress: CopyProgress) => {
       entry.progress = progress
-      if (clock.now() - notedAt < PROGRESS_MS) return
+      if (clock.now() - notifiedAt < PROGRESS_INTERVAL_MS) return
 
-      notedAt = clock.now()
+      notifiedAt = clock.now()
       options.onProgress()
     }
 
     void attempt(step, { signal: abort.signal, onProgress }).then((outcome) => {
       running.delete(step.item)
-      remember(step, outcome)
-      end()
+      recordOutcome(step, outcome)
+      markEnded()
       if (!stopped) options.onSettled(step, outcome)
     })
   }
@@ -184,36 +185,36 @@ export function createExecutor(options: ExecutorOptions): Executor {
     }
   }
 
-  function remember(step: Step, outcome: StepOutcome): void {
-    const before = failureOf(step)
+  function recordOutcome(step: Step, outcome: StepOutcome): void {
+    const previousFailure = failureOf(step)
     failed.delete(step.item)
-    if (outcome.ok) done.set(step.item, { wish: stepFingerprint(step), at: clock.now() })
+    if (outcome.ok) recentSuccesses.set(step.item, { wish: stepFingerprint(step), at: clock.now() })
     if (outcome.ok || outcome.cancelled) return
 
-    const failures = (before?.failures ?? 0) + 1
+    const failures = (previousFailure?.failures ?? 0) + 1
     const retryAt = clock.now() + backoffMs(failures, backoff, rng)
     failed.set(step.item, { step, error: outcome.error, failures, retryAt })
   }
 
   return {
-    offer(wanted, keep) {
+    offer(steps, keep) {
       if (stopped) return
 
-      const items = new Set(wanted.map(({ item }) => item))
+      const items = new Set(steps.map(({ item }) => item))
       for (const item of failed.keys()) {
         if (!items.has(item) && !keep?.has(item) && !running.has(item)) failed.delete(item)
       }
 
-      for (const [item, { at }] of done) {
-        if (clock.now() - at >= REPEAT_MS) done.delete(item)
+      for (const [item, { at }] of recentSuccesses) {
+        if (clock.now() - at >= REPEAT_DELAY_MS) recentSuccesses.delete(item)
       }
 
       untried = 0
 
-      for (const step of wanted) {
+      for (const step of steps) {
         preemptGrowth(step)
         if (canStart(step)) start(step)
-        else if (!running.has(step.item) && !failureOf(step) && !wasJustDone(step)) untried++
+        else if (!running.has(step.item) && !failureOf(step) && !succeededRecently(step)) untried++
       }
     },
     running: (item) => running.get(item),
@@ -223,8 +224,8 @@ export function createExecutor(options: ExecutorOptions): Executor {
     },
     untried: () => untried,
     nextRetryAt() {
-      const times = [...failed.values()].map(({ retryAt }) => retryAt)
-      return times.length === 0 ? undefined : Math.min(...times)
+      const retryTimes = [...failed.values()].map(({ retryAt }) => retryAt)
+      return retryTimes.length === 0 ? undefined : Math.min(...retryTimes)
     },
     status: () => ({
       running: [...running.values()].map(({ step, startedAt, progress }) => ({
@@ -237,18 +238,18 @@ export function createExecutor(options: ExecutorOptions): Executor {
     async stop() {
       stopped = true
       const reason = new KeelsonError('CANCELLED', 'the agent is stopping')
-      const ends = [...running.values()].map(({ abort, ended }) => {
+      const completions = [...running.values()].map(({ abort, ended }) => {
         abort.abort(reason)
         return ended
       })
 
       // A call that is stuck in the kernel is not waited for.
-      await waitAtMost(clock, STOP_GRACE_MS, Promise.all(ends))
+      await waitAtMost(clock, STOP_GRACE_MS, Promise.all(completions))
     },
   }
 }
 
-function exclude(a: StepLocks, b: StepLocks): boolean {
+function locksConflict(a: StepLocks, b: StepLocks): boolean {
   const samePool = a.poolUid !== undefined && a.poolUid === b.poolUid
   if (samePool && (a.poolExclusive || b.poolExclusive)) return true
   return a.keys.some((key) => b.keys.includes(key))

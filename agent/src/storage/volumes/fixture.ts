@@ -17,13 +17,13 @@ export const abilities: StorageCapabilities = {
   replication: false,
 }
 
-export function desiredPool(uid = 'p1', more: Partial<DesiredPool> = {}): DesiredPool {
-  return { uid, name: uid, kind: 'FILE_THIN', path: `/srv/${uid}`, intent: 'Present', ...more }
+export function desiredPool(uid = 'p1', overrides: Partial<DesiredPool> = {}): DesiredPool {
+  return { uid, name: uid, kind: 'FILE_THIN', path: `/srv/${uid}`, intent: 'Present', ...overrides }
 }
 
 export function desiredReplica(
   volumeUid: string,
-  more: Partial<DesiredReplica> = {},
+  overrides: Partial<DesiredReplica> = {},
 ): DesiredReplica {
   return {
     volumeUid,
@@ -34,11 +34,14 @@ export function desiredReplica(
     sourceSnapshotUid: '',
     intent: 'Present',
     provisioned: false,
-    ...more,
+    ...overrides,
   }
 }
 
-export function desiredSnapshot(uid: string, more: Partial<DesiredSnapshot> = {}): DesiredSnapshot {
+export function desiredSnapshot(
+  uid: string,
+  overrides: Partial<DesiredSnapshot> = {},
+): DesiredSnapshot {
   return {
     uid,
     name: uid,
@@ -46,11 +49,11 @@ export function desiredSnapshot(uid: string, more: Partial<DesiredSnapshot> = {}
     poolUid: 'p1',
     intent: 'Present',
     provisioned: false,
-    ...more,
+    ...overrides,
   }
 }
 
-export function desiredState(more: Partial<DesiredState> = {}): DesiredState {
+export function desiredState(overrides: Partial<DesiredState> = {}): DesiredState {
   return {
     clusterId: 'c1',
     node: 'n1',
@@ -58,7 +61,7 @@ export function desiredState(more: Partial<DesiredState> = {}): DesiredState {
     pools: [desiredPool()],
     replicas: [],
     snapshots: [],
-    ...more,
+    ...overrides,
   }
 }
 
@@ -71,7 +74,7 @@ export const poolWithFreeSpace: PoolState = {
   warnings: [],
 }
 
-export function volume(uid: string, more: Partial<VolumeState> = {}): VolumeState {
+export function volume(uid: string, overrides: Partial<VolumeState> = {}): VolumeState {
   return {
     uid,
     name: uid,
@@ -81,11 +84,11 @@ export function volume(uid: string, more: Partial<VolumeState> = {}): VolumeStat
     kernelDevice: '/dev/loop1',
     ready: true,
     warnings: [],
-    ...more,
+    ...overrides,
   }
 }
 
-export function snapshot(uid: string, more: Partial<SnapshotState> = {}): SnapshotState {
+export function snapshot(uid: string, overrides: Partial<SnapshotState> = {}): SnapshotState {
   return {
     uid,
     name: uid,
@@ -94,11 +97,11 @@ export function snapshot(uid: string, more: Partial<SnapshotState> = {}): Snapsh
     allocatedBytes: 0,
     method: 'Reflink',
     createdAt: 0,
-    ...more,
+    ...overrides,
   }
 }
 
-/** What a listing is written as: items as arrays. */
+/** Shorthand for a pool listing, with arrays instead of maps and sets. */
 export interface ListingInput {
   readonly repair?: string
   readonly volumes?: readonly VolumeState[]
@@ -112,8 +115,8 @@ export interface ListingInput {
 export function listed(parts: ListingInput = {}): PoolView {
   const listing: PoolListing = {
     state: { ...poolWithFreeSpace, ...(parts.repair && { repair: parts.repair }) },
-    volumes: new Map((parts.volumes ?? []).map((each) => [each.uid, each])),
-    snapshots: new Map((parts.snapshots ?? []).map((each) => [each.uid, each])),
+    volumes: new Map((parts.volumes ?? []).map((item) => [item.uid, item])),
+    snapshots: new Map((parts.snapshots ?? []).map((item) => [item.uid, item])),
     missing: new Set(parts.missing ?? []),
     orphans: parts.orphans ?? [],
     everSeen: new Set(parts.everSeen ?? []),
@@ -128,8 +131,12 @@ export function storageView(pools: Readonly<Record<string, PoolView>>): NodeStor
 }
 
 /** A plan as text: a line per step, then a line per item. */
-export function showPlan(desired: DesiredState, view: NodeStorageView, can = abilities): string[] {
-  const planned = planStorage(desired, view, can)
+export function showPlan(
+  desired: DesiredState,
+  view: NodeStorageView,
+  capabilities = abilities,
+): string[] {
+  const planned = planStorage(desired, view, capabilities)
   const items = [...planned.pools, ...planned.replicas, ...planned.snapshots]
   return [
     ...stepsOf(planned).map(({ type, item, reason }) => `${type} ${item}: ${reason}`),

@@ -6,7 +6,7 @@ import { createIoSuspender } from './io-suspension.ts'
 const hold: DesiredHold = { uid: 'm1', volumeUids: ['v1'], leaseMs: 10_000, intent: 'Present' }
 const release: DesiredHold = { ...hold, intent: 'Absent' }
 
-/** Writes that can be held back, and go on by themselves when `expired` is set. */
+/** A fake driver whose suspensions count as timed out when `expired` is set. */
 function setup(inherited: DesiredHold[] = []) {
   const clock = createFakeClock({ now: 0 })
   const log: string[] = []
@@ -31,8 +31,8 @@ function setup(inherited: DesiredHold[] = []) {
   return { clock, holder, lease, log }
 }
 
-describe('holding writes back', () => {
-  it('begins and ends when the document says so, once each', async () => {
+describe('I/O suspension', () => {
+  it('suspends and resumes once each, following the desired state', async () => {
     const { clock, holder, log } = setup()
     holder.offer([hold])
     holder.offer([hold])
@@ -50,7 +50,7 @@ describe('holding writes back', () => {
     expect(holder.observed()).toEqual([])
   })
 
-  it('says when writes went on before they were told to', async () => {
+  it('reports a failure if the lease expired before the requested resume', async () => {
     const { clock, holder, lease } = setup()
     holder.offer([hold])
     await clock.advance(1)
@@ -60,7 +60,7 @@ describe('holding writes back', () => {
     expect(holder.observed()).toMatchObject([{ phase: 'Failed' }])
   })
 
-  it('ends when the document does not name it any more, and when the agent stops', async () => {
+  it('resumes when the hold leaves the desired state, and when the agent stops', async () => {
     const { clock, holder, log } = setup()
     holder.offer([hold])
     await clock.advance(1)
@@ -72,14 +72,14 @@ describe('holding writes back', () => {
     expect(log.filter((line) => line === 'go on')).toHaveLength(2)
   })
 
-  it('fails a hold that a restart interrupted, instead of beginning it again', () => {
+  it('fails a suspension that an agent restart interrupted, instead of repeating it', () => {
     const { holder, log } = setup([hold])
     holder.offer([hold])
     expect(holder.observed()).toMatchObject([{ phase: 'Failed' }])
     expect(log).toEqual([])
   })
 
-  it('does not pretend to have held what another agent process held', () => {
+  it('does not confirm the release of a suspension that an earlier agent process made', () => {
     const { holder, log } = setup()
     holder.offer([release])
     expect(holder.observed()).toMatchObject([{ phase: 'Failed' }])

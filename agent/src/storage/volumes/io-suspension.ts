@@ -9,11 +9,11 @@ import type { ReplicationDriver, SuspendLease } from '../drbd/index.ts'
 
 /** Suspends and resumes writes. */
 export interface IoSuspender {
-  /** Holds what is to be held and lets go of the rest. */
-  offer(wanted: readonly DesiredHold[]): void
-  /** How each hold of the last offer fares. */
+  /** Starts the requested I/O suspensions (holds) and releases all others. */
+  offer(desiredHolds: readonly DesiredHold[]): void
+  /** The status of each hold in the last `offer`. */
   observed(): readonly ObservedHold[]
-  /** Lets everything go on. */
+  /** Releases all holds, so that writes resume. */
   stop(): Promise<void>
 }
 
@@ -28,32 +28,34 @@ interface Hold {
 export function createIoSuspender(options: {
   readonly replication: Pick<ReplicationDriver, 'suspend'>
   readonly clock: Clock
-  /** Holds in the ledger at start. An earlier process may have begun them, and I/O has resumed. */
+  /** Holds stored before this start. An earlier process may have begun them; I/O has resumed. */
   readonly inherited?: readonly DesiredHold[] | undefined
-  /** Called when a hold fares differently. */
+  /** Called when a hold's status changes. */
   readonly onChange: () => void
 }): IoSuspender {
   const { clock, onChange, replication } = options
   const holds = new Map<string, Hold>(
-    options.inherited?.map(({ uid }) => [uid, forgotten(uid, clock.now())]),
+    options.inherited?.map(({ uid }) => [uid, holdLostByRestart(uid, clock.now())]),
   )
 
-  function tell(uid: string, hold: Hold, phase: ObservedHold['phase'], message = ''): void {
+  function setStatus(uid: string, hold: Hold, phase: ObservedHold['phase'], message = ''): void {
     const heldMs = clock.now() - hold.startedAt
     hold.observed = { uid, phase, message, heldMs, ...(phase === 'Absent' && { confirmed: true }) }
     onChange()
   }
 
-  function begin({ uid, volumeUids, leaseMs }: DesiredHold): void {
+  function startHold({ uid, volumeUids, leaseMs }: DesiredHold): void {
     const lease = replication.suspend(volumeUids, leaseMs)
     const observed: ObservedHold = { uid, phase: 'Pending', message: '', heldMs: 0 }
     const hold: Hold = { startedAt: clock.now(), lease, observed, releasing: false }
     holds.set(uid, hold)
+
     lease.then(
       () => {
-        if (!hold.releasing) tell(uid, hold, 'Ready')
+        if (!hold.releasing) setStatus(uid, hold, 'Ready')
       },
-      (error) => tell(uid, hold, 'Failed', KeelsonError.from(error, 'UNKNOWN', 'failed').message),
+      (error) =>
+        setStatus(uid, hold, 'Failed', KeelsonError.from(error, 'UNKNOWN', 'failed').message),
     )
   }
 
@@ -63,30 +65,27 @@ export function createIoSuspender(options: {
     hold.releasing = true
 
     try {
-      const inTime = await (await hold.lease).resume()
-      tell(
-        uid,
-        hold,
-        inTime ? 'Absent' : 'Failed',
-        inTime ? '' : 'the suspension timed out and writes resumed',
-      )
+      const lease = await hold.lease
+      const resumedInTime = await lease.resume()
+      if (resumedInTime) setStatus(uid, hold, 'Absent')
+      else setStatus(uid, hold, 'Failed', 'the suspension timed out and writes resumed')
     } catch (error) {
-      tell(uid, hold, 'Failed', KeelsonError.from(error, 'UNKNOWN', 'failed').message)
+      setStatus(uid, hold, 'Failed', KeelsonError.from(error, 'UNKNOWN', 'failed').message)
     }
   }
 
   return {
-    offer(wanted) {
-      const named = new Map(wanted.map((hold) => [hold.uid, hold]))
+    offer(desiredHolds) {
+      const desiredByUid = new Map(desiredHolds.map((hold) => [hold.uid, hold]))
       for (const [uid, hold] of holds) {
-        if (named.get(uid)?.intent !== 'Present') void release(uid, hold)
-        if (!named.has(uid)) holds.delete(uid)
+        if (desiredByUid.get(uid)?.intent !== 'Present') void release(uid, hold)
+        if (!desiredByUid.has(uid)) holds.delete(uid)
       }
 
-      for (const hold of wanted) {
+      for (const hold of desiredHolds) {
         if (holds.has(hold.uid)) continue
-        if (hold.intent === 'Present') begin(hold)
-        else holds.set(hold.uid, forgotten(hold.uid, clock.now()))
+        if (hold.intent === 'Present') startHold(hold)
+        else holds.set(hold.uid, holdLostByRestart(hold.uid, clock.now()))
       }
     },
     observed: () => [...holds.values()].map(({ observed }) => observed),
@@ -96,8 +95,8 @@ export function createIoSuspender(options: {
   }
 }
 
-/** To be let go, and not held by this agent: it was restarted, and writes went on then. */
-function forgotten(uid: string, now: number): Hold {
+/** A hold that this process did not start. It is Failed, because writes resumed at the restart. */
+function holdLostByRestart(uid: string, now: number): Hold {
   const message = 'the agent restarted and writes resumed'
   const observed: ObservedHold = { uid, phase: 'Failed', message, heldMs: 0 }
   const lease = Promise.resolve({ resume: async () => false })

@@ -8,7 +8,7 @@ import type { StorageDriver } from '../pools/driver.ts'
 import type { ObservedItemStore } from './observed-items.ts'
 import { toPoolConfig } from './plan.ts'
 
-/** Follows the desired and the observed state. */
+/** Each lookup uses the current desired and observed state. */
 export function createNodeStorage(
   driver: StorageDriver,
   desired: () => DesiredState | undefined,
@@ -17,8 +17,11 @@ export function createNodeStorage(
   return {
     snapshot(uid) {
       const state = desired()
-      const snapshot = state?.snapshots.find((one) => one.uid === uid && one.intent === 'Present')
-      const pool = state?.pools.find((one) => one.uid === snapshot?.poolUid)
+      const snapshot = state?.snapshots.find(
+        (candidate) => candidate.uid === uid && candidate.intent === 'Present',
+      )
+
+      const pool = state?.pools.find((candidate) => candidate.uid === snapshot?.poolUid)
       if (!state || !pool || observed.snapshots.get(uid)?.phase !== 'Ready') return undefined
 
       const config = toPoolConfig(state, pool)
@@ -28,15 +31,16 @@ export function createNodeStorage(
       }
     },
     writableDevice(volumeUid) {
-      const replica = desired()?.replicas.find((one) => one.volumeUid === volumeUid)
-      const seen = observed.replicas.get(volumeUid)
-      if (replica?.intent !== 'Present' || seen?.phase !== 'Ready') return undefined
+      const replica = desired()?.replicas.find((candidate) => candidate.volumeUid === volumeUid)
+      const status = observed.replicas.get(volumeUid)
+      if (replica?.intent !== 'Present' || status?.phase !== 'Ready') return undefined
 
       // The initial sync also promotes the device, but only briefly.
-      const isPrimary = replica.replication?.primary && seen.replication?.role === 'Primary'
+      const isPrimary = replica.replication?.primary && status.replication?.role === 'Primary'
       if (replica.replication && !isPrimary) return undefined
-      if (replica.offline) return (seen.devicePath === '' && seen.kernelDevice) || undefined
-      return seen.devicePath || undefined
+
+      if (replica.offline) return (status.devicePath === '' && status.kernelDevice) || undefined
+      return status.devicePath || undefined
     },
   }
 }

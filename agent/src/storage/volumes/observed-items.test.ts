@@ -32,7 +32,7 @@ const state = (pools: ObservedPool[], replicas: ObservedReplica[] = [], appliedG
   snapshots: [],
 })
 
-describe('the book of items', () => {
+describe('the store of observed items', () => {
   const news: [string, Partial<ObservedPool>, boolean][] = [
     ['nothing', {}, false],
     ['a little free space', { freeBytes: 50 * GIB - GIB + 1 }, false],
@@ -42,7 +42,7 @@ describe('the book of items', () => {
     ['an orphan', { orphans: ['x'] }, true],
   ]
 
-  it.each(news)('tells whether %s is news of a pool', (_, more, expected) => {
+  it.each(news)('reports only significant pool changes: %s', (_, more, expected) => {
     const itemStore = createObservedItemStore()
     expect(itemStore.update(state([pool()]))).toBe(true)
     const before = itemStore.pools.get('p1')
@@ -50,7 +50,7 @@ describe('the book of items', () => {
     expect(itemStore.pools.get('p1') === before).toBe(!expected)
   })
 
-  it('notices free space that creeps', () => {
+  it('reports small changes in free space once they add up', () => {
     const itemStore = createObservedItemStore()
     itemStore.update(state([pool()]))
     let reports = 0
@@ -67,13 +67,13 @@ describe('the book of items', () => {
     ['a small volume filling up', { sizeBytes: GIB, allocatedBytes: GIB + 2 ** 24 }, true],
     ['a volume that grew', { sizeBytes: 11 * GIB }, true],
     ['another device', { kernelDevice: '/dev/loop2' }, true],
-  ])('tells whether %s is news of a replica', (_, more, expected) => {
+  ])('reports only significant replica changes: %s', (_, more, expected) => {
     const itemStore = createObservedItemStore()
     itemStore.update(state([], [replica()]))
     expect(itemStore.update(state([], [replica(more)]))).toBe(expected)
   })
 
-  it('forgets what is not named any more, and notes a generation that was carried out', () => {
+  it('drops items that are no longer listed, and reports a new applied generation', () => {
     const itemStore = createObservedItemStore()
     itemStore.update(state([pool()], [replica()]))
     expect(itemStore.update(state([pool()], []))).toBe(true)
@@ -82,7 +82,7 @@ describe('the book of items', () => {
     expect(itemStore.appliedGeneration).toBe(2)
   })
 
-  it('bounds what is sent', () => {
+  it('truncates long messages and orphan lists', () => {
     const itemStore = createObservedItemStore()
     const orphans = Array.from({ length: 1_000 }, (_, index) => `file${index}`)
     itemStore.update(state([pool({ orphans, message: 'x'.repeat(5_000) })]))

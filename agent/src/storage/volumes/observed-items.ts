@@ -15,21 +15,21 @@ import type {
 } from '@keelson/shared/model'
 import { sameData } from '@keelson/shared/model'
 
-/** All that was observed. An item is replaced, never changed. */
+/** The observed status of all items. Entries are replaced, never mutated. */
 export interface ObservedItemStore extends ObservedItems {
   /** Replaces everything; true when anything changed. */
   update(next: ObservedLists & { readonly appliedGeneration: number }): boolean
 }
 
-/** Longer messages are cut: a report must fit a message. */
-const MESSAGE_CHARACTERS = 1_000
-const ORPHANS_SHOWN = 50
-/** Movements of free space below this part of the whole are no news. */
-const FREE_PART = 0.01
-/** Movements of allocated space below this and the part above are no news. */
-const ALLOCATED_BYTES = 16 * 2 ** 20
-/** Progress of a copy below this part of the whole is no news. */
-const COPIED_PART = 0.02
+/** Longer messages are truncated, so that a report stays within the message size limit. */
+const MAX_MESSAGE_LENGTH = 1_000
+const MAX_ORPHANS = 50
+/** A change in free space below this fraction of the total size is not reported. */
+const MIN_SPACE_FRACTION = 0.01
+/** A change in allocated space must reach both this and `MIN_SPACE_FRACTION` to be reported. */
+const MIN_ALLOCATION_CHANGE_BYTES = 16 * 2 ** 20
+/** Resync progress below this fraction of the volume size is not reported. */
+const MIN_RESYNC_FRACTION = 0.02
 
 /** Creates an empty store. */
 export function createObservedItemStore(): ObservedItemStore {
@@ -40,6 +40,7 @@ export function createObservedItemStore(): ObservedItemStore {
   const diskTasks = new Map<string, ObservedDiskTask>()
   const items = new Map<string, ObservedItem>()
   let appliedGeneration = 0
+
   return {
     get appliedGeneration() {
       return appliedGeneration
@@ -51,52 +52,54 @@ export function createObservedItemStore(): ObservedItemStore {
     diskTasks,
     items,
     update(next) {
-      const moved = next.appliedGeneration !== appliedGeneration
+      const isNewGeneration = next.appliedGeneration !== appliedGeneration
       appliedGeneration = next.appliedGeneration
+
       const changes = [
-        replaceAll(pools, next.pools.map(boundedPool), ({ uid }) => uid, steadyPool),
-        replaceAll(replicas, next.replicas, ({ volumeUid }) => volumeUid, steadyReplica),
-        replaceAll(snapshots, next.snapshots, ({ uid }) => uid, steadyAllocation),
-        replaceAll(holds, next.holds ?? [], ({ uid }) => uid, anyNews),
-        replaceAll(diskTasks, next.diskTasks ?? [], ({ id }) => id, anyNews),
-        replaceAll(items, next.items ?? [], ({ uid }) => uid, anyNews),
+        replaceAll(pools, next.pools.map(truncateOrphans), ({ uid }) => uid, dampenPool),
+        replaceAll(replicas, next.replicas, ({ volumeUid }) => volumeUid, dampenReplica),
+        replaceAll(snapshots, next.snapshots, ({ uid }) => uid, dampenAllocation),
+        replaceAll(holds, next.holds ?? [], ({ uid }) => uid, takeLatest),
+        replaceAll(diskTasks, next.diskTasks ?? [], ({ id }) => id, takeLatest),
+        replaceAll(items, next.items ?? [], ({ uid }) => uid, takeLatest),
       ]
 
-      return moved || changes.includes(true)
+      return isNewGeneration || changes.includes(true)
     },
   }
 }
 
-/** What each item of a book was made of last: of thousands nearly all come again as they were. */
-const sources = new WeakMap<object, object>()
+/** The input of each stored entry. Most inputs repeat unchanged, and then need no comparison. */
+const lastInputs = new WeakMap<object, object>()
 
+/** Makes `map` hold exactly `items`, ignoring insignificant changes. Returns whether it changed. */
 function replaceAll<T extends { readonly message: string }>(
   map: Map<string, T>,
   items: readonly T[],
   uidOf: (item: T) => string,
-  steady: (before: T, now: T) => T,
+  dampen: (previous: T, current: T) => T,
 ): boolean {
   let changed = false
   for (const item of items) {
     const uid = uidOf(item)
-    const before = map.get(uid)
-    if (before && sources.get(before) === item) continue
+    const previous = map.get(uid)
+    if (previous && lastInputs.get(previous) === item) continue
 
-    const bounded = { ...item, message: cut(item.message) }
-    const now = before === undefined ? bounded : steady(before, bounded)
-    const isNews = !sameData(before, now)
-    sources.set(isNews ? now : before!, item)
-    if (!isNews) continue
+    const bounded = { ...item, message: truncateMessage(item.message) }
+    const current = previous === undefined ? bounded : dampen(previous, bounded)
+    const hasChanged = !sameData(previous, current)
+    lastInputs.set(hasChanged ? current : previous!, item)
+    if (!hasChanged) continue
 
-    map.set(uid, now)
+    map.set(uid, current)
     changed = true
   }
 
   if (map.size === items.length) return changed
 
-  const named = new Set(items.map(uidOf))
+  const currentUids = new Set(items.map(uidOf))
   for (const uid of map.keys()) {
-    if (!named.has(uid)) {
+    if (!currentUids.has(uid)) {
       map.delete(uid)
       changed = true
     }
@@ -105,54 +108,70 @@ function replaceAll<T extends { readonly message: string }>(
   return changed
 }
 
-function anyNews<T>(_: T, now: T): T {
-  return now
+function takeLatest<T>(_: T, current: T): T {
+  return current
 }
 
-function cut(message: string): string {
-  if (message.length <= MESSAGE_CHARACTERS) return message
-  return `${message.slice(0, MESSAGE_CHARACTERS - 1).toWellFormed()}…`
+function truncateMessage(message: string): string {
+  if (message.length <= MAX_MESSAGE_LENGTH) return message
+  return `${message.slice(0, MAX_MESSAGE_LENGTH - 1).toWellFormed()}…`
 }
 
-function boundedPool(pool: ObservedPool): ObservedPool {
-  const left = pool.orphans.length - ORPHANS_SHOWN
-  if (left <= 0) return pool
-  return { ...pool, orphans: [...pool.orphans.slice(0, ORPHANS_SHOWN), `and ${left} more`] }
+function truncateOrphans(pool: ObservedPool): ObservedPool {
+  const omittedCount = pool.orphans.length - MAX_ORPHANS
+  if (omittedCount <= 0) return pool
+  return { ...pool, orphans: [...pool.orphans.slice(0, MAX_ORPHANS), `and ${omittedCount} more`] }
 }
 
-function steadyPool(before: ObservedPool, now: ObservedPool): ObservedPool {
-  const { freeBytes } = now
-  const small = Math.abs(freeBytes - before.freeBytes) < now.totalBytes * FREE_PART
-  const sameRoom = before.totalBytes === now.totalBytes && before.phase === now.phase && small
-  return { ...now, freeBytes: sameRoom ? before.freeBytes : freeBytes }
+/** Keeps the previous free space if it has changed too little to be worth a report. */
+function dampenPool(previous: ObservedPool, current: ObservedPool): ObservedPool {
+  const { freeBytes } = current
+  const isSmallChange =
+    Math.abs(freeBytes - previous.freeBytes) < current.totalBytes * MIN_SPACE_FRACTION
+
+  const isSameCapacity =
+    previous.totalBytes === current.totalBytes && previous.phase === current.phase && isSmallChange
+
+  return { ...current, freeBytes: isSameCapacity ? previous.freeBytes : freeBytes }
 }
 
-function steadyReplica(before: ObservedReplica, now: ObservedReplica): ObservedReplica {
-  const steady = steadyAllocation(before, now)
-  const movedBytes = Math.abs(outOfSyncBytes(before) - outOfSyncBytes(now))
-  const part = now.sizeBytes * COPIED_PART
-  if (movedBytes === 0 || movedBytes >= part || outOfSyncBytes(now) === 0) return steady
-  if (!sameData(statesOf(before), statesOf(now)) || before.phase !== now.phase) return steady
+/** Keeps the previous allocation and resync progress if they have changed only slightly. */
+function dampenReplica(previous: ObservedReplica, current: ObservedReplica): ObservedReplica {
+  const dampened = dampenAllocation(previous, current)
+  const deltaBytes = Math.abs(outOfSyncBytes(previous) - outOfSyncBytes(current))
+  const thresholdBytes = current.sizeBytes * MIN_RESYNC_FRACTION
+  if (deltaBytes === 0 || deltaBytes >= thresholdBytes || outOfSyncBytes(current) === 0) {
+    return dampened
+  }
 
-  const { message, replication } = before
-  return { ...steady, message, ...(replication && { replication }) }
+  if (
+    !sameData(stateWithoutCounters(previous), stateWithoutCounters(current)) ||
+    previous.phase !== current.phase
+  ) {
+    return dampened
+  }
+
+  const { message, replication } = previous
+  return { ...dampened, message, ...(replication && { replication }) }
 }
 
 function outOfSyncBytes({ replication }: ObservedReplica): number {
   return (replication?.peers ?? []).reduce((sum, peer) => sum + peer.outOfSyncBytes, 0)
 }
 
-/** Everything about replication but the numbers. */
-function statesOf({ replication }: ObservedReplica): object {
+/** The replication state without its out-of-sync counters. */
+function stateWithoutCounters({ replication }: ObservedReplica): object {
   const peers = replication?.peers.map((peer) => ({ ...peer, outOfSyncBytes: 0 }))
   return { ...replication, peers }
 }
 
-function steadyAllocation<
+/** Keeps the previous allocated size if it has changed too little to be worth a report. */
+function dampenAllocation<
   T extends { readonly sizeBytes: number; readonly allocatedBytes: number },
->(before: T, now: T): T {
-  const movedBytes = Math.abs(now.allocatedBytes - before.allocatedBytes)
-  const news = movedBytes >= Math.max(ALLOCATED_BYTES, now.sizeBytes * FREE_PART)
-  if (news || before.sizeBytes !== now.sizeBytes) return now
-  return { ...now, allocatedBytes: before.allocatedBytes }
+>(previous: T, current: T): T {
+  const deltaBytes = Math.abs(current.allocatedBytes - previous.allocatedBytes)
+  const isSignificant =
+    deltaBytes >= Math.max(MIN_ALLOCATION_CHANGE_BYTES, current.sizeBytes * MIN_SPACE_FRACTION)
+  if (isSignificant || previous.sizeBytes !== current.sizeBytes) return current
+  return { ...current, allocatedBytes: previous.allocatedBytes }
 }

@@ -13,7 +13,7 @@ import type {
 import { receiveTransfer, type TransferTransport } from '../transfer/index.ts'
 import { isStorageStep, type ResourceStep, type Step, type StorageStep } from './step.ts'
 
-/** What a step brought about, as far as the driver says. */
+/** The resulting state of a step's item, if the driver returns it. */
 export interface StepResult {
   readonly pool?: PoolState
   readonly volume?: VolumeState
@@ -21,24 +21,24 @@ export interface StepResult {
   readonly filesystem?: Filesystem
 }
 
-/** What steps are carried out with. */
+/** The drivers that perform steps. */
 export interface StepTools {
   readonly driver: StorageDriver
   /** Absent where the agent does not support transfers. */
   readonly transfers?: TransferTransport | undefined
   readonly clock?: Clock
-  /** Absent where the agent drives no DRBD. */
+  /** Absent if the agent has no DRBD support. */
   readonly replication?: ReplicationDriver | undefined
   /**
-   * Makes a file system on a device without one; the same one there counts as made. Absent where
-   * volumes are not real devices.
+   * Formats a blank device; succeeds if the device already has that file system. Absent if volumes
+   * are not real devices.
    */
   readonly makeFilesystem?:
     | ((device: string, filesystem: Filesystem, options: CallOptions) => Promise<void>)
     | undefined
 }
 
-/** Performs a step. Raises what the driver raises. */
+/** Performs a step. Driver errors propagate. */
 export function performStep(
   tools: StepTools,
   step: Step,

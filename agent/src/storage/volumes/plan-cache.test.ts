@@ -6,12 +6,12 @@ const desired = desiredState({ replicas: [desiredReplica('v1', { provisioned: tr
 const volumes = [volume('v1')]
 
 it.each([
-  ['its volume is another', listed({ volumes: [volume('v1', { ready: false })] }), new Map()],
+  ['its volume changes', listed({ volumes: [volume('v1', { ready: false })] }), new Map()],
   ['its data is gone', listed({ missing: ['v1'] }), new Map()],
   ['a step on it has failed', listed({ volumes, uncertain: ['replica/v1'] }), new Map()],
   ['its pool is lost', { kind: 'Unlisted', problem: 'gone', state: 'Lost' } as const, new Map()],
   ['it has a file system', listed({ volumes }), new Map([['v1', 'ext4']])],
-])('keeps the plan of a replica at rest until %s', (_, pool, filesystems) => {
+])('reuses the cached plan of an idle replica until %s', (_, pool, filesystems) => {
   const atRest = new WeakMap()
   const planOf = (p1: typeof pool, inputs: object) =>
     planStorage(desired, storageView({ p1 }), abilities, inputs).replicas[0]

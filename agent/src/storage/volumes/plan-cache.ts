@@ -17,32 +17,32 @@ export type ReplicaPlanCache = WeakMap<
   }
 >
 
-/** Gives what `planReplica` would. */
+/** Returns the same plan as `planReplica`, from the cache if its inputs are unchanged. */
 export function planReplicaCached(
   context: PlanContext,
-  wanted: DesiredReplica,
-  atRest: ReplicaPlanCache,
+  replica: DesiredReplica,
+  cache: ReplicaPlanCache,
 ): StorageItemPlan<ObservedReplica> {
-  const { drbdNodeId, intent, poolUid, replication, volumeUid } = wanted
+  const { drbdNodeId, intent, poolUid, replication, volumeUid } = replica
   const view = context.view.get(poolUid)
 
-  // What is replicated also depends on the kernel, and on the time.
-  const isPlain =
+  // The plan of a DRBD replica also depends on kernel state and on time, so it is never cached.
+  const isCacheable =
     intent === 'Present' &&
     drbdNodeId === undefined &&
     !replication &&
     !volumeTransfer(context.desired, volumeUid) &&
     context.pool(poolUid) !== undefined
 
-  const isSeen = isPlain && view?.kind === 'Listed' && view.listing.uncertain.size === 0
-  const volume = isSeen ? view.listing.volumes.get(volumeUid) : undefined
-  if (!volume) return planReplica(context, wanted)
+  const canUseCache = isCacheable && view?.kind === 'Listed' && view.listing.uncertain.size === 0
+  const volume = canUseCache ? view.listing.volumes.get(volumeUid) : undefined
+  if (!volume) return planReplica(context, replica)
 
   const filesystem = context.filesystems.get(volumeUid)
-  const known = atRest.get(wanted)
-  if (known?.volume === volume && known.filesystem === filesystem) return known.planned
+  const cached = cache.get(replica)
+  if (cached?.volume === volume && cached.filesystem === filesystem) return cached.planned
 
-  const planned = planReplica(context, wanted)
-  if (!planned.step) atRest.set(wanted, { volume, filesystem, planned })
+  const planned = planReplica(context, replica)
+  if (!planned.step) cache.set(replica, { volume, filesystem, planned })
   return planned
 }

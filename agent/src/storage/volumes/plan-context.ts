@@ -21,7 +21,7 @@ export interface StorageCapabilities {
   readonly replication: boolean
 }
 
-/** What planning asks of replication: what there is, and what it lacks. */
+/** The read-only part of the DRBD driver that the planner uses. */
 export type ReplicationView = Pick<ReplicationDriver, 'list' | 'lacks' | 'backingBytes'>
 
 /** An item's default report and the work that it needs. */
@@ -35,16 +35,16 @@ export interface StorageItemPlan<T> {
   readonly made?: ProvisionedItem
 }
 
-/** What the parts of a plan are made from. */
+/** The inputs of the pool, replica and snapshot planners. */
 export interface PlanContext {
   readonly desired: DesiredState
-  /** No coordinator vouches for the desired state, which may be out of date. */
+  /** No connected coordinator has confirmed the desired state, which may be out of date. */
   readonly isUnconfirmed?: boolean | undefined
   readonly view: NodeStorageView
   readonly abilities: StorageCapabilities
-  /** Undefined where the agent drives no DRBD. */
+  /** Undefined if the agent has no DRBD support. */
   readonly replication: ReplicationView | undefined
-  /** File systems made or found on volumes that were to get one, by uid of the volume. */
+  /** The requested file systems that were created or found to exist, by volume UID. */
   readonly filesystems: ReadonlyMap<string, string>
   /** Ids of the transfers whose volume this agent has received and verified. */
   readonly received: ReadonlySet<string>
@@ -56,7 +56,7 @@ export interface PlanContext {
 export interface PlanPool {
   readonly config: PoolConfig
   readonly view: PoolView | undefined
-  /** It is to go: nothing new is made in it. */
+  /** The pool is being removed, so nothing new is created in it. */
   readonly leaving: boolean
 }
 
@@ -77,23 +77,24 @@ export function lookUpPool(
     return { phase: 'Failed', message: `its pool ${poolUid} is not in the desired state` }
   }
 
-  const waiting = `waiting for pool ${pool.config.name}`
-  const seen = pool.view
-  if (seen === undefined) return { phase: 'Pending', message: waiting }
-  if (seen.kind === 'Removed' && removing) return { phase: 'Absent', message: '' }
+  const waitMessage = `waiting for pool ${pool.config.name}`
+  const view = pool.view
+  if (view === undefined) return { phase: 'Pending', message: waitMessage }
+  if (view.kind === 'Removed' && removing) return { phase: 'Absent', message: '' }
 
-  if (seen.kind !== 'Listed') {
-    const problem = seen.kind === 'Unlisted' ? seen.problem : 'it was removed'
-    const isIntact = seen.kind === 'Unlisted' && (seen.state === 'Locked' || seen.state === 'Slow')
-    const phase = provisioned && !removing && !isIntact ? 'Failed' : 'Pending'
-    return { phase, message: `${waiting}: ${problem}` }
+  if (view.kind !== 'Listed') {
+    const problem = view.kind === 'Unlisted' ? view.problem : 'it was removed'
+    const isIntact = view.kind === 'Unlisted' && (view.state === 'Locked' || view.state === 'Slow')
+    const mayHaveLostData = provisioned && !removing && !isIntact
+    const phase = mayHaveLostData ? 'Failed' : 'Pending'
+    return { phase, message: `${waitMessage}: ${problem}` }
   }
 
-  if (seen.listing.uncertain.has(item)) {
+  if (view.listing.uncertain.has(item)) {
     return { phase: 'Pending', message: 'being checked again', uncertain: true }
   }
 
-  return { pool, listing: seen.listing }
+  return { pool, listing: view.listing }
 }
 
 /** The key of a replica among all items. */
@@ -101,16 +102,16 @@ export function replicaItemKey({ volumeUid }: DesiredReplica): ItemKey {
   return `replica/${volumeUid}`
 }
 
-/** A replica of which nothing is known but this. */
+/** A plan that reports only a phase and a message: no device, no size and no step. */
 export function minimalReplicaPlan(
-  wanted: DesiredReplica,
+  replica: DesiredReplica,
   phase: ObservedReplica['phase'],
   message: string,
 ): StorageItemPlan<ObservedReplica> {
   return {
-    item: replicaItemKey(wanted),
+    item: replicaItemKey(replica),
     observed: {
-      volumeUid: wanted.volumeUid,
+      volumeUid: replica.volumeUid,
       phase,
       message,
       devicePath: '',

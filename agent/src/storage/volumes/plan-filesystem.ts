@@ -3,7 +3,7 @@ import type { DesiredReplica, ObservedReplica } from '@keelson/shared/model'
 import type { ResourceConfig } from '../drbd/index.ts'
 import type { PlanContext, StorageItemPlan } from './plan-context.ts'
 
-/** Whether the volume is to get a file system that is not known to be on it. */
+/** Whether a file system is requested for the volume, but not yet known to exist. */
 export function lacksFilesystem(
   { filesystems }: Pick<PlanContext, 'filesystems'>,
   { filesystem, volumeUid }: DesiredReplica,
@@ -12,31 +12,38 @@ export function lacksFilesystem(
 }
 
 /**
- * The replica with its file system: Pending until that is made on `device`, and `resource`, the
- * replicated device it is made on, is again as it should be.
+ * Adds the requested file system to a replica's plan. The replica stays Pending until `device` is
+ * formatted and, with DRBD, has returned to the configuration in `resource`.
  */
 export function withFilesystem(
   context: PlanContext,
-  wanted: DesiredReplica,
-  planned: StorageItemPlan<ObservedReplica>,
+  replica: DesiredReplica,
+  plan: StorageItemPlan<ObservedReplica>,
   device: string | undefined,
   resource?: ResourceConfig,
 ): StorageItemPlan<ObservedReplica> {
-  const { item, observed, step } = planned
-  const made = context.filesystems.get(wanted.volumeUid)
-  if (made !== undefined) return { ...planned, observed: { ...observed, filesystem: made } }
+  const { item, observed, step } = plan
+  const existing = context.filesystems.get(replica.volumeUid)
+  if (existing !== undefined) return { ...plan, observed: { ...observed, filesystem: existing } }
 
-  const { filesystem, volumeUid: uid } = wanted
-  if (filesystem === undefined || observed.phase !== 'Ready') return planned
+  const { filesystem, volumeUid: uid } = replica
+  if (filesystem === undefined || observed.phase !== 'Ready') return plan
 
   const message = `making an ${filesystem} file system`
   const reason = 'a file system is requested'
-  const waiting = { ...planned, observed: { ...observed, phase: 'Pending' as const, message } }
-  if (step !== undefined || device === undefined) return waiting
+  const pendingPlan = { ...plan, observed: { ...observed, phase: 'Pending' as const, message } }
+  if (step !== undefined || device === undefined) return pendingPlan
 
-  const after = resource && { resource }
   return {
-    ...waiting,
-    step: { type: 'MakeFilesystem', item, uid, device, filesystem, reason, ...after },
+    ...pendingPlan,
+    step: {
+      type: 'MakeFilesystem',
+      item,
+      uid,
+      device,
+      filesystem,
+      reason,
+      ...(resource && { resource }),
+    },
   }
 }

@@ -13,8 +13,8 @@ describe('a tie-breaker', () => {
   })
 
   const cases: [name: string, replication: boolean, phases: string[]][] = [
-    ['votes at once where replication is simulated', true, ['Ready', 'Absent', 'Failed']],
-    ['is refused without replication, but let go of', false, ['Failed', 'Absent', 'Failed']],
+    ['is Ready at once with simulated replication', true, ['Ready', 'Absent', 'Failed']],
+    ['fails without DRBD, but can be removed', false, ['Failed', 'Absent', 'Failed']],
   ]
 
   it.each(cases)('%s', (_name, replication, phases) => {

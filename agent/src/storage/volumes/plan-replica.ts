@@ -27,89 +27,90 @@ import type { PoolListing } from './view.ts'
 
 export function planReplica(
   context: PlanContext,
-  wanted: DesiredReplica,
+  replica: DesiredReplica,
 ): StorageItemPlan<ObservedReplica> {
-  const removing = wanted.intent === 'Absent'
-  const refusal = removing ? undefined : refusalOf(context, wanted)
-  if (refusal !== undefined) return minimalReplicaPlan(wanted, 'Failed', refusal)
+  const removing = replica.intent === 'Absent'
+  const refusal = removing ? undefined : whyUnsupported(context, replica)
+  if (refusal !== undefined) return minimalReplicaPlan(replica, 'Failed', refusal)
 
   if (removing) {
-    const first = planResourceRemoval(context, wanted)
-    if (first !== undefined) return first
+    const resourceRemoval = planResourceRemoval(context, replica)
+    if (resourceRemoval !== undefined) return resourceRemoval
   }
 
-  if (!removing && isReplicated(wanted)) return planReplicated(context, wanted)
+  if (!removing && isReplicated(replica)) return planReplicated(context, replica)
 
-  // Without replication a witness has nothing to do: it is there as soon as it is wanted.
-  if (wanted.role !== 'Diskful') {
-    return minimalReplicaPlan(wanted, removing ? 'Absent' : 'Ready', '')
+  // Without replication, a tiebreaker needs no setup and is Ready immediately.
+  if (replica.role !== 'Diskful') {
+    return minimalReplicaPlan(replica, removing ? 'Absent' : 'Ready', '')
   }
 
-  const place = lookUpPool(context, replicaItemKey(wanted), wanted)
-  if ('phase' in place) {
-    const { phase, message, ...doubt } = place
-    return { ...minimalReplicaPlan(wanted, phase, message), ...doubt }
+  const lookup = lookUpPool(context, replicaItemKey(replica), replica)
+  if ('phase' in lookup) {
+    const { phase, message, ...uncertainty } = lookup
+    return { ...minimalReplicaPlan(replica, phase, message), ...uncertainty }
   }
 
-  const { pool, listing } = place
-  if (removing) return planRemoval(wanted, pool.config, listing)
+  const { pool, listing } = lookup
+  if (removing) return planRemoval(replica, pool.config, listing)
 
-  const moving = planMovingReplica(context, wanted, pool.config, listing)
-  if (moving) return moving
+  const transferPlan = planMovingReplica(context, replica, pool.config, listing)
+  if (transferPlan) return transferPlan
 
-  const planned = planPresence(context, wanted, pool, listing)
-  return withFilesystem(context, wanted, planned, planned.observed.devicePath)
+  const plan = planPresence(context, replica, pool, listing)
+  return withFilesystem(context, replica, plan, plan.observed.devicePath)
 }
 
-/** The backing device first, then the replicated device on it. */
+/** Plans the backing device first, then the DRBD resource on top of it. */
 function planReplicated(
   context: PlanContext,
-  wanted: Replicated,
+  replica: Replicated,
 ): StorageItemPlan<ObservedReplica> {
   const { replication } = context
-  if (wanted.role !== 'Diskful' || replication === undefined) {
-    return planResource(context, wanted, undefined)
+  if (replica.role !== 'Diskful' || replication === undefined) {
+    return planResource(context, replica, undefined)
   }
 
-  const place = lookUpPool(context, replicaItemKey(wanted), wanted)
-  if ('phase' in place) {
-    const { phase, message, ...doubt } = place
-    return planWithoutBacking(context, wanted, {
-      ...minimalReplicaPlan(wanted, phase, message),
-      ...doubt,
+  const lookup = lookUpPool(context, replicaItemKey(replica), replica)
+  if ('phase' in lookup) {
+    const { phase, message, ...uncertainty } = lookup
+    return planWithoutBacking(context, replica, {
+      ...minimalReplicaPlan(replica, phase, message),
+      ...uncertainty,
     })
   }
 
-  const { pool, listing } = place
-  const volume = listing.volumes.get(wanted.volumeUid)
-  const possible = volume ? withAttainableSize(wanted, replication) : wanted
-  const backing = planPresence(context, backingOf(possible, replication), pool, listing)
+  const { pool, listing } = lookup
+  const volume = listing.volumes.get(replica.volumeUid)
+  const attainable = volume ? withAttainableSize(replica, replication) : replica
+  const backingPlan = planPresence(context, backingOf(attainable, replication), pool, listing)
   if (volume?.ready !== true) {
     // The backing device is not the volume yet, so no path or size is reported.
-    const { phase, message } = backing.observed
-    const { item, step } = backing
-    const planned = { ...minimalReplicaPlan(wanted, phase, message), item, ...(step && { step }) }
-    return planWithoutBacking(context, wanted, planned)
+    const { phase, message } = backingPlan.observed
+    const { item, step } = backingPlan
+    const plan = { ...minimalReplicaPlan(replica, phase, message), item, ...(step && { step }) }
+    return planWithoutBacking(context, replica, plan)
   }
 
-  const urgent = isSlowGrowth(backing.step) && planRoleChange(context, wanted, volume)
-  if (urgent) return urgent
+  const roleChange = isSlowGrowth(backingPlan.step) && planRoleChange(context, replica, volume)
+  if (roleChange) return roleChange
 
-  const planned = planResource(context, possible, volume)
-  return backing.step ? { ...planned, step: backing.step } : planned
+  const plan = planResource(context, attainable, volume)
+  return backingPlan.step ? { ...plan, step: backingPlan.step } : plan
 }
 
 /** Why this node cannot have the replica at all; an error is better than unreplicated data. */
-function refusalOf(
+function whyUnsupported(
   { abilities, replication }: PlanContext,
-  wanted: DesiredReplica,
+  replica: DesiredReplica,
 ): string | undefined {
-  const needed = wanted.role === 'Diskless' ? replication !== undefined : abilities.replication
-  if (wanted.role !== 'Diskful' && !needed) {
-    return `this agent cannot serve ${wanted.role} replicas: it has no DRBD support`
+  const isRoleSupported =
+    replica.role === 'Diskless' ? replication !== undefined : abilities.replication
+  if (replica.role !== 'Diskful' && !isRoleSupported) {
+    return `this agent cannot serve ${replica.role} replicas: it has no DRBD support`
   }
 
-  if (wanted.drbdNodeId !== undefined && !abilities.replication) {
+  if (replica.drbdNodeId !== undefined && !abilities.replication) {
     return 'this agent cannot replicate: it has no DRBD support'
   }
 
@@ -117,86 +118,97 @@ function refusalOf(
 }
 
 function planRemoval(
-  wanted: DesiredReplica,
+  replica: DesiredReplica,
   pool: PoolConfig,
   listing: PoolListing,
 ): StorageItemPlan<ObservedReplica> {
-  const uid = wanted.volumeUid
+  const uid = replica.volumeUid
   if (!listing.volumes.has(uid) && !listing.missing.has(uid)) {
-    return minimalReplicaPlan(wanted, 'Absent', '')
+    return minimalReplicaPlan(replica, 'Absent', '')
   }
 
-  const item = replicaItemKey(wanted)
+  const item = replicaItemKey(replica)
   const reason = 'its removal was requested'
   return {
-    ...minimalReplicaPlan(wanted, 'Pending', 'being removed'),
+    ...minimalReplicaPlan(replica, 'Pending', 'being removed'),
     step: { type: 'RemoveReplica', item, pool, volumeUid: uid, reason },
   }
 }
 
 function planPresence(
   context: PlanContext,
-  wanted: DesiredReplica,
+  replica: DesiredReplica,
   { config: pool, leaving }: PlanPool,
   listing: PoolListing,
 ): StorageItemPlan<ObservedReplica> {
-  const volume = listing.volumes.get(wanted.volumeUid)
+  const volume = listing.volumes.get(replica.volumeUid)
   if (volume !== undefined) {
-    const planned = planExisting(wanted, pool, volume)
-    if (wanted.provisioned) return planned
+    const plan = planExisting(replica, pool, volume)
+    if (replica.provisioned) return plan
 
-    const made = { kind: 'Replica', uid: volume.uid, poolUid: wanted.poolUid } as const
-    return { ...planned, ...minimalReplicaPlan(wanted, 'Pending', makingOf(wanted)), made }
+    const created = { kind: 'Replica', uid: volume.uid, poolUid: replica.poolUid } as const
+    return {
+      ...plan,
+      ...minimalReplicaPlan(replica, 'Pending', creationMessage(replica)),
+      made: created,
+    }
   }
 
-  if (wanted.provisioned || listing.missing.has(wanted.volumeUid)) {
-    return minimalReplicaPlan(wanted, 'Failed', lossOf(wanted, pool, listing))
+  // Recreating a volume that once existed would silently replace its data with an empty device.
+  if (replica.provisioned || listing.missing.has(replica.volumeUid)) {
+    return minimalReplicaPlan(replica, 'Failed', dataLossMessage(replica, pool, listing))
   }
 
-  if (leaving) return minimalReplicaPlan(wanted, 'Failed', `its pool ${pool.name} is being removed`)
+  if (leaving) {
+    return minimalReplicaPlan(replica, 'Failed', `its pool ${pool.name} is being removed`)
+  }
 
-  const source = wanted.sourceSnapshotUid
-  if (source !== '' && !listing.snapshots.has(source)) {
+  const snapshotUid = replica.sourceSnapshotUid
+  if (snapshotUid !== '' && !listing.snapshots.has(snapshotUid)) {
     // A snapshot that was already taken but is missing is lost, and is never retaken.
-    const expected = context.desired.snapshots.some(
-      ({ uid, intent, provisioned }) => uid === source && intent === 'Present' && !provisioned,
+    const isSnapshotPending = context.desired.snapshots.some(
+      ({ uid, intent, provisioned }) => uid === snapshotUid && intent === 'Present' && !provisioned,
     )
 
-    return expected
-      ? minimalReplicaPlan(wanted, 'Pending', `waiting for snapshot ${source}`)
-      : minimalReplicaPlan(wanted, 'Failed', `snapshot ${source} is not on this node`)
+    return isSnapshotPending
+      ? minimalReplicaPlan(replica, 'Pending', `waiting for snapshot ${snapshotUid}`)
+      : minimalReplicaPlan(replica, 'Failed', `snapshot ${snapshotUid} is not on this node`)
   }
 
   // A cancelled resize can leave a device, and so its snapshots, larger than the volume.
-  const sizeBytes = Math.max(wanted.sizeBytes, listing.snapshots.get(source)?.sizeBytes ?? 0)
+  const sizeBytes = Math.max(replica.sizeBytes, listing.snapshots.get(snapshotUid)?.sizeBytes ?? 0)
   return {
-    ...minimalReplicaPlan(wanted, 'Pending', makingOf(wanted)),
-    step: ensure({ ...wanted, sizeBytes }, pool, 'it does not exist yet', true),
+    ...minimalReplicaPlan(replica, 'Pending', creationMessage(replica)),
+    step: ensureReplicaStep({ ...replica, sizeBytes }, pool, 'it does not exist yet', true),
   }
 }
 
-/** Said until it is recorded as made, so that recording it is no news of its own. */
-function makingOf({ sourceSnapshotUid }: DesiredReplica): string {
+/** The message until creation is recorded, so that the recording causes no extra report. */
+function creationMessage({ sourceSnapshotUid }: DesiredReplica): string {
   return sourceSnapshotUid === '' ? 'being created' : 'being restored'
 }
 
 function planExisting(
-  wanted: DesiredReplica,
+  replica: DesiredReplica,
   pool: PoolConfig,
   volume: VolumeState,
 ): StorageItemPlan<ObservedReplica> {
   const { devicePath, kernelDevice = '', sizeBytes, allocatedBytes } = volume
-  const base = { ...minimalReplicaPlan(wanted, 'Ready', ''), item: replicaItemKey(wanted) }
-  const seen = { ...base.observed, devicePath, kernelDevice, sizeBytes, allocatedBytes }
-  if (wanted.offline) {
+  const base = { ...minimalReplicaPlan(replica, 'Ready', ''), item: replicaItemKey(replica) }
+  const status = { ...base.observed, devicePath, kernelDevice, sizeBytes, allocatedBytes }
+
+  if (replica.offline) {
     if (!volume.ready && kernelDevice !== '') {
-      return { ...base, observed: { ...seen, devicePath: '', message: 'offline for a migration' } }
+      return {
+        ...base,
+        observed: { ...status, devicePath: '', message: 'offline for a migration' },
+      }
     }
 
-    const step = ensure(wanted, pool, 'it is being migrated', false)
+    const step = ensureReplicaStep(replica, pool, 'it is being migrated', false)
     return {
       ...base,
-      observed: seen,
+      observed: status,
       step: { ...step, volume: { ...step.volume, unlinked: true } },
     }
   }
@@ -204,46 +216,50 @@ function planExisting(
   if (!volume.ready) {
     return {
       ...base,
-      observed: { ...seen, phase: 'Pending', message: 'being attached' },
-      step: ensure(wanted, pool, 'it is not attached', false),
+      observed: { ...status, phase: 'Pending', message: 'being attached' },
+      step: ensureReplicaStep(replica, pool, 'it is not attached', false),
     }
   }
 
-  const wantedBytes = alignUp(wanted.sizeBytes, VOLUME_ALIGNMENT_BYTES)
-  if (sizeBytes < wantedBytes) {
-    // It can be used as it is, so it stays Ready; its size says how far growing is.
-    const reason = `it has ${formatSize(sizeBytes)}, but ${formatSize(wantedBytes)} is requested`
+  const requestedBytes = alignUp(replica.sizeBytes, VOLUME_ALIGNMENT_BYTES)
+  if (sizeBytes < requestedBytes) {
+    // The volume is usable while it grows, so it stays Ready. Its size shows the progress.
+    const reason = `it has ${formatSize(sizeBytes)}, but ${formatSize(requestedBytes)} is requested`
     return {
       ...base,
-      observed: { ...seen, message: `growing to ${formatSize(wantedBytes)}` },
-      step: { ...ensure(wanted, pool, reason, false), grows: true },
+      observed: { ...status, message: `growing to ${formatSize(requestedBytes)}` },
+      step: { ...ensureReplicaStep(replica, pool, reason, false), grows: true },
     }
   }
 
-  const observed = { ...seen, message: volume.warnings.join('; ') }
+  const observed = { ...status, message: volume.warnings.join('; ') }
   if (volume.repair === undefined) return { ...base, observed }
-  return { ...base, observed, step: ensure(wanted, pool, volume.repair, false) }
+  return { ...base, observed, step: ensureReplicaStep(replica, pool, volume.repair, false) }
 }
 
-function ensure(
-  wanted: DesiredReplica,
+function ensureReplicaStep(
+  replica: DesiredReplica,
   pool: PoolConfig,
   reason: string,
   creates: boolean,
 ): EnsureReplica {
-  const { volumeUid: uid, volume: name, sizeBytes, sourceSnapshotUid } = wanted
-  const fromSnapshot = creates && sourceSnapshotUid !== '' && { sourceSnapshotUid }
+  const { volumeUid: uid, volume: name, sizeBytes, sourceSnapshotUid } = replica
+  const volume: VolumeConfig = {
+    uid,
+    name,
+    sizeBytes,
+    // A listed volume must not be recreated if it disappears before the step runs.
+    provisioned: !creates,
+    ...(creates && sourceSnapshotUid !== '' && { sourceSnapshotUid }),
+    ...(isReplicated(replica) && { backing: true }),
+  }
 
-  // A listed volume must not be recreated either, if it disappears before the step runs.
-  const backing = isReplicated(wanted) && { backing: true }
-  const kept = { provisioned: !creates, ...fromSnapshot, ...backing }
-  const volume: VolumeConfig = { uid, name, sizeBytes, ...kept }
-  return { type: 'EnsureReplica', item: replicaItemKey(wanted), pool, volume, creates, reason }
+  return { type: 'EnsureReplica', item: replicaItemKey(replica), pool, volume, creates, reason }
 }
 
-/** The data is gone: says so, and where the driver still sees a trace of it. */
-function lossOf(wanted: DesiredReplica, pool: PoolConfig, listing: PoolListing): string {
-  const traces = listing.orphans.filter((orphan) => orphan.includes(wanted.volumeUid))
-  const loss = `the data of volume ${wanted.volume} is gone from pool ${pool.name}; it is not created again`
+/** The error message for a lost volume, with any leftovers of it that the pool driver found. */
+function dataLossMessage(replica: DesiredReplica, pool: PoolConfig, listing: PoolListing): string {
+  const traces = listing.orphans.filter((orphan) => orphan.includes(replica.volumeUid))
+  const loss = `the data of volume ${replica.volume} is gone from pool ${pool.name}; it is not created again`
   return [loss, ...traces.map((trace) => `found: ${trace}`)].join('; ')
 }

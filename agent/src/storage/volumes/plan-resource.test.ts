@@ -69,7 +69,7 @@ function resource(more: Partial<ResourceState> = {}): ResourceState {
   }
 }
 
-/** Replication that has `state` and lacks `lack`; undefined state: there is none yet. */
+/** A DRBD view with the resource `state`, if there is one, and the pending change `lack`. */
 function view(state?: ResourceState, lack?: string): ReplicationView {
   return {
     list: () => new Map(state ? [[state.uid, state]] : []),
@@ -115,7 +115,7 @@ describe('the epoch of a report', () => {
   })
 })
 
-describe('a replicated replica', () => {
+describe('a DRBD replica', () => {
   it('gets its backing device first, larger by the metadata and without a path of its own', () => {
     const { observed, step } = planOne(wanted({ provisioned: false }), view(), [])
     expect(observed).toMatchObject({ phase: 'Pending', devicePath: '', sizeBytes: 0 })
@@ -125,7 +125,7 @@ describe('a replicated replica', () => {
     })
   })
 
-  it('lets others use the volume when its disk is gone, once it is not to be used here', () => {
+  it('is taken down after losing its disk, once it should no longer be Primary', () => {
     const used = { replication: { ...replication, primary: true } }
     const primary = view(resource({ role: 'Primary', disk: 'Diskless' }))
     expect(planOne(wanted(used), primary, []).step).toBeUndefined()
@@ -133,7 +133,7 @@ describe('a replicated replica', () => {
     expect(planOne(wanted(), view(resource()), []).step).toBeUndefined()
   })
 
-  it('says that it is in use while its pool does not answer, and nothing of its data', () => {
+  it('reports Primary with an unknown disk state while its pool is unresponsive', () => {
     const used = wanted({ replication: { ...replication, primary: true } })
     const silent = storageView({
       p1: { kind: 'Unlisted', problem: 'no answer', state: 'Silent' },
@@ -151,7 +151,7 @@ describe('a replicated replica', () => {
     expect(observe('Secondary').replication).toBeUndefined()
   })
 
-  it('grows its backing device only while DRBD has it, whose metadata is at the end', () => {
+  it('grows its backing device only while attached, so that DRBD can move the metadata', () => {
     const larger = wanted({ sizeBytes: 2 * MIB })
     const grown = { type: 'EnsureReplica', volume: { sizeBytes: 2 * MIB + METADATA_BYTES } }
     for (const disk of ['UpToDate', 'Outdated', 'Inconsistent']) {
@@ -163,7 +163,7 @@ describe('a replicated replica', () => {
       expect(step).toMatchObject({ type: 'EnsureResource', resource: { sizeBytes: MIB } })
     }
 
-    // An agent without its records knows nothing of the size there was.
+    // An agent that has lost its records does not know the previous size.
     expect(planOne(larger, view(undefined, 'is not up')).step).toMatchObject({
       type: 'EnsureResource',
     })
@@ -188,7 +188,7 @@ describe('a replicated replica', () => {
     expect(stepFor(true, 'Primary')).toMatchObject({ type: 'EnsureReplica', grows: true })
   })
 
-  it('then the replicated device on it', () => {
+  it('gets its DRBD resource once the backing device exists', () => {
     const { observed, step } = planOne(wanted({ provisioned: false }), view(undefined, 'is new'))
     expect(observed).toMatchObject({ phase: 'Pending', sizeBytes: 0 })
     expect(step).toMatchObject({
@@ -199,15 +199,15 @@ describe('a replicated replica', () => {
   })
 
   it.each<[what: string, more: Partial<DesiredReplica>, blankBytes: number | undefined]>([
-    ['a new one', { provisioned: false }, MIB + METADATA_BYTES],
-    ['one from a snapshot', { provisioned: false, sourceSnapshotUid: 's1' }, undefined],
-    ['one that was in use', {}, undefined],
-  ])('has a disk that nobody has written to only as %s', (_, more, blankBytes) => {
+    ['new', { provisioned: false }, MIB + METADATA_BYTES],
+    ['restored from a snapshot', { provisioned: false, sourceSnapshotUid: 's1' }, undefined],
+    ['already provisioned', {}, undefined],
+  ])('counts as blank only if its disk was never written: %s', (_, more, blankBytes) => {
     const { step } = planOne(wanted(more), view(undefined, 'is new'))
     expect(step?.type === 'EnsureResource' && step.resource.blankBytes).toBe(blankBytes)
   })
 
-  it('is recorded as made before its size is told', () => {
+  it('is recorded as provisioned before its size is reported', () => {
     const { observed, one } = planOne(wanted({ provisioned: false }), view(resource()))
     expect(one.made).toEqual({ kind: 'Replica', uid: 'v1', poolUid: 'p1' })
     expect(observed).toMatchObject({ phase: 'Pending', sizeBytes: 0 })
@@ -230,19 +230,19 @@ describe('a replicated replica', () => {
   it.each<[name: string, state: Partial<ResourceState>, phase: string, message: string]>([
     ['is up to date', {}, 'Ready', ''],
     [
-      'has lost its peer and goes on alone',
+      'has lost the connection to its peer',
       { peers: [peer({ connection: 'Connecting', disk: 'DUnknown' })] },
       'Ready',
       '',
     ],
     [
-      'went apart from its peer',
+      'is StandAlone',
       { peers: [peer({ connection: 'StandAlone', disk: 'DUnknown' })] },
       'Ready',
       'is disconnected from n2',
     ],
     [
-      'is being filled',
+      'is a resync target',
       {
         disk: 'Inconsistent',
         peers: [peer({ replication: 'SyncTarget', outOfSyncBytes: MIB / 4 })],
@@ -263,7 +263,7 @@ describe('a replicated replica', () => {
       'copying from n3: 75 %, 256 KiB left',
     ],
     [
-      'waits to be filled',
+      'has a paused resync',
       {
         disk: 'Inconsistent',
         peers: [peer({ replication: 'PausedSyncT', outOfSyncBytes: MIB })],
@@ -278,18 +278,18 @@ describe('a replicated replica', () => {
       'Inconsistent, waiting for n2',
     ],
     ['lost its disk', { disk: 'Diskless' }, 'Failed', 'its disk is Diskless'],
-  ])('says that it %s', (_, state, phase, message) => {
+  ])('reports its phase and message when it %s', (_, state, phase, message) => {
     expect(planOne(wanted(), view(resource(state))).observed).toMatchObject({ phase, message })
   })
 
-  it('is taken down before its data goes', () => {
+  it('is taken down before its backing device is removed', () => {
     const leaving = wanted({ intent: 'Absent' })
     expect(planOne(leaving, view(resource())).step).toMatchObject({ type: 'RemoveResource' })
     expect(planOne(leaving, view()).step).toMatchObject({ type: 'RemoveReplica' })
     expect(planOne(leaving, view(), []).observed.phase).toBe('Absent')
   })
 
-  it('is left alone while DRBD has not told what there is', () => {
+  it('gets no step until DRBD has reported its resources', () => {
     const silent: ReplicationView = { ...view(), list: () => undefined }
     for (const intent of ['Present', 'Absent'] as const) {
       const { observed, step } = planOne(wanted({ intent }), silent)
@@ -298,7 +298,7 @@ describe('a replicated replica', () => {
     }
   })
 
-  it('gets its file system while nobody else may use it, and once', () => {
+  it('is formatted once, before any consumer may use it', () => {
     const replica = wanted({ filesystem: 'ext4' })
     const asked: boolean[] = []
     const seen = (state: ResourceState): ReplicationView => ({
@@ -327,8 +327,8 @@ describe('a replicated replica', () => {
   })
 })
 
-describe('a replica without data', () => {
-  it('is Ready when it reaches a host with the data', () => {
+describe('a diskless replica', () => {
+  it('is Ready when it reaches an UpToDate peer', () => {
     const witness = wanted({ role: 'TieBreaker', poolUid: '', provisioned: false })
     const { observed } = planOne(witness, view(resource({ disk: 'Diskless' })), [])
     expect(observed).toMatchObject({ phase: 'Ready', sizeBytes: 0 })
@@ -337,7 +337,7 @@ describe('a replica without data', () => {
   })
 })
 
-describe('a part of a moment in which nobody may write', () => {
+describe('a snapshot that requires its volume to have no writer', () => {
   const snapshots = [desiredSnapshot('s1', { quiet: true })]
 
   const taking = (state: ResourceState) => {
@@ -348,8 +348,8 @@ describe('a part of a moment in which nobody may write', () => {
   }
 
   it.each([
-    ['another host', resource({ peers: [peer({ role: 'Primary' })] }), 'n2'],
-    ['this host', resource({ role: 'Primary' }), 'n1'],
+    ['another node', resource({ peers: [peer({ role: 'Primary' })] }), 'n2'],
+    ['this node', resource({ role: 'Primary' }), 'n1'],
   ])('is not taken while %s still has the volume open', (_, state, writer) => {
     expect(taking(state)).toMatchObject({
       observed: { phase: 'Pending', message: `waiting for ${writer} to release volume v1` },
@@ -357,7 +357,7 @@ describe('a part of a moment in which nobody may write', () => {
     expect(taking(state).step).toBeUndefined()
   })
 
-  it('is taken as soon as nobody has', () => {
+  it('is taken as soon as no node is Primary', () => {
     expect(taking(resource()).step).toMatchObject({ type: 'CreateSnapshot' })
   })
 })

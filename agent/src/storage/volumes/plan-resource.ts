@@ -21,44 +21,49 @@ import {
 } from './plan-context.ts'
 import { lacksFilesystem, withFilesystem } from './plan-filesystem.ts'
 
-/** A replica with a wish for replication. */
+/** A desired replica that has a DRBD configuration. */
 export type Replicated = DesiredReplica & { readonly replication: DesiredReplication }
 
-/** Whether the replica is kept equal with others. */
-export function isReplicated(wanted: DesiredReplica): wanted is Replicated {
-  return wanted.replication !== undefined
+/** Whether the replica uses DRBD. */
+export function isReplicated(replica: DesiredReplica): replica is Replicated {
+  return replica.replication !== undefined
 }
 
 /** The backing device of a replica, as a replica of its own: larger by DRBD's metadata. */
-export function backingOf(wanted: Replicated, replication: ReplicationView): DesiredReplica {
-  return { ...wanted, sizeBytes: replication.backingBytes(wanted.sizeBytes) }
+export function backingOf(replica: Replicated, replication: ReplicationView): DesiredReplica {
+  return { ...replica, sizeBytes: replication.backingBytes(replica.sizeBytes) }
 }
 
 /**
- * The replica in the size it can have now. DRBD keeps its metadata at the end of the disk and moves
- * it when that grows, but only as long as it has the disk: after a boot it gets the disk first.
+ * Limits the replica to the size that is possible now. DRBD keeps its metadata at the end of the
+ * disk, and moves it on a resize only while attached. So after a boot, attach comes before resize.
  */
-export function withAttainableSize(wanted: Replicated, replication: ReplicationView): Replicated {
-  const state = replication.list()?.get(wanted.volumeUid)
-  if (state ? hasDisk(state) : !wanted.provisioned) return wanted
-  return { ...wanted, sizeBytes: Math.min(wanted.sizeBytes, state?.sizeBytes ?? 0) }
+export function withAttainableSize(replica: Replicated, replication: ReplicationView): Replicated {
+  const state = replication.list()?.get(replica.volumeUid)
+  const canGrow = state ? hasDisk(state) : !replica.provisioned
+  if (canGrow) return replica
+  return { ...replica, sizeBytes: Math.min(replica.sizeBytes, state?.sizeBytes ?? 0) }
 }
 
-/** Takes the replicated device down before anything below it goes; undefined if there is none. */
+/** Takes the DRBD resource down before its backing device is removed; undefined if it is gone. */
 export function planResourceRemoval(
   { replication }: PlanContext,
-  wanted: DesiredReplica,
+  replica: DesiredReplica,
 ): StorageItemPlan<ObservedReplica> | undefined {
   const resources = replication?.list()
   if (replication === undefined) return undefined
-  if (resources === undefined) return pending(wanted, 'DRBD has not reported its resources yet')
-  if (!resources.has(wanted.volumeUid)) return undefined
 
-  const item = replicaItemKey(wanted)
+  if (resources === undefined) {
+    return pendingPlan(replica, 'DRBD has not reported its resources yet')
+  }
+
+  if (!resources.has(replica.volumeUid)) return undefined
+
+  const item = replicaItemKey(replica)
   const reason = 'its removal was requested'
   return {
-    ...pending(wanted, 'being taken down'),
-    step: { type: 'RemoveResource', item, uid: wanted.volumeUid, reason },
+    ...pendingPlan(replica, 'being taken down'),
+    step: { type: 'RemoveResource', item, uid: replica.volumeUid, reason },
   }
 }
 
@@ -69,99 +74,106 @@ export function planResourceRemoval(
  */
 export function planWithoutBacking(
   { replication }: PlanContext,
-  wanted: Replicated,
-  planned: StorageItemPlan<ObservedReplica>,
+  replica: Replicated,
+  plan: StorageItemPlan<ObservedReplica>,
 ): StorageItemPlan<ObservedReplica> {
-  const state = replication?.list()?.get(wanted.volumeUid)
-  if (state?.role !== 'Primary') return planned
+  const state = replication?.list()?.get(replica.volumeUid)
+  if (state?.role !== 'Primary') return plan
 
   // DRBD detects a lost disk only on the next write; until then this replica must not be trusted.
-  const inUse = { ...stateOf(wanted, state), disk: 'DUnknown' }
-  const told = { ...planned, observed: { ...planned.observed, replication: inUse } }
-  const isLost = planned.observed.phase === 'Failed' && !planned.step && !planned.uncertain
-  if (!isLost || wanted.replication.primary) return told
+  const untrustedState = { ...stateOf(replica, state), disk: 'DUnknown' }
+  const inUsePlan = { ...plan, observed: { ...plan.observed, replication: untrustedState } }
+
+  const isLost = plan.observed.phase === 'Failed' && !plan.step && !plan.uncertain
+  if (!isLost || replica.replication.primary) return inUsePlan
 
   const reason = 'its disk is gone, and it is not to be used here'
   return {
-    ...told,
-    step: { type: 'RemoveResource', item: replicaItemKey(wanted), uid: wanted.volumeUid, reason },
+    ...inUsePlan,
+    step: { type: 'RemoveResource', item: replicaItemKey(replica), uid: replica.volumeUid, reason },
   }
 }
 
-/** Plans the replicated device; `backing` is undefined for a replica without data. */
+/** Plans the DRBD resource; `backing` is undefined for a diskless replica. */
 export function planResource(
   context: PlanContext,
-  wanted: Replicated,
+  replica: Replicated,
   backing: VolumeState | undefined,
 ): StorageItemPlan<ObservedReplica> {
   const { replication } = context
   const resources = replication?.list()
   if (replication === undefined || resources === undefined) {
-    return pending(wanted, 'DRBD has not reported its resources yet')
+    return pendingPlan(replica, 'DRBD has not reported its resources yet')
   }
 
-  const state = resources.get(wanted.volumeUid)
-  const formats = lacksFilesystem(context, wanted) && state?.disk === 'UpToDate'
-  const config = resourceConfig(context, wanted, backing, formats)
-  const lack = replication.lacks(config)
-  const item = replicaItemKey(wanted)
-  const seen = state === undefined ? pending(wanted, 'being set up') : observe(wanted, state)
+  const state = resources.get(replica.volumeUid)
+  const needsFormat = lacksFilesystem(context, replica) && state?.disk === 'UpToDate'
+  const config = resourceConfig(context, replica, backing, needsFormat)
+  const pendingChange = replication.lacks(config)
+
+  const item = replicaItemKey(replica)
+  const basePlan =
+    state === undefined ? pendingPlan(replica, 'being set up') : reportResource(replica, state)
+
   const allocatedBytes = backing?.allocatedBytes ?? 0
-  const planned: StorageItemPlan<ObservedReplica> = {
-    ...seen,
+  const plan: StorageItemPlan<ObservedReplica> = {
+    ...basePlan,
     observed: {
-      ...seen.observed,
+      ...basePlan.observed,
       allocatedBytes,
-      ...(isCompared(wanted, state, lack) && { verifiedToken: wanted.replication.verifyToken }),
+      ...(isVerifyFinished(replica, state, pendingChange) && {
+        verifiedToken: replica.replication.verifyToken,
+      }),
     },
-    ...(lack !== undefined && {
-      step: { type: 'EnsureResource', item, resource: config, reason: lack },
+    ...(pendingChange !== undefined && {
+      step: { type: 'EnsureResource', item, resource: config, reason: pendingChange },
     }),
   }
-  if (wanted.provisioned || wanted.role !== 'Diskful') {
+
+  if (replica.provisioned || replica.role !== 'Diskful') {
     return withFilesystem(
       context,
-      wanted,
-      planned,
+      replica,
+      plan,
       state?.kernelDevice,
-      resourceConfig(context, wanted, backing, false),
+      resourceConfig(context, replica, backing, false),
     )
   }
 
-  // Its metadata is there and in use: from now on they are missed when they are gone.
-  if (state === undefined || !hasDisk(state)) return waiting(planned, 'being created')
+  // The replica counts as provisioned once DRBD uses its metadata. Losing that is then an error.
+  if (state === undefined || !hasDisk(state)) return asUnprovisioned(plan, 'being created')
 
-  const made = { kind: 'Replica', uid: wanted.volumeUid, poolUid: wanted.poolUid } as const
-  return { ...waiting(planned, 'being created'), made }
+  const created = { kind: 'Replica', uid: replica.volumeUid, poolUid: replica.poolUid } as const
+  return { ...asUnprovisioned(plan, 'being created'), made: created }
 }
 
 /** Plans a due promotion or demotion at the current size, so that it need not wait for a resize. */
 export function planRoleChange(
   context: PlanContext,
-  wanted: Replicated,
+  replica: Replicated,
   backing: VolumeState,
 ): StorageItemPlan<ObservedReplica> | undefined {
-  const state = context.replication?.list()?.get(wanted.volumeUid)
-  if (!state?.sizeBytes || (state.role === 'Primary') === wanted.replication.primary) {
+  const state = context.replication?.list()?.get(replica.volumeUid)
+  if (!state?.sizeBytes || (state.role === 'Primary') === replica.replication.primary) {
     return undefined
   }
 
-  const planned = planResource(context, { ...wanted, sizeBytes: state.sizeBytes }, backing)
-  return planned.step && planned
+  const plan = planResource(context, { ...replica, sizeBytes: state.sizeBytes }, backing)
+  return plan.step && plan
 }
 
 function resourceConfig(
   context: PlanContext,
-  wanted: Replicated,
+  replica: Replicated,
   backing: VolumeState | undefined,
-  formats: boolean,
+  needsFormat: boolean,
 ): ResourceConfig {
-  const { drbdMinor: minor = 0, drbdNodeId: nodeId = 0, drbdPort: port = 0 } = wanted
-  const { provisioned, replication, sizeBytes, volume: name, volumeUid: uid } = wanted
-  const isBlank = !provisioned && readsAsZeros(context, wanted)
+  const { drbdMinor: minor = 0, drbdNodeId: nodeId = 0, drbdPort: port = 0 } = replica
+  const { provisioned, replication, sizeBytes, volume: name, volumeUid: uid } = replica
+  const isBlank = !provisioned && readsAsZeros(context, replica)
 
   // Only a primary can create the file system; no consumer may use the volume before that.
-  const primary = (formats || replication.primary) && mayBePrimary(context, wanted)
+  const primary = (needsFormat || replication.primary) && mayBePrimary(context, replica)
   return {
     uid,
     name,
@@ -171,9 +183,9 @@ function resourceConfig(
     port,
     sizeBytes,
     disk: backing?.devicePath,
-    ...(isThinlyKept(context, wanted) && { discardsZeros: true }),
+    ...(isInThinPool(context, replica) && { discardsZeros: true }),
     ...(isBlank && { blankBytes: backing?.sizeBytes }),
-    ...(!provisioned && { snapshotBytes: snapshotBytesOf(context, wanted) }),
+    ...(!provisioned && { snapshotBytes: snapshotBytesOf(context, replica) }),
     provisioned,
     replication: primary === replication.primary ? replication : { ...replication, primary },
   }
@@ -185,33 +197,36 @@ function resourceConfig(
  * Any other promotion needs a coordinator's confirmation, or a connection to every data replica.
  */
 function mayBePrimary(context: PlanContext, { replication, role, volumeUid }: Replicated): boolean {
-  const isGuarded = replication.quorum && role === 'Diskful'
-  if (!replication.unconfirmed && (!context.isUnconfirmed || isGuarded)) return true
+  const isGuardedByQuorum = replication.quorum && role === 'Diskful'
+  if (!replication.unconfirmed && (!context.isUnconfirmed || isGuardedByQuorum)) return true
 
   const state = context.replication?.list()?.get(volumeUid)
   if (state?.role === 'Primary') return true
 
-  const linked = state?.peers.filter(isLinked).map(({ node }) => node) ?? []
-  return replication.peers.every(({ node, role }) => role !== 'Diskful' || linked.includes(node))
+  const connectedNodes = state?.peers.filter(isLinked).map(({ node }) => node) ?? []
+  return replication.peers.every(
+    ({ node, role }) => role !== 'Diskful' || connectedNodes.includes(node),
+  )
 }
 
-/** Whether its backing device begins as zeros; an older agent did not zero thick LVM ones. */
+/** Whether a new backing device reads as zeros. Older agents did not zero thick LVM volumes. */
 function readsAsZeros(context: PlanContext, { poolUid, sourceSnapshotUid }: Replicated): boolean {
   return sourceSnapshotUid === '' && context.pool(poolUid)?.config.kind !== 'LVM'
 }
 
-/** Size of what a new replica is a copy of, where it was made larger than that. */
-function snapshotBytesOf(context: PlanContext, wanted: Replicated): number | undefined {
-  const view = context.pool(wanted.poolUid)?.view
+/** The size of a new replica's source snapshot, if the backing device is larger than that. */
+function snapshotBytesOf(context: PlanContext, replica: Replicated): number | undefined {
+  const view = context.pool(replica.poolUid)?.view
   if (view?.kind !== 'Listed') return undefined
 
-  const { sizeBytes = 0 } = view.listing.snapshots.get(wanted.sourceSnapshotUid) ?? {}
-  const backing = view.listing.volumes.get(wanted.volumeUid)
-  return backing && sizeBytes > 0 && sizeBytes < backing.sizeBytes ? sizeBytes : undefined
+  const { sizeBytes = 0 } = view.listing.snapshots.get(replica.sourceSnapshotUid) ?? {}
+  const backing = view.listing.volumes.get(replica.volumeUid)
+  const isLargerThanSnapshot = backing && sizeBytes > 0 && sizeBytes < backing.sizeBytes
+  return isLargerThanSnapshot ? sizeBytes : undefined
 }
 
-/** Whether zeros take no space in its pool, and what is discarded reads as zeros. */
-function isThinlyKept(context: PlanContext, { poolUid }: Replicated): boolean {
+/** In a thin pool, zeros take no space and discarded blocks read as zeros. */
+function isInThinPool(context: PlanContext, { poolUid }: Replicated): boolean {
   const kind = context.pool(poolUid)?.config.kind
   return kind !== undefined && isThin(kind)
 }
@@ -221,53 +236,65 @@ function hasDisk({ disk }: ResourceState): boolean {
   return ['Inconsistent', 'Outdated', 'Consistent', 'UpToDate'].includes(disk)
 }
 
-function observe(wanted: Replicated, state: ResourceState): StorageItemPlan<ObservedReplica> {
+function reportResource(
+  replica: Replicated,
+  state: ResourceState,
+): StorageItemPlan<ObservedReplica> {
   const { devicePath, kernelDevice, sizeBytes } = state
-  const { phase, message } = judge(wanted, state)
-  const { item, observed } = minimalReplicaPlan(wanted, phase, message)
-  const seen = {
-    devicePath,
-    kernelDevice,
-    sizeBytes: wanted.role === 'Diskful' ? sizeBytes : 0,
-    replication: stateOf(wanted, state),
-  }
+  const { phase, message } = statusOf(replica, state)
+  const { item, observed } = minimalReplicaPlan(replica, phase, message)
 
-  return { item, observed: { ...observed, ...seen } }
+  return {
+    item,
+    observed: {
+      ...observed,
+      devicePath,
+      kernelDevice,
+      sizeBytes: replica.role === 'Diskful' ? sizeBytes : 0,
+      replication: stateOf(replica, state),
+    },
+  }
 }
 
-function stateOf(wanted: Replicated, state: ResourceState): ReplicationState {
+function stateOf(replica: Replicated, state: ResourceState): ReplicationState {
   const { role, disk, suspended, peers } = state
   // DRBD 9 prints `quorum:yes` also when quorum is off.
-  const quorum = wanted.replication.quorum ? state.quorum : undefined
+  const quorum = replica.replication.quorum ? state.quorum : undefined
   return { role, disk, suspended, ...(quorum !== undefined && { quorum }), peers }
 }
 
-/** Whether the comparison that was asked for has ended. */
-function isCompared(
+/** Whether the requested online verify has finished. */
+function isVerifyFinished(
   { replication }: Replicated,
   state: ResourceState | undefined,
-  lack: string | undefined,
+  pendingChange: string | undefined,
 ): boolean {
-  if (replication.verifyToken === '' || lack !== undefined || state === undefined) return false
+  if (replication.verifyToken === '' || pendingChange !== undefined || state === undefined) {
+    return false
+  }
+
   if (state.verifyToken !== replication.verifyToken) return false
   return !state.peers.some((peer) => peer.replication.startsWith('Verify'))
 }
 
-/** Whether the replica can be relied on, and if not, what it waits for. */
-function judge(
-  wanted: Replicated,
+/** Derives the replica's phase from DRBD's state, with a message that names any problem. */
+function statusOf(
+  replica: Replicated,
   state: ResourceState,
 ): Pick<ObservedReplica, 'phase' | 'message'> {
-  if (wanted.replication.parked) {
+  if (replica.replication.parked) {
     return { phase: 'Pending', message: 'kept aside while another replica takes its place' }
   }
 
-  const apart = state.peers.filter(({ connection }) => connection === 'StandAlone')
+  const standAlonePeers = state.peers.filter(({ connection }) => connection === 'StandAlone')
   const problem =
-    apart.length > 0 ? `is disconnected from ${apart.map(({ node }) => node).join(', ')}` : ''
-  if (wanted.role !== 'Diskful') {
-    const reached = state.peers.some(({ disk }) => disk === 'UpToDate')
-    return reached
+    standAlonePeers.length > 0
+      ? `is disconnected from ${standAlonePeers.map(({ node }) => node).join(', ')}`
+      : ''
+
+  if (replica.role !== 'Diskful') {
+    const reachesData = state.peers.some(({ disk }) => disk === 'UpToDate')
+    return reachesData
       ? { phase: 'Ready', message: problem }
       : { phase: 'Pending', message: problem || 'cannot reach a peer that has the data' }
   }
@@ -286,30 +313,38 @@ function judge(
   const source =
     state.peers.find(({ replication }) => replication === 'SyncTarget') ??
     state.peers.find(({ replication }) => replication === 'PausedSyncT')
-  if (source) return { phase: 'Pending', message: syncing(source, wanted.sizeBytes) }
-  return { phase: 'Pending', message: problem || `${state.disk}, ${whoIsMissing(state)}` }
+  if (source) return { phase: 'Pending', message: resyncMessage(source, replica.sizeBytes) }
+  return { phase: 'Pending', message: problem || `${state.disk}, ${describeMissingPeers(state)}` }
 }
 
-function syncing({ node, outOfSyncBytes, replication }: PeerState, sizeBytes: number): string {
-  const done = Math.floor(100 * (1 - outOfSyncBytes / Math.max(1, sizeBytes)))
-  const held = replication.startsWith('Paused') ? ', waits for its turn' : ''
-  return `copying from ${node}: ${Math.max(0, done)} %, ${formatSize(outOfSyncBytes)} left${held}`
+function resyncMessage(
+  { node, outOfSyncBytes, replication }: PeerState,
+  sizeBytes: number,
+): string {
+  const percent = Math.max(0, Math.floor(100 * (1 - outOfSyncBytes / Math.max(1, sizeBytes))))
+  const pausedSuffix = replication.startsWith('Paused') ? ', waits for its turn' : ''
+  return `copying from ${node}: ${percent} %, ${formatSize(outOfSyncBytes)} left${pausedSuffix}`
 }
 
-function whoIsMissing({ peers }: ResourceState): string {
-  const away = peers.filter(({ connection }) => connection !== 'Connected').map(({ node }) => node)
-  return away.length === 0 ? 'not in sync with its peers yet' : `waiting for ${away.join(', ')}`
+function describeMissingPeers({ peers }: ResourceState): string {
+  const disconnected = peers
+    .filter(({ connection }) => connection !== 'Connected')
+    .map(({ node }) => node)
+
+  return disconnected.length === 0
+    ? 'not in sync with its peers yet'
+    : `waiting for ${disconnected.join(', ')}`
 }
 
-function waiting(
-  planned: StorageItemPlan<ObservedReplica>,
+function asUnprovisioned(
+  plan: StorageItemPlan<ObservedReplica>,
   message: string,
 ): StorageItemPlan<ObservedReplica> {
-  const { observed } = planned
+  const { observed } = plan
   // Reporting a size would imply that the replica has been created.
-  return { ...planned, observed: { ...observed, phase: 'Pending', message, sizeBytes: 0 } }
+  return { ...plan, observed: { ...observed, phase: 'Pending', message, sizeBytes: 0 } }
 }
 
-function pending(wanted: DesiredReplica, message: string): StorageItemPlan<ObservedReplica> {
-  return minimalReplicaPlan(wanted, 'Pending', message)
+function pendingPlan(replica: DesiredReplica, message: string): StorageItemPlan<ObservedReplica> {
+  return minimalReplicaPlan(replica, 'Pending', message)
 }

@@ -26,7 +26,7 @@ const snapshots = [
     ],
   },
   {
-    title: 'takes no snapshot of a volume that is elsewhere, or on its way out',
+    title: 'fails a snapshot whose volume is on another node or is being removed',
     desired: desiredState({
       replicas: [desiredReplica('v2', { intent: 'Absent' })],
       snapshots: [desiredSnapshot('s1'), desiredSnapshot('s2', { volumeUid: 'v2' })],
@@ -40,7 +40,7 @@ const snapshots = [
     ],
   },
   {
-    title: 'does not take a snapshot anew that was here before',
+    title: 'does not retake a snapshot whose data is lost',
     desired: desiredState({
       replicas: [desiredReplica('v1', { provisioned: true })],
       snapshots: [desiredSnapshot('s1'), desiredSnapshot('s2', { provisioned: true })],
@@ -54,7 +54,7 @@ const snapshots = [
     ],
   },
   {
-    title: 'misses a snapshot with its pool',
+    title: 'fails an existing snapshot when its pool vanishes, and keeps a new one Pending',
     desired: desiredState({
       snapshots: [desiredSnapshot('s1'), desiredSnapshot('s2', { provisioned: true })],
     }),

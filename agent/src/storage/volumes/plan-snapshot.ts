@@ -11,87 +11,98 @@ import { planIncomingSnapshot } from './plan-transfer.ts'
 import type { ItemKey } from './step.ts'
 import type { PoolListing } from './view.ts'
 
-/** Said until it is recorded as taken, so that recording it is no news of its own. */
-const MAKING = 'being taken'
+/** The message until creation is recorded, so that the recording causes no extra report. */
+const CREATION_MESSAGE = 'being taken'
 
 export function planSnapshot(
   context: PlanContext,
-  wanted: DesiredSnapshot,
+  snapshot: DesiredSnapshot,
 ): StorageItemPlan<ObservedSnapshot> {
-  const place = lookUpPool(context, keyOf(wanted), wanted)
-  if ('phase' in place) {
-    const { phase, message, ...doubt } = place
-    return { ...only(wanted, phase, message), ...doubt }
+  const lookup = lookUpPool(context, keyOf(snapshot), snapshot)
+  if ('phase' in lookup) {
+    const { phase, message, ...uncertainty } = lookup
+    return { ...minimalPlan(snapshot, phase, message), ...uncertainty }
   }
 
-  const { pool, listing } = place
-  const snapshot = listing.snapshots.get(wanted.uid)
-  if (wanted.intent === 'Absent') return planRemoval(wanted, pool.config, snapshot)
+  const { pool, listing } = lookup
+  const existing = listing.snapshots.get(snapshot.uid)
+  if (snapshot.intent === 'Absent') return planRemoval(snapshot, pool.config, existing)
 
-  if (snapshot === undefined) {
-    const incoming = planIncomingSnapshot(context, wanted, pool.config, listing)
-    if (incoming) return { ...only(wanted, 'Pending', ''), ...incoming }
-    return planCreation(context, wanted, pool, listing)
+  if (existing === undefined) {
+    const incoming = planIncomingSnapshot(context, snapshot, pool.config, listing)
+    if (incoming) return { ...minimalPlan(snapshot, 'Pending', ''), ...incoming }
+    return planCreation(context, snapshot, pool, listing)
   }
 
-  if (wanted.provisioned) return { item: keyOf(wanted), observed: observedOf(snapshot) }
+  if (snapshot.provisioned) return { item: keyOf(snapshot), observed: observedOf(existing) }
 
-  const { uid, poolUid } = wanted
-  return { ...only(wanted, 'Pending', MAKING), made: { kind: 'Snapshot', uid, poolUid } }
+  const { uid, poolUid } = snapshot
+  return {
+    ...minimalPlan(snapshot, 'Pending', CREATION_MESSAGE),
+    made: { kind: 'Snapshot', uid, poolUid },
+  }
 }
 
 function planRemoval(
-  wanted: DesiredSnapshot,
+  snapshot: DesiredSnapshot,
   pool: PoolConfig,
-  snapshot: SnapshotState | undefined,
+  existing: SnapshotState | undefined,
 ): StorageItemPlan<ObservedSnapshot> {
-  if (snapshot === undefined) return only(wanted, 'Absent', '')
+  if (existing === undefined) return minimalPlan(snapshot, 'Absent', '')
 
-  const { uid: snapshotUid, volumeUid } = snapshot
-  const item = keyOf(wanted)
+  const { uid: snapshotUid, volumeUid } = existing
+  const item = keyOf(snapshot)
   const reason = 'its removal was requested'
   return {
-    ...only(wanted, 'Pending', 'being removed'),
+    ...minimalPlan(snapshot, 'Pending', 'being removed'),
     step: { type: 'RemoveSnapshot', item, pool, snapshotUid, volumeUid, reason },
   }
 }
 
 function planCreation(
   { desired, replication }: PlanContext,
-  wanted: DesiredSnapshot,
+  snapshot: DesiredSnapshot,
   { config: pool, leaving }: PlanPool,
   listing: PoolListing,
 ): StorageItemPlan<ObservedSnapshot> {
-  // Taking it again would pass today's data off as that of back then.
-  if (wanted.provisioned || listing.everSeen.has(wanted.uid)) {
-    return only(wanted, 'Failed', `its data is gone from pool ${pool.name}; it is not taken again`)
+  // Retaking a lost snapshot would present current data as that of the original point in time.
+  if (snapshot.provisioned || listing.everSeen.has(snapshot.uid)) {
+    return minimalPlan(
+      snapshot,
+      'Failed',
+      `its data is gone from pool ${pool.name}; it is not taken again`,
+    )
   }
 
-  if (leaving) return only(wanted, 'Failed', `its pool ${pool.name} is being removed`)
+  if (leaving) return minimalPlan(snapshot, 'Failed', `its pool ${pool.name} is being removed`)
 
-  const volume = desired.replicas.find(({ volumeUid }) => volumeUid === wanted.volumeUid)
-  if (volume === undefined || volume.intent === 'Absent') {
-    return only(wanted, 'Failed', `its volume ${wanted.volumeUid} is not on this node`)
+  const replica = desired.replicas.find(({ volumeUid }) => volumeUid === snapshot.volumeUid)
+  if (replica === undefined || replica.intent === 'Absent') {
+    return minimalPlan(snapshot, 'Failed', `its volume ${snapshot.volumeUid} is not on this node`)
   }
 
-  if (!listing.volumes.get(wanted.volumeUid)?.ready) {
-    return only(wanted, 'Pending', `waiting for volume ${volume.volume}`)
+  if (!listing.volumes.get(snapshot.volumeUid)?.ready) {
+    return minimalPlan(snapshot, 'Pending', `waiting for volume ${replica.volume}`)
   }
 
-  const { uid, name, volumeUid } = wanted
+  const { uid, name, volumeUid } = snapshot
   const resource = replication?.list()?.get(volumeUid)
-  const writer =
+  const primaryNode =
     resource?.role === 'Primary'
       ? desired.node
       : resource?.peers.find(({ role }) => role === 'Primary')?.node
-  if (wanted.quiet && writer !== undefined) {
-    return only(wanted, 'Pending', `waiting for ${writer} to release volume ${volume.volume}`)
+  if (snapshot.quiet && primaryNode !== undefined) {
+    return minimalPlan(
+      snapshot,
+      'Pending',
+      `waiting for ${primaryNode} to release volume ${replica.volume}`,
+    )
   }
 
-  const item = keyOf(wanted)
+  const item = keyOf(snapshot)
   const reason = 'it does not exist yet'
   return {
-    ...only(wanted, 'Pending', MAKING),
+    ...minimalPlan(snapshot, 'Pending', CREATION_MESSAGE),
     step: { type: 'CreateSnapshot', item, pool, snapshot: { uid, name, volumeUid }, reason },
   }
 }
@@ -100,13 +111,13 @@ function keyOf({ uid }: DesiredSnapshot): ItemKey {
   return `snapshot/${uid}`
 }
 
-function observedOf(snapshot: SnapshotState): ObservedSnapshot {
-  const { uid, method, sizeBytes, allocatedBytes } = snapshot
+function observedOf(existing: SnapshotState): ObservedSnapshot {
+  const { uid, method, sizeBytes, allocatedBytes } = existing
   const copiedBytes = method === 'Copy' ? sizeBytes : 0
   return { uid, phase: 'Ready', message: '', method, sizeBytes, allocatedBytes, copiedBytes }
 }
 
-function only(
+function minimalPlan(
   { uid }: DesiredSnapshot,
   phase: ObservedSnapshot['phase'],
   message: string,

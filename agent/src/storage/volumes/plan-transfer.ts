@@ -30,34 +30,36 @@ export function volumeTransfer(desired: DesiredState, uid: string): DesiredTrans
 /** Plans a replica that moves offline; undefined for any other, and for one whose data is lost. */
 export function planMovingReplica(
   { desired, received }: PlanContext,
-  wanted: DesiredReplica,
+  replica: DesiredReplica,
   pool: PoolConfig,
   listing: PoolListing,
 ): StorageItemPlan<ObservedReplica> | undefined {
-  const { provisioned, volumeUid: uid } = wanted
+  const { provisioned, volumeUid: uid } = replica
   const transfer = volumeTransfer(desired, uid)
-  const found = listing.volumes.get(uid)
-  if (!transfer || (provisioned && !found)) return undefined
+  const existing = listing.volumes.get(uid)
+  if (!transfer || (provisioned && !existing)) return undefined
 
   const isSource = transfer.source.node === desired.node
   const message = isSource ? `offline while it moves to ${transfer.target.node}` : ''
-  const planned = minimalReplicaPlan(wanted, 'Pending', message)
-  const item = replicaItemKey(wanted)
-  const next = isSource ? -1 : nextSnapshot(transfer, listing)
+  const plan = minimalReplicaPlan(replica, 'Pending', message)
+  const item = replicaItemKey(replica)
+  const snapshotIndex = isSource ? -1 : nextSnapshotIndex(transfer, listing)
 
   // Volumes cannot shrink, so the target starts at the size of the smallest snapshot.
-  const sizeBytes = transfer.snapshotSizesBytes[next] ?? wanted.sizeBytes
-  const volume: VolumeConfig = { uid, name: wanted.volume, sizeBytes, provisioned, unlinked: true }
+  const sizeBytes = transfer.snapshotSizesBytes[snapshotIndex] ?? replica.sizeBytes
+  const volume: VolumeConfig = { uid, name: replica.volume, sizeBytes, provisioned, unlinked: true }
   const reason = `it moves from ${transfer.source.node} to ${transfer.target.node}`
-  if (found?.kernelDevice === undefined || found.ready) {
+
+  // A transfer needs the volume attached, but without its stable path, so that nothing can use it.
+  if (existing?.kernelDevice === undefined || existing.ready) {
     return {
-      ...planned,
-      step: { type: 'EnsureReplica', item, pool, volume, creates: !found, reason },
+      ...plan,
+      step: { type: 'EnsureReplica', item, pool, volume, creates: !existing, reason },
     }
   }
 
-  const observed = { ...planned.observed, allocatedBytes: found.allocatedBytes }
-  if (isSource || next >= 0) return { item, observed }
+  const observed = { ...plan.observed, allocatedBytes: existing.allocatedBytes }
+  if (isSource || snapshotIndex >= 0) return { item, observed }
 
   if (!provisioned && !received.has(transfer.id)) {
     return { item, observed, step: { type: 'Receive', item, pool, transfer, volume, reason } }
@@ -65,7 +67,7 @@ export function planMovingReplica(
 
   return {
     item,
-    observed: { ...observed, sizeBytes: found.sizeBytes, receivedTransfer: transfer.id },
+    observed: { ...observed, sizeBytes: existing.sizeBytes, receivedTransfer: transfer.id },
   }
 }
 
@@ -79,22 +81,22 @@ export function planIncomingSnapshot(
   const transfer = desired.transfers?.find(({ snapshotUids }) => snapshotUids.includes(uid))
   if (provisioned || transfer?.target.node !== desired.node) return undefined
 
-  const next = nextSnapshot(transfer, listing)
-  const scratch = `${SCRATCH_PREFIX}${transfer.id}`
-  const into =
+  const snapshotIndex = nextSnapshotIndex(transfer, listing)
+  const scratchUid = `${SCRATCH_PREFIX}${transfer.id}`
+  const targetVolume =
     transfer.volumeUid === undefined
-      ? { uid: scratch, name: scratch }
+      ? { uid: scratchUid, name: scratchUid }
       : listing.volumes.get(transfer.volumeUid)
-  if (transfer.snapshotUids[next] !== uid || !into) return {}
+  if (transfer.snapshotUids[snapshotIndex] !== uid || !targetVolume) return {}
 
-  const sizeBytes = transfer.snapshotSizesBytes[next]!
+  const sizeBytes = transfer.snapshotSizesBytes[snapshotIndex]!
   const step: Receive = {
     type: 'Receive',
     item: `snapshot/${uid}`,
     pool,
     transfer,
-    volume: { uid: into.uid, name: into.name, sizeBytes, unlinked: true },
-    snapshot: { uid, name, volumeUid: into.uid },
+    volume: { uid: targetVolume.uid, name: targetVolume.name, sizeBytes, unlinked: true },
+    snapshot: { uid, name, volumeUid: targetVolume.uid },
     reason: `it moves here from ${transfer.source.node}`,
   }
 
@@ -102,7 +104,7 @@ export function planIncomingSnapshot(
 }
 
 /** Index of the first snapshot that the target lacks; -1 if it has all. */
-function nextSnapshot({ snapshotUids }: DesiredTransfer, listing: PoolListing): number {
+function nextSnapshotIndex({ snapshotUids }: DesiredTransfer, listing: PoolListing): number {
   return snapshotUids.findIndex((uid) => !listing.snapshots.has(uid))
 }
 
@@ -112,21 +114,23 @@ export function planScratchRemoval(context: PlanContext, poolUid: string): Remov
   if (pool?.view?.kind !== 'Listed') return []
 
   const { missing, volumes } = pool.view.listing
-  const scratch = [...volumes.keys(), ...missing].filter((uid) => uid.startsWith(SCRATCH_PREFIX))
-  if (scratch.length === 0) return []
+  const scratchUids = [...volumes.keys(), ...missing].filter((uid) =>
+    uid.startsWith(SCRATCH_PREFIX),
+  )
+  if (scratchUids.length === 0) return []
 
   const { items = [], transfers = [] } = context.desired
-  const needed = new Set(transfers.flatMap(({ id, snapshotUids }) => [id, ...snapshotUids]))
+  const idsInUse = new Set(transfers.flatMap(({ id, snapshotUids }) => [id, ...snapshotUids]))
   for (const { task } of presentSpecs('backupJob', items).values()) {
-    if (task.type === 'Upload') needed.add(task.snapshotUid)
+    if (task.type === 'Upload') idsInUse.add(task.snapshotUid)
   }
 
   for (const { snapshotUid } of presentSpecs('volumeExport', items).values()) {
-    needed.add(snapshotUid)
+    idsInUse.add(snapshotUid)
   }
 
-  return scratch
-    .filter((uid) => !needed.has(uid.slice(SCRATCH_PREFIX.length)))
+  return scratchUids
+    .filter((uid) => !idsInUse.has(uid.slice(SCRATCH_PREFIX.length)))
     .map((volumeUid) => ({
       type: 'RemoveReplica',
       item: `replica/${volumeUid}`,

@@ -1,4 +1,4 @@
-/** The promises about data, as properties of every plan there can be. */
+/** The data safety rules, as properties of every possible plan. */
 import type { DesiredState } from '@keelson/shared/model'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
@@ -110,7 +110,7 @@ const nodeView: fc.Arbitrary<NodeStorageView> = fc
   .record({ p1: poolView, p2: poolView }, { requiredKeys: [] })
   .map((pools) => storageView(pools as Record<string, PoolView>))
 
-/** Without replication there are no others. */
+/** Without replication, every step is a storage step. */
 function storageStepsOf(planned: StoragePlan): StorageStep[] {
   return stepsOf(planned).filter(isStorageStep)
 }
@@ -157,7 +157,7 @@ describe('every plan', () => {
     })
   })
 
-  it('makes nothing whose intent is not Present', () => {
+  it('creates nothing whose intent is not Present', () => {
     always((steps, desired) => {
       for (const step of steps) {
         if (isProvisioningStep(step)) expect(intentOf(desired, step)).toBe('Present')
@@ -165,7 +165,7 @@ describe('every plan', () => {
     })
   })
 
-  it('never makes a volume anew that was there once', () => {
+  it('never recreates a volume that once existed', () => {
     always((steps, desired, view) => {
       for (const step of steps) {
         if (step.type !== 'EnsureReplica' || !step.creates) continue
@@ -177,7 +177,7 @@ describe('every plan', () => {
     })
   })
 
-  it('never takes a snapshot anew that was there once', () => {
+  it('never retakes a snapshot that once existed', () => {
     always((steps, desired, view) => {
       for (const step of steps) {
         if (step.type !== 'CreateSnapshot') continue
@@ -189,7 +189,7 @@ describe('every plan', () => {
     })
   })
 
-  it('says that something was made only when the document says so too', () => {
+  it('reports an item as Ready only if the desired state marks it as provisioned', () => {
     always((_, desired, __, all) => {
       for (const [index, { observed, made }] of all.replicas.entries()) {
         const { provisioned } = desired.replicas[index]!
@@ -206,7 +206,7 @@ describe('every plan', () => {
     })
   })
 
-  it('touches volumes and snapshots only in pools that can be seen', () => {
+  it('changes volumes and snapshots only in pools that could be listed', () => {
     always((steps, _, view) => {
       for (const step of steps) {
         if (!step.item.startsWith('pool/')) expect(listingOf(view, step.pool.uid)).toBeDefined()
@@ -214,7 +214,7 @@ describe('every plan', () => {
     })
   })
 
-  it('confirms as gone only what was looked for and not found', () => {
+  it('reports an item as Absent only after a scan did not find it', () => {
     always((_, desired, view, all) => {
       for (const [index, { item, observed }] of all.replicas.entries()) {
         if (observed.phase !== 'Absent') continue
@@ -244,7 +244,7 @@ describe('every plan', () => {
     })
   })
 
-  it('decides nothing about an item that is in doubt', () => {
+  it('makes no decision about an item whose state is uncertain', () => {
     always((steps, _, view) => {
       for (const step of steps) {
         expect(listingOf(view, step.pool.uid)?.uncertain.has(step.item) ?? false).toBe(false)
@@ -252,7 +252,7 @@ describe('every plan', () => {
     })
   })
 
-  it('reports every item of the document exactly once, and no other', () => {
+  it('reports every desired item exactly once, and no other', () => {
     always((_, desired, __, all) => {
       expect(all.pools.map(({ observed }) => observed.uid)).toEqual(
         desired.pools.map(({ uid }) => uid),
@@ -272,7 +272,7 @@ describe('every plan', () => {
     })
   })
 
-  it('ends: carrying plans out leads to a state that needs nothing more', () => {
+  it('converges: executing successive plans leads to a state that needs no step', () => {
     always((_, desired, view) => {
       let now = view
       for (let round = 0; round < 6; round++) {
@@ -287,7 +287,7 @@ describe('every plan', () => {
   })
 })
 
-/** The host after a step did what it is for. */
+/** The node's storage view after a step has succeeded. */
 function achieve(view: NodeStorageView, step: StorageStep): NodeStorageView {
   const next = new Map(view)
   if (step.type === 'PreparePool') return next.set(step.pool.uid, listed())

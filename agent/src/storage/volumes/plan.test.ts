@@ -36,43 +36,43 @@ const pools: readonly Case[] = [
     expected: ['PreparePool pool/p1: it is not in its place yet', 'pool/p1 Pending being prepared'],
   },
   {
-    title: 'reports a pool that vanished, and tries to see it again',
+    title: 'fails a pool that has vanished, and tries to prepare it again',
     desired: desiredState(),
     view: storageView({ p1: vanished }),
     expected: ['PreparePool pool/p1: gone', 'pool/p1 Failed gone'],
   },
   {
-    title: 'leaves a pool alone that does not answer',
+    title: 'plans no step for an unresponsive pool',
     desired: desiredState({ pools: [desiredPool('p1'), desiredPool('p2', { intent: 'Absent' })] }),
     view: storageView({ p1: silent, p2: silent }),
     expected: ['pool/p1 Failed stuck', 'pool/p2 Pending cannot be removed: stuck'],
   },
   {
-    title: 'does nothing about a pool before it was looked at',
+    title: 'plans no step for a pool before its first scan',
     desired: desiredState({ replicas: [desiredReplica('v1')] }),
     view: storageView({}),
     expected: ['pool/p1 Pending not checked yet', 'replica/v1 Pending waiting for pool p1'],
   },
   {
-    title: 'adds to a pool what it lacks, while it works',
+    title: 'adds a missing disk to a pool, which stays Ready',
     desired: desiredState(),
     view: storageView({ p1: listed({ repair: '/dev/sdc is not part of it yet' }) }),
     expected: ['PreparePool pool/p1: /dev/sdc is not part of it yet', 'pool/p1 Ready'],
   },
   {
-    title: 'says which kinds of pool it cannot do',
+    title: 'fails a pool of an unsupported kind',
     desired: desiredState({ pools: [desiredPool('p1', { kind: 'ZFS' })] }),
     view: storageView({ p1: fresh }),
     expected: ['pool/p1 Failed this node does not support ZFS pools'],
   },
   {
-    title: 'removes an empty pool, which may be lost as nothing is known to be in it',
+    title: 'removes an empty pool',
     desired: desiredState({ pools: [desiredPool('p1', { intent: 'Absent' })] }),
     view: storageView({ p1: listed() }),
     expected: [`RemovePool pool/p1: ${asked}`, 'pool/p1 Pending being removed'],
   },
   {
-    title: 'removes a pool only after what is in it',
+    title: 'removes a pool only after its volumes',
     desired: desiredState({
       pools: [desiredPool('p1', { intent: 'Absent' })],
       replicas: [desiredReplica('v1', { intent: 'Absent' })],
@@ -85,13 +85,13 @@ const pools: readonly Case[] = [
     ],
   },
   {
-    title: 'leaves a pool that holds what no document names',
+    title: 'refuses to remove a pool that holds a volume outside the desired state',
     desired: desiredState({ pools: [desiredPool('p1', { intent: 'Absent' })] }),
     view: storageView({ p1: listed({ missing: ['v9'] }) }),
     expected: ['pool/p1 Failed holds, and no document names, 1 volume(s) and snapshot(s)'],
   },
   {
-    title: 'confirms a removed pool and what was in it',
+    title: 'reports a removed pool and its replicas as Absent',
     desired: desiredState({
       pools: [desiredPool('p1', { intent: 'Absent' })],
       replicas: [desiredReplica('v1', { intent: 'Absent' })],
@@ -152,7 +152,7 @@ const replicas: readonly Case[] = [
     expected: ['pool/p1 Ready', 'replica/v1 Ready', 'replica/v2 Ready'],
   },
   {
-    title: 'lets the driver repair what works all the same',
+    title: 'repairs a usable replica, which stays Ready',
     desired: desiredState({ replicas: [desiredReplica('v1', { provisioned: true })] }),
     view: storageView({
       p1: listed({ volumes: [volume('v1', { repair: 'its blocks are not kept' })] }),
@@ -164,7 +164,7 @@ const replicas: readonly Case[] = [
     ],
   },
   {
-    title: 'never makes a replica anew whose data was there, and says where a trace of it is',
+    title: 'never recreates a replica whose data is lost, and reports any leftovers',
     desired: desiredState({
       replicas: [desiredReplica('v1', { provisioned: true }), desiredReplica('v2')],
     }),
@@ -178,7 +178,7 @@ const replicas: readonly Case[] = [
     ],
   },
   {
-    title: 'waits for the pool of a new replica, and misses the pool of one that was there',
+    title: 'fails an existing replica when its pool vanishes, and keeps a new one Pending',
     desired: desiredState({
       replicas: [desiredReplica('v1'), desiredReplica('v2', { provisioned: true })],
     }),
@@ -201,7 +201,7 @@ const replicas: readonly Case[] = [
     ],
   },
   {
-    title: 'removes what is there or was, and confirms the rest',
+    title: 'removes existing and lost replicas, and reports the others as Absent',
     desired: desiredState({
       replicas: ['v1', 'v2', 'v3'].map((uid) => desiredReplica(uid, { intent: 'Absent' })),
     }),
@@ -216,7 +216,7 @@ const replicas: readonly Case[] = [
     ],
   },
   {
-    title: 'decides nothing about an item whose last step failed, until it was looked at',
+    title: 'makes no decision about an item whose last step failed, until the next scan',
     desired: desiredState({
       replicas: [desiredReplica('v1', { intent: 'Absent' }), desiredReplica('v2')],
       snapshots: [desiredSnapshot('s1', { volumeUid: 'v2' })],
@@ -230,7 +230,7 @@ const replicas: readonly Case[] = [
     ],
   },
   {
-    title: 'restores a snapshot that is here, waits for one to come, and says when none will',
+    title: 'restores from a local snapshot, waits for a pending one, and fails on a missing one',
     desired: desiredState({
       replicas: [
         desiredReplica('v1', { provisioned: true }),
@@ -261,7 +261,7 @@ const replicas: readonly Case[] = [
     ],
   },
   {
-    title: 'makes nothing in a pool that is to go, and goes on serving what is in it',
+    title: 'creates nothing in a pool that is being removed, but still attaches its volumes',
     desired: desiredState({
       pools: [desiredPool('p1', { intent: 'Absent' })],
       replicas: [desiredReplica('v1', { provisioned: true }), desiredReplica('v2')],
@@ -277,7 +277,7 @@ const replicas: readonly Case[] = [
     ],
   },
   {
-    title: 'says so when it cannot replicate, rather than serve data that has no copy',
+    title: 'fails replicas without DRBD support, instead of serving unreplicated data',
     desired: desiredState({
       replicas: [
         desiredReplica('v1', { drbdNodeId: 0 }),
@@ -297,7 +297,7 @@ const replicas: readonly Case[] = [
     ],
   },
   {
-    title: 'reports a replica of a pool that no document names',
+    title: 'fails a replica whose pool is not in the desired state',
     desired: desiredState({ replicas: [desiredReplica('v1', { poolUid: 'p9' })] }),
     view: storageView({ p1: listed() }),
     expected: ['pool/p1 Ready', 'replica/v1 Failed its pool p9 is not in the desired state'],
@@ -314,7 +314,7 @@ describe.each([
 })
 
 describe('a plan', () => {
-  it('reports what no document names and plans nothing for it', () => {
+  it('reports items outside the desired state as orphans, and plans no step for them', () => {
     const view = storageView({
       p1: listed({
         volumes: [volume('v1'), volume('v8')],
@@ -334,7 +334,7 @@ describe('a plan', () => {
     ])
   })
 
-  it('goes on with what is not recorded as made, but calls nothing of it ready', () => {
+  it('keeps working on items not yet recorded as provisioned, but reports none as Ready', () => {
     const desired = desiredState({
       replicas: [
         desiredReplica('v1'),
@@ -364,7 +364,7 @@ describe('a plan', () => {
     ])
   })
 
-  it('starts removals, then pools, then what exists, then what is new, then snapshots', () => {
+  it('orders steps as removals, pools, existing volumes, new volumes, snapshots', () => {
     const desired = desiredState({
       pools: [desiredPool('p1'), desiredPool('p2')],
       replicas: [
@@ -415,7 +415,7 @@ describe('a plan', () => {
     ])
   })
 
-  it('tells the driver that what was seen must not be made anew', () => {
+  it('forbids the driver to recreate a volume that a scan has listed', () => {
     const desired = desiredState({ replicas: [desiredReplica('v1'), desiredReplica('v2')] })
     const view = storageView({ p1: listed({ volumes: [volume('v1', { ready: false })] }) })
     const provisioned = stepsOf(planStorage(desired, view, abilities)).map((step) =>

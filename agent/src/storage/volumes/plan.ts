@@ -44,14 +44,14 @@ export interface StoragePlan {
 
 /** Planner inputs other than the desired state and the pools. */
 export interface PlanInputs extends Pick<PlanContext, 'isUnconfirmed'> {
-  /** Uids of pools whose trash is to be looked at. */
+  /** UIDs of the pools whose trash is due for cleanup. */
   readonly reclaimDue?: ReadonlySet<string>
   readonly replication?: ReplicationView | undefined
-  /** File systems known to be on volumes that were to get one, by uid. */
+  /** The requested file systems that are known to exist, by volume UID. */
   readonly filesystems?: ReadonlyMap<string, string>
   /** Ids of the transfers whose volume was received. */
   readonly received?: ReadonlySet<string>
-  /** Kept from plan to plan, it saves time and changes nothing. */
+  /** A cache to reuse across calls. It does not affect the result. */
   readonly atRest?: ReplicaPlanCache
 }
 
@@ -63,7 +63,7 @@ export function planStorage(
   inputs: PlanInputs = {},
 ): StoragePlan {
   const {
-    atRest = new WeakMap(),
+    atRest: planCache = new WeakMap(),
     reclaimDue = new Set(),
     replication,
     filesystems = new Map(),
@@ -83,7 +83,7 @@ export function planStorage(
     isUnconfirmed: inputs.isUnconfirmed,
     view,
     abilities,
-    replication: replication && listedOnce(replication),
+    replication: replication && withCachedList(replication),
     filesystems,
     received,
     pool: (uid) => pools.get(uid),
@@ -93,7 +93,7 @@ export function planStorage(
     generation: desired.generation,
     pools: desired.pools.map((pool) => planPool(context, pool)),
     replicas: desired.replicas.map((replica) =>
-      withEpoch(context, replica, planReplicaCached(context, replica, atRest)),
+      withEpoch(context, replica, planReplicaCached(context, replica, planCache)),
     ),
     snapshots: desired.snapshots.map((snapshot) => planSnapshot(context, snapshot)),
     reclaims: desired.pools.flatMap((pool) => [
@@ -103,8 +103,8 @@ export function planStorage(
   }
 }
 
-/** Every replica of a plan asks for the list, and a long one takes time to make. */
-function listedOnce(replication: ReplicationView): ReplicationView {
+/** Lists the DRBD resources once per plan: every replica needs the list, which is slow to build. */
+function withCachedList(replication: ReplicationView): ReplicationView {
   const resources = replication.list()
   return {
     list: () => resources,
@@ -119,22 +119,22 @@ export function newlyProvisionedItems({ replicas, snapshots }: StoragePlan): Pro
 }
 
 /**
- * The steps of a plan in the order to start them: removals first, because they give space back;
- * then what brings existing volumes to their users; what makes new things last.
+ * The steps of a plan in start order: removals first, because they free space; then steps that make
+ * existing volumes available; then steps that create volumes and snapshots.
  */
 export function stepsOf({ pools, replicas, snapshots, reclaims }: StoragePlan): Step[] {
   const steps = [...pools, ...replicas, ...snapshots]
     .filter(({ step }) => step)
     .map(({ step }) => step!)
 
-  const inOrder = [...steps, ...reclaims].map((step, index) => ({
+  const ranked = [...steps, ...reclaims].map((step, index) => ({
     step,
     index,
     rank: rankOf(step),
   }))
 
-  inOrder.sort((a, b) => a.rank - b.rank || a.index - b.index)
-  return inOrder.map(({ step }) => step)
+  ranked.sort((a, b) => a.rank - b.rank || a.index - b.index)
+  return ranked.map(({ step }) => step)
 }
 
 function rankOf(step: Step): number {
@@ -161,36 +161,38 @@ function rankOf(step: Step): number {
   }
 }
 
-/** A pool as the driver wants it. */
+/** Converts a desired pool to the storage driver's format. */
 export function toPoolConfig(desired: DesiredState, pool: DesiredPool): PoolConfig {
   const { encrypted, intent: _, ...config } = pool
   return { ...config, ...encrypted, clusterId: desired.clusterId }
 }
 
-function planPool(context: PlanContext, wanted: DesiredPool): StorageItemPlan<ObservedPool> {
+function planPool(context: PlanContext, pool: DesiredPool): StorageItemPlan<ObservedPool> {
   const { desired, view, abilities } = context
-  const item: ItemKey = `pool/${wanted.uid}`
-  const config = toPoolConfig(desired, wanted)
-  const seen = view.get(wanted.uid)
+  const item: ItemKey = `pool/${pool.uid}`
+  const config = toPoolConfig(desired, pool)
+  const poolView = view.get(pool.uid)
+
   const report = (phase: ObservedPool['phase'], message: string): ObservedPool => ({
-    uid: wanted.uid,
+    uid: pool.uid,
     phase,
     message,
-    ...(seen?.kind === 'Listed' && !seen.listing.state.inactive
-      ? computePoolCapacity(view, seen.listing)
+    ...(poolView?.kind === 'Listed' && !poolView.listing.state.inactive
+      ? computePoolCapacity(view, poolView.listing)
       : NO_CAPACITY),
-    orphans: seen?.kind === 'Listed' ? orphansOf(desired, wanted, seen.listing) : [],
+    orphans: poolView?.kind === 'Listed' ? orphansOf(desired, pool, poolView.listing) : [],
   })
+
   // A pool of a kind that this node does not support can still be removed.
-  if (!abilities.poolKinds.has(wanted.kind) && wanted.intent !== 'Absent') {
-    return { item, observed: report('Failed', whyNot(abilities, wanted.kind)) }
+  if (!abilities.poolKinds.has(pool.kind) && pool.intent !== 'Absent') {
+    return { item, observed: report('Failed', unsupportedKindMessage(abilities, pool.kind)) }
   }
 
-  if (seen === undefined) return { item, observed: report('Pending', 'not checked yet') }
-  if (wanted.intent === 'Absent') return planPoolRemoval(context, wanted, seen, report)
+  if (poolView === undefined) return { item, observed: report('Pending', 'not checked yet') }
+  if (pool.intent === 'Absent') return planPoolRemoval(context, pool, poolView, report)
 
-  if (seen.kind === 'Listed') {
-    const { inactive, repair, warnings } = seen.listing.state
+  if (poolView.kind === 'Listed') {
+    const { inactive, repair, warnings } = poolView.listing.state
     if (inactive) {
       return {
         item,
@@ -199,13 +201,13 @@ function planPool(context: PlanContext, wanted: DesiredPool): StorageItemPlan<Ob
       }
     }
 
-    const observed = report('Ready', warnings.concat(seen.warning ?? []).join('; '))
+    const observed = report('Ready', warnings.concat(poolView.warning ?? []).join('; '))
     if (repair === undefined) return { item, observed }
     return { item, observed, step: { type: 'PreparePool', item, pool: config, reason: repair } }
   }
 
-  const state = seen.kind === 'Unlisted' ? seen.state : 'New'
-  const problem = seen.kind === 'Unlisted' ? seen.problem : 'it was removed'
+  const state = poolView.kind === 'Unlisted' ? poolView.state : 'New'
+  const problem = poolView.kind === 'Unlisted' ? poolView.problem : 'it was removed'
   const reason = state === 'New' ? 'it is not in its place yet' : problem
   if (state === 'Slow') return { item, observed: report('Pending', reason) }
   if (state === 'Silent') return { item, observed: report('Failed', reason) }
@@ -222,38 +224,41 @@ function planPool(context: PlanContext, wanted: DesiredPool): StorageItemPlan<Ob
   }
 }
 
-function whyNot({ missing }: StorageCapabilities, kind: string): string {
-  const lack = missing?.get(kind)
-  return `this node does not support ${kind} pools${lack ? `: ${lack}` : ''}`
+function unsupportedKindMessage({ missing }: StorageCapabilities, kind: string): string {
+  const requirement = missing?.get(kind)
+  return `this node does not support ${kind} pools${requirement ? `: ${requirement}` : ''}`
 }
 
 function planPoolRemoval(
   { desired }: PlanContext,
-  wanted: DesiredPool,
-  seen: PoolView,
+  pool: DesiredPool,
+  poolView: PoolView,
   report: (phase: ObservedPool['phase'], message: string) => ObservedPool,
 ): StorageItemPlan<ObservedPool> {
-  const item: ItemKey = `pool/${wanted.uid}`
-  if (seen.kind === 'Removed') return { item, observed: report('Absent', '') }
+  const item: ItemKey = `pool/${pool.uid}`
+  if (poolView.kind === 'Removed') return { item, observed: report('Absent', '') }
 
-  const named = [...desired.replicas, ...desired.snapshots].filter(
-    ({ poolUid }) => poolUid === wanted.uid,
+  const desiredCount = [...desired.replicas, ...desired.snapshots].filter(
+    ({ poolUid }) => poolUid === pool.uid,
   ).length
-  if (seen.kind === 'Unlisted' && (seen.state === 'Slow' || seen.state === 'Silent')) {
-    return { item, observed: report('Pending', `cannot be removed: ${seen.problem}`) }
+  if (poolView.kind === 'Unlisted' && (poolView.state === 'Slow' || poolView.state === 'Silent')) {
+    return { item, observed: report('Pending', `cannot be removed: ${poolView.problem}`) }
   }
 
-  const held = seen.kind === 'Listed' ? heldIn(seen.listing) : 0
-  if (held > 0) {
-    const waiting = named > 0
-    const whose = waiting ? 'waiting for' : 'holds, and no document names,'
-    const message = `${whose} ${held} volume(s) and snapshot(s)`
-    return { item, observed: report(waiting ? 'Pending' : 'Failed', message) }
+  const storedCount = poolView.kind === 'Listed' ? countStoredItems(poolView.listing) : 0
+  if (storedCount > 0) {
+    const isWaiting = desiredCount > 0
+    const prefix = isWaiting ? 'waiting for' : 'holds, and no document names,'
+    const message = `${prefix} ${storedCount} volume(s) and snapshot(s)`
+    return { item, observed: report(isWaiting ? 'Pending' : 'Failed', message) }
   }
 
   // A reinstalled node finds nothing to remove, but the coordinator still needs the pool's record.
-  if (wanted.provisioned && named > 0) {
-    return { item, observed: report('Pending', `waiting for ${named} volume(s) and snapshot(s)`) }
+  if (pool.provisioned && desiredCount > 0) {
+    return {
+      item,
+      observed: report('Pending', `waiting for ${desiredCount} volume(s) and snapshot(s)`),
+    }
   }
 
   return {
@@ -262,39 +267,45 @@ function planPoolRemoval(
     step: {
       type: 'RemovePool',
       item,
-      pool: toPoolConfig(desired, wanted),
-      lost: named === 0,
+      pool: toPoolConfig(desired, pool),
+      lost: desiredCount === 0,
       reason: 'its removal was requested',
     },
   }
 }
 
-function heldIn(listing: PoolListing): number {
+function countStoredItems(listing: PoolListing): number {
   return listing.volumes.size + listing.missing.size + listing.snapshots.size
 }
 
 /** Everything in the pool that is not in the desired state. */
 function orphansOf(desired: DesiredState, pool: DesiredPool, listing: PoolListing): string[] {
-  const here = ({ poolUid }: { readonly poolUid: string }) => poolUid === pool.uid
-  const own = desired.replicas.filter(here)
-  const listed = own.filter(({ volumeUid }) => listing.volumes.has(volumeUid)).length
-  const isAllNamed = listed === listing.volumes.size && listing.missing.size === 0
-  const replicas = new Set(isAllNamed ? [] : own.map(({ volumeUid }) => volumeUid))
-  const snapshots = new Set(desired.snapshots.filter(here).map(({ uid }) => uid))
-  const unknown = (
+  const isInPool = ({ poolUid }: { readonly poolUid: string }) => poolUid === pool.uid
+  const poolReplicas = desired.replicas.filter(isInPool)
+  const listedCount = poolReplicas.filter(({ volumeUid }) => listing.volumes.has(volumeUid)).length
+  const areAllVolumesDesired = listedCount === listing.volumes.size && listing.missing.size === 0
+  const replicaUids = new Set(
+    areAllVolumesDesired ? [] : poolReplicas.map(({ volumeUid }) => volumeUid),
+  )
+
+  const snapshotUids = new Set(desired.snapshots.filter(isInPool).map(({ uid }) => uid))
+
+  const describeOrphans = (
     kind: string,
     items: Iterable<{ uid: string; name: string }>,
-    known: Set<string>,
+    desiredUids: Set<string>,
   ) =>
     [...items]
-      .filter(({ uid }) => !known.has(uid) && !uid.startsWith(SCRATCH_PREFIX))
+      .filter(({ uid }) => !desiredUids.has(uid) && !uid.startsWith(SCRATCH_PREFIX))
       .map(({ uid, name }) => `${kind} ${name} (${uid})`)
 
   return [
-    ...(isAllNamed ? [] : unknown('volume', listing.volumes.values(), replicas)),
-    ...unknown('snapshot', listing.snapshots.values(), snapshots),
+    ...(areAllVolumesDesired
+      ? []
+      : describeOrphans('volume', listing.volumes.values(), replicaUids)),
+    ...describeOrphans('snapshot', listing.snapshots.values(), snapshotUids),
     ...[...listing.missing]
-      .filter((uid) => !replicas.has(uid))
+      .filter((uid) => !replicaUids.has(uid))
       .map((uid) => `lost volume (${uid})`),
     ...listing.orphans,
   ]
@@ -307,8 +318,8 @@ function planReclaim(
 ): Reclaim[] {
   if (!due.has(pool.uid) || pool.intent === 'Absent') return []
 
-  const seen = view.get(pool.uid)
-  if (seen?.kind !== 'Listed' || seen.warning) return []
+  const poolView = view.get(pool.uid)
+  if (poolView?.kind !== 'Listed' || poolView.warning) return []
 
   const config = toPoolConfig(desired, pool)
   return [{ type: 'Reclaim', item: `reclaim/${pool.uid}`, pool: config, reason: 'cleanup is due' }]

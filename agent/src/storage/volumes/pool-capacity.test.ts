@@ -25,7 +25,7 @@ function rooms(...listings: readonly PoolListing[]) {
   })
 }
 
-it('of pools on different file systems is all that each has', () => {
+it('reports the full capacity of each pool on a separate file system', () => {
   expect(rooms(listing({ sharedSpace: 'a' }), listing({ sharedSpace: 'b' }))).toEqual([
     [1024, 512],
     [1024, 512],
@@ -36,7 +36,7 @@ it('of pools on different file systems is all that each has', () => {
   ])
 })
 
-it('of pools on one file system is counted once', () => {
+it('counts the capacity of a file system once if several pools share it', () => {
   const sharedSpace = 'a'
   expect(rooms(listing({ sharedSpace }, 300, 100), listing({ sharedSpace }))).toEqual([
     [400 + 312, 256],
@@ -44,7 +44,7 @@ it('of pools on one file system is counted once', () => {
   ])
 })
 
-it('tells of the pool what it knows besides', () => {
+it("reports a pool's metadata space and its `unzeroed` flag", () => {
   const metadata = { totalBytes: 8, freeBytes: 4 }
   expect(computePoolCapacity(new Map(), listing({ metadata, unzeroed: true }))).toMatchObject({
     metadataTotalBytes: 8,

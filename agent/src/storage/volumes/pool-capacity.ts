@@ -2,19 +2,19 @@
 import type { ObservedPool } from '@keelson/shared/model'
 import type { NodeStorageView, PoolListing } from './view.ts'
 
-type Room = Omit<ObservedPool, 'uid' | 'phase' | 'message' | 'orphans'>
+type PoolCapacity = Omit<ObservedPool, 'uid' | 'phase' | 'message' | 'orphans'>
 
-/** Of a pool that was not listed. */
-export const NO_CAPACITY: Room = { totalBytes: 0, freeBytes: 0, reflink: false }
+/** The capacity reported for a pool that could not be listed. */
+export const NO_CAPACITY: PoolCapacity = { totalBytes: 0, freeBytes: 0, reflink: false }
 
 /**
  * The capacity of a listed pool. Shared backing storage counts once: each pool gets its usage plus
  * an equal share of the rest.
  */
-export function computePoolCapacity(view: NodeStorageView, listing: PoolListing): Room {
+export function computePoolCapacity(view: NodeStorageView, listing: PoolListing): PoolCapacity {
   const { metadata, supportsReflink: reflink, unzeroed } = listing.state
   return {
-    ...shareOf(sharing(view, listing), listing),
+    ...shareOf(poolsSharingSpace(view, listing), listing),
     reflink,
     ...(metadata && {
       metadataTotalBytes: metadata.totalBytes,
@@ -24,8 +24,8 @@ export function computePoolCapacity(view: NodeStorageView, listing: PoolListing)
   }
 }
 
-/** Listings of all pools that live on the same as this one, itself among them. */
-function sharing(view: NodeStorageView, listing: PoolListing): readonly PoolListing[] {
+/** The listings of all pools on the same backing storage as this pool, including its own. */
+function poolsSharingSpace(view: NodeStorageView, listing: PoolListing): readonly PoolListing[] {
   const { sharedSpace } = listing.state
   if (sharedSpace === undefined) return [listing]
   return [...view.values()].flatMap((pool) =>
@@ -34,23 +34,23 @@ function sharing(view: NodeStorageView, listing: PoolListing): readonly PoolList
 }
 
 function shareOf(
-  all: readonly PoolListing[],
+  pools: readonly PoolListing[],
   listing: PoolListing,
-): Pick<Room, 'totalBytes' | 'freeBytes'> {
+): Pick<PoolCapacity, 'totalBytes' | 'freeBytes'> {
   const { totalBytes, freeBytes } = listing.state
-  if (all.length < 2) return { totalBytes, freeBytes }
+  if (pools.length < 2) return { totalBytes, freeBytes }
 
-  const restBytes = totalBytes - all.reduce((sum, one) => sum + heldBytes(one), 0)
-  const leastFreeBytes = Math.min(...all.map(({ state }) => state.freeBytes))
+  const unusedBytes = totalBytes - pools.reduce((sum, pool) => sum + usedBytes(pool), 0)
+  const leastFreeBytes = Math.min(...pools.map(({ state }) => state.freeBytes))
   return {
-    totalBytes: heldBytes(listing) + Math.floor(Math.max(0, restBytes) / all.length),
-    freeBytes: Math.floor(leastFreeBytes / all.length),
+    totalBytes: usedBytes(listing) + Math.floor(Math.max(0, unusedBytes) / pools.length),
+    freeBytes: Math.floor(leastFreeBytes / pools.length),
   }
 }
 
-/** Sizes of the volumes in a pool, and what its snapshots take. */
-function heldBytes({ snapshots, volumes }: PoolListing): number {
-  const sizes = [...volumes.values()].map(({ sizeBytes }) => sizeBytes)
-  const taken = [...snapshots.values()].map(({ allocatedBytes }) => allocatedBytes)
-  return [...sizes, ...taken].reduce((sum, bytes) => sum + bytes, 0)
+/** The provisioned size of a pool's volumes plus the allocated size of its snapshots. */
+function usedBytes({ snapshots, volumes }: PoolListing): number {
+  const volumeSizes = [...volumes.values()].map(({ sizeBytes }) => sizeBytes)
+  const snapshotSizes = [...snapshots.values()].map(({ allocatedBytes }) => allocatedBytes)
+  return [...volumeSizes, ...snapshotSizes].reduce((sum, bytes) => sum + bytes, 0)
 }

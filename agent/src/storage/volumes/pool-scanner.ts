@@ -22,16 +22,16 @@ import type { NodeStorageView, PoolListing, PoolView } from './view.ts'
 /** Keeps the observed state of the pools current. */
 export interface PoolScanner {
   /**
-   * Looks at the pools that need it; resolves when they have answered, or had time enough: to false
-   * if there was nothing to look at or to forget.
+   * Scans the pools that are due, and resolves when each scan has finished or is overdue. Resolves
+   * to false if there was no pool to scan or to forget.
    */
   refresh(pools: readonly PoolConfig[]): Promise<boolean>
   view(): NodeStorageView
-  /** Takes in what a step brought about. */
+  /** Applies a finished step's outcome to the cached listing. */
   settled(step: StorageStep, outcome: StepOutcome): void
   /** Whether any pool is so low on space that it must be rescanned after `LOW_SPACE_MAX_AGE_MS`. */
   hasLow(): boolean
-  /** Whether `refresh` would look at the pool for more than its age. */
+  /** Whether the pool needs a rescan, regardless of the age of its listing. */
   isDoubtful(uid: string): boolean
   /** Whether a scan of the pool is overdue. */
   isSlow(uid: string): boolean
@@ -40,9 +40,9 @@ export interface PoolScanner {
 export interface PoolScannerOptions {
   readonly driver: StorageDriver
   readonly clock: Clock
-  /** Whether steps are at work. Looking would slow them down, and see half of what they do. */
+  /** Whether steps are running. A scan would slow them down and see their partial results. */
   readonly isBusy?: () => boolean
-  /** A pool answered after it was given up. */
+  /** Called when an overdue scan ends. */
   readonly onLateAnswer: () => void
 }
 
@@ -53,12 +53,12 @@ const MAXIMUM_AGE_MS = 10_000
  * ones are refused.
  */
 export const LOW_SPACE_MAX_AGE_MS = 3_000
-/** Part of a pool below which its free space is little. */
-const LOW = 0.2
-/** The same while steps are at work, whose results keep the listing up to date. */
-const BUSY_AGE_MS = 60_000
+/** A pool is low on space when less than this fraction is free. */
+const LOW_SPACE_FRACTION = 0.2
+/** The maximum age of a listing while steps are running, whose results keep it up to date. */
+const BUSY_MAX_AGE_MS = 60_000
 /** A pass waits this long for a scan. A busy server can take longer with healthy disks. */
-const PATIENCE_MS = 10_000
+const SCAN_WAIT_MS = 10_000
 /** A pool without a completed scan for this long is hung, and its replicas are Failed. */
 const HUNG_MS = 120_000
 
@@ -68,7 +68,7 @@ interface MutableListing extends PoolListing {
   readonly missing: Set<string>
 }
 
-/** What is known of one pool. */
+/** The scan state of one pool. */
 interface PoolRecord {
   view: PoolView | undefined
   listing: MutableListing | undefined
@@ -77,18 +77,19 @@ interface PoolRecord {
   listedAt: number
   /** Set from when a scan is overdue or times out, until one completes. */
   overdue: { readonly poolName: string; readonly startedAt: number } | undefined
+  /** The running scan. `late` is set once `refresh` has stopped waiting for it. */
   look: { readonly startedAt: number; readonly answer: Promise<void>; late: boolean } | undefined
-  /** Changes since the look under way began; its answer may not have them. */
+  /** Changes made since the running scan began, which its result may not include. */
   since: ((listing: MutableListing) => void)[]
   readonly everSeen: Set<string>
   readonly uncertain: Set<ItemKey>
 }
 
-function isLow({ view }: PoolRecord): boolean {
+function isLowOnSpace({ view }: PoolRecord): boolean {
   if (view?.kind !== 'Listed') return false
 
   const { freeBytes, totalBytes } = view.listing.state
-  return freeBytes < LOW * totalBytes
+  return freeBytes < LOW_SPACE_FRACTION * totalBytes
 }
 
 function viewOf({ overdue, view }: PoolRecord, now: number): PoolView | undefined {
@@ -99,7 +100,7 @@ function viewOf({ overdue, view }: PoolRecord, now: number): PoolView | undefine
     return { kind: 'Unlisted', problem, state: 'Silent' }
   }
 
-  const warning = `scanning the pool takes more than ${PATIENCE_MS / 1_000} s`
+  const warning = `scanning the pool takes more than ${SCAN_WAIT_MS / 1_000} s`
   if (view?.kind === 'Listed') return { ...view, warning }
   if (view?.state === 'Lost' || view?.state === 'Locked') return view
   return { kind: 'Unlisted', problem: warning, state: 'Slow' }
@@ -120,15 +121,20 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
     return record
   }
 
-  function needsLook(record: PoolRecord): boolean {
+  function maxListingAgeMs(record: PoolRecord): number {
+    if (isBusy()) return BUSY_MAX_AGE_MS
+    return isLowOnSpace(record) ? LOW_SPACE_MAX_AGE_MS : MAXIMUM_AGE_MS
+  }
+
+  function needsScan(record: PoolRecord): boolean {
     if (record.view?.kind === 'Removed' || record.look !== undefined) return false
     if (record.doubtful) return true
 
-    const maximumMs = isBusy() ? BUSY_AGE_MS : isLow(record) ? LOW_SPACE_MAX_AGE_MS : MAXIMUM_AGE_MS
+    const maximumMs = maxListingAgeMs(record)
     return clock.now() - record.listedAt >= maximumMs
   }
 
-  async function look(pool: PoolConfig, record: PoolRecord): Promise<void> {
+  async function scanPool(pool: PoolConfig, record: PoolRecord): Promise<void> {
     const startedAt = clock.now()
     record.doubtful = false
     record.since = []
@@ -137,9 +143,11 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
     try {
       const inventory = await driver.listPool(pool)
       for (const item of uncertainBefore) record.uncertain.delete(item)
+
       const listing = listingOf(inventory, record)
       for (const change of record.since) change(listing)
       for (const uid of listing.snapshots.keys()) record.everSeen.add(uid)
+
       record.listing = listing
       record.view = { kind: 'Listed', listing }
     } catch (error) {
@@ -150,8 +158,8 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
         return
       }
 
-      const absence = record.listing === undefined ? 'New' : 'Lost'
-      const state = KeelsonError.from(error).reason === 'locked' ? 'Locked' : absence
+      const missingState = record.listing === undefined ? 'New' : 'Lost'
+      const state = KeelsonError.from(error).reason === 'locked' ? 'Locked' : missingState
       record.view = { kind: 'Unlisted', problem: describeError(error), state }
     }
 
@@ -159,45 +167,49 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
     record.listedAt = clock.now()
   }
 
-  /** Begins a look, or goes on waiting for the one under way. */
-  async function answered(pool: PoolConfig, record: PoolRecord): Promise<void> {
-    if (needsLook(record)) {
-      const current = { startedAt: clock.now(), late: false, answer: Promise.resolve() }
-      record.look = current
-      current.answer = look(pool, record).finally(() => {
+  /** Starts a scan if one is due, and waits until the running scan ends or becomes overdue. */
+  async function awaitScan(pool: PoolConfig, record: PoolRecord): Promise<void> {
+    if (needsScan(record)) {
+      const currentScan = { startedAt: clock.now(), late: false, answer: Promise.resolve() }
+      record.look = currentScan
+      currentScan.answer = scanPool(pool, record).finally(() => {
         record.look = undefined
-        if (current.late) onLateAnswer()
+        if (currentScan.late) onLateAnswer()
       })
     }
 
-    const { look: current } = record
-    if (current === undefined || current.late) return
+    const { look: currentScan } = record
+    if (currentScan === undefined || currentScan.late) return
 
-    await waitAtMost(clock, current.startedAt + PATIENCE_MS - clock.now(), current.answer)
-    if (record.look !== current) return
+    await waitAtMost(clock, currentScan.startedAt + SCAN_WAIT_MS - clock.now(), currentScan.answer)
+    if (record.look !== currentScan) return
 
-    current.late = true
-    record.overdue ??= { poolName: pool.name, startedAt: current.startedAt }
+    currentScan.late = true
+    record.overdue ??= { poolName: pool.name, startedAt: currentScan.startedAt }
   }
 
   return {
     async refresh(pools) {
-      const named = new Set(pools.map(({ uid }) => uid))
-      const gone = [...records.keys()].filter((uid) => !named.has(uid))
-      for (const uid of gone) records.delete(uid)
-      const isDue = [...named].map(recordOf).some((record) => record.look || needsLook(record))
-      await Promise.all(pools.map((pool) => answered(pool, recordOf(pool.uid))))
-      return isDue || gone.length > 0
+      const desiredUids = new Set(pools.map(({ uid }) => uid))
+      const removedUids = [...records.keys()].filter((uid) => !desiredUids.has(uid))
+      for (const uid of removedUids) records.delete(uid)
+
+      const isDue = [...desiredUids]
+        .map(recordOf)
+        .some((record) => record.look || needsScan(record))
+
+      await Promise.all(pools.map((pool) => awaitScan(pool, recordOf(pool.uid))))
+      return isDue || removedUids.length > 0
     },
     view() {
-      const seen = [...records].flatMap(([uid, record]) => {
+      const entries = [...records].flatMap(([uid, record]) => {
         const view = viewOf(record, clock.now())
         return view ? [[uid, view] as const] : []
       })
 
-      return new Map(seen)
+      return new Map(entries)
     },
-    hasLow: () => [...records.values()].some(isLow),
+    hasLow: () => [...records.values()].some(isLowOnSpace),
     settled(step, outcome) {
       const record = records.get(step.pool.uid)
       if (record === undefined) return
@@ -211,12 +223,12 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
       if (step.type === 'RemovePool') record.view = { kind: 'Removed' }
       if (step.type === 'PreparePool' || step.type === 'Reclaim') record.doubtful = true
 
-      const change = (listing: MutableListing) => applyTo(listing, step, outcome.result)
+      const change = (listing: MutableListing) => applyStepResult(listing, step, outcome.result)
       if (record.look) record.since.push(change)
       if (record.listing) change(record.listing)
 
-      const taken = outcome.result.snapshot
-      if (taken) record.everSeen.add(taken.uid)
+      const newSnapshot = outcome.result.snapshot
+      if (newSnapshot) record.everSeen.add(newSnapshot.uid)
     },
     isDoubtful: (uid) => records.get(uid)?.doubtful ?? false,
     isSlow: (uid) => records.get(uid)?.overdue !== undefined,
@@ -249,7 +261,7 @@ function listingOf(inventory: PoolInventory, record: PoolRecord): MutableListing
   }
 }
 
-function applyTo(
+function applyStepResult(
   listing: MutableListing,
   step: StorageStep,
   { volume, snapshot }: { readonly volume?: VolumeState; readonly snapshot?: SnapshotState },

@@ -15,66 +15,65 @@ export interface ProvisioningRecorderOptions {
   readonly clock: Clock
   readonly rng: Rng
   readonly log: Pick<Logger, 'warn'>
-  /** Records items; they are on the disk when the promise resolves. */
+  /** Marks items as provisioned, and resolves once that is durable. */
   readonly recordMade: (items: readonly ProvisionedItem[]) => Promise<void>
-  /** Called when a write has ended, well or not. */
+  /** Called when a write has succeeded or failed. */
   readonly onSettled: () => void
 }
 
 /** Records provisioned items. */
 export interface ProvisioningRecorder {
-  /** Records `due`, unless a write is under way or the last one failed a moment ago. */
-  offer(due: readonly ProvisionedItem[]): void
-  /** Why what is due is not recorded; undefined if nothing speaks against it. */
+  /** Records `pending`, unless a write is running or a failed write is in backoff. */
+  offer(pending: readonly ProvisionedItem[]): void
+  /** The error of the last write, if it failed and items are still pending. */
   failure(): KeelsonError | undefined
   /** When a failed write may be tried again. */
   nextRetryAt(): number | undefined
-  /** Waits until the write under way has ended, 5 s at most. */
+  /** Waits up to 5 s for the running write. */
   stop(): Promise<void>
 }
 
-/** A recorder with nothing to do. */
 export function createProvisioningRecorder(
   options: ProvisioningRecorderOptions,
 ): ProvisioningRecorder {
   const { clock, rng, log } = options
   let writing: Promise<void> | undefined
-  let failed: { readonly error: KeelsonError; readonly retryAt: number } | undefined
+  let lastFailure: { readonly error: KeelsonError; readonly retryAt: number } | undefined
   let failures = 0
   let stopped = false
 
   async function write(items: readonly ProvisionedItem[]): Promise<void> {
     try {
       await options.recordMade(items)
-      forgive()
+      clearFailure()
     } catch (cause) {
       const error = KeelsonError.from(cause, 'INTERNAL', 'recording failed')
       failures++
-      failed = { error, retryAt: clock.now() + backoffMs(failures, RETRY, rng) }
+      lastFailure = { error, retryAt: clock.now() + backoffMs(failures, RETRY, rng) }
       log.warn({ err: error, items: items.length }, 'what was made cannot be recorded')
     }
   }
 
-  function forgive(): void {
-    failed = undefined
+  function clearFailure(): void {
+    lastFailure = undefined
     failures = 0
   }
 
-  function settled(): void {
+  function onWriteSettled(): void {
     writing = undefined
     if (!stopped) options.onSettled()
   }
 
   return {
-    offer(due) {
-      if (due.length === 0) forgive()
-      if (due.length === 0 || stopped || writing) return
-      if (failed && failed.retryAt > clock.now()) return
+    offer(pending) {
+      if (pending.length === 0) clearFailure()
+      if (pending.length === 0 || stopped || writing) return
+      if (lastFailure && lastFailure.retryAt > clock.now()) return
 
-      writing = write(due).then(settled)
+      writing = write(pending).then(onWriteSettled)
     },
-    failure: () => failed?.error,
-    nextRetryAt: () => (writing ? undefined : failed?.retryAt),
+    failure: () => lastFailure?.error,
+    nextRetryAt: () => (writing ? undefined : lastFailure?.retryAt),
     async stop() {
       stopped = true
       if (writing) await waitAtMost(clock, STOP_GRACE_MS, writing)

@@ -19,14 +19,14 @@ function begin(holds: readonly object[] = []) {
   return { options, story, tell: async (what: string) => story.push(what) > 0 }
 }
 
-it('has guests still before writes are held back, and until they go on', async () => {
+it('freezes guests before I/O is suspended, and thaws them after it resumes', async () => {
   const { options, story, tell } = begin()
   const suspend = () => tell('held').then(() => ({ resume: () => tell('resumed') }))
   await (await quiesceAndSuspend({ suspend }, options).suspend(['a'], 1)).resume()
   expect(story).toEqual(['still root', 'held', 'resumed', 'goes on'])
 })
 
-it('lets them go on when it fails', async () => {
+it('thaws guests when the suspension or the snapshot fails', async () => {
   const { options, story } = begin()
   const fail = () => Promise.reject(new Error('no'))
   await expect(quiesceAndSuspend({ suspend: fail }, options).suspend(['a'], 1)).rejects.toThrow(
@@ -36,7 +36,7 @@ it('lets them go on when it fails', async () => {
   expect(story).toEqual(['still root', 'goes on', 'still root', 'goes on'])
 })
 
-it('does not ask a guest whose writes are held back: it could not answer', async () => {
+it('does not freeze a guest whose I/O is already suspended, because it could not respond', async () => {
   const { options, story, tell } = begin([{ volumeUids: ['a'] }])
   await performQuiesced(SNAPSHOT, () => tell('taken'), options)
   expect(story).toEqual(['taken'])

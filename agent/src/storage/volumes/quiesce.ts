@@ -18,13 +18,13 @@ export function quiesceAndSuspend(
 ): Pick<ReplicationDriver, 'suspend'> {
   return {
     async suspend(uids, leaseMs) {
-      const release = await quiesceUsers(uids, options)
+      const thaw = await freezeGuests(uids, options)
       const lease = await suspend(uids, leaseMs).catch((error) => {
-        release()
+        thaw()
         throw error
       })
 
-      return { resume: () => lease.resume().finally(release) }
+      return { resume: () => lease.resume().finally(thaw) }
     },
   }
 }
@@ -43,29 +43,31 @@ export function suspendOrPause(
   return {
     async suspend(uids, leaseMs) {
       const unreplicated = (desired()?.replicas ?? []).filter(
-        (one) => uids.includes(one.volumeUid) && one.drbdNodeId === undefined,
+        (replica) => uids.includes(replica.volumeUid) && replica.drbdNodeId === undefined,
       )
       if (unreplicated.length === 0) return suspend(uids, leaseMs)
 
-      const others = uids.filter((uid) => !unreplicated.some((one) => one.volumeUid === uid))
+      const replicatedUids = uids.filter(
+        (uid) => !unreplicated.some((replica) => replica.volumeUid === uid),
+      )
 
       // QEMU flushes its disks when it pauses, which a suspended DRBD device would block.
-      const paused = await pause(
+      const pauseLease = await pause(
         unreplicated.map(({ volume }) => volume),
         leaseMs,
       )
-      if (others.length === 0) return paused
+      if (replicatedUids.length === 0) return pauseLease
 
       const resumeAndThrow = async (error: unknown): Promise<never> => {
-        await paused.resume()
+        await pauseLease.resume()
         throw error
       }
 
-      const suspended = await suspend(others, leaseMs).catch(resumeAndThrow)
+      const drbdLease = await suspend(replicatedUids, leaseMs).catch(resumeAndThrow)
       return {
         async resume() {
-          const wasSuspended = await suspended.resume().catch(resumeAndThrow)
-          return (await paused.resume()) && wasSuspended
+          const wasSuspended = await drbdLease.resume().catch(resumeAndThrow)
+          return (await pauseLease.resume()) && wasSuspended
         },
       }
     },
@@ -81,12 +83,14 @@ export function performQuiesced<T>(
   if (step.type !== 'CreateSnapshot') return perform()
 
   const { volumeUid } = step.snapshot
-  const isHeld = options.desired()?.holds?.some(({ volumeUids }) => volumeUids.includes(volumeUid))
-  if (isHeld) return perform()
-  return quiesceUsers([volumeUid], options).then((release) => perform().finally(release))
+  const hasIoSuspension = options
+    .desired()
+    ?.holds?.some(({ volumeUids }) => volumeUids.includes(volumeUid))
+  if (hasIoSuspension) return perform()
+  return freezeGuests([volumeUid], options).then((thaw) => perform().finally(thaw))
 }
 
-function quiesceUsers(uids: readonly string[], { desired, quiesce }: QuiesceOptions) {
+function freezeGuests(uids: readonly string[], { desired, quiesce }: QuiesceOptions) {
   const replicas = desired()?.replicas.filter(({ volumeUid }) => uids.includes(volumeUid)) ?? []
   return quiesce(replicas.map(({ volume }) => volume))
 }

@@ -13,8 +13,8 @@ import {
 import { abilities, MIB } from './fixture.ts'
 import { startReconciler } from './reconciler.ts'
 
-const silent = { debug() {}, info() {}, warn() {}, error() {} }
-/** Long enough for everything that waits. */
+const silentLog = { debug() {}, info() {}, warn() {}, error() {} }
+/** Longer than every timeout and backoff. */
 export const HOUR_MS = 3_600_000
 
 /** Creates a test node. `before` runs before each driver call, and may wait or throw. */
@@ -51,7 +51,7 @@ export function createTestReconciler(
     recordMade: ledger.recordMade,
     clock,
     rng: seededRng(1),
-    log: silent,
+    log: silentLog,
     onChange: () => changes++,
   })
 

@@ -1,4 +1,4 @@
-/** What was made once is missed when it is gone, and nothing takes its place. */
+/** Data that was once created is reported as lost when it disappears, and is never recreated. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import { describe, expect, it } from 'vitest'
@@ -9,8 +9,8 @@ import { createTestReconciler, HOUR_MS } from './reconciler-fixture.ts'
 
 const LOST_SNAPSHOT = 'its data is gone from pool p1; it is not taken again'
 
-describe('data that is gone', () => {
-  it('reports a pool that vanishes, makes nothing in its place, and takes it back', async () => {
+describe('lost data', () => {
+  it('reports a vanished pool without recreating it, and recovers when the pool returns', async () => {
     const wanted = [desiredReplica('v1', { provisioned: true }), desiredReplica('v2')]
     const node = createTestReconciler(desiredState({ replicas: [desiredReplica('v1')] }))
     await node.clock.advance(1)
@@ -47,7 +47,7 @@ describe('data that is gone', () => {
     await node.reconciler.stop()
   })
 
-  it('never takes a lost snapshot again, also after it was started anew', async () => {
+  it('never retakes a lost snapshot, even after an agent restart', async () => {
     const replicas = [desiredReplica('v1')]
     const first = createTestReconciler(
       desiredState({ replicas, snapshots: [desiredSnapshot('s1')] }),
@@ -83,7 +83,7 @@ describe('data that is gone', () => {
   })
 })
 
-describe('what was made', () => {
+describe('a newly created item', () => {
   const wanted = desiredState({
     replicas: [desiredReplica('v1')],
     snapshots: [desiredSnapshot('s1')],
@@ -94,13 +94,13 @@ describe('what was made', () => {
     return [...replicas, ...snapshots].map(({ provisioned }) => provisioned)
   }
 
-  /** A memory ledger whose records do as told. */
+  /** An in-memory ledger whose `recordMade` calls go through the given hook. */
   function ledgerWith(recordMade: (record: () => Promise<void>) => Promise<void>): Ledger {
     const ledger = createMemoryLedger('n1', wanted)
     return { ...ledger, recordMade: (items) => recordMade(() => ledger.recordMade(items)) }
   }
 
-  it('is recorded before it is reported, in one write for all that came meanwhile', async () => {
+  it('is recorded before it is reported, in one write with the items created meanwhile', async () => {
     let writes = 0
     const node = createTestReconciler(wanted, {
       ledger: ledgerWith(async (record) => {
@@ -137,7 +137,7 @@ describe('what was made', () => {
     await node.reconciler.stop()
   })
 
-  it('is missed by the next agent, though no coordinator has ever said that it was made', async () => {
+  it('fails if it is lost during a restart, even if no coordinator marked it provisioned', async () => {
     const first = createTestReconciler(wanted)
     await first.clock.advance(1)
     expect(first.snapshot('s1')?.phase).toBe('Ready')
@@ -158,7 +158,7 @@ describe('what was made', () => {
     await second.reconciler.stop()
   })
 
-  it('is made again when the agent was killed before anybody was told', async () => {
+  it('is recreated after a loss if the agent was killed before recording or reporting it', async () => {
     const ledger = ledgerWith(() => new Promise(() => undefined))
     const first = createTestReconciler(wanted, { ledger })
     await first.clock.advance(HOUR_MS)
@@ -180,7 +180,7 @@ describe('what was made', () => {
     await second.reconciler.stop()
   })
 
-  it('waits for a disk that cannot take the record, and holds nothing else up', async () => {
+  it('waits while its record cannot be written, without blocking other items', async () => {
     let full = true
     const tries: number[] = []
     const node = createTestReconciler(wanted, {

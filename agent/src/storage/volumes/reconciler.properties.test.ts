@@ -1,8 +1,8 @@
 /**
- * A host under a coordinator that keeps changing its mind, with a driver that is slow and fails
- * before or after its effect, a ledger that does the same, snapshots that vanish, and an agent that
- * is killed: what is promised holds throughout, and when things calm down the host is what the last
- * document says. The coordinator never says that anything was made: the host has to know.
+ * Runs a node with a constantly changing desired state, vanishing snapshots, agent crashes, and a
+ * driver and ledger that are slow and fail before or after their effect. The safety rules must hold
+ * throughout, and the node must reach the last desired state once the faults stop. The coordinator
+ * never marks an item as provisioned, so the node has to record that itself.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { DesiredState } from '@keelson/shared/model'
@@ -32,7 +32,7 @@ interface Item {
   intent: 'Present' | 'Absent'
 }
 
-/** What a coordinator would keep: items come, are told to go, and are forgotten once gone. */
+/** A coordinator's state: items are added, marked for removal, and dropped once Absent. */
 function createMind(rng: Rng) {
   const volumes = new Map<string, Item>()
   const snapshots = new Map<string, Item & { readonly volumeUid: string }>()
@@ -275,8 +275,8 @@ async function live(seed: number): Promise<void> {
   await stopped
 }
 
-describe('a host in trouble', () => {
-  it('keeps its promises and gets where it should', async () => {
+describe('a node under random faults', () => {
+  it('keeps the data safety rules, and converges to the desired state', async () => {
     await fc.assert(fc.asyncProperty(fc.nat(), live), { numRuns: 25 })
   })
 })

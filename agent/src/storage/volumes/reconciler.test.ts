@@ -9,7 +9,7 @@ const names = (prefix: string, count: number) =>
   Array.from({ length: count }, (_, index) => `${prefix}${index}`)
 
 describe('the reconciler', () => {
-  it('makes the host what its document says, and then is still', async () => {
+  it('brings the node to its desired state, and then stays idle', async () => {
     const node = createTestReconciler(
       desiredState({
         generation: 3,
@@ -33,7 +33,7 @@ describe('the reconciler', () => {
     await node.reconciler.stop()
   })
 
-  it('reports what became of disk tasks beside everything else', async () => {
+  it('reports the status of disk tasks along with the other items', async () => {
     const diskTasks = [{ id: 't1', diskUid: 'd1', type: 'Wipe', until: HOUR_MS }] as const
     const node = createTestReconciler(desiredState({ diskTasks }))
     await node.clock.advance(10)
@@ -46,7 +46,7 @@ describe('the reconciler', () => {
     await node.reconciler.stop()
   })
 
-  it('keeps a pool in use that cannot get the disk it lacks, and says why', async () => {
+  it('keeps a pool Ready when adding a disk fails, and reports the error', async () => {
     const node = createTestReconciler(desiredState(), {
       wrap: (driver) => ({
         ...driver,
@@ -66,7 +66,7 @@ describe('the reconciler', () => {
     await node.reconciler.stop()
   })
 
-  it('looks at a pool with little room every few seconds', async () => {
+  it('rescans a nearly full pool every few seconds', async () => {
     const looks = async (freeBytes: number) => {
       let count = 0
       const node = createTestReconciler(desiredState(), {
@@ -89,7 +89,7 @@ describe('the reconciler', () => {
     expect(await looks(15)).toBeGreaterThan(15)
   })
 
-  it('touches nothing without a document, and says that it has looked', async () => {
+  it('changes nothing without a desired state, but reports that it has inspected the node', async () => {
     const disk = createFakeDisk({ totalBytes: MIB })
     const node = createTestReconciler(undefined, { disk })
     await node.clock.advance(HOUR_MS)
@@ -101,7 +101,7 @@ describe('the reconciler', () => {
     await node.reconciler.stop()
   })
 
-  it('brings devices back after a reboot with nothing but its document', async () => {
+  it('reattaches devices after a reboot, using only the stored desired state', async () => {
     const disk = createFakeDisk({ totalBytes: 1024 * MIB })
     const before = createTestReconciler(
       desiredState({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }),
@@ -133,7 +133,7 @@ describe('the reconciler', () => {
     await node.reconciler.stop()
   })
 
-  it('is not held up by copies, however many and long', async () => {
+  it('runs other steps while many long copies are running', async () => {
     const volumes = names('v', 20)
     const node = createTestReconciler(
       desiredState({
@@ -194,7 +194,7 @@ describe('the reconciler', () => {
     await node.reconciler.stop()
   })
 
-  it('reports a failure, tries again with growing waits, and at once when something else is wanted', async () => {
+  it('reports a failure, and retries with backoff, or at once if the desired state changes', async () => {
     let broken = true
     const node = createTestReconciler(
       desiredState({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }),
@@ -229,7 +229,7 @@ describe('the reconciler', () => {
       expect(wait).toBeLessThanOrEqual(ceiling)
     }
 
-    // Seen as failed all the while: a try under way is no reason to hope.
+    // The item stays Failed while a retry is running.
     broken = false
     node.want(
       desiredState({
@@ -242,7 +242,7 @@ describe('the reconciler', () => {
     await node.reconciler.stop()
   })
 
-  it('tries again, and looks again, in time although the clock is set back meanwhile', async () => {
+  it('retries and rescans on time although the clock is set back', async () => {
     let broken = true
     const node = createTestReconciler(desiredState({ replicas: [desiredReplica('v1')] }), {
       before({ method }) {
@@ -291,7 +291,7 @@ describe('the reconciler', () => {
     await thick.reconciler.stop()
   })
 
-  describe('when what is being made is to go', () => {
+  describe('when an item is deleted during its creation', () => {
     const making = desiredState({
       replicas: [desiredReplica('v1')],
       snapshots: [desiredSnapshot('s1')],
@@ -303,7 +303,7 @@ describe('the reconciler', () => {
       snapshots: [desiredSnapshot('s1', { intent: 'Absent' })],
     })
 
-    it('stops making it, and confirms that it is gone only after it has stopped', async () => {
+    it('cancels the creation, and reports Absent only after the step has ended', async () => {
       const node = createTestReconciler(making, {
         wrap: (driver) => ({
           ...driver,
@@ -332,9 +332,9 @@ describe('the reconciler', () => {
     })
 
     it.each([
-      ['succeeds all the same', false],
+      ['succeeds despite the cancellation', false],
       ['has its effect but fails', true],
-    ])('removes it when the step %s', async (_, fails) => {
+    ])('removes the item when the step %s', async (_, fails) => {
       const node = createTestReconciler(making, {
         async before({ method }) {
           if (method === 'createSnapshot') await sleep(node.clock, 5_000)
@@ -367,7 +367,7 @@ describe('the reconciler', () => {
     })
   })
 
-  it('is not held up by a pool that does not answer', async () => {
+  it('is not blocked by an unresponsive pool', async () => {
     let hangs = true
     const node = createTestReconciler(
       desiredState({
@@ -399,7 +399,7 @@ describe('the reconciler', () => {
     await node.reconciler.stop()
   })
 
-  it('tells of the progress of a copy at most every two seconds', async () => {
+  it('reports the progress of a copy at most every two seconds', async () => {
     const node = createTestReconciler(
       desiredState({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
       {
@@ -454,7 +454,7 @@ describe('the reconciler', () => {
     await node.reconciler.stop()
   })
 
-  it('does not repeat for ever what never comes true', async () => {
+  it('does not loop tightly on a step that succeeds without effect', async () => {
     const node = createTestReconciler(desiredState({ replicas: [desiredReplica('v1')] }), {
       wrap: (driver) => ({
         ...driver,
@@ -473,7 +473,7 @@ describe('the reconciler', () => {
     await node.reconciler.stop()
   })
 
-  it('stops what is under way, and leaves volumes as they are', async () => {
+  it('aborts running steps when stopped, and leaves volumes unchanged', async () => {
     const node = createTestReconciler(
       desiredState({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
       {

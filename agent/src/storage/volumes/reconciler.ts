@@ -41,9 +41,9 @@ import { findDisconnectedVolume, volumeAccessByName } from './volume-access.ts'
 
 export interface ReconcilerOptions extends StepTools {
   readonly abilities: StorageCapabilities
-  /** Absent where nothing can be done to disks. */
+  /** Absent if the agent does not support disk tasks. */
   readonly disks?: DiskTools | undefined
-  /** What makes the things of other kinds. */
+  /** The drivers of non-storage items, such as VMs and networks. */
   readonly itemDrivers?: readonly CreateDriver[] | undefined
   /** The desired state, reread on each pass; if undefined, nothing is changed. */
   readonly desired: () => DesiredState | undefined
@@ -56,7 +56,7 @@ export interface ReconcilerOptions extends StepTools {
   readonly clock: Clock
   readonly rng: Rng
   readonly log: Pick<Logger, 'debug' | 'info' | 'warn' | 'error'>
-  /** What is observed has changed. */
+  /** Called when the observed state changes. */
   readonly onChange: () => void
   /** Maximum interval between inspections of the node. Default: 15 s. */
   readonly periodMs?: number
@@ -82,12 +82,12 @@ export interface Reconciler {
   /** Whether the pools have been read and no storage step is running or about to be planned. */
   isIdle(): boolean
   status(): ReconcilerStatus
-  /** Aborts what is under way. Volumes stay as they are, attached and in use. */
+  /** Aborts running work. Volumes stay attached and in use. */
   stop(): Promise<void>
 }
 
-/** How often the trash of a pool is looked at. */
-const RECLAIM_MS = 60_000
+/** How often each pool's trash is cleaned up. */
+const RECLAIM_INTERVAL_MS = 60_000
 
 /** Starts to reconcile; the first pass begins at once. */
 export function startReconciler(options: ReconcilerOptions): Reconciler {
@@ -96,16 +96,17 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   const clock = createSteadyClock(options.clock)
   const itemStore = createObservedItemStore()
   const filesystems = new Map<string, string>()
-  const received = new Set<string>()
-  const atRest: ReplicaPlanCache = new WeakMap()
+  const receivedTransfers = new Set<string>()
+  const planCache: ReplicaPlanCache = new WeakMap()
   const reclaimedAt = new Map<string, number>()
-  let lookedOnce = false
+
+  let hasScannedOnce = false
   let isStopped = false
-  let isSurveying = false
+  let isScanning = false
   let isOfferCurrent = false
-  let retry: Timer | undefined
-  let soon: Timer | undefined
-  let again: Timer | undefined
+  let retryTimer: Timer | undefined
+  let replanTimer: Timer | undefined
+  let lowSpaceTimer: Timer | undefined
 
   const cluster = {
     isCoordinatorConnected: () => isOfferCurrent && isCurrent(),
@@ -117,8 +118,9 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   const storage = createNodeStorage(driver, options.desired, itemStore)
   const runnerOptions = { clock, cluster, storage, rng, log, onChange: replanSoon }
   const itemRunner = startRunner(options.itemDrivers ?? [], runnerOptions)
-  const quiet = { quiesce: itemRunner.quiesce, desired: options.desired }
-  const survey = createPoolScanner({
+
+  const quiesceOptions = { quiesce: itemRunner.quiesce, desired: options.desired }
+  const scanner = createPoolScanner({
     driver,
     clock,
     isBusy: () => executor.status().running.length > 0,
@@ -129,9 +131,9 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     clock,
     rng,
     perform: (step, call) =>
-      performQuiesced(step, () => performStep({ ...options, clock }, step, call), quiet),
+      performQuiesced(step, () => performStep({ ...options, clock }, step, call), quiesceOptions),
     // Steps that hang in one pool would take the slots of all pools.
-    isDeferred: (step) => isStorageStep(step) && survey.isSlow(step.pool.uid),
+    isDeferred: (step) => isStorageStep(step) && scanner.isSlow(step.pool.uid),
     onSettled,
     onProgress: replan,
   })
@@ -140,7 +142,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     desired: options.desired,
     driver,
     executor,
-    survey,
+    survey: scanner,
   })
 
   const recorder = createProvisioningRecorder({
@@ -151,10 +153,10 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     onSettled: replanSoon,
   })
 
-  const holder = createIoSuspender({
+  const ioSuspender = createIoSuspender({
     replication: quiesceAndSuspend(
       suspendOrPause(replication, itemRunner.pause, options.desired),
-      quiet,
+      quiesceOptions,
     ),
     inherited: options.desired()?.holds,
     clock,
@@ -163,7 +165,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
 
   const diskTasks = createDiskTasks({
     tools: options.disks ?? NO_DISK_TOOLS,
-    // The coordinator says until when.
+    // Task deadlines come from the coordinator, so they need the wall clock.
     clock: options.clock,
     log,
     onChange: replanSoon,
@@ -174,11 +176,14 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
 
     logOutcome(step, outcome)
     if (step.type === 'MakeFilesystem' && outcome.ok) filesystems.set(step.uid, step.filesystem)
-    if (step.type === 'Receive' && !step.snapshot && outcome.ok) received.add(step.transfer.id)
+
+    if (step.type === 'Receive' && !step.snapshot && outcome.ok) {
+      receivedTransfers.add(step.transfer.id)
+    }
 
     if (isStorageStep(step)) {
-      survey.settled(step, outcome)
-      if (survey.isDoubtful(step.pool.uid)) loop.trigger()
+      scanner.settled(step, outcome)
+      if (scanner.isDoubtful(step.pool.uid)) loop.trigger()
     }
 
     replanSoon()
@@ -186,7 +191,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
 
   /** A plan covers the whole node, so steps that finish together share one replan. */
   function replanSoon(): void {
-    soon ??= clock.after(0, replan)
+    replanTimer ??= clock.after(0, replan)
   }
 
   function logOutcome(step: Step, outcome: StepOutcome): void {
@@ -197,70 +202,71 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     else log.warn({ ...fields, err: outcome.error }, 'step failed')
   }
 
-  /** Plans with what is known, starts what can start, and reports. */
+  /** Plans from the cached pool listings, starts the steps that can run, and reports status. */
   function replan(): void {
-    soon?.cancel()
-    soon = undefined
+    replanTimer?.cancel()
+    replanTimer = undefined
 
     const desired = options.desired()
 
     // Networks do not wait for pools.
     itemRunner.offer(desired?.items ?? [])
     isOfferCurrent = isCurrent()
-    if (!lookedOnce) return
+    if (!hasScannedOnce) return
 
     if (desired === undefined) {
       report(undefined, 0)
       return
     }
 
-    holder.offer(desired.holds ?? [])
+    ioSuspender.offer(desired.holds ?? [])
     diskTasks.offer(desired.diskTasks ?? [])
 
     const outgoing = desired.transfers?.filter(({ source }) => source.node === desired.node)
     if (!isStopped) options.transfers?.serve(outgoing ?? [], transferSource)
 
-    const planned = planStorage(desired, survey.view(), abilities, {
+    const plan = planStorage(desired, scanner.view(), abilities, {
       isUnconfirmed: !isOfferCurrent,
       reclaimDue: reclaimDue(desired),
-      atRest,
+      atRest: planCache,
       filesystems,
-      received,
+      received: receivedTransfers,
       replication,
     })
 
     cancelUnwanted(desired, executor)
 
-    const uncertain = [...planned.pools, ...planned.replicas, ...planned.snapshots]
+    const uncertain = [...plan.pools, ...plan.replicas, ...plan.snapshots]
       .filter((item) => item.uncertain)
       .map(({ item }) => item)
 
-    executor.offer(stepsOf(planned), new Set(uncertain))
-    recorder.offer(newlyProvisionedItems(planned))
+    executor.offer(stepsOf(plan), new Set(uncertain))
+    recorder.offer(newlyProvisionedItems(plan))
     scheduleRetry()
 
-    const applied = executor.untried() === 0 ? planned.generation : itemStore.appliedGeneration
-    report(planned, applied)
+    // A generation counts as applied once each of its steps has been attempted.
+    const applied = executor.untried() === 0 ? plan.generation : itemStore.appliedGeneration
+    report(plan, applied)
   }
 
-  function report(planned: StoragePlan | undefined, appliedGeneration: number): void {
-    const seen = { executor, unrecorded: recorder.failure() }
-    const shown = {
+  function report(plan: StoragePlan | undefined, appliedGeneration: number): void {
+    const stepState = { executor, unrecorded: recorder.failure() }
+    const statuses = {
       appliedGeneration,
-      pools: (planned?.pools ?? []).map((item) => show(item, seen, itemStore.pools)),
-      replicas: (planned?.replicas ?? []).map((item) => {
-        const replica = whileConnecting(show(item, seen, itemStore.replicas), item, executor)
+      pools: (plan?.pools ?? []).map((item) => show(item, stepState, itemStore.pools)),
+      replicas: (plan?.replicas ?? []).map((item) => {
+        const replica = whileConnecting(show(item, stepState, itemStore.replicas), item, executor)
         const running = executor.running(item.item)?.step
         return withholdEpoch(withProgress(replica, item, executor), running)
       }),
-      snapshots: (planned?.snapshots ?? []).map((item) =>
-        withProgress(show(item, seen, itemStore.snapshots), item, executor),
+      snapshots: (plan?.snapshots ?? []).map((item) =>
+        withProgress(show(item, stepState, itemStore.snapshots), item, executor),
       ),
-      holds: planned ? holder.observed() : [],
-      diskTasks: planned ? diskTasks.observed() : [],
+      holds: plan ? ioSuspender.observed() : [],
+      diskTasks: plan ? diskTasks.observed() : [],
       items: itemRunner.observed(),
     }
-    if (!itemStore.update(shown)) return
+    if (!itemStore.update(statuses)) return
 
     itemRunner.volumesChanged()
     options.onChange()
@@ -268,19 +274,19 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
 
   function reclaimDue(desired: DesiredState): ReadonlySet<string> {
     const isDue = (uid: string) => {
-      const last = reclaimedAt.get(uid)
-      return last === undefined || clock.now() - last >= RECLAIM_MS
+      const lastReclaimAt = reclaimedAt.get(uid)
+      return lastReclaimAt === undefined || clock.now() - lastReclaimAt >= RECLAIM_INTERVAL_MS
     }
 
     return new Set(desired.pools.map(({ uid }) => uid).filter(isDue))
   }
 
   function scheduleRetry(): void {
-    retry?.cancel()
-    const waits = [executor.nextRetryAt(), recorder.nextRetryAt()].flatMap((retryAt) =>
+    retryTimer?.cancel()
+    const delaysMs = [executor.nextRetryAt(), recorder.nextRetryAt()].flatMap((retryAt) =>
       retryAt !== undefined && retryAt > clock.now() ? retryAt - clock.now() : [],
     )
-    if (waits.length > 0) retry = clock.after(Math.min(...waits), replan)
+    if (delaysMs.length > 0) retryTimer = clock.after(Math.min(...delaysMs), replan)
   }
 
   const loop = startReconcileLoop({
@@ -295,29 +301,30 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       replan()
 
       const pools = (desired?.pools ?? []).map((pool) => toPoolConfig(desired!, pool))
-      isSurveying = true
+      isScanning = true
 
-      const hasLooked = await survey.refresh(pools)
-      isSurveying = false
+      const hasScanned = await scanner.refresh(pools)
+      isScanning = false
       if (signal.aborted) return
 
-      const first = !lookedOnce
-      lookedOnce = true
-      if (first || hasLooked) replan()
+      const isFirstPass = !hasScannedOnce
+      hasScannedOnce = true
+      if (isFirstPass || hasScanned) replan()
 
-      again?.cancel()
-      if (survey.hasLow()) again = clock.after(LOW_SPACE_MAX_AGE_MS, () => loop.trigger())
-      if (first) options.onChange()
+      lowSpaceTimer?.cancel()
+      if (scanner.hasLow()) lowSpaceTimer = clock.after(LOW_SPACE_MAX_AGE_MS, () => loop.trigger())
+      if (isFirstPass) options.onChange()
     },
   })
 
   return {
     trigger: loop.trigger,
     replan,
-    observed: () => (lookedOnce ? itemStore : undefined),
+    observed: () => (hasScannedOnce ? itemStore : undefined),
     itemKinds: itemRunner.capabilities,
     hypervisor: itemRunner.hypervisor,
-    isIdle: () => lookedOnce && !soon && !isSurveying && executor.status().running.length === 0,
+    isIdle: () =>
+      hasScannedOnce && !replanTimer && !isScanning && executor.status().running.length === 0,
     status() {
       const { running, failed } = executor.status()
       return {
@@ -328,25 +335,34 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     },
     async stop() {
       isStopped = true
-      retry?.cancel()
-      soon?.cancel()
-      again?.cancel()
+      retryTimer?.cancel()
+      replanTimer?.cancel()
+      lowSpaceTimer?.cancel()
 
-      const parts = [loop, executor, recorder, holder, diskTasks, itemRunner, options.transfers]
+      const parts = [
+        loop,
+        executor,
+        recorder,
+        ioSuspender,
+        diskTasks,
+        itemRunner,
+        options.transfers,
+      ]
+
       await Promise.all(parts.map((part) => part?.stop()))
     },
   }
 }
 
-/** Stops making what is to go. */
+/** Cancels running provisioning steps of items that are now to be removed. */
 function cancelUnwanted(desired: DesiredState, executor: Executor): void {
-  const leaving: ItemKey[] = [
+  const itemsToRemove: ItemKey[] = [
     ...absent(desired.pools).map(({ uid }): ItemKey => `pool/${uid}`),
     ...absent(desired.replicas).map(({ volumeUid }): ItemKey => `replica/${volumeUid}`),
     ...absent(desired.snapshots).map(({ uid }): ItemKey => `snapshot/${uid}`),
   ]
 
-  for (const item of leaving) {
+  for (const item of itemsToRemove) {
     const running = executor.running(item)
     if (running && isProvisioningStep(running.step)) {
       executor.cancel(item, 'its removal was requested')

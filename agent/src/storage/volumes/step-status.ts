@@ -14,19 +14,19 @@ import type { Step } from './step.ts'
 
 type Reported = ObservedPool | ObservedReplica | ObservedSnapshot
 
-/** The item as planned, with what its step and the record of it have come to. */
+/** An item's planned status, adjusted for a running or failed step or an unrecorded creation. */
 export function show<T extends Reported>(
   { item, observed, step, uncertain, made }: StorageItemPlan<T>,
   { executor, unrecorded }: { executor: Executor; unrecorded: KeelsonError | undefined },
-  before: ReadonlyMap<string, T>,
+  lastReported: ReadonlyMap<string, T>,
 ): T {
   const running = executor.running(item)
   if (!(step || uncertain || made || running)) return observed
 
   const uid = item.slice(item.indexOf('/') + 1)
-  if (uncertain) return before.get(uid) ?? observed
+  if (uncertain) return lastReported.get(uid) ?? observed
 
-  // Never confirm that something is gone while it may still be in the making.
+  // Never report Absent while a running step may still create the item.
   if (step === undefined && running && observed.phase === 'Absent') {
     return { ...observed, phase: 'Pending', message: 'being stopped' }
   }
@@ -37,9 +37,9 @@ export function show<T extends Reported>(
     return { ...observed, phase: 'Pending', message: failure.error.message }
   }
 
-  // A device has no disk for the moment between being made and getting one.
-  const isNews = observed.phase === 'Failed' && before.get(uid)?.phase !== 'Failed'
-  if (isNews && running?.step.type === 'EnsureResource') {
+  // A new DRBD device is briefly Diskless, until its disk is attached. That is not a failure.
+  const isNewFailure = observed.phase === 'Failed' && lastReported.get(uid)?.phase !== 'Failed'
+  if (isNewFailure && running?.step.type === 'EnsureResource') {
     return { ...observed, phase: 'Pending', message: 'being set up' }
   }
 
@@ -49,7 +49,8 @@ export function show<T extends Reported>(
   }
 
   const message = describeError(failure.error)
-  const phase = observed.phase === 'Ready' || 'locked' in observed ? observed.phase : 'Failed'
+  const keepsPhase = observed.phase === 'Ready' || 'locked' in observed
+  const phase = keepsPhase ? observed.phase : 'Failed'
   const port = failure.error.reason === 'port-taken' && portOf(failure.step)
   return { ...observed, phase, message, ...(port && { takenPort: port }) }
 }
@@ -60,33 +61,33 @@ function portOf(step: Step): number | undefined {
 
 /** Peers are added to the kernel one by one, so a missing peer is not yet StandAlone. */
 export function whileConnecting(
-  shown: ObservedReplica,
+  status: ObservedReplica,
   { item }: StorageItemPlan<ObservedReplica>,
   executor: Executor,
 ): ObservedReplica {
-  const { replication } = shown
+  const { replication } = status
   const step = executor.running(item)?.step
-  if (!replication || step?.type !== 'EnsureResource') return shown
+  if (!replication || step?.type !== 'EnsureResource') return status
 
   const peers = replication.peers.map(asConnecting)
 
   // The first sync promotes the device briefly, which an attach must not mistake for its own work.
   const { firstSync, primary } = step.resource.replication
   const isSeeding = firstSync !== undefined && !primary && replication.role === 'Primary'
-  const phase = isSeeding && shown.phase === 'Ready' ? 'Pending' : shown.phase
-  return { ...shown, phase, replication: { ...replication, peers } }
+  const phase = isSeeding && status.phase === 'Ready' ? 'Pending' : status.phase
+  return { ...status, phase, replication: { ...replication, peers } }
 }
 
 /** A pending item with the progress of its copy. */
 export function withProgress<T extends ObservedReplica | ObservedSnapshot>(
-  shown: T,
+  status: T,
   { item }: StorageItemPlan<T>,
   executor: Executor,
 ): T {
   const progress = executor.running(item)?.progress
-  if (progress === undefined || shown.phase !== 'Pending') return shown
+  if (progress === undefined || status.phase !== 'Pending') return status
 
   const { copiedBytes, note, totalBytes } = progress
   const message = note ?? `copied ${formatSize(copiedBytes)} of ${formatSize(totalBytes)}`
-  return { ...shown, message, copiedBytes }
+  return { ...status, message, copiedBytes }
 }

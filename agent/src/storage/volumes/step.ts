@@ -10,88 +10,86 @@ import type { ReceiveRequest } from '../transfer/index.ts'
 /** The key of a node item: "pool/<uid>", "replica/<uid>", "snapshot/<uid>", "reclaim/<uid>". */
 export type ItemKey = `${'pool' | 'replica' | 'snapshot' | 'reclaim'}/${string}`
 
-/** What every step has. */
-interface AnyStep {
+interface BaseStep {
   readonly item: ItemKey
-  /** Why, as words that follow the step's name: "it is not attached". */
+  /** Why the step is needed, such as "it is not attached". */
   readonly reason: string
 }
 
-/** What a step on storage has. */
-interface StepHead extends AnyStep {
+interface BaseStorageStep extends BaseStep {
   readonly pool: PoolConfig
 }
 
 /** Makes a pool usable. */
-export interface PreparePool extends StepHead {
+export interface PreparePool extends BaseStorageStep {
   readonly type: 'PreparePool'
 }
 
-/** Takes an empty pool away. */
-export interface RemovePool extends StepHead {
+/** Removes an empty pool. */
+export interface RemovePool extends BaseStorageStep {
   readonly type: 'RemovePool'
-  /** Nothing is known to be in it, so it may be forgotten if it has vanished. */
+  /** No desired item is in the pool, so it may be forgotten if its storage has vanished. */
   readonly lost: boolean
 }
 
 /** Creates, grows or attaches a replica. */
-export interface EnsureReplica extends StepHead {
+export interface EnsureReplica extends BaseStorageStep {
   readonly type: 'EnsureReplica'
   readonly volume: VolumeConfig
-  /** Whether it does not exist yet. */
+  /** Whether the volume does not exist yet. */
   readonly creates: boolean
-  /** Set if it is attached and only too small. */
+  /** Set if the volume is attached and only needs to grow. */
   readonly grows?: boolean
 }
 
-export interface RemoveReplica extends StepHead {
+export interface RemoveReplica extends BaseStorageStep {
   readonly type: 'RemoveReplica'
   readonly volumeUid: string
 }
 
 /** Takes a snapshot. */
-export interface CreateSnapshot extends StepHead {
+export interface CreateSnapshot extends BaseStorageStep {
   readonly type: 'CreateSnapshot'
   readonly snapshot: SnapshotConfig
 }
 
 /** Copies a snapshot or a volume from another node. */
-export interface Receive extends StepHead, ReceiveRequest {
+export interface Receive extends BaseStorageStep, ReceiveRequest {
   readonly type: 'Receive'
 }
 
-export interface RemoveSnapshot extends StepHead {
+export interface RemoveSnapshot extends BaseStorageStep {
   readonly type: 'RemoveSnapshot'
   readonly snapshotUid: string
   readonly volumeUid: string
 }
 
-/** Destroys what was removed long enough ago. */
-export interface Reclaim extends StepHead {
+/** Destroys the expired contents of a pool's trash. */
+export interface Reclaim extends BaseStorageStep {
   readonly type: 'Reclaim'
 }
 
-/** Brings a replicated device to what it should be. */
-export interface EnsureResource extends AnyStep {
+/** Reconciles a DRBD resource with its desired configuration. */
+export interface EnsureResource extends BaseStep {
   readonly type: 'EnsureResource'
   readonly resource: ResourceConfig
 }
 
-/** Takes a replicated device down. */
-export interface RemoveResource extends AnyStep {
+/** Takes a DRBD resource down. */
+export interface RemoveResource extends BaseStep {
   readonly type: 'RemoveResource'
   /** Uid of the volume. */
   readonly uid: string
 }
 
-/** Makes a file system on an empty volume; finding the right one there counts as done. */
-export interface MakeFilesystem extends AnyStep {
+/** Formats an empty volume; succeeds if the volume already has the requested file system. */
+export interface MakeFilesystem extends BaseStep {
   readonly type: 'MakeFilesystem'
   /** Uid of the volume. */
   readonly uid: string
   readonly device: string
   readonly filesystem: Filesystem
-  /** How the replicated device is to be afterwards: it was in use only for this. */
+  /** The DRBD configuration to apply afterwards, which undoes the promotion for formatting. */
   readonly resource?: ResourceConfig
 }
 
@@ -116,11 +114,11 @@ export function isStorageStep(step: Step): step is StorageStep {
   return 'pool' in step
 }
 
-/** What a step must not share with another running one. */
+/** The locks that a step holds while it runs. */
 export interface StepLocks {
-  /** The pool it works in; undefined for none. */
+  /** The step's pool, if it has one. */
   readonly poolUid: string | undefined
-  /** A step on a whole pool has the pool for itself; others share it. */
+  /** A step on a whole pool locks it exclusively; other steps share the pool. */
   readonly poolExclusive: boolean
   readonly keys: readonly string[]
 }
@@ -129,10 +127,10 @@ export interface StepLocks {
 export function locksOf(step: Step): StepLocks {
   const poolUid = isStorageStep(step) ? step.pool.uid : undefined
   const poolExclusive = step.type === 'PreparePool' || step.type === 'RemovePool'
-  return { poolUid, poolExclusive, keys: keysOf(step) }
+  return { poolUid, poolExclusive, keys: lockKeysOf(step) }
 }
 
-function keysOf(step: Step): readonly string[] {
+function lockKeysOf(step: Step): readonly string[] {
   switch (step.type) {
     case 'PreparePool':
     case 'RemovePool':
@@ -169,7 +167,6 @@ function keysOf(step: Step): readonly string[] {
  */
 export type ConcurrencyClass = 'Copy' | 'Return' | 'Transfer' | 'Work' | 'Zero'
 
-/** The concurrency class of a step. */
 export function concurrencyClassOf(step: Step): ConcurrencyClass {
   if (step.type === 'CreateSnapshot') return 'Copy'
   if (step.type === 'Receive') return 'Transfer'
@@ -185,7 +182,7 @@ export function isSlowGrowth(step: Step | undefined): boolean {
   return step?.type === 'EnsureReplica' && step.grows === true && step.pool.kind === 'LVM'
 }
 
-/** Whether the step makes or keeps something, and so is pointless once the item is to go. */
+/** Whether the step creates or maintains its item, which is pointless once removal is requested. */
 export function isProvisioningStep(step: Step): boolean {
   return !['RemovePool', 'RemoveReplica', 'RemoveSnapshot', 'RemoveResource', 'Reclaim'].includes(
     step.type,

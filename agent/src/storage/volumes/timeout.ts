@@ -1,13 +1,9 @@
 /** Waits for a promise with a time limit. */
 import type { Clock } from '@keelson/shared/runtime'
 
-/** Resolves when `answer` has, or after `ms`. Raises what `answer` raises by then. */
-export async function waitAtMost(
-  clock: Clock,
-  ms: number,
-  answer: Promise<unknown>,
-): Promise<void> {
-  const { promise: patience, resolve } = Promise.withResolvers<void>()
+/** Waits up to `ms` for `work`. Rejects if `work` rejects in that time; a timeout is no error. */
+export async function waitAtMost(clock: Clock, ms: number, work: Promise<unknown>): Promise<void> {
+  const { promise: timeout, resolve } = Promise.withResolvers<void>()
   const timer = clock.after(ms, resolve)
-  await Promise.race([answer, patience]).finally(() => timer.cancel())
+  await Promise.race([work, timeout]).finally(() => timer.cancel())
 }

@@ -17,12 +17,14 @@ export interface TransferSourceDeps {
 
 /** Creates the source for all transfers of a node. */
 export function createTransferSource(deps: TransferSourceDeps): TransferSource {
-  const { driver, executor, survey } = deps
+  const { driver, executor, survey: scanner } = deps
   return {
     volumeDevice(uid) {
       const replica = deps.desired()?.replicas.find(({ volumeUid }) => volumeUid === uid)
-      const view = replica && survey.view().get(replica.poolUid)
+      const view = replica && scanner.view().get(replica.poolUid)
       const volume = view?.kind === 'Listed' ? view.listing.volumes.get(uid) : undefined
+
+      // A volume that is `ready` still has its stable path, so a consumer could write to it.
       if (
         volume?.kernelDevice === undefined ||
         volume.ready ||
@@ -35,9 +37,9 @@ export function createTransferSource(deps: TransferSourceDeps): TransferSource {
     },
     async readSnapshot(uid, read) {
       const desired = deps.desired()
-      const snapshot = desired?.snapshots.find((one) => one.uid === uid)
-      const pool = desired?.pools.find((one) => one.uid === snapshot?.poolUid)
-      if (!desired || !pool || survey.view().get(pool.uid)?.kind !== 'Listed') {
+      const snapshot = desired?.snapshots.find((candidate) => candidate.uid === uid)
+      const pool = desired?.pools.find((candidate) => candidate.uid === snapshot?.poolUid)
+      if (!desired || !pool || scanner.view().get(pool.uid)?.kind !== 'Listed') {
         throw new KeelsonError('UNAVAILABLE', 'the source pool is not available')
       }
 

@@ -11,11 +11,11 @@ export interface PoolListing {
   readonly snapshots: ReadonlyMap<string, SnapshotState>
   /** Uids of volumes that were created here and whose data is gone. */
   readonly missing: ReadonlySet<string>
-  /** What is not ours. */
+  /** Descriptions of pool contents that Keelson does not manage. */
   readonly orphans: readonly string[]
   /** Uids of snapshots that were here at any time since the agent started. */
   readonly everSeen: ReadonlySet<string>
-  /** Items that a step failed on since; whether they exist is not known until the next look. */
+  /** Items with a failed step since the last scan. Only the next scan shows whether they exist. */
   readonly uncertain: ReadonlySet<ItemKey>
 }
 
@@ -32,7 +32,7 @@ export type PoolView =
       /**
        * New: it was never listed, so it may have to be prepared. Lost: it was listed before.
        * Slow: its scan is overdue, and there is no listing to use meanwhile.
-       * Silent: listing it does not end, so nothing else of it would.
+       * Silent: its scan hangs, so any other operation on it would hang too.
        * Locked: its encrypted disks are present, but not open.
        */
       readonly state: 'New' | 'Lost' | 'Slow' | 'Silent' | 'Locked'

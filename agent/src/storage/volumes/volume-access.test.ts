@@ -6,20 +6,32 @@ const peers = [{ node: 'n2' }, { node: 'n3' }]
 const linked = (node: string) => ({ node, connection: 'Connected', replication: 'Established' })
 
 it.each([
-  ['has no other hosts', undefined, undefined, 'Given'],
+  ['is not replicated', undefined, undefined, 'Given'],
   ['is not up', { peers, quorum: true }, undefined, 'Unknown'],
-  ['has a majority', { peers, quorum: true }, { quorum: true, peers: [linked('n2')] }, 'Given'],
-  ['has none', { peers, quorum: true }, { quorum: false, peers: [] }, 'Refused'],
-  ['needs none and misses a host', { peers }, { quorum: true, peers: [linked('n2')] }, 'Unknown'],
-  ['needs none and hears all', { peers }, { peers: [linked('n2'), linked('n3')] }, 'Given'],
-])('a volume that %s', (_, wanted, seen, peerVerdict) => {
-  const replica = { volume: 'root', volumeUid: 'a', intent: 'Present', replication: wanted }
-  const observed = new Map([['a', { replication: seen } as unknown as ObservedReplica]])
-  const standings = volumeAccessByName({ replicas: [replica] } as unknown as DesiredState, observed)
-  expect(standings.get('root')?.peerVerdict).toBe(peerVerdict)
-})
+  ['has quorum', { peers, quorum: true }, { quorum: true, peers: [linked('n2')] }, 'Given'],
+  ['has lost quorum', { peers, quorum: true }, { quorum: false, peers: [] }, 'Refused'],
+  [
+    'has quorum off and lacks a peer',
+    { peers },
+    { quorum: true, peers: [linked('n2')] },
+    'Unknown',
+  ],
+  ['has quorum off and all peers', { peers }, { peers: [linked('n2'), linked('n3')] }, 'Given'],
+])(
+  'derives whether the peers permit the use of a volume that %s',
+  (_, wanted, seen, peerVerdict) => {
+    const replica = { volume: 'root', volumeUid: 'a', intent: 'Present', replication: wanted }
+    const observed = new Map([['a', { replication: seen } as unknown as ObservedReplica]])
+    const standings = volumeAccessByName(
+      { replicas: [replica] } as unknown as DesiredState,
+      observed,
+    )
 
-it('asks the kernel anew whether writes reach a host', async () => {
+    expect(standings.get('root')?.peerVerdict).toBe(peerVerdict)
+  },
+)
+
+it('reads the kernel directly to check that a volume is connected to a node', async () => {
   const replicas = [{ volume: 'local' }, { volume: 'root', volumeUid: 'a', replication: { peers } }]
   const seen = [linked('n2'), { ...linked('n3'), connection: 'Connecting' }]
   const driver = { read: async () => ({ peers: seen }) as never }

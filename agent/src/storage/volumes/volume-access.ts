@@ -16,20 +16,20 @@ export function volumeAccessByName(
 ): ReadonlyMap<string, LocalVolumeAccess> {
   const present = desired?.replicas.filter(({ intent }) => intent === 'Present') ?? []
   const access = new Map<string, LocalVolumeAccess>(
-    present.map((wanted) => {
-      const seen = observed.get(wanted.volumeUid)
-      const isUsable = wanted.replication
-        ? seen?.replication?.role === 'Primary'
-        : seen?.phase === 'Ready'
+    present.map((replica) => {
+      const status = observed.get(replica.volumeUid)
+      const isUsable = replica.replication
+        ? status?.replication?.role === 'Primary'
+        : status?.phase === 'Ready'
 
-      const peerVerdict = consentOf(wanted, seen)
+      const peerVerdict = peerVerdictOf(replica, status)
 
       // A detached replica may be stale, so no VM may start on it before its demotion.
-      const awaitsDemotion = isUsable && wanted.replication?.primary === false
-      const isSecondary = seen?.replication?.role === 'Secondary' || awaitsDemotion
-      const needsQuorum = wanted.replication?.quorum === true
-      const sizeBytes = seen?.sizeBytes ?? 0
-      return [wanted.volume, { peerVerdict, isUsable, isSecondary, needsQuorum, sizeBytes }]
+      const awaitsDemotion = isUsable && replica.replication?.primary === false
+      const isSecondary = status?.replication?.role === 'Secondary' || awaitsDemotion
+      const needsQuorum = replica.replication?.quorum === true
+      const sizeBytes = status?.sizeBytes ?? 0
+      return [replica.volume, { peerVerdict, isUsable, isSecondary, needsQuorum, sizeBytes }]
     }),
   )
 
@@ -50,22 +50,23 @@ const BEING_REMOVED: LocalVolumeAccess = {
   sizeBytes: 0,
 }
 
-function consentOf(
+/** Whether the peers permit local use: by quorum if enabled, otherwise by all being connected. */
+function peerVerdictOf(
   { replication }: DesiredReplica,
-  seen: ObservedReplica | undefined,
+  status: ObservedReplica | undefined,
 ): PeerVerdict {
   if (!replication) return 'Given'
 
-  const { peers = [], quorum } = seen?.replication ?? {}
+  const { peers = [], quorum } = status?.replication ?? {}
   if (replication.quorum && quorum !== undefined) return quorum ? 'Given' : 'Refused'
 
-  const linked = new Set(peers.filter(isLinked).map(({ node }) => node))
-  return replication.peers.every(({ node }) => linked.has(node)) ? 'Given' : 'Unknown'
+  const connectedNodes = new Set(peers.filter(isLinked).map(({ node }) => node))
+  return replication.peers.every(({ node }) => connectedNodes.has(node)) ? 'Given' : 'Unknown'
 }
 
 /**
- * A replicated one of `volumes` that is not connected to a primary on `node`, as the kernel says
- * now. After even a brief link failure, DRBD demotes a migration's target and fails its I/O.
+ * Finds a DRBD volume among `volumes` that the kernel does not show as connected to a primary on
+ * `node`. After even a brief link failure, DRBD demotes a migration's target and fails its I/O.
  */
 export async function findDisconnectedVolume(
   desired: DesiredState | undefined,
@@ -73,10 +74,15 @@ export async function findDisconnectedVolume(
   volumes: readonly string[],
   node: string,
 ): Promise<string | undefined> {
-  const asked = desired?.replicas.filter((one) => one.replication && volumes.includes(one.volume))
-  const seen = await Promise.all((asked ?? []).map(({ volumeUid }) => driver?.read(volumeUid)))
-  const reaches = (at: number) =>
-    seen[at]?.peers.some((one) => one.node === node && isLinked(one) && one.role !== 'Secondary')
+  const replicas = desired?.replicas.filter(
+    (replica) => replica.replication && volumes.includes(replica.volume),
+  )
 
-  return asked?.find((_, at) => !reaches(at))?.volume
+  const states = await Promise.all((replicas ?? []).map(({ volumeUid }) => driver?.read(volumeUid)))
+  const reachesPrimary = (index: number) =>
+    states[index]?.peers.some(
+      (peer) => peer.node === node && isLinked(peer) && peer.role !== 'Secondary',
+    )
+
+  return replicas?.find((_, index) => !reachesPrimary(index))?.volume
 }
